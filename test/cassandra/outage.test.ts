@@ -1,8 +1,9 @@
 import { once } from 'node:events'
-import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net'
+import { connect, createServer, type Server, type Socket } from 'node:net'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { StoreUnavailableError } from '../../src/sessions/errors.ts'
 import type { SessionStore } from '../../src/sessions/ports.ts'
+import { freePorts } from '../support/ports.ts'
 import { inTime, runtime, testHosts, testKeyspace, type TestKeyspace } from './keyspaces.ts'
 
 /** Of calls that must fail. */
@@ -30,9 +31,10 @@ class Wire {
   }
 
   async open(): Promise<void> {
+    // Reserved, so that no other test takes it while the wire is cut.
+    this.#port ||= await freePorts(1)
     this.#server = createServer((near) => this.#join(near)).listen(this.#port, '127.0.0.1')
     await once(this.#server, 'listening')
-    this.#port = (this.#server.address() as AddressInfo).port
   }
 
   async cut(): Promise<void> {

@@ -56,14 +56,11 @@ it('[CLI-21] doctor finds no fault in running servers, and names the remedy wher
 it('[CLI-21] doctor is not misled by another program on the port of a server', async () => {
   cluster.hold('eu')
   const url = `http://127.0.0.1:${cluster.port + 1}`
-  await eventually('eu is killed', () =>
-    fetch(url).then(
-      () => undefined,
-      () => true,
-    ),
-  )
   const other = createServer((_request, response) => response.end('<html>'))
-  await once(other.listen(cluster.port + 1, '127.0.0.1'), 'listening')
+  // A dying process resets its connections before it frees its port.
+  await eventually('the port of eu is free', () =>
+    once(other.listen(cluster.port + 1, '127.0.0.1'), 'listening'),
+  )
   const checked = await run(cluster.folder, 'doctor')
   const environment = { STORAGE: 'embedded', REGION: 'us', MAIN_SERVER_URL: url }
   const ofRegion = await runGamemesh(['doctor'], { folder: cluster.folder, environment }).finished

@@ -16,8 +16,9 @@ export async function freePorts(count: number, hosts: readonly string[] = ['127.
     const ports = Array.from({ length: count }, (_, index) => first + index)
     const releases = await Promise.all(ports.map(reserve))
     const addresses = ports.flatMap((port) => hosts.map((host) => ({ host, port })))
-    const free = await Promise.all(addresses.map(canListen))
-    if (releases.every(Boolean) && free.every(Boolean)) return first
+    // A port of another test is not probed: the probe would hold it just when that test starts its server.
+    const isReserved = releases.every(Boolean)
+    if (isReserved && (await Promise.all(addresses.map(canListen))).every(Boolean)) return first
     for (const release of releases) release?.()
   }
   throw new Error(`found no ${count} neighbouring ports that are free on ${hosts.join(', ')}`)

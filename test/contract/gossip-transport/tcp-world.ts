@@ -1,9 +1,8 @@
-import { once } from 'node:events'
-import { type AddressInfo, createServer } from 'node:net'
 import { fileURLToPath } from 'node:url'
 import { seededStream } from '../../../src/base/rng.ts'
 import { type TcpOptions, TcpTransport } from '../../../src/gossip/transport/tcp.ts'
 import type { MutualTlsFiles } from '../../../src/gossip/transport/tls.ts'
+import { freePorts } from '../../support/ports.ts'
 
 export const CLUSTER = 'test'
 
@@ -20,14 +19,9 @@ export function tcpTransport({ limits, ...options }: Partial<TcpOptions> = {}): 
   })
 }
 
-/** A port that was free a moment ago. */
+/** An address at which no test listens. */
 export async function unusedAddress(): Promise<string> {
-  const server = createServer().listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const { port } = server.address() as AddressInfo
-  server.close()
-  await once(server, 'close')
-  return `127.0.0.1:${port}`
+  return `127.0.0.1:${await freePorts(1)}`
 }
 
 const certificate = (name: string) => fileURLToPath(new URL(`certificates/${name}.pem`, import.meta.url))

@@ -1,18 +1,10 @@
 import { afterEach, describe, expect, it } from '@jest/globals'
-import { type AddressInfo, createServer } from 'node:net'
 import { fileURLToPath } from 'node:url'
 import { SupervisedServer, launchServer } from '../../../../src/cli/up/server-process.ts'
 import { NO_DEMO } from '../../../../src/server/supervisor-link.ts'
+import { freePorts } from '../../../support/ports.ts'
 
 const SCRIPT = fileURLToPath(new URL('../stand-in-server.js', import.meta.url))
-
-async function freePort(): Promise<number> {
-  const server = createServer()
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-  const { port } = server.address() as AddressInfo
-  await new Promise((resolve) => server.close(resolve))
-  return port
-}
 
 interface Started {
   readonly server: SupervisedServer
@@ -24,7 +16,7 @@ interface Started {
 const servers: SupervisedServer[] = []
 
 async function supervise(behaviour: string, stopTimeoutMs = 20_000): Promise<Started> {
-  const port = await freePort()
+  const port = await freePorts(1)
   const url = `http://127.0.0.1:${port}`
   const told: string[] = []
   const output: string[] = []
@@ -67,7 +59,7 @@ afterEach(async () => {
 
 describe('a server process', () => {
   it('[CLI-7] that has just died can be sent messages, which are lost', async () => {
-    const environment = { PORT: String(await freePort()), BEHAVIOUR: 'serves' }
+    const environment = { PORT: String(await freePorts(1)), BEHAVIOUR: 'serves' }
     const server = launchServer(SCRIPT, [], environment, () => {})
     server.kill()
     // Blocks this process, so that it has not noticed the end yet.
