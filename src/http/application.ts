@@ -165,15 +165,20 @@ export function createApplication(options: ApplicationOptions): Application {
     if (route.quiet) exchange.quiet = true
     // Decided again below: what arrives slowly must not take the place of others.
     if (route.usesStore && storeLimit.isFull(exchange.startedAtMs)) await waitOrRefuse(raw, exchange)
-    const caller = await callerOf(raw, route)
+    const identified = callerOf(raw, route)
+    const caller = identified instanceof Promise ? await identified : identified
     if (caller.kind === 'operator') {
       exchange.operator = caller.name
       if (route.method !== 'GET') exchange.quiet = false
     }
     const isForwarded = (!access || access.canForward(caller)) && hasForwardMark(raw.headers)
     const query = parseQuery(target.rawQuery)
-    const body = route.takes ? await readBody(raw, route.takes) : undefined
-    if (route.takes) exchange.startedAtMs = runtime.monotonicNowMs()
+    let body: unknown
+    if (route.takes) {
+      checkBodyHeaders(raw.headers)
+      body = parseBody(await raw.readBody(), raw, route.takes)
+      exchange.startedAtMs = runtime.monotonicNowMs()
+    }
     if (route.usesStore) {
       exchange.usesStore = storeLimit.tryEnter(exchange.startedAtMs)
       if (!exchange.usesStore) refuse(raw, exchange)
@@ -232,7 +237,8 @@ export function createApplication(options: ApplicationOptions): Application {
 
   function render(answered: HttpResponse, raw: RawRequest, exchange: Exchange): RawResponse {
     const { status, body: content, stream, accept } = answered
-    const headers: Record<string, string> = { [REQUEST_ID_HEADER]: exchange.requestId, ...commonHeaders }
+    const headers: Record<string, string> = { ...commonHeaders }
+    headers[REQUEST_ID_HEADER] = exchange.requestId
     if (raw.headers['origin'] !== undefined && exchange.template.startsWith(GAME_PATHS))
       Object.assign(headers, READABLE_BY_PAGES)
     let body: string | Uint8Array = ''
@@ -271,9 +277,7 @@ function giveUp(exchange: Exchange, deadline: Deadline): void {
   deadline.cancel('the client went away')
 }
 
-async function readBody(raw: RawRequest, kind: NonNullable<Route['takes']>): Promise<unknown> {
-  checkBodyHeaders(raw.headers)
-  const bytes = await raw.readBody()
+function parseBody(bytes: Uint8Array, raw: RawRequest, kind: NonNullable<Route['takes']>): unknown {
   if (kind === 'value') return readJsonValue(bytes, raw.headers)
   return readJsonObject(bytes, raw.headers, kind === 'exact object' ? parseExact : JSON.parse)
 }

@@ -1,18 +1,18 @@
 interface Connection {
   /** Bytes that the client has not read yet. */
   readonly writableLength: number
-  once(event: 'close', listener: () => void): unknown
+  on(event: 'close', listener: () => void): unknown
   destroy(): unknown
 }
 
 interface Request<C> {
   readonly socket: C
   readonly headers: Readonly<Record<string, unknown>>
-  once(event: 'end', listener: () => void): unknown
+  on(event: 'end', listener: () => void): unknown
 }
 
 interface Response {
-  once(event: 'close', listener: () => void): unknown
+  on(event: 'close', listener: () => void): unknown
 }
 
 /** A node of a doubly linked ring of connections. The head of the ring has no connection. */
@@ -65,7 +65,7 @@ export class ConnectionLimit<C extends Connection> {
     const place = new Place(connection)
     this.#places.set(connection, place)
     place.moveToEndOf(this.#idle)
-    connection.once('close', () => this.#forget(connection))
+    connection.on('close', () => this.#forget(connection))
     if (this.#places.size > this.#max) this.#closeOne(place)
   }
 
@@ -74,7 +74,7 @@ export class ConnectionLimit<C extends Connection> {
     const { socket, headers } = request
     const isWhole = headers['transfer-encoding'] === undefined && Number(headers['content-length'] ?? 0) === 0
     if (isWhole) this.#answer(socket, response)
-    else request.once('end', () => this.#answer(socket, response))
+    else request.on('end', () => this.#answer(socket, response))
   }
 
   /** The connection no longer counts: it is a WebSocket, which has a limit of its own. */
@@ -87,7 +87,7 @@ export class ConnectionLimit<C extends Connection> {
     if (!place) return
     if (!place.response) place.moveToEndOf(this.#answering)
     place.response = response
-    response.once('close', () => {
+    response.on('close', () => {
       // Of several pipelined requests the last response counts.
       if (place.response !== response) return
       place.response = undefined

@@ -274,49 +274,48 @@ function clientOf({ remoteAddress, remotePort }: Socket): string {
 
 /** The open connections, and which of them wait for an answer. */
 class OpenExchanges {
-  readonly #connections = new Set<Socket>()
-  readonly #waiting = new Map<Socket, ServerResponse>()
+  /**
+   * An entry stays as long as its connection. With a deletion for each request, V8 would replace the map's table again and
+   * again, and the old tables would keep all finished requests alive until the next full garbage collection.
+   */
+  readonly #responses = new Map<Socket, ServerResponse | undefined>()
   #stopping = false
 
   connected(socket: Socket): void {
-    this.#connections.add(socket)
+    this.#responses.set(socket, undefined)
     // Node takes its own listener off a connection that it hands over; without any, a reset would end the process.
     socket.on('error', () => {})
-    socket.once('close', () => {
-      this.#connections.delete(socket)
-      this.#waiting.delete(socket)
-    })
+    socket.on('close', () => this.#responses.delete(socket))
   }
 
   opened(socket: Socket, response: ServerResponse): void {
     if (this.#stopping) response.setHeader('connection', 'close')
-    this.#waiting.set(socket, response)
-    response.once('close', () => {
-      if (this.#waiting.get(socket) === response) this.#waiting.delete(socket)
+    this.#responses.set(socket, response)
+    response.on('close', () => {
+      if (this.#responses.get(socket) === response) this.#responses.set(socket, undefined)
     })
   }
 
   /** An answer is on its way: nothing may be written between its bytes. */
   isAnswering(socket: Socket): boolean {
-    return this.#waiting.get(socket)?.headersSent === true
+    return this.#responses.get(socket)?.headersSent === true
   }
 
   /** From now on each answer is its connection's last; connections that have never asked go at once. */
   stop(): void {
     this.#stopping = true
-    for (const socket of this.#connections) if (socket.bytesRead === 0) socket.destroy()
-    for (const response of this.#waiting.values()) {
-      if (!response.headersSent) response.setHeader('connection', 'close')
+    for (const [socket, response] of this.#responses) {
+      if (socket.bytesRead === 0) socket.destroy()
+      else if (response && !response.headersSent) response.setHeader('connection', 'close')
     }
   }
 
   /** Answers the requests under way with `shutting_down`, and cuts all connections. */
   cut(): void {
-    for (const [socket, response] of this.#waiting) {
-      if (response.headersSent) socket.destroy()
-      else refuse(socket, 'shutting_down')
+    for (const [socket, response] of this.#responses) {
+      if (response && !response.headersSent) refuse(socket, 'shutting_down')
+      else socket.destroy()
     }
-    for (const socket of this.#connections) if (!this.#waiting.has(socket)) socket.destroy()
   }
 }
 

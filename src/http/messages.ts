@@ -15,7 +15,7 @@ export interface RawRequest {
   /** Calls back when the client gives up before the answer. */
   onClientGone?(gone: () => void): void
   /** What the transport itself found wrong with the request. */
-  readonly fault?: Error
+  readonly fault?: Error | undefined
   /** Absent in the simulator. */
   readonly connection?: ClientConnection
   /** The client asks for a WebSocket on this connection. */

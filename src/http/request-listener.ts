@@ -36,22 +36,19 @@ export async function serveRequest(
 ): Promise<void> {
   if (response.headersSent) return void response.destroy()
   const body = new IncomingBody(request, response, budget)
+  const isForwarded = request.headers[FORWARDED_HEADER] !== undefined
   const raw: RawRequest = {
     method: request.method ?? '',
     target: targetOf(request),
     headers: headersOf(request),
-    readBody: async () => {
-      const bytes = await body.read()
-      if (request.headers[FORWARDED_HEADER] !== undefined) await endOfConnectionSeen()
-      return bytes
-    },
+    readBody: () => (isForwarded ? body.read().finally(endOfConnectionSeen) : body.read()),
     onClientGone: (gone) => onClientGone(request, response, gone),
     connection: request.socket,
     isUpgrade: isUpgrade(request),
-    ...(fault && { fault }),
+    fault,
   }
   const answer = await application.handle(raw)
-  await body.discardRest()
+  if (!body.isAllRead) await body.discardRest()
   if (answer.accept && request.socket.writable) {
     // Loaded with the first WebSocket: most processes never see one.
     const { acceptWebSocket } = await import('./live/web-sockets.ts')
@@ -85,10 +82,13 @@ function send(
     if (!isClosed) response.writeHead(answer.status, answer.headers)
     return answer.stream(response)
   }
+  const { status, headers, body } = answer
   // A 204 has no body and, by RFC 9110, no Content-Length.
-  const length = answer.status === 204 ? undefined : { 'content-length': Buffer.byteLength(answer.body) }
-  response.writeHead(answer.status, { ...answer.headers, ...length })
-  response.end(answer.body)
+  response.writeHead(
+    status,
+    status === 204 ? headers : { ...headers, 'content-length': String(Buffer.byteLength(body)) },
+  )
+  response.end(body)
 }
 
 /**
@@ -104,7 +104,7 @@ async function endOfConnectionSeen(): Promise<void> {
 function onClientGone(request: IncomingMessage, response: ServerResponse, gone: () => void): void {
   // Once the client has ended the connection, Node closes it, only later than this.
   if (response.closed || request.socket.readableEnded) return gone()
-  response.once('close', () => {
+  response.on('close', () => {
     if (!response.writableFinished) gone()
   })
 }
@@ -190,7 +190,7 @@ class IncomingBody {
   async discardRest(): Promise<void> {
     // What was announced as longer, or is not sent yet, is not waited for: the connection closes instead.
     const announced = Number(this.#request.headers['content-length'] ?? 0)
-    if (this.isAllRead || this.#clientWaits || announced > MAX_DISCARDED_BYTES) return
+    if (this.#clientWaits || announced > MAX_DISCARDED_BYTES) return
     await this.#consume(MAX_DISCARDED_BYTES, () => true)
   }
 
@@ -210,7 +210,7 @@ class IncomingBody {
         request.pause()
         finish()
       }
-      request.on('data', onData).once('end', finish).once('close', finish)
+      request.on('data', onData).on('end', finish).on('close', finish)
       request.resume()
     })
   }

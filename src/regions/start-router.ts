@@ -52,12 +52,12 @@ export class StartRouter {
    * A forwarded start is never forwarded again, because a region registered with main's own address would cause a loop. It
    * runs here if this server accepts sessions.
    */
-  async start(
-    request: PlacedStartRequest,
-    forwarded: boolean,
-    context: RequestContext,
-  ): Promise<StartAnswer> {
+  start(request: PlacedStartRequest, forwarded: boolean, context: RequestContext): Promise<StartAnswer> {
     if (!forwarded) return this.#place(request, context)
+    return this.#runForwarded(request, context)
+  }
+
+  async #runForwarded(request: PlacedStartRequest, context: RequestContext): Promise<StartAnswer> {
     const { local } = this.#parts
     if (local) return { kind: 'session', result: await local.start(request, context) }
     throw new NoRegionError('a forwarded start arrived, and this server accepts no sessions')
@@ -99,10 +99,18 @@ export class StartRouter {
     request: StartAttempt,
     context: RequestContext,
   ): Promise<ForwardResult> {
-    const { gateway, breakers, events } = this.#parts
-    const result = await this.#withinHalf(context, (attempt) =>
-      gateway.forwardStart(target, request, attempt),
-    )
+    const { gateway, breakers, events, runtime } = this.#parts
+    // An attempt gets at most half of the remaining time, which leaves time for another.
+    const half = runtime.deadline(context.deadline.remainingMs() / 2)
+    half.span = context.deadline.span
+    const forget = context.deadline.onEnd(() => half.cancel('the client went away'))
+    let result: ForwardResult
+    try {
+      result = await gateway.forwardStart(target, request, { ...context, deadline: half })
+    } finally {
+      forget()
+      half.dispose()
+    }
     const { region, instance } = target
     if (result.kind === 'answered') {
       breakers.succeeded(target)
@@ -124,22 +132,6 @@ export class StartRouter {
       detail: result.detail,
     })
     return result
-  }
-
-  /** An attempt gets at most half of the remaining time, which leaves time for another. */
-  async #withinHalf<T>(
-    context: RequestContext,
-    attempt: (context: RequestContext) => Promise<T>,
-  ): Promise<T> {
-    const half = this.#parts.runtime.deadline(context.deadline.remainingMs() / 2)
-    half.span = context.deadline.span
-    const forget = context.deadline.onEnd(() => half.cancel('the client went away'))
-    try {
-      return await attempt({ ...context, deadline: half })
-    } finally {
-      forget()
-      half.dispose()
-    }
   }
 }
 

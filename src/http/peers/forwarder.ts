@@ -81,25 +81,22 @@ export class Forwarder implements RegionGateway {
 
   /** Of all starts to this server. */
   #sharedHeaders({ region, isProven }: RegionInstance): Record<string, string> {
-    return {
-      // An address that anyone can register gets no proof.
-      ...(isProven && { authorization: `Bearer ${this.#proofs.prove('forward', region)}` }),
-      [FORWARDED_HEADER]: this.#ownRegion,
-    }
+    const headers: Record<string, string> = { [FORWARDED_HEADER]: this.#ownRegion }
+    // An address that anyone can register gets no proof.
+    if (isProven) headers['authorization'] = `Bearer ${this.#proofs.prove('forward', region)}`
+    return headers
   }
 }
 
 function headersOf(request: StartAttempt, { deadline, requestId, trace }: RequestContext) {
-  return {
-    [REQUEST_ID_HEADER]: requestId,
-    ...(request.idempotencyKey === undefined
-      ? { [SESSION_ID_HEADER]: request.sessionId }
-      : { [IDEMPOTENCY_KEY_HEADER]: request.idempotencyKey }),
-    ...(request.earlierAttempts > 0 && { [EARLIER_ATTEMPTS_HEADER]: String(request.earlierAttempts) }),
-    ...(deadline.span && { [TRACED_HEADER]: 'true' }),
-    ...(trace && { [TRACEPARENT_HEADER]: trace.traceparent }),
-    ...(trace?.tracestate !== undefined && { [TRACESTATE_HEADER]: trace.tracestate }),
-  }
+  const headers: Record<string, string> = { [REQUEST_ID_HEADER]: requestId }
+  if (request.idempotencyKey === undefined) headers[SESSION_ID_HEADER] = request.sessionId
+  else headers[IDEMPOTENCY_KEY_HEADER] = request.idempotencyKey
+  if (request.earlierAttempts > 0) headers[EARLIER_ATTEMPTS_HEADER] = String(request.earlierAttempts)
+  if (deadline.span) headers[TRACED_HEADER] = 'true'
+  if (trace) headers[TRACEPARENT_HEADER] = trace.traceparent
+  if (trace?.tracestate !== undefined) headers[TRACESTATE_HEADER] = trace.tracestate
+  return headers
 }
 
 const MAX_LOGGED_LENGTH = 300
@@ -165,7 +162,8 @@ function failure(
 }
 
 function hasType({ headers }: IncomingAnswer, type: string): boolean {
-  return headers['content-type']?.split(';')[0]?.trim().toLowerCase() === type
+  const given = headers['content-type']
+  return given === type || given?.split(';')[0]?.trim().toLowerCase() === type
 }
 
 const RETRY_AFTER = /^\d{1,6}$/

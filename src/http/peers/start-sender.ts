@@ -63,15 +63,15 @@ function sendAlone(
   return client.send({
     method: 'POST',
     url: `${baseUrl}/game/start`,
-    headers: { 'content-type': JSON_TYPE, ...shared, ...headers, ...timeLeft(deadline) },
+    headers: { 'content-type': JSON_TYPE, ...shared, ...headers, [DEADLINE_HEADER]: msLeft(deadline) },
     body,
     signal: deadline.signal,
     maxAnswerBytes: MAX_ANSWER_BYTES,
   })
 }
 
-function timeLeft(deadline: Deadline): Headers {
-  return { [DEADLINE_HEADER]: String(Math.ceil(deadline.remainingMs())) }
+function msLeft(deadline: Deadline): string {
+  return String(Math.ceil(deadline.remainingMs()))
 }
 
 /** The starts for one server. */
@@ -143,11 +143,12 @@ class Queue {
   async #send(starts: readonly PendingStart[], body: string): Promise<void> {
     this.#batches += 1
     const deadline = this.#runtime.deadline(Math.max(...starts.map((pending) => pending.remainingMs)))
-    const areAllSettled = () => starts.every(({ isSettled }) => isSettled)
-    for (const pending of starts)
-      pending.onGivenUp = () => {
-        if (areAllSettled()) deadline.cancel('nothing waits for the answers of the batch')
-      }
+    // V8 puts a function literal that is assigned to a property into the old generation, where it would keep the batch alive.
+    const cancelIfUnwanted = () => {
+      if (starts.every(({ isSettled }) => isSettled))
+        deadline.cancel('nothing waits for the answers of the batch')
+    }
+    for (const pending of starts) pending.onGivenUp = cancelIfUnwanted
     const answers = new BatchAnswers((index, answer) => starts[index]?.resolve(answer))
     try {
       const answer = await this.#client.send({
@@ -190,11 +191,11 @@ class Queue {
 /** A start of which the answer is awaited. The first event settles it: its answer, its deadline, or the end of its batch. */
 class PendingStart {
   readonly start: OutgoingStart
-  onGivenUp: () => void = () => {}
+  onGivenUp: (() => void) | undefined
   isSettled = false
   readonly #resolve: (answer: IncomingAnswer) => void
   readonly #reject: (reason: unknown) => void
-  #forget: () => void = () => {}
+  readonly #forget: (() => void) | undefined
 
   constructor(
     start: OutgoingStart,
@@ -206,7 +207,7 @@ class PendingStart {
     this.#reject = reject
     this.#forget = start.deadline.onEnd((reason) => {
       this.reject(reason)
-      this.onGivenUp()
+      this.onGivenUp?.()
     })
   }
 
@@ -216,7 +217,7 @@ class PendingStart {
 
   toText(): string {
     const { headers, body, deadline } = this.start
-    return `${JSON.stringify({ ...headers, ...timeLeft(deadline) })}\n${body}\n`
+    return `${JSON.stringify({ ...headers, [DEADLINE_HEADER]: msLeft(deadline) })}\n${body}\n`
   }
 
   resolve(answer: IncomingAnswer): void {
@@ -233,6 +234,6 @@ class PendingStart {
 
   #settle(): void {
     this.isSettled = true
-    this.#forget()
+    this.#forget?.()
   }
 }

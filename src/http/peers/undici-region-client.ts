@@ -56,11 +56,7 @@ export class UndiciRegionClient implements RegionClient {
     const pathAt = url.indexOf('/', url.indexOf('://') + '://'.length)
     const target = { origin: url.slice(0, pathAt), path: url.slice(pathAt) }
     return new Promise((resolve, reject) => {
-      const answer = new AnswerReader(request, resolve, reject)
-      const giveUp = () => answer.giveUp(signal.reason)
-      signal.addEventListener('abort', giveUp, { once: true })
-      answer.onEnd = () => signal.removeEventListener('abort', giveUp)
-      this.#agent.dispatch({ ...target, method, headers, body }, answer)
+      this.#agent.dispatch({ ...target, method, headers, body }, new AnswerReader(request, resolve, reject))
     })
   }
 
@@ -74,7 +70,7 @@ export class UndiciRegionClient implements RegionClient {
  * it would cost more than the answer.
  */
 class AnswerReader implements Dispatcher.DispatchHandler {
-  onEnd: () => void = () => {}
+  readonly #signal: AbortSignal
   readonly #maxBytes: number
   readonly #onText: ((text: string) => void) | undefined
   readonly #decoder = new StringDecoder('utf8')
@@ -82,13 +78,12 @@ class AnswerReader implements Dispatcher.DispatchHandler {
   readonly #reject: (reason: unknown) => void
   readonly #chunks: Buffer[] = []
   #controller: Dispatcher.DispatchController | undefined
-  #givenUp: unknown
   #length = 0
   #status = 0
   #headers: Record<string, string> = {}
 
   constructor(
-    { maxAnswerBytes, onText }: OutgoingRequest,
+    { maxAnswerBytes, onText, signal }: OutgoingRequest,
     resolve: (answer: IncomingAnswer) => void,
     reject: (reason: unknown) => void,
   ) {
@@ -96,11 +91,13 @@ class AnswerReader implements Dispatcher.DispatchHandler {
     this.#onText = onText
     this.#resolve = resolve
     this.#reject = reject
+    this.#signal = signal
+    signal.addEventListener('abort', this.#giveUp)
   }
 
   /** Closes the connection: what else came on it would be taken for the next request's answer. */
-  giveUp(reason: unknown): void {
-    this.#givenUp = reason
+  readonly #giveUp = (): void => {
+    const { reason } = this.#signal
     this.#controller?.abort(asError(reason))
     this.#reject(reason)
   }
@@ -108,7 +105,7 @@ class AnswerReader implements Dispatcher.DispatchHandler {
   onRequestStart(controller: Dispatcher.DispatchController): void {
     this.#controller = controller
     // The request waited for a connection longer than its caller did.
-    if (this.#givenUp !== undefined) controller.abort(asError(this.#givenUp))
+    if (this.#signal.aborted) controller.abort(asError(this.#signal.reason))
   }
 
   onResponseStart(_controller: Dispatcher.DispatchController, status: number, headers: AnswerHeaders): void {
@@ -125,13 +122,13 @@ class AnswerReader implements Dispatcher.DispatchHandler {
   }
 
   onResponseEnd(): void {
-    this.onEnd()
+    this.#signal.removeEventListener('abort', this.#giveUp)
     const body = Buffer.concat(this.#chunks).toString('utf8')
     this.#resolve({ status: this.#status, headers: this.#headers, body })
   }
 
   onResponseError(_controller: Dispatcher.DispatchController, error: Error): void {
-    this.onEnd()
+    this.#signal.removeEventListener('abort', this.#giveUp)
     this.#reject(error)
   }
 }

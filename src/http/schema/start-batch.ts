@@ -46,10 +46,10 @@ export function readStartBatch(bytes: Uint8Array): BatchedStart[] {
   return starts
 }
 
-const ascii = new TextDecoder('latin1')
+const utf8 = new TextDecoder()
 
 function readHeaders(line: Uint8Array): Record<string, string> {
-  const headers = parseLine(ascii.decode(line))
+  const headers = parseLine(utf8.decode(line))
   if (typeof headers !== 'object' || headers === null) throw malformed('a line of headers is no JSON object')
   for (const value of Object.values(headers))
     if (typeof value !== 'string') throw malformed('a header is no text')

@@ -1,4 +1,3 @@
-import type { Histogram, LabelValues } from 'prom-client'
 import { DeadlineExceededError, OperatingError } from '../../base/errors.ts'
 import type { Deadline, Runtime } from '../../base/runtime-port.ts'
 import type { PlayerStore } from '../../players/player-store.ts'
@@ -33,15 +32,13 @@ interface Observed {
 export function createMetrics(region: string): Metrics {
   const registry = createRegistry('gamemesh_', { server_region: region })
   const { counter, histogram, gauge, gauges } = registry
-  const requestTimes = observer(
-    histogram(
-      'http_request_duration_seconds',
-      'Time from the last byte of a request to its answer, by route; its _count is the number of requests.',
-      BUCKETS_SECONDS,
-      'route',
-      'method',
-      'status',
-    ),
+  const requestTimes = histogram(
+    'http_request_duration_seconds',
+    'Time from the last byte of a request to its answer, by route; its _count is the number of requests.',
+    BUCKETS_SECONDS,
+    'route',
+    'method',
+    'status',
   )
   const starts = counter(
     'session_starts_total',
@@ -71,18 +68,16 @@ export function createMetrics(region: string): Metrics {
     'to_region',
     'state',
   )
-  const storeTimes = observer(
-    histogram(
-      'store_duration_seconds',
-      'Time the session store took, by operation and outcome.',
-      BUCKETS_SECONDS,
-      'operation',
-      'outcome',
-    ),
+  const storeTimes = histogram(
+    'store_duration_seconds',
+    'Time the session store took, by operation and outcome.',
+    BUCKETS_SECONDS,
+    'operation',
+    'outcome',
   )
   return {
     requestFinished: (route, method, status, seconds) =>
-      requestTimes(`${route} ${method} ${status}`, { route, method, status }, seconds),
+      requestTimes.observe({ route, method, status }, seconds),
     sessionStarted: (outcome) => starts.inc({ outcome }),
     sessionExited: (outcome) => exits.inc({ outcome }),
     sessionReplaced: () => replaced.inc(),
@@ -90,8 +85,7 @@ export function createMetrics(region: string): Metrics {
     sessionExpired: () => expired.inc(),
     startForwarded: (toRegion, result) => forwards.inc({ to_region: toRegion, result }),
     breakerChanged: (toRegion, state) => breakers.inc({ to_region: toRegion, state }),
-    storeAnswered: (operation, outcome, seconds) =>
-      storeTimes(`${operation} ${outcome}`, { operation, outcome }, seconds),
+    storeAnswered: (operation, outcome, seconds) => storeTimes.observe({ operation, outcome }, seconds),
     observe({ activeSessions, liveFeeds, regionsAlive, breakersOpen }) {
       gauge('live_feeds', 'WebSockets by which clients of this server follow their session.', liveFeeds)
       gauge(
@@ -110,19 +104,6 @@ export function createMetrics(region: string): Metrics {
         gauge('regions_alive', 'Regions that have at least one server with recent heartbeats.', regionsAlive)
     },
     text: registry.text,
-  }
-}
-
-/** Caches the series of each `key`: prom-client would check and sort the labels at each observation. */
-function observer<Label extends string>(histogram: Histogram<Label>) {
-  const series = new Map<string, { observe(value: number): void }>()
-  return (key: string, labels: LabelValues<Label>, seconds: number): void => {
-    let found = series.get(key)
-    if (!found) {
-      found = histogram.labels(labels)
-      series.set(key, found)
-    }
-    found.observe(seconds)
   }
 }
 
