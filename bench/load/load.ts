@@ -52,6 +52,7 @@ export class Load {
   #sent = 0
   #open = 0
   #endsAtMs = Infinity
+  #lastAnswerAtMs = 0
   #finish: () => void = () => {}
 
   constructor(order: LoadOrder, next: NextSubject, started: (session: RunningSession) => void) {
@@ -68,7 +69,9 @@ export class Load {
     if (this.#order.seconds !== undefined) this.#endsAtMs = beganMs + this.#order.seconds * 1000
     for (const ask of clients) ask()
     await finished
-    const seconds = (performance.now() - beganMs) / 1000
+    // After the end no client asks. The time in which the server only holds back its last refusals does not count.
+    const endedMs = Math.max(this.#lastAnswerAtMs, Math.min(this.#endsAtMs, performance.now()))
+    const seconds = (endedMs - beganMs) / 1000
     const answered = this.#latencies.count
     const latencies = summariseLatencies(this.#latencies.all())
     return {
@@ -114,6 +117,7 @@ export class Load {
         if (this.#order.whenRefused !== undefined && answer.retryAfterSeconds !== undefined)
           return this.#refusedAfter(ms, answer.retryAfterSeconds, ask)
         this.#latencies.add(ms)
+        this.#lastAnswerAtMs = sentAtMs + ms
         this.#judge(answer)
         ask()
       },

@@ -46,6 +46,7 @@ export const access: Part = async (context) => {
         playerKey: PLAYER_KEY,
       }),
       contender('resume, open', [open.alone], { kind: 'resume', subjects: users }),
+      contender('resume, open, tokens ignored', [open.alone], { kind: 'player-resume', subjects: players }),
       contender('resume, protected, known tokens', [closed.alone], {
         kind: 'player-resume',
         subjects: players,
@@ -98,8 +99,18 @@ function newContender(
 }
 
 function report(series: readonly Series[], { rounds, seconds }: BenchContext) {
-  const [floor, start, protectedStart, resume, protectedResume, forwarded, protectedForwarded] = series
-  if (!floor || !start || !protectedStart || !resume || !protectedResume || !forwarded || !protectedForwarded)
+  const [floor, start, protectedStart, resume, ignored, protectedResume, forwarded, protectedForwarded] =
+    series
+  if (
+    !floor ||
+    !start ||
+    !protectedStart ||
+    !resume ||
+    !ignored ||
+    !protectedResume ||
+    !forwarded ||
+    !protectedForwarded
+  )
     throw new Error('a series is missing')
   const ratio = (what: string, measured: Series, base: Series, least: number) => ({
     what,
@@ -110,7 +121,8 @@ function report(series: readonly Series[], { rounds, seconds }: BenchContext) {
     title: 'Access',
     notes: [
       `The same starts with and without PLAYER_KEY (HS256), ${CONNECTIONS} connections, ${rounds} interleaved rounds of ${seconds} s. ` +
-        'A new token is one that no server has seen, as at the first start of a player. The ratio is to the open cluster.',
+        'A new token is one that no server has seen, as at the first start of a player. The ratio is to the open cluster. ' +
+        '"tokens ignored" shows what the longer request costs without any check.',
       ...disturbance([...series]),
     ],
     table: seriesTable([
@@ -118,6 +130,7 @@ function report(series: readonly Series[], { rounds, seconds }: BenchContext) {
       { series: start },
       { series: protectedStart, base: start },
       { series: resume },
+      { series: ignored, base: resume },
       { series: protectedResume, base: resume },
       { series: forwarded },
       { series: protectedForwarded, base: forwarded },
