@@ -6,10 +6,17 @@ import { ANONYMOUS, type Caller } from './access/callers.ts'
 import { type Authenticator, checkCaller, isForOperators } from './access/check-caller.ts'
 import { ALLOWED_TO_PAGES, hostFault, READABLE_BY_PAGES, type ServedHosts } from './access/web-pages.ts'
 import { hasForwardMark, requestId, timeToAnswerMs, traceContext } from './incoming-context.ts'
-import { LONGEST_RETRY_SECONDS, MAX_PLAYER_REQUESTS, PlayerLimit, StoreLimit } from './load-limits.ts'
+import {
+  LATEST_BEGIN_SHARE,
+  LONGEST_RETRY_SECONDS,
+  MAX_PLAYER_REQUESTS,
+  PlayerLimit,
+  StoreLimit,
+} from './load-limits.ts'
 import { headerText, type HttpResponse, type RawRequest, type RawResponse } from './messages.ts'
 import { problemCode, problemKind, problemResponse, RequestRefusedError } from './problems.ts'
 import { checkBodyHeaders, parseExact, readJsonObject, readJsonValue } from './read-body.ts'
+import type { RequestPacer } from './request-pacer.ts'
 import {
   allowedMethods,
   type Match,
@@ -39,6 +46,8 @@ export interface ApplicationOptions {
   readonly requestTimeoutMs: number
   readonly events?: RequestEvents
   readonly tracer?: RequestTracer
+  /** Spreads the requests that use the store over the turns of the event loop. */
+  readonly pacer?: RequestPacer | undefined
   /** Requests are logged at debug level unless they fail. */
   readonly logsQuietly?: boolean
   /** Identifies callers. Without it all routes are open. */
@@ -79,7 +88,7 @@ interface Exchange {
   /** When the request had arrived whole: the time that a client takes to send it does not count. */
   startedAtMs: number
   clientGone: boolean
-  /** How long the client had to wait for insisting. */
+  /** How long the request waited for its turn, or because its client insisted. */
   heldMs: number
   /** Because of overload. */
   isRefused: boolean
@@ -110,7 +119,7 @@ const OVERLOADED = Array.from(
 const MAX_TARGET_LENGTH = 4096
 
 export function createApplication(options: ApplicationOptions): Application {
-  const { runtime, requestTimeoutMs, events, tracer, access, hosts } = options
+  const { runtime, requestTimeoutMs, events, tracer, pacer, access, hosts } = options
   const {
     notFoundDetail = 'there is nothing at this path',
     toJson = JSON.stringify,
@@ -173,18 +182,24 @@ export function createApplication(options: ApplicationOptions): Application {
     }
     const isForwarded = (!access || access.canForward(caller)) && hasForwardMark(raw.headers)
     const query = parseQuery(target.rawQuery)
+    // The starts of a batch have no connection: main has paced them.
+    if (pacer && route.usesStore && raw.connection && !pacer.tryBegin()) {
+      if (pacer.isFull) refuse(raw, exchange)
+      await pacer.waitForTurn()
+      endWait(raw, exchange)
+    }
     let body: unknown
     if (route.takes) {
       checkBodyHeaders(raw.headers)
       body = parseBody(await raw.readBody(), raw, route.takes)
-      exchange.startedAtMs = runtime.monotonicNowMs()
+      exchange.startedAtMs = runtime.monotonicNowMs() - exchange.heldMs
     }
     if (route.usesStore) {
-      exchange.usesStore = storeLimit.tryEnter(exchange.startedAtMs)
+      exchange.usesStore = storeLimit.tryEnter(exchange.startedAtMs + exchange.heldMs)
       if (!exchange.usesStore) refuse(raw, exchange)
     }
     const deadline = runtime.deadline(
-      isForwarded ? timeToAnswerMs(raw.headers, requestTimeoutMs) : requestTimeoutMs - exchange.heldMs,
+      (isForwarded ? timeToAnswerMs(raw.headers, requestTimeoutMs) : requestTimeoutMs) - exchange.heldMs,
     )
     raw.onClientGone?.(() => giveUp(exchange, deadline))
     const trace = traceContext(raw.headers)
@@ -222,16 +237,27 @@ export function createApplication(options: ApplicationOptions): Application {
     const { connection } = raw
     // Main does not insist: its connections carry the requests of many players, and it asks the next region.
     if (!connection || hasForwardMark(raw.headers)) refuse(raw, exchange)
-    exchange.heldMs = storeLimit.penaltyMs(exchange.startedAtMs, connection)
-    if (exchange.heldMs > 0) await runtime.sleep(exchange.heldMs)
-    if (storeLimit.isFull(runtime.monotonicNowMs())) refuse(raw, exchange)
+    const penaltyMs = storeLimit.penaltyMs(exchange.startedAtMs, connection)
+    if (penaltyMs > 0) await runtime.sleep(penaltyMs)
+    endWait(raw, exchange)
+  }
+
+  /** Refuses a request that has waited, if the store has no room for it, or too little of its time is left. */
+  function endWait(raw: RawRequest, exchange: Exchange): void {
+    const nowMs = runtime.monotonicNowMs()
+    exchange.heldMs = nowMs - exchange.startedAtMs
+    exchange.clientGone = raw.connection?.destroyed === true
+    if (exchange.heldMs > requestTimeoutMs * LATEST_BEGIN_SHARE || storeLimit.isFull(nowMs))
+      refuse(raw, exchange)
   }
 
   function refuse({ connection }: RawRequest, exchange: Exchange): never {
     exchange.quiet = exchange.isRefused = true
     const seconds = storeLimit.refuse(runtime.monotonicNowMs(), connection)
     if (storeLimit.isFirstRefusal)
-      options.log.warn('more requests arrive than the session store can answer in time; the rest get 503')
+      options.log.warn(
+        'more requests arrive than this server and its store can answer in time; the rest get 503',
+      )
     throw OVERLOADED[seconds]
   }
 

@@ -51,6 +51,7 @@ export interface ListenOptions {
   readonly log: Logger
   readonly bounds?: Partial<ServerBounds>
   readonly tls?: TlsIdentity
+  readonly onConnection?: () => void
   /** Requests that may turn their connection into a WebSocket. An `Upgrade` of any other request is ignored. */
   readonly takesUpgrade?: (request: IncomingMessage) => boolean
 }
@@ -82,6 +83,7 @@ export async function listen(serve: RequestListener, options: ListenOptions): Pr
     if (tls) handshakes.finished(socket)
     exchanges.connected(socket)
     limit.connected(socket)
+    options.onConnection?.()
   })
   server.on('request', onRequest)
   // Without these two Node answers an Expect by itself: it asks for any body, and refuses without a problem document.

@@ -2,8 +2,10 @@
 const LEAST_LIMIT = 1_000
 /** The longest wait for the store, as a share of the request timeout. */
 const WAITING_SHARE = 1 / 4
-/** How long a client that insists waits at most: with the wait for the store it stays within the request timeout. */
-const PENALTY_SHARE = 1 / 2
+/** A request that has waited longer to begin is refused: the store may not answer it in the rest of its time. */
+export const LATEST_BEGIN_SHARE = 1 / 2
+/** How long a client that insists waits at most: its refusal still comes within the request timeout. */
+const PENALTY_SHARE = 4 / 5
 const PERIOD_MS = 1_000
 export const LONGEST_RETRY_SECONDS = 10
 

@@ -28,6 +28,7 @@ export interface RawRequest {
 export interface ClientConnection {
   readonly remoteAddress?: string | undefined
   readonly localAddress?: string | undefined
+  readonly destroyed?: boolean
   /** True on connections with TLS. */
   readonly encrypted?: boolean
   /** The client has shown a certificate that the server's authority has signed. */

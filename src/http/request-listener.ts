@@ -41,7 +41,7 @@ export async function serveRequest(
     method: request.method ?? '',
     target: targetOf(request),
     headers: headersOf(request),
-    readBody: () => (isForwarded ? body.read().finally(endOfConnectionSeen) : body.read()),
+    readBody: () => (isForwarded ? readForwarded(body) : body.read()),
     onClientGone: (gone) => onClientGone(request, response, gone),
     connection: request.socket,
     isUpgrade: isUpgrade(request),
@@ -96,9 +96,11 @@ function send(
  * would make a second session. The end of its connection then lies right behind the request: the first turn ends with the
  * events under way, the second comes after the next look at all connections.
  */
-async function endOfConnectionSeen(): Promise<void> {
+async function readForwarded(body: IncomingBody): Promise<Uint8Array> {
+  const bytes = await body.read()
   await setImmediate()
   await setImmediate()
+  return bytes
 }
 
 function onClientGone(request: IncomingMessage, response: ServerResponse, gone: () => void): void {

@@ -14,6 +14,7 @@ import { LiveFeeds, type LiveFeedsParts } from '../http/live/live-feeds.ts'
 import { News, readNews } from '../http/live/news.ts'
 import { gameRegionsOf } from '../http/routes/game-regions-route.ts'
 import type { PlacementPort, Readiness, RegionDirectory, StartPort } from '../http/routes/ports.ts'
+import type { RequestPacer } from '../http/request-pacer.ts'
 import type { Route } from '../http/router.ts'
 import { serverRoutes } from '../http/routes/server-routes.ts'
 import { MAX_BATCH_STARTS } from '../http/schema/start-batch.ts'
@@ -59,6 +60,8 @@ export interface ComposeParts {
   readonly metrics: Metrics
   /** Absent unless traces are sent somewhere. */
   readonly tracer?: RequestTracer
+  /** Absent in the simulator, which has no event loop. */
+  readonly pacer?: RequestPacer
   /** Pages for browsers. */
   readonly pages?: readonly Route[]
   /** Absent unless the server runs under `gamemesh up`. */
@@ -343,6 +346,7 @@ function composeServer(parts: ComposeParts, role: Role): ComposedServer & Descri
     access,
     answersOptions: true,
     events: metrics,
+    pacer: parts.pacer,
     ...(parts.tracer && { tracer: parts.tracer }),
   })
   return {

@@ -4,6 +4,7 @@ import { Lifecycle } from '../base/lifecycle.ts'
 import type { Logger } from '../base/logger-port.ts'
 import type { Environment } from './config/env.ts'
 import type { Secrets, ServerConfig } from './config/server-config.ts'
+import { RequestPacer } from '../http/request-pacer.ts'
 import { UndiciRegionClient } from '../http/peers/undici-region-client.ts'
 import { createLog } from './telemetry/log.ts'
 import { createMetrics, measuredPlayerStore, measuredSessionStore } from './telemetry/metrics.ts'
@@ -98,6 +99,7 @@ async function openServer(
   let server: HttpServer | undefined
   const httpPort = () => server?.port ?? config.port
   const demo = linkToSupervisor()
+  const pacer = new RequestPacer(runtime)
   const parts: ComposeParts = {
     ...access,
     config,
@@ -114,6 +116,7 @@ async function openServer(
       return openMeshNode({ addresses, httpPort: httpPort(), secret, events, log, around })
     },
     metrics,
+    pacer,
     pages: pageRoutes(),
     ...(demo && { demo }),
     ...(tracer && { tracer }),
@@ -127,6 +130,7 @@ async function openServer(
     port: config.port,
     log,
     bounds: { stalledMs: config.requestTimeoutMs + STALLED_CLIENT_MS },
+    onConnection: () => pacer.connected(),
     takesUpgrade: ({ method, url = '' }) => method === 'GET' && (LIVE_FEED.test(url) || url === CONSOLE_PATH),
   })
   lifecycle.opened('HTTP server', () => server?.close(config.shutdownTimeoutMs))

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import { createApplication } from '../../../src/http/application.ts'
-import { PlayerLimit, StoreLimit } from '../../../src/http/load-limits.ts'
+import { LATEST_BEGIN_SHARE, PlayerLimit, StoreLimit } from '../../../src/http/load-limits.ts'
 import type { Route } from '../../../src/http/router.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { type LogLine, recordingLog, send } from './fixture.ts'
@@ -47,7 +47,7 @@ function answersPerSecond({ limit, insists = false }: Crowd): { inTime: number; 
       else enter()
 
       function enter(): void {
-        if (limit && !limit.tryEnter(nowMs)) {
+        if (limit && (heldMs > TIMEOUT_MS * LATEST_BEGIN_SHARE || !limit.tryEnter(nowMs))) {
           isAwaited = false
           capacity -= STARTS_PER_REFUSAL
           const waitMs = limit.refuse(nowMs, connection) * 1000
@@ -172,6 +172,19 @@ describe('the limit of requests that use the store', () => {
       await advance(1_000)
       answerAll()
       expect((await late).status).toBe(200)
+    })
+
+    it('[HTTP-48] a client whose turn is far waits four seconds, and is refused although there is room by then', async () => {
+      const connection = {}
+      await Promise.all(Array.from({ length: 6_000 }, () => ask()))
+      await ask(connection)
+      const statuses: number[] = []
+      void ask(connection).then(({ status }) => statuses.push(status))
+      answerAll()
+      await advance(3_999)
+      expect(statuses).toEqual([])
+      await advance(1)
+      expect(statuses).toEqual([503])
     })
   })
 })
