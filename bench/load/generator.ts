@@ -62,7 +62,8 @@ function freshPlayers(playerKey: string): NextSubject {
     const userId = `bench-${generator}-${users++}`
     return `${userId} ${sign({ sub: userId })}`
   }
-  const ready = Array.from({ length: SIGNED_AHEAD }, draw)
+  // They start in ascending order, like the players without a token.
+  const ready = Array.from({ length: SIGNED_AHEAD }, draw).reverse()
   return () => ready.pop() ?? draw()
 }
 
