@@ -182,8 +182,8 @@ export function createApplication(options: ApplicationOptions): Application {
     }
     const isForwarded = (!access || access.canForward(caller)) && hasForwardMark(raw.headers)
     const query = parseQuery(target.rawQuery)
-    // The starts of a batch have no connection: main has paced them.
-    if (pacer && route.usesStore && raw.connection && !pacer.tryBegin()) {
+    // A forwarded start has waited for its turn at main.
+    if (pacer && route.usesStore && !isForwarded && !pacer.tryBegin()) {
       if (pacer.isFull) refuse(raw, exchange)
       await pacer.waitForTurn()
       endWait(raw, exchange)
@@ -199,7 +199,7 @@ export function createApplication(options: ApplicationOptions): Application {
       if (!exchange.usesStore) refuse(raw, exchange)
     }
     const deadline = runtime.deadline(
-      (isForwarded ? timeToAnswerMs(raw.headers, requestTimeoutMs) : requestTimeoutMs) - exchange.heldMs,
+      isForwarded ? timeToAnswerMs(raw.headers, requestTimeoutMs) : requestTimeoutMs - exchange.heldMs,
     )
     raw.onClientGone?.(() => giveUp(exchange, deadline))
     const trace = traceContext(raw.headers)
@@ -246,7 +246,9 @@ export function createApplication(options: ApplicationOptions): Application {
   function endWait(raw: RawRequest, exchange: Exchange): void {
     const nowMs = runtime.monotonicNowMs()
     exchange.heldMs = nowMs - exchange.startedAtMs
-    exchange.clientGone = raw.connection?.destroyed === true
+    exchange.clientGone = raw.connection?.writable === false
+    // A client that has left gets no turn to come back.
+    if (exchange.clientGone) throw OVERLOADED[1]
     if (exchange.heldMs > requestTimeoutMs * LATEST_BEGIN_SHARE || storeLimit.isFull(nowMs))
       refuse(raw, exchange)
   }

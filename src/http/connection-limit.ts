@@ -8,6 +8,8 @@ interface Connection {
 interface Request<C> {
   readonly socket: C
   readonly headers: Readonly<Record<string, unknown>>
+  /** All of it has arrived, read or not. */
+  readonly complete: boolean
   on(event: 'end', listener: () => void): unknown
 }
 
@@ -20,6 +22,8 @@ class Place<C> {
   readonly connection: C | undefined
   /** To the last complete request, until it is finished. */
   response: Response | undefined
+  /** The last request, until its body is read. */
+  unread: { readonly request: Request<C>; readonly response: Response } | undefined
   next: Place<C> = this
   #previous: Place<C> = this
 
@@ -73,8 +77,10 @@ export class ConnectionLimit<C extends Connection> {
   requested(request: Request<C>, response: Response): void {
     const { socket, headers } = request
     const isWhole = headers['transfer-encoding'] === undefined && Number(headers['content-length'] ?? 0) === 0
-    if (isWhole) this.#answer(socket, response)
-    else request.on('end', () => this.#answer(socket, response))
+    if (isWhole) return this.#answer(socket, response)
+    const place = this.#places.get(socket)
+    if (place) place.unread = { request, response }
+    request.on('end', () => this.#answer(socket, response))
   }
 
   /** The connection no longer counts: it is a WebSocket, which has a limit of its own. */
@@ -87,6 +93,7 @@ export class ConnectionLimit<C extends Connection> {
     if (!place) return
     if (!place.response) place.moveToEndOf(this.#answering)
     place.response = response
+    if (place.unread?.response === response) place.unread = undefined
     response.on('close', () => {
       // Of several pipelined requests the last response counts.
       if (place.response !== response) return
@@ -96,6 +103,9 @@ export class ConnectionLimit<C extends Connection> {
   }
 
   #closeOne(newest: Place<C>): void {
+    // A request that waits for its turn is complete, although its body is not read yet.
+    for (let { unread } = this.#idle.next; unread?.request.complete; { unread } = this.#idle.next)
+      this.#answer(unread.request.socket, unread.response)
     const answered = this.#answering.next.connection
     const isStuck = this.#idle.next === newest && answered !== undefined && answered.writableLength > 0
     const longest = isStuck ? answered : this.#idle.next.connection

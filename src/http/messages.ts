@@ -28,7 +28,8 @@ export interface RawRequest {
 export interface ClientConnection {
   readonly remoteAddress?: string | undefined
   readonly localAddress?: string | undefined
-  readonly destroyed?: boolean
+  /** False once either side has ended the connection. */
+  readonly writable?: boolean
   /** True on connections with TLS. */
   readonly encrypted?: boolean
   /** The client has shown a certificate that the server's authority has signed. */

@@ -6,7 +6,7 @@ const REQUESTS_PER_TURN = 16
 const SHARE_PER_TURN = 1 / 100
 /** After a new connection, because more may wait. More than one, so that the queue shrinks if each connection brings a request. */
 const REQUESTS_PER_ACCEPTING_TURN = 4
-/** One for each connection that a server takes. */
+/** As many as a server has connections. */
 export const MAX_WAITING_REQUESTS = 10_000
 
 /**

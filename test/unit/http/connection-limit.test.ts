@@ -21,7 +21,7 @@ function newLimit(max: number) {
   }
   /** A request whose body, if it has one, is whole with the event `end`. */
   const ask = (socket: FakeConnection, headers: Record<string, string> = {}) => {
-    const request = Object.assign(new EventEmitter(), { socket, headers })
+    const request = Object.assign(new EventEmitter(), { socket, headers, complete: false })
     const response = new EventEmitter()
     limit.requested(request, response)
     return { request, answered: () => response.emit('close') }
@@ -44,6 +44,20 @@ describe('the connection limit', () => {
     expect(openOf([silent, asked, sending, chunked])).toEqual([false, true, false, true])
     connect()
     expect(openOf([silent, asked, sending, chunked])).toEqual([false, false, false, true])
+  })
+
+  it('[HTTP-38] keeps a connection whose request has arrived whole and is not read yet', () => {
+    const { connect, ask } = newLimit(2)
+    const [waiting, silent] = [connect(), connect()]
+    const { request, answered } = ask(waiting, { 'content-length': '9' })
+    request.complete = true
+    connect()
+    expect(openOf([waiting, silent])).toEqual([true, false])
+    request.emit('end')
+    answered()
+    connect()
+    connect()
+    expect(waiting.isOpen).toBe(false)
   })
 
   it('[HTTP-38] keeps a connection with several requests until the last is answered', () => {

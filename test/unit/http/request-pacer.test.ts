@@ -2,6 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import { createApplication } from '../../../src/http/application.ts'
 import { MAX_WAITING_REQUESTS, RequestPacer } from '../../../src/http/request-pacer.ts'
 import type { Route } from '../../../src/http/router.ts'
+import { FORWARDED_HEADER } from '../../../src/http/schema/headers.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { JSON_HEADERS, type LogLine, recordingLog, send } from './fixture.ts'
 
@@ -70,10 +71,12 @@ describe('requests that arrive faster than the server begins them', () => {
     expect(begun).toHaveLength(16 + 4 + 30)
   })
 
-  it('[HTTP-49] do not delay a health probe', async () => {
+  it('[HTTP-49] do not delay a health probe or a forwarded start', async () => {
     const { application, ask } = busyServer(1)
     void ask(100)
     expect(await send(application, 'GET', '/health', { connection: {} })).toMatchObject({ status: 200 })
+    const forwarded = { connection: {}, headers: { [FORWARDED_HEADER]: 'main' } }
+    expect(await send(application, 'POST', '/store', forwarded)).toMatchObject({ status: 200 })
   })
 
   it('[HTTP-50] wait inside their deadline, and are refused after half of it', async () => {
@@ -85,14 +88,15 @@ describe('requests that arrive faster than the server begins them', () => {
     expect((await answers).at(-1)).toMatchObject({ status: 503, json: { code: 'overloaded' } })
   })
 
-  it('[HTTP-50] are logged with their wait, and with 499 if the client has left meanwhile', async () => {
-    const { advance, ask, lines } = busyServer(100)
-    const connection = { destroyed: false }
+  it('[HTTP-50] do not begin if the client has left meanwhile, and are logged with their wait', async () => {
+    const { advance, ask, begun, lines } = busyServer(100)
+    const connection = { writable: true }
     void ask(17, connection)
     await advance(50)
-    connection.destroyed = true
+    connection.writable = false
     await advance(50)
     expect(lines.at(-1)).toMatchObject({ status: 499, ms: 100 })
+    expect(begun).toHaveLength(16)
   })
 
   it('[HTTP-50] are refused at once when the queue is full', async () => {
