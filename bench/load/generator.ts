@@ -54,6 +54,8 @@ function endedSession(): string | undefined {
 }
 
 const SIGNED_AHEAD = 150_000
+/** The next player is the last. Those that one load leaves are for the next. */
+let signed: string[] = []
 
 /** New players with tokens that no server has seen. They are signed before the load begins, because signing takes time. */
 function freshPlayers(playerKey: string): NextSubject {
@@ -63,8 +65,8 @@ function freshPlayers(playerKey: string): NextSubject {
     return `${userId} ${sign({ sub: userId })}`
   }
   // They start in ascending order, like the players without a token.
-  const ready = Array.from({ length: SIGNED_AHEAD }, draw).reverse()
-  return () => ready.pop() ?? draw()
+  signed = [...Array.from({ length: SIGNED_AHEAD - signed.length }, draw).toReversed(), ...signed]
+  return () => signed.pop() ?? draw()
 }
 
 async function carryOut(order: GeneratorOrder): Promise<GeneratorAnswer> {
