@@ -17,6 +17,7 @@ import { mesh } from './parts/mesh.ts'
 import { memory } from './parts/memory.ts'
 import { cassandraOverload, overload } from './parts/overload.ts'
 import { tracing } from './parts/tracing.ts'
+import { inShortRounds } from './rounds.ts'
 import { buildPackage } from './servers/built-package.ts'
 import { markdown } from './report/markdown.ts'
 import { withMeasurements } from './report/performance-page.ts'
@@ -26,8 +27,8 @@ const PAGE = fileURLToPath(new URL('../docs/performance.md', import.meta.url))
 
 const PARTS: Readonly<Record<PartName, Part>> = {
   embedded,
-  access,
-  tracing,
+  access: inShortRounds(access),
+  tracing: inShortRounds(tracing),
   mesh,
   live,
   console: consolePage,

@@ -39,7 +39,7 @@ export const HELP = `npm run bench -- [options]
 
   --only <parts>     of ${PART_NAMES.join(', ')}; separated by commas (default: ${USUAL.join(',')})
   --rounds <n>       rounds in which the contenders are measured in turn (default: ${ROUNDS})
-  --seconds <n>      length of one load of one round (default: ${SECONDS})
+  --seconds <n>      length of one load of one round (default: ${SECONDS}); access and tracing split it into half seconds
   --sizes <list>     stored sessions at which growth is looked at (default: ${SIZES})
   --quick            a look within two minutes instead of a measurement
   --folder <path>    where the embedded store's data goes for the time (default: the system's temporary folder)

@@ -1,4 +1,5 @@
 import type { Measurement, Series } from './measurement.ts'
+import type { Part } from './part.ts'
 
 export interface Contender {
   readonly name: string
@@ -33,6 +34,21 @@ export async function interleaved(
     }
   }
   return measured
+}
+
+const SHORT_ROUND_SECONDS = 0.5
+
+/**
+ * The same time in many short rounds, for differences of a few percent. A machine's speed changes within seconds, and V8 may
+ * discard the optimised code of a server that is idle for longer.
+ */
+export function inShortRounds(part: Part): Part {
+  return (context) =>
+    part({
+      ...context,
+      rounds: (context.rounds * context.seconds) / SHORT_ROUND_SECONDS,
+      seconds: SHORT_ROUND_SECONDS,
+    })
 }
 
 async function undisturbed(contender: Contender, say: (line: string) => void): Promise<Measurement> {
