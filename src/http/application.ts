@@ -90,6 +90,7 @@ interface Exchange {
   clientGone: boolean
   /** How long the request waited for its turn, or because its client insisted. */
   heldMs: number
+  isPaced: boolean
   /** Because of overload. */
   isRefused: boolean
   /** Counted by the store's limit until it is answered. */
@@ -146,6 +147,7 @@ export function createApplication(options: ApplicationOptions): Application {
       startedAtMs: runtime.monotonicNowMs(),
       clientGone: false,
       heldMs: 0,
+      isPaced: false,
       isRefused: false,
       usesStore: false,
       span: undefined,
@@ -172,22 +174,27 @@ export function createApplication(options: ApplicationOptions): Application {
     exchange.template = match.template
     if (!route) return answerOtherMethod(raw.method, match, options.answersOptions === true)
     if (route.quiet) exchange.quiet = true
+    const nowMs = exchange.startedAtMs
+    if (route.usesStore && raw.connection)
+      exchange.startedAtMs = pacer?.pausedSinceMs(raw.connection) ?? nowMs
     // Decided again below: what arrives slowly must not take the place of others.
-    if (route.usesStore && storeLimit.isFull(exchange.startedAtMs)) await waitOrRefuse(raw, exchange)
-    const identified = callerOf(raw, route)
-    const caller = identified instanceof Promise ? await identified : identified
+    if (route.usesStore && storeLimit.isFull(nowMs)) await waitOrRefuse(raw, exchange)
+    // Other callers are identified in their turn: tokens that are checked together take less time.
+    const forwarder = hasForwardMark(raw.headers) ? await callerOf(raw, route) : undefined
+    const isForwarded = forwarder !== undefined && (!access || access.canForward(forwarder))
+    // A forwarded start has waited for its turn at main.
+    if (pacer && route.usesStore && !isForwarded) {
+      if (!pacer.hasRoom(raw.isPipelined === true)) refuse(raw, exchange)
+      await pacer.waitForTurn()
+      exchange.isPaced = true
+      endWait(raw, exchange)
+    }
+    const caller = forwarder ?? (await callerOf(raw, route))
     if (caller.kind === 'operator') {
       exchange.operator = caller.name
       if (route.method !== 'GET') exchange.quiet = false
     }
-    const isForwarded = (!access || access.canForward(caller)) && hasForwardMark(raw.headers)
     const query = parseQuery(target.rawQuery)
-    // A forwarded start has waited for its turn at main.
-    if (pacer && route.usesStore && !isForwarded && !pacer.tryBegin()) {
-      if (pacer.isFull) refuse(raw, exchange)
-      await pacer.waitForTurn()
-      endWait(raw, exchange)
-    }
     let body: unknown
     if (route.takes) {
       checkBodyHeaders(raw.headers)
@@ -237,7 +244,7 @@ export function createApplication(options: ApplicationOptions): Application {
     const { connection } = raw
     // Main does not insist: its connections carry the requests of many players, and it asks the next region.
     if (!connection || hasForwardMark(raw.headers)) refuse(raw, exchange)
-    const penaltyMs = storeLimit.penaltyMs(exchange.startedAtMs, connection)
+    const penaltyMs = storeLimit.penaltyMs(runtime.monotonicNowMs(), connection)
     if (penaltyMs > 0) await runtime.sleep(penaltyMs)
     endWait(raw, exchange)
   }
@@ -282,6 +289,7 @@ export function createApplication(options: ApplicationOptions): Application {
     const ms = runtime.monotonicNowMs() - exchange.startedAtMs
     const status = exchange.clientGone ? CLIENT_GONE_STATUS : sentStatus
     if (exchange.usesStore) storeLimit.leave(sentStatus < 500)
+    if (exchange.isPaced && raw.connection && !raw.isUpgrade) pacer?.answered(raw.connection)
     const method = COMMON_METHODS.has(raw.method) ? raw.method : 'other'
     events?.requestFinished(exchange.template, method, status, ms / 1000)
     exchange.span?.end({ 'http.response.status_code': status }, status >= 500)

@@ -20,6 +20,8 @@ export interface RawRequest {
   readonly connection?: ClientConnection
   /** The client asks for a WebSocket on this connection. */
   readonly isUpgrade?: boolean
+  /** An earlier request of the same connection is not answered yet. */
+  readonly isPipelined?: boolean
   /** Known for a request of a batch: its sender is identified once for all. */
   readonly caller?: Caller | undefined
 }
@@ -34,6 +36,10 @@ export interface ClientConnection {
   readonly encrypted?: boolean
   /** The client has shown a certificate that the server's authority has signed. */
   readonly authorized?: boolean
+  /** Stops reading from the client until `resume`. */
+  pause?(): unknown
+  resume?(): unknown
+  isPaused?(): boolean
 }
 
 /** What a transport sends back. */

@@ -45,6 +45,8 @@ export async function serveRequest(
     onClientGone: (gone) => onClientGone(request, response, gone),
     connection: request.socket,
     isUpgrade: isUpgrade(request),
+    // Node gives a response its socket after the earlier responses are sent.
+    isPipelined: response.socket === null,
     fault,
   }
   const answer = await application.handle(raw)

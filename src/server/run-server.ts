@@ -99,7 +99,7 @@ async function openServer(
   let server: HttpServer | undefined
   const httpPort = () => server?.port ?? config.port
   const demo = linkToSupervisor()
-  const pacer = new RequestPacer(runtime)
+  const pacer = new RequestPacer(runtime, config.requestTimeoutMs)
   const parts: ComposeParts = {
     ...access,
     config,
@@ -134,6 +134,7 @@ async function openServer(
     takesUpgrade: ({ method, url = '' }) => method === 'GET' && (LIVE_FEED.test(url) || url === CONSOLE_PATH),
   })
   lifecycle.opened('HTTP server', () => server?.close(config.shutdownTimeoutMs))
+  lifecycle.opened('paused connections', () => pacer.stopPausing())
   composed.start()
   lifecycle.opened('heartbeat, mesh and counting', () => composed.stop())
   log.info('serving', { host: config.host, port: server.port, storage: config.storage.kind })

@@ -1,6 +1,13 @@
+import { PassThrough } from 'node:stream'
 import { describe, expect, it } from '@jest/globals'
+import type { Authenticator } from '../../../src/http/access/check-caller.ts'
 import { createApplication } from '../../../src/http/application.ts'
-import { MAX_WAITING_REQUESTS, RequestPacer } from '../../../src/http/request-pacer.ts'
+import {
+  LONG_QUEUE,
+  MAX_AHEAD_OF_PIPELINED,
+  MAX_WAITING_REQUESTS,
+  RequestPacer,
+} from '../../../src/http/request-pacer.ts'
 import type { Route } from '../../../src/http/router.ts'
 import { FORWARDED_HEADER } from '../../../src/http/schema/headers.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
@@ -9,9 +16,9 @@ import { JSON_HEADERS, type LogLine, recordingLog, send } from './fixture.ts'
 const TIMEOUT_MS = 5_000
 
 /** A server on which each turn of the event loop takes `turnMs`. */
-function busyServer(turnMs: number) {
+function busyServer(turnMs: number, access?: Authenticator) {
   const { runtime, advance } = manualRuntime()
-  const pacer = new RequestPacer({ ...runtime, sleep: () => runtime.sleep(turnMs) })
+  const pacer = new RequestPacer({ ...runtime, sleep: () => runtime.sleep(turnMs) }, TIMEOUT_MS)
   const begun: { body: unknown; remainingMs: number }[] = []
   const lines: LogLine[] = []
   const routes: Route[] = [
@@ -20,7 +27,7 @@ function busyServer(turnMs: number) {
       method: 'POST',
       path: '/store',
       takes: 'value',
-      callers: 'everyone',
+      callers: ['player'],
       usesStore: true,
       handle({ body, context }) {
         begun.push({ body, remainingMs: context.deadline.remainingMs() })
@@ -29,12 +36,23 @@ function busyServer(turnMs: number) {
     },
   ]
   const log = recordingLog(lines)
-  const application = createApplication({ routes, runtime, log, pacer, requestTimeoutMs: TIMEOUT_MS })
+  const application = createApplication({
+    routes,
+    runtime,
+    log,
+    pacer,
+    requestTimeoutMs: TIMEOUT_MS,
+    ...(access && { access }),
+  })
   let sent = 0
-  const ask = (count: number, connection = {}) =>
+  const ask = (count: number, connection?: object) =>
     Promise.all(
       Array.from({ length: count }, () =>
-        send(application, 'POST', '/store', { connection, headers: JSON_HEADERS, body: String(sent++) }),
+        send(application, 'POST', '/store', {
+          ...(connection && { connection }),
+          headers: JSON_HEADERS,
+          body: String(sent++),
+        }),
       ),
     )
   return { application, pacer, advance, ask, begun, lines }
@@ -44,7 +62,7 @@ describe('requests that arrive faster than the server begins them', () => {
   it('[HTTP-49] begin 16 in each turn, in the order of their arrival', async () => {
     const { advance, ask, begun } = busyServer(1)
     void ask(40)
-    await advance(0)
+    await advance(1)
     expect(begun).toHaveLength(16)
     await advance(1)
     void ask(1)
@@ -58,17 +76,19 @@ describe('requests that arrive faster than the server begins them', () => {
     const { advance, ask } = busyServer(1)
     void ask(32)
     await advance(2)
-    expect(await ask(16)).toHaveLength(16)
+    const later = ask(16)
+    await advance(1)
+    expect(await later).toHaveLength(16)
   })
 
   it('[HTTP-49] begin a hundredth of a long queue, but only four after a new connection', async () => {
     const { pacer, advance, ask, begun } = busyServer(1)
-    void ask(16 + 4 + 3_000)
+    void ask(4 + 3_000)
     pacer.connected()
     await advance(1)
-    expect(begun).toHaveLength(16 + 4)
+    expect(begun).toHaveLength(4)
     await advance(1)
-    expect(begun).toHaveLength(16 + 4 + 30)
+    expect(begun).toHaveLength(4 + 30)
   })
 
   it('[HTTP-49] do not delay a health probe or a forwarded start', async () => {
@@ -81,9 +101,9 @@ describe('requests that arrive faster than the server begins them', () => {
 
   it('[HTTP-50] wait inside their deadline, and are refused after half of it', async () => {
     const { advance, ask, begun } = busyServer(2_000)
-    const answers = ask(33)
+    const answers = ask(17)
     await advance(4_000)
-    expect(begun).toHaveLength(32)
+    expect(begun).toHaveLength(16)
     expect(begun.at(-1)?.remainingMs).toBe(3_000)
     expect((await answers).at(-1)).toMatchObject({ status: 503, json: { code: 'overloaded' } })
   })
@@ -91,17 +111,83 @@ describe('requests that arrive faster than the server begins them', () => {
   it('[HTTP-50] do not begin if the client has left meanwhile, and are logged with their wait', async () => {
     const { advance, ask, begun, lines } = busyServer(100)
     const connection = { writable: true }
-    void ask(17, connection)
+    void ask(1, connection)
     await advance(50)
     connection.writable = false
     await advance(50)
     expect(lines.at(-1)).toMatchObject({ status: 499, ms: 100 })
-    expect(begun).toHaveLength(16)
+    expect(begun).toEqual([])
   })
 
   it('[HTTP-50] are refused at once when the queue is full', async () => {
     const { ask } = busyServer(1)
-    void ask(16 + MAX_WAITING_REQUESTS)
+    void ask(MAX_WAITING_REQUESTS)
     expect(await ask(1)).toMatchObject([{ status: 503, json: { code: 'overloaded' } }])
+  })
+
+  it('[HTTP-50] cannot fill the queue by pipelining', async () => {
+    const { application, advance, ask } = busyServer(1)
+    void ask(MAX_AHEAD_OF_PIPELINED)
+    expect(await send(application, 'POST', '/store', { isPipelined: true })).toMatchObject({ status: 503 })
+    const other = ask(1)
+    await advance(100)
+    expect(await other).toMatchObject([{ status: 200 }])
+  })
+
+  it('[HTTP-49] wait also if a player marks them as forwarded', async () => {
+    const { application, advance, begun } = busyServer(1, {
+      isProtected: true,
+      identify: () => ({ kind: 'player', userId: 'alice', untilMs: Infinity }),
+      canForward: () => false,
+    })
+    void send(application, 'POST', '/store', { headers: { [FORWARDED_HEADER]: 'main' } })
+    await advance(0)
+    expect(begun).toHaveLength(0)
+    await advance(1)
+    expect(begun).toHaveLength(1)
+  })
+})
+
+/** A connection whose request was answered in the first turn, after which `waiting` others are left. */
+async function answeredBefore(waiting: number) {
+  const server = busyServer(50)
+  const connection = new PassThrough()
+  void server.ask(1, connection)
+  void server.ask(15 + waiting)
+  await server.advance(50)
+  return { ...server, connection }
+}
+
+describe('a connection whose request is answered', () => {
+  it('[HTTP-51] is read on while the queue is short', async () => {
+    const { connection } = await answeredBefore(LONG_QUEUE - 1)
+    expect(connection.isPaused()).toBe(false)
+  })
+
+  it('[HTTP-51] is paused until a long queue has begun, inside the deadline of its next request', async () => {
+    const { connection, advance, ask, begun } = await answeredBefore(LONG_QUEUE)
+    await advance(750)
+    expect(connection.isPaused()).toBe(true)
+    await advance(50)
+    expect(connection.isPaused()).toBe(false)
+    void ask(1, connection)
+    await advance(50)
+    expect(begun.at(-1)?.remainingMs).toBe(TIMEOUT_MS - 850)
+  })
+
+  it('[HTTP-51] loses no time of a request that arrives after the pause', async () => {
+    const { connection, advance, ask, begun } = await answeredBefore(LONG_QUEUE)
+    await advance(1_000)
+    void ask(1, connection)
+    await advance(50)
+    expect(begun.at(-1)?.remainingMs).toBe(TIMEOUT_MS - 50)
+  })
+
+  it('[HTTP-51] is resumed after a quarter of the request timeout, however long the queue is', async () => {
+    const { connection, advance } = await answeredBefore(1_000)
+    await advance(TIMEOUT_MS / 4 - 50)
+    expect(connection.isPaused()).toBe(true)
+    await advance(50)
+    expect(connection.isPaused()).toBe(false)
   })
 })

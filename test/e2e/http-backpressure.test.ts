@@ -1,0 +1,57 @@
+import { expect, it } from '@jest/globals'
+import { createApplication } from '../../src/http/application.ts'
+import { listen } from '../../src/http/listen.ts'
+import type { ClientConnection } from '../../src/http/messages.ts'
+import { BodyBudget, createRequestListener } from '../../src/http/request-listener.ts'
+import { LONG_QUEUE, RequestPacer } from '../../src/http/request-pacer.ts'
+import type { Route } from '../../src/http/router.ts'
+import { systemRuntime } from '../../src/server/system-runtime.ts'
+import { recordingLog } from '../unit/http/fixture.ts'
+import { Wire } from './http-wire.ts'
+
+const REQUEST =
+  'POST /store HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: 2\r\n\r\n{}'
+/** No pause ends by its time while the test runs. */
+const TIMEOUT_MS = 600_000
+
+it('[HTTP-52] a server that stops answers the request that waits unread on a paused connection', async () => {
+  const runtime = systemRuntime()
+  const log = recordingLog([])
+  const pacer = new RequestPacer(runtime, TIMEOUT_MS)
+  let connection: ClientConnection | undefined
+  const route: Route = {
+    method: 'POST',
+    path: '/store',
+    takes: 'object',
+    callers: 'everyone',
+    usesStore: true,
+    handle({ raw }) {
+      connection = raw.connection
+      return { status: 200, body: {} }
+    },
+  }
+  const application = createApplication({
+    routes: [route],
+    runtime,
+    log,
+    pacer,
+    requestTimeoutMs: TIMEOUT_MS,
+  })
+  const listener = createRequestListener(application, new BodyBudget(1024))
+  const server = await listen(listener, { host: '127.0.0.1', port: 0, log })
+  const wire = new Wire(server.port)
+  const others = Array.from({ length: 2 * LONG_QUEUE }, async () => {
+    while (!wire.socket.destroyed) await pacer.waitForTurn()
+  })
+  try {
+    await wire.write(REQUEST).answers()
+    await new Promise((resolve) => wire.socket.write(REQUEST, resolve))
+    expect(connection?.isPaused?.()).toBe(true)
+    await pacer.stopPausing()
+    await server.close(TIMEOUT_MS)
+    expect(await wire.answers(2)).toMatchObject([{ status: 200 }, { status: 200 }])
+  } finally {
+    wire.socket.destroy()
+    await Promise.all([server.close(0), ...others])
+  }
+})
