@@ -179,7 +179,7 @@ export function createApplication(options: ApplicationOptions): Application {
       exchange.startedAtMs = pacer?.pausedSinceMs(raw.connection) ?? nowMs
     // Decided again below: what arrives slowly must not take the place of others.
     if (route.usesStore && storeLimit.isFull(nowMs)) await waitOrRefuse(raw, exchange)
-    // Other callers are identified in their turn: tokens that are checked together take less time.
+    // Callers without the forward mark are identified in their turn: tokens checked together take less time.
     const forwarder = hasForwardMark(raw.headers) ? await callerOf(raw, route) : undefined
     const isForwarded = forwarder !== undefined && (!access || access.canForward(forwarder))
     // A forwarded start has waited for its turn at main.
