@@ -33,6 +33,12 @@ export interface RunningSession {
   readonly userId: string
 }
 
+interface Client {
+  readonly connection: HttpConnection
+  /** Sends the next request, if the load has one. */
+  readonly ask: () => void
+}
+
 /** The queue of a listening socket is short. */
 const OPENED_AT_ONCE = 256
 
@@ -45,12 +51,12 @@ export class Load {
   readonly #next: NextSubject
   readonly #started: (session: RunningSession) => void
   readonly #latencies = new Samples()
+  readonly #busy = new Set<HttpConnection>()
   #errors = 0
   #refused = 0
   #slowestRefusalMs = 0
   #firstError: string | undefined
   #sent = 0
-  #open = 0
   #endsAtMs = Infinity
   #lastAnswerAtMs = 0
   #finish: () => void = () => {}
@@ -67,10 +73,12 @@ export class Load {
     const clients = await this.#openConnections()
     const beganMs = performance.now()
     if (this.#order.seconds !== undefined) this.#endsAtMs = beganMs + this.#order.seconds * 1000
-    for (const ask of clients) ask()
+    for (const { ask } of clients) ask()
     await finished
     // After the end no client asks. The time in which the server only holds back its last refusals does not count.
     const endedMs = Math.max(this.#lastAnswerAtMs, Math.min(this.#endsAtMs, performance.now()))
+    // Closing thousands of connections earlier would take processor time from the last requests.
+    for (const { connection } of clients) connection.close()
     const seconds = (endedMs - beganMs) / 1000
     const answered = this.#latencies.count
     const latencies = summariseLatencies(this.#latencies.all())
@@ -86,27 +94,22 @@ export class Load {
     }
   }
 
-  /** Gives for each connection what begins its first request. */
-  async #openConnections(): Promise<Array<() => void>> {
-    const clients: Array<() => void> = []
+  async #openConnections(): Promise<Client[]> {
+    const clients: Client[] = []
     while (clients.length < this.#order.connections) {
       const count = Math.min(OPENED_AT_ONCE, this.#order.connections - clients.length)
       const opening = Array.from({ length: count }, () => this.#openConnection())
-      clients.push(...opening.map(({ ask }) => ask))
+      clients.push(...opening)
       await Promise.all(opening.map(({ connection }) => connection.opened()))
     }
     return clients
   }
 
-  #openConnection(): { readonly connection: HttpConnection; readonly ask: () => void } {
-    this.#open += 1
+  #openConnection(): Client {
     let sentAtMs = 0
     const ask = () => {
       const subject = this.#nextSubject()
-      if (subject === undefined) {
-        connection.close()
-        return this.#closed()
-      }
+      if (subject === undefined) return this.#ended(connection)
       sentAtMs = performance.now()
       connection.send(this.#kind.text(subject))
     }
@@ -123,9 +126,10 @@ export class Load {
       },
       (error) => {
         this.#failed(error.message)
-        this.#closed()
+        this.#ended(connection)
       },
     )
+    this.#busy.add(connection)
     return { connection, ask }
   }
 
@@ -156,8 +160,8 @@ export class Load {
     this.#firstError ??= why
   }
 
-  #closed(): void {
-    this.#open -= 1
-    if (this.#open === 0) this.#finish()
+  #ended(connection: HttpConnection): void {
+    this.#busy.delete(connection)
+    if (this.#busy.size === 0) this.#finish()
   }
 }

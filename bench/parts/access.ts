@@ -1,13 +1,12 @@
-import { mkdirSync } from 'node:fs'
-import { join } from 'node:path'
 import { createSigner } from 'fast-jwt'
 import type { GeneratorOrder } from '../load/generator.ts'
 import { RemoteGenerator } from '../load/remote-generator.ts'
 import { errorsOf, measure, type Series, throughputRatio } from '../measurement.ts'
 import type { BenchContext, Part } from '../part.ts'
 import { type Contender, interleaved } from '../rounds.ts'
-import { startFloor, startMain, startRegional } from '../servers/gamemesh-servers.ts'
+import { startFloor, startMain, startRegional, storageIn } from '../servers/gamemesh-servers.ts'
 import type { ServerProcess } from '../servers/server-process.ts'
+import { startTraceCollector } from '../servers/trace-collector.ts'
 import { disturbance, seriesTable } from './series-table.ts'
 
 const CONNECTIONS = 64
@@ -24,6 +23,8 @@ export const access: Part = async (context) => {
   const floor = await startFloor(context.folder)
   const open = await startServers('open', {}, context)
   const closed = await startServers('protected', { PLAYER_KEY }, context)
+  const collector = await startTraceCollector()
+  const traced = await startAlone('everything', { PLAYER_KEY, ...collector.environment }, context)
   const generators: RemoteGenerator[] = []
   const contender = (
     name: string,
@@ -56,28 +57,31 @@ export const access: Part = async (context) => {
         kind: 'player-start',
         playerKey: PLAYER_KEY,
       }),
+      contender('start, protected, new tokens, 1 % traced', [traced], {
+        kind: 'player-start',
+        playerKey: PLAYER_KEY,
+      }),
     ]
     context.say('warming up')
     for (const each of contenders) await each.warmUp()
     return report(await interleaved(contenders, context.rounds, context.say), context)
   } finally {
     for (const generator of generators) generator.close()
-    const servers = [floor, ...Object.values(closed), ...Object.values(open)]
+    const servers = [floor, traced, ...Object.values(closed), ...Object.values(open)]
     await Promise.all(servers.map((server) => server.stop()))
+    collector.stop()
   }
 }
 
-async function startServers(
-  name: string,
-  environment: Record<string, string>,
-  { folder, script }: BenchContext,
-) {
-  const storage = (dataDir: string) => {
-    mkdirSync(join(folder, dataDir))
-    return { STORAGE: 'embedded', DATA_DIR: join(folder, dataDir), ...environment }
-  }
-  const shared = storage(`${name}-shared`)
-  const alone = await startRegional({ name: `${name}-alone`, folder, script }, storage(`${name}-alone`))
+function startAlone(name: string, environment: Record<string, string>, { folder, script }: BenchContext) {
+  const launch = { name: `${name}-alone`, folder, script }
+  return startRegional(launch, { ...storageIn(folder, launch.name), ...environment })
+}
+
+async function startServers(name: string, environment: Record<string, string>, context: BenchContext) {
+  const { folder, script } = context
+  const shared = { ...storageIn(folder, `${name}-shared`), ...environment }
+  const alone = await startAlone(name, environment, context)
   const main = await startMain({ name: `${name}-main`, folder, script }, shared)
   const region = await startRegional({ name: `${name}-region`, folder, script }, shared, main)
   return { alone, main, region }
@@ -99,8 +103,17 @@ function newContender(
 }
 
 function report(series: readonly Series[], { rounds, seconds }: BenchContext) {
-  const [floor, start, protectedStart, resume, ignored, protectedResume, forwarded, protectedForwarded] =
-    series
+  const [
+    floor,
+    start,
+    protectedStart,
+    resume,
+    ignored,
+    protectedResume,
+    forwarded,
+    protectedForwarded,
+    everything,
+  ] = series
   if (
     !floor ||
     !start ||
@@ -109,7 +122,8 @@ function report(series: readonly Series[], { rounds, seconds }: BenchContext) {
     !ignored ||
     !protectedResume ||
     !forwarded ||
-    !protectedForwarded
+    !protectedForwarded ||
+    !everything
   )
     throw new Error('a series is missing')
   const ratio = (what: string, measured: Series, base: Series, least: number) => ({
@@ -134,6 +148,7 @@ function report(series: readonly Series[], { rounds, seconds }: BenchContext) {
       { series: protectedResume, base: resume },
       { series: forwarded },
       { series: protectedForwarded, base: forwarded },
+      { series: everything, base: start },
     ]),
     figures: [
       ratio('start with a new token, of an open one', protectedStart, start, LEAST_NEW_TOKEN),
@@ -144,7 +159,7 @@ function report(series: readonly Series[], { rounds, seconds }: BenchContext) {
         forwarded,
         LEAST_FORWARDED,
       ),
-      ratio('start with a new token, of the floor', protectedStart, floor, LEAST_OF_FLOOR),
+      ratio('start with a new token and tracing, of the floor', everything, floor, LEAST_OF_FLOOR),
       { what: 'errors in these loads', measured: errorsOf([...series]), asked: { most: 0 } },
     ],
     raw: { series: [...series] },

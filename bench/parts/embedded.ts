@@ -1,12 +1,10 @@
-import { mkdirSync } from 'node:fs'
-import { join } from 'node:path'
 import { RemoteGenerator } from '../load/remote-generator.ts'
 import type { LoadKind } from '../load/requests.ts'
 import { errorsOf, measure, medianOf, type Series, throughputRatio } from '../measurement.ts'
 import type { BenchContext, Part } from '../part.ts'
 import type { Figure } from '../report/figure.ts'
 import { type Contender, interleaved } from '../rounds.ts'
-import { startFloor, startMain, startRegional } from '../servers/gamemesh-servers.ts'
+import { startFloor, startMain, startRegional, storageIn } from '../servers/gamemesh-servers.ts'
 import type { ServerProcess } from '../servers/server-process.ts'
 import { disturbance, seriesTable } from './series-table.ts'
 
@@ -49,12 +47,6 @@ async function openTargets({ folder, script }: BenchContext) {
     direct: targetOf(alone, [alone]),
     throughMain: targetOf(main, [main, region]),
   }
-}
-
-function storageIn(folder: string, name: string): Record<string, string> {
-  const dataDir = join(folder, name)
-  mkdirSync(dataDir)
-  return { STORAGE: 'embedded', DATA_DIR: dataDir }
 }
 
 function targetOf(entry: ServerProcess, servers: readonly ServerProcess[]): Target {

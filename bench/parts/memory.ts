@@ -1,13 +1,11 @@
 import { once } from 'node:events'
-import { mkdirSync } from 'node:fs'
-import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { RemoteGenerator } from '../load/remote-generator.ts'
 import type { BenchContext, Part } from '../part.ts'
 import type { Figure } from '../report/figure.ts'
 import { short } from '../report/markdown.ts'
-import { startRegional } from '../servers/gamemesh-servers.ts'
+import { startRegional, storageIn } from '../servers/gamemesh-servers.ts'
 import type { ProbeAnswer } from '../servers/memory-probe.ts'
 import { type ResidentMemory, residentMemoryOf } from '../servers/process-usage.ts'
 import type { ServerProcess } from '../servers/server-process.ts'
@@ -107,9 +105,7 @@ function describeStart({ what, readyMs, slowestMs, idle }: Starting): string {
 }
 
 function openServer(launch: { name: string; folder: string; script: string; nodeFlags?: string[] }) {
-  const dataDir = join(launch.folder, launch.name)
-  mkdirSync(dataDir)
-  return startRegional(launch, { STORAGE: 'embedded', DATA_DIR: dataDir })
+  return startRegional(launch, storageIn(launch.folder, launch.name))
 }
 
 async function growing({ folder, script, quick, say }: BenchContext): Promise<Level[]> {

@@ -1,12 +1,10 @@
-import { mkdirSync } from 'node:fs'
-import { join } from 'node:path'
 import { openCluster } from '../cassandra/bench-cluster.ts'
 import type { GeneratorOrder } from '../load/generator.ts'
 import { RemoteGenerator } from '../load/remote-generator.ts'
 import { errorsOf, measure, measureBesideStore, type Series, throughputRatio } from '../measurement.ts'
 import type { BenchContext, Part } from '../part.ts'
 import { type Contender, interleaved } from '../rounds.ts'
-import { startRegional } from '../servers/gamemesh-servers.ts'
+import { startRegional, storageIn } from '../servers/gamemesh-servers.ts'
 import type { ServerProcess } from '../servers/server-process.ts'
 import { disturbance, seriesTable } from './series-table.ts'
 
@@ -22,12 +20,7 @@ const REQUEST_TIMEOUT_MS = 5_000
 /** What a server still does for its clients when there are far too many of them. */
 export const overload: Part = async (context) => {
   const { folder, script } = context
-  const dataDir = join(folder, 'overload')
-  mkdirSync(dataDir)
-  const region = await startRegional(
-    { name: 'overload', folder, script },
-    { STORAGE: 'embedded', DATA_DIR: dataDir },
-  )
+  const region = await startRegional({ name: 'overload', folder, script }, storageIn(folder, 'overload'))
   return compare('embedded store', region, measure, context)
 }
 

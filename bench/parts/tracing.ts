@@ -1,51 +1,43 @@
-import { mkdirSync } from 'node:fs'
-import { once } from 'node:events'
-import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
-import { join } from 'node:path'
 import { RemoteGenerator } from '../load/remote-generator.ts'
-import { errorsOf, measure, type Series } from '../measurement.ts'
+import { errorsOf, measure, type Series, throughputRatio } from '../measurement.ts'
 import type { BenchContext, Part } from '../part.ts'
 import { interleaved } from '../rounds.ts'
-import { startRegional } from '../servers/gamemesh-servers.ts'
+import { startRegional, storageIn } from '../servers/gamemesh-servers.ts'
+import { startTraceCollector } from '../servers/trace-collector.ts'
 import { ratioOfTotals } from '../statistics.ts'
 import { disturbance, seriesTable } from './series-table.ts'
 
 const CONNECTIONS = 64
-const WARM_UP_REQUESTS = 20_000
+/** Only a hundredth of them run the code of tracing, so V8 compiles it late. */
+const WARM_UP_REQUESTS = 150_000
+const QUICK_WARM_UP = 10_000
+/** Equal processes differ by more than the figure allows. */
+const SERVERS_OF_A_KIND = 3
 const LEAST_WITH_TRACING = 0.98
 
-/**
- * Starts on a server that traces one request in a hundred, and on one that traces all, against two without tracing. What those
- * two differ by is noise.
- */
+/** Starts on servers that trace one request in a hundred, and on one that traces all, against servers without tracing. */
 export const tracing: Part = async (context) => {
   const { folder, script, seconds, rounds, say } = context
-  const collector = createServer((request, response) => {
-    request.resume().on('end', () => response.end())
-  }).listen(0, '127.0.0.1')
-  await once(collector, 'listening')
-  const endpoint = `http://127.0.0.1:${(collector.address() as AddressInfo).port}`
+  const collector = await startTraceCollector()
+  const requests = context.quick ? QUICK_WARM_UP : WARM_UP_REQUESTS
   const start = async (name: string, environment: Readonly<Record<string, string>>) => {
-    const dataDir = join(folder, `traced-${name}`)
-    mkdirSync(dataDir)
-    const storage = { STORAGE: 'embedded', DATA_DIR: dataDir, ...environment }
+    const storage = { ...storageIn(folder, `traced-${name}`), ...environment }
     const server = await startRegional({ name, folder, script }, storage)
     return { server, generator: new RemoteGenerator() }
   }
-  const targets = [
-    await start('untraced', {}),
-    await start('untraced too', {}),
-    await start('default', { OTEL_EXPORTER_OTLP_ENDPOINT: endpoint }),
-    await start('all', { OTEL_EXPORTER_OTLP_ENDPOINT: endpoint, OTEL_TRACES_SAMPLER: 'always_on' }),
-  ]
+  const targets = [await start('all', { ...collector.environment, OTEL_TRACES_SAMPLER: 'always_on' })]
+  for (let number = 1; number <= SERVERS_OF_A_KIND; number++)
+    targets.push(
+      await start(`untraced ${number}`, {}),
+      await start(`default ${number}`, collector.environment),
+    )
   try {
     const contenders = targets.map(({ server, generator }) => {
       const order = { kind: 'start', port: server.port, connections: CONNECTIONS } as const
       return {
         name: `start, ${server.name}`,
         measure: () => measure(generator, [server], { ...order, seconds }),
-        warmUp: () => generator.run({ ...order, requests: WARM_UP_REQUESTS }),
+        warmUp: () => generator.run({ ...order, requests }),
       }
     })
     say('warming up')
@@ -54,41 +46,41 @@ export const tracing: Part = async (context) => {
   } finally {
     for (const { generator } of targets) generator.close()
     await Promise.all(targets.map(({ server }) => server.stop()))
-    collector.close()
+    collector.stop()
   }
 }
 
 function report(series: readonly Series[], { rounds, seconds }: BenchContext) {
-  const [untraced, control, byDefault, all] = series
-  if (!untraced || !control || !byDefault || !all) throw new Error('a series is missing')
+  const together = (kind: string): Series => ({
+    name: kind,
+    rounds: series.filter(({ name }) => name.includes(kind)).flatMap((each) => each.rounds),
+  })
+  const [untraced, byDefault] = [together('untraced'), together('default')]
+  const base = series.find(({ name }) => name.includes(untraced.name))
+  if (!base) throw new Error('a series is missing')
   return {
     title: 'Tracing',
     notes: [
-      `The same starts without tracing (two servers), with the default of 1 %, and with all traced; ${CONNECTIONS} connections, ${rounds} interleaved rounds of ${seconds} s. ` +
-        'The figure compares processor time, which other work on the machine changes less than throughput: here that of ' +
-        `the two servers without tracing differs by a factor of ${cpuRatio(untraced, control).toFixed(3)}.`,
+      `The same starts without tracing and with the default of 1 % (${SERVERS_OF_A_KIND} servers each), and with all traced; ${CONNECTIONS} connections, ${rounds} interleaved rounds of ${seconds} s. ` +
+        'The figures compare all servers of a kind together. The differences within a kind are noise.',
       ...disturbance([...series]),
     ],
-    table: seriesTable([
-      { series: untraced },
-      { series: control, base: untraced },
-      { series: byDefault, base: untraced },
-      { series: all, base: untraced },
-    ]),
+    table: seriesTable(series.map((each) => (each === base ? { series: each } : { series: each, base }))),
     figures: [
       {
+        what: 'start with 1 % traced, of one without tracing',
+        measured: throughputRatio(byDefault, untraced),
+        asked: { least: LEAST_WITH_TRACING },
+      },
+      {
         what: 'processor time of a start without tracing, of one with 1 % traced',
-        measured: (cpuRatio(untraced, byDefault) + cpuRatio(control, byDefault)) / 2,
+        measured: ratioOfTotals(cpuOf(untraced), cpuOf(byDefault)),
         asked: { least: LEAST_WITH_TRACING },
       },
       { what: 'errors in these loads', measured: errorsOf([...series]), asked: { most: 0 } },
     ],
     raw: { series: [...series] },
   }
-}
-
-function cpuRatio(series: Series, base: Series): number {
-  return ratioOfTotals(cpuOf(series), cpuOf(base))
 }
 
 function cpuOf({ rounds }: Series): number[] {

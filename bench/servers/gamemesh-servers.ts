@@ -1,3 +1,5 @@
+import { mkdirSync } from 'node:fs'
+import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { type ServerOrder, type ServerProcess, startServer } from './server-process.ts'
 
@@ -7,6 +9,13 @@ const LONGEST_REGISTRATION_MS = 10_000
 
 type Environment = Readonly<Record<string, string>>
 type Launch = Pick<ServerOrder, 'name' | 'folder' | 'nodeFlags' | 'script'>
+
+/** Makes the folder of a new embedded store, and returns its variables. */
+export function storageIn(folder: string, name: string): Environment {
+  const dataDir = join(folder, name)
+  mkdirSync(dataDir)
+  return { STORAGE: 'embedded', DATA_DIR: dataDir }
+}
 
 export function startFloor(folder: string): Promise<ServerProcess> {
   return startServer({ name: 'floor', folder, script: FLOOR, environment: {}, readyPath: '/' })
