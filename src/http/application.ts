@@ -174,11 +174,11 @@ export function createApplication(options: ApplicationOptions): Application {
     exchange.template = match.template
     if (!route) return answerOtherMethod(raw.method, match, options.answersOptions === true)
     if (route.quiet) exchange.quiet = true
-    const nowMs = exchange.startedAtMs
-    if (route.usesStore && raw.connection)
-      exchange.startedAtMs = pacer?.pausedSinceMs(raw.connection) ?? nowMs
-    // Decided again below: what arrives slowly must not take the place of others.
-    if (route.usesStore && storeLimit.isFull(nowMs)) await waitOrRefuse(raw, exchange)
+    const penaltyMs = route.usesStore ? admit(raw, exchange) : 0
+    if (penaltyMs > 0) {
+      await runtime.sleep(penaltyMs)
+      endWait(raw, exchange)
+    }
     // Callers without the forward mark are identified in their turn: tokens checked together take less time.
     const forwarder = hasForwardMark(raw.headers) ? await callerOf(raw, route) : undefined
     const isForwarded = forwarder !== undefined && (!access || access.canForward(forwarder))
@@ -240,13 +240,20 @@ export function createApplication(options: ApplicationOptions): Application {
     return identified instanceof Promise ? identified.then(check) : check(identified)
   }
 
-  async function waitOrRefuse(raw: RawRequest, exchange: Exchange): Promise<void> {
+  /**
+   * Returns how long a client that insists has to wait, and refuses others if the store is full. The request gets its place
+   * only after its body: what arrives slowly must not take the place of others.
+   */
+  function admit(raw: RawRequest, exchange: Exchange): number {
     const { connection } = raw
+    const nowMs = exchange.startedAtMs
+    const isFull = storeLimit.isFull(nowMs)
+    if (connection) exchange.startedAtMs = pacer?.pausedSinceMs(connection) ?? nowMs
     // Main does not insist: its connections carry the requests of many players, and it asks the next region.
-    if (!connection || hasForwardMark(raw.headers)) refuse(raw, exchange)
-    const penaltyMs = storeLimit.penaltyMs(runtime.monotonicNowMs(), connection)
-    if (penaltyMs > 0) await runtime.sleep(penaltyMs)
-    endWait(raw, exchange)
+    const isClient = connection && !hasForwardMark(raw.headers)
+    const penaltyMs = isClient ? storeLimit.penaltyMs(nowMs, connection, pacer?.length) : 0
+    if (isFull && penaltyMs === 0) refuse(raw, exchange)
+    return penaltyMs
   }
 
   /** Refuses a request that has waited, if the store has no room for it, or too little of its time is left. */

@@ -75,8 +75,12 @@ export class StoreLimit {
     return this.#refused === 1
   }
 
-  /** How long a client that comes too early has to wait on its connection: to refuse it again would take the time of others. */
-  penaltyMs(nowMs: number, connection: object): number {
+  /**
+   * How long a client that comes too early has to wait on its connection: to refuse it again would take the time of others.
+   * It does not wait if the store has room for it and for the `queued` requests before it.
+   */
+  penaltyMs(nowMs: number, connection: object, queued = 0): number {
+    if (this.#underWay + queued < this.#limit) return 0
     return Math.max(0, (this.#heldUntilMs.get(connection) ?? 0) - nowMs)
   }
 }

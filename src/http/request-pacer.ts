@@ -61,7 +61,7 @@ export class RequestPacer {
 
   /** Call this when a request that has waited for its turn is answered. */
   answered(connection: ClientConnection): void {
-    if (this.#length < LONG_QUEUE || this.#isStopping) return
+    if (this.length < LONG_QUEUE || this.#isStopping) return
     if (this.#paused.length >= MAX_WAITING_REQUESTS || connection.isPaused?.()) return
     connection.pause?.()
     this.#paused.push({ connection, sinceMs: this.#runtime.monotonicNowMs() })
@@ -78,7 +78,8 @@ export class RequestPacer {
     while (this.#paused.length > 0 || this.#resumed) await this.#runtime.sleep(0)
   }
 
-  get #length(): number {
+  /** Waiting requests and paused connections. */
+  get length(): number {
     return this.#waiting.length + this.#paused.length
   }
 
@@ -86,12 +87,12 @@ export class RequestPacer {
     this.#isReleasing = true
     do {
       await this.#runtime.sleep(0)
-      const usual = Math.max(REQUESTS_PER_TURN, Math.floor(this.#length * SHARE_PER_TURN))
+      const usual = Math.max(REQUESTS_PER_TURN, Math.floor(this.length * SHARE_PER_TURN))
       const released = this.#waiting.splice(0, this.#hasAccepted ? REQUESTS_PER_ACCEPTING_TURN : usual)
       this.#hasAccepted = false
       for (const begin of released) begin()
       this.#resume(this.#isStopping ? Infinity : usual - this.#waiting.length)
-    } while (this.#length > 0 || this.#resumed)
+    } while (this.length > 0 || this.#resumed)
     this.#isReleasing = false
   }
 

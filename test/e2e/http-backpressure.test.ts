@@ -14,7 +14,8 @@ const REQUEST =
 /** No pause ends by its time while the test runs. */
 const TIMEOUT_MS = 600_000
 
-it('[HTTP-52] a server that stops answers the request that waits unread on a paused connection', async () => {
+/** A server with a long queue and room for one connection. A request waits unread on that connection. */
+async function serverWithPausedConnection() {
   const runtime = systemRuntime()
   const log = recordingLog([])
   const pacer = new RequestPacer(runtime, TIMEOUT_MS)
@@ -38,20 +39,41 @@ it('[HTTP-52] a server that stops answers the request that waits unread on a pau
     requestTimeoutMs: TIMEOUT_MS,
   })
   const listener = createRequestListener(application, new BodyBudget(1024))
-  const server = await listen(listener, { host: '127.0.0.1', port: 0, log })
+  const server = await listen(listener, { host: '127.0.0.1', port: 0, log, bounds: { maxConnections: 1 } })
   const wire = new Wire(server.port)
   const others = Array.from({ length: 2 * LONG_QUEUE }, async () => {
     while (!wire.socket.destroyed) await pacer.waitForTurn()
   })
+  const close = async () => {
+    wire.socket.destroy()
+    await Promise.all([server.close(0), ...others])
+  }
+  await wire.write(REQUEST).answers()
+  await new Promise((resolve) => wire.socket.write(REQUEST, resolve))
+  return { server, pacer, wire, connection, close }
+}
+
+it('[HTTP-52] a server that stops answers the request that waits unread on a paused connection', async () => {
+  const { server, pacer, wire, connection, close } = await serverWithPausedConnection()
   try {
-    await wire.write(REQUEST).answers()
-    await new Promise((resolve) => wire.socket.write(REQUEST, resolve))
     expect(connection?.isPaused?.()).toBe(true)
     await pacer.stopPausing()
     await server.close(TIMEOUT_MS)
     expect(await wire.answers(2)).toMatchObject([{ status: 200 }, { status: 200 }])
   } finally {
-    wire.socket.destroy()
-    await Promise.all([server.close(0), ...others])
+    await close()
+  }
+})
+
+it('[HTTP-51] a paused connection gives its place to a new one at the limit of connections', async () => {
+  const { server, connection, close } = await serverWithPausedConnection()
+  const newcomer = new Wire(server.port)
+  try {
+    expect(connection?.isPaused?.()).toBe(true)
+    expect(await newcomer.write(REQUEST).answers()).toMatchObject([{ status: 200 }])
+    expect(connection?.writable).toBe(false)
+  } finally {
+    newcomer.socket.destroy()
+    await close()
   }
 })

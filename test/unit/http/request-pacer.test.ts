@@ -99,6 +99,28 @@ describe('requests that arrive faster than the server begins them', () => {
     expect(await send(application, 'POST', '/store', forwarded)).toMatchObject({ status: 200 })
   })
 
+  it.each([
+    { queued: 999, isHeld: false },
+    { queued: 1_000, isHeld: true },
+  ])(
+    '[HTTP-48] hold a client that insists if they will fill the store: $queued wait',
+    async ({ queued, isHeld }) => {
+      const { application, advance, ask } = busyServer(1)
+      const connection = {}
+      void ask(MAX_AHEAD_OF_PIPELINED)
+      const refused = await send(application, 'POST', '/store', { connection, isPipelined: true })
+      expect(refused.headers['retry-after']).toBe('1')
+      await advance(100)
+      void ask(queued)
+      let isAnswered = false
+      const again = ask(1, connection).finally(() => (isAnswered = true))
+      await advance(899)
+      expect(isAnswered).toBe(!isHeld)
+      await advance(2)
+      expect(await again).toMatchObject([{ status: 200 }])
+    },
+  )
+
   it('[HTTP-50] wait inside their deadline, and are refused after half of it', async () => {
     const { advance, ask, begun } = busyServer(2_000)
     const answers = ask(17)
