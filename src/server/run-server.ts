@@ -1,5 +1,3 @@
-import { setFlagsFromString } from 'node:v8'
-import { runInNewContext } from 'node:vm'
 import { Lifecycle } from '../base/lifecycle.ts'
 import type { Logger } from '../base/logger-port.ts'
 import type { Environment } from './config/env.ts'
@@ -14,6 +12,7 @@ import { CONSOLE_PATH } from '../http/routes/console-routes.ts'
 import { LIVE_FEED } from '../http/routes/live-route.ts'
 import { createExpressListener } from '../http/express-adapter.ts'
 import { type HttpServer, listen } from '../http/listen.ts'
+import { collectStartupGarbage, delayHeapShrinking } from './heap.ts'
 import { openStore } from './open-store.ts'
 import { openAccess } from './open-access.ts'
 import { meshAddresses, openMeshNode } from './mesh-node.ts'
@@ -123,6 +122,7 @@ async function openServer(
     isStopping: () => stop.requested,
   }
   const composed = compose(parts, httpPort)
+  delayHeapShrinking()
   // Before the first request, because it blocks the process.
   collectStartupGarbage()
   server = await listen(createExpressListener(composed.application, config.allowedHosts), {
@@ -180,15 +180,4 @@ function exitAfter(ms: number, log: Logger, flush: () => Promise<void>): void {
     log.error('stopping took too long; ending now', { ms })
     void flush().finally(() => process.exit(1))
   }, ms).unref()
-}
-
-type CollectGarbage = (options: { type: 'major'; flavor: 'last-resort' }) => void
-
-/** Frees what loading the program took: V8 would keep some 10 MB of it in an idle server. */
-function collectStartupGarbage(): void {
-  // The function exists only in contexts made while the flag is set.
-  setFlagsFromString('--expose-gc')
-  const collect: CollectGarbage = runInNewContext('gc')
-  setFlagsFromString('--no-expose-gc')
-  collect({ type: 'major', flavor: 'last-resort' })
 }
