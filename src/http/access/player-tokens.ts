@@ -43,7 +43,7 @@ export class PlayerTokens {
   }
 
   check(token: string): TokenResult | Promise<TokenResult> {
-    const remembered = this.#recent.get(token) ?? this.#older.get(token)
+    const remembered = this.#recent.get(token) ?? this.#promote(token)
     if (remembered && this.#nowMs() < remembered.untilMs) return remembered.result
     if (token.length > MAX_TOKEN_LENGTH) return refused(`it has more than ${MAX_TOKEN_LENGTH} characters`)
     const checks = this.#keys.checksFor(token)
@@ -75,16 +75,23 @@ export class PlayerTokens {
     const userId = newUserId.safeParse(sub)
     if (!userId.success) return refused('its subject (sub) is no user_id')
     const result = { ok: true, userId: userId.data, untilMs: endMs } as const
-    this.#remember(token, result, Math.min(endMs, nowMs + REMEMBERED_MS))
+    this.#remember(token, { result, untilMs: Math.min(endMs, nowMs + REMEMBERED_MS) })
     return result
   }
 
-  #remember(token: string, result: TokenResult, untilMs: number): void {
+  /** A token in use moves to the newer generation, so that those of new players do not evict it. */
+  #promote(token: string): Remembered | undefined {
+    const remembered = this.#older.get(token)
+    if (remembered) this.#remember(token, remembered)
+    return remembered
+  }
+
+  #remember(token: string, remembered: Remembered): void {
     if (this.#recent.size >= MAX_REMEMBERED) {
       this.#older = this.#recent
       this.#recent = new Map()
     }
-    this.#recent.set(token, { result, untilMs })
+    this.#recent.set(token, remembered)
   }
 }
 

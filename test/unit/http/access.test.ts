@@ -99,6 +99,26 @@ describe('tokens of players', () => {
     expect(tokens('game').check(token({}))).toMatchObject({ ok: false })
   })
 
+  it('[ACC-5] a token in use is checked once a minute, while new ones evict unused ones', () => {
+    let nowMs = 0
+    const checked: string[] = []
+    const check = (sub: string) => {
+      checked.push(sub)
+      return { sub, exp: 3_600 }
+    }
+    const players = new PlayerTokens({ checksFor: () => [check] }, () => nowMs)
+    const checksOf = (token: string) => {
+      void players.check(token)
+      return checked.filter((each) => each === token).length
+    }
+    for (; nowMs < 60_000; nowMs += 5) {
+      if (nowMs % 5_000 === 0) expect(checksOf('ann')).toBe(1)
+      void players.check(`new-${nowMs}`)
+    }
+    expect(checksOf('new-5')).toBe(2)
+    expect(checksOf('ann')).toBe(2)
+  })
+
   it('[ACC-5] end with their expiry, also when they were checked before', async () => {
     const checked = tokens()
     const short = token({ exp: nowSeconds() + 1 })
