@@ -6,12 +6,12 @@ const SHRINK_DELAY_MS = 300_000
 /** An older Node may not know the flags, and would print an error. */
 const FIRST_NODE_WITH_DELAYS = 26
 
-/**
- * Delays V8's memory reducer. It discards the optimised code of requests when it shrinks an idle heap, which makes the next
- * burst slower. Call this before `collectStartupGarbage`: that collection applies the delay to a reducer that already waits.
- */
-export function delayHeapShrinking(): void {
+/** Call this before `collectStartupGarbage`: that collection applies the delay to a memory reducer that already waits. */
+export function tuneGarbageCollector(): void {
+  // Sockets and requests share allocation sites in Node. If V8 pretenures one, every finished request survives minor collections.
+  setFlagsFromString('--no-allocation-site-pretenuring')
   if (Number.parseInt(process.versions.node, 10) < FIRST_NODE_WITH_DELAYS) return
+  // The reducer discards optimised code when it shrinks an idle heap, which makes the next burst slower.
   setFlagsFromString(`--memory-reducer-delay-ms=${SHRINK_DELAY_MS}`)
   setFlagsFromString(`--gc-memory-reducer-start-delay-ms=${SHRINK_DELAY_MS}`)
 }

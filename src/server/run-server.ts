@@ -12,7 +12,7 @@ import { CONSOLE_PATH } from '../http/routes/console-routes.ts'
 import { LIVE_FEED } from '../http/routes/live-route.ts'
 import { createExpressListener } from '../http/express-adapter.ts'
 import { type HttpServer, listen } from '../http/listen.ts'
-import { collectStartupGarbage, delayHeapShrinking } from './heap.ts'
+import { collectStartupGarbage, tuneGarbageCollector } from './heap.ts'
 import { openStore } from './open-store.ts'
 import { openAccess } from './open-access.ts'
 import { meshAddresses, openMeshNode } from './mesh-node.ts'
@@ -122,7 +122,7 @@ async function openServer(
     isStopping: () => stop.requested,
   }
   const composed = compose(parts, httpPort)
-  delayHeapShrinking()
+  tuneGarbageCollector()
   // Before the first request, because it blocks the process.
   collectStartupGarbage()
   server = await listen(createExpressListener(composed.application, config.allowedHosts), {
