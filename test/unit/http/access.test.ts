@@ -107,9 +107,9 @@ describe('tokens of players', () => {
       return { sub, exp: 3_600 }
     }
     const players = new PlayerTokens({ checksFor: () => [check] }, () => nowMs)
-    const checksOf = (token: string) => {
-      void players.check(token)
-      return checked.filter((each) => each === token).length
+    const checksOf = (text: string) => {
+      void players.check(text)
+      return checked.filter((each) => each === text).length
     }
     for (; nowMs < 60_000; nowMs += 5) {
       if (nowMs % 5_000 === 0) expect(checksOf('ann')).toBe(1)
