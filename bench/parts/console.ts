@@ -1,11 +1,9 @@
-import { mkdirSync } from 'node:fs'
-import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Page } from 'playwright-core'
 import { openBrowser } from '../../test/browser/browser.ts'
 import type { Part } from '../part.ts'
 import { short } from '../report/markdown.ts'
-import { startMain } from '../servers/gamemesh-servers.ts'
+import { startMain, storageIn } from '../servers/gamemesh-servers.ts'
 import { cpuMicrosOf } from '../servers/process-usage.ts'
 import type { ServerProcess } from '../servers/server-process.ts'
 import { median } from '../statistics.ts'
@@ -30,9 +28,7 @@ interface Round {
 
 /** The console of a main server with many regions, whose numbers change all the time: what it costs, and how it moves. */
 export const consolePage: Part = async ({ folder, script, rounds, seconds, say }) => {
-  const dataDir = join(folder, 'console')
-  mkdirSync(dataDir)
-  const main = await startMain({ name: 'main', folder, script }, { STORAGE: 'embedded', DATA_DIR: dataDir })
+  const main = await startMain({ name: 'main', folder, script }, storageIn(folder, 'console'))
   const browser = await openBrowser()
   const regions = keepChanging(main)
   const measured: Round[] = []
