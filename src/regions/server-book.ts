@@ -34,6 +34,21 @@ export interface ServerBook {
   drain(region: string, isDrained: boolean): Promise<void>
 }
 
+/** The book as a protected server reads it. Registrations from the time when the cluster was open can stay in it for hours. */
+export function withoutUnproven(book: ServerBook): ServerBook {
+  return {
+    sign: (server, forMs) => book.sign(server, forMs),
+    drain: (region, isDrained) => book.drain(region, isDrained),
+    async read() {
+      const content = await book.read()
+      return {
+        ...content,
+        servers: content.servers.filter(({ facts, registered }) => !registered || facts.isProven),
+      }
+    },
+  }
+}
+
 /** What an opened store has besides its sessions. */
 export interface HasServerBook {
   readonly serverBook: ServerBook

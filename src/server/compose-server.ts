@@ -28,7 +28,7 @@ import type { OpenMesh } from '../regions/mesh-port.ts'
 import { Placer } from '../regions/placement/placer.ts'
 import type { RegionClient } from '../regions/ports.ts'
 import { MAIN_REGION, type RegionRegistration } from '../regions/region.ts'
-import type { ServerBook } from '../regions/server-book.ts'
+import { type ServerBook, withoutUnproven } from '../regions/server-book.ts'
 import { ServerFinder } from '../regions/server-finder.ts'
 import { StartRouter } from '../regions/start-router.ts'
 import { ActiveCount } from '../sessions/active-count.ts'
@@ -260,7 +260,7 @@ function composeServer(parts: ComposeParts, role: Role): ComposedServer & Descri
     ...(config.playerUrl !== undefined && { playerUrl: config.playerUrl }),
   })
   const finder = new ServerFinder({
-    book,
+    book: parts.playerTokens ? withoutUnproven(book) : book,
     openMesh,
     servers,
     gone,

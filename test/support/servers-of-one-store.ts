@@ -2,6 +2,7 @@ import { silentLogger } from '../../src/base/logger-port.ts'
 import { seededStream } from '../../src/base/rng.ts'
 import { GoneRegions } from '../../src/regions/gone-regions.ts'
 import { KnownServers } from '../../src/regions/known-servers.ts'
+import type { Mesh } from '../../src/regions/mesh-port.ts'
 import type { ServerFacts } from '../../src/regions/server-book.ts'
 import { ServerFinder } from '../../src/regions/server-finder.ts'
 import { openMeshNode } from '../../src/server/mesh-node.ts'
@@ -13,6 +14,18 @@ import { Scheduler, SimClock } from '../../src/simulator/world/scheduler.ts'
 import { SimProcess, simRuntime } from '../../src/simulator/world/sim-process.ts'
 
 export const HEARTBEAT_MS = 30_000
+
+export const MESH_OF_ONE: Mesh = {
+  name: 'main:8080',
+  address: 'main:7946',
+  origin: 'http://main:8080',
+  members: () => [],
+  describe: () => {},
+  askViews: async () => [],
+  broadcast: () => {},
+  join: async () => {},
+  close: async () => {},
+}
 
 /** Servers with the real mesh on virtual time, one store and one network. */
 export class Servers {

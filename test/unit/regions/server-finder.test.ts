@@ -2,22 +2,9 @@ import { describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { GoneRegions } from '../../../src/regions/gone-regions.ts'
 import { KnownServers } from '../../../src/regions/known-servers.ts'
-import type { Mesh } from '../../../src/regions/mesh-port.ts'
 import { ServerFinder } from '../../../src/regions/server-finder.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
-import { fleet, HEARTBEAT_MS } from '../../support/servers-of-one-store.ts'
-
-const MESH_OF_ONE: Mesh = {
-  name: 'main:8080',
-  address: 'main:7946',
-  origin: 'http://main:8080',
-  members: () => [],
-  describe: () => {},
-  askViews: async () => [],
-  broadcast: () => {},
-  join: async () => {},
-  close: async () => {},
-}
+import { fleet, HEARTBEAT_MS, MESH_OF_ONE } from '../../support/servers-of-one-store.ts'
 
 describe('servers of one store', () => {
   it('[BOOK-3] find each other without any configuration, and every main knows the regions', async () => {
@@ -190,6 +177,17 @@ describe('gone regions', () => {
       expect(gone.isGone('eu')).toBe(false)
       expect(gone.isGone('main')).toBe(false)
     }
+  })
+
+  it('[BOOK-7] a server of an earlier version, which proves nothing, keeps its region from being gone while its heartbeats come', async () => {
+    const { world, main, us } = await fleet()
+    const earlier = { ...us.registration('http://us-old:1'), instance: 'old', isProven: false }
+    main.servers.register(earlier)
+    us.life.kill()
+    await world.play(HEARTBEAT_MS)
+    expect(main.gone.isGone('us')).toBe(false)
+    await world.play(3 * HEARTBEAT_MS)
+    expect(main.gone.isGone('us')).toBe(true)
   })
 
   it('[BOOK-7] a server that has just started calls no region gone', async () => {

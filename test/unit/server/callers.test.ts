@@ -1,8 +1,11 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from '@jest/globals'
 import { createSigner } from 'fast-jwt'
+import type { SignedServer } from '../../../src/regions/server-book.ts'
 import { clusterProofs } from '../../support/cluster-proofs.ts'
-import { JSON_HEADERS, post, send } from '../http/fixture.ts'
+import { regionServer } from '../../support/region-server.ts'
+import { MESH_OF_ONE } from '../../support/servers-of-one-store.ts'
+import { JSON_HEADERS, post, send, SESSION_ID } from '../http/fixture.ts'
 import { newMain } from './composed-main.ts'
 
 const KEY = 'the secret of the login service 01'
@@ -87,6 +90,37 @@ describe('every route of a protected server', () => {
       expect([method, path, refusal]).toEqual([method, path, expectedRefusal(operation, kind)])
     }
   })
+
+  it.each(CALLERS)(
+    '[CON-4] of the console, which is not described, accepts or refuses %s',
+    async (_who, token, kind) => {
+      const sent: unknown[] = []
+      const { application } = newMain({}, KEY, {
+        demo: {
+          state: {
+            down: [],
+            players: [],
+            answers: 0,
+            unanswered: 0,
+            lost: 0,
+            moved: 0,
+            longestPauseMs: 0,
+            answerTimes: [],
+          },
+          onEvent: () => {},
+          send: (command) => void sent.push(command),
+        },
+      })
+      const headers = token === undefined ? {} : { authorization: `Bearer ${token}` }
+      const refusal = kind === undefined ? 401 : 403
+      const pressed = await post(application, '/api/demo', { do: 'kill', region: 'eu' }, headers)
+      expect([pressed.status, sent.length]).toEqual(kind === 'operator' ? [200, 1] : [refusal, 0])
+      // A WebSocket without a token is let in, to send it as its first message.
+      const isLetIn = token === undefined || ['operator', 'reader', 'region'].includes(kind ?? '')
+      const opened = await send(application, 'GET', '/api/console', { headers, isUpgrade: true })
+      expect(opened.status).toBe(isLetIn ? 101 : refusal)
+    },
+  )
 })
 
 describe('a player', () => {
@@ -110,6 +144,17 @@ describe('a player', () => {
     expect((await post(main.application, '/game/exit', { session_id: id }, headers)).status).toBe(200)
   })
 
+  it('[ACC-10] cannot choose the id of a session by the headers with which main does', async () => {
+    const { application } = newMain({}, KEY)
+    const forwarded = { 'gamemesh-forwarded': 'main', 'gamemesh-session-id': SESSION_ID }
+    const own = await post(application, '/game/start', { user_id: 'alice' }, { ...forwarded, ...headers })
+    expect(own.status).toBe(201)
+    expect(own.json['session_id']).not.toBe(SESSION_ID)
+    const ofMain = { ...forwarded, authorization: `Bearer ${proofs.prove('forward', 'main')}` }
+    const placed = await post(application, '/game/start', { user_id: 'bob' }, ofMain)
+    expect([placed.status, placed.json['session_id']]).toEqual([201, SESSION_ID])
+  })
+
   it('[HTTP-45] has a limited number of requests a second, and operators have not', async () => {
     const ask = (authorization: string) =>
       Promise.all(
@@ -123,6 +168,72 @@ describe('a player', () => {
     expect(refused[0]?.headers['retry-after']).toBe('1')
     const answers = await ask(`Bearer ${proofs.prove('operator', 'bob')}`)
     expect(answers.every(({ status }) => status === 200)).toBe(true)
+  })
+})
+
+describe('a region', () => {
+  it.each([
+    ['a protected', KEY],
+    ['an open', undefined],
+  ])('[ACC-9] registers no other region at %s main', async (_which, key) => {
+    const { application } = newMain({}, key)
+    const headers = { authorization: `Bearer ${proofs.prove('register', 'eu')}` }
+    const register = (region: string) =>
+      post(application, '/api/regions/register', { region, base_url: 'http://localhost:1' }, headers)
+    expect(await register('us')).toMatchObject({ status: 403, json: { code: 'forbidden' } })
+    expect((await register('eu')).status).toBe(200)
+    expect((await send(application, 'GET', '/game/regions')).json).toEqual({ regions: [{ region: 'eu' }] })
+  })
+})
+
+describe('a server that has not proved itself', () => {
+  it('[ACC-11] is named to players only in a region without one that has', async () => {
+    const { application } = newMain()
+    for (const region of ['asia', 'eu', 'us']) {
+      const stranger = {
+        region,
+        instance: '0',
+        base_url: 'http://x:1',
+        player_url: 'https://stranger.example',
+      }
+      expect((await post(application, '/api/regions/register', stranger)).status).toBe(200)
+    }
+    for (const proven of [{ region: 'eu', player_url: 'https://eu.example' }, { region: 'us' }]) {
+      const headers = { authorization: `Bearer ${proofs.prove('register', proven.region)}` }
+      await post(application, '/api/regions/register', { ...proven, base_url: 'http://localhost:1' }, headers)
+    }
+    expect((await send(application, 'GET', '/game/regions')).json).toEqual({
+      regions: [
+        { region: 'asia', url: 'https://stranger.example' },
+        { region: 'eu', url: 'https://eu.example' },
+        { region: 'us' },
+      ],
+    })
+  })
+
+  it.each([
+    ['counts for an open main', undefined, ['asia', 'eu']],
+    ['does not count for a protected main', KEY, ['eu']],
+  ])('[ACC-11] and is still in the book %s', async (_what, key, regions) => {
+    const servers = [regionServer('asia', { isProven: false }), regionServer('eu')].map(
+      (server): SignedServer => ({
+        name: `${server.region}/default`,
+        facts: { ...server, role: 'regional' },
+        registered: { at: 'main', atMs: 0 },
+      }),
+    )
+    const server = newMain({}, key, {
+      book: {
+        read: async () => ({ servers, drainedRegions: [] }),
+        sign: async () => {},
+        drain: async () => {},
+      },
+      openMesh: async () => MESH_OF_ONE,
+    })
+    server.start()
+    await server.advance(1_000)
+    const listed = await send(server.application, 'GET', '/game/regions')
+    expect(listed.json).toEqual({ regions: regions.map((region) => ({ region })) })
   })
 })
 

@@ -1,8 +1,7 @@
 import { memoryPlayers } from '../../support/memory-players.ts'
 import { PlayerTokens, sharedSecretKeys } from '../../../src/http/access/player-tokens.ts'
-import type { Application } from '../../../src/http/application.ts'
 import type { MainConfig } from '../../../src/server/config/server-config.ts'
-import { composeMain } from '../../../src/server/compose-server.ts'
+import { type ComposedServer, composeMain, type ComposeParts } from '../../../src/server/compose-server.ts'
 import type { SessionStore } from '../../../src/sessions/ports.ts'
 import { DEFAULT_RULES } from '../../../src/sessions/session.ts'
 import { MemorySessionData, MemorySessionStore } from '../../support/memory-session-store.ts'
@@ -31,19 +30,23 @@ const CONFIG: MainConfig = {
   logLevel: 'info',
 }
 
-export interface MainServer {
-  readonly application: Application
+export interface MainServer extends ComposedServer {
   readonly state: { isStopping: boolean }
   readonly store: SessionStore
   readonly lines: LogLine[]
   readonly nowMs: () => number
+  readonly advance: (ms: number) => Promise<void>
 }
 
 const unused = () => Promise.reject(new Error('this server was not started'))
 
 /** A main server as production composes it, on memory and virtual time, with no other server to reach. */
-export function newMain(config: Partial<MainConfig> = {}, playerSecret?: string): MainServer {
-  const { runtime } = manualRuntime()
+export function newMain(
+  config: Partial<MainConfig> = {},
+  playerSecret?: string,
+  parts: Partial<ComposeParts> = {},
+): MainServer {
+  const { runtime, advance } = manualRuntime()
   const playerTokens =
     playerSecret === undefined
       ? undefined
@@ -52,7 +55,7 @@ export function newMain(config: Partial<MainConfig> = {}, playerSecret?: string)
   const lines: LogLine[] = []
   const store = new MemorySessionStore(new MemorySessionData(), DEFAULT_RULES, runtime, noStoreEvents)
   const metrics = createMetrics('main')
-  const { application } = composeMain({
+  const server = composeMain({
     config: { ...CONFIG, ...config },
     version: '0.0.0',
     runtime,
@@ -67,6 +70,7 @@ export function newMain(config: Partial<MainConfig> = {}, playerSecret?: string)
     proofs: clusterProofs(),
     ...(playerTokens && { playerTokens }),
     isStopping: () => state.isStopping,
+    ...parts,
   })
-  return { application, state, store, lines, nowMs: () => runtime.wallNowMs() }
+  return { ...server, state, store, lines, nowMs: () => runtime.wallNowMs(), advance }
 }
