@@ -24,28 +24,35 @@ afterEach(async () => {
 })
 
 /** A main server on the embedded store in `data`. */
-async function serve(): Promise<{ server: Running; url: string }> {
+async function serve(environment: Record<string, string> = {}): Promise<{ server: Running; url: string }> {
   const server = runGamemesh(['serve'], {
     folder,
-    environment: { STORAGE: 'embedded', HOST: '127.0.0.1', PORT: '0' },
+    environment: { STORAGE: 'embedded', HOST: '127.0.0.1', PORT: '0', ...environment },
   })
   running.push(server)
   const port = await eventually('it serves', () => /"port":(\d+)/.exec(server.written().stdout)?.[1])
   return { server, url: `http://127.0.0.1:${port}` }
 }
 
-async function start(url: string, userId: string): Promise<string> {
+async function start(url: string, userId: string, headers: Record<string, string> = {}): Promise<string> {
   const answer = await fetch(`${url}/game/start`, {
     method: 'POST',
-    headers: { 'content-type': 'application/json' },
+    headers: { 'content-type': 'application/json', ...headers },
     body: JSON.stringify({ user_id: userId }),
   })
   const session = (await answer.json()) as { readonly session_id: string }
   return session.session_id
 }
 
-async function statusOf(url: string, sessionId: string): Promise<number> {
-  return (await fetch(`${url}/game/sessions/${sessionId}`)).status
+async function statusOf(url: string, sessionId: string, headers: Record<string, string>): Promise<number> {
+  return (await fetch(`${url}/game/sessions/${sessionId}`, { headers })).status
+}
+
+/** The header of an operator of the store in `data`. */
+async function operator(): Promise<Record<string, string>> {
+  const { stdout } = await runGamemesh(['token', 'ann'], { folder, environment: { STORAGE: 'embedded' } })
+    .finished
+  return { authorization: `Bearer ${stdout.trim()}` }
 }
 
 const backup = (...words: string[]) => runGamemesh(['backup', ...words], { folder }).finished
@@ -62,9 +69,10 @@ describe('gamemesh backup', () => {
     expect(readdirSync(folder).toSorted()).toEqual(['.env', 'data'])
   })
 
-  it('[OPS-4] copies the sessions of a running server, and the copy restores them as documented', async () => {
+  it('[OPS-4] copies the sessions of a running server, and the copy restores them as documented, without the tokens of operators', async () => {
     const before = await serve()
     const kept = await start(before.url, 'user123')
+    const revoked = await operator()
     expect(await backup('backups/monday')).toMatchObject({
       status: 0,
       stdout: expect.stringMatching(/^copied \.\/data to backups\/monday: [\d.]+ MB\n$/),
@@ -81,9 +89,11 @@ describe('gamemesh backup', () => {
     const renewed = await runGamemesh(['secret', '--renew'], { folder, environment: { STORAGE: 'embedded' } })
       .finished
     expect(renewed.status).toBe(0)
-    const { url } = await serve()
-    expect([await statusOf(url, kept), await statusOf(url, later)]).toEqual([200, 404])
-    expect(await start(url, 'user123')).toBe(kept)
+    const { url } = await serve({ PLAYER_KEY: 'the secret of the login service 01' })
+    expect(await statusOf(url, kept, revoked)).toBe(401)
+    const headers = await operator()
+    expect([await statusOf(url, kept, headers), await statusOf(url, later, headers)]).toEqual([200, 404])
+    expect(await start(url, 'user123', headers)).toBe(kept)
   })
 
   it('[OPS-4] refuses a folder without a store, and never writes over a copy', async () => {

@@ -82,3 +82,11 @@ export class OtlpReceiver {
 function valuesOf(attributes: readonly Attribute[]): Record<string, unknown> {
   return Object.fromEntries(attributes.map(({ key, value }) => [key, value.stringValue ?? value.intValue]))
 }
+
+/** The parent of each span by name, both with the region that sent them. */
+export function parentsOf(spans: readonly ReceivedSpan[], clientSpan: string): Record<string, string> {
+  const nameOf = ({ name, resource }: ReceivedSpan) => `${String(resource['gamemesh.region'])} ${name}`
+  const names = new Map(spans.map((span) => [span.spanId, nameOf(span)]))
+  names.set(clientSpan, 'client')
+  return Object.fromEntries(spans.map((span) => [nameOf(span), names.get(span.parentSpanId ?? '') ?? 'none']))
+}

@@ -44,7 +44,12 @@ async function startIn(region: string, userId: string): Promise<string | undefin
   return response.status === 201 && answer.includes(`"region":"${region}"`) ? undefined : answer
 }
 
+const onStore = (...words: string[]) =>
+  runGamemesh(words, { folder, environment: { STORAGE: 'embedded' } }).finished
+const operatorToken = async () => (await onStore('token', 'ann')).stdout.trim()
+
 it('[ACC-2] while the secret is renewed under load, no start fails and each reaches its region', async () => {
+  const tokenBefore = await operatorToken()
   const over = new AbortController()
   const faults: string[] = []
   let starts = 0
@@ -56,12 +61,17 @@ it('[ACC-2] while the secret is renewed under load, no start fails and each reac
     }
   }
   const playing = Promise.all(Array.from({ length: PLAYERS }, (_, player) => play(player)))
-  const environment = { STORAGE: 'embedded' }
-  const renewal = await runGamemesh(['secret', '--renew'], { folder, environment }).finished
+  const renewal = await onStore('secret', '--renew')
   await new Promise((resolve) => setTimeout(resolve, PLAY_AFTER_RENEWAL_MS))
   over.abort()
   await playing
   expect(renewal).toMatchObject({ status: 0, stderr: '' })
+  const tokenAfter = await operatorToken()
+  expect(tokenAfter).not.toBe(tokenBefore)
+  for (const serverPort of [port, port + 1, port + 2]) {
+    const headers = { authorization: `Bearer ${tokenAfter}` }
+    expect((await fetch(`http://127.0.0.1:${serverPort}/api/servers`, { headers })).status).toBe(200)
+  }
   expect(faults).toEqual([])
   expect(starts).toBeGreaterThan(100)
   expect(servers.written().stderr).toBe('')

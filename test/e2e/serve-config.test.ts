@@ -47,6 +47,17 @@ describe('gamemesh serve with a wrong configuration', () => {
     expect([status, stdout]).toEqual([2, ''])
   })
 
+  it('[CFG-15] exits with status 2 if AUTH=required has no PLAYER_KEY, and says what to set', async () => {
+    expect(
+      await serve({ AUTH: 'required', STORAGE: 'embedded', HOST: '127.0.0.1', PORT: '0' }),
+    ).toMatchObject({
+      status: 2,
+      stdout: '',
+      stderr:
+        'gamemesh: PLAYER_KEY: is required when AUTH=required; set the secret of your login service, or the address of its public keys\n',
+    })
+  })
+
   it('[CLI-9] reads .env, and says when "start" therefore runs one server', async () => {
     writeFileSync(join(folder, '.env'), 'REGION=eu\nPORT=70000\n')
     try {

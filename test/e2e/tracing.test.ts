@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { freePorts } from '../support/ports.ts'
 import { type Running, eventually, runGamemesh } from './gamemesh-process.ts'
-import { OtlpReceiver, type ReceivedSpan } from './otlp-receiver.ts'
+import { OtlpReceiver, parentsOf } from './otlp-receiver.ts'
 
 const CLIENT_TRACE = 'a'.repeat(32)
 const CLIENT_SPAN = 'b'.repeat(16)
@@ -96,7 +96,7 @@ describe('tracing', () => {
       const found = receiver.spans.filter(({ traceId }) => traceId === CLIENT_TRACE)
       return found.length >= 4 ? found : undefined
     })
-    expect(parentsOf(spans)).toEqual({
+    expect(parentsOf(spans, CLIENT_SPAN)).toEqual({
       'main POST /game/start': 'client',
       'main forward start': 'main POST /game/start',
       'eu POST /game/start': 'main forward start',
@@ -147,11 +147,3 @@ describe('tracing', () => {
     expect(running[0]?.written().stderr).toContain('@opentelemetry/sdk')
   })
 })
-
-/** The parent of each span by name, both with the region that sent them. */
-function parentsOf(spans: readonly ReceivedSpan[]): Record<string, string> {
-  const nameOf = ({ name, resource }: ReceivedSpan) => `${String(resource['gamemesh.region'])} ${name}`
-  const names = new Map(spans.map((span) => [span.spanId, nameOf(span)]))
-  names.set(CLIENT_SPAN, 'client')
-  return Object.fromEntries(spans.map((span) => [nameOf(span), names.get(span.parentSpanId ?? '') ?? 'none']))
-}

@@ -3,7 +3,10 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { v4 } from 'uuid'
 import { silentLogger } from '../../../src/base/logger-port.ts'
+import { ClusterProofs } from '../../../src/http/access/cluster-proofs.ts'
 import type { HasPlayerStore } from '../../../src/players/player-store.ts'
+import { ClusterSecret, type HasClusterValues } from '../../../src/regions/cluster-secret.ts'
+import { drawSecret } from '../../../src/server/open-access.ts'
 import type { SessionStore } from '../../../src/sessions/ports.ts'
 import { DEFAULT_RULES } from '../../../src/sessions/session.ts'
 import {
@@ -43,7 +46,7 @@ function optionsFor(keyspace: string): CassandraOptions {
 
 async function withStore<T>(
   keyspace: string,
-  use: (store: SessionStore & HasPlayerStore) => Promise<T>,
+  use: (store: SessionStore & HasPlayerStore & HasClusterValues) => Promise<T>,
 ): Promise<T> {
   const store = await openCassandraSessionStore(optionsFor(keyspace), runtime, noStoreEvents, silentLogger)
   try {
@@ -58,10 +61,16 @@ function start(store: SessionStore, userId: string) {
   return inTime(DEADLINE_MS, (deadline) => store.start({ ...command, nowMs: runtime.wallNowMs() }, deadline))
 }
 
-it('[OPS-5] the documented commands back up the sessions and scores in Cassandra and restore them in a new keyspace', async () => {
+/** As a server that starts on this store has them. */
+async function proofsOf({ clusterValues }: HasClusterValues): Promise<ClusterProofs> {
+  return new ClusterProofs(await ClusterSecret.open(clusterValues, drawSecret(), runtime, silentLogger))
+}
+
+it('[OPS-5] the documented commands back up the sessions and scores in Cassandra and restore them in a new keyspace with a new secret', async () => {
   const { shell } = cluster
   if (!shell) throw new Error('this Cassandra has no shell')
-  const kept = await withStore('game_backend', async (store) => {
+  const { kept, token } = await withStore('game_backend', async (store) => {
+    const proof = (await proofsOf(store)).prove('operator', 'ann')
     const { session } = await start(store, 'user123')
     const { session: ended } = await start(store, 'user789')
     await inTime(DEADLINE_MS, (deadline) => store.exit(ended.sessionId, runtime.wallNowMs(), deadline))
@@ -70,7 +79,8 @@ it('[OPS-5] the documented commands back up the sessions and scores in Cassandra
     await inTime(DEADLINE_MS, (deadline) => store.players.write('user123', score, now, deadline))
     await shell(documented('nodetool snapshot'))
     await start(store, 'user456')
-    return session
+    expect((await proofsOf(store)).claimOf(proof)).toBeDefined()
+    return { kept: session, token: proof }
   })
 
   expect(documented('game_restored ./bin')).toBe(
@@ -80,6 +90,7 @@ it('[OPS-5] the documented commands back up the sessions and scores in Cassandra
   await shell(documented('nodetool import'))
 
   await withStore('game_restored', async (store) => {
+    expect((await proofsOf(store)).claimOf(token)).toBeUndefined()
     expect(await start(store, 'user123')).toEqual({ outcome: 'resumed', session: kept })
     expect((await start(store, 'user456')).outcome).toBe('created')
     expect((await start(store, 'user789')).outcome).toBe('created')

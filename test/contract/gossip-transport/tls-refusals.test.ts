@@ -131,6 +131,29 @@ describe('TLS with a shared secret', () => {
     expect([node.received, certified.received]).toEqual([[], []])
   })
 
+  it('[ACC-2] accepts the previous secret beside a renewed one, until that is dropped', async () => {
+    const [previous, renewed] = [randomBytes(32), randomBytes(32)]
+    const secret = { proving: previous, accepted: [previous] }
+    const node = await nodes.open({ layer: pskLayer({ cluster: CLUSTER, secret }) })
+    const knowing = (only: Uint8Array) =>
+      nodes.open({ layer: pskLayer({ cluster: CLUSTER, secret: { proving: only, accepted: [only] } }) })
+    await refusedDial(await knowing(renewed), node)
+
+    secret.accepted = [renewed, previous]
+    const [behind, ahead] = [await knowing(previous), await knowing(renewed)]
+    behind.send(node, 'previous')
+    ahead.send(node, 'renewed')
+    await node.got('previous', 'renewed')
+
+    Object.assign(secret, { proving: renewed, accepted: [renewed] })
+    await refusedDial(await knowing(previous), node)
+    const dialled = await knowing(renewed)
+    node.send(dialled, 'proved with the renewed one')
+    await dialled.got('proved with the renewed one')
+    expect(node.texts.toSorted()).toEqual(['previous', 'renewed'])
+    expect(node.transport.counts.refused).not.toHaveProperty('wrong_cluster')
+  })
+
   it('[TLS-4] requires a secret of 16 bytes', () => {
     for (const secret of ['', 'x'.repeat(15), 'ü'.repeat(7)]) {
       expect(() => pskLayer({ cluster: CLUSTER, secret })).toThrow(

@@ -50,7 +50,7 @@ function json(status: number, body: unknown, headers: Record<string, string> = {
   }
 }
 
-async function forward(reply: IncomingAnswer | Error, change: Partial<StartAttempt> = {}) {
+async function forward(reply: IncomingAnswer | Error, change: Partial<StartAttempt> = {}, target = eu) {
   const { runtime } = manualRuntime()
   const sent: OutgoingRequest[] = []
   const client: RegionClient = {
@@ -64,7 +64,7 @@ async function forward(reply: IncomingAnswer | Error, change: Partial<StartAttem
   const forwarder = new Forwarder(new StartSender(client, runtime), 'main', clusterProofs())
   const trace = { traceparent: '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01', tracestate: 'a=b' }
   const result = await forwarder.forwardStart(
-    eu,
+    target,
     { ...request, ...change },
     { ...requestContext(runtime), trace },
   )
@@ -93,6 +93,12 @@ describe('forwarding a start', () => {
       traceparent: '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01',
       tracestate: 'a=b',
     })
+  })
+
+  it('[ACC-11] carries no proof to a server that has not proved itself', async () => {
+    const { result, outgoing } = await forward(json(201, session), {}, { ...eu, isProven: false })
+    expect(result.kind).toBe('answered')
+    expect(outgoing?.headers).not.toHaveProperty('authorization')
   })
 
   it("[FWD-7] carries the client's idempotency key instead of a session id", async () => {

@@ -1,3 +1,4 @@
+import { generateKeyPairSync } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -5,13 +6,22 @@ import { describe, expect, it } from '@jest/globals'
 import { createSigner } from 'fast-jwt'
 import { Lifecycle } from '../../../src/base/lifecycle.ts'
 import { UndiciRegionClient } from '../../../src/http/peers/undici-region-client.ts'
+import { setProtected } from '../../../src/regions/cluster-secret.ts'
 import { loadServerConfig } from '../../../src/server/config/server-config.ts'
 import { openAccess } from '../../../src/server/open-access.ts'
 import { systemRuntime } from '../../../src/server/system-runtime.ts'
+import { manualRuntime } from '../../support/manual-runtime.ts'
 import { MemoryValues } from '../../support/memory-values.ts'
-import { type LogLine, recordingLog } from '../http/fixture.ts'
+import { type LogLine, post, recordingLog } from '../http/fixture.ts'
+import { newMain } from './composed-main.ts'
 
-const token = createSigner({ key: 'any', algorithm: 'HS256', kid: 'k1' })({ sub: 'alice', aud: 'game' })
+const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+const key = privateKey.export({ type: 'pkcs8', format: 'pem' })
+const token = createSigner({ key, algorithm: 'ES256', kid: 'k1', expiresIn: 3_600_000 })({
+  sub: 'alice',
+  aud: 'game',
+})
+const KEY_SET = JSON.stringify({ keys: [{ ...publicKey.export({ format: 'jwk' }), kid: 'k1' }] })
 
 /** Checks a token against a login service that behaves like this. */
 async function checkWith(behave: RequestListener) {
@@ -28,7 +38,7 @@ async function checkWith(behave: RequestListener) {
     const surroundings = { values: new MemoryValues(), client, runtime: systemRuntime(), log, lifecycle }
     const { playerTokens } = await openAccess(loaded.config, loaded.secrets, surroundings)
     return {
-      refusal: await Promise.resolve(playerTokens?.check(token)).catch((error: unknown) => error),
+      result: await Promise.resolve(playerTokens?.check(token)).catch((error: unknown) => error),
       warnings: lines.filter(({ level }) => level === 'warn'),
     }
   } finally {
@@ -39,14 +49,61 @@ async function checkWith(behave: RequestListener) {
   }
 }
 
-describe('a login service whose keys cannot be read', () => {
+describe('a login service', () => {
+  it('[ACC-6] that serves its keys lets its players in', async () => {
+    const { result, warnings } = await checkWith((_request, response) => response.end(KEY_SET))
+    expect(result).toMatchObject({ ok: true, userId: 'alice' })
+    expect(warnings).toEqual([])
+  })
+
   it.each<[string, RequestListener]>([
     ['hangs', () => {}],
-    ['redirects', (_request, response) => response.writeHead(302, { location: 'http://127.0.0.1:1/' }).end()],
-    ['sends more than a key set has', (_request, response) => response.end('x'.repeat(1_000_000))],
-  ])('[ACC-7] and that %s: players have to try again, and one line says why', async (_what, behave) => {
-    const { refusal, warnings } = await checkWith(behave)
-    expect(refusal).toMatchObject({ code: 'login_unavailable' })
+    [
+      'redirects to its keys',
+      ({ url }, response) =>
+        response.writeHead(url === '/moved' ? 200 : 302, { location: '/moved' }).end(KEY_SET),
+    ],
+    ['sends its keys in too long an answer', (_request, response) => response.end(KEY_SET.padEnd(1_000_000))],
+  ])('[ACC-7] that %s makes players try again, and one line says why', async (_what, behave) => {
+    const { result, warnings } = await checkWith(behave)
+    expect(result).toMatchObject({ code: 'login_unavailable' })
     expect(warnings).toHaveLength(1)
+  })
+})
+
+/** What a server without PLAYER_KEY opens, on virtual time. */
+async function openWithoutKey() {
+  const loaded = loadServerConfig({})
+  if (!loaded.ok) throw new Error(JSON.stringify(loaded.problems))
+  const { runtime, advance } = manualRuntime()
+  const values = new MemoryValues()
+  const lines: LogLine[] = []
+  const log = recordingLog(lines)
+  const client = { send: () => Promise.reject(new Error('there is no other server')), close: async () => {} }
+  const surroundings = { values, client, runtime, log, lifecycle: new Lifecycle(log) }
+  return { access: await openAccess(loaded.config, loaded.secrets, surroundings), values, lines, advance }
+}
+
+describe('a server without PLAYER_KEY', () => {
+  it('[ACC-8] warns once that it is open, and names the variable', async () => {
+    const { lines, advance } = await openWithoutKey()
+    await advance(60_000)
+    expect(lines).toEqual([
+      {
+        level: 'warn',
+        message: expect.stringContaining('everyone who reaches this server'),
+        remedy: expect.stringContaining('set PLAYER_KEY'),
+      },
+    ])
+  })
+
+  it('[ACC-13] serves no more players once another server has protected the cluster', async () => {
+    const { access, values, advance } = await openWithoutKey()
+    const { application } = newMain({}, undefined, access)
+    const start = (userId: string) => post(application, '/game/start', { user_id: userId })
+    expect((await start('alice')).status).toBe(201)
+    await setProtected(values, true)
+    await advance(2_000)
+    expect(await start('bob')).toMatchObject({ status: 503, json: { code: 'player_key_missing' } })
   })
 })
