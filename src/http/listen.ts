@@ -6,6 +6,7 @@ import { ConnectionLimit } from './connection-limit.ts'
 import type { Logger } from '../base/logger-port.ts'
 import { createServer, ServerResponse as NodeResponse, STATUS_CODES } from './node-http.ts'
 import { problemDocumentOf, problemKind, type ProblemCode } from './problems.ts'
+import { hasBody } from './request-listener.ts'
 import { PROBLEM_TYPE, REQUEST_ID_HEADER } from './schema/headers.ts'
 
 /** What one client, and all of them together, can hold of the server. */
@@ -66,11 +67,14 @@ export interface HttpServer {
 
 /** Serves HTTP/1.1, with TLS if there is an identity. Rejects when the address cannot be had. */
 export async function listen(serve: RequestListener, options: ListenOptions): Promise<HttpServer> {
-  const { host, port, log, tls } = options
+  const { host, port, log, tls, takesUpgrade = () => false } = options
   const bounds = { ...DEFAULT_BOUNDS, ...options.bounds }
   const { maxConnections } = bounds
-  const server = boundedServer(bounds, options)
   const exchanges = new OpenExchanges()
+  // Node hands over the bare socket only without a body, and an earlier response still writes to it.
+  const canUpgrade = (request: IncomingMessage) =>
+    takesUpgrade(request) && !hasBody(request) && exchanges.isIdle(request.socket)
+  const server = boundedServer(bounds, tls, canUpgrade)
   const limit = new ConnectionLimit<Socket>(maxConnections, closedConnections(maxConnections, log))
   const onRequest: RequestListener = (request, response) => {
     exchanges.opened(request.socket, response)
@@ -136,7 +140,8 @@ function responseOnUpgrade(request: IncomingMessage, socket: Socket, head: Buffe
 
 function boundedServer(
   bounds: ServerBounds,
-  { tls, takesUpgrade = () => false }: Pick<ListenOptions, 'tls' | 'takesUpgrade'>,
+  tls: TlsIdentity | undefined,
+  canUpgrade: (request: IncomingMessage) => boolean,
 ): Server {
   const options: ServerOptions = {
     headersTimeout: bounds.headersTimeoutMs,
@@ -146,7 +151,7 @@ function boundedServer(
     maxHeaderSize: bounds.maxHeaderBytes,
     // The request listener checks it, so that its absence gets a problem document.
     requireHostHeader: false,
-    shouldUpgradeCallback: takesUpgrade,
+    shouldUpgradeCallback: canUpgrade,
   }
   const server = tls ? tlsServer(options, tls) : createServer(options)
   server.setTimeout(bounds.stalledMs)
@@ -296,6 +301,11 @@ class OpenExchanges {
     response.on('close', () => {
       if (this.#responses.get(socket) === response) this.#responses.set(socket, undefined)
     })
+  }
+
+  /** All requests of the connection are answered. */
+  isIdle(socket: Socket): boolean {
+    return this.#responses.get(socket) === undefined
   }
 
   /** An answer is on its way: nothing may be written between its bytes. */

@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { signPlayerToken } from '../../src/http/access/player-tokens.ts'
 import { eventually } from './gamemesh-process.ts'
+import { Wire } from './http-wire.ts'
 import { FeedClient, type LocalCluster, startCluster, startSession } from './live-server.ts'
 
 const KEY = 'the secret of the login service 01'
@@ -51,6 +52,29 @@ describe('the handshake', () => {
       })
     })
     expect(answer).toMatch(/^HTTP\/1.1 200 /)
+  })
+
+  const handshake = () =>
+    `GET /game/sessions/${sessionId}/live HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n` +
+    `Authorization: ${bearer('alice').authorization}\r\n`
+
+  it.each([
+    ['of a known length', 'Content-Length: 2\r\n\r\n{}'],
+    ['in chunks', 'Transfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n\r\n'],
+    ['that does not come', 'Expect: 100-continue\r\nContent-Length: 2\r\n\r\n'],
+  ])('[LIVE-11] with a body %s is a plain request', async (_what, rest) => {
+    const wire = new Wire(cluster.port).write(handshake() + rest)
+    expect(await wire.answers()).toMatchObject([{ status: 426 }])
+    wire.socket.destroy()
+  })
+
+  it('[LIVE-11] behind an unanswered request is a plain request, and after the answer a handshake', async () => {
+    const probe = 'GET /ready HTTP/1.1\r\nHost: localhost\r\n\r\n'
+    const wire = new Wire(cluster.port).write(`${probe}${handshake()}\r\n`)
+    expect(await wire.answers(2)).toMatchObject([{ status: 200 }, { status: 426 }])
+    wire.write(`${handshake()}Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: ${'A'.repeat(22)}==\r\n\r\n`)
+    await eventually('it is a WebSocket', async () => wire.received.includes('HTTP/1.1 101 ') || undefined)
+    wire.socket.destroy()
   })
 })
 
