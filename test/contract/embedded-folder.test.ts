@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto'
+import { chmodSync, statSync } from 'node:fs'
 import { mkdtemp, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -44,6 +45,20 @@ describe('embedded store, its data folder', () => {
     expect(error).toBeInstanceOf(kind)
     return error instanceof Error ? error.message : ''
   }
+
+  it('[EMB-63] has data that only their owner can read, also if an earlier version made them', async () => {
+    const dataDir = join(folder, 'private')
+    const file = join(dataDir, 'data.mdb')
+    const modeAfterOpening = async () => {
+      await (await openStore(dataDir)).close()
+      return statSync(file).mode & 0o777
+    }
+    expect(await modeAfterOpening()).toBe(0o600)
+    chmodSync(file, 0o644)
+    expect(await modeAfterOpening()).toBe(0o600)
+    chmodSync(file, 0o660)
+    expect(await modeAfterOpening()).toBe(0o660)
+  })
 
   it('[EMB-2] is created if missing, and keeps everything for the next store', async () => {
     const dataDir = join(folder, 'deep', 'with.dot')

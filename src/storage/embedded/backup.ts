@@ -14,6 +14,7 @@ import { errorMessage } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import { StoreUnavailableError } from '../../sessions/errors.ts'
 import { DATA_FILE, withDataFolder } from './data-folder.ts'
+import { OWNER_ONLY } from './environment.ts'
 import { makeFolder } from './make-folder.ts'
 
 /**
@@ -34,7 +35,7 @@ export async function backUpDataFolder(dataDir: string, target: string, log: Log
     try {
       await root.backup(unfinished, true)
       const copy = join(unfinished, DATA_FILE)
-      chmodSync(copy, 0o600)
+      chmodSync(copy, OWNER_ONLY)
       flush(copy)
       renameSync(unfinished, target)
       return statSync(join(target, DATA_FILE)).size

@@ -1,4 +1,15 @@
-import { closeSync, fstatSync, fsyncSync, openSync, readSync, realpathSync, rmSync, writeSync } from 'node:fs'
+import {
+  chmodSync,
+  closeSync,
+  fstatSync,
+  fsyncSync,
+  openSync,
+  readSync,
+  realpathSync,
+  rmSync,
+  statSync,
+  writeSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { RootDatabase } from 'lmdb'
@@ -8,7 +19,7 @@ import { DifferentRulesError, StoreUnavailableError } from '../../sessions/error
 import { DEFAULT_RULES, sameRules, type SessionRules } from '../../sessions/session.ts'
 import type { ClusterValues } from '../../regions/cluster-secret.ts'
 import { EmbeddedClusterValues } from './cluster-values.ts'
-import { Environment, type Header } from './environment.ts'
+import { Environment, type Header, OWNER_ONLY } from './environment.ts'
 import { makeFolder } from './make-folder.ts'
 
 /** The layout of the tables. Raised by a change that another version could not read. */
@@ -64,10 +75,27 @@ export async function withDataFolder<T>(
 async function openShared(dataDir: string, log: Logger): Promise<Shared> {
   const path = prepareDirectory(dataDir)
   await checkDataFile(path)
+  restrictToOwner(join(path, DATA_FILE), log)
   const shared = environments.get(path) ?? { environment: openEnvironment(path, log), users: 0 }
   environments.set(path, shared)
   shared.users += 1
   return shared
+}
+
+const READABLE_BY_ALL = 0o004
+
+/** Earlier versions let all users read the file. A mode that shares it only with a group is the operator's choice, and stays. */
+function restrictToOwner(file: string, log: Logger): void {
+  const mode = statSync(file, { throwIfNoEntry: false })?.mode ?? OWNER_ONLY
+  if ((mode & READABLE_BY_ALL) === 0) return
+  try {
+    chmodSync(file, OWNER_ONLY)
+  } catch (error) {
+    log.warn('all users of this machine can read the secret of the cluster', {
+      error: errorMessage(error),
+      remedy: `as its owner, run: chmod 600 ${file}`,
+    })
+  }
 }
 
 function openEnvironment(path: string, log: Logger): Environment {

@@ -42,6 +42,9 @@ interface Tables {
   readonly ranking: Database<Buffer, Buffer>
 }
 
+/** The mode of the files: they contain the cluster's secret. */
+export const OWNER_ONLY = 0o600
+
 /** LMDB's error after a failed write of its meta page. Nothing works until the files are reopened. */
 const PANIC = 'MDB_PANIC'
 
@@ -132,13 +135,16 @@ export class Environment {
 
 function openTables(path: string): Tables {
   // With overlappingSync another process could see, and pass on, a session that is not on disk yet.
-  const root = open<Header, string>({
+  const options = {
     path,
     noSubdir: false,
     overlappingSync: false,
     eventTurnBatching: false,
     encoding: 'json',
-  })
+    // Not written into the call, because the types do not know it.
+    permissionsMode: OWNER_ONLY,
+  } as const
+  const root = open<Header, string>(options)
   return {
     root,
     sessions: root.openDB<Buffer, string>('sessions', { encoding: 'binary' }),
