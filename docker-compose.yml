@@ -121,7 +121,12 @@ services:
       - "443:443"
       - "443:443/udp"
     environment:
-      DOMAIN: ${DOMAIN:-localhost}
+      DOMAIN: ${DOMAIN:-}
+    # Only a DOMAIN makes the servers insist on PLAYER_KEY, so Caddy must not serve without one.
+    command:
+      - sh
+      - -c
+      - ': "$${DOMAIN:?set it and PLAYER_KEY for the profile public}" && exec caddy run --config /etc/caddy/Caddyfile'
     volumes:
       - ./deploy/Caddyfile:/etc/caddy/Caddyfile:ro
       - caddy-data:/data

@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from '@jest/globals'
@@ -19,6 +20,7 @@ interface Service {
   readonly build?: string
   readonly pull_policy?: string
   readonly container_name?: string
+  readonly command?: readonly string[]
   readonly restart: string
   readonly stop_grace_period: string
   readonly ports: readonly string[]
@@ -146,6 +148,17 @@ describe('docker-compose.yml', () => {
     const { services } = readCompose({ DOMAIN: 'game.example', PLAYER_KEY })
     expect(services.caddy.environment).toEqual({ DOMAIN: 'game.example' })
     expect(configOf(services.main.environment).allowedHosts).toEqual(['game.example'])
+  })
+
+  it('[OPS-2] Caddy does not start without a DOMAIN', () => {
+    const [shell = '', flag = '', script = ''] = caddy.command ?? []
+    // Compose turns $$ into $.
+    const words = [flag, script.replaceAll('$$', '$').replace('exec caddy', 'echo caddy')]
+    const run = ({ environment }: Service) =>
+      spawnSync(shell, words, { env: { PATH: process.env['PATH'], ...environment }, encoding: 'utf8' })
+    expect(run(caddy)).toMatchObject({ stdout: '', stderr: expect.stringContaining('DOMAIN: set it') })
+    const withDomain = readCompose({ DOMAIN: 'game.example' }).services.caddy
+    expect(run(withDomain)).toMatchObject({ status: 0, stdout: expect.stringContaining('caddy run') })
   })
 
   it('[OPS-2] Caddy lets only /game/ through', () => {
