@@ -64,9 +64,11 @@ export class Access implements Authenticator {
     const claim = proofs.claimOf(token)
     if (!claim) return undefined
     const { role, name } = claim
-    if (role === 'register') return { kind: 'region', region: name }
     if (role === 'forward') return name === region ? { kind: 'main' } : undefined
-    return { kind: 'operator', name, readOnly: role === 'reader' }
+    // An open cluster serves WebSockets without a token too.
+    const isRevoked = () => this.isProtected && !proofs.claimOf(token)
+    if (role === 'register') return { kind: 'region', region: name, isRevoked }
+    return { kind: 'operator', name, readOnly: role === 'reader', isRevoked }
   }
 }
 

@@ -78,7 +78,9 @@ export class LoginServiceKeys implements PlayerKeys {
     const { address, audience, load, runtime, log } = this.#parts
     const deadline = runtime.deadline(FETCH_TIMEOUT_MS)
     try {
-      this.#keys = readKeySet(await load(address, deadline.signal), audience)
+      const keys = readKeySet(await load(address, deadline.signal), audience)
+      if (keys.length === 0) throw new Error('it has no public key for signatures')
+      this.#keys = keys
       if (this.#hasFailed) log.info('the keys of the login service can be read again', { address })
       this.#hasFailed = false
     } catch (error) {

@@ -3,7 +3,7 @@ import { every, type Runtime } from '../../base/runtime-port.ts'
 import type { MeshMember, MeshView } from '../../regions/mesh-port.ts'
 import type { RegionInstance } from '../../regions/region.ts'
 import { sessionsByServer } from '../../regions/region-load.ts'
-import type { Caller } from '../access/callers.ts'
+import { type Caller, hasTokenEnded } from '../access/callers.ts'
 import type { AcceptSocket, ClientSocket, SocketListener } from '../messages.ts'
 import { RequestRefusedError } from '../problems.ts'
 import type { ServerIdentity } from '../routes/ports.ts'
@@ -46,6 +46,7 @@ interface Page {
   readonly socket: ClientSocket
   /** The last text of each kind, so that only changes are sent. */
   readonly sent: Map<ConsoleMessage['type'], string>
+  caller: Caller
   seenEvents: number
   toldAtMs: number
   isAdmitted: boolean
@@ -107,6 +108,7 @@ export class ConsoleFeeds {
       const page: Page = {
         socket,
         sent: new Map(),
+        caller,
         seenEvents: 0,
         toldAtMs: 0,
         isAdmitted,
@@ -151,6 +153,7 @@ export class ConsoleFeeds {
     try {
       const caller = await this.#parts.identify?.(token)
       if (caller?.kind !== 'operator') throw new Error('no operator')
+      page.caller = caller
       page.isAdmitted = true
       this.#update(page, this.#cluster())
     } catch {
@@ -162,7 +165,13 @@ export class ConsoleFeeds {
     this.log.compare(regionsOf(this.#parts.servers.list()))
     if (this.#pages.size === 0) return
     const cluster = this.#cluster()
-    for (const page of this.#pages) if (page.isAdmitted) this.#update(page, cluster)
+    const wallMs = this.#parts.runtime.wallNowMs()
+    for (const page of this.#pages) {
+      if (hasTokenEnded(page.caller, wallMs)) {
+        this.#pages.delete(page)
+        page.socket.close(4401, 'the token is revoked')
+      } else if (page.isAdmitted) this.#update(page, cluster)
+    }
   }
 
   async #lookAround(): Promise<void> {

@@ -4,7 +4,7 @@ import { type Deadline, every, withDeadline } from '../../base/runtime-port.ts'
 import type { PlayerState } from '../../players/player.ts'
 import type { SessionStore } from '../../sessions/ports.ts'
 import type { Session } from '../../sessions/session.ts'
-import type { Caller } from '../access/callers.ts'
+import { type Caller, hasTokenEnded } from '../access/callers.ts'
 import { ownerOf } from '../access/check-caller.ts'
 import type { AcceptSocket, SocketListener } from '../messages.ts'
 import { problemCode, RequestRefusedError } from '../problems.ts'
@@ -294,7 +294,7 @@ export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
     const nowMs = this.#parts.runtime.monotonicNowMs()
     const wallMs = this.#parts.runtime.wallNowMs()
     for (const feed of this.#feeds) {
-      if (feed.caller.kind === 'player' && feed.caller.untilMs <= wallMs)
+      if (hasTokenEnded(feed.caller, wallMs))
         feed.close(CLOSE.unauthorized, 'the token has ended: send a new one in time')
       if (feed.isOpen) feed.tick(nowMs)
     }

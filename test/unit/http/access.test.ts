@@ -3,6 +3,7 @@ import { describe, expect, it } from '@jest/globals'
 import { createSigner } from 'fast-jwt'
 import { ClusterProofs, RegionToken } from '../../../src/http/access/cluster-proofs.ts'
 import { Access } from '../../../src/http/access/access.ts'
+import { hasTokenEnded } from '../../../src/http/access/callers.ts'
 import { LoginServiceKeys } from '../../../src/http/access/login-service-keys.ts'
 import { PlayerTokens, sharedSecretKeys } from '../../../src/http/access/player-tokens.ts'
 import { clusterProofs } from '../../support/cluster-proofs.ts'
@@ -183,19 +184,38 @@ describe('keys of a login service', () => {
     expect(await tokens.check(`${input}.${mac}`)).toMatchObject({ ok: false })
   })
 
-  it.each([
+  const failures: [string, () => Promise<string>][] = [
     ['lies', async () => '{"keys": "none"}'],
+    ['has no keys', async () => '{"keys": []}'],
+    ['has only a shared key', async () => '{"keys": [{"kty": "oct", "k": "AAAA"}]}'],
     ['is no JSON', async () => '<html>'],
     ['fails', () => Promise.reject(new Error('connection refused'))],
-  ])('[ACC-7] a service that %s makes players try again and is logged once', async (_what, answer) => {
-    const { tokens, sign, advance, lines } = service(answer)
-    const check = async () => tokens.check(sign('k1'))
-    await expect(check()).rejects.toMatchObject({ code: 'login_unavailable' })
-    await expect(check()).rejects.toMatchObject({ code: 'login_unavailable' })
-    await advance(10_000)
-    await expect(check()).rejects.toMatchObject({ code: 'login_unavailable' })
+  ]
+
+  it.each(failures)('[ACC-7] stay in use when the service %s', async (_what, failure) => {
+    let answer = async () => JSON.stringify({ keys: [jwk] })
+    const { tokens, sign, advance, lines, fetches } = service(() => answer())
+    await tokens.check(sign('k1'))
+    answer = failure
+    await advance(61_000)
+    await tokens.check(sign('unknown'))
+    expect(fetches()).toBe(2)
+    expect(await tokens.check(sign('k1'))).toMatchObject({ ok: true })
     expect(lines.filter(({ level }) => level === 'warn')).toHaveLength(1)
   })
+
+  it.each(failures)(
+    '[ACC-7] a service that %s makes players try again and is logged once',
+    async (_what, answer) => {
+      const { tokens, sign, advance, lines } = service(answer)
+      const check = async () => tokens.check(sign('k1'))
+      await expect(check()).rejects.toMatchObject({ code: 'login_unavailable' })
+      await expect(check()).rejects.toMatchObject({ code: 'login_unavailable' })
+      await advance(10_000)
+      await expect(check()).rejects.toMatchObject({ code: 'login_unavailable' })
+      expect(lines.filter(({ level }) => level === 'warn')).toHaveLength(1)
+    },
+  )
 })
 
 describe('identifying callers', () => {
@@ -232,6 +252,20 @@ describe('identifying callers', () => {
     ])
       expect(() => closed.identify({ headers: { authorization } })).toThrow(/token/i)
   })
+
+  it.each(['operator', 'reader', 'register'] as const)(
+    '[ACC-22] the token of a known %s ends with the secret that it was made with',
+    async (role) => {
+      const secrets = { proving: bytes('old'), accepted: [bytes('old')] }
+      const changing = new ClusterProofs(secrets)
+      const headers = { authorization: `Bearer ${changing.prove(role, 'ann')}` }
+      const caller = await new Access({ proofs: changing, players, region: 'eu' }).identify({ headers })
+      const inOpenCluster = await new Access({ proofs: changing, region: 'eu' }).identify({ headers })
+      expect(hasTokenEnded(caller, 0)).toBe(false)
+      secrets.accepted = [bytes('new')]
+      expect([hasTokenEnded(caller, 0), hasTokenEnded(inOpenCluster, 0)]).toEqual([true, false])
+    },
+  )
 
   it('[ACC-10] only a main server can forward starts to a protected one', () => {
     const closed = new Access({ proofs, players, region: 'eu' })

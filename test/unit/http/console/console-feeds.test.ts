@@ -125,6 +125,19 @@ describe('the console', () => {
     expect(operator.take('cluster')).toHaveLength(1)
   })
 
+  it('[ACC-22] is closed when its token is revoked, whether that came in the header or later', async () => {
+    let isRenewed = false
+    const ann: Caller = { kind: 'operator', name: 'ann', readOnly: true, isRevoked: () => isRenewed }
+    const { open, advance } = consoleOf({ identify: () => ann })
+    const [byHeader, byMessage] = [await open(ann), await open()]
+    byMessage.say({ token: 'of ann' })
+    await advance(10_000)
+    expect([byHeader.closed, byMessage.closed]).toEqual([undefined, undefined])
+    isRenewed = true
+    await advance(1_000)
+    expect([byHeader.closed, byMessage.closed]).toMatchObject([{ code: 4401 }, { code: 4401 }])
+  })
+
   it('[CON-1] asks the other servers for their views only while a page shows them', async () => {
     const { open, advance, asked } = consoleOf()
     const page = await open()

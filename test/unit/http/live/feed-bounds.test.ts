@@ -27,6 +27,18 @@ describe('the bounds of a live feed', () => {
     expect(reader.closed).toMatchObject({ code: 4403 })
   })
 
+  it('[ACC-22] close it when the token of its operator is revoked', async () => {
+    const { connect, advance } = await feedsOfServer()
+    let isRenewed = false
+    const caller = { kind: 'operator', name: 'ann', readOnly: false, isRevoked: () => isRenewed } as const
+    const gameServer = await connect({ caller })
+    await advance(2_000)
+    expect(gameServer.closed).toBeUndefined()
+    isRenewed = true
+    await advance(2_000)
+    expect(gameServer.closed).toMatchObject({ code: 4401 })
+  })
+
   it('[LIVE-6] split what many players have into messages of bounded size', () => {
     const players = new Map(
       Array.from({ length: 50 }, (_, id) => [`${id}`, `{"id":"${id}","x":"${'x'.repeat(3_000)}"}`]),
