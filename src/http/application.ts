@@ -174,14 +174,14 @@ export function createApplication(options: ApplicationOptions): Application {
     exchange.template = match.template
     if (!route) return answerOtherMethod(raw.method, match, options.answersOptions === true)
     if (route.quiet) exchange.quiet = true
-    const penaltyMs = route.usesStore ? admit(raw, exchange) : 0
+    // Callers without the forward mark are identified in their turn: tokens checked together take less time.
+    const forwarder = hasForwardMark(raw.headers) ? await callerOf(raw, route) : undefined
+    const isForwarded = forwarder !== undefined && (!access || access.canForward(forwarder))
+    const penaltyMs = route.usesStore ? admit(raw, exchange, isForwarded) : 0
     if (penaltyMs > 0) {
       await runtime.sleep(penaltyMs)
       endWait(raw, exchange)
     }
-    // Callers without the forward mark are identified in their turn: tokens checked together take less time.
-    const forwarder = hasForwardMark(raw.headers) ? await callerOf(raw, route) : undefined
-    const isForwarded = forwarder !== undefined && (!access || access.canForward(forwarder))
     // A forwarded start has waited for its turn at main.
     if (pacer && route.usesStore && !isForwarded) {
       if (!pacer.hasRoom(raw.isPipelined === true)) refuse(raw, exchange)
@@ -244,13 +244,13 @@ export function createApplication(options: ApplicationOptions): Application {
    * Returns how long a client that insists has to wait, and refuses others if the store is full. The request gets its place
    * only after its body: what arrives slowly must not take the place of others.
    */
-  function admit(raw: RawRequest, exchange: Exchange): number {
+  function admit(raw: RawRequest, exchange: Exchange, isForwarded: boolean): number {
     const { connection } = raw
     const nowMs = exchange.startedAtMs
     const isFull = storeLimit.isFull(nowMs)
     if (connection) exchange.startedAtMs = pacer?.pausedSinceMs(connection) ?? nowMs
     // Main does not insist: its connections carry the requests of many players, and it asks the next region.
-    const isClient = connection && !hasForwardMark(raw.headers)
+    const isClient = connection && !isForwarded
     const penaltyMs = isClient ? storeLimit.penaltyMs(nowMs, connection, pacer?.length) : 0
     if (isFull && penaltyMs === 0) refuse(raw, exchange)
     return penaltyMs

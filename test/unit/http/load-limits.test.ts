@@ -1,7 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
+import type { Authenticator } from '../../../src/http/access/check-caller.ts'
 import { createApplication } from '../../../src/http/application.ts'
 import { LATEST_BEGIN_SHARE, PlayerLimit, StoreLimit } from '../../../src/http/load-limits.ts'
 import type { Route } from '../../../src/http/router.ts'
+import { FORWARDED_HEADER } from '../../../src/http/schema/headers.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { type LogLine, recordingLog, send } from './fixture.ts'
 
@@ -109,10 +111,19 @@ describe('the limit of requests that use the store', () => {
     const routes: Route[] = [
       { ...store, method: 'GET', path: '/store' },
       { ...store, method: 'POST', path: '/store', takes: 'object' },
+      { ...store, method: 'GET', path: '/start', callers: ['player', 'main'] },
       { method: 'GET', path: '/health', callers: 'everyone', handle: () => OK },
     ]
     const log = recordingLog(lines)
-    const application = createApplication({ routes, runtime, log, requestTimeoutMs: TIMEOUT_MS })
+    const access: Authenticator = {
+      isProtected: true,
+      identify: ({ headers }) =>
+        headers['authorization'] === 'main'
+          ? { kind: 'main' }
+          : { kind: 'player', userId: 'ann', untilMs: Infinity },
+      canForward: ({ kind }) => kind === 'main',
+    }
+    const application = createApplication({ routes, runtime, log, access, requestTimeoutMs: TIMEOUT_MS })
     const ask = (connection?: object) => send(application, 'GET', '/store', connection && { connection })
     const answerAll = () => {
       for (const answer of answers.splice(0)) answer()
@@ -172,6 +183,17 @@ describe('the limit of requests that use the store', () => {
       await advance(1_000)
       answerAll()
       expect((await late).status).toBe(200)
+    })
+
+    it('[HTTP-48, ACC-10] main does not wait, but a player that claims to be a server does', async () => {
+      const answered: string[] = []
+      for (const authorization of ['player', 'main']) {
+        const request = { connection: {}, headers: { authorization, [FORWARDED_HEADER]: 'main' } }
+        await send(application, 'GET', '/start', request)
+        void send(application, 'GET', '/start', request).then(() => answered.push(authorization))
+      }
+      await advance(999)
+      expect(answered).toEqual(['main'])
     })
 
     it('[HTTP-48] a client whose turn is far waits four seconds, and is refused although there is room by then', async () => {
