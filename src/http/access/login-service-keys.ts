@@ -4,7 +4,8 @@ import { errorMessage } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import { RequestRefusedError } from '../problems.ts'
-import { type PlayerKeys, type TokenCheck, tokenCheck } from './player-tokens.ts'
+import type { TokenCheck } from './hs256.ts'
+import { type PlayerKeys, tokenCheck } from './player-tokens.ts'
 
 /** Fetched again after this time, in the background. */
 const FRESH_MS = 60_000

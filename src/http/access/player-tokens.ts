@@ -1,8 +1,6 @@
 import { type Algorithm, createSigner, createVerifier, TokenError } from 'fast-jwt'
 import { newUserId } from '../schema/session.ts'
-
-/** Checks the signature of a token with one key, and returns its claims. Throws a `TokenError`. */
-export type TokenCheck = (token: string) => unknown
+import { MAX_TOKEN_LENGTH, type TokenCheck, withFastPath } from './hs256.ts'
 
 /** The keys of the studio's login service. */
 export interface PlayerKeys {
@@ -21,8 +19,6 @@ const LEEWAY_MS = 60_000
 const REMEMBERED_MS = 60_000
 /** Of each of the two generations of remembered tokens. */
 const MAX_REMEMBERED = 5_000
-/** Tokens of login services have one to two thousand characters. */
-const MAX_TOKEN_LENGTH = 8_192
 
 interface Remembered {
   readonly result: TokenResult
@@ -109,7 +105,9 @@ const REASONS: Readonly<Record<string, string>> = {
 
 /** Secrets that the login service signs with by HS256. Two of them while one is being replaced. */
 export function sharedSecretKeys(secrets: readonly string[], audience: string | undefined): PlayerKeys {
-  const checks = secrets.map((secret) => tokenCheck(secret, audience, ['HS256']))
+  const checks = secrets.map((secret) =>
+    withFastPath(tokenCheck(secret, audience, ['HS256']), secret, audience),
+  )
   return { checksFor: () => checks }
 }
 
