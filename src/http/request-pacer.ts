@@ -5,8 +5,8 @@ import type { ClientConnection } from './messages.ts'
 const REQUESTS_PER_TURN = 16
 /** Of a long queue, if that is more: stores write larger groups at a lower cost. */
 const SHARE_PER_TURN = 1 / 100
-/** After a new connection, because more may wait. More than one, so that the queue shrinks if each connection brings a request. */
-const REQUESTS_PER_ACCEPTING_TURN = 4
+/** A group waits for at most so many new connections. Fewer than it has requests, so that the queue shrinks if each brings one. */
+const ACCEPTING_TURNS = REQUESTS_PER_TURN - 1
 /** As many as a server has connections. */
 export const MAX_WAITING_REQUESTS = 10_000
 /** A pipelined request joins only a shorter queue than this, so that one connection cannot fill it. */
@@ -24,7 +24,8 @@ interface Pause {
 /**
  * Begins requests in groups, one in each turn of the event loop, in the order of their arrival. A group passes each step of the
  * pipeline together, which takes less processor time. Small groups keep the turns short: Node accepts one connection in each,
- * so long turns lock out new clients and health probes.
+ * so long turns lock out new clients and health probes. New connections go before a group, because no deadline counts their
+ * wait in the kernel.
  *
  * A long queue causes backpressure: answered connections are paused, and their next requests wait unread in the kernel.
  */
@@ -87,8 +88,12 @@ export class RequestPacer {
     this.#isReleasing = true
     do {
       await this.#runtime.sleep(0)
+      for (let turns = 1; this.#hasAccepted && turns < ACCEPTING_TURNS; turns++) {
+        this.#hasAccepted = false
+        await this.#runtime.sleep(0)
+      }
       const usual = Math.max(REQUESTS_PER_TURN, Math.floor(this.length * SHARE_PER_TURN))
-      const released = this.#waiting.splice(0, this.#hasAccepted ? REQUESTS_PER_ACCEPTING_TURN : usual)
+      const released = this.#waiting.splice(0, this.#hasAccepted ? REQUESTS_PER_TURN : usual)
       this.#hasAccepted = false
       for (const begin of released) begin()
       this.#resume(this.#isStopping ? Infinity : usual - this.#waiting.length)

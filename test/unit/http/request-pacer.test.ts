@@ -81,14 +81,26 @@ describe('requests that arrive faster than the server begins them', () => {
     expect(await later).toHaveLength(16)
   })
 
-  it('[HTTP-49] begin a hundredth of a long queue, but only four after a new connection', async () => {
+  it('[HTTP-49] begin a hundredth of a long queue, but none in a turn with a new connection', async () => {
     const { pacer, advance, ask, begun } = busyServer(1)
-    void ask(4 + 3_000)
+    void ask(3_000)
     pacer.connected()
     await advance(1)
-    expect(begun).toHaveLength(4)
+    expect(begun).toHaveLength(0)
     await advance(1)
-    expect(begun).toHaveLength(4 + 30)
+    expect(begun).toHaveLength(30)
+  })
+
+  it('[HTTP-49] begin faster than new connections arrive, if these come in every turn', async () => {
+    const { pacer, advance, ask, begun } = busyServer(1)
+    void ask(3_000)
+    const counts = []
+    for (let turn = 0; turn < 30; turn++) {
+      pacer.connected()
+      await advance(1)
+      counts.push(begun.length)
+    }
+    expect(counts).toEqual([...Array(14).fill(0), ...Array(15).fill(16), 32])
   })
 
   it('[HTTP-49] do not delay a health probe or a forwarded start', async () => {
