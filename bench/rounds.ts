@@ -36,6 +36,8 @@ export async function interleaved(
   return measured
 }
 
+/** Equal processes differ by several percent, so figures of that size need several of each kind. */
+export const SERVERS_OF_A_KIND = 3
 const SHORT_ROUND_SECONDS = 0.5
 
 /**

@@ -12,6 +12,8 @@ export interface LoadOrder {
   readonly requests?: number
   /** What clients do when they are refused with 503: wait as they are told, or ask again at once. Otherwise it is an error. */
   readonly whenRefused?: 'wait' | 'insist'
+  /** Clients ask as soon as they are connected, and the load's time includes connecting. Otherwise all connect first. */
+  readonly asksOnConnect?: boolean
 }
 
 export interface LoadResult extends LatencySummary {
@@ -51,7 +53,7 @@ export class Load {
   readonly #next: NextSubject
   readonly #started: (session: RunningSession) => void
   readonly #latencies = new Samples()
-  readonly #busy = new Set<HttpConnection>()
+  readonly #done = new Set<HttpConnection>()
   #errors = 0
   #refused = 0
   #slowestRefusalMs = 0
@@ -70,10 +72,11 @@ export class Load {
 
   async run(): Promise<LoadResult> {
     const finished = new Promise<void>((resolve) => (this.#finish = resolve))
-    const clients = await this.#openConnections()
+    const early = this.#order.asksOnConnect ? undefined : await this.#openConnections()
     const beganMs = performance.now()
     if (this.#order.seconds !== undefined) this.#endsAtMs = beganMs + this.#order.seconds * 1000
-    for (const { ask } of clients) ask()
+    for (const { ask } of early ?? []) ask()
+    const clients = early ?? (await this.#openConnections())
     await finished
     // After the end no client asks. The time in which the server only holds back its last refusals does not count.
     const endedMs = Math.max(this.#lastAnswerAtMs, Math.min(this.#endsAtMs, performance.now()))
@@ -100,7 +103,12 @@ export class Load {
       const count = Math.min(OPENED_AT_ONCE, this.#order.connections - clients.length)
       const opening = Array.from({ length: count }, () => this.#openConnection())
       clients.push(...opening)
-      await Promise.all(opening.map(({ connection }) => connection.opened()))
+      await Promise.all(
+        opening.map(async ({ connection, ask }) => {
+          await connection.opened()
+          if (this.#order.asksOnConnect) ask()
+        }),
+      )
     }
     return clients
   }
@@ -129,7 +137,6 @@ export class Load {
         this.#ended(connection)
       },
     )
-    this.#busy.add(connection)
     return { connection, ask }
   }
 
@@ -161,7 +168,7 @@ export class Load {
   }
 
   #ended(connection: HttpConnection): void {
-    this.#busy.delete(connection)
-    if (this.#busy.size === 0) this.#finish()
+    this.#done.add(connection)
+    if (this.#done.size === this.#order.connections) this.#finish()
   }
 }

@@ -39,7 +39,10 @@ export const cassandraOverload: Part = async (context) => {
 async function compare(store: string, region: ServerProcess, take: typeof measure, context: BenchContext) {
   const crowd = context.quick ? QUICK_CROWD : CROWD
   const generator = new RemoteGenerator()
-  const contender = (name: string, load: Pick<GeneratorOrder, 'connections' | 'whenRefused'>): Contender => ({
+  const contender = (
+    name: string,
+    load: Pick<GeneratorOrder, 'connections' | 'whenRefused' | 'asksOnConnect'>,
+  ): Contender => ({
     name,
     measure: () =>
       take(generator, [{ name: 'region', pid: region.pid }], {
@@ -62,6 +65,11 @@ async function compare(store: string, region: ServerProcess, take: typeof measur
         ...FEW_CLIENTS.map((connections) => contender(`${connections} clients`, { connections })),
         contender(`${crowd} clients that wait`, { connections: crowd, whenRefused: 'wait' }),
         contender(`${crowd} clients that insist`, { connections: crowd, whenRefused: 'insist' }),
+        contender(`${crowd} clients that connect and insist`, {
+          connections: crowd,
+          whenRefused: 'insist',
+          asksOnConnect: true,
+        }),
       ],
       context.rounds,
       context.say,
@@ -86,7 +94,7 @@ function report(store: string, series: readonly Series[], { rounds, seconds }: B
     title: `Too many clients, ${store}`,
     notes: [
       `Starts of new users at one server, ${rounds} interleaved rounds of ${seconds} s. Clients that are refused with 503 wait as ` +
-        '`Retry-After` says, or insist: they ask again at once. The table counts the sessions that were started. ' +
+        '`Retry-After` says, or insist: they ask again at once. Those that connect do so within the round. The table counts the sessions that were started. ' +
         `Refused a second: ${refused.join('; ')}.`,
       ...disturbance([...series]),
     ],
@@ -99,12 +107,12 @@ function report(store: string, series: readonly Series[], { rounds, seconds }: B
         measured: throughputRatio(each, best),
         asked: { least: LEAST_OF_BEST },
       })),
-      {
-        what: `the slowest answer to too many clients, ${store}`,
-        measured: Math.max(...crowds.flatMap((each) => each.rounds.map(({ maxMs }) => maxMs))),
+      ...crowds.map((each) => ({
+        what: `${each.name}, ${store}, slowest answer`,
+        measured: Math.max(...each.rounds.map(({ maxMs }) => maxMs)),
         asked: { most: REQUEST_TIMEOUT_MS },
         unit: 'ms',
-      },
+      })),
       { what: 'errors in these loads', measured: errorsOf(series), asked: { most: 0 } },
     ],
     raw: { series },

@@ -1,7 +1,7 @@
 import { RemoteGenerator } from '../load/remote-generator.ts'
 import { errorsOf, measure, type Series, throughputRatio } from '../measurement.ts'
 import type { BenchContext, Part } from '../part.ts'
-import { interleaved } from '../rounds.ts'
+import { interleaved, SERVERS_OF_A_KIND } from '../rounds.ts'
 import { startRegional, storageIn } from '../servers/gamemesh-servers.ts'
 import { startTraceCollector } from '../servers/trace-collector.ts'
 import { ratioOfTotals } from '../statistics.ts'
@@ -11,8 +11,6 @@ const CONNECTIONS = 64
 /** Only a hundredth of them run the code of tracing, so V8 compiles it late. */
 const WARM_UP_REQUESTS = 150_000
 const QUICK_WARM_UP = 10_000
-/** Equal processes differ by more than the figure allows. */
-const SERVERS_OF_A_KIND = 3
 const LEAST_WITH_TRACING = 0.98
 
 /** Starts on servers that trace one request in a hundred, and on one that traces all, against servers without tracing. */
