@@ -1,6 +1,6 @@
 import { createHmac } from 'node:crypto'
 import { describe, expect, it } from '@jest/globals'
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { MAX_TOKEN_LENGTH, type TokenCheck, withFastPath } from '../../../src/http/access/hs256.ts'
 import { tokenCheck } from '../../../src/http/access/player-tokens.ts'
 
