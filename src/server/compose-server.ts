@@ -1,6 +1,5 @@
-import { errorMessage } from '../base/errors.ts'
 import type { Logger } from '../base/logger-port.ts'
-import type { Deadline, Runtime } from '../base/runtime-port.ts'
+import type { Runtime } from '../base/runtime-port.ts'
 import { Access } from '../http/access/access.ts'
 import type { Proofs } from '../http/access/cluster-proofs.ts'
 import type { PlayerTokens } from '../http/access/player-tokens.ts'
@@ -13,7 +12,7 @@ import { ConsoleFeeds, type Demo } from '../http/console/console-feeds.ts'
 import { LiveFeeds, type LiveFeedsParts } from '../http/live/live-feeds.ts'
 import { News, readNews } from '../http/live/news.ts'
 import { gameRegionsOf } from '../http/routes/game-regions-route.ts'
-import type { PlacementPort, Readiness, RegionDirectory, StartPort } from '../http/routes/ports.ts'
+import type { PlacementPort, RegionDirectory, StartPort } from '../http/routes/ports.ts'
 import type { RequestPacer } from '../http/request-pacer.ts'
 import type { Route } from '../http/router.ts'
 import { serverRoutes } from '../http/routes/server-routes.ts'
@@ -38,6 +37,7 @@ import type { SessionEvents, SessionStore } from '../sessions/ports.ts'
 import type { Session } from '../sessions/session.ts'
 import { isLoopback } from './config/parsers.ts'
 import type { RegionalConfig, ServerConfig } from './config/server-config.ts'
+import { readiness } from './readiness.ts'
 import type { Metrics } from './telemetry/metrics.ts'
 
 /** The parts that differ between production and simulation. */
@@ -365,36 +365,6 @@ function composeServer(parts: ComposeParts, role: Role): ComposedServer & Descri
       // The mesh tells the other servers first that this one leaves, so that no client is sent back here.
       await Promise.all([evacuation.stop(), finder.stop(), activeCount.stop(), sweep?.stop()])
       await Promise.all([feeds.stop(), consoles.stop()])
-    },
-  }
-}
-
-/**
- * Ready: the store can serve a request now, and the server was not asked to stop. A main server also needs to know the
- * regions, else it would run their sessions itself. Each change is logged once with its reason. The answer does not have the
- * reason, because it is public and the reason names hosts.
- */
-function readiness({ store, isStopping, log }: ComposeParts, isLooking: () => boolean): Readiness {
-  let lastFailure: string | undefined
-  const checkStore = async (deadline: Deadline) => {
-    try {
-      await store.check(deadline)
-      return undefined
-    } catch (error) {
-      return errorMessage(error)
-    }
-  }
-  return {
-    async check(deadline) {
-      const failure = await checkStore(deadline)
-      if (failure !== undefined && lastFailure === undefined)
-        log.warn('not ready: the store', { error: failure })
-      if (failure === undefined && lastFailure !== undefined) log.info('ready again: the store')
-      lastFailure = failure
-      return {
-        server: isStopping() ? 'is stopping' : isLooking() ? 'looks for the other servers' : 'ok',
-        store: failure === undefined ? 'ok' : 'does not answer',
-      }
     },
   }
 }

@@ -1,4 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
+import type { RawRequest } from '../../../src/http/messages.ts'
 import { StoreUnavailableError } from '../../../src/sessions/errors.ts'
 import { send } from '../http/fixture.ts'
 import { newMain } from './composed-main.ts'
@@ -12,7 +13,8 @@ function newServer() {
     await check(deadline)
   }
   const told = () => lines.map(({ message }) => message).filter((message) => message.includes('ready'))
-  return { state, trouble, lines, told, ready: () => send(application, 'GET', '/ready') }
+  const ready = (extras: Partial<RawRequest> = {}) => send(application, 'GET', '/ready', extras)
+  return { state, trouble, lines, told, ready }
 }
 
 describe('readiness', () => {
@@ -33,6 +35,13 @@ describe('readiness', () => {
       '1',
       { status: 'unready', checks: { server: 'is stopping', store: 'ok' } },
     ])
+  })
+
+  it('[HTTP-29] a probe whose caller leaves causes no warning', async () => {
+    const { trouble, ready, told } = newServer()
+    trouble.reason = new StoreUnavailableError('the check was given up')
+    await ready({ onClientGone: (gone) => gone() })
+    expect(told()).toEqual([])
   })
 
   it('[HTTP-29] a server whose store cannot serve is not ready; the log has the reason, once for each change', async () => {
