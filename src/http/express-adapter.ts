@@ -1,6 +1,7 @@
+import { readFileSync } from 'node:fs'
 import type { RequestListener } from 'node:http'
 import { createRequire } from 'node:module'
-import { dirname } from 'node:path'
+import { dirname, join } from 'node:path'
 import express, { type NextFunction, type Request, type Response, type Router } from 'express'
 import { hostFault } from './access/web-pages.ts'
 import type { Application } from './application.ts'
@@ -61,18 +62,18 @@ export function createExpressListener(
 }
 
 /** The files change only with the installed version. */
-const ASSET_MAX_AGE_MS = 3_600_000
+const ASSET_HEADERS = { 'cache-control': 'public, max-age=3600', 'x-content-type-options': 'nosniff' }
 
 /** Serves what the docs page needs of Swagger UI from the installed package: the page works without the internet. */
 function docsAssets(): Router {
   const root = dirname(createRequire(import.meta.url).resolve('swagger-ui-dist/package.json'))
   const router = express.Router({ caseSensitive: true, strict: true })
   for (const name of DOCS_ASSETS) {
-    router.get(`/${name}`, (_request, response, next) => {
-      response.setHeader('x-content-type-options', 'nosniff')
-      response.sendFile(name, { root, maxAge: ASSET_MAX_AGE_MS, acceptRanges: false }, (error?: unknown) => {
-        if (error !== undefined) next(error)
-      })
+    let bytes: Buffer | undefined
+    router.get(`/${name}`, (_request, response) => {
+      // `sendFile` leaves its file open if the connection breaks while the response waits behind another.
+      bytes ??= readFileSync(join(root, name))
+      response.set(ASSET_HEADERS).type(name).send(bytes)
     })
   }
   return router

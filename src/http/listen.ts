@@ -36,6 +36,9 @@ export const DEFAULT_BOUNDS: ServerBounds = {
   maxConnections: 10_000,
 }
 
+/** Unanswered requests of one connection. One read may bring a thousand, and their responses wait in memory. */
+export const MAX_PIPELINED = 64
+
 /** Texts in PEM format. */
 export interface TlsIdentity {
   readonly cert: string
@@ -73,10 +76,14 @@ export async function listen(serve: RequestListener, options: ListenOptions): Pr
   const exchanges = new OpenExchanges()
   // Node hands over the bare socket only without a body, and an earlier response still writes to it.
   const canUpgrade = (request: IncomingMessage) =>
-    takesUpgrade(request) && !hasBody(request) && exchanges.isIdle(request.socket)
+    takesUpgrade(request) && !hasBody(request) && exchanges.unanswered(request.socket) === 0
   const server = boundedServer(bounds, tls, canUpgrade)
   const limit = new ConnectionLimit<Socket>(maxConnections, closedConnections(maxConnections, log))
   const onRequest: RequestListener = (request, response) => {
+    if (exchanges.unanswered(request.socket) >= MAX_PIPELINED) {
+      request.socket.destroy()
+      return
+    }
     exchanges.opened(request.socket, response)
     limit.requested(request, response)
     serve(request, response)
@@ -279,44 +286,53 @@ function clientOf({ remoteAddress, remotePort }: Socket): string {
   return `${remoteAddress} ${remotePort}`
 }
 
+interface Exchanges {
+  unanswered: number
+  /** To the last request, until it is finished. */
+  response: ServerResponse | undefined
+}
+
 /** The open connections, and which of them wait for an answer. */
 class OpenExchanges {
   /**
    * An entry stays as long as its connection. With a deletion for each request, V8 would replace the map's table again and
    * again, and the old tables would keep all finished requests alive until the next full garbage collection.
    */
-  readonly #responses = new Map<Socket, ServerResponse | undefined>()
+  readonly #bySocket = new Map<Socket, Exchanges>()
   #stopping = false
 
   connected(socket: Socket): void {
-    this.#responses.set(socket, undefined)
+    this.#bySocket.set(socket, { unanswered: 0, response: undefined })
     // Node takes its own listener off a connection that it hands over; without any, a reset would end the process.
     socket.on('error', () => {})
-    socket.on('close', () => this.#responses.delete(socket))
+    socket.on('close', () => this.#bySocket.delete(socket))
   }
 
   opened(socket: Socket, response: ServerResponse): void {
     if (this.#stopping) response.setHeader('connection', 'close')
-    this.#responses.set(socket, response)
+    const exchanges = this.#bySocket.get(socket)
+    if (!exchanges) return
+    exchanges.unanswered += 1
+    exchanges.response = response
     response.on('close', () => {
-      if (this.#responses.get(socket) === response) this.#responses.set(socket, undefined)
+      exchanges.unanswered -= 1
+      if (exchanges.response === response) exchanges.response = undefined
     })
   }
 
-  /** All requests of the connection are answered. */
-  isIdle(socket: Socket): boolean {
-    return this.#responses.get(socket) === undefined
+  unanswered(socket: Socket): number {
+    return this.#bySocket.get(socket)?.unanswered ?? 0
   }
 
   /** An answer is on its way: nothing may be written between its bytes. */
   isAnswering(socket: Socket): boolean {
-    return this.#responses.get(socket)?.headersSent === true
+    return this.#bySocket.get(socket)?.response?.headersSent === true
   }
 
   /** From now on each answer is its connection's last; connections that have never asked go at once. */
   stop(): void {
     this.#stopping = true
-    for (const [socket, response] of this.#responses) {
+    for (const [socket, { response }] of this.#bySocket) {
       if (socket.bytesRead === 0) socket.destroy()
       else if (response && !response.headersSent) response.setHeader('connection', 'close')
     }
@@ -324,7 +340,7 @@ class OpenExchanges {
 
   /** Answers the requests under way with `shutting_down`, and cuts all connections. */
   cut(): void {
-    for (const [socket, response] of this.#responses) {
+    for (const [socket, { response }] of this.#bySocket) {
       if (response && !response.headersSent) refuse(socket, 'shutting_down')
       else socket.destroy()
     }

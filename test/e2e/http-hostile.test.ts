@@ -2,7 +2,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/glob
 import { silentLogger } from '../../src/base/logger-port.ts'
 import { createApplication } from '../../src/http/application.ts'
 import { createExpressListener, MAX_BODY_BYTES } from '../../src/http/express-adapter.ts'
-import { listen } from '../../src/http/listen.ts'
+import { listen, MAX_PIPELINED } from '../../src/http/listen.ts'
 import { problemDocument } from '../../src/http/schema/problem.ts'
 import { systemRuntime } from '../../src/server/system-runtime.ts'
 import { type FakeServer, serveFake } from './fake-server.ts'
@@ -87,6 +87,15 @@ describe('a request that is right', () => {
     expect(connection.received).toMatch(
       /^HTTP\/1\.1 200 OK\r\n[\s\S]*content-length: 15\r\n[\s\S]*\r\n\r\n$/i,
     )
+  })
+
+  it('[HTTP-53] is answered behind 63 others, again and again; one more closes the connection', async () => {
+    const probe = 'GET /health HTTP/1.1\r\nHost: x\r\n\r\n'
+    const deep = wire()
+    for (const total of [MAX_PIPELINED, 2 * MAX_PIPELINED])
+      expect(await deep.write(probe.repeat(MAX_PIPELINED)).answers(total)).toHaveLength(total)
+    const tooDeep = wire().write(probe.repeat(MAX_PIPELINED + 1))
+    expect((await tooDeep.answers(MAX_PIPELINED + 1)).length).toBeLessThanOrEqual(MAX_PIPELINED)
   })
 
   it('[HTTP-30] the docs page finds its files here', async () => {

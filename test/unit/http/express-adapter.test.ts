@@ -31,7 +31,7 @@ describe('the application behind Express', () => {
 
   it.each([
     ['if-none-match', '*', 304],
-    ['if-match', '"nonsense"', 404],
+    ['if-match', '"nonsense"', 200],
     ['range', 'bytes=nonsense', 200],
     ['range', 'bytes=99999999-', 200],
     ['if-modified-since', 'nonsense', 200],
