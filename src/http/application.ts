@@ -174,9 +174,7 @@ export function createApplication(options: ApplicationOptions): Application {
     exchange.template = match.template
     if (!route) return answerOtherMethod(raw.method, match, options.answersOptions === true)
     if (route.quiet) exchange.quiet = true
-    // Callers without the forward mark are identified in their turn: tokens checked together take less time.
-    const forwarder = hasForwardMark(raw.headers) ? await callerOf(raw, route) : undefined
-    const isForwarded = forwarder !== undefined && (!access || access.canForward(forwarder))
+    const isForwarded = hasForwardMark(raw.headers) && (!access || access.canForward(raw))
     const penaltyMs = route.usesStore ? admit(raw, exchange, isForwarded) : 0
     if (penaltyMs > 0) {
       await runtime.sleep(penaltyMs)
@@ -189,7 +187,8 @@ export function createApplication(options: ApplicationOptions): Application {
       exchange.isPaced = true
       endWait(raw, exchange)
     }
-    const caller = forwarder ?? (await callerOf(raw, route))
+    // Callers are identified in their turn: tokens checked together take less time.
+    const caller = await callerOf(raw, route)
     if (caller.kind === 'operator') {
       exchange.operator = caller.name
       if (route.method !== 'GET') exchange.quiet = false

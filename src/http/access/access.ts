@@ -55,8 +55,10 @@ export class Access implements Authenticator {
   }
 
   /** Whether the `gamemesh-` headers of the caller count. In an open cluster they can only affect the caller's own start. */
-  canForward(caller: Caller): boolean {
-    return !this.isProtected || caller.kind === 'main'
+  canForward({ headers, caller }: Pick<RawRequest, 'headers' | 'caller'>): boolean {
+    if (!this.isProtected) return true
+    const token = headerText(headers, 'authorization')?.replace(SCHEME, '') ?? ''
+    return (caller ?? this.#provenCaller(token))?.kind === 'main'
   }
 
   #provenCaller(token: string): Caller | undefined {

@@ -10,8 +10,8 @@ export interface Authenticator {
   readonly isLocal?: boolean
   /** Throws `unauthorized` or `forbidden` for callers that are refused whatever the route. */
   identify(request: RawRequest): Caller | Promise<Caller>
-  /** Whether the `gamemesh-` headers of the caller count. */
-  canForward(caller: Caller): boolean
+  /** Whether the `gamemesh-` headers of the request count. Checks no player's token, because an overloaded server asks too. */
+  canForward(request: RawRequest): boolean
 }
 
 const NAMES = {

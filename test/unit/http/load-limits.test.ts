@@ -117,11 +117,10 @@ describe('the limit of requests that use the store', () => {
     const log = recordingLog(lines)
     const access: Authenticator = {
       isProtected: true,
-      identify: ({ headers }) =>
-        headers['authorization'] === 'main'
-          ? { kind: 'main' }
-          : { kind: 'player', userId: 'ann', untilMs: Infinity },
-      canForward: ({ kind }) => kind === 'main',
+      identify() {
+        throw new Error('a token was checked, although the store is full')
+      },
+      canForward: ({ headers }) => headers['authorization'] === 'main',
     }
     const application = createApplication({ routes, runtime, log, access, requestTimeoutMs: TIMEOUT_MS })
     const ask = (connection?: object) => send(application, 'GET', '/store', connection && { connection })
@@ -189,7 +188,7 @@ describe('the limit of requests that use the store', () => {
       const answered: string[] = []
       for (const authorization of ['player', 'main']) {
         const request = { connection: {}, headers: { authorization, [FORWARDED_HEADER]: 'main' } }
-        await send(application, 'GET', '/start', request)
+        expect(await send(application, 'GET', '/start', request)).toMatchObject({ status: 503 })
         void send(application, 'GET', '/start', request).then(() => answered.push(authorization))
       }
       await advance(999)
