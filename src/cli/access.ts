@@ -20,7 +20,10 @@ const SECRET = {
   about:
     'The servers of one store share a secret, by which they and operators prove themselves. It never has to be copied.',
   flags: {
-    renew: { about: 'replace it; servers notice by themselves, and tokens of operators end within a minute' },
+    renew: {
+      about:
+        'replace it; servers notice by themselves, and tokens of operators and regions end within a minute',
+    },
   },
 } satisfies Command
 
@@ -30,7 +33,7 @@ export function secret(args: readonly string[]): Promise<number> {
       if (flags.renew) await renewSecret(values, drawSecret())
       else await ClusterSecret.open(values, drawSecret(), systemRuntime(), silentLogger)
       return flags.renew
-        ? 'the secret is renewed; make new tokens with `gamemesh token NAME`'
+        ? 'the secret is renewed; make new tokens with `gamemesh token NAME`, and each REGION_TOKEN with `--region`'
         : 'this cluster has a secret; --renew replaces it'
     }),
   )
