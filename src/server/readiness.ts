@@ -1,12 +1,16 @@
 import { errorMessage } from '../base/errors.ts'
 import type { Logger } from '../base/logger-port.ts'
-import type { Deadline } from '../base/runtime-port.ts'
+import type { Deadline, Runtime } from '../base/runtime-port.ts'
 import type { Readiness } from '../http/routes/ports.ts'
 import type { SessionStore } from '../sessions/ports.ts'
+
+/** A check whose caller leaves sooner says nothing about the store. Probes of Kubernetes wait for at least a second. */
+const LEAST_PATIENCE_MS = 500
 
 interface ReadinessParts {
   readonly store: Pick<SessionStore, 'check'>
   readonly isStopping: () => boolean
+  readonly runtime: Runtime
   readonly log: Logger
 }
 
@@ -15,7 +19,10 @@ interface ReadinessParts {
  * regions, else it would run their sessions itself. Each change is logged once with its reason. The answer does not have the
  * reason, because it is public and the reason names hosts.
  */
-export function readiness({ store, isStopping, log }: ReadinessParts, isLooking: () => boolean): Readiness {
+export function readiness(
+  { store, isStopping, runtime, log }: ReadinessParts,
+  isLooking: () => boolean,
+): Readiness {
   let lastFailure: string | undefined
   const checkStore = async (deadline: Deadline) => {
     try {
@@ -33,10 +40,10 @@ export function readiness({ store, isStopping, log }: ReadinessParts, isLooking:
   }
   return {
     async check(deadline) {
+      const beganMs = runtime.monotonicNowMs()
       const failure = await checkStore(deadline)
-      // A caller that leaves ends the check early, which says nothing about the store.
-      const hasCallerLeft = deadline.expired && deadline.remainingMs() > 0
-      if (!hasCallerLeft) logChange(failure)
+      const isGivenUpEarly = deadline.expired && runtime.monotonicNowMs() - beganMs < LEAST_PATIENCE_MS
+      if (!isGivenUpEarly) logChange(failure)
       return {
         server: isStopping() ? 'is stopping' : isLooking() ? 'looks for the other servers' : 'ok',
         store: failure === undefined ? 'ok' : 'does not answer',

@@ -5,7 +5,7 @@ import { send } from '../http/fixture.ts'
 import { newMain } from './composed-main.ts'
 
 function newServer() {
-  const { application, state, store, lines } = newMain()
+  const { application, state, store, lines, advance } = newMain()
   const trouble: { reason?: Error | undefined } = {}
   const check = store.check.bind(store)
   store.check = async (deadline) => {
@@ -14,7 +14,7 @@ function newServer() {
   }
   const told = () => lines.map(({ message }) => message).filter((message) => message.includes('ready'))
   const ready = (extras: Partial<RawRequest> = {}) => send(application, 'GET', '/ready', extras)
-  return { state, trouble, lines, told, ready }
+  return { state, store, advance, trouble, lines, told, ready }
 }
 
 describe('readiness', () => {
@@ -37,11 +37,19 @@ describe('readiness', () => {
     ])
   })
 
-  it('[HTTP-29] a probe whose caller leaves causes no warning', async () => {
-    const { trouble, ready, told } = newServer()
-    trouble.reason = new StoreUnavailableError('the check was given up')
-    await ready({ onClientGone: (gone) => gone() })
-    expect(told()).toEqual([])
+  it.each([
+    [499, []],
+    [1_000, ['not ready: the store']],
+  ])('[HTTP-29] a probe that gives up on the store after %d ms causes the lines %j', async (ms, expected) => {
+    const { store, advance, ready, told } = newServer()
+    store.check = (deadline) => new Promise((_resolve, reject) => deadline.onEnd(reject))
+    const leave: (() => void)[] = []
+    const answer = ready({ onClientGone: (gone) => void leave.push(gone) })
+    await advance(0)
+    await advance(ms)
+    leave[0]?.()
+    await answer
+    expect(told()).toEqual(expected)
   })
 
   it('[HTTP-29] a server whose store cannot serve is not ready; the log has the reason, once for each change', async () => {
