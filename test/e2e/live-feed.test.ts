@@ -95,6 +95,26 @@ describe('a live feed between servers', () => {
   })
 })
 
+describe('an object that poses as a string or an array', () => {
+  const impostor = { length: { toString: 1 } }
+
+  it('[LIVE-6] closes the socket of a client without a token, and the server keeps running', async () => {
+    const stranger = new FeedClient(cluster.url, UNKNOWN)
+    await once(stranger.socket, 'open')
+    stranger.say({ type: 'watch', players: impostor })
+    expect(await stranger.ended).toMatch(/^4400 /)
+  })
+
+  it('[HTTP-4] gets 400 over HTTP', async () => {
+    const response = await fetch(`${cluster.url}/game/start`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json', ...bearer('alice') },
+      body: JSON.stringify({ user_id: impostor }),
+    })
+    expect(await response.json()).toMatchObject({ status: 400, detail: 'user_id must be a string' })
+  })
+})
+
 describe('a client that does not behave', () => {
   it.each<[string, (client: FeedClient) => void, RegExp]>([
     ['floods', (client) => Array.from({ length: 30 }, () => client.say({ type: 'ping' })), /^4429 /],

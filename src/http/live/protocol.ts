@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { type BigIntJson, parseBigIntJson } from '../../base/exact-json.ts'
 import type { PlayerUpdate } from '../../players/player.ts'
 import type { Session } from '../../sessions/session.ts'
+import { boundedArray } from '../schema/bounded.ts'
 import { playerRequest } from '../schema/player.ts'
 import { userId } from '../schema/session.ts'
 
@@ -43,7 +44,7 @@ const clientMessage = z.discriminatedUnion('type', [
   /** The players whose scores the client wants, in place of those before. */
   z.object({
     type: z.literal('watch'),
-    players: z.union([z.literal('all'), z.array(userId).max(MAX_WATCHED_PLAYERS)]),
+    players: z.union([z.literal('all'), boundedArray(userId, MAX_WATCHED_PLAYERS)]),
   }),
   /** The client asks whether the connection still works. */
   z.object({ type: z.literal('ping') }),

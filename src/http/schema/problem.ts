@@ -1,27 +1,26 @@
 /// <reference types="zod-openapi" />
 import { z } from 'zod'
+import { boundedArray, boundedString } from './bounded.ts'
 import { regionName, sessionId } from './session.ts'
 
 const fieldError = z.strictObject({
-  path: z.string().max(256).meta({ example: 'user_id' }),
-  message: z.string().max(512).meta({ example: 'must be a string' }),
+  path: boundedString(256).meta({ example: 'user_id' }),
+  message: boundedString(512).meta({ example: 'must be a string' }),
 })
 
 /** RFC 9457. Strict, because main also checks the refusals of regional servers with it. */
 export const problemDocument = z
   .strictObject({
-    type: z.string().max(256).meta({ example: 'urn:gamemesh:problem:session_not_found' }),
-    title: z.string().max(256),
+    type: boundedString(256).meta({ example: 'urn:gamemesh:problem:session_not_found' }),
+    title: boundedString(256),
     status: z.int().min(400).max(599),
-    detail: z.string().max(2048),
+    detail: boundedString(2048),
     code: z
       .string()
       .regex(/^[a-z_]{1,64}$/)
       .meta({ description: 'Stable: programs decide by this one.', example: 'session_not_found' }),
-    request_id: z.string().max(128),
-    errors: z
-      .array(fieldError)
-      .max(32)
+    request_id: boundedString(128),
+    errors: boundedArray(fieldError, 32)
       .optional()
       .meta({ description: 'What is wrong with which field of the request.' }),
     session_id: sessionId.optional().meta({

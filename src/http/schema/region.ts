@@ -1,6 +1,7 @@
 /// <reference types="zod-openapi" />
 import { z } from 'zod'
 import { DEFAULT_INSTANCE } from '../../regions/region.ts'
+import { boundedString } from './bounded.ts'
 import { location, regionName, timestamp } from './session.ts'
 
 /** How often a registration that names no interval is taken to be repeated. */
@@ -36,9 +37,7 @@ const DESCRIBED_BASE_URL = [
 /** Addresses to which main sends no requests, as far as a pattern can tell: `peers/refused-addresses.ts` has all of them. */
 const REFUSED_BASE_URL = String.raw`^[Hh][Tt][Tt][Pp][Ss]?://(0|169\.254|22[4-9]|2[3-5][0-9])\.`
 
-const baseUrl = z
-  .string('must be a string')
-  .max(MAX_BASE_URL_LENGTH, `must be at most ${MAX_BASE_URL_LENGTH} characters long`)
+const baseUrl = boundedString(MAX_BASE_URL_LENGTH)
   .transform((text, context) => {
     const normalised = normalisedBaseUrl(text)
     if (normalised !== undefined) return normalised

@@ -8,6 +8,7 @@ import {
   MAX_USER_ID_LENGTH,
   SESSION_STATUSES,
 } from '../../sessions/session.ts'
+import { boundedArray } from './bounded.ts'
 
 /** Control characters garble logs, and half a surrogate pair has no UTF-8 form: no store could give it back. */
 const USER_ID = /^[^\p{Cc}\p{Cs}]*$/u
@@ -20,12 +21,13 @@ const DESCRIBED_NEW_USER_ID = String.raw`^ *[^ \x00-\x1f\x7f-\x9f][^\x00-\x1f\x7
 
 const anyUserId = z
   .string('must be a string')
-  .min(1, 'must not be empty')
+  .refine((text) => text !== '', 'must not be empty')
   .refine((text) => !isLongerThanUserId(text), `must be at most ${MAX_USER_ID_LENGTH} characters long`)
   .regex(USER_ID, 'must be text without control characters and broken surrogate pairs')
 
 export const userId = anyUserId.meta({
   id: 'UserId',
+  minLength: 1,
   maxLength: MAX_USER_ID_LENGTH,
   pattern: DESCRIBED_USER_ID,
   description: 'Any name that the game gives its player.',
@@ -36,6 +38,7 @@ export const userId = anyUserId.meta({
 export const newUserId = anyUserId
   .refine((text) => text === '' || text.trim() !== '', 'must not be blank')
   .meta({
+    minLength: 1,
     maxLength: MAX_USER_ID_LENGTH,
     pattern: DESCRIBED_NEW_USER_ID,
     description:
@@ -168,9 +171,10 @@ export const sessionView = z
 
 export const sessionWithMoves = sessionView
   .extend({
-    moves: z
-      .array(z.strictObject({ from: regionName, to: regionName, moved_at: timestamp }))
-      .max(MAX_MOVES_KEPT)
+    moves: boundedArray(
+      z.strictObject({ from: regionName, to: regionName, moved_at: timestamp }),
+      MAX_MOVES_KEPT,
+    )
       .optional()
       .meta({ description: 'The last moves, newest first; absent until the session moves.' }),
   })
