@@ -69,8 +69,11 @@ export function tryParseJson(text: string): unknown {
   }
 }
 
-/** A sign and the digits of 2^64. The time to convert more digits grows with their square. */
-const MAX_DIGITS = 20
+/**
+ * `JSON.stringify` switches to an exponent at 1e21, so every number that it writes can be read back. The limit exists because
+ * the time to convert digits grows with their square.
+ */
+export const MAX_INTEGER_DIGITS = 21
 
 /** Returns undefined if the text is not JSON. An integer with too many digits is NaN, which the caller has to refuse. */
 export function parseBigIntJson(text: string): BigIntJson | undefined {
@@ -84,7 +87,8 @@ export function parseBigIntJson(text: string): BigIntJson | undefined {
 
 function toBigInt(_name: string, value: unknown, { source = '' }: { readonly source?: string }): unknown {
   if (typeof value !== 'number' || !INTEGER.test(source)) return value
-  return source.length > MAX_DIGITS ? Number.NaN : BigInt(source)
+  const digits = source.startsWith('-') ? source.length - 1 : source.length
+  return digits > MAX_INTEGER_DIGITS ? Number.NaN : BigInt(source)
 }
 
 export function isBigIntObject(

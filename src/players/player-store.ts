@@ -1,6 +1,6 @@
-import { type BigIntJson, isBigIntObject, parseBigIntJson } from '../base/exact-json.ts'
+import { tryParseJson } from '../base/exact-json.ts'
 import type { Deadline } from '../base/runtime-port.ts'
-import { type PlayerState, type PlayerUpdate, type Ranked, readMetadata, stateFields } from './player.ts'
+import { type PlayerState, type PlayerUpdate, type Ranked, stateFields } from './player.ts'
 
 /** The players of a game server: kept in its store, so that every server sees the same at once. */
 export interface PlayerStore {
@@ -71,20 +71,29 @@ export function storedText({ state, writes }: StoredPlayer): string {
   return `{${stateFields(state)}${pairs.length > 0 ? `,"writes":${JSON.stringify(pairs)}` : ''}}`
 }
 
-function orderIn(pair: BigIntJson): WriteOrder | [] {
-  const [sessionId, number] = Array.isArray(pair) ? pair : []
-  return typeof sessionId === 'string' && typeof number === 'bigint'
-    ? { sessionId, number: Number(number) }
-    : []
+const STORED_HEAD = /^\{"score":(-?\d{1,19}),"timestamp":(\d{1,20})(,"metadata":)?/
+const WRITES_KEY = ',"writes":'
+
+/**
+ * The inverse of `storedText`; undefined for a string with another layout. The metadata was validated when it was written, so it
+ * is sliced out and never parsed: the cost of a read must not depend on what a player has stored.
+ */
+export function playerIn(text = ''): StoredPlayer | undefined {
+  const [head, score, timestamp, metadataKey] = STORED_HEAD.exec(text) ?? []
+  if (!head || !score || !timestamp) return undefined
+  // Metadata is an object, so only the writes can end with a bracket.
+  const hasWrites = text.endsWith(']}')
+  const end = hasWrites ? text.lastIndexOf(WRITES_KEY) : text.length - 1
+  const metadata = text.slice(head.length, end)
+  if (metadataKey ? !metadata.startsWith('{') : end !== head.length) return undefined
+  const writes = hasWrites ? tryParseJson(text.slice(end + WRITES_KEY.length, -1)) : []
+  return {
+    state: { score: BigInt(score), timestamp: BigInt(timestamp), ...(metadataKey && { metadata }) },
+    writes: Array.isArray(writes) ? writes.flatMap(orderIn) : [],
+  }
 }
 
-/** Undefined for a text that `storedText` cannot have made. */
-export function playerIn(text: string | undefined): StoredPlayer | undefined {
-  const stored = text === undefined ? undefined : parseBigIntJson(text)
-  if (!isBigIntObject(stored)) return undefined
-  const { score, timestamp, metadata, writes = [] } = stored
-  if (typeof score !== 'bigint' || typeof timestamp !== 'bigint') return undefined
-  const read = metadata === undefined ? undefined : readMetadata(metadata)
-  const state = { score, timestamp, ...(read?.ok && read.text !== undefined && { metadata: read.text }) }
-  return { state, writes: Array.isArray(writes) ? writes.flatMap(orderIn) : [] }
+function orderIn(pair: unknown): WriteOrder | [] {
+  const [sessionId, number]: unknown[] = Array.isArray(pair) ? pair : []
+  return typeof sessionId === 'string' && typeof number === 'number' ? { sessionId, number } : []
 }

@@ -1,4 +1,4 @@
-import { type BigIntJson, isBigIntObject, parseBigIntJson } from '../base/exact-json.ts'
+import { type BigIntJson, isBigIntObject, MAX_INTEGER_DIGITS, parseBigIntJson } from '../base/exact-json.ts'
 import type { Codec } from '../gossip/crdt/codecs.ts'
 import { compareText, decodeWith, encodeWith } from '../gossip/crdt/encoding.ts'
 import { MAX_NANOS, readNanos, writeNanos } from '../gossip/crdt/hlc.ts'
@@ -124,7 +124,7 @@ export function readMetadata(value: BigIntJson): ReadMetadata {
   if (text === undefined) {
     return {
       ok: false,
-      detail: `may be ${MAX_METADATA_DEPTH} levels deep, with numbers of at most 20 digits and well-formed texts`,
+      detail: `must be at most ${MAX_METADATA_DEPTH} levels deep, with finite numbers, integers of at most ${MAX_INTEGER_DIGITS} digits, and no lone surrogates`,
     }
   }
   if (text.length > MAX_METADATA_LENGTH) {

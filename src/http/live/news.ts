@@ -92,7 +92,8 @@ export function readNews(text: string, reader: NewsReader): void {
   for (const [id, version] of sessions) reader.sessionChanged(id, version)
   for (const [from, to, count] of moves) reader.sessionsMoved(from, to, count)
   for (const [id, stored] of players) {
-    const player = playerIn(stored)
+    // The metadata is copied into messages to clients, so it has to be valid JSON.
+    const player = tryParseJson(stored) === undefined ? undefined : playerIn(stored)
     if (player) reader.playerChanged(id, player.state)
   }
 }

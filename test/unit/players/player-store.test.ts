@@ -1,5 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { MAX_SCORE, MIN_SCORE } from '../../../src/players/player.ts'
+import * as fc from 'fast-check'
+import { parseBigIntJson } from '../../../src/base/exact-json.ts'
+import { MAX_SCORE, MIN_SCORE, playerCodec, readMetadata } from '../../../src/players/player.ts'
 import { decideWrite, playerIn, type PlayerWrite, storedText } from '../../../src/players/player-store.ts'
 
 const SESSION = '550e8400-e29b-41d4-a716-446655440000'
@@ -47,5 +49,35 @@ describe('writing a player', () => {
     }
     for (const text of [undefined, '', '7', '{}', '{"score":1.5,"timestamp":1}'])
       expect(playerIn(text)).toBeUndefined()
+  })
+})
+
+describe('reading a player', () => {
+  const key = fc.constantFrom('writes', 'metadata', 'score', '__proto__', ',"writes":')
+  const value = fc.oneof(
+    fc.jsonValue({ maxDepth: 2 }),
+    fc.double({ min: -1e22, max: 1e22, noNaN: true }),
+    fc.constantFrom<unknown>(1e20, -1e20, Number.MAX_VALUE, ']}', [[SESSION, 7]]),
+  )
+
+  it('[PLAYER-2] returns any metadata that JSON.stringify can write, from a store and from the mesh', () => {
+    fc.assert(
+      fc.property(fc.dictionary(key, value, { minKeys: 1 }), fc.boolean(), (given, isOrdered) => {
+        const json = JSON.stringify(given)
+        const metadata = readMetadata(parseBigIntJson(json) ?? null)
+        if (!metadata.ok) throw new Error(metadata.detail)
+        const order = isOrdered ? { order: { sessionId: SESSION, number: 3 } } : {}
+        const player = decideWrite(undefined, write(1n, { metadata, ...order }), NOW)
+        expect(playerIn(storedText(player))).toEqual(player)
+        expect(playerCodec.decode(playerCodec.encode(player.state))).toEqual(player.state)
+        expect(JSON.parse(player.state.metadata ?? '')).toEqual(JSON.parse(json))
+      }),
+      { numRuns: 500 },
+    )
+  })
+
+  it('[PLAYER-7] returns the stored metadata verbatim, without parsing it', () => {
+    const metadata = '{"z": 1.0, "a": 1e400}'
+    expect(playerIn(`{"score":1,"timestamp":2,"metadata":${metadata}}`)?.state.metadata).toBe(metadata)
   })
 })
