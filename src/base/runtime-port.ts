@@ -28,6 +28,29 @@ export interface Runtime {
   random(name: string): RandomStream
   /** A random UUID (version 4). */
   newId(): string
+  /**
+   * Reports a bug that was caught at a boundary: a message, a request or a timer. A server logs it and keeps running, unless it
+   * is an `InvariantError`. The simulator rethrows it, so that containment never hides a bug from a seed.
+   */
+  reportError(error: unknown): void
+}
+
+/** Runs a handler that nobody awaits. If it throws or rejects, calls `onError`, which may close a connection, and reports it. */
+export function contain(
+  runtime: Pick<Runtime, 'reportError'>,
+  handler: () => unknown,
+  onError?: () => void,
+): void {
+  const fail = (error: unknown) => {
+    onError?.()
+    runtime.reportError(error)
+  }
+  try {
+    const result = handler()
+    if (result instanceof Promise) result.catch(fail)
+  } catch (error) {
+    fail(error)
+  }
 }
 
 /** Calls `fire` after `ms`. Returns a function that cancels the timer. */
@@ -46,9 +69,11 @@ export function sleep(arm: Arm, ms: number, signal?: AbortSignal): Promise<void>
   })
 }
 
+const RETRY_AFTER_BUG_MS = 1_000
+
 /**
- * Runs `task` repeatedly, `intervalMs(lastResult)` apart, until `signal` aborts. Runs never overlap, and `task` handles
- * its own failures. The promise settles when the loop has ended.
+ * Runs `task` repeatedly, `intervalMs(lastResult)` apart, until `signal` aborts. Runs never overlap. `task` handles the
+ * failures that it expects; any other is reported, and the loop continues. The promise settles when the loop has ended.
  */
 export async function every<T>(
   runtime: Runtime,
@@ -57,8 +82,13 @@ export async function every<T>(
   intervalMs: (result: T) => number,
 ): Promise<void> {
   while (!signal.aborted) {
-    const result = await task()
-    await runtime.sleep(intervalMs(result), signal)
+    let delayMs = RETRY_AFTER_BUG_MS
+    try {
+      delayMs = intervalMs(await task())
+    } catch (error) {
+      runtime.reportError(error)
+    }
+    await runtime.sleep(delayMs, signal)
   }
 }
 

@@ -24,7 +24,7 @@ export async function runGossiper(config: GossiperConfig): Promise<number> {
   try {
     const tls = config.tls && (await readIdentity(config.tls))
     if (config.dataDir !== undefined) await mkdir(config.dataDir, { recursive: true })
-    const runtime = systemRuntime()
+    const runtime = systemRuntime({ log })
     const opened = openGossiper({
       config,
       ...(tls && { tls }),

@@ -77,7 +77,7 @@ async function openServer(
   log: Logger,
   tracer: RequestTracer | undefined,
 ): Promise<void> {
-  const runtime = systemRuntime((jumpMs) => logClockJump(jumpMs, log))
+  const runtime = systemRuntime({ log, onClockJump: (jumpMs) => logClockJump(jumpMs, log) })
   const metrics = createMetrics(config.region)
   const opened = await openStore(config, secrets, runtime, metrics, log)
   lifecycle.opened('session store', () => opened.close())

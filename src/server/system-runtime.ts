@@ -1,6 +1,8 @@
 import { randomBytes } from 'node:crypto'
 import { uptime } from 'node:os'
 import { v4 } from 'uuid'
+import { errorMessage, InvariantError, isError } from '../base/errors.ts'
+import type { Logger } from '../base/logger-port.ts'
 import { Deadline, type Runtime, sleep } from '../base/runtime-port.ts'
 import { type RandomStream, seededStream } from '../base/rng.ts'
 import { SteadyClock } from '../base/steady-clock.ts'
@@ -17,8 +19,14 @@ function arm(ms: number, fire: () => void): () => void {
   return () => clearTimeout(timer)
 }
 
+interface SystemRuntimeOptions {
+  /** Receives the errors of `reportError`. Without it they are rethrown, which suits commands and tests. */
+  readonly log?: Logger
+  readonly onClockJump?: (jumpMs: number) => void
+}
+
 /** The runtime of a real server: the machine's clocks, timers and entropy. */
-export function systemRuntime(onClockJump: (jumpMs: number) => void = () => {}): Runtime {
+export function systemRuntime({ log, onClockJump = () => {} }: SystemRuntimeOptions = {}): Runtime {
   const seed = randomBytes(6).readUIntBE(0, 6)
   const streams = new Map<string, RandomStream>()
   const monotonicNowMs = () => performance.now()
@@ -38,6 +46,14 @@ export function systemRuntime(onClockJump: (jumpMs: number) => void = () => {}):
       return stream
     },
     newId: relatedIds(),
+    reportError(error) {
+      if (!log || error instanceof InvariantError) throw error
+      log.error('unexpected error; the server keeps running', {
+        error: errorMessage(error),
+        stack: isError(error) ? error.stack : undefined,
+        remedy: 'this is a bug in Gamemesh; please report it with this log line',
+      })
+    },
   }
 }
 

@@ -41,7 +41,8 @@ export async function runNode(config: NodeConfig, opened: OpenedLayer): Promise<
   const node = await openNode(config, opened, other, seeds)
   const metrics = createMeshMetrics(node)
   const { cluster, clusterNetwork: network } = config
-  const served = { runtime: systemRuntime(), log: errorLog(tell) }
+  const log = errorLog(tell)
+  const served = { runtime: systemRuntime({ log }), log }
   control = new MeshServer({
     ...served,
     node: createNodeControl({

@@ -94,7 +94,7 @@ export function serveRoutes(
   const log = errorLog(onFault)
   const application = createApplication({
     routes,
-    runtime: systemRuntime(),
+    runtime: systemRuntime({ log }),
     log,
     requestTimeoutMs: answerTimeoutMs,
     maxTargetLength: MAX_TARGET_LENGTH,

@@ -105,5 +105,8 @@ export function simRuntime({ scheduler, seed, life, clock }: SimRuntimeParts): R
     deadline: (ms) => new Deadline(() => scheduler.nowMs, ms, life.arm),
     random,
     newId: () => v4({ random: Uint8Array.from({ length: 16 }, () => integerBelow(random('ids'), 256)) }),
+    reportError(error) {
+      throw error
+    },
   }
 }

@@ -15,7 +15,7 @@ import type { CassandraCluster } from '../../support/cassandra/cluster.ts'
 import { ownCassandra } from '../../support/cassandra/own.ts'
 import { inTime } from '../keyspaces.ts'
 import { FIRST_USER, operator } from '../operator.ts'
-import { recordingLogger } from '../recording-logger.ts'
+import { recordingLogger } from '../../support/recording-logger.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
 
 /** A Cassandra as operators protect it. Without the caches a change of rights holds at once. */

@@ -32,7 +32,7 @@ const RULES: SessionRules = { policy: 'allow', ttlMs: A_WHILE_MS }
 
 function newServer() {
   const jumps: number[] = []
-  const runtime = systemRuntime((jumpMs) => jumps.push(jumpMs))
+  const runtime = systemRuntime({ onClockJump: (jumpMs) => jumps.push(jumpMs) })
   const data = new MemorySessionData()
   const store = new MemorySessionStore(data, RULES, runtime, noStoreEvents)
   const games = new GameService(store, runtime, 'eu', noSessionEvents, noneGone)

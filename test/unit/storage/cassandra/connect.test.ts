@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals'
 import cassandra from 'cassandra-driver'
 import { guardControlConnection } from '../../../../src/storage/cassandra/connect.ts'
-import { recordingLogger } from '../../../cassandra/recording-logger.ts'
+import { recordingLogger } from '../../../support/recording-logger.ts'
 
 interface Inside {
   controlConnection: { _refresh(): Promise<void>; _refreshControlConnection(): Promise<void> }

@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import { StoreUnavailableError } from '../../../../src/sessions/errors.ts'
 import type { SessionRules } from '../../../../src/sessions/session.ts'
 import { RULES_CHECK_MS } from '../../../../src/storage/cassandra/rules.ts'
-import { recordingLogger } from '../../../cassandra/recording-logger.ts'
+import { recordingLogger } from '../../../support/recording-logger.ts'
 import { BEGIN_MS, repositoryOn, rulesOf } from './repository-fixture.ts'
 
 describe('session rules that change while the server runs', () => {
