@@ -6,14 +6,9 @@ import { ANONYMOUS, type Caller } from './access/callers.ts'
 import { type Authenticator, checkCaller, isForOperators } from './access/check-caller.ts'
 import { ALLOWED_TO_PAGES, hostFault, READABLE_BY_PAGES, type ServedHosts } from './access/web-pages.ts'
 import { hasForwardMark, requestId, timeToAnswerMs, traceContext } from './incoming-context.ts'
-import {
-  LATEST_BEGIN_SHARE,
-  LONGEST_RETRY_SECONDS,
-  MAX_PLAYER_REQUESTS,
-  PlayerLimit,
-  StoreLimit,
-} from './load-limits.ts'
+import { LATEST_BEGIN_SHARE, LONGEST_RETRY_SECONDS, StoreLimit } from './load-limits.ts'
 import { headerText, type HttpResponse, type RawRequest, type RawResponse } from './messages.ts'
+import { parsingCost, type PlayerRateLimiter } from './player-rate-limiter.ts'
 import { problemCode, problemKind, problemResponse, RequestRefusedError } from './problems.ts'
 import { checkBodyHeaders, parseExact, readJsonObject, readJsonValue } from './read-body.ts'
 import type { RequestPacer } from './request-pacer.ts'
@@ -27,6 +22,7 @@ import {
   Router,
 } from './router.ts'
 import { REQUEST_ID_HEADER, TRACED_HEADER } from './schema/headers.ts'
+import { guardedAccept } from './socket-guard.ts'
 
 /**
  * The request pipeline of every server: it finds the route, admits the caller, reads the body, sets the deadline, turns
@@ -52,6 +48,8 @@ export interface ApplicationOptions {
   readonly logsQuietly?: boolean
   /** Identifies callers. Without it all routes are open. */
   readonly access?: Authenticator
+  /** Without it players are not rate limited. */
+  readonly rateLimiter?: PlayerRateLimiter
   /** Requests for other hosts are refused. Without it the transport has checked the host, or any is served. */
   readonly hosts?: ServedHosts
   /** OPTIONS gets the methods of the path; otherwise it is refused like any other method. */
@@ -120,7 +118,7 @@ const OVERLOADED = Array.from(
 const MAX_TARGET_LENGTH = 4096
 
 export function createApplication(options: ApplicationOptions): Application {
-  const { runtime, requestTimeoutMs, events, tracer, pacer, access, hosts } = options
+  const { runtime, requestTimeoutMs, events, tracer, pacer, access, rateLimiter, hosts } = options
   const {
     notFoundDetail = 'there is nothing at this path',
     toJson = JSON.stringify,
@@ -129,7 +127,6 @@ export function createApplication(options: ApplicationOptions): Application {
   } = options
   const router = new Router(options.routes)
   const storeLimit = new StoreLimit(requestTimeoutMs)
-  const playerLimit = new PlayerLimit()
   const commonHeaders = {
     'cache-control': 'no-store',
     'x-content-type-options': 'nosniff',
@@ -197,7 +194,9 @@ export function createApplication(options: ApplicationOptions): Application {
     let body: unknown
     if (route.takes) {
       checkBodyHeaders(raw.headers)
-      body = parseBody(await raw.readBody(), raw, route.takes)
+      const bytes = await raw.readBody()
+      if (caller.kind === 'player') rateLimiter?.charge(caller.userId, parsingCost(bytes.length))
+      body = parseBody(bytes, raw, route.takes)
       exchange.startedAtMs = runtime.monotonicNowMs() - exchange.heldMs
     }
     if (route.usesStore) {
@@ -232,8 +231,7 @@ export function createApplication(options: ApplicationOptions): Application {
     const check = (caller: Caller) => {
       if (raw.isUpgrade && route.tokenMayFollow && caller.kind === 'anonymous') return caller
       checkCaller(caller, route.callers, route.method === 'GET')
-      if (caller.kind === 'player' && !playerLimit.allows(caller.userId, runtime.monotonicNowMs()))
-        throw new RequestRefusedError('rate_limited', `a player has ${MAX_PLAYER_REQUESTS} requests a second`)
+      if (caller.kind === 'player') rateLimiter?.charge(caller.userId, route.cost ?? 1)
       return caller
     }
     return identified instanceof Promise ? identified.then(check) : check(identified)
@@ -287,7 +285,7 @@ export function createApplication(options: ApplicationOptions): Application {
     if (content !== undefined)
       body = typeof content === 'string' || content instanceof Uint8Array ? content : toJson(content)
     if (answered.headers) Object.assign(headers, answered.headers)
-    if (accept) return { status, headers, body, accept }
+    if (accept) return { status, headers, body, accept: guardedAccept(runtime, accept) }
     return stream ? { status, headers, body, stream } : { status, headers, body }
   }
 

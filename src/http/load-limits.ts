@@ -84,22 +84,3 @@ export class StoreLimit {
     return Math.max(0, (this.#heldUntilMs.get(connection) ?? 0) - nowMs)
   }
 }
-
-/** For each player and second. A game sends a few requests a minute. */
-export const MAX_PLAYER_REQUESTS = 50
-
-export class PlayerLimit {
-  /** Emptied every second, so that it never holds more players than the server can serve in one. */
-  readonly #requests = new Map<string, number>()
-  #periodEndsAtMs = -Infinity
-
-  allows(userId: string, nowMs: number): boolean {
-    if (nowMs >= this.#periodEndsAtMs) {
-      this.#requests.clear()
-      this.#periodEndsAtMs = nowMs + PERIOD_MS
-    }
-    const count = (this.#requests.get(userId) ?? 0) + 1
-    this.#requests.set(userId, count)
-    return count <= MAX_PLAYER_REQUESTS
-  }
-}

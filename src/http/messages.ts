@@ -67,7 +67,8 @@ export interface ClientSocket {
 
 /** What the client does. */
 export interface SocketListener {
-  message(text: string): void
+  /** Returns a promise if the work continues, so that a rejection closes this socket and not the process. */
+  message(text: string): void | Promise<void>
   /** The answer to a ping. */
   answered(): void
   closed(): void

@@ -11,6 +11,7 @@ import { StartSender } from '../http/peers/start-sender.ts'
 import { ConsoleFeeds, type Demo } from '../http/console/console-feeds.ts'
 import { LiveFeeds, type LiveFeedsParts } from '../http/live/live-feeds.ts'
 import { News, readNews } from '../http/live/news.ts'
+import { PlayerRateLimiter } from '../http/player-rate-limiter.ts'
 import { gameRegionsOf } from '../http/routes/game-regions-route.ts'
 import type { PlacementPort, RegionDirectory, StartPort } from '../http/routes/ports.ts'
 import type { RequestPacer } from '../http/request-pacer.ts'
@@ -300,9 +301,11 @@ function composeServer(parts: ComposeParts, role: Role): ComposedServer & Descri
   const identify =
     parts.playerTokens &&
     ((token: string) => access.identify({ headers: { authorization: `Bearer ${token}` } }))
+  const rateLimiter = new PlayerRateLimiter(runtime)
   const feeds: LiveFeeds = new LiveFeeds({
     store,
     players,
+    rateLimiter,
     regions: gone,
     placeFor,
     urlOf: (region) => gameRegionsOf(servers.list()).regions.find((one) => one.region === region)?.url,
@@ -344,6 +347,7 @@ function composeServer(parts: ComposeParts, role: Role): ComposedServer & Descri
     log,
     requestTimeoutMs: config.requestTimeoutMs,
     access,
+    rateLimiter,
     answersOptions: true,
     events: metrics,
     pacer: parts.pacer,

@@ -47,6 +47,13 @@ export function playerStoreContract(name: string, open: () => Promise<PlayersUnd
       await put(1, high, MIN_SCORE)
     })
 
+    it('[PLAYER-2] metadata with a large number reads back, also after a write that keeps it', async () => {
+      const text = JSON.stringify({ gold: 1e20, sword: 'epic' })
+      await put(0, 'rich', 1n, { metadata: { text } })
+      await put(1, 'rich', 2n)
+      expect((await read(0, 'rich')).get('rich')?.metadata).toBe(text)
+    })
+
     it('[PLAYER-3] the last write counts, also after one by a clock that is an hour ahead', async () => {
       await put(0, 'clock', 1n, {}, NOW + 3_600_000_000_000n)
       const written = await put(1, 'clock', 2n)

@@ -102,7 +102,14 @@ describe('an object that poses as a string or an array', () => {
     const stranger = new FeedClient(cluster.url, UNKNOWN)
     await once(stranger.socket, 'open')
     stranger.say({ type: 'watch', players: impostor })
-    expect(await stranger.ended).toMatch(/^4400 /)
+    expect(await stranger.ended).toMatch(/^4401 /)
+  })
+
+  it('[LIVE-6] closes the socket of a player, with the reason', async () => {
+    const client = new FeedClient(cluster.url, sessionId, { headers: bearer('alice') })
+    await client.next('session')
+    client.say({ type: 'watch', players: impostor })
+    expect(await client.ended).toMatch(/^4400 players must be /)
   })
 
   it('[HTTP-4] gets 400 over HTTP', async () => {

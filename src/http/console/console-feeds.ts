@@ -1,3 +1,4 @@
+import { z } from 'zod'
 import { tryParseJson } from '../../base/exact-json.ts'
 import { every, type Runtime } from '../../base/runtime-port.ts'
 import type { MeshMember, MeshView } from '../../regions/mesh-port.ts'
@@ -5,8 +6,9 @@ import type { RegionInstance } from '../../regions/region.ts'
 import { sessionsByServer } from '../../regions/region-load.ts'
 import { type Caller, hasTokenEnded } from '../access/callers.ts'
 import type { AcceptSocket, ClientSocket, SocketListener } from '../messages.ts'
-import { RequestRefusedError } from '../problems.ts'
+import { problemCode, RequestRefusedError } from '../problems.ts'
 import type { ServerIdentity } from '../routes/ports.ts'
+import { guardSocket } from '../socket-guard.ts'
 import { EventLog } from './event-log.ts'
 import type { Cluster, ConsoleMessage, ConsoleRegion, DemoCommand, DemoEvent, DemoState } from './state.ts'
 
@@ -21,6 +23,8 @@ const STUCK_AFTER_MS = 60_000
 const TOKEN_WITHIN_MS = 5_000
 /** A page that hears nothing for longer takes the server for gone. */
 const LONGEST_SILENCE_MS = 5_000
+
+const pageMessage = z.object({ token: z.string().optional(), views: z.boolean().optional() })
 
 /** The supervisor of `gamemesh up`, which runs players and kills servers for the demonstration. */
 export interface Demo {
@@ -115,8 +119,9 @@ export class ConsoleFeeds {
         wantsViews: false,
       }
       this.#pages.add(page)
-      if (isAdmitted) this.#update(page, this.#cluster())
-      else this.#waitForToken(page)
+      guardSocket(this.#parts.runtime, socket, () =>
+        isAdmitted ? this.#update(page, this.#cluster()) : this.#waitForToken(page),
+      )
       return this.#listener(page)
     }
   }
@@ -131,33 +136,43 @@ export class ConsoleFeeds {
     return true
   }
 
-  #waitForToken(page: Page): void {
-    void this.#parts.runtime.sleep(TOKEN_WITHIN_MS, this.#stop.signal).then(() => {
-      if (!page.isAdmitted && !this.#stop.signal.aborted)
-        page.socket.close(4401, 'the console needs the token of an operator')
-    })
+  async #waitForToken(page: Page): Promise<void> {
+    await this.#parts.runtime.sleep(TOKEN_WITHIN_MS, this.#stop.signal)
+    if (!page.isAdmitted && !this.#stop.signal.aborted)
+      page.socket.close(4401, 'the console needs the token of an operator')
   }
 
   #listener(page: Page): SocketListener {
     return {
-      message: (text) => void this.#receive(page, text),
+      message: (text) => this.#receive(page, text),
       answered: () => {},
       closed: () => void this.#pages.delete(page),
     }
   }
 
   async #receive(page: Page, text: string): Promise<void> {
-    const { token, views }: { token?: unknown; views?: unknown } = Object(tryParseJson(text))
-    if (typeof views === 'boolean') page.wantsViews = views
-    if (typeof token !== 'string' || page.isAdmitted) return
+    const message = pageMessage.safeParse(tryParseJson(text)).data
+    if (!message)
+      return page.socket.close(
+        4400,
+        'the message must be a JSON object with a string token or a boolean views',
+      )
+    page.wantsViews = message.views ?? page.wantsViews
+    if (message.token === undefined || page.isAdmitted) return
+    const caller = await this.#identify(message.token)
+    if (caller?.kind !== 'operator') return page.socket.close(4401, 'the token is refused')
+    page.caller = caller
+    page.isAdmitted = true
+    this.#update(page, this.#cluster())
+  }
+
+  /** Undefined for a rejected token. */
+  async #identify(token: string): Promise<Caller | undefined> {
     try {
-      const caller = await this.#parts.identify?.(token)
-      if (caller?.kind !== 'operator') throw new Error('no operator')
-      page.caller = caller
-      page.isAdmitted = true
-      this.#update(page, this.#cluster())
-    } catch {
-      page.socket.close(4401, 'the token is refused')
+      return await this.#parts.identify?.(token)
+    } catch (error) {
+      if (problemCode(error) === 'internal') throw error
+      return undefined
     }
   }
 
@@ -170,7 +185,8 @@ export class ConsoleFeeds {
       if (hasTokenEnded(page.caller, wallMs)) {
         this.#pages.delete(page)
         page.socket.close(4401, 'the token is revoked')
-      } else if (page.isAdmitted) this.#update(page, cluster)
+      } else if (page.isAdmitted)
+        guardSocket(this.#parts.runtime, page.socket, () => this.#update(page, cluster))
     }
   }
 

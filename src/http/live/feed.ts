@@ -17,6 +17,8 @@ export class Feed {
   readonly sessionId: string
   readonly socket: ClientSocket
   caller: Caller
+  /** The player whose limits the feed counts against. Undefined before authentication, and for an operator. */
+  playerId: string | undefined
   /** Settles when the client's token has been checked. Messages that came before wait for it. */
   proof: Promise<void> | undefined
   /** The version of the session that the client knows. */

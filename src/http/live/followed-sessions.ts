@@ -1,9 +1,10 @@
 import { errorMessage } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import type { RequestContext } from '../../base/request-context.ts'
-import { type Deadline, type Runtime, withDeadline } from '../../base/runtime-port.ts'
+import { contain, type Deadline, type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import type { KnownRegions, SessionEvents, SessionStore } from '../../sessions/ports.ts'
 import type { Session } from '../../sessions/session.ts'
+import { guardSocket } from '../socket-guard.ts'
 import type { Feed } from './feed.ts'
 import { CLOSE, sessionMessage } from './protocol.ts'
 
@@ -11,8 +12,8 @@ import { CLOSE, sessionMessage } from './protocol.ts'
 const LONGEST_LOOK_INTERVAL_MS = 30_000
 /** Lets two of three keep-alives fail. */
 const LOOKS_PER_TTL = 3
-/** The other servers need a moment to learn that this one wants news: a second look follows the first. */
-const SECOND_LOOK_MS = 2_000
+/** Other servers send no change events until they learn that this one has feeds. A second poll covers that gap. */
+export const SECOND_POLL_MS = 2_000
 const LOOKS_AT_ONCE = 32
 const CALL_TIMEOUT_MS = 5_000
 
@@ -55,8 +56,10 @@ export class FollowedSessions {
     this.#lookIntervalMs = Math.min(LONGEST_LOOK_INTERVAL_MS, perTtl)
   }
 
-  userOf({ sessionId }: Feed): string | undefined {
-    return this.#followed.get(sessionId)?.session.userId
+  /** Undefined once the session has ended. */
+  activeUserOf({ sessionId }: Feed): string | undefined {
+    const session = this.#followed.get(sessionId)?.session
+    return session?.status === 'active' ? session.userId : undefined
   }
 
   add(feed: Feed, session: Session): void {
@@ -66,7 +69,7 @@ export class FollowedSessions {
     const followed = this.#followed.get(sessionId)
     if (followed) followed.feeds.add(feed)
     else {
-      const lookAtMs = this.#parts.runtime.monotonicNowMs() + SECOND_LOOK_MS
+      const lookAtMs = this.#parts.runtime.monotonicNowMs() + Math.min(SECOND_POLL_MS, this.#lookIntervalMs)
       const feeds = new Set([feed])
       this.#followed.set(sessionId, { feeds, session, newestVersion: version, lookAtMs, isLooking: false })
     }
@@ -96,7 +99,7 @@ export class FollowedSessions {
     if (!followed || session.version < followed.session.version) return
     followed.session = session
     followed.newestVersion = Math.max(followed.newestVersion, session.version)
-    for (const feed of followed.feeds) this.#tell(feed, session)
+    for (const feed of followed.feeds) guardSocket(this.#parts.runtime, feed, () => this.#tell(feed, session))
   }
 
   /** Called about once a second. */
@@ -111,9 +114,10 @@ export class FollowedSessions {
   }
 
   #tell(feed: Feed, session: Session): void {
-    if (session.version <= feed.sentVersion) return
-    feed.sentVersion = session.version
-    feed.send('session', sessionMessage(session, this.#parts.urlOf(session.region)))
+    if (session.version > feed.sentVersion) {
+      feed.sentVersion = session.version
+      feed.send('session', sessionMessage(session, this.#parts.urlOf(session.region)))
+    }
     if (session.status !== 'active') feed.finish(CLOSE.ended, 'the session has ended')
   }
 
@@ -123,7 +127,7 @@ export class FollowedSessions {
       const [next = ''] = this.#due
       this.#due.delete(next)
       const followed = this.#followed.get(next)
-      if (followed && !followed.isLooking) void this.#lookAt(next, followed)
+      if (followed && !followed.isLooking) contain(this.#parts.runtime, () => this.#lookAt(next, followed))
     }
   }
 
@@ -131,7 +135,9 @@ export class FollowedSessions {
     const { store, runtime, log, regions } = this.#parts
     this.#looking += 1
     followed.isLooking = true
-    followed.lookAtMs = runtime.monotonicNowMs() + this.#lookIntervalMs
+    const nowMs = runtime.monotonicNowMs()
+    // An unscheduled poll must not postpone the scheduled one.
+    if (followed.lookAtMs <= nowMs) followed.lookAtMs = nowMs + this.#lookIntervalMs
     try {
       const kept = await this.#inTime((deadline) => store.keepAlive(sessionId, runtime.wallNowMs(), deadline))
       const session = kept?.session

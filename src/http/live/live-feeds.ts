@@ -7,17 +7,25 @@ import type { Session } from '../../sessions/session.ts'
 import { type Caller, hasTokenEnded } from '../access/callers.ts'
 import { ownerOf } from '../access/check-caller.ts'
 import type { AcceptSocket, SocketListener } from '../messages.ts'
+import {
+  parsingCost,
+  type PlayerRateLimiter,
+  RATE_LIMIT_EXCEEDED,
+  readingCost,
+} from '../player-rate-limiter.ts'
 import { problemCode, RequestRefusedError } from '../problems.ts'
 import type { PlayersPort } from '../routes/player-routes.ts'
 import { MAX_BEST_PLAYERS } from '../schema/player.ts'
+import { guardSocket } from '../socket-guard.ts'
 import { Feed } from './feed.ts'
-import { FollowedSessions, type FollowedSessionsParts } from './followed-sessions.ts'
+import { FollowedSessions, type FollowedSessionsParts, SECOND_POLL_MS } from './followed-sessions.ts'
 import type { NewsReader } from './news.ts'
+import { MAX_SOCKETS_PER_PLAYER, PlayerSockets } from './player-sockets.ts'
 import {
   CLOSE,
-  type ClientMessage,
   PONG_MESSAGE,
   readClientMessage,
+  readToken,
   savedMessage,
   type ScoreMessage,
   updateIn,
@@ -27,7 +35,7 @@ import { WatchedPlayers } from './watched-players.ts'
 const MAX_FEEDS = 10_000
 const ROUND_MS = 1_000
 const CALL_TIMEOUT_MS = 5_000
-const PLAYERS_LOOK_INTERVAL_MS = 10_000
+const PLAYERS_POLL_INTERVAL_MS = 10_000
 /** Of the players that are watched by name, at each look. */
 const MAX_PLAYERS_PER_LOOK = 1_000
 /** Many clients that come at once share one ranking. */
@@ -39,6 +47,7 @@ const STOP_STEP_MS = 100
 export interface LiveFeedsParts extends FollowedSessionsParts {
   readonly store: Pick<SessionStore, 'find' | 'keepAlive' | 'move'>
   readonly players: PlayersPort
+  readonly rateLimiter: PlayerRateLimiter
   /** Throws for a token that proves nothing. Absent in an open cluster: tokens are ignored. */
   readonly identify?: (token: string) => Caller | Promise<Caller>
   readonly maxFeeds?: number
@@ -48,12 +57,14 @@ export interface LiveFeedsParts extends FollowedSessionsParts {
 export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
   readonly #parts: LiveFeedsParts
   readonly #feeds = new Set<Feed>()
+  readonly #playerSockets = new PlayerSockets()
   readonly #sessions: FollowedSessions
   readonly #watched: WatchedPlayers
   /** The next ranking, while its turn has not come. */
   #ranking: ReturnType<PlayersPort['best']> | undefined
   #rankedAtMs = Number.NEGATIVE_INFINITY
   #nextPlayer = 0
+  #pollPlayersAtMs = 0
   readonly #stop = new AbortController()
   #loops: readonly Promise<void>[] = []
 
@@ -80,7 +91,7 @@ export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
         runtime,
         this.#stop.signal,
         () => this.#lookAtPlayers(),
-        () => PLAYERS_LOOK_INTERVAL_MS,
+        () => ROUND_MS,
       ),
     ]
   }
@@ -92,8 +103,7 @@ export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
     const perStep = Math.ceil((this.#feeds.size * STOP_STEP_MS) / STOPPING_MS)
     while (this.#feeds.size > 0) {
       for (const feed of [...this.#feeds].slice(0, perStep)) {
-        feed.close(CLOSE.restart, 'this server stops: connect to another one')
-        this.#leave(feed)
+        this.#evict(feed, CLOSE.restart, 'this server stops: connect to another one')
       }
       if (this.#feeds.size > 0) await this.#parts.runtime.sleep(STOP_STEP_MS)
     }
@@ -115,12 +125,15 @@ export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
       throw new RequestRefusedError('overloaded', `this server has ${maxFeeds} live feeds: ask another one`)
     const isKnown = !this.#needsToken(caller)
     const found = isKnown ? await this.#find(sessionId, caller, context.deadline) : undefined
+    // The request pipeline has charged a player with a token. In an open cluster only the session identifies the player.
+    if (found && caller.kind === 'anonymous') this.#parts.rateLimiter.charge(found.userId, 1)
     return (socket) => {
       const nowMs = this.#parts.runtime.monotonicNowMs()
+      if (this.#feeds.size === 0) this.#pollPlayersAtMs = nowMs + SECOND_POLL_MS
       const feed = new Feed(socket, sessionId, caller, after, nowMs)
       this.#feeds.add(feed)
-      if (found) this.#sessions.add(feed, found)
-      else this.#waitForToken(feed)
+      if (found) guardSocket(this.#parts.runtime, feed, () => this.#follow(feed, found))
+      else guardSocket(this.#parts.runtime, feed, () => this.#waitForToken(feed))
       return this.#listener(feed)
     }
   }
@@ -145,16 +158,33 @@ export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
     return session
   }
 
-  #waitForToken(feed: Feed): void {
-    void this.#parts.runtime.sleep(TOKEN_WITHIN_MS, this.#stop.signal).then(() => {
-      if (this.#needsToken(feed.caller) && !this.#stop.signal.aborted)
-        feed.close(CLOSE.unauthorized, 'the first message has to be a token')
-    })
+  async #waitForToken(feed: Feed): Promise<void> {
+    await this.#parts.runtime.sleep(TOKEN_WITHIN_MS, this.#stop.signal)
+    if (this.#needsToken(feed.caller) && !this.#stop.signal.aborted)
+      feed.close(CLOSE.unauthorized, 'the first message has to be a token')
+  }
+
+  #follow(feed: Feed, session: Session): void {
+    const oldest = feed.caller.kind === 'operator' ? undefined : this.#playerSockets.add(session.userId, feed)
+    this.#sessions.add(feed, session)
+    if (oldest)
+      this.#evict(
+        oldest,
+        CLOSE.replaced,
+        `replaced by a newer socket: a player can have ${MAX_SOCKETS_PER_PLAYER} per server`,
+      )
+  }
+
+  /** Frees the feed's slot at once, without waiting for the client to complete the closing handshake. */
+  #evict(feed: Feed, code: number, reason: string): void {
+    feed.close(code, reason)
+    this.#leave(feed)
   }
 
   #leave(feed: Feed): void {
     feed.isOpen = false
     this.#feeds.delete(feed)
+    this.#playerSockets.remove(feed)
     this.#watched.leave(feed)
     this.#sessions.leave(feed)
   }
@@ -164,17 +194,7 @@ export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
   #listener(feed: Feed): SocketListener {
     const { runtime } = this.#parts
     return {
-      message: (text) => {
-        if (!feed.isOpen) return
-        if (!feed.hear(runtime.monotonicNowMs()))
-          return feed.close(CLOSE.tooManyMessages, 'too many messages: at most 20 in a second')
-        const message = readClientMessage(text)
-        if (!message) return feed.close(CLOSE.invalid, 'the message is not valid')
-        if (message.type === 'token') feed.proof = this.#authenticate(feed, message.token)
-        else if (!this.#needsToken(feed.caller)) this.#handle(feed, message)
-        else if (!feed.proof) feed.close(CLOSE.unauthorized, 'the first message has to be a token')
-        else void feed.proof.then(() => feed.isOpen && this.#handle(feed, message))
-      },
+      message: (text) => this.#receive(feed, text),
       answered: () => {
         feed.heardAtMs = runtime.monotonicNowMs()
       },
@@ -182,26 +202,50 @@ export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
     }
   }
 
-  #handle(feed: Feed, message: Exclude<ClientMessage, { type: 'token' }>): void {
+  #receive(feed: Feed, text: string): void | Promise<void> {
+    if (!feed.isOpen) return
+    if (!feed.hear(this.#parts.runtime.monotonicNowMs()))
+      return feed.close(CLOSE.tooManyMessages, 'too many messages: at most 20 in a second')
+    if (!this.#needsToken(feed.caller)) return this.#handle(feed, text)
+    if (feed.proof) return feed.proof.then(() => this.#handle(feed, text))
+    const token = readToken(text)
+    if (token === undefined) return feed.close(CLOSE.unauthorized, 'the first message has to be a token')
+    feed.proof = this.#authenticate(feed, token)
+    return feed.proof
+  }
+
+  #handle(feed: Feed, text: string): void | Promise<void> {
+    if (!feed.isOpen || !this.#charge(feed, 1 + parsingCost(text.length))) return
+    const message = readClientMessage(text)
     switch (message.type) {
+      case 'invalid':
+        return feed.close(CLOSE.invalid, message.reason)
+      case 'token':
+        return this.#authenticate(feed, message.token)
       case 'ping':
         return feed.send('pong', PONG_MESSAGE)
       case 'watch':
-        return void this.#watch(feed, message.players)
+        return this.#watch(feed, message.players)
       default:
         if (feed.caller.kind === 'operator' && feed.caller.readOnly)
           return feed.close(CLOSE.forbidden, 'this token can only read')
         feed.score = feed.score && !('metadata' in message) ? { ...feed.score, ...message } : message
-        return void this.#storeScore(feed)
+        return this.#storeScore(feed)
     }
+  }
+
+  /** Closes the feed, and returns false, if its player is over the rate limit. */
+  #charge(feed: Feed, units: number): boolean {
+    if (feed.playerId === undefined || this.#parts.rateLimiter.tryCharge(feed.playerId, units)) return true
+    feed.close(CLOSE.tooManyMessages, RATE_LIMIT_EXCEEDED)
+    return false
   }
 
   /** Strangers must not take the places of players: the first one without a token goes. */
   #closeUnproven(): boolean {
     const first = this.#feeds.values().find(({ caller }) => this.#needsToken(caller))
     // Not as unauthorized: its token may be on its way.
-    first?.close(CLOSE.restart, 'this server is full: connect to another one')
-    if (first) this.#leave(first)
+    if (first) this.#evict(first, CLOSE.restart, 'this server is full: connect to another one')
     return first !== undefined
   }
 
@@ -216,19 +260,23 @@ export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
       const caller = await identify(token)
       if (caller.kind !== 'player' && caller.kind !== 'operator')
         throw new RequestRefusedError('unauthorized', 'the token is not one of a player')
-      const session = await this.#inTime((deadline) => this.#find(feed.sessionId, caller, deadline))
       const isNew = this.#needsToken(feed.caller)
+      if (isNew && caller.kind === 'player') this.#parts.rateLimiter.charge(caller.userId, 1)
+      const session = await this.#inTime((deadline) => this.#find(feed.sessionId, caller, deadline))
       feed.caller = caller
-      if (isNew && feed.isOpen) this.#sessions.add(feed, session)
+      if (isNew && feed.isOpen) this.#follow(feed, session)
     } catch (error) {
       const code = problemCode(error)
+      if (code === 'internal') throw error
       if (code === 'session_not_found') feed.close(CLOSE.sessionNotFound, 'there is no such session')
       else if (code === 'unauthorized') feed.close(CLOSE.unauthorized, 'the token is refused')
+      else if (code === 'rate_limited') feed.close(CLOSE.tooManyMessages, RATE_LIMIT_EXCEEDED)
       else feed.close(CLOSE.restart, 'the token could not be checked: try again')
     }
   }
 
   async #watch(feed: Feed, players: 'all' | readonly string[]): Promise<void> {
+    if (!this.#charge(feed, readingCost(players === 'all' ? MAX_BEST_PLAYERS : players.length))) return
     this.#watched.watch(feed, players)
     try {
       if (players === 'all') {
@@ -243,8 +291,8 @@ export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
           await this.#withContext((context) => this.#parts.players.read(players, context)),
         )
     } catch (error) {
-      // The next look brings them.
-      this.#parts.log.debug('the watched players could not be read', { error: errorMessage(error) })
+      // The next poll brings them.
+      this.#logStoreFailure('the watched players could not be read', error)
     }
   }
 
@@ -265,7 +313,7 @@ export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
 
   /** One write at a time, so that the newest score is the last one. A failed write is repeated as long as the client is there. */
   async #storeScore(feed: Feed): Promise<void> {
-    const userId = this.#sessions.userOf(feed)
+    const userId = this.#sessions.activeUserOf(feed)
     if (feed.isStoring || userId === undefined) return
     feed.isStoring = true
     while (feed.score) {
@@ -279,7 +327,7 @@ export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
         if (feed.score === message) feed.score = undefined
         if (write !== undefined) feed.send('saved', savedMessage(write))
       } catch (error) {
-        this.#parts.log.debug('a score is not stored yet', { error: errorMessage(error) })
+        this.#logStoreFailure('a score is not stored yet', error)
         // The client sends it again, to another server.
         if (!feed.isOpen || this.#stop.signal.aborted) break
         await this.#parts.runtime.sleep(ROUND_MS, this.#stop.signal)
@@ -296,13 +344,15 @@ export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
     for (const feed of this.#feeds) {
       if (hasTokenEnded(feed.caller, wallMs))
         feed.close(CLOSE.unauthorized, 'the token has ended: send a new one in time')
-      if (feed.isOpen) feed.tick(nowMs)
+      if (feed.isOpen) guardSocket(this.#parts.runtime, feed, () => feed.tick(nowMs))
     }
     this.#sessions.tick(nowMs)
   }
 
   async #lookAtPlayers(): Promise<void> {
-    if (!this.#watched.hasWatchers) return
+    const nowMs = this.#parts.runtime.monotonicNowMs()
+    if (!this.#watched.hasWatchers || nowMs < this.#pollPlayersAtMs) return
+    this.#pollPlayersAtMs = nowMs + PLAYERS_POLL_INTERVAL_MS
     try {
       if (this.#watched.isAllWatched)
         for (const { id, state } of await this.#best()) this.#watched.changed(id, state)
@@ -313,8 +363,14 @@ export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
       const states = await this.#withContext((context) => this.#parts.players.read(some, context))
       for (const [id, state] of states) this.#watched.changed(id, state)
     } catch (error) {
-      this.#parts.log.debug('the watched players could not be read', { error: errorMessage(error) })
+      this.#logStoreFailure('the watched players could not be read', error)
     }
+  }
+
+  /** Rethrows a bug, which a retry would only hide. */
+  #logStoreFailure(message: string, error: unknown): void {
+    if (problemCode(error) === 'internal') throw error
+    this.#parts.log.debug(message, { error: errorMessage(error) })
   }
 
   #withContext<T>(work: (context: RequestContext) => Promise<T>): Promise<T> {

@@ -1,4 +1,4 @@
-import type { Runtime } from '../../base/runtime-port.ts'
+import { contain, type Runtime } from '../../base/runtime-port.ts'
 
 /** Runs a task soon after it is asked for, but at most once in an interval. A lonely request does not wait. */
 export class Paced {
@@ -21,7 +21,7 @@ export class Paced {
     void this.#runtime.sleep(waitMs).then(() => {
       this.#isDue = false
       this.#ranAtMs = this.#runtime.monotonicNowMs()
-      this.#task()
+      contain(this.#runtime, this.#task)
     })
   }
 }

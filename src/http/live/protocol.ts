@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { type BigIntJson, parseBigIntJson } from '../../base/exact-json.ts'
+import { parseBigIntJson, tryParseJson } from '../../base/exact-json.ts'
 import type { PlayerUpdate } from '../../players/player.ts'
 import type { Session } from '../../sessions/session.ts'
 import { boundedArray } from '../schema/bounded.ts'
@@ -15,7 +15,7 @@ import { userId } from '../schema/session.ts'
 export const CLOSE = {
   /** The session has ended, and the client knows it. */
   ended: 1000,
-  /** The server stops or is full. Any other one goes on with the feed. */
+  /** The server is stopping or full. Any other one goes on with the feed. */
   restart: 1012,
   /** The client does not read what it gets. */
   slow: 1013,
@@ -24,6 +24,8 @@ export const CLOSE = {
   /** The token can only read. */
   forbidden: 4403,
   sessionNotFound: 4404,
+  /** The player has opened too many newer sockets. A client that reconnects would evict one of those. */
+  replaced: 4409,
   tooManyMessages: 4429,
 } as const
 
@@ -31,32 +33,55 @@ export const CLOSE = {
 export const MAX_MESSAGE_BYTES = 16 * 1024
 export const MAX_WATCHED_PLAYERS = 100
 
-const count = z
-  .bigint()
-  .refine((value) => value >= 0n && value <= Number.MAX_SAFE_INTEGER)
+const WRITE_NUMBER = `must be a whole number from 0 to ${Number.MAX_SAFE_INTEGER}`
+
+const writeNumber = z
+  .bigint(WRITE_NUMBER)
+  .refine((value) => value >= 0n && value <= Number.MAX_SAFE_INTEGER, WRITE_NUMBER)
   .transform(Number)
 
-const clientMessage = z.discriminatedUnion('type', [
-  /** Who the client is, and again before the last token ends. */
-  z.object({ type: z.literal('token'), token: z.string() }),
-  /** The player's own score. `write` grows from message to message and returns once the score is stored. */
-  playerRequest.extend({ type: z.literal('score'), write: count.optional() }),
-  /** The players whose scores the client wants, in place of those before. */
-  z.object({
-    type: z.literal('watch'),
-    players: z.union([z.literal('all'), boundedArray(userId, MAX_WATCHED_PLAYERS)]),
-  }),
-  /** The client asks whether the connection still works. */
-  z.object({ type: z.literal('ping') }),
-])
+/** Authenticates the client, and renews its token before the last one expires. */
+const tokenMessage = z.object({ type: z.literal('token'), token: z.string('must be a string') })
+
+const clientMessage = z.discriminatedUnion(
+  'type',
+  [
+    tokenMessage,
+    /** The player's own score. `write` grows from message to message and returns once the score is stored. */
+    playerRequest.extend({ type: z.literal('score'), write: writeNumber.optional() }),
+    /** The players whose scores the client wants, in place of those before. */
+    z.object({
+      type: z.literal('watch'),
+      players: z.union(
+        [z.literal('all'), boundedArray(userId, MAX_WATCHED_PLAYERS)],
+        'must be "all" or an array of user IDs',
+      ),
+    }),
+    /** The client asks whether the connection still works. */
+    z.object({ type: z.literal('ping') }),
+  ],
+  'must be a JSON object whose type is token, score, watch or ping',
+)
 
 export type ClientMessage = z.infer<typeof clientMessage>
 export type ScoreMessage = Extract<ClientMessage, { type: 'score' }>
 
-/** Undefined for a text that is no message. */
-export function readClientMessage(text: string): ClientMessage | undefined {
-  const json: BigIntJson | undefined = parseBigIntJson(text)
-  return clientMessage.safeParse(json).data
+/** RFC 6455 allows 123 bytes. Reasons never quote the client's input, so they are ASCII. */
+const MAX_REASON_LENGTH = 123
+
+/** An invalid message comes with the reason for closing its socket. */
+export function readClientMessage(text: string): ClientMessage | { type: 'invalid'; reason: string } {
+  const { data, error } = clientMessage.safeParse(parseBigIntJson(text))
+  if (data) return data
+  const [issue] = error.issues
+  const field = issue?.path.join('.')
+  const reason = `${field && field !== 'type' ? field : 'the message'} ${issue?.message}`
+  return { type: 'invalid', reason: reason.slice(0, MAX_REASON_LENGTH) }
+}
+
+/** Reads the first message of an unauthenticated client, without the far more expensive exact parsing of numbers. */
+export function readToken(text: string): string | undefined {
+  return tokenMessage.safeParse(tryParseJson(text)).data?.token
 }
 
 export function updateIn(message: ScoreMessage): PlayerUpdate {

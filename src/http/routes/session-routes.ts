@@ -1,8 +1,9 @@
 import type { RequestContext } from '../../base/request-context.ts'
 import type { Session } from '../../sessions/session.ts'
 import { checkUser, forbidden, ownerOf } from '../access/check-caller.ts'
+import { readingCost } from '../player-rate-limiter.ts'
 import type { Route } from '../router.ts'
-import { encodeCursor, sessionListQuery } from '../schema/session-list.ts'
+import { DEFAULT_PAGE_SIZE, encodeCursor, sessionListQuery } from '../schema/session-list.ts'
 import {
   exitAnswer,
   type ExitAnswer,
@@ -165,6 +166,7 @@ function sessionListRoute(sessions: SessionsPort): Route {
     path: '/game/sessions',
     callers: ['player', 'operator'],
     usesStore: true,
+    cost: 1 + readingCost(DEFAULT_PAGE_SIZE),
     operation: {
       operationId: 'listSessions',
       summary: 'A user’s sessions, or a region’s active sessions, newest first',

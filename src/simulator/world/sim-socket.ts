@@ -94,7 +94,7 @@ export class SimSocket {
   }
 
   send(text: string): void {
-    this.#there.send(() => this.#atServer((listener) => listener.message(text)))
+    this.#there.send(() => this.#atServer((listener) => void listener.message(text)))
   }
 
   close(): void {

@@ -41,14 +41,6 @@ describe('players over HTTP', () => {
     expect(await write('{"score":4}')).toBeUndefined()
   })
 
-  it('[PLAYER-2] metadata with a large number reads back, also after a write that keeps it', async () => {
-    const { application } = newMain()
-    await put(application, '/game/players/ann', '{"score":1,"metadata":{"sword":"epic","gold":1e20}}')
-    await put(application, '/game/players/ann', '{"score":2}')
-    const { json } = await send(application, 'GET', '/game/players/ann')
-    expect(json['metadata']).toEqual({ sword: 'epic', gold: 1e20 })
-  })
-
   it('[PLAYER-5] the best come first', async () => {
     const { application } = newMain()
     for (const [id, score] of [

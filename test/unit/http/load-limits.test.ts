@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import type { Authenticator } from '../../../src/http/access/check-caller.ts'
 import { createApplication } from '../../../src/http/application.ts'
-import { LATEST_BEGIN_SHARE, PlayerLimit, StoreLimit } from '../../../src/http/load-limits.ts'
+import { LATEST_BEGIN_SHARE, StoreLimit } from '../../../src/http/load-limits.ts'
 import type { Route } from '../../../src/http/router.ts'
 import { FORWARDED_HEADER } from '../../../src/http/schema/headers.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
@@ -207,16 +207,5 @@ describe('the limit of requests that use the store', () => {
       await advance(1)
       expect(statuses).toEqual([503])
     })
-  })
-})
-
-describe('the limit of each player', () => {
-  it('[HTTP-45] is 50 requests a second', () => {
-    const limit = new PlayerLimit()
-    const allowed = (user: string, nowMs: number) =>
-      Array.from({ length: 60 }, () => limit.allows(user, nowMs)).filter(Boolean).length
-    expect([allowed('ann', 0), allowed('bob', 999), allowed('ann', 999), allowed('ann', 1_000)]).toEqual([
-      50, 50, 0, 50,
-    ])
   })
 })

@@ -6,6 +6,7 @@ import { clusterProofs } from '../../support/cluster-proofs.ts'
 import { regionServer } from '../../support/region-server.ts'
 import { MESH_OF_ONE } from '../../support/servers-of-one-store.ts'
 import { JSON_HEADERS, post, send, SESSION_ID } from '../http/fixture.ts'
+import { Client } from '../http/live/feeds-fixture.ts'
 import { newMain } from './composed-main.ts'
 
 const KEY = 'the secret of the login service 01'
@@ -158,16 +159,41 @@ describe('a player', () => {
   it('[HTTP-45] has a limited number of requests a second, and operators have not', async () => {
     const ask = (authorization: string) =>
       Promise.all(
-        Array.from({ length: 60 }, () =>
-          send(main.application, 'GET', '/game/sessions?user_id=carol', { headers: { authorization } }),
+        Array.from({ length: 110 }, () =>
+          send(main.application, 'GET', '/game/players/carol', { headers: { authorization } }),
         ),
       )
-    const refused = (await ask(`Bearer ${player({ sub: 'carol' })}`)).filter(({ status }) => status !== 200)
+    const refused = (await ask(`Bearer ${player({ sub: 'carol' })}`)).filter(({ status }) => status !== 404)
     expect(refused).toHaveLength(10)
     expect(refused[0]).toMatchObject({ status: 429, json: { code: 'rate_limited' } })
     expect(refused[0]?.headers['retry-after']).toBe('1')
     const answers = await ask(`Bearer ${proofs.prove('operator', 'bob')}`)
-    expect(answers.every(({ status }) => status === 200)).toBe(true)
+    expect(answers.every(({ status }) => status === 404)).toBe(true)
+  })
+
+  it.each([
+    ['the leaderboard', 'GET', '/game/players', '', 4],
+    ['a list of sessions', 'GET', '/game/sessions?user_id=alice', '', 9],
+    ['a body of 9 KiB', 'PUT', '/game/players/alice', '{"score":1}'.padEnd(9 * 1024), 10],
+  ])('[HTTP-45] pays more for %s', async (_what, method, target, body, expected) => {
+    const { application } = newMain({}, KEY)
+    const request = { headers: { ...JSON_HEADERS, ...headers }, body }
+    let accepted = 0
+    while (accepted < 100 && (await send(application, method, target, request)).status === 200) accepted += 1
+    expect(accepted).toBe(expected)
+  })
+
+  it('[HTTP-45] has one rate limit for requests and socket messages', async () => {
+    const { application } = newMain({}, KEY)
+    const started = await post(application, '/game/start', { user_id: 'alice' }, headers)
+    const target = `/game/sessions/${String(started.json['session_id'])}/live`
+    const readBody = async () => new Uint8Array()
+    const { accept } = await application.handle({ method: 'GET', target, headers, isUpgrade: true, readBody })
+    const client = new Client()
+    client.listener = accept?.(client)
+    for (let sent = 0; sent < 4; sent++) client.say({ type: 'watch', players: 'all' })
+    expect(client.closed).toBeUndefined()
+    expect((await send(application, 'GET', '/game/players', { headers })).status).toBe(429)
   })
 })
 

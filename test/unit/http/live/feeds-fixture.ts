@@ -2,6 +2,7 @@ import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { withDeadline } from '../../../../src/base/runtime-port.ts'
 import { LiveFeeds, type LiveFeedsParts } from '../../../../src/http/live/live-feeds.ts'
 import type { ClientSocket, SocketListener } from '../../../../src/http/messages.ts'
+import { PlayerRateLimiter } from '../../../../src/http/player-rate-limiter.ts'
 import { type Caller, ANONYMOUS } from '../../../../src/http/access/callers.ts'
 import { PlayerService } from '../../../../src/players/player-service.ts'
 import { DEFAULT_RULES, type SessionRules } from '../../../../src/sessions/session.ts'
@@ -40,7 +41,7 @@ export class Client implements ClientSocket {
   }
 
   say(message: object): void {
-    this.listener?.message(JSON.stringify(message))
+    void this.listener?.message(JSON.stringify(message))
   }
 
   /** The messages of one type since the last call. */
@@ -63,6 +64,7 @@ export async function feedsOfServer(
   const feeds: LiveFeeds = new LiveFeeds({
     store,
     players,
+    rateLimiter: new PlayerRateLimiter(runtime),
     regions: { isGone: (region) => gone.has(region) },
     placeFor: async () => 'us',
     urlOf: (region) => `http://${region}`,

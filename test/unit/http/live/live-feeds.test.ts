@@ -1,8 +1,11 @@
 import { describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { RequestRefusedError } from '../../../../src/http/problems.ts'
+import { PlayerService } from '../../../../src/players/player-service.ts'
 import { StoreUnavailableError } from '../../../../src/sessions/errors.ts'
 import { DEFAULT_RULES } from '../../../../src/sessions/session.ts'
+import { manualRuntime } from '../../../support/manual-runtime.ts'
+import { memoryPlayers } from '../../../support/memory-players.ts'
 import { type Client, feedsOfServer, USER } from './feeds-fixture.ts'
 
 const regions = (client: Client) =>
@@ -110,9 +113,37 @@ describe('a live feed', () => {
     expect(feeds.size).toBe(0)
   })
 
+  it('[LIVE-9] closes at once, and stores no score, if the client already knows that the session has ended', async () => {
+    const { connect, exit, advance, players, inTime } = await feedsOfServer()
+    await exit()
+    const client = await connect({ after: 2 })
+    client.say({ type: 'score', score: 1, write: 1 })
+    await advance(0)
+    expect([client.messages, client.closed]).toMatchObject([[], { code: 1000 }])
+    const stored = await inTime((deadline) =>
+      players.read([USER], { requestId: 'test', deadline, log: silentLogger }),
+    )
+    expect(stored.size).toBe(0)
+  })
+
+  it("[LIVE-3] gets a change within 3 s if it was made before other servers knew about this server's first feed", async () => {
+    const store = memoryPlayers()
+    const players = new PlayerService(store, manualRuntime().runtime, () => {})
+    const { connect, move, advance } = await feedsOfServer({ players })
+    await advance(20_500)
+    const client = await connect()
+    client.say({ type: 'watch', players: ['bob'] })
+    await advance(600)
+    await move('us')
+    await store.write('bob', { score: 7n, metadata: 'keep' }, 1_000n)
+    await advance(2_400)
+    expect(client.messages).toMatchObject([{ region: 'eu' }, { region: 'us' }, { players: [{ score: 7 }] }])
+  })
+
   it('[LIVE-9] of a server that stops closes within two seconds, not all at once', async () => {
+    const caller = { kind: 'operator', name: 'ann', readOnly: true } as const
     const { connect, feeds, advance } = await feedsOfServer()
-    const clients = await Promise.all(Array.from({ length: 40 }, () => connect()))
+    const clients = await Promise.all(Array.from({ length: 40 }, () => connect({ caller })))
     const stopped = feeds.stop()
     await advance(500)
     const closed = () => clients.filter((client) => client.closed !== undefined).length

@@ -1,0 +1,25 @@
+import type { Feed } from './feed.ts'
+
+/** Enough for several devices and tabs, and for broken connections that the server has not noticed yet. */
+export const MAX_SOCKETS_PER_PLAYER = 8
+
+/** The open feeds of each player on this server, oldest first. */
+export class PlayerSockets {
+  readonly #byPlayer = new Map<string, Set<Feed>>()
+
+  /** Returns the player's oldest feed if the new one exceeds the limit. The caller closes and removes it. */
+  add(playerId: string, feed: Feed): Feed | undefined {
+    feed.playerId = playerId
+    const feeds = this.#byPlayer.get(playerId) ?? new Set()
+    this.#byPlayer.set(playerId, feeds.add(feed))
+    const [oldest] = feeds
+    return feeds.size > MAX_SOCKETS_PER_PLAYER ? oldest : undefined
+  }
+
+  remove(feed: Feed): void {
+    if (feed.playerId === undefined) return
+    const feeds = this.#byPlayer.get(feed.playerId)
+    feeds?.delete(feed)
+    if (feeds?.size === 0) this.#byPlayer.delete(feed.playerId)
+  }
+}

@@ -1,0 +1,50 @@
+import { describe, expect, it } from '@jest/globals'
+import { feedsOfServer } from './feeds-fixture.ts'
+
+const bug = () => {
+  throw new TypeError('a bug')
+}
+
+describe('an invalid message', () => {
+  it.each([
+    [{ type: 'dance' }, 'the message must be a JSON object whose type is token, score, watch or ping'],
+    [{ type: 'score', score: 1.5 }, 'score must be a whole number'],
+    [{ type: 'score', score: 1, write: -1 }, 'write must be a whole number from 0 to 9007199254740991'],
+    [{ type: 'score', score: 1, metadata: [] }, 'metadata must be a JSON object'],
+    [{ type: 'watch', players: ['ann', ''] }, 'players.1 must not be empty'],
+    [
+      { type: 'watch', players: { length: { toString: 1 } } },
+      'players must be "all" or an array of user IDs',
+    ],
+  ])('[LIVE-6] closes the socket with the reason: %j', async (message, reason) => {
+    const client = await (await feedsOfServer()).connect()
+    client.say(message)
+    expect(client.closed).toEqual({ code: 4400, reason })
+  })
+})
+
+describe('a bug that affects one socket', () => {
+  it('[BUG-2] closes that socket in a timer, and the others are still served', async () => {
+    const reported: unknown[] = []
+    const { connect, advance, runtime } = await feedsOfServer()
+    runtime.reportError = (error) => reported.push(error)
+    const [broken, silent] = [await connect(), await connect()]
+    broken.ping = bug
+    silent.answersPings = false
+    await advance(32_000)
+    expect([broken.closed, silent.closed]).toMatchObject([{ code: 1011 }, 'cut'])
+    expect(reported).toEqual([new TypeError('a bug')])
+  })
+
+  it('[BUG-2] closes that socket during a notification, and the others receive it', async () => {
+    const { connect, advance, runtime, move, feeds, sessionId } = await feedsOfServer()
+    runtime.reportError = () => {}
+    const [broken, healthy] = [await connect(), await connect()]
+    broken.send = bug
+    await move('us')
+    feeds.sessionChanged(sessionId, 2)
+    await advance(0)
+    expect(broken.closed).toMatchObject({ code: 1011 })
+    expect(healthy.take('session').at(-1)).toMatchObject({ region: 'us' })
+  })
+})
