@@ -50,9 +50,14 @@ services:
       HEAP_NEWSIZE: 256M
       # The image passes only a few settings through its own variables. With this switch Cassandra takes any setting
       # of cassandra.yaml from a JVM property; Paxos v2 needs half the round trips of v1.
+      # Group commit syncs the commit log before a write is acknowledged. The default syncs every 10 s, so a power cut would
+      # lose acknowledged sessions. Cassandra rejects group commit unless the image's sync period is cleared.
       JVM_EXTRA_OPTS: >-
         -Dcassandra.config.allow_system_properties=true
         -Dcassandra.settings.paxos_variant=v2
+        -Dcassandra.settings.commitlog_sync=group
+        -Dcassandra.settings.commitlog_sync_group_window=2ms
+        -Dcassandra.settings.commitlog_sync_period=0ms
     volumes:
       - cassandra-data:/var/lib/cassandra
     healthcheck:

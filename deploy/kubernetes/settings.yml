@@ -5,6 +5,7 @@ metadata:
   name: gamemesh
 data:
   STORAGE: cassandra
+  # Your own cluster. Its nodes need group commit to survive a power cut: see "Cassandra settings" in docs/operations.md.
   CASSANDRA_HOSTS: cassandra:9042
   CASSANDRA_REPLICATION: NetworkTopologyStrategy:dc1=3
   # Every name with a dot by which main is called: that of the ingress, and "gamemesh-main.NAMESPACE.svc" for regions elsewhere.

@@ -6,10 +6,16 @@ import { withDeadline } from '../base/runtime-port.ts'
 import { parseAddress } from '../gossip/transport/addresses.ts'
 import type { SignedServer } from '../regions/server-book.ts'
 import { readEnvironment } from '../server/config/env.ts'
-import { loadServerConfig, type ServerConfig } from '../server/config/server-config.ts'
+import {
+  cassandraOptions,
+  loadServerConfig,
+  type Secrets,
+  type ServerConfig,
+} from '../server/config/server-config.ts'
 import { openStore, type OpenedStore } from '../server/open-store.ts'
 import { systemRuntime } from '../server/system-runtime.ts'
 import { version } from '../server/version.ts'
+import type { Durability } from '../storage/cassandra/durability.ts'
 import { type Command, runCommand } from './flags.ts'
 import { EXIT_FAILED, EXIT_OK, EXIT_WRONG_INPUT, reportProblems } from './terminal.ts'
 import { hasSessions } from './up/checks.ts'
@@ -19,7 +25,7 @@ const DOCTOR = {
   name: 'doctor',
   about:
     'Checks the configuration, the store and all running servers: whether they can be reached, their clocks and versions.\n' +
-    'Each fault comes with its remedy. The exit status is 1 if there is one.',
+    'Each fault and warning comes with its remedy. The exit status is 1 if there is a fault.',
   flags: {},
 } satisfies Command
 
@@ -32,6 +38,8 @@ interface Finding {
   readonly what: string
   /** What to do. Absent if all is well. */
   readonly remedy?: string
+  /** A risk that does not keep the servers from working, so it does not change the exit status. */
+  readonly isWarning?: boolean
 }
 
 const NO_SERVER: Finding = {
@@ -48,9 +56,12 @@ export function doctor(args: readonly string[]): Promise<number> {
       return EXIT_WRONG_INPUT
     }
     let isWell = true
-    const show = ({ what, remedy }: Finding) => {
-      if (remedy !== undefined) isWell = false
-      process.stdout.write(remedy === undefined ? `ok     ${what}\n` : `fault  ${what}\n       ${remedy}\n`)
+    const show = ({ what, remedy, isWarning }: Finding) => {
+      if (remedy !== undefined && !isWarning) isWell = false
+      const label = isWarning ? 'warn ' : 'fault'
+      process.stdout.write(
+        remedy === undefined ? `ok     ${what}\n` : `${label}  ${what}\n       ${remedy}\n`,
+      )
     }
     show({ what: 'the configuration is valid' })
     const { storage } = loaded.config
@@ -65,7 +76,7 @@ export function doctor(args: readonly string[]): Promise<number> {
     if (typeof store === 'string') show({ what: 'the store cannot be used', remedy: store })
     else {
       try {
-        for await (const finding of examine(store, loaded.config)) show(finding)
+        for await (const finding of examine(store, loaded.config, loaded.secrets)) show(finding)
       } finally {
         await store.close()
       }
@@ -83,17 +94,43 @@ async function tryStore(open: () => Promise<OpenedStore>): Promise<OpenedStore |
   }
 }
 
-async function* examine(store: OpenedStore, config: ServerConfig): AsyncGenerator<Finding> {
+async function* examine(store: OpenedStore, config: ServerConfig, secrets: Secrets): AsyncGenerator<Finding> {
   const { storage } = config
   const name = storage.kind === 'embedded' ? storage.dataDir : `Cassandra, keyspace ${storage.keyspace}`
   await withDeadline(systemRuntime(), STORE_MS, (deadline) => store.check(deadline))
   yield { what: `the store answers, and its schema is current (${name})` }
+  if (storage.kind === 'cassandra') {
+    const { readDurability } = await import('../storage/cassandra/durability.ts')
+    const durability = await readDurability(cassandraOptions(storage, config, secrets), systemRuntime())
+    yield* examineDurability(durability, storage.username)
+  }
   const { servers, drainedRegions } = await store.serverBook.read()
   if (config.role === 'regional') yield await examineMain(config.mainServerUrl)
   if (servers.length === 0) yield NO_SERVER
   for (const region of drainedRegions)
     yield { what: `the region ${region} is drained: it takes no sessions until it is released` }
   for (const findings of await Promise.all(servers.map(examineServer))) yield* findings
+}
+
+function examineDurability({ replicas, nodes }: Durability, username = 'anonymous'): Finding[] {
+  if (replicas > 1) return [{ what: `the keyspace has ${replicas} replicas` }]
+  return nodes.map((mode) => {
+    const subject = `the keyspace has a single replica, and Cassandra at ${mode.node}`
+    if ('error' in mode)
+      return {
+        what: `${subject} did not report its commit log mode: ${mode.error}`,
+        remedy: `check that commitlog_sync is group or batch, or let doctor read it: GRANT SELECT ON system_views.settings TO '${username}'`,
+        isWarning: true,
+      }
+    if (mode.sync === 'group' || mode.sync === 'batch')
+      return { what: `${subject} syncs each write to disk before it acknowledges it` }
+    return {
+      what: `${subject} has commitlog_sync: ${mode.sync}, so a power cut loses acknowledged sessions`,
+      remedy:
+        'in cassandra.yaml, set commitlog_sync: group and commitlog_sync_group_window: 2ms, remove commitlog_sync_period, and restart the node',
+      isWarning: true,
+    }
+  })
 }
 
 async function examineMain(url: string): Promise<Finding> {

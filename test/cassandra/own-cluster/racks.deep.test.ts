@@ -1,7 +1,8 @@
-import { it } from '@jest/globals'
+import { expect, it } from '@jest/globals'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import type { SessionStore } from '../../../src/sessions/ports.ts'
 import { DEFAULT_RULES } from '../../../src/sessions/session.ts'
+import { readDurability } from '../../../src/storage/cassandra/durability.ts'
 import { openCassandraSessionStore } from '../../../src/storage/cassandra/open-session-store.ts'
 import { ownCassandra } from '../../support/cassandra/own.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
@@ -36,6 +37,11 @@ it('[CAS-37] one of three racks that dies and another that stands still stop no 
     const [, second, third] = cluster.nodes
     if (!second || !third) throw new Error('the nodes of an own cluster can be killed')
     crowd = new Crowd([await open(), await open()], 'crowd')
+    const nodes = cluster.hosts.map((node) => ({ node, sync: 'group' }))
+    expect(await readDurability(options, runtime)).toEqual({
+      replicas: 3,
+      nodes: expect.arrayContaining(nodes),
+    })
     await crowd.goesOn(ANSWERS)
     await third.kill()
     await crowd.goesOn(ANSWERS)

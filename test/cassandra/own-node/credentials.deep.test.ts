@@ -28,6 +28,13 @@ const PROTECTED = {
   credentials_validity: '0ms',
 }
 
+/** Cassandra's default, for the tests of `doctor`. They share this node because another one takes long to start. */
+const PERIODIC_COMMIT_LOG = {
+  commitlog_sync: 'periodic',
+  commitlog_sync_period: '10000ms',
+  commitlog_sync_group_window: '0ms',
+}
+
 const SECRET = 'correct-horse-battery-staple'
 const WRONG_SECRET = 'wrong-horse-battery-staple'
 /** Longer than the tests may take: a refusal that waited for it would not come. */
@@ -43,7 +50,7 @@ let names = 0
 const said: (readonly string[])[] = []
 
 beforeAll(async () => {
-  cluster = await ownCassandra({ settings: PROTECTED, neverKilled: true })
+  cluster = await ownCassandra({ settings: { ...PROTECTED, ...PERIODIC_COMMIT_LOG }, neverKilled: true })
   admin = await operator(cluster.hosts, FIRST_USER)
   await makeUser('game')
   await admin.execute('GRANT CREATE ON ALL KEYSPACES TO game')
@@ -181,7 +188,7 @@ describe('a user without rights', () => {
   })
 })
 
-describe('gamemesh serve on a Cassandra that asks for credentials', () => {
+describe('commands on a Cassandra that asks for credentials', () => {
   let folder: string
 
   beforeAll(() => {
@@ -189,22 +196,22 @@ describe('gamemesh serve on a Cassandra that asks for credentials', () => {
   })
   afterAll(() => rmSync(folder, { recursive: true }))
 
-  const serve = (port: number, password?: string) =>
-    runGamemesh(['serve'], {
+  const run = (command: string, port: number, password?: string, keyspace = newKeyspace()) =>
+    runGamemesh([command], {
       folder,
       environment: {
         HOST: '127.0.0.1',
         PORT: String(port),
         LOG_LEVEL: 'debug',
         CASSANDRA_HOSTS: cluster.hosts.join(','),
-        CASSANDRA_KEYSPACE: newKeyspace(),
+        CASSANDRA_KEYSPACE: keyspace,
         ...(password !== undefined && { CASSANDRA_USERNAME: 'game', CASSANDRA_PASSWORD: password }),
       },
     })
 
   it('[CAS-27] works with CASSANDRA_USERNAME and CASSANDRA_PASSWORD, and prints no password', async () => {
     const port = await freePorts(1)
-    const server = serve(port, SECRET)
+    const server = run('serve', port, SECRET)
     try {
       await eventually('the server is ready', async () => {
         return (await fetch(`http://127.0.0.1:${port}/ready`)).ok || undefined
@@ -218,9 +225,36 @@ describe('gamemesh serve on a Cassandra that asks for credentials', () => {
     expect(await server.finished).toMatchObject({ status: 0, stderr: '' })
   })
 
+  it('[CLI-22] doctor warns about a periodic commit log, and about a missing permission to read it', async () => {
+    const [port, keyspace] = [await freePorts(1), newKeyspace()]
+    const doctor = async () => {
+      const { stdout, stderr, status } = await run('doctor', port, SECRET, keyspace).finished
+      said.push([stdout, stderr])
+      return { stdout, status }
+    }
+    const server = run('serve', port, SECRET, keyspace)
+    try {
+      await eventually('the server has joined the cluster', async () => {
+        return (await fetch(`http://127.0.0.1:${port}/ready`)).ok || undefined
+      })
+      const denied = await doctor()
+      expect(denied.stdout).toMatch(/^warn .* did not report its commit log mode: .*permission/m)
+      const [grant = ''] = /GRANT .*/.exec(denied.stdout) ?? []
+      await admin.execute(grant)
+      const periodic = await doctor()
+      expect(periodic.stdout).toMatch(
+        /^warn .*single replica.*commitlog_sync: periodic.*\n.*commitlog_sync: group/m,
+      )
+      expect([denied.status, periodic.status]).toEqual([0, 0])
+    } finally {
+      server.signal('SIGTERM')
+      await server.finished
+    }
+  })
+
   it('[CAS-27] with none or wrong ones is one line and status 1', async () => {
     for (const password of [undefined, WRONG_SECRET]) {
-      const { status, stdout, stderr } = await serve(0, password).finished
+      const { status, stdout, stderr } = await run('serve', 0, password).finished
       said.push([stdout, stderr])
       expect(stderr.trim().split('\n')).toEqual([
         expect.stringMatching(/^gamemesh: Cassandra at .* CASSANDRA_USERNAME and CASSANDRA_PASSWORD$/),

@@ -1,10 +1,8 @@
 import { type CassandraCluster, type ClusterRequest, WayClosedError, reasonOf } from './cluster.ts'
-import { CASSANDRA_IMAGE, COMMON_SETTINGS, HEAP, settingsAsJvmFlags } from './settings.ts'
+import { CASSANDRA_IMAGE, HEAP, IMAGE_SETTINGS, settingsAsJvmFlags } from './settings.ts'
 
 const NATIVE_PORT = 9042
 const START_TIMEOUT_MS = 240_000
-/** The image's own `cassandra.yaml` sets a period, which group commit refuses. */
-const IMAGE_SETTINGS = { ...COMMON_SETTINGS, commitlog_sync_period: '0ms' }
 
 /**
  * Nodes find each other and the driver finds all of them by addresses of their own on one port: containers have such

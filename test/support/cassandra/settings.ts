@@ -25,6 +25,9 @@ export const COMMON_SETTINGS: Readonly<Record<string, string>> = {
   commitlog_sync_group_window: '2ms',
 }
 
+/** The image's own `cassandra.yaml` sets a period, which group commit rejects. */
+export const IMAGE_SETTINGS = { ...COMMON_SETTINGS, commitlog_sync_period: '0ms' }
+
 /** Settings as JVM properties, which win over `cassandra.yaml`: the official image offers no other way to these. */
 export function settingsAsJvmFlags(settings: Readonly<Record<string, string>>): string[] {
   return [

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { describe, expect, it } from '@jest/globals'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import { parse } from 'yaml'
+import { IMAGE_SETTINGS, settingsAsJvmFlags } from '../../support/cassandra/settings.ts'
 import {
   PLAYER_KEY,
   configOf,
@@ -69,14 +70,18 @@ describe('docker-compose.yml', () => {
     expect(ports).toEqual(['127.0.0.1:9042:9042', '127.0.0.1:7000-7001:7000-7001'])
   })
 
-  it('caps the heap, keeps the data in a named volume and runs Paxos v2', () => {
+  it('caps the heap and keeps the data in a named volume', () => {
     expect(cassandra.environment).toMatchObject({ MAX_HEAP_SIZE: '1G', HEAP_NEWSIZE: '256M' })
-    expect(cassandra.environment['JVM_EXTRA_OPTS']?.split(/\s+/)).toEqual([
-      '-Dcassandra.config.allow_system_properties=true',
-      '-Dcassandra.settings.paxos_variant=v2',
-    ])
     expect(cassandra.volumes).toEqual(['cassandra-data:/var/lib/cassandra'])
     expect(compose.volumes).toHaveProperty('cassandra-data')
+  })
+
+  it('[OPS-8] runs Cassandra with group commit and Paxos v2, like the tests and the documented command', () => {
+    const flags = settingsAsJvmFlags(IMAGE_SETTINGS)
+    expect(flags).toContain('-Dcassandra.settings.commitlog_sync=group')
+    expect(cassandra.environment['JVM_EXTRA_OPTS']?.split(/\s+/)).toEqual(flags)
+    const guide = readFileSync(join(import.meta.dirname, '../../../docs/running.md'), 'utf8')
+    expect(guide.match(/-Dcassandra\.[\w.=]+/g)).toEqual(flags)
   })
 
   it('starts the servers when Cassandra answers, and the regions when main does', () => {
