@@ -1,3 +1,5 @@
+import { errorMessage, isError } from './errors.ts'
+
 /** From the most verbose to the least. */
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const
 export type LogLevel = (typeof LOG_LEVELS)[number]
@@ -21,13 +23,24 @@ export const silentLogger: Logger = {
   child: () => silentLogger,
 }
 
-/** Writes errors alone, one line each: for commands that report on a terminal. */
+/** Logs a bug that was caught at a boundary. */
+export function logUnexpected(log: Logger, error: unknown): void {
+  log.error('unexpected error; the server keeps running', {
+    error: errorMessage(error),
+    stack: isError(error) ? error.stack : undefined,
+    remedy: 'this is a bug in Gamemesh; please report it with this log line',
+  })
+}
+
+/** Writes only errors, each with its stack if it has one: for commands that report on a terminal. */
 export function errorLog(write: (line: string) => void): Logger {
   const log: Logger = {
     ...silentLogger,
     error(message, fields) {
       const id = fields?.['request_id']
       write(`${message}: ${fields?.['error']}${id === undefined ? '' : ` (request_id ${id})`}`)
+      const stack = fields?.['stack']
+      if (typeof stack === 'string') write(stack)
     },
     child: () => log,
   }

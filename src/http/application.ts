@@ -29,8 +29,8 @@ import { guardedAccept } from './socket-guard.ts'
  * errors into problem documents, and logs. It knows no transport: an HTTP server hands requests to it in production, the
  * virtual network in the simulator.
  */
-export interface Application {
-  /** Never rejects. */
+export interface Application extends Pick<Runtime, 'reportError'> {
+  /** An error of a route becomes a problem document. */
   handle(raw: RawRequest): Promise<RawResponse>
 }
 
@@ -309,7 +309,7 @@ export function createApplication(options: ApplicationOptions): Application {
     })
   }
 
-  return { handle }
+  return { handle, reportError: (error) => runtime.reportError(error) }
 }
 
 function giveUp(exchange: Exchange, deadline: Deadline): void {

@@ -1,3 +1,4 @@
+import { contain } from '../base/runtime-port.ts'
 import type { Authenticator } from './access/check-caller.ts'
 import { forbidden } from './access/check-caller.ts'
 import type { Application } from './application.ts'
@@ -17,6 +18,7 @@ import {
  */
 export function takingBatches(application: Application, access: Authenticator): Application {
   return {
+    ...application,
     async handle(raw) {
       if (raw.target !== START_BATCH_PATH || raw.method !== 'POST' || raw.fault)
         return application.handle(raw)
@@ -47,10 +49,12 @@ function answerAll(application: Application, raw: RawRequest, starts: readonly B
     headers: { 'content-type': LINES_TYPE },
     body: '',
     stream(client) {
+      // Main treats the starts of a broken batch as having an unknown outcome, and retries them with the same session ids.
+      const guard = (step: () => Promise<void>) => contain(application, step, () => client.destroy())
       const answers = new Answers(client, starts.length)
       for (const [index, start] of starts.entries()) {
         const request = requestOf(start, shared, (gone) => (isGone ? gone() : void onGone.push(gone)))
-        void application.handle({ ...request, caller }).then((response) => answers.add(index, response))
+        guard(async () => answers.add(index, await application.handle({ ...request, caller })))
       }
     },
   }
@@ -82,11 +86,13 @@ class Answers {
     if (count === 0) client.end()
   }
 
-  add(index: number, { status, headers, body }: RawResponse): void {
-    // The starts of one commit are answered one right after the other.
-    if (this.#text === '') void Promise.resolve().then(() => this.#write())
+  /** Returns the write, if this answer has scheduled one. */
+  add(index: number, { status, headers, body }: RawResponse): Promise<void> | undefined {
+    const isFirst = this.#text === ''
     this.#text += answerLines(index, { status, headers, body: String(body) })
     this.#lacking -= 1
+    // The starts of one commit are answered one right after the other.
+    return isFirst ? Promise.resolve().then(() => this.#write()) : undefined
   }
 
   #write(): void {

@@ -13,7 +13,8 @@ export type Subscribe = (listener: (event: unknown) => void) => () => void
 /** Answers that go on until the client, or this server, ends them: one line of JSON for each event. */
 export class EventStreams {
   readonly #toJson: (value: unknown) => string
-  readonly #open = new Set<StreamClient>()
+  /** Each open stream, with the function that stops writing to it. */
+  readonly #open = new Map<StreamClient, () => void>()
   /** Answered, and not yet open. */
   #starting = 0
 
@@ -40,7 +41,11 @@ export class EventStreams {
   }
 
   endAll(): void {
-    for (const client of this.#open) client.end()
+    for (const [client, stop] of this.#open) {
+      // A write after the end would be an unhandled error of the response.
+      stop()
+      client.end()
+    }
   }
 
   /** The first line is empty: every event after it will be sent. */
@@ -50,14 +55,23 @@ export class EventStreams {
       // A client that has missed events cannot know which, so it has to connect again.
       if (client.writableLength > MAX_UNREAD_BYTES) client.destroy()
     }
-    const unsubscribe = subscribe((event) => write(this.#toJson(event)))
+    const unsubscribe = subscribe((event) => {
+      try {
+        write(this.#toJson(event))
+      } catch (error) {
+        // The client has missed this event too. The source of the events reports the error.
+        client.destroy()
+        throw error
+      }
+    })
     const timer = setInterval(() => write('\n'), KEEP_ALIVE_MS)
-    this.#open.add(client)
-    client.once('close', () => {
-      this.#open.delete(client)
+    const stop = () => {
+      if (!this.#open.delete(client)) return
       clearInterval(timer)
       unsubscribe()
-    })
+    }
+    this.#open.set(client, stop)
+    client.once('close', stop)
     write('\n')
   }
 }

@@ -48,7 +48,10 @@ export function createExpressListener(
   )
   app.use((request: Request, response: Response) => serveRequest(application, budget, request, response))
   // Express's own answer to an error would show the stack.
-  app.use((_error: unknown, _request: Request, response: Response, _next: NextFunction) => response.destroy())
+  app.use((error: unknown, _request: Request, response: Response, _next: NextFunction) => {
+    response.destroy()
+    application.reportError(error)
+  })
   return (request, response) => {
     const { url = '', headers } = request
     const fault = transportFault(request) ?? hostFault({ target: url, headers }, hosts)
@@ -56,7 +59,7 @@ export function createExpressListener(
     if (!fault && url.startsWith('/') && !PAST_EXPRESS.has(url)) app(request, response)
     else {
       const bounds = url === START_BATCH_PATH ? batchBudget : budget
-      void serveRequest(application, bounds, request, response, fault)
+      serveRequest(application, bounds, request, response, fault)
     }
   }
 }

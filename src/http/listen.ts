@@ -3,7 +3,8 @@ import type { IncomingMessage, RequestListener, Server, ServerOptions, ServerRes
 import { createServer as createTlsServer, Server as TlsServer } from 'node:https'
 import type { Socket } from 'node:net'
 import { ConnectionLimit } from './connection-limit.ts'
-import type { Logger } from '../base/logger-port.ts'
+import { type Logger, logUnexpected } from '../base/logger-port.ts'
+import { contain } from '../base/runtime-port.ts'
 import { createServer, ServerResponse as NodeResponse, STATUS_CODES } from './node-http.ts'
 import { problemDocumentOf, problemKind, type ProblemCode } from './problems.ts'
 import { hasBody } from './request-listener.ts'
@@ -74,9 +75,14 @@ export async function listen(serve: RequestListener, options: ListenOptions): Pr
   const bounds = { ...DEFAULT_BOUNDS, ...options.bounds }
   const { maxConnections } = bounds
   const exchanges = new OpenExchanges()
-  // Node hands over the bare socket only without a body, and an earlier response still writes to it.
-  const canUpgrade = (request: IncomingMessage) =>
-    takesUpgrade(request) && !hasBody(request) && exchanges.unanswered(request.socket) === 0
+  const errors = { reportError: (error: unknown) => logUnexpected(log, error) }
+  const guard = (socket: Socket, handler: () => unknown) => contain(errors, handler, () => socket.destroy())
+  const canUpgrade = (request: IncomingMessage) => {
+    let isWanted = false
+    guard(request.socket, () => (isWanted = takesUpgrade(request)))
+    // Node hands over the bare socket only without a body, and an earlier response still writes to it.
+    return isWanted && !hasBody(request) && exchanges.unanswered(request.socket) === 0
+  }
   const server = boundedServer(bounds, tls, canUpgrade)
   const limit = new ConnectionLimit<Socket>(maxConnections, closedConnections(maxConnections, log))
   const onRequest: RequestListener = (request, response) => {
@@ -86,7 +92,7 @@ export async function listen(serve: RequestListener, options: ListenOptions): Pr
     }
     exchanges.opened(request.socket, response)
     limit.requested(request, response)
-    serve(request, response)
+    guard(request.socket, () => serve(request, response))
   }
   const handshakes = new Handshakes(maxConnections)
   if (tls) server.on('connection', (socket: Socket) => handshakes.began(socket))
@@ -94,7 +100,7 @@ export async function listen(serve: RequestListener, options: ListenOptions): Pr
     if (tls) handshakes.finished(socket)
     exchanges.connected(socket)
     limit.connected(socket)
-    options.onConnection?.()
+    guard(socket, () => options.onConnection?.())
   })
   server.on('request', onRequest)
   // Without these two Node answers an Expect by itself: it asks for any body, and refuses without a problem document.
@@ -102,7 +108,7 @@ export async function listen(serve: RequestListener, options: ListenOptions): Pr
   server.on('checkExpectation', onRequest)
   server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
     limit.release(socket)
-    serve(request, responseOnUpgrade(request, socket, head))
+    guard(socket, () => serve(request, responseOnUpgrade(request, socket, head)))
   })
   server.on('connect', (_request, socket: Socket) =>
     refuse(socket, 'invalid_request', 'this server is no proxy'),
@@ -115,6 +121,8 @@ export async function listen(serve: RequestListener, options: ListenOptions): Pr
     else refuse(socket, code)
   })
   await bound(server, host, port)
+  // For example, out of file descriptors. Without a listener this event would stop the process.
+  server.on('error', (error) => log.error('a connection could not be accepted', { error: error.message }))
   const address = server.address()
   return {
     port: typeof address === 'object' && address ? address.port : port,

@@ -1,5 +1,6 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import { setImmediate } from 'node:timers/promises'
+import { contain } from '../base/runtime-port.ts'
 import type { Application } from './application.ts'
 import type { RawRequest, RawResponse, RequestHeaders } from './messages.ts'
 import { RequestRefusedError } from './problems.ts'
@@ -23,16 +24,31 @@ export class BodyBudget {
 
 /** Hands requests of an HTTP server of Node to the application, and sends its answers. */
 export function createRequestListener(application: Application, budget: BodyBudget): RequestListener {
-  return (request, response) =>
-    void serveRequest(application, budget, request, response, transportFault(request))
+  return (request, response) => serveRequest(application, budget, request, response, transportFault(request))
 }
 
-export async function serveRequest(
+/** An exception that the application could not turn into a response closes the connection. */
+export function serveRequest(
   application: Application,
   budget: BodyBudget,
   request: IncomingMessage,
   response: ServerResponse,
   fault?: RequestRefusedError,
+): void {
+  const { socket } = request
+  contain(
+    application,
+    () => respond(application, budget, request, response, fault),
+    () => socket.destroy(),
+  )
+}
+
+async function respond(
+  application: Application,
+  budget: BodyBudget,
+  request: IncomingMessage,
+  response: ServerResponse,
+  fault: RequestRefusedError | undefined,
 ): Promise<void> {
   if (response.headersSent) return void response.destroy()
   const body = new IncomingBody(request, response, budget)
@@ -42,7 +58,7 @@ export async function serveRequest(
     target: targetOf(request),
     headers: headersOf(request),
     readBody: () => (isForwarded ? readForwarded(body) : body.read()),
-    onClientGone: (gone) => onClientGone(request, response, gone),
+    onClientGone: (gone) => onClientGone(request, response, () => contain(application, gone)),
     connection: request.socket,
     isUpgrade: isUpgrade(request),
     // Node gives a response its socket after the earlier responses are sent.

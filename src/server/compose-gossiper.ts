@@ -1,6 +1,5 @@
-import { errorMessage } from '../base/errors.ts'
 import type { Lifecycle } from '../base/lifecycle.ts'
-import type { Logger } from '../base/logger-port.ts'
+import { type Logger, logUnexpected } from '../base/logger-port.ts'
 import type { Runtime } from '../base/runtime-port.ts'
 import { HybridClock, nanosOfMs } from '../gossip/crdt/hlc.ts'
 import { Generations } from '../gossip/sdk/generations.ts'
@@ -179,7 +178,7 @@ export function traced({ events, runtime, log, onSpan }: TraceParts): GossiperEv
         roundSpan(round, runtime.wallNowMs(), { traceId: hexId(), spanId: hexId().slice(-SPAN_ID_DIGITS) }),
       )
     } catch (error) {
-      log.error('a trace hook failed', { error: errorMessage(error) })
+      logUnexpected(log, error)
     }
   }
   return {

@@ -1,5 +1,4 @@
-import { errorMessage } from '../base/errors.ts'
-import type { Logger } from '../base/logger-port.ts'
+import { type Logger, logUnexpected } from '../base/logger-port.ts'
 import type { Runtime } from '../base/runtime-port.ts'
 import type { EngineConfig } from '../gossip/engine/config.ts'
 import { MAX_SEEDS } from '../gossip/engine/joining.ts'
@@ -43,7 +42,7 @@ export async function openGossiperMesh(parts: GossiperMeshParts): Promise<Gossip
       types: [board.type],
       ...(config.dataDir !== undefined && { dataFolder: config.dataDir }),
       onEvent: (event) => observe(event, parts),
-      onError: (error) => log.error('a gossip listener failed', { error: errorMessage(error) }),
+      onError: (error) => logUnexpected(log, error),
     },
     {
       transport: frames,
@@ -91,7 +90,7 @@ function observe(event: NodeEvent, { config, log, events, onFatal }: GossiperMes
         `another node with the id "${config.id}" has started${event.address && ` at ${event.address}`}`,
       )
     case 'reborn':
-      return log.warn('the mesh knew a later start of this node: it has begun again above that', {
+      return log.warn('this node has rejoined the mesh with a higher generation', {
         generation: event.generation,
       })
     case 'closed':

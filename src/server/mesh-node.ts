@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { errorMessage } from '../base/errors.ts'
-import type { Logger } from '../base/logger-port.ts'
+import { type Logger, logUnexpected } from '../base/logger-port.ts'
 import { advertisedAddress, createNode, type Surroundings } from '../gossip/sdk/create-node.ts'
 import type { MemberInfo, NodeEvent } from '../gossip/sdk/node-event.ts'
 import type { NodeOptions } from '../gossip/sdk/node-options.ts'
@@ -78,7 +78,7 @@ export async function openMeshNode(parts: MeshNodeParts): Promise<Mesh> {
         if ('member' in event) events.changed(memberOf(event.member))
         else logEvent(event, log)
       },
-      onError: (error) => log.error('a listener of the mesh failed', { error: errorMessage(error) }),
+      onError: (error) => logUnexpected(log, error),
     },
     around,
   )

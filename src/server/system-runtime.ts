@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto'
 import { uptime } from 'node:os'
 import { v4 } from 'uuid'
-import { errorMessage, InvariantError, isError } from '../base/errors.ts'
-import type { Logger } from '../base/logger-port.ts'
+import { InvariantError } from '../base/errors.ts'
+import { type Logger, logUnexpected } from '../base/logger-port.ts'
 import { Deadline, type Runtime, sleep } from '../base/runtime-port.ts'
 import { type RandomStream, seededStream } from '../base/rng.ts'
 import { SteadyClock } from '../base/steady-clock.ts'
@@ -48,11 +48,7 @@ export function systemRuntime({ log, onClockJump = () => {} }: SystemRuntimeOpti
     newId: relatedIds(),
     reportError(error) {
       if (!log || error instanceof InvariantError) throw error
-      log.error('unexpected error; the server keeps running', {
-        error: errorMessage(error),
-        stack: isError(error) ? error.stack : undefined,
-        remedy: 'this is a bug in Gamemesh; please report it with this log line',
-      })
+      logUnexpected(log, error)
     },
   }
 }

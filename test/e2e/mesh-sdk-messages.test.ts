@@ -66,8 +66,9 @@ describe('questions', () => {
   })
 
   it('[SDK-17] name who failed, who was silent, and refuse to ask who is no member', async () => {
-    const all = await mesh('a', 'b', 'c')
-    const [a, b, c] = [nth(all, 0), nth(all, 1), nth(all, 2)]
+    const all = await mesh('a', 'c')
+    const [a, b, c] = [nth(all, 0), await start('b', { onError: () => {} }), nth(all, 1)]
+    await b.join([a.address])
     b.answer('work', () => {
       throw new Error('out of paper')
     })

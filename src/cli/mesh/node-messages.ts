@@ -119,7 +119,7 @@ export function reportProblemsOf(node: GossipNode, onEnd: () => void): () => voi
         return tell(`a link was refused: ${reason}${from === '' ? '' : ` (${from})`}`)
       }
       case 'reborn':
-        return tell('a member knew a later start of this node, so this one has taken a higher number')
+        return tell('this node has rejoined the mesh with a higher generation')
       default:
     }
   })

@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
 import { errorMessage } from '../../base/errors.ts'
-import { errorLog } from '../../base/logger-port.ts'
+import { errorLog, logUnexpected } from '../../base/logger-port.ts'
 import { seededStream } from '../../base/rng.ts'
 import type { NodeConfig } from '../../server/config/node-config.ts'
 import { isOwnMachine } from '../../http/access/node-access.ts'
@@ -108,7 +108,7 @@ async function openNode(
       engine: engineConfig(config),
       ...(dataDir !== undefined && { dataFolder: dataDir }),
       onEvent: reportMembers({ line: (text) => void process.stdout.write(`${text}\n`), note: tell }),
-      onError: (error) => tell(errorMessage(error)),
+      onError: (error) => logUnexpected(errorLog(tell), error),
     },
     { transport, onUnreachable: (address, reason) => seeds.add(address, reason) },
   )

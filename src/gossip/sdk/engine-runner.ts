@@ -23,12 +23,16 @@ export interface RunnerParts {
 export interface RunnerEvents extends HostEvents<MeshEvent> {
   /** The node has started again with a new generation and an empty engine. `old` is the engine before. */
   readonly onReborn: (old: Engine) => void
+  /** A broken engine could not be replaced, so the node cannot continue. */
+  readonly onRecoveryFailed: (error: unknown) => void
 }
 
 /** A change leaves with the next push, which may be a moment late. */
 const PUSHES = 2
 /** In addition to the time that the engine takes to leave. */
 const LEAVE_SLACK_MS = 1_000
+/** Every restart is announced to the whole mesh, so an engine that keeps failing must not restart in a tight loop. */
+export const MIN_RECOVERY_GAP_MS = 1_000
 
 /** The generation of a later start of this node that the mesh knows. The node has to start again above it. */
 export function laterStart(event: MeshEvent, ownAddress: string): number | undefined {
@@ -37,7 +41,7 @@ export function laterStart(event: MeshEvent, ownAddress: string): number | undef
   return event.kind === 'displaced' && event.address === ownAddress ? event.generation : undefined
 }
 
-/** Runs the engine on a transport, and replaces it when the node needs a higher generation. */
+/** Runs the engine on a transport, and replaces it when it has thrown or the node needs a higher generation. */
 export class EngineRunner {
   readonly #parts: RunnerParts
   readonly #events: RunnerEvents
@@ -46,7 +50,9 @@ export class EngineRunner {
   #state: 'running' | 'leaving' | 'closed' = 'running'
   #engine: Engine | undefined
   #why = ''
-  #isRestarting = false
+  #restarting: Promise<void> | undefined
+  #nextRecoveryMs = Number.NEGATIVE_INFINITY
+  #cancelRecovery: (() => void) | undefined
   /** When the engine will have pushed all changes so far. */
   #pushedAtMs = Number.NEGATIVE_INFINITY
 
@@ -65,6 +71,10 @@ export class EngineRunner {
       onEvent: (event) => {
         if (event.kind === 'left') this.#left.resolve()
         events.onEvent(event)
+      },
+      onBroken: (error) => {
+        this.#scheduleRecovery()
+        events.onBroken(error)
       },
     })
   }
@@ -121,18 +131,9 @@ export class EngineRunner {
   }
 
   /** Starts again with a generation above the given one. */
-  async restart(above: number): Promise<void> {
-    if (this.#isRestarting) return
-    this.#isRestarting = true
-    try {
-      const generation = await this.#parts.generations.next(above)
-      if (this.#state !== 'running') return
-      const old = this.engine
-      this.#engine = this.#newEngine(generation)
-      this.#events.onReborn(old)
-    } finally {
-      this.#isRestarting = false
-    }
+  restart(above: number): Promise<void> {
+    this.#restarting ??= this.#replaceEngine(above).finally(() => (this.#restarting = undefined))
+    return this.#restarting
   }
 
   /** Resolves when the others know, at the latest after a bound. */
@@ -151,6 +152,7 @@ export class EngineRunner {
   async stop(why: string): Promise<void> {
     this.#state = 'closed'
     this.#why ||= why
+    this.#cancelRecovery?.()
     this.#left.resolve()
     await this.#host.stop()
   }
@@ -159,6 +161,25 @@ export class EngineRunner {
   liveAddresses(engine = this.engine): string[] {
     const others = engine.members().filter(({ name, status }) => name !== this.#parts.name && isLive(status))
     return others.map(({ address }) => address)
+  }
+
+  /** A half-finished step may have left any part of the engine inconsistent. A new engine gets all data back from the peers. */
+  #scheduleRecovery(): void {
+    const { timers } = this.#parts
+    this.#cancelRecovery?.()
+    this.#cancelRecovery = timers.arm(Math.max(0, this.#nextRecoveryMs - timers.monotonicNowMs()), () => {
+      this.#nextRecoveryMs = timers.monotonicNowMs() + MIN_RECOVERY_GAP_MS
+      this.restart(0).catch(this.#events.onRecoveryFailed)
+    })
+  }
+
+  async #replaceEngine(above: number): Promise<void> {
+    const generation = await this.#parts.generations.next(above)
+    if (this.#state !== 'running') return
+    const old = this.engine
+    this.#engine = this.#newEngine(generation)
+    this.#host.run()
+    this.#events.onReborn(old)
   }
 
   #note({ kind }: Command): void {

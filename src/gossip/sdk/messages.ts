@@ -227,7 +227,12 @@ const MAX_FAILURE_LENGTH = 1_000
 /** The handlers with which this node answers questions. */
 export class Answers {
   readonly #handlers = new Map<string, AnswerHandler>()
+  readonly #onError: (error: unknown) => void
   #running = 0
+
+  constructor(onError: (error: unknown) => void) {
+    this.#onError = onError
+  }
 
   /** Returns a function that removes the handler. */
   add(name: string, handler: AnswerHandler): () => void {
@@ -251,6 +256,7 @@ export class Answers {
       const body = await handler(new Payload(bytes), { from })
       return { ok: true, bytes: bytesOf(body, `the answer to "${name}"`) }
     } catch (error) {
+      this.#onError(error)
       return failure(errorMessage(error))
     } finally {
       this.#running--

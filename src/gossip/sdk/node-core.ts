@@ -1,3 +1,4 @@
+import { type Arm, contain } from '../../base/runtime-port.ts'
 import type { HybridClock } from '../crdt/hlc.ts'
 import type { MeshEvent } from '../engine/port.ts'
 import type { Engine } from '../engine/engine.ts'
@@ -43,7 +44,7 @@ export class NodeCore {
   readonly joins: Joins
   readonly broadcasts = new Broadcasts()
   readonly queries: Queries
-  readonly answers = new Answers()
+  readonly answers: Answers
   readonly listeners: Listeners<NodeEvent>
   readonly watches: PrefixListeners<KeyChange>
   readonly #onError: (error: unknown) => void
@@ -54,7 +55,7 @@ export class NodeCore {
 
   constructor({ options, wallMs, clock, onUnreachable, ...runner }: NodeParts) {
     const { name, metadata = {}, types = [], onEvent, onError = warn } = options
-    const { arm } = runner.timers
+    const arm: Arm = (ms, fire) => runner.timers.arm(ms, () => contain({ reportError: onError }, fire))
     this.name = name
     this.#metadata = metadata
     this.#onError = onError
@@ -63,6 +64,7 @@ export class NodeCore {
     this.watches = new PrefixListeners(onError)
     if (onEvent) this.listeners.add(onEvent)
     this.queries = new Queries(arm)
+    this.answers = new Answers(onError)
     this.runner = new EngineRunner({ ...runner, name }, this.#runnerEvents())
     this.joins = new Joins({
       arm,
@@ -130,7 +132,8 @@ export class NodeCore {
       onLinkFault: (from, reason) => this.listeners.tell({ kind: 'fault', from, reason }),
       onReborn: (old) => this.#reborn(old),
       onListenerError: this.#onError,
-      onBroken: (error) => {
+      onBroken: this.#onError,
+      onRecoveryFailed: (error) => {
         this.#onError(error)
         void this.close('had to stop because of an error in it', false)
       },

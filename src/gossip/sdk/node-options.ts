@@ -34,7 +34,10 @@ export interface NodeOptions {
   readonly types?: ReadonlyArray<ValueType<unknown>>
   /** Gets all events from the start. */
   readonly onEvent?: Listener<NodeEvent>
-  /** A listener or handler has thrown. The node continues. By default the process gets a warning. */
+  /**
+   * Receives every exception of a listener, a handler, a connection, a timer or the engine. The node continues. By default the
+   * process gets a warning.
+   */
   readonly onError?: (error: unknown) => void
   /** Overrides of the preset. */
   readonly engine?: Partial<EngineConfig>

@@ -130,10 +130,10 @@ export class SharedKeys {
     this.#tendSoon()
   }
 
-  /** Writes entries of the own key space again, after a new engine has started without them. */
+  /** Writes entries of the own key space again, after a new engine has started without them. Newer writes that wait win. */
   rewrite(entries: Iterable<Entry>): void {
     for (const { key, kind, type, bytes } of entries)
-      if (kind === 'value') this.#write({ key, kind, type, bytes })
+      if (kind === 'value') this.#write(this.#unwritten.get(key) ?? { key, kind, type, bytes })
   }
 
   /** Writes what has waited, and adopts values of gone members. Returns whether there is more to do at once. */

@@ -1,6 +1,6 @@
 import type { Arm } from '../../base/runtime-port.ts'
 import type { EngineEffect, EngineInput, MeshEngine } from '../engine/port.ts'
-import type { Address, Transport, TransportHandler } from './transport.ts'
+import { type Address, INTERNAL_ERROR, type Transport, type TransportHandler } from './transport.ts'
 
 export interface HostTimers {
   monotonicNowMs(): number
@@ -16,12 +16,15 @@ interface HostOptions<Command, Event> extends HostEvents<Event> {
 export interface HostEvents<Event> {
   /** May issue commands. They run after the effects of the current step. */
   readonly onEvent: (event: Event) => void
-  /** `onEvent` has thrown. The node continues. */
+  /** A listener or the transport has thrown. The engine is not affected and continues. */
   readonly onListenerError: (error: unknown) => void
   readonly onLinkFault?: (address: Address, reason: string) => void
   /** The engine learns of this too, but not the reason. */
   readonly onUnreachable?: (address: Address, reason: string) => void
-  /** The engine has thrown because an invariant is broken. The host has stopped. */
+  /**
+   * The engine has thrown in the middle of a step, so its state cannot be trusted. The host is suspended until the owner has
+   * replaced the engine and calls `run`: commands wait, and frames are dropped.
+   */
   readonly onBroken: (error: unknown) => void
 }
 
@@ -32,10 +35,10 @@ export const MAX_WAITING_INPUTS = 1_024
 const CLOSE_DEADLINE_MS = 2_000
 
 /** Runs an engine, the same way in production and simulation: one input at a time, effects in order, one timer. */
-export class EngineHost<Command, Event> {
+export class EngineHost<Command extends { readonly kind: string }, Event> {
   readonly #options: HostOptions<Command, Event>
   readonly #waiting: Array<EngineInput<Command>> = []
-  #state: 'new' | 'running' | 'stopped' = 'new'
+  #state: 'new' | 'running' | 'suspended' | 'stopped' = 'new'
   #busy = false
   #refused = 0
   #wakeAtMs = Infinity
@@ -63,6 +66,7 @@ export class EngineHost<Command, Event> {
       this.#notify(() => this.#options.onUnreachable?.(address, reason))
     },
     onFault: (address, reason) => this.#notify(() => this.#options.onLinkFault?.(address, reason)),
+    onError: (error) => this.#options.onListenerError(error),
   }
 
   async start(): Promise<void> {
@@ -72,8 +76,9 @@ export class EngineHost<Command, Event> {
     if (this.#state === 'new') this.run()
   }
 
-  /** Starts at once, for a transport that already calls `handler`. */
+  /** Starts at once, for a transport that already calls `handler`, or resumes after `onBroken`. */
   run(): void {
+    if (this.#state === 'stopped') return
     this.#state = 'running'
     this.#drain()
   }
@@ -87,13 +92,13 @@ export class EngineHost<Command, Event> {
   stop(deadlineMs = CLOSE_DEADLINE_MS): Promise<void> {
     this.#state = 'stopped'
     this.#waiting.length = 0
-    this.#disarm?.()
-    this.#disarm = undefined
+    this.#cancelTimer()
     this.#closing ??= this.#options.transport.close(deadlineMs)
     return this.#closing
   }
 
   #enqueue(input: EngineInput<Command>): boolean {
+    if (this.#state === 'suspended' && isFrame(input)) return false
     const full = this.#waiting.length >= MAX_WAITING_INPUTS
     if (full) this.#refused++
     if (this.#state === 'stopped' || full) return false
@@ -105,19 +110,26 @@ export class EngineHost<Command, Event> {
 
   #drain(): void {
     this.#busy = true
+    let input: EngineInput<Command> | undefined
     try {
-      for (let input = this.#waiting.shift(); input !== undefined; input = this.#waiting.shift()) {
+      for (input = this.#waiting.shift(); input !== undefined; input = this.#waiting.shift()) {
         for (const effect of this.#options.engine.step(this.#options.timers.monotonicNowMs(), input)) {
-          this.#perform(effect)
+          this.#notify(() => this.#perform(effect))
         }
       }
       this.#rearm()
     } catch (error) {
-      void this.stop(0)
+      this.#suspend(input)
       this.#options.onBroken(error)
     } finally {
       this.#busy = false
     }
+  }
+
+  #suspend(cause: EngineInput<Command> | undefined): void {
+    if (this.#state === 'running') this.#state = 'suspended'
+    this.#cancelTimer()
+    if (cause && isFrame(cause)) this.#options.transport.drop(cause.from, INTERNAL_ERROR)
   }
 
   #perform(effect: EngineEffect<Event>): void {
@@ -129,7 +141,7 @@ export class EngineHost<Command, Event> {
       case 'close':
         return transport.drop(effect.address, effect.reason)
       case 'event':
-        return this.#notify(() => onEvent(effect.event))
+        return onEvent(effect.event)
     }
   }
 
@@ -146,19 +158,29 @@ export class EngineHost<Command, Event> {
     const { engine, timers } = this.#options
     const atMs = engine.nextWakeMs()
     if (atMs === this.#wakeAtMs && this.#disarm) return
-    this.#disarm?.()
-    this.#disarm = undefined
+    this.#cancelTimer()
     this.#wakeAtMs = atMs
     if (atMs !== Infinity) this.#disarm = timers.arm(Math.max(0, atMs - timers.monotonicNowMs()), this.#wake)
+  }
+
+  #cancelTimer(): void {
+    this.#disarm?.()
+    this.#disarm = undefined
   }
 
   readonly #wake = (): void => {
     this.#disarm = undefined
     const early = this.#options.timers.monotonicNowMs() < this.#wakeAtMs
     // Timers have a longest delay. If one fires early, it is armed again for the rest.
-    if (early) this.#rearm()
+    if (early) this.#drain()
     else this.#enqueue({ kind: 'wake' })
   }
+}
+
+function isFrame(
+  input: EngineInput<{ readonly kind: string }>,
+): input is Extract<EngineInput<never>, { kind: 'frame' }> {
+  return input.kind === 'frame'
 }
 
 /** The longest delay of a Node timer. Longer ones would fire at once. */

@@ -35,7 +35,6 @@ export class LinkReader {
     this.#handler = handler
     this.#bytes = new TokenBucket(limits.bytesInPerSecond, limits.bytesInBurst, nowMs)
     this.#frames = new TokenBucket(limits.framesInPerSecond, limits.framesInBurst, nowMs)
-    socket.on('data', (chunk: Buffer) => this.#receive(chunk))
   }
 
   /** Discards everything that arrives from now on. */
@@ -45,7 +44,7 @@ export class LinkReader {
     this.#socket.resume()
   }
 
-  #receive(chunk: Buffer): void {
+  receive(chunk: Buffer): void {
     if (this.#stopped) return
     this.#handler.onBytes(chunk.length)
     const rest = this.#hello ? this.#readHello(this.#hello, chunk) : chunk
@@ -126,10 +125,11 @@ export class LinkWriter {
     this.#stallMs = stallMs
     this.#onStalled = onStalled
     this.#onWritten = onWritten
-    socket.on('drain', () => {
-      this.#clearStallTimer()
-      this.pump()
-    })
+  }
+
+  drained(): void {
+    this.#clearStallTimer()
+    this.pump()
   }
 
   serve(queue: SendQueue): void {

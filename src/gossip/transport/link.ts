@@ -1,15 +1,18 @@
 import type { Socket } from 'node:net'
+import { contain } from '../../base/runtime-port.ts'
 import { encodeHello, type Hello } from './hello.ts'
 import { LINGER_MS, TCP_KEEP_ALIVE_MS, type TcpLimits } from './limits.ts'
 import { LinkReader, LinkWriter } from './link-streams.ts'
 import type { SendQueue } from './send-queue.ts'
 import { codeOf } from './socket-layer.ts'
+import { INTERNAL_ERROR } from './transport.ts'
 
 export interface LinkHandler {
   /** Returns why the peer is refused, or undefined. */
   onHello(link: Link, hello: Hello): string | undefined
   onFrame(link: Link, frame: Uint8Array): void
   onTraffic(read: number, written: number, framesWritten: number): void
+  reportError(error: unknown): void
   /** The last call. */
   onClosed(link: Link, end: LinkEnd): void
 }
@@ -120,11 +123,19 @@ export class Link {
     socket.on('error', (error) => {
       this.#end ??= { reason: codeOf(error), fault: false, lost: true }
     })
+    socket.on('data', (chunk: Buffer) => this.#contain(() => this.#reader.receive(chunk)))
+    socket.on('drain', () => this.#contain(() => this.#writer.drained()))
     // Node then ends the writable side by itself.
     socket.on('end', () => this.#ended())
-    socket.on('close', () => this.#closed())
-    if (socket.destroyed) queueMicrotask(() => this.#closed())
+    const closed = () => this.#contain(() => this.#closed())
+    socket.on('close', closed)
+    if (socket.destroyed) queueMicrotask(closed)
     else socket.write(encodeHello(this.#own))
+  }
+
+  /** After an exception the position in the stream is unknown, so the link cannot be used any longer. */
+  #contain(handler: () => void): void {
+    contain(this.#handler, handler, () => this.abort(INTERNAL_ERROR))
   }
 
   #receiveHello(peer: Hello): void {

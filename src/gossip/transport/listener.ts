@@ -1,12 +1,14 @@
 import { once } from 'node:events'
 import { createServer, type Server, type Socket } from 'node:net'
+import { contain } from '../../base/runtime-port.ts'
 import type { HostPort } from './addresses.ts'
 import type { TcpLimits } from './limits.ts'
-import type { SocketLayer } from './socket-layer.ts'
+import { discard, type SocketLayer } from './socket-layer.ts'
 
 interface ListenerEvents {
   readonly onReady: (socket: Socket, admitted: Admitted) => void
   readonly onRefused: (reason: string, remoteIp: string) => void
+  readonly reportError: (error: unknown) => void
   /** Without it, every connection is treated as a node. */
   readonly other?: OtherProtocol | undefined
 }
@@ -19,34 +21,36 @@ export class Listener {
   /** By remote address and port, because a TLS layer returns a different socket than the accepted one. */
   readonly #admitted = new Map<string, Admitted>()
 
-  constructor(layer: SocketLayer, limits: TcpLimits, { onReady, onRefused, other }: ListenerEvents) {
+  constructor(layer: SocketLayer, limits: TcpLimits, events: ListenerEvents) {
+    const { onReady, onRefused, other } = events
     const timeoutMs = limits.helloTimeoutMs
     this.#admission = new Admission(limits)
     this.#onRefused = onRefused
+    const guard = (socket: Socket, step: () => void) => contain(events, step, () => discard(socket))
+    const route = (socket: Socket, admitted: Admitted, http: OtherProtocol, onMesh: () => void) =>
+      sniff(socket, {
+        timeoutMs,
+        onHttp: () => guard(socket, () => this.#handOver(socket, admitted, http)),
+        onOther: () => guard(socket, onMesh),
+      })
     const server = layer.serve({
       handshakeTimeoutMs: limits.helloTimeoutMs,
       onRefused,
+      guard,
       onReady: (socket) => {
         const admitted = this.#admitted.get(keyOf(socket))
         if (!admitted) return void socket.destroy()
         if (!other) return onReady(socket, admitted)
-        sniff(socket, {
-          timeoutMs,
-          onHttp: () => this.#handOver(socket, admitted, other),
-          onOther: () => onReady(socket, admitted),
-        })
+        route(socket, admitted, other, () => onReady(socket, admitted))
       },
     })
-    this.#server = createServer({ noDelay: true }, (raw) => {
+    const accept = (raw: Socket) => {
       const admitted = this.#admit(raw)
       if (!admitted) return
       if (!other?.plainFrom(raw.remoteAddress ?? '', raw.localAddress ?? '')) return server.take(raw)
-      sniff(raw, {
-        timeoutMs,
-        onHttp: () => this.#handOver(raw, admitted, other),
-        onOther: () => server.take(raw),
-      })
-    })
+      route(raw, admitted, other, () => server.take(raw))
+    }
+    this.#server = createServer({ noDelay: true }, (raw) => guard(raw, () => accept(raw)))
   }
 
   /** Returns the port, which differs from the requested one only if that was 0. */

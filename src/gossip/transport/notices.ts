@@ -1,3 +1,4 @@
+import { contain } from '../../base/runtime-port.ts'
 import type { Address, TransportHandler } from './transport.ts'
 
 /** Bound of the notices of one turn; further ones are dropped. */
@@ -12,16 +13,20 @@ export class Notices {
   #scheduled = false
 
   deliverTo(handler: TransportHandler): void {
-    if (!this.#stopped) this.#handler = handler
+    this.#handler = handler
   }
 
   stop(): void {
     this.#stopped = true
-    this.#handler = undefined
   }
 
   frame(from: Address, frame: Uint8Array): void {
-    this.#handler?.onFrame(from, frame)
+    if (!this.#stopped) this.#handler?.onFrame(from, frame)
+  }
+
+  /** Also after `stop`, so that a bug in closing is not hidden. */
+  reportError(error: unknown): void {
+    this.#handler?.onError(error)
   }
 
   unreachable(address: Address, reason: string): void {
@@ -46,7 +51,11 @@ export class Notices {
     const [faults, unreachable] = [[...this.#faults], [...this.#unreachable]]
     this.#faults.clear()
     this.#unreachable.clear()
-    for (const [address, reason] of faults) this.#handler?.onFault(address, reason)
-    for (const [address, reason] of unreachable) this.#handler?.onUnreachable(address, reason)
+    for (const [address, reason] of faults) this.#call('onFault', address, reason)
+    for (const [address, reason] of unreachable) this.#call('onUnreachable', address, reason)
+  }
+
+  #call(method: 'onFault' | 'onUnreachable', address: Address, reason: string): void {
+    if (!this.#stopped) contain(this, () => this.#handler?.[method](address, reason))
   }
 }

@@ -13,6 +13,8 @@ interface ServeEvents {
   readonly handshakeTimeoutMs: number
   readonly onReady: (socket: Socket) => void
   readonly onRefused: (refusal: Refusal, remoteIp: string) => void
+  /** Runs a step of the handshake. If it throws, the socket is destroyed and the error is reported. */
+  readonly guard: (socket: Socket, step: () => void) => void
 }
 
 interface SocketLayerServer {

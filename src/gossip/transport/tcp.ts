@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import type { Socket } from 'node:net'
 import type { RandomStream } from '../../base/rng.ts'
+import { contain } from '../../base/runtime-port.ts'
 import { MAX_FRAME_BYTES } from '../wire/limits.ts'
 import { SPOKEN_VERSIONS, type VersionRange } from '../wire/messages.ts'
 import {
@@ -13,7 +14,7 @@ import {
   parseAddress,
 } from './addresses.ts'
 import { type Admitted, Listener, type OtherProtocol } from './listener.ts'
-import { checkedLookup, dial, plainLayer, type SocketLayer } from './socket-layer.ts'
+import { checkedLookup, dial, discard, plainLayer, type SocketLayer } from './socket-layer.ts'
 import { checkHello, type Hello } from './hello.ts'
 import { DEFAULT_TCP_LIMITS, type TcpLimits } from './limits.ts'
 import { Link, type LinkEnd, type LinkHandler, prefersNewLink } from './link.ts'
@@ -22,6 +23,7 @@ import type { Peer } from './peer.ts'
 import { PeerTable } from './peer-table.ts'
 import {
   type Address,
+  INTERNAL_ERROR,
   type Priority,
   Traffic,
   type Transport,
@@ -148,6 +150,7 @@ export class TcpTransport implements Transport {
         else this.#admitted.set(this.#open(socket), admitted)
       },
       onRefused: (reason, remoteIp) => this.#reportRefusal(remoteIp, reason),
+      reportError: (error) => this.#notices.reportError(error),
       other: this.#options.other,
     })
     return this.#listener.listen(parseAddress(listen))
@@ -178,16 +181,29 @@ export class TcpTransport implements Transport {
       ...parseAddress(peer.address),
       ...(type && { lookup: checkedLookup((ip) => networkFault(type, ip)) }),
     }
-    const cancel = dial(this.#layer, target, this.#limits.connectTimeoutMs, {
-      onFailed: fail,
-      onReady: (socket) => {
-        link = this.#open(socket, peer.address)
-        this.#attempts.set(link, { peer, fail })
-      },
-    })
+    // The peer expects the result in a later turn, and then retries with backoff.
+    const failSoon = () => void setImmediate(fail, INTERNAL_ERROR)
+    const open = (socket: Socket) => {
+      link = this.#open(socket, peer.address)
+      this.#attempts.set(link, { peer, fail })
+    }
+    const onReady = (socket: Socket) =>
+      contain(
+        this.#notices,
+        () => open(socket),
+        () => {
+          discard(socket)
+          failSoon()
+        },
+      )
+    let cancel: (() => void) | undefined
+    const connect = () => {
+      cancel = dial(this.#layer, target, this.#limits.connectTimeoutMs, { onFailed: fail, onReady })
+    }
+    contain(this.#notices, connect, failSoon)
     return () => {
       settled = true
-      cancel()
+      cancel?.()
       link?.abort('dropped')
     }
   }
@@ -221,6 +237,7 @@ export class TcpTransport implements Transport {
       this.#notices.frame(link.peer.address, frame)
     },
     onTraffic: (read, written, frames) => this.#traffic.add(read, written, frames),
+    reportError: (error) => this.#notices.reportError(error),
     onClosed: (link, end) => this.#closed(link, end),
   }
 

@@ -17,6 +17,8 @@ import { codeOf, type DialTarget, discard, type Refusal, type SocketLayer } from
 
 interface TlsParts {
   readonly serverOptions: () => TlsOptions
+  /** The pre-shared key for a client's identity. */
+  readonly findKey?: (socket: TLSSocket, identity: string) => Buffer | undefined
   readonly clientOptions: () => ConnectionOptions
   /** Checks the peer after the handshake. */
   readonly check: (socket: TLSSocket) => Refusal | undefined
@@ -31,14 +33,26 @@ const TLS_VERSION = { minVersion: 'TLSv1.3' } as const
 /** The common part of TLS with a shared secret and TLS with certificates. */
 function tlsLayer(parts: TlsParts): SocketLayer {
   return {
-    serve({ handshakeTimeoutMs: handshakeTimeout, onReady, onRefused }) {
-      const server = createServer({ ...parts.serverOptions(), ...TLS_VERSION, handshakeTimeout })
-      server.on('secureConnection', (socket) => {
+    serve({ handshakeTimeoutMs: handshakeTimeout, onReady, onRefused, guard }) {
+      const { findKey } = parts
+      const pskCallback = (socket: TLSSocket, identity: string) => {
+        let psk: Buffer | undefined
+        guard(socket, () => void (psk = findKey?.(socket, identity)))
+        return psk ?? null
+      }
+      const server = createServer({
+        ...parts.serverOptions(),
+        ...(findKey && { pskCallback }),
+        ...TLS_VERSION,
+        handshakeTimeout,
+      })
+      const secured = (socket: TLSSocket) => {
         const refusal = parts.check(socket)
         if (!refusal) return onReady(socket)
         onRefused(refusal, socket.remoteAddress ?? '')
         discard(socket)
-      })
+      }
+      server.on('secureConnection', (socket) => guard(socket, () => secured(socket)))
       // Node does not close the socket after a failed handshake.
       server.on('tlsClientError', (error, socket) => {
         onRefused(parts.recordedRefusal?.(socket) ?? refusalOf(error, socket), socket.remoteAddress ?? '')
@@ -115,20 +129,17 @@ export function pskLayer({ cluster, secret }: PskOptions): SocketLayer {
   // An empty list of authorities refuses peers that present a certificate instead of the secret.
   const common = { ciphers: CIPHERS, ca: [] }
   return tlsLayer({
-    serverOptions: () => ({
-      ...common,
-      pskIdentityHint: cluster,
-      pskCallback: (socket, identity) => {
-        const psk = keys.accepted(identity)
-        if (!psk && identity.split(' ', 1)[0] !== cluster) otherClusters.add(socket)
-        return psk ?? null
-      },
-    }),
-    clientOptions: () => ({
-      ...common,
-      pskCallback: () => keys.proving(),
-      checkServerIdentity: () => undefined,
-    }),
+    serverOptions: () => ({ ...common, pskIdentityHint: cluster }),
+    findKey(socket, identity) {
+      const psk = keys.accepted(identity)
+      if (!psk && identity.split(' ', 1)[0] !== cluster) otherClusters.add(socket)
+      return psk
+    },
+    clientOptions() {
+      // Read before the handshake, where an exception would have no caller to catch it.
+      const key = keys.proving()
+      return { ...common, pskCallback: () => key, checkServerIdentity: () => undefined }
+    },
     check: checkUsedSecret,
     recordedRefusal: (socket) => (otherClusters.has(socket) ? 'wrong_cluster' : undefined),
   })

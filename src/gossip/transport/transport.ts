@@ -4,6 +4,9 @@ export type Address = string
 /** Probes overtake bulk in every queue. */
 export type Priority = 'probe' | 'bulk'
 
+/** The reason for a link that was closed because of an exception in this process. */
+export const INTERNAL_ERROR = 'internal_error'
+
 export interface TransportHandler {
   /** A complete frame; `from` is the address that the peer advertises. */
   onFrame(from: Address, frame: Uint8Array): void
@@ -11,6 +14,8 @@ export interface TransportHandler {
   onUnreachable(address: Address, reason: string): void
   /** A peer violated the protocol and its link is closed. `address` is its IP address if it has not identified itself. */
   onFault(address: Address, reason: string): void
+  /** An exception was caught while serving a connection. At most that connection is closed. */
+  onError(error: unknown): void
 }
 
 /**

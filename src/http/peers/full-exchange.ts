@@ -1,6 +1,7 @@
+import { isUtf8 } from 'node:buffer'
 import { errorMessage } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger-port.ts'
-import { every, type Runtime } from '../../base/runtime-port.ts'
+import { contain, every, type Runtime } from '../../base/runtime-port.ts'
 import { integerBelow, type RandomStream } from '../../base/rng.ts'
 import type { Board } from '../../players/player-board.ts'
 import type { GossiperEvents } from '../../players/ports.ts'
@@ -62,7 +63,7 @@ export class FullExchange {
     if (peers.length === 0) return
     // A random start, so that nodes started together do not call at the same times.
     await runtime.sleep(this.#random.next() * intervalMs, this.#stop.signal)
-    const tick = async () => void this.round()
+    const tick = async () => contain(runtime, () => this.round())
     await every(runtime, this.#stop.signal, tick, () => intervalMs)
   }
 
@@ -74,14 +75,14 @@ export class FullExchange {
     return chosen
   }
 
-  /** Never rejects, since an absent peer is ordinary. */
+  /** An absent peer is ordinary and only counted. Any other error is a bug, and is reported. */
   async #exchange(peer: string): Promise<void> {
     const { board, client, runtime, events } = this.#parts
     const beganMs = runtime.monotonicNowMs()
     const seconds = () => (runtime.monotonicNowMs() - beganMs) / 1000
     const failed = (reason: string, detail: string) => this.#failed(peer, reason, detail, seconds())
-    const sent = board.bytes()
     try {
+      const sent = board.bytes()
       events.gossipBytes('sent', sent.length)
       const answer = await client.post(peer, sent, { 'content-type': JSON_TYPE }, CALL_DEADLINE_MS)
       if (this.#stop.signal.aborted) return
@@ -91,6 +92,7 @@ export class FullExchange {
       events.exchanged(peer, answer.body.equals(sent), seconds())
     } catch (error) {
       failed(error instanceof PeerError ? error.reason : 'broken', errorMessage(error))
+      if (!(error instanceof PeerError)) runtime.reportError(error)
     }
   }
 
@@ -109,6 +111,7 @@ export class FullExchange {
       return 'refused'
     }
     this.#refusing.delete(peer)
+    if (!isUtf8(answer.body)) return 'bad_answer'
     const outcome = board.merge(TEXT.decode(answer.body), wallNanos(runtime))
     if (!outcome.ok) {
       log.debug('a peer answered what cannot be merged', { peer, detail: outcome.detail })

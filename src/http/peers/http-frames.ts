@@ -1,3 +1,4 @@
+import { contain } from '../../base/runtime-port.ts'
 import {
   Traffic,
   type Transport,
@@ -39,6 +40,7 @@ export class HttpFrames implements Transport {
   readonly #options: HttpFramesOptions
   readonly #peers = new Map<string, Waiting>()
   readonly #traffic = new Traffic()
+  readonly #errors = { reportError: (error: unknown) => this.#handler?.onError(error) }
   #handler: TransportHandler | undefined
 
   constructor(options: HttpFramesOptions) {
@@ -67,8 +69,7 @@ export class HttpFrames implements Transport {
     const isFull = waiting.bytes + frame.length > MAX_WAITING_BYTES
     if (isFull || (this.#peers.size >= MAX_PEERS && !this.#peers.has(address)))
       return this.#traffic.dropped.add('queue_full')
-    if (waiting.frames.length === 0 && !waiting.isPosting)
-      this.#options.schedule(() => void this.#post(address))
+    if (waiting.frames.length === 0 && !waiting.isPosting) this.#postSoon(address)
     waiting.frames.push(frame)
     waiting.bytes += frame.length
     this.#peers.set(address, waiting)
@@ -92,6 +93,10 @@ export class HttpFrames implements Transport {
     return Promise.resolve()
   }
 
+  #postSoon(address: string): void {
+    this.#options.schedule(() => contain(this.#errors, () => this.#post(address)))
+  }
+
   async #post(address: string): Promise<void> {
     const waiting = this.#peers.get(address)
     // An answer may have carried the frames in the meantime.
@@ -100,12 +105,16 @@ export class HttpFrames implements Transport {
     const body = Buffer.concat(frames)
     this.#traffic.add(0, body.length, frames.length)
     const beganMs = this.#options.nowMs()
-    const failure = await this.#call(address, body).catch((error: unknown) =>
-      error instanceof PeerError ? error.reason : 'broken',
-    )
-    if (failure !== undefined) this.#failed(address, failure, (this.#options.nowMs() - beganMs) / 1000)
+    const failure = await this.#call(address, body).catch((error: unknown) => {
+      if (error instanceof PeerError) return error.reason
+      this.#errors.reportError(error)
+      return 'broken'
+    })
+    const seconds = (this.#options.nowMs() - beganMs) / 1000
+    // Contained here, or the peer's queue would wait for this call forever.
+    if (failure !== undefined) contain(this.#errors, () => this.#failed(address, failure, seconds))
     waiting.isPosting = false
-    if (waiting.frames.length > 0) this.#options.schedule(() => void this.#post(address))
+    if (waiting.frames.length > 0) this.#postSoon(address)
     else if (this.#peers.get(address) === waiting) this.#peers.delete(address)
   }
 

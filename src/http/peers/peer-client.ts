@@ -93,7 +93,11 @@ export class PeerClient {
   ): Promise<PeerAnswer> {
     return new Promise((resolve, reject) => {
       const send = this.#isTls ? httpsRequest : httpRequest
-      const request = send(`${this.#isTls ? 'https' : 'http'}://${peer}/gossip`, {
+      // Addresses come from peers, so they may be anything.
+      const url = URL.parse(`${this.#isTls ? 'https' : 'http'}://${peer}/gossip`)
+      if (!url || peer.includes('@'))
+        return reject(new PeerError('unreachable', 'the address is not host:port'))
+      const request = send(url, {
         method: 'POST',
         agent: this.#agent,
         headers: { ...this.#headers, ...headers, 'content-length': Buffer.byteLength(body) },
@@ -104,6 +108,11 @@ export class PeerClient {
       )
       request.on('error', (error) => reject(failureOf(error, request)))
       request.on('close', () => clearTimeout(timer))
+      // Without a listener Node closes the connection and emits neither a response nor an error.
+      request.on('upgrade', (_response, socket) => {
+        socket.destroy()
+        reject(new PeerError('broken', 'the peer switched protocols'))
+      })
       request.on('response', (response) => {
         collect(response).then(
           (bytes) => resolve(answerOf(response, bytes)),

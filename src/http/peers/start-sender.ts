@@ -1,4 +1,4 @@
-import type { Deadline, Runtime } from '../../base/runtime-port.ts'
+import { contain, type Deadline, type Runtime } from '../../base/runtime-port.ts'
 import { RegionUnreachableError } from '../../regions/errors.ts'
 import type { IncomingAnswer, RegionClient } from '../../regions/ports.ts'
 import type { RegionInstance } from '../../regions/region.ts'
@@ -102,7 +102,7 @@ class Queue {
         return reject(new RegionUnreachableError(why, { stateChanged: 'no' }))
       }
       this.#waiting.push(new PendingStart(start, resolve, reject))
-      if (!this.#isCollecting) void this.#collect()
+      if (!this.#isCollecting) contain(this.#runtime, () => this.#collect())
     })
   }
 
@@ -116,7 +116,7 @@ class Queue {
   #sendWaiting(): void {
     while (this.#waiting.length > 0 && this.#batches < MAX_BATCHES) {
       const { starts, body } = this.#nextBatch()
-      if (starts.length > 0) void this.#send(starts, body)
+      if (starts.length > 0) contain(this.#runtime, () => this.#send(starts, body))
     }
     if (this.#batches === 0 && !this.#isCollecting) this.#onIdle()
   }

@@ -246,6 +246,7 @@ function busy(runtime: Runtime): Runtime {
 function ofEarlierVersion(application: Application): Application {
   const isUnknown = ({ target }: RawRequest) => target === START_BATCH_PATH || LIVE_FEED.test(target)
   return {
+    ...application,
     handle: (raw) => application.handle(isUnknown(raw) ? { ...raw, target: '/no-such-path' } : raw),
   }
 }

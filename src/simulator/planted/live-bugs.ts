@@ -11,6 +11,7 @@ const IS_SESSION = '{"type":"session"'
 /** Replaces the server's end of each feed. */
 function withSockets(application: Application, replace: (socket: ClientSocket) => ClientSocket): Application {
   return {
+    ...application,
     async handle(request) {
       const response = await application.handle(request)
       const { accept } = response

@@ -199,7 +199,7 @@ describe('links between TCP nodes', () => {
 
   it('[NET-4] need an address that fits the network type, at both ends', async () => {
     const refused = tcpTransport({ listen: '127.0.0.1:0', networkType: 'PRIVATE' })
-    const handler = { onFrame() {}, onUnreachable() {}, onFault() {} }
+    const handler = { onFrame() {}, onUnreachable() {}, onFault() {}, onError() {} }
     await expect(refused.listen(handler)).rejects.toThrow(/127\.0\.0\.1 does not fit -clusterNetwork=PRIVATE/)
     const local = await nodes.open({ networkType: 'LOCAL' })
     const [dialled, far] = ['192.168.1.5:7000', await nodes.open({ advertise: '192.168.1.6:7000' })] as const
@@ -224,7 +224,7 @@ describe('links between TCP nodes', () => {
   it('[NET-5] cannot listen on a port in use', async () => {
     const a = await nodes.open()
     const second = tcpTransport({ listen: a.address })
-    const handler = { onFrame() {}, onUnreachable() {}, onFault() {} }
+    const handler = { onFrame() {}, onUnreachable() {}, onFault() {}, onError() {} }
     await expect(second.listen(handler)).rejects.toMatchObject({ code: 'EADDRINUSE' })
     await second.close(0)
   })

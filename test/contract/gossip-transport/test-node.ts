@@ -12,8 +12,10 @@ export class TestNode {
   readonly unreachable: string[] = []
   readonly reasons: string[] = []
   readonly faults: string[] = []
+  readonly errors: unknown[] = []
   readonly #waiting = new Set<() => void>()
   onFrame: (from: string, text: string) => void = () => {}
+  onUnreachable: (address: string) => void = () => {}
 
   constructor(transport: Transport) {
     this.transport = transport
@@ -37,10 +39,15 @@ export class TestNode {
       onUnreachable: (address, reason) => {
         this.unreachable.push(address)
         this.reasons.push(reason)
+        this.onUnreachable(address)
         this.#changed()
       },
       onFault: (_address, reason) => {
         this.faults.push(reason)
+        this.#changed()
+      },
+      onError: (error) => {
+        this.errors.push(error)
         this.#changed()
       },
     })

@@ -1,17 +1,18 @@
 import { afterEach } from '@jest/globals'
+import type { Surroundings } from '../../../src/gossip/sdk/create-node.ts'
 import { type GossipNode, type NodeOptions, createNode } from '../../../src/gossip/sdk/index.ts'
 
 /** Real nodes on loopback ports, closed after each test. */
 export function nodes(): {
-  start: (name: string, options?: Partial<NodeOptions>) => Promise<GossipNode>
+  start: (name: string, options?: Partial<NodeOptions>, around?: Partial<Surroundings>) => Promise<GossipNode>
   mesh: (...names: string[]) => Promise<GossipNode[]>
 } {
   const open: GossipNode[] = []
   afterEach(async () => {
     await Promise.all(open.splice(0).map((node) => node.close()))
   })
-  const start = async (name: string, options: Partial<NodeOptions> = {}) => {
-    const node = await createNode({ name, ...options })
+  const start = async (name: string, options: Partial<NodeOptions> = {}, around?: Partial<Surroundings>) => {
+    const node = await createNode({ name, ...options }, around)
     open.push(node)
     return node
   }

@@ -15,14 +15,16 @@ interface Options {
   readonly fanout?: number
   readonly intervalMs?: number
   readonly post?: PeerPort['post']
+  readonly events?: Partial<typeof noGossiperEvents>
 }
 
-function loop({ peers = ['a:1', 'b:1', 'c:1'], fanout = 1, intervalMs = 2000, post }: Options = {}) {
+function loop({ peers = ['a:1', 'b:1', 'c:1'], fanout = 1, intervalMs = 2000, post, events }: Options = {}) {
   const board = plainBoard()
   const manual = manualRuntime(3)
   const calls: Array<{ readonly peer: string; readonly atMs: number; readonly body: Uint8Array }> = []
   const failures: string[] = []
   const warnings: string[] = []
+  const errors: unknown[] = []
   const client: PeerPort = {
     post(peer, body, headers, deadlineMs) {
       calls.push({ peer, body, atMs: manual.runtime.monotonicNowMs() })
@@ -35,21 +37,44 @@ function loop({ peers = ['a:1', 'b:1', 'c:1'], fanout = 1, intervalMs = 2000, po
     fanout,
     board,
     client,
-    runtime: manual.runtime,
+    runtime: { ...manual.runtime, reportError: (error) => errors.push(error) },
     log: {
       ...silentLogger,
       warn: (message) => warnings.push(message),
       info: (message) => warnings.push(message),
     },
-    events: { ...noGossiperEvents, exchangeFailed: (_peer, reason) => failures.push(reason) },
+    events: { ...noGossiperEvents, exchangeFailed: (_peer, reason) => failures.push(reason), ...events },
   })
-  return { board, manual, calls, failures, warnings, exchange }
+  return { board, manual, calls, failures, warnings, errors, exchange }
 }
 
 const countOf = (calls: readonly { readonly peer: string }[], peer: string) =>
   calls.filter((call) => call.peer === peer).length
 
 describe('the exchange of full states', () => {
+  it.each(['roundBegan', 'exchanged'])(
+    '[BUG-14] reports an exception in %s, and runs the next round',
+    async (event) => {
+      const bug = new TypeError('planted bug')
+      const fail = () => {
+        throw bug
+      }
+      const { exchange, manual, errors } = loop({ peers: ['a:1'], events: { [event]: fail } })
+      exchange.start()
+      await manual.advance(6_000)
+      expect(errors).toEqual([bug, bug, bug])
+      await exchange.stop()
+    },
+  )
+
+  it('[GSP-7] counts a response that is not UTF-8 as a failure of the peer', async () => {
+    const { exchange, failures, errors } = loop({
+      post: async () => ({ ...answerOf(''), body: Buffer.of(0xff) }),
+    })
+    await exchange.round()
+    expect([failures, errors]).toEqual([['bad_answer'], []])
+  })
+
   it('[GSP-6] calls one random peer per interval, and every peer in time', async () => {
     const { exchange, manual, calls } = loop()
     exchange.start()

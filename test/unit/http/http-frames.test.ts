@@ -7,7 +7,7 @@ import { noGossiperEvents } from '../../support/no-events.ts'
 const FRAME = encodeFrame({ type: 'relay-ack', seq: 1, target: 'x', reached: true, incarnation: 0 }, 1)
 const TYPE = 'application/vnd.gamemesh.frames'
 
-function world() {
+function world(events = noGossiperEvents) {
   const nodes = new Map<string, HttpFrames>()
   const told = new Map<string, string[]>()
   const add = (address: string, reaction?: (from: string) => void) => {
@@ -23,7 +23,7 @@ function world() {
     const frames = new HttpFrames({
       address: () => address,
       client,
-      events: noGossiperEvents,
+      events,
       schedule: (run) => void setImmediate(run),
       nowMs: () => 0,
     })
@@ -34,6 +34,7 @@ function world() {
       },
       onUnreachable: (peer, reason) => log.push(`${peer} ${reason}`),
       onFault: (peer, reason) => log.push(`${peer} ${reason}`),
+      onError: (error) => log.push(String(error)),
     })
     nodes.set(address, frames)
     told.set(address, log)
@@ -58,6 +59,23 @@ describe('frames of the engine over HTTP', () => {
     const arrived = `${FRAME.length} from `
     expect(told.get('b:1')).toEqual([`${arrived}a:1`, `${arrived}a:1`])
     expect(told.get('a:1')).toEqual([`${arrived}b:1`, `${arrived}b:1`])
+  })
+
+  it.each(['gossipBytes', 'exchangeFailed'])('[BUG-14] are still sent after %s has thrown', async (event) => {
+    let isBroken = true
+    const fail = () => {
+      if (isBroken) throw new TypeError('planted bug')
+    }
+    const { add, told } = world({ ...noGossiperEvents, [event]: fail })
+    const a = add('a:1')
+    a.send('b:1', FRAME)
+    await turns()
+    expect(told.get('a:1')).toContain('TypeError: planted bug')
+    isBroken = false
+    add('b:1')
+    a.send('b:1', FRAME)
+    await turns()
+    expect(told.get('b:1')).toEqual([`${FRAME.length} from a:1`])
   })
 
   it('[GSP-12] to an absent peer are reported', async () => {

@@ -166,7 +166,10 @@ describe('the routes of a node', () => {
     const fault = await ask('GET', '/stats')
     expect(fault).toMatchObject({ status: 500, body: { code: 'internal' } })
     expect(JSON.stringify(fault)).not.toContain('secret detail')
-    expect(faults).toHaveLength(1)
+    expect(faults).toEqual([
+      expect.stringContaining('secret detail'),
+      expect.stringContaining('fake-node.ts'),
+    ])
     node.isOverloaded = true
     expect(await ask('PUT', '/keys/a', 1)).toMatchObject({ status: 503, body: { code: 'overloaded' } })
   })
@@ -231,6 +234,25 @@ describe('the bounds of the control surface', () => {
     await control.close(0)
     await closing
     expect(node.watchers.size).toBe(0)
+  })
+
+  it('[BUG-13] an event that cannot be sent closes its stream, so that the reader does not miss it silently', async () => {
+    const stream = raw('GET /watch HTTP/1.1\r\nHost: localhost\r\n\r\n')
+    while (node.watchers.size === 0) await new Promise((resolve) => setImmediate(resolve))
+    const circular: unknown[] = []
+    circular.push(circular)
+    for (const watcher of node.watchers)
+      expect(() => watcher({ key: 'k', value: circular })).toThrow('circular')
+    await stream
+    expect((await ask('GET', '/members')).status).toBe(200)
+  })
+
+  it('[CTL-11] a stream gets no more events once the node has ended it', async () => {
+    const stream = raw('GET /watch HTTP/1.1\r\nHost: localhost\r\n\r\n')
+    while (node.watchers.size === 0) await new Promise((resolve) => setImmediate(resolve))
+    const closing = control.close(5_000)
+    expect(node.watchers.size).toBe(0)
+    await Promise.all([stream, closing])
   })
 
   it('[CTL-11] a reader who never reads is cut off, and what it has not read is dropped', async () => {

@@ -31,6 +31,24 @@ afterEach(async () => {
 })
 
 describe('a call to a peer', () => {
+  it.each(['[', 'a:99999', '%@a:1'])(
+    '[GSP-7] fails as unreachable if a peer has advertised %s',
+    async (peer) => {
+      await expect(clientOf().post(peer, BODY, JSON_HEADERS, LONG_MS)).rejects.toMatchObject({
+        reason: 'unreachable',
+      })
+    },
+  )
+
+  it('[GSP-7] fails instead of waiting forever if the peer switches protocols', async () => {
+    const peer = await serve(
+      (_request, response) => void response.writeHead(101, { connection: 'upgrade', upgrade: 'other' }).end(),
+    )
+    await expect(clientOf().post(peer, BODY, JSON_HEADERS, LONG_MS)).rejects.toMatchObject({
+      reason: 'broken',
+    })
+  })
+
   it('[GSP-4, GSP-9] posts body, headers and token, and gives the answer', async () => {
     const peer = await serve((request, response) => {
       const { method, url, headers } = request

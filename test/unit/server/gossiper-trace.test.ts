@@ -82,6 +82,6 @@ describe('the trace hook of a gossiper', () => {
       },
     )
     expect(told).toEqual(['a:1'])
-    expect(faults).toEqual(['a trace hook failed'])
+    expect(faults).toEqual([expect.stringContaining('unexpected error')])
   })
 })

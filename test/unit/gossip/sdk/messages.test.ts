@@ -61,7 +61,7 @@ describe('questions', () => {
   })
 
   it('[SDK-17] have one handler per name, and a bound for running handlers', async () => {
-    const answers = new Answers()
+    const answers = new Answers(() => {})
     const off = answers.add('load', () => 5)
     expect(() => answers.add('load', () => 6)).toThrow(/answered already/)
     expect((await answers.answer('load', NO_BYTES, 'a')).ok).toBe(true)
@@ -73,7 +73,7 @@ describe('questions', () => {
   })
 
   it('[SDK-17] fail with a reason if the answer is too large', async () => {
-    const answers = new Answers()
+    const answers = new Answers(() => {})
     answers.add('all', () => 'x'.repeat(40_000))
     const { ok, bytes } = await answers.answer('all', NO_BYTES, 'a')
     expect([ok, new Payload(bytes).text]).toEqual([false, expect.stringContaining('at most 32768')])

@@ -41,6 +41,7 @@ describe('the host of an engine', () => {
       onFrame: (from, frame) => log.push(`${from}>${address} ${frame[0]}`),
       onUnreachable: () => {},
       onFault: () => {},
+      onError: () => {},
     }
     await transport.listen(handler)
     return transport
@@ -201,15 +202,23 @@ describe('the host of an engine', () => {
     expect(engine.inputs).toEqual([say('early')])
   })
 
-  it('[TRANS-24] stops when the engine throws: an invariant is broken', async () => {
+  it('[TRANS-24] drops the link of a frame that made the engine throw, and is suspended until it runs again', async () => {
+    engine.wakeAtMs = 10
     const host = await started()
-    engine.answer = () => {
-      throw new Error('invariant')
+    await listener('b:1')
+    await listener('c:1')
+    engine.answer = (input) => {
+      if (input.kind === 'frame') throw new Error('bug')
+      return [send('b:1', false, 1), send('c:1', false, 2)]
     }
-    host.command(say('x'))
+    host.command(say('send'))
+    host.handler.onFrame('b:1', Uint8Array.of(1))
     inTurns()
-    expect(log).toEqual(['broken: Error: invariant'])
-    expect(host.isRunning).toBe(false)
-    expect(host.command(say('y'))).toBe(false)
+    expect(log).toEqual(['broken: Error: bug', 'a:1>c:1 2'])
+    host.handler.onFrame('c:1', Uint8Array.of(2))
+    expect(host.command(say('waits'))).toBe(true)
+    expect([engine.kinds, timers.armed]).toEqual([['say', 'frame'], []])
+    host.run()
+    expect([engine.kinds, timers.armed.length]).toEqual([['say', 'frame', 'say'], 1])
   })
 })

@@ -100,7 +100,10 @@ describe('the HTTP server of the simulator', () => {
     const answer = await fetch(url)
     expect(answer.status).toBe(500)
     expect(await answer.text()).not.toContain('secret')
-    expect(faults).toEqual([expect.stringContaining('secret')])
+    expect(faults).toEqual([
+      expect.stringContaining('secret'),
+      expect.stringContaining('serve-routes.test.ts'),
+    ])
   })
 
   it('[SIMS-5] does not wait for a long body that it does not read', async () => {
