@@ -11,8 +11,15 @@ const TOKEN_INTERVAL_MS = 5_000
 /** At each tick. A client that had to leave the session's region tries to return about twice in a minute. */
 const RETURN_CHANCE = 1 / 30
 
-/** Close codes that no other server would change: the session has ended or does not exist, or a message was refused. */
-const FINAL_CODES = [1000, 1009, 4400, 4403, 4404]
+/** The server refills a player's whole budget in this time. */
+const RATE_LIMIT_PAUSE_MS = 2_000
+
+/**
+ * The client does not reconnect after these close codes: the session is over or unknown, a message was rejected, or a newer
+ * socket replaced this one (4409). Reconnecting after 4409 would make the player's tabs evict each other forever.
+ */
+const FINAL_CODES = [1000, 1009, 4400, 4403, 4404, 4409]
+const RATE_LIMITED = 4429
 const UNAUTHORIZED = 4401
 /** The server stops. */
 const RESTART = 1012
@@ -58,9 +65,10 @@ export class Connection {
     this.#open()
   }
 
-  /** Does nothing without a connection. */
-  send(message: object): void {
+  /** Returns false, and does nothing, if there is no connection. */
+  send(message: object): boolean {
     this.#socket?.send(JSON.stringify(message))
+    return this.#socket !== undefined
   }
 
   /** Goes on at another server, without a break. */
@@ -83,7 +91,8 @@ export class Connection {
   #open(to?: string): void {
     const urls = this.#events.urls()
     const url = to ?? urls[this.#attempt % urls.length] ?? ''
-    const socket = new WebSocket(socketUrl(url) + this.#events.path())
+    const socket = createSocket(socketUrl(url) + this.#events.path())
+    if (!socket) return this.#reopenAfter(pauseMs(this.#attempt++))
     this.#next = socket
     clearTimeout(this.#timer)
     this.#timer = setTimeout(() => this.#lost(socket), OPENS_WITHIN_MS)
@@ -131,9 +140,14 @@ export class Connection {
     if (wasSteady) this.#attempt = code === undefined || code === RESTART ? 1 : 0
     if (wasOpen) this.#events.dropped()
     if (this.#socket || this.#next) return
-    clearTimeout(this.#timer)
-    this.#timer = setTimeout(() => this.#open(), wasSteady ? 0 : pauseMs(this.#attempt++))
+    const backoffMs = wasSteady ? 0 : pauseMs(this.#attempt++)
+    this.#reopenAfter(backoffMs + (code === RATE_LIMITED ? RATE_LIMIT_PAUSE_MS : 0))
     if (!wasOpen && this.#attempt % 8 === 4) this.#events.failing()
+  }
+
+  #reopenAfter(ms: number): void {
+    clearTimeout(this.#timer)
+    if (!this.#socket) this.#timer = setTimeout(() => this.#open(), ms)
   }
 
   /** The network or the page is back. A connection that is still there has to prove it. */
@@ -160,6 +174,15 @@ export class Connection {
     const token = await this.#servers.token()
     this.#renewsTokenAtMs = Math.max(againMs, endOf(token))
     if (token !== undefined) socket.send(JSON.stringify({ type: 'token', token }))
+  }
+}
+
+/** Returns undefined if the runtime forbids the URL, as browsers do with `ws:` on an HTTPS page. */
+function createSocket(url: string): WebSocket | undefined {
+  try {
+    return new WebSocket(url)
+  } catch {
+    return undefined
   }
 }
 

@@ -1,6 +1,6 @@
-/** A server refused the request for good, or no server answered in time. `code` is stable: programs decide by it. */
+/** An argument is invalid, a server rejected the request, or no server responded in time. `code` is stable, so you can branch on it. */
 export class GamemeshError extends Error {
-  /** Such as `active_session_exists`, or `unreachable` if no server answered. docs/api.md has all codes. */
+  /** A code of the server, such as `active_session_exists`, or one of the client's own, which docs/client.md lists. */
   readonly code: string
   readonly status: number | undefined
   readonly requestId: string | undefined

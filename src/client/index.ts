@@ -1,4 +1,6 @@
 /// <reference lib="dom" />
+import { checkOptions, checkStart, checkToken, checkUrl } from './arguments.ts'
+import { GamemeshError } from './errors.ts'
 import { GameSession, type SessionState } from './session.ts'
 import { type Region, Servers, type TokenSource } from './servers.ts'
 
@@ -22,8 +24,18 @@ export interface StartOptions {
 const MAX_MEASURED_REGIONS = 32
 
 /** Finds the regions behind this address, and measures the way to each. */
-export async function connect(url: string, { token, signal }: ConnectOptions = {}): Promise<Gamemesh> {
-  const servers = new Servers(url, token)
+export async function connect(url: string, options: ConnectOptions = {}): Promise<Gamemesh> {
+  // Fails here rather than in `start`, which would leave a session behind.
+  if (typeof WebSocket === 'undefined')
+    throw new GamemeshError(
+      'unsupported_runtime',
+      'This runtime has no global WebSocket. Use Node 22 or later, or run Node 20 with --experimental-websocket.',
+    )
+  const base = checkUrl(url)
+  checkOptions(options)
+  const { token, signal } = options
+  if (token !== undefined && typeof token !== 'function') checkToken(token)
+  const servers = new Servers(base, token)
   await servers.measure(signal)
   return new Gamemesh(servers)
 }
@@ -42,7 +54,10 @@ export class Gamemesh {
   }
 
   /** Starts a session of the player, or goes on with the one that this page or another server knows. */
-  async start(userId: string, { region, signal }: StartOptions = {}): Promise<GameSession> {
+  async start(userId: string, options: StartOptions = {}): Promise<GameSession> {
+    checkOptions(options)
+    const { region, signal } = options
+    checkStart(userId, region)
     const measured = this.regions.flatMap((one) => (one.latencyMs ? [[one.region, one.latencyMs]] : []))
     const body = {
       user_id: userId,

@@ -1,3 +1,4 @@
+import { checkToken, INVALID_ARGUMENT } from './arguments.ts'
 import { GamemeshError } from './errors.ts'
 
 /** A region that takes sessions. */
@@ -57,7 +58,7 @@ export class Servers {
   regions: readonly Region[] = []
 
   constructor(base: string, token: TokenSource | undefined) {
-    this.#base = base.replace(/\/+$/, '')
+    this.#base = base
     this.#token = token
   }
 
@@ -67,7 +68,7 @@ export class Servers {
   }
 
   async token(): Promise<string | undefined> {
-    return typeof this.#token === 'function' ? this.#token() : this.#token
+    return typeof this.#token === 'function' ? checkToken(await this.#token()) : this.#token
   }
 
   /** Every request can be repeated, so one without an answer goes to the next server. */
@@ -84,8 +85,9 @@ export class Servers {
         failure =
           error instanceof GamemeshError ? error : new GamemeshError('unreachable', `${url} does not answer`)
       }
-      const { status = 503 } = failure
-      if ((status < 500 && status !== 429) || Date.now() > endMs) throw failure
+      const { code, status = 503 } = failure
+      const isRetryable = code !== INVALID_ARGUMENT && (status >= 500 || status === 429)
+      if (!isRetryable || Date.now() > endMs) throw failure
       await sleep(pauseMs(attempt), signal)
     }
   }

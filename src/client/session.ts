@@ -1,5 +1,7 @@
+import { check, checkMetadata, checkPlayers } from './arguments.ts'
 import { Connection } from './connection.ts'
 import { GamemeshError } from './errors.ts'
+import { Outbox, type ScoreMessage, type WatchMessage } from './outbox.ts'
 import { GIVE_UP_MS, type Servers, within } from './servers.ts'
 
 /** A player as the servers know it. Scores above 2^53 are rounded, as all numbers of JavaScript. */
@@ -16,8 +18,11 @@ export interface SessionEvents {
   moved: { readonly from: string; readonly to: string; readonly pausedMs: number }
   /** While it reconnects the game can go on: nothing that was sent is lost. */
   state: { readonly now: 'live' | 'reconnecting' }
-  /** `exited`: by `exit()`, or because the player started elsewhere. `refused`: the server takes no token of this player. */
-  ended: { readonly why: 'exited' | 'expired' | 'not_found' | 'refused' }
+  /**
+   * This client has stopped. `exited`: by `exit()`, or because the player started elsewhere. The session itself is still active
+   * after `refused` (the server rejects the player's token) and `replaced` (the player opened too many newer connections).
+   */
+  ended: { readonly why: 'exited' | 'expired' | 'not_found' | 'refused' | 'replaced' }
 }
 
 export interface SessionState {
@@ -29,6 +34,10 @@ export interface SessionState {
   readonly url?: string
 }
 
+interface ExitResponse {
+  readonly status: 'exited' | 'expired'
+}
+
 type Listeners = { [K in keyof SessionEvents]: Set<(event: SessionEvents[K]) => void> }
 
 interface Message {
@@ -37,8 +46,6 @@ interface Message {
   readonly write?: number
 }
 
-/** A later score replaces one that waits. */
-const SCORE_INTERVAL_MS = 100
 /** A session moves within this time after the loss of its region. */
 const MOVES_WITHIN_MS = 30_000
 
@@ -48,6 +55,7 @@ const LOOK_WITHIN_MS = 5_000
 const WHY_CLOSED: Readonly<Record<number, SessionEvents['ended']['why']>> = {
   1000: 'exited',
   4404: 'not_found',
+  4409: 'replaced',
 }
 
 /** A player's session, wherever it runs. */
@@ -56,6 +64,7 @@ export class GameSession {
   readonly userId: string
   readonly #servers: Servers
   readonly #connection: Connection
+  readonly #outbox = new Outbox((message): boolean => this.#connection.send(message))
   readonly #listeners: Listeners = {
     player: new Set(),
     moved: new Set(),
@@ -65,12 +74,12 @@ export class GameSession {
   #state: SessionState
   #isLive = false
   #isOver = false
-  #watched: 'all' | readonly string[] | undefined
+  #watch: WatchMessage | undefined
   /** The newest score, until it is stored. */
-  #score: { readonly score: number; readonly metadata?: object; readonly write: number } | undefined
+  #score: ScoreMessage | undefined
   #write = 0
-  #sentMs = 0
-  #sending: ReturnType<typeof setTimeout> | undefined
+  /** The newest metadata. Every score carries it until one of them is stored. */
+  #metadata: { readonly value: object; readonly write: number } | undefined
   #storedWrite = 0
   /** Called when a score is stored, and at the end. */
   #onNews: (() => void)[] = []
@@ -105,25 +114,31 @@ export class GameSession {
 
   /** Returns a function that removes the listener. Who listens to players gets all of them, unless `watch` names some. */
   on<K extends keyof SessionEvents>(kind: K, listener: (event: SessionEvents[K]) => void): () => void {
+    const kinds = Object.keys(this.#listeners)
+    check(kinds.includes(kind), 'kind', `be one of ${kinds.join(', ')}`)
+    check(typeof listener === 'function', 'listener', 'be a function')
     this.#listeners[kind].add(listener)
-    if (kind === 'player' && !this.#watched) this.watch('all')
+    if (kind === 'player' && !this.#watch) this.watch('all')
     return () => this.#listeners[kind].delete(listener)
   }
 
-  /** Chooses the players whose scores come as events: at most 100 by name, or all. */
+  /** Selects the players whose scores arrive as events: up to 100 by ID, or all. Safe to call every frame. */
   watch(players: 'all' | readonly string[]): void {
-    this.#watched = players
-    this.#connection.send({ type: 'watch', players })
+    const message: WatchMessage = { type: 'watch', players: checkPlayers(players) }
+    if (JSON.stringify(message) === JSON.stringify(this.#watch)) return
+    this.#watch = message
+    this.#enqueue(message)
   }
 
-  /** Sets the player's score. Without a connection it is kept and sent later; of several the last one counts. */
+  /** Sets the player's score. Safe to call every frame and while reconnecting: only the newest score is sent. */
   score(score: number, metadata?: object): void {
-    if (!Number.isSafeInteger(score)) throw new RangeError(`a score is a whole number, not ${score}`)
+    check(Number.isSafeInteger(score), 'score', 'be a safe integer')
     // Grows also from one page to the next, so that no server takes an old score for a new one.
-    this.#write = Math.max(Date.now(), this.#write + 1)
-    this.#score = { ...this.#score, score, ...(metadata && { metadata }), write: this.#write }
-    const waitMs = Math.max(0, this.#sentMs + SCORE_INTERVAL_MS - Date.now())
-    this.#sending ??= setTimeout(() => this.#sendScore(), waitMs)
+    const write = Math.max(Date.now(), this.#write + 1)
+    if (metadata !== undefined) this.#metadata = { value: checkMetadata(metadata), write }
+    this.#write = write
+    this.#score = { type: 'score', score, write, ...(this.#metadata && { metadata: this.#metadata.value }) }
+    this.#enqueue(this.#score)
   }
 
   /** Waits until the score is stored that was set last. False if the session has ended before, or this client has left it. */
@@ -134,30 +149,36 @@ export class GameSession {
     return this.#storedWrite >= write
   }
 
-  /** Ends the session, after its last score. Rejects if no server answers in time; the session goes on then. */
+  /**
+   * Ends the session, after its last score. Also works after `disconnect()` or an `ended` event. Rejects if no server confirms
+   * the exit, and the session may then still be active.
+   */
   async exit(): Promise<void> {
-    if (this.#isOver) return
     await within(GIVE_UP_MS, this.saved())
-    if (!this.#isOver) await this.#servers.request('POST', '/game/exit', { body: { session_id: this.id } })
-    this.#end('exited')
+    if (this.#state.status !== 'active') return
+    const body = { session_id: this.id }
+    const { status } = await this.#servers.request<ExitResponse>('POST', '/game/exit', { body })
+    this.#state = { ...this.#state, status }
+    this.#end(status)
   }
 
   /** Leaves the session as it is, for this client or another one to go on with. */
   disconnect(): void {
     if (this.#isOver) return
-    this.#sendScore()
+    this.#outbox.flush()
     this.#isOver = true
     this.#connection.close()
     this.#tellNews()
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.exit()
+  /** Ends the session, unless this client has left it: another one may be using it. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    if (!this.#isOver) await this.exit()
   }
 
   #opened(): void {
-    if (this.#watched) this.watch(this.#watched)
-    this.#sendScore()
+    this.#enqueue(this.#watch)
+    this.#enqueue(this.#score)
     if (this.#isLive) return
     this.#isLive = true
     this.#backMs = Date.now()
@@ -171,6 +192,7 @@ export class GameSession {
     else if (message.type === 'saved') {
       this.#storedWrite = message.write ?? 0
       if (this.#storedWrite === this.#write) this.#score = undefined
+      if (this.#metadata && this.#storedWrite >= this.#metadata.write) this.#metadata = undefined
       this.#tellNews()
     }
   }
@@ -208,12 +230,8 @@ export class GameSession {
     for (const tell of this.#onNews.splice(0)) tell()
   }
 
-  #sendScore(): void {
-    clearTimeout(this.#sending)
-    this.#sending = undefined
-    if (!this.#score) return
-    this.#sentMs = Date.now()
-    this.#connection.send({ type: 'score', ...this.#score })
+  #enqueue(message: ScoreMessage | WatchMessage | undefined): void {
+    if (message && !this.#isOver) this.#outbox.add(message)
   }
 
   #end(why: SessionEvents['ended']['why']): void {

@@ -1,12 +1,13 @@
 // The client of games against real servers, over lines that break in every way.
 import { execFile } from 'node:child_process'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals'
 import { mock } from 'node:test'
 import { connect, GamemeshError, type GameSession } from '../../src/client/index.ts'
 import { DamagedLines } from './damaged-lines.ts'
 import { eventually } from './gamemesh-process.ts'
-import { type LocalCluster, startCluster } from './live-server.ts'
+import { FeedClient, type LocalCluster, startCluster } from './live-server.ts'
 
 let cluster: LocalCluster
 let lines: DamagedLines
@@ -198,6 +199,78 @@ describe('the end of a session', () => {
   })
 })
 
+describe('a game that', () => {
+  const serverOf = ({ region }: GameSession) => `http://127.0.0.1:${cluster.port + (region === 'eu' ? 1 : 2)}`
+  const hundredPlayers = (first: number) =>
+    Array.from({ length: 100 }, (_, index) => `player-${first + index}`)
+
+  // A client that starts while its region restarts would connect to another server.
+  beforeAll(bothRegions)
+
+  it('[CLIENT-7, CLIENT-10] passes bad arguments stays connected, and can exit even after disconnect()', async () => {
+    const { session, told } = await play('jan')
+    session.score(1, { team: 'red' })
+    expect(() => session.watch([''])).toThrow('players[0] must')
+    expect(() => session.score(2, { text: 'x'.repeat(5_000) })).toThrow('metadata must')
+    expect(await session.saved()).toBe(true)
+    expect(await stored('jan')).toMatchObject({ score: 1, metadata: { team: 'red' } })
+    expect(told).toEqual(['live'])
+    session.disconnect()
+    await session.exit()
+    const response = await fetch(`${cluster.url}/game/sessions/${session.id}`)
+    expect(await response.json()).toMatchObject({ status: 'exited' })
+  })
+
+  it('[CLIENT-11] calls score() and watch() in every frame stays connected', async () => {
+    const { session, told } = await play('kim')
+    const metadata = { text: '€'.repeat(4_000) }
+    for (let frame = 1; frame <= 120; frame++) {
+      session.watch(hundredPlayers(frame))
+      session.score(frame, metadata)
+      await sleep(16)
+    }
+    await session.saved()
+    expect(await stored('kim')).toMatchObject({ score: 120, metadata })
+    expect(told).toEqual(['live'])
+  })
+
+  it('[CLIENT-11] is cut off because another socket used up the rate limit reconnects and loses nothing', async () => {
+    const { session, told } = await play('max')
+    let round = 0
+    await eventually('close code 4429', async () => {
+      if (told.includes('reconnecting')) return true
+      const greedy = new FeedClient(serverOf(session), session.id)
+      greedy.socket.on('open', () => {
+        for (let count = 0; count < 10; count++) greedy.say({ type: 'watch', players: 'all' })
+      })
+      await greedy.ended
+      round += 1
+      session.watch(hundredPlayers(round))
+      return undefined
+    })
+    session.score(11)
+    expect(await session.saved()).toBe(true)
+    expect(await stored('max')).toMatchObject({ score: 11 })
+    expect(told).toEqual(['live', 'reconnecting', 'live'])
+  })
+
+  it('[CLIENT-12] is replaced by 8 newer sockets stops, and can still exit', async () => {
+    const { session, told, hears } = await play('ned')
+    const tabs = Array.from({ length: 8 }, () => new FeedClient(serverOf(session), session.id))
+    await hears('replaced')
+    await session.exit()
+    for (const tab of tabs) expect(await tab.ended).toMatch(/^1000 /)
+    expect(told).toEqual(['live', 'replaced'])
+  })
+
+  it('[CLIENT-13] runs without a global WebSocket, as on Node 20, fails at once and starts no session', async () => {
+    const failure = run('', 'lea', ['--import', 'data:text/javascript,delete globalThis.WebSocket'])
+    await expect(failure).rejects.toMatchObject({ code: 1, stderr: expect.stringContaining('Use Node 22') })
+    const response = await fetch(`${cluster.url}/game/sessions?user_id=lea`)
+    expect(await response.json()).toEqual({ sessions: [] })
+  })
+})
+
 describe('a listener', () => {
   it('[CLIENT-8] that throws disturbs neither the client nor other listeners', async () => {
     const output = await run(`
@@ -213,22 +286,21 @@ describe('a listener', () => {
   })
 })
 
-/** What a program writes in which hal has a session. Resolves when it ends by itself. */
-async function run(program: string): Promise<string> {
+/** Runs a program in which the user has a session, and returns its output once it ends by itself. */
+async function run(program: string, userId = 'hal', flags: readonly string[] = []): Promise<string> {
   const client = new URL('../../dist/client/index.js', import.meta.url)
   const start = `import { connect } from '${client}'
-    const session = await (await connect('${cluster.url}')).start('hal')`
-  const words = ['--input-type=module', '-e', `${start}\n${program}`]
+    const session = await (await connect('${cluster.url}')).start('${userId}')`
+  const words = [...flags, '--input-type=module', '-e', `${start}\n${program}`]
   return (await promisify(execFile)(process.execPath, words)).stdout
 }
 
 describe('a refusal', () => {
   it('[CLIENT-6] is a GamemeshError with the code of the server, at once', async () => {
-    const mesh = await connect(lines.url)
     const connections = lines.count
-    const refusal = await mesh.start('').catch((error: unknown) => error)
+    const refusal = await connect(`${lines.url}/wrong-path`).catch((error: unknown) => error)
     expect(refusal).toBeInstanceOf(GamemeshError)
-    expect(refusal).toMatchObject({ status: 400, code: 'invalid_request', requestId: expect.any(String) })
+    expect(refusal).toMatchObject({ status: 404, code: 'not_found', requestId: expect.any(String) })
     expect(lines.count).toBeLessThanOrEqual(connections + 1)
   })
 })

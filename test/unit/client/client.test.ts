@@ -37,7 +37,7 @@ function tokenUntil(ms: number): string {
   return `header.${btoa(JSON.stringify({ exp: ms / 1000 }))}.signature`
 }
 
-describe('a token', () => {
+describe('a-token', () => {
   it('[CLIENT-5] that ends is renewed on the same connection, also if the login service fails at first', async () => {
     mock.timers.enable({ apis: ['setInterval'] })
     const now = jest.spyOn(Date, 'now')
@@ -72,13 +72,46 @@ describe('a token', () => {
   })
 
   it('[CLIENT-5] that cannot be had for a while ends nothing', async () => {
-    const token = jest.fn(async () => 'a token')
+    const token = jest.fn(async () => 'a-token')
     const told = await play({ token })
     await eventually('the connection', () => told.includes('live') || undefined)
     token.mockRejectedValueOnce(new Error('down')).mockRejectedValueOnce(new Error('down'))
     server.hangUp(4401)
     await eventually('the new connection', () => told.length === 3 || undefined)
     expect(told).toEqual(['live', 'reconnecting', 'live'])
+  })
+})
+
+describe('exit()', () => {
+  const EXIT = 'POST /game/exit'
+
+  it.each([
+    [4409, 'replaced'],
+    [4400, 'refused'],
+    [1000, 'exited'],
+  ])(
+    '[CLIENT-7, CLIENT-12] ends the session after close code %s has stopped the client',
+    async (code, why) => {
+      const events = await play()
+      await eventually('the connection', () => events.includes('live') || undefined)
+      server.hangUp(code)
+      await eventually('the next event', () => events[1])
+      server.answers[EXIT] = () => [401, { code: 'unauthorized', detail: 'the token has expired' }]
+      await expect(session?.exit()).rejects.toMatchObject({ code: 'unauthorized' })
+      server.answers[EXIT] = () => [200, { status: 'exited' }]
+      await session?.exit()
+      await session?.exit()
+      expect(server.requests.filter((request) => request === EXIT)).toHaveLength(2)
+      expect(events).toEqual(['live', why])
+      expect(feeds(server)).toBe(1)
+    },
+  )
+
+  it('[CLIENT-7] is not called by `await using` after disconnect()', async () => {
+    await play()
+    session?.disconnect()
+    await session?.[Symbol.asyncDispose]()
+    expect(server.requests).not.toContain(EXIT)
   })
 })
 
@@ -184,6 +217,18 @@ describe('a server that', () => {
     server.refusesSockets = false
     await eventually('the new connection', () => told.length === 3 || undefined)
     expect(told).toEqual(['live', 'reconnecting', 'live'])
+  })
+
+  it('[CLIENT-11] responds with 429 gets the request again', async () => {
+    const { answers } = server
+    server.answers = {
+      'GET /game/regions': () => {
+        server.answers = answers
+        return [429, { code: 'rate_limited', detail: 'too many requests' }]
+      },
+    }
+    await connect(server.url)
+    expect(server.requests).toEqual(['GET /game/regions', 'GET /game/regions'])
   })
 
   it('[CLIENT-6] is overloaded is asked again; a page of something else is an error at once', async () => {

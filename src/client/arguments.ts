@@ -1,0 +1,138 @@
+// A server closes the socket when a message is invalid, so the client checks every argument at the call. The limits are copies
+// of the server's, because this package imports nothing. A property test keeps the two in sync.
+import { GamemeshError } from './errors.ts'
+
+const MAX_MESSAGE_BYTES = 16 * 1024
+const MAX_WATCHED_PLAYERS = 100
+const MAX_METADATA_LENGTH = 4096
+const MAX_METADATA_DEPTH = 8
+
+const USER_ID = /^[^\p{Cc}\p{Cs}]{1,128}$/u
+const REGION = /^[a-z0-9-]{1,32}$/
+/** The characters of a bearer token (RFC 6750). None of them needs escaping in a header or in JSON. */
+const TOKEN = /^[\w.~+/=-]{1,8192}$/
+const LONE_SURROGATE = /\p{Cs}/u
+
+export const INVALID_ARGUMENT = 'invalid_argument'
+
+export function check(isValid: boolean, name: string, requirement: string): asserts isValid {
+  if (!isValid) throw new GamemeshError(INVALID_ARGUMENT, `${name} must ${requirement}`)
+}
+
+/** Returns the normalized URL without a trailing slash. */
+export function checkUrl(url: unknown): string {
+  const parsed = parseUrl(url)
+  check(
+    // Only `href` includes credentials, the query and the fragment.
+    !!parsed && /^https?:$/.test(parsed.protocol) && parsed.href === parsed.origin + parsed.pathname,
+    'url',
+    'start with http:// or https:// and have no credentials, query or fragment',
+  )
+  return parsed.href.replace(/\/+$/, '')
+}
+
+export function checkOptions(options: { readonly signal?: unknown }): void {
+  check(isObject(options), 'options', 'be an object')
+  const { signal } = options
+  check(signal === undefined || signal instanceof AbortSignal, 'signal', 'be an AbortSignal')
+}
+
+export function checkToken(token: unknown): string {
+  check(
+    matches(token, TOKEN),
+    'token',
+    'be a JWT of at most 8192 characters, without "Bearer", or a function that returns one',
+  )
+  return token
+}
+
+export function checkStart(userId: unknown, region: unknown): void {
+  check(checkUserId(userId, 'userId').trim() !== '', 'userId', 'not be blank')
+  check(region === undefined || matches(region, REGION), 'region', 'be 1 to 32 characters: a-z, 0-9 or -')
+}
+
+/** Returns a copy, so that the caller cannot change the list after the check. */
+export function checkPlayers(players: unknown): 'all' | string[] {
+  if (players === 'all') return players
+  check(
+    Array.isArray(players) && players.length <= MAX_WATCHED_PLAYERS,
+    'players',
+    `be "all" or an array of at most ${MAX_WATCHED_PLAYERS} user IDs`,
+  )
+  const ids = Array.from(players, (id, index) => checkUserId(id, `players[${index}]`))
+  check(
+    jsonBytes({ type: 'watch', players: ids }) <= MAX_MESSAGE_BYTES,
+    'players',
+    `fit in a message of ${MAX_MESSAGE_BYTES} bytes`,
+  )
+  return ids
+}
+
+/** Returns a deep copy. Rejects values that `JSON.stringify` would silently lose, such as NaN or a Map. */
+export function checkMetadata(metadata: unknown): object {
+  const sizeLimit = `be at most ${MAX_METADATA_LENGTH} characters of JSON`
+  let values = 0
+  const copy = (given: unknown, path: string, depth: number): unknown => {
+    // Each value takes at least one character, so this stops early on a huge object graph.
+    check(++values <= MAX_METADATA_LENGTH, 'metadata', sizeLimit)
+    const value = hasToJson(given) ? given.toJSON() : given
+    if (value === null || typeof value === 'boolean' || Number.isFinite(value)) return value
+    if (typeof value === 'string') {
+      check(!LONE_SURROGATE.test(value), path, 'not contain a lone surrogate')
+      return value
+    }
+    check(
+      Array.isArray(value) || isObject(value),
+      path,
+      'be a string, finite number, boolean, null, array or plain object',
+    )
+    check(depth < MAX_METADATA_DEPTH, path, `not be circular or more than ${MAX_METADATA_DEPTH} levels deep`)
+    if (Array.isArray(value))
+      return Array.from(value, (item, index) => copy(item, `${path}[${index}]`, depth + 1))
+    const entries = Object.entries(value).filter(([, item]) => item !== undefined)
+    return Object.fromEntries(
+      entries.map(([key, item]) => {
+        check(!LONE_SURROGATE.test(key), path, 'not have a key with a lone surrogate')
+        return [key, copy(item, `${path}.${key}`, depth + 1)]
+      }),
+    )
+  }
+  const copied = copy(metadata, 'metadata', 0)
+  check(isObject(copied), 'metadata', 'be an object')
+  check(JSON.stringify(copied).length <= MAX_METADATA_LENGTH, 'metadata', sizeLimit)
+  return copied
+}
+
+export function jsonBytes(value: object): number {
+  return new TextEncoder().encode(JSON.stringify(value)).length
+}
+
+function checkUserId(id: unknown, name: string): string {
+  check(
+    matches(id, USER_ID),
+    name,
+    'be a string of 1 to 128 characters without control characters or lone surrogates',
+  )
+  return id
+}
+
+function parseUrl(url: unknown): URL | undefined {
+  try {
+    return new URL(String(url))
+  } catch {
+    return undefined
+  }
+}
+
+function matches(value: unknown, pattern: RegExp): value is string {
+  return typeof value === 'string' && pattern.test(value)
+}
+
+/** True for literals and class instances. False for arrays, maps, promises and other built-in objects. */
+function isObject(value: unknown): value is object {
+  return Object.prototype.toString.call(value) === '[object Object]'
+}
+
+function hasToJson(value: unknown): value is { toJSON(): unknown } {
+  return typeof (value as { toJSON?: unknown } | undefined)?.toJSON === 'function'
+}
