@@ -9,7 +9,8 @@ signal player_changed(id: String, score: int)
 signal moved(region: String)
 ## False while it reconnects. The game can go on: the newest score is sent afterwards.
 signal live_changed(is_live: bool)
-## The session is "exited" or "expired", or the servers refuse it.
+## This client has stopped: the session is "exited" or "expired", the servers have "refused" it,
+## or newer connections of the same player have "replaced" this one.
 signal ended(status: String)
 
 @export var server := "http://localhost:8080"
@@ -17,6 +18,7 @@ signal ended(status: String)
 var token := ""
 
 var _session := {}
+var _region_urls := {}
 var _socket := WebSocketPeer.new()
 var _is_live := false
 var _attempt := 0
@@ -36,7 +38,10 @@ func _ready() -> void:
 
 ## Starts the player's session, or goes on with the present one. False if the servers refuse it.
 func start(user_id: String) -> bool:
-	_session = await _post("/game/start", {"user_id": user_id})
+	var response := await _request(server + "/game/regions")
+	for region in response.get("regions", []):
+		_region_urls[region.region] = region.get("url", server)
+	_session = await _request(server + "/game/start", {"user_id": user_id})
 	set_process(_session.has("session_id"))
 	return _session.has("session_id")
 
@@ -48,11 +53,20 @@ func set_score(score: int) -> void:
 	_write = maxi(_write + 1, int(Time.get_unix_time_from_system() * 1000))
 
 
-## Ends the session, after its last score.
-func exit() -> void:
+## Ends the session, after its last score. Also works after `ended`.
+## Returns false if the score is not stored within 30 s or no server confirms the exit.
+func exit() -> bool:
+	var deadline := Time.get_ticks_msec() + 30_000
 	while _saved_write < _write and is_processing():
+		if Time.get_ticks_msec() > deadline:
+			return false
 		await get_tree().process_frame
-	_set_session(await _post("/game/exit", {"session_id": _session.session_id}))
+	for url in _urls():
+		var response := await _request(url + "/game/exit", {"session_id": _session.session_id})
+		if response.has("status"):
+			_end(response.status)
+			return true
+	return false
 
 
 func _process(_delta: float) -> void:
@@ -86,18 +100,31 @@ func _talk(now: int) -> void:
 		_send({"type": "ping"})
 
 
-## Goes to the session's region, else to the address that is always there.
 func _reopen(now: int) -> void:
+	var code := _socket.get_close_code()
+	if code != -1:
+		# A new peer has no close code, so each close is handled once.
+		_socket = WebSocketPeer.new()
+	match code:
+		1000:
+			_open_at = now + 5_000
+			_fetch_final_status()
+		4400, 4403, 4404:
+			_end("refused")
+		4409:
+			# Reconnecting would evict another connection of this player.
+			_end("replaced")
+		4429:
+			# The server refills the player's rate limit in 2 s.
+			_open_at = now + 2_000
 	if _is_live:
 		_is_live = false
-		_open_at = now
-		live_changed.emit(false)
-	if _socket.get_close_code() in [4400, 4404]:
-		_set_session({"status": "refused"})
+		if is_processing() and code != 1000:
+			live_changed.emit(false)
+	if now < _open_at or not is_processing():
 		return
-	if now < _open_at:
-		return
-	var url: String = _session.get("url", server) if _attempt % 2 == 0 else server
+	var urls := _urls()
+	var url := urls[_attempt % urls.size()]
 	_attempt += 1
 	_open_at = now + mini(5_000, 100 << mini(_attempt, 6))
 	_heard_at = now
@@ -105,6 +132,25 @@ func _reopen(now: int) -> void:
 	_socket.inbound_buffer_size = 1 << 20
 	_socket.handshake_headers = _headers()
 	_socket.connect_to_url("ws%s/game/sessions/%s/live" % [url.substr(4), _session.session_id])
+
+
+## Godot drops a message that arrives together with the close frame, as the session's last one does.
+func _fetch_final_status() -> void:
+	for url in _urls():
+		var response := await _request(url + "/game/sessions/" + _session.session_id)
+		if response.get("status", "active") != "active":
+			_end(response.status)
+			return
+
+
+## Any server can serve the session. Its own region is the fastest.
+func _urls() -> Array[String]:
+	var urls: Array[String] = []
+	var own: String = _session.get("url", _region_urls.get(_session.region, server))
+	for url in [own, server] + _region_urls.values():
+		if url not in urls:
+			urls.append(url)
+	return urls
 
 
 func _receive(message: Dictionary) -> void:
@@ -118,32 +164,40 @@ func _receive(message: Dictionary) -> void:
 				player_changed.emit(player.id, int(player.score))
 
 
-func _set_session(news: Dictionary) -> void:
-	if not is_processing() or not news.has("status"):
-		return
+func _set_session(state: Dictionary) -> void:
 	var before := _session
-	_session = news
-	if news.status != "active":
+	_session = state
+	if state.status != "active":
+		_end(state.status)
+	elif state.region != before.region:
+		moved.emit(state.region)
+
+
+func _end(status: String) -> void:
+	if is_processing():
 		set_process(false)
 		_socket.close()
-		ended.emit(news.status)
-	elif news.region != before.region:
-		moved.emit(news.region)
+		ended.emit(status)
 
 
 func _send(message: Dictionary) -> void:
 	_socket.send_text(JSON.stringify(message))
 
 
-func _post(path: String, body: Dictionary) -> Dictionary:
+## Sends a POST, or a GET if there is no body. Returns an empty dictionary on failure.
+func _request(url: String, body := {}) -> Dictionary:
 	var request := HTTPRequest.new()
 	request.timeout = 10
 	add_child(request)
 	var headers := _headers() + PackedStringArray(["Content-Type: application/json"])
-	request.request(server + path, headers, HTTPClient.METHOD_POST, JSON.stringify(body))
-	var answer: Array = await request.request_completed
+	var method := HTTPClient.METHOD_POST if body else HTTPClient.METHOD_GET
+	var json: Variant = null
+	if request.request(url, headers, method, JSON.stringify(body) if body else "") == OK:
+		var response: Array = await request.request_completed
+		if response[1] in [200, 201]:
+			json = JSON.parse_string(response[3].get_string_from_utf8())
 	request.queue_free()
-	return JSON.parse_string(answer[3].get_string_from_utf8()) if answer[1] in [200, 201] else {}
+	return json if json is Dictionary else {}
 
 
 func _headers() -> PackedStringArray:

@@ -2,6 +2,7 @@
 // WebGL builds have no ClientWebSocket; the JavaScript client works there.
 using System;
 using System.IO;
+using System.Linq;
 using System.Net.WebSockets;
 using System.Text;
 using System.Threading;
@@ -22,10 +23,15 @@ public sealed class Gamemesh : MonoBehaviour
     public event Action<string> Moved;
     /// <summary>False while it reconnects. The game can go on: the newest score is sent afterwards.</summary>
     public event Action<bool> LiveChanged;
-    /// <summary>The session is "exited" or "expired", or the servers refuse it.</summary>
+    /// <summary>
+    /// This client has stopped: the session is "exited" or "expired", the servers have "refused" it,
+    /// or newer connections of the same player have "replaced" this one.
+    /// </summary>
     public event Action<string> Ended;
 
     Session session;
+    Region[] regions;
+    bool isRunning;
     ClientWebSocket socket;
     Task sending = Task.CompletedTask;
     readonly ScoreMessage score = new ScoreMessage();
@@ -35,7 +41,9 @@ public sealed class Gamemesh : MonoBehaviour
     /// <summary>Starts the player's session, or goes on with the present one.</summary>
     public async Task StartSession(string userId)
     {
-        session = await Post("/game/start", new StartRequest { user_id = userId });
+        regions = (await Request<RegionList>(server + "/game/regions")).regions;
+        session = await Request<Session>(server + "/game/start", new StartRequest { user_id = userId });
+        isRunning = true;
         _ = Follow();
     }
 
@@ -47,11 +55,30 @@ public sealed class Gamemesh : MonoBehaviour
         score.write = Math.Max(score.write + 1, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
     }
 
-    /// <summary>Ends the session, after its last score.</summary>
+    /// <summary>Ends the session, after its last score. Also works after <see cref="Ended"/>.</summary>
+    /// <exception cref="IOException">The score is not stored within 30 s, or no server confirms the exit.</exception>
     public async Task Exit()
     {
-        while (savedWrite < score.write && session.status == "active") await Task.Yield();
-        SetSession(await Post("/game/exit", new ExitRequest { session_id = session.session_id }));
+        var deadline = Time.unscaledTime + 30;
+        while (savedWrite < score.write && isRunning)
+        {
+            if (Time.unscaledTime > deadline) throw new IOException("No server stored the last score.");
+            await Task.Yield();
+        }
+        IOException failure = null;
+        foreach (var url in Urls())
+        {
+            try
+            {
+                End((await Request<Session>(url + "/game/exit", new ExitRequest { session_id = session.session_id })).status);
+                return;
+            }
+            catch (IOException error)
+            {
+                failure = error;
+            }
+        }
+        throw new IOException("No server confirmed the exit.", failure);
     }
 
     void Update()
@@ -72,12 +99,18 @@ public sealed class Gamemesh : MonoBehaviour
 
     void OnDestroy() => socket?.Abort();
 
-    /// <summary>Holds a connection: to the session's region, else to the address that is always there.</summary>
+    /// <summary>Any server can serve the session. Its own region is the fastest.</summary>
+    string[] Urls() =>
+        new[] { session.url, regions.FirstOrDefault(one => one.region == session.region)?.url, server }
+            .Concat(regions.Select(one => one.url)).Where(url => !string.IsNullOrEmpty(url)).Distinct().ToArray();
+
+    /// <summary>Keeps a connection open, and tries each server in turn.</summary>
     async Task Follow()
     {
-        for (var attempt = 0; this && session.status == "active"; attempt++)
+        for (var attempt = 0; this && isRunning; attempt++)
         {
-            var url = attempt % 2 == 0 && !string.IsNullOrEmpty(session.url) ? session.url : server;
+            var urls = Urls();
+            var url = urls[attempt % urls.Length];
             using var next = new ClientWebSocket();
             try
             {
@@ -95,9 +128,14 @@ public sealed class Gamemesh : MonoBehaviour
             {
                 Debug.Log($"Gamemesh: {url} is lost: {error.Message}");
             }
-            if (next == socket && session.status == "active") LiveChanged?.Invoke(false);
+            var code = (int?)next.CloseStatus;
+            if (code is 4400 or 4403 or 4404) End("refused");
+            // Reconnecting would evict another connection of this player.
+            if (code is 4409) End("replaced");
+            if (next == socket && isRunning) LiveChanged?.Invoke(false);
             socket = null;
-            if ((int?)next.CloseStatus is 4400 or 4404) SetSession(new Session { status = "refused" });
+            // The server refills the player's rate limit in 2 s.
+            if (code is 4429) await Task.Delay(2_000);
             await Task.Delay(Math.Min(5_000, 100 << Math.Min(attempt, 6)));
         }
     }
@@ -110,13 +148,19 @@ public sealed class Gamemesh : MonoBehaviour
             foreach (var player in message.players) PlayerChanged?.Invoke(player);
     }
 
-    void SetSession(Session news)
+    void SetSession(Session state)
     {
-        if (session.status != "active") return;
         var before = session.region;
-        session = news;
-        if (news.status != "active") Ended?.Invoke(news.status);
-        else if (news.region != before) Moved?.Invoke(news.region);
+        session = state;
+        if (state.status != "active") End(state.status);
+        else if (state.region != before) Moved?.Invoke(state.region);
+    }
+
+    void End(string status)
+    {
+        if (!isRunning) return;
+        isRunning = false;
+        Ended?.Invoke(status);
     }
 
     /// <summary>Ten seconds of silence are a broken line: the server answers each ping.</summary>
@@ -141,15 +185,18 @@ public sealed class Gamemesh : MonoBehaviour
         return to.SendAsync(new ArraySegment<byte>(bytes), WebSocketMessageType.Text, true, CancellationToken.None);
     }
 
-    async Task<Session> Post(string path, object body)
+    /// <summary>Sends a POST, or a GET if there is no body.</summary>
+    async Task<T> Request<T>(string url, object body = null)
     {
-        using var request = UnityWebRequest.Post(server + path, JsonUtility.ToJson(body), "application/json");
+        using var request = body == null
+            ? UnityWebRequest.Get(url)
+            : UnityWebRequest.Post(url, JsonUtility.ToJson(body), "application/json");
         request.timeout = 10;
         if (!string.IsNullOrEmpty(Token)) request.SetRequestHeader("Authorization", $"Bearer {Token}");
         await request.SendWebRequest();
         var answer = request.downloadHandler.text;
         if (request.result != UnityWebRequest.Result.Success) throw new IOException($"{request.error} {answer}");
-        return JsonUtility.FromJson<Session>(answer);
+        return JsonUtility.FromJson<T>(answer);
     }
 
     // What is sent and received. The names are those of the protocol.
@@ -160,6 +207,8 @@ public sealed class Gamemesh : MonoBehaviour
     [Serializable] class PingMessage { public string type = "ping"; }
     [Serializable] class ScoreMessage { public string type = "score"; public long score; public long write; }
 
+    [Serializable] class RegionList { public Region[] regions; }
+    [Serializable] class Region { public string region; public string url; }
     [Serializable] class Session { public string session_id; public string region; public string status; public string url; }
     [Serializable] class Message : Session { public string type; public long write; public Player[] players; }
     [Serializable] public class Player { public string id; public long score; }
