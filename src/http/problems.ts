@@ -1,8 +1,9 @@
 import { OperatingError } from '../base/errors.ts'
+import { RegionNotFoundError } from '../regions/errors.ts'
 import { ActiveSessionExistsError } from '../sessions/errors.ts'
 import type { HttpResponse } from './messages.ts'
 import { PROBLEM_TYPE } from './schema/headers.ts'
-import type { FieldError, ProblemDocument } from './schema/problem.ts'
+import { type FieldError, MAX_LISTED_REGIONS, type ProblemDocument } from './schema/problem.ts'
 
 interface ProblemKind {
   readonly status: number
@@ -25,6 +26,7 @@ export const PROBLEM_KINDS = {
   cross_site: { status: 403, title: 'A page of another site must not change scores' },
   not_found: { status: 404, title: 'There is nothing at this path' },
   session_not_found: { status: 404, title: 'There is no such session' },
+  region_not_found: { status: 404, title: 'There is no such region' },
   player_not_found: { status: 404, title: 'The player has no score' },
   key_not_found: { status: 404, title: 'There is no such key' },
   unknown_member: { status: 404, title: 'There is no such live member' },
@@ -139,6 +141,9 @@ export function problemResponse(error: unknown, requestId: string, type?: string
       ...(type !== undefined && { type }),
       ...(refusal?.errors && { errors: refusal.errors }),
       ...conflictingSession(error),
+      ...(error instanceof RegionNotFoundError && {
+        known_regions: error.knownRegions.slice(0, MAX_LISTED_REGIONS),
+      }),
     },
     headers: {
       ...(retryAfterSeconds !== undefined && { 'retry-after': String(retryAfterSeconds) }),

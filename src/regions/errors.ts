@@ -5,6 +5,17 @@ export class NoRegionError extends OperatingError {
   readonly code = 'no_region'
 }
 
+/** A move or drain names a region that this cluster does not have. */
+export class RegionNotFoundError extends OperatingError {
+  readonly code = 'region_not_found'
+  readonly knownRegions: readonly string[]
+
+  constructor(region: string, knownRegions: readonly string[]) {
+    super(`unknown region "${region}"; the known regions are ${knownRegions.join(', ')}`)
+    this.knownRegions = knownRegions
+  }
+}
+
 /** Main refuses a registration: the name is main's own, the server is another's, or the registry is full. */
 export class RegistrationRefusedError extends OperatingError {
   readonly code: 'region_name_reserved' | 'registry_full' | 'forbidden'

@@ -19,7 +19,7 @@ const STEP_DEADLINE_MS = 15_000
 
 interface EvacuationParts {
   readonly store: Pick<SessionStore, 'activeRegions' | 'listActive' | 'move'>
-  readonly regions: Pick<GoneRegions, 'drained' | 'unsignedForMs' | 'isMine' | 'takingServers'>
+  readonly regions: Pick<GoneRegions, 'drained' | 'watch' | 'outageMs' | 'isMine' | 'takingServers'>
   /** 0: the sessions of failed regions stay. */
   readonly failoverAfterMs: number
   readonly movesPerSecond: number
@@ -101,10 +101,9 @@ export class Evacuation {
       this.#withSessions = await this.#orElse(this.#withSessions, () =>
         this.#inTime((deadline) => store.activeRegions(deadline)),
       )
+      regions.watch(this.#withSessions.filter((region) => region !== UNKNOWN_REGION))
     }
-    const failed = this.#withSessions.filter(
-      (region) => region !== UNKNOWN_REGION && regions.unsignedForMs(region) >= failoverAfterMs,
-    )
+    const failed = this.#withSessions.filter((region) => regions.outageMs(region) >= failoverAfterMs)
     return [...new Set([...regions.drained, ...failed])].filter((region) => regions.isMine(region))
   }
 
@@ -177,15 +176,19 @@ export class Evacuation {
     return false
   }
 
-  /** The emptiest region. As for starts, that of main servers comes last. */
+  /** The emptiest region. Unlike a start, a move does not contact its target, so unauthenticated servers rank even below main. */
   #target(from: string): RankedServer | undefined {
-    return this.#place(from, 'regional') ?? this.#place(from, 'main')
+    return (
+      this.#place(from, ({ role, isProven }) => role === 'regional' && isProven) ??
+      this.#place(from, ({ role }) => role === 'main') ??
+      this.#place(from, ({ isProven }) => !isProven)
+    )
   }
 
-  #place(from: string, role: ServerFacts['role']): RankedServer | undefined {
+  #place(from: string, isCandidate: (facts: ServerFacts) => boolean): RankedServer | undefined {
     const servers = this.#parts.regions
       .takingServers()
-      .filter(({ facts }) => facts.role === role && facts.region !== from)
+      .filter(({ facts }) => isCandidate(facts) && facts.region !== from)
       .map(({ facts }) => ({
         ...facts,
         liveness: 'available' as const,

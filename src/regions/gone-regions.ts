@@ -1,19 +1,31 @@
 import { fnv1a } from '../base/rng.ts'
 import type { Runtime } from '../base/runtime-port.ts'
 import type { KnownServers } from './known-servers.ts'
-import type { BookContent, SignedServer } from './server-book.ts'
+import { keyOf } from './region.ts'
+import {
+  type BookContent,
+  type BookRow,
+  rowOfAuthenticated,
+  rowOfOutage,
+  type SignedServer,
+} from './server-book.ts'
 
-/** A reading of the book counts for so long: two more may fail. */
+/** A reading of the book counts for so long: a few more may fail. */
 const READING_COUNTS_MS = 15_000
 /** Without an answer for so long this server may be cut off. The mesh needs longer to call a member dead. */
 const ANSWERS_WITHIN_MS = 2_000
-/** Regions whose last signature is remembered. */
-const MAX_REGIONS = 1_000
+/**
+ * A lease is stale when this server has renewed its own this many times since the other one last changed. Counting renewals
+ * instead of seconds keeps a slow store, or a pause of this process, from making healthy servers look dead.
+ */
+const RENEWALS_UNTIL_STALE = 3
 
 interface Reading {
   readonly content: BookContent
-  readonly ownName: string
+  readonly own: SignedServer
   readonly atMs: number
+  /** By server: how often this server has renewed its lease since that one did. */
+  readonly missedRenewals: ReadonlyMap<string, number>
 }
 
 /**
@@ -25,9 +37,9 @@ export class GoneRegions {
   readonly #runtime: Runtime
   #reading: Reading | undefined
   #answeredAtMs = Number.NEGATIVE_INFINITY
-  /** Since then every reading has shown the own signature. */
-  #countsSinceMs = 0
-  readonly #signedAtMs = new Map<string, number>()
+  #watched: readonly string[] = []
+  /** When the outage of each watched region began, on this server's monotonic clock. */
+  #outageStartsMs = new Map<string, number>()
 
   constructor(servers: KnownServers, runtime: Runtime) {
     this.#servers = servers
@@ -36,15 +48,17 @@ export class GoneRegions {
 
   noteReading(content: BookContent, ownName: string): void {
     this.#servers.drainedRegions = content.drainedRegions
-    const atMs = this.#runtime.monotonicNowMs()
-    const hadGap = !this.#lastReading()
-    if (!content.servers.some(({ name }) => name === ownName)) {
-      this.#reading = undefined
-      return
+    const previous = this.#lastReading()
+    const own = content.servers.find(({ name }) => name === ownName)
+    this.#reading = own && {
+      content,
+      own,
+      atMs: this.#runtime.monotonicNowMs(),
+      missedRenewals: countMissedRenewals(previous, content, own),
     }
-    if (hadGap) this.#countsSinceMs = atMs
-    this.#reading = { content, ownName, atMs }
-    for (const { facts } of content.servers) this.#noteSigned(facts.region, atMs)
+    // A gap in the reads may be an outage of the store, during which no region could renew a lease.
+    if (!previous) this.#outageStartsMs.clear()
+    this.#updateOutages()
   }
 
   /** A server in the mesh has answered this one. */
@@ -52,30 +66,50 @@ export class GoneRegions {
     this.#answeredAtMs = this.#runtime.monotonicNowMs()
   }
 
-  /**
-   * Whether the region is drained or has no server that takes sessions. The mesh notices a death within seconds, and is
-   * believed about servers that were in it. A server that gets no answers in the mesh goes by the book alone.
-   */
+  /** Whether the region is drained or has no server that takes sessions. */
   isGone(region: string): boolean {
     const reading = this.#lastReading()
     if (!reading) return false
     if (this.drained.includes(region)) return true
-    if (this.#servers.hasAvailable(region)) return false
-    const signed = reading.content.servers.filter(({ facts }) => facts.region === region)
-    if (!this.#isInTouch()) return signed.length === 0
-    return signed.every((server) => this.#servers.hasLost(server))
+    const { content } = reading
+    const leases = leasesOf(content, region)
+    // Without responses, the mesh can take tens of seconds to declare a member dead, and heartbeats take longer still.
+    if (!this.#isInTouch() && leases.length > 0 && leases.every((server) => this.#isStale(server)))
+      return true
+    if (this.#servers.hasAvailable(region, isAuthenticated(content, region))) return false
+    return leases.every((server) => this.#isDown(server))
   }
 
-  /**
-   * For how long no server of the region has signed the book, as far as this server knows without a gap. A region that it has
-   * never seen there may have servers of an earlier version, which do not sign.
-   */
-  unsignedForMs(region: string): number {
+  /** Sets the regions whose outages are timed. */
+  watch(regions: readonly string[]): void {
+    this.#watched = regions
+    this.#updateOutages()
+  }
+
+  /** How long a watched region has had no lease, up to the last read. Only time that some server has observed counts. */
+  outageMs(region: string): number {
     const reading = this.#lastReading()
-    const signedAtMs = this.#signedAtMs.get(region)
-    if (!reading || signedAtMs === undefined) return 0
-    // Up to the reading: nothing is known about the time since.
-    return reading.atMs - Math.max(this.#countsSinceMs, signedAtMs)
+    const startMs = this.#outageStartsMs.get(region)
+    return reading && startMs !== undefined ? reading.atMs - startMs : 0
+  }
+
+  /** What this server has to store so that failover survives restarts. Empty while all regions are healthy. */
+  unsavedRows(): BookRow[] {
+    const reading = this.#lastReading()
+    if (!reading) return []
+    const { content, own } = reading
+    const regions = new Set([...content.servers.map(({ facts }) => facts.region), ...this.#watched])
+    const rows: BookRow[] = []
+    for (const region of regions) {
+      if (region !== own.facts.region && !this.isMine(region)) continue
+      if (isAuthenticated(content, region) && !content.authenticatedRegions.includes(region))
+        rows.push(rowOfAuthenticated(region))
+      const storedMs = content.outagesMs.get(region) ?? 0
+      const outageMs = Math.floor(this.outageMs(region))
+      const hasRecovered = storedMs > 0 && leasesOf(content, region).length > 0
+      if (hasRecovered || outageMs > storedMs) rows.push(rowOfOutage(region, outageMs))
+    }
+    return rows
   }
 
   /** The regions that an operator has drained. */
@@ -85,24 +119,54 @@ export class GoneRegions {
 
   /** The servers that take sessions and reach the store. */
   takingServers(): SignedServer[] {
-    return this.#runningServers().filter(({ facts }) => !this.drained.includes(facts.region))
+    const content = this.#lastReading()?.content
+    if (!content) return []
+    return this.#runningServers().filter(
+      (server) => !this.drained.includes(server.facts.region) && countsForRegion(content, server),
+    )
   }
 
   /** Whether the sessions of the region are for this server to move. Servers that read the same book agree on one. */
   isMine(region: string): boolean {
     let [adopter, highest] = ['', -1]
     for (const { name, meshAddress } of this.#runningServers()) {
-      const rank = fnv1a(`${region} ${name}`)
       // Only the servers that are nodes of the mesh move sessions.
-      if (meshAddress !== undefined && rank > highest) [adopter, highest] = [name, rank]
+      const rank = meshAddress === undefined ? -1 : fnv1a(`${region} ${name}`)
+      if (rank > highest) [adopter, highest] = [name, rank]
     }
-    return adopter !== '' && adopter === this.#reading?.ownName
+    return adopter === this.#reading?.own.name
+  }
+
+  #updateOutages(): void {
+    const reading = this.#lastReading()
+    if (!reading) return
+    const { content, atMs } = reading
+    const startsMs = new Map<string, number>()
+    for (const region of this.#watched) {
+      if (leasesOf(content, region).length > 0) continue
+      const storedStartMs = atMs - (content.outagesMs.get(region) ?? 0)
+      startsMs.set(region, Math.min(storedStartMs, this.#outageStartsMs.get(region) ?? atMs))
+    }
+    this.#outageStartsMs = startsMs
   }
 
   #runningServers(): SignedServer[] {
     const signed = this.#lastReading()?.content.servers ?? []
-    const isInTouch = this.#isInTouch()
-    return signed.filter((server) => !server.facts.draining && !(isInTouch && this.#servers.hasLost(server)))
+    return signed.filter((server) => !server.facts.draining && !this.#isDown(server))
+  }
+
+  /**
+   * The mesh detects a crash first, but a server that gets no responses may be the one that is cut off. The lease tells the two
+   * cases apart: a server on the other side of a partition keeps renewing it.
+   */
+  #isDown(server: SignedServer): boolean {
+    const isLossCredible = this.#isInTouch() || server.registered !== undefined
+    return (isLossCredible && this.#servers.hasLost(server)) || this.#isStale(server)
+  }
+
+  /** A server that registered before it joined the mesh has a second row, which is stale when its own lease is. */
+  #isStale({ facts }: SignedServer): boolean {
+    return (this.#reading?.missedRenewals.get(keyOf(facts)) ?? 0) >= RENEWALS_UNTIL_STALE
   }
 
   #isInTouch(): boolean {
@@ -113,11 +177,44 @@ export class GoneRegions {
     const reading = this.#reading
     return reading && this.#runtime.monotonicNowMs() - reading.atMs < READING_COUNTS_MS ? reading : undefined
   }
+}
 
-  #noteSigned(region: string, atMs: number): void {
-    this.#signedAtMs.delete(region)
-    this.#signedAtMs.set(region, atMs)
-    const [oldest] = this.#signedAtMs.keys()
-    if (this.#signedAtMs.size > MAX_REGIONS && oldest !== undefined) this.#signedAtMs.delete(oldest)
+/** Leases without `renewedAt` never become stale; they only expire. */
+function countMissedRenewals(
+  previous: Reading | undefined,
+  { servers }: BookContent,
+  own: SignedServer,
+): Map<string, number> {
+  const missed = new Map<string, number>()
+  if (!previous) return missed
+  const before = new Map(previous.content.servers.map(({ name, renewedAt }) => [name, renewedAt]))
+  const ownRenewals = own.renewedAt === previous.own.renewedAt ? 0 : 1
+  for (const { name, facts, renewedAt } of servers) {
+    const key = keyOf(facts)
+    if (renewedAt !== undefined && renewedAt === before.get(name))
+      missed.set(key, (previous.missedRenewals.get(key) ?? 0) + ownRenewals)
   }
+  // Two leases share a key when a server comes back on another host. The one that is renewed counts.
+  for (const { name, facts, renewedAt } of servers)
+    if (renewedAt !== undefined && renewedAt !== before.get(name)) missed.delete(keyOf(facts))
+  return missed
+}
+
+/** Whether the region has, or ever had, an authenticated server. */
+function isAuthenticated({ servers, authenticatedRegions }: BookContent, region: string): boolean {
+  return (
+    authenticatedRegions.includes(region) ||
+    servers.some(({ facts }) => facts.region === region && facts.isProven)
+  )
+}
+
+/** Anyone can register a server in an open cluster, so such a server cannot keep an authenticated region alive. */
+function countsForRegion(content: BookContent, { facts }: SignedServer): boolean {
+  return facts.isProven || !isAuthenticated(content, facts.region)
+}
+
+function leasesOf(content: BookContent, region: string): SignedServer[] {
+  return content.servers.filter(
+    (server) => server.facts.region === region && countsForRegion(content, server),
+  )
 }

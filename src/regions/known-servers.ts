@@ -128,10 +128,12 @@ export class KnownServers {
   }
 
   /** Main servers count too: they run sessions in their own region. */
-  hasAvailable(region: string): boolean {
-    return this.#entries
-      .values()
-      .some((entry) => entry.facts.region === region && !entry.facts.draining && this.#isAvailable(entry))
+  hasAvailable(region: string, mustBeProven: boolean): boolean {
+    return this.#entries.values().some((entry) => {
+      const { facts } = entry
+      if (facts.region !== region || (mustBeProven && !facts.isProven)) return false
+      return !facts.draining && this.#isAvailable(entry)
+    })
   }
 
   /** Whether this server knew the one that has signed the book, and it takes no sessions any more. */

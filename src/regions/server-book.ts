@@ -16,6 +16,8 @@ export interface SignedServer {
   readonly facts: ServerFacts
   /** Where its node listens. Absent for a server that is no node. */
   readonly meshAddress?: string
+  /** Changes with every renewal of the lease; never compared with a clock. Absent for registrations and earlier versions. */
+  readonly renewedAt?: number
   /** Main signs for a server that is no node: on which host, and when the server has registered there. */
   readonly registered?: { readonly at: string; readonly atMs: number }
 }
@@ -24,6 +26,10 @@ export interface BookContent {
   readonly servers: readonly SignedServer[]
   /** The regions that an operator has drained, by name. */
   readonly drainedRegions: readonly string[]
+  /** The regions that have ever had an authenticated server. */
+  readonly authenticatedRegions: readonly string[]
+  /** By region: how long servers have observed it without a lease. A duration, so that no clocks are compared. */
+  readonly outagesMs: ReadonlyMap<string, number>
 }
 
 /** The list of live servers in the store. Servers that share a store find each other by it. */
@@ -31,14 +37,15 @@ export interface ServerBook {
   /** Says that the server is alive. Its row disappears after `forMs`, unless it is signed again. */
   sign(server: SignedServer, forMs: number): Promise<void>
   read(): Promise<BookContent>
-  drain(region: string, isDrained: boolean): Promise<void>
+  /** Writes a row that never expires. The last write wins, whatever the clocks of the writers say. */
+  put(row: BookRow): Promise<void>
 }
 
 /** The book as a protected server reads it. Registrations from the time when the cluster was open can stay in it for hours. */
 export function withoutUnproven(book: ServerBook): ServerBook {
   return {
     sign: (server, forMs) => book.sign(server, forMs),
-    drain: (region, isDrained) => book.drain(region, isDrained),
+    put: (row) => book.put(row),
     async read() {
       const content = await book.read()
       return {
@@ -54,8 +61,10 @@ export interface HasServerBook {
   readonly serverBook: ServerBook
 }
 
-/** Names of drained regions begin with it. No host does. */
+/** Prefixes of the rows that describe a region. Their entries are not objects, so every version skips them when it lists servers. */
 const DRAINED = 'drained '
+const AUTHENTICATED = 'authenticated '
+const OUTAGE = 'outage '
 /** The entry of a drained region. One that was released stays, with another text. */
 const YES = 'yes'
 const NO = 'no'
@@ -74,19 +83,32 @@ export function rowOfDrain(region: string, isDrained: boolean): BookRow {
   return { name: DRAINED + region, entry: isDrained ? YES : NO }
 }
 
+export function rowOfAuthenticated(region: string): BookRow {
+  return { name: AUTHENTICATED + region, entry: YES }
+}
+
+export function rowOfOutage(region: string, outageMs: number): BookRow {
+  return { name: OUTAGE + region, entry: String(outageMs) }
+}
+
 /** Rows that a later version wrote in another form are left out. */
 export function contentOf(rows: readonly BookRow[]): BookContent {
   const sorted = rows.toSorted((a, b) => (a.name < b.name ? -1 : 1))
+  const byRegion = (prefix: string) =>
+    sorted
+      .filter(({ name }) => name.startsWith(prefix))
+      .map(({ name, entry }) => ({ region: name.slice(prefix.length), entry }))
+  const flagged = (prefix: string) =>
+    byRegion(prefix).flatMap(({ region, entry }) => (entry === YES ? region : []))
   return {
     servers: sorted.flatMap(serverIn),
-    drainedRegions: sorted
-      .filter(({ name, entry }) => name.startsWith(DRAINED) && entry === YES)
-      .map(({ name }) => name.slice(DRAINED.length)),
+    drainedRegions: flagged(DRAINED),
+    authenticatedRegions: flagged(AUTHENTICATED),
+    outagesMs: new Map(byRegion(OUTAGE).map(({ region, entry }) => [region, Number(entry) || 0])),
   }
 }
 
 function serverIn({ name, entry }: BookRow): SignedServer[] {
-  if (name.startsWith(DRAINED)) return []
   const server = objectIn(entry) as Omit<SignedServer, 'name'>
   return isServerFacts(server.facts) ? [{ ...server, name }] : []
 }

@@ -6,10 +6,18 @@ import type { GoneRegions } from './gone-regions.ts'
 import { type KnownServers, MISSED_UNTIL_UNAVAILABLE } from './known-servers.ts'
 import type { Mesh, MeshMember, MeshView, OpenMesh } from './mesh-port.ts'
 import { keyOf } from './region.ts'
-import type { BookContent, ServerBook, ServerFacts, SignedServer } from './server-book.ts'
+import {
+  type BookContent,
+  rowOfDrain,
+  type ServerBook,
+  type ServerFacts,
+  type SignedServer,
+} from './server-book.ts'
 
-/** How often a server signs the book and reads it. */
-const BOOK_INTERVAL_MS = 5_000
+/** How often a server signs the book and reads it. A server that is alone in the mesh detects a crash within four intervals. */
+const BOOK_INTERVAL_MS = 2_000
+/** Other main servers see a heartbeat only when they read the book, and those of the previous version read it this often. */
+const MIN_SHARED_INTERVAL_MS = 5_000
 /** A server is in the book for so long after its last signature. */
 const SIGNED_FOR_MS = 20_000
 /** A server that stops leaves the book soon: this is the shortest time that all stores know. */
@@ -28,6 +36,8 @@ const MAX_UNPROVEN_IN_BOOK = 200
 /** A server that finds no other within this time serves on without them. */
 const FOUND_WITHIN_MS = 2_000
 const MAX_DIALLED = 16
+/** Longer than an attempt to join takes. */
+const JOIN_INTERVAL_MS = 5_000
 /** Servers that have crashed are still in the book for a while, so only this many rounds in a row without an answer tell something. */
 const ROUNDS_UNTIL_WARNING = 6
 
@@ -65,6 +75,7 @@ export class ServerFinder {
   #signed: readonly SignedServer[] | undefined
   #hasFailed = false
   #roundsAlone = 0
+  #nextJoinAtMs = 0
   readonly #newsReaders = new Set<string>()
   /** When this server last drained or released a region. */
   #drainedAt: number | undefined
@@ -101,6 +112,7 @@ export class ServerFinder {
       every(runtime, this.#stop.signal, task, () => intervalMs)
     this.#loops = [
       repeat(() => this.#useBook(), BOOK_INTERVAL_MS),
+      repeat(() => this.#saveRegionRows(), BOOK_INTERVAL_MS),
       repeat(() => this.#tellChanges(), NEWS_INTERVAL_MS),
     ]
   }
@@ -124,7 +136,7 @@ export class ServerFinder {
   /** A drained region takes no new sessions until it is released. All servers learn of it at once. */
   async drain(region: string, isDrained: boolean): Promise<void> {
     const { book, runtime } = this.#parts
-    await this.#inTime(BOOK_TIMEOUT_MS, book.drain(region, isDrained))
+    await this.#inTime(BOOK_TIMEOUT_MS, book.put(rowOfDrain(region, isDrained)))
     this.#drainedAt = runtime.wallNowMs()
     if (this.#mesh) this.#tell(this.#mesh)
     await this.readBook()
@@ -159,6 +171,16 @@ export class ServerFinder {
       const message = 'this server cannot look for the others; it goes on with heartbeats and tries again'
       log[this.#hasFailed ? 'debug' : 'warn'](message, fields)
       this.#hasFailed = true
+    }
+  }
+
+  /** Runs in its own loop, so that a slow conditional write cannot delay the renewal of the lease. */
+  async #saveRegionRows(): Promise<void> {
+    const { book, gone, log } = this.#parts
+    try {
+      await this.#inTime(BOOK_TIMEOUT_MS, Promise.all(gone.unsavedRows().map((row) => book.put(row))))
+    } catch (error) {
+      log.debug('the failover state was not saved; retrying', { error: errorMessage(error) })
     }
   }
 
@@ -210,7 +232,7 @@ export class ServerFinder {
 
   #signature(mesh: Mesh): SignedServer {
     const { name, address: meshAddress } = mesh
-    return { name, facts: this.#describe(mesh), meshAddress }
+    return { name, facts: this.#describe(mesh), meshAddress, renewedAt: this.#parts.runtime.wallNowMs() }
   }
 
   async #tellChanges(): Promise<void> {
@@ -233,8 +255,7 @@ export class ServerFinder {
     const { servers, book, log } = this.#parts
     const { host: at } = parseAddress(mesh.address)
     for (const { facts: told, atMs } of servers.takeRegistered(MAX_SIGNED_FOR_AT_ONCE)) {
-      // The others hear of its heartbeats only when they read the book.
-      const facts = { ...told, intervalMs: Math.max(told.intervalMs, BOOK_INTERVAL_MS) }
+      const facts = { ...told, intervalMs: Math.max(told.intervalMs, MIN_SHARED_INTERVAL_MS) }
       const name = `${facts.region}/${facts.instance}`
       if (!facts.isProven && !this.#registered.has(name) && this.#registered.size >= MAX_UNPROVEN_IN_BOOK)
         continue
@@ -272,7 +293,9 @@ export class ServerFinder {
       .flatMap(({ meshAddress }) => meshAddress ?? [])
       .filter((address) => !known.has(address))
       .slice(0, MAX_DIALLED)
-    if (addresses.length === 0) return
+    const nowMs = this.#parts.runtime.monotonicNowMs()
+    if (addresses.length === 0 || nowMs < this.#nextJoinAtMs) return
+    this.#nextJoinAtMs = nowMs + JOIN_INTERVAL_MS
     mesh.join(addresses).then(
       () => {
         this.#roundsAlone = 0

@@ -28,6 +28,7 @@ import type { OpenMesh } from '../regions/mesh-port.ts'
 import { Placer } from '../regions/placement/placer.ts'
 import type { RegionClient } from '../regions/ports.ts'
 import { MAIN_REGION, type RegionRegistration } from '../regions/region.ts'
+import { RegionNames } from '../regions/region-names.ts'
 import { type ServerBook, withoutUnproven } from '../regions/server-book.ts'
 import { ServerFinder } from '../regions/server-finder.ts'
 import { StartRouter } from '../regions/start-router.ts'
@@ -104,10 +105,13 @@ export function composeMain(parts: ComposeParts): ComposedServer {
       return {
         starts,
         placement,
-        async placeFor({ sessionId, userId }, context) {
+        async placeFor({ sessionId, userId, region }, context) {
           const start = { sessionId, userId, idFrom: 'here', mayRepeat: true } as const
           const { ranked } = await placement.explain(start, context)
-          return ranked[0]?.instance.region ?? (config.mainAcceptsSessions ? config.region : undefined)
+          const best = ranked.find(({ instance }) => instance.region !== region)?.instance
+          // A move does not contact its target, so unauthenticated servers rank below main.
+          const isMainBetter = !best?.isProven && config.mainAcceptsSessions && region !== config.region
+          return isMainBetter ? config.region : best?.region
         },
       }
     },
@@ -219,7 +223,8 @@ interface Described {
 }
 
 function composeServer(parts: ComposeParts, role: Role): ComposedServer & Described {
-  const { config, runtime, log, store, metrics, book, openMesh } = parts
+  const { config, runtime, log, store, metrics, openMesh } = parts
+  const book = parts.playerTokens ? withoutUnproven(parts.book) : parts.book
   const { servers } = role
   const gone = new GoneRegions(servers, runtime)
   const news = new News(runtime, (text, isForAll) => finder.tellNews(text, isForAll))
@@ -261,7 +266,7 @@ function composeServer(parts: ComposeParts, role: Role): ComposedServer & Descri
     ...(config.playerUrl !== undefined && { playerUrl: config.playerUrl }),
   })
   const finder = new ServerFinder({
-    book: parts.playerTokens ? withoutUnproven(book) : book,
+    book,
     openMesh,
     servers,
     gone,
@@ -333,6 +338,7 @@ function composeServer(parts: ComposeParts, role: Role): ComposedServer & Descri
     runtime,
     ...starting,
     sessions: games,
+    regionNames: new RegionNames({ ownRegion: config.region, servers, book, store }),
     players,
     feeds,
     gameRegions: servers,

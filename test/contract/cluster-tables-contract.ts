@@ -1,6 +1,12 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import type { HasClusterValues } from '../../src/regions/cluster-secret.ts'
-import type { HasServerBook, ServerFacts } from '../../src/regions/server-book.ts'
+import {
+  type HasServerBook,
+  rowOfAuthenticated,
+  rowOfDrain,
+  rowOfOutage,
+  type ServerFacts,
+} from '../../src/regions/server-book.ts'
 
 type Store = HasClusterValues & HasServerBook
 
@@ -78,16 +84,26 @@ export function clusterTablesContract(name: string, open: () => Promise<TablesUn
       while (await isListed()) await opened.pause()
     })
 
+    it('[DRAIN-6] all servers read the latest outage of a region, and that it was authenticated', async () => {
+      const [{ serverBook: a }, { serverBook: b }] = opened.servers
+      await a.put(rowOfAuthenticated('eu'))
+      await a.put(rowOfOutage('eu', 12_000))
+      const content = await b.read()
+      expect([content.authenticatedRegions, [...content.outagesMs]]).toEqual([['eu'], [['eu', 12_000]]])
+      await b.put(rowOfOutage('eu', 0))
+      expect((await a.read()).outagesMs.get('eu')).toBe(0)
+    })
+
     it('[BOOK-2] a region that is drained stays so until it is released, at every server', async () => {
       const [{ serverBook: a }, { serverBook: b }] = opened.servers
       expect((await b.read()).drainedRegions).toEqual([])
-      await a.drain('eu', true)
-      await b.drain('eu', true)
-      await a.drain('us', true)
+      await a.put(rowOfDrain('eu', true))
+      await b.put(rowOfDrain('eu', true))
+      await a.put(rowOfDrain('us', true))
       expect((await b.read()).drainedRegions).toEqual(['eu', 'us'])
-      await b.drain('eu', false)
+      await b.put(rowOfDrain('eu', false))
       expect((await a.read()).drainedRegions).toEqual(['us'])
-      await a.drain('eu', true)
+      await a.put(rowOfDrain('eu', true))
       expect((await b.read()).drainedRegions).toEqual(['eu', 'us'])
     })
   })

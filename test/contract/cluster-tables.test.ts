@@ -45,7 +45,7 @@ clusterTablesContract('simulated', async () => {
     const serverBook: ServerBook = {
       sign: (server, forMs) => settled(book.sign(server, forMs)),
       read: () => settled(book.read()),
-      drain: (region, isDrained) => settled(book.drain(region, isDrained)),
+      put: (row) => settled(book.put(row)),
     }
     return { clusterValues, serverBook }
   }

@@ -54,8 +54,9 @@ export class Servers {
       draining: false,
       isProven: true,
     })
+    const book = new SimServerBook({ table: this.#table, scheduler, health, dc: 'dc1', life })
     const finder = new ServerFinder({
-      book: new SimServerBook({ table: this.#table, scheduler, health, dc: 'dc1', life }),
+      book,
       openMesh: (events) =>
         openMeshNode({
           addresses: { listen: address, advertise: address },
@@ -73,7 +74,7 @@ export class Servers {
     })
     finder.start()
     const seen = () => servers.list().map(({ region, liveness }) => `${region} ${liveness}`)
-    return { life, runtime, servers, gone, finder, seen, registration: factsOf }
+    return { life, runtime, book, servers, gone, finder, seen, registration: factsOf }
   }
 
   async play(ms: number): Promise<void> {
@@ -93,6 +94,14 @@ export class Servers {
       this.links.unblock(other, name)
     }
   }
+}
+
+/** The smallest cluster: when one server dies, the other one is alone in the mesh. */
+export async function mainAndEu() {
+  const world = new Servers()
+  const [main, eu] = [world.start('main'), world.start('eu')]
+  await world.play(10_000)
+  return { world, main, eu }
 }
 
 /** Two main servers and two regions that have found each other. */

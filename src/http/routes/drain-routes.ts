@@ -5,11 +5,15 @@ import type { Route } from '../router.ts'
 import { type DrainAnswer, drainAnswer } from '../schema/region.ts'
 import { regionName } from '../schema/session.ts'
 import { jsonAnswer, problemAnswer, UNAVAILABLE, validated } from './common.ts'
-import type { ServerDirectory, SessionsPort } from './ports.ts'
+import type { RegionNamesPort, ServerDirectory, SessionsPort } from './ports.ts'
 
 const regionPath = z.object({ region: regionName })
 
-export function drainRoutes(servers: ServerDirectory, sessions: SessionsPort): Route[] {
+export function drainRoutes(
+  servers: ServerDirectory,
+  sessions: SessionsPort,
+  regionNames: RegionNamesPort,
+): Route[] {
   const route = (method: 'POST' | 'DELETE', operationId: string, summary: string): Route => ({
     method,
     path: '/api/regions/{region}/drain',
@@ -23,11 +27,13 @@ export function drainRoutes(servers: ServerDirectory, sessions: SessionsPort): R
       responses: {
         200: jsonAnswer('The region, with the sessions that it still has.', drainAnswer),
         400: problemAnswer('The name is not one of a region.'),
+        404: problemAnswer('The region is unknown; `known_regions` lists the known ones.'),
         503: UNAVAILABLE,
       },
     },
     async handle({ params, context }) {
       const { region } = validated(regionPath, params)
+      await regionNames.assertKnown(region, context.deadline)
       const drained = method === 'POST'
       try {
         await within(context.deadline, 'the drain', servers.drain(region, drained))

@@ -4,6 +4,7 @@ import type { Placer } from '../../regions/placement/placer.ts'
 import type { MeshMember } from '../../regions/mesh-port.ts'
 import type { PlacedStartRequest } from '../../regions/ports.ts'
 import type { RegionInstance, RegionRegistration } from '../../regions/region.ts'
+import type { RegionNames } from '../../regions/region-names.ts'
 import type { StartAnswer } from '../../regions/start-router.ts'
 import type { GameService } from '../../sessions/game-service.ts'
 
@@ -19,6 +20,8 @@ export type SessionsPort = Pick<
   GameService,
   'exit' | 'keepAlive' | 'find' | 'move' | 'listMoves' | 'listOfUser' | 'listActive' | 'countActive'
 >
+
+export type RegionNamesPort = Pick<RegionNames, 'assertKnown'>
 
 /** What main knows of the regional servers. */
 export interface RegionDirectory {

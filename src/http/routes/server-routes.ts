@@ -13,6 +13,7 @@ import type {
   PlacementPort,
   Readiness,
   RegionDirectory,
+  RegionNamesPort,
   ServerDirectory,
   ServerIdentity,
   SessionsPort,
@@ -30,6 +31,7 @@ export interface ServerParts {
   readonly runtime: Runtime
   readonly starts: StartPort
   readonly sessions: SessionsPort
+  readonly regionNames: RegionNamesPort
   readonly players: PlayersPort
   readonly feeds: Pick<LiveFeeds, 'admit'>
   /** All regional servers that this one knows. */
@@ -53,11 +55,11 @@ export function serverRoutes(parts: ServerParts): Route[] {
   const { identity, runtime, starts, sessions, readiness, metrics, servers, regions, placement } = parts
   const described = [
     startRoute(starts, runtime),
-    ...sessionRoutes(sessions),
+    ...sessionRoutes(sessions, parts.regionNames),
     liveRoute(parts.feeds),
     ...playerRoutes(parts.players),
     gameRegionsRoute(parts.gameRegions),
-    ...(regions ? [...regionRoutes(regions), ...drainRoutes(servers, sessions)] : []),
+    ...(regions ? [...regionRoutes(regions), ...drainRoutes(servers, sessions, parts.regionNames)] : []),
     ...(placement ? [placementRoute(placement, runtime)] : []),
     serversRoute(servers),
     healthRoute,

@@ -28,14 +28,14 @@ import {
   UNAVAILABLE,
   validated,
 } from './common.ts'
-import type { SessionsPort } from './ports.ts'
+import type { RegionNamesPort, SessionsPort } from './ports.ts'
 
 /** Everything about sessions but their start, which another server may run. */
-export function sessionRoutes(sessions: SessionsPort): Route[] {
+export function sessionRoutes(sessions: SessionsPort, regionNames: RegionNamesPort): Route[] {
   return [
     exitRoute(sessions),
     heartbeatRoute(sessions),
-    moveRoute(sessions),
+    moveRoute(sessions, regionNames),
     sessionRoute(sessions),
     sessionListRoute(sessions),
   ]
@@ -105,7 +105,7 @@ function heartbeatRoute(sessions: SessionsPort): Route {
   }
 }
 
-function moveRoute(sessions: SessionsPort): Route {
+function moveRoute(sessions: SessionsPort, regionNames: RegionNamesPort): Route {
   return {
     method: 'POST',
     path: '/game/sessions/{session_id}/move',
@@ -121,14 +121,18 @@ function moveRoute(sessions: SessionsPort): Route {
       responses: {
         200: jsonAnswer('The session is in that region.', sessionWithMoves),
         ...REFUSED_BODY,
-        404: problemAnswer('There is no such session.'),
+        404: problemAnswer(
+          'There is no such session, or the region is unknown; `known_regions` then lists the known ones.',
+        ),
         409: problemAnswer('The session has ended.'),
         503: UNAVAILABLE,
       },
     },
     async handle({ params, body, context }) {
       const id = validated(sessionPath, params).session_id
-      const session = await sessions.move(id, validated(moveRequest, body).region, context)
+      const { region } = validated(moveRequest, body)
+      await regionNames.assertKnown(region, context.deadline)
+      const session = await sessions.move(id, region, context)
       return { status: 200, body: await viewWithMoves(sessions, session, context) }
     },
   }

@@ -8,6 +8,8 @@ const fieldError = z.strictObject({
   message: boundedString(512).meta({ example: 'must be a string' }),
 })
 
+export const MAX_LISTED_REGIONS = 1_000
+
 /** RFC 9457. Strict, because main also checks the refusals of regional servers with it. */
 export const problemDocument = z
   .strictObject({
@@ -27,6 +29,9 @@ export const problemDocument = z
       description: 'With `active_session_exists`: the session that the user is in.',
     }),
     region: regionName.optional().meta({ description: 'With `active_session_exists`: where it is.' }),
+    known_regions: boundedArray(regionName, MAX_LISTED_REGIONS)
+      .optional()
+      .meta({ description: 'With `region_not_found`: the known regions, sorted by name.' }),
   })
   .meta({ id: 'Problem', description: 'An error, as an RFC 9457 problem document.' })
 

@@ -1,7 +1,7 @@
 import { RealTimeGuard } from '../world/real-time-guard.ts'
 import type { Counts, Violation } from '../world/trace.ts'
 import { ALL_REPLICAS } from './database/replicas.ts'
-import { unsignedRegions } from './database/sim-book.ts'
+import { FIRST_LEASE_MS, unsignedRegions } from './database/sim-book.ts'
 import { FinalState } from './final-state.ts'
 import { FleetClient } from './fleet-client.ts'
 import { FleetOperator } from './fleet-operator.ts'
@@ -116,7 +116,7 @@ class Fleet {
     const { scheduler } = this.#world
     for (const server of this.#servers) server.start()
     for (const client of this.#clients) client.play()
-    this.#operator.begin()
+    scheduler.after(FIRST_LEASE_MS, () => this.#operator.begin())
     this.#faults.begin()
     const { lossAtMs } = this.#world.plan
     if (lossAtMs !== undefined) scheduler.after(lossAtMs, () => this.#servers.at(-1)?.lose())
@@ -136,9 +136,6 @@ class Fleet {
     const { scheduler, lost } = this.#world
     if (!lost) return
     await scheduler.runUntil(scheduler.nowMs + LOSS_KNOWN_MS)
-    // A server that is alone in the mesh learns of a death from the table of servers only, and later.
-    const inMesh = this.#servers.filter(({ name, isOld }) => !isOld && name !== lost.server)
-    if (inMesh.length < 2) return
     const left = this.#servers.filter(
       ({ name, isMain, isOld, upSinceMs }) =>
         !isMain && !isOld && name !== lost.server && upSinceMs < lost.atMs - OTHERS_KNOWN_MS,
@@ -206,16 +203,12 @@ class Fleet {
   #report(): FleetReport {
     const { scheduler, database, plan, history, trace, trueMs, book, lost, live, players } = this.#world
     const final = new FinalState(database, plan.rules, scheduler.nowMs, trueMs)
+    const regions = this.#servers.map(({ region }) => region)
     for (const region of [this.#operator.drained, lost?.region]) {
       // Servers of earlier versions move no sessions, and may be unknown to those that do.
       const left = this.#servers.filter((server) => !server.isOld && server.name !== lost?.server)
       if (left.every((server) => server.region === region || server.region === this.#operator.drained))
         continue
-      // A server that has started after the loss does not know that the region was there, and the task may be its own.
-      const isKnown =
-        region === this.#operator.drained ||
-        left.every(({ upSinceMs }) => upSinceMs < (lost?.atMs ?? 0) - OTHERS_KNOWN_MS)
-      if (!isKnown) continue
       for (const { sessionId } of final.activeIn(region))
         this.#addViolation('a drained or failed region has sessions', `${region}: ${sessionId}`)
     }
@@ -235,7 +228,7 @@ class Fleet {
           areReadsStale: plan.consistency !== 'QUORUM',
           requestMs: REQUEST_MS + STATEMENT_MS,
           awayRegions: this.#awayRegions(),
-          unsignedRegions: unsignedRegions(book, scheduler.nowMs),
+          unsignedRegions: unsignedRegions(book, regions, scheduler.nowMs),
           hasFeeds: this.#servers.some((server) => !server.isOld && server.name !== lost?.server),
           healedMs: this.#healedMs,
           ...(lost && {

@@ -1,8 +1,8 @@
 import type cassandra from 'cassandra-driver'
 import {
   type BookContent,
+  type BookRow,
   contentOf,
-  rowOfDrain,
   rowOfServer,
   type ServerBook,
   type SignedServer,
@@ -46,8 +46,7 @@ export class CassandraServerBook implements ServerBook {
   }
 
   /** Conditional, because then the order of the writes counts and not the clocks of their writers. */
-  async drain(region: string, isDrained: boolean): Promise<void> {
-    const { name, entry } = rowOfDrain(region, isDrained)
+  async put({ name, entry }: BookRow): Promise<void> {
     const query = `UPDATE ${this.#table} SET entry = ? WHERE book = ? AND name = ? IF entry != ?`
     await this.#client.execute(query, [entry, BOOK, name, entry], {
       prepare: true,

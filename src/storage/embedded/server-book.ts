@@ -2,7 +2,6 @@ import {
   type BookContent,
   type BookRow,
   contentOf,
-  rowOfDrain,
   rowOfServer,
   type ServerBook,
   type SignedServer,
@@ -35,8 +34,7 @@ export class EmbeddedServerBook implements ServerBook {
     return contentOf([...this.#rows()].filter(isPresent))
   }
 
-  async drain(region: string, isDrained: boolean): Promise<void> {
-    const { name, entry } = rowOfDrain(region, isDrained)
+  async put({ name, entry }: BookRow): Promise<void> {
     await this.#environment.transact(() => {
       this.#environment.tables.servers.putSync(name, { entry })
     })

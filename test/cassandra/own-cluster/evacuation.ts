@@ -80,7 +80,8 @@ function emptying(store: SessionStore, moves: string[]): Evacuation {
     },
     regions: {
       drained: [FROM],
-      unsignedForMs: () => 0,
+      watch: () => {},
+      outageMs: () => 0,
       isMine: () => true,
       takingServers: () => TO.map(serverIn),
     },

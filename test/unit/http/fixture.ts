@@ -154,6 +154,7 @@ export class FakeParts {
         },
       },
       sessions: this.sessions,
+      regionNames: { assertKnown: async () => {} },
       servers: {
         members: () => this.members,
         drain: (region, isDrained) => this.drain(region, isDrained),

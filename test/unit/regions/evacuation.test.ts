@@ -70,7 +70,40 @@ async function movingFleet(sessions: Readonly<Record<string, number>>, failoverA
     )
     return Object.fromEntries((await Promise.all(all)).map((count, index) => [regions[index], count]))
   }
-  return { world, main, other, eu, us, moved, unreadable, moving, begin, counts }
+  const running = new Map(Object.entries({ main, main2: other, eu }))
+  /** Restarts every server but us. */
+  const restartAll = async (downMs: number) => {
+    for (const { life } of running.values()) life.kill()
+    await world.play(downMs)
+    for (const name of running.keys()) {
+      const server = world.start(name)
+      running.set(name, server)
+      moving(server)
+    }
+  }
+  /** Registers a server without a token, with the longest interval. */
+  const registerStranger = (region: string) =>
+    running.get('main')?.servers.register({
+      ...us.registration('http://stranger:1'),
+      region,
+      instance: 'stranger',
+      intervalMs: 3_600_000,
+      isProven: false,
+    })
+  return {
+    restartAll,
+    registerStranger,
+    world,
+    main,
+    other,
+    eu,
+    us,
+    moved,
+    unreadable,
+    moving,
+    begin,
+    counts,
+  }
 }
 
 describe('a drained region', () => {
@@ -170,9 +203,72 @@ describe('a region whose servers have died', () => {
     expect(await counts()).toMatchObject({ us: 1 })
   })
 
-  it('[DRAIN-2] a region that has never signed the book keeps its sessions: its servers may be of an earlier version', async () => {
+  it('[DRAIN-6] fails over although no running server has ever seen it', async () => {
     const { world, counts } = await movingFleet({ asia: 5 })
-    await world.play(5 * FAILOVER_MS)
+    await world.play(FAILOVER_MS)
+    expect(await counts()).toMatchObject({ asia: 5 })
+    await world.play(20_000)
+    expect(await counts()).toMatchObject({ asia: 0, eu: 3, us: 2 })
+  })
+
+  it('[DRAIN-6] fails over when all other servers restart more often than the failover delay', async () => {
+    const { world, us, restartAll, counts } = await movingFleet({ us: 5 })
+    us.life.kill()
+    for (let restart = 0; restart < 7; restart++) {
+      await world.play(15_000)
+      if (restart === 3) expect(await counts()).toMatchObject({ us: 5 })
+      await restartAll(0)
+    }
+    expect(await counts()).toMatchObject({ us: 0, eu: 5 })
+  })
+
+  it('[DRAIN-6] keeps its sessions when it is the last to start after the whole cluster was down', async () => {
+    const { world, us, restartAll, counts } = await movingFleet({ us: 5 })
+    us.life.kill()
+    await restartAll(10 * FAILOVER_MS)
+    await world.play(FAILOVER_MS - 5_000)
+    world.start('us')
+    await world.play(FAILOVER_MS)
+    expect(await counts()).toMatchObject({ us: 5 })
+  })
+
+  it('[DRAIN-6] gets the full delay again after it has recovered', async () => {
+    const { world, us, counts } = await movingFleet({ us: 5 })
+    us.life.kill()
+    await world.play(FAILOVER_MS)
+    const recovered = world.start('us')
+    await world.play(5_000)
+    recovered.life.kill()
+    await world.play(FAILOVER_MS)
+    expect(await counts()).toMatchObject({ us: 5 })
+  })
+
+  it('[DRAIN-7] fails over despite unauthenticated registrations under its name, also after a restart', async () => {
+    const { world, us, restartAll, registerStranger, counts } = await movingFleet({ us: 5 })
+    registerStranger('us')
+    us.life.kill()
+    await world.play(30_000)
+    await restartAll(0)
+    for (let step = 0; step < 7; step++) {
+      registerStranger('us')
+      await world.play(10_000)
+    }
+    expect(await counts()).toMatchObject({ us: 0, eu: 5 })
+  })
+
+  it('[DRAIN-7] fails over to main rather than to an unauthenticated server', async () => {
+    const { world, eu, us, registerStranger, counts } = await movingFleet({ us: 5 })
+    registerStranger('asia')
+    for (const { life } of [eu, us]) life.kill()
+    await world.play(2 * FAILOVER_MS)
+    expect(await counts()).toEqual({ eu: 0, us: 0, asia: 0, main: 5 })
+  })
+
+  it('[DRAIN-7] a region that has only ever had unauthenticated servers keeps its sessions while they are registered', async () => {
+    const { world, other, registerStranger, counts } = await movingFleet({ asia: 5 })
+    registerStranger('asia')
+    await world.play(3 * FAILOVER_MS)
+    expect(other.gone.isGone('asia')).toBe(false)
     expect(await counts()).toMatchObject({ asia: 5 })
   })
 

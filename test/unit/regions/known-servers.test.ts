@@ -153,11 +153,11 @@ describe('known servers', () => {
     await advance(1_000)
     servers.lost('node')
     servers.registeredElsewhere(facts('eu'), before?.lastSeenAtMs ?? 0)
-    expect(servers.hasAvailable('eu')).toBe(false)
+    expect(servers.hasAvailable('eu', false)).toBe(false)
     await advance(1_000)
     const [lost] = servers.list()
     servers.registeredElsewhere(facts('eu'), (lost?.lastSeenAtMs ?? 0) + 1)
-    expect(servers.hasAvailable('eu')).toBe(true)
+    expect(servers.hasAvailable('eu', false)).toBe(true)
   })
 
   it('[REG-5] a server that leaves the mesh is draining', () => {

@@ -2,9 +2,10 @@ import { describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { GoneRegions } from '../../../src/regions/gone-regions.ts'
 import { KnownServers } from '../../../src/regions/known-servers.ts'
+import { type BookRow, contentOf } from '../../../src/regions/server-book.ts'
 import { ServerFinder } from '../../../src/regions/server-finder.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
-import { fleet, HEARTBEAT_MS, MESH_OF_ONE } from '../../support/servers-of-one-store.ts'
+import { fleet, HEARTBEAT_MS, MESH_OF_ONE, mainAndEu } from '../../support/servers-of-one-store.ts'
 
 describe('servers of one store', () => {
   it('[BOOK-3] find each other without any configuration, and every main knows the regions', async () => {
@@ -179,16 +180,84 @@ describe('gone regions', () => {
     }
   })
 
-  it('[BOOK-7] a server of an earlier version, which proves nothing, keeps its region from being gone while its heartbeats come', async () => {
-    const { world, main, us } = await fleet()
-    const earlier = { ...us.registration('http://us-old:1'), instance: 'old', isProven: false }
-    main.servers.register(earlier)
-    us.life.kill()
-    await world.play(HEARTBEAT_MS)
+  it.each([0, 500, 1_000, 1_500])(
+    '[BOOK-10] the only region is gone within 10 s when it is killed or frozen %d ms into a renewal interval',
+    async (offsetMs) => {
+      for (const fault of ['kill', 'pause'] as const) {
+        const { world, main, eu } = await mainAndEu()
+        await world.play(offsetMs)
+        eu.life[fault]()
+        await world.play(9_000)
+        expect([fault, main.gone.isGone('eu'), main.seen()]).toEqual([fault, true, ['eu unavailable']])
+      }
+    },
+  )
+
+  it('[BOOK-10] a main server that restarts right after the crash finds the region gone within 10 s', async () => {
+    const { world, main, eu } = await mainAndEu()
+    eu.life.kill()
+    main.life.kill()
+    const restarted = world.start('main')
+    await world.play(9_000)
+    expect(restarted.gone.isGone('eu')).toBe(true)
+  })
+
+  it('[BOOK-10] the region is gone within 10 s even while main still lists it as available', async () => {
+    const { world, main, eu } = await mainAndEu()
+    world.cut('eu', ['main'])
+    await world.play(20_000)
+    main.servers.register(eu.registration())
+    eu.life.kill()
+    await world.play(9_000)
+    expect([main.gone.isGone('eu'), main.seen()]).toEqual([true, ['eu available']])
+  })
+
+  it('[BOOK-10] the region stays gone when its registration outlives its lease', async () => {
+    const { world, main, eu } = await mainAndEu()
+    const registration = { name: 'eu/default', facts: eu.registration(), registered: { at: 'main', atMs: 0 } }
+    void main.book.sign(registration, 3 * HEARTBEAT_MS)
+    await world.play(3_000)
+    eu.life.kill()
+    for (let step = 0; step < 10; step++) {
+      await world.play(9_000)
+      expect([step, main.gone.isGone('eu')]).toEqual([step, true])
+    }
+  })
+
+  it('[BOOK-10] two partitioned servers never declare each other gone, even across a store outage', async () => {
+    const { world, main, eu } = await mainAndEu()
+    world.cut('eu', ['main'])
+    for (let second = 0; second < 60; second++) {
+      if (second === 30) world.health.out.add('dc1')
+      if (second === 40) world.health.out.delete('dc1')
+      await world.play(1_000)
+      expect([second, main.gone.isGone('eu'), eu.gone.isGone('main')]).toEqual([second, false, false])
+    }
+  })
+
+  it('[BOOK-10] a partitioned server of the previous version is not gone until its lease expires', async () => {
+    const { world, main, eu } = await mainAndEu()
+    const lease = { name: 'us:8080', facts: { ...eu.registration(), region: 'us' }, meshAddress: 'us:7946' }
+    void main.book.sign(lease, 20_000)
+    await world.play(19_000)
     expect(main.gone.isGone('us')).toBe(false)
-    await world.play(3 * HEARTBEAT_MS)
+    await world.play(4_000)
     expect(main.gone.isGone('us')).toBe(true)
   })
+
+  it.each(['default', 'other'])(
+    '[DRAIN-7] an unauthenticated registration as instance "%s" does not keep a killed region from being gone',
+    async (instance) => {
+      const { world, main, other, us } = await fleet()
+      us.life.kill()
+      await world.play(5_000)
+      main.servers.register({ ...us.registration(), instance, isProven: false })
+      for (let step = 0; step < 10; step++) {
+        await world.play(4_000)
+        expect([step, main.gone.isGone('us'), other.gone.isGone('us')]).toEqual([step, true, true])
+      }
+    },
+  )
 
   it('[BOOK-7] a server that has just started calls no region gone', async () => {
     const { world } = await fleet()
@@ -219,43 +288,45 @@ describe('gone regions', () => {
 
   it('[BOOK-8] the time since the last reading does not count: nobody knows who has signed since', async () => {
     const { world, eu } = await fleet()
+    eu.gone.watch(['us'])
     world.health.out.add('dc1')
     for (let step = 0; step < 20; step++) {
       await world.play(1_000)
-      expect(eu.gone.unsignedForMs('us')).toBe(0)
+      expect(eu.gone.outageMs('us')).toBe(0)
     }
   })
 
-  it('[BOOK-8] how long a region has not signed counts anew after each gap in the readings', async () => {
+  it('[BOOK-8] an outage of the store does not count toward the outage of any region', async () => {
     const { world, eu, us } = await fleet()
+    eu.gone.watch(['us', 'main'])
     us.life.kill()
     await world.play(60_000)
-    expect(eu.gone.unsignedForMs('us')).toBeGreaterThan(35_000)
-    expect(eu.gone.unsignedForMs('main')).toBeLessThan(6_000)
+    const beforeMs = eu.gone.outageMs('us')
+    expect(beforeMs).toBeGreaterThan(35_000)
     world.health.out.add('dc1')
-    await world.play(20_000)
-    expect(eu.gone.unsignedForMs('us')).toBe(0)
+    await world.play(600_000)
     world.health.out.delete('dc1')
-    await world.play(10_000)
-    expect(eu.gone.unsignedForMs('us')).toBeLessThan(10_000)
+    for (let step = 0; step < 100; step++) {
+      await world.play(100)
+      expect(eu.gone.outageMs('us')).toBeLessThan(beforeMs + 10_000)
+      expect(eu.gone.outageMs('main')).toBe(0)
+    }
   })
 
   it('[DRAIN-5] a reading of the book that began before a drain and ends later does not undo it', async () => {
     const { runtime, advance } = manualRuntime()
     const servers = new KnownServers(runtime)
-    let drainedRegions: readonly string[] = []
+    const rows: BookRow[] = []
     let readMs = 3_000
     const finder = new ServerFinder({
       book: {
         sign: async () => {},
         async read() {
-          const content = { servers: [], drainedRegions }
+          const content = contentOf(rows)
           await runtime.sleep(readMs)
           return content
         },
-        async drain(region) {
-          drainedRegions = [region]
-        },
+        put: async (row) => void rows.push(row),
       },
       openMesh: async () => MESH_OF_ONE,
       servers,

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from '@jest/globals'
 import { createSigner } from 'fast-jwt'
-import type { SignedServer } from '../../../src/regions/server-book.ts'
+import { contentOf, rowOfServer, type SignedServer } from '../../../src/regions/server-book.ts'
 import { clusterProofs } from '../../support/cluster-proofs.ts'
 import { regionServer } from '../../support/region-server.ts'
 import { MESH_OF_ONE } from '../../support/servers-of-one-store.ts'
@@ -250,9 +250,9 @@ describe('a server that has not proved itself', () => {
     )
     const server = newMain({}, key, {
       book: {
-        read: async () => ({ servers, drainedRegions: [] }),
+        read: async () => contentOf(servers.map(rowOfServer)),
         sign: async () => {},
-        drain: async () => {},
+        put: async () => {},
       },
       openMesh: async () => MESH_OF_ONE,
     })
@@ -273,7 +273,7 @@ describe('an open cluster', () => {
     const { application } = newMain({ host })
     const headers = token === undefined ? {} : { authorization: `Bearer ${token}` }
     const path = '/game/sessions/550e8400-e29b-41d4-a716-446655440000/move'
-    expect((await post(application, path, { region: 'us' }, headers)).status).toBe(status)
+    expect((await post(application, path, { region: 'main' }, headers)).status).toBe(status)
   })
 })
 

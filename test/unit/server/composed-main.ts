@@ -64,7 +64,7 @@ export function newMain(
     players: memoryPlayers(),
     client: { send: () => Promise.reject(new Error('there is no other server')), close: async () => {} },
     // Only a server that has been started uses them.
-    book: { sign: unused, read: unused, drain: unused },
+    book: { sign: unused, read: unused, put: unused },
     openMesh: unused,
     metrics,
     proofs: clusterProofs(),

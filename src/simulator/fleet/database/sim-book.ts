@@ -3,7 +3,6 @@ import {
   type BookContent,
   type BookRow,
   contentOf,
-  rowOfDrain,
   rowOfServer,
   type ServerBook,
   type SignedServer,
@@ -15,17 +14,23 @@ import type { DataCentre } from './replicas.ts'
 
 interface TimedRow extends BookRow {
   readonly endsAtMs: number
-  /** The row had ended before it was written again. */
-  readonly hadEnded: boolean
+  /** The row was missing for a while: it had expired, or was first written late. */
+  readonly hadGap: boolean
 }
 
 /** The rows of the book by name. */
 export type BookTable = Map<string, TimedRow>
 
-/** The regions of servers that have not signed for a while, now or before. */
-export function unsignedRegions(table: BookTable, nowMs: number): ReadonlySet<string> {
-  const rows = [...table.values()].filter(({ endsAtMs, hadEnded }) => hadEnded || endsAtMs <= nowMs)
-  return new Set(contentOf(rows).servers.map(({ facts }) => facts.region))
+/** Without faults, every server has its lease this soon after the run begins. */
+export const FIRST_LEASE_MS = 500
+
+/** The regions that have never had a lease, or have a server that lacked one for a while. */
+export function unsignedRegions(table: BookTable, regions: readonly string[], nowMs: number): Set<string> {
+  const regionsOf = (rows: BookRow[]) => contentOf(rows).servers.map(({ facts }) => facts.region)
+  const rows = [...table.values()]
+  const signed = regionsOf(rows)
+  const lapsed = regionsOf(rows.filter(({ endsAtMs, hadGap }) => hadGap || endsAtMs <= nowMs))
+  return new Set(regions.filter((region) => lapsed.includes(region) || !signed.includes(region)))
 }
 
 const ANSWER_MS = 4
@@ -77,15 +82,15 @@ export class SimServerBook implements ServerBook {
     )
   }
 
-  drain(region: string, isDrained: boolean): Promise<void> {
-    return this.#statement((nowMs) => this.#put(rowOfDrain(region, isDrained), nowMs, Infinity))
+  put(row: BookRow): Promise<void> {
+    return this.#statement((nowMs) => this.#put(row, nowMs, Infinity))
   }
 
   #put(row: BookRow, nowMs: number, endsAtMs: number): void {
     const { table } = this.#parts
     const before = table.get(row.name)
-    const hadEnded = before !== undefined && (before.hadEnded || before.endsAtMs <= nowMs)
-    table.set(row.name, { ...row, endsAtMs, hadEnded })
+    const hadGap = before ? before.hadGap || before.endsAtMs <= nowMs : nowMs > FIRST_LEASE_MS
+    table.set(row.name, { ...row, endsAtMs, hadGap })
   }
 
   #statement<T>(carryOut: (nowMs: number) => T): Promise<T> {

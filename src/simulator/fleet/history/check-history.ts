@@ -34,6 +34,7 @@ export function checkHistory(parts: HistoryParts): Violation[] {
 /** Refusals that valid requests may get. */
 const EXPECTED: readonly string[] = [
   '404 session_not_found',
+  '404 region_not_found',
   '409 active_session_exists',
   '409 session_ended',
 ]
@@ -57,6 +58,11 @@ function* checkRefusal(history: HistoryIndex, operation: Operation): Findings {
   if (output.code === 'session_not_found' && 'sessionId' in input) {
     if (history.knownStartedMs(input.sessionId) < operation.beganMs)
       yield ['an acknowledged session was not found', describe(operation)]
+  }
+  if (output.code === 'region_not_found') {
+    const region = input.kind === 'move' ? input.to : input.kind === 'drain' ? input.region : undefined
+    if (region === undefined || !history.allowance.unsignedRegions.has(region))
+      yield ['a region with a lease was not found', describe(operation)]
   }
   if (output.code === 'session_ended' && 'sessionId' in input) {
     if (history.final.get(input.sessionId)?.status === 'active')
