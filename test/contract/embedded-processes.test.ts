@@ -1,7 +1,7 @@
 import { spawn, type ChildProcessByStdio } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtemp, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
@@ -12,6 +12,7 @@ import { systemRuntime } from '../../src/server/system-runtime.ts'
 import type { SessionStore, StartResult } from '../../src/sessions/ports.ts'
 import { DEFAULT_RULES } from '../../src/sessions/session.ts'
 import { backUpDataFolder } from '../../src/storage/embedded/backup.ts'
+import { DATA_FILE } from '../../src/storage/embedded/data-folder.ts'
 import { openEmbeddedSessionStore } from '../../src/storage/embedded/embedded-session-store.ts'
 import { noStoreEvents } from '../support/no-events.ts'
 import { walk } from './contract-servers.ts'
@@ -125,6 +126,31 @@ describe('embedded store, several processes', () => {
       deadline.dispose()
     })
   })
+
+  it.each(['never restarts', 'restarts'])(
+    '[EMB-11] free pages are reused after a process is killed during a read and %s',
+    async (fate) => {
+      await withStore(async (store) => {
+        const deadline = runtime.deadline(60_000)
+        const bytesAfterSessions = async (count: number) => {
+          for (let index = 0; index < count; index++) {
+            const ids = { sessionId: randomUUID(), userId: `user-${randomUUID()}`, region: 'eu' }
+            await store.start({ ...ids, nowMs: Date.now(), idFrom: 'here', mayRepeat: false }, deadline)
+            await store.exit(ids.sessionId, Date.now(), deadline)
+          }
+          return (await stat(join(dataDir, DATA_FILE))).size
+        }
+        const before = await bytesAfterSessions(10)
+        const reader = launch('read', dataDir)
+        await reader.printed(1)
+        await reader.kill()
+        if (fate === 'restarts') await launch('race', dataDir).printed(1)
+        // A stale reader makes these sessions take more than 2 MB.
+        expect((await bytesAfterSessions(50)) - before).toBeLessThan(500_000)
+        deadline.dispose()
+      })
+    },
+  )
 
   it('[OPS-4] a copy made under load has every start that was acknowledged before, and is whole', async () => {
     const servers = [launch('load', dataDir, 'load'), launch('load', dataDir, 'load')]

@@ -81,6 +81,9 @@ export class Environment {
   /** Atomic and durable: all of `work`'s writes are flushed to disk when the promise resolves, or none is made. */
   async transact(work: () => void): Promise<void> {
     try {
+      // A process that was killed during a read keeps its snapshot, so no page can be reused and every commit grows the file.
+      // lmdb-js clears such readers only on open and every ten minutes. The check costs one system call per process.
+      this.root.readerCheck()
       // A child transaction, because a plain one keeps what was written before a throw.
       await this.root.childTransaction(work)
     } catch (error) {

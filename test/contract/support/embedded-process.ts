@@ -3,6 +3,7 @@
  *
  *     race <dataDir> <user>...   waits for a line on stdin, starts all users at once, prints the results as JSON
  *     load <dataDir> <region>    starts new users without end, prints each acknowledged session's id
+ *     read <dataDir>             reads once, prints a line, and blocks with its read transaction still open
  */
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
@@ -60,6 +61,11 @@ if (mode === 'race') {
   await store.close()
   writeSync(STDOUT, `${JSON.stringify(results)}\n`)
   process.stdin.destroy()
+} else if (mode === 'read') {
+  await store.countActive('read', runtime.deadline(CALL_TIMEOUT_MS))
+  writeSync(STDOUT, 'reading\n')
+  // lmdb-js ends a read transaction in a timer, which cannot fire while the thread is blocked.
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, CALL_TIMEOUT_MS)
 } else {
   await Promise.all(Array.from({ length: LOADING_CLIENTS }, () => load(rest[0] ?? 'load')))
 }
