@@ -30,7 +30,7 @@ const SECRET = {
 export function secret(args: readonly string[]): Promise<number> {
   return runCommand(SECRET, args, ({ flags }) =>
     withStoredValues(async (values) => {
-      if (flags.renew) await renewSecret(values, drawSecret())
+      if (flags.renew) await renewSecret(values, drawSecret(), Date.now())
       else await ClusterSecret.open(values, drawSecret(), systemRuntime(), silentLogger)
       return flags.renew
         ? 'the secret is renewed; make new tokens with `gamemesh token NAME`, and each REGION_TOKEN with `--region`'

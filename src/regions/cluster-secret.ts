@@ -18,6 +18,8 @@ export interface HasClusterValues {
 }
 
 const SECRET = 'secret'
+/** `PREVIOUS NEXT TIMESTAMP`, for servers that start during a renewal. Deleted once the previous secret has expired. */
+const RENEWAL = 'secret_renewal'
 /** Present when a server with a player key has started: from then on all servers need one. */
 const PROTECTED = 'protected'
 
@@ -31,8 +33,11 @@ export async function setProtected(values: ClusterValues, isOn: boolean): Promis
 }
 
 /** Replaces the secret of the cluster. Running servers notice it by themselves. */
-export async function renewSecret(values: ClusterValues, drawn: string): Promise<void> {
+export async function renewSecret(values: ClusterValues, drawn: string, nowMs: number): Promise<void> {
   const present = await values.read(SECRET)
+  // Written first, so that a server that reads the new secret also finds the record.
+  if (present !== undefined)
+    await values.replace(RENEWAL, await values.read(RENEWAL), `${present} ${drawn} ${nowMs}`)
   const stored = await values.replace(SECRET, present, drawn)
   if (stored !== drawn) throw new Error('the secret was renewed by another command at the same time')
 }
@@ -42,6 +47,8 @@ const LOOK_INTERVAL_MS = 2_000
 const PROVE_WITH_NEW_MS = 10_000
 /** For so long the previous secret is accepted. */
 const ACCEPT_OLD_MS = 60_000
+/** The same for a server that starts after the renewal. It relies on wall clocks, so this leaves 30 s for clock skew. */
+const ACCEPT_OLD_AFTER_START_MS = 30_000
 
 /** Servers and operators derive their proofs from it. The first server of a store creates it, so nothing is configured. */
 export class ClusterSecret {
@@ -53,6 +60,8 @@ export class ClusterSecret {
   #present: Uint8Array
   #previous: Uint8Array | undefined
   #renewedAtMs = Number.NEGATIVE_INFINITY
+  #acceptOldMs = ACCEPT_OLD_MS
+  #hasRenewalRecord = false
   #hasFailed = false
   /** Some server of the cluster has a player key. */
   isProtected = false
@@ -75,6 +84,18 @@ export class ClusterSecret {
     return new ClusterSecret(values, stored ?? drawn, runtime, log)
   }
 
+  /**
+   * Joins a renewal that is in progress, during which the running servers still use the previous secret. Only servers call
+   * this: a token must always be derived from the new secret.
+   */
+  async joinRenewal(): Promise<void> {
+    const renewal = this.#parseRenewal(await this.#values.read(RENEWAL))
+    if (!renewal) return
+    // A timestamp in the future means that a clock is wrong, which must not extend the life of the previous secret.
+    const ageMs = Math.abs(this.#runtime.wallNowMs() - renewal.atMs)
+    this.#keepPrevious(bytesOf(renewal.previous), ageMs, ACCEPT_OLD_AFTER_START_MS)
+  }
+
   /** The secret to make proofs with. */
   get proving(): Uint8Array {
     return this.#previous && this.#ageMs() < PROVE_WITH_NEW_MS ? this.#previous : this.#present
@@ -82,7 +103,7 @@ export class ClusterSecret {
 
   /** The secrets whose proofs are accepted. */
   get accepted(): readonly Uint8Array[] {
-    if (this.#previous && this.#ageMs() >= ACCEPT_OLD_MS) this.#previous = undefined
+    if (this.#previous && this.#ageMs() >= this.#acceptOldMs) this.#previous = undefined
     return this.#previous ? [this.#present, this.#previous] : [this.#present]
   }
 
@@ -105,10 +126,9 @@ export class ClusterSecret {
       const stored = await this.#values.read(SECRET)
       this.isProtected = await isProtected(this.#values)
       this.#hasFailed = false
-      if (stored === undefined || stored === textOf(this.#present)) return
-      this.#previous = this.#present
+      if (stored === undefined || stored === textOf(this.#present)) return await this.#deleteExpiredRenewal()
+      this.#keepPrevious(this.#present, 0, ACCEPT_OLD_MS)
       this.#present = bytesOf(stored)
-      this.#renewedAtMs = this.#runtime.monotonicNowMs()
       this.#log.info('the secret of the cluster was renewed; the previous one is accepted for a minute')
     } catch (error) {
       // The store reports its own failures. The present secret stays in use.
@@ -116,6 +136,27 @@ export class ClusterSecret {
         this.#log.debug('the secret of the cluster could not be read', { error: errorMessage(error) })
       this.#hasFailed = true
     }
+  }
+
+  #keepPrevious(previous: Uint8Array, ageMs: number, acceptOldMs: number): void {
+    this.#previous = previous
+    this.#renewedAtMs = this.#runtime.monotonicNowMs() - ageMs
+    this.#acceptOldMs = acceptOldMs
+    this.#hasRenewalRecord = true
+  }
+
+  /** Without the record, not even a server with a wrong clock can accept the previous secret again. */
+  async #deleteExpiredRenewal(): Promise<void> {
+    if (!this.#hasRenewalRecord || this.#ageMs() < this.#acceptOldMs) return
+    const record = await this.#values.read(RENEWAL)
+    if (this.#parseRenewal(record)) await this.#values.replace(RENEWAL, record, undefined)
+    this.#hasRenewalRecord = false
+  }
+
+  /** Ignores the record of a renewal that did not produce the current secret. */
+  #parseRenewal(record: string | undefined): { previous: string; atMs: number } | undefined {
+    const [, previous = '', next, atMs] = /^(\S+) (\S+) (\d+)$/.exec(record ?? '') ?? []
+    return next === textOf(this.#present) ? { previous, atMs: Number(atMs) } : undefined
   }
 
   #ageMs(): number {

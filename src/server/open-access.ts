@@ -36,6 +36,7 @@ export async function openAccess(
   else if (await isProtected(values))
     throw new ClusterProtectedError('this cluster is protected, and PLAYER_KEY is not set')
   const secret = await ClusterSecret.open(values, drawSecret(), runtime, log)
+  await secret.joinRenewal()
   secret.start()
   lifecycle.opened('the secret of the cluster', () => secret.stop())
   const own = new ClusterProofs(secret)

@@ -19,7 +19,7 @@ let servers: Running
 
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'gamemesh-renewal-'))
-  port = await freePorts(3)
+  port = await freePorts(4)
   servers = runGamemesh(['up', '--port', String(port)], { folder, environment: { PLAYER_KEY } })
   await eventually('the servers run', () => servers.written().stdout.includes('Ctrl-C') || undefined)
 })
@@ -75,4 +75,24 @@ it('[ACC-2] while the secret is renewed under load, no start fails and each reac
   expect(faults).toEqual([])
   expect(starts).toBeGreaterThan(100)
   expect(servers.written().stderr).toBe('')
+})
+
+it('[ACC-24] a server that starts right after a renewal accepts the first start that main forwards', async () => {
+  const tokenBefore = await operatorToken()
+  await onStore('secret', '--renew')
+  const mainUrl = `http://127.0.0.1:${port}`
+  const regional = { REGION: 'asia', MAIN_SERVER_URL: mainUrl, PORT: String(port + 3) }
+  const environment = { ...regional, HOST: '127.0.0.1', STORAGE: 'embedded', PLAYER_KEY }
+  const asia = runGamemesh(['serve'], { folder, environment })
+  try {
+    await eventually(
+      'asia registers',
+      () => asia.written().stdout.includes('registered at main') || undefined,
+    )
+    expect(await startIn('asia', 'ann')).toBeUndefined()
+    expect(await operatorToken()).not.toBe(tokenBefore)
+  } finally {
+    asia.signal('SIGKILL')
+    await asia.finished
+  }
 })
