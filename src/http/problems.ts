@@ -43,6 +43,7 @@ export const PROBLEM_KINDS = {
   host_not_served: { status: 421, title: 'The server does not go by that host name' },
   upgrade_required: { status: 426, title: 'The path takes WebSockets only' },
   registry_full: { status: 429, title: 'The registry takes no more regions', retryAfterSeconds: 30 },
+  region_full: { status: 429, title: 'The region is at capacity', retryAfterSeconds: 5 },
   too_many_players: { status: 429, title: 'The node keeps no more players', retryAfterSeconds: 30 },
   too_many_streams: { status: 429, title: 'Too many streams are open', retryAfterSeconds: 1 },
   rate_limited: { status: 429, title: 'The player sends too many requests', retryAfterSeconds: 1 },
@@ -72,7 +73,12 @@ export const PROBLEM_KINDS = {
     retryAfterSeconds: 1,
   },
   overloaded: { status: 503, title: 'The server has too much to do', detail: RETRY, retryAfterSeconds: 1 },
-  no_region: { status: 503, title: 'No region can take the session', detail: RETRY, retryAfterSeconds: 5 },
+  no_region: {
+    status: 503,
+    title: 'No region can take the session',
+    detail: `Every region is at capacity or unavailable. ${RETRY}`,
+    retryAfterSeconds: 5,
+  },
   shutting_down: {
     status: 503,
     title: 'The server stopped before it could answer',

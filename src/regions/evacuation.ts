@@ -18,7 +18,7 @@ const MOVES_AT_ONCE = 32
 const STEP_DEADLINE_MS = 15_000
 
 interface EvacuationParts {
-  readonly store: Pick<SessionStore, 'activeRegions' | 'listActive' | 'move'>
+  readonly store: Pick<SessionStore, 'activeRegions' | 'listActive' | 'countActive' | 'move'>
   readonly regions: Pick<GoneRegions, 'drained' | 'watch' | 'outageMs' | 'isMine' | 'takingServers'>
   /** 0: the sessions of failed regions stay. */
   readonly failoverAfterMs: number
@@ -47,6 +47,9 @@ export class Evacuation {
   /** Spreads the sessions that move between two counts of the regions. */
   readonly #starts = new RecentStarts()
   readonly #underWay = new Map<string, Progress>()
+  /** Counts of the regions with a capacity. Those in the registry are seconds old, and would miss the latest moves. */
+  readonly #counts = new Map<string, { activeSessions: number; countedAtMs: number }>()
+  #countedAtMs = Number.NEGATIVE_INFINITY
   #loop: Promise<void> | undefined
   #withSessions: readonly string[] = []
   #lookedAtMs = Number.NEGATIVE_INFINITY
@@ -118,6 +121,7 @@ export class Evacuation {
       const page = { limit: Math.min(STEP_SIZE, limit - tried), ...(after && { after }) }
       const query = { region, nowMs: runtime.wallNowMs(), ...page }
       const { sessions, next } = await this.#inTime((deadline) => store.listActive(query, deadline))
+      if (sessions.length > 0) await this.#countTargets()
       if (sessions.length > 0 && !this.#target(region)) {
         this.#warnOnce(region, progress)
         break
@@ -133,6 +137,19 @@ export class Evacuation {
       break
     }
     return tried
+  }
+
+  /** Runs between batches of moves, so each move is either in the count or in `#starts`. */
+  async #countTargets(): Promise<void> {
+    const { store, regions, runtime } = this.#parts
+    if (runtime.monotonicNowMs() - this.#countedAtMs < LOOK_MS) return
+    const limited = regions.takingServers().filter(({ facts }) => facts.isProven && facts.capacity)
+    const count = async (region: string) => {
+      const activeSessions = await this.#inTime((deadline) => store.countActive(region, deadline))
+      this.#counts.set(region, { activeSessions, countedAtMs: runtime.wallNowMs() })
+    }
+    await Promise.allSettled([...new Set(limited.map(({ facts }) => facts.region))].map(count))
+    this.#countedAtMs = runtime.monotonicNowMs()
   }
 
   #warnOnce(region: string, progress: Progress): void {
@@ -194,8 +211,10 @@ export class Evacuation {
         liveness: 'available' as const,
         lastSeenAtMs: 0,
         countedAtMs: facts.countedAt ?? 0,
+        ...(facts.capacity !== undefined && this.#counts.get(facts.region)),
       }))
-    return place(servers, PLACEMENT_POLICIES.load, { turn: 0 }, this.#starts).ranked[0]
+    const { ranked } = place(servers, PLACEMENT_POLICIES.load, { turn: 0 }, this.#starts)
+    return ranked.find(({ freeSlots }) => freeSlots > 0)
   }
 
   #inTime<T>(work: (deadline: Deadline) => Promise<T>): Promise<T> {

@@ -42,7 +42,15 @@ export type ForwardResult =
       readonly mayHaveHappened: boolean
     }
 
-export type ForwardFailure = 'unreachable' | 'timeout' | 'invalid_answer' | 'refused' | 'full' | 'stopped'
+/** `full`: the server is overloaded. `region_full`: its region is at capacity. */
+export type ForwardFailure =
+  | 'unreachable'
+  | 'timeout'
+  | 'invalid_answer'
+  | 'refused'
+  | 'full'
+  | 'region_full'
+  | 'stopped'
 
 /** Sends one start to one regional server. Never rejects. */
 export interface RegionGateway {

@@ -1,7 +1,7 @@
 import { DeadlineExceededError, OverloadedError } from '../base/errors.ts'
 import type { RequestContext } from '../base/request-context.ts'
 import type { Runtime } from '../base/runtime-port.ts'
-import { OutcomeUnknownError, StoreUnavailableError } from '../sessions/errors.ts'
+import { OutcomeUnknownError, RegionFullError, StoreUnavailableError } from '../sessions/errors.ts'
 import type { GameService } from '../sessions/game-service.ts'
 import type { StartResult } from '../sessions/ports.ts'
 import type { Breakers } from './breakers.ts'
@@ -21,6 +21,8 @@ import { regionLabel } from './region.ts'
 /** One start is forwarded to at most this many servers before main runs it itself. */
 const MAX_FORWARD_ATTEMPTS = 5
 
+const AT_CAPACITY = 'no region has a free slot: add servers, or raise REGION_CAPACITY; see GET /api/regions'
+
 export type StartAnswer =
   | { readonly kind: 'session'; readonly result: StartResult }
   /** A regional server's answer, to be relayed unchanged. */
@@ -32,8 +34,9 @@ interface StartRouterParts {
   readonly breakers: Breakers
   readonly events: RegionEvents
   readonly runtime: Runtime
-  /** Runs the sessions that no region takes; absent when main accepts none (MAIN_ACCEPTS_SESSIONS=false). */
-  readonly local: GameService | undefined
+  readonly local: GameService
+  /** Whether main runs the sessions that no region takes (MAIN_ACCEPTS_SESSIONS). */
+  readonly acceptsSessions: boolean
 }
 
 /**
@@ -58,38 +61,45 @@ export class StartRouter {
   }
 
   async #runForwarded(request: PlacedStartRequest, context: RequestContext): Promise<StartAnswer> {
-    const { local } = this.#parts
-    if (local) return { kind: 'session', result: await local.start(request, context) }
+    const { local, acceptsSessions } = this.#parts
+    if (acceptsSessions) return { kind: 'session', result: await local.start(request, context) }
     throw new NoRegionError('a forwarded start arrived, and this server accepts no sessions')
   }
 
   async #place(request: PlacedStartRequest, context: RequestContext): Promise<StartAnswer> {
-    const { placer, breakers, local } = this.#parts
+    const { placer, breakers, local, acceptsSessions } = this.#parts
     const lastRegion = await placer.lastRegionOf(request.userId, context)
-    const { ranked } = placer.place(request, lastRegion)
+    const { ranked, hasFullRegion } = placer.place(request, lastRegion)
+    const fullRegions: string[] = []
     let attempts = 0
     let mayHaveHappened = false
     for (const target of ranked) {
       if (attempts === MAX_FORWARD_ATTEMPTS || context.deadline.expired) break
-      if (!breakers.tryPass(target.instance)) continue
+      const { region, isProven } = target.instance
+      if (fullRegions.includes(region) || !breakers.tryPass(target.instance)) continue
       const attempt = { ...request, earlierAttempts: attempts }
-      attempts += 1
       const takeBack = placer.sent(target)
       const result = await this.#forward(target, attempt, context)
       if (result.kind === 'failed' || result.answer.status !== 201) takeBack()
       if (result.kind === 'answered') return { kind: 'relayed', answer: result.answer }
+      // Full regions do not use up the attempts, or a start could miss a region that has room.
+      if (result.reason === 'region_full' && isProven) fullRegions.push(region)
+      else attempts += 1
       mayHaveHappened ||= result.mayHaveHappened
     }
     try {
       context.deadline.throwIfExpired('placing the session')
-      if (local) {
+      // A user who already has a session needs no slot, so full regions must not keep the user from resuming it.
+      if (acceptsSessions || hasFullRegion || fullRegions.length > 0) {
         const mayRepeat = request.mayRepeat || attempts > 0
-        return { kind: 'session', result: await local.start({ ...request, mayRepeat }, context) }
+        const start = { ...request, mayRepeat, existingOnly: !acceptsSessions }
+        return { kind: 'session', result: await local.start(start, context) }
       }
       throw new NoRegionError(
         `no region can take the session: ${ranked.length} available, ${attempts} asked; see GET /api/regions`,
       )
-    } catch (error) {
+    } catch (cause) {
+      const error = cause instanceof RegionFullError ? new NoRegionError(AT_CAPACITY, { cause }) : cause
       throw mayHaveHappened && claimsNoChange(error) ? outcomeUnknown(error) : error
     }
   }
@@ -125,7 +135,8 @@ export class StartRouter {
     }
     if (result.countsAsFailure) breakers.failed(target)
     events.startForwarded(regionLabel(target), result.reason)
-    context.log[hasCallerLeft(context) ? 'debug' : 'warn']('forwarding failed', {
+    const isExpected = result.reason === 'region_full' || hasCallerLeft(context)
+    context.log[isExpected ? 'debug' : 'warn']('forwarding failed', {
       to_region: region,
       to_instance: instance,
       reason: result.reason,

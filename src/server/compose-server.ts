@@ -20,6 +20,7 @@ import { serverRoutes } from '../http/routes/server-routes.ts'
 import { MAX_BATCH_STARTS } from '../http/schema/start-batch.ts'
 import { PlayerService } from '../players/player-service.ts'
 import type { PlayerStore } from '../players/player-store.ts'
+import { Admission } from '../regions/admission.ts'
 import { Breakers } from '../regions/breakers.ts'
 import { Evacuation } from '../regions/evacuation.ts'
 import { GoneRegions } from '../regions/gone-regions.ts'
@@ -100,7 +101,8 @@ export function composeMain(parts: ComposeParts): ComposedServer {
         breakers,
         events: metrics,
         runtime,
-        local: config.mainAcceptsSessions ? local : undefined,
+        local,
+        acceptsSessions: config.mainAcceptsSessions,
       })
       return {
         starts,
@@ -129,7 +131,7 @@ interface RegionalParts extends ComposeParts {
   readonly publicUrl: () => Promise<string>
 }
 
-/** A regional server: runs every start that reaches it, and keeps itself registered at main. */
+/** A regional server: runs the starts that reach it up to its capacity, and keeps itself registered at main. */
 export function composeRegional(parts: RegionalParts): ComposedServer {
   const { config, runtime, log, client, proofs, openMesh } = parts
   let baseUrl = config.publicUrl
@@ -138,15 +140,19 @@ export function composeRegional(parts: RegionalParts): ComposedServer {
   const role: Role = {
     servers,
     baseUrl: () => baseUrl,
-    serve: (local) => ({
-      starts: {
-        start: async (request, _forwarded, context) => ({
-          kind: 'session',
-          result: await local.start(request, context),
-        }),
-      },
-      placeFor: async () => (servers.drainedRegions.includes(config.region) ? undefined : config.region),
-    }),
+    serve(sessions, activeCount) {
+      const { region, capacity } = config
+      const admission = new Admission({ region, capacity, sessions, activeCount, servers })
+      return {
+        starts: {
+          start: async (request, forwarded, context) => ({
+            kind: 'session',
+            result: await admission.start(request, forwarded, context),
+          }),
+        },
+        placeFor: async () => (servers.drainedRegions.includes(region) ? undefined : region),
+      }
+    },
   }
   const server = composeServer(
     {
@@ -206,7 +212,10 @@ interface Role {
   readonly servers: KnownServers
   /** Where others reach this server, if that is known. */
   readonly baseUrl: () => string | undefined
-  readonly serve: (local: GameService) => {
+  readonly serve: (
+    local: GameService,
+    activeCount: ActiveCount,
+  ) => {
     readonly starts: StartPort
     readonly placement?: PlacementPort
     readonly placeFor: LiveFeedsParts['placeFor']
@@ -239,10 +248,10 @@ function composeServer(parts: ComposeParts, role: Role): ComposedServer & Descri
     feeds.playerChanged(id, state)
     news.playerChanged(id, state)
   })
-  const { placeFor, ...starting } = role.serve(games)
+  const activeCount = new ActiveCount(store, runtime, config.region)
+  const { placeFor, ...starting } = role.serve(games, activeCount)
   const sweep =
     config.rules.ttlMs === 0 ? undefined : new ExpirySweep(store, runtime, config.region, config.rules, log)
-  const activeCount = new ActiveCount(store, runtime, config.region)
   metrics.observe({
     activeSessions: () => activeCount.current,
     liveFeeds: () => feeds.size,

@@ -5,6 +5,8 @@ const REFRESH_MS = 10_000
 const COUNT_DEADLINE_MS = 5_000
 /** A heartbeat waits no longer for a new count. */
 const LATEST_WITHIN_MS = 1_000
+/** Lets the writes of a burst finish before they are counted, and limits the load that a full region puts on the store. */
+const EXTRA_REFRESH_DELAY_MS = 1_000
 
 /** The number of active sessions of a region, refreshed periodically for metrics and placement. */
 export class ActiveCount {
@@ -15,6 +17,12 @@ export class ActiveCount {
   #loop: Promise<void> | undefined
   #count: number | undefined
   #countedAtMs = 0
+  #created = 0
+  #baseline = { count: 0, created: 0 }
+  /** Sequence numbers order overlapping counts, because the wall clock can be set back. */
+  #lastStarted = 0
+  #lastApplied = 0
+  #isRefreshPending = false
 
   constructor(store: SessionStore, runtime: Runtime, region: string) {
     this.#store = store
@@ -30,6 +38,24 @@ export class ActiveCount {
   /** When the last successful count began, by the wall clock. */
   get countedAtMs(): number {
     return this.#countedAtMs
+  }
+
+  /** The last successful count, and the sessions that this server has created since that count began. */
+  get baseline(): { readonly count: number; readonly createdSince: number } {
+    return { count: this.#baseline.count, createdSince: this.#created - this.#baseline.created }
+  }
+
+  noteCreated(): void {
+    this.#created += 1
+  }
+
+  /** Schedules an extra count, unless one is pending. Never rejects. */
+  async refreshSoon(): Promise<void> {
+    if (this.#isRefreshPending) return
+    this.#isRefreshPending = true
+    await this.#runtime.sleep(EXTRA_REFRESH_DELAY_MS, this.#stop.signal)
+    if (!this.#stop.signal.aborted) await this.refresh()
+    this.#isRefreshPending = false
   }
 
   start(): void {
@@ -60,13 +86,17 @@ export class ActiveCount {
 
   async refresh(): Promise<void> {
     const startedAtMs = this.#runtime.wallNowMs()
+    const created = this.#created
+    const sequence = ++this.#lastStarted
     // A heartbeat may have begun another count, which ended first.
-    const isLate = () => startedAtMs < this.#countedAtMs
+    const isLate = () => sequence < this.#lastApplied
     try {
       const count = await withDeadline(this.#runtime, COUNT_DEADLINE_MS, (deadline) =>
         this.#store.countActive(this.#region, deadline),
       )
       if (isLate()) return
+      this.#lastApplied = sequence
+      this.#baseline = { count, created }
       this.#count = count
       this.#countedAtMs = startedAtMs
     } catch {

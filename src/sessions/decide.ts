@@ -1,4 +1,5 @@
 import { assert } from '../base/errors.ts'
+import { RegionFullError } from './errors.ts'
 import {
   type ActiveSession,
   type EndedSession,
@@ -28,6 +29,8 @@ export interface StartRequest {
    * start that is certainly new may be written without a read where no other session can conflict with it.
    */
   readonly mayRepeat: boolean
+  /** The region has no free slot: the start may return an existing session, and throws `RegionFullError` instead of creating one. */
+  readonly existingOnly?: boolean
 }
 
 export interface StartCommand extends StartRequest {
@@ -78,17 +81,17 @@ export function decideStart(
     const expired = expireIfDue(own, expiryNowMs, rules)
     return expired ? { kind: 'expire', session: expired } : { kind: 'repeat', session: own.session }
   }
-  const session = newSession(command)
-  if (!active || rules.policy === 'allow') return { kind: 'create', session }
+  if (!active || rules.policy === 'allow') return { kind: 'create', session: newSession(command) }
   const expired = expireIfDue(active, expiryNowMs, rules)
-  if (expired) return { kind: 'create', session, ends: expired }
+  if (expired) return { kind: 'create', session: newSession(command), ends: expired }
   if (rules.policy === 'replace') {
-    return { kind: 'create', session, ends: exitSession(active.session, command.nowMs) }
+    return { kind: 'create', session: newSession(command), ends: exitSession(active.session, command.nowMs) }
   }
   return { kind: rules.policy, session: active.session }
 }
 
-function newSession({ sessionId, userId, region, nowMs }: StartCommand): ActiveSession {
+function newSession({ sessionId, userId, region, nowMs, existingOnly }: StartCommand): ActiveSession {
+  if (existingOnly) throw new RegionFullError(region)
   return { sessionId, userId, region, startedAtMs: nowMs, status: 'active', epoch: 0, version: 1 }
 }
 

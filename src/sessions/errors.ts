@@ -28,6 +28,15 @@ export class ActiveSessionExistsError extends OperatingError {
   }
 }
 
+/** The start needs a free slot in the region, and there is none. Nothing was written. */
+export class RegionFullError extends OperatingError {
+  readonly code = 'region_full'
+
+  constructor(region: string) {
+    super(`region ${region} is at capacity; send the start to the main server, or try again later`)
+  }
+}
+
 /** A session that has ended cannot be kept alive. */
 export class SessionEndedError extends OperatingError {
   readonly code = 'session_ended'

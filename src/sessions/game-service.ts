@@ -1,7 +1,7 @@
 import type { RequestContext } from '../base/request-context.ts'
 import type { Runtime } from '../base/runtime-port.ts'
 import type { StartRequest } from './decide.ts'
-import { SessionEndedError, SessionNotFoundError } from './errors.ts'
+import { RegionFullError, SessionEndedError, SessionNotFoundError } from './errors.ts'
 import type {
   ActiveSessionsQuery,
   KeepAliveResult,
@@ -37,10 +37,14 @@ export class GameService {
   }
 
   async start(request: StartRequest, context: RequestContext): Promise<StartResult> {
-    const { sessionId, userId, idFrom, mayRepeat } = request
+    const { sessionId, userId, idFrom, mayRepeat, existingOnly = false } = request
     const nowMs = this.#runtime.wallNowMs()
-    const command = { sessionId, userId, idFrom, mayRepeat, region: this.#region, nowMs }
-    const result = await this.#rescue(await this.#store.start(command, context.deadline), context)
+    const command = { sessionId, userId, idFrom, mayRepeat, existingOnly, region: this.#region, nowMs }
+    const result = await this.#rescue(
+      await this.#store.start(command, context.deadline),
+      existingOnly,
+      context,
+    )
     this.#events.sessionStarted(result.outcome)
     if (result.ended?.status === 'exited') this.#events.sessionReplaced(result.ended)
     context.log.debug('session start answered', {
@@ -52,9 +56,10 @@ export class GameService {
   }
 
   /** Moves a session here if its region is gone: the player goes on with it. */
-  async #rescue(result: StartResult, context: RequestContext): Promise<StartResult> {
+  async #rescue(result: StartResult, isFull: boolean, context: RequestContext): Promise<StartResult> {
     const { sessionId, region: from, status } = result.session
     if (status !== 'active' || from === this.#region || !this.#known.isGone(from)) return result
+    if (isFull) throw new RegionFullError(this.#region)
     const session = await this.#move(sessionId, { to: this.#region, from }, context)
     // If the session has ended since, the start came before its end.
     return session?.status === 'active' ? { ...result, session } : result

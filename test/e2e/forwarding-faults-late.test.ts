@@ -91,10 +91,9 @@ describe('main that runs no sessions itself', () => {
   let fleet: FaultyRegions
 
   beforeAll(async () => {
-    fleet = await FaultyRegions.start({ MAIN_ACCEPTS_SESSIONS: 'false', REGION_CAPACITY: '1' })
-    const fill = (region: string) => fleet.post(region, '/game/start', { user_id: newUser() })
-    await Promise.all(REGIONAL_NAMES.map(fill))
-    await eventually('main knows that the regions are full', async () => {
+    fleet = await FaultyRegions.start({ MAIN_ACCEPTS_SESSIONS: 'false' })
+    for (const region of REGIONAL_NAMES) await fleet.post('main', `/api/regions/${region}/drain`, {})
+    await eventually('main knows that the regions are drained', async () => {
       const answer = await fleet.start({ user_id: newUser() })
       return answer.body['code'] === 'no_region' || undefined
     })
@@ -102,7 +101,7 @@ describe('main that runs no sessions itself', () => {
 
   afterAll(() => fleet.close())
 
-  /** A full region still runs what arrives there. */
+  /** A drained region still runs what arrives there. */
   const atUs = () => fleet.servers.urlOf('us')
 
   it('[FWD-25] reports an unknown outcome when the only region may have created the session, and a retry tells', async () => {
@@ -116,12 +115,12 @@ describe('main that runs no sessions itself', () => {
 
     standIn.behave = passingOn(atUs, (text, socket) => void socket.end(text))
     const retry = await fleet.start({ user_id: user, region: standIn.region })
-    expect(retry).toMatchObject({ status: 200, body: session ?? {} })
+    expect(retry).toMatchObject({ status: 200, body: { session_id: session?.['session_id'] } })
     expect(await fleet.sessionsOf(user)).toHaveLength(1)
     await standIn.close()
   })
 
-  it('[FWD-25] says that there is no region when none was reached, and when all are full', async () => {
+  it('[FWD-25] says that there is no region when none was reached, or the only one rejects the start', async () => {
     const standIn = await fleet.standIn((_start, socket) => void socket.end(answerText(429, JSON_TYPE, '{}')))
     const ask = () => fleet.start({ user_id: newUser(), region: standIn.region })
     expect(await ask()).toMatchObject({ status: 503, body: { code: 'no_region' } })

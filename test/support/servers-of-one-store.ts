@@ -37,7 +37,7 @@ export class Servers {
   #lives = 0
 
   /** Main servers are called `main…`; the others have a region of their name. */
-  start(name: string, clockOffsetMs = 0) {
+  start(name: string, clockOffsetMs = 0, facts: Partial<ServerFacts> = {}) {
     const { scheduler, health } = this
     const life = new SimProcess(name, scheduler, this.#lives++)
     const runtime = simRuntime({ scheduler, seed: 1, life, clock: new SimClock(scheduler, clockOffsetMs) })
@@ -53,6 +53,7 @@ export class Servers {
       intervalMs: HEARTBEAT_MS,
       draining: false,
       isProven: true,
+      ...facts,
     })
     const book = new SimServerBook({ table: this.#table, scheduler, health, dc: 'dc1', life })
     const finder = new ServerFinder({

@@ -114,15 +114,22 @@ function checkAnswer(answer: IncomingAnswer, request: PlacedStartRequest): Forwa
     case 409:
       return checkRefusal(answer, answer.status)
     case 429:
-      return failure('full', 'answered 429', { countsAsFailure: false, mayHaveHappened: false })
+      return failure(problemCodeOf(answer) === 'region_full' ? 'region_full' : 'full', 'answered 429', {
+        countsAsFailure: false,
+        mayHaveHappened: false,
+      })
     default:
-      if (problemDocument.safeParse(tryParseJson(answer.body)).data?.code === 'overloaded')
+      if (problemCodeOf(answer) === 'overloaded')
         return failure('full', 'is overloaded', { countsAsFailure: false, mayHaveHappened: false })
       // Below 500 the start was not run; above, the region's store may be in doubt.
       return failure('refused', `answered ${answer.status}: ${answer.body.slice(0, MAX_LOGGED_LENGTH)}`, {
         mayHaveHappened: answer.status >= 500,
       })
   }
+}
+
+function problemCodeOf({ body }: IncomingAnswer): string | undefined {
+  return problemDocument.safeParse(tryParseJson(body)).data?.code
 }
 
 function checkSession(answer: IncomingAnswer, status: 200 | 201, request: PlacedStartRequest): ForwardResult {

@@ -124,8 +124,8 @@ function withCallers(operation: ZodOpenApiOperationObject, callers: Exclude<Call
     security: [{ token: [] }, {}],
     'x-callers': callers,
     responses: {
-      ...operation.responses,
       ...(callers.includes('player') && { 429: problemAnswer('The player sends too many requests.') }),
+      ...operation.responses,
       401: problemAnswer('The server is protected, and the request has no valid token.'),
       403: problemAnswer('The token is not for this path, or names another user or region.'),
     },

@@ -52,6 +52,9 @@ export function startRoute(starts: StartPort, runtime: Runtime): Route {
         409: problemAnswer(
           'The user is in a session (`active_session_exists`, under the policy `reject`), or the session id belongs to another session.',
         ),
+        429: problemAnswer(
+          'The player sends too many requests, or the start was sent directly to a region that is at capacity (`region_full`).',
+        ),
         503: UNAVAILABLE,
       },
     },

@@ -47,6 +47,8 @@ export interface RankedServer {
   readonly instance: RegionInstance
   /** The servers among which the region shares its starts. */
   readonly siblings: readonly RegionInstance[]
+  /** In the region, after the starts since its last count. */
+  readonly freeSlots: number
   readonly score: number
   readonly why: () => string
 }
@@ -55,6 +57,8 @@ export interface Placement {
   /** Best first: the order in which they are asked. */
   readonly ranked: readonly RankedServer[]
   readonly excluded: readonly { readonly instance: RegionInstance; readonly why: string }[]
+  /** Some region is excluded because it is at capacity. */
+  readonly hasFullRegion: boolean
 }
 
 /** What main has sent to the regions so far. */
@@ -77,7 +81,8 @@ export function place(
     else excluded.push({ instance, why })
   }
   const candidates: Candidate[] = []
-  for (const servers of serversByRegion(taking)) {
+  const regions = serversByRegion(taking)
+  for (const servers of regions) {
     const why = whyFull(servers)
     if (why === undefined) candidates.push(candidateOf(servers, starts))
     else for (const instance of servers) excluded.push({ instance, why })
@@ -89,10 +94,11 @@ export function place(
   const ranked: RankedServer[] = []
   for (const { candidate, score } of scored.sort(bestFirst)) {
     const why = () => explain(candidate, request, score.why())
+    const freeSlots = (candidate.capacity ?? Infinity) - candidate.activeSessions
     for (const instance of candidate.servers)
-      ranked.push({ instance, siblings: candidate.servers, score: score.value, why })
+      ranked.push({ instance, siblings: candidate.servers, freeSlots, score: score.value, why })
   }
-  return { ranked, excluded }
+  return { ranked, excluded, hasFullRegion: candidates.length < regions.length }
 }
 
 interface Scored {

@@ -22,7 +22,7 @@ interface PlacerParts {
   readonly runtime: Runtime
 }
 
-export interface Explanation extends Placement {
+export interface Explanation extends Pick<Placement, 'ranked' | 'excluded'> {
   readonly policy: PlacementPolicyName
 }
 

@@ -10,7 +10,7 @@ export interface PolicyDay {
   readonly starts: number
   readonly meanMs: number
   readonly p95Ms: number
-  /** Starts that came to a full region, or that no region took. */
+  /** Starts that a full region rejected, or that no region took. */
   readonly beyondCapacity: number
   /** The region that was the fullest at any time. Absent: none has a capacity. */
   readonly fullest?: { readonly region: string; readonly full: number }

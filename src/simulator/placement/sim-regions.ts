@@ -74,13 +74,17 @@ export class SimRegions {
     this.#hearHeartbeats(nowMs)
     const servers = [...this.#regions.values()].map(({ server }) => server)
     const request = { latenciesMs, location, lastRegion, turn: this.#turn++ }
-    const [first] = place(servers, this.#policy, request, this.#recent).ranked
+    const { ranked } = place(servers, this.#policy, request, this.#recent)
+    // A full region rejects the start, and main tries the next one.
+    const first = ranked.find(
+      ({ instance: { region, capacity = Infinity } }) => this.sessionsIn(region) < capacity,
+    )
     const target = first && this.#regions.get(first.instance.region)
     if (!target) return { isBeyondCapacity: true }
     this.#recent.add(first.instance, first.siblings)
-    const { region, capacity = Infinity } = first.instance
+    const { region } = first.instance
     target.sessions += 1
-    return { region, ms: latenciesMs.get(region) ?? 0, isBeyondCapacity: target.sessions > capacity }
+    return { region, ms: latenciesMs.get(region) ?? 0, isBeyondCapacity: first !== ranked[0] }
   }
 
   end(region: string, nowMs: number): void {

@@ -249,6 +249,8 @@ export class UserAuthority {
    * batch itself checks that.
    */
   async #firstSituation(command: StartCommand, call: Call): Promise<Situation> {
+    // No batch follows that could correct a wrong guess.
+    if (command.existingOnly) return this.#situation(command, undefined, call)
     if (!this.#usesSlot) return NO_SESSIONS
     const guess = this.#guesses.guess(command.userId)
     if (guess) return { ...NO_SESSIONS, slot: guess }

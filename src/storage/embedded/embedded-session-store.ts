@@ -145,7 +145,7 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerB
     }
     // A new start of a user without a session will create one, so a read before the transaction would only cost time.
     const isTaken = this.#read('the start', deadline, () => this.#tables.isSlotTaken(command.userId))
-    const mayChangeNothing = command.mayRepeat || isTaken
+    const mayChangeNothing = command.mayRepeat || command.existingOnly || isTaken
     return mayChangeNothing
       ? this.#decide('the start', deadline, decide)
       : this.#submit('the start', deadline, decide)

@@ -72,6 +72,7 @@ function emptying(store: SessionStore, moves: string[]): Evacuation {
     store: {
       activeRegions: (deadline) => store.activeRegions(deadline),
       listActive: (query, deadline) => store.listActive(query, deadline),
+      countActive: (region, deadline) => store.countActive(region, deadline),
       async move(sessionId, command, deadline) {
         const result = await store.move(sessionId, command, deadline)
         if (result?.hasMoved) moves.push(sessionId)

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { SessionIdTakenError } from '../../../src/sessions/errors.ts'
+import { RegionFullError, SessionIdTakenError } from '../../../src/sessions/errors.ts'
 import type { Servers } from '../contract-servers.ts'
 
 export function startAndExitRules(servers: () => Servers): void {
@@ -18,6 +18,16 @@ export function startAndExitRules(servers: () => Servers): void {
       }
       expect(await first.start(start)).toEqual({ outcome: 'created', session: expected })
       expect(await first.find(start.sessionId)).toEqual(expected)
+    })
+
+    it('[PLC-16] in a full region returns an existing session and creates none', async () => {
+      const { first, second, command } = servers()
+      const start = command()
+      await expect(first.start({ ...start, existingOnly: true })).rejects.toThrow(RegionFullError)
+      expect(await first.find(start.sessionId)).toBeUndefined()
+      const { session } = await first.start(start)
+      const again = command({ userId: start.userId, existingOnly: true })
+      expect(await second.start(again)).toEqual({ outcome: 'resumed', session })
     })
 
     it('[SES-14] is seen at once by another server', async () => {

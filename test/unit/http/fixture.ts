@@ -136,7 +136,7 @@ export class FakeParts {
       if (!eu || !us) throw new Error('there are two')
       return {
         policy: 'balanced',
-        ranked: [{ instance: eu, siblings: [eu], score: 24.04, why: () => '24 ms measured' }],
+        ranked: [{ instance: eu, siblings: [eu], freeSlots: 1, score: 24.04, why: () => '24 ms measured' }],
         excluded: [{ instance: us, why: 'draining' }],
       }
     },

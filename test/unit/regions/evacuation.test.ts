@@ -33,6 +33,7 @@ async function movingFleet(sessions: Readonly<Record<string, number>>, failoverA
           if (unreadable.has(query.region)) throw new StoreUnavailableError('its replicas are down')
           return store.listActive(query, deadline)
         },
+        countActive: (region, deadline) => store.countActive(region, deadline),
         async move(sessionId, command, deadline) {
           const result = await store.move(sessionId, command, deadline)
           if (result?.hasMoved) moved.push(sessionId)
@@ -170,6 +171,16 @@ describe('a drained region', () => {
     void main.finder.drain('us', true)
     await world.play(10_000)
     expect(await counts()).toMatchObject({ eu: 5, us: 0, main: 5 })
+  })
+
+  it('[PLC-17] fills another region only up to its capacity, and main takes the rest', async () => {
+    const { world, main, counts, moving } = await movingFleet({ eu: 150, asia: 5 })
+    moving(world.start('asia', 0, { capacity: 30 }))
+    await world.play(6_000)
+    void main.finder.drain('us', true)
+    void main.finder.drain('eu', true)
+    await world.play(25_000)
+    expect(await counts()).toEqual({ eu: 0, us: 0, asia: 30, main: 125 })
   })
 
   it('[DRAIN-3] is emptied by another server when the one that did it dies', async () => {

@@ -84,7 +84,8 @@ function newRouter(
     breakers,
     events,
     runtime,
-    local: acceptsSessions ? games : undefined,
+    local: games,
+    acceptsSessions,
   })
   const request = () =>
     ({ userId: 'ann', sessionId: runtime.newId(), idFrom: 'here', mayRepeat: false }) as const
@@ -184,6 +185,14 @@ describe('routing of starts', () => {
     asked.length = 0
     await start()
     expect(regionsAsked()).toEqual(['eu', 'us'])
+  })
+
+  it('[PLC-15] reaches a region with free slots behind any number of full ones, as a first attempt', async () => {
+    const full: Answer = async () => ({ ...busy, reason: 'region_full' })
+    const regions = Object.fromEntries(['a', 'b', 'c', 'd', 'e', 'f'].map((name) => [name, full]))
+    const { start, asked } = newRouter({ ...regions, us: async () => created })
+    expect(await start()).toMatchObject({ kind: 'relayed' })
+    expect(asked.at(-1)).toMatchObject({ region: 'us', earlierAttempts: 0 })
   })
 
   it('[FWD-6] gives up when the caller has gone', async () => {
