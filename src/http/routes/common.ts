@@ -2,7 +2,7 @@ import { z } from 'zod'
 import type { ZodOpenApiResponseObject } from 'zod-openapi'
 import { RequestRefusedError } from '../problems.ts'
 import { JSON_TYPE, PROBLEM_TYPE } from '../schema/headers.ts'
-import { type FieldError, problemDocument } from '../schema/problem.ts'
+import { type FieldError, MAX_FIELD_PATH_LENGTH, problemDocument } from '../schema/problem.ts'
 import { sessionIdInput } from '../schema/session.ts'
 
 /** A body can be wrong in thousands of places; the first few are enough to mend it. */
@@ -18,7 +18,7 @@ export function validated<Schema extends z.ZodType>(schema: Schema, input: unkno
 }
 
 function fieldError(issue: z.core.$ZodIssue): FieldError {
-  return { path: issue.path.join('.'), message: issue.message }
+  return { path: issue.path.join('.').slice(0, MAX_FIELD_PATH_LENGTH), message: issue.message }
 }
 
 /** Of routes for one session. */

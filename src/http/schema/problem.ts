@@ -3,8 +3,10 @@ import { z } from 'zod'
 import { boundedArray, boundedString } from './bounded.ts'
 import { regionName, sessionId } from './session.ts'
 
+export const MAX_FIELD_PATH_LENGTH = 256
+
 const fieldError = z.strictObject({
-  path: boundedString(256).meta({ example: 'user_id' }),
+  path: boundedString(MAX_FIELD_PATH_LENGTH).meta({ example: 'user_id' }),
   message: boundedString(512).meta({ example: 'must be a string' }),
 })
 

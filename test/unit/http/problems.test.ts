@@ -2,7 +2,10 @@ import { readFileSync } from 'node:fs'
 import { describe, expect, it } from '@jest/globals'
 import { OperatingError } from '../../../src/base/errors.ts'
 import * as baseErrors from '../../../src/base/errors.ts'
-import { isProblemCode, problemKind, problemTable } from '../../../src/http/problems.ts'
+import { isProblemCode, problemKind, problemResponse, problemTable } from '../../../src/http/problems.ts'
+import { validated } from '../../../src/http/routes/common.ts'
+import { problemDocument } from '../../../src/http/schema/problem.ts'
+import { startRequest } from '../../../src/http/schema/session.ts'
 import { NoRegionError } from '../../../src/regions/errors.ts'
 import * as sessionErrors from '../../../src/sessions/errors.ts'
 
@@ -47,4 +50,13 @@ describe('the error table', () => {
         expect(isProblemCode(code) && problemKind(code).detail).toEqual(expect.any(String))
     }
   })
+})
+
+it('[HTTP-4] a field with a long name is rejected with a valid problem document that gives the reason', async () => {
+  const body = { user_id: 'u', latencies_ms: { ['x'.repeat(3_000)]: 1 } }
+  const error = await Promise.resolve()
+    .then(() => validated(startRequest, body))
+    .catch((thrown: unknown) => thrown)
+  const { detail } = problemDocument.parse(problemResponse(error, 'request').body)
+  expect(detail).toContain('must be the name of a region')
 })
