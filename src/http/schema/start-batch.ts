@@ -1,3 +1,4 @@
+import { isObject } from '../../base/exact-json.ts'
 import type { IncomingAnswer } from '../../regions/ports.ts'
 import { RequestRefusedError } from '../problems.ts'
 
@@ -99,7 +100,7 @@ export class BatchAnswers {
   #read(head: string, body: string): void {
     const { start, status, headers } = (parseLine(head) ?? {}) as Record<string, unknown>
     if (typeof start !== 'number' || typeof status !== 'number') return
-    if (typeof headers !== 'object' || headers === null) return
+    if (!isObject(headers) || Object.values(headers).some((value) => typeof value !== 'string')) return
     this.#onAnswer(start, { status, headers: headers as Record<string, string>, body })
   }
 }

@@ -88,6 +88,13 @@ describe('starts that reach main together', () => {
     ])
   })
 
+  it('[FWD-32] ignore a response whose headers are not strings', () => {
+    const responses: IncomingAnswer[] = []
+    const reader = new BatchAnswers((_start, response) => responses.push(response))
+    reader.add(`{"start":0,"status":201,"headers":{"content-type":true}}\n"a"\n${linesOf(1, 'b')}`)
+    expect(responses).toEqual([answerOf('b')])
+  })
+
   it('[FWD-32] have their answers as soon as these arrive, in any order', async () => {
     const { advance, sent, ends, start } = sending()
     const [one, two, three] = ['one', 'two', 'three'].map((body) => start(body))
