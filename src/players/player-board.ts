@@ -4,7 +4,7 @@ import { NodeClosedError } from '../gossip/sdk/errors.ts'
 import type { GossipNode } from '../gossip/sdk/gossip-node.ts'
 import type { ValueType } from '../gossip/shared/value-types.ts'
 import { MAX_VALUE_BYTES } from '../gossip/wire/limits.ts'
-import type { PlayerState, PlayerUpdate } from './player.ts'
+import { playerIdFault, type PlayerState, type PlayerUpdate } from './player.ts'
 import { type PlayerForm, readState } from './player-form.ts'
 
 /** The most that one exchange of full states can carry. */
@@ -149,8 +149,10 @@ export class PlayerBoard<V> {
     for (const [id, value] of this.#players) this.#publish(id, value)
     const onChange = ({ key }: { readonly key: string }) => {
       const value = mesh.get(key, this.#form.type)
-      if (value === undefined) return
-      const timestamp = this.#receive(key.slice(PREFIX.length), value)
+      const id = key.slice(PREFIX.length)
+      // One invalid id would make peers and the journal reject the whole state.
+      if (value === undefined || playerIdFault(id) !== undefined) return
+      const timestamp = this.#receive(id, value)
       if (timestamp !== undefined) onMerged(wallNanos() - timestamp)
     }
     mesh.watch(PREFIX, onChange, { initial: true })

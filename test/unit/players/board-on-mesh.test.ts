@@ -71,6 +71,14 @@ describe('boards on a mesh', () => {
     expect(a.board.state('x')?.score).toBe(2n)
   })
 
+  it('[PLY-10] ignore a player with an invalid id, which would make the whole state unreadable', async () => {
+    const { add, play } = meshOf(lastWriterForm)
+    const [a, b] = [await add('a'), await add('b')]
+    for (const id of ['', 'line\nbreak', 'x']) a.update(id, 1n)
+    await play(SETTLE_MS)
+    expect([...b.board.ids()]).toEqual(['x'])
+  })
+
   it('[PLY-11] share earlier writes when they join, and settle on one entry at the last writer', async () => {
     const { add, play } = meshOf(lastWriterForm)
     const a = await add('a')
