@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import { errorMessage } from '../base/errors.ts'
+import { isObject } from '../base/exact-json.ts'
 import { type Logger, logUnexpected } from '../base/logger-port.ts'
 import { advertisedAddress, createNode, type Surroundings } from '../gossip/sdk/create-node.ts'
 import type { MemberInfo, NodeEvent } from '../gossip/sdk/node-event.ts'
@@ -22,6 +23,7 @@ const NEWS = 'news'
 const VIEWS = 'views'
 const VIEWS_TIMEOUT_MS = 1_000
 
+const STATUSES: readonly unknown[] = ['alive', 'suspect', 'dead', 'left']
 const WILDCARDS: readonly string[] = ['0.0.0.0', '::']
 
 interface Addresses {
@@ -98,8 +100,8 @@ export async function openMeshNode(parts: MeshNodeParts): Promise<Mesh> {
         if (status !== 'left') views.set(member, { name: member, members: {} })
       const askedMs = performance.now()
       for await (const answer of node.query(VIEWS, undefined, { timeoutMs: VIEWS_TIMEOUT_MS })) {
-        if (!answer.ok) continue
-        const members = answer.payload.json as MeshView['members']
+        const members = answer.payload.json
+        if (!answer.ok || !isMemberStatuses(members)) continue
         views.set(answer.from, { name: answer.from, answeredMs: performance.now() - askedMs, members })
       }
       return [...views.values()]
@@ -118,6 +120,10 @@ export async function openMeshNode(parts: MeshNodeParts): Promise<Mesh> {
       await node.close({ leave: true })
     },
   }
+}
+
+function isMemberStatuses(value: unknown): value is MeshView['members'] {
+  return isObject(value) && Object.values(value).every((status) => STATUSES.includes(status))
 }
 
 function memberOf({ name, address, status, isSelf, metadata }: MemberInfo): MeshMember {

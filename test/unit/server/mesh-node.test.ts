@@ -1,5 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../../src/base/logger-port.ts'
+import { createNode } from '../../../src/gossip/sdk/create-node.ts'
+import { MemoryHub } from '../../../src/gossip/transport/memory.ts'
 import { type Transport, Traffic, type TransportHandler } from '../../../src/gossip/transport/transport.ts'
 import { encodeFrame } from '../../../src/gossip/wire/frame.ts'
 import { openMeshNode } from '../../../src/server/mesh-node.ts'
@@ -65,5 +67,23 @@ describe('the mesh node of a server', () => {
     handler?.onFrame(PEER.address, encodeFrame({ ...join, row: PEER, asked: '' }, 1))
     clock.play(AN_HOUR_MS + 60_000)
     expect(changes).toEqual(['alive', 'suspect', 'dead'])
+  })
+
+  it.each([null, { peer: 7 }])('[CON-7] treats the view %j of a member as no response', async (view) => {
+    const hub = new MemoryHub()
+    const clock = new Clock()
+    const timers = { monotonicNowMs: () => clock.nowMs, arm: clock.arm }
+    const mesh = await openMeshNode({
+      addresses: { listen: ADDRESS, advertise: ADDRESS },
+      httpPort: 80,
+      log: silentLogger,
+      events: { changed: () => {}, answered: () => {}, told: () => {}, ended: () => {} },
+      around: { transport: hub.transport(ADDRESS), timers },
+    })
+    const options = { name: PEER.name, cluster: 'gamemesh-servers' }
+    const peer = await createNode(options, { transport: hub.transport(PEER.address), timers })
+    peer.answer('views', () => view)
+    await peer.join([ADDRESS])
+    expect(await mesh.askViews()).toContainEqual({ name: PEER.name, members: {} })
   })
 })
