@@ -12,9 +12,12 @@ const PLACE = /^(-?\d{1,3}(?:\.\d{1,20})?), ?(-?\d{1,3}(?:\.\d{1,20})?)$/
 export function parseLocation(text: string): Location | undefined {
   const [, latitudeText, longitudeText] = PLACE.exec(text.trim()) ?? []
   if (latitudeText === undefined || longitudeText === undefined) return undefined
-  const [latitude, longitude] = [Number(latitudeText), Number(longitudeText)]
-  const isOnEarth = Math.abs(latitude) <= MAX_LATITUDE && Math.abs(longitude) <= MAX_LONGITUDE
-  return isOnEarth ? { latitude, longitude } : undefined
+  const location = { latitude: Number(latitudeText), longitude: Number(longitudeText) }
+  return isOnEarth(location) ? location : undefined
+}
+
+export function isOnEarth({ latitude, longitude }: Location): boolean {
+  return Math.abs(latitude) <= MAX_LATITUDE && Math.abs(longitude) <= MAX_LONGITUDE
 }
 
 const EARTH_DIAMETER_KM = 12_742

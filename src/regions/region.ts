@@ -5,6 +5,8 @@ const REGION_NAME = /^[a-z0-9-]{1,32}$/
 /** The region of a main server that has no REGION of its own. No regional server may use it. */
 export const MAIN_REGION = 'main'
 
+export const MAX_CAPACITY = 1_000_000_000
+
 export function isRegionName(text: string): boolean {
   return REGION_NAME.test(text)
 }

@@ -1,4 +1,6 @@
-import type { RegionRegistration } from './region.ts'
+import { isInteger, isObject, tryParseJson } from '../base/exact-json.ts'
+import { isOnEarth, type Location } from './location.ts'
+import { isRegionName, MAX_CAPACITY, type RegionRegistration } from './region.ts'
 
 /** What a server says about itself, in the book and in the mesh. */
 export interface ServerFacts extends RegionRegistration {
@@ -109,31 +111,55 @@ export function contentOf(rows: readonly BookRow[]): BookContent {
 }
 
 function serverIn({ name, entry }: BookRow): SignedServer[] {
-  const server = objectIn(entry) as Omit<SignedServer, 'name'>
-  return isServerFacts(server.facts) ? [{ ...server, name }] : []
+  const server = tryParseJson(entry)
+  return isServerEntry(server) ? [{ ...server, name }] : []
 }
 
 /** The facts of another server, from their JSON. Undefined if a later version writes them in another form. */
 export function serverFactsIn(text: unknown): ServerFacts | undefined {
-  const facts = typeof text === 'string' ? objectIn(text) : undefined
+  const facts = typeof text === 'string' ? tryParseJson(text) : undefined
   return isServerFacts(facts) ? facts : undefined
 }
 
-function objectIn(text: string): object {
-  try {
-    const value: unknown = JSON.parse(text)
-    return typeof value === 'object' && value !== null ? value : {}
-  } catch {
-    return {}
-  }
+/** A check for every field, so that a new field cannot be added without one. Unknown fields are allowed. */
+function shape<T>(checks: Record<keyof T, (value: unknown) => boolean>) {
+  const fields = Object.entries<(value: unknown) => boolean>(checks)
+  return (value: unknown): value is T =>
+    isObject(value) && fields.every(([name, check]) => check(value[name]))
 }
 
-function isServerFacts(given: unknown): given is ServerFacts {
-  const { role, region, instance, baseUrl, intervalMs, draining } = (given ?? {}) as Partial<ServerFacts>
-  return (
-    (role === 'main' || role === 'regional') &&
-    [region, instance, baseUrl].every((text) => typeof text === 'string') &&
-    typeof intervalMs === 'number' &&
-    typeof draining === 'boolean'
-  )
-}
+const optional = (check: (value: unknown) => boolean) => (value: unknown) =>
+  value === undefined || check(value)
+const isString = (value: unknown) => typeof value === 'string'
+const isBoolean = (value: unknown) => typeof value === 'boolean'
+const isUrl = (value: unknown) => isString(value) && URL.canParse(value)
+const isCount = (value: unknown) => isInteger(value) && value >= 0 && value <= MAX_CAPACITY
+const hasCoordinates = shape<Location>({ latitude: Number.isFinite, longitude: Number.isFinite })
+/** It is copied into responses as a whole, so it can have no other fields. */
+const isLocation = (value: unknown) =>
+  hasCoordinates(value) && isOnEarth(value) && Object.keys(value).length === 2
+
+const isServerFacts = shape<ServerFacts>({
+  role: (role) => role === 'main' || role === 'regional',
+  region: (region) => isString(region) && isRegionName(region),
+  instance: isString,
+  baseUrl: isUrl,
+  playerUrl: optional(isUrl),
+  intervalMs: Number.isFinite,
+  capacity: optional(isCount),
+  activeSessions: optional(isCount),
+  countedAt: optional(Number.isFinite),
+  draining: isBoolean,
+  location: optional(isLocation),
+  startsPerBatch: optional(isCount),
+  isProven: optional(isBoolean),
+  hasFeeds: optional(isBoolean),
+  drainedAt: optional(Number.isFinite),
+})
+
+const isServerEntry = shape<Omit<SignedServer, 'name'>>({
+  facts: isServerFacts,
+  meshAddress: optional(isString),
+  renewedAt: optional(Number.isFinite),
+  registered: optional(shape({ at: isString, atMs: Number.isFinite })),
+})

@@ -1,6 +1,6 @@
 /// <reference types="zod-openapi" />
 import { z } from 'zod'
-import { DEFAULT_INSTANCE } from '../../regions/region.ts'
+import { DEFAULT_INSTANCE, MAX_CAPACITY } from '../../regions/region.ts'
 import { boundedString } from './bounded.ts'
 import { location, regionName, timestamp } from './session.ts'
 
@@ -8,7 +8,6 @@ import { location, regionName, timestamp } from './session.ts'
 export const DEFAULT_INTERVAL_SECONDS = 30
 export const MIN_INTERVAL_SECONDS = 0.1
 export const MAX_INTERVAL_SECONDS = 3600
-export const MAX_CAPACITY = 1_000_000_000
 
 const MAX_BASE_URL_LENGTH = 512
 

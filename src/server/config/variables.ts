@@ -1,7 +1,7 @@
 import { LOG_LEVELS } from '../../base/logger-port.ts'
 import { PLACEMENT_POLICY_NAMES } from '../../regions/placement/policies.ts'
 import { contactPoints, keyspace, replication } from './cassandra-values.ts'
-import { DEFAULT_INSTANCE } from '../../regions/region.ts'
+import { DEFAULT_INSTANCE, MAX_CAPACITY } from '../../regions/region.ts'
 import {
   MAX_PORT,
   host,
@@ -24,7 +24,6 @@ import { CONSISTENCIES } from '../../storage/cassandra/options.ts'
 import type { Setting, SettingValues } from './settings.ts'
 
 const STORAGES = ['cassandra', 'embedded'] as const
-const MAX_CAPACITY = 1_000_000_000
 const SHORTEST_TIME_S = 0.1
 const LONGEST_INTERVAL_S = 3600
 const LONGEST_TIMEOUT_S = 300
