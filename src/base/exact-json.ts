@@ -53,8 +53,8 @@ function refuseInexact(
   { source = '' }: { readonly source?: string },
 ): unknown {
   if (typeof value !== 'number' || Number.isSafeInteger(value)) return value
-  // The check for infinity comes first: it bounds the digits that are converted to 309.
-  if (Number.isFinite(value) && (!INTEGER.test(source) || BigInt(source) === BigInt(value))) return value
+  // Being exact as a double is not enough: 2^63 is written back as 9223372036854776000.
+  if (Number.isFinite(value) && (!INTEGER.test(source) || String(value) === source)) return value
   throw new InexactNumberError(
     `${source.slice(0, MAX_SHOWN_DIGITS)} has more digits than a number keeps here: write it as a text, in quotes`,
   )

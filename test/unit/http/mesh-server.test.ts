@@ -135,6 +135,8 @@ describe('the routes of a node', () => {
   it('[CTL-16] whole numbers come back with the digits with which they went in', async () => {
     for (const text of ['9007199254740992', '-9007199254740991', '1e3', '0.1', '18014398509481984'])
       expect(await ask('PUT', '/keys/a', text)).toMatchObject({ status: 200, body: { value: Number(text) } })
+    // 2^63 is exact as a double, but is written back as 9223372036854776000.
+    expect(await ask('PUT', '/keys/a', '9223372036854775808')).toMatchObject({ status: 400 })
     const refused = await ask('PUT', '/keys/a', '{"n":18014398509481985}')
     expect(refused.body).toMatchObject({
       detail: '18014398509481985 has more digits than a number keeps here: write it as a text, in quotes',
