@@ -138,3 +138,9 @@ export function isInteger(value: unknown): value is number {
 export function isAnyInteger(value: unknown): boolean {
   return isInteger(value) || EXACT.isRawJSON(value)
 }
+
+export function isDeeperThan(value: unknown, levels: number): boolean {
+  if (typeof value !== 'object' || value === null) return false
+  if (levels === 0) return true
+  return Object.values(value).some((member) => isDeeperThan(member, levels - 1))
+}

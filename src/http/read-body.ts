@@ -1,6 +1,7 @@
 import {
   type BigIntJson,
   InexactNumberError,
+  isDeeperThan,
   type Json,
   parseBigIntJson,
   parseJson,
@@ -76,10 +77,4 @@ function parseBody<T>(bytes: Uint8Array, headers: RequestHeaders, parse: (text: 
     // The parser's own message quotes the body, which may hold what does not belong into a log.
     throw new RequestRefusedError('invalid_json', 'the body is not JSON in UTF-8')
   }
-}
-
-function isDeeperThan(value: unknown, levels: number): boolean {
-  if (typeof value !== 'object' || value === null) return false
-  if (levels === 0) return true
-  return Object.values(value).some((member) => isDeeperThan(member, levels - 1))
 }

@@ -1,3 +1,4 @@
+import { isDeeperThan } from '../../base/exact-json.ts'
 import { sameBytes } from './encoding.ts'
 
 /** How a register encodes its value. Registers never merge two values. */
@@ -26,11 +27,16 @@ export const bytesCodec: Codec<Uint8Array> = {
   decode: (bytes) => bytes,
 }
 
+/** Readers walk values recursively, and a few thousand levels would overflow their stacks. */
+const MAX_JSON_DEPTH = 128
+
 /** Any JSON value. Objects keep the order of their fields, so equal bytes come from equal histories. */
 export const jsonCodec: Codec<Json> = {
   encode(value) {
     const text: string | undefined = JSON.stringify(value)
     if (text === undefined) throw new TypeError(`JSON has no ${typeof value}`)
+    if (isDeeperThan(value, MAX_JSON_DEPTH))
+      throw new RangeError(`a JSON value can be nested at most ${MAX_JSON_DEPTH} levels deep`)
     return TO_UTF8.encode(text)
   },
   decode(bytes) {
