@@ -1,0 +1,19 @@
+import { randomInt } from 'node:crypto'
+import { backend } from './backend.ts'
+import { fuzz } from './harness.ts'
+import { mesh } from './mesh.ts'
+import { peers } from './peers.ts'
+
+const seed = Number(process.env['FUZZ_SEED'] ?? randomInt(2 ** 31))
+const campaign = {
+  title: `[FUZZ-1] survives random inputs (FUZZ_SEED=${seed}) in`,
+  isExhaustive: false,
+  randomInputs: 400,
+  seed,
+  // Low enough that chance cannot fail the strictest target, which accepts about 5%.
+  minShare: 0.005,
+}
+
+fuzz(backend, campaign)
+fuzz(peers, campaign)
+fuzz(mesh, campaign)

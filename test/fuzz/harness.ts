@@ -1,0 +1,86 @@
+import assert from 'node:assert/strict'
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals'
+import * as fc from 'fast-check'
+import { applyEdit, type Edit, everyEdit, randomEdits } from './mutations.ts'
+
+/** The servers that the targets of a suite send their payloads to. */
+export interface Servers {
+  /** Throws if a server has exited, or has logged a bug since the last call. */
+  check(): void
+  /** Also checks the rest of the log. */
+  stop(): Promise<void>
+}
+
+/**
+ * Passes one valid sample to `mutate`, sends the result, and throws if a property is violated. Resolves with whether the payload
+ * was accepted. `id` is unique, so that inputs share no user, key or rate limit.
+ */
+export type Target<S> = (servers: S, mutate: (sample: unknown) => unknown, id: string) => Promise<boolean>
+
+export interface Suite<S extends Servers> {
+  readonly name: string
+  /** Processes are shared by all targets. In-process servers are cheap enough to start for each. */
+  readonly isInProcess?: true
+  start(): Promise<S>
+  readonly targets: Readonly<Record<string, Target<S>>>
+}
+
+export interface Campaign {
+  readonly title: string
+  /** Runs every hostile value on every field before the random inputs. */
+  readonly isExhaustive: boolean
+  readonly randomInputs: number
+  readonly seed: number
+  /** Of accepted inputs, and of rejected ones. With fewer, something other than validation decides, such as a rate limit. */
+  readonly minShare: number
+}
+
+/** The valid sample is repeated to show that hostile inputs have not broken or throttled anything. */
+const SAMPLE_EVERY = 25
+const TIMEOUT_MS = 300_000
+
+let inputs = 0
+
+export function fuzz<S extends Servers>(suite: Suite<S>, campaign: Campaign): void {
+  describe(`${suite.name} ${campaign.title}`, () => {
+    let servers: S
+    const [before, after] = suite.isInProcess ? [beforeEach, afterEach] : [beforeAll, afterAll]
+    before(async () => void (servers = await suite.start()), TIMEOUT_MS)
+    after(() => servers.stop(), TIMEOUT_MS)
+    for (const [name, target] of Object.entries(suite.targets))
+      it(name, () => run(servers, target, campaign), TIMEOUT_MS)
+  })
+}
+
+async function run<S extends Servers>(servers: S, target: Target<S>, campaign: Campaign): Promise<void> {
+  let sample: unknown
+  async function send(edits: readonly Edit[]): Promise<boolean> {
+    const mutate = (valid: unknown) => edits.reduce((value, edit) => applyEdit(value, edit), (sample = valid))
+    try {
+      return await target(servers, mutate, `id${++inputs}`)
+    } finally {
+      servers.check()
+    }
+  }
+  const sendSample = async () => assert(await send([]), 'the valid sample was rejected')
+  await sendSample()
+  const examples = campaign.isExhaustive ? everyEdit(sample).map((edit): [Edit[]] => [[edit]]) : []
+  const numRuns = examples.length + campaign.randomInputs
+  let [sent, accepted] = [0, 0]
+  const property = fc.asyncProperty(randomEdits(sample), async (edits) => {
+    if (await send(edits)) accepted += 1
+    if (++sent % SAMPLE_EVERY === 0) await sendSample()
+  })
+  // Shrinking would mislead: after a crash, every input fails.
+  const options = {
+    examples,
+    numRuns,
+    seed: campaign.seed,
+    unbiased: true,
+    endOnFailure: true,
+    includeErrorInReport: true,
+  }
+  await fc.assert(property, options)
+  expect(accepted / numRuns).toBeGreaterThan(campaign.minShare)
+  expect(accepted / numRuns).toBeLessThan(1 - campaign.minShare)
+}

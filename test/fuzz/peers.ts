@@ -1,0 +1,325 @@
+import assert from 'node:assert/strict'
+import { generateKeyPairSync, randomUUID } from 'node:crypto'
+import { jest } from '@jest/globals'
+import { createSigner } from 'fast-jwt'
+import { z } from 'zod'
+import { isObject } from '../../src/base/exact-json.ts'
+import { createNode } from '../../src/gossip/sdk/create-node.ts'
+import { MemoryHub } from '../../src/gossip/transport/memory.ts'
+import { LoginServiceKeys } from '../../src/http/access/login-service-keys.ts'
+import { PlayerTokens } from '../../src/http/access/player-tokens.ts'
+import { FullExchange } from '../../src/http/peers/full-exchange.ts'
+import { Heartbeat } from '../../src/http/peers/heartbeat.ts'
+import { problemCode, problemDocumentOf } from '../../src/http/problems.ts'
+import { JSON_TYPE, PROBLEM_TYPE } from '../../src/http/schema/headers.ts'
+import { explanation } from '../../src/http/schema/placement.ts'
+import { gameRegions } from '../../src/http/schema/player.ts'
+import { regionList, serverList } from '../../src/http/schema/region.ts'
+import { startAnswer } from '../../src/http/schema/session.ts'
+import type { IncomingAnswer, OutgoingRequest } from '../../src/regions/ports.ts'
+import { type BookRow, contentOf, rowOfServer, type ServerFacts } from '../../src/regions/server-book.ts'
+import { openMeshNode } from '../../src/server/mesh-node.ts'
+import { NO_DEMO } from '../../src/server/supervisor-link.ts'
+import { clusterProofs } from '../support/cluster-proofs.ts'
+import { manualRuntime } from '../support/manual-runtime.ts'
+import { noGossiperEvents } from '../support/no-events.ts'
+import { JSON_HEADERS, type LogLine, recordingLog, send } from '../unit/http/fixture.ts'
+import { plainBoard } from '../unit/players/samples.ts'
+import { newMain } from '../unit/server/composed-main.ts'
+import { PLAYER } from './backend.ts'
+import type { Suite, Target } from './harness.ts'
+import { toJson, toLines } from './mutations.ts'
+import { assertSamePlayer, bodyOf, ENGINE_ERROR, type Exact, isAccepted, parseExactly } from './properties.ts'
+
+const MAIN = '10.0.0.1:7946'
+const PEER = '10.0.0.2:7946'
+
+/**
+ * A main server and a hostile member of its mesh, in virtual time. Real processes would wait seconds for each registry poll or
+ * gossip round, and real peers cannot be made to send these payloads.
+ */
+async function startMain() {
+  const { runtime, advance } = manualRuntime()
+  const lines: LogLine[] = []
+  const log = recordingLog(lines)
+  const onRejection = (error: unknown) => log.error('unhandled rejection', { error: String(error) })
+  process.on('unhandledRejection', onRejection)
+  const arm = (ms: number, fire: () => void) => {
+    const cancel = new AbortController()
+    void runtime.sleep(ms, cancel.signal).then(() => cancel.signal.aborted || fire())
+    return () => cancel.abort(0)
+  }
+  const hub = new MemoryHub((run) => void arm(0, run))
+  const around = (address: string) => ({
+    transport: hub.transport(address),
+    timers: { monotonicNowMs: () => runtime.monotonicNowMs(), arm },
+    wallMs: () => runtime.wallNowMs(),
+    random: runtime.random(address),
+  })
+  const rows = new Map<string, BookRow>()
+  const hostile = {
+    respond: (_request: OutgoingRequest): IncomingAnswer => ({ status: 429, headers: {}, body: '' }),
+    view: '{}',
+  }
+  const server = newMain({ placementPolicy: 'balanced' }, undefined, {
+    runtime,
+    log,
+    client: { send: async (outgoing) => hostile.respond(outgoing), close: async () => {} },
+    book: {
+      sign: async (signed) => void rows.set(signed.name, rowOfServer(signed)),
+      read: async () => contentOf([...rows.values()]),
+      put: async (row) => void rows.set(row.name, row),
+    },
+    openMesh: (events) =>
+      openMeshNode({
+        addresses: { listen: MAIN, advertise: MAIN },
+        httpPort: 80,
+        events,
+        log,
+        around: around(MAIN),
+      }),
+    demo: { state: NO_DEMO, send: () => {}, onEvent: () => {} },
+  })
+  server.start()
+  const peer = await createNode({ name: 'peer', cluster: 'gamemesh-servers', preset: 'lan' }, around(PEER))
+  peer.answer('views', () => Buffer.from(hostile.view))
+  await advance(0)
+  await Promise.all([peer.join([MAIN]), advance(2000)])
+
+  async function request(line: string, body = '', headers = {}) {
+    const [method = '', path = ''] = line.split(' ')
+    const response = send(server.application, method, path, {
+      headers: { ...JSON_HEADERS, ...headers },
+      body,
+    })
+    await advance(0)
+    return response
+  }
+  /** Opens a socket that sends `message`. The result returns the messages received since the last call. */
+  async function connect(path: string, message: string): Promise<() => Exact[]> {
+    const received: string[] = []
+    const { accept } = await send(server.application, 'GET', path, { isUpgrade: true })
+    const close = (code = 1006) => log.error('a socket was closed', { code })
+    const socket = {
+      unsentBytes: 0,
+      send: (text: string) => void received.push(text),
+      close,
+      terminate: close,
+    }
+    const listener = accept?.({ ...socket, ping: () => listener?.answered() })
+    await listener?.message(message)
+    return () => received.splice(0).map((text) => JSON.parse(text))
+  }
+  const { session_id } = bodyOf(await request('POST /game/start', '{"user_id":"watcher"}'))
+  const feed = await connect(`/game/sessions/${session_id}/live`, '{"type":"watch","players":"all"}')
+  const page = await connect('/api/console', '{"views":true}')
+  return {
+    runtime,
+    advance,
+    log,
+    rows,
+    hostile,
+    peer,
+    request,
+    feed,
+    page,
+    sessionId: session_id as string,
+    check() {
+      const isBug = (line: LogLine) => line.level === 'error' || ENGINE_ERROR.test(JSON.stringify(line))
+      assert.deepEqual(lines.splice(0).filter(isBug), [])
+    },
+    // Nothing runs unless virtual time advances.
+    stop: async () => void process.off('unhandledRejection', onRejection),
+  }
+}
+
+type Main = Awaited<ReturnType<typeof startMain>>
+
+const factsOf = (id: string): Required<ServerFacts> => ({
+  role: 'regional',
+  region: 'eu',
+  instance: 'one',
+  baseUrl: `http://localhost/${id}`,
+  playerUrl: 'http://eu.example',
+  intervalMs: 1000,
+  capacity: 10,
+  activeSessions: 1,
+  countedAt: 1,
+  draining: false,
+  location: { latitude: 52.5, longitude: 13.4 },
+  startsPerBatch: 2,
+  isProven: true,
+  hasFeeds: true,
+  drainedAt: 1,
+})
+
+/** Checks that everything that uses the facts of servers still works. Resolves with whether main lists the server. */
+async function isListed({ request, page }: Main, id: string): Promise<boolean> {
+  const start = toJson({ user_id: id, location: { latitude: 0, longitude: 0 } })
+  explanation.parse(bodyOf(await request('POST /api/placement/explain', start)))
+  startAnswer.parse(bodyOf(await request('POST /game/start', start)))
+  gameRegions.parse(bodyOf(await request('GET /game/regions')))
+  serverList.parse(bodyOf(await request('GET /api/servers')))
+  page()
+  const { regions } = regionList.parse(bodyOf(await request('GET /api/regions')))
+  return regions.some(({ base_url }) => base_url.endsWith(`/${id}`))
+}
+
+/** Starts a session in a region that responds with `respond`. Resolves with whether main relayed the response. */
+async function isRelayed(main: Main, id: string, batchSize: number, respond: Main['hostile']['respond']) {
+  // A new address has a closed circuit breaker.
+  const region = { region: 'eu', base_url: `http://eu/${id}`, starts_per_batch: batchSize }
+  const headers = { authorization: `Bearer ${clusterProofs().prove('register', 'eu')}` }
+  bodyOf(await main.request('POST /api/regions/register', toJson(region), headers))
+  main.hostile.respond = respond
+  const response = await main.request('POST /game/start', toJson({ user_id: id }))
+  for (const value of Object.values(response.headers)) assert.equal(typeof value, 'string')
+  if (!isAccepted(response)) return true
+  const session = startAnswer.parse(response.json)
+  assert.equal(session.user_id, id)
+  return session.region !== 'main'
+}
+
+const sessionOf = (id: string) => ({
+  session_id: randomUUID(),
+  user_id: id,
+  region: 'eu',
+  started_at: '2026-01-01T00:00:00.000Z',
+  status: 'active',
+})
+
+/** Broadcasts news. Resolves with whether a live feed received the player, whose state must be valid. */
+async function isDelivered({ peer, advance, feed }: Main, news: unknown): Promise<boolean> {
+  await Promise.all([peer.broadcast('news', Buffer.from(toJson(news))), advance(300)])
+  const players = feed().flatMap((message) => message.players ?? [])
+  for (const { id, score, timestamp, metadata = {} } of players)
+    assert.deepEqual(
+      [typeof id, typeof score, typeof timestamp, isObject(metadata)],
+      ['string', 'number', 'number', true],
+    )
+  return players.length > 0
+}
+
+const storedPlayer = (id: string) => ({
+  score: 7,
+  timestamp: Number(id.slice(2)),
+  metadata: PLAYER.metadata,
+  writes: [[id, 1]],
+})
+
+const views = z.array(
+  z.object({ members: z.record(z.string(), z.enum(['alive', 'suspect', 'dead', 'left'])) }),
+)
+
+const loginKey = generateKeyPairSync('ed25519')
+const loginToken = createSigner({
+  key: loginKey.privateKey.export({ type: 'pkcs8', format: 'pem' }),
+  kid: 'one',
+})({ sub: 'ann', exp: 4_000_000_000 })
+
+const targets: Record<string, Target<Main>> = {
+  'POST /api/demo': async ({ request }, mutate) =>
+    isAccepted(await request('POST /api/demo', toJson(mutate({ do: 'play', players: 1 })))),
+  'POST /api/demo for a region': async ({ request }, mutate) =>
+    isAccepted(await request('POST /api/demo', toJson(mutate({ do: 'kill', region: 'eu' })))),
+  'a problem document from a region'(main, mutate, id) {
+    const more = { errors: [{ path: 'a', message: 'b' }], session_id: randomUUID(), region: 'eu' }
+    const body = toJson(mutate({ ...problemDocumentOf('active_session_exists', id), ...more }))
+    return isRelayed(main, id, 1, () => ({ status: 409, headers: { 'content-type': PROBLEM_TYPE }, body }))
+  },
+  'a batch of responses from a region'(main, mutate, id) {
+    const head = { start: 0, status: 200, headers: { ...JSON_HEADERS, 'retry-after': '1' } }
+    const lines = toLines(mutate([head, sessionOf(id)]))
+    return isRelayed(main, id, 2, ({ onText }) => {
+      onText?.(lines)
+      return { status: 200, headers: {}, body: '' }
+    })
+  },
+  async 'a registration response from main'({ runtime, advance, log }, mutate, id) {
+    const body = toJson(mutate({ region: 'eu', status: 'registered', interval_seconds: 1 }))
+    // A region reads only the status. No body may change its interval or end its heartbeats.
+    const status = body.includes('"registered"') ? 200 : 400
+    const respond = jest.fn(async () => ({ status, headers: JSON_HEADERS, body }))
+    const heartbeat = new Heartbeat({
+      mainServerUrl: 'http://main',
+      describe: async () => ({ ...factsOf(id), intervalMs: 100 }),
+      client: { send: respond, close: async () => {} },
+      proofs: clusterProofs(),
+      runtime,
+      log,
+    })
+    heartbeat.start()
+    await advance(150)
+    assert.equal(respond.mock.calls.length, 2)
+    await heartbeat.stop()
+    return status === 200
+  },
+  async 'server facts in the mesh'(main, mutate, id) {
+    main.peer.describe({ server: toJson(mutate(factsOf(id))) })
+    await main.advance(300)
+    return isListed(main, id)
+  },
+  async 'a row of the server registry'(main, mutate, id) {
+    const row = {
+      facts: factsOf(id),
+      meshAddress: PEER,
+      registered: { at: '10.0.0.3', atMs: Number(id.slice(2)) },
+    }
+    main.rows.set('eu/one', { name: 'eu/one', entry: toJson(mutate(row)) })
+    // Main reads the registry at once when a member reports a drain.
+    main.peer.describe({
+      server: toJson({ ...factsOf('peer'), role: 'main', region: 'main', drainedAt: row.registered.atMs }),
+    })
+    await main.advance(300)
+    return isListed(main, id)
+  },
+  'mesh news': (main, mutate, id) =>
+    isDelivered(
+      main,
+      mutate({
+        sessions: [[main.sessionId, 1]],
+        players: [[id, toJson(storedPlayer(id))]],
+        moves: [['eu', 'us', 1]],
+      }),
+    ),
+  'a player in mesh news': (main, mutate, id) =>
+    isDelivered(main, { sessions: [], players: [[id, toJson(mutate(storedPlayer(id)))]] }),
+  async 'the view of a server for the console'({ hostile, advance, page }, mutate, id) {
+    hostile.view = toJson(mutate({ [id]: 'alive' }))
+    await advance(1500)
+    const received = page().filter(({ type }) => type === 'views')
+    for (const message of received) views.parse(message.views)
+    return JSON.stringify(received).includes(`"${id}"`)
+  },
+  async 'the key set of the login service'({ runtime, log }, mutate) {
+    const key = { ...loginKey.publicKey.export({ format: 'jwk' }), kid: 'one', use: 'sig' }
+    const body = toJson(mutate({ keys: [key] }))
+    const keys = new LoginServiceKeys({
+      address: '',
+      audience: undefined,
+      load: async () => body,
+      runtime,
+      log,
+    })
+    try {
+      return (await new PlayerTokens(keys, () => runtime.wallNowMs()).check(loginToken)).ok
+    } catch (error) {
+      assert.equal(problemCode(error), 'login_unavailable')
+      return false
+    }
+  },
+  async 'a state in the response of a gossiper'({ runtime, log }, mutate, id) {
+    const body = Buffer.from(toJson(mutate({ [id]: { ...PLAYER, timestamp: 1 } })))
+    const board = plainBoard()
+    const client = {
+      post: async () => ({ status: 200, contentType: JSON_TYPE, body, header: () => undefined }),
+    }
+    const options = { peers: [PEER], intervalMs: 1000, fanout: 1, events: noGossiperEvents }
+    await new FullExchange({ ...options, board, client, runtime, log }).round()
+    for (const [name, stored] of Object.entries(parseExactly(board.text())))
+      assertSamePlayer(stored, parseExactly(String(body))[name])
+    return board.size > 0
+  },
+}
+
+export const peers: Suite<Main> = { name: 'peers', isInProcess: true, start: startMain, targets }
