@@ -194,6 +194,14 @@ function countMissedRenewals(
     if (renewedAt !== undefined && renewedAt === before.get(name))
       missed.set(key, (previous.missedRenewals.get(key) ?? 0) + ownRenewals)
   }
+  // A registration can outlive the server's own lease. It stays stale until the next heartbeat.
+  const heartbeats = new Map(previous.content.servers.map(({ name, registered }) => [name, registered?.atMs]))
+  for (const { name, facts, registered } of servers) {
+    const key = keyOf(facts)
+    const wasStale = (previous.missedRenewals.get(key) ?? 0) >= RENEWALS_UNTIL_STALE
+    if (wasStale && registered && registered.atMs === heartbeats.get(name))
+      missed.set(key, RENEWALS_UNTIL_STALE)
+  }
   // Two leases share a key when a server comes back on another host. The one that is renewed counts.
   for (const { name, facts, renewedAt } of servers)
     if (renewedAt !== undefined && renewedAt !== before.get(name)) missed.delete(keyOf(facts))

@@ -224,6 +224,22 @@ describe('gone regions', () => {
     }
   })
 
+  it('[BOOK-10] a region that main knows only by heartbeats stays gone after its lease expires, until its next heartbeat', async () => {
+    const { world, main, eu } = await mainAndEu()
+    world.cut('eu', ['main'])
+    await world.play(40_000)
+    main.servers.register(eu.registration())
+    await world.play(3_000)
+    eu.life.kill()
+    for (let step = 0; step < 6; step++) {
+      await world.play(9_000)
+      expect([step, main.gone.isGone('eu')]).toEqual([step, true])
+    }
+    main.servers.register(eu.registration())
+    await world.play(5_000)
+    expect(main.gone.isGone('eu')).toBe(false)
+  })
+
   it('[BOOK-10] two partitioned servers never declare each other gone, even across a store outage', async () => {
     const { world, main, eu } = await mainAndEu()
     world.cut('eu', ['main'])
