@@ -56,10 +56,10 @@ export class Outbox {
   }
 }
 
-/** In the units of the server's rate limit, rounded up. */
+/** In the units of the server's rate limit. */
 function costOf(message: Message): number {
-  if (message.type === 'score')
-    return 1 + (message.metadata ? Math.ceil(jsonBytes(message.metadata) / BYTES_PER_UNIT) : 0)
+  const units = 1 + Math.floor(jsonBytes(message) / BYTES_PER_UNIT)
+  if (message.type === 'score') return units
   const { players } = message
-  return 1 + Math.ceil((players === 'all' ? LEADERBOARD_ROWS : players.length) / PLAYERS_PER_UNIT)
+  return units + Math.ceil((players === 'all' ? LEADERBOARD_ROWS : players.length) / PLAYERS_PER_UNIT)
 }
