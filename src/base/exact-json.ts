@@ -28,9 +28,35 @@ type Revive = (name: string, value: unknown, context: { readonly source?: string
 
 /** The types of the language do not have these yet. */
 const EXACT = JSON as unknown as {
-  parse(text: string, revive: Revive): unknown
+  parse(text: string, revive?: Revive): unknown
   rawJSON(text: string): RawInteger
   isRawJSON(value: unknown): value is RawInteger
+}
+
+const STRING_TOKEN = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?/g
+
+/**
+ * `JSON.parse` for data whose keys are chosen by users. It works around a V8 bug (https://github.com/nodejs/node/issues/63785):
+ * once any input has had the key `"\\"`, a key with an escape, such as `"\n"`, can be read as a backslash. String values are not
+ * affected, so such keys are decoded as values, and placeholders stand in for them during the parse.
+ */
+export function parseWithEscapedKeys(text: string, revive?: Revive): unknown {
+  if (!text.includes('\\')) return EXACT.parse(text, revive)
+  // Rejects invalid JSON, on which the search for strings could take quadratic time.
+  JSON.parse(text)
+  const keys = new Map<string, string>()
+  const masked = text.replace(STRING_TOKEN, (token, quoted: string, colon?: string) => {
+    if (!colon || !quoted.includes('\\')) return token
+    // Text that was decoded from UTF-8 never contains a lone surrogate.
+    const placeholder = `\udc00${keys.size}`
+    keys.set(placeholder, JSON.parse(quoted))
+    return `"${placeholder}":`
+  })
+  if (keys.size === 0) return EXACT.parse(text, revive)
+  return EXACT.parse(masked, (name, value, context) => {
+    if (!isObject(value)) return revive ? revive(name, value, context) : value
+    return Object.fromEntries(Object.entries(value).map(([key, field]) => [keys.get(key) ?? key, field]))
+  })
 }
 
 const INTEGER = /^-?\d+$/
@@ -44,7 +70,7 @@ const MAX_SHOWN_DIGITS = 40
 
 /** Throws `InexactNumberError` for an integer that a number cannot hold exactly, and `SyntaxError` for what is not JSON. */
 export function parseJson(text: string): Json {
-  return EXACT.parse(text, refuseInexact) as Json
+  return parseWithEscapedKeys(text, refuseInexact) as Json
 }
 
 function refuseInexact(
@@ -78,7 +104,7 @@ export const MAX_INTEGER_DIGITS = 21
 /** Returns undefined if the text is not JSON. An integer with too many digits is NaN, which the caller has to refuse. */
 export function parseBigIntJson(text: string): BigIntJson | undefined {
   try {
-    return EXACT.parse(text, toBigInt) as BigIntJson
+    return parseWithEscapedKeys(text, toBigInt) as BigIntJson
   } catch {
     // Not JSON, or nested too deeply for the stack.
     return undefined

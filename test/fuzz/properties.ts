@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { PROBLEM_TYPE } from '../../src/http/schema/headers.ts'
+import { parseWithEscapedKeys } from '../../src/base/exact-json.ts'
 import { problemDocument } from '../../src/http/schema/problem.ts'
 
 export interface Response {
@@ -36,7 +37,7 @@ export type Exact = any
 
 /** Parses JSON so that equal results mean equal data: an integer keeps all its digits, and `-0` equals `0`. */
 export function parseExactly(json: string): Exact {
-  return JSON.parse(json, (_key, value: unknown, { source = '' }: { source?: string } = {}) => {
+  return parseWithEscapedKeys(json, (_key, value, { source = '' }) => {
     if (typeof value !== 'number') return value
     return /^-?\d{16,}$/.test(source) && String(value) !== source ? BigInt(source) : value + 0
   })

@@ -1,4 +1,4 @@
-import { isDeeperThan } from '../../base/exact-json.ts'
+import { isDeeperThan, parseWithEscapedKeys } from '../../base/exact-json.ts'
 import { sameBytes } from './encoding.ts'
 
 /** How a register encodes its value. Registers never merge two values. */
@@ -41,7 +41,7 @@ export const jsonCodec: Codec<Json> = {
   },
   decode(bytes) {
     try {
-      const value: Json = JSON.parse(FROM_UTF8.decode(bytes))
+      const value = parseWithEscapedKeys(FROM_UTF8.decode(bytes)) as Json
       // White space and escapes would give one value several encodings.
       return sameBytes(jsonCodec.encode(value), bytes) ? value : undefined
     } catch {

@@ -1,6 +1,7 @@
 // The client copies the server's limits. These tests compare what it sends with the server's real schemas.
 import { afterEach, describe, expect, it, jest } from '@jest/globals'
 import * as fc from 'fast-check'
+import { parseWithEscapedKeys } from '../../../src/base/exact-json.ts'
 import { connect, GamemeshError, type GameSession } from '../../../src/client/index.ts'
 import { MAX_TOKEN_LENGTH } from '../../../src/http/access/hs256.ts'
 import { MAX_MESSAGE_BYTES, readClientMessage } from '../../../src/http/live/protocol.ts'
@@ -92,7 +93,8 @@ describe('the client and the server agree on', () => {
         const sent = sentBy('metadata', (session) => session.score(1, metadata as object))
         if (sent === undefined) return
         expect(serverAccepts(sent)).toBe(true)
-        expect(JSON.stringify(JSON.parse(sent).metadata)).toBe(JSON.stringify(metadata))
+        const message = parseWithEscapedKeys(sent) as { metadata?: object }
+        expect(JSON.stringify(message.metadata)).toBe(JSON.stringify(metadata))
       }),
       { numRuns: 1_000 },
     )

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import { parseBigIntJson } from '../../../src/base/exact-json.ts'
+import { parseBigIntJson, parseWithEscapedKeys } from '../../../src/base/exact-json.ts'
 import { MAX_SCORE, MIN_SCORE, playerCodec, readMetadata } from '../../../src/players/player.ts'
 import { decideWrite, playerIn, type PlayerWrite, storedText } from '../../../src/players/player-store.ts'
 
@@ -70,7 +70,7 @@ describe('reading a player', () => {
         const player = decideWrite(undefined, write(1n, { metadata, ...order }), NOW)
         expect(playerIn(storedText(player))).toEqual(player)
         expect(playerCodec.decode(playerCodec.encode(player.state))).toEqual(player.state)
-        expect(JSON.parse(player.state.metadata ?? '')).toEqual(JSON.parse(json))
+        expect(parseWithEscapedKeys(player.state.metadata ?? '')).toEqual(parseWithEscapedKeys(json))
       }),
       { numRuns: 500 },
     )
