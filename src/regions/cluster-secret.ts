@@ -63,6 +63,8 @@ export class ClusterSecret {
   #acceptOldMs = ACCEPT_OLD_MS
   #hasRenewalRecord = false
   #hasFailed = false
+  /** The previous secret of a server that started after the renewal. A restored backup must not revive operators' old tokens. */
+  serversOnly: Uint8Array | undefined
   /** Some server of the cluster has a player key. */
   isProtected = false
 
@@ -93,7 +95,8 @@ export class ClusterSecret {
     if (!renewal) return
     // A timestamp in the future means that a clock is wrong, which must not extend the life of the previous secret.
     const ageMs = Math.abs(this.#runtime.wallNowMs() - renewal.atMs)
-    this.#keepPrevious(bytesOf(renewal.previous), ageMs, ACCEPT_OLD_AFTER_START_MS)
+    this.serversOnly = bytesOf(renewal.previous)
+    this.#keepPrevious(this.serversOnly, ageMs, ACCEPT_OLD_AFTER_START_MS)
   }
 
   /** The secret to make proofs with. */

@@ -11,6 +11,8 @@ export interface ProofSecrets {
   readonly proving: Uint8Array
   /** The secrets whose proofs count: two for a while after a renewal. */
   readonly accepted: readonly Uint8Array[]
+  /** One of `accepted` that does not count for operators' tokens. */
+  readonly serversOnly?: Uint8Array | undefined
 }
 
 /** `register` may register the region NAME, `forward` may forward starts to it. `operator` and `reader` are people. */
@@ -48,8 +50,9 @@ export class ClusterProofs {
     const [, role, name = '', mac = ''] = PROOF.exec(token) ?? []
     if (!isRole(role)) return undefined
     const given = Buffer.from(mac, 'base64url')
-    const isProven = this.#secrets.accepted.some((secret) =>
-      timingSafeEqual(this.#mac(secret, `${role}-${name}`), given),
+    const excluded = role === 'operator' || role === 'reader' ? this.#secrets.serversOnly : undefined
+    const isProven = this.#secrets.accepted.some(
+      (secret) => secret !== excluded && timingSafeEqual(this.#mac(secret, `${role}-${name}`), given),
     )
     return isProven ? { role, name } : undefined
   }
