@@ -106,7 +106,7 @@ export class GoneRegions {
         rows.push(rowOfAuthenticated(region))
       const storedMs = content.outagesMs.get(region) ?? 0
       const outageMs = Math.floor(this.outageMs(region))
-      const hasRecovered = storedMs > 0 && leasesOf(content, region).length > 0
+      const hasRecovered = storedMs > 0 && hasRunningServer(content, region)
       if (hasRecovered || outageMs > storedMs) rows.push(rowOfOutage(region, outageMs))
     }
     return rows
@@ -143,7 +143,7 @@ export class GoneRegions {
     const { content, atMs } = reading
     const startsMs = new Map<string, number>()
     for (const region of this.#watched) {
-      if (leasesOf(content, region).length > 0) continue
+      if (hasRunningServer(content, region)) continue
       const storedStartMs = atMs - (content.outagesMs.get(region) ?? 0)
       startsMs.set(region, Math.min(storedStartMs, this.#outageStartsMs.get(region) ?? atMs))
     }
@@ -203,8 +203,9 @@ function countMissedRenewals(
       missed.set(key, RENEWALS_UNTIL_STALE)
   }
   // Two leases share a key when a server comes back on another host. The one that is renewed counts.
-  for (const { name, facts, renewedAt } of servers)
-    if (renewedAt !== undefined && renewedAt !== before.get(name)) missed.delete(keyOf(facts))
+  for (const { name, facts, renewedAt, registered } of servers)
+    if (!registered && (renewedAt === undefined || renewedAt !== before.get(name)))
+      missed.delete(keyOf(facts))
   return missed
 }
 
@@ -219,6 +220,13 @@ function isAuthenticated({ servers, authenticatedRegions }: BookContent, region:
 /** Anyone can register a server in an open cluster, so such a server cannot keep an authenticated region alive. */
 function countsForRegion(content: BookContent, { facts }: SignedServer): boolean {
   return facts.isProven || !isAuthenticated(content, facts.region)
+}
+
+/** The last heartbeat of a server that has shut down stays in the registry for three intervals, and does not count. */
+function hasRunningServer(content: BookContent, region: string): boolean {
+  return leasesOf(content, region).some(
+    ({ facts, registered }) => !(registered && facts.isProven && facts.draining),
+  )
 }
 
 function leasesOf(content: BookContent, region: string): SignedServer[] {

@@ -240,6 +240,26 @@ describe('gone regions', () => {
     expect(main.gone.isGone('eu')).toBe(false)
   })
 
+  it('[BOOK-10] a region that is rolled back to the previous version after a crash is not gone', async () => {
+    const { world, main, eu } = await mainAndEu()
+    eu.life.kill()
+    await world.play(9_000)
+    const lease = { name: 'eu2:8080', facts: eu.registration(), meshAddress: 'eu2:7946' }
+    void main.book.sign(lease, 20_000)
+    await world.play(4_000)
+    expect(main.gone.isGone('eu')).toBe(false)
+  })
+
+  it('[DRAIN-6] the last heartbeat of a server that shuts down does not delay its failover', async () => {
+    const { world, main, eu } = await mainAndEu()
+    main.gone.watch(['eu'])
+    const facts = { ...eu.registration(), draining: true }
+    void main.book.sign({ name: 'eu/default', facts, registered: { at: 'main', atMs: 0 } }, 3 * HEARTBEAT_MS)
+    eu.life.kill()
+    await world.play(40_000)
+    expect(main.gone.outageMs('eu')).toBeGreaterThan(15_000)
+  })
+
   it('[BOOK-10] two partitioned servers never declare each other gone, even across a store outage', async () => {
     const { world, main, eu } = await mainAndEu()
     world.cut('eu', ['main'])
