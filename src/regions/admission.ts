@@ -19,7 +19,7 @@ interface AdmissionDeps {
 /**
  * Enforces REGION_CAPACITY on a regional server, which sees the starts of every main and of clients that bypass main. The
  * decision needs no store access: each count of the region gives the server a share of the free slots, and every start
- * that is in flight or has created a session since then uses one.
+ * in flight, and every session that was created or moved here since then, uses one.
  */
 export class Admission {
   readonly #deps: AdmissionDeps
@@ -29,15 +29,14 @@ export class Admission {
     this.#deps = deps
   }
 
+  get isLimited(): boolean {
+    return this.#deps.capacity !== undefined
+  }
+
   /** Throws `RegionFullError` if the start needs a slot and none is free. */
   async start(request: StartRequest, isForwarded: boolean, context: RequestContext): Promise<StartResult> {
     const { region, sessions, activeCount } = this.#deps
-    const { count, createdSince } = activeCount.baseline
-    const slots = this.#shareOfFreeSlots(count)
-    const used = createdSince + this.#inFlight
-    // Only a count reveals the slots that exits have freed, so request one before the known slots run out.
-    if (used >= slots / 2) void activeCount.refreshSoon()
-    if (used >= slots) {
+    if (!this.#hasFreeSlot()) {
       // Main tries another server, which also finds the session if the user has one.
       if (isForwarded) throw new RegionFullError(region)
       return sessions.start({ ...request, existingOnly: true }, context)
@@ -45,14 +44,31 @@ export class Admission {
     this.#inFlight += 1
     try {
       const result = await sessions.start(request, context)
-      if (result.outcome === 'created') activeCount.noteCreated()
+      if (result.outcome === 'created') activeCount.noteAdded()
       return result
     } catch (error) {
-      if (error instanceof OutcomeUnknownError) activeCount.noteCreated()
+      if (error instanceof OutcomeUnknownError) activeCount.noteAdded()
       throw error
     } finally {
       this.#inFlight -= 1
     }
+  }
+
+  /** Takes a slot for a session that is about to move here. The next count corrects it if the move fails or is counted again. */
+  tryReserve(): boolean {
+    const hasFreeSlot = this.#hasFreeSlot()
+    if (hasFreeSlot) this.#deps.activeCount.noteAdded()
+    return hasFreeSlot
+  }
+
+  #hasFreeSlot(): boolean {
+    const { activeCount } = this.#deps
+    const { count, addedSince } = activeCount.baseline
+    const slots = this.#shareOfFreeSlots(count)
+    const used = addedSince + this.#inFlight
+    // Only a count reveals the slots that exits have freed, so request one before the known slots run out.
+    if (used >= slots / 2) void activeCount.refreshSoon()
+    return used < slots
   }
 
   #shareOfFreeSlots(activeSessions: number): number {

@@ -9,7 +9,7 @@ import { Forwarder } from '../http/peers/forwarder.ts'
 import { Heartbeat } from '../http/peers/heartbeat.ts'
 import { StartSender } from '../http/peers/start-sender.ts'
 import { ConsoleFeeds, type Demo } from '../http/console/console-feeds.ts'
-import { LiveFeeds, type LiveFeedsParts } from '../http/live/live-feeds.ts'
+import { LiveFeeds } from '../http/live/live-feeds.ts'
 import { News, readNews } from '../http/live/news.ts'
 import { PlayerRateLimiter } from '../http/player-rate-limiter.ts'
 import { gameRegionsOf } from '../http/routes/game-regions-route.ts'
@@ -30,6 +30,7 @@ import { Placer } from '../regions/placement/placer.ts'
 import type { RegionClient } from '../regions/ports.ts'
 import { MAIN_REGION, type RegionRegistration } from '../regions/region.ts'
 import { RegionNames } from '../regions/region-names.ts'
+import { type Relocate, relocateOnMain, relocateOnRegional } from '../regions/relocation.ts'
 import { type ServerBook, withoutUnproven } from '../regions/server-book.ts'
 import { ServerFinder } from '../regions/server-finder.ts'
 import { StartRouter } from '../regions/start-router.ts'
@@ -92,7 +93,7 @@ export function composeMain(parts: ComposeParts): ComposedServer {
     breakersOpen: () => breakers.openByRegion(servers.list()),
     regionsAlive: () => countAvailableRegions(servers),
     baseUrl: () => config.publicUrl,
-    serve(local) {
+    serve(local, gone) {
       const policy = config.placementPolicy
       const placement = new Placer({ regions: servers, policy, sessions: local, breakers, runtime })
       const starts = new StartRouter({
@@ -107,14 +108,7 @@ export function composeMain(parts: ComposeParts): ComposedServer {
       return {
         starts,
         placement,
-        async placeFor({ sessionId, userId, region }, context) {
-          const start = { sessionId, userId, idFrom: 'here', mayRepeat: true } as const
-          const { ranked } = await placement.explain(start, context)
-          const best = ranked.find(({ instance }) => instance.region !== region)?.instance
-          // A move does not contact its target, so unauthenticated servers rank below main.
-          const isMainBetter = !best?.isProven && config.mainAcceptsSessions && region !== config.region
-          return isMainBetter ? config.region : best?.region
-        },
+        placeFor: relocateOnMain(placement, gone, config.mainAcceptsSessions ? config.region : undefined),
       }
     },
   })
@@ -140,7 +134,7 @@ export function composeRegional(parts: RegionalParts): ComposedServer {
   const role: Role = {
     servers,
     baseUrl: () => baseUrl,
-    serve(sessions, activeCount) {
+    serve(sessions, gone, activeCount) {
       const { region, capacity } = config
       const admission = new Admission({ region, capacity, sessions, activeCount, servers })
       return {
@@ -150,7 +144,7 @@ export function composeRegional(parts: RegionalParts): ComposedServer {
             result: await admission.start(request, forwarded, context),
           }),
         },
-        placeFor: async () => (servers.drainedRegions.includes(region) ? undefined : region),
+        placeFor: relocateOnRegional(admission, gone, region),
       }
     },
   }
@@ -214,11 +208,12 @@ interface Role {
   readonly baseUrl: () => string | undefined
   readonly serve: (
     local: GameService,
+    gone: GoneRegions,
     activeCount: ActiveCount,
   ) => {
     readonly starts: StartPort
     readonly placement?: PlacementPort
-    readonly placeFor: LiveFeedsParts['placeFor']
+    readonly placeFor: Relocate
   }
   readonly regions?: RegionDirectory
   readonly regionsAlive?: () => number
@@ -237,11 +232,15 @@ function composeServer(parts: ComposeParts, role: Role): ComposedServer & Descri
   const { servers } = role
   const gone = new GoneRegions(servers, runtime)
   const news = new News(runtime, (text, isForAll) => finder.tellNews(text, isForAll))
+  const sessionsMoved = (from: string, to: string, sessions: number) => {
+    consoles.log.moved(from, to, sessions)
+    if (to === config.region) activeCount.noteAdded(sessions)
+  }
   const events = tellingEvents(metrics, (session) => {
     feeds.sessionSeen(session)
     news.sessionChanged(session)
     if (session.status === 'active' && session.lastMove)
-      consoles.log.moved(session.lastMove.from, session.lastMove.to, 1)
+      sessionsMoved(session.lastMove.from, session.lastMove.to, 1)
   })
   const games = new GameService(store, runtime, config.region, events, gone)
   const players = new PlayerService(parts.players, runtime, (id, state) => {
@@ -249,7 +248,7 @@ function composeServer(parts: ComposeParts, role: Role): ComposedServer & Descri
     news.playerChanged(id, state)
   })
   const activeCount = new ActiveCount(store, runtime, config.region)
-  const { placeFor, ...starting } = role.serve(games, activeCount)
+  const { placeFor, ...starting } = role.serve(games, gone, activeCount)
   const sweep =
     config.rules.ttlMs === 0 ? undefined : new ExpirySweep(store, runtime, config.region, config.rules, log)
   metrics.observe({
@@ -289,7 +288,7 @@ function composeServer(parts: ComposeParts, role: Role): ComposedServer & Descri
       readNews(text, {
         sessionChanged: (id, version) => feeds.sessionChanged(id, version),
         playerChanged: (id, state) => feeds.playerChanged(id, state),
-        sessionsMoved: (from, to, sessions) => consoles.log.moved(from, to, sessions),
+        sessionsMoved,
       }),
     runtime,
     log,

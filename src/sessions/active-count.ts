@@ -17,8 +17,8 @@ export class ActiveCount {
   #loop: Promise<void> | undefined
   #count: number | undefined
   #countedAtMs = 0
-  #created = 0
-  #baseline = { count: 0, created: 0 }
+  #added = 0
+  #baseline = { count: 0, added: 0 }
   /** Sequence numbers order overlapping counts, because the wall clock can be set back. */
   #lastStarted = 0
   #lastApplied = 0
@@ -40,13 +40,13 @@ export class ActiveCount {
     return this.#countedAtMs
   }
 
-  /** The last successful count, and the sessions that this server has created since that count began. */
-  get baseline(): { readonly count: number; readonly createdSince: number } {
-    return { count: this.#baseline.count, createdSince: this.#created - this.#baseline.created }
+  /** The last successful count, and the sessions that were created by this server or moved here since that count began. */
+  get baseline(): { readonly count: number; readonly addedSince: number } {
+    return { count: this.#baseline.count, addedSince: this.#added - this.#baseline.added }
   }
 
-  noteCreated(): void {
-    this.#created += 1
+  noteAdded(sessions = 1): void {
+    this.#added += sessions
   }
 
   /** Schedules an extra count, unless one is pending. Never rejects. */
@@ -86,7 +86,7 @@ export class ActiveCount {
 
   async refresh(): Promise<void> {
     const startedAtMs = this.#runtime.wallNowMs()
-    const created = this.#created
+    const added = this.#added
     const sequence = ++this.#lastStarted
     // A heartbeat may have begun another count, which ended first.
     const isLate = () => sequence < this.#lastApplied
@@ -96,7 +96,7 @@ export class ActiveCount {
       )
       if (isLate()) return
       this.#lastApplied = sequence
-      this.#baseline = { count, created }
+      this.#baseline = { count, added }
       this.#count = count
       this.#countedAtMs = startedAtMs
     } catch {

@@ -28,7 +28,7 @@ const batchOfNews = z.object({
   /** By id, the text of `storedText`. */
   players: z.array(z.tuple([z.string(), z.string()])),
   /** By the regions, how many sessions have moved. */
-  moves: z.array(z.tuple([z.string(), z.string(), z.int()])).default([]),
+  moves: z.array(z.tuple([z.string(), z.string(), z.int().positive()])).default([]),
 })
 
 /**

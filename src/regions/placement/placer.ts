@@ -62,15 +62,20 @@ export class Placer {
 
   /** What would happen to the start now. Sends nothing. */
   async explain(request: PlacedStartRequest, context: RequestContext): Promise<Explanation> {
-    const { policy, breakers } = this.#parts
+    const { policy } = this.#parts
     const lastRegion = await this.lastRegionOf(request.userId, context)
     const { ranked, excluded } = this.#place(request, lastRegion)
-    const resting = ranked.filter(({ instance }) => !breakers.wouldPass(instance))
+    const resting = ranked.filter(({ instance }) => !this.isReachable(instance))
     return {
       policy,
       ranked: ranked.filter((server) => !resting.includes(server)),
       excluded: [...excluded, ...resting.map(({ instance }) => ({ instance, why: RESTING }))],
     }
+  }
+
+  /** False while the server's circuit breaker is open. */
+  isReachable(instance: RankedServer['instance']): boolean {
+    return this.#parts.breakers.wouldPass(instance)
   }
 
   /** Counts a start that is sent to the server. Call the returned function if no session began there. */
