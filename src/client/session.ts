@@ -44,6 +44,7 @@ interface Message {
   readonly type: string
   readonly players?: readonly Player[]
   readonly write?: number
+  readonly superseded_by?: number
 }
 
 /** A session moves within this time after the loss of its region. */
@@ -189,12 +190,20 @@ export class GameSession {
     if (message.type === 'session') this.#update(message)
     else if (message.type === 'players')
       for (const player of message.players ?? []) this.#emit('player', player)
+    else if (message.superseded_by !== undefined) this.#resendAbove(message.superseded_by)
     else if (message.type === 'saved') {
       this.#storedWrite = message.write ?? 0
       if (this.#storedWrite === this.#write) this.#score = undefined
       if (this.#metadata && this.#storedWrite >= this.#metadata.write) this.#metadata = undefined
       this.#tellNews()
     }
+  }
+
+  /** Another device with a faster clock has written to this session, so the server ignored a score. */
+  #resendAbove(write: number): void {
+    if (!this.#score || this.#write >= write) return
+    this.#write = write
+    this.score(this.#score.score, this.#metadata?.value)
   }
 
   #update(state: SessionState): void {

@@ -191,6 +191,8 @@ export function createApplication(options: ApplicationOptions): Application {
       if (route.method !== 'GET') exchange.quiet = false
     }
     const query = parseQuery(target.rawQuery)
+    if (route.surcharge && caller.kind === 'player')
+      rateLimiter?.charge(caller.userId, route.surcharge(query))
     let body: unknown
     if (route.takes) {
       checkBodyHeaders(raw.headers)
@@ -231,7 +233,7 @@ export function createApplication(options: ApplicationOptions): Application {
     const check = (caller: Caller) => {
       if (raw.isUpgrade && route.tokenMayFollow && caller.kind === 'anonymous') return caller
       checkCaller(caller, route.callers, route.method === 'GET')
-      if (caller.kind === 'player') rateLimiter?.charge(caller.userId, route.cost ?? 1)
+      if (caller.kind === 'player') rateLimiter?.charge(caller.userId, 1)
       return caller
     }
     return identified instanceof Promise ? identified.then(check) : check(identified)

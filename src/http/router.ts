@@ -25,8 +25,8 @@ export interface Route {
   readonly tokenMayFollow?: true
   /** Refused with `overloaded` while too many requests wait for the session store. */
   readonly usesStore?: true
-  /** What a request takes from a player's rate limit, if more than one unit. */
-  readonly cost?: number
+  /** What a request takes from a player's rate limit, in addition to one unit. */
+  readonly surcharge?: (query: Query) => number
   /** What the OpenAPI document says; absent for pages. */
   readonly operation?: ZodOpenApiOperationObject
   handle(request: HttpRequest): Promise<HttpResponse> | HttpResponse

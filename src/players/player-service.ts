@@ -2,7 +2,7 @@ import type { RequestContext } from '../base/request-context.ts'
 import type { Runtime } from '../base/runtime-port.ts'
 import { nanosOfMs } from '../gossip/crdt/hlc.ts'
 import type { PlayerState, Ranked } from './player.ts'
-import type { PlayerStore, PlayerWrite } from './player-store.ts'
+import type { PlayerStore, PlayerWrite, WriteResult } from './player-store.ts'
 
 /** The players of a game, as one server writes and reads them. */
 export class PlayerService {
@@ -16,7 +16,7 @@ export class PlayerService {
     this.#onWritten = onWritten
   }
 
-  async write(id: string, write: PlayerWrite, { deadline }: RequestContext): Promise<PlayerState> {
+  async write(id: string, write: PlayerWrite, { deadline }: RequestContext): Promise<WriteResult> {
     const state = await this.#store.write(id, write, nanosOfMs(this.#runtime.wallNowMs()), deadline)
     this.#onWritten(id, state)
     return state

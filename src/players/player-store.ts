@@ -5,7 +5,7 @@ import { type PlayerState, type PlayerUpdate, type Ranked, stateFields } from '.
 /** The players of a game server: kept in its store, so that every server sees the same at once. */
 export interface PlayerStore {
   /** Decides by `decideWrite`. Resolves with the player's present state when that is durable. */
-  write(id: string, write: PlayerWrite, nowNanos: bigint, deadline: Deadline): Promise<PlayerState>
+  write(id: string, write: PlayerWrite, nowNanos: bigint, deadline: Deadline): Promise<WriteResult>
   /** Those of these players that exist. */
   read(ids: readonly string[], deadline: Deadline): Promise<ReadonlyMap<string, PlayerState>>
   /** The players with the highest scores, in the order of `leaderboard`. */
@@ -28,6 +28,11 @@ export interface PlayerWrite extends PlayerUpdate {
 export interface WriteOrder {
   readonly sessionId: string
   readonly number: number
+}
+
+export interface WriteResult extends PlayerState {
+  /** Present if the write was ignored: the higher number that its session had already written. */
+  readonly supersededBy?: number
 }
 
 /** A player as stores keep it. */
@@ -63,6 +68,12 @@ export function decideWrite(
   }
   const others = writes.filter((write) => write !== last)
   return { state, writes: order ? [order, ...others].slice(0, MAX_SESSIONS_REMEMBERED) : writes }
+}
+
+/** `player` is what `decideWrite` returned for the write. */
+export function writeResult({ state, writes }: StoredPlayer, { order }: PlayerWrite): WriteResult {
+  const last = writes.find(({ sessionId }) => sessionId === order?.sessionId)
+  return last && order && last.number > order.number ? { ...state, supersededBy: last.number } : state
 }
 
 /** The stored text, a JSON object that other programs can read. */

@@ -61,6 +61,13 @@ export function playerStoreContract(name: string, open: () => Promise<PlayersUnd
       expect(written.score).toBe(2n)
     })
 
+    it('[PLAYER-4] an ignored write reports the number that superseded it, and a repeated one does not', async () => {
+      const sessionId = opened.runtime.newId()
+      const write = async (number: number) =>
+        (await put(0, 'two devices', 1n, { order: { sessionId, number } })).supersededBy
+      expect([await write(8), await write(8), await write(7)]).toEqual([undefined, undefined, 8])
+    })
+
     it('[PLAYER-4] a write that comes after a later one of its session changes nothing', async () => {
       const order = (number: number) => ({ order: { sessionId: opened.runtime.newId(), number } })
       const { order: last } = order(8)

@@ -304,3 +304,18 @@ describe('a refusal', () => {
     expect(lines.count).toBeLessThanOrEqual(connections + 1)
   })
 })
+
+describe('two devices in one session', () => {
+  it('[PLAYER-4] the score of the device with the slower clock is stored when it is the last one', async () => {
+    const { session } = await play('two-devices')
+    const otherDevice = new FeedClient(cluster.url, session.id)
+    await otherDevice.next('session')
+    otherDevice.say({ type: 'score', score: 1, write: Date.now() + 3_600_000 })
+    await otherDevice.next('saved')
+    otherDevice.socket.close()
+    session.score(999, { sword: 'epic' })
+    expect(await session.saved()).toBe(true)
+    const response = await fetch(`${cluster.url}/game/players/two-devices`)
+    expect(await response.json()).toMatchObject({ score: 999, metadata: { sword: 'epic' } })
+  })
+})

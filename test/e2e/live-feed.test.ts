@@ -124,7 +124,7 @@ describe('an object that poses as a string or an array', () => {
 
 describe('a client that does not behave', () => {
   it.each<[string, (client: FeedClient) => void, RegExp]>([
-    ['floods', (client) => Array.from({ length: 30 }, () => client.say({ type: 'ping' })), /^4429 /],
+    ['floods', (client) => Array.from({ length: 1_000 }, () => client.say({ type: 'ping' })), /^4429 /],
     ['sends 5 MB', (client) => client.socket.send('x'.repeat(5_000_000)), /^1009/],
     ['sends bytes', (client) => client.socket.send(Buffer.from([1, 2, 3])), /^4400 /],
     ['breaks the protocol', (client) => rawSocketOf(client).write(Buffer.from([0xff, 0xff, 0, 0])), /^1002/],
@@ -133,11 +133,11 @@ describe('a client that does not behave', () => {
       (client) => rawSocketOf(client).end(Buffer.from([0x81, 0xfe, 1])),
       /^100/,
     ],
-  ])('[LIVE-6] and %s is cut off; others notice nothing', async (_what, act, code) => {
-    const headers = bearer('alice')
+  ])('[LIVE-6] and %s is cut off; others notice nothing', async (what, act, code) => {
+    const headers = bearer(what)
     const [bad, good] = [
-      new FeedClient(cluster.url, sessionId, { headers }),
-      new FeedClient(cluster.url, sessionId, { headers }),
+      new FeedClient(cluster.url, await startSession(cluster.url, what, headers), { headers }),
+      new FeedClient(cluster.url, sessionId, { headers: bearer('alice') }),
     ]
     await Promise.all([bad.next('session'), good.next('session')])
     act(bad)

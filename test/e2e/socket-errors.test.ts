@@ -63,13 +63,13 @@ describe('a WebSocket is closed', () => {
   it.each<[string, number, (socket: WebSocket) => void]>([
     ['an invalid message', 4400, (socket) => socket.send('{"views":"yes"}')],
     ['a flood of messages', 4429, (socket) => repeat(() => socket.send('{}'))],
-    ['a flood of pings', 4429, (socket) => repeat(() => socket.ping())],
-    ['a flood of fragments', 1008, (socket) => repeat(() => socket.send('', { fin: false }))],
+    ['ten pings at once', 4429, (socket) => repeat(() => socket.ping(), 10)],
+    ['ten fragments', 1008, (socket) => repeat(() => socket.send('', { fin: false }), 10)],
   ])('[LIVE-6] after %s, with code %d', async (_what, code, act) => {
     expect(await closeCodeOfConsole(act)).toBe(code)
   })
 })
 
-function repeat(send: () => void): void {
-  for (let sent = 0; sent < 1_000; sent++) send()
+function repeat(send: () => void, times = 1_000): void {
+  for (let sent = 0; sent < times; sent++) send()
 }

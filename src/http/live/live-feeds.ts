@@ -204,7 +204,8 @@ export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
 
   #receive(feed: Feed, text: string): void | Promise<void> {
     if (!feed.isOpen) return
-    if (!feed.hear(this.#parts.runtime.monotonicNowMs()))
+    // A player has the rate limit instead, whose burst absorbs the messages that a network stall has delayed.
+    if (!feed.hear(this.#parts.runtime.monotonicNowMs()) && feed.playerId === undefined)
       return feed.close(CLOSE.tooManyMessages, 'too many messages: at most 20 in a second')
     if (!this.#needsToken(feed.caller)) return this.#handle(feed, text)
     if (feed.proof) return feed.proof.then(() => this.#handle(feed, text))
@@ -321,11 +322,11 @@ export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
       const { write } = message
       const order = write === undefined ? {} : { order: { sessionId: feed.sessionId, number: write } }
       try {
-        await this.#withContext((context) =>
+        const { supersededBy } = await this.#withContext((context) =>
           this.#parts.players.write(userId, { ...updateIn(message), ...order }, context),
         )
         if (feed.score === message) feed.score = undefined
-        if (write !== undefined) feed.send('saved', savedMessage(write))
+        if (write !== undefined) feed.send('saved', savedMessage(write, supersededBy))
       } catch (error) {
         this.#logStoreFailure('a score is not stored yet', error)
         // The client sends it again, to another server.

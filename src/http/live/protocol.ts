@@ -133,8 +133,8 @@ export function playersMessages(players: PlayerTexts): PlayersMessage[] {
   return messages
 }
 
-export function savedMessage(write: number): string {
-  return `{"type":"saved","write":${write}}`
+export function savedMessage(write: number, supersededBy: number | undefined): string {
+  return JSON.stringify({ type: 'saved', write, superseded_by: supersededBy })
 }
 
 export const PONG_MESSAGE = '{"type":"pong"}'

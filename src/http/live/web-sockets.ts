@@ -6,10 +6,13 @@ import { CLOSE, MAX_MESSAGE_BYTES } from './protocol.ts'
 /** How long a client may take to answer a close. Closed connections no longer count, so strangers could pile them up. */
 const CLOSES_WITHIN_MS = 5_000
 
-/** Counts messages, pings and pongs. The limits of the protocols above are lower, so only a flood reaches this one. */
-const MAX_FRAMES_PER_SECOND = 100
-/** Fragments raise no event, so the frame limit cannot count them. */
-const MAX_FRAGMENTS = 64
+/** A token bucket for each socket. The protocols above allow less, so only a flood empties it. */
+const BURST_FRAMES = 120
+const FRAMES_PER_SECOND = 50
+/** Clients need few pings and pongs, and strangers can send them before they authenticate. */
+const CONTROL_FRAME_COST = 20
+/** Fragments raise no event, so the bucket cannot count them. */
+const MAX_FRAGMENTS = 8
 
 /** Not written into the call, because the types do not know `closeTimeout`. */
 const options = {
@@ -53,23 +56,27 @@ function attach(webSocket: WebSocket, accept: AcceptSocket): void {
   const admitFrame = floodLimit(webSocket)
   webSocket.on('message', (data) => {
     // The library joins the pieces of a message into one buffer.
-    if (admitFrame()) void listener.message(Buffer.isBuffer(data) ? data.toString() : '')
+    if (admitFrame(1)) void listener.message(Buffer.isBuffer(data) ? data.toString() : '')
   })
-  webSocket.on('ping', (data) => admitFrame() && webSocket.pong(data))
-  webSocket.on('pong', () => admitFrame() && listener.answered())
+  webSocket.on('ping', (data) => admitFrame(CONTROL_FRAME_COST) && webSocket.pong(data))
+  webSocket.on('pong', () => admitFrame(CONTROL_FRAME_COST) && listener.answered())
   webSocket.on('close', () => listener.closed())
 }
 
 /** Returns a function that counts a frame, and returns false once the client has flooded the socket. */
-function floodLimit(webSocket: WebSocket): () => boolean {
-  let frames = 0
-  let resetAtMs = 0
-  return () => {
+function floodLimit(webSocket: WebSocket): (cost: number) => boolean {
+  let credit = BURST_FRAMES
+  let refilledAtMs = performance.now()
+  return (cost) => {
     if (webSocket.isPaused) return false
     const nowMs = performance.now()
-    if (nowMs >= resetAtMs) [frames, resetAtMs] = [0, nowMs + 1_000]
-    if (++frames <= MAX_FRAMES_PER_SECOND) return true
-    webSocket.close(CLOSE.tooManyMessages, `too many frames: at most ${MAX_FRAMES_PER_SECOND} per second`)
+    // A closing socket gets no new credit.
+    if (webSocket.readyState === webSocket.OPEN)
+      credit = Math.min(BURST_FRAMES, credit + ((nowMs - refilledAtMs) * FRAMES_PER_SECOND) / 1_000)
+    refilledAtMs = nowMs
+    credit -= cost
+    if (credit >= 0) return true
+    webSocket.close(CLOSE.tooManyMessages, 'too many frames: send fewer messages and pings')
     // The library would keep parsing until the client completes the closing handshake.
     webSocket.pause()
     return false

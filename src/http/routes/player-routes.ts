@@ -1,24 +1,18 @@
 import { z } from 'zod'
 import type { RequestContext } from '../../base/request-context.ts'
 import { type PlayerState, type Ranked, stateFields } from '../../players/player.ts'
-import type { PlayerWrite } from '../../players/player-store.ts'
+import type { PlayerWrite, WriteResult } from '../../players/player-store.ts'
 import { checkUser } from '../access/check-caller.ts'
 import { readingCost } from '../player-rate-limiter.ts'
 import { RequestRefusedError } from '../problems.ts'
 import type { Route } from '../router.ts'
-import {
-  bestPlayers,
-  bestPlayersQuery,
-  MAX_BEST_PLAYERS,
-  playerRequest,
-  playerView,
-} from '../schema/player.ts'
+import { bestPlayers, bestPlayersQuery, playerRequest, playerView } from '../schema/player.ts'
 import { newUserId, userId } from '../schema/session.ts'
 import { jsonAnswer, jsonBody, problemAnswer, REFUSED_BODY, UNAVAILABLE, validated } from './common.ts'
 
 /** The players of the game. */
 export interface PlayersPort {
-  write(id: string, write: PlayerWrite, context: RequestContext): Promise<PlayerState>
+  write(id: string, write: PlayerWrite, context: RequestContext): Promise<WriteResult>
   read(ids: readonly string[], context: RequestContext): Promise<ReadonlyMap<string, PlayerState>>
   best(limit: number, context: RequestContext): Promise<readonly Ranked[]>
 }
@@ -94,7 +88,7 @@ function bestRoute(players: PlayersPort): Route {
     path: '/game/players',
     callers: ['player', 'operator'],
     usesStore: true,
-    cost: 1 + readingCost(MAX_BEST_PLAYERS),
+    surcharge: (query) => readingCost(validated(bestPlayersQuery, query).limit),
     operation: {
       operationId: 'listBestPlayers',
       summary: 'The players with the highest scores',

@@ -3,7 +3,7 @@ import type { Session } from '../../sessions/session.ts'
 import { checkUser, forbidden, ownerOf } from '../access/check-caller.ts'
 import { readingCost } from '../player-rate-limiter.ts'
 import type { Route } from '../router.ts'
-import { DEFAULT_PAGE_SIZE, encodeCursor, sessionListQuery } from '../schema/session-list.ts'
+import { encodeCursor, sessionListQuery } from '../schema/session-list.ts'
 import {
   exitAnswer,
   type ExitAnswer,
@@ -170,7 +170,7 @@ function sessionListRoute(sessions: SessionsPort): Route {
     path: '/game/sessions',
     callers: ['player', 'operator'],
     usesStore: true,
-    cost: 1 + readingCost(DEFAULT_PAGE_SIZE),
+    surcharge: (query) => readingCost(validated(sessionListQuery, query).limit),
     operation: {
       operationId: 'listSessions',
       summary: 'A user’s sessions, or a region’s active sessions, newest first',

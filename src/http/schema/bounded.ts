@@ -14,8 +14,10 @@ export function boundedString(maxLength: number) {
 }
 
 export function boundedArray<Item extends z.ZodType>(item: Item, maxItems: number) {
-  return z
+  const array = z
     .array(item, 'must be an array')
     .refine((items) => items.length <= maxItems, `must have at most ${maxItems} items`)
     .meta({ maxItems })
+  // The items are validated first, so cut off all but one of the excess.
+  return z.preprocess((value) => (Array.isArray(value) ? value.slice(0, maxItems + 1) : value), array)
 }

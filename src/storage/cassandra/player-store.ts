@@ -9,6 +9,8 @@ import {
   playerIn,
   type PlayerStore,
   type PlayerWrite,
+  type WriteResult,
+  writeResult,
   storedText,
 } from '../../players/player-store.ts'
 import { boundedMap, Call } from './call.ts'
@@ -60,11 +62,11 @@ export class CassandraPlayerStore implements PlayerStore {
     this.#cql = statements(parts.keyspace)
   }
 
-  write(id: string, write: PlayerWrite, nowNanos: bigint, deadline: Deadline): Promise<PlayerState> {
+  write(id: string, write: PlayerWrite, nowNanos: bigint, deadline: Deadline): Promise<WriteResult> {
     const decide = async (call: Call) => {
       const known = await call.read(async () => (await this.#stored([id])).get(id))
       const player = decideWrite(known, write, nowNanos)
-      if (player === known) return player.state
+      if (player === known) return writeResult(player, write)
       const { state } = player
       await call.write(() => this.#insert(this.#cql.putEntry, entryOf(id, state), state))
       await call.write(() => this.#insert(this.#cql.putPlayer, [id, storedText(player)], state))

@@ -5,6 +5,8 @@ import {
   playerIn,
   type PlayerStore,
   type PlayerWrite,
+  type WriteResult,
+  writeResult,
   storedText,
 } from '../../players/player-store.ts'
 import type { Environment } from './environment.ts'
@@ -26,7 +28,7 @@ export class EmbeddedPlayerStore implements PlayerStore {
     this.#read = read
   }
 
-  async write(id: string, write: PlayerWrite, nowNanos: bigint, deadline: Deadline): Promise<PlayerState> {
+  async write(id: string, write: PlayerWrite, nowNanos: bigint, deadline: Deadline): Promise<WriteResult> {
     // A closed store refuses to read.
     this.#read('the score', deadline, () => {})
     const { player } = await this.#commits.submit('the score', deadline, () => {
@@ -43,7 +45,7 @@ export class EmbeddedPlayerStore implements PlayerStore {
         },
       }
     })
-    return player.state
+    return writeResult(player, write)
   }
 
   async read(ids: readonly string[], deadline: Deadline): Promise<Map<string, PlayerState>> {

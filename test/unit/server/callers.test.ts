@@ -173,6 +173,7 @@ describe('a player', () => {
 
   it.each([
     ['the leaderboard', 'GET', '/game/players', '', 4],
+    ['the top ten', 'GET', '/game/players?limit=10', '', 33],
     ['a list of sessions', 'GET', '/game/sessions?user_id=alice', '', 9],
     ['a body of 9 KiB', 'PUT', '/game/players/alice', '{"score":1}'.padEnd(9 * 1024), 10],
   ])('[HTTP-45] pays more for %s', async (_what, method, target, body, expected) => {

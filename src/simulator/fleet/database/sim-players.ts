@@ -3,6 +3,8 @@ import {
   decideWrite,
   type PlayerStore,
   type PlayerWrite,
+  type WriteResult,
+  writeResult,
   type StoredPlayer,
 } from '../../../players/player-store.ts'
 import { UserQueue } from '../../../storage/cassandra/user-queue.ts'
@@ -25,11 +27,11 @@ export class SimPlayerStore implements PlayerStore {
   }
 
   /** As the store on Cassandra does it: other servers may write between its two statements, and the latest timestamp stays. */
-  write(id: string, write: PlayerWrite, nowNanos: bigint): Promise<PlayerState> {
+  write(id: string, write: PlayerWrite, nowNanos: bigint): Promise<WriteResult> {
     return this.#queue.run(id, async () => {
       const known = await this.#statement(() => this.#table.get(id)?.at(-1))
       const player = decideWrite(known, write, nowNanos)
-      if (player === known) return player.state
+      if (player === known) return writeResult(player, write)
       await this.#statement(() => {
         const states = this.#table.get(id) ?? []
         const { timestamp } = states.at(-1)?.state ?? { timestamp: -1n }

@@ -50,7 +50,8 @@ describe('the bounds of a live feed', () => {
 
   it('[LIVE-6] close it when a client sends too much or nonsense', async () => {
     const { connect } = await feedsOfServer()
-    const [flood, nonsense] = [await connect(), await connect()]
+    const caller = { kind: 'operator', name: 'ann', readOnly: true } as const
+    const [flood, nonsense] = [await connect({ caller }), await connect()]
     for (let sent = 0; sent < 20; sent++) flood.say({ type: 'ping' })
     expect(flood.closed).toBeUndefined()
     flood.say({ type: 'ping' })

@@ -53,6 +53,12 @@ describe('the rate limit of one player', () => {
     expect(turns[accepted]?.closed).toEqual({ code: 4429, reason: expect.stringContaining('rate limit') })
   })
 
+  it('[HTTP-45] absorbs the messages that a network stall of five seconds has delayed', async () => {
+    const client = await (await feedsOfServer()).connect()
+    for (let write = 1; write <= 50; write++) client.say({ type: 'score', score: write, write })
+    expect(client.closed).toBeUndefined()
+  })
+
   it('[HTTP-45] covers handshakes in an open cluster', async () => {
     const { connect } = await feedsOfServer()
     for (let opened = 0; opened < 100; opened++) await connect()
