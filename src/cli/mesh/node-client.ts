@@ -3,7 +3,7 @@ import type { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { parseAddress } from '../../gossip/transport/addresses.ts'
 import { HelloReader } from '../../gossip/transport/hello.ts'
-import { dial, type SocketLayer } from '../../gossip/transport/socket-layer.ts'
+import { dial, discard, type SocketLayer } from '../../gossip/transport/socket-layer.ts'
 import { request } from '../../http/node-http.ts'
 import { SHELL_COMMAND, printable } from '../terminal.ts'
 
@@ -70,10 +70,10 @@ export class MeshClient {
       ...(signal ? { signal } : { timeout: this.#answerMs }),
     })
     sent.end(text)
-    return this.#response(sent)
+    return this.#response(sent, socket)
   }
 
-  #response(sent: ClientRequest): Promise<IncomingMessage> {
+  #response(sent: ClientRequest, socket: Socket): Promise<IncomingMessage> {
     return new Promise((resolve, reject) => {
       const fail = (why: string) => reject(new Error(`${this.#address}: ${why}`))
       sent.once('response', resolve)
@@ -81,8 +81,26 @@ export class MeshClient {
         fail('did not answer in time')
         sent.destroy()
       })
-      sent.once('error', (error) => fail(isHello(error) ? takesNoCommands(this.#address) : UNFIT))
+      sent.once('error', (error) => {
+        const explain = (received: unknown) =>
+          fail(isHello(received) ? takesNoCommands(this.#address) : UNFIT)
+        // Since 22.24, Node discards a connection whose peer speaks first, before it sends the request or reads anything.
+        if (socket.bytesWritten === 0 && error.name !== 'AbortError')
+          this.#readGreeting().then(explain, reject)
+        else explain('rawPacket' in error && error.rawPacket)
+      })
     })
+  }
+
+  /** What the peer sends on a new connection without being asked, if anything. */
+  async #readGreeting(): Promise<unknown> {
+    const socket = await this.#connect()
+    const greeting = await new Promise((resolve) => {
+      socket.setTimeout(CONNECT_TIMEOUT_MS)
+      for (const event of ['data', 'timeout', 'error', 'close']) socket.once(event, resolve)
+    })
+    discard(socket)
+    return greeting
   }
 
   #connect(): Promise<Socket> {
@@ -112,8 +130,7 @@ function takesNoCommands(address: string): string {
 }
 
 /** A node without control routes answers every connection with the hello of the mesh, which is no HTTP. */
-function isHello(error: Error): boolean {
-  const received = 'rawPacket' in error ? error.rawPacket : undefined
+function isHello(received: unknown): boolean {
   return received instanceof Uint8Array && new HelloReader().push(received).kind === 'hello'
 }
 
