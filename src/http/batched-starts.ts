@@ -86,12 +86,12 @@ class Answers {
     if (count === 0) client.end()
   }
 
-  /** Returns the write, if this answer has scheduled one. */
+  /** Returns the pending write if this response scheduled it. */
   add(index: number, { status, headers, body }: RawResponse): Promise<void> | undefined {
     const isFirst = this.#text === ''
     this.#text += answerLines(index, { status, headers, body: String(body) })
     this.#lacking -= 1
-    // The starts of one commit are answered one right after the other.
+    // Responses from one commit arrive in the same turn, so they share one write.
     return isFirst ? Promise.resolve().then(() => this.#write()) : undefined
   }
 

@@ -10,7 +10,7 @@ import {
   type SignedServer,
 } from './server-book.ts'
 
-/** A reading of the book counts for so long: a few more may fail. */
+/** How long a registry read stays valid, which allows a few later reads to fail. */
 const READING_COUNTS_MS = 15_000
 /** Without an answer for so long this server may be cut off. The mesh needs longer to call a member dead. */
 const ANSWERS_WITHIN_MS = 2_000

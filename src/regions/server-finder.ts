@@ -14,9 +14,9 @@ import {
   type SignedServer,
 } from './server-book.ts'
 
-/** How often a server signs the book and reads it. A server that is alone in the mesh detects a crash within four intervals. */
+/** How often a server renews its lease and reads the registry. A server that is alone in the mesh detects a crash within four intervals. */
 const BOOK_INTERVAL_MS = 2_000
-/** Other main servers see a heartbeat only when they read the book, and those of the previous version read it this often. */
+/** Other main servers see a heartbeat only when they read the registry, and those of the previous version read it this often. */
 const MIN_SHARED_INTERVAL_MS = 5_000
 /** A server is in the book for so long after its last signature. */
 const SIGNED_FOR_MS = 20_000

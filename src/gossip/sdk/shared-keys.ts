@@ -130,7 +130,7 @@ export class SharedKeys {
     this.#tendSoon()
   }
 
-  /** Writes entries of the own key space again, after a new engine has started without them. Newer writes that wait win. */
+  /** Restores this node's entries in a new engine. A pending write takes precedence, because it is newer. */
   rewrite(entries: Iterable<Entry>): void {
     for (const { key, kind, type, bytes } of entries)
       if (kind === 'value') this.#write(this.#unwritten.get(key) ?? { key, kind, type, bytes })

@@ -57,7 +57,7 @@ const clientMessage = z.discriminatedUnion(
         'must be "all" or an array of user IDs',
       ),
     }),
-    /** The client asks whether the connection still works. */
+    /** Checks that the connection still works. */
     z.object({ type: z.literal('ping') }),
   ],
   'must be a JSON object whose type is token, score, watch or ping',

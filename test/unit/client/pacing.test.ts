@@ -126,3 +126,13 @@ it('[CLIENT-2] the client keeps trying when the runtime forbids a socket URL', (
   expect(FakeSocket.all).toHaveLength(2)
   session.disconnect()
 })
+
+it('[CLIENT-11] a watch with long player IDs is paced by its size too', () => {
+  const { session, socket } = connectedSession()
+  run(10_000, (frame) => session.watch(names(100, frame).map((name) => name.padEnd(128, 'x'))))
+  const costs = socket.sent.map(({ text }) => costOf(text))
+  expect(costs.length).toBeGreaterThan(3)
+  // 20 units per second and a burst of 25; the last message is paid for later.
+  expect(costs.slice(0, -1).reduce((sum, cost) => sum + cost)).toBeLessThanOrEqual(225)
+  session.disconnect()
+})
