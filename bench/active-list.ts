@@ -2,13 +2,13 @@
 // on Cassandra after many sessions have come and gone. The rows of the list are written as a start and an exit write
 // them, without the decisions in front, because one node decides fewer than a thousand starts a second.
 import { silentLogger } from '../src/base/logger-port.ts'
-import { systemRuntime } from '../src/server/system-runtime.ts'
-import type { ActiveSession, EndedSession } from '../src/sessions/session.ts'
-import { ActiveList } from '../src/storage/cassandra/active-list.ts'
-import { connect } from '../src/storage/cassandra/connect.ts'
-import { derivedTimestampUs } from '../src/storage/cassandra/derived-rows.ts'
-import { DriverTables } from '../src/storage/cassandra/driver-tables.ts'
-import { levelsOf } from '../src/storage/cassandra/levels.ts'
+import { systemRuntime } from '../src/platform/system-runtime.ts'
+import type { ActiveSession, EndedSession } from '../src/backend/sessions/session.ts'
+import { ActiveList } from '../src/backend/storage/cassandra/active-list.ts'
+import { connect } from '../src/backend/storage/cassandra/connect.ts'
+import { derivedTimestampUs } from '../src/backend/storage/cassandra/derived-rows.ts'
+import { DriverTables } from '../src/backend/storage/cassandra/driver-tables.ts'
+import { levelsOf } from '../src/backend/storage/cassandra/levels.ts'
 import { startCassandra } from '../test/support/cassandra/start.ts'
 
 const REGION = 'bench'

@@ -2,12 +2,12 @@
 // idle mesh after it has formed. CPU time, the middle of several rounds; each line in a process of its own.
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
-import { presetConfig } from '../src/gossip/engine/config.ts'
-import type { TimingPreset } from '../src/gossip/membership/timing.ts'
-import { DEFAULT_CLUSTER } from '../src/simulator/cluster/cluster-options.ts'
-import { ClusterWorld, NO_DELAY } from '../src/simulator/cluster/cluster-world.ts'
-import { spreadOf } from '../src/simulator/cluster/run/watches.ts'
-import { Trace } from '../src/simulator/world/trace.ts'
+import { presetConfig } from '../src/mesh/engine/config.ts'
+import type { TimingPreset } from '../src/mesh/membership/timing.ts'
+import { DEFAULT_CLUSTER } from '../src/lab/simulator/cluster/cluster-options.ts'
+import { ClusterWorld, NO_DELAY } from '../src/lab/simulator/cluster/cluster-world.ts'
+import { spreadOf } from '../src/lab/simulator/cluster/run/watches.ts'
+import { Trace } from '../src/lab/simulator/world/trace.ts'
 
 interface Row {
   readonly nodes: number

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { cpus, loadavg } from 'node:os'
 import { fileURLToPath } from 'node:url'
-import { runEpidemic } from '../src/simulator/epidemic/epidemic.ts'
+import { runEpidemic } from '../src/lab/simulator/epidemic/epidemic.ts'
 import { median } from './statistics.ts'
 
 /**

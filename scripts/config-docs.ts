@@ -1,9 +1,9 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { flagName } from '../src/cli/flags.ts'
-import { gossiperSettings } from '../src/server/config/gossiper-config.ts'
-import { nodeSettings } from '../src/server/config/node-config.ts'
-import type { Settings } from '../src/server/config/settings.ts'
-import { type Variable, type VariableName, variables } from '../src/server/config/variables.ts'
+import { gossiperSettings } from '../src/gossiper/config.ts'
+import { nodeSettings } from '../src/mesh-node/config.ts'
+import type { Settings } from '../src/platform/config/settings.ts'
+import { type Variable, type VariableName, variables } from '../src/backend/config/variables.ts'
 import { RUSSIAN } from './config-docs.ru.ts'
 
 // `npm run docs:config` writes `.env.example` and the tables of settings in the documentation.

@@ -1,10 +1,10 @@
-// Builds pages as text, for servers and commands: `src/server/web-files.ts` loads it.
+// Builds pages as text, for servers and commands: `src/platform/http/web-files.ts` loads it.
 import { createHash } from 'node:crypto'
 import type { ComponentChildren, JSX } from 'preact'
 import { renderToString } from 'preact-render-to-string'
 import replay from '../dist/web/replay.js?raw'
 import type * as data from '../src/base/report.ts'
-import type { PageFiles, PageTexts } from '../src/server/web-files.ts'
+import type { PageFiles, PageTexts } from '../src/platform/http/web-files.ts'
 import { Gossiper } from './gossiper/gossiper.tsx'
 import base from './parts/base.css?inline'
 import charts from './parts/charts.css?inline'

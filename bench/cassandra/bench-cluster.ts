@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import cassandra from 'cassandra-driver'
-import type { SessionPolicy } from '../../src/sessions/session.ts'
+import type { SessionPolicy } from '../../src/backend/sessions/session.ts'
 import { startCassandra } from '../../test/support/cassandra/start.ts'
 
 const DROP_TIMEOUT_MS = 60_000

@@ -1,6 +1,6 @@
 import type cassandra from 'cassandra-driver'
 import { randomUUID } from 'node:crypto'
-import { boundedMap } from '../../src/storage/cassandra/call.ts'
+import { boundedMap } from '../../src/backend/storage/cassandra/call.ts'
 import type { StartFacts } from './recorded-start.ts'
 
 /** A new player, or one who has had a session before. */

@@ -1,10 +1,10 @@
-import { MeshState } from '../../src/gossip/state/mesh-state.ts'
-import { DEFAULT_STATE_OPTIONS } from '../../src/gossip/state/options.ts'
-import type { Version } from '../../src/gossip/state/versions.ts'
-import { DELTA_OVERHEAD } from '../../src/gossip/wire/bodies.ts'
-import { decodeFrame, encodeFrame } from '../../src/gossip/wire/frame.ts'
-import { MAX_FRAME_BYTES } from '../../src/gossip/wire/limits.ts'
-import type { Delta } from '../../src/gossip/wire/messages.ts'
+import { MeshState } from '../../src/mesh/state/mesh-state.ts'
+import { DEFAULT_STATE_OPTIONS } from '../../src/mesh/state/options.ts'
+import type { Version } from '../../src/mesh/state/versions.ts'
+import { DELTA_OVERHEAD } from '../../src/mesh/wire/bodies.ts'
+import { decodeFrame, encodeFrame } from '../../src/mesh/wire/frame.ts'
+import { MAX_FRAME_BYTES } from '../../src/mesh/wire/limits.ts'
+import type { Delta } from '../../src/mesh/wire/messages.ts'
 
 const VALUE_BYTES = 32
 const PROTOCOL = 1

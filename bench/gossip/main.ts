@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process'
 import { availableParallelism } from 'node:os'
 import { fileURLToPath } from 'node:url'
-import { presetConfig } from '../../src/gossip/engine/config.ts'
+import { presetConfig } from '../../src/mesh/engine/config.ts'
 import { FULL, type Line, QUICK, jobs } from './rows.ts'
 
 const HELP = `npm run bench:gossip -- [--quick] [--only <words>]

@@ -1,5 +1,5 @@
 // One process of `bench/gossip/tcp.ts`: a node that says when it hears of what, on the clock that all processes share.
-import { createNode, type MemberInfo } from '../../src/gossip/sdk/index.ts'
+import { createNode, type MemberInfo } from '../../src/mesh/sdk/index.ts'
 
 export type Order =
   | { readonly kind: 'join'; readonly addresses: readonly string[] }

@@ -3,7 +3,7 @@ import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { spreadOf, type Spread } from '../../src/simulator/cluster/run/watches.ts'
+import { spreadOf, type Spread } from '../../src/lab/simulator/cluster/run/watches.ts'
 import type { Order, Report } from './tcp-node.ts'
 
 const NODES = 16

@@ -1,7 +1,7 @@
 import { silentLogger } from '../../src/base/logger-port.ts'
-import { systemRuntime } from '../../src/server/system-runtime.ts'
-import type { SessionPolicy } from '../../src/sessions/session.ts'
-import type { SessionStore } from '../../src/sessions/ports.ts'
+import { systemRuntime } from '../../src/platform/system-runtime.ts'
+import type { SessionPolicy } from '../../src/backend/sessions/session.ts'
+import type { SessionStore } from '../../src/backend/sessions/ports.ts'
 
 export type StoreOrder =
   | { readonly kind: 'embedded'; readonly dataDir: string }
@@ -52,10 +52,12 @@ export async function fill(order: FillOrder): Promise<Sample> {
 async function open({ store, policy }: FillOrder): Promise<SessionStore> {
   const rules = { policy, ttlMs: 0 }
   if (store.kind === 'embedded') {
-    const { openEmbeddedSessionStore } = await import('../../src/storage/embedded/embedded-session-store.ts')
+    const { openEmbeddedSessionStore } =
+      await import('../../src/backend/storage/embedded/embedded-session-store.ts')
     return openEmbeddedSessionStore({ dataDir: store.dataDir, rules }, runtime, noEvents, silentLogger)
   }
-  const { openCassandraSessionStore } = await import('../../src/storage/cassandra/open-session-store.ts')
+  const { openCassandraSessionStore } =
+    await import('../../src/backend/storage/cassandra/open-session-store.ts')
   const { hosts, keyspace } = store
   const levels = { consistency: 'QUORUM', serialConsistency: 'SERIAL' } as const
   const options = { contactPoints: hosts, keyspace, rules, timeoutMs: DEADLINE_MS, ...levels }

@@ -1,17 +1,17 @@
 import { silentLogger } from '../base/logger-port.ts'
-import { ClusterProofs, RegionToken } from '../http/access/cluster-proofs.ts'
-import { signPlayerToken } from '../http/access/player-tokens.ts'
-import { ClusterSecret, type ClusterValues, renewSecret } from '../regions/cluster-secret.ts'
-import { readEnvironment } from '../server/config/env.ts'
-import { regionName } from '../server/config/parsers.ts'
+import { ClusterProofs, RegionToken } from '../backend/auth/cluster-credentials.ts'
+import { signPlayerToken } from '../backend/auth/player-tokens.ts'
+import { ClusterSecret, type ClusterValues, renewSecret } from '../backend/regions/cluster-secret.ts'
+import { readEnvironment } from '../platform/config/env.ts'
+import { regionName } from '../platform/config/parsers.ts'
 import {
   cassandraOptions,
   loadServerConfig,
   type Secrets,
   type ServerConfig,
-} from '../server/config/server-config.ts'
-import { drawSecret } from '../server/open-access.ts'
-import { systemRuntime } from '../server/system-runtime.ts'
+} from '../backend/config/server-config.ts'
+import { drawSecret } from '../backend/open-access.ts'
+import { systemRuntime } from '../platform/system-runtime.ts'
 import { type Command, runCommand, UsageError } from './flags.ts'
 import { EXIT_OK, EXIT_WRONG_INPUT, reportProblems } from './terminal.ts'
 
@@ -114,9 +114,9 @@ export async function useClusterValues<T>(
 ): Promise<T> {
   const { storage } = config
   if (storage.kind === 'embedded') {
-    const { withFolderValues } = await import('../storage/embedded/data-folder.ts')
+    const { withFolderValues } = await import('../backend/storage/embedded/data-folder.ts')
     return withFolderValues(storage.dataDir, silentLogger, use)
   }
-  const { withCassandraValues } = await import('../storage/cassandra/open-session-store.ts')
+  const { withCassandraValues } = await import('../backend/storage/cassandra/open-session-store.ts')
   return withCassandraValues(cassandraOptions(storage, config, secrets), systemRuntime(), silentLogger, use)
 }

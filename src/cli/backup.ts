@@ -1,7 +1,7 @@
 import { silentLogger } from '../base/logger-port.ts'
-import { readEnvironment, valueOr } from '../server/config/env.ts'
-import { text } from '../server/config/parsers.ts'
-import { variables } from '../server/config/variables.ts'
+import { readEnvironment, valueOr } from '../platform/config/env.ts'
+import { text } from '../platform/config/parsers.ts'
+import { variables } from '../backend/config/variables.ts'
 import { type Command, runCommand } from './flags.ts'
 import { EXIT_OK, EXIT_WRONG_INPUT, reportProblems } from './terminal.ts'
 
@@ -29,7 +29,7 @@ export function backup(args: readonly string[]): Promise<number> {
       return EXIT_WRONG_INPUT
     }
     const dataDir = flags.dataDir ?? valueOr(environment, 'DATA_DIR', variables.DATA_DIR.default)
-    const { backUpDataFolder } = await import('../storage/embedded/backup.ts')
+    const { backUpDataFolder } = await import('../backend/storage/embedded/backup.ts')
     const bytes = await backUpDataFolder(dataDir, folder, silentLogger)
     process.stdout.write(`copied ${dataDir} to ${folder}: ${(bytes / 1e6).toFixed(2)} MB\n`)
     return EXIT_OK

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
 import { errorMessage, isError } from '../base/errors.ts'
-import type { SeedRange } from '../simulator/campaign.ts'
+import type { SeedRange } from '../lab/simulator/campaign.ts'
 import { Progress } from './progress.ts'
 import { onStopSignals } from './signals.ts'
 import { SHELL_COMMAND, shellWord, tell } from './terminal.ts'

@@ -3,19 +3,19 @@ import { connect } from 'node:net'
 import { errorMessage } from '../base/errors.ts'
 import { silentLogger } from '../base/logger-port.ts'
 import { withDeadline } from '../base/runtime-port.ts'
-import { parseAddress } from '../gossip/transport/addresses.ts'
-import type { SignedServer } from '../regions/server-book.ts'
-import { readEnvironment } from '../server/config/env.ts'
+import { parseAddress } from '../mesh/transport/addresses.ts'
+import type { SignedServer } from '../backend/regions/server-registry.ts'
+import { readEnvironment } from '../platform/config/env.ts'
 import {
   cassandraOptions,
   loadServerConfig,
   type Secrets,
   type ServerConfig,
-} from '../server/config/server-config.ts'
-import { openStore, type OpenedStore } from '../server/open-store.ts'
-import { systemRuntime } from '../server/system-runtime.ts'
-import { version } from '../server/version.ts'
-import type { Durability } from '../storage/cassandra/durability.ts'
+} from '../backend/config/server-config.ts'
+import { openStore, type OpenedStore } from '../backend/open-store.ts'
+import { systemRuntime } from '../platform/system-runtime.ts'
+import { version } from '../platform/version.ts'
+import type { Durability } from '../backend/storage/cassandra/durability.ts'
 import { type Command, runCommand } from './flags.ts'
 import { EXIT_FAILED, EXIT_OK, EXIT_WRONG_INPUT, reportProblems } from './terminal.ts'
 import { hasSessions } from './up/checks.ts'
@@ -100,7 +100,7 @@ async function* examine(store: OpenedStore, config: ServerConfig, secrets: Secre
   await withDeadline(systemRuntime(), STORE_MS, (deadline) => store.check(deadline))
   yield { what: `the store answers, and its schema is current (${name})` }
   if (storage.kind === 'cassandra') {
-    const { readDurability } = await import('../storage/cassandra/durability.ts')
+    const { readDurability } = await import('../backend/storage/cassandra/durability.ts')
     const durability = await readDurability(cassandraOptions(storage, config, secrets), systemRuntime())
     yield* examineDurability(durability, storage.username)
   }

@@ -6,12 +6,12 @@ import {
   type SettingValues,
   readSettings,
   settingNamed,
-} from '../server/config/settings.ts'
+} from '../platform/config/settings.ts'
 import { errorMessage } from '../base/errors.ts'
-import { quoted } from '../server/config/parsers.ts'
+import { quoted } from '../platform/config/parsers.ts'
 import { EXIT_OK, EXIT_WRONG_INPUT, SHELL_COMMAND, tell } from './terminal.ts'
 
-export { choice, count, share } from '../server/config/settings.ts'
+export { choice, count, share } from '../platform/config/settings.ts'
 
 export interface Flag extends Setting {
   /** The commands that know the flag, where several share one table. Without it all of them do. */

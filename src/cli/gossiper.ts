@@ -1,5 +1,5 @@
 import { errorMessage } from '../base/errors.ts'
-import { gossiperConfig, gossiperSettings } from '../server/config/gossiper-config.ts'
+import { gossiperConfig, gossiperSettings } from '../gossiper/config.ts'
 import { type Command, parseInput, runCommand } from './flags.ts'
 import { EXIT_FAILED, printable, tell } from './terminal.ts'
 
@@ -16,7 +16,7 @@ export function gossiper(args: readonly string[]): Promise<number> {
   return runCommand(GOSSIPER, args, async ({ flags }) => {
     const config = parseInput(gossiperConfig, flags)
     try {
-      const { runGossiper } = await import('../server/run-gossiper.ts')
+      const { runGossiper } = await import('../gossiper/server.ts')
       return await runGossiper(config)
     } catch (error) {
       // A peer may have put anything into its reason.

@@ -1,5 +1,5 @@
 import { errorMessage } from '../base/errors.ts'
-import { version } from '../server/version.ts'
+import { version } from '../platform/version.ts'
 import { mostSimilar } from './flags.ts'
 import { followParent } from './signals.ts'
 import { ReaderGoneError } from './line-sink.ts'

@@ -1,10 +1,10 @@
-import { systemRuntime } from '../server/system-runtime.ts'
+import { systemRuntime } from '../platform/system-runtime.ts'
 import { silentLogger } from '../base/logger-port.ts'
-import { type Environment, isSet } from '../server/config/env.ts'
-import { type Variable, variables } from '../server/config/variables.ts'
-import { cassandraOptions, type Secrets, type ServerConfig } from '../server/config/server-config.ts'
-import { describeRules, sameRules, type SessionRules } from '../sessions/session.ts'
-import { isProtected, setProtected } from '../regions/cluster-secret.ts'
+import { type Environment, isSet } from '../platform/config/env.ts'
+import { type Variable, variables } from '../backend/config/variables.ts'
+import { cassandraOptions, type Secrets, type ServerConfig } from '../backend/config/server-config.ts'
+import { describeRules, sameRules, type SessionRules } from '../backend/sessions/session.ts'
+import { isProtected, setProtected } from '../backend/regions/cluster-secret.ts'
 import { useClusterValues, withServerConfig } from './access.ts'
 import { choice, type Command, runCommand, UsageError } from './flags.ts'
 import { SHELL_COMMAND, shellWord, tell } from './terminal.ts'
@@ -58,17 +58,17 @@ async function storedRules(
 ): Promise<StoredRules> {
   const { storage } = config
   if (storage.kind === 'embedded') {
-    const { folderRules } = await import('../storage/embedded/data-folder.ts')
+    const { folderRules } = await import('../backend/storage/embedded/data-folder.ts')
     return folderRules(storage.dataDir, change, silentLogger)
   }
-  const { cassandraRules } = await import('../storage/cassandra/open-session-store.ts')
+  const { cassandraRules } = await import('../backend/storage/cassandra/open-session-store.ts')
   return cassandraRules(cassandraOptions(storage, config, secrets), change, systemRuntime(), silentLogger)
 }
 
 async function changeRegionTable(config: ServerConfig, secrets: Secrets, change: 'on' | 'off') {
   const { storage } = config
   if (storage.kind === 'embedded') throw new UsageError('--region-table: only Cassandra has this table')
-  const { cassandraRegionTable } = await import('../storage/cassandra/open-session-store.ts')
+  const { cassandraRegionTable } = await import('../backend/storage/cassandra/open-session-store.ts')
   if (change === 'on') tell('filling sessions_by_region_and_user; this takes half a minute or more')
   await cassandraRegionTable(
     cassandraOptions(storage, config, secrets),

@@ -1,4 +1,4 @@
-import { startedByNpm } from '../server/config/env.ts'
+import { startedByNpm } from '../platform/config/env.ts'
 
 /**
  * One Ctrl-C arrives several times: the terminal sends it to every process of the group, and npm and the launcher pass

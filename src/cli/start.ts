@@ -4,12 +4,12 @@ import {
   type ReadEnvironment,
   readEnvironment,
   tracingVariables,
-} from '../server/config/env.ts'
-import { loadServerConfig, type ServerConfig } from '../server/config/server-config.ts'
-import { unreadableFiles } from '../server/config/relations.ts'
-import { listenProblem } from '../server/listen-problem.ts'
-import { ClusterProtectedError } from '../regions/errors.ts'
-import { DifferentRulesError } from '../sessions/errors.ts'
+} from '../platform/config/env.ts'
+import { loadServerConfig, type ServerConfig } from '../backend/config/server-config.ts'
+import { unreadableFiles } from '../backend/config/relations.ts'
+import { listenProblem } from '../platform/listen-problem.ts'
+import { ClusterProtectedError } from '../backend/regions/errors.ts'
+import { DifferentRulesError } from '../backend/sessions/errors.ts'
 import { type Command, runCommand } from './flags.ts'
 import { rulesCommand } from './rules.ts'
 import { EXIT_FAILED, EXIT_WRONG_INPUT, SHELL_COMMAND, reportProblems, tell } from './terminal.ts'
@@ -61,7 +61,7 @@ async function runOneServer({ environment, badLines }: ReadEnvironment): Promise
     return EXIT_WRONG_INPUT
   }
   // Loaded late, so that a wrong configuration is reported before the drivers and the web framework are read from disk.
-  const { runServer } = await import('../server/run-server.ts')
+  const { runServer } = await import('../backend/server.ts')
   try {
     return await runServer(loaded.config, loaded.secrets, tracingVariables(environment))
   } catch (error) {

@@ -1,7 +1,7 @@
 import { join, resolve } from 'node:path'
 import { styleText } from 'node:util'
-import { ENV_FILE } from '../server/config/env.ts'
-import type { SettingProblem } from '../server/config/settings.ts'
+import { ENV_FILE } from '../platform/config/env.ts'
+import type { SettingProblem } from '../platform/config/settings.ts'
 
 export const EXIT_OK = 0
 export const EXIT_FAILED = 1

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import type { Browser, Page, Request } from 'playwright-core'
 import { freePorts } from '../support/ports.ts'
 import { eventually } from '../e2e/gamemesh-process.ts'
-import { GossiperNodes, isServing, update } from '../e2e/gossiper-nodes.ts'
+import { GossiperNodes, isServing, update } from '../e2e/gossiper/gossiper-nodes.ts'
 import { openBrowser } from './browser.ts'
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Browser, BrowserContext, Page } from 'playwright-core'
-import { type LocalCluster, startCluster } from '../e2e/live-server.ts'
+import { type LocalCluster, startCluster } from '../e2e/backend/live-server.ts'
 import { openBrowser } from './browser.ts'
 
 const FOLDER = join(import.meta.dirname, '../../docs/pictures')

@@ -5,7 +5,7 @@ import { pathToFileURL } from 'node:url'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import type { Browser, Page } from 'playwright-core'
 import { openBrowser } from './browser.ts'
-import { freshFolder, gamemeshSim } from '../sim/sim-commands.ts'
+import { freshFolder, gamemeshSim } from '../e2e/simulator/sim-commands.ts'
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 const LOOKS = [

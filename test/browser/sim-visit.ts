@@ -1,7 +1,7 @@
 import type { Browser, Page } from 'playwright-core'
-import type { Point } from '../../src/simulator/page/geometry.ts'
-import { placeNodes } from '../../src/simulator/page/layout.ts'
-import { placeOf } from '../../src/simulator/page/links.ts'
+import type { Point } from '../../web/lab/stage/geometry.ts'
+import { placeNodes } from '../../web/lab/stage/layout.ts'
+import { placeOf } from '../../web/lab/stage/links.ts'
 
 export interface Visit {
   readonly page: Page

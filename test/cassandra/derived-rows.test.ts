@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import type { StartCommand } from '../../src/sessions/decide.ts'
-import type { SessionStore } from '../../src/sessions/ports.ts'
+import type { StartCommand } from '../../src/backend/sessions/decide.ts'
+import type { SessionStore } from '../../src/backend/sessions/ports.ts'
 import { inTime, runtime, testKeyspace, type TestKeyspace } from './keyspaces.ts'
 
 const DEADLINE_MS = 20_000

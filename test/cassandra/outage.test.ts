@@ -1,8 +1,8 @@
 import { once } from 'node:events'
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { StoreUnavailableError } from '../../src/sessions/errors.ts'
-import type { SessionStore } from '../../src/sessions/ports.ts'
+import { StoreUnavailableError } from '../../src/backend/sessions/errors.ts'
+import type { SessionStore } from '../../src/backend/sessions/ports.ts'
 import { freePorts } from '../support/ports.ts'
 import { inTime, runtime, testHosts, testKeyspace, type TestKeyspace } from './keyspaces.ts'
 

@@ -1,7 +1,10 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../src/base/logger-port.ts'
-import type { SessionStore } from '../../src/sessions/ports.ts'
-import { cassandraRegionTable, cassandraRules } from '../../src/storage/cassandra/open-session-store.ts'
+import type { SessionStore } from '../../src/backend/sessions/ports.ts'
+import {
+  cassandraRegionTable,
+  cassandraRules,
+} from '../../src/backend/storage/cassandra/open-session-store.ts'
 import { inTime, runtime, testKeyspace, type TestKeyspace } from './keyspaces.ts'
 
 const DEADLINE_MS = 20_000

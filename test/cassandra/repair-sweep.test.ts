@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../src/base/logger-port.ts'
-import { connect } from '../../src/storage/cassandra/connect.ts'
-import { DriverTables } from '../../src/storage/cassandra/driver-tables.ts'
-import { levelsOf } from '../../src/storage/cassandra/levels.ts'
-import { SessionRepository } from '../../src/storage/cassandra/session-repository.ts'
+import { connect } from '../../src/backend/storage/cassandra/connect.ts'
+import { DriverTables } from '../../src/backend/storage/cassandra/driver-tables.ts'
+import { levelsOf } from '../../src/backend/storage/cassandra/levels.ts'
+import { SessionRepository } from '../../src/backend/storage/cassandra/session-repository.ts'
 import { inTime, runtime, testKeyspace, type TestKeyspace } from './keyspaces.ts'
 
 const DEADLINE_MS = 20_000

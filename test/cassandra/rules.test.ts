@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../src/base/logger-port.ts'
-import { DEFAULT_RULES, type SessionRules } from '../../src/sessions/session.ts'
-import { cassandraRules } from '../../src/storage/cassandra/open-session-store.ts'
+import { DEFAULT_RULES, type SessionRules } from '../../src/backend/sessions/session.ts'
+import { cassandraRules } from '../../src/backend/storage/cassandra/open-session-store.ts'
 import { runtime, testKeyspace, type TestKeyspace } from './keyspaces.ts'
 
 describe('session rules', () => {

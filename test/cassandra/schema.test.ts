@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../src/base/logger-port.ts'
-import type { SessionStore } from '../../src/sessions/ports.ts'
-import { DEFAULT_RULES, describeRules } from '../../src/sessions/session.ts'
-import { openCassandraSessionStore } from '../../src/storage/cassandra/open-session-store.ts'
+import type { SessionStore } from '../../src/backend/sessions/ports.ts'
+import { DEFAULT_RULES, describeRules } from '../../src/backend/sessions/session.ts'
+import { openCassandraSessionStore } from '../../src/backend/storage/cassandra/open-session-store.ts'
 import { runtime, testKeyspace, type TestKeyspace } from './keyspaces.ts'
 import { noStoreEvents } from '../support/no-events.ts'
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { eventually, type Running, runGamemesh } from '../e2e/gamemesh-process.ts'
-import { OtlpReceiver, parentsOf } from '../e2e/otlp-receiver.ts'
+import { OtlpReceiver, parentsOf } from '../e2e/backend/otlp-receiver.ts'
 import { freePorts } from '../support/ports.ts'
 import { testHosts, type TestKeyspace, testKeyspace } from './keyspaces.ts'
 

@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import type { HasClusterValues } from '../../src/regions/cluster-secret.ts'
+import type { HasClusterValues } from '../../src/backend/regions/cluster-secret.ts'
 import {
   type HasServerBook,
   rowOfAuthenticated,
   rowOfDrain,
   rowOfOutage,
   type ServerFacts,
-} from '../../src/regions/server-book.ts'
+} from '../../src/backend/regions/server-registry.ts'
 
 type Store = HasClusterValues & HasServerBook
 

@@ -1,14 +1,14 @@
 import { afterAll, beforeAll } from '@jest/globals'
 import type { Deadline, Runtime } from '../../src/base/runtime-port.ts'
-import type { MoveCommand, StartCommand } from '../../src/sessions/decide.ts'
+import type { MoveCommand, StartCommand } from '../../src/backend/sessions/decide.ts'
 import type {
   ActiveSessionsQuery,
   ListPosition,
   SessionPage,
   SessionStore,
   UserSessionsQuery,
-} from '../../src/sessions/ports.ts'
-import { DEFAULT_RULES, type Session, type SessionRules } from '../../src/sessions/session.ts'
+} from '../../src/backend/sessions/ports.ts'
+import { DEFAULT_RULES, type Session, type SessionRules } from '../../src/backend/sessions/session.ts'
 
 /** What an adapter brings to the contract: empty or shared data, on which any number of servers open a store. */
 export interface StoresUnderTest {

@@ -1,4 +1,4 @@
-import { systemRuntime } from '../../src/server/system-runtime.ts'
+import { systemRuntime } from '../../src/platform/system-runtime.ts'
 import { MemorySessionData, MemorySessionStore } from '../support/memory-session-store.ts'
 import { noStoreEvents } from '../support/no-events.ts'
 import { sessionStoreContract } from './session-store-contract.ts'

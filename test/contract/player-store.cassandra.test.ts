@@ -1,5 +1,5 @@
 import { silentLogger } from '../../src/base/logger-port.ts'
-import { openCassandraSessionStore } from '../../src/storage/cassandra/open-session-store.ts'
+import { openCassandraSessionStore } from '../../src/backend/storage/cassandra/open-session-store.ts'
 import { runtime, testKeyspace } from '../cassandra/keyspaces.ts'
 import { noStoreEvents } from '../support/no-events.ts'
 import { playerStoreContract } from './player-store-contract.ts'

@@ -1,7 +1,7 @@
 import { silentLogger } from '../../src/base/logger-port.ts'
-import { connect } from '../../src/storage/cassandra/connect.ts'
-import { DriverTables } from '../../src/storage/cassandra/driver-tables.ts'
-import { levelsOf } from '../../src/storage/cassandra/levels.ts'
+import { connect } from '../../src/backend/storage/cassandra/connect.ts'
+import { DriverTables } from '../../src/backend/storage/cassandra/driver-tables.ts'
+import { levelsOf } from '../../src/backend/storage/cassandra/levels.ts'
 import { runtime, testKeyspace } from '../cassandra/keyspaces.ts'
 import { tablePortContract } from './table-port-contract.ts'
 

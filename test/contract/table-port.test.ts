@@ -1,10 +1,10 @@
 import { seededStream } from '../../src/base/rng.ts'
-import { CrashPlan, DatabaseHealth } from '../../src/simulator/fleet/database/faults.ts'
-import { SimDatabase } from '../../src/simulator/fleet/database/sim-database.ts'
-import { SimTables } from '../../src/simulator/fleet/database/sim-tables.ts'
-import { Scheduler } from '../../src/simulator/world/scheduler.ts'
-import { SimProcess } from '../../src/simulator/world/sim-process.ts'
-import { Tally } from '../../src/simulator/world/trace.ts'
+import { CrashPlan, DatabaseHealth } from '../../src/lab/simulator/fleet/database/faults.ts'
+import { SimDatabase } from '../../src/lab/simulator/fleet/database/sim-database.ts'
+import { SimTables } from '../../src/lab/simulator/fleet/database/sim-tables.ts'
+import { Scheduler } from '../../src/lab/simulator/world/scheduler.ts'
+import { SimProcess } from '../../src/lab/simulator/world/sim-process.ts'
+import { Tally } from '../../src/lab/simulator/world/trace.ts'
 import { tablePortContract } from './table-port-contract.ts'
 
 /** Longer than any statement takes without faults, and than the replicas lag behind. */

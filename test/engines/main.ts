@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { errorMessage } from '../../src/base/errors.ts'
 import { eventually } from '../e2e/gamemesh-process.ts'
-import { FeedClient, type LocalCluster, startCluster } from '../e2e/live-server.ts'
+import { FeedClient, type LocalCluster, startCluster } from '../e2e/backend/live-server.ts'
 
 type Command = readonly [program: string, ...args: string[]]
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
-import { PROBLEM_TYPE } from '../../src/http/schema/headers.ts'
+import { PROBLEM_TYPE } from '../../src/platform/http/headers.ts'
 import { parseWithEscapedKeys } from '../../src/base/exact-json.ts'
-import { problemDocument } from '../../src/http/schema/problem.ts'
+import { problemDocument } from '../../src/platform/http/problem.ts'
 
 export interface Response {
   readonly status: number

@@ -1,4 +1,4 @@
-import { SimPlayerStore } from '../../src/simulator/fleet/database/sim-players.ts'
+import { SimPlayerStore } from '../../src/lab/simulator/fleet/database/sim-players.ts'
 
 /** Players in memory, answered at once. */
 export function memoryPlayers(): SimPlayerStore {

@@ -13,12 +13,12 @@ import {
   type Seen,
   START_OUTCOMES,
   type StartCommand,
-} from '../../src/sessions/decide.ts'
+} from '../../src/backend/sessions/decide.ts'
 import {
   ActiveSessionExistsError,
   SessionIdTakenError,
   StoreUnavailableError,
-} from '../../src/sessions/errors.ts'
+} from '../../src/backend/sessions/errors.ts'
 import type {
   ActiveSessionsQuery,
   ExitResult,
@@ -32,7 +32,7 @@ import type {
   StartResult,
   StoreEvents,
   UserSessionsQuery,
-} from '../../src/sessions/ports.ts'
+} from '../../src/backend/sessions/ports.ts'
 import {
   type ActiveSession,
   type EndedSession,
@@ -40,7 +40,7 @@ import {
   type Move,
   type Session,
   type SessionRules,
-} from '../../src/sessions/session.ts'
+} from '../../src/backend/sessions/session.ts'
 
 /**
  * Sessions in this process only. Each call decides and writes in one synchronous step, so

@@ -1,4 +1,4 @@
-import type { ClusterValues } from '../../src/regions/cluster-secret.ts'
+import type { ClusterValues } from '../../src/backend/regions/cluster-secret.ts'
 
 /** The shared values of a store, in memory. */
 export class MemoryValues implements ClusterValues {

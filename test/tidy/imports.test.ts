@@ -7,12 +7,12 @@ import { readProject } from './project-files.ts'
 /** What something outside `src` starts: the packages, and the store that unit tests run on. */
 const ENTRIES: readonly RegExp[] = [
   /^src\/cli\/main\.ts$/,
-  /^src\/gossip\/sdk\/index\.ts$/,
+  /^src\/mesh\/sdk\/index\.ts$/,
   /^src\/client\/index\.ts$/,
   // For the pages in `web`.
-  /^src\/simulator\/page\//,
+  /^src\/lab\/simulator\/page\//,
   // For benchmarks and tests.
-  /^src\/simulator\/cluster\//,
+  /^src\/lab\/simulator\/cluster\//,
 ]
 
 const sources = readProject('src/**/*.ts')
@@ -94,16 +94,14 @@ describe('the reader of imports', () => {
 
 describe('the check of the direction', () => {
   it.each([
-    ['src/base/a.ts', '../sessions/b.ts', 'src/sessions/ stands above src/base/'],
-    ['src/sessions/a.ts', '../regions/b.ts', 'src/regions/ stands above src/sessions/'],
-    ['src/sessions/a.ts', '../storage/embedded/b.ts', 'src/storage/embedded/ stands above src/sessions/'],
-    ['src/regions/a.ts', '../http/b.ts', 'src/http/ stands above src/regions/'],
-    ['src/sessions/a.ts', '../gossip/b.ts', 'these two stand side by side'],
-    ['src/http/a.ts', '../storage/embedded/b.ts', 'these two stand side by side'],
-    ['src/storage/embedded/a.ts', '../cassandra/b.ts', 'these two stand side by side'],
-    ['src/http/a.ts', '../server/b.ts', 'src/server/ stands above src/http/'],
-    ['src/server/a.ts', '../cli/b.ts', 'src/cli/ stands above src/server/'],
-    ['src/simulator/a.ts', '../maelstrom/b.ts', 'these two stand side by side'],
+    ['src/base/a.ts', '../platform/b.ts', 'src/platform/ is above src/base/'],
+    ['src/platform/a.ts', '../backend/b.ts', 'src/backend/ is above src/platform/'],
+    ['src/backend/sessions/a.ts', '../regions/b.ts', 'src/backend/regions/ is above src/backend/sessions/'],
+    ['src/backend/regions/a.ts', '../api/b.ts', 'src/backend/api/ is above src/backend/regions/'],
+    ['src/backend/a.ts', '../gossiper/b.ts', 'src/gossiper/ is above src/backend/'],
+    ['src/backend/a.ts', '../cli/b.ts', 'src/cli/ is above src/backend/'],
+    ['src/backend/storage/embedded/a.ts', '../cassandra/b.ts', 'these areas must stay independent'],
+    ['src/lab/simulator/a.ts', '../maelstrom/b.ts', 'these areas must stay independent'],
     ['src/oddity/a.ts', '../base/b.ts', 'src/oddity/a.ts is in no area; list it in test/tidy/areas.ts'],
   ])('%s must not import %s', (path, specifier, reason) => {
     expect(directionFaults(from(path, `import type { X } from '${specifier}'`))).toEqual([
@@ -112,13 +110,11 @@ describe('the check of the direction', () => {
   })
 
   it.each([
-    ['src/sessions/a.ts', './b.ts'],
-    ['src/sessions/a.ts', '../base/b.ts'],
-    ['src/http/peers/a.ts', '../../regions/b.ts'],
-    ['src/storage/embedded/a.ts', '../../http/schema/b.ts'],
-    ['src/server/a.ts', './config/b.ts'],
-    ['src/simulator/world/a.ts', '../../server/b.ts'],
-    ['src/cli/a.ts', '../simulator/b.ts'],
+    ['src/backend/sessions/a.ts', './b.ts'],
+    ['src/backend/sessions/a.ts', '../../base/b.ts'],
+    ['src/backend/forwarding/a.ts', '../api/schemas/b.ts'],
+    ['src/backend/a.ts', './config/b.ts'],
+    ['src/lab/simulator/a.ts', '../../backend/b.ts'],
     ['src/cli/main.ts', './cli/b.ts'],
   ])('%s may import %s', (path, specifier) => {
     expect(directionFaults(from(path, `import { x } from '${specifier}'`))).toEqual([])
@@ -163,26 +159,26 @@ describe('the check for orphans', () => {
 
 describe('the check of packages', () => {
   it.each([
-    ['src/http/router.ts', `import express from 'express'`],
+    ['src/mesh/sdk/index.ts', `import express from 'express'`],
     ['src/cli/up/up.ts', `import type { Client } from 'cassandra-driver'`],
-    ['src/http/peers/heartbeat.ts', `import { request } from 'undici'`],
-    ['src/storage/cassandra/store.ts', `import { open } from 'lmdb'`],
-    ['src/server/compose.ts', `import { pino } from 'pino'`],
-    ['src/server/compose.ts', `import { Registry } from 'prom-client'`],
-    ['src/sessions/ids.ts', `import { v4 } from 'uuid'`],
-    ['src/sessions/ids.ts', `import { v5, v7 as fresh } from 'uuid'`],
-    ['src/sessions/ids.ts', `import * as uuid from 'uuid'`],
-    ['src/sessions/ids.ts', `import { hash } from 'node:crypto'`],
-    ['src/http/router.ts', `import lodash from 'lodash'`],
+    ['src/backend/forwarding/heartbeat.ts', `import { request } from 'undici'`],
+    ['src/backend/storage/cassandra/store.ts', `import { open } from 'lmdb'`],
+    ['src/backend/compose.ts', `import { pino } from 'pino'`],
+    ['src/backend/compose.ts', `import { Registry } from 'prom-client'`],
+    ['src/backend/sessions/ids.ts', `import { v4 } from 'uuid'`],
+    ['src/backend/sessions/ids.ts', `import { v5, v7 as fresh } from 'uuid'`],
+    ['src/backend/sessions/ids.ts', `import * as uuid from 'uuid'`],
+    ['src/backend/sessions/ids.ts', `import { hash } from 'node:crypto'`],
+    ['src/platform/http/router.ts', `import lodash from 'lodash'`],
   ])('refuses in %s: %s', (path, text) => {
     expect(packageFaults(from(path, text))).toHaveLength(1)
   })
 
   it.each([
-    ['src/http/express-adapter.ts', `import express from 'express'`],
-    ['src/sessions/session.ts', `import { v5 } from 'uuid'`],
-    ['src/server/system-runtime.ts', `import { v4 } from 'uuid'`],
-    ['src/storage/embedded/open.ts', `import { open } from 'lmdb'\nimport { join } from 'node:path'`],
+    ['src/backend/app.ts', `import express from 'express'`],
+    ['src/backend/sessions/session.ts', `import { v5 } from 'uuid'`],
+    ['src/platform/system-runtime.ts', `import { v4 } from 'uuid'`],
+    ['src/backend/storage/embedded/open.ts', `import { open } from 'lmdb'\nimport { join } from 'node:path'`],
   ])('allows in %s: %s', (path, text) => {
     expect(packageFaults(from(path, text))).toEqual([])
   })

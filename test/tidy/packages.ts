@@ -5,31 +5,34 @@ import type { Import } from './import-graph.ts'
  * Packages that are not named here may be imported nowhere.
  */
 const PLACES: Readonly<Record<string, RegExp>> = {
-  express: /^src\/http\/express-adapter\.ts$/,
-  'swagger-ui-dist': /^src\/http\/express-adapter\.ts$/,
-  'cassandra-driver': /^src\/storage\/cassandra\//,
-  lmdb: /^src\/storage\/embedded\//,
-  'fast-jwt': /^src\/http\/access\//,
-  '@opentelemetry/api': /^src\/server\/telemetry\/tracing\.ts$/,
-  '@opentelemetry/resources': /^src\/server\/telemetry\/tracing\.ts$/,
-  '@opentelemetry/sdk-node': /^src\/server\/telemetry\/tracing\.ts$/,
-  '@opentelemetry/sdk-trace': /^src\/server\/telemetry\/tracing\.ts$/,
-  undici: /^src\/http\/peers\/undici-region-client\.ts$/,
-  pino: /^src\/server\/telemetry\//,
-  'prom-client': /^src\/server\/telemetry\//,
-  ws: /^src\/http\/live\/web-sockets\.ts$/,
-  uuid: /^src\/(sessions|server|simulator)\//,
-  zod: /^src\/(http\/|simulator\/placement\/scenario\.ts$)/,
-  'zod-openapi': /^src\/http\//,
+  express:
+    /^src\/(platform\/http\/|backend\/(api\/|app\.ts|index\.ts)|gossiper\/|mesh-node\/|lab\/simulator\/serve\/)/,
+  cors: /^src\/backend\/api\//,
+  'express-static-gzip': /^src\/platform\/http\//,
+  'swagger-ui-dist': /^src\/backend\/(api\/|app\.ts)/,
+  envalid: /^src\/platform\/config\//,
+  'cassandra-driver': /^src\/backend\/storage\/cassandra\//,
+  lmdb: /^src\/backend\/storage\/embedded\//,
+  'fast-jwt': /^src\/backend\/auth\//,
+  '@opentelemetry/api': /^src\/backend\/telemetry\/tracing\.ts$/,
+  '@opentelemetry/resources': /^src\/backend\/telemetry\/tracing\.ts$/,
+  '@opentelemetry/sdk-node': /^src\/backend\/telemetry\/tracing\.ts$/,
+  '@opentelemetry/sdk-trace': /^src\/backend\/telemetry\/tracing\.ts$/,
+  undici: /^src\/backend\/forwarding\/undici-region-client\.ts$/,
+  pino: /^src\/platform\/log\.ts$/,
+  'prom-client': /\/metrics(-registry)?\.ts$/,
+  ws: /^src\/backend\/live\/web-sockets\.ts$/,
+  uuid: /^src\/(backend\/sessions|platform|lab\/simulator)\//,
+  zod: /^src\/(platform\/http\/|backend\/(api|auth|console|live)\/|mesh-node\/|lab\/simulator\/placement\/scenario\.ts$)/,
+  'zod-openapi': /^src\/(platform\/http|backend\/api)\//,
 }
 
-/** Adapters and roots may use Node; the domain and what a simulation runs gets everything through ports. */
-const NODE_MODULES =
-  /^src\/(gossip\/(transport|sdk)|control|storage\/(cassandra|embedded|players)|http|server|simulator|maelstrom|cli)\//
+/** Domain logic gets everything through ports, and the client and the mesh engine also run in browsers. */
+const WITHOUT_NODE = /^src\/(base|client|backend\/(sessions|players|regions)|mesh(?!\/(transport|sdk)))\//
 
-/** The versions of uuid that draw at random or read the clock. The simulator hands them its own random bytes. */
+/** The UUID versions that use randomness or the clock. The simulator supplies its own random bytes. */
 const RANDOM_UUID = /\b(v1|v4|v6|v7)\b|\*/
-const MAY_DRAW_UUIDS = /^src\/(server|simulator)\//
+const MAY_DRAW_UUIDS = /^src\/(platform|lab\/simulator)\//
 
 export function packageFaults(imports: readonly Import[]): string[] {
   return imports.flatMap((entry) => {
@@ -39,7 +42,7 @@ export function packageFaults(imports: readonly Import[]): string[] {
 }
 
 function judge({ from, to, clause }: Import): string | undefined {
-  if (to.startsWith('node:')) return NODE_MODULES.test(from) ? undefined : 'no Node modules here'
+  if (to.startsWith('node:')) return WITHOUT_NODE.test(from) ? 'no Node modules here' : undefined
   const place = PLACES[to]
   if (!place) return 'no place is listed for this package in test/tidy/packages.ts'
   if (!place.test(from)) return `it may be imported only in ${place.source}`

@@ -3,7 +3,7 @@ import { readProject } from './project-files.ts'
 import { environmentFaults, mustBePure, purityFaults } from './purity.ts'
 import { readSource } from './source-text.ts'
 
-const ENVIRONMENT_READER = 'src/server/config/env.ts'
+const ENVIRONMENT_READER = 'src/platform/config/env.ts'
 const sources = readProject('src/**/*.ts')
 
 describe('what a simulation runs', () => {
@@ -25,13 +25,13 @@ describe('the environment', () => {
   it.each([`const { HOME } = process.env`, `import { env } from 'node:process'`])(
     'is found to be read by %s',
     (text) => {
-      expect(environmentFaults(new Map([['src/server/x.ts', text]]), ENVIRONMENT_READER)).toHaveLength(1)
+      expect(environmentFaults(new Map([['src/backend/x.ts', text]]), ENVIRONMENT_READER)).toHaveLength(1)
       expect(environmentFaults(new Map([[ENVIRONMENT_READER, text]]), ENVIRONMENT_READER)).toEqual([])
     },
   )
 })
 
-const faultsOf = (text: string) => purityFaults(new Map([['src/sessions/x.ts', text]]))
+const faultsOf = (text: string) => purityFaults(new Map([['src/backend/sessions/x.ts', text]]))
 
 describe('the check for purity', () => {
   it.each([
@@ -95,26 +95,26 @@ describe('the check for purity', () => {
 
   it.each([
     ['src/base/runtime-port.ts', true],
-    ['src/http/peers/heartbeat.ts', true],
-    ['src/http/peers/undici-region-client.ts', false],
-    ['src/http/routes/start-game.ts', true],
-    ['src/http/application.ts', true],
-    ['src/http/express-adapter.ts', false],
-    ['src/http/listen.ts', false],
-    ['src/http/request-listener.ts', false],
-    ['src/storage/embedded/lmdb-session-store.ts', false],
-    ['src/simulator/world/scheduler.ts', true],
-    ['src/server/system-runtime.ts', false],
-    ['src/server/telemetry/log.ts', false],
+    ['src/backend/forwarding/heartbeat.ts', true],
+    ['src/backend/forwarding/undici-region-client.ts', false],
+    ['src/backend/api/start-game.ts', true],
+    ['src/platform/http/application.ts', true],
+    ['src/backend/app.ts', false],
+    ['src/platform/http/listen.ts', false],
+    ['src/platform/http/request-listener.ts', false],
+    ['src/backend/storage/embedded/lmdb-session-store.ts', false],
+    ['src/lab/simulator/world/scheduler.ts', true],
+    ['src/platform/system-runtime.ts', false],
+    ['src/platform/log.ts', false],
   ])('of %s: %s', (path, pure) => {
     expect(mustBePure(path, '')).toBe(pure)
   })
 
   it('of the Cassandra store covers every file without the driver', () => {
-    expect(mustBePure('src/storage/cassandra/a.ts', `import type { Row } from './row.ts'`)).toBe(true)
-    expect(mustBePure('src/storage/cassandra/b.ts', `import type { Client } from 'cassandra-driver'`)).toBe(
-      false,
-    )
+    expect(mustBePure('src/backend/storage/cassandra/a.ts', `import type { Row } from './row.ts'`)).toBe(true)
+    expect(
+      mustBePure('src/backend/storage/cassandra/b.ts', `import type { Client } from 'cassandra-driver'`),
+    ).toBe(false)
   })
 })
 

@@ -7,25 +7,29 @@ import { readSource } from './source-text.ts'
  * otherwise one seed would not give one trace.
  */
 const PURE: readonly RegExp[] = [
-  /^src\/(base|gossip|players|sessions|regions|http)\//,
-  /^src\/simulator\//,
-  /^src\/maelstrom\/(protocol|workloads)\//,
+  /^src\/(base|mesh)\//,
+  /^src\/backend\/(api|auth|console|forwarding|live|players|regions|sessions)\//,
+  /^src\/gossiper\/(full-exchange|http-frames|player-board|player-form|router)\.ts$/,
+  /^src\/platform\/http\//,
+  /^src\/lab\/simulator\//,
+  /^src\/lab\/maelstrom\/(protocol|workloads)\//,
 ]
 
-/** The edges of those folders, where the real world comes in. */
+/** The files in those folders that do real I/O. */
 const EDGES: readonly RegExp[] = [
-  /^src\/gossip\/(transport|sdk)\//,
-  /^src\/http\/peers\/(undici-region-client|peer-client|refused-addresses)\.ts$/,
-  /^src\/http\/(event-streams|express-adapter|listen|mesh-server|node-http|players-server|request-listener)\.ts$/,
-  /^src\/http\/live\/web-sockets\.ts$/,
-  /^src\/simulator\/serve\//,
+  /^src\/mesh\/(transport|sdk)\//,
+  /^src\/backend\/forwarding\/(undici-region-client|forbidden-addresses)\.ts$/,
+  /^src\/backend\/live\/web-sockets\.ts$/,
+  /^src\/platform\/http\/(listen|node-http|request-listener|web-files)\.ts$/,
+  /^src\/lab\/simulator\/serve\//,
 ]
 
 const DRIVER = 'cassandra-driver'
 
 /** The Cassandra store is pure wherever it does not touch the driver: its decisions are simulated too. */
 export function mustBePure(path: string, text: string): boolean {
-  if (path.startsWith('src/storage/cassandra/')) return importsOf(path, text).every(({ to }) => to !== DRIVER)
+  if (path.startsWith('src/backend/storage/cassandra/'))
+    return importsOf(path, text).every(({ to }) => to !== DRIVER)
   return PURE.some((area) => area.test(path)) && !EDGES.some((edge) => edge.test(path))
 }
 
@@ -57,10 +61,9 @@ const FORBIDDEN_CODE: ReadonlyArray<readonly [what: string, pattern: RegExp]> = 
 const HARMLESS_CRYPTO =
   /^\s*(?:type\s*)?\{\s*(?:\s*(?:createHash|createHmac|createPublicKey|hash|timingSafeEqual)\s*,?)*\s*\}\s*$/
 
-/** The tick by which the simulator lets promises settle, and the pace at which the live page plays. */
+/** The simulator uses `process.nextTick` to let promises settle. */
 const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
-  'src/simulator/page/player.ts': ['performance'],
-  'src/simulator/world/scheduler.ts': ['process'],
+  'src/lab/simulator/world/scheduler.ts': ['process'],
 }
 
 const FORBIDDEN_MODULES =

@@ -1,6 +1,6 @@
 import { signal } from '@preact/signals'
-import type { Cluster, ConsoleEvent, ConsoleMessage, DemoState } from '../../src/http/console/state.ts'
-import type { MeshView } from '../../src/regions/mesh-port.ts'
+import type { Cluster, ConsoleEvent, ConsoleMessage, DemoState } from '../../src/backend/console/state.ts'
+import type { MeshView } from '../../src/backend/regions/mesh-port.ts'
 
 /** What the server has told. All of it stays when the connection is lost, with its age. */
 export const cluster = signal<Cluster | undefined>(undefined)

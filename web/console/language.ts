@@ -1,4 +1,4 @@
-import { wordsFor } from '../../src/http/console/languages.ts'
+import { wordsFor } from '../../src/backend/console/i18n/languages.ts'
 
 export const words = wordsFor(navigator.language)
 

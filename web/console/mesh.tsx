@@ -1,7 +1,7 @@
 import { useEffect } from 'preact/hooks'
 import { cluster, views, watchViews } from './connection.ts'
 import { words } from './language.ts'
-import { sayMesh } from '../../src/http/console/sentences.ts'
+import { sayMesh } from '../../src/backend/console/i18n/sentences.ts'
 
 const text = words.mesh
 const STATES: Readonly<Record<string, string>> = {

@@ -1,5 +1,5 @@
 import type { Point, Series, Stat, Tone } from '../../src/base/report.ts'
-import type { DemoCommand, DemoState } from '../../src/http/console/state.ts'
+import type { DemoCommand, DemoState } from '../../src/backend/console/state.ts'
 import { linearScale } from '../../src/base/scale.ts'
 import { LineChart } from '../parts/charts.tsx'
 import { Action, Copyable } from '../parts/controls.tsx'
@@ -7,7 +7,7 @@ import { WorldMap } from '../parts/map.tsx'
 import { Stats } from '../parts/stats.tsx'
 import { ask, cluster, demo, events } from './connection.ts'
 import { timeText, words } from './language.ts'
-import { aliveServers, sayNow, sessionsIn } from '../../src/http/console/sentences.ts'
+import { aliveServers, sayNow, sessionsIn } from '../../src/backend/console/i18n/sentences.ts'
 
 const PLAYERS = 24
 const SHOWN_EVENTS = 60

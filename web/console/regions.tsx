@@ -1,6 +1,6 @@
 import { signal, useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
-import type { ConsoleRegion } from '../../src/http/console/state.ts'
+import type { ConsoleRegion } from '../../src/backend/console/state.ts'
 import { Action } from '../parts/controls.tsx'
 import { ask, cluster, Refusal } from './connection.ts'
 import { words } from './language.ts'

@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals'
 import { useEffect, useMemo } from 'preact/hooks'
-import { parametersOf } from '../../src/simulator/page/parameters.ts'
-import { grouped, percent, short } from '../../src/simulator/report/text.ts'
+import { parametersOf } from '../../src/lab/simulator/serve/parameters.ts'
+import { grouped, percent, short } from '../../src/lab/simulator/report/text.ts'
 import type { MessageRun } from './message-run.ts'
 import { words } from './words.ts'
 

@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals'
-import { KNOWS } from '../../src/simulator/page/chronicle.ts'
-import type { Link } from '../../src/simulator/page/links.ts'
-import { grouped, short } from '../../src/simulator/report/text.ts'
+import { KNOWS } from './stage/chronicle.ts'
+import type { Link } from './stage/links.ts'
+import { grouped, short } from '../../src/lab/simulator/report/text.ts'
 import type { MessageRun } from './message-run.ts'
 import { words } from './words.ts'
 

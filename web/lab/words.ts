@@ -1,5 +1,5 @@
-import type { Latency } from '../../src/simulator/epidemic/options.ts'
-import type { Tool } from '../../src/simulator/page/pointer.ts'
+import type { Latency } from '../../src/lab/simulator/epidemic/options.ts'
+import type { Tool } from './stage/pointer.ts'
 import { RUSSIAN } from './words.ru.ts'
 
 const count = (links: number) => (links === 1 ? '1 link is' : `${links} links are`)

@@ -1,7 +1,7 @@
 import { seededStream } from '../../../src/base/rng.ts'
-import { ClusterWorld } from '../../../src/simulator/cluster/cluster-world.ts'
-import type { SimNode } from '../../../src/simulator/cluster/sim-node.ts'
-import { type Spread, spreadOf } from '../../../src/simulator/cluster/run/watches.ts'
+import { ClusterWorld } from '../../../src/lab/simulator/cluster/cluster-world.ts'
+import type { SimNode } from '../../../src/lab/simulator/cluster/sim-node.ts'
+import { type Spread, spreadOf } from '../../../src/lab/simulator/cluster/run/watches.ts'
 import { type ClusterKind, settledCluster } from './settled-cluster.ts'
 
 const JOIN_LIMIT_MS = 60_000

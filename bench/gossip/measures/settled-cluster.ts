@@ -1,6 +1,6 @@
-import type { EngineConfig } from '../../../src/gossip/engine/config.ts'
-import type { LinkQuality } from '../../../src/simulator/world/links.ts'
-import { ClusterWorld } from '../../../src/simulator/cluster/cluster-world.ts'
+import type { EngineConfig } from '../../../src/mesh/engine/config.ts'
+import type { LinkQuality } from '../../../src/lab/simulator/world/links.ts'
+import { ClusterWorld } from '../../../src/lab/simulator/cluster/cluster-world.ts'
 
 const JOIN_WITHIN_MS = 1000
 const SETTLE_MS = 20_000

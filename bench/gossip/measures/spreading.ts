@@ -1,6 +1,6 @@
 import { seededStream } from '../../../src/base/rng.ts'
-import type { ClusterWorld } from '../../../src/simulator/cluster/cluster-world.ts'
-import { type Spread, spreadOf } from '../../../src/simulator/cluster/run/watches.ts'
+import type { ClusterWorld } from '../../../src/lab/simulator/cluster/cluster-world.ts'
+import { type Spread, spreadOf } from '../../../src/lab/simulator/cluster/run/watches.ts'
 import { type ClusterKind, settledCluster } from './settled-cluster.ts'
 
 /** How long the idle mesh is watched, to take its frames off the result. */

@@ -1,6 +1,6 @@
-import { runStdioNode } from '../../maelstrom/node/stdio-node.ts'
-import { findVariant, WORKLOADS } from '../../maelstrom/workloads/workloads.ts'
-import { text } from '../../server/config/parsers.ts'
+import { runStdioNode } from '../../lab/maelstrom/node/stdio-node.ts'
+import { findVariant, WORKLOADS } from '../../lab/maelstrom/workloads/workloads.ts'
+import { text } from '../../platform/config/parsers.ts'
 import { type Command, runCommand, UsageError } from '../flags.ts'
 import { EXIT_FAILED, EXIT_OK, tell } from '../terminal.ts'
 

@@ -1,13 +1,13 @@
-import { CONSISTENCY_MODELS } from '../../maelstrom/bench/checkers/txn.ts'
-import { LOAD_KINDS } from '../../maelstrom/bench/load/loads.ts'
-import { LATENCY_KINDS, DELIVERIES } from '../../maelstrom/bench/network/network.ts'
-import { TOPOLOGIES } from '../../maelstrom/bench/network/topologies.ts'
-import type { Bounds } from '../../maelstrom/bench/presets/figures.ts'
-import { findPreset, PRESETS, type Preset, presetOptions } from '../../maelstrom/bench/presets/presets.ts'
-import { DEFAULT_OPTIONS, type RunOptions } from '../../maelstrom/bench/run/run-options.ts'
-import type { NodeProgram } from '../../maelstrom/node/node-port.ts'
-import { findVariant } from '../../maelstrom/workloads/workloads.ts'
-import { decimal, seconds, text, whole } from '../../server/config/parsers.ts'
+import { CONSISTENCY_MODELS } from '../../lab/maelstrom/bench/checkers/txn.ts'
+import { LOAD_KINDS } from '../../lab/maelstrom/bench/load/loads.ts'
+import { LATENCY_KINDS, DELIVERIES } from '../../lab/maelstrom/bench/network/network.ts'
+import { TOPOLOGIES } from '../../lab/maelstrom/bench/network/topologies.ts'
+import type { Bounds } from '../../lab/maelstrom/bench/presets/figures.ts'
+import { findPreset, PRESETS, type Preset, presetOptions } from '../../lab/maelstrom/bench/presets/presets.ts'
+import { DEFAULT_OPTIONS, type RunOptions } from '../../lab/maelstrom/bench/run/run-options.ts'
+import type { NodeProgram } from '../../lab/maelstrom/node/node-port.ts'
+import { findVariant } from '../../lab/maelstrom/workloads/workloads.ts'
+import { decimal, seconds, text, whole } from '../../platform/config/parsers.ts'
 import {
   choice,
   type Command,

@@ -1,7 +1,7 @@
 import { errorMessage } from '../../base/errors.ts'
-import { NodeClosedError } from '../../gossip/sdk/errors.ts'
-import type { GossipNode } from '../../gossip/sdk/gossip-node.ts'
-import type { NodeEvent } from '../../gossip/sdk/node-event.ts'
+import { NodeClosedError } from '../../mesh/sdk/errors.ts'
+import type { GossipNode } from '../../mesh/sdk/gossip-node.ts'
+import type { NodeEvent } from '../../mesh/sdk/node-event.ts'
 import { printable, tell } from '../terminal.ts'
 import type { OpenedLayer } from './open-layer.ts'
 

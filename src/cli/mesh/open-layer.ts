@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs'
 import { errorMessage } from '../../base/errors.ts'
-import type { NodeSecurity } from '../../http/access/node-access.ts'
-import { plainLayer, type SocketLayer } from '../../gossip/transport/socket-layer.ts'
-import { type MutualTls, mutualTlsLayer, pskLayer } from '../../gossip/transport/tls.ts'
-import type { securitySettings } from '../../server/config/node-config.ts'
-import type { SettingValues } from '../../server/config/settings.ts'
+import type { NodeSecurity } from '../../mesh-node/node-access.ts'
+import { plainLayer, type SocketLayer } from '../../mesh/transport/socket-layer.ts'
+import { type MutualTls, mutualTlsLayer, pskLayer } from '../../mesh/transport/tls.ts'
+import type { securitySettings } from '../../mesh-node/config.ts'
+import type { SettingValues } from '../../platform/config/settings.ts'
 import { UsageError } from '../flags.ts'
 
 export interface OpenedLayer {

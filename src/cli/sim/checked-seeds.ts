@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process'
-import { version } from '../../server/version.ts'
-import type { CheckedSeed, FailedSeed, SeedRange } from '../../simulator/campaign.ts'
+import { version } from '../../platform/version.ts'
+import type { CheckedSeed, FailedSeed, SeedRange } from '../../lab/simulator/campaign.ts'
 import { type Campaign, repeatCommand, runCampaign } from '../campaign.ts'
 import { LineSink, ReaderGoneError } from '../line-sink.ts'
 import { EXIT_FAILED, EXIT_OK, tell } from '../terminal.ts'

@@ -1,13 +1,13 @@
-import type { DetectorKind } from '../../gossip/engine/config.ts'
-import { type MembershipTiming, TIMING_PRESETS } from '../../gossip/membership/timing.ts'
+import type { DetectorKind } from '../../mesh/engine/config.ts'
+import { type MembershipTiming, TIMING_PRESETS } from '../../mesh/membership/timing.ts'
 import {
   CLUSTER_BOUNDS,
   type ClusterRunOptions,
   DEFAULT_CLUSTER,
   type FaultSchedule,
   MERGE_KINDS,
-} from '../../simulator/cluster/cluster-options.ts'
-import type { LinkQuality } from '../../simulator/world/links.ts'
+} from '../../lab/simulator/cluster/cluster-options.ts'
+import type { LinkQuality } from '../../lab/simulator/world/links.ts'
 import {
   readChurn,
   readCuts,
@@ -16,8 +16,8 @@ import {
   readRestarts,
   readSlowness,
   readStops,
-} from '../../simulator/world/schedule.ts'
-import { decimal, quoted, seconds, text } from '../../server/config/parsers.ts'
+} from '../../lab/simulator/world/schedule.ts'
+import { decimal, quoted, seconds, text } from '../../platform/config/parsers.ts'
 import { choice, type Command, type CommandLine, count, share, UsageError } from '../flags.ts'
 import {
   timeSpan,

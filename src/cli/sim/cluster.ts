@@ -1,21 +1,25 @@
-import { timingOf } from '../../simulator/cluster/cluster-options.ts'
-import { type ClusterReport, compareDetectors, runCluster } from '../../simulator/cluster/run/cluster-run.ts'
+import { timingOf } from '../../lab/simulator/cluster/cluster-options.ts'
+import {
+  type ClusterReport,
+  compareDetectors,
+  runCluster,
+} from '../../lab/simulator/cluster/run/cluster-run.ts'
 import {
   clusterCsv,
   clusterOutcome,
   clusterText,
   clusterTraceLine,
   detectorsText,
-} from '../../simulator/report/cluster/cluster-text.ts'
-import { resultHash } from '../../simulator/report/result-hash.ts'
-import { clusterPage } from '../../simulator/report/cluster/cluster-page.ts'
+} from '../../lab/simulator/report/cluster/cluster-text.ts'
+import { resultHash } from '../../lab/simulator/report/result-hash.ts'
+import { clusterPage } from '../../lab/simulator/report/cluster/cluster-page.ts'
 import {
   type ClusterSeedRow,
   clusterSeedRow,
   clusterSeedsCsv,
   clusterSeedsPage,
   clusterSeedsText,
-} from '../../simulator/report/cluster/cluster-seeds.ts'
+} from '../../lab/simulator/report/cluster/cluster-seeds.ts'
 import { runCampaign, tellFailedSeeds } from '../campaign.ts'
 import { LineSink } from '../line-sink.ts'
 import { Progress } from '../progress.ts'

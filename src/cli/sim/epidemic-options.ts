@@ -11,12 +11,12 @@ import {
   type Rumour,
   STRATEGIES,
   TOPOLOGIES,
-} from '../../simulator/epidemic/options.ts'
-import { BLOCKCHAIN_FANOUT } from '../../simulator/compare/options.ts'
-import { checkEpidemicOptions, MAX_NODES, OptionError } from '../../simulator/epidemic/settings.ts'
-import { MERGES, type Merge, type Write } from '../../simulator/epidemic/written-values.ts'
-import { nodesIn, readNodes, readPartitions, readStops } from '../../simulator/world/schedule.ts'
-import { quoted, seconds, text } from '../../server/config/parsers.ts'
+} from '../../lab/simulator/epidemic/options.ts'
+import { BLOCKCHAIN_FANOUT } from '../../lab/simulator/compare/options.ts'
+import { checkEpidemicOptions, MAX_NODES, OptionError } from '../../lab/simulator/epidemic/settings.ts'
+import { MERGES, type Merge, type Write } from '../../lab/simulator/epidemic/written-values.ts'
+import { nodesIn, readNodes, readPartitions, readStops } from '../../lab/simulator/world/schedule.ts'
+import { quoted, seconds, text } from '../../platform/config/parsers.ts'
 import {
   choice,
   type Command,

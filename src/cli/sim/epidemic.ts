@@ -1,25 +1,25 @@
-import { Epidemic, runEpidemic } from '../../simulator/epidemic/epidemic.ts'
-import { heldStates, writtenStates } from '../../simulator/epidemic/written-values.ts'
-import { DEFAULT_OPTIONS, type EpidemicOptions } from '../../simulator/epidemic/options.ts'
-import type { EpidemicObserver } from '../../simulator/epidemic/observer.ts'
-import { plainContent } from '../../simulator/epidemic/report.ts'
+import { Epidemic, runEpidemic } from '../../lab/simulator/epidemic/epidemic.ts'
+import { heldStates, writtenStates } from '../../lab/simulator/epidemic/written-values.ts'
+import { DEFAULT_OPTIONS, type EpidemicOptions } from '../../lab/simulator/epidemic/options.ts'
+import type { EpidemicObserver } from '../../lab/simulator/epidemic/observer.ts'
+import { plainContent } from '../../lab/simulator/epidemic/report.ts'
 import {
   classicText,
   epidemicCsv,
   outcomeLine,
   statesText,
   traceLine,
-} from '../../simulator/report/epidemic/epidemic-report.ts'
-import { resultHash } from '../../simulator/report/result-hash.ts'
-import { epidemicPage } from '../../simulator/report/epidemic/epidemic-page.ts'
-import { Recording } from '../../simulator/report/epidemic/recording.ts'
+} from '../../lab/simulator/report/epidemic/epidemic-report.ts'
+import { resultHash } from '../../lab/simulator/report/result-hash.ts'
+import { epidemicPage } from '../../lab/simulator/report/epidemic/epidemic-page.ts'
+import { Recording } from '../../lab/simulator/report/epidemic/recording.ts'
 import {
   epidemicSeedsPage,
   type SeedRow,
   seedRow,
   seedsCsv,
   seedsText,
-} from '../../simulator/report/epidemic/seeds.ts'
+} from '../../lab/simulator/report/epidemic/seeds.ts'
 import { MAX_RING_NODES } from '../../base/report.ts'
 import { runCampaign, tellFailedSeeds } from '../campaign.ts'
 import { LineSink } from '../line-sink.ts'

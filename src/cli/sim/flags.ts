@@ -1,6 +1,6 @@
-import type { SeedRange } from '../../simulator/campaign.ts'
-import type { Latency } from '../../simulator/epidemic/options.ts'
-import { duration, type Parser, quoted, text } from '../../server/config/parsers.ts'
+import type { SeedRange } from '../../lab/simulator/campaign.ts'
+import type { Latency } from '../../lab/simulator/epidemic/options.ts'
+import { duration, type Parser, quoted, text } from '../../platform/config/parsers.ts'
 import { type CommandLine, count, type Flags, UsageError } from '../flags.ts'
 
 /** Flags and values that several levels of the simulator share. */

@@ -1,15 +1,15 @@
-import type { CheckedSeed } from '../../simulator/campaign.ts'
-import { CRASH_POINTS } from '../../simulator/fleet/database/faults.ts'
-import { type FleetReport, runFleet } from '../../simulator/fleet/fleet.ts'
+import type { CheckedSeed } from '../../lab/simulator/campaign.ts'
+import { CRASH_POINTS } from '../../lab/simulator/fleet/database/faults.ts'
+import { type FleetReport, runFleet } from '../../lab/simulator/fleet/fleet.ts'
 import {
   checkFleetSeed,
   FAULT_KINDS,
   type FleetSummary,
   missedFleetFaults,
   summarizeFleet,
-} from '../../simulator/fleet/fleet-seeds.ts'
-import { short } from '../../simulator/report/text.ts'
-import type { Counts } from '../../simulator/world/trace.ts'
+} from '../../lab/simulator/fleet/fleet-seeds.ts'
+import { short } from '../../lab/simulator/report/text.ts'
+import type { Counts } from '../../lab/simulator/world/trace.ts'
 import { type CheckOptions, runCheckedSeeds } from './checked-seeds.ts'
 
 export function simFleet(options: CheckOptions): Promise<number> {

@@ -1,4 +1,4 @@
-import type { CheckedSeed } from '../../simulator/campaign.ts'
+import type { CheckedSeed } from '../../lab/simulator/campaign.ts'
 import {
   checkMeshSeed,
   MESH_FAULT_KINDS,
@@ -6,8 +6,8 @@ import {
   missedMeshFaults,
   runMeshSeed,
   summarizeMesh,
-} from '../../simulator/cluster/chaos/mesh-seeds.ts'
-import type { ChaosReport } from '../../simulator/cluster/chaos/run-chaos.ts'
+} from '../../lab/simulator/cluster/chaos/mesh-seeds.ts'
+import type { ChaosReport } from '../../lab/simulator/cluster/chaos/run-chaos.ts'
 import { type CheckOptions, runCheckedSeeds } from './checked-seeds.ts'
 
 export function simMesh(options: CheckOptions): Promise<number> {

@@ -1,6 +1,6 @@
 import { errorMessage } from '../../base/errors.ts'
-import { listenProblem } from '../../server/listen-problem.ts'
-import { serveSimulator, type SimulatorServer } from '../../simulator/serve/serve-simulator.ts'
+import { listenProblem } from '../../platform/listen-problem.ts'
+import { serveSimulator, type SimulatorServer } from '../../lab/simulator/serve/serve-simulator.ts'
 import { onStopSignals } from '../signals.ts'
 import { EXIT_FAILED, EXIT_OK, tell } from '../terminal.ts'
 

@@ -1,10 +1,10 @@
 import { assertNever } from '../../base/errors.ts'
-import { CLUSTER_BOUNDS } from '../../simulator/cluster/cluster-options.ts'
-import { PLACEMENT_POLICY_NAMES, type PlacementPolicyName } from '../../regions/placement/policies.ts'
-import { BENCH_PARTS, type BenchPart, USUAL_FANOUT } from '../../simulator/compare/options.ts'
-import { MAX_NODES } from '../../simulator/epidemic/settings.ts'
-import { settingNamed } from '../../server/config/settings.ts'
-import { host, list, MAX_PORT, oneOf, quoted, whole } from '../../server/config/parsers.ts'
+import { CLUSTER_BOUNDS } from '../../lab/simulator/cluster/cluster-options.ts'
+import { PLACEMENT_POLICY_NAMES, type PlacementPolicyName } from '../../backend/regions/placement/policies.ts'
+import { BENCH_PARTS, type BenchPart, USUAL_FANOUT } from '../../lab/simulator/compare/options.ts'
+import { MAX_NODES } from '../../lab/simulator/epidemic/settings.ts'
+import { settingNamed } from '../../platform/config/settings.ts'
+import { host, list, MAX_PORT, oneOf, quoted, whole } from '../../platform/config/parsers.ts'
 import {
   asksForHelp,
   type Command,

@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs'
 import { connect, createServer } from 'node:net'
-import { type Environment, isSet } from '../../server/config/env.ts'
+import { type Environment, isSet } from '../../platform/config/env.ts'
 
 // What `gamemesh up` checks before it starts the servers.
 

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { errorMessage } from '../../base/errors.ts'
 import { type Gamemesh, connect, type GameSession } from '../../client/index.ts'
-import { readEnvironment } from '../../server/config/env.ts'
-import type { AnswerTimes, DemoPlayer, DemoState } from '../../http/console/state.ts'
+import { readEnvironment } from '../../platform/config/env.ts'
+import type { AnswerTimes, DemoPlayer, DemoState } from '../../backend/console/state.ts'
 import { tell } from '../terminal.ts'
 
 /** Players go home by themselves after this time. */
@@ -166,7 +166,7 @@ export class DemoPlayers {
 export async function demoPlayers([url = '']: readonly string[]): Promise<number> {
   const { environment } = readEnvironment()
   const [secret = ''] = (environment['PLAYER_KEY'] ?? '').split(',')
-  const tokens = secret === '' ? undefined : await import('../../http/access/player-tokens.ts')
+  const tokens = secret === '' ? undefined : await import('../../backend/auth/player-tokens.ts')
   const players = new DemoPlayers(
     url,
     (state) => process.send?.(state),

@@ -1,8 +1,8 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import type { DemoCommand, DemoEvent, DemoState, Kill } from '../../http/console/state.ts'
-import { type FromSupervisor, NO_DEMO } from '../../server/supervisor-link.ts'
-import type { Environment } from '../../server/config/env.ts'
+import type { DemoCommand, DemoEvent, DemoState, Kill } from '../../backend/console/state.ts'
+import { type FromSupervisor, NO_DEMO } from '../../backend/supervisor-link.ts'
+import type { Environment } from '../../platform/config/env.ts'
 import type { PlayersState, ToPlayers } from './demo-players.ts'
 
 interface DemoParts {

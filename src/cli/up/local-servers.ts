@@ -1,8 +1,8 @@
 import { join, resolve } from 'node:path'
 import { errorMessage } from '../../base/errors.ts'
-import { type Environment, isSet, SUPERVISED, valueOr } from '../../server/config/env.ts'
-import { quoted, whole } from '../../server/config/parsers.ts'
-import type { SettingProblem } from '../../server/config/settings.ts'
+import { type Environment, isSet, SUPERVISED, valueOr } from '../../platform/config/env.ts'
+import { quoted, whole } from '../../platform/config/parsers.ts'
+import type { SettingProblem } from '../../platform/config/settings.ts'
 
 export interface LocalServer {
   readonly name: string

@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { DemoCommand } from '../../http/console/state.ts'
-import type { FromSupervisor } from '../../server/supervisor-link.ts'
-import type { Environment } from '../../server/config/env.ts'
+import type { DemoCommand } from '../../backend/console/state.ts'
+import type { FromSupervisor } from '../../backend/supervisor-link.ts'
+import type { Environment } from '../../platform/config/env.ts'
 import { LineSplitter } from './server-output.ts'
 
 export interface ServerProcess {

@@ -1,7 +1,7 @@
 import { existsSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { errorMessage } from '../../base/errors.ts'
-import { makeFolder } from '../../storage/embedded/make-folder.ts'
+import { makeFolder } from '../../backend/storage/embedded/make-folder.ts'
 import { SupervisedDemo } from './demo.ts'
 import type { LocalServers } from './local-servers.ts'
 import { onStopSignals } from '../signals.ts'

@@ -1,8 +1,8 @@
 import { errorMessage } from '../../base/errors.ts'
-import { isSet, type ReadEnvironment, readEnvironment } from '../../server/config/env.ts'
-import { inOrderOfVariables, loadServerConfig } from '../../server/config/server-config.ts'
-import { version } from '../../server/version.ts'
-import { text, whole } from '../../server/config/parsers.ts'
+import { isSet, type ReadEnvironment, readEnvironment } from '../../platform/config/env.ts'
+import { inOrderOfVariables, loadServerConfig } from '../../backend/config/server-config.ts'
+import { version } from '../../platform/version.ts'
+import { text, whole } from '../../platform/config/parsers.ts'
 import { type Command, runCommand } from '../flags.ts'
 import { foreignContent, portObstacle, unusedVariables } from './checks.ts'
 import {

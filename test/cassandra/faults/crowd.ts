@@ -1,6 +1,6 @@
 import { expect } from '@jest/globals'
 import { seededStream } from '../../../src/base/rng.ts'
-import type { SessionStore } from '../../../src/sessions/ports.ts'
+import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
 import { runtime } from '../keyspaces.ts'
 import { expectTruth } from './ending.ts'
 import type { Entry } from './history.ts'

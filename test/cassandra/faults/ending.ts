@@ -1,6 +1,6 @@
 import { expect } from '@jest/globals'
-import type { SessionStore } from '../../../src/sessions/ports.ts'
-import type { Session } from '../../../src/sessions/session.ts'
+import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
+import type { Session } from '../../../src/backend/sessions/session.ts'
 import { inTime } from '../keyspaces.ts'
 import { type Entry, lies } from './history.ts'
 

@@ -1,7 +1,7 @@
 import { expect } from '@jest/globals'
-import { StoreUnavailableError } from '../../../src/sessions/errors.ts'
-import type { ExitResult, SessionStore, StartResult } from '../../../src/sessions/ports.ts'
-import type { Session } from '../../../src/sessions/session.ts'
+import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
+import type { ExitResult, SessionStore, StartResult } from '../../../src/backend/sessions/ports.ts'
+import type { Session } from '../../../src/backend/sessions/session.ts'
 import { inTime, runtime } from '../keyspaces.ts'
 
 /** What a server gives a request that may take a statement's time (5 s) twice. */

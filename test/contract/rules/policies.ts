@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { ActiveSessionExistsError } from '../../../src/sessions/errors.ts'
-import type { Session, SessionPolicy } from '../../../src/sessions/session.ts'
+import { ActiveSessionExistsError } from '../../../src/backend/sessions/errors.ts'
+import type { Session, SessionPolicy } from '../../../src/backend/sessions/session.ts'
 import { type OpenStores, useServers } from '../contract-servers.ts'
 import { settled, times } from './parallel.ts'
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
 import type { Deadline } from '../../../src/base/runtime-port.ts'
 import { OperatingError } from '../../../src/base/errors.ts'
-import type { StartCommand } from '../../../src/sessions/decide.ts'
-import { StoreUnavailableError } from '../../../src/sessions/errors.ts'
-import type { SessionStore } from '../../../src/sessions/ports.ts'
+import type { StartCommand } from '../../../src/backend/sessions/decide.ts'
+import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
+import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
 import type { Servers } from '../contract-servers.ts'
 
 /** How much later than its deadline an answer may come. A pause of this process delays both timers and counts for nothing. */

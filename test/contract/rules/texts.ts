@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { MAX_USER_ID_LENGTH } from '../../../src/sessions/session.ts'
+import { MAX_USER_ID_LENGTH } from '../../../src/backend/sessions/session.ts'
 import type { Servers } from '../contract-servers.ts'
 
 /** Endings, because each run needs users of its own; neighbours in this list differ in ways that stores like to lose. */

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import type { ListPosition } from '../../../src/sessions/ports.ts'
-import type { ActiveSession } from '../../../src/sessions/session.ts'
-import type { Bucket } from '../../../src/storage/cassandra/table-port.ts'
+import type { ListPosition } from '../../../src/backend/sessions/ports.ts'
+import type { ActiveSession } from '../../../src/backend/sessions/session.ts'
+import type { Bucket } from '../../../src/backend/storage/cassandra/table-port.ts'
 import type { Tables } from './tables.ts'
 
 function positions(sessions: readonly ListPosition[]): ListPosition[] {

@@ -1,5 +1,5 @@
-import type { ActiveSession, EndedSession } from '../../../src/sessions/session.ts'
-import type { AuthorityRow, TablePort } from '../../../src/storage/cassandra/table-port.ts'
+import type { ActiveSession, EndedSession } from '../../../src/backend/sessions/session.ts'
+import type { AuthorityRow, TablePort } from '../../../src/backend/storage/cassandra/table-port.ts'
 
 /** What an implementation brings: tables without faults. */
 export interface TablesUnderTest {

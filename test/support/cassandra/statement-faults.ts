@@ -1,6 +1,6 @@
 import cassandra from 'cassandra-driver'
 import { between, integerBelow, type RandomStream } from '../../../src/base/rng.ts'
-import type { Connection } from '../../../src/storage/cassandra/connect.ts'
+import type { Connection } from '../../../src/backend/storage/cassandra/connect.ts'
 
 const { consistencies, responseErrorCodes } = cassandra.types
 /** Newer than the driver's list: Cassandra says itself that it does not know how a conditional write ended. */

@@ -17,13 +17,13 @@ export const NODES_OF_OWN_CLUSTER = 3
 /**
  * Test files that talk to a real Cassandra: those under `test/` in a folder `cassandra` or called `cassandra.test.ts`,
  * and `*.cassandra.test.ts` anywhere. Folders `own-node` and `own-cluster` below `cassandra` hold those that start their
- * own. `test/unit` mirrors `src`, so these names there mean the code, which needs none.
+ * own. `test/backend` mirrors `src/backend`, so these names there mean the code, which needs none.
  */
 export function needOf(file: string): CassandraNeed {
   const path = file.replaceAll('\\', '/')
   if (path.endsWith('.cassandra.test.ts')) return 'keyspace'
   const underTest = path.slice(path.lastIndexOf('/test/') + '/test'.length)
-  if (underTest.startsWith('/unit/')) return 'none'
+  if (underTest.startsWith('/backend/')) return 'none'
   if (underTest.includes('/cassandra/own-node/')) return 'own-node'
   if (underTest.includes('/cassandra/own-cluster/')) return 'own-cluster'
   return /\/cassandra(?:\/|\.test\.ts$)/.test(underTest) ? 'keyspace' : 'none'

@@ -1,0 +1,144 @@
+import { duration, type Words } from './messages.ts'
+
+const rules = new Intl.PluralRules('ru')
+const form = (count: number, one: string, few: string, lots = few) =>
+  ({ one, few })[rules.select(count) as 'one' | 'few'] ?? lots
+const many = (count: number, one: string, few: string, lots: string) =>
+  `${count.toLocaleString('ru')} ${form(count, one, few, lots)}`
+const players = (count: number) => many(count, 'игрок', 'игрока', 'игроков')
+const sessions = (count: number) => many(count, 'сессия', 'сессии', 'сессий')
+
+export const RUSSIAN: Words = {
+  locale: 'ru',
+  views: { now: 'Сейчас', sessions: 'Сессии', regions: 'Регионы', mesh: 'Сеть', lab: 'Лаборатория' },
+  link: {
+    connecting: () => 'подключение',
+    live: (server) => `на связи ${server}`,
+    lost: (server) => `нет связи с ${server}`,
+    refused: () => 'нужен токен',
+  },
+  lost: (seconds) => `Этот сервер не отвечает. Данным ${many(seconds, 'секунда', 'секунды', 'секунд')}.`,
+  others: 'Другие серверы:',
+  token: {
+    title: 'Этот кластер защищён.',
+    hint: 'Вставьте токен, который печатает «gamemesh token ИМЯ». Он останется в этой вкладке.',
+    use: 'Открыть консоль',
+  },
+  now: {
+    noPlayers: (servers) => `${many(servers, 'сервер', 'сервера', 'серверов')}, игроков пока нет.`,
+    hint: 'Впустите игроков, затем остановите регион и смотрите, как они играют дальше.',
+    mapHint:
+      'Точка — игрок, цвет — регион, где он начал. Все серверы работают на этой машине; карта показывает, где они стояли бы.',
+    playing: (count, places) => `${form(count, 'Играет', 'Играют')} ${players(count)}: ${places}.`,
+    inRegion: (count, region) => `${count} в ${region}`,
+    down: (region) => `${region} не работает.`,
+    downEmpty: (region) => `${region} не работает. Игроков там не было.`,
+    downAll: (region, count, to) =>
+      count === 1
+        ? `${region} не работает. Его игрок играет дальше в ${to}.`
+        : `${region} не работает. Все его игроки (${count}) играют дальше в ${to}.`,
+    downSome: (region, there, count, to, left) =>
+      there === 0
+        ? `${region} не работает. ${count === 1 ? 'Его игрок' : `Его игроки (${count})`} в пути.`
+        : `${region} не работает. ${there} из ${many(count, 'игрока', 'игроков', 'игроков')} ${form(there, 'играет', 'играют')} дальше в ${to}, ещё ${left} в пути.`,
+    allUp: (count, regions) => `${count === undefined ? 'Р' : `${sessions(count)}, р`}егионов: ${regions}.`,
+    away: (regions, count) =>
+      `Не отвечает: ${regions}.${count === undefined ? '' : ` Там ${sessions(count)}.`}`,
+    noRegions: 'Региональных серверов пока нет.',
+    letIn: (count) => `Впустить ${players(count)}`,
+    sendHome: 'Отпустить игроков',
+    kill: (region) => `Остановить ${region}`,
+    start: (region) => `Запустить ${region}`,
+    stats: {
+      lost: 'Потеряно сессий',
+      unanswered: 'Очки без ответа',
+      of: (answers) => `из ${answers}`,
+      moved: 'Перешли в другой регион',
+      pause: 'Дольше всего ждали',
+      answer: 'Время ответа, медиана',
+      sessions: 'Активных сессий',
+      regions: 'Регионов на связи',
+      servers: 'Серверов в сети',
+    },
+    happened: 'Что произошло',
+    nothingHappened: 'Пока ничего.',
+    byHand: 'Вручную',
+    inGame: 'В игре',
+    longest: 'самое долгое',
+    answers: 'Сколько игроки ждут ответа',
+  },
+  event(event) {
+    switch (event.kind) {
+      case 'away':
+        return `${event.region} пропал`
+      case 'back':
+        return `${event.region} снова работает`
+      case 'new':
+        return `Появился ${event.region}`
+      case 'drained':
+        return `${event.region} освобождается`
+      case 'released':
+        return `${event.region} снова принимает сессии`
+      case 'moved':
+        return `Перешли из ${event.from} в ${event.to}: ${sessions(event.sessions)}`
+      case 'came': {
+        const places = Object.entries(event.players).map(([region, count]) => `${count} в ${region}`)
+        return `Пришли игроки: ${places.join(', ')}`
+      }
+      case 'went':
+        return `${form(event.players, 'Ушёл', 'Ушли')} ${players(event.players)}`
+      case 'killed':
+        return `${event.region} остановлен, в нём было: ${players(event.players)}`
+      default:
+        return `${event.players === 1 ? `Игрок из ${event.region} играет` : `Все игроки ${event.region} (${event.players}) играют`} дальше, дольше всего ждали ${duration(event.longestPauseMs, 'мс', 'с')}`
+    }
+  },
+  copy: 'Копировать',
+  copied: 'Скопировано',
+  status: { up: 'работает', draining: 'освобождается', away: 'нет связи' },
+  sessions: {
+    find: 'Найти',
+    placeholder: 'имя игрока или id сессии',
+    none: 'Такой сессии нет.',
+    first:
+      'Последние активные сессии регионов. Найдите игрока по имени, чтобы увидеть, где он и как туда попал.',
+    columns: ['игрок', 'регион', 'начало', 'состояние'],
+    state: { active: 'активна', exited: 'завершена', expired: 'истекла' },
+    started: (region) => `начало в ${region}`,
+    moved: (from, to) => `переход из ${from} в ${to}`,
+    over: { exited: 'завершена', expired: 'истекла' },
+    moveTo: 'Перевести в',
+    end: 'Завершить',
+    confirmEnd: (user) => `Завершить сессию игрока ${user}? Он выйдет из игры.`,
+  },
+  regions: {
+    columns: ['регион', 'состояние', 'сессии', 'серверы'],
+    noLimit: 'без предела',
+    where: (region, policy) => `Следующий игрок попадёт в ${region}, по правилу «${policy}».`,
+    nowhere: 'Следующего игрока не примет ни один регион.',
+    from: 'Игрок, у которого',
+    wants: 'хочет в',
+    any: 'любой регион',
+    why: 'почему',
+    atMain: 'Куда попадёт следующий игрок, знает главный сервер; он же освобождает регионы:',
+    drain: (region) => `Освободить ${region}`,
+    release: (region) => `Вернуть ${region}`,
+    confirmDrain: (region) =>
+      `Освободить ${region}? Новых игроков он не примет, его сессии перейдут в другие регионы.`,
+  },
+  mesh: {
+    same: (servers, slowestMs) =>
+      servers === 1
+        ? 'На связи только этот сервер.'
+        : `Все серверы (${servers}) видят одно и то же. Последний ответил через ${slowestMs} мс.`,
+    differ: (server, other) => `${server} видит ${other} не так, как другие.`,
+    silent: (servers) => `Нет ответа: ${servers}.`,
+    asking: 'Спрашиваем серверы, кого они видят …',
+    hint: 'Строки судят, столбцы — те, о ком судят.',
+    status: { alive: 'работает', suspect: 'молчит', dead: 'пропал', left: 'вышел', unknown: '-' },
+    answered: 'ответ через',
+  },
+  yes: 'Да',
+  no: 'Отмена',
+  more: 'API',
+}

@@ -1,0 +1,76 @@
+import { randomBytes } from 'node:crypto'
+import type { Lifecycle } from '../base/lifecycle.ts'
+import type { Logger } from '../base/logger-port.ts'
+import type { Runtime } from '../base/runtime-port.ts'
+import { ClusterProofs, RegionToken } from './auth/cluster-credentials.ts'
+import type { PlayerTokens } from './auth/player-tokens.ts'
+import { ClusterSecret, type ClusterValues, isProtected, setProtected } from './regions/cluster-secret.ts'
+import { ClusterProtectedError } from './regions/errors.ts'
+import type { RegionClient } from './regions/ports.ts'
+import type { ComposeParts } from './context.ts'
+import type { PlayerKey } from '../platform/config/parsers.ts'
+import type { Secrets, ServerConfig } from './config/server-config.ts'
+
+const SECRET_BYTES = 32
+const MAX_KEY_SET_BYTES = 256 * 1024
+
+export interface AccessSurroundings {
+  readonly values: ClusterValues
+  readonly client: RegionClient
+  readonly runtime: Runtime
+  readonly log: Logger
+  readonly lifecycle: Lifecycle
+}
+
+export function drawSecret(): string {
+  return randomBytes(SECRET_BYTES).toString('base64url')
+}
+
+/** Opens what proves callers: the cluster's secret, and the keys of players' tokens if there are any. */
+export async function openAccess(
+  config: ServerConfig,
+  { playerKey, regionToken }: Secrets,
+  { values, client, runtime, log, lifecycle }: AccessSurroundings,
+): Promise<Pick<ComposeParts, 'proofs' | 'playerTokens' | 'isLocked'> & { readonly secret: ClusterSecret }> {
+  if (playerKey) await setProtected(values, true)
+  else if (await isProtected(values))
+    throw new ClusterProtectedError('this cluster is protected, and PLAYER_KEY is not set')
+  const secret = await ClusterSecret.open(values, drawSecret(), runtime, log)
+  await secret.joinRenewal()
+  secret.start()
+  lifecycle.opened('the secret of the cluster', () => secret.stop())
+  const own = new ClusterProofs(secret)
+  const proofs = regionToken === undefined ? own : new RegionToken(regionToken).extend(own)
+  if (playerKey)
+    return { proofs, secret, playerTokens: await openPlayerTokens(playerKey, config, client, runtime, log) }
+  log.warn('everyone who reaches this server may start and end sessions', {
+    remedy: 'set PLAYER_KEY before others can reach it: docs/access.md',
+  })
+  return { proofs, secret, isLocked: () => secret.isProtected }
+}
+
+/** Loads the library for tokens only when it is needed: an open server does without its memory. */
+async function openPlayerTokens(
+  key: PlayerKey,
+  { playerAudience: audience }: ServerConfig,
+  client: RegionClient,
+  runtime: Runtime,
+  log: Logger,
+): Promise<PlayerTokens> {
+  const { PlayerTokens: Tokens, sharedSecretKeys } = await import('./auth/player-tokens.ts')
+  const now = () => runtime.wallNowMs()
+  if (key.kind === 'secrets') return new Tokens(sharedSecretKeys(key.secrets, audience), now)
+  const { LoginServiceKeys } = await import('./auth/login-service-keys.ts')
+  const load = async (url: string, signal: AbortSignal) => {
+    const { status, body } = await client.send({
+      method: 'GET',
+      url,
+      headers: { accept: 'application/json' },
+      signal,
+      maxAnswerBytes: MAX_KEY_SET_BYTES,
+    })
+    if (status !== 200) throw new Error(`it answered ${status}`)
+    return body
+  }
+  return new Tokens(new LoginServiceKeys({ address: key.address, audience, load, runtime, log }), now)
+}

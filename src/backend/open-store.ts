@@ -1,0 +1,26 @@
+import type { Logger } from '../base/logger-port.ts'
+import type { Runtime } from '../base/runtime-port.ts'
+import type { HasPlayerStore } from './players/player-store.ts'
+import type { HasClusterValues } from './regions/cluster-secret.ts'
+import type { HasServerBook } from './regions/server-registry.ts'
+import type { SessionStore, StoreEvents } from './sessions/ports.ts'
+import { cassandraOptions, type Secrets, type ServerConfig } from './config/server-config.ts'
+
+export type OpenedStore = SessionStore & HasClusterValues & HasServerBook & HasPlayerStore
+
+/** Opens the configured store. Loads only that store's library. */
+export async function openStore(
+  config: ServerConfig,
+  secrets: Secrets,
+  runtime: Runtime,
+  events: StoreEvents,
+  log: Logger,
+): Promise<OpenedStore> {
+  const { storage, rules } = config
+  if (storage.kind === 'embedded') {
+    const { openEmbeddedSessionStore } = await import('./storage/embedded/embedded-session-store.ts')
+    return openEmbeddedSessionStore({ dataDir: storage.dataDir, rules }, runtime, events, log)
+  }
+  const { openCassandraSessionStore } = await import('./storage/cassandra/open-session-store.ts')
+  return openCassandraSessionStore(cassandraOptions(storage, config, secrets), runtime, events, log)
+}

@@ -1,0 +1,32 @@
+import type { RequestContext } from '../../base/request-context.ts'
+import type { Runtime } from '../../base/runtime-port.ts'
+import { nanosOfMs } from '../../mesh/crdt/hlc.ts'
+import type { PlayerState, Ranked } from './player.ts'
+import type { PlayerStore, PlayerWrite, WriteResult } from './player-store.ts'
+
+/** The players of a game, as one server writes and reads them. */
+export class PlayerService {
+  readonly #store: PlayerStore
+  readonly #runtime: Runtime
+  readonly #onWritten: (id: string, state: PlayerState) => void
+
+  constructor(store: PlayerStore, runtime: Runtime, onWritten: (id: string, state: PlayerState) => void) {
+    this.#store = store
+    this.#runtime = runtime
+    this.#onWritten = onWritten
+  }
+
+  async write(id: string, write: PlayerWrite, { deadline }: RequestContext): Promise<WriteResult> {
+    const state = await this.#store.write(id, write, nanosOfMs(this.#runtime.wallNowMs()), deadline)
+    this.#onWritten(id, state)
+    return state
+  }
+
+  read(ids: readonly string[], { deadline }: RequestContext): Promise<ReadonlyMap<string, PlayerState>> {
+    return this.#store.read(ids, deadline)
+  }
+
+  best(limit: number, { deadline }: RequestContext): Promise<readonly Ranked[]> {
+    return this.#store.best(limit, deadline)
+  }
+}

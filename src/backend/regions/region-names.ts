@@ -1,0 +1,43 @@
+import { type Deadline, within } from '../../base/runtime-port.ts'
+import { StoreUnavailableError } from '../sessions/errors.ts'
+import type { SessionStore } from '../sessions/ports.ts'
+import { RegionNotFoundError } from './errors.ts'
+import type { KnownServers } from './known-servers.ts'
+import type { ServerBook } from './server-registry.ts'
+
+interface RegionNamesDeps {
+  readonly ownRegion: string
+  readonly servers: Pick<KnownServers, 'list'>
+  readonly book: Pick<ServerBook, 'read'>
+  readonly store: Pick<SessionStore, 'activeRegions'>
+}
+
+/** Validates the region names that operators send. A region is known while it has a server or active sessions, or is drained. */
+export class RegionNames {
+  readonly #deps: RegionNamesDeps
+
+  constructor(deps: RegionNamesDeps) {
+    this.#deps = deps
+  }
+
+  /** Rejects with `RegionNotFoundError`, but only after reading the store: this server may not have seen a new region yet. */
+  async assertKnown(region: string, deadline: Deadline): Promise<void> {
+    const { ownRegion, servers } = this.#deps
+    const inMemory = [ownRegion, ...servers.list().map((server) => server.region)]
+    if (inMemory.includes(region)) return
+    const known = new Set([...inMemory, ...(await this.#readStored(deadline))])
+    if (!known.has(region)) throw new RegionNotFoundError(region, [...known].sort())
+  }
+
+  async #readStored(deadline: Deadline): Promise<string[]> {
+    const { book, store } = this.#deps
+    const content = book.read().catch((cause: unknown) => {
+      throw new StoreUnavailableError('the server registry could not be read', { cause })
+    })
+    const [{ servers, drainedRegions }, withSessions] = await Promise.all([
+      within(deadline, 'reading the server registry', content),
+      store.activeRegions(deadline),
+    ])
+    return [...servers.map(({ facts }) => facts.region), ...drainedRegions, ...withSessions]
+  }
+}

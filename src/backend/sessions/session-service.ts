@@ -1,0 +1,139 @@
+import type { RequestContext } from '../../base/request-context.ts'
+import type { Runtime } from '../../base/runtime-port.ts'
+import type { StartRequest } from './decide.ts'
+import { RegionFullError, SessionEndedError, SessionNotFoundError } from './errors.ts'
+import type {
+  ActiveSessionsQuery,
+  KeepAliveResult,
+  KnownRegions,
+  SessionEvents,
+  SessionPage,
+  SessionStore,
+  StartResult,
+  UserSessionsQuery,
+} from './ports.ts'
+import type { EndedSession, Move, Session } from './session.ts'
+
+/** The session operations of one server, in its own region. */
+export class GameService {
+  readonly #store: SessionStore
+  readonly #runtime: Runtime
+  readonly #region: string
+  readonly #events: SessionEvents
+  readonly #known: KnownRegions
+
+  constructor(
+    store: SessionStore,
+    runtime: Runtime,
+    region: string,
+    events: SessionEvents,
+    known: KnownRegions,
+  ) {
+    this.#store = store
+    this.#runtime = runtime
+    this.#region = region
+    this.#events = events
+    this.#known = known
+  }
+
+  async start(request: StartRequest, context: RequestContext): Promise<StartResult> {
+    const { sessionId, userId, idFrom, mayRepeat, existingOnly = false } = request
+    const nowMs = this.#runtime.wallNowMs()
+    const command = { sessionId, userId, idFrom, mayRepeat, existingOnly, region: this.#region, nowMs }
+    const result = await this.#rescue(
+      await this.#store.start(command, context.deadline),
+      existingOnly,
+      context,
+    )
+    this.#events.sessionStarted(result.outcome)
+    if (result.ended?.status === 'exited') this.#events.sessionReplaced(result.ended)
+    context.log.debug('session start answered', {
+      session_id: result.session.sessionId,
+      outcome: result.outcome,
+      of_region: result.session.region,
+    })
+    return result
+  }
+
+  /** Moves a session here if its region is gone: the player goes on with it. */
+  async #rescue(result: StartResult, isFull: boolean, context: RequestContext): Promise<StartResult> {
+    const { sessionId, region: from, status } = result.session
+    if (status !== 'active' || from === this.#region || !this.#known.isGone(from)) return result
+    if (isFull) throw new RegionFullError(this.#region)
+    const session = await this.#move(sessionId, { to: this.#region, from }, context)
+    // If the session has ended since, the start came before its end.
+    return session?.status === 'active' ? { ...result, session } : result
+  }
+
+  /** Moves an active session to another region. Without effect if it is there. */
+  async move(sessionId: string, to: string, context: RequestContext): Promise<Session> {
+    const session = await this.#move(sessionId, { to }, context)
+    if (!session) throw notFound(sessionId)
+    throwIfEnded(session)
+    return session
+  }
+
+  async #move(
+    sessionId: string,
+    regions: { readonly to: string; readonly from?: string },
+    context: RequestContext,
+  ): Promise<Session | undefined> {
+    const command = { ...regions, nowMs: this.#runtime.wallNowMs() }
+    const result = await this.#store.move(sessionId, command, context.deadline)
+    if (result?.hasMoved) {
+      this.#events.sessionMoved(result.session)
+      const { lastMove } = result.session
+      context.log.info('session moved', {
+        session_id: sessionId,
+        from_region: lastMove?.from,
+        to_region: lastMove?.to,
+      })
+    }
+    return result?.session
+  }
+
+  /** The last moves of the session, newest first. */
+  listMoves(sessionId: string, context: RequestContext): Promise<readonly Move[]> {
+    return this.#store.listMoves(sessionId, context.deadline)
+  }
+
+  async exit(sessionId: string, context: RequestContext, owner?: string): Promise<EndedSession> {
+    const result = await this.#store.exit(sessionId, this.#runtime.wallNowMs(), context.deadline, owner)
+    if (!result) throw notFound(sessionId)
+    this.#events.sessionExited(result.outcome, result.session)
+    return result.session
+  }
+
+  async keepAlive(sessionId: string, context: RequestContext, owner?: string): Promise<KeepAliveResult> {
+    const result = await this.#store.keepAlive(sessionId, this.#runtime.wallNowMs(), context.deadline, owner)
+    if (!result) throw notFound(sessionId)
+    throwIfEnded(result.session)
+    return result
+  }
+
+  async find(sessionId: string, context: RequestContext, owner?: string): Promise<Session> {
+    const session = await this.#store.find(sessionId, this.#runtime.wallNowMs(), context.deadline, owner)
+    if (!session) throw notFound(sessionId)
+    return session
+  }
+
+  listOfUser(query: Omit<UserSessionsQuery, 'nowMs'>, context: RequestContext): Promise<SessionPage> {
+    return this.#store.listOfUser({ ...query, nowMs: this.#runtime.wallNowMs() }, context.deadline)
+  }
+
+  countActive(region: string, context: RequestContext): Promise<number> {
+    return this.#store.countActive(region, context.deadline)
+  }
+
+  listActive(query: Omit<ActiveSessionsQuery, 'nowMs'>, context: RequestContext): Promise<SessionPage> {
+    return this.#store.listActive({ ...query, nowMs: this.#runtime.wallNowMs() }, context.deadline)
+  }
+}
+
+function throwIfEnded({ sessionId, status }: Session): void {
+  if (status !== 'active') throw new SessionEndedError(`session ${sessionId} has ended: it is ${status}`)
+}
+
+function notFound(sessionId: string): SessionNotFoundError {
+  return new SessionNotFoundError(`there is no session ${sessionId}`)
+}

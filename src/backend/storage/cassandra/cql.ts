@@ -1,0 +1,341 @@
+import type cassandra from 'cassandra-driver'
+import { assert } from '../../../base/errors.ts'
+import type { ListPosition } from '../../sessions/ports.ts'
+import { type Move, type Session, SESSION_STATUSES } from '../../sessions/session.ts'
+import {
+  type ActiveEntry,
+  type AuthorityRow,
+  BIRTH_TIMESTAMP_US,
+  type Decision,
+  type PlainWrite,
+  type PublicRow,
+  type Slot,
+  type SlotChange,
+} from './table-port.ts'
+
+/** The statements of the driver binding: their texts, the parameters of writes, and the conversion of rows. */
+
+type Cql = ReturnType<typeof statements>
+
+export interface Statement {
+  readonly query: string
+  readonly params: unknown[]
+}
+
+/** The texts. The keyspace's name has been checked; nothing else is inserted into a text. */
+export function statements(keyspace: string) {
+  const authority = `${keyspace}.user_sessions`
+  const active = `${keyspace}.active_sessions`
+  const hours = `${keyspace}.active_session_hours`
+  const bucket = 'region = ? AND hour = ? AND shard = ?'
+  const byUser = `SELECT started_at, session_id FROM ${keyspace}.sessions_by_user WHERE user_id = ?`
+  const activeOf = `SELECT started_at, session_id, user_id FROM ${active} WHERE ${bucket}`
+  const before = 'AND (started_at, session_id) < (?, ?)'
+  return {
+    // DISTINCT shows the static columns of a partition without rows, too.
+    readSlot: `SELECT DISTINCT user_id, active_session_id, last_session_id FROM ${authority} WHERE user_id = ?`,
+    readUserSessions:
+      'SELECT active_session_id, last_session_id, session_id, region, started_at, status, exited_at, epoch, ' +
+      `version, started_by, ended_by, kept_by, moved_from, moved_at FROM ${authority} ` +
+      'WHERE user_id = ? AND session_id IN ?',
+
+    insertDecided:
+      `INSERT INTO ${authority} (user_id, session_id, region, started_at, status, exited_at, epoch, version, ` +
+      'started_by) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?) IF NOT EXISTS',
+    updateDecided:
+      `UPDATE ${authority} SET region = ?, status = ?, exited_at = ?, epoch = ?, version = ?, ended_by = ?, ` +
+      'moved_from = ?, moved_at = ? WHERE user_id = ? AND session_id = ? IF version = ? AND kept_by = ?',
+    markKept:
+      `UPDATE ${authority} SET kept_by = ? WHERE user_id = ? AND session_id = ? ` +
+      "IF version = ? AND status = 'active'",
+    putBirth:
+      `INSERT INTO ${authority} (user_id, session_id, region, started_at, status, epoch, version, started_by) ` +
+      'VALUES (?, ?, ?, ?, ?, ?, ?, ?) USING TIMESTAMP ?',
+    readAuthority:
+      'SELECT user_id, session_id, region, started_at, status, exited_at, epoch, version, started_by, ended_by, ' +
+      `kept_by, moved_from, moved_at FROM ${authority}`,
+    putKeepAlive:
+      `INSERT INTO ${keyspace}.session_keep_alives (session_id, seen_at) VALUES (?, ?) ` +
+      'USING TIMESTAMP ? AND TTL ?',
+    readKeepAlives: `SELECT session_id, seen_at FROM ${keyspace}.session_keep_alives WHERE session_id IN ?`,
+    takeSlot:
+      `UPDATE ${authority} SET active_session_id = ?, last_session_id = ? WHERE user_id = ? ` +
+      'IF active_session_id = ? AND last_session_id = ?',
+    freeSlot: `UPDATE ${authority} SET active_session_id = null WHERE user_id = ? IF active_session_id = ?`,
+
+    readPublicRow:
+      'SELECT user_id, region, started_at, status, exited_at, version, writetime(user_id) AS w1, ' +
+      'writetime(region) AS w2, writetime(started_at) AS w3, writetime(status) AS w4 ' +
+      `FROM ${keyspace}.sessions WHERE session_id = ?`,
+    putSession:
+      `INSERT INTO ${keyspace}.sessions (session_id, user_id, region, started_at, status, exited_at, epoch, ` +
+      'version) VALUES (?, ?, ?, ?, ?, ?, ?, ?) USING TIMESTAMP ?',
+    putByRegionAndUser:
+      `INSERT INTO ${keyspace}.sessions_by_region_and_user (region, user_id, session_id, started_at, status, ` +
+      'exited_at, version) VALUES (?, ?, ?, ?, ?, ?, ?) USING TIMESTAMP ?',
+    putByUser:
+      `INSERT INTO ${keyspace}.sessions_by_user (user_id, started_at, session_id) VALUES (?, ?, ?) ` +
+      'USING TIMESTAMP ?',
+
+    removeByRegionAndUser:
+      `DELETE FROM ${keyspace}.sessions_by_region_and_user USING TIMESTAMP ? ` +
+      'WHERE region = ? AND user_id = ? AND session_id = ?',
+    removeByUser:
+      `DELETE FROM ${keyspace}.sessions_by_user USING TIMESTAMP ? ` +
+      'WHERE user_id = ? AND started_at = ? AND session_id = ?',
+
+    readMoves: `SELECT moved_from, moved_to, moved_at FROM ${keyspace}.session_moves WHERE session_id = ? LIMIT ?`,
+    putMove:
+      `INSERT INTO ${keyspace}.session_moves (session_id, epoch, moved_from, moved_to, moved_at) ` +
+      'VALUES (?, ?, ?, ?, ?) USING TIMESTAMP ?',
+    removeMove: `DELETE FROM ${keyspace}.session_moves USING TIMESTAMP ? WHERE session_id = ? AND epoch = ?`,
+
+    userPage: `${byUser} LIMIT ?`,
+    userPageAfter: `${byUser} ${before} LIMIT ?`,
+    activePage: `${activeOf} LIMIT ?`,
+    activePageAfter: `${activeOf} ${before} LIMIT ?`,
+    countActive: `SELECT COUNT(*) AS members FROM ${active} WHERE ${bucket}`,
+    putActive:
+      `INSERT INTO ${active} (region, hour, shard, started_at, session_id, user_id) VALUES (?, ?, ?, ?, ?, ?) ` +
+      'USING TIMESTAMP ?',
+    removeActive: `DELETE FROM ${active} USING TIMESTAMP ? WHERE ${bucket} AND started_at = ? AND session_id = ?`,
+    readHours: `SELECT hour FROM ${hours} WHERE region = ?`,
+    readRegions: `SELECT DISTINCT region FROM ${hours}`,
+    putHour: `INSERT INTO ${hours} (region, hour) VALUES (?, ?) USING TIMESTAMP ?`,
+    removeHour: `DELETE FROM ${hours} USING TIMESTAMP ? WHERE region = ? AND hour = ?`,
+  }
+}
+
+/** The statements of one conditional batch. */
+export function decisionStatements(cql: Cql, decision: Decision): Statement[] {
+  const { to, ifVersion, ends, slot } = decision
+  const row = ifVersion === undefined ? insertStatement(cql, to) : updateStatement(cql, to, ifVersion)
+  const change = slotStatement(cql, to.session, slot)
+  const end = ends && updateStatement(cql, ends, ends.session.version - 1)
+  return [row, ...(change ? [change] : []), ...(end ? [end] : [])]
+}
+
+export function markKeptStatement(cql: Cql, { session }: AuthorityRow, keptBy: string): Statement {
+  const { userId, sessionId, version } = session
+  return { query: cql.markKept, params: [keptBy, userId, sessionId, BigInt(version)] }
+}
+
+function insertStatement(cql: Cql, { session, startedBy }: AuthorityRow): Statement {
+  const { userId, sessionId, region, status, epoch } = session
+  const startedAt = new Date(session.startedAtMs)
+  const decided = [status, endOf(session), epoch, BigInt(session.version), startedBy]
+  return { query: cql.insertDecided, params: [userId, sessionId, region, startedAt, ...decided] }
+}
+
+function updateStatement(cql: Cql, { session, endedBy, keptBy }: AuthorityRow, ifVersion: number): Statement {
+  const { userId, sessionId, region, status, epoch, lastMove } = session
+  const changed = [region, status, endOf(session), epoch, BigInt(session.version), endedBy]
+  const move = [lastMove?.from, lastMove && new Date(lastMove.atMs)]
+  // In a condition null means "not set"; undefined would leave the condition out.
+  const params = [...changed, ...move, userId, sessionId, BigInt(ifVersion), keptBy ?? null]
+  return { query: cql.updateDecided, params }
+}
+
+function slotStatement(cql: Cql, session: Session, slot: SlotChange): Statement | undefined {
+  const { userId, sessionId } = session
+  switch (slot.kind) {
+    case 'take': {
+      const seen = [slot.seen.activeSessionId ?? null, slot.seen.lastSessionId ?? null]
+      return { query: cql.takeSlot, params: [sessionId, sessionId, userId, ...seen] }
+    }
+    case 'free':
+      return { query: cql.freeSlot, params: [userId, sessionId] }
+    default:
+      return undefined
+  }
+}
+
+export function plainWriteStatement(cql: Cql, row: PlainWrite, timestampUs: number): Statement {
+  const at = BigInt(timestampUs)
+  switch (row.table) {
+    case 'user_sessions':
+      return birthStatement(cql, row.birth)
+    case 'session_keep_alives': {
+      const { sessionId, seenAtMs, keptForSeconds } = row
+      const params = [sessionId, new Date(seenAtMs), BigInt(seenAtMs * 1_000), keptForSeconds]
+      return { query: cql.putKeepAlive, params }
+    }
+    case 'session_moves': {
+      if ('gone' in row) return { query: cql.removeMove, params: [at, row.gone.sessionId, row.gone.epoch] }
+      const { sessionId, epoch, lastMove } = row.session
+      const { from, to, atMs } = lastMove
+      return { query: cql.putMove, params: [sessionId, epoch, from, to, new Date(atMs), at] }
+    }
+    case 'active_session_hours': {
+      const { region, hour } = row
+      if (row.present) return { query: cql.putHour, params: [region, hour, at] }
+      return { query: cql.removeHour, params: [at, region, hour] }
+    }
+    case 'active_sessions': {
+      const key = [row.bucket.region, row.bucket.hour, row.bucket.shard]
+      if ('gone' in row) {
+        const { startedAtMs, sessionId } = row.gone
+        return { query: cql.removeActive, params: [at, ...key, new Date(startedAtMs), sessionId] }
+      }
+      const { startedAtMs, sessionId, userId } = row.session
+      return { query: cql.putActive, params: [...key, new Date(startedAtMs), sessionId, userId, at] }
+    }
+    default:
+      return sessionStatement(cql, row, at)
+  }
+}
+
+function birthStatement(cql: Cql, { session, startedBy }: AuthorityRow): Statement {
+  const { userId, sessionId, region, startedAtMs, status, epoch, version } = session
+  assert(status === 'active', 'a session is born active')
+  const facts = [region, new Date(startedAtMs), status, epoch, BigInt(version), startedBy]
+  return { query: cql.putBirth, params: [userId, sessionId, ...facts, BigInt(BIRTH_TIMESTAMP_US)] }
+}
+
+type SessionWrite = Extract<
+  PlainWrite,
+  { table: 'sessions' | 'sessions_by_region_and_user' | 'sessions_by_user' }
+>
+
+function sessionStatement(cql: Cql, row: SessionWrite, at: bigint): Statement {
+  if ('gone' in row) {
+    const { sessionId } = row.gone
+    if (row.table === 'sessions_by_user') {
+      const params = [at, row.userId, new Date(row.gone.startedAtMs), sessionId]
+      return { query: cql.removeByUser, params }
+    }
+    return { query: cql.removeByRegionAndUser, params: [at, row.gone.region, row.gone.userId, sessionId] }
+  }
+  const { session, table } = row
+  const { sessionId, userId, region, status, epoch } = session
+  const startedAt = new Date(session.startedAtMs)
+  const version = BigInt(session.version)
+  const end = endOf(session)
+  switch (table) {
+    case 'sessions':
+      return {
+        query: cql.putSession,
+        params: [sessionId, userId, region, startedAt, status, end, epoch, version, at],
+      }
+    case 'sessions_by_region_and_user':
+      return {
+        query: cql.putByRegionAndUser,
+        params: [region, userId, sessionId, startedAt, status, end, version, at],
+      }
+    default:
+      return { query: cql.putByUser, params: [userId, startedAt, sessionId, at] }
+  }
+}
+
+/** Undefined leaves the column unset; null would write a tombstone. */
+function endOf(session: Session): Date | undefined {
+  return session.status === 'active' ? undefined : new Date(session.exitedAtMs)
+}
+
+type Row = cassandra.types.Row
+
+/** A column that is null is absent. */
+export function text(row: Row, column: string): string | undefined {
+  const value: unknown = row[column]
+  return typeof value === 'string' ? value : undefined
+}
+
+function number(row: Row, column: string): number | undefined {
+  const value: unknown = row[column]
+  return typeof value === 'number' || typeof value === 'bigint' ? Number(value) : undefined
+}
+
+export function dateOf(row: Row, column: string): number | undefined {
+  const value: unknown = row[column]
+  return value instanceof Date ? value.getTime() : undefined
+}
+
+export function slotOf(row: Row): Slot {
+  return { activeSessionId: text(row, 'active_session_id'), lastSessionId: text(row, 'last_session_id') }
+}
+
+export function authorityRowOf(row: Row, userId: string): AuthorityRow {
+  const startedBy = text(row, 'started_by')
+  const endedBy = text(row, 'ended_by')
+  const keptBy = text(row, 'kept_by')
+  return {
+    session: sessionOf(row, userId),
+    ...(startedBy === undefined ? {} : { startedBy }),
+    ...(endedBy === undefined ? {} : { endedBy }),
+    ...(keptBy === undefined ? {} : { keptBy }),
+  }
+}
+
+function sessionOf(row: Row, userId: string): Session {
+  const sessionId = text(row, 'session_id')
+  const region = text(row, 'region')
+  const startedAtMs = dateOf(row, 'started_at')
+  const status = SESSION_STATUSES.find((known) => known === row['status'])
+  const version = number(row, 'version')
+  assert(
+    sessionId !== undefined && region !== undefined && startedAtMs !== undefined && status && version,
+    `the row of session ${sessionId} in user_sessions is not whole`,
+  )
+  const from = text(row, 'moved_from')
+  const facts = {
+    sessionId,
+    userId,
+    region,
+    startedAtMs,
+    epoch: number(row, 'epoch') ?? 0,
+    version,
+    ...(from !== undefined && {
+      lastMove: { from, to: region, atMs: dateOf(row, 'moved_at') ?? startedAtMs },
+    }),
+  }
+  if (status === 'active') return { ...facts, status }
+  return { ...facts, status, exitedAtMs: dateOf(row, 'exited_at') ?? startedAtMs }
+}
+
+/** `undefined` for a row without a user, which is no session. */
+export function publicRowOf(row: Row, sessionId: string): PublicRow | undefined {
+  const userId = text(row, 'user_id')
+  if (userId === undefined) return undefined
+  return {
+    sessionId,
+    userId,
+    region: text(row, 'region'),
+    startedAtMs: dateOf(row, 'started_at'),
+    status: text(row, 'status'),
+    exitedAtMs: dateOf(row, 'exited_at'),
+    version: number(row, 'version'),
+    writtenAtUs: Math.max(...['w1', 'w2', 'w3', 'w4'].map((column) => number(row, column) ?? 0)),
+  }
+}
+
+export function moveOf(row: Row): Move {
+  const [from = '', to = ''] = [text(row, 'moved_from'), text(row, 'moved_to')]
+  return { from, to, atMs: dateOf(row, 'moved_at') ?? 0 }
+}
+
+export function positionOf(row: Row): ListPosition {
+  return { startedAtMs: dateOf(row, 'started_at') ?? 0, sessionId: text(row, 'session_id') ?? '' }
+}
+
+export function activeEntryOf(row: Row): ActiveEntry {
+  return { ...positionOf(row), userId: text(row, 'user_id') ?? '' }
+}
+
+export function countOf(row: Row | undefined, column: string): number {
+  return (row && number(row, column)) ?? 0
+}
+
+/** Rows of several users, without incomplete ones, such as a partition that has a slot and no session. */
+export function authorityRowsOf(rows: readonly Row[]): AuthorityRow[] {
+  return rows.flatMap((row) => {
+    const userId = text(row, 'user_id')
+    return userId === undefined || !isComplete(row) ? [] : [authorityRowOf(row, userId)]
+  })
+}
+
+/** A quorum may show the update of a row before its insert. */
+export function isComplete(row: Row): boolean {
+  const hasText = text(row, 'session_id') !== undefined && text(row, 'region') !== undefined
+  const isKnown = SESSION_STATUSES.some((known) => known === row['status'])
+  return hasText && isKnown && dateOf(row, 'started_at') !== undefined && Boolean(number(row, 'version'))
+}

@@ -1,0 +1,47 @@
+import type cassandra from 'cassandra-driver'
+import { silentLogger } from '../../../base/logger-port.ts'
+import type { Runtime } from '../../../base/runtime-port.ts'
+import { connect } from './connect.ts'
+import { reasonOf } from './driver-errors.ts'
+import { levelsOf } from './levels.ts'
+import type { CassandraOptions } from './options.ts'
+import { Schema } from './schema.ts'
+
+/** A node's `commitlog_sync` setting, or the reason why it cannot be read. */
+export type CommitLogMode = { readonly node: string } & (
+  | { readonly sync: string }
+  | { readonly error: string }
+)
+
+/** What decides whether an acknowledged write survives a power cut. */
+export interface Durability {
+  /** In all data centers together. */
+  readonly replicas: number
+  readonly nodes: readonly CommitLogMode[]
+}
+
+export async function readDurability(options: CassandraOptions, runtime: Runtime): Promise<Durability> {
+  const connection = await connect(options, runtime, silentLogger)
+  const { client } = connection
+  try {
+    const schema = new Schema(client, options, levelsOf(options), runtime, silentLogger)
+    const { class: _strategy, ...factors } = (await schema.replication()) ?? {}
+    return {
+      replicas: Object.values(factors).reduce((sum, factor) => sum + Number.parseInt(factor, 10), 0),
+      nodes: await Promise.all(client.hosts.values().map((host) => readCommitLogMode(client, host))),
+    }
+  } finally {
+    await connection.close()
+  }
+}
+
+/** A virtual table describes only the node that serves the query. */
+async function readCommitLogMode(client: cassandra.Client, host: cassandra.Host): Promise<CommitLogMode> {
+  const query = "SELECT value FROM system_views.settings WHERE name = 'commitlog_sync'"
+  try {
+    const { rows } = await client.execute(query, [], { host })
+    return { node: host.address, sync: String(rows[0]?.['value']) }
+  } catch (error) {
+    return { node: host.address, error: reasonOf(error) }
+  }
+}

@@ -1,0 +1,129 @@
+import type cassandra from 'cassandra-driver'
+import type { Logger } from '../../../base/logger-port.ts'
+import type { Runtime } from '../../../base/runtime-port.ts'
+import type { SessionStore, StoreEvents } from '../../sessions/ports.ts'
+import { DEFAULT_RULES, sameRules, type SessionRules } from '../../sessions/session.ts'
+import type { ClusterValues, HasClusterValues } from '../../regions/cluster-secret.ts'
+import type { HasPlayerStore } from '../../players/player-store.ts'
+import type { HasServerBook } from '../../regions/server-registry.ts'
+import { StoredValues } from './cluster-values.ts'
+import { connect, type Connection } from './connect.ts'
+import { DriverTables } from './driver-tables.ts'
+import { checkSerialLevel, holdersOf, levelsOf } from './levels.ts'
+import { type CassandraOptions, keyspaceName } from './options.ts'
+import { isRegionTableOn, RegionTable, switchRegionTableOff, switchRegionTableOn } from './region-table.ts'
+import { SLOW_SWEEP } from './repair.ts'
+import { Schema } from './schema.ts'
+import { CassandraPlayerStore } from './player-store.ts'
+import { CassandraServerBook } from './server-registry.ts'
+import { SessionRepository } from './session-repository.ts'
+import { checkRules, readRules, settleRules, writeRules } from './rules.ts'
+
+/** Connects, brings the schema up and opens the sessions in it. Rejects with a `CassandraStartError` that says what to do. */
+export async function openCassandraSessionStore(
+  options: CassandraOptions,
+  runtime: Runtime,
+  events: StoreEvents,
+  log: Logger,
+): Promise<SessionStore & HasClusterValues & HasServerBook & HasPlayerStore> {
+  const { rules } = options
+  const keyspace = keyspaceName(options)
+  const levels = levelsOf(options)
+  const connection = await connect(options, runtime, log)
+  const { client } = connection
+  const { settings, clusterValues } = sharedValues(client, options)
+  try {
+    const schema = new Schema(client, options, levels, runtime, log)
+    await schema.prepare(async () => checkRules(keyspace, await settleRules(settings, rules), rules))
+    const known = client.hosts.values().map((host) => host.datacenter)
+    checkSerialLevel(options, holdersOf((await schema.replication()) ?? {}, known))
+  } catch (error) {
+    await connection.close()
+    throw error
+  }
+  const regionTable = new RegionTable(settings, runtime, log)
+  await regionTable.check()
+  const repository = new SessionRepository({
+    tables: new DriverTables(connection, keyspace, levels),
+    rules,
+    runtime,
+    events,
+    log,
+    readRules: async () => ({ ...rules, ...(await readRules(settings)) }),
+    regionTable,
+    sweep: SLOW_SWEEP,
+  })
+  repository.run()
+  return Object.assign(repository, {
+    clusterValues,
+    serverBook: new CassandraServerBook(client, keyspace, levels),
+    players: new CassandraPlayerStore({ client, keyspace, levels, runtime, log }),
+  })
+}
+
+/** The secret has a table of its own, so that reports can get SELECT on the others without seeing it. */
+function sharedValues(client: cassandra.Client, options: CassandraOptions) {
+  const valuesOf = (table: string) =>
+    new StoredValues(client, `${keyspaceName(options)}.${table}`, levelsOf(options))
+  return { settings: valuesOf('settings'), clusterValues: valuesOf('cluster_values') }
+}
+
+/** Reads the keyspace's session rules and applies `change` to them. Running servers detect a change and refuse starts. */
+export function cassandraRules(
+  options: CassandraOptions,
+  change: Partial<SessionRules>,
+  runtime: Runtime,
+  log: Logger,
+): Promise<{
+  readonly before: SessionRules | undefined
+  readonly now: SessionRules
+  readonly regionTable: boolean
+}> {
+  return withKeyspace(options, runtime, log, async ({ settings }) => {
+    const found = await readRules(settings)
+    const before = found && { ...DEFAULT_RULES, ...found }
+    const now = { ...DEFAULT_RULES, ...before, ...change }
+    if (!before || !sameRules(before, now)) await writeRules(settings, now)
+    return { before, now, regionTable: await isRegionTableOn(settings) }
+  })
+}
+
+/** Lets servers write `sessions_by_region_and_user`, or not. Switched on, it has all sessions when this resolves. */
+export function cassandraRegionTable(
+  options: CassandraOptions,
+  change: 'on' | 'off',
+  runtime: Runtime,
+  log: Logger,
+): Promise<void> {
+  return withKeyspace(options, runtime, log, async ({ settings }, connection) => {
+    if (change === 'off') return switchRegionTableOff(settings)
+    const tables = new DriverTables(connection, keyspaceName(options), levelsOf(options))
+    return switchRegionTableOn(settings, tables, runtime)
+  })
+}
+
+/** Runs `use` with the shared values of the keyspace, without opening its sessions. */
+export function withCassandraValues<T>(
+  options: CassandraOptions,
+  runtime: Runtime,
+  log: Logger,
+  use: (values: ClusterValues) => Promise<T>,
+): Promise<T> {
+  return withKeyspace(options, runtime, log, ({ clusterValues }) => use(clusterValues))
+}
+
+async function withKeyspace<T>(
+  options: CassandraOptions,
+  runtime: Runtime,
+  log: Logger,
+  use: (values: ReturnType<typeof sharedValues>, connection: Connection) => Promise<T>,
+): Promise<T> {
+  const connection = await connect(options, runtime, log)
+  const { client } = connection
+  try {
+    await new Schema(client, options, levelsOf(options), runtime, log).prepare()
+    return await use(sharedValues(client, options), connection)
+  } finally {
+    await connection.close()
+  }
+}

@@ -1,0 +1,89 @@
+import type { Deadline } from '../../../base/runtime-port.ts'
+import { leaderboard, MAX_SCORE, type PlayerState, type Ranked } from '../../players/player.ts'
+import {
+  decideWrite,
+  playerIn,
+  type PlayerStore,
+  type PlayerWrite,
+  type WriteResult,
+  writeResult,
+  storedText,
+} from '../../players/player-store.ts'
+import type { Environment } from './environment.ts'
+import type { GroupCommit } from './group-commit.ts'
+
+type Read = <T>(what: string, deadline: Deadline, read: () => T) => T
+
+const NOTHING = Buffer.alloc(0)
+
+/** The players in the data folder. A write and its place in the ranking are one transaction. */
+export class EmbeddedPlayerStore implements PlayerStore {
+  readonly #environment: Environment
+  readonly #commits: GroupCommit
+  readonly #read: Read
+
+  constructor(environment: Environment, commits: GroupCommit, read: Read) {
+    this.#environment = environment
+    this.#commits = commits
+    this.#read = read
+  }
+
+  async write(id: string, write: PlayerWrite, nowNanos: bigint, deadline: Deadline): Promise<WriteResult> {
+    // A closed store refuses to read.
+    this.#read('the score', deadline, () => {})
+    const { player } = await this.#commits.submit('the score', deadline, () => {
+      const { players, ranking } = this.#environment.tables
+      const known = playerIn(players.get(id))
+      const decided = decideWrite(known, write, nowNanos)
+      if (decided === known) return { player: decided }
+      return {
+        player: decided,
+        write: () => {
+          if (known) ranking.removeSync(rankingKey(id, known.state))
+          ranking.putSync(rankingKey(id, decided.state), NOTHING)
+          players.putSync(id, storedText(decided))
+        },
+      }
+    })
+    return writeResult(player, write)
+  }
+
+  async read(ids: readonly string[], deadline: Deadline): Promise<Map<string, PlayerState>> {
+    return this.#read('the players', deadline, () => this.#states(ids))
+  }
+
+  async best(limit: number, deadline: Deadline): Promise<Ranked[]> {
+    return this.#read('the best players', deadline, () => {
+      const keys = this.#environment.tables.ranking.getKeys({ limit })
+      return leaderboard(this.#states([...keys].map(idIn)), limit)
+    })
+  }
+
+  #states(ids: readonly string[]): Map<string, PlayerState> {
+    const states = new Map<string, PlayerState>()
+    for (const id of ids) {
+      const player = playerIn(this.#environment.tables.players.get(id))
+      if (player) states.set(id, player.state)
+    }
+    return states
+  }
+}
+
+const ID_AT = 16
+
+/**
+ * Orders players as `leaderboard` does:
+ *
+ *     distance from the highest score (8 bytes) | timestamp (8) | id (UTF-8)
+ */
+function rankingKey(id: string, { score, timestamp }: PlayerState): Buffer {
+  const key = Buffer.allocUnsafe(ID_AT + Buffer.byteLength(id))
+  key.writeBigUInt64BE(MAX_SCORE - score, 0)
+  key.writeBigUInt64BE(timestamp, 8)
+  key.write(id, ID_AT)
+  return key
+}
+
+function idIn(key: Buffer): string {
+  return key.toString('utf8', ID_AT)
+}

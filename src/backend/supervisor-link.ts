@@ -1,0 +1,36 @@
+import type { Demo } from './console/console-feeds.ts'
+import { isSupervised } from '../platform/config/env.ts'
+import type { DemoCommand, DemoEvent, DemoState } from './console/state.ts'
+
+export type FromSupervisor = { readonly demo: DemoState } | { readonly event: DemoEvent }
+
+export const NO_DEMO: DemoState = {
+  down: [],
+  players: [],
+  answers: 0,
+  unanswered: 0,
+  lost: 0,
+  moved: 0,
+  longestPauseMs: 0,
+  answerTimes: [],
+}
+
+/** The demonstration as main sees it: commands go to the supervisor, which sends its state. */
+export function linkToSupervisor(): Demo | undefined {
+  if (!isSupervised() || !process.send) return undefined
+  let state = NO_DEMO
+  let tell: (event: DemoEvent) => void = () => {}
+  process.on('message', (message: FromSupervisor) => {
+    if ('demo' in message) state = message.demo
+    else tell(message.event)
+  })
+  // Waiting for messages must not keep the process alive.
+  process.channel?.unref()
+  return {
+    get state() {
+      return state
+    },
+    send: (command: DemoCommand) => void process.send?.(command),
+    onEvent: (listener) => (tell = listener),
+  }
+}

@@ -1,0 +1,195 @@
+import type { Lifecycle } from '../base/lifecycle.ts'
+import { type Logger, logUnexpected } from '../base/logger-port.ts'
+import type { Runtime } from '../base/runtime-port.ts'
+import { HybridClock, nanosOfMs } from '../mesh/crdt/hlc.ts'
+import { Generations } from '../mesh/sdk/generations.ts'
+import { type EndedRound, type RoundSpan, roundSpan } from '../mesh/sdk/round-span.ts'
+import { formatAddress } from '../mesh/transport/addresses.ts'
+import { FullExchange } from './full-exchange.ts'
+import { HttpFrames } from './http-frames.ts'
+import type { TlsIdentity } from '../platform/http/listen.ts'
+import { PeerClient } from './peer-client.ts'
+import { lockFolder, PlayerJournal } from './player-journal.ts'
+import { createPlayersApplication, listenForPlayers } from './app.ts'
+import { type PlayerParts, wallNanos } from './router.ts'
+import { type PlayerForm, lastWriterForm, siblingsForm } from './player-form.ts'
+import type { GossiperEvents } from './events.ts'
+import { type Board, PlayerBoard } from './player-board.ts'
+import { createGossiperMetrics } from './metrics.ts'
+import type { GossiperConfig } from './config.ts'
+import { isLoopback } from '../platform/config/parsers.ts'
+import { meshGauges, openGossiperMesh } from './delta-mesh.ts'
+import { assetRoutes, filesOfPage, pageTexts } from '../platform/http/web-files.ts'
+
+export interface GossiperParts {
+  readonly config: GossiperConfig
+  readonly tls?: TlsIdentity
+  readonly runtime: Runtime
+  readonly log: Logger
+  readonly lifecycle: Lifecycle
+  readonly onFatal: (reason: string) => void
+  /** Gets a span of a trace for each exchange that this node began. */
+  readonly onSpan?: (span: RoundSpan) => void
+}
+
+export interface OpenedGossiper {
+  readonly port: number
+  /** Uses this identity for new connections in both directions. */
+  renew(tls: TlsIdentity): void
+}
+
+/** Time for open requests when the node stops. */
+const CLOSE_GRACE_MS = 2_000
+
+/** Opens a gossiper part by part. `lifecycle` closes the parts in reverse order. */
+export async function openGossiper(parts: GossiperParts): Promise<OpenedGossiper> {
+  const { config, tls, runtime, log, lifecycle, onFatal, onSpan } = parts
+  const metrics = createGossiperMetrics(config.id)
+  const events = onSpan ? traced({ events: metrics, runtime, log, onSpan }) : metrics
+  if (config.dataDir !== undefined) {
+    const lock = lockFolder(config.dataDir)
+    lifecycle.opened('data folder', () => lock.release())
+  }
+  const { board, saved } = await openBoard(parts)
+  const client = new PeerClient({
+    ...(tls && { tls }),
+    ...(config.token !== undefined && { token: config.token }),
+  })
+  lifecycle.opened('connections to peers', () => client.close())
+
+  // Known once the server listens.
+  let address = ''
+  const frames =
+    config.delta &&
+    new HttpFrames({
+      address: () => address,
+      client,
+      events,
+      schedule: setImmediate,
+      nowMs: () => runtime.monotonicNowMs(),
+    })
+  const served: PlayerParts = {
+    id: config.id,
+    board,
+    runtime,
+    log,
+    events,
+    metrics: () => metrics.text(),
+    page: (shown) => pageTexts().players(shown, filesOfPage('gossiper')),
+    pageFiles: assetRoutes(),
+    saved,
+    certifiedPeers: tls?.ca !== undefined,
+    ...(frames && { frames: (from, bytes) => ({ from: address, frames: frames.receive(from, bytes) }) }),
+    ...(config.token !== undefined && { token: config.token }),
+    ...(isForThisMachine(config) && { hostNames: config.hostNames }),
+  }
+  const server = await listenForPlayers(createPlayersApplication(served), {
+    host: config.host,
+    port: config.port,
+    log,
+    ...(tls && { tls }),
+  })
+  lifecycle.opened('HTTP server', () => server.close(CLOSE_GRACE_MS))
+  address = config.advertise ?? formatAddress({ host: config.host, port: server.port })
+
+  if (frames) {
+    const node = await openGossiperMesh({ config, board, frames, runtime, log, events, onFatal })
+    metrics.observe(meshGauges(board, node))
+    lifecycle.opened('mesh', async () => {
+      await node.leave()
+      await node.close()
+    })
+  } else {
+    metrics.observe({ players: () => board.size, waiting: () => 0 })
+    const { peers, intervalMs, fanout } = config
+    const on = { board, client, runtime, log, events }
+    const exchange = new FullExchange({ peers, intervalMs, fanout, ...on })
+    exchange.start()
+    lifecycle.opened('exchanges', () => exchange.stop())
+  }
+  return {
+    port: server.port,
+    renew(identity) {
+      server.renew(identity)
+      client.renew(identity)
+    },
+  }
+}
+
+/** Only this machine can reach the node, which is all its protection. So foreign host names must be refused. */
+function isForThisMachine(config: GossiperConfig): boolean {
+  return isLoopback(config.host) && config.token === undefined && config.tls === undefined
+}
+
+interface OpenedBoard {
+  readonly board: Board
+  readonly saved: () => Promise<void>
+}
+
+function openBoard(parts: GossiperParts): Promise<OpenedBoard> {
+  return parts.config.conflicts === 'siblings'
+    ? openBoardOf(siblingsForm, parts)
+    : openBoardOf(lastWriterForm, parts)
+}
+
+/** Restores the saved players, and journals their changes from then on. */
+async function openBoardOf<V>(
+  form: PlayerForm<V>,
+  { config, runtime, log, lifecycle }: GossiperParts,
+): Promise<OpenedBoard> {
+  const { id, dataDir, maxDriftMs } = config
+  const generation = await new Generations(dataDir, () => runtime.wallNowMs()).next()
+  let journal: PlayerJournal | undefined
+  const board = new PlayerBoard({
+    actor: `${id}:${generation}`,
+    form,
+    clock: new HybridClock(nanosOfMs(maxDriftMs)),
+    onChanged: (player) => journal?.changed(player),
+  })
+  if (dataDir === undefined) return { board, saved: () => Promise.resolve() }
+  const saved = await PlayerJournal.open(dataDir, board)
+  for (const line of saved.lines) {
+    const outcome = board.restore(line, wallNanos(runtime))
+    if (!outcome.ok) throw new Error(`${dataDir} cannot be read with these options: ${outcome.detail}`)
+  }
+  if (saved.damaged > 0)
+    log.warn('lines of the journal were damaged and left out', { lines: saved.damaged, data_dir: dataDir })
+  journal = saved.journal
+  lifecycle.opened('journal', () => saved.journal.close())
+  return { board, saved: () => saved.journal.saved() }
+}
+
+export interface TraceParts {
+  readonly events: GossiperEvents
+  readonly runtime: Runtime
+  readonly log: Logger
+  /** Called after each exchange that this node began, failed ones included. */
+  readonly onSpan: (span: RoundSpan) => void
+}
+
+const SPAN_ID_DIGITS = 16
+
+/** Also reports each exchange as a span. A hook that throws does not affect gossip. */
+export function traced({ events, runtime, log, onSpan }: TraceParts): GossiperEvents {
+  const hexId = () => runtime.newId().replaceAll('-', '')
+  const tell = (round: EndedRound) => {
+    try {
+      onSpan(
+        roundSpan(round, runtime.wallNowMs(), { traceId: hexId(), spanId: hexId().slice(-SPAN_ID_DIGITS) }),
+      )
+    } catch (error) {
+      logUnexpected(log, error)
+    }
+  }
+  return {
+    ...events,
+    exchanged(peer, same, seconds) {
+      events.exchanged(peer, same, seconds)
+      tell({ peer, durationMs: seconds * 1000, mismatch: !same })
+    },
+    exchangeFailed(peer, reason, seconds) {
+      events.exchangeFailed(peer, reason, seconds)
+      tell({ peer, durationMs: seconds * 1000, failure: reason })
+    },
+  }
+}

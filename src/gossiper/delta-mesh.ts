@@ -1,0 +1,126 @@
+import { type Logger, logUnexpected } from '../base/logger-port.ts'
+import type { Runtime } from '../base/runtime-port.ts'
+import type { EngineConfig } from '../mesh/engine/config.ts'
+import { MAX_SEEDS } from '../mesh/engine/joining.ts'
+import { TIMING_PRESETS } from '../mesh/membership/timing.ts'
+import { createNode } from '../mesh/sdk/create-node.ts'
+import type { GossipNode } from '../mesh/sdk/gossip-node.ts'
+import { MEMBER_EVENTS, type NodeEvent } from '../mesh/sdk/node-event.ts'
+import type { HttpFrames } from './http-frames.ts'
+import { wallNanos } from './router.ts'
+import { type Board, MAX_PLAYERS } from './player-board.ts'
+import type { GossiperEvents } from './events.ts'
+import type { GossiperConfig } from './config.ts'
+
+export interface GossiperMeshParts {
+  readonly config: GossiperConfig
+  readonly board: Board
+  readonly frames: HttpFrames
+  readonly runtime: Runtime
+  readonly log: Logger
+  readonly events: GossiperEvents
+  /** Called with the reason when the node cannot continue. */
+  readonly onFatal: (reason: string) => void
+}
+
+const CLUSTER = 'gossiper'
+/** Timeouts of the preset hold for its interval and scale with it. */
+const PRESET = TIMING_PRESETS.lan
+/** How long a node that stops tells the others that it leaves. */
+const LEAVE_MS = 500
+const MAX_FOLLOW_UP_MS = 400
+
+/** Opens a node of the mesh that shares the players of the board. Changes travel instead of full states. */
+export async function openGossiperMesh(parts: GossiperMeshParts): Promise<GossipNode> {
+  const { config, board, frames, runtime, log, events } = parts
+  const node = await createNode(
+    {
+      name: config.id,
+      cluster: CLUSTER,
+      preset: 'lan',
+      engine: engineConfig(config),
+      types: [board.type],
+      ...(config.dataDir !== undefined && { dataFolder: config.dataDir }),
+      onEvent: (event) => observe(event, parts),
+      onError: (error) => logUnexpected(log, error),
+    },
+    {
+      transport: frames,
+      clock: board.clock,
+      wallMs: () => runtime.wallNowMs(),
+      random: runtime.random('gossiper engine'),
+    },
+  )
+  board.connect(
+    node,
+    () => wallNanos(runtime),
+    (age) => events.merged([age]),
+  )
+  // `observe` handles refusals, which are events too.
+  node.join(config.peers.slice(0, MAX_SEEDS), { keepTrying: true }).catch(() => {})
+  return node
+}
+
+function engineConfig({ intervalMs, fanout }: GossiperConfig): Partial<EngineConfig> {
+  const scale = intervalMs / PRESET.probeIntervalMs
+  return {
+    timing: { ...PRESET, probeIntervalMs: intervalMs, healIntervalMs: PRESET.healIntervalMs * scale },
+    fanout,
+    maxWaitingWrites: MAX_PLAYERS,
+    pushGapMs: intervalMs / 10,
+    followUpMs: Math.min(MAX_FOLLOW_UP_MS, intervalMs / 10),
+    leaveMs: LEAVE_MS,
+  }
+}
+
+function observe(event: NodeEvent, { config, log, events, onFatal }: GossiperMeshParts): void {
+  switch (event.kind) {
+    case 'round':
+      events.roundBegan(1)
+      return events.exchanged(event.peer, !event.mismatch, event.roundTripMs / 1000)
+    case 'join-refused':
+      // Anyone who reaches the port can send a refusal, so only those of configured peers count.
+      if (!config.peers.includes(event.address))
+        return log.debug('a refusal that was not asked for', { peer: event.address, code: event.code })
+      if (event.code === 'name_taken')
+        return onFatal(`${event.address} does not let this node in: ${event.detail}`)
+      return log.warn('a peer does not let this node in', { peer: event.address, code: event.code })
+    case 'displaced':
+      return onFatal(
+        `another node with the id "${config.id}" has started${event.address && ` at ${event.address}`}`,
+      )
+    case 'reborn':
+      return log.warn('this node has rejoined the mesh with a higher generation', {
+        generation: event.generation,
+      })
+    case 'closed':
+      return onFatal(`the node ${event.reason}`)
+    case 'fault':
+      return log.debug('a peer sent what cannot be read', { peer: event.from, reason: event.reason })
+    case 'overload':
+      if (event.begins) log.warn('overload', { what: event.what, detail: event.detail })
+      return
+    case 'broadcast':
+    case 'change':
+    case 'delta':
+    case 'stalled':
+      return
+    default: {
+      const { name: member, address, isSelf } = event.member
+      if (!isSelf) log.info('member', { change: CHANGES.get(event.kind), member, address })
+    }
+  }
+}
+
+/** The log names changes as the engine does. */
+const CHANGES = new Map(Object.entries(MEMBER_EVENTS).map(([change, kind]) => [kind, change]))
+
+export function meshGauges(board: Board, node: GossipNode) {
+  const others = () => node.members().filter(({ isSelf, status }) => !isSelf && status !== 'left')
+  return {
+    players: () => board.size,
+    waiting: () => node.stats().early,
+    phi: () => new Map(others().map(({ name }) => [name, node.phi(name)])),
+    members: () => new Map(Object.entries(node.stats().members)),
+  }
+}

@@ -1,0 +1,161 @@
+import { contain } from '../base/runtime-port.ts'
+import {
+  Traffic,
+  type Transport,
+  type TransportCounts,
+  type TransportHandler,
+} from '../mesh/transport/transport.ts'
+import { FrameSplitter } from '../mesh/wire/frame-splitter.ts'
+import { isAddress } from '../mesh/wire/text.ts'
+import type { GossiperEvents } from './events.ts'
+import { PeerError, type PeerPort } from './peer-client.ts'
+import { FRAMES_TYPE, FROM_HEADER } from '../platform/http/headers.ts'
+
+export interface HttpFramesOptions {
+  /** The address that peers use; known once the HTTP server listens. */
+  readonly address: () => string
+  readonly client: PeerPort
+  readonly events: GossiperEvents
+  /** Runs something in a later turn. */
+  readonly schedule: (run: () => void) => void
+  readonly nowMs: () => number
+}
+
+const CALL_DEADLINE_MS = 3_000
+/** Bounds for the frames that wait for one peer, and for the number of such peers. */
+const MAX_WAITING_BYTES = 4 * 1024 * 1024
+const MAX_PEERS = 4_096
+
+interface Waiting {
+  frames: Uint8Array[]
+  bytes: number
+  isPosting: boolean
+}
+
+/**
+ * A transport of the mesh over `POST /gossip`: all frames that wait for a peer leave as one body, and the frames with which
+ * the peer's engine reacts come back as the answer.
+ */
+export class HttpFrames implements Transport {
+  readonly #options: HttpFramesOptions
+  readonly #peers = new Map<string, Waiting>()
+  readonly #traffic = new Traffic()
+  readonly #errors = { reportError: (error: unknown) => this.#handler?.onError(error) }
+  #handler: TransportHandler | undefined
+
+  constructor(options: HttpFramesOptions) {
+    this.#options = options
+  }
+
+  get address(): string {
+    return this.#options.address()
+  }
+
+  get counts(): TransportCounts {
+    let queuedFrames = 0
+    for (const { frames } of this.#peers.values()) queuedFrames += frames.length
+    return this.#traffic.snapshot({ links: 0, queuedFrames })
+  }
+
+  listen(handler: TransportHandler): Promise<void> {
+    this.#handler = handler
+    return Promise.resolve()
+  }
+
+  /** Probes need no priority: everything that waits leaves with the next call. */
+  send(address: string, frame: Uint8Array): void {
+    if (!this.#handler) return
+    const waiting = this.#peers.get(address) ?? { frames: [], bytes: 0, isPosting: false }
+    const isFull = waiting.bytes + frame.length > MAX_WAITING_BYTES
+    if (isFull || (this.#peers.size >= MAX_PEERS && !this.#peers.has(address)))
+      return this.#traffic.dropped.add('queue_full')
+    if (waiting.frames.length === 0 && !waiting.isPosting) this.#postSoon(address)
+    waiting.frames.push(frame)
+    waiting.bytes += frame.length
+    this.#peers.set(address, waiting)
+  }
+
+  drop(address: string): void {
+    this.#takeFrames(address)
+  }
+
+  /** Handles a peer's frames; the answer holds the frames that then wait for that peer. */
+  receive(from: string, body: Uint8Array): Uint8Array {
+    // This node has called itself by another name. It learns that from the answer.
+    if (from === this.address) return new Uint8Array()
+    this.#deliver(from, body)
+    return Buffer.concat(this.#takeFrames(from))
+  }
+
+  close(): Promise<void> {
+    this.#handler = undefined
+    this.#peers.clear()
+    return Promise.resolve()
+  }
+
+  #postSoon(address: string): void {
+    this.#options.schedule(() => contain(this.#errors, () => this.#post(address)))
+  }
+
+  async #post(address: string): Promise<void> {
+    const waiting = this.#peers.get(address)
+    // An answer may have carried the frames in the meantime.
+    if (!waiting || waiting.isPosting || waiting.frames.length === 0) return
+    const frames = this.#takeFrames(address, true)
+    const body = Buffer.concat(frames)
+    this.#traffic.add(0, body.length, frames.length)
+    const beganMs = this.#options.nowMs()
+    const failure = await this.#call(address, body).catch((error: unknown) => {
+      if (error instanceof PeerError) return error.reason
+      this.#errors.reportError(error)
+      return 'broken'
+    })
+    const seconds = (this.#options.nowMs() - beganMs) / 1000
+    // Contained here, or the peer's queue would wait for this call forever.
+    if (failure !== undefined) contain(this.#errors, () => this.#failed(address, failure, seconds))
+    waiting.isPosting = false
+    if (waiting.frames.length > 0) this.#postSoon(address)
+    else if (this.#peers.get(address) === waiting) this.#peers.delete(address)
+  }
+
+  /** Returns why the answer cannot be used. */
+  async #call(address: string, body: Uint8Array): Promise<string | undefined> {
+    const { client, events } = this.#options
+    events.gossipBytes('sent', body.length)
+    const headers = { 'content-type': FRAMES_TYPE, [FROM_HEADER]: this.address }
+    const answer = await client.post(address, body, headers, CALL_DEADLINE_MS)
+    if (answer.status !== 200 || answer.contentType !== FRAMES_TYPE) return 'refused'
+    events.gossipBytes('received', answer.body.length)
+    const from = answer.header(FROM_HEADER)
+    if (from === this.address) return 'own_address'
+    this.#deliver(from !== undefined && isAddress(from) ? from : address, answer.body)
+    return undefined
+  }
+
+  #failed(address: string, reason: string, seconds: number): void {
+    this.#options.events.exchangeFailed(address, reason, seconds)
+    this.#handler?.onUnreachable(address, reason)
+  }
+
+  #deliver(from: string, body: Uint8Array): void {
+    const splitter = new FrameSplitter()
+    this.#traffic.add(body.length, 0, 0)
+    for (const frame of splitter.push(body).frames) {
+      this.#traffic.frameIn()
+      this.#handler?.onFrame(from, frame)
+    }
+    const fault = splitter.end()
+    if (fault !== undefined) this.#handler?.onFault(from, fault)
+  }
+
+  #takeFrames(address: string, isPosting = false): Uint8Array[] {
+    const waiting = this.#peers.get(address)
+    if (!waiting) return []
+    const { frames } = waiting
+    waiting.frames = []
+    waiting.bytes = 0
+    if (isPosting) waiting.isPosting = true
+    else if (!waiting.isPosting) this.#peers.delete(address)
+    return frames
+  }
+}

@@ -1,0 +1,197 @@
+import { type FileHandle, open, readFile, rename } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { crc32 } from 'node:zlib'
+import { isError } from '../base/errors.ts'
+
+export interface JournalSource {
+  /** One player, as a map with one entry. */
+  textOf(id: string): string
+  ids(): Iterable<string>
+  readonly size: number
+}
+
+export interface SavedPlayers {
+  readonly journal: PlayerJournal
+  readonly lines: readonly string[]
+  readonly damaged: number
+}
+
+const FILE = 'players.journal'
+/** The journal is rewritten when it has more lines than this, and more than `LINES_PER_PLAYER` for each player. */
+const MIN_LINES_TO_COMPACT = 10_000
+const LINES_PER_PLAYER = 4
+const LINE = /^(?<sum>[0-9a-f]{8}) (?<text>.*)$/
+const PRIVATE = 0o600
+
+interface Waiter {
+  readonly resolve: () => void
+  readonly reject: (error: unknown) => void
+}
+
+/**
+ * The players of a node on disk: one line per change, with the player's state. Lines are merged like any other state when
+ * they are read, so their order does not matter, repetitions do no harm, and a line cut off by a crash is left out. Changes
+ * that arrive during a flush form the next batch.
+ */
+export class PlayerJournal {
+  readonly #path: string
+  readonly #source: JournalSource
+  #file: FileHandle
+  #lines: number
+  /** A failed write may have left half a line. */
+  #isTorn: boolean
+  #changed = new Set<string>()
+  #waiting: Waiter[] = []
+  #flushing: Promise<void> | undefined
+
+  private constructor(path: string, source: JournalSource, file: FileHandle, lines: number, isTorn: boolean) {
+    this.#path = path
+    this.#source = source
+    this.#file = file
+    this.#lines = lines
+    this.#isTorn = isTorn
+  }
+
+  /** Rejects with the system's error when the folder cannot be used. */
+  static async open(folder: string, source: JournalSource): Promise<SavedPlayers> {
+    const path = join(folder, FILE)
+    const file = await open(path, 'a+', PRIVATE)
+    const text = await readFile(path, 'utf8')
+    const all = text.split('\n').filter((line) => line !== '')
+    const lines = all.flatMap((line) => checkedText(line) ?? [])
+    const journal = new PlayerJournal(path, source, file, all.length, text !== '' && !text.endsWith('\n'))
+    return { journal, lines, damaged: all.length - lines.length }
+  }
+
+  /** The player is written with the next batch. */
+  changed(id: string): void {
+    this.#changed.add(id)
+    this.#flushing ??= this.#flush()
+  }
+
+  /** Resolves when all changes so far are on disk. */
+  saved(): Promise<void> {
+    if (this.#changed.size === 0 && this.#flushing === undefined) return Promise.resolve()
+    return new Promise((resolve, reject) => {
+      this.#waiting.push({ resolve, reject })
+      this.#flushing ??= this.#flush()
+    })
+  }
+
+  async close(): Promise<void> {
+    await this.saved().catch(() => {})
+    await this.#flushing
+    await this.#file.close()
+  }
+
+  async #flush(): Promise<void> {
+    // Changes of one turn form one batch.
+    await Promise.resolve()
+    while (this.#changed.size > 0 || this.#waiting.length > 0) {
+      const ids = this.#changed
+      const waiting = this.#waiting
+      this.#changed = new Set()
+      this.#waiting = []
+      try {
+        if (ids.size > 0) await this.#write(ids)
+        for (const { resolve } of waiting) resolve()
+      } catch (error) {
+        // The next change tries them again.
+        for (const id of ids) this.#changed.add(id)
+        for (const { reject } of waiting) reject(error)
+        if (this.#waiting.length === 0) break
+      }
+    }
+    this.#flushing = undefined
+  }
+
+  async #write(ids: ReadonlySet<string>): Promise<void> {
+    const isLong = this.#lines > MIN_LINES_TO_COMPACT && this.#lines > LINES_PER_PLAYER * this.#source.size
+    if (isLong) return this.#rewrite()
+    const text = (this.#isTorn ? '\n' : '') + this.#linesOf(ids)
+    this.#isTorn = true
+    await this.#file.appendFile(text)
+    await this.#file.datasync()
+    this.#isTorn = false
+    this.#lines += ids.size
+  }
+
+  async #rewrite(): Promise<void> {
+    const ids = [...this.#source.ids()]
+    const next = `${this.#path}.new`
+    const file = await open(next, 'w', PRIVATE)
+    try {
+      await file.appendFile(this.#linesOf(ids))
+      await file.datasync()
+    } finally {
+      await file.close()
+    }
+    await rename(next, this.#path)
+    await syncFolder(dirname(this.#path))
+    const before = this.#file
+    this.#file = await open(this.#path, 'a', PRIVATE)
+    await before.close()
+    this.#lines = ids.length
+    this.#isTorn = false
+  }
+
+  #linesOf(ids: Iterable<string>): string {
+    let text = ''
+    for (const id of ids) {
+      const player = this.#source.textOf(id)
+      text += `${sumOf(player)} ${player}\n`
+    }
+    return text
+  }
+}
+
+/** A rename is durable once its folder is synced. */
+async function syncFolder(path: string): Promise<void> {
+  const folder = await open(path, 'r')
+  try {
+    await folder.sync()
+  } finally {
+    await folder.close()
+  }
+}
+
+function checkedText(line: string): string | undefined {
+  const { sum, text } = LINE.exec(line)?.groups ?? {}
+  return text !== undefined && sumOf(text) === sum ? text : undefined
+}
+
+function sumOf(text: string): string {
+  return crc32(text).toString(16).padStart(8, '0')
+}
+
+// --- lock
+
+const LOCK_FILE = 'lock'
+/** SQLite's message when another process holds the lock. */
+const IS_HELD = /locked/
+
+export interface FolderLock {
+  release(): void
+}
+
+/**
+ * Locks a folder for this process, or throws if another process holds it. The operating system releases the lock when the
+ * process ends in any way, and the lock works between containers that share a volume, where process ids mean nothing. Node
+ * has no call for such locks, but its SQLite takes them portably, here on an empty database.
+ */
+export function lockFolder(folder: string): FolderLock {
+  // Loaded only here, because Node 22 prints a warning when it loads.
+  const { DatabaseSync } = process.getBuiltinModule('node:sqlite')
+  const database = new DatabaseSync(join(folder, LOCK_FILE))
+  try {
+    database.exec('BEGIN EXCLUSIVE')
+  } catch (error) {
+    database.close()
+    if (!isError(error) || !IS_HELD.test(error.message)) throw error
+    throw new Error(
+      `the data folder ${folder} is in use by another gossiper: stop it, or choose another --data-dir`,
+      { cause: error },
+    )
+  }
+  return { release: () => database.close() }
+}

@@ -1,0 +1,133 @@
+import { X509Certificate } from 'node:crypto'
+import { mkdir, readFile } from 'node:fs/promises'
+import { createSecureContext } from 'node:tls'
+import { errorMessage } from '../base/errors.ts'
+import { Lifecycle } from '../base/lifecycle.ts'
+import type { Logger } from '../base/logger-port.ts'
+import type { TlsIdentity } from '../platform/http/listen.ts'
+import { openGossiper } from './context.ts'
+import { type GossiperConfig, exposureOf } from './config.ts'
+import { listenProblem } from '../platform/listen-problem.ts'
+import { awaitStopRequest } from '../platform/stop-request.ts'
+import { systemRuntime } from '../platform/system-runtime.ts'
+import { createLog } from '../platform/log.ts'
+
+/** The process exits after this time even if a part has not closed. */
+const CLOSE_GUARD_MS = 6_000
+
+/** Runs a gossiper until SIGTERM or SIGINT, and resolves with the exit code. A failed start rejects with one line. */
+export async function runGossiper(config: GossiperConfig): Promise<number> {
+  const stop = awaitStopRequest()
+  const { logger: log, flush } = createLog(config.logLevel, { role: 'gossiper', id: config.id })
+  const lifecycle = new Lifecycle(log)
+  const fatal = Promise.withResolvers<string>()
+  try {
+    const tls = config.tls && (await readIdentity(config.tls))
+    if (config.dataDir !== undefined) await mkdir(config.dataDir, { recursive: true })
+    const runtime = systemRuntime({ log })
+    const opened = openGossiper({
+      config,
+      ...(tls && { tls }),
+      runtime,
+      log,
+      lifecycle,
+      onFatal: fatal.resolve,
+      ...(config.logLevel === 'debug' && {
+        onSpan: ({ name, attributes, ...span }) => log.debug(name, { ...span, ...attributes }),
+      }),
+    })
+    const gossiper = await Promise.race([opened, stop.signal.then(() => undefined)])
+    if (gossiper) {
+      lifecycle.opened(
+        'SIGHUP',
+        renewOnHangup(config.tls, (identity) => gossiper.renew(identity), log),
+      )
+      log.info('serving', { host: config.host, port: gossiper.port, peers: config.peers.join(',') })
+      const exposure = exposureOf(config)
+      if (exposure !== undefined) log.warn(exposure)
+    }
+    const ended = await Promise.race([stop.signal, fatal.promise.then((reason) => ({ reason }))])
+    log.info('stopping', typeof ended === 'string' ? { signal: ended } : ended)
+    guardAgainstHanging(flush)
+    await lifecycle.close()
+    if (typeof ended !== 'string') throw new Error(ended.reason)
+    return 0
+  } catch (error) {
+    await lifecycle.close()
+    throw startError(error, config)
+  } finally {
+    await flush()
+    stop.release()
+  }
+}
+
+function startError(error: unknown, { host, port, dataDir }: GossiperConfig): Error {
+  const problem = listenProblem(error, { host, port }, { host: '--addr', port: '--addr' })
+  if (problem !== undefined) return new Error(problem, { cause: error })
+  const fault = error instanceof Error ? error : new Error(String(error))
+  return !('code' in fault) || dataDir === undefined
+    ? fault
+    : new Error(`the data folder ${dataDir} cannot be used: ${fault.message}`, { cause: fault })
+}
+
+function guardAgainstHanging(flush: () => Promise<void>): void {
+  setTimeout(() => void flush().finally(() => process.exit(1)), CLOSE_GUARD_MS).unref()
+}
+
+// --- TLS
+
+type TlsFiles = NonNullable<GossiperConfig['tls']>
+
+/** Rejects with an error that names the flag or the files. */
+async function readIdentity({ certFile, keyFile, caFile }: TlsFiles): Promise<TlsIdentity> {
+  const cert = await read('--tls-cert', certFile)
+  const key = await read('--tls-key', keyFile)
+  const ca = caFile === undefined ? undefined : await readAuthority(caFile)
+  const identity = { cert, key, ...(ca !== undefined && { ca }) }
+  try {
+    createSecureContext(identity)
+  } catch (error) {
+    throw new Error(`${certFile} and ${keyFile} cannot be used for TLS: ${errorMessage(error)}`, {
+      cause: error,
+    })
+  }
+  return identity
+}
+
+/** Node takes an empty text for the authorities of this machine, and would trust their certificates. */
+async function readAuthority(caFile: string): Promise<string> {
+  const ca = await read('--tls-ca', caFile)
+  try {
+    void new X509Certificate(ca)
+    return ca
+  } catch (error) {
+    throw new Error(`--tls-ca ${caFile} has no certificate: ${errorMessage(error)}`, { cause: error })
+  }
+}
+
+async function read(flag: string, path: string): Promise<string> {
+  try {
+    return await readFile(path, 'utf8')
+  } catch (error) {
+    throw new Error(`${flag} ${path} cannot be read: ${errorMessage(error)}`, { cause: error })
+  }
+}
+
+/** Reads the files again on SIGHUP; unusable ones change nothing. Returns a function that removes the listener. */
+function renewOnHangup(
+  files: TlsFiles | undefined,
+  renew: (identity: TlsIdentity) => void,
+  log: Logger,
+): () => void {
+  if (!files) return () => {}
+  const listener = () => {
+    readIdentity(files)
+      .then((identity) => {
+        renew(identity)
+        log.info('the TLS files were read again')
+      })
+      .catch((error: unknown) => log.warn('the TLS files stay as they were', { reason: errorMessage(error) }))
+  }
+  process.on('SIGHUP', listener)
+  return () => void process.off('SIGHUP', listener)
+}

@@ -1,0 +1,113 @@
+import { canonical, type Json } from '../../../../base/exact-json.ts'
+import type { History, Operation } from '../history.ts'
+
+export type OffsetsByKey = Readonly<Record<string, number>>
+export type Pair = readonly [offset: number, message: Json]
+export type PairsByKey = Readonly<Record<string, readonly Pair[]>>
+
+export interface SentMessage {
+  readonly key: string
+  readonly msg: Json
+}
+
+/** The value is the offset of each key from which the client polled. */
+export type PollOperation = Operation<'poll', OffsetsByKey, { readonly msgs: PairsByKey }>
+
+export type KafkaOperation =
+  | Operation<'send', SentMessage, { readonly offset: number }>
+  | PollOperation
+  | Operation<'assign', readonly string[], OffsetsByKey>
+  | Operation<'crash', null, null>
+  // Several sends and a poll in one. Our own load has none, but logs with transactions can be checked with it.
+  | Operation<
+      'txn',
+      readonly SentMessage[],
+      { readonly offsets: readonly number[]; readonly msgs: PairsByKey }
+    >
+
+export interface Send extends SentMessage {
+  readonly operation: KafkaOperation
+  /** Of acknowledged sends. */
+  readonly offset: number | undefined
+}
+
+export function sendsOf(operation: KafkaOperation): Send[] {
+  if (operation.f === 'send') return [{ ...operation.value, operation, offset: operation.result?.offset }]
+  if (operation.f !== 'txn') return []
+  return operation.value.map((sent, index) => ({
+    ...sent,
+    operation,
+    offset: operation.result?.offsets[index],
+  }))
+}
+
+/** What an ok operation polled, by key. */
+export function pollsOf(
+  operation: KafkaOperation,
+): readonly (readonly [key: string, pairs: readonly Pair[]])[] {
+  if (operation.outcome !== 'ok' || (operation.f !== 'poll' && operation.f !== 'txn')) return []
+  return Object.entries(operation.result?.msgs ?? {})
+}
+
+/** All that clients learned about the log of one key. Messages are identified by their canonical text. */
+export class KeyLog {
+  readonly key: string
+  readonly messagesAt = new Map<number, Map<string, Json>>()
+  readonly offsetsOf = new Map<string, Set<number>>()
+  readonly sends: Send[] = []
+  readonly sendOf = new Map<string, Send>()
+  /** The completion of the first poll that returned the message. */
+  readonly polledAt = new Map<string, { readonly order: number; readonly ms: number }>()
+  highestPolled = -1
+  #positions: ReadonlyMap<number, number> | undefined
+
+  constructor(key: string) {
+    this.key = key
+  }
+
+  addSend(send: Send): void {
+    this.sends.push(send)
+    this.sendOf.set(canonical(send.msg), send)
+    if (send.offset !== undefined) this.#place(send.offset, send.msg)
+  }
+
+  addPolled([offset, message]: Pair, { completedOrder, completedMs }: KafkaOperation): void {
+    this.#place(offset, message)
+    this.highestPolled = Math.max(this.highestPolled, offset)
+    const id = canonical(message)
+    const before = this.polledAt.get(id)
+    if (!before || completedOrder < before.order)
+      this.polledAt.set(id, { order: completedOrder, ms: completedMs })
+  }
+
+  #place(offset: number, message: Json): void {
+    const id = canonical(message)
+    this.messagesAt.set(offset, (this.messagesAt.get(offset) ?? new Map()).set(id, message))
+    this.offsetsOf.set(id, (this.offsetsOf.get(id) ?? new Set()).add(offset))
+  }
+
+  /** How many messages a reader advances from one offset to the other. Offsets may have gaps. */
+  distance(from: number, to: number): number {
+    this.#positions ??= new Map(
+      [...this.messagesAt.keys()].sort((a, b) => a - b).map((offset, index) => [offset, index]),
+    )
+    return (this.#positions.get(to) ?? 0) - (this.#positions.get(from) ?? 0)
+  }
+}
+
+export function logsByKey(history: History<KafkaOperation>): Map<string, KeyLog> {
+  const logs = new Map<string, KeyLog>()
+  const logOf = (key: string) => {
+    const log = logs.get(key) ?? new KeyLog(key)
+    logs.set(key, log)
+    return log
+  }
+  for (const operation of history) {
+    for (const send of sendsOf(operation)) logOf(send.key).addSend(send)
+    for (const [key, pairs] of pollsOf(operation)) {
+      const log = logOf(key)
+      for (const pair of pairs) log.addPolled(pair, operation)
+    }
+  }
+  return logs
+}

@@ -1,0 +1,236 @@
+import { canonical, type Json } from '../../../../base/exact-json.ts'
+import type { History } from '../history.ts'
+import { DependencyGraph } from './dependency-graph.ts'
+import {
+  type KafkaOperation,
+  type KeyLog,
+  logsByKey,
+  type PollOperation,
+  pollsOf,
+  sendsOf,
+} from './kafka-history.ts'
+import { groupAnomalies, judge, shortValue } from './verdict.ts'
+
+const ANOMALIES = {
+  'inconsistent-offsets': 'different messages at one offset',
+  duplicate: 'one message at several offsets',
+  unsent: 'polled, but never sent',
+  G1a: 'polled, although the send had failed',
+  'lost-write': 'lost: accepted, but passed over by every poll',
+  unseen: 'lost: accepted, but in no poll until the end',
+  'poll-skip': 'messages left out between two polls of a client',
+  'nonmonotonic-poll': 'older messages given again to a client',
+  'int-poll-skip': 'messages left out inside one poll',
+  'int-nonmonotonic-poll': 'messages out of order inside one poll',
+  'nonmonotonic-send': 'a lower offset for a later message of the same client',
+  'precommitted-read': 'polled before it was sent',
+  G1c: 'operations that each saw what the other one did first',
+} as const
+
+type AnomalyType = keyof typeof ANOMALIES
+
+interface KafkaAnomaly {
+  readonly type: AnomalyType
+  readonly key?: string
+  readonly what: Readonly<Record<string, Json>>
+}
+
+const MAX_LISTED = 8
+
+/** Each key must have an append-only log: one message per offset and back; clients read in order and skip nothing. */
+export function checkKafka(history: History<KafkaOperation>) {
+  const logs = logsByKey(history)
+  const anomalies = [
+    ...[...logs.values()].flatMap((log) => [
+      ...offsetAnomalies(log),
+      ...polledAnomalies(log),
+      ...unpolledAnomalies(log),
+    ]),
+    ...sendOrderAnomalies(history),
+    ...pollOrderAnomalies(history, logs),
+    ...cycleAnomalies(history, logs),
+  ]
+  const groups = groupAnomalies(anomalies, ANOMALIES, anomalyText, MAX_LISTED)
+  const types = groups.map(({ type }) => type)
+  const polledCount = [...logs.values()].reduce((sum, { polledAt }) => sum + polledAt.size, 0)
+  const infos = history.filter(({ f, outcome }) => outcome === 'info' && f !== 'crash')
+  return {
+    ...judge(
+      groups.map(({ text }) => text),
+      polledCount === 0 && 'no poll gave any message',
+    ),
+    'bad-error-types': types,
+    'error-types': types,
+    'info-txn-causes': [...new Set(infos.map(({ error }) => error ?? 'unfinished'))],
+    'worst-realtime-lag': worstRealtimeLag(history, logs),
+    'send-count': history.filter(({ f, outcome }) => f === 'send' && outcome === 'ok').length,
+    'polled-count': polledCount,
+    errors: Object.fromEntries(groups.map(({ type, count, first }) => [type, { count, first }])),
+  }
+}
+
+function anomalyText({ key, what }: KafkaAnomaly): string {
+  const fields = Object.entries(key === undefined ? what : { key, ...what })
+  return fields.map(([name, value]) => `${name} ${shortValue(value)}`).join(', ')
+}
+
+function offsetAnomalies({ key, messagesAt, offsetsOf, sendOf }: KeyLog): KafkaAnomaly[] {
+  const inconsistent = [...messagesAt].flatMap(([offset, messages]): KafkaAnomaly[] =>
+    messages.size > 1
+      ? [{ type: 'inconsistent-offsets', key, what: { offset, messages: [...messages.values()] } }]
+      : [],
+  )
+  const duplicate = [...offsetsOf].flatMap(([id, offsets]): KafkaAnomaly[] =>
+    offsets.size > 1
+      ? [{ type: 'duplicate', key, what: { message: sendOf.get(id)?.msg ?? id, offsets: [...offsets] } }]
+      : [],
+  )
+  return [...inconsistent, ...duplicate]
+}
+
+/** Messages that polls returned although they were not sent, or not yet. */
+function polledAnomalies({ key, polledAt, sendOf }: KeyLog): KafkaAnomaly[] {
+  return [...polledAt].flatMap(([id, polled]): KafkaAnomaly[] => {
+    const send = sendOf.get(id)
+    if (!send) return [{ type: 'unsent', key, what: { message: id } }]
+    const what = { message: send.msg, process: send.operation.process }
+    if (send.operation.outcome === 'fail') return [{ type: 'G1a', key, what }]
+    if (polled.order < send.operation.invokedOrder) return [{ type: 'precommitted-read', key, what }]
+    return []
+  })
+}
+
+/** Acknowledged messages that no poll returned. */
+function unpolledAnomalies({ key, sends, polledAt, highestPolled }: KeyLog): KafkaAnomaly[] {
+  return sends.flatMap(({ msg, offset, operation }): KafkaAnomaly[] => {
+    if (offset === undefined || operation.outcome !== 'ok' || polledAt.has(canonical(msg))) return []
+    const what = { message: msg, offset, process: operation.process }
+    return [{ type: offset < highestPolled ? 'lost-write' : 'unseen', key, what }]
+  })
+}
+
+/** The acknowledged sends of one process to a key must get rising offsets. */
+function sendOrderAnomalies(history: History<KafkaOperation>): KafkaAnomaly[] {
+  const last = new Map<string, number>()
+  return history.flatMap((operation) =>
+    sendsOf(operation).flatMap(({ key, msg, offset }): KafkaAnomaly[] => {
+      if (offset === undefined) return []
+      const { process } = operation
+      const before = last.get(`${process} ${key}`)
+      last.set(`${process} ${key}`, offset)
+      if (before === undefined || before < offset) return []
+      return [{ type: 'nonmonotonic-send', key, what: { process, message: msg, offsets: [before, offset] } }]
+    }),
+  )
+}
+
+/** A process must read a key without gaps and without going back, inside polls and between them. An assignment starts over. */
+function pollOrderAnomalies(
+  history: History<KafkaOperation>,
+  logs: ReadonlyMap<string, KeyLog>,
+): KafkaAnomaly[] {
+  const positions = new Map<number, Map<string, number>>()
+  return history.flatMap((operation) => {
+    const { process } = operation
+    if (operation.f === 'assign' && operation.outcome !== 'fail') positions.delete(process)
+    const offsets = positions.get(process) ?? new Map<string, number>()
+    positions.set(process, offsets)
+    return pollsOf(operation).flatMap(([key, pairs]) =>
+      pairs.flatMap(([to], index): KafkaAnomaly[] => {
+        const from = offsets.get(key)
+        offsets.set(key, to)
+        const step = from === undefined ? 1 : (logs.get(key)?.distance(from, to) ?? 1)
+        if (from === undefined || step === 1) return []
+        const type = step > 1 ? 'poll-skip' : 'nonmonotonic-poll'
+        return [{ type: index === 0 ? type : `int-${type}`, key, what: { process, offsets: [from, to] } }]
+      }),
+    )
+  })
+}
+
+/**
+ * Cycles of dependencies: a poll depends on the sends of its messages (wr), a send to a key on the send before it (ww).
+ * Cycles of ww alone are allowed: the logs of two keys may order two writers differently. There is no rw, because a poll may
+ * return fewer messages than there are.
+ */
+function cycleAnomalies(history: History<KafkaOperation>, logs: ReadonlyMap<string, KeyLog>): KafkaAnomaly[] {
+  // Single sends and polls cannot form a cycle.
+  if (!history.some(({ f }) => f === 'txn')) return []
+  const graph = new DependencyGraph(history.length)
+  const numbers = new Map(history.map((operation, index) => [operation, index]))
+  const addEdge = (from: KafkaOperation, to: KafkaOperation, kind: 'ww' | 'wr') =>
+    graph.add(numbers.get(from) ?? 0, numbers.get(to) ?? 0, kind)
+  for (const operation of history) {
+    for (const [key, pairs] of pollsOf(operation)) {
+      for (const [, message] of pairs) {
+        const send = logs.get(key)?.sendOf.get(canonical(message))
+        if (send) addEdge(send.operation, operation, 'wr')
+      }
+    }
+  }
+  for (const { sends } of logs.values()) {
+    const ordered = sends
+      .filter(({ offset }) => offset !== undefined)
+      .sort((a, b) => (a.offset ?? 0) - (b.offset ?? 0))
+    ordered.forEach(({ operation }, index) => {
+      const before = ordered[index - 1]
+      if (before) addEdge(before.operation, operation, 'ww')
+    })
+  }
+  const cycles = graph
+    .cyclesThrough('wr', ['ww', 'wr'])
+    .map((operations): KafkaAnomaly => ({ type: 'G1c', what: { operations } }))
+  return [...cycles, ...history.flatMap(ownReads)]
+}
+
+/** A transaction must not poll what it is about to send. */
+function ownReads(operation: KafkaOperation): KafkaAnomaly[] {
+  const own = new Set(sendsOf(operation).map(({ key, msg }) => `${key} ${canonical(msg)}`))
+  return pollsOf(operation).flatMap(([key, pairs]) =>
+    pairs.flatMap(([, message]): KafkaAnomaly[] =>
+      own.has(`${key} ${canonical(message)}`)
+        ? [{ type: 'precommitted-read', key, what: { message, process: operation.process } }]
+        : [],
+    ),
+  )
+}
+
+/** Finds the most outdated poll: how many seconds the first message that it did not return had been acknowledged. */
+function worstRealtimeLag(history: History<KafkaOperation>, logs: ReadonlyMap<string, KeyLog>) {
+  const known = new Map([...logs].map(([key, log]) => [key, knownSince(log)]))
+  let worst: { time: number; process: number; key: string; lag: number } | null = null
+  for (const operation of history) {
+    if (operation.f !== 'poll' || operation.outcome !== 'ok') continue
+    for (const [key, position] of positionsAfter(operation)) {
+      const missed = known.get(key)?.find(({ offset }) => offset >= position)
+      const lag = missed ? (operation.invokedMs - missed.sinceMs) / 1000 : 0
+      if (lag <= (worst?.lag ?? 0)) continue
+      worst = { time: operation.invokedMs / 1000, process: operation.process, key, lag }
+    }
+  }
+  return worst
+}
+
+function positionsAfter({ value, result }: PollOperation): [string, number][] {
+  return Object.entries(value).map(([key, asked]) => {
+    const last = result?.msgs[key]?.at(-1)
+    return [key, last ? last[0] + 1 : asked]
+  })
+}
+
+/** Returns for each offset, ascending, since when this or a later message was known to exist. */
+function knownSince({ sends, polledAt }: KeyLog) {
+  const placed = sends.flatMap(({ offset, msg, operation }) => {
+    if (offset === undefined) return []
+    const polledMs = polledAt.get(canonical(msg))?.ms ?? Infinity
+    return [{ offset, sinceMs: Math.min(operation.completedMs, polledMs) }]
+  })
+  let sinceMs = Infinity
+  return placed
+    .toSorted((a, b) => b.offset - a.offset)
+    .map((one) => {
+      sinceMs = Math.min(sinceMs, one.sinceMs)
+      return { offset: one.offset, sinceMs }
+    })
+    .toReversed()
+}

@@ -1,0 +1,155 @@
+import { canonical, type Json } from '../../../../base/exact-json.ts'
+import type { History, Operation } from '../history.ts'
+import { judge, problem, quantiles, shortText, shortValue } from './verdict.ts'
+
+export type SetOperation =
+  | Operation<'add' | 'broadcast', Json, null>
+  | Operation<'read', null, readonly Json[]>
+
+const MAX_WORST = 8
+const MAX_LISTED = 48
+
+export type SetVerdict = ReturnType<typeof checkSet>
+
+/** Judges each element of a grow-only set. Missing for a while after its acknowledgement it is stale, for good it is lost. */
+export function checkSet(history: History<SetOperation>) {
+  const { elements, duplicated, unexpected } = readTimes(history)
+  const stable = elements.filter(isStable)
+  const lost = elements.filter(isLost)
+  const neverRead = elements.filter((element) => !isStable(element) && !isLost(element))
+  const stale = stable.filter((element) => stableLatency(element) > 0)
+  const values = (some: readonly ElementTimes[]) => some.slice(0, MAX_LISTED).map(({ value }) => value)
+  return {
+    ...judge(
+      [
+        ...problem(
+          'lost',
+          lost.map(({ value }) => shortValue(value)),
+        ),
+        ...problem('more than once in one read', [...duplicated.keys()].map(shortText)),
+        ...problem('read, but never added', [...unexpected.keys()].map(shortText)),
+      ],
+      stable.length === 0 && 'no read showed a value that was added',
+    ),
+    'attempt-count': elements.length,
+    'stable-count': stable.length,
+    lost: values(lost),
+    'lost-count': lost.length,
+    'never-read': values(neverRead),
+    'never-read-count': neverRead.length,
+    stale: values(stale),
+    'stale-count': stale.length,
+    'worst-stale': worstOf(stale),
+    duplicated: Object.fromEntries([...duplicated].slice(0, MAX_LISTED)),
+    'duplicated-count': duplicated.size,
+    unexpected: [...unexpected.values()].slice(0, MAX_LISTED),
+    'unexpected-count': unexpected.size,
+    'stable-latencies': quantiles(stable.map(stableLatency)),
+    'lost-latencies': quantiles(lost.map(lostLatency)),
+  }
+}
+
+function isStable({ lastPresent, lastAbsent }: ElementTimes): boolean {
+  return lastPresent !== undefined && lastPresent.order > (lastAbsent?.order ?? -1)
+}
+
+function isLost({ known, lastPresent, lastAbsent }: ElementTimes): boolean {
+  if (known === undefined || lastAbsent === undefined) return false
+  return lastAbsent.order > (lastPresent?.order ?? -1) && lastAbsent.order > known.order
+}
+
+function stableLatency({ known, lastAbsent }: ElementTimes): number {
+  return known && lastAbsent ? Math.max(0, Math.floor(lastAbsent.atMs - known.atMs)) : 0
+}
+
+function lostLatency({ known, lastPresent }: ElementTimes): number {
+  return known && lastPresent ? Math.max(0, Math.floor(lastPresent.atMs - known.atMs)) : 0
+}
+
+function worstOf(stale: readonly ElementTimes[]) {
+  const byLatency = stale.toSorted(
+    (a, b) => stableLatency(b) - stableLatency(a) || canonical(a.value).localeCompare(canonical(b.value)),
+  )
+  return byLatency.slice(0, MAX_WORST).map((element) => ({
+    element: element.value,
+    'known-ms': Math.floor(element.known?.atMs ?? 0),
+    'stable-latency': stableLatency(element),
+  }))
+}
+
+interface Moment {
+  readonly atMs: number
+  readonly order: number
+}
+
+interface ElementTimes {
+  readonly value: Json
+  readonly addInvoked: Moment
+  /** When a client first knew it: the completion of its add, or of a read that shows it. */
+  known: Moment | undefined
+  /** The latest invocations of reads that ended after the add began and show the element, or do not. */
+  lastPresent: Moment | undefined
+  lastAbsent: Moment | undefined
+  /** The number of the last read that shows it. */
+  shownBy: number
+}
+
+function readTimes(history: History<SetOperation>) {
+  const byKey = addedElements(history)
+  const elements = [...byKey.values()]
+  const duplicated = new Map<string, number>()
+  const unexpected = new Map<string, Json>()
+  let number = 0
+  for (const read of history) {
+    if (read.f !== 'read' || read.outcome !== 'ok') continue
+    number += 1
+    const completed = { atMs: read.completedMs, order: read.completedOrder }
+    const invoked = { atMs: read.invokedMs, order: read.invokedOrder }
+    const counts = new Map<string, number>()
+    for (const value of read.result ?? []) {
+      const key = canonical(value)
+      const count = (counts.get(key) ?? 0) + 1
+      counts.set(key, count)
+      if (count > 1) duplicated.set(key, Math.max(count, duplicated.get(key) ?? 0))
+      const element = byKey.get(key)
+      if (!element || element.addInvoked.order > completed.order) {
+        unexpected.set(key, value)
+        continue
+      }
+      element.shownBy = number
+      element.lastPresent = invoked
+      element.known = earlierOf(element.known, completed)
+    }
+    for (const element of elements) {
+      // Elements are in the order of their adds, so this read cannot miss any later one.
+      if (element.addInvoked.order > completed.order) break
+      if (element.shownBy !== number) element.lastAbsent = invoked
+    }
+  }
+  return { elements, duplicated, unexpected }
+}
+
+function addedElements(history: History<SetOperation>): Map<string, ElementTimes> {
+  const byKey = new Map<string, ElementTimes>()
+  for (const operation of history) {
+    if (operation.f === 'read') continue
+    const { value, outcome, completedMs, completedOrder, invokedMs, invokedOrder } = operation
+    const known = outcome === 'ok' ? { atMs: completedMs, order: completedOrder } : undefined
+    const element = byKey.get(canonical(value)) ?? {
+      value,
+      addInvoked: { atMs: invokedMs, order: invokedOrder },
+      known: undefined,
+      lastPresent: undefined,
+      lastAbsent: undefined,
+      shownBy: 0,
+    }
+    element.known = earlierOf(element.known, known)
+    byKey.set(canonical(value), element)
+  }
+  return byKey
+}
+
+function earlierOf(a: Moment | undefined, b: Moment | undefined): Moment | undefined {
+  if (!a || !b) return a ?? b
+  return b.order < a.order ? b : a
+}

@@ -1,0 +1,113 @@
+import { canonical, type Json } from '../../../../base/exact-json.ts'
+import type { History, Operation } from '../history.ts'
+import { judge, problem, shortText, shortValue } from './verdict.ts'
+
+export type EchoOperation = Operation<'echo', Json, Json>
+
+const MAX_LISTED_ECHOES = 8
+
+/** Each reply must carry the value of its request. */
+export function checkEcho(history: History<EchoOperation>) {
+  const answered = history.filter(({ outcome }) => outcome === 'ok')
+  const wrong = answered.filter(({ value, result }) => canonical(value) !== canonical(result))
+  const examples = wrong.map(({ value, result }) => `${shortValue(value)} became ${shortValue(result)}`)
+  return {
+    ...judge(
+      problem('answers that differ from what was sent', examples),
+      answered.length === 0 && 'no echo was answered',
+    ),
+    'wrong-count': wrong.length,
+    wrong: wrong
+      .slice(0, MAX_LISTED_ECHOES)
+      .map(({ value, result }) => ({ asked: value, answered: result ?? null })),
+  }
+}
+
+export type GenerateOperation = Operation<'generate', null, Json>
+
+const MAX_LISTED_IDS = 48
+
+/** No id may occur twice, at one node or at two. */
+export function checkUniqueIds(history: History<GenerateOperation>) {
+  const ids = history.flatMap(({ outcome, result }) =>
+    outcome === 'ok' && result !== undefined ? [result] : [],
+  )
+  const counts = new Map<string, number>()
+  for (const id of ids) counts.set(canonical(id), (counts.get(canonical(id)) ?? 0) + 1)
+  const duplicated = [...counts].filter(([, count]) => count > 1)
+  const examples = duplicated.map(([id, count]) => `${shortText(id)} (${count} times)`)
+  return {
+    ...judge(
+      problem('ids that were given out more than once', examples),
+      ids.length === 0 && 'no id was given out',
+    ),
+    'attempted-count': history.length,
+    'acknowledged-count': ids.length,
+    'duplicated-count': duplicated.length,
+    duplicated: Object.fromEntries(duplicated.slice(0, MAX_LISTED_IDS)),
+    range: rangeOf(ids),
+  }
+}
+
+function rangeOf(ids: readonly Json[]): readonly [Json, Json] | null {
+  const [first, ...others] = ids
+  if (first === undefined) return null
+  let [lowest, highest] = [first, first]
+  for (const id of others) {
+    if (isBefore(id, lowest)) lowest = id
+    if (isBefore(highest, id)) highest = id
+  }
+  return [lowest, highest]
+}
+
+function isBefore(a: Json, b: Json): boolean {
+  if (typeof a === 'number' && typeof b === 'number') return a < b
+  return canonical(a) < canonical(b)
+}
+
+export type CounterOperation = Operation<'add', number, null> | Operation<'read', null, number>
+
+/** Final reads must return the sum of all ok additions, with or without each one whose outcome is unknown. */
+export function checkCounter(history: History<CounterOperation>) {
+  let sums = new Set([0])
+  let additions = 0
+  for (const operation of history) {
+    if (operation.f !== 'add' || operation.outcome === 'fail') continue
+    additions += 1
+    const without = operation.outcome === 'ok' ? [] : sums
+    sums = new Set([...without, ...[...sums].map((sum) => sum + operation.value)])
+  }
+  const finals = history.flatMap((operation) =>
+    operation.f === 'read' && operation.final && operation.outcome === 'ok'
+      ? [{ node: operation.node, value: operation.result ?? Number.NaN }]
+      : [],
+  )
+  const errors = finals.filter(({ value }) => !sums.has(value))
+  const acceptable = rangesOf([...sums])
+  const wrong = errors.map(({ node, value }) => `${value} at ${node}`)
+  const right = acceptable.map(([from, to]) => (from === to ? String(from) : `${from} to ${to}`))
+  return {
+    ...judge(
+      [
+        ...problem('wrong sums in the last reads', wrong),
+        ...(errors.length > 0 ? problem('right would be', right, ' or ') : []),
+      ],
+      (finals.length === 0 && 'no read succeeded at the end') ||
+        (additions === 0 && 'nothing was added to the counter'),
+    ),
+    errors,
+    'final-reads': finals.map(({ value }) => value),
+    /** Inclusive ranges. */
+    acceptable,
+  }
+}
+
+function rangesOf(values: readonly number[]): [number, number][] {
+  const ranges: [number, number][] = []
+  for (const value of values.toSorted((a, b) => a - b)) {
+    const last = ranges.at(-1)
+    if (last && last[1] + 1 === value) last[1] = value
+    else ranges.push([value, value])
+  }
+  return ranges
+}

@@ -1,0 +1,178 @@
+import { canonical, type Json } from '../../../../base/exact-json.ts'
+import type { History } from '../history.ts'
+import type { EdgeKind } from './dependency-graph.ts'
+import {
+  addRealtimeEdges,
+  dataGraph,
+  readTxn,
+  type Txn,
+  type TxnOperation,
+  version,
+  versionOrders,
+  type Writers,
+  writersOf,
+} from './txn-history.ts'
+import { groupAnomalies, judge, shortValue, type Verdict } from './verdict.ts'
+
+/** The names are those of Adya, as in the reference bench. */
+const ANOMALIES = {
+  G0: 'transactions that each wrote over the other',
+  'cyclic-versions': 'keys whose values replaced each other in a circle',
+  'garbage-read': 'reads of a value that was never written',
+  G1a: 'reads of what a failed transaction had written',
+  G1b: 'reads of a value that its own transaction replaced before it ended',
+  G1c: 'transactions that each saw or replaced what the other wrote',
+  internal: 'transactions that did not see their own writes',
+  'lost-update': 'transactions that read the same value and each replaced it',
+  'G-single': 'transactions that saw one part of another one and missed the rest',
+  G2: 'transactions that each missed what the other wrote',
+  'realtime-cycle': 'transactions that saw less than an earlier one that had ended',
+} as const
+
+type AnomalyType = keyof typeof ANOMALIES
+
+const READ_UNCOMMITTED: readonly AnomalyType[] = ['G0', 'cyclic-versions', 'garbage-read']
+const READ_COMMITTED: readonly AnomalyType[] = [...READ_UNCOMMITTED, 'G1a', 'G1b', 'G1c']
+const SNAPSHOT: readonly AnomalyType[] = [...READ_COMMITTED, 'internal', 'lost-update', 'G-single']
+const SERIALIZABLE: readonly AnomalyType[] = [...SNAPSHOT, 'G2']
+
+/** The anomalies that each consistency model forbids. */
+const MODELS = {
+  'read-uncommitted': READ_UNCOMMITTED,
+  'read-committed': READ_COMMITTED,
+  'snapshot-isolation': SNAPSHOT,
+  serializable: SERIALIZABLE,
+  'strict-serializable': [...SERIALIZABLE, 'realtime-cycle'],
+} as const satisfies Readonly<Record<string, readonly AnomalyType[]>>
+
+export type ConsistencyModel = keyof typeof MODELS
+
+export const CONSISTENCY_MODELS = Object.keys(MODELS) as ConsistencyModel[]
+
+interface TxnAnomaly {
+  readonly type: AnomalyType
+  readonly txns: readonly { readonly process: number; readonly txn: Json }[]
+}
+
+const MAX_LISTED = 4
+/** Fewer transactions may well be independent of each other. */
+const MIN_RELATED = 10
+
+/** Checks transactions on registers: what they read shows in which order they took effect. */
+export function checkTxn(history: History<TxnOperation>, model: ConsistencyModel) {
+  const txns = history.map(readTxn)
+  const okCount = txns.filter(({ operation }) => operation.outcome === 'ok').length
+  const { found, edgeCount } = findAnomalies(txns, model)
+  const groups = groupAnomalies(found, ANOMALIES, anomalyText, MAX_LISTED)
+  const forbiddenTypes: readonly AnomalyType[] = MODELS[model]
+  const forbidden = groups.filter(({ type }) => forbiddenTypes.includes(type))
+  const problems = forbidden.map(({ text }) => text)
+  return {
+    ...judgeTxns(problems, okCount, edgeCount),
+    model,
+    'txn-count': okCount,
+    'edge-count': edgeCount,
+    /** All types that were found, and those of them that the model forbids. */
+    'anomaly-types': groups.map(({ type }) => type),
+    not: forbidden.map(({ type }) => type),
+    anomalies: Object.fromEntries(groups.map(({ type, count, first }) => [type, { count, first }])),
+  }
+}
+
+/** Many transactions of which none saw another are no database; a few are no test. */
+function judgeTxns(problems: readonly string[], okCount: number, edgeCount: number): Verdict {
+  const unrelated = `none of ${okCount} transactions saw or replaced what another one wrote`
+  if (edgeCount > 0 || problems.length > 0) return judge(problems)
+  if (okCount === 0) return judge([], 'no transaction succeeded')
+  return okCount >= MIN_RELATED ? judge([unrelated]) : judge([], unrelated)
+}
+
+/** The first two transactions explain a cycle of any length. */
+function anomalyText({ txns }: TxnAnomaly): string {
+  const more = txns.length - 2
+  const shown = txns.slice(0, 2).map(({ txn }) => shortValue(txn))
+  return `${shown.join(' and ')}${more > 0 ? ` and ${more} more` : ''}`
+}
+
+const DATA: readonly EdgeKind[] = ['ww', 'wr', 'rw']
+
+function findAnomalies(txns: readonly Txn[], model: ConsistencyModel) {
+  const possible = txns.filter(({ operation }) => operation.outcome !== 'fail')
+  const writers = writersOf(txns)
+  const { steps, cyclicKeys } = versionOrders(possible)
+  const graph = dataGraph(possible, steps, writers)
+  const cycles = (type: AnomalyType, groups: readonly number[][]) =>
+    groups.map((group) => {
+      const members = group.flatMap((number) => possible[number] ?? [])
+      return anomaly(type, members)
+    })
+  const writersTo = (key: number) =>
+    possible.filter(({ externalWrites }) => externalWrites.some((write) => write.key === key))
+  const found = [
+    ...cyclicKeys.map((key) => anomaly('cyclic-versions', writersTo(key))),
+    ...readAnomalies(txns, writers),
+    ...internalAnomalies(txns),
+    ...lostUpdates(txns),
+    ...cycles('G0', graph.cyclesThrough('ww', ['ww'])),
+    ...cycles('G1c', graph.cyclesThrough('wr', ['ww', 'wr'])),
+    ...cycles('G-single', graph.cyclesThrough('rw', ['ww', 'wr'], DATA)),
+    ...cycles('G2', graph.cyclesThrough('rw', DATA)),
+  ]
+  const edgeCount = graph.dataEdgeCount
+  if (model === 'strict-serializable') {
+    addRealtimeEdges(graph, possible)
+    found.push(...cycles('realtime-cycle', graph.cyclesThrough('realtime', [...DATA, 'realtime'])))
+  }
+  return { found, edgeCount }
+}
+
+function anomaly(type: AnomalyType, txns: readonly Txn[]): TxnAnomaly {
+  return {
+    type,
+    txns: txns.map(({ operation: { process, result, value } }) => ({ process, txn: result ?? value })),
+  }
+}
+
+/** Reads of values that must not be visible: never written, written by a failed transaction, or intermediate. */
+function readAnomalies(txns: readonly Txn[], writers: Writers): TxnAnomaly[] {
+  return txns.flatMap((txn) =>
+    txn.reads.flatMap(({ key, value }): TxnAnomaly[] => {
+      if (value === null) return []
+      const { txn: writer, isFinal } = writers.get(version(key, value)) ?? {}
+      if (!writer) return [anomaly('garbage-read', [txn])]
+      if (writer === txn) return []
+      const failed = writer.operation.outcome === 'fail' ? [anomaly('G1a', [writer, txn])] : []
+      const intermediate = isFinal ? [] : [anomaly('G1b', [writer, txn])]
+      return [...failed, ...intermediate]
+    }),
+  )
+}
+
+/** Inside one transaction a key must keep the value that was read or written last. */
+function internalAnomalies(txns: readonly Txn[]): TxnAnomaly[] {
+  return txns.flatMap((txn) => {
+    const { outcome, result } = txn.operation
+    const last = new Map<number, string>()
+    const isWrong = (outcome === 'ok' ? (result ?? []) : []).some(([f, key, value]) => {
+      const expected = last.get(key)
+      last.set(key, canonical(value))
+      return f === 'r' && expected !== undefined && expected !== canonical(value)
+    })
+    return isWrong ? [anomaly('internal', [txn])] : []
+  })
+}
+
+/** Several acknowledged transactions read one version of a key, and each replaced it. */
+function lostUpdates(txns: readonly Txn[]): TxnAnomaly[] {
+  const updaters = new Map<string, Txn[]>()
+  for (const txn of txns) {
+    if (txn.operation.outcome !== 'ok') continue
+    const written = new Set(txn.externalWrites.map(({ key }) => key))
+    for (const { key, value } of txn.externalReads) {
+      if (!written.has(key)) continue
+      const name = version(key, value)
+      updaters.set(name, [...(updaters.get(name) ?? []), txn])
+    }
+  }
+  return [...updaters.values()].flatMap((group) => (group.length > 1 ? [anomaly('lost-update', group)] : []))
+}

@@ -1,0 +1,59 @@
+import { isInteger } from '../../../base/exact-json.ts'
+import type { Body } from '../protocol/messages.ts'
+import type { ProtocolFaults } from './checkers/general.ts'
+import type { BenchClock } from './clock.ts'
+import type { Network } from './network/network.ts'
+import { readReply, type Reply, type ReplyShape } from './replies.ts'
+
+const CLIENT_TIMEOUT_MS = 5_000
+
+/** Sends a request. Must not be called again before `done`. */
+type SendRequest = (
+  node: string,
+  request: Body,
+  shape: ReplyShape,
+  done: (reply: Reply) => void,
+  timeoutMs?: number,
+) => void
+
+/** Puts a client on the network. It reports replies that break the protocol. */
+export function attachClient(
+  id: string,
+  network: Network,
+  clock: BenchClock,
+  faults: ProtocolFaults,
+): SendRequest {
+  const answered = new Set<number>()
+  let lastMsgId = 0
+  let pending: { readonly msgId: number; readonly settle: (body: Body) => void } | undefined
+
+  network.attach(id, ({ src, body }) => {
+    const msgId = body.in_reply_to
+    const isExpected = isInteger(msgId) && msgId >= 1 && msgId <= lastMsgId
+    // A late reply is allowed, a second one is not.
+    if (!isExpected || answered.has(msgId)) {
+      const fault = isExpected ? 'second-answer' : 'unasked-answer'
+      faults.add(fault, `${src} to ${id}: ${JSON.stringify(body)}`)
+      return
+    }
+    answered.add(msgId)
+    if (pending?.msgId === msgId) pending.settle(body)
+  })
+
+  return (node, request, shape, done, timeoutMs = CLIENT_TIMEOUT_MS) => {
+    const msgId = ++lastMsgId
+    const finish = (reply: Reply) => {
+      pending = undefined
+      done(reply)
+    }
+    const cancelTimeout = clock.after(timeoutMs, () => finish({ kind: 'timeout' }))
+    const settle = (body: Body) => {
+      cancelTimeout()
+      const reply = readReply(body, shape)
+      if (reply.kind === 'malformed') faults.add('malformed-reply', `${node}: ${reply.why}`)
+      finish(reply)
+    }
+    pending = { msgId, settle }
+    network.send({ src: id, dest: node, body: { ...request, msg_id: msgId } })
+  }
+}

@@ -1,0 +1,103 @@
+import { integerBelow } from '../../../../base/rng.ts'
+import { checkKafka } from '../checkers/kafka.ts'
+import { checkCommits } from '../checkers/kafka-commits.ts'
+import type { KafkaOperation, OffsetsByKey, PairsByKey, SentMessage } from '../checkers/kafka-history.ts'
+import type { History } from '../history.ts'
+import {
+  highestOffsets,
+  kafkaClient,
+  type KafkaKnowledge,
+  kafkaProbe,
+  listCommitted,
+  messageItem,
+  raise,
+  readAllLogs,
+} from './kafka-client.ts'
+import type { FinalGenerator, Load, LoadContext, LoadKind } from './load.ts'
+import { TxnGenerator } from './txn-load.ts'
+
+export const KAFKA: LoadKind = { name: 'kafka', create: kafkaLoad }
+
+const CRASH_EVERY_MS = 30_000
+/** The share of operations that are replaced by an assignment of their keys. */
+const ASSIGN_SHARE = 1 / 64
+/** One assignment in so many also takes the keys that have unpolled messages. */
+const UNPOLLED_ONE_IN = 3
+
+function kafkaLoad({ options, random, nowMs, nextOrder }: LoadContext): Load {
+  const generator = new TxnGenerator({ ...options, maxTxnLength: 1 }, random)
+  const knowledge: KafkaKnowledge = {
+    commits: [],
+    acknowledged: new Map(),
+    polled: new Map(),
+    keys: new Set(),
+    nextOrder,
+  }
+  return {
+    next() {
+      const [f, key, value] = generator.next()[0] ?? ['r', 0, null]
+      if (random.next() < ASSIGN_SHARE) {
+        const unpolled = integerBelow(random, UNPOLLED_ONE_IN) === 0 ? unpolledKeys(knowledge) : []
+        return { f: 'assign', value: [...new Set([String(key), ...unpolled])] }
+      }
+      return f === 'r' ? { f: 'poll', value: {} } : { f: 'send', value: { key: String(key), msg: value } }
+    },
+    openClient: (connection) => kafkaClient(connection, knowledge),
+    finalGenerator: () => finalPolls(knowledge, nowMs),
+    crashEveryMs: CRASH_EVERY_MS,
+    check: (history) => ({
+      workload: checkKafka(history as History<KafkaOperation>),
+      commits: checkCommits(knowledge.commits),
+    }),
+    readState: (connection, done) =>
+      listCommitted(connection, knowledge, [...knowledge.keys], true, (committed) =>
+        readAllLogs(connection, knowledge, (logs) => done(committed && logs && stateText(committed, logs))),
+      ),
+    createProbe: () => kafkaProbe(knowledge),
+    itemsOf: ({ f, value }) => {
+      if (f !== 'send') return []
+      const { key, msg } = value as SentMessage
+      return [messageItem(key, msg)]
+    },
+  }
+}
+
+function unpolledKeys({ acknowledged, polled }: KafkaKnowledge): string[] {
+  return [...acknowledged].flatMap(([key, offset]) => (offset > (polled.get(key) ?? -1) ? [key] : []))
+}
+
+function stateText(committed: OffsetsByKey, logs: PairsByKey): string {
+  const sorted = (byKey: Readonly<Record<string, unknown>>) =>
+    Object.entries(byKey).toSorted(([a], [b]) => (a < b ? -1 : 1))
+  return JSON.stringify({ committed: sorted(committed), log: sorted(logs) })
+}
+
+const POLL_EVERY_MS = 200
+const MAX_FINAL_MS = 10_000
+
+/** Lets a new client poll everything from the beginning, until it has seen all acknowledged messages. */
+function finalPolls({ acknowledged, keys }: KafkaKnowledge, nowMs: () => number): FinalGenerator {
+  const seen = new Map<string, number>()
+  const endMs = nowMs() + MAX_FINAL_MS
+  let step: 'crash' | 'assign' | 'poll' = 'crash'
+  return {
+    next(last) {
+      if (step === 'crash') {
+        step = 'assign'
+        return { invocation: { f: 'crash', value: null }, delayMs: 0 }
+      }
+      if (step === 'poll') {
+        const { msgs = {} } = (last?.outcome === 'ok' ? last.result : {}) as { readonly msgs?: PairsByKey }
+        raise(seen, highestOffsets(msgs))
+        const hasAll = [...acknowledged].every(([key, offset]) => (seen.get(key) ?? -1) >= offset)
+        if (hasAll || nowMs() > endMs) return undefined
+      }
+      // After an unknown outcome there is a new client, which has no keys yet.
+      if (step === 'assign' || last?.outcome === 'info') {
+        step = 'poll'
+        return { invocation: { f: 'assign', value: [...keys], fromStart: true }, delayMs: 0 }
+      }
+      return { invocation: { f: 'poll', value: {} }, delayMs: POLL_EVERY_MS }
+    },
+  }
+}

@@ -1,0 +1,136 @@
+import { EventHeap } from '../../../../base/event-heap.ts'
+import { parseRawJson } from '../../../../base/exact-json.ts'
+import { integerBelow, type RandomStream } from '../../../../base/rng.ts'
+import type { Body, Envelope } from '../../protocol/messages.ts'
+import type { BenchClock } from '../clock.ts'
+import { isClient, type Journal } from './journal.ts'
+
+export const LATENCY_KINDS = ['constant', 'uniform', 'exponential'] as const
+
+export interface Latency {
+  readonly meanMs: number
+  readonly kind: (typeof LATENCY_KINDS)[number]
+}
+
+export const DELIVERIES = ['prompt', 'held'] as const
+/** `prompt`: each message arrives when it is due. `held`: one after the other, as in the reference bench (`heldInbox`). */
+export type Delivery = (typeof DELIVERIES)[number]
+
+export interface NetworkOptions {
+  readonly latency: Latency
+  /** Share of the messages between servers that get lost. */
+  readonly loss: number
+  readonly delivery: Delivery
+}
+
+/** For each receiver, the senders that cannot reach it. */
+export type Partition = ReadonlyMap<string, ReadonlySet<string>>
+
+type Receive = (message: Envelope) => void
+
+/** Each message has a latency of its own and may overtake others. Partitions also drop messages that are under way. */
+export class Network {
+  readonly #clock: BenchClock
+  readonly #options: NetworkOptions
+  readonly #random: RandomStream
+  readonly #journal: Journal
+  readonly #receivers = new Map<string, Receive>()
+  readonly #inboxes = new Map<string, Inbox>()
+  #partition: Partition = new Map()
+  #lastId = 0
+
+  constructor(clock: BenchClock, options: NetworkOptions, random: RandomStream, journal: Journal) {
+    this.#clock = clock
+    this.#options = options
+    this.#random = random
+    this.#journal = journal
+  }
+
+  attach(id: string, receive: Receive): void {
+    this.#receivers.set(id, receive)
+    if (this.#options.delivery === 'held') this.#inboxes.set(id, heldInbox(this.#clock))
+  }
+
+  partition(partition: Partition): void {
+    this.#partition = partition
+  }
+
+  heal(): void {
+    this.#partition = new Map()
+  }
+
+  /** Returns an error text if the receiver does not exist. */
+  send(message: Envelope): string | undefined {
+    const { src, dest, body } = message
+    const receive = this.#receivers.get(dest)
+    if (!receive) return `${src} sent ${body.type} to ${JSON.stringify(dest)}, which does not exist`
+    const id = ++this.#lastId
+    this.#log('send', id, message)
+    // Messages travel as text, so that later changes to the sender's objects have no effect.
+    const text = JSON.stringify(body)
+    const withClient = isClient(src) || isClient(dest)
+    const delayMs = withClient ? 0 : drawLatency(this.#options.latency, this.#random)
+    const isLost = !withClient && this.#options.loss > 0 && this.#random.next() < this.#options.loss
+    const take = () => {
+      if (isLost || this.#partition.get(dest)?.has(src)) {
+        this.#log('lost', id, message)
+        return undefined
+      }
+      return () => {
+        this.#log('recv', id, message)
+        // The text was made of a body.
+        receive({ id, src, dest, body: parseRawJson(text) as Body })
+      }
+    }
+    const inbox = this.#inboxes.get(dest)
+    if (inbox) inbox(delayMs, take)
+    else this.#clock.after(delayMs, () => take()?.())
+    return undefined
+  }
+
+  #log(kind: 'send' | 'recv' | 'lost', id: number, { src, dest, body }: Envelope): void {
+    this.#journal.add({ kind, atMs: this.#clock.nowMs(), id, src, dest, type: body.type })
+  }
+}
+
+export function drawLatency({ meanMs, kind }: Latency, random: RandomStream): number {
+  switch (kind) {
+    case 'constant':
+      return meanMs
+    case 'uniform':
+      return integerBelow(random, Math.floor(2 * meanMs) + 1)
+    default:
+      return -meanMs * Math.log(1 - random.next())
+  }
+}
+
+/** `take` runs when the wait for the message begins. It returns the delivery, or undefined if the message is lost. */
+type Inbox = (delayMs: number, take: () => (() => void) | undefined) => void
+
+/**
+ * Delivers messages as the reference bench does: it takes the message that is due first and waits for it; messages that come
+ * meanwhile wait too, also requests of clients. So the answer to a client is newer than its request, and reads look less
+ * stale than they are, by up to one latency.
+ */
+function heldInbox(clock: BenchClock): Inbox {
+  const waiting = new EventHeap()
+  let isBusy = false
+  const takeNext = () => {
+    const next = isBusy ? undefined : waiting.take()
+    if (!next) return
+    isBusy = true
+    next.fire()
+  }
+  return (delayMs, take) => {
+    const dueMs = clock.nowMs() + delayMs
+    waiting.add(dueMs, () => {
+      const deliver = take()
+      clock.after(deliver ? dueMs - clock.nowMs() : 0, () => {
+        isBusy = false
+        deliver?.()
+        takeNext()
+      })
+    })
+    takeNext()
+  }
+}

@@ -1,0 +1,173 @@
+import type { LaneMessage, Lanes, Report, Section, Stat } from '../../../../base/report.ts'
+import type { Quantiles } from '../checkers/verdict.ts'
+import { isClient, type JournalEntry } from '../network/journal.ts'
+import { type Bounds, figureTitle, limitReports, stableLatencies } from '../presets/figures.ts'
+import type { RunRecord } from '../run/bench-run.ts'
+import type { FinishedRun, RunResult } from './judge-run.ts'
+import { figure, validityWord } from './run-text.ts'
+
+/** More would hide each other. */
+const MAX_MESSAGES = 1_500
+const CLIENTS = 'clients'
+
+/** The verdict of a run, and who sent what to whom. */
+export function runPage(title: string, { record, result }: FinishedRun, limits: Bounds): Report {
+  return {
+    title,
+    intro: `${result.options.nodeCount} nodes, ${result.options.rate} requests a second for ${result.options.timeLimitMs / 1000} s, seed ${result.options.seed}.`,
+    stats: statsOf(result, limits),
+    sections: [
+      [checksOf(result), timesOf(result)],
+      ...messagesOf(record),
+      {
+        title: 'This run',
+        parts: [{ kind: 'details', summary: 'Options', text: JSON.stringify(result.options, undefined, 2) }],
+      },
+    ],
+  }
+}
+
+function statsOf(result: RunResult, limits: Bounds): Stat[] {
+  const { valid, net } = result
+  return [
+    { name: 'Verdict', value: validityWord(valid), state: valid === true ? 'good' : 'bad' },
+    {
+      name: 'Messages between servers',
+      value: String(net.servers['msg-count']),
+      note: `${figure(net.servers['msgs-per-op'])} per operation`,
+    },
+    ...limitReports(limits, result).map(({ name, limit, found, isKept }): Stat => ({
+      name: figureTitle(name),
+      value: figure(found),
+      note: `limit of the challenge: ${limit}`,
+      state: isKept ? 'good' : 'bad',
+    })),
+  ]
+}
+
+function checksOf({ parts }: RunResult): Section {
+  const rows = Object.entries(parts).map(([name, { valid, why }]) => [
+    name,
+    validityWord(valid),
+    why.join('; '),
+  ])
+  return {
+    title: 'Checked',
+    parts: [
+      {
+        kind: 'table',
+        caption: 'What the answers had to fulfil',
+        head: ['Check', 'Verdict', 'Why'],
+        rows,
+        isText: true,
+      },
+    ],
+  }
+}
+
+const POINTS = ['0.5', '0.95', '0.99', '1']
+
+function timesOf(result: RunResult): Section {
+  const row = (name: string, times: Quantiles | null | undefined) =>
+    times ? [[name, ...POINTS.map((point) => `${times[point] ?? 0} ms`)]] : []
+  return {
+    title: 'Times',
+    parts: [
+      {
+        kind: 'table',
+        caption: 'How long it took',
+        head: ['', 'Median', '95th percentile', '99th percentile', 'Most'],
+        rows: [
+          ...Object.entries(result['client-latency-ms']).flatMap(([name, times]) =>
+            row(`answers to "${name}"`, times),
+          ),
+          ...row('until reads showed a value', stableLatencies(result)),
+          ...row('until all nodes showed a value', result.visibility?.['accept-to-everywhere-ms']),
+          ...row('how old reads of the counter were', result['staleness-ms']),
+        ],
+      },
+    ],
+  }
+}
+
+/** From the beginning of the load. First without the clients, whose messages are the most and tell the least. */
+function messagesOf({
+  journal,
+  nemesis,
+  beganMs,
+}: Pick<RunRecord, 'journal' | 'nemesis' | 'beganMs'>): Section[] {
+  const ends = new Map(
+    journal.entries.filter(({ kind }) => kind !== 'send').map((entry) => [entry.id, entry]),
+  )
+  const sent = journal.entries.filter(({ kind, atMs }) => kind === 'send' && atMs >= beganMs)
+  const between = sent.filter(({ src, dest }) => !isClient(src) && !isClient(dest))
+  const section = (title: string, entries: readonly JournalEntry[]): Section => {
+    const shown = entries.slice(0, MAX_MESSAGES)
+    const which =
+      shown.length < entries.length
+        ? `The first ${shown.length} of ${entries.length} messages`
+        : `All ${entries.length} messages`
+    return {
+      title,
+      text: [`${which}, from the beginning of the load. Point at one to read what it was.`],
+      parts: [
+        lanesOf(
+          shown.map((entry) => messageOf(entry, ends.get(entry.id))),
+          nemesis.events,
+        ),
+      ],
+    }
+  }
+  return [
+    ...(between.length === 0 ? [] : [section('Messages between servers', between)]),
+    section('All messages', sent),
+  ]
+}
+
+function lanesOf(messages: readonly LaneMessage[], faults: RunRecord['nemesis']['events']): Lanes {
+  return {
+    kind: 'lanes',
+    names: [...new Set(messages.flatMap(({ from, to }) => [from, to]))].sort(byName),
+    messages,
+    marks: faults.map(({ atMs, what }) => ({
+      atMs,
+      tone: what === 'heal' ? 'green' : 'red',
+      what: `${what} at ${atMs.toFixed(0)} ms`,
+    })),
+  }
+}
+
+function messageOf(entry: JournalEntry, end: JournalEntry | undefined): LaneMessage {
+  const { src, dest, type, atMs } = entry
+  const isLost = end?.kind === 'lost'
+  const until = end ? `${isLost ? 'lost' : 'arrives'} at ${end.atMs.toFixed(1)} ms` : 'under way at the end'
+  return {
+    from: laneOf(src),
+    to: laneOf(dest),
+    sentMs: momentOf(entry),
+    endMs: momentOf(end ?? entry),
+    tone: isLost ? 'red' : isClient(src) || isClient(dest) ? 'grey' : 'blue',
+    isLost,
+    what: `${type}: ${src} to ${dest}, sent at ${atMs.toFixed(1)} ms, ${until}`,
+  }
+}
+
+/** There are many clients, and each is short-lived: they share a lane. */
+function laneOf(id: string): string {
+  return isClient(id) ? CLIENTS : id
+}
+
+/** Clocks that are added up differ in the last digits. What a reader cannot tell apart is one row. */
+function momentOf({ atMs }: JournalEntry): number {
+  return Math.round(atMs * 100) / 100
+}
+
+/** Clients, then nodes by number, then services. */
+function byName(a: string, b: string): number {
+  return rankOf(a) - rankOf(b) || Number(a.slice(1)) - Number(b.slice(1)) || (a < b ? -1 : 1)
+}
+
+function rankOf(id: string): number {
+  if (id === CLIENTS) return 0
+  return /^n\d+$/.test(id) ? 1 : 2
+}

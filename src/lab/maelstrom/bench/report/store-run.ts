@@ -1,0 +1,49 @@
+import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { pageTexts } from '../../../../platform/http/web-files.ts'
+import { type Bounds, limitReports } from '../presets/figures.ts'
+import type { FinishedRun } from './judge-run.ts'
+import { runPage } from './run-page.ts'
+
+export const NODE_LOGS = 'node-logs'
+const LINES_PER_CHUNK = 1_000
+
+/** Writes the result, the history, all messages, the logs and a timeline to a folder. Files are cut at `maxBytes`. */
+export function storeRun(
+  folder: string,
+  title: string,
+  run: FinishedRun,
+  limits: Bounds,
+  maxBytes: number,
+): void {
+  const { record, result, logs } = run
+  mkdirSync(join(folder, NODE_LOGS), { recursive: true })
+  const whole = { ...result, limits: limitReports(limits, result) }
+  writeFileSync(join(folder, 'results.json'), `${JSON.stringify(whole, null, 2)}\n`)
+  writeLines(join(folder, 'history.jsonl'), record.history, maxBytes)
+  writeLines(join(folder, 'messages.jsonl'), record.journal.entries, maxBytes)
+  writeFileSync(join(folder, 'timeline.html'), pageTexts().report(runPage(title, run, limits)))
+  for (const [node, log] of logs) {
+    if (log.length > 0) writeFileSync(join(folder, NODE_LOGS, `${node}.log`), `${log.join('\n')}\n`)
+  }
+}
+
+/** Writes in chunks, because the messages of a long run exceed the longest text. The last line counts what is left out. */
+function writeLines(file: string, values: readonly unknown[], maxBytes: number): void {
+  const target = openSync(file, 'w')
+  let bytes = 0
+  try {
+    for (let at = 0; at < values.length; at += LINES_PER_CHUNK) {
+      const chunk = values.slice(at, at + LINES_PER_CHUNK)
+      const text = chunk.map((value) => `${JSON.stringify(value)}\n`).join('')
+      bytes += Buffer.byteLength(text)
+      if (bytes > maxBytes) {
+        writeFileSync(target, `${JSON.stringify({ leftOut: values.length - at })}\n`)
+        return
+      }
+      writeFileSync(target, text)
+    }
+  } finally {
+    closeSync(target)
+  }
+}

@@ -1,0 +1,82 @@
+import { assert } from '../../../../base/errors.ts'
+import { errorMessage } from '../../../../base/errors.ts'
+import { between, integerBelow, seededStream } from '../../../../base/rng.ts'
+import type { NodeProgram } from '../../node/node-port.ts'
+import { VirtualClock } from '../clock.ts'
+import type { LoadKind } from '../load/load.ts'
+import { type FinishedRun, judgeRun } from '../report/judge-run.ts'
+import { BenchRun, type NodeRunner, type RunEnd, RunError, type RunProgress } from './bench-run.ts'
+import type { RunOptions } from './run-options.ts'
+
+/** A run with more events is in an endless loop. */
+const MAX_EVENTS = 100_000_000
+const EVENTS_PER_PROGRESS = 10_000
+
+/** Runs everything in virtual time, in one call. A seed always gives the same run. Throws when a node crashes. */
+export function runInProcess(
+  options: RunOptions,
+  kind: LoadKind,
+  program: NodeProgram,
+  onProgress?: (progress: RunProgress) => void,
+): FinishedRun {
+  const clock = new VirtualClock()
+  const ends: RunEnd[] = []
+  const logs = new Map<string, string[]>()
+  const nodes = inProcessNodes(program, clock, options, logs)
+  const run = new BenchRun(options, kind, clock, nodes, (end) => ends.push(end))
+  run.start()
+  for (let events = 0; ends.length === 0; events++) {
+    if (events > MAX_EVENTS) throw new RunError('the nodes never come to rest')
+    if (events % EVENTS_PER_PROGRESS === 0) onProgress?.(run.progress)
+    assert(clock.step(), 'a run that is not over has something to do')
+  }
+  const end = ends[0]
+  if (!end?.ok) throw end?.error ?? new RunError('the run has no end')
+  return { record: end.record, result: judgeRun(end.record), logs }
+}
+
+/** The clocks of the nodes start at a random moment in this interval, so that runs begin at any point of a period. */
+const EPOCH_MS = Date.UTC(2020, 0, 1)
+const EPOCH_RANGE_MS = 10_000
+const MAX_LOG_LINES = 1_000
+const SHOWN_LOG_LINES = 32
+
+/** Runs nodes as functions of this process. Each has its own random stream and a clock with its own error. */
+function inProcessNodes(
+  program: NodeProgram,
+  clock: VirtualClock,
+  { seed, clockErrorMs }: RunOptions,
+  logs: Map<string, string[]>,
+): NodeRunner {
+  const epochMs = EPOCH_MS + integerBelow(seededStream(seed, 'epoch'), EPOCH_RANGE_MS)
+  let isStopped = false
+  return {
+    start: (id, port) => {
+      const log: string[] = []
+      logs.set(id, log)
+      const guard = (act: () => void) => {
+        if (isStopped) return
+        try {
+          act()
+        } catch (error) {
+          port.fail([`${id} crashed: ${errorMessage(error)}`, ...log.slice(-SHOWN_LOG_LINES)].join('\n'))
+        }
+      }
+      const errorMs = clockErrorMs * between(seededStream(seed, `clock of ${id}`), -1, 1)
+      const node = program({
+        nowMs: () => epochMs + errorMs + clock.nowMs(),
+        after: (ms, fire) => clock.after(ms, () => guard(fire)),
+        random: seededStream(seed, `node ${id}`),
+        send: (message) => port.send(message),
+        log: (line) => {
+          log.push(line)
+          if (log.length > MAX_LOG_LINES) log.shift()
+        },
+      })
+      return (message) => guard(() => node.receive(message))
+    },
+    stop: () => {
+      isStopped = true
+    },
+  }
+}

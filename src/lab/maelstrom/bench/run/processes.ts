@@ -1,0 +1,216 @@
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
+import { appendFileSync, mkdirSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { errorMessage } from '../../../../base/errors.ts'
+import { parseRawJson } from '../../../../base/exact-json.ts'
+import { LineReader } from '../../protocol/line-reader.ts'
+import {
+  type Envelope,
+  type ParsedLine,
+  parseLine,
+  serializeLine,
+  typeFault,
+} from '../../protocol/messages.ts'
+import { RealClock } from '../clock.ts'
+import type { LoadKind } from '../load/load.ts'
+import { type FinishedRun, judgeRun } from '../report/judge-run.ts'
+import { BenchRun, type NodePort, type NodeRunner, type RunEnd, type RunProgress } from './bench-run.ts'
+import type { RunOptions } from './run-options.ts'
+
+const PROGRESS_EVERY_MS = 200
+
+export interface ProcessRun {
+  readonly options: RunOptions
+  readonly kind: LoadKind
+  readonly command: NodeCommand
+  readonly logs: NodeLogs
+  readonly onProgress?: (progress: RunProgress) => void
+  /** Ends the run and its nodes early. */
+  readonly signal?: AbortSignal
+}
+
+export interface NodeCommand {
+  readonly file: string
+  readonly words: readonly string[]
+}
+
+/** Where the standard error of the nodes goes. */
+export interface NodeLogs {
+  readonly folder: string
+  /** Per node. The rest is dropped. */
+  readonly maxBytes: number
+  readonly onLine?: (line: string) => void
+}
+
+export async function runProcesses(run: ProcessRun): Promise<FinishedRun> {
+  const { options, kind, command, logs, onProgress, signal } = run
+  const clock = new RealClock()
+  const end = await new Promise<RunEnd>((resolve) => {
+    const benchRun = new BenchRun(options, kind, clock, new ProcessNodes(command, logs), resolve)
+    const showProgress = () => {
+      onProgress?.(benchRun.progress)
+      clock.after(PROGRESS_EVERY_MS, showProgress)
+    }
+    if (onProgress) showProgress()
+    const abort = () => benchRun.fail('the run was stopped')
+    signal?.addEventListener('abort', abort, { once: true })
+    if (signal?.aborted) abort()
+    else benchRun.start()
+  })
+  clock.stop()
+  if (!end.ok) throw end.error
+  return { record: end.record, result: judgeRun(end.record), logs: new Map() }
+}
+
+/** The beginning of a longer line is reported as malformed. */
+const MAX_LINE_LENGTH = 64 * 1024 * 1024
+const MAX_LAST_LINES = 32
+const MAX_LAST_LINE_LENGTH = 1_000
+const LOG_IS_FULL = '\n(the rest is left out; --out FOLDER keeps everything)\n'
+/** The wait for the last output of an ended node, in case a child of it holds the pipes open. */
+const LAST_OUTPUT_MS = 500
+/** A node with more unread input has stopped reading. */
+const MAX_UNREAD_LENGTH = 256 * 1024 * 1024
+
+/** Nodes as processes: one line per message on standard input and output, logs on standard error. */
+class ProcessNodes implements NodeRunner {
+  readonly #command: NodeCommand
+  readonly #logs: NodeLogs
+  readonly #children = new Set<ChildProcessWithoutNullStreams>()
+  #isStopped = false
+  readonly #stopAtExit = () => this.stop()
+
+  constructor(command: NodeCommand, logs: NodeLogs) {
+    this.#command = command
+    this.#logs = logs
+    mkdirSync(logs.folder, { recursive: true })
+    process.once('exit', this.#stopAtExit)
+  }
+
+  start(id: string, port: NodePort): (message: Envelope) => void {
+    if (this.#isStopped) return () => {}
+    const { file, words } = this.#command
+    const logFile = join(this.#logs.folder, `${id}.log`)
+    try {
+      // An earlier run may have left one.
+      rmSync(logFile, { force: true })
+      // The process gets a group of its own, so that its children can be killed with it.
+      const child = spawn(file, words, { stdio: ['pipe', 'pipe', 'pipe'], detached: true })
+      this.#children.add(child)
+      return this.#connect(id, child, logFile, port)
+    } catch (error) {
+      port.fail(`${id} cannot be started: ${errorMessage(error)}`)
+      return () => {}
+    }
+  }
+
+  stop(): void {
+    if (this.#isStopped) return
+    this.#isStopped = true
+    process.off('exit', this.#stopAtExit)
+    for (const child of this.#children)
+      if (child.exitCode === null && child.signalCode === null) killGroup(child)
+  }
+
+  #connect(
+    id: string,
+    child: ChildProcessWithoutNullStreams,
+    logFile: string,
+    port: NodePort,
+  ): (message: Envelope) => void {
+    const lastLines: string[] = []
+    const remember = (line: string) => {
+      lastLines.push(`  ${line.slice(0, MAX_LAST_LINE_LENGTH)}`)
+      if (lastLines.length > MAX_LAST_LINES) lastLines.shift()
+    }
+    const fail = (how: string) => {
+      if (this.#isStopped) return
+      const shown = lastLines.length > 0 ? `; its last lines:\n${lastLines.join('\n')}` : ''
+      port.fail(`${id} ${how} before the run was over${shown}`)
+    }
+    const output = new LineReader(MAX_LINE_LENGTH, (line) => {
+      remember(line)
+      if (this.#isStopped) return
+      const parsed = parseRoutedLine(line)
+      if (parsed.ok) port.send(parsed.message)
+      else port.reportMalformedLine(`${parsed.reason}: ${line}`)
+    })
+    const log = new LineReader(MAX_LINE_LENGTH, (line) => {
+      remember(line)
+      this.#logs.onLine?.(`${id}: ${line}`)
+    })
+    const writeLog = limitedLog(logFile, this.#logs.maxBytes)
+    child.stdout.on('data', (chunk: Buffer) => output.push(chunk))
+    child.stderr.on('data', (chunk: Buffer) => {
+      log.push(chunk)
+      try {
+        writeLog(chunk)
+      } catch (error) {
+        port.fail(`the log of ${id} cannot be written: ${errorMessage(error)}`)
+      }
+    })
+    // The end of a node is reported by its exit, not by the pipe.
+    child.stdin.on('error', () => undefined)
+    child.once('error', (error) => fail(`cannot be started: ${error.message}`))
+    const reportExit = () => {
+      log.end()
+      output.end()
+      const { exitCode, signalCode } = child
+      fail(signalCode === null ? `ended with exit status ${exitCode}` : `was killed by ${signalCode}`)
+    }
+    child.once('close', reportExit)
+    child.once('exit', () => {
+      killGroup(child)
+      setTimeout(reportExit, LAST_OUTPUT_MS).unref()
+    })
+    return (message) => {
+      if (child.stdin.writable) child.stdin.write(serializeLine(message))
+      if (child.stdin.writableLength > MAX_UNREAD_LENGTH) fail('stopped reading its standard input')
+    }
+  }
+}
+
+function limitedLog(file: string, maxBytes: number): (chunk: Buffer) => void {
+  let bytes = 0
+  return (chunk) => {
+    const left = maxBytes - bytes
+    if (left <= 0) return
+    bytes += chunk.length
+    appendFileSync(file, chunk.length <= left ? chunk : LOG_IS_FULL)
+  }
+}
+
+/** Kills a node and the processes that it has started. */
+function killGroup(child: ChildProcessWithoutNullStreams): void {
+  try {
+    if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL')
+  } catch {
+    // The group is empty; the node itself may have moved to another one.
+    child.kill('SIGKILL')
+  }
+}
+
+/** Messages that are nested more deeply would exhaust the stack when they are written or compared. */
+const MAX_DEPTH = 500
+
+/** Parses a line of any node. Bodies between servers are free-form beyond their type; receivers check the rest. */
+export function parseRoutedLine(line: string): ParsedLine {
+  if (isTooDeep(line)) return { ok: false, reason: `nested more than ${MAX_DEPTH} deep` }
+  return parseLine(line, { parse: parseRawJson, bodyFault: typeFault })
+}
+
+function isTooDeep(line: string): boolean {
+  if (line.length <= MAX_DEPTH) return false
+  let depth = 0
+  let isText = false
+  for (let at = 0; at < line.length; at++) {
+    const character = line[at]
+    if (isText && character === '\\') at += 1
+    else if (character === '"') isText = !isText
+    else if (isText) continue
+    else if (character === '[' || character === '{') depth += 1
+    else if (character === ']' || character === '}') depth -= 1
+    if (depth > MAX_DEPTH) return true
+  }
+  return false
+}

@@ -1,0 +1,108 @@
+import { between, integerBelow, type RandomStream } from '../../../../base/rng.ts'
+import type { BenchClock } from '../clock.ts'
+import type { Completion, Invocation, Recorder } from '../history.ts'
+import type { Client, FinalGenerator } from '../load/load.ts'
+
+/** Performs one operation at a time at one node. */
+export interface Worker {
+  readonly isIdle: boolean
+  perform(invocation: Invocation, final: boolean, done: (completion: Completion) => void): void
+}
+
+/** After an unknown outcome a worker continues as a new process with a new client. */
+export function createWorker(
+  index: number,
+  node: string,
+  concurrency: number,
+  openClient: (process: number) => Client,
+  recorder: Recorder,
+): Worker {
+  let process = index
+  let client = openClient(process)
+  let isIdle = true
+  return {
+    get isIdle() {
+      return isIdle
+    },
+    perform: (invocation, final, done) => {
+      isIdle = false
+      const complete = recorder.invoke(invocation, { process, node, final })
+      client(invocation, (completion) => {
+        complete(completion)
+        if (completion.outcome === 'info') {
+          process += concurrency
+          client = openClient(process)
+        }
+        isIdle = true
+        done(completion)
+      })
+    },
+  }
+}
+
+/** Lets a worker perform all final operations of a generator. */
+export function performAll(
+  worker: Worker,
+  generator: FinalGenerator,
+  clock: BenchClock,
+  done: () => void,
+  last?: Completion,
+): void {
+  const next = generator.next(last)
+  if (!next) return done()
+  clock.after(next.delayMs, () =>
+    worker.perform(next.invocation, true, (completion) =>
+      performAll(worker, generator, clock, done, completion),
+    ),
+  )
+  return undefined
+}
+
+/** Operations that are later than this are not caught up on. */
+const MAX_BEHIND_MS = 100
+
+interface Stream {
+  readonly meanGapMs: number
+  readonly next: () => Invocation
+}
+
+/** Hands operations to random idle workers at random intervals. While all workers are busy, operations wait. */
+export function createScheduler(clock: BenchClock, random: RandomStream, workers: readonly Worker[]) {
+  const waiting: Stream[] = []
+  let onIdle: (() => void) | undefined
+
+  /** Counts from the moment at which the previous operation was due, because timers are late; so the rate is exact. */
+  const schedule = (stream: Stream, fromMs: number) => {
+    const nowMs = clock.nowMs()
+    const dueMs = Math.max(fromMs, nowMs - MAX_BEHIND_MS) + between(random, 0, 2 * stream.meanGapMs)
+    clock.after(dueMs - nowMs, () => run(stream, dueMs))
+  }
+  const run = (stream: Stream, dueMs: number) => {
+    if (onIdle) return
+    const idle = workers.filter(({ isIdle }) => isIdle)
+    const worker = idle[integerBelow(random, idle.length)]
+    if (worker) {
+      worker.perform(stream.next(), false, release)
+      schedule(stream, dueMs)
+    } else {
+      waiting.push(stream)
+    }
+  }
+  const release = () => {
+    const stream = onIdle ? undefined : waiting.shift()
+    // Operations never start within the end of another one.
+    if (stream) clock.after(0, () => run(stream, clock.nowMs()))
+    else checkIdle()
+  }
+  const checkIdle = () => {
+    if (onIdle && workers.every(({ isIdle }) => isIdle)) onIdle()
+  }
+  return {
+    start: (stream: Stream) => schedule(stream, clock.nowMs()),
+    /** Starts no more operations. Calls `done` when those in progress have ended. */
+    stop: (done: () => void) => {
+      onIdle = done
+      checkIdle()
+    },
+  }
+}

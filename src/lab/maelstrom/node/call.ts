@@ -1,0 +1,90 @@
+import { isInteger, isObject } from '../../../base/exact-json.ts'
+import { ERROR_CODE } from '../protocol/errors.ts'
+import type { Body } from '../protocol/messages.ts'
+
+/** The keys of a message beyond `type` and `in_reply_to`. */
+export type Fields = Readonly<Record<string, unknown>>
+
+/** A request in progress. Only its first answer is sent. */
+export class Call {
+  readonly src: string
+  readonly #request: Body
+  readonly #answer: (body: Body) => void
+  #isAnswered = false
+
+  constructor(src: string, request: Body, answer: (body: Body) => void) {
+    this.src = src
+    this.#request = request
+    this.#answer = answer
+  }
+
+  /** `echo` is answered with `echo_ok`, and so on. */
+  reply(fields: Fields = {}): void {
+    this.#end({ ...fields, type: `${this.#request.type}_ok` })
+  }
+
+  fail(code: number, text: string): void {
+    this.#end({ type: 'error', code, text })
+  }
+
+  #end(body: Body): void {
+    if (this.#isAnswered) return
+    this.#isAnswered = true
+    const { msg_id: msgId } = this.#request
+    if (msgId !== undefined) this.#answer({ ...body, in_reply_to: msgId })
+  }
+}
+
+export interface Handler {
+  /** Whether a repeated request may run again. Otherwise it gets the remembered answer. */
+  readonly isIdempotent: boolean
+  readonly run: (body: Body, call: Call) => void
+}
+
+export type Handlers = Readonly<Record<string, Handler>>
+
+/** Returns the fields of a request, or undefined if it is malformed. */
+export type Reader<T> = (body: Body) => T | undefined
+
+/** Handles requests that may run twice. */
+export function query<T>(read: Reader<T>, handle: (fields: T, call: Call) => void): Handler {
+  return { isIdempotent: true, run: withFields(read, handle) }
+}
+
+/** Handles requests that must run once, however often they arrive. */
+export function command<T>(read: Reader<T>, handle: (fields: T, call: Call) => void): Handler {
+  return { isIdempotent: false, run: withFields(read, handle) }
+}
+
+function withFields<T>(read: Reader<T>, handle: (fields: T, call: Call) => void): Handler['run'] {
+  return (body, call) => {
+    const fields = read(body)
+    if (fields === undefined) call.fail(ERROR_CODE.malformedRequest, `not a well-formed ${body.type}`)
+    else handle(fields, call)
+  }
+}
+
+/** Reads a request that has no fields beyond its type. */
+export function noFields(): true {
+  return true
+}
+
+export function readInteger(value: unknown): number | undefined {
+  return isInteger(value) ? value : undefined
+}
+
+/** Returns undefined unless all items pass. */
+export function readList<T>(value: unknown, isItem: (item: unknown) => item is T): T[] | undefined {
+  return Array.isArray(value) && value.every(isItem) ? value : undefined
+}
+
+export function isText(value: unknown): value is string {
+  return typeof value === 'string'
+}
+
+/** Returns undefined unless the value is an object whose members are all integers. */
+export function readIntegers(value: unknown): Array<[string, number]> | undefined {
+  if (!isObject(value)) return undefined
+  const entries = Object.entries(value).filter((entry): entry is [string, number] => isInteger(entry[1]))
+  return entries.length === Object.keys(value).length ? entries : undefined
+}

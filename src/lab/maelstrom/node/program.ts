@@ -1,0 +1,129 @@
+import { errorMessage } from '../../../base/errors.ts'
+import { ERROR_CODE } from '../protocol/errors.ts'
+import type { Body, Envelope } from '../protocol/messages.ts'
+import { Call, type Handlers, isText, readList } from './call.ts'
+import type { MaelstromNode, NodeHost, NodeProgram } from './node-port.ts'
+import { type Answer, PendingRequests, type RequestOptions } from './pending-requests.ts'
+
+/** Messages of other servers that are kept until `init` arrives. Further ones are dropped. */
+export const MAX_EARLY_MESSAGES = 1024
+/** How many of the latest requests are recognised when they are repeated. */
+const MAX_REMEMBERED_REQUESTS = 4096
+const CLIENT_PREFIX = 'c'
+
+/** What a workload knows of its node after `init`. */
+export interface NodeContext {
+  readonly host: NodeHost
+  readonly self: string
+  /** All servers, including this one, in the same order everywhere. */
+  readonly nodes: readonly string[]
+  readonly peers: readonly string[]
+  /** Sends without waiting for an answer. */
+  send(dest: string, body: Body): void
+  request(dest: string, request: Body, options: RequestOptions, done: (answer: Answer) => void): void
+}
+
+/** Makes a node out of a workload's handlers: `init`, requests and replies, retries and duplicates are the same for all. */
+export function nodeProgram(workload: (context: NodeContext) => Handlers): NodeProgram {
+  return (host) => new ProgrammedNode(host, workload)
+}
+
+class ProgrammedNode implements MaelstromNode {
+  readonly #host: NodeHost
+  readonly #workload: (context: NodeContext) => Handlers
+  readonly #requests: PendingRequests
+  /** Answers to requests that must not run twice; undefined while one is in progress. */
+  readonly #answers = new Map<string, Body | undefined>()
+  readonly #early: Envelope[] = []
+  #self: string | undefined
+  #handlers: Handlers = {}
+
+  constructor(host: NodeHost, workload: (context: NodeContext) => Handlers) {
+    this.#host = host
+    this.#workload = workload
+    this.#requests = new PendingRequests(host)
+  }
+
+  receive(message: Envelope): void {
+    const { src, body } = message
+    if (body.type === 'init') this.#init(message)
+    else if (this.#self === undefined) this.#receiveEarly(message)
+    else if (body.in_reply_to !== undefined) this.#requests.receiveReply(src, body)
+    else this.#handle(message)
+  }
+
+  #init(message: Envelope): void {
+    const call = this.#callOf(message)
+    const name = message.body['node_id']
+    const nodes = readList(message.body['node_ids'], isText)
+    if (typeof name !== 'string' || !nodes?.includes(name)) {
+      return call.fail(ERROR_CODE.malformedRequest, 'init names this node and all nodes, this one among them')
+    }
+    if (this.#self === undefined) this.#start(name, nodes)
+    if (this.#self !== name) return call.fail(ERROR_CODE.malformedRequest, `this node is ${this.#self}`)
+    call.reply()
+    for (const early of this.#early.splice(0)) this.receive(early)
+  }
+
+  #start(self: string, nodes: readonly string[]): void {
+    this.#self = self
+    this.#handlers = this.#workload({
+      host: this.#host,
+      self,
+      nodes,
+      peers: nodes.filter((node) => node !== self),
+      send: (dest, body) => this.#host.send({ src: self, dest, body }),
+      request: (dest, request, options, done) => this.#requests.send(self, dest, request, options, done),
+    })
+  }
+
+  #receiveEarly(message: Envelope): void {
+    if (message.src.startsWith(CLIENT_PREFIX)) {
+      const text = 'this node has not received init yet'
+      this.#callOf(message).fail(ERROR_CODE.temporarilyUnavailable, text)
+    } else if (this.#early.length < MAX_EARLY_MESSAGES) {
+      this.#early.push(message)
+    } else {
+      this.#host.log(`too many messages before init: one of ${message.src} is dropped`)
+    }
+  }
+
+  #handle(message: Envelope): void {
+    const { src, body } = message
+    const handler = Object.hasOwn(this.#handlers, body.type) ? this.#handlers[body.type] : undefined
+    const mustRunOnce = body.msg_id !== undefined && handler?.isIdempotent === false
+    // The whole body belongs to the key: people who type requests by hand repeat numbers.
+    const key = mustRunOnce ? `${src} ${JSON.stringify(body)}` : undefined
+    if (key !== undefined && this.#answers.has(key)) {
+      const answer = this.#answers.get(key)
+      if (answer) this.#host.send({ src: message.dest, dest: src, body: answer })
+      return
+    }
+    if (key !== undefined) this.#remember(key)
+    const call = this.#callOf(message, key)
+    if (!handler) {
+      if (body.type !== 'error') call.fail(ERROR_CODE.notSupported, `there is no ${body.type} here`)
+      return
+    }
+    try {
+      handler.run(body, call)
+    } catch (error) {
+      // `crash` is indefinite: the request may have had part of its effect.
+      this.#host.log(`a request of ${call.src} failed: ${errorMessage(error)}`)
+      call.fail(ERROR_CODE.crash, errorMessage(error))
+    }
+  }
+
+  #remember(key: string): void {
+    this.#answers.set(key, undefined)
+    const [oldest] = this.#answers.keys()
+    if (this.#answers.size > MAX_REMEMBERED_REQUESTS && oldest !== undefined) this.#answers.delete(oldest)
+  }
+
+  #callOf({ src, dest, body }: Envelope, key?: string): Call {
+    return new Call(src, body, (answer) => {
+      if (key !== undefined && this.#answers.has(key)) this.#answers.set(key, answer)
+      this.#host.send({ src: this.#self ?? dest, dest: src, body: answer })
+    })
+  }
+}

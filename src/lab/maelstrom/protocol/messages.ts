@@ -1,0 +1,79 @@
+import { isInteger, isObject, type JsonObject } from '../../../base/exact-json.ts'
+import { ERROR_CODE } from './errors.ts'
+
+/** What a message says. Bodies between servers are free-form beyond these keys. */
+export interface Body {
+  readonly type: string
+  /** Unique per sender; set on requests that want an answer. */
+  readonly msg_id?: number
+  /** The `msg_id` of the request that this answers. */
+  readonly in_reply_to?: number
+  readonly [key: string]: unknown
+}
+
+export interface Envelope {
+  readonly src: string
+  readonly dest: string
+  readonly body: Body
+  /** Assigned by the bench to each message that it routes. */
+  readonly id?: number
+}
+
+export function serializeLine(message: Envelope): string {
+  return `${JSON.stringify(message)}\n`
+}
+
+export type ParsedLine =
+  | { readonly ok: true; readonly message: Envelope }
+  /** `reply` is the error for the sender, if the line was a request. */
+  | { readonly ok: false; readonly reason: string; readonly reply?: Envelope }
+
+/** How a line is parsed, and what is wrong with a body. */
+export interface LineRules {
+  readonly parse: (text: string) => unknown
+  readonly bodyFault: (body: JsonObject) => string | undefined
+}
+
+const NODE_RULES: LineRules = { parse: JSON.parse, bodyFault }
+
+/** Parses one line into a message, or says why it is none. Never throws. */
+export function parseLine(line: string, rules: LineRules = NODE_RULES): ParsedLine {
+  let value: unknown
+  try {
+    value = rules.parse(line)
+  } catch {
+    return { ok: false, reason: 'not JSON' }
+  }
+  if (!isObject(value)) return { ok: false, reason: 'not a JSON object' }
+  const { src, dest, body, id } = value
+  if (typeof src !== 'string' || src === '') return { ok: false, reason: 'src is not a name' }
+  if (typeof dest !== 'string' || dest === '') return { ok: false, reason: 'dest is not a name' }
+  if (!isObject(body)) return { ok: false, reason: 'body is not an object' }
+  const reason = envelopeFault(value) ?? rules.bodyFault(body)
+  if (reason !== undefined) return { ok: false, reason, ...errorReply(src, dest, body, reason) }
+  // The rules have checked the keys of the body.
+  return { ok: true, message: { src, dest, body: body as Body, ...(isInteger(id) ? { id } : {}) } }
+}
+
+const ENVELOPE_KEYS: ReadonlySet<string> = new Set(['id', 'src', 'dest', 'body'])
+
+function envelopeFault(value: JsonObject): string | undefined {
+  const unknown = Object.keys(value).find((key) => !ENVELOPE_KEYS.has(key))
+  if (unknown !== undefined) return `unknown key ${JSON.stringify(unknown)} beside src, dest and body`
+  return value['id'] === undefined || isInteger(value['id']) ? undefined : 'id is not an integer'
+}
+
+export function typeFault(body: JsonObject): string | undefined {
+  return typeof body['type'] === 'string' ? undefined : 'the type is not a text'
+}
+
+function bodyFault(body: JsonObject): string | undefined {
+  const key = ['msg_id', 'in_reply_to'].find((name) => body[name] !== undefined && !isInteger(body[name]))
+  return typeFault(body) ?? (key === undefined ? undefined : `${key} is not an integer`)
+}
+
+function errorReply(src: string, dest: string, { msg_id: msgId, in_reply_to }: JsonObject, text: string) {
+  if (!isInteger(msgId) || in_reply_to !== undefined) return {}
+  const body = { type: 'error', in_reply_to: msgId, code: ERROR_CODE.malformedRequest, text }
+  return { reply: { src: dest, dest: src, body } }
+}

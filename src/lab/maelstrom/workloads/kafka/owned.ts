@@ -1,0 +1,50 @@
+import { HashRing } from '../../../../mesh/membership/hash-ring.ts'
+import type { Call } from '../../node/call.ts'
+import { ERROR_CODE } from '../../protocol/errors.ts'
+import { type LogEntry, replicatedKafka } from './replicated.ts'
+import type { Message } from './requests.ts'
+
+const PERIOD_MS = 100
+const OWNER_TIMEOUT_MS = 1000
+const OWNER_ATTEMPTS = 3
+
+/** Each key has one owner, found by consistent hashing. It alone assigns offsets; the other nodes forward sends to it. */
+export const efficient = replicatedKafka(PERIOD_MS, (context, replicator) => {
+  const { nodes, self } = context
+  const owners = new HashRing(nodes)
+  const logs = new Map<string, Message[]>()
+
+  const add = (key: string, message: Message) => {
+    const log = logs.get(key)
+    if (log) log.push(message)
+    else logs.set(key, [message])
+  }
+  const append = (key: string, message: unknown, call: Call) => {
+    const offset = logs.get(key)?.length ?? 0
+    add(key, [offset, message])
+    replicator.publish(['m', key, offset, message] satisfies LogEntry)
+    call.reply({ offset })
+  }
+  const forward = (owner: string, key: string, message: unknown, call: Call) =>
+    context.request(
+      owner,
+      { type: 'send', key, msg: message },
+      { timeoutMs: OWNER_TIMEOUT_MS, attempts: OWNER_ATTEMPTS },
+      (answer) => {
+        if (answer.ok) call.reply({ offset: answer.body['offset'] })
+        else call.fail(ERROR_CODE.timeout, `${owner}, who owns ${key}: ${answer.text}`)
+      },
+    )
+
+  return {
+    send: (key, message, call) => {
+      const owner = owners.nodeOf(key) ?? self
+      if (owner === self || nodes.includes(call.src)) append(key, message, call)
+      else forward(owner, key, message, call)
+    },
+    visibleMessages: (key) => logs.get(key) ?? [],
+    receive: ([kind, key, offset, message]) => {
+      if (kind === 'm') add(key, [offset, message])
+    },
+  }
+})

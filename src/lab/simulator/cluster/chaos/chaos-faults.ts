@@ -1,0 +1,194 @@
+import { between, integerBelow, type RandomStream } from '../../../../base/rng.ts'
+import { sample } from '../../../../mesh/membership/sample.ts'
+import type { Tally } from '../../world/trace.ts'
+import type { ClusterWorld } from '../cluster-world.ts'
+import { joinBySeeds, SEED_NODES, type UsedGenerations } from '../supervisor.ts'
+import type { SimNode } from '../sim-node.ts'
+import type { ChaosPlan, ExtraFault } from './chaos-plan.ts'
+
+const MAX_STALL_MS = 4_000
+const MAX_DOWN_MS = 4_000
+const MAX_WALL_MS = 6_000
+const MAX_SLOW_MS = 6_000
+const MAX_SLOW_BY_MS = 400
+const LEAVING_MS = 500
+/** The share of stopped processes that never come back. */
+const GONE_SHARE = 0.2
+
+export interface ChaosParts {
+  readonly world: ClusterWorld
+  readonly random: RandomStream
+  readonly counts: Tally
+  readonly generations: UsedGenerations
+  readonly plan: Pick<ChaosPlan, 'pace' | 'extras'>
+  /** Called when a name may have two processes, or one with an old generation. One will be refused or displaced. */
+  readonly onContested: (name: string) => void
+}
+
+/** The faults of every plan, by the name under which they are counted. */
+export const CHAOS_FAULTS = ['crash', 'restart', 'leave', 'stall', 'split', 'one-way split', 'wall'] as const
+
+/** Injects random faults. Each ends by itself after a while, and all of them with `heal`. */
+export class ChaosFaults {
+  readonly #world: ClusterWorld
+  readonly #random: RandomStream
+  readonly #counts: Tally
+  readonly #parts: ChaosParts
+  readonly #pace: number
+  readonly #undo = new Set<() => void>()
+  #rivals = 0
+  /** Entries that occur twice are twice as likely. */
+  readonly #kinds: Array<() => void> = [
+    () => this.#crash(),
+    () => this.#crash(),
+    () => this.#restart(),
+    () => this.#leave(),
+    () => this.#stall(),
+    () => this.#stall(),
+    () => this.#split(),
+    () => this.#wall(),
+  ]
+
+  constructor(parts: ChaosParts) {
+    this.#parts = parts
+    this.#world = parts.world
+    this.#random = parts.random
+    this.#counts = parts.counts
+    this.#pace = parts.plan.pace
+    const extras: Readonly<Record<ExtraFault, () => void>> = {
+      'slow node': () => this.#slow(),
+      'restart without its generation': () => this.#forgetful(),
+      rival: () => this.#rival(),
+    }
+    for (const kind of parts.plan.extras) this.#kinds.push(extras[kind])
+  }
+
+  breakSomething(): void {
+    this.#kinds[integerBelow(this.#random, this.#kinds.length)]?.()
+  }
+
+  heal(): void {
+    for (const undo of this.#undo) undo()
+    this.#undo.clear()
+  }
+
+  join(node: SimNode): void {
+    joinBySeeds(this.#world, this.#random, node)
+  }
+
+  #crash(): void {
+    const node = this.#pick()
+    if (!node?.isAlive) return
+    this.#counts.add('crash')
+    node.kill()
+    this.#comeBack(node)
+  }
+
+  /** Restarts at once, before any detector notices. */
+  #restart(): void {
+    const node = this.#pick()
+    if (!node?.isAlive) return
+    this.#counts.add('restart')
+    this.#startAgain(node)
+  }
+
+  #leave(): void {
+    const node = this.#pick()
+    if (!node?.isAlive || node.isStalled) return
+    this.#counts.add('leave')
+    node.command({ kind: 'leave' })
+    this.#world.scheduler.after(LEAVING_MS * this.#pace, () => {
+      if (!node.isAlive) return
+      node.kill()
+      this.#comeBack(node)
+    })
+  }
+
+  #stall(): void {
+    const node = this.#pick()
+    if (!node?.isAlive || node.isStalled) return
+    this.#counts.add('stall')
+    node.stall()
+    this.#undoAfter(this.#random.next() * MAX_STALL_MS, () => node.goOn())
+  }
+
+  #slow(): void {
+    const node = this.#pick()
+    if (!node) return
+    this.#counts.add('slow node')
+    const { links } = this.#world
+    links.slow(node.address, this.#random.next() * MAX_SLOW_BY_MS * this.#pace)
+    this.#undoAfter(this.#random.next() * MAX_SLOW_MS, () => links.slow(node.address, 0))
+  }
+
+  /** Restarts with an old generation, as after the loss of the data folder on a machine whose clock is behind. */
+  #forgetful(): void {
+    const node = this.#pick()
+    const generation = node && this.#parts.generations.unusedBelow(node)
+    if (!node?.isAlive || generation === undefined) return
+    this.#counts.add('restart without its generation')
+    this.#parts.onContested(node.name)
+    this.join(this.#world.start(node.name, node.address, { generation }))
+  }
+
+  /** Starts a process of the same name at another address. */
+  #rival(): void {
+    const node = this.#pick()
+    if (!node || this.#world.nodes.indexOf(node) < SEED_NODES) return
+    this.#counts.add('rival')
+    this.#parts.onContested(node.name)
+    this.join(this.#world.start(node.name, `rival-${this.#rivals++}:1`))
+  }
+
+  /** Separates two groups in one direction or both. */
+  #split(): void {
+    const { nodes } = this.#world
+    const group = sample(this.#random, nodes, 1 + integerBelow(this.#random, nodes.length - 1))
+    const oneWay = this.#random.next() < 1 / 3
+    this.#counts.add(oneWay ? 'one-way split' : 'split')
+    const pairs = group.flatMap((a) =>
+      nodes.filter((b) => !group.includes(b)).map((b) => [a.address, b.address] as const),
+    )
+    this.#block(oneWay ? pairs : [...pairs, ...pairs.map(([a, b]) => [b, a] as const)])
+  }
+
+  /** Blocks one node's frames to one other. */
+  #wall(): void {
+    const [from, to] = sample(this.#random, this.#world.nodes, 2)
+    if (!from || !to) return
+    this.#counts.add('wall')
+    this.#block([[from.address, to.address]])
+  }
+
+  #block(pairs: ReadonlyArray<readonly [string, string]>): void {
+    const { links } = this.#world
+    for (const [from, to] of pairs) links.block(from, to)
+    this.#undoAfter(between(this.#random, 0, MAX_WALL_MS), () => {
+      for (const [from, to] of pairs) links.unblock(from, to)
+    })
+  }
+
+  #comeBack(node: SimNode): void {
+    const isSeed = this.#world.nodes.indexOf(node) < SEED_NODES
+    if (!isSeed && this.#random.next() < GONE_SHARE) return
+    this.#undoAfter(this.#random.next() * MAX_DOWN_MS, () => this.#startAgain(node))
+  }
+
+  #startAgain(node: SimNode): void {
+    // It has been started again already.
+    if (!this.#world.nodes.includes(node)) return
+    this.join(this.#world.start(node.name, node.address))
+  }
+
+  #undoAfter(ms: number, undo: () => void): void {
+    const once = () => {
+      if (this.#undo.delete(once)) undo()
+    }
+    this.#undo.add(once)
+    this.#world.scheduler.after(ms * this.#pace, once)
+  }
+
+  #pick(): SimNode | undefined {
+    return this.#world.nodes[integerBelow(this.#random, this.#world.nodes.length)]
+  }
+}

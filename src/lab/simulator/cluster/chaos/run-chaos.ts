@@ -1,0 +1,103 @@
+import { between, type RandomStream, seededStream } from '../../../../base/rng.ts'
+import { addCounts, Tally, Trace } from '../../world/trace.ts'
+import { ClusterWorld, type EngineSabotage, NO_DELAY, SOUND_FRAMES } from '../cluster-world.ts'
+import { Supervisor, UsedGenerations } from '../supervisor.ts'
+import { isSettled } from '../checks.ts'
+import { ChaosFaults } from './chaos-faults.ts'
+import { type ChaosPlan, drawChaosPlan } from './chaos-plan.ts'
+import { Programs } from './programs.ts'
+import { Safety, unsettled } from './safety.ts'
+
+/** The limit for recovery after healing with the preset `local`: 600 probe intervals. */
+export const SETTLE_LIMIT_MS = 60_000
+const STEP_MS = 500
+/** Far above the frames of an ordinary run. */
+const MAX_FRAMES = 3_000_000
+
+export interface ChaosOptions {
+  readonly plan?: ChaosPlan
+  readonly show?: (line: string) => void
+  readonly sabotage?: EngineSabotage
+}
+
+export type ChaosReport = ReturnType<typeof runChaos>
+
+/** Runs a mesh under random faults, then heals it and checks that it recovers. Everything follows from the seed. */
+export function runChaos(seed: number, options: ChaosOptions = {}) {
+  const { plan = drawChaosPlan(seed), show, sabotage } = options
+  const { config, links, nodes, reportsDown, pace, driftShare } = plan
+  const around = { maxFrames: MAX_FRAMES, reportsDown, driftShare, ...(sabotage && { sabotage }) }
+  const world = new ClusterWorld({ seed, nodes, config, links, ...around })
+  const trace = new Trace(() => world.nowMs, show)
+  world.trace = trace
+  const counts = new Tally()
+  if (driftShare > 0) counts.add('clock drift', nodes)
+  const programs = new Programs(world, seededStream(seed, 'programs'), (node) => safety.acted(node))
+  const safety = new Safety(programs, plan)
+  const faults = breaking(world, plan, counts, safety)
+  world.onEvent((node, event, nowMs) => safety.see(node, event, nowMs))
+  world.wire.faults = plan.frames
+  for (const node of world.nodes) faults.join(node)
+  world.play(plan.quietMs)
+  const endMs = world.nowMs + plan.faultsMs
+  const random = seededStream(seed, 'pace')
+  repeat(world, plan.faultPauseMs, endMs, random, () => faults.breakSomething())
+  repeat(world, plan.workPauseMs, endMs, random, () => programs.doSomething())
+  world.play(plan.faultsMs)
+
+  world.wire.faults = SOUND_FRAMES
+  world.links.quality = NO_DELAY
+  faults.heal()
+  const healedMs = world.nowMs
+  const isWhole = () => isSettled(world.live) && unsettled(world.live, programs).length === 0
+  world.playUntil(isWhole, SETTLE_LIMIT_MS * pace, STEP_MS * pace)
+  return {
+    seed,
+    plan,
+    violations: [
+      ...safety.violations,
+      ...programs.broadcasts.violations(),
+      ...unsettled(world.live, programs),
+    ],
+    settledMs: world.nowMs - healedMs,
+    virtualMs: world.nowMs,
+    faults: addCounts(counts.counts(), world.faultsMet.counts()),
+    broadcasts: programs.broadcasts.report().sent,
+    frames: world.frames(),
+    traceHash: trace.hash(),
+    traceLength: trace.length,
+  }
+}
+
+/** Creates the faults, and a supervisor for processes that the mesh refuses, if the plan can cause them. */
+function breaking(world: ClusterWorld, plan: ChaosPlan, counts: Tally, safety: Safety): ChaosFaults {
+  const generations = new UsedGenerations()
+  for (const node of world.nodes) generations.add(node)
+  world.onStart = (node) => generations.add(node)
+  const faults = new ChaosFaults({
+    world,
+    random: seededStream(plan.seed, 'faults'),
+    counts,
+    generations,
+    plan,
+    onContested: (name) => void safety.contested.add(name),
+  })
+  const supervisor = new Supervisor(world, (node) => faults.join(node))
+  if (plan.extras.length > 0) world.onEvent((node, event) => supervisor.see(node, event))
+  return faults
+}
+
+function repeat(
+  world: ClusterWorld,
+  pauseMs: number,
+  endMs: number,
+  random: RandomStream,
+  act: () => void,
+): void {
+  const next = between(random, 0, 2 * pauseMs)
+  world.scheduler.after(next, () => {
+    if (world.nowMs >= endMs) return
+    act()
+    repeat(world, pauseMs, endMs, random, act)
+  })
+}

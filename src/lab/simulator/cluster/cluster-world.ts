@@ -1,0 +1,250 @@
+import { integerBelow, type RandomStream, seededStream } from '../../../base/rng.ts'
+import type { EngineConfig } from '../../../mesh/engine/config.ts'
+import type { MeshEvent } from '../../../mesh/engine/port.ts'
+import { Engine } from '../../../mesh/engine/engine.ts'
+import { CHECKSUM_AT } from '../../../mesh/wire/frame.ts'
+import { HEADER_BYTES } from '../../../mesh/wire/limits.ts'
+import { type LinkQuality, Links } from '../world/links.ts'
+import { Scheduler } from '../world/scheduler.ts'
+import { Tally, type Trace } from '../world/trace.ts'
+import { clockMs, drawClock, SimNode } from './sim-node.ts'
+
+/** Faults of frames in transit besides delay and loss. */
+export interface FrameFaults {
+  readonly duplicateShare: number
+  readonly corruptShare: number
+}
+
+export const SOUND_FRAMES: FrameFaults = { duplicateShare: 0, corruptShare: 0 }
+
+/** A planted bug: changes the configuration, the generation or the calls of each engine. */
+export interface EngineSabotage {
+  config?(config: EngineConfig): EngineConfig
+  /** The generation of a start. `before` is that of the last process at the address. */
+  generation?(fresh: number, before: number | undefined): number
+  engine?(engine: Engine): Engine
+}
+
+export interface ClusterOptions {
+  readonly seed: number
+  readonly nodes: number
+  readonly config: EngineConfig
+  readonly links?: LinkQuality
+  /** The run is aborted beyond this number, as in an endless storm of frames. */
+  readonly maxFrames?: number
+  readonly reportsDown?: boolean
+  readonly driftShare?: number
+  readonly sabotage?: EngineSabotage
+}
+
+export interface Start {
+  /** By default higher than that of all processes so far. */
+  readonly generation?: number
+  readonly config?: EngineConfig
+}
+
+/** A perfect network: no delay and no loss. */
+export const NO_DELAY: LinkQuality = { fastestMs: 0, slowestMs: 0, lossShare: 0, heldUpShare: 0, heldUpMs: 0 }
+
+/** Faults of frames, by the name under which they are counted. */
+export const FRAME_FAULTS = [
+  'frame lost',
+  'frame walled off',
+  'frame held up',
+  'frame repeated',
+  'frame garbled',
+] as const
+
+export type Listener = (node: SimNode, event: MeshEvent, nowMs: number) => void
+/** Called for each frame when it is sent. `arrives` means that at least one intact copy will be delivered. */
+export type FrameListener = (from: SimNode, to: string, bytes: Uint8Array, arrives: boolean) => void
+
+/** A mesh of real engines on virtual time and a virtual network. A seed determines the whole run. */
+export class ClusterWorld {
+  readonly scheduler = new Scheduler()
+  readonly links: Links
+  readonly wire: WireFaults
+  readonly nodes: SimNode[] = []
+  readonly faultsMet = new Tally()
+  trace: Trace | undefined
+  onFrame: FrameListener | undefined
+  onStart: ((node: SimNode) => void) | undefined
+  readonly #byAddress = new Map<string, SimNode>()
+  readonly #options: ClusterOptions
+  readonly #listeners = new Set<Listener>()
+  #generation = 1
+  #carried = 0
+
+  constructor(options: ClusterOptions) {
+    this.#options = options
+    this.links = new Links(seededStream(options.seed, 'links'), options.links ?? NO_DELAY)
+    this.wire = new WireFaults(seededStream(options.seed, 'wire'), SOUND_FRAMES)
+    for (let index = 0; index < options.nodes; index++) this.start(`node-${index}`)
+  }
+
+  get nowMs(): number {
+    return this.scheduler.nowMs
+  }
+
+  get live(): SimNode[] {
+    return this.nodes.filter((node) => node.isAlive)
+  }
+
+  /** Returns a function that removes the listener. */
+  onEvent(listener: Listener): () => void {
+    this.#listeners.add(listener)
+    return () => void this.#listeners.delete(listener)
+  }
+
+  /** Starts a process, and kills the one that had its address. */
+  start(name: string, address = `${name}:1`, { generation, config }: Start = {}): SimNode {
+    const { seed, driftShare = 0, sabotage } = this.#options
+    const before = this.#byAddress.get(address)
+    before?.kill()
+    const clock = drawClock(seed, address, driftShare)
+    const fresh = generation ?? this.#generation
+    this.#generation = Math.max(this.#generation, fresh + 1)
+    const number = sabotage?.generation?.(fresh, before?.generation) ?? fresh
+    const plain = config ?? this.#options.config
+    const engine = new Engine(
+      sabotage?.config?.(plain) ?? plain,
+      { name, address, generation: number },
+      seededStream(seed, `${name}/${fresh}`),
+      clockMs(clock, this.nowMs),
+    )
+    const node = new SimNode(name, address, number, sabotage?.engine?.(engine) ?? engine, {
+      scheduler: this.scheduler,
+      clock,
+      send: (from, to, bytes) => this.#carry(from, to, bytes),
+      onEvent: (from, event) => {
+        this.trace?.add(from.name, event.kind)
+        for (const listener of this.#listeners) listener(from, event, this.nowMs)
+      },
+    })
+    const index = this.nodes.findIndex((other) => other.address === address)
+    if (index >= 0) this.nodes[index] = node
+    else this.nodes.push(node)
+    this.#byAddress.set(address, node)
+    this.onStart?.(node)
+    return node
+  }
+
+  node(index: number): SimNode {
+    const node = this.nodes[index]
+    if (!node) throw new Error(`there is no node ${index}`)
+    return node
+  }
+
+  /** The present or last process at the address. */
+  at(address: string): SimNode | undefined {
+    return this.#byAddress.get(address)
+  }
+
+  /** All nodes join through the first one within `withinMs`, and get `settleMs` to settle. */
+  form(withinMs: number, settleMs: number): void {
+    this.joinAll(withinMs)
+    this.play(withinMs + settleMs)
+  }
+
+  /** All nodes join through the first one, at random times within `withinMs`. */
+  joinAll(withinMs: number): void {
+    const random = seededStream(this.#options.seed, 'form')
+    const [seed, ...others] = this.nodes
+    if (!seed) return
+    for (const node of others) {
+      this.scheduler.after(random.next() * withinMs, () =>
+        node.command({ kind: 'join', addresses: [seed.address] }),
+      )
+    }
+  }
+
+  play(ms: number): void {
+    this.scheduler.playUntil(this.nowMs + ms)
+  }
+
+  /** Plays until `done` returns true, checked every `stepMs`. Returns false if that takes longer than `limitMs`. */
+  playUntil(done: () => boolean, limitMs: number, stepMs: number): boolean {
+    const endMs = this.nowMs + limitMs
+    while (!done()) {
+      if (this.nowMs >= endMs) return false
+      this.play(stepMs)
+    }
+    return true
+  }
+
+  frames(): number {
+    return this.nodes.reduce((sum, node) => sum + node.framesSent, 0)
+  }
+
+  bytes(): number {
+    return this.nodes.reduce((sum, node) => sum + node.bytesSent, 0)
+  }
+
+  #arrive(from: SimNode, to: string, bytes: Uint8Array): void {
+    const target = this.#byAddress.get(to)
+    if (target?.isAlive) target.receive(from.address, bytes)
+    else if (this.#options.reportsDown) from.unreachable(to)
+  }
+
+  #carry(from: SimNode, to: string, bytes: Uint8Array): void {
+    this.trace?.add(from.name, `${to} ${checksumIn(bytes)}`)
+    if (++this.#carried > (this.#options.maxFrames ?? Number.POSITIVE_INFINITY))
+      throw new Error(
+        `seed ${this.#options.seed}: more than ${this.#options.maxFrames} frames by ${this.nowMs} ms`,
+      )
+    const copies = this.wire.copies(bytes)
+    if (copies.length > 1) this.faultsMet.add('frame repeated')
+    let arrives = false
+    for (const copy of copies) {
+      if (copy !== bytes) this.faultsMet.add('frame garbled')
+      const travelMs = this.links.travelMs(from.address, to)
+      if (travelMs === undefined) {
+        this.faultsMet.add(this.links.isBlocked(from.address, to) ? 'frame walled off' : 'frame lost')
+        continue
+      }
+      if (travelMs > this.links.quality.slowestMs) this.faultsMet.add('frame held up')
+      arrives ||= copy === bytes
+      this.scheduler.after(travelMs, () => this.#arrive(from, to, copy))
+    }
+    this.onFrame?.(from, to, bytes, arrives)
+  }
+}
+
+/** The checksum in the header, which covers the whole frame. */
+function checksumIn(frame: Uint8Array): number {
+  let value = 0
+  for (let at = CHECKSUM_AT; at < HEADER_BYTES; at++) value = ((value << 8) | (frame[at] ?? 0)) >>> 0
+  return value
+}
+
+/** Duplicates and corrupts frames in transit. */
+export class WireFaults {
+  readonly #random: RandomStream
+  faults: FrameFaults
+
+  constructor(random: RandomStream, faults: FrameFaults) {
+    this.#random = random
+    this.faults = faults
+  }
+
+  copies(bytes: Uint8Array): Uint8Array[] {
+    const { duplicateShare, corruptShare } = this.faults
+    if (duplicateShare === 0 && corruptShare === 0) return [bytes]
+    const count = this.#random.next() < duplicateShare ? 2 : 1
+    return Array.from({ length: count }, () =>
+      this.#random.next() < corruptShare ? this.#corrupted(bytes) : bytes,
+    )
+  }
+
+  /** Changes some bytes, or cuts off the end. */
+  #corrupted(bytes: Uint8Array): Uint8Array {
+    if (this.#random.next() < 1 / 4) return bytes.slice(0, integerBelow(this.#random, bytes.length))
+    const wrong = bytes.slice()
+    const changes = 1 + integerBelow(this.#random, 4)
+    for (let change = 0; change < changes; change++) {
+      const at = integerBelow(this.#random, wrong.length)
+      wrong[at] = (wrong[at] ?? 0) ^ (1 + integerBelow(this.#random, 255))
+    }
+    return wrong
+  }
+}

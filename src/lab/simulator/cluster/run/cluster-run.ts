@@ -1,0 +1,346 @@
+import { addCounts, Trace, type Violation } from '../../world/trace.ts'
+import { nodeName } from '../../world/schedule.ts'
+import { type RandomStream, integerBelow, seededStream } from '../../../../base/rng.ts'
+import { type EngineConfig, presetConfig } from '../../../../mesh/engine/config.ts'
+import type { MeshEvent } from '../../../../mesh/engine/port.ts'
+import { DEFAULT_STATE_OPTIONS } from '../../../../mesh/state/options.ts'
+import { type ClusterRunOptions, timingOf } from '../cluster-options.ts'
+import { ClusterWorld, SOUND_FRAMES } from '../cluster-world.ts'
+import { joinBySeeds, Supervisor, UsedGenerations } from '../supervisor.ts'
+import { drawClock, type SimNode } from '../sim-node.ts'
+import { isSettled, unsettledMembers } from '../checks.ts'
+import {
+  accuracyOf,
+  type AccuracySample,
+  timelineEvent,
+  type TimelineEvent,
+  type TimelineKind,
+  TimelineLog,
+  viewsOf,
+} from './views.ts'
+import { BroadcastWatch, DeathWatch, KeyWatch } from './watches.ts'
+import { type FrameText, frameText } from './frame-text.ts'
+import { KeyPrograms } from './key-programs.ts'
+import { MistakeCount, TrafficCount } from './counts.ts'
+import { PartitionWatch } from './partition-watch.ts'
+import { ScheduledFaults } from './scheduled-faults.ts'
+
+/** The limit for recovery after healing, in probe intervals. */
+const SETTLE_LIMIT_INTERVALS = 600
+/** Time to form after the last join, in probe intervals. The clock of the report starts after it. */
+const FORM_INTERVALS = 30
+/** The resolution for measuring forming and recovery, in probe intervals. */
+const STEP_INTERVALS = 1
+/** Checks per probe interval for agreement after a partition. */
+const CHECKS_PER_INTERVAL = 10
+const MAX_SAMPLES = 100
+const MIN_SAMPLES = 10
+/** A sample costs the square of the number of nodes. This bounds their sum. */
+const SAMPLED_PAIRS = 20_000_000
+/** The wall clock error of a clock that drifts by 100 %. */
+const SKEW_MS = 10_000
+
+/** The result of a run. Times are virtual milliseconds since the end of forming, whose events are in no timeline or trace. */
+export type ClusterReport = ReturnType<ClusterRun['report']>
+
+/** A frame as an observer sees it. */
+export interface TracedMessage extends FrameText {
+  readonly atMs: number
+  readonly messageId: number
+  readonly from: string
+  readonly to: string
+  readonly bytes: number
+  /** Lost, blocked or corrupted in transit. */
+  readonly dropped: boolean
+}
+
+/** Callbacks during a run. */
+export interface ClusterObserver {
+  onMessage?(message: TracedMessage): void
+  onEvent?(event: TimelineEvent): void
+  /** Each line of the trace whose hash is in the report. */
+  onTraceLine?(line: string): void
+  /** From 0 to 1, up to a hundred times. */
+  onProgress?(share: number): void
+}
+
+/** Runs real engines under the given faults, then heals them. The same options give the same report, to the last byte. */
+export function runCluster(options: ClusterRunOptions, observer: ClusterObserver = {}): ClusterReport {
+  const run = new ClusterRun(options, observer)
+  run.form()
+  run.play()
+  run.heal()
+  return run.report()
+}
+
+/** Runs the same faults with each detector, to compare them. */
+export function compareDetectors(options: ClusterRunOptions, observer?: ClusterObserver): ClusterReport[] {
+  return (['swim', 'phi'] as const).map((detector) => runCluster({ ...options, detector }, observer))
+}
+
+/** One run in three parts: form, play, heal. */
+class ClusterRun {
+  readonly #options: ClusterRunOptions
+  readonly #observer: ClusterObserver
+  readonly #config: EngineConfig
+  readonly #world: ClusterWorld
+  readonly #trace: Trace
+  readonly #timeline: TimelineLog
+  readonly #faults: ScheduledFaults
+  readonly #mistakes: MistakeCount
+  readonly #keys: KeyPrograms
+  readonly #partitions: PartitionWatch
+  readonly #supervisor: Supervisor
+  readonly #deaths = new DeathWatch()
+  readonly #broadcasts = new BroadcastWatch()
+  readonly #keyWatch = new KeyWatch()
+  readonly #traffic = new TrafficCount()
+  readonly #generations = new UsedGenerations()
+  readonly #accuracy: AccuracySample[] = []
+  readonly #unreadable: Violation[] = []
+  readonly #zeroMs: number
+  #formedAfterMs: number | undefined
+  #settledAfterMs: number | undefined
+  #phase: 'forming' | 'playing' | 'healing' = 'forming'
+  #messages = 0
+
+  constructor(options: ClusterRunOptions, observer: ClusterObserver) {
+    this.#options = options
+    this.#observer = observer
+    this.#config = configOf(options)
+    this.#zeroMs = options.joinWithinMs + FORM_INTERVALS * this.#intervalMs
+    const { seed, nodes, links, reportsDown, driftShare, merge, schedule } = options
+    const world = new ClusterWorld({ seed, nodes, links, reportsDown, driftShare, config: this.#config })
+    this.#world = world
+    world.wire.faults = options.frames
+    this.#trace = new Trace(
+      () => world.nowMs,
+      observer.onTraceLine && ((line) => observer.onTraceLine?.(line)),
+    )
+    world.trace = this.#trace
+    this.#timeline = new TimelineLog((event) => observer.onEvent?.(event))
+    const joins = this.#random('joins')
+    const join = (node: SimNode) => joinBySeeds(world, joins, node)
+    this.#supervisor = new Supervisor(world, join)
+    this.#faults = new ScheduledFaults({
+      world,
+      schedule,
+      random: this.#random('faults'),
+      generations: this.#generations,
+      intervalMs: this.#intervalMs,
+      leaveMs: this.#config.leaveMs + 1,
+      join,
+      note: (kind, subject) => this.#note(kind, subject),
+      onKill: (node) => this.#deaths.died(node, world.live, this.#nowMs),
+      onPartition: (groups, sides) => this.#partitions.began(groups, sides, () => this.#nowMs),
+    })
+    this.#mistakes = new MistakeCount(world, this.#faults, this.#intervalMs)
+    this.#keys = new KeyPrograms(world, merge, this.#random('keys'), (node) => this.#skewMs(node))
+    this.#partitions = new PartitionWatch(world, this.#keys, this.#intervalMs / CHECKS_PER_INTERVAL)
+    world.onStart = (node) => this.#started(node)
+    for (const node of world.nodes) this.#started(node)
+    world.onEvent((node, event) => this.#see(node, event))
+    world.onFrame = (from, to, frame, arrives) => this.#frame(from, to, frame, arrives)
+  }
+
+  form(): void {
+    const { joinWithinMs, nodes } = this.#options
+    this.#world.joinAll(joinWithinMs)
+    const isFormed = () => this.#world.nodes.every(({ engine }) => engine.liveCount() === nodes)
+    if (this.#world.playUntil(isFormed, this.#zeroMs, this.#stepMs)) this.#formedAfterMs = this.#world.nowMs
+    this.#world.scheduler.playUntil(this.#zeroMs)
+  }
+
+  play(): void {
+    const { durationMs, nodes } = this.#options
+    this.#phase = 'playing'
+    this.#faults.begin(durationMs)
+    this.#work()
+    const samples = Math.min(MAX_SAMPLES, Math.max(MIN_SAMPLES, Math.floor(SAMPLED_PAIRS / nodes ** 2)))
+    this.#sample()
+    for (let sample = 1; sample <= samples; sample++) {
+      this.#world.scheduler.playUntil(this.#zeroMs + (durationMs * sample) / samples)
+      this.#sample()
+      this.#observer.onProgress?.(sample / samples)
+    }
+  }
+
+  heal(): void {
+    this.#phase = 'healing'
+    const { links, wire } = this.#world
+    const { lossShare, heldUpShare } = links.quality
+    const { duplicateShare, corruptShare } = wire.faults
+    this.#partitions.endAll()
+    const wasFaulty = lossShare + heldUpShare + duplicateShare + corruptShare > 0
+    wire.faults = SOUND_FRAMES
+    links.quality = { ...links.quality, lossShare: 0, heldUpShare: 0 }
+    if (this.#faults.heal() || wasFaulty) this.#note('heal', 'everything')
+    const healedMs = this.#world.nowMs
+    if (this.#world.playUntil(() => this.#isSettled(), this.#limitMs, this.#stepMs))
+      this.#settledAfterMs = this.#world.nowMs - healedMs
+    this.#sample()
+  }
+
+  report() {
+    const { seed, nodes, preset, detector, merge, durationMs } = this.#options
+    const { live } = this.#world
+    return {
+      seed,
+      nodes,
+      preset,
+      detector,
+      merge,
+      /** From the start until all nodes saw each other. Absent if that was not before the first fault. */
+      formedAfterMs: this.#formedAfterMs,
+      /** The whole run: forming, faults, healing. */
+      virtualMs: this.#world.nowMs,
+      durationMs,
+      accuracy: this.#accuracy,
+      deaths: this.#deaths.reports(),
+      mistakes: this.#mistakes.mistakes(),
+      traffic: this.#traffic.traffic(
+        Array.from({ length: nodes }, (_, index) => nodeName(index)),
+        durationMs,
+      ),
+      keys: this.#keysReport(live),
+      partitions: this.#partitions.reports(),
+      broadcasts: this.#broadcasts.report(),
+      timeline: this.#timeline.timeline(),
+      faults: addCounts(this.#faults.counts.counts(), this.#world.faultsMet.counts()),
+      /** Broken invariants, and what had not recovered in time after healing. */
+      violations: this.#violations(live),
+      /** From healing to full agreement. Absent if that took longer than `settleLimitMs`. */
+      settledAfterMs: this.#settledAfterMs,
+      settleLimitMs: this.#limitMs,
+      ...viewsOf(live),
+      traceHash: this.#trace.hash(),
+      traceLength: this.#trace.length,
+    }
+  }
+
+  get #intervalMs(): number {
+    return this.#config.timing.probeIntervalMs
+  }
+
+  get #limitMs(): number {
+    return SETTLE_LIMIT_INTERVALS * this.#intervalMs
+  }
+
+  get #stepMs(): number {
+    return STEP_INTERVALS * this.#intervalMs
+  }
+
+  /** The time of the report's clock. */
+  get #nowMs(): number {
+    return this.#world.nowMs - this.#zeroMs
+  }
+
+  #random(name: string): RandomStream {
+    return seededStream(this.#options.seed, name)
+  }
+
+  #started(node: SimNode): void {
+    this.#generations.add(node)
+    this.#deaths.started(node, this.#nowMs)
+    this.#keys.attach(node)
+  }
+
+  #see(node: SimNode, event: MeshEvent): void {
+    const nowMs = this.#nowMs
+    this.#keys.see(node, event)
+    this.#keyWatch.see(node, event, nowMs)
+    this.#broadcasts.see(node, event, nowMs)
+    this.#deaths.see(node, event, nowMs)
+    this.#mistakes.see(node, event)
+    this.#supervisor.see(node, event)
+    if (event.kind === 'fault' && this.#options.frames.corruptShare === 0)
+      this.#unreadable.push({ rule: 'sound frames are understood', detail: `${node.name}: ${event.reason}` })
+    if (this.#phase === 'forming') return
+    const shown = timelineEvent(node.name, event, nowMs)
+    if (shown) this.#timeline.add(shown)
+  }
+
+  #frame(from: SimNode, to: string, frame: Uint8Array, arrives: boolean): void {
+    if (this.#phase === 'forming') return
+    if (this.#phase === 'playing') this.#traffic.see(from, frame, arrives)
+    const messageId = this.#messages++
+    this.#observer.onMessage?.({
+      atMs: this.#nowMs,
+      messageId,
+      from: from.name,
+      to: this.#world.at(to)?.name ?? to,
+      bytes: frame.length,
+      dropped: !arrives,
+      ...frameText(frame),
+    })
+  }
+
+  #note(kind: TimelineKind, subject: string): void {
+    this.#trace.add('world', `${kind} ${subject}`)
+    this.#timeline.add({ atMs: this.#nowMs, observer: 'world', kind, subject })
+  }
+
+  /** Schedules writes and broadcasts at random live nodes. */
+  #work(): void {
+    const { writes, broadcasts } = this.#options
+    this.#spread(writes, this.#random('writes'), (node, live) => {
+      this.#keyWatch.written(node, this.#keys.write(node), live, this.#nowMs)
+    })
+    this.#spread(broadcasts, this.#random('broadcasts'), (node, live) =>
+      this.#broadcasts.send(node, live, this.#nowMs),
+    )
+  }
+
+  #spread(count: number, random: RandomStream, act: (node: SimNode, live: readonly SimNode[]) => void): void {
+    const gapMs = this.#options.durationMs / Math.max(1, count)
+    for (let index = 0; index < count; index++) {
+      this.#world.scheduler.after((index + random.next()) * gapMs, () => {
+        const { live } = this.#world
+        const able = live.filter((node) => !node.isStalled)
+        const node = able[integerBelow(random, able.length)]
+        if (node) act(node, live)
+      })
+    }
+  }
+
+  #sample(): void {
+    this.#accuracy.push(accuracyOf(this.#world, this.#nowMs))
+  }
+
+  #isSettled(): boolean {
+    const { live } = this.#world
+    return isSettled(live) && this.#keys.disagreeing(live).length === 0
+  }
+
+  #keysReport(live: readonly SimNode[]) {
+    const [first] = live
+    return {
+      written: this.#keys.written,
+      agreed: this.#keys.disagreeing(live).length === 0,
+      spread: this.#keyWatch.spread(),
+      values: first ? Object.fromEntries(this.#keys.valuesAt(first)) : {},
+    }
+  }
+
+  #violations(live: readonly SimNode[]): Violation[] {
+    const unlike = this.#keys
+      .disagreeing(live)
+      .map(({ name }) => ({ rule: 'all keys are the same everywhere', detail: `not at ${name}` }))
+    return [...this.#unreadable, ...this.#broadcasts.violations(), ...unsettledMembers(live), ...unlike]
+  }
+
+  #skewMs({ address }: SimNode): number {
+    const { seed, driftShare } = this.#options
+    return (drawClock(seed, address, driftShare).rate - 1) * SKEW_MS
+  }
+}
+
+function configOf(options: ClusterRunOptions): EngineConfig {
+  const { preset, detector, fanout, durationMs } = options
+  const timing = timingOf(options)
+  // Long enough to repair the first broadcast after the longest partition.
+  const wholeMs = durationMs + SETTLE_LIMIT_INTERVALS * timing.probeIntervalMs
+  const { eventRetentionMs } = DEFAULT_STATE_OPTIONS
+  const state = { ...DEFAULT_STATE_OPTIONS, eventRetentionMs: Math.max(eventRetentionMs, wholeMs) }
+  return presetConfig(preset, { timing, detector, fanout, state })
+}

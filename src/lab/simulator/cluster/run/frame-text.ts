@@ -1,0 +1,144 @@
+import { decodeFrame } from '../../../../mesh/wire/frame.ts'
+import { readableValue } from '../../../../mesh/sdk/node-event.ts'
+import { BUILT_IN_TYPES } from '../../../../mesh/shared/value-types.ts'
+import { decodeContribution } from '../../../../mesh/shared/cell.ts'
+import type { DigestRow, Entry, MemberRow, Message, Piece } from '../../../../mesh/wire/messages.ts'
+
+/** What a frame says. */
+export interface FrameText {
+  /** The message kinds of SWIM. `frame` has the engine's own type. */
+  readonly type: 'ping' | 'ack' | 'update' | 'broadcast'
+  readonly frame: string
+  /** Membership updates in the frame. */
+  readonly updates: ReadonlyArray<{
+    readonly node: string
+    readonly state: string
+    readonly incarnation: number
+  }>
+  /** Values by owner and key; null is a deleted one. */
+  readonly payload: Readonly<Record<string, unknown>>
+  /** The rest of the content, as text. */
+  readonly summary: string
+}
+
+type Row = Pick<MemberRow | DigestRow, 'name' | 'status' | 'incarnation'>
+
+const SHOWN_NAMES = 4
+const decoder = new TextDecoder()
+
+export function frameText(bytes: Uint8Array): FrameText {
+  const decoded = decodeFrame(bytes)
+  if (!decoded.ok)
+    return { type: 'update', frame: 'unreadable', updates: [], payload: {}, summary: decoded.reason }
+  const { message } = decoded
+  return {
+    type: typeOf(message),
+    frame: message.type,
+    updates: newsIn(message).map(({ name, status, incarnation }) => ({
+      node: name,
+      state: status,
+      incarnation,
+    })),
+    payload: payloadOf(message),
+    summary: summaryOf(message),
+  }
+}
+
+function typeOf(message: Message): FrameText['type'] {
+  switch (message.type) {
+    case 'ping':
+    case 'ping-request':
+      return 'ping'
+    case 'ack':
+    case 'relay-ack':
+      return 'ack'
+    case 'limited-event':
+      return 'broadcast'
+    case 'rumour':
+      return hasEvents(message.pieces) ? 'broadcast' : 'update'
+    default:
+      return 'update'
+  }
+}
+
+/** Membership updates in the message, including the suspicion that a ping reports to its target. */
+function newsIn(message: Message): readonly Row[] {
+  switch (message.type) {
+    case 'ping':
+      return message.suspicion ? [message.suspicion] : []
+    case 'ack':
+      return message.digest?.rows ?? []
+    case 'rumour':
+    case 'delta':
+      return message.members
+    case 'join':
+      return [message.row]
+    case 'join-accepted':
+      return [message.row, ...message.members]
+    default:
+      return []
+  }
+}
+
+/** The entries by owner and key, or a limited broadcast by name. */
+function payloadOf(message: Message): Readonly<Record<string, unknown>> {
+  if (message.type === 'limited-event') return { [message.name]: decoder.decode(message.bytes) }
+  if (message.type !== 'rumour' && message.type !== 'delta') return {}
+  return Object.fromEntries(
+    message.pieces.flatMap(({ owner, entries }) =>
+      entries.map((entry) => [`${owner}/${entry.key}`, valueOf(entry)]),
+    ),
+  )
+}
+
+function valueOf({ kind, type, bytes }: Entry): unknown {
+  if (kind === 'tombstone') return null
+  const valueType = BUILT_IN_TYPES.find(({ id }) => id === type)
+  if (!valueType) return decoder.decode(bytes)
+  return readableValue(decodeContribution(valueType, bytes)?.content?.value) ?? null
+}
+
+function summaryOf(message: Message): string {
+  switch (message.type) {
+    case 'ping':
+      return `seq ${message.seq}${message.suspicion ? `, you are held ${message.suspicion.status}` : ''}`
+    case 'ack':
+      return `seq ${message.seq}, ${message.digest ? `digest of ${message.digest.rows.length}` : 'the same here'}`
+    case 'ping-request':
+      return `seq ${message.seq}, is ${message.target} there?`
+    case 'relay-ack':
+      return `seq ${message.seq}, ${message.target} ${message.reached ? 'answers' : 'is silent'}`
+    case 'rumour':
+      return `${inside(message.members, message.pieces)}, hop ${message.hops}`
+    case 'delta':
+      return `${inside(message.members, message.pieces)}, asks for ${names(message.wants)}`
+    case 'join':
+      return `as ${message.row.name}`
+    case 'join-accepted':
+      return `by ${message.row.name}, of ${message.members.length} members`
+    case 'join-refused':
+      return message.code
+    case 'limited-event':
+      return `${message.name} of ${message.origin}, ttl ${message.ttl}`
+    default:
+      return message.id
+  }
+}
+
+function inside(members: readonly MemberRow[], pieces: readonly Piece[]): string {
+  const entries = pieces.flatMap((piece) => piece.entries.map(({ key }) => `${piece.owner}/${key}`))
+  return `members ${names(members)}, entries ${listed(entries)}`
+}
+
+function names(rows: ReadonlyArray<{ readonly name: string }>): string {
+  return listed(rows.map(({ name }) => name))
+}
+
+function listed(all: readonly string[]): string {
+  const shown = all.slice(0, SHOWN_NAMES).join(' ') || 'none'
+  return all.length > SHOWN_NAMES ? `${shown} and ${all.length - SHOWN_NAMES} more` : shown
+}
+
+function hasEvents(pieces: readonly Piece[]): boolean {
+  return pieces.some(({ entries }) => entries.some(({ kind }) => kind === 'event'))
+}

@@ -1,0 +1,116 @@
+import { integerBelow, type RandomStream } from '../../../../base/rng.ts'
+import { jsonCodec } from '../../../../mesh/crdt/codecs.ts'
+import { GCounter } from '../../../../mesh/crdt/counters.ts'
+import { LwwRegister } from '../../../../mesh/crdt/lww.ts'
+import { MvRegister } from '../../../../mesh/crdt/mv-register.ts'
+import type { MeshEvent } from '../../../../mesh/engine/port.ts'
+import { readableValue } from '../../../../mesh/sdk/node-event.ts'
+import { SharedKeys } from '../../../../mesh/sdk/shared-keys.ts'
+import { gCounter, lwwJson, maximum, mvJson } from '../../../../mesh/shared/value-types.ts'
+import { EPOCH_MS } from '../../world/scheduler.ts'
+import type { MergeKind } from '../cluster-options.ts'
+import type { ClusterWorld } from '../cluster-world.ts'
+import type { SimNode } from '../sim-node.ts'
+
+const KEYS = 8
+const HIGHEST = 1_000_000
+
+/** The shared keys of each process, with the production code, and random writes to them. */
+export class KeyPrograms {
+  readonly #world: ClusterWorld
+  readonly #merge: MergeKind
+  readonly #random: RandomStream
+  readonly #skewMs: (node: SimNode) => number
+  readonly #keys = new Map<SimNode, SharedKeys>()
+  #count = 0
+
+  constructor(
+    world: ClusterWorld,
+    merge: MergeKind,
+    random: RandomStream,
+    skewMs: (node: SimNode) => number,
+  ) {
+    this.#world = world
+    this.#merge = merge
+    this.#random = random
+    this.#skewMs = skewMs
+  }
+
+  get written(): number {
+    return this.#count
+  }
+
+  /** To be called when a process starts. It has no values yet. */
+  attach(node: SimNode): void {
+    const keys = new SharedKeys({
+      self: node.name,
+      types: [],
+      spaces: () => node.engine,
+      command: (command) => node.command(command),
+      arm: (ms, fire) => this.#world.scheduler.after(ms, () => this.#fire(node, fire)),
+      wallMs: () => EPOCH_MS + this.#world.nowMs + this.#skewMs(node),
+      onChanges: () => {},
+    })
+    this.#keys.set(node, keys)
+    keys.start()
+  }
+
+  see(node: SimNode, event: MeshEvent): void {
+    this.#keys.get(node)?.handle(event)
+  }
+
+  /** Writes a random key at this process, and returns the key. */
+  write(node: SimNode): string {
+    const keys = this.#keys.get(node)
+    const key = `key-${integerBelow(this.#random, KEYS)}`
+    if (keys) this.#change(keys, key, node)
+    return key
+  }
+
+  #change(keys: SharedKeys, key: string, { name, generation }: SimNode): void {
+    const value = `write ${this.#count++} by ${name}`
+    switch (this.#merge) {
+      case 'lww':
+        return keys.change(key, lwwJson, (held, stamp) =>
+          held ? held.write(stamp, value) : new LwwRegister(jsonCodec, stamp, value),
+        )
+      case 'max': {
+        const drawn = integerBelow(this.#random, HIGHEST)
+        return keys.change(key, maximum, (held = 0) => Math.max(held, drawn))
+      }
+      case 'vector':
+        return keys.change(key, mvJson, (held = MvRegister.empty(jsonCodec)) => held.write(name, value))
+      case 'crdt':
+        // Each process has a count of its own, since a restarted one has lost the count before.
+        return keys.change(key, gCounter, (held = GCounter.empty) => held.increment(`${name}/${generation}`))
+    }
+  }
+
+  /** The values at a process, as text. */
+  valuesAt(node: SimNode): Map<string, string> {
+    const keys = this.#keys.get(node)?.keys() ?? []
+    return new Map(keys.map((key) => [key, this.valueAt(node, key) ?? '']))
+  }
+
+  /** Null if there is no value. */
+  valueAt(node: SimNode, key: string): string | null {
+    const value = readableValue(this.#keys.get(node)?.view(key)?.value)
+    if (value === undefined) return null
+    return typeof value === 'string' ? value : JSON.stringify(value)
+  }
+
+  /** The processes whose values differ from those of the first. */
+  disagreeing(live: readonly SimNode[]): SimNode[] {
+    const texts = live.map((node) => JSON.stringify([...this.valuesAt(node)]))
+    return live.filter((_, index) => texts[index] !== texts[0])
+  }
+
+  /** Timers of a dead process never fire, those of a stalled one when it continues. */
+  #fire(node: SimNode, fire: () => void): void {
+    if (!node.isAlive) return
+    if (node.isStalled) this.#world.scheduler.after(RETRY_MS, () => this.#fire(node, fire))
+    else fire()
+  }
+}
+
+const RETRY_MS = 50

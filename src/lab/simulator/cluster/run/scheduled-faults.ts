@@ -1,0 +1,263 @@
+import { between, integerBelow, type RandomStream } from '../../../../base/rng.ts'
+import { type Churn, nodeName, type NodeSet, nodesIn, type Restart, type Span } from '../../world/schedule.ts'
+import { Tally } from '../../world/trace.ts'
+import type { FaultSchedule } from '../cluster-options.ts'
+import type { ClusterWorld } from '../cluster-world.ts'
+import type { UsedGenerations } from '../supervisor.ts'
+import type { SimNode } from '../sim-node.ts'
+import { aloneIs, cutBetween, partitionBetween, type Separates } from './separations.ts'
+import type { TimelineKind } from './views.ts'
+
+const SHORTEST_DOWN_INTERVALS = 1
+const LONGEST_DOWN_INTERVALS = 30
+
+export interface FaultParts {
+  readonly world: ClusterWorld
+  readonly schedule: FaultSchedule
+  readonly random: RandomStream
+  readonly generations: UsedGenerations
+  readonly intervalMs: number
+  readonly leaveMs: number
+  readonly join: (node: SimNode) => void
+  readonly note: (kind: TimelineKind, subject: string) => void
+  /** Called before a fault kills a process. */
+  readonly onKill: (node: SimNode) => void
+  /** Called when a partition begins. Returns a function to call just before it ends. */
+  readonly onPartition: (groups: readonly NodeSet[], sides: readonly string[]) => () => void
+}
+
+/** Injects the scheduled faults. `heal` ends those that are still active. */
+export class ScheduledFaults {
+  readonly counts = new Tally()
+  readonly #parts: FaultParts
+  /** Present and past ones, to tell which deaths are no mistakes of the detector. */
+  readonly #separations: Array<{ readonly separates: Separates; untilMs: number }> = []
+  /** Those that stop frames now. */
+  readonly #walls = new Set<Separates>()
+  readonly #paused = new Map<number, number>()
+  readonly #slowed = new Set<number>()
+  readonly #down = new Set<number>()
+  readonly #indexOf = new Map<string, number>()
+  #isHealed = false
+
+  constructor(parts: FaultParts) {
+    this.#parts = parts
+    for (const [index, { address }] of parts.world.nodes.entries()) this.#indexOf.set(address, index)
+  }
+
+  /** Starts the schedule now. Faults at or after `endMs` are left out. */
+  begin(endMs: number): void {
+    const { schedule, world, onPartition } = this.#parts
+    for (const partition of schedule.partitions)
+      this.#span(partition, endMs, () => {
+        const sides = partition.groups.map(shownSet)
+        const ends = onPartition(partition.groups, sides)
+        const heal = this.#wall('partition', sides.join('|'), partitionBetween(partition))
+        return () => {
+          ends()
+          heal()
+        }
+      })
+    for (const cut of schedule.cuts) {
+      const arrow = cut.bothWays ? '<>' : '>'
+      const shown = `${shownSet(cut.from)}${arrow}${shownSet(cut.to)}`
+      this.#span(cut, endMs, () => this.#wall('cut', shown, cutBetween(cut)))
+    }
+    for (const { nodes, ...span } of schedule.pauses)
+      this.#span(span, endMs, () => this.#each(nodes, (node) => this.#pause(node)))
+    for (const { nodes, byMs, ...span } of schedule.slowness)
+      this.#span(span, endMs, () => this.#each(nodes, (node) => this.#slow(node, byMs)))
+    for (const { nodes, atMs } of schedule.kills)
+      this.#moment(atMs, endMs, () => void this.#each(nodes, (node) => this.#kill(node)))
+    for (const { nodes, atMs } of schedule.leaves)
+      this.#moment(atMs, endMs, () => void this.#each(nodes, (node) => this.#leave(node)))
+    for (const restart of schedule.restarts)
+      this.#moment(
+        restart.atMs,
+        endMs,
+        () => void this.#each(restart.nodes, (node) => this.#restart(node, restart)),
+      )
+    if (schedule.churn) this.#nextChurn(schedule.churn, world.nowMs, endMs)
+    world.links.cutOff = (from, to) => this.#isWalledOff(from, to)
+  }
+
+  /** Ends all active faults. Returns whether there were any. */
+  heal(): boolean {
+    const { world } = this.#parts
+    const wasWrong = this.#walls.size + this.#paused.size + this.#slowed.size + this.#down.size > 0
+    this.#isHealed = true
+    for (const one of this.#separations) one.untilMs = Math.min(one.untilMs, world.nowMs)
+    this.#walls.clear()
+    world.links.cutOff = undefined
+    for (const [index, node] of world.nodes.entries()) {
+      world.links.slow(node.address, 0)
+      if (this.#paused.has(index) && node.isAlive) node.goOn()
+    }
+    this.#paused.clear()
+    for (const index of this.#down) this.#comeBack(index)
+    return wasWrong
+  }
+
+  /** Whether one could not reach the other at some time since then. */
+  separated(one: SimNode, other: SimNode, sinceMs: number): boolean {
+    const [a = -1, b = -1] = [one, other].map(({ address }) => this.#indexOf.get(address))
+    return this.#separations.some(
+      ({ separates, untilMs }) => untilMs >= sinceMs && (separates(a, b) || separates(b, a)),
+    )
+  }
+
+  #moment(atMs: number, endMs: number, act: () => void): void {
+    const { scheduler } = this.#parts.world
+    if (atMs >= endMs) return
+    scheduler.after(atMs, () => {
+      if (!this.#isHealed) act()
+    })
+  }
+
+  /** `act` returns a function that undoes it. */
+  #span({ fromMs, toMs }: Span, endMs: number, act: () => () => void): void {
+    this.#moment(fromMs, endMs, () => {
+      const undo = act()
+      this.#moment(toMs - fromMs, Number.POSITIVE_INFINITY, undo)
+    })
+  }
+
+  #each(nodes: NodeSet, act: (index: number) => (() => void) | void): () => void {
+    const undos = [...nodesIn(nodes)].map((index) => act(index))
+    return () => {
+      for (const undo of undos) undo?.()
+    }
+  }
+
+  #separate(separates: Separates): () => void {
+    const separation = { separates, untilMs: Number.POSITIVE_INFINITY }
+    this.#separations.push(separation)
+    return () => (separation.untilMs = this.#parts.world.nowMs)
+  }
+
+  #wall(kind: 'partition' | 'cut', shown: string, separates: Separates): () => void {
+    const end = this.#separate(separates)
+    this.#walls.add(separates)
+    this.#met(kind, shown)
+    return () => {
+      end()
+      this.#walls.delete(separates)
+      this.#parts.note('heal', shown)
+    }
+  }
+
+  #isWalledOff(from: string, to: string): boolean {
+    if (this.#walls.size === 0) return false
+    const [one, other] = [this.#indexOf.get(from), this.#indexOf.get(to)]
+    if (one === undefined || other === undefined) return false
+    for (const separates of this.#walls) if (separates(one, other)) return true
+    return false
+  }
+
+  /** Overlapping pauses of a node end with the last one. */
+  #pause(index: number): (() => void) | undefined {
+    const { world, note } = this.#parts
+    const node = world.node(index)
+    if (!node.isAlive) return undefined
+    this.#met('pause', node.name)
+    node.stall()
+    this.#paused.set(index, (this.#paused.get(index) ?? 0) + 1)
+    const end = this.#separate(aloneIs(index))
+    return () => {
+      const left = (this.#paused.get(index) ?? 1) - 1
+      end()
+      if (left > 0) this.#paused.set(index, left)
+      else this.#paused.delete(index)
+      if (left > 0 || !node.isAlive) return
+      note('resume', node.name)
+      node.goOn()
+    }
+  }
+
+  #slow(index: number, byMs: number): () => void {
+    const { world, note } = this.#parts
+    const { address, name } = world.node(index)
+    this.#met('slow', name)
+    world.links.slow(address, byMs)
+    this.#slowed.add(index)
+    return () => {
+      world.links.slow(address, 0)
+      this.#slowed.delete(index)
+      note('heal', `slow ${name}`)
+    }
+  }
+
+  #kill(index: number): void {
+    const { world, onKill } = this.#parts
+    const node = world.node(index)
+    if (!node.isAlive) return
+    this.#met('kill', node.name)
+    onKill(node)
+    node.kill()
+  }
+
+  #leave(index: number): void {
+    const { world, leaveMs } = this.#parts
+    const node = world.node(index)
+    if (!node.isAlive || node.isStalled) return
+    this.#met('leave', node.name)
+    node.command({ kind: 'leave' })
+    world.scheduler.after(leaveMs, () => node.kill())
+  }
+
+  #restart(index: number, { state }: Pick<Restart, 'state'>): void {
+    const { world, generations, onKill } = this.#parts
+    const before = world.node(index)
+    if (before.isAlive) onKill(before)
+    const old = state === 'lost' ? generations.unusedBelow(before) : undefined
+    this.counts.add(old === undefined ? 'restart' : 'restart without its generation')
+    this.#start(index, old)
+  }
+
+  #start(index: number, generation?: number): void {
+    const { world, join, note } = this.#parts
+    const { name, address } = world.node(index)
+    this.#down.delete(index)
+    note('start', name)
+    join(world.start(name, address, generation === undefined ? {} : { generation }))
+  }
+
+  #nextChurn(churn: Churn, beganMs: number, endMs: number): void {
+    const { world, random } = this.#parts
+    const { perSecond, fromMs, toMs } = churn
+    const pauseMs = between(random, 0, 2_000 / perSecond)
+    const atMs = Math.max(fromMs, world.nowMs - beganMs) + pauseMs
+    if (atMs >= Math.min(toMs, endMs)) return
+    this.#moment(beganMs + atMs - world.nowMs, Number.POSITIVE_INFINITY, () => {
+      this.#churnOne()
+      this.#nextChurn(churn, beganMs, endMs)
+    })
+  }
+
+  /** Never the first node, through which the others join. */
+  #churnOne(): void {
+    const { world, random, intervalMs } = this.#parts
+    if (world.nodes.length < 2) return
+    const index = 1 + integerBelow(random, world.nodes.length - 1)
+    const downMs = between(random, SHORTEST_DOWN_INTERVALS, LONGEST_DOWN_INTERVALS) * intervalMs
+    if (!world.node(index).isAlive) return
+    this.#kill(index)
+    this.#down.add(index)
+    this.#moment(downMs, Number.POSITIVE_INFINITY, () => this.#comeBack(index))
+  }
+
+  #comeBack(index: number): void {
+    if (this.#down.has(index) && !this.#parts.world.node(index).isAlive) this.#start(index)
+  }
+
+  #met(kind: TimelineKind, subject: string): void {
+    this.counts.add(kind)
+    this.#parts.note(kind, subject)
+  }
+}
+
+function shownSet(set: NodeSet): string {
+  return set
+    .map(({ from, to }) => (from === to ? nodeName(from) : `${nodeName(from)}..${nodeName(to)}`))
+    .join(',')
+}

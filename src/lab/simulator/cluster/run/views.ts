@@ -1,0 +1,125 @@
+import type { MemberChange, MeshEvent } from '../../../../mesh/engine/port.ts'
+import type { ClusterWorld } from '../cluster-world.ts'
+import type { SimNode } from '../sim-node.ts'
+
+/** A bound for all views together. The views beyond it are left out. */
+const MAX_VIEW_ROWS = 10_000
+
+/** The member table of each node. Of many nodes only the first are included. */
+export function viewsOf(live: readonly SimNode[]) {
+  const views = []
+  let room = MAX_VIEW_ROWS
+  for (const { name: observer, engine } of live) {
+    const members = engine
+      .members()
+      .map(({ name, address, status, generation, incarnation }) => ({
+        name,
+        address,
+        status,
+        generation,
+        incarnation,
+      }))
+      .toSorted((a, b) => (a.name < b.name ? -1 : 1))
+    room -= members.length
+    if (room < 0) break
+    views.push({ observer, members })
+  }
+  return { views, viewsLeftOut: live.length - views.length }
+}
+
+/** How right the member tables of all live nodes are at one moment. */
+export type AccuracySample = ReturnType<typeof accuracyOf>
+
+/**
+ * Compares what live nodes hold of each other with the truth. `missing`, `suspected` and `lingering` are pairs with a live
+ * node held dead or unknown, a live node held suspect, and a gone node held live.
+ */
+export function accuracyOf(world: ClusterWorld, atMs: number) {
+  const { live } = world
+  const truth = new Map<string, SimNode>()
+  for (const node of live) truth.set(node.name, node)
+  const names = new Set(world.nodes.map(({ name }) => name))
+  const sample = { atMs, liveNodes: live.length, missing: 0, suspected: 0, lingering: 0 }
+  const states = new Set<string>()
+  for (const observer of live) {
+    const { low, high } = observer.engine.status().hash
+    states.add(`${low} ${high}`)
+    const unseen = new Set(truth.keys())
+    unseen.delete(observer.name)
+    for (const { name, generation, status } of observer.engine.members()) {
+      if (name === observer.name) continue
+      const isHeldLive = status === 'alive' || status === 'suspect'
+      const isLive = truth.get(name)?.generation === generation
+      if (!isHeldLive) continue
+      if (!isLive) {
+        if (!truth.has(name)) sample.lingering += 1
+        continue
+      }
+      unseen.delete(name)
+      if (status === 'suspect') sample.suspected += 1
+    }
+    sample.missing += unseen.size
+  }
+  const pairs = live.length * (names.size - 1)
+  const wrong = sample.missing + sample.suspected + sample.lingering
+  // By the hash of members and key spaces: with one state all nodes agree.
+  return { ...sample, accuracy: pairs === 0 ? 1 : (pairs - wrong) / pairs, states: states.size }
+}
+
+const MAX_TIMELINE = 10_000
+
+/** What nodes notice. */
+type NoticedKind = 'join' | 'suspect' | 'refute' | 'dead' | 'left' | 'restart' | 'forgotten' | 'displaced'
+/** Injected faults, whose observer is `world`. */
+type FaultKind = 'start' | 'kill' | 'leave' | 'pause' | 'resume' | 'partition' | 'cut' | 'slow' | 'heal'
+export type TimelineKind = NoticedKind | FaultKind
+
+export interface TimelineEvent {
+  readonly atMs: number
+  /** The name of a node, or `world`. */
+  readonly observer: string
+  readonly kind: TimelineKind
+  readonly subject: string
+  /** The incarnation that the observer knows. */
+  readonly incarnation?: number
+}
+
+const KINDS: Readonly<Partial<Record<MemberChange, TimelineKind>>> = {
+  joined: 'join',
+  suspected: 'suspect',
+  refuted: 'refute',
+  died: 'dead',
+  left: 'left',
+  restarted: 'restart',
+  forgotten: 'forgotten',
+}
+
+/** Events that nodes noticed and faults that were injected, in order and bounded. */
+export class TimelineLog {
+  readonly #events: TimelineEvent[] = []
+  readonly #tell: (event: TimelineEvent) => void
+  #leftOut = 0
+
+  constructor(tell: (event: TimelineEvent) => void) {
+    this.#tell = tell
+  }
+
+  add(event: TimelineEvent): void {
+    if (this.#events.length < MAX_TIMELINE) this.#events.push(event)
+    else this.#leftOut += 1
+    this.#tell(event)
+  }
+
+  timeline() {
+    return { events: this.#events, leftOut: this.#leftOut }
+  }
+}
+
+/** The timeline's form of an engine event; undefined if it is not shown. */
+export function timelineEvent(observer: string, event: MeshEvent, atMs: number): TimelineEvent | undefined {
+  if (event.kind === 'displaced') return { atMs, observer, kind: 'displaced', subject: observer }
+  if (event.kind !== 'member' || event.member.name === observer) return undefined
+  const kind = KINDS[event.change]
+  const { name, incarnation } = event.member
+  return kind && { atMs, observer, kind, subject: name, incarnation }
+}

@@ -1,0 +1,232 @@
+import type { MemberChange, MeshEvent } from '../../../../mesh/engine/port.ts'
+import type { Violation } from '../../world/trace.ts'
+import { Connections } from '../checks.ts'
+import type { SimNode } from '../sim-node.ts'
+
+export type Spread = ReturnType<typeof spreadOf>
+
+/** The median and the maximum of samples. */
+export function spreadOf(samples: readonly number[]) {
+  const sorted = samples.toSorted((a, b) => a - b)
+  const [p50 = Number.NaN, max = Number.NaN] = [sorted[Math.floor(sorted.length / 2)], sorted.at(-1)]
+  return { p50, max, count: sorted.length }
+}
+
+/** The same for a report, where a median without samples is absent. */
+function spreadMs(samples: readonly number[]): Partial<Spread> {
+  return samples.length === 0 ? { count: 0 } : spreadOf(samples)
+}
+
+interface Sent {
+  readonly origin: SimNode
+  readonly atMs: number
+  /** Nodes that were connected with the origin then, and have to get it. */
+  readonly wanting: Set<SimNode>
+  readonly got: Set<SimNode>
+  lastMs: number
+}
+
+const NAME = 'news'
+const encoder = new TextEncoder()
+
+/** Checks and measures which nodes broadcasts reach. */
+export class BroadcastWatch {
+  readonly #sent = new Map<string, Sent>()
+  readonly #violations: Violation[] = []
+  readonly #connections = new Connections()
+  #doubled = 0
+
+  send(origin: SimNode, live: readonly SimNode[], nowMs: number): void {
+    const id = `${NAME}-${this.#sent.size}`
+    this.add(id, origin, live, nowMs)
+    origin.command({ kind: 'broadcast', id, name: id, bytes: encoder.encode('Hello, cluster!') })
+  }
+
+  /** Notes a broadcast that `origin` is about to send. */
+  add(id: string, origin: SimNode, live: readonly SimNode[], nowMs: number): void {
+    const isConnected = (node: SimNode) =>
+      (this.#connections.sinceMs(node, origin.name) ?? Number.POSITIVE_INFINITY) < nowMs
+    const wanting = new Set(live.filter(isConnected))
+    this.#sent.set(id, { origin, atMs: nowMs, wanting, got: new Set(), lastMs: nowMs })
+  }
+
+  see(node: SimNode, event: MeshEvent, nowMs: number): void {
+    this.#connections.see(node, event, nowMs)
+    if (event.kind !== 'broadcast') return
+    const sent = this.#sent.get(event.name)
+    if (!sent) return this.#violated('nothing is made up', `${event.name} at ${node.name}`)
+    if (sent.got.has(node)) {
+      this.#doubled += 1
+      this.#violated('no broadcast comes twice', `${event.name} at ${node.name}`)
+    }
+    sent.got.add(node)
+    sent.lastMs = nowMs
+  }
+
+  violations(): readonly Violation[] {
+    return [...this.#violations, ...this.#missed()]
+  }
+
+  /** Broadcasts of surviving processes that are missing at surviving processes. */
+  #missed(): Violation[] {
+    return [...this.#sent].flatMap(([id, { origin, wanting, got }]) =>
+      [...wanting]
+        .filter((node) => origin.isAlive && node.isAlive && !got.has(node))
+        .map((node) => ({ rule: 'no broadcast is lost', detail: `${id} of ${origin.name} at ${node.name}` })),
+    )
+  }
+
+  /** Missing and repeated deliveries count as pairs of a broadcast and a node. */
+  report() {
+    const samples = [...this.#sent.values()]
+      .filter(({ got }) => got.size > 0)
+      .map(({ atMs, lastMs }) => lastMs - atMs)
+    return {
+      sent: this.#sent.size,
+      missed: this.#missed().length,
+      doubled: this.#doubled,
+      spread: spreadMs(samples),
+    }
+  }
+
+  #violated(rule: string, detail: string): void {
+    this.#violations.push({ rule, detail })
+  }
+}
+
+interface KeyWrite {
+  readonly writer: SimNode
+  readonly key: string
+  readonly version: number
+  readonly atMs: number
+  /** Nodes that were live then and have not seen this or a later write. */
+  readonly lacking: Set<SimNode>
+}
+
+/** Measures how long each write takes to reach all nodes, as the writer's entry or a later one. */
+export class KeyWatch {
+  readonly #open = new Map<string, KeyWrite[]>()
+  readonly #samples: number[] = []
+
+  written(writer: SimNode, key: string, live: readonly SimNode[], nowMs: number): void {
+    const version = writer.engine.get(writer.name, key)?.version
+    if (version === undefined) return
+    const lacking = new Set(live.filter((node) => node !== writer))
+    if (lacking.size === 0) return
+    const at = placeOf(writer.name, key)
+    const open = this.#open.get(at) ?? []
+    this.#open.set(at, [...open, { writer, key, version, atMs: nowMs, lacking }])
+  }
+
+  see(node: SimNode, event: MeshEvent, nowMs: number): void {
+    if (event.kind !== 'entry') return
+    const at = placeOf(event.owner, event.entry.key)
+    const open = this.#open.get(at)
+    if (!open) return
+    const left = open.filter((write) => !this.#isDone(write, node, event.entry.version, nowMs))
+    if (left.length > 0) this.#open.set(at, left)
+    else this.#open.delete(at)
+  }
+
+  /** Without the writes that did not reach all nodes. */
+  spread() {
+    return spreadMs(this.#samples)
+  }
+
+  #isDone({ version, atMs, lacking }: KeyWrite, node: SimNode, seen: number, nowMs: number): boolean {
+    if (seen >= version) lacking.delete(node)
+    for (const one of lacking) if (!one.isAlive) lacking.delete(one)
+    if (lacking.size > 0) return false
+    this.#samples.push(nowMs - atMs)
+    return true
+  }
+}
+
+function placeOf(owner: string, key: string): string {
+  return `${owner} ${key}`
+}
+
+interface Death {
+  readonly victim: SimNode
+  readonly atMs: number
+  /** Nodes that were live at the death, still are, and have not noticed it. */
+  readonly unaware: Set<SimNode>
+  readonly noticed: Map<SimNode, number>
+  suspectedMs: number | undefined
+  /** When a later process of this name started. */
+  backMs: number | undefined
+}
+
+export type DeathReport = ReturnType<DeathWatch['reports']>[number]
+
+/** Measures when each death is noticed by which nodes. A later start of the same name ends the measurement. */
+export class DeathWatch {
+  #deaths: Death[] = []
+  readonly #open = new Map<string, Death>()
+  /** Nodes that hold a name dead. After a partition they may do so before it dies. */
+  readonly #believers = new Map<string, Set<SimNode>>()
+
+  /** `others` are the live nodes. */
+  died(victim: SimNode, others: readonly SimNode[], nowMs: number): void {
+    for (const { unaware } of this.#deaths) unaware.delete(victim)
+    const believers = this.#believers.get(victim.name)
+    const unaware = new Set(others.filter((node) => node !== victim && believers?.has(node) !== true))
+    const death = {
+      victim,
+      atMs: nowMs,
+      unaware,
+      noticed: new Map(),
+      suspectedMs: undefined,
+      backMs: undefined,
+    }
+    this.#deaths.push(death)
+    this.#open.set(victim.name, death)
+  }
+
+  /** A process that is back at once was restarted. That is no death. */
+  started({ name }: SimNode, nowMs: number): void {
+    const death = this.#open.get(name)
+    if (!death) return
+    this.#open.delete(name)
+    death.backMs = nowMs
+    if (death.atMs === nowMs) this.#deaths = this.#deaths.filter((other) => other !== death)
+  }
+
+  see(observer: SimNode, event: MeshEvent, nowMs: number): void {
+    if (event.kind !== 'member') return
+    this.#note(observer, event.member.name, event.change)
+    const death = this.#open.get(event.member.name)
+    if (!death || event.member.generation !== death.victim.generation) return
+    if (event.change === 'suspected') death.suspectedMs ??= nowMs
+    if (event.change === 'died' && death.unaware.delete(observer)) death.noticed.set(observer, nowMs)
+  }
+
+  #note(observer: SimNode, name: string, change: MemberChange): void {
+    const believers = this.#believers.get(name)
+    if (change === 'refuted' || change === 'restarted' || change === 'joined') believers?.delete(observer)
+    if (change !== 'died') return
+    if (believers) believers.add(observer)
+    else this.#believers.set(name, new Set([observer]))
+  }
+
+  /** Delays count from the death. `observers` were live all the time and did not hold the victim dead before. */
+  reports() {
+    return this.#deaths.map(({ victim, atMs, suspectedMs, backMs, noticed, unaware }) => {
+      const after = (ms: number | undefined) => (ms === undefined ? undefined : ms - atMs)
+      const entries = [...noticed]
+      const [first, last] = [entries[0], entries.at(-1)]
+      return {
+        node: victim.name,
+        atMs,
+        backAfterMs: after(backMs),
+        suspectedAfterMs: after(suspectedMs),
+        firstAfterMs: after(first?.[1]),
+        firstObserver: first?.[0].name,
+        lastAfterMs: after(last?.[1]),
+        lastObserver: last?.[0].name,
+        noticedBy: noticed.size,
+        observers: noticed.size + unaware.size,
+      }
+    })
+  }
+}

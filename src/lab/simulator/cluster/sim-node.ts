@@ -1,0 +1,179 @@
+import { between, seededStream } from '../../../base/rng.ts'
+import type { Command, MeshEvent } from '../../../mesh/engine/port.ts'
+import type { Engine } from '../../../mesh/engine/engine.ts'
+import { EngineHost } from '../../../mesh/transport/host.ts'
+import { type Transport, Traffic } from '../../../mesh/transport/transport.ts'
+import type { Scheduler } from '../world/scheduler.ts'
+
+/** The monotonic clock of a machine. It has an offset and runs slightly fast or slow. */
+export interface NodeClock {
+  readonly offsetMs: number
+  readonly rate: number
+}
+
+export const TRUE_CLOCK: NodeClock = { offsetMs: 0, rate: 1 }
+
+export interface NodeSurroundings {
+  readonly scheduler: Scheduler
+  readonly clock?: NodeClock
+  send(from: SimNode, to: string, bytes: Uint8Array): void
+  onEvent(node: SimNode, event: MeshEvent): void
+}
+
+/**
+ * A process with the real engine and its real host, on virtual time and a virtual network. It can be killed, and stalled as
+ * by SIGSTOP: a stalled process takes no input, and continues with its due timer and then the inputs that have piled up.
+ */
+export class SimNode {
+  readonly address: string
+  readonly name: string
+  readonly generation: number
+  readonly engine: Engine
+  readonly #host: EngineHost<Command, MeshEvent>
+  readonly #around: NodeSurroundings
+  readonly #clock: NodeClock
+  #alive = true
+  #stalled = false
+  #mute = false
+  #dueTimer: (() => void) | undefined
+  readonly #piledUp: Array<() => void> = []
+  readonly #heldBack: Array<() => void> = []
+  #wakeAtMs = Number.POSITIVE_INFINITY
+  /** The last reading of the clock, which never goes back. */
+  #shownMs = Number.NEGATIVE_INFINITY
+  framesSent = 0
+  bytesSent = 0
+  /** Frames by the address they went to. */
+  readonly framesTo = new Map<string, number>()
+
+  constructor(name: string, address: string, generation: number, engine: Engine, around: NodeSurroundings) {
+    this.name = name
+    this.address = address
+    this.generation = generation
+    this.engine = engine
+    this.#around = around
+    this.#clock = around.clock ?? TRUE_CLOCK
+    const fail = (error: unknown) => {
+      throw error
+    }
+    this.#host = new EngineHost({
+      engine: {
+        step: (nowMs, input) => engine.step(nowMs, input),
+        nextWakeMs: () => (this.#wakeAtMs = engine.nextWakeMs()),
+      },
+      transport: this.#transport(),
+      timers: { monotonicNowMs: () => this.localMs(), arm: (_ms, fire) => this.#armWake(fire) },
+      onEvent: (event) => around.onEvent(this, event),
+      onListenerError: fail,
+      onBroken: fail,
+    })
+    this.#host.run()
+  }
+
+  get isAlive(): boolean {
+    return this.#alive
+  }
+
+  get isStalled(): boolean {
+    return this.#stalled
+  }
+
+  command(command: Command): void {
+    this.#take(() => this.#host.command(command))
+  }
+
+  receive(from: string, bytes: Uint8Array): void {
+    const take = () => this.#host.handler.onFrame(from, bytes)
+    if (this.#mute) this.#piledUp.push(take)
+    else this.#take(take)
+  }
+
+  unreachable(address: string): void {
+    this.#take(() => this.#host.handler.onUnreachable(address, 'unreachable'))
+  }
+
+  kill(): void {
+    this.#alive = false
+    void this.#host.stop()
+  }
+
+  stall(): void {
+    this.#stalled = true
+  }
+
+  /** Stops all frames in and out while the timers run, as in a process too busy to serve its sockets. */
+  mute(): void {
+    this.#mute = true
+  }
+
+  goOn(): void {
+    this.#stalled = false
+    this.#mute = false
+    if (!this.#alive) return
+    for (const send of this.#heldBack.splice(0)) send()
+    this.#dueTimer?.()
+    this.#dueTimer = undefined
+    for (const take of this.#piledUp.splice(0)) take()
+  }
+
+  /** The present reading of this machine's clock. */
+  localMs(): number {
+    const ms = clockMs(this.#clock, this.#around.scheduler.nowMs)
+    this.#shownMs = Math.max(this.#shownMs, ms)
+    return this.#shownMs
+  }
+
+  #take(input: () => void): void {
+    if (!this.#alive) return
+    if (this.#stalled) this.#piledUp.push(input)
+    else input()
+  }
+
+  #transport(): Transport {
+    return {
+      address: this.address,
+      counts: new Traffic().snapshot({ links: 0, queuedFrames: 0 }),
+      listen: () => Promise.resolve(),
+      send: (to, bytes) => this.#send(to, bytes),
+      drop: () => {},
+      close: () => Promise.resolve(),
+    }
+  }
+
+  #send(to: string, bytes: Uint8Array): void {
+    this.framesSent += 1
+    this.bytesSent += bytes.length
+    this.framesTo.set(to, (this.framesTo.get(to) ?? 0) + 1)
+    if (this.#mute) this.#heldBack.push(() => this.#around.send(this, to, bytes))
+    else this.#around.send(this, to, bytes)
+  }
+
+  /** The host arms its timer only for the engine's next wake-up, whose exact moment is free of rounding errors. */
+  #armWake(fire: () => void): () => void {
+    const atMs = this.#wakeAtMs
+    const { offsetMs, rate } = this.#clock
+    return this.#around.scheduler.at((atMs - offsetMs) / rate, () => {
+      // Converted back, the moment may lie a rounding error before the requested one.
+      this.#shownMs = Math.max(this.#shownMs, atMs)
+      if (this.#stalled) this.#dueTimer = fire
+      else fire()
+    })
+  }
+}
+
+const LATEST_START_MS = 1_000_000
+
+/** Draws the clock of a machine, which is the same for all its successive processes. */
+export function drawClock(seed: number, address: string, driftShare: number): NodeClock {
+  if (driftShare === 0) return TRUE_CLOCK
+  const random = seededStream(seed, `clock/${address}`)
+  return {
+    offsetMs: random.next() * LATEST_START_MS,
+    rate: between(random, 1 - driftShare, 1 + driftShare),
+  }
+}
+
+/** The reading of a clock at a moment of virtual time. */
+export function clockMs({ offsetMs, rate }: NodeClock, nowMs: number): number {
+  return offsetMs + nowMs * rate
+}

@@ -1,0 +1,66 @@
+import type { RandomStream } from '../../../base/rng.ts'
+import type { MeshEvent } from '../../../mesh/engine/port.ts'
+import { sample } from '../../../mesh/membership/sample.ts'
+import { laterStart } from '../../../mesh/sdk/engine-runner.ts'
+import type { ClusterWorld } from './cluster-world.ts'
+import type { SimNode } from './sim-node.ts'
+
+/**
+ * Restarts processes as `createNode` does: one whose generation the mesh knows to be old starts again above the known one,
+ * and one whose name another process has taken ends for good.
+ */
+export class Supervisor {
+  readonly #world: ClusterWorld
+  readonly #join: (node: SimNode) => void
+
+  constructor(world: ClusterWorld, join: (node: SimNode) => void) {
+    this.#world = world
+    this.#join = join
+  }
+
+  see(node: SimNode, event: MeshEvent): void {
+    const known = laterStart(event, node.address)
+    // Later, because the engine is in the middle of a step.
+    if (known !== undefined) this.#later(node, () => this.#restartAbove(node, known))
+    else if (event.kind === 'displaced' || (event.kind === 'join-refused' && event.code === 'name_taken'))
+      this.#later(node, () => node.kill())
+  }
+
+  #restartAbove(node: SimNode, known: number): void {
+    const generation = Math.max(known, node.generation) + 1
+    this.#join(this.#world.start(node.name, node.address, { generation }))
+  }
+
+  #later(node: SimNode, act: () => void): void {
+    this.#world.scheduler.after(0, () => {
+      if (node.isAlive) act()
+    })
+  }
+}
+
+/** All generations that were used, to find one for a process that has lost its own. */
+export class UsedGenerations {
+  readonly #byName = new Map<string, Set<number>>()
+
+  add({ name, generation }: SimNode): void {
+    const used = this.#byName.get(name) ?? new Set()
+    this.#byName.set(name, used.add(generation))
+  }
+
+  /** The highest unused generation below that of the given process; undefined if there is none. */
+  unusedBelow({ name, generation }: SimNode): number | undefined {
+    const used = this.#byName.get(name)
+    for (let number = generation - 1; number > 0; number--) if (!used?.has(number)) return number
+    return undefined
+  }
+}
+
+/** The first nodes are the seeds of the mesh. They always come back, and every other node knows them. */
+export const SEED_NODES = 2
+
+/** Joins through the seeds and one other node, any of which may be down. */
+export function joinBySeeds(world: ClusterWorld, random: RandomStream, node: SimNode): void {
+  const addresses = world.nodes.map(({ address }) => address).filter((address) => address !== node.address)
+  const some = sample(random, addresses.slice(SEED_NODES), 1)
+  node.command({ kind: 'join', addresses: [...addresses.slice(0, SEED_NODES), ...some] })
+}

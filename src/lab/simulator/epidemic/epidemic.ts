@@ -1,0 +1,319 @@
+import { SeededRandom } from '../../../base/rng.ts'
+import { Arrivals } from './arrivals.ts'
+import { Cells, NEVER } from './cells.ts'
+import { Population } from './faults.ts'
+import { ASK, EXCHANGE } from './in-flight.ts'
+import { meanMs, ticks } from './latency.ts'
+import { Network } from './network.ts'
+import type { EpidemicObserver } from './observer.ts'
+import { type EpidemicOptions, TICKS_PER_MS } from './options.ts'
+import { type EpidemicReport, reportOf } from './report.ts'
+import { Rounds } from './rounds.ts'
+import { Sender } from './sender.ts'
+import { type EpidemicSettings, settingsOf } from './settings.ts'
+import { type Behaviour, behaviourFor } from './strategies.ts'
+import { type Links, linksFor } from './topologies.ts'
+
+const NO_TICK = Infinity
+const { floor, max, min, round } = Math
+
+/** Strategies whose nodes act only in rounds: a round of the report is one of theirs. */
+const CYCLIC = new Set(['pull', 'push-pull', 'rumour'])
+
+/**
+ * One epidemic, step by step: `advance` it, look, cut a link or kill a node, advance it again. It gives a report at any time.
+ * Changes from outside take effect at the moment up to which it has advanced.
+ *
+ * Order within a tick: partitions change, nodes go and come, messages arrive, broadcasts start, nodes act in their rounds.
+ */
+export class Epidemic {
+  readonly settings: EpidemicSettings
+  readonly roundTicks: number
+  readonly #cells: Cells
+  readonly #links: Links
+  readonly #network: Network
+  readonly #sender: Sender
+  readonly #behaviour: Behaviour
+  readonly #arrivals: Arrivals
+  readonly #population: Population
+  readonly #rounds: Rounds
+  readonly #repairs: Rounds | undefined
+  readonly #durationTicks: number
+  readonly #lossCheckAfter: number
+  readonly #observer: EpidemicObserver | undefined
+  #nextStart = 0
+  #isOver = false
+  /** The last tick at which something happened. */
+  #lastTick = 0
+  /** The next tick, if none can be skipped. */
+  #tick = 0
+  /** When to check for broadcasts that no live node has any more. */
+  #lossCheckTick = NO_TICK
+  #wasDecided = false
+
+  constructor(options: EpidemicOptions = {}, observer?: EpidemicObserver) {
+    const settings = settingsOf(options)
+    const { seed, nodes, messages, strategy, antiEntropyMs } = settings
+    this.settings = settings
+    this.#observer = observer
+    this.#durationTicks = ticks(settings.durationMs)
+    const intervalTicks = ticks(settings.intervalMs)
+    this.roundTicks = roundTicksFor(settings)
+    this.#cells = new Cells(nodes, messages)
+    this.#links = linksFor(settings, new SeededRandom(seed, 'epidemic topology'))
+    this.#network = new Network(settings, this.roundTicks, observer)
+    this.#lossCheckAfter = this.#network.longestTicks + 1
+    this.#sender = new Sender(settings, this.#cells, this.#network, this.#links)
+    this.#behaviour = behaviourFor(settings, this.#sender, intervalTicks)
+    this.#arrivals = new Arrivals(settings, this.#sender, this.#behaviour, observer)
+    this.#population = new Population(settings, this.#cells)
+    const phases = new SeededRandom(seed, 'epidemic phases')
+    const spread = settings.topology === 'full' ? 'by-number' : 'scattered'
+    const order = settings.aligned ? 'at-once' : spread
+    this.#rounds = new Rounds(nodes, intervalTicks, order, phases)
+    if (antiEntropyMs > 0 && strategy !== 'relay-once') {
+      this.#repairs = new Rounds(nodes, ticks(antiEntropyMs), order, phases)
+    }
+  }
+
+  /** Converged, died out, or out of time. */
+  get isOver(): boolean {
+    return this.#isOver
+  }
+
+  get nowMs(): number {
+    return this.#network.nowTick / TICKS_PER_MS
+  }
+
+  /** Runs up to `untilMs`, inclusive. Infinity: to the end. */
+  advance(untilMs: number): void {
+    const limit = min(floor(untilMs * TICKS_PER_MS), this.#durationTicks)
+    while (!this.#isOver) {
+      this.#tick = this.#nextBusyTick(limit)
+      if (this.#tick > limit) break
+      this.#step(this.#tick)
+    }
+    if (this.#isOver) return
+    if (this.#tick === NO_TICK) {
+      this.#finish()
+      return
+    }
+    this.#network.setTick(limit)
+    // Nothing is due until then, but changes may come from outside.
+    this.#tick = limit + 1
+    if (limit < this.#durationTicks) return
+    this.#lastTick = limit
+    this.#finish()
+  }
+
+  /** Per node: the tick (`TICKS_PER_MS`) at which a broadcast reached it; negative if it has not. A live view: do not write. */
+  informedAt(broadcast = 0): Int32Array {
+    const { nodes, informedAt } = this.#cells
+    return informedAt.subarray(broadcast * nodes, (broadcast + 1) * nodes)
+  }
+
+  /** Per node: hops of the broadcast's first arrival. A live view. */
+  hops(broadcast = 0): Uint16Array {
+    const { nodes, hops } = this.#cells
+    return hops.subarray(broadcast * nodes, (broadcast + 1) * nodes)
+  }
+
+  originOf(broadcast: number): number {
+    const { origins } = this.settings
+    return origins[broadcast % origins.length] ?? 0
+  }
+
+  /** The tick of a broadcast's start; negative: it has not begun. */
+  startedAt(broadcast: number): number {
+    return this.#cells.startedAt[broadcast] ?? NEVER
+  }
+
+  heldBy(node: number): number[] {
+    return this.#cells.heldBy(node)
+  }
+
+  isUp(node: number): boolean {
+    return this.#cells.up[node] === 1
+  }
+
+  kill(node: number): void {
+    if (!this.isUp(node)) return
+    const { nowTick } = this.#network
+    this.#cells.kill(node, nowTick)
+    this.#behaviour.onDown(node)
+    this.#observer?.membership?.(this.nowMs, node, false)
+    this.#scheduleLossCheck(nowTick)
+  }
+
+  /** The node comes back without its state and asks another one. */
+  revive(node: number): void {
+    if (this.isUp(node)) return
+    this.#cells.revive(node, this.#network.nowTick)
+    this.#arrivals.forget(node)
+    this.#observer?.membership?.(this.nowMs, node, true)
+    if (this.settings.strategy !== 'relay-once') this.#sender.sendDigest(ASK, node, 1)
+  }
+
+  /** Both ways. */
+  cutLink(a: number, b: number): void {
+    this.#network.connectivity.cut(a, b)
+  }
+
+  mendLink(a: number, b: number): void {
+    this.#network.connectivity.mend(a, b)
+  }
+
+  isCut(a: number, b: number): boolean {
+    return this.#network.connectivity.isCut(a, b)
+  }
+
+  /** The first `limit` neighbours of a node; for drawing. */
+  linksOf(node: number, limit = Infinity): number[] {
+    const length = Math.min(limit, this.#links.degree(node))
+    return Array.from({ length }, (_, index) => this.#links.at(node, index))
+  }
+
+  /** Ids in memory now, over all nodes. */
+  rememberedIds(): number {
+    const oldest = this.#network.nowTick - ticks(this.settings.dedupRetentionMs)
+    let count = 0
+    for (const at of this.#cells.informedAt) if (at >= 0 && at > oldest) count += 1
+    return count
+  }
+
+  /** Cheaper than a report. `reached`: live nodes that have every broadcast. */
+  stats() {
+    return {
+      nowMs: this.nowMs,
+      live: this.#cells.live,
+      reached: this.#cells.complete(),
+      inFlight: this.#network.inFlight.size,
+      converged: this.#hasConverged(),
+    }
+  }
+
+  report(): EpidemicReport {
+    this.#network.flush()
+    return reportOf(
+      this.settings,
+      { roundTicks: this.roundTicks, endedTick: this.#isOver ? this.#lastTick : this.#network.nowTick },
+      this.#cells,
+      this.#network,
+      this.#population,
+      this.#arrivals,
+    )
+  }
+
+  #hasConverged(): boolean {
+    return this.#cells.pending === 0 && this.#cells.live > 0
+  }
+
+  /** The next tick at which something happens; one behind the limit if nothing does until then. */
+  #nextBusyTick(limit: number): number {
+    const { inFlight, connectivity } = this.#network
+    const nextRound = this.#nextRound()
+    const nextRepair = this.#repairs?.nextFrom(this.#tick) ?? NO_TICK
+    const nextSend = min(nextRound, nextRepair, this.#startTick())
+    const nextChange = min(connectivity.nextChange, this.#population.nextChange, this.#lossCheckTick)
+    const next = max(this.#tick, min(nextSend, nextChange))
+    if (inFlight.size > 0) return inFlight.nextFrom(this.#tick, min(next, limit + 1))
+    // No node will ever send again, whatever happens to nodes and links; only joining nodes would ask.
+    const isSilent = nextSend === NO_TICK && this.settings.churn.joinsPerSecond === 0
+    return isSilent ? NO_TICK : next
+  }
+
+  #nextRound(): number {
+    if (!this.#behaviour.hasRounds) return NO_TICK
+    const tick = this.#rounds.nextFrom(this.#tick)
+    return this.#behaviour.isQuiet(tick) ? NO_TICK : tick
+  }
+
+  #step(tick: number): void {
+    this.#lastTick = tick
+    const network = this.#network
+    network.setTick(tick)
+    if (network.connectivity.nextChange <= tick) network.connectivity.changeUntil(tick)
+    if (this.#population.nextChange <= tick) this.#population.changeUntil(tick, this)
+    this.#arrivals.deliver(tick)
+    while (this.#startTick() <= tick) this.#start(tick)
+    if (this.#hasConverged() || this.#isDecided(tick)) {
+      this.#finish()
+      return
+    }
+    if (this.#behaviour.hasRounds) this.#runRounds(tick)
+    if (this.#repairs) this.#runRepairs(this.#repairs, tick)
+    this.#tick = tick + 1
+  }
+
+  #startTick(): number {
+    if (this.#nextStart === this.settings.messages) return NO_TICK
+    return round(this.#nextStart * this.settings.messageEveryMs * TICKS_PER_MS)
+  }
+
+  /** A broadcast whose origin is down never begins. */
+  #start(tick: number): void {
+    const broadcast = this.#nextStart++
+    const origin = this.originOf(broadcast)
+    if (this.isUp(origin)) this.#arrivals.start(broadcast, origin, tick)
+    this.#scheduleLossCheck(tick)
+  }
+
+  #runRounds(tick: number): void {
+    if (this.#behaviour.isQuiet(tick)) return
+    const { nodes, up } = this.#cells
+    const { stride } = this.#rounds
+    const behaviour = this.#behaviour
+    let count = this.#rounds.count(tick)
+    if (count === 0) return
+    behaviour.beginRounds(tick)
+    let node = this.#rounds.first(tick)
+    for (; count > 0; count--) {
+      if (up[node] === 1) behaviour.round(node)
+      node += stride
+      if (node >= nodes) node -= nodes
+    }
+  }
+
+  #runRepairs(repairs: Rounds, tick: number): void {
+    const { nodes, up } = this.#cells
+    let node = repairs.first(tick)
+    for (let count = repairs.count(tick); count > 0; count--) {
+      if (up[node] === 1) this.#sender.sendDigest(EXCHANGE, node, 1)
+      node = (node + repairs.stride) % nodes
+    }
+  }
+
+  /** A broadcast that no live node has may still return with a message in flight: so the check waits for the longest latency. */
+  #scheduleLossCheck(tick: number): void {
+    if (this.#nextStart === this.settings.messages)
+      this.#lossCheckTick = min(this.#lossCheckTick, tick + this.#lossCheckAfter)
+  }
+
+  /** Every broadcast is everywhere or nowhere, and was so one longest latency ago: nothing can change any more. */
+  #isDecided(tick: number): boolean {
+    if (tick < this.#lossCheckTick) return false
+    const isDecided = this.#cells.isDecided()
+    if (isDecided && this.#wasDecided) return true
+    this.#wasDecided = isDecided
+    this.#lossCheckTick = this.#cells.holders.includes(0) ? tick + this.#lossCheckAfter : NO_TICK
+    return false
+  }
+
+  #finish(): void {
+    this.#isOver = true
+    this.#arrivals.countRest(this.#network.nowTick)
+  }
+}
+
+/** The mean latency of a hop if nodes relay at once, else the interval of their rounds. */
+function roundTicksFor(settings: EpidemicSettings): number {
+  if (settings.strategy === 'anti-entropy') return ticks(settings.antiEntropyMs)
+  return CYCLIC.has(settings.strategy) ? ticks(settings.intervalMs) : ticks(meanMs(settings.latency))
+}
+
+/** A whole run. Throws an `OptionError` for the first option that is out of range. */
+export function runEpidemic(options: EpidemicOptions = {}, observer?: EpidemicObserver): EpidemicReport {
+  const epidemic = new Epidemic(options, observer)
+  epidemic.advance(Infinity)
+  return epidemic.report()
+}

@@ -1,0 +1,201 @@
+import { SeededRandom, thresholdFor } from '../../../base/rng.ts'
+import { Connectivity } from './faults.ts'
+import { copyOf, DIGESTS, InFlight, KINDS, TYPE_OF_KIND } from './in-flight.ts'
+import { LatencyTable, QUANTILE_SHIFT } from './latency.ts'
+import { TICKS_PER_MS } from './options.ts'
+import type { EpidemicObserver } from './observer.ts'
+import type { EpidemicSettings } from './settings.ts'
+
+/** Sender, receiver, type, id: about what a frame of the mesh costs before its content. */
+const HEADER_BYTES = 32
+/** An id and a version. */
+const DIGEST_ENTRY_BYTES = 16
+const LOSS_MASK = (1 << QUANTILE_SHIFT) - 1
+const NOTHING: readonly number[] = []
+
+const { ceil, floor, max } = Math
+
+/** Delays, loses and duplicates messages, and counts them. */
+export class Network {
+  readonly inFlight: InFlight
+  readonly connectivity: Connectivity
+  readonly longestTicks: number
+  /** By kind: all sends, and those to nodes that were down on arrival. */
+  readonly sends = new Float64Array(KINDS)
+  readonly unreceived = new Float64Array(KINDS)
+  dropped = 0
+  copies = 0
+  duplicates = 0
+  readonly sentByRound = new RoundCounts()
+  readonly duplicatesByRound = new RoundCounts()
+  nowTick = 0
+  readonly #roundTicks: number
+  #round = 0
+  #sentInRound = 0
+  #arrivalRound = 0
+  #knownInRound = 0
+  #items = 0
+  readonly #latency: LatencyTable
+  /** One draw per message: the high bits give its latency, the low bits whether it is lost. */
+  readonly #fates: SeededRandom
+  readonly #hasFate: boolean
+  readonly #lossBelow: number
+  readonly #copyDraws: SeededRandom
+  readonly #copyThreshold: number
+  readonly #payloadBytes: number
+  readonly #digestBytes: number
+  readonly #onMessage: EpidemicObserver['message']
+
+  constructor(settings: EpidemicSettings, roundTicks: number, observer: EpidemicObserver | undefined) {
+    const { seed, nodes, messages, drop, duplicate, payloadBytes } = settings
+    this.#roundTicks = roundTicks
+    this.#latency = new LatencyTable(settings.latency)
+    this.longestTicks = this.#latency.longestTicks
+    this.inFlight = new InFlight(this.longestTicks, nodes, messages)
+    this.connectivity = new Connectivity(nodes, settings.partitions)
+    this.#fates = new SeededRandom(seed, 'epidemic fates')
+    this.#hasFate = drop > 0 || !this.#latency.isConstant
+    this.#lossBelow = Math.round(drop * (LOSS_MASK + 1))
+    this.#copyDraws = new SeededRandom(seed, 'epidemic copies')
+    this.#copyThreshold = thresholdFor(duplicate)
+    this.#payloadBytes = payloadBytes
+    this.#digestBytes = messages * DIGEST_ENTRY_BYTES
+    this.#onMessage = observer?.message?.bind(observer)
+  }
+
+  setTick(tick: number): void {
+    this.nowTick = tick
+    const round = this.#roundOf(tick)
+    const arrivalRound = this.arrivalRoundOf(tick)
+    if (round === this.#round && arrivalRound === this.#arrivalRound) return
+    this.flush()
+    this.#round = round
+    this.#arrivalRound = arrivalRound
+  }
+
+  /** Adds the counts of the current round to the totals by round. */
+  flush(): void {
+    if (this.#sentInRound > 0) this.sentByRound.add(this.#round, this.#sentInRound)
+    if (this.#knownInRound > 0) this.duplicatesByRound.add(this.#arrivalRound, this.#knownInRound)
+    this.#sentInRound = 0
+    this.#knownInRound = 0
+  }
+
+  /** The round, from 0, of a message that is sent at that tick: a round includes its beginning, not its end. */
+  #roundOf(tick: number): number {
+    return floor(tick / this.#roundTicks)
+  }
+
+  /** For arrivals a round includes its end, not its beginning: a message that takes one round arrives in the round of its sending. */
+  arrivalRoundOf(tick: number): number {
+    return max(0, ceil(tick / this.#roundTicks) - 1)
+  }
+
+  get isWatched(): boolean {
+    return this.#onMessage !== undefined
+  }
+
+  /** `items`: how many broadcasts the message carries. `hops` and `carried` are for the observer. */
+  send(
+    from: number,
+    to: number,
+    kind: number,
+    broadcast: number,
+    items: number,
+    hops: number,
+    carried = NOTHING,
+  ): void {
+    this.sends[kind] = (this.sends[kind] ?? 0) + 1
+    this.#sentInRound += 1
+    this.#items += items
+    const fate = this.#hasFate ? this.#fates.next32() : LOSS_MASK
+    const cut = this.connectivity.isLimited && !this.connectivity.canReach(from, to)
+    const lost = cut || (fate & LOSS_MASK) < this.#lossBelow
+    const delay = this.#latency.between(from, to, fate)
+    if (this.#onMessage) this.#notify(from, to, kind, broadcast, hops, lost, delay, carried)
+    if (lost) {
+      this.dropped += 1
+      return
+    }
+    this.inFlight.add(this.nowTick, delay, to, from, kind, broadcast)
+    if (this.#copyThreshold > 0 && this.#copyDraws.next32() < this.#copyThreshold) {
+      this.copies += 1
+      const copyDelay = this.#latency.between(from, to, this.#copyDraws.next32())
+      this.inFlight.add(this.nowTick, copyDelay, to, from, copyOf(kind), broadcast)
+    }
+  }
+
+  /** The receiver was down on arrival. */
+  countUndeliverable(sentTick: number, kind: number): void {
+    this.unreceived[kind] = (this.unreceived[kind] ?? 0) + 1
+    this.sentByRound.add(this.#roundOf(sentTick), -1)
+  }
+
+  countDuplicate(): void {
+    this.duplicates += 1
+    this.#knownInRound += 1
+  }
+
+  get undeliverable(): number {
+    return this.unreceived.reduce((sum, count) => sum + count, 0)
+  }
+
+  /** Delivered or dropped. */
+  get total(): number {
+    return this.sends.reduce((sum, count) => sum + count, 0) - this.undeliverable
+  }
+
+  get bytes(): number {
+    let digests = 0
+    for (const [kind, count] of this.sends.entries()) if (DIGESTS[kind] === true) digests += count
+    const all = this.total + this.undeliverable
+    return all * HEADER_BYTES + digests * this.#digestBytes + this.#items * this.#payloadBytes
+  }
+
+  #notify(
+    from: number,
+    to: number,
+    kind: number,
+    broadcast: number,
+    hops: number,
+    lost: boolean,
+    delay: number,
+    carried: readonly number[],
+  ): void {
+    const type = TYPE_OF_KIND[kind] ?? 'update'
+    const [sentMs, arrivesMs] = [this.nowTick / TICKS_PER_MS, (this.nowTick + delay) / TICKS_PER_MS]
+    this.#onMessage?.(sentMs, from, to, broadcast, type, hops, lost, arrivesMs, carried)
+  }
+}
+
+/** Later rounds are counted in the last one. */
+const MAX_ROUNDS = 100_000
+const FIRST_CAPACITY = 64
+
+/** A count per round, for a number of rounds that is not known beforehand. */
+export class RoundCounts {
+  #counts = new Float64Array(FIRST_CAPACITY)
+  #length = 0
+
+  get length(): number {
+    return this.#length
+  }
+
+  /** `round` counts from 0. */
+  add(round: number, count: number): void {
+    const at = round < MAX_ROUNDS ? round : MAX_ROUNDS - 1
+    if (at >= this.#counts.length) this.#grow(at)
+    if (at >= this.#length) this.#length = at + 1
+    this.#counts[at] = (this.#counts[at] ?? 0) + count
+  }
+
+  toArray(length: number): number[] {
+    return Array.from({ length }, (_, round) => this.#counts[round] ?? 0)
+  }
+
+  #grow(at: number): void {
+    const larger = new Float64Array(2 * (at + 1))
+    larger.set(this.#counts)
+    this.#counts = larger
+  }
+}

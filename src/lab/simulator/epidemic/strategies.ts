@@ -1,0 +1,296 @@
+import { assertNever } from '../../../base/errors.ts'
+import { SeededRandom, thresholdFor } from '../../../base/rng.ts'
+import { ANNOUNCE, ASK, EXCHANGE, KNEW } from './in-flight.ts'
+import type { Sender } from './sender.ts'
+import type { EpidemicSettings } from './settings.ts'
+
+/** How nodes react under a strategy. All they can do is send, and this one never does: strategies override it. */
+const PASSIVE = {
+  /** A node has just received a broadcast; `from` is the node itself at the origin. */
+  onNew(_node: number, _from: number, _broadcast: number): void {},
+  /** Whether nodes also act periodically. */
+  hasRounds: false,
+  /** Called before the rounds of all nodes that act at this tick. */
+  beginRounds(_tick: number): void {},
+  /** A live node acts. */
+  round(_node: number): void {},
+  /** From this tick on, rounds do nothing until some node receives something new. */
+  isQuiet: (_tick: number): boolean => true,
+  /** Whether `onDuplicate` does anything: it is called for every duplicate. */
+  needsDuplicates: false,
+  /** A node received a push of a broadcast that it had before this tick. */
+  onDuplicate(_node: number, _from: number, _broadcast: number): void {},
+  /** The receiver of a push answered that it was a duplicate. */
+  onKnown(_node: number, _broadcast: number): void {},
+  /** A node went down and loses its state. */
+  onDown(_node: number): void {},
+}
+
+export type Behaviour = Readonly<typeof PASSIVE>
+
+export function behaviourFor(settings: EpidemicSettings, sender: Sender, intervalTicks: number): Behaviour {
+  const { strategy, fanout, nodes, origins } = settings
+  const originOf = (broadcast: number) => origins[broadcast % origins.length] ?? 0
+  switch (strategy) {
+    case 'push':
+      return new Push(sender, settings, intervalTicks)
+    case 'pull':
+      return periodic((node) => sender.sendDigest(ASK, node, fanout))
+    case 'push-pull':
+      return periodic((node) => sender.sendDigest(EXCHANGE, node, fanout))
+    case 'anti-entropy':
+      return PASSIVE
+    case 'rumour':
+      return new RumourMongering(sender, settings, intervalTicks)
+    case 'infect-and-die':
+    case 'relay-once':
+      return {
+        ...PASSIVE,
+        onNew: (node, from, broadcast) => void sender.pushToSome(node, from, fanout, broadcast),
+      }
+    case 'broadcast':
+      return {
+        ...PASSIVE,
+        onNew: (node, from, broadcast) => {
+          if (node === from) sender.pushToAll(node, from, broadcast)
+        },
+      }
+    case 'flood':
+      return { ...PASSIVE, onNew: (node, from, broadcast) => sender.pushToAll(node, from, broadcast) }
+    case 'chain':
+      return {
+        ...PASSIVE,
+        onNew: (node, _from, broadcast) => {
+          const next = (node + 1) % nodes
+          if (next !== originOf(broadcast)) sender.pushTo(node, next, broadcast)
+        },
+      }
+    case 'tree':
+      return tree(sender, originOf, fanout, intervalTicks)
+    default:
+      return assertNever(strategy)
+  }
+}
+
+function periodic(round: Behaviour['round']): Behaviour {
+  return { ...PASSIVE, hasRounds: true, round, isQuiet: () => false }
+}
+
+/**
+ * Eager along a tree, lazy elsewhere (Plumtree: Leitao, Pereira and Rodrigues, 2007). The tree is a heap in the order of node
+ * numbers, with the origin as its root. At each round a node that has something announces it to one random other; a node
+ * that lacks it asks for it, and then serves its own subtree.
+ */
+function tree(
+  sender: Sender,
+  originOf: (broadcast: number) => number,
+  fanout: number,
+  intervalTicks: number,
+): Behaviour {
+  const { cells, network } = sender
+  const { nodes } = cells
+  const announce = (node: number) => {
+    const longAgo = network.nowTick - intervalTicks + 1
+    for (let broadcast = 0; broadcast < cells.broadcasts; broadcast++) {
+      if (!cells.hadBefore(broadcast, node, longAgo) || !sender.mayPass(broadcast, node)) continue
+      sender.sendDigest(ANNOUNCE, node, 1)
+      return
+    }
+  }
+  return {
+    ...periodic(announce),
+    onNew: (node, from, broadcast) => {
+      const origin = originOf(broadcast)
+      const place = (node - origin + nodes) % nodes
+      const end = Math.min(nodes, (place + 1) * fanout + 1)
+      for (let child = place * fanout + 1; child < end; child++) {
+        const peer = (origin + child) % nodes
+        if (peer !== from) sender.pushTo(node, peer, broadcast)
+      }
+    },
+  }
+}
+
+/**
+ * Passes a new broadcast on to `fanout` others at once. Relayed once, that reaches only the share r = 1 - e^(-fanout r) of all
+ * nodes, so each node repeats it to `repeatFanout` others at its later rounds, until the run has converged or after
+ * `maxRounds`.
+ */
+class Push implements Behaviour {
+  readonly hasRounds = true
+  readonly needsDuplicates = false
+  readonly #sender: Sender
+  readonly #fanout: number
+  readonly #repeatFanout: number
+  readonly #intervalTicks: number
+  readonly #restTicks: number
+  /** `in-turn`: the distance around the ring of nodes that all send in the same round, per target. */
+  readonly #distances: Int32Array
+  readonly #draws: SeededRandom
+  #distanceRound = -1
+  /** Nodes that received it between these ticks repeat it now. */
+  #earliest = 0
+  #latest = 0
+  #lastFreshTick = 0
+
+  constructor(sender: Sender, settings: EpidemicSettings, intervalTicks: number) {
+    const { seed, nodes, fanout, repeatFanout, repeatTo, maxRounds, topology } = settings
+    this.#sender = sender
+    this.#fanout = fanout
+    this.#repeatFanout = repeatFanout
+    this.#intervalTicks = intervalTicks
+    this.#restTicks = maxRounds * intervalTicks
+    const inTurn = repeatTo === 'in-turn' && topology === 'full' && nodes > 1
+    this.#distances = new Int32Array(inTurn ? repeatFanout : 0)
+    this.#draws = new SeededRandom(seed, 'epidemic repeats')
+  }
+
+  onNew(node: number, from: number, broadcast: number): void {
+    this.#lastFreshTick = this.#sender.network.nowTick
+    if (this.#restTicks > 0) this.#sender.pushToSome(node, from, this.#fanout, broadcast)
+  }
+
+  beginRounds(tick: number): void {
+    this.#latest = tick - this.#intervalTicks
+    this.#earliest = Math.max(0, tick - this.#restTicks + 1)
+    const round = Math.floor(tick / this.#intervalTicks)
+    if (round === this.#distanceRound) return
+    this.#distanceRound = round
+    const { nodes } = this.#sender.cells
+    for (let index = 0; index < this.#distances.length; index++) {
+      this.#distances[index] = 1 + this.#draws.below(nodes - 1)
+    }
+  }
+
+  round(node: number): void {
+    const { cells } = this.#sender
+    for (let cell = node, broadcast = 0; broadcast < cells.broadcasts; broadcast++, cell += cells.nodes) {
+      const at = cells.informedAt[cell] ?? -1
+      if (at < this.#earliest || at > this.#latest) continue
+      const source = cells.source[cell] ?? node
+      if (this.#distances.length > 0) this.#repeatInTurn(node, source, broadcast)
+      else this.#sender.pushToSome(node, source, this.#repeatFanout, broadcast)
+    }
+  }
+
+  #repeatInTurn(node: number, source: number, broadcast: number): void {
+    const { nodes } = this.#sender.cells
+    for (let index = 0; index < this.#distances.length; index++) {
+      let peer = node + (this.#distances[index] ?? 0)
+      if (peer >= nodes) peer -= nodes
+      if (peer !== source) this.#sender.pushTo(node, peer, broadcast)
+    }
+  }
+
+  isQuiet(tick: number): boolean {
+    return this.#repeatFanout === 0 || tick - this.#lastFreshTick >= this.#restTicks
+  }
+
+  onDuplicate(): void {}
+  onKnown(): void {}
+  onDown(): void {}
+}
+
+/** Bits of a cell's byte: still spreading; contacted a node that knew since the last round; how many such contacts in a row. */
+const HOT = 0x80
+const MISSED = 0x40
+const COUNT = 0x3f
+
+/**
+ * Rumour mongering (Demers et al., 1987): a node pushes a hot rumour to `fanout` others at each round until it loses interest.
+ * With feedback only contacts with nodes that knew it count, and a useful contact resets the count.
+ */
+class RumourMongering implements Behaviour {
+  readonly hasRounds = true
+  readonly needsDuplicates: boolean
+  readonly #sender: Sender
+  readonly #rumour: EpidemicSettings['rumour']
+  readonly #fanout: number
+  readonly #restTicks: number
+  readonly #coins: SeededRandom
+  readonly #coinThreshold: number
+  readonly #heat: Uint8Array
+  #hotCells = 0
+
+  constructor(sender: Sender, { seed, rumour, fanout, maxRounds }: EpidemicSettings, intervalTicks: number) {
+    this.#sender = sender
+    this.#rumour = rumour
+    this.needsDuplicates = rumour.feedback === 'feedback'
+    this.#fanout = fanout
+    this.#restTicks = maxRounds * intervalTicks
+    this.#coins = new SeededRandom(seed, 'epidemic coins')
+    this.#coinThreshold = thresholdFor(1 / rumour.k)
+    this.#heat = new Uint8Array(sender.cells.informedAt.length)
+  }
+
+  onNew(node: number, _from: number, broadcast: number): void {
+    const cell = broadcast * this.#sender.cells.nodes + node
+    if (((this.#heat[cell] ?? 0) & HOT) === 0) this.#hotCells += 1
+    this.#heat[cell] = HOT
+  }
+
+  beginRounds(): void {}
+
+  round(node: number): void {
+    const { cells } = this.#sender
+    for (let cell = node, broadcast = 0; broadcast < cells.broadcasts; broadcast++, cell += cells.nodes) {
+      const heat = this.#heat[cell] ?? 0
+      if ((heat & HOT) === 0) continue
+      this.#heat[cell] = (heat & MISSED) === 0 ? HOT : heat & ~MISSED
+      this.#contact(node, cell, broadcast)
+    }
+  }
+
+  isQuiet(): boolean {
+    return this.#hotCells === 0
+  }
+
+  onDuplicate(node: number, from: number, broadcast: number): void {
+    if (this.needsDuplicates) this.#sender.network.send(node, from, KNEW, broadcast, 0, 0)
+  }
+
+  onKnown(node: number, broadcast: number): void {
+    const cell = broadcast * this.#sender.cells.nodes + node
+    const heat = this.#heat[cell] ?? 0
+    if ((heat & HOT) === 0) return
+    this.#heat[cell] = heat | MISSED
+    this.#countContact(cell)
+  }
+
+  onDown(node: number): void {
+    for (let cell = node; cell < this.#heat.length; cell += this.#sender.cells.nodes) this.#cool(cell)
+  }
+
+  #contact(node: number, cell: number, broadcast: number): void {
+    const { cells, network } = this.#sender
+    const age = network.nowTick - (cells.informedAt[cell] ?? 0)
+    if (age >= this.#restTicks || !this.#sender.mayPass(broadcast, node)) {
+      this.#cool(cell)
+      return
+    }
+    const contacts = this.#sender.pushToSome(node, cells.source[cell] ?? node, this.#fanout, broadcast)
+    if (contacts === 0) this.#cool(cell)
+    if (this.#rumour.feedback === 'feedback') return
+    for (let contact = 0; contact < contacts; contact++) {
+      this.#heat[cell] = (this.#heat[cell] ?? 0) | MISSED
+      this.#countContact(cell)
+    }
+  }
+
+  #countContact(cell: number): void {
+    const heat = this.#heat[cell] ?? 0
+    if ((heat & HOT) === 0) return
+    if (this.#rumour.stop === 'coin') {
+      if (this.#coins.next32() < this.#coinThreshold) this.#cool(cell)
+      return
+    }
+    const count = (heat & COUNT) + 1
+    if (count >= this.#rumour.k) this.#cool(cell)
+    else this.#heat[cell] = heat + 1
+  }
+
+  #cool(cell: number): void {
+    if (((this.#heat[cell] ?? 0) & HOT) !== 0) this.#hotCells -= 1
+    this.#heat[cell] = 0
+  }
+}

@@ -1,0 +1,284 @@
+import { assertNever } from '../../../base/errors.ts'
+import type { SeededRandom } from '../../../base/rng.ts'
+import type { EpidemicSettings } from './settings.ts'
+
+/** The neighbours of each node; loss, cuts and partitions come on top. Links lead both ways. */
+export interface Links {
+  degree(node: number): number
+  /** A neighbour by index below the degree. */
+  at(node: number, index: number): number
+}
+
+export function linksFor(settings: EpidemicSettings, draws: SeededRandom): Links {
+  const { topology, nodes, degree, rewire, bridges } = settings
+  switch (topology) {
+    case 'full':
+      return new FullLinks(nodes)
+    case 'two-regions':
+      return twoRegionLinks(nodes, bridges)
+    case 'ring':
+      return new ListedLinks(nodes, ringEnds(nodes, degree))
+    case 'grid':
+      return new ListedLinks(nodes, gridEnds(nodes))
+    case 'random-regular':
+      return new ListedLinks(nodes, randomRegularEnds(nodes, degree, draws))
+    case 'small-world':
+      return new ListedLinks(nodes, smallWorldEnds(nodes, degree, rewire, draws))
+    case 'scale-free':
+      return new ListedLinks(nodes, scaleFreeEnds(nodes, degree, draws))
+    default:
+      return assertNever(topology)
+  }
+}
+
+/** Every node is linked to every other: nothing is stored. */
+export class FullLinks implements Links {
+  readonly #nodes: number
+
+  constructor(nodes: number) {
+    this.#nodes = nodes
+  }
+
+  degree(): number {
+    return this.#nodes - 1
+  }
+
+  at(node: number, index: number): number {
+    return index < node ? index : index + 1
+  }
+}
+
+/** Lists of neighbours in one array (compressed sparse rows). */
+export class ListedLinks implements Links {
+  readonly #starts: Int32Array
+  readonly #neighbours: Int32Array
+
+  /** `ends` holds the two ends of each link, one link after another; none is listed twice. */
+  constructor(nodes: number, ends: Int32Array) {
+    const starts = new Int32Array(nodes + 1)
+    for (const node of ends) starts[node + 1] = (starts[node + 1] ?? 0) + 1
+    for (let node = 0; node < nodes; node++) starts[node + 1] = (starts[node + 1] ?? 0) + (starts[node] ?? 0)
+    const next = starts.slice(0, nodes)
+    const neighbours = new Int32Array(ends.length)
+    for (let link = 0; link < ends.length; link += 2) {
+      const a = ends[link] ?? 0
+      const b = ends[link + 1] ?? 0
+      neighbours[next[a] ?? 0] = b
+      next[a] = (next[a] ?? 0) + 1
+      neighbours[next[b] ?? 0] = a
+      next[b] = (next[b] ?? 0) + 1
+    }
+    this.#starts = starts
+    this.#neighbours = neighbours
+  }
+
+  degree(node: number): number {
+    return (this.#starts[node + 1] ?? 0) - (this.#starts[node] ?? 0)
+  }
+
+  at(node: number, index: number): number {
+    return this.#neighbours[(this.#starts[node] ?? 0) + index] ?? 0
+  }
+}
+
+/** Two halves, fully linked inside. Bridge i joins the i-th node of each half, so a node has at most one. */
+function twoRegionLinks(nodes: number, bridges: number): Links {
+  const half = Math.ceil(nodes / 2)
+  /** Neighbours in the node's own half. */
+  const inside = (node: number) => (node < half ? half : nodes - half) - 1
+  return {
+    degree: (node) => inside(node) + (node % half < bridges ? 1 : 0),
+    at: (node, index) => {
+      const start = node < half ? 0 : half
+      if (index >= inside(node)) return start === 0 ? node + half : node - half
+      return start + index < node ? start + index : start + index + 1
+    },
+  }
+}
+
+/** Each node is linked to the next `degree / 2` on either side. */
+export function ringEnds(nodes: number, degree: number): Int32Array {
+  const side = Math.min(degree / 2, Math.floor((nodes - 1) / 2))
+  const links = nodes === 2 ? 1 : nodes * side
+  const ends = new Int32Array(2 * links)
+  for (let link = 0; link < links; link++) {
+    const node = link % nodes
+    ends[2 * link] = node
+    ends[2 * link + 1] = (node + 1 + Math.floor(link / nodes)) % nodes
+  }
+  return ends
+}
+
+/** Rows as long as the square root; each node is linked to those left, right, above and below it. */
+function gridEnds(nodes: number): Int32Array {
+  const width = Math.ceil(Math.sqrt(nodes))
+  const ends = new Int32Array(4 * nodes)
+  let filled = 0
+  for (let node = 0; node < nodes; node++) {
+    for (const other of [(node + 1) % width === 0 ? nodes : node + 1, node + width]) {
+      if (other >= nodes) continue
+      ends[filled++] = node
+      ends[filled++] = other
+    }
+  }
+  return ends.slice(0, filled)
+}
+
+/**
+ * The union of `degree / 2` random rings through all nodes: connected, and for random purposes the same as a uniformly
+ * random regular graph (Kim and Wormald, 2001). If a link of a ring exists already, one of its ends is swapped with a random
+ * node of the ring.
+ */
+function randomRegularEnds(nodes: number, degree: number, draws: SeededRandom): Int32Array {
+  const rings = degree / 2
+  const ends = new Int32Array(2 * rings * nodes)
+  const known = new LinkSet(rings * nodes)
+  for (let ring = 0; ring < rings; ring++) {
+    const order = drawRing(nodes, known, draws)
+    for (let place = 0; place < nodes; place++) {
+      const a = order[place] ?? 0
+      const b = order[(place + 1) % nodes] ?? 0
+      known.add(a, b)
+      ends[2 * (ring * nodes + place)] = a
+      ends[2 * (ring * nodes + place) + 1] = b
+    }
+  }
+  return ends
+}
+
+/** Swaps per ring before another one is drawn; few nodes with many links need several rings. */
+const SWAPS_PER_NODE = 20
+const REDRAWS = 200
+
+function drawRing(nodes: number, known: LinkSet, draws: SeededRandom): Int32Array {
+  for (let redraw = 0; redraw < REDRAWS; redraw++) {
+    const order = shuffle(nodes, draws)
+    if (avoidKnownLinks(order, known, draws)) return order
+  }
+  throw new RangeError(`no ${nodes} nodes with so many links each were found: use a smaller degree`)
+}
+
+function avoidKnownLinks(order: Int32Array, known: LinkSet, draws: SeededRandom): boolean {
+  const nodes = order.length
+  let swaps = SWAPS_PER_NODE * nodes
+  for (let place = 0; place < nodes;) {
+    if (!known.has(order[place] ?? 0, order[(place + 1) % nodes] ?? 0)) place += 1
+    else if (swaps-- === 0) return false
+    else place = swapFarEnd(order, place, draws)
+  }
+  return true
+}
+
+/** Returns the first place that has to be checked again. */
+function swapFarEnd(order: Int32Array, place: number, draws: SeededRandom): number {
+  const nodes = order.length
+  const far = (place + 1) % nodes
+  const other = draws.below(nodes)
+  const kept = order[far] ?? 0
+  order[far] = order[other] ?? 0
+  order[other] = kept
+  return Math.max(0, Math.min(place, other - 1, far - 1))
+}
+
+function shuffle(count: number, draws: SeededRandom): Int32Array {
+  const order = new Int32Array(count)
+  for (let place = 0; place < count; place++) {
+    const other = draws.below(place + 1)
+    order[place] = order[other] ?? 0
+    order[other] = place
+  }
+  return order
+}
+
+/** Pairs of nodes, in either order: open addressing in one typed array. */
+class LinkSet {
+  readonly #keys: Float64Array
+  readonly #mask: number
+
+  constructor(links: number) {
+    let slots = 16
+    while (slots < 2 * links) slots *= 2
+    this.#keys = new Float64Array(slots).fill(-1)
+    this.#mask = slots - 1
+  }
+
+  has(a: number, b: number): boolean {
+    return this.#keys[this.#slot(a, b)] !== -1
+  }
+
+  /** Returns whether it was new. */
+  add(a: number, b: number): boolean {
+    const slot = this.#slot(a, b)
+    if (this.#keys[slot] !== -1) return false
+    this.#keys[slot] = keyOf(a, b)
+    return true
+  }
+
+  #slot(a: number, b: number): number {
+    const key = keyOf(a, b)
+    let slot = (Math.imul(a ^ b, 0x9e3779b1) ^ Math.imul(a + b, 0x85ebca6b)) & this.#mask
+    while (this.#keys[slot] !== -1 && this.#keys[slot] !== key) slot = (slot + 1) & this.#mask
+    return slot
+  }
+}
+
+/** Larger than any number of nodes. */
+const KEY_STEP = 0x400_0000
+
+function keyOf(a: number, b: number): number {
+  return Math.min(a, b) * KEY_STEP + Math.max(a, b)
+}
+
+/** Draws of a new end before a link stays as it is. */
+const ATTEMPTS = 100
+
+/** A ring of which each link's far end is moved to a random node with probability `rewire` (Watts and Strogatz, 1998). */
+function smallWorldEnds(nodes: number, degree: number, rewire: number, draws: SeededRandom): Int32Array {
+  const ends = ringEnds(nodes, degree)
+  const known = new LinkSet(ends.length)
+  for (let link = 0; link < ends.length; link += 2) known.add(ends[link] ?? 0, ends[link + 1] ?? 0)
+  for (let link = 0; link < ends.length; link += 2) {
+    if (draws.next() >= rewire) continue
+    const node = ends[link] ?? 0
+    for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+      const other = draws.below(nodes)
+      // A moved link stays in `known` and is not drawn again: with so few of them that changes nothing.
+      if (other === node || !known.add(node, other)) continue
+      ends[link + 1] = other
+      break
+    }
+  }
+  return ends
+}
+
+/**
+ * Each node links to `degree / 2` earlier ones, with probabilities in proportion to their links: drawing from the list of ends
+ * does that (Barabasi and Albert, 1999). The first `degree / 2 + 1` nodes are linked to each other.
+ */
+function scaleFreeEnds(nodes: number, degree: number, draws: SeededRandom): Int32Array {
+  const perNode = Math.min(degree / 2, nodes - 1)
+  const seeds = perNode + 1
+  const ends = new Int32Array(perNode * seeds + 2 * perNode * (nodes - seeds))
+  let filled = 0
+  for (let a = 0; a < seeds; a++) {
+    for (let b = 0; b < a; b++) {
+      ends[filled++] = a
+      ends[filled++] = b
+    }
+  }
+  for (let node = seeds; node < nodes; node++) {
+    const first = filled
+    while (filled < first + 2 * perNode) {
+      const other = ends[draws.below(first)] ?? 0
+      if (isListed(ends, first, filled, other)) continue
+      ends[filled++] = node
+      ends[filled++] = other
+    }
+  }
+  return ends
+}
+
+function isListed(ends: Int32Array, from: number, until: number, node: number): boolean {
+  for (let at = from + 1; at < until; at += 2) if (ends[at] === node) return true
+  return false
+}

@@ -1,0 +1,208 @@
+import { type Json, jsonCodec } from '../../../mesh/crdt/codecs.ts'
+import { GCounter } from '../../../mesh/crdt/counters.ts'
+import { LwwRegister } from '../../../mesh/crdt/lww.ts'
+import { MvRegister } from '../../../mesh/crdt/mv-register.ts'
+import { nodeName } from '../world/schedule.ts'
+import type { Epidemic } from './epidemic.ts'
+import { listNodes, type NodeContent } from './report.ts'
+import { OptionError } from './settings.ts'
+
+/** The content of a broadcast: a key is set to a value. */
+export interface Write {
+  readonly key: string
+  readonly value: Json
+}
+
+interface Writer {
+  readonly node: string
+  /** Virtual time, different for each write. */
+  readonly moment: bigint
+}
+
+/** How several writes to one key are merged. `V` is what nodes store for a key. */
+export interface MergeRule<V> {
+  /** `known`: what the writer stores for the key. */
+  write(known: V | undefined, writer: Writer, value: Json): V
+  merge(a: V, b: V): V
+  read(value: V): Json
+}
+
+export const MERGES = ['lww', 'vector', 'crdt', 'max'] as const
+export type Merge = (typeof MERGES)[number]
+
+/** The latest write wins, by the writers' clocks. */
+export const LAST_WRITER: MergeRule<LwwRegister<Json>> = {
+  write: (_known, { node, moment }, value) =>
+    new LwwRegister(jsonCodec, { nanos: moment, node }, jsonValue(value)),
+  merge: (a, b) => a.merge(b),
+  read: ({ value }) => value,
+}
+
+/** Concurrent writes stay side by side, by vector clocks. */
+export const SIBLINGS: MergeRule<MvRegister<Json>> = {
+  write: (known, { node }, value) => (known ?? MvRegister.empty(jsonCodec)).write(node, jsonValue(value)),
+  merge: (a, b) => a.merge(b),
+  read: ({ values }) => (values.length === 1 ? (values[0] ?? null) : values),
+}
+
+/** Values are added up. */
+export const COUNTER: MergeRule<GCounter> = {
+  write: (known, { node }, value) => (known ?? GCounter.empty).increment(node, wholeNumber(value)),
+  merge: (a, b) => a.merge(b),
+  read: ({ value }) => value,
+}
+
+/** The greatest number wins. */
+export const GREATEST: MergeRule<number> = {
+  write: (known, _writer, value) => Math.max(known ?? -Infinity, finiteNumber(value)),
+  merge: (a, b) => Math.max(a, b),
+  read: (value) => value,
+}
+
+/** JSON would turn NaN and Infinity into null. */
+function jsonValue(value: Json): Json {
+  return typeof value === 'number' ? finiteNumber(value) : value
+}
+
+function finiteNumber(value: Json): number {
+  if (typeof value === 'number' && Number.isFinite(value)) return value
+  throw new OptionError('value', value, 'finite numbers')
+}
+
+function wholeNumber(value: Json): number {
+  if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value
+  throw new OptionError('value', value, 'whole numbers from 0 on')
+}
+
+type NodeState<V> = ReadonlyMap<string, V>
+
+/** Makes moments of the same tick distinct, by the number of the broadcast. */
+const MOMENTS_PER_TICK = 1_000_000n
+
+/**
+ * What each node holds if broadcast i carries `writes[i]`. It is derived from which broadcasts have reached a node and when, so
+ * that a run of a million nodes needs no objects. A broadcast carries what its writer held for the key, merged with its write.
+ */
+export class NodeStates<V> {
+  readonly #epidemic: Epidemic
+  readonly #rule: MergeRule<V>
+  readonly #writes: readonly Write[]
+  readonly #carried: V[] = []
+
+  constructor(epidemic: Epidemic, writes: readonly Write[], rule: MergeRule<V>) {
+    this.#epidemic = epidemic
+    this.#rule = rule
+    this.#writes = writes
+  }
+
+  /**
+   * The merged values of these broadcasts. With churn it must be called at a broadcast's start: a writer that goes down later
+   * has lost what it knew then.
+   */
+  contentOf(broadcasts: readonly number[]): Record<string, unknown> {
+    let state: NodeState<V> = new Map()
+    for (const broadcast of broadcasts) state = this.#with(state, broadcast)
+    return this.#read(state)
+  }
+
+  read(node: number): Record<string, unknown> {
+    return this.#read(this.#held(node, Infinity, this.#writes.length))
+  }
+
+  #read(state: NodeState<V>): Record<string, unknown> {
+    return Object.fromEntries([...state].map(([key, value]) => [key, this.#rule.read(value)]))
+  }
+
+  #with(state: NodeState<V>, broadcast: number): NodeState<V> {
+    const carried = this.#carriedBy(broadcast)
+    const key = this.#writes[broadcast]?.key
+    if (carried === undefined || key === undefined) return state
+    return mergedStates(state, new Map([[key, carried]]), this.#rule)
+  }
+
+  /** Computed in order, because writes build on earlier ones. */
+  #carriedBy(broadcast: number): V | undefined {
+    while (this.#carried.length <= broadcast) {
+      const next = this.#carried.length
+      const write = this.#writes[next]
+      if (!write) return undefined
+      const origin = this.#epidemic.originOf(next)
+      const startTick = this.#epidemic.startedAt(next)
+      const moment = BigInt(Math.max(0, startTick)) * MOMENTS_PER_TICK + BigInt(next)
+      const known = this.#held(origin, startTick, next).get(write.key)
+      this.#carried.push(this.#rule.write(known, { node: nodeName(origin), moment }, write.value))
+    }
+    return this.#carried[broadcast]
+  }
+
+  /** The state of a node at a tick, from the first `broadcasts` broadcasts. */
+  #held(node: number, tick: number, broadcasts: number): NodeState<V> {
+    let state: NodeState<V> = new Map()
+    for (let broadcast = 0; broadcast < broadcasts; broadcast++) {
+      const at = this.#epidemic.informedAt(broadcast)[node] ?? -1
+      if (at >= 0 && at <= tick) state = this.#with(state, broadcast)
+    }
+    return state
+  }
+}
+
+export function mergedStates<V>(
+  ours: NodeState<V>,
+  theirs: NodeState<V>,
+  rule: Pick<MergeRule<V>, 'merge'>,
+): NodeState<V> {
+  const merged = new Map(ours)
+  for (const [key, value] of theirs) {
+    const known = merged.get(key)
+    merged.set(key, known === undefined ? value : rule.merge(known, value))
+  }
+  return merged
+}
+
+/** Whether all states have the same keys with the same values. A missing key equals nothing, not even zero. */
+export function haveConverged(states: ReadonlyArray<Readonly<Record<string, unknown>>>): boolean {
+  return new Set(states.map(textOf)).size <= 1
+}
+
+function textOf(state: NodeContent): string {
+  return JSON.stringify(Object.entries(state).toSorted(([a], [b]) => (a < b ? -1 : 1)))
+}
+
+type WrittenStates = Pick<NodeStates<unknown>, 'read' | 'contentOf'>
+
+export function writtenStates(epidemic: Epidemic, writes: readonly Write[], merge: Merge): WrittenStates {
+  switch (merge) {
+    case 'lww':
+      return new NodeStates(epidemic, writes, LAST_WRITER)
+    case 'max':
+      return new NodeStates(epidemic, writes, GREATEST)
+    case 'vector':
+      return new NodeStates(epidemic, writes, SIBLINGS)
+    default:
+      return new NodeStates(epidemic, writes, COUNTER)
+  }
+}
+
+export type HeldStates = ReturnType<typeof heldStates>
+
+export function heldStates(epidemic: Epidemic, states: WrittenStates) {
+  const { live, nodeStates } = epidemic.report()
+  const isUp = (node: number) => epidemic.isUp(node)
+  const listed = listNodes(live, epidemic.settings.messages, isUp, (node) => states.read(node))
+  const found = new Map<string, { state: NodeContent; nodes: number }>()
+  for (let node = 0; node < epidemic.settings.nodes; node++) {
+    if (!isUp(node)) continue
+    const state = states.read(node)
+    const text = textOf(state)
+    const same = found.get(text)
+    if (same) same.nodes += 1
+    else found.set(text, { state, nodes: 1 })
+  }
+  const distinct = [...found.values()].toSorted((a, b) => b.nodes - a.nodes)
+  return {
+    /** Each distinct state and how many live nodes hold it, the most common first. */
+    states: distinct,
+    agree: haveConverged(distinct.map(({ state }) => state)),
+    nodeStates: { ...nodeStates, ...listed },
+  }
+}

@@ -1,0 +1,96 @@
+import { errorMessage } from '../../../base/errors.ts'
+import type { IncomingAnswer } from '../../../backend/regions/ports.ts'
+import { SESSION_STATUSES } from '../../../backend/sessions/session.ts'
+import type { Input, Output, ShownSession } from './history/history.ts'
+
+/** A request as a game client makes it. */
+export interface ClientRequest {
+  readonly method: 'GET' | 'POST' | 'DELETE'
+  readonly path: string
+  readonly headers: Readonly<Record<string, string>>
+  readonly body?: string
+}
+
+export function requestFor(input: Input, userId: string, region: string | undefined): ClientRequest {
+  switch (input.kind) {
+    case 'start':
+      return postJson('/game/start', { user_id: userId, region }, input.key)
+    case 'exit':
+      return postJson('/game/exit', { session_id: input.sessionId })
+    case 'heartbeat':
+      return { method: 'POST', path: `/game/sessions/${input.sessionId}/heartbeat`, headers: {} }
+    case 'move':
+      return postJson(`/game/sessions/${input.sessionId}/move`, { region: input.to })
+    case 'drain': {
+      const method = input.isDrained ? 'POST' : 'DELETE'
+      return { method, path: `/api/regions/${input.region}/drain`, headers: {} }
+    }
+    case 'find':
+      return get(`/game/sessions/${input.sessionId}`)
+    case 'list of user':
+      return get(`/game/sessions?user_id=${userId}&limit=200`)
+    default:
+      return get(`/game/sessions?region=${input.region}&status=active&limit=200`)
+  }
+}
+
+function get(path: string): ClientRequest {
+  return { method: 'GET', path, headers: {} }
+}
+
+function postJson(path: string, body: object, idempotencyKey?: string): ClientRequest {
+  const key = idempotencyKey === undefined ? {} : { 'idempotency-key': idempotencyKey }
+  const headers = { 'content-type': 'application/json', ...key }
+  return { method: 'POST', path, headers, body: JSON.stringify(body) }
+}
+
+/** Any other 5xx is a fault of the server. */
+const UNKNOWN_OUTCOME = 503
+
+export function outputOf({ status, body }: IncomingAnswer): Output {
+  let json: Record<string, unknown>
+  try {
+    json = JSON.parse(body)
+  } catch (error) {
+    return { kind: 'unknown', why: `no JSON: ${errorMessage(error)}` }
+  }
+  const code = text(json['code']) ?? 'no code'
+  if (status === UNKNOWN_OUTCOME) return { kind: 'unknown', why: code }
+  if (status === 200 || status === 201) return sessionOutput(status, json)
+  return { kind: 'refused', status, code, sessionId: text(json['session_id']), region: text(json['region']) }
+}
+
+function sessionOutput(status: 200 | 201, json: Record<string, unknown>): Output {
+  if ('drained' in json) return { kind: 'done' }
+  const list = json['sessions']
+  if (Array.isArray(list)) {
+    const sessions = list.flatMap((one: Record<string, unknown>) => sessionIn(one) ?? [])
+    return { kind: 'sessions', sessions, isWhole: json['next_cursor'] === undefined }
+  }
+  const session = sessionIn(json)
+  if (!session) return { kind: 'refused', status, code: 'no session in the answer' }
+  return { kind: 'session', status, session, expiresAtMs: timestamp(json['expires_at']) }
+}
+
+function sessionIn(json: Record<string, unknown>): ShownSession | undefined {
+  const [sessionId, userId] = [text(json['session_id']), text(json['user_id'])]
+  const status = SESSION_STATUSES.find((known) => known === json['status'])
+  if (sessionId === undefined || userId === undefined || !status) return undefined
+  return {
+    sessionId,
+    userId,
+    status,
+    region: text(json['region']),
+    startedAtMs: timestamp(json['started_at']),
+    exitedAtMs: timestamp(json['exited_at']),
+    epoch: typeof json['epoch'] === 'number' ? json['epoch'] : undefined,
+  }
+}
+
+function text(value: unknown): string | undefined {
+  return typeof value === 'string' ? value : undefined
+}
+
+function timestamp(value: unknown): number | undefined {
+  return typeof value === 'string' ? Date.parse(value) : undefined
+}

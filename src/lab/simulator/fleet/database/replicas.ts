@@ -1,0 +1,188 @@
+import { integerBelow, type RandomStream } from '../../../../base/rng.ts'
+
+/** Two data centres with three replicas each. */
+export const DATA_CENTRES = ['dc1', 'dc2'] as const
+export type DataCentre = (typeof DATA_CENTRES)[number]
+
+const REPLICAS: Readonly<Record<DataCentre, readonly number[]>> = { dc1: [0, 1, 2], dc2: [3, 4, 5] }
+export const ALL_REPLICAS: readonly number[] = [...REPLICAS.dc1, ...REPLICAS.dc2]
+const QUORUM_OF_ALL = 4
+const QUORUM_OF_ONE_CENTRE = 2
+
+export type Consistency = 'ONE' | 'LOCAL_QUORUM' | 'QUORUM'
+
+/** The replicas that answer a statement. Two quorums overlap, as do two local quorums of one data centre. */
+export function replicasOf(random: RandomStream, consistency: Consistency, dc: DataCentre): number[] {
+  switch (consistency) {
+    case 'ONE':
+      return sample(random, 1, REPLICAS[dc])
+    case 'LOCAL_QUORUM':
+      return sample(random, QUORUM_OF_ONE_CENTRE, REPLICAS[dc])
+    default:
+      return sample(random, QUORUM_OF_ALL, ALL_REPLICAS)
+  }
+}
+
+function sample(random: RandomStream, count: number, from: readonly number[]): number[] {
+  const left = [...from]
+  while (left.length > count) left.splice(integerBelow(random, left.length), 1)
+  return left
+}
+
+/** How long writes take to the replicas that do not acknowledge them. */
+export interface Lag {
+  readonly localMs: number
+  readonly remoteMs: number
+}
+
+/** When each replica gets a write from `dc` that the acknowledging ones have at `atMs`. */
+export function deliveryTimes(
+  random: RandomStream,
+  acknowledging: readonly number[],
+  dc: DataCentre,
+  atMs: number,
+  lag: Lag,
+): number[] {
+  return ALL_REPLICAS.map((replica) => {
+    const lagMs = REPLICAS[dc].includes(replica) ? lag.localMs : lag.remoteMs
+    const lateMs = random.next() ** 3 * lagMs
+    return acknowledging.includes(replica) ? atMs : atMs + lateMs
+  })
+}
+
+/** The same for a failed write: at most one replica has it at once, the others get it later, by hints. */
+export function hintedDeliveryTimes(random: RandomStream, atMs: number, latestMs: number): number[] {
+  const first = integerBelow(random, ALL_REPLICAS.length + 1)
+  return ALL_REPLICAS.map((replica) => (replica === first ? atMs : atMs + random.next() * latestMs))
+}
+
+/** A value of a cell; null: the cell is deleted. */
+export type Cell = string | number | null
+export type Cells = Readonly<Record<string, Cell | undefined>>
+
+export interface Mutation {
+  readonly timestampUs: number
+  /** Absent: the row is deleted. */
+  readonly cells?: Cells
+  /** When each replica gets it; read repair may bring that forward. */
+  readonly visibleAtMs: number[]
+  /** The end of its TTL. */
+  readonly goneAtMs?: number
+}
+
+/** Rows are compacted when they have more mutations than this. */
+const COMPACT_ABOVE = 4
+
+/**
+ * One row on all replicas. A replica shows the mutations that have reached it. Of two writes to one cell the higher timestamp
+ * wins; with equal timestamps a deletion, then the greater value, as in Cassandra.
+ */
+export class ReplicatedRow {
+  #mutations: Mutation[] = []
+
+  add(mutation: Mutation, nowMs: number): void {
+    this.#mutations.push(mutation)
+    if (this.#mutations.length > COMPACT_ABOVE) this.#compact(nowMs)
+  }
+
+  /** The merged row of these replicas. Blocking read repair gives all of them what one has, so the next quorum shows it too. */
+  read(replicas: readonly number[], nowMs: number): Cells | undefined {
+    const visible = this.#mutations.filter(
+      ({ visibleAtMs, goneAtMs }) =>
+        (goneAtMs === undefined || nowMs < goneAtMs) &&
+        replicas.some((replica) => (visibleAtMs[replica] ?? Infinity) <= nowMs),
+    )
+    if (replicas.length > 1) for (const { visibleAtMs } of visible) deliverTo(visibleAtMs, replicas, nowMs)
+    return mergeMutations(visible)
+  }
+
+  /** Drops mutations that are covered by a later one on all replicas. */
+  #compact(nowMs: number): void {
+    const settled = this.#mutations.filter(({ visibleAtMs }) => isEverywhere(visibleAtMs, nowMs))
+    this.#mutations = this.#mutations.filter(
+      (one) => !settled.some((other) => other.timestampUs > one.timestampUs && covers(other, one)),
+    )
+  }
+}
+
+/** These replicas have it from `nowMs` on at the latest. */
+export function deliverTo(visibleAtMs: number[], replicas: readonly number[], nowMs: number): void {
+  for (const replica of replicas) visibleAtMs[replica] = Math.min(visibleAtMs[replica] ?? Infinity, nowMs)
+}
+
+function isEverywhere(visibleAtMs: readonly number[], nowMs: number): boolean {
+  return visibleAtMs.every((atMs) => atMs <= nowMs)
+}
+
+function covers(later: Mutation, earlier: Mutation): boolean {
+  const { cells, goneAtMs } = later
+  if (cells === undefined) return true
+  if (earlier.cells === undefined || goneAtMs !== undefined) return false
+  return Object.keys(earlier.cells).every((name) => cells[name] !== undefined)
+}
+
+function mergeMutations(visible: readonly Mutation[]): Cells | undefined {
+  const [first, second] = visible
+  if (!first) return undefined
+  if (!second) return first.cells
+  let deletedAtUs = -Infinity
+  for (const { cells, timestampUs } of visible) {
+    if (cells === undefined && timestampUs > deletedAtUs) deletedAtUs = timestampUs
+  }
+  const result: Record<string, Cell> = {}
+  const stamps = new Map<string, number>()
+  let isThere = false
+  for (const { cells, timestampUs } of visible) {
+    if (cells === undefined || timestampUs <= deletedAtUs) continue
+    isThere = true
+    for (const [name, value] of Object.entries(cells)) {
+      if (value === undefined) continue
+      const stamp = stamps.get(name) ?? -Infinity
+      if (timestampUs < stamp || (timestampUs === stamp && !wins(value, result[name]))) continue
+      stamps.set(name, timestampUs)
+      result[name] = value
+    }
+  }
+  return isThere ? result : undefined
+}
+
+/** Of two values with one timestamp. */
+function wins(value: Cell, present: Cell | undefined): boolean {
+  if (value === null || present === undefined) return true
+  return present !== null && value > present
+}
+
+/** Rows by partition key and clustering key. */
+export class ReplicatedTable {
+  readonly #partitions = new Map<string, Map<string, ReplicatedRow>>()
+
+  put(partition: string, key: string, mutation: Mutation, nowMs: number): void {
+    let rows = this.#partitions.get(partition)
+    if (!rows) {
+      rows = new Map()
+      this.#partitions.set(partition, rows)
+    }
+    let row = rows.get(key)
+    if (!row) {
+      row = new ReplicatedRow()
+      rows.set(key, row)
+    }
+    row.add(mutation, nowMs)
+  }
+
+  get(partition: string, key: string, replicas: readonly number[], nowMs: number): Cells | undefined {
+    return this.#partitions.get(partition)?.get(key)?.read(replicas, nowMs)
+  }
+
+  /** The rows of a partition as these replicas show them. Deleted rows keep their tombstones, for late writes. */
+  *rows(partition: string, replicas: readonly number[], nowMs: number): Generator<Cells> {
+    for (const row of this.#partitions.get(partition)?.values() ?? []) {
+      const cells = row.read(replicas, nowMs)
+      if (cells) yield cells
+    }
+  }
+
+  partitions(): Iterable<string> {
+    return this.#partitions.keys()
+  }
+}

@@ -1,0 +1,225 @@
+import { fnv1a } from '../../../../base/rng.ts'
+import type { ListPosition } from '../../../../backend/sessions/ports.ts'
+import type { Move } from '../../../../backend/sessions/session.ts'
+import type {
+  ActiveEntry,
+  AuthorityPage,
+  AuthorityRow,
+  Bucket,
+  PlainWrite,
+  PublicRow,
+} from '../../../../backend/storage/cassandra/table-port.ts'
+import { type Cells, ReplicatedTable } from './replicas.ts'
+import { cellsOf, number, text, UserPartition } from './user-partition.ts'
+
+/** The replicas that a read asks, and when. */
+export interface ReadView {
+  readonly replicas: readonly number[]
+  readonly nowMs: number
+}
+
+const ONLY = ''
+const MICROSECONDS = 1_000
+
+/** The tables of one keyspace, on all replicas. */
+export class SimDatabase {
+  readonly #users = new Map<string, UserPartition>()
+  readonly #sessions = new ReplicatedTable()
+  readonly #byRegionAndUser = new ReplicatedTable()
+  readonly #byUser = new ReplicatedTable()
+  readonly #active = new ReplicatedTable()
+  readonly #hours = new ReplicatedTable()
+  readonly #keepAlives = new ReplicatedTable()
+  readonly #moves = new ReplicatedTable()
+
+  user(userId: string): UserPartition {
+    let user = this.#users.get(userId)
+    if (!user) {
+      user = new UserPartition(userId)
+      this.#users.set(userId, user)
+    }
+    return user
+  }
+
+  users(): readonly UserPartition[] {
+    return [...this.#users.values()]
+  }
+
+  write(row: PlainWrite, timestampUs: number, visibleAtMs: number[], nowMs: number): void {
+    /** Without cells the row is deleted. */
+    const put = (table: ReplicatedTable, partition: string, key: string, cells?: Cells) =>
+      table.put(partition, key, { timestampUs, visibleAtMs, ...(cells && { cells }) }, nowMs)
+    switch (row.table) {
+      case 'user_sessions': {
+        const { session, startedBy } = row.birth
+        const cells = { ...cellsOf(session), startedBy }
+        return this.user(session.userId).write(session.sessionId, timestampUs, cells, visibleAtMs, nowMs)
+      }
+      case 'session_keep_alives': {
+        const { sessionId, seenAtMs, keptForSeconds } = row
+        const expiry = { timestampUs: seenAtMs * MICROSECONDS, goneAtMs: nowMs + keptForSeconds * 1000 }
+        return this.#keepAlives.put(sessionId, ONLY, { ...expiry, cells: { seenAtMs }, visibleAtMs }, nowMs)
+      }
+      case 'sessions': {
+        const { userId, sessionId } = row.session
+        const cells = { ...cellsOf(row.session), userId, writtenAtUs: timestampUs }
+        return put(this.#sessions, sessionId, ONLY, cells)
+      }
+      case 'sessions_by_region_and_user': {
+        const { region, userId, sessionId } = 'gone' in row ? row.gone : row.session
+        const cells = 'gone' in row ? undefined : { ...cellsOf(row.session), sessionId }
+        return put(this.#byRegionAndUser, `${region} ${userId}`, sessionId, cells)
+      }
+      case 'sessions_by_user': {
+        if ('gone' in row) return put(this.#byUser, row.userId, positionKey(row.gone))
+        const { userId, startedAtMs, sessionId } = row.session
+        return put(this.#byUser, userId, positionKey(row.session), { startedAtMs, sessionId })
+      }
+      case 'active_sessions': {
+        const bucket = bucketKey(row.bucket)
+        if ('gone' in row) return put(this.#active, bucket, positionKey(row.gone))
+        const { userId, startedAtMs, sessionId } = row.session
+        return put(this.#active, bucket, positionKey(row.session), { userId, startedAtMs, sessionId })
+      }
+      case 'session_moves': {
+        if ('gone' in row) return put(this.#moves, row.gone.sessionId, String(row.gone.epoch))
+        const { sessionId, epoch, lastMove } = row.session
+        return put(this.#moves, sessionId, String(epoch), { epoch, ...lastMove })
+      }
+      default: {
+        const { region, hour, present } = row
+        return put(this.#hours, region, String(hour), present ? { hour } : undefined)
+      }
+    }
+  }
+
+  publicRow(sessionId: string, { replicas, nowMs }: ReadView): PublicRow | undefined {
+    const cells = this.#sessions.get(sessionId, ONLY, replicas, nowMs)
+    const userId = text(cells?.['userId'])
+    if (!cells || userId === undefined) return undefined
+    return {
+      sessionId,
+      userId,
+      region: text(cells['region']),
+      startedAtMs: number(cells['startedAtMs']),
+      status: text(cells['status']),
+      exitedAtMs: number(cells['exitedAtMs']),
+      version: number(cells['version']),
+      writtenAtUs: number(cells['writtenAtUs']) ?? 0,
+    }
+  }
+
+  productionRow(
+    region: string,
+    userId: string,
+    sessionId: string,
+    { replicas, nowMs }: ReadView,
+  ): Cells | undefined {
+    return this.#byRegionAndUser.get(`${region} ${userId}`, sessionId, replicas, nowMs)
+  }
+
+  /** `region user session` of each row. */
+  productionEntries({ replicas, nowMs }: ReadView): string[] {
+    return [...this.#byRegionAndUser.partitions()].flatMap((partition) =>
+      Array.from(
+        this.#byRegionAndUser.rows(partition, replicas, nowMs),
+        (cells) => `${partition} ${text(cells['sessionId'])}`,
+      ),
+    )
+  }
+
+  /** `bucket start session` of each row. */
+  activeEntries({ replicas, nowMs }: ReadView): string[] {
+    return [...this.#active.partitions()].flatMap((partition) =>
+      Array.from(
+        this.#active.rows(partition, replicas, nowMs),
+        (cells) => `${partition} ${number(cells['startedAtMs'])} ${text(cells['sessionId'])}`,
+      ),
+    )
+  }
+
+  keepAlive(sessionId: string, { replicas, nowMs }: ReadView): number | undefined {
+    return number(this.#keepAlives.get(sessionId, ONLY, replicas, nowMs)?.['seenAtMs'])
+  }
+
+  /** Newest first. */
+  moves(sessionId: string, { replicas, nowMs }: ReadView): Move[] {
+    const rows = [...this.#moves.rows(sessionId, replicas, nowMs)]
+    rows.sort((a, b) => (number(b['epoch']) ?? 0) - (number(a['epoch']) ?? 0))
+    return rows.map(({ from, to, atMs }) => ({
+      from: text(from) ?? '',
+      to: text(to) ?? '',
+      atMs: number(atMs) ?? 0,
+    }))
+  }
+
+  userPage(userId: string, limit: number, after: ListPosition | undefined, view: ReadView): ListPosition[] {
+    const rows = this.#byUser.rows(userId, view.replicas, view.nowMs)
+    return pageOf([...rows].map(positionOf), limit, after)
+  }
+
+  activePage(bucket: Bucket, limit: number, after: ListPosition | undefined, view: ReadView): ActiveEntry[] {
+    const rows = this.#active.rows(bucketKey(bucket), view.replicas, view.nowMs)
+    const entries = [...rows].map((cells) => ({ ...positionOf(cells), userId: text(cells['userId']) ?? '' }))
+    return pageOf(entries, limit, after)
+  }
+
+  countActive(bucket: Bucket, { replicas, nowMs }: ReadView): number {
+    let count = 0
+    for (const _ of this.#active.rows(bucketKey(bucket), replicas, nowMs)) count += 1
+    return count
+  }
+
+  hours(region: string, { replicas, nowMs }: ReadView): number[] {
+    const rows = [...this.#hours.rows(region, replicas, nowMs)]
+    return rows.map((cells) => number(cells['hour']) ?? 0).sort((a, b) => b - a)
+  }
+
+  regions(view: ReadView): string[] {
+    return [...this.#hours.partitions()].filter((region) => this.hours(region, view).length > 0)
+  }
+
+  authorityPage(limit: number, after: string | undefined, { replicas, nowMs }: ReadView): AuthorityPage {
+    const rows: AuthorityRow[] = []
+    let last: string | undefined
+    const users = this.users()
+      .map((user) => ({ user, token: tokenOf(user.userId) }))
+      .toSorted((a, b) => (a.token < b.token ? -1 : 1))
+    for (const { user, token } of users) {
+      for (const sessionId of [...user.rows.keys()].toSorted()) {
+        const place = `${token} ${sessionId}`
+        if (after !== undefined && place <= after) continue
+        if (rows.length === limit && last !== undefined) return { rows, next: last }
+        const row = user.row(sessionId, replicas, nowMs)
+        if (row) rows.push(row)
+        last = place
+      }
+    }
+    return { rows }
+  }
+}
+
+function tokenOf(userId: string): string {
+  return `${fnv1a(userId).toString(16).padStart(8, '0')} ${userId}`
+}
+
+function bucketKey({ region, hour, shard }: Bucket): string {
+  return `${region} ${hour} ${shard}`
+}
+
+function positionKey({ startedAtMs, sessionId }: ListPosition): string {
+  return `${startedAtMs} ${sessionId}`
+}
+
+function positionOf(cells: Cells): ListPosition {
+  return { startedAtMs: number(cells['startedAtMs']) ?? 0, sessionId: text(cells['sessionId']) ?? '' }
+}
+
+function pageOf<T extends ListPosition>(entries: T[], limit: number, after: ListPosition | undefined): T[] {
+  const rest = after ? entries.filter((entry) => newestFirst(after, entry) < 0) : entries
+  return rest.sort(newestFirst).slice(0, limit)
+}
+
+function newestFirst(a: ListPosition, b: ListPosition): number {
+  return b.startedAtMs - a.startedAtMs || (a.sessionId < b.sessionId ? 1 : a.sessionId > b.sessionId ? -1 : 0)
+}

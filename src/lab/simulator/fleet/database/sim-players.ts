@@ -1,0 +1,64 @@
+import { leaderboard, type PlayerState, type Ranked } from '../../../../backend/players/player.ts'
+import {
+  decideWrite,
+  type PlayerStore,
+  type PlayerWrite,
+  type WriteResult,
+  writeResult,
+  type StoredPlayer,
+} from '../../../../backend/players/player-store.ts'
+import { UserQueue } from '../../../../backend/storage/cassandra/user-queue.ts'
+
+/** All states of each player by its id, the present one last. */
+export type PlayerTable = Map<string, StoredPlayer[]>
+
+/** Runs `carryOut` when a statement reaches the database. Rejects during an outage. */
+export type RunStatement = <T>(carryOut: () => T) => Promise<T>
+
+/** The players of the simulated database, as one server sees them. */
+export class SimPlayerStore implements PlayerStore {
+  readonly #table: PlayerTable
+  readonly #statement: RunStatement
+  readonly #queue = new UserQueue()
+
+  constructor(table: PlayerTable, statement: RunStatement) {
+    this.#table = table
+    this.#statement = statement
+  }
+
+  /** As the store on Cassandra does it: other servers may write between its two statements, and the latest timestamp stays. */
+  write(id: string, write: PlayerWrite, nowNanos: bigint): Promise<WriteResult> {
+    return this.#queue.run(id, async () => {
+      const known = await this.#statement(() => this.#table.get(id)?.at(-1))
+      const player = decideWrite(known, write, nowNanos)
+      if (player === known) return writeResult(player, write)
+      await this.#statement(() => {
+        const states = this.#table.get(id) ?? []
+        const { timestamp } = states.at(-1)?.state ?? { timestamp: -1n }
+        if (timestamp < player.state.timestamp) this.#table.set(id, [...states, player])
+      })
+      return player.state
+    })
+  }
+
+  read(ids: readonly string[]): Promise<Map<string, PlayerState>> {
+    return this.#statement(
+      () =>
+        new Map(
+          ids.flatMap((id) => {
+            const player = this.#table.get(id)?.at(-1)
+            return player ? [[id, player.state] as const] : []
+          }),
+        ),
+    )
+  }
+
+  best(limit: number): Promise<Ranked[]> {
+    return this.#statement(() =>
+      leaderboard(
+        [...this.#table].flatMap(([id, states]) => states.slice(-1).map(({ state }) => [id, state] as const)),
+        limit,
+      ),
+    )
+  }
+}

@@ -1,0 +1,197 @@
+import { type Session, SESSION_STATUSES } from '../../../../backend/sessions/session.ts'
+import type {
+  AuthorityRow,
+  Decision,
+  DecisionOutcome,
+  Slot,
+  UserView,
+} from '../../../../backend/storage/cassandra/table-port.ts'
+import { ALL_REPLICAS, type Cell, type Cells, deliverTo, ReplicatedRow } from './replicas.ts'
+
+/** A conditional statement on the partition. */
+export type Conditional =
+  | { readonly kind: 'decision'; readonly decision: Decision }
+  | { readonly kind: 'mark'; readonly row: AuthorityRow; readonly keptBy: string }
+
+/** When a commit at `atMs` reaches each replica. */
+export type Delivery = (atMs: number) => number[]
+
+interface Hanging {
+  readonly statement: Conditional
+  /** A majority has accepted it, so the next serial statement completes it; otherwise that drops it. */
+  readonly isAccepted: boolean
+}
+
+/** Ballots are timestamps of the nodes' clocks: far above the timestamp of an unconditional insert. */
+const FIRST_BALLOT_US = 1_000_000_000_000_000
+
+/** The authority partition of one user, with Paxos: conditional statements have one order, and each sees those before it. */
+export class UserPartition {
+  readonly userId: string
+  readonly rows = new Map<string, ReplicatedRow>()
+  readonly #slot = new ReplicatedRow()
+  /** When each replica learns of the last commit. */
+  #lastCommit: number[] = []
+  #hanging: Hanging | undefined
+  #ballotUs = FIRST_BALLOT_US
+
+  constructor(userId: string) {
+    this.userId = userId
+  }
+
+  slot(replicas: readonly number[], nowMs: number): Slot {
+    const cells = this.#slot.read(replicas, nowMs)
+    return {
+      activeSessionId: text(cells?.['activeSessionId']),
+      lastSessionId: text(cells?.['lastSessionId']),
+    }
+  }
+
+  row(sessionId: string, replicas: readonly number[], nowMs: number): AuthorityRow | undefined {
+    const cells = this.rows.get(sessionId)?.read(replicas, nowMs)
+    return cells && authorityRowOf(this.userId, sessionId, cells)
+  }
+
+  view(sessionIds: readonly string[], replicas: readonly number[], nowMs: number): UserView {
+    const found = [...new Set(sessionIds)].toSorted().flatMap((id) => this.row(id, replicas, nowMs) ?? [])
+    return found.length === 0 ? { rows: found } : { rows: found, slot: this.slot(replicas, nowMs) }
+  }
+
+  /** The first step of every serial statement: a quorum completes or drops the hanging proposal and learns of the last commit. */
+  settle(quorum: readonly number[], nowMs: number): void {
+    const hanging = this.#hanging
+    this.#hanging = undefined
+    if (hanging?.isAccepted) this.#commit(hanging.statement, nowMs, nowhere(nowMs))
+    deliverTo(this.#lastCommit, quorum, nowMs)
+  }
+
+  decide(
+    statement: Conditional,
+    quorum: readonly number[],
+    nowMs: number,
+    deliveryTimes: Delivery,
+  ): DecisionOutcome {
+    this.settle(quorum, nowMs)
+    const refusal = this.#refusal(statement, quorum, nowMs)
+    if (refusal) return refusal
+    this.#commit(statement, nowMs, deliveryTimes(nowMs))
+    return { kind: 'applied' }
+  }
+
+  /** The coordinator dies after its proposal. */
+  hang(statement: Conditional, quorum: readonly number[], nowMs: number, isAccepted: boolean): void {
+    this.settle(quorum, nowMs)
+    if (!this.#refusal(statement, quorum, nowMs)) this.#hanging = { statement, isAccepted }
+  }
+
+  /** Unconditional. */
+  write(sessionId: string, timestampUs: number, cells: Cells, visibleAtMs: number[], nowMs: number): void {
+    this.#row(sessionId).add({ timestampUs, cells, visibleAtMs }, nowMs)
+  }
+
+  #refusal(statement: Conditional, quorum: readonly number[], nowMs: number): DecisionOutcome | undefined {
+    const rowNow = (id: string) => this.row(id, quorum, nowMs)
+    if (statement.kind === 'mark') {
+      const { session } = statement.row
+      const now = rowNow(session.sessionId)?.session
+      return now?.status === 'active' && now.version === session.version ? undefined : { kind: 'refused' }
+    }
+    const { to, ifVersion, ends, slot } = statement.decision
+    const isAt = (wanted: AuthorityRow, version: number) => {
+      const now = rowNow(wanted.session.sessionId)
+      return now?.session.version === version && now.keptBy === wanted.keptBy
+    }
+    const isToAsSeen = ifVersion === undefined ? !rowNow(to.session.sessionId) : isAt(to, ifVersion)
+    const areRowsAsSeen = isToAsSeen && (!ends || isAt(ends, ends.session.version - 1))
+    if (slot.kind === 'keep') return areRowsAsSeen ? undefined : { kind: 'refused' }
+    const now = this.slot(quorum, nowMs)
+    const isSlotAsSeen =
+      slot.kind === 'free'
+        ? now.activeSessionId === to.session.sessionId
+        : now.activeSessionId === slot.seen.activeSessionId && now.lastSessionId === slot.seen.lastSessionId
+    if (areRowsAsSeen && isSlotAsSeen) return undefined
+    return slot.kind === 'take' ? { kind: 'refused', slot: now } : { kind: 'refused' }
+  }
+
+  #commit(statement: Conditional, nowMs: number, visibleAtMs: number[]): void {
+    this.#ballotUs = Math.max(this.#ballotUs + 1, FIRST_BALLOT_US + Math.floor(nowMs * 1000))
+    const timestampUs = this.#ballotUs
+    const put = (row: ReplicatedRow, cells: Cells) => row.add({ timestampUs, cells, visibleAtMs }, nowMs)
+    this.#lastCommit = visibleAtMs
+    if (statement.kind === 'mark')
+      return put(this.#row(statement.row.session.sessionId), { keptBy: statement.keptBy })
+    const { to, ifVersion, ends, slot } = statement.decision
+    const { sessionId } = to.session
+    put(
+      this.#row(sessionId),
+      ifVersion === undefined ? { ...cellsOf(to.session), startedBy: to.startedBy } : changedCells(to),
+    )
+    if (ends) put(this.#row(ends.session.sessionId), changedCells(ends))
+    if (slot.kind === 'take') put(this.#slot, { activeSessionId: sessionId, lastSessionId: sessionId })
+    if (slot.kind === 'free') put(this.#slot, { activeSessionId: null })
+  }
+
+  #row(sessionId: string): ReplicatedRow {
+    let row = this.rows.get(sessionId)
+    if (!row) {
+      row = new ReplicatedRow()
+      this.rows.set(sessionId, row)
+    }
+    return row
+  }
+}
+
+/** Committed, but on no replica yet: only serial reads see it. */
+export const nowhere: Delivery = () => ALL_REPLICAS.map(() => Infinity)
+
+/** The columns of a session, as the driver's statements write them. */
+export function cellsOf(session: Session): Cells {
+  const { region, startedAtMs, status, epoch, version, lastMove } = session
+  const exitedAtMs = session.status === 'active' ? undefined : session.exitedAtMs
+  const [movedFrom, movedAtMs] = [lastMove?.from, lastMove?.atMs]
+  return { region, startedAtMs, status, exitedAtMs, epoch, version, movedFrom, movedAtMs }
+}
+
+/** The start never changes. */
+function changedCells({ session, endedBy }: AuthorityRow): Cells {
+  const { startedAtMs: _, ...changed } = cellsOf(session)
+  return { ...changed, endedBy }
+}
+
+/** `undefined` for a row of which only a part is visible. */
+function authorityRowOf(userId: string, sessionId: string, cells: Cells): AuthorityRow | undefined {
+  const region = text(cells['region'])
+  const startedAtMs = number(cells['startedAtMs'])
+  const status = SESSION_STATUSES.find((known) => known === cells['status'])
+  const version = number(cells['version'])
+  if (region === undefined || startedAtMs === undefined || !status || !version) return undefined
+  const [from, atMs = 0] = [text(cells['movedFrom']), number(cells['movedAtMs'])]
+  const facts = {
+    sessionId,
+    userId,
+    region,
+    startedAtMs,
+    epoch: number(cells['epoch']) ?? 0,
+    version,
+    ...(from !== undefined && { lastMove: { from, to: region, atMs } }),
+  }
+  const session: Session =
+    status === 'active'
+      ? { ...facts, status }
+      : { ...facts, status, exitedAtMs: number(cells['exitedAtMs']) ?? startedAtMs }
+  const [startedBy, endedBy, keptBy] = ['startedBy', 'endedBy', 'keptBy'].map((name) => text(cells[name]))
+  return {
+    session,
+    ...(startedBy !== undefined && { startedBy }),
+    ...(endedBy !== undefined && { endedBy }),
+    ...(keptBy !== undefined && { keptBy }),
+  }
+}
+
+export function text(cell: Cell | undefined): string | undefined {
+  return typeof cell === 'string' ? cell : undefined
+}
+
+export function number(cell: Cell | undefined): number | undefined {
+  return typeof cell === 'number' ? cell : undefined
+}

@@ -1,0 +1,153 @@
+import {
+  MAX_MOVES_KEPT,
+  type Move,
+  type Session,
+  type SessionRules,
+} from '../../../backend/sessions/session.ts'
+import { bucketOf } from '../../../backend/storage/cassandra/active-list.ts'
+import type { Violation } from '../world/trace.ts'
+import { ALL_REPLICAS } from './database/replicas.ts'
+import type { ReadView, SimDatabase } from './database/sim-database.ts'
+import type { UserPartition } from './database/user-partition.ts'
+import type { Findings } from './history/history.ts'
+
+const MANY = 10_000
+/** A sweep ends each expired session within this time. */
+const SWEPT_WITHIN_MS = 25_000
+
+/** The tables after convergence: all derived rows must match the authority. */
+export class FinalState {
+  readonly #database: SimDatabase
+  readonly #rules: SessionRules
+  readonly #view: ReadView
+  readonly #trueMs: number
+  readonly sessions = new Map<string, Session>()
+  /** The history of each session, newest first. */
+  readonly moves = new Map<string, readonly Move[]>()
+
+  constructor(database: SimDatabase, rules: SessionRules, nowMs: number, trueMs: number) {
+    this.#database = database
+    this.#rules = rules
+    this.#view = { replicas: ALL_REPLICAS, nowMs }
+    this.#trueMs = trueMs
+    for (const user of database.users()) {
+      for (const session of this.#sessionsOf(user)) {
+        const { sessionId } = session
+        this.sessions.set(sessionId, session)
+        this.moves.set(sessionId, database.moves(sessionId, this.#view))
+      }
+    }
+  }
+
+  activeIn(region: string | undefined): Session[] {
+    return [...this.sessions.values()].filter(
+      (session) => session.region === region && session.status === 'active',
+    )
+  }
+
+  violations(): Violation[] {
+    const found: Violation[] = []
+    for (const user of this.#database.users()) {
+      for (const [rule, detail] of this.#ofUser(user)) found.push({ rule, detail })
+    }
+    for (const session of this.sessions.values()) {
+      for (const [rule, detail] of this.#ofSession(session)) found.push({ rule, detail })
+    }
+    for (const [rule, detail] of this.#ofLists()) found.push({ rule, detail })
+    return found
+  }
+
+  #sessionsOf(user: UserPartition): Session[] {
+    const { replicas, nowMs } = this.#view
+    return [...user.rows.keys()].flatMap((id) => user.row(id, replicas, nowMs)?.session ?? [])
+  }
+
+  *#ofUser(user: UserPartition): Findings {
+    const { replicas, nowMs } = this.#view
+    const sessions = this.#sessionsOf(user)
+    const { activeSessionId } = user.slot(replicas, nowMs)
+    const active = sessions.filter(({ status }) => status === 'active').map(({ sessionId }) => sessionId)
+    if (this.#rules.policy !== 'allow') {
+      const [held] = active
+      if (activeSessionId !== held)
+        yield ['the slot does not hold the active session', `${user.userId}: ${activeSessionId}, ${held}`]
+    }
+    const listed = this.#database.userPage(user.userId, MANY, undefined, this.#view)
+    const places = (some: readonly { startedAtMs: number; sessionId: string }[]) =>
+      some.map(({ startedAtMs, sessionId }) => `${startedAtMs} ${sessionId}`).toSorted()
+    const [wanted, there] = [places(sessions), places(listed)]
+    if (wanted.join() !== there.join())
+      yield ['the list of a user is not right', `${user.userId}: ${difference(wanted, there)}`]
+  }
+
+  *#ofSession(session: Session): Findings {
+    const { sessionId, userId, region } = session
+    const row = this.#database.publicRow(sessionId, this.#view)
+    const exitedAtMs = session.status === 'active' ? undefined : session.exitedAtMs
+    const isRight =
+      row?.userId === userId &&
+      row.region === region &&
+      row.status === session.status &&
+      row.startedAtMs === session.startedAtMs &&
+      row.exitedAtMs === exitedAtMs
+    if (!isRight)
+      yield ['a row of sessions does not say what is', `${JSON.stringify(row)}; ${JSON.stringify(session)}`]
+    const production = this.#database.productionRow(region, userId, sessionId, this.#view)
+    if (production?.['status'] !== session.status || (production['exitedAtMs'] ?? undefined) !== exitedAtMs)
+      yield [
+        'a production row does not say what is',
+        `${JSON.stringify(production)}; ${JSON.stringify(session)}`,
+      ]
+    yield* this.#isNotOver(session)
+    yield* this.#hasItsHistory(session)
+  }
+
+  /** The epoch counts the moves, and they lead to where the session is. */
+  *#hasItsHistory({ sessionId, region, epoch }: Session): Findings {
+    const moves = this.moves.get(sessionId) ?? []
+    const isRight =
+      moves.length === Math.min(epoch, MAX_MOVES_KEPT) &&
+      moves.every(({ to }, index) => to === (moves[index - 1]?.from ?? region))
+    if (!isRight)
+      yield [
+        'the moves of a session do not lead to its region',
+        `${sessionId} in ${region}, epoch ${epoch}: ${JSON.stringify(moves)}`,
+      ]
+  }
+
+  *#isNotOver(session: Session): Findings {
+    const { ttlMs } = this.#rules
+    if (session.status !== 'active' || ttlMs === 0) return
+    const lastSeenMs = this.#database.keepAlive(session.sessionId, this.#view) ?? session.startedAtMs
+    const overMs = Math.max(lastSeenMs, session.startedAtMs) + ttlMs
+    if (overMs + SWEPT_WITHIN_MS < this.#trueMs)
+      yield ['a session that is over was not ended', `${JSON.stringify(session)}, over at ${overMs}`]
+  }
+
+  *#ofLists(): Findings {
+    const { replicas, nowMs } = this.#view
+    const wanted: string[] = []
+    for (const session of this.sessions.values()) {
+      if (session.status !== 'active') continue
+      const { region, hour, shard } = bucketOf(session)
+      wanted.push(`${region} ${hour} ${shard} ${session.startedAtMs} ${session.sessionId}`)
+      if (!this.#database.hours(region, { replicas, nowMs }).includes(hour))
+        yield ['an hour with active sessions is not in the index', `${region} ${hour}`]
+    }
+    const there = this.#database.activeEntries(this.#view)
+    const lacking = difference(wanted.toSorted(), there.toSorted())
+    if (lacking !== '') yield ['a list of active sessions is not right', lacking]
+    const sessions = new Set(
+      this.sessions.values().map((each) => `${each.region} ${each.userId} ${each.sessionId}`),
+    )
+    for (const row of this.#database.productionEntries(this.#view)) {
+      if (!sessions.has(row)) yield ['a production row is of no session', row]
+    }
+  }
+}
+
+function difference(wanted: readonly string[], there: readonly string[]): string {
+  const lacks = wanted.filter((one) => !there.includes(one)).map((one) => `-${one}`)
+  const more = there.filter((one) => !wanted.includes(one)).map((one) => `+${one}`)
+  return [...lacks, ...more].join(', ')
+}

@@ -1,0 +1,231 @@
+import { errorMessage } from '../../../base/errors.ts'
+import { between, type RandomStream } from '../../../base/rng.ts'
+import type { Runtime } from '../../../base/runtime-port.ts'
+import { REQUEST_ID_HEADER } from '../../../platform/http/headers.ts'
+import type { RegionClient } from '../../../backend/regions/ports.ts'
+import { sessionIdForKey } from '../../../backend/sessions/session.ts'
+import { SimClock } from '../world/scheduler.ts'
+import { SimProcess, simRuntime } from '../world/sim-process.ts'
+import { requestFor, outputOf } from './client-requests.ts'
+import { pick } from './fleet-plan.ts'
+import type { FleetServer } from './fleet-server.ts'
+import { type FleetWorld, requestIdOf } from './fleet-world.ts'
+import type { Input, Operation } from './history/history.ts'
+import { LiveClient } from './live-client.ts'
+
+const SHORTEST_PAUSE_MS = 20
+const LONGEST_PAUSE_MS = 600
+/** The share of pauses that are long. */
+const AWAY_SHARE = 0.04
+const LONGEST_AWAY_MS = 9_000
+/** Most clients wait longer than a server may take. */
+const PATIENCE_MS = 7_000
+const IMPATIENT_SHARE = 0.08
+const IMPATIENT_MS = 600
+const TRIES = 4
+const MAX_ANSWER_BYTES = 256 * 1024
+const REMEMBERED = 6
+const MAIN_SHARE = 0.6
+const LAST_MOMENT_MS = 400
+const READS = 4
+const LONGEST_WAIT_MS = 6_000
+const KEYED_SHARE = 0.5
+/** With a live feed a player mostly plays: sessions then last for several scores. */
+const PLAYS_SHARE = 0.7
+
+/** A game client: starts, keeps alive, ends and reads sessions, and retries requests without an answer. */
+export class FleetClient {
+  readonly name: string
+  readonly userId: string
+  readonly live: LiveClient | undefined
+  readonly #world: FleetWorld
+  readonly #servers: readonly FleetServer[]
+  readonly #runtime: Runtime
+  readonly #network: RegionClient
+  readonly #random: RandomStream
+  readonly #keys: string[] = []
+  readonly #known: string[] = []
+  #current: string | undefined
+  #expiresAtMs: number | undefined
+  #isFinishing = false
+  #playing: Promise<void> = Promise.resolve()
+  #isDone = false
+
+  constructor(
+    world: FleetWorld,
+    name: string,
+    userId: string,
+    servers: readonly FleetServer[],
+    hasFeed = false,
+  ) {
+    this.name = name
+    this.userId = userId
+    this.#world = world
+    this.#servers = servers
+    const { scheduler, seed } = world
+    const life = new SimProcess(name, scheduler)
+    this.#runtime = simRuntime({ scheduler, seed, life, clock: new SimClock(scheduler) })
+    this.#network = world.network.client(life)
+    this.#random = this.#runtime.random('player')
+    this.live = hasFeed ? new LiveClient(world, life, userId, servers) : undefined
+  }
+
+  get isDone(): boolean {
+    return this.#isDone
+  }
+
+  play(): void {
+    this.#playing = this.#play().then(() => {
+      this.#isDone = true
+    })
+  }
+
+  /** Resolves after the current request. */
+  finish(): Promise<void> {
+    this.#isFinishing = true
+    this.live?.finish()
+    return this.#playing
+  }
+
+  async request(input: Input, server: FleetServer, patienceMs = PATIENCE_MS): Promise<Operation> {
+    const world = this.#world
+    const operation = world.history.begin({
+      client: this.name,
+      userId: this.userId,
+      server: server.name,
+      isMain: server.isMain,
+      input,
+      beganMs: world.trueMs,
+    })
+    const region = this.#random.next() < 0.5 ? pick(this.#random, this.#servers).region : undefined
+    const { path, headers, ...rest } = requestFor(input, this.userId, region === 'main' ? undefined : region)
+    const deadline = this.#runtime.deadline(patienceMs)
+    try {
+      const answer = await this.#network.send({
+        ...rest,
+        headers: { ...headers, [REQUEST_ID_HEADER]: requestIdOf(operation.number) },
+        url: `${server.origin}${path}`,
+        signal: deadline.signal,
+        maxAnswerBytes: MAX_ANSWER_BYTES,
+      })
+      operation.output = outputOf(answer)
+    } catch (error) {
+      operation.output = { kind: 'unknown', why: errorMessage(error) }
+    } finally {
+      deadline.dispose()
+    }
+    operation.endedMs = world.trueMs
+    return operation
+  }
+
+  async #play(): Promise<void> {
+    while (!this.#isFinishing) {
+      await this.#pause()
+      await this.#act()
+    }
+  }
+
+  async #act(): Promise<void> {
+    const current = this.#current
+    if (this.live && current !== undefined && this.#random.next() < PLAYS_SHARE) return
+    const chance = this.#random.next()
+    if (current === undefined || chance < 0.1) return this.#start(this.#key())
+    if (chance < 0.3) return this.#exit(current)
+    if (chance < 0.62) return this.#keepAlive(current)
+    if (chance < 0.68) return this.#keepAliveAtTheLastMoment(current)
+    if (chance < 0.76)
+      return void (await this.#requestWithRetries({ kind: 'find', sessionId: this.#anyKnown(current) }))
+    if (chance < 0.82) return void (await this.#requestWithRetries({ kind: 'list of user' }))
+    if (chance < 0.86)
+      return void (await this.#requestWithRetries({
+        kind: 'active list',
+        region: pick(this.#random, this.#servers).region,
+      }))
+    if (chance < 0.92 && this.#keys.length > 0) return this.#start(pick(this.#random, this.#keys))
+    if (chance < 0.96) return this.#exit(this.#anyKnown(current))
+    await this.#requestWithRetries({ kind: 'heartbeat', sessionId: this.#anyKnown(current) })
+  }
+
+  async #start(key: string | undefined): Promise<void> {
+    const input: Input =
+      key === undefined
+        ? { kind: 'start' }
+        : { kind: 'start', key, sessionIdOfKey: sessionIdForKey(this.userId, key) }
+    const { output } = await this.#requestWithRetries(input)
+    if (output.kind === 'refused' && output.sessionId !== undefined) this.#current = output.sessionId
+    if (output.kind !== 'session') return
+    const { sessionId, status } = output.session
+    if (status === 'active') {
+      this.#current = sessionId
+      this.live?.follow(sessionId)
+    }
+    remember(this.#known, sessionId)
+  }
+
+  async #exit(sessionId: string): Promise<void> {
+    const { output } = await this.#requestWithRetries({ kind: 'exit', sessionId })
+    if (output.kind === 'session' && sessionId === this.#current) this.#current = undefined
+  }
+
+  async #keepAlive(sessionId: string): Promise<void> {
+    const { output } = await this.#requestWithRetries({ kind: 'heartbeat', sessionId })
+    if (output.kind === 'session') this.#expiresAtMs = output.expiresAtMs
+    else if (output.kind === 'refused' && sessionId === this.#current) this.#current = undefined
+  }
+
+  /** Races with reads that may find the session expired. */
+  async #keepAliveAtTheLastMoment(sessionId: string): Promise<void> {
+    const leftMs = (this.#expiresAtMs ?? 0) - this.#world.trueMs
+    if (leftMs <= 0 || leftMs > LONGEST_WAIT_MS) return this.#keepAlive(sessionId)
+    await this.#runtime.sleep(
+      Math.max(0, leftMs + between(this.#random, -LAST_MOMENT_MS, LAST_MOMENT_MS / 4)),
+    )
+    for (let reads = 0; reads < READS; reads++) {
+      const server = this.#server()
+      void this.#runtime
+        .sleep(between(this.#random, 0, LAST_MOMENT_MS))
+        .then(() => this.request({ kind: 'find', sessionId }, server))
+    }
+    await this.#keepAlive(sessionId)
+  }
+
+  /** Retries requests without an answer, at the same server or at another. */
+  async #requestWithRetries(input: Input): Promise<Operation> {
+    for (let tries = 1; ; tries++) {
+      const operation = await this.request(input, this.#server(), this.#patienceMs())
+      if (operation.output.kind !== 'unknown' || tries === TRIES || this.#isFinishing) return operation
+      await this.#pause()
+    }
+  }
+
+  #server(): FleetServer {
+    const [main] = this.#servers
+    return main && this.#random.next() < MAIN_SHARE ? main : pick(this.#random, this.#servers)
+  }
+
+  #patienceMs(): number {
+    return this.#random.next() < IMPATIENT_SHARE ? this.#random.next() * IMPATIENT_MS : PATIENCE_MS
+  }
+
+  #key(): string | undefined {
+    if (this.#random.next() >= KEYED_SHARE) return undefined
+    const key = `${this.name}-${this.#runtime.newId().slice(0, 8)}`
+    remember(this.#keys, key)
+    return key
+  }
+
+  #anyKnown(current: string): string {
+    return this.#known.length === 0 ? current : pick(this.#random, this.#known)
+  }
+
+  #pause(): Promise<void> {
+    const longestMs = this.#random.next() < AWAY_SHARE ? LONGEST_AWAY_MS : LONGEST_PAUSE_MS
+    return this.#runtime.sleep(between(this.#random, SHORTEST_PAUSE_MS, longestMs))
+  }
+}
+
+function remember(ids: string[], id: string): void {
+  if (ids.includes(id)) return
+  ids.push(id)
+  if (ids.length > REMEMBERED) ids.shift()
+}

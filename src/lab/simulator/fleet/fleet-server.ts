@@ -1,0 +1,315 @@
+import { ClusterProofs } from '../../../backend/auth/cluster-credentials.ts'
+import type { Application } from '../../../platform/http/application.ts'
+import type { RawRequest } from '../../../platform/http/messages.ts'
+import { LIVE_FEED } from '../../../backend/api/live-route.ts'
+import { START_BATCH_PATH } from '../../../backend/api/schemas/start-batch.ts'
+import { between, type RandomStream } from '../../../base/rng.ts'
+import type { Runtime } from '../../../base/runtime-port.ts'
+import type { PlayerStore } from '../../../backend/players/player-store.ts'
+import type { OpenMesh } from '../../../backend/regions/mesh-port.ts'
+import type { RegionClient } from '../../../backend/regions/ports.ts'
+import type { ServerBook } from '../../../backend/regions/server-registry.ts'
+import {
+  type ComposedServer,
+  composeMain,
+  type ComposeParts,
+  composeRegional,
+} from '../../../backend/context.ts'
+import type { RegionalConfig, ServerConfig } from '../../../backend/config/server-config.ts'
+import { openMeshNode } from '../../../backend/mesh-node.ts'
+import type { Metrics } from '../../../backend/telemetry/metrics.ts'
+import type { SessionStore } from '../../../backend/sessions/ports.ts'
+import type { SessionRules } from '../../../backend/sessions/session.ts'
+import type { SweepPace } from '../../../backend/storage/cassandra/repair.ts'
+import { SessionRepository } from '../../../backend/storage/cassandra/session-repository.ts'
+import type { TablePort } from '../../../backend/storage/cassandra/table-port.ts'
+import { SimClock } from '../world/scheduler.ts'
+import { SimProcess, simRuntime } from '../world/sim-process.ts'
+import type { DataCentre } from './database/replicas.ts'
+import { runStatement, SimServerBook } from './database/sim-registry.ts'
+import type { SimDatabase } from './database/sim-database.ts'
+import { SimPlayerStore } from './database/sim-players.ts'
+import { SimTables } from './database/sim-tables.ts'
+import type { FleetWorld } from './fleet-world.ts'
+
+interface ServerPlace {
+  readonly name: string
+  readonly region: string
+  readonly dc: DataCentre
+  /** Absent for main. */
+  readonly mainUrl?: string
+}
+
+/** Fast enough to repair the effects of faults before the end of a run. */
+const FAST_SWEEP: SweepPace = { pageSize: 100, atOnce: 8, pauseMs: 100, restMs: 8_000 }
+const SHORTEST_DOWNTIME_MS = 50
+const LONGEST_DOWNTIME_MS = 5_000
+const SLOWEST_CLOCK = 0.9998
+const FASTEST_CLOCK = 1.0002
+const PORT = 8080
+const MESH_PORT = 7946
+const OLD_EVERY = 3
+/** A turn of the event loop takes up to so long, as under load: starts that arrive meanwhile share a batch. */
+const LONGEST_TURN_MS = 60
+
+interface RegionListBody {
+  readonly regions: readonly { readonly region: string; readonly status: string }[]
+}
+
+interface Running {
+  readonly life: SimProcess
+  readonly composed: ComposedServer
+  readonly repository: SessionRepository
+  isStopping: boolean
+}
+
+/** One server on one machine. Its process is started again when it dies, as by a supervisor. */
+export class FleetServer {
+  readonly name: string
+  readonly origin: string
+  readonly clock: SimClock
+  readonly #world: FleetWorld
+  readonly #place: ServerPlace
+  readonly #sabotage: Sabotage
+  readonly #random: RandomStream
+  #running: Running | undefined
+  #lives = 0
+  upSinceMs = 0
+
+  constructor(world: FleetWorld, place: ServerPlace, sabotage: Sabotage) {
+    this.name = place.name
+    this.origin = `http://${place.name}:${PORT}`
+    this.#world = world
+    this.#place = place
+    this.#sabotage = sabotage
+    this.#random = world.random(`machine ${place.name}`)
+    const { skewMs } = world.plan
+    const offsetMs = between(this.#random, -skewMs, skewMs)
+    this.clock = new SimClock(world.scheduler, offsetMs, between(this.#random, SLOWEST_CLOCK, FASTEST_CLOCK))
+  }
+
+  get isMain(): boolean {
+    return this.#place.mainUrl === undefined
+  }
+
+  get region(): string {
+    return this.#place.region
+  }
+
+  get life(): SimProcess | undefined {
+    return this.#running?.life
+  }
+
+  /** The cluster is being updated, and not always forwards: some lives of a server run a version without batches, mesh and feeds. */
+  get isOld(): boolean {
+    return this.#lives % OLD_EVERY === 0
+  }
+
+  /** The machine is gone. */
+  lose(): void {
+    const { name, region } = this
+    this.#world.lost = { server: name, region, atMs: this.#world.scheduler.nowMs }
+    this.#running?.life.kill()
+  }
+
+  start(): void {
+    const world = this.#world
+    if (world.lost?.server === this.name) return
+    // A server cannot detect a clock that was wrong from the start.
+    this.clock.synchronize()
+    const life = new SimProcess(this.name, world.scheduler, this.#lives++)
+    this.upSinceMs = world.scheduler.nowMs
+    const running = this.#compose(life)
+    this.#running = running
+    world.trace.add(this.name, `starts ${life.id}`)
+    life.onDeath(() => {
+      world.trace.add(this.name, 'dies')
+      world.awayRegions.add(this.region)
+      this.#running = undefined
+      const downMs = between(this.#random, SHORTEST_DOWNTIME_MS, LONGEST_DOWNTIME_MS)
+      world.scheduler.after(downMs, () => this.start())
+    })
+    const { application } = running.composed
+    world.network.listen(this.origin, life, this.isOld ? ofEarlierVersion(application) : application)
+    running.repository.run()
+    running.composed.start()
+  }
+
+  /** The regions that this main server would send starts to. */
+  async availableRegions(): Promise<readonly string[]> {
+    const answer = await this.#running?.composed.application.handle({
+      method: 'GET',
+      target: '/api/regions',
+      headers: { host: this.name },
+      readBody: async () => new Uint8Array(),
+    })
+    const { regions }: RegionListBody = JSON.parse(String(answer?.body))
+    return regions.flatMap(({ region, status }) => (status === 'available' ? region : []))
+  }
+
+  /** SIGTERM: a graceful shutdown. */
+  async stop(): Promise<void> {
+    const running = this.#running
+    if (!running || running.isStopping) return
+    running.isStopping = true
+    this.#world.awayRegions.add(this.region)
+    this.#world.network.stopListening(this.origin)
+    await running.composed.stop()
+    await running.repository.close()
+    running.life.kill()
+  }
+
+  #compose(life: SimProcess): Running {
+    const { scheduler, seed, plan, database, health, crashes, faultsMet, network } = this.#world
+    const healthy = busy(simRuntime({ scheduler, seed, life, clock: this.clock }))
+    const runtime = this.#sabotage.runtime?.(healthy) ?? healthy
+    const log = this.#world.logger(this.name)
+    const server = { name: this.name, runtime, rules: plan.rules, database }
+    const random = this.#world.random(`statements of ${life.id}`)
+    const { dc } = this.#place
+    const tables = new SimTables({
+      database,
+      health,
+      scheduler,
+      life,
+      dc,
+      consistency: plan.consistency,
+      random,
+      crashes,
+      faultsMet,
+      trace: this.#world.trace,
+    })
+    const repository = new SessionRepository({
+      tables: this.#sabotage.tables?.(tables, server) ?? tables,
+      rules: plan.rules,
+      runtime,
+      events: noMetrics,
+      log,
+      sweep: FAST_SWEEP,
+    })
+    const client = this.isOld ? registeringWithoutBatches(network.client(life)) : network.client(life)
+    const address = `${this.name}:${MESH_PORT}`
+    const { mesh, book: table } = this.#world
+    const book = new SimServerBook({ table, scheduler, health, dc, life })
+    const players = new SimPlayerStore(this.#world.players, (carryOut) =>
+      runStatement({ scheduler, health, dc, life }, carryOut),
+    )
+    const openMesh: OpenMesh = async (events) => {
+      if (this.isOld) throw new Error('this version has no mesh')
+      return openMeshNode({
+        addresses: { listen: address, advertise: address },
+        httpPort: PORT,
+        events,
+        log,
+        around: mesh.around(address, life, runtime),
+      })
+    }
+    const parts: ComposeParts = {
+      config: this.#config(),
+      version: 'simulated',
+      runtime,
+      log,
+      store: this.#sabotage.store?.(repository, server) ?? repository,
+      players: this.#sabotage.players?.(players, server) ?? players,
+      client: this.#sabotage.client?.(client, server) ?? client,
+      book: this.#sabotage.book?.(book, server) ?? book,
+      openMesh: this.#sabotage.mesh?.(openMesh, server) ?? openMesh,
+      metrics: noMetrics,
+      proofs: CLUSTER_PROOFS,
+      isStopping: () => this.#running?.isStopping ?? false,
+    }
+    const composed = this.#composeRole(parts)
+    const application = this.#sabotage.application?.(composed.application, server) ?? composed.application
+    return { life, repository, composed: { ...composed, application }, isStopping: false }
+  }
+
+  #composeRole(parts: ComposeParts): ComposedServer {
+    const { config } = parts
+    if (config.role === 'main') return composeMain(parts)
+    return composeRegional({ ...parts, config, publicUrl: async () => this.origin })
+  }
+
+  #config(): ServerConfig {
+    const { region, mainUrl } = this.#place
+    const common = { ...COMMON_CONFIG, region, rules: this.#world.plan.rules }
+    if (mainUrl === undefined) return { ...common, role: 'main' }
+    return { ...common, role: 'regional', mainServerUrl: mainUrl } satisfies RegionalConfig
+  }
+}
+
+function busy(runtime: Runtime): Runtime {
+  const random = runtime.random('turns')
+  const turnMs = () => between(random, 0, LONGEST_TURN_MS)
+  return { ...runtime, sleep: (ms, signal) => runtime.sleep(ms === 0 ? turnMs() : ms, signal) }
+}
+
+function ofEarlierVersion(application: Application): Application {
+  const isUnknown = ({ target }: RawRequest) => target === START_BATCH_PATH || LIVE_FEED.test(target)
+  return {
+    ...application,
+    handle: (raw) => application.handle(isUnknown(raw) ? { ...raw, target: '/no-such-path' } : raw),
+  }
+}
+
+function registeringWithoutBatches(client: RegionClient): RegionClient {
+  return {
+    close: () => client.close(),
+    send: (request) => {
+      if (!request.url.endsWith('/api/regions/register')) return client.send(request)
+      const { starts_per_batch: _, ...body } = JSON.parse(request.body ?? '')
+      return client.send({ ...request, body: JSON.stringify(body) })
+    },
+  }
+}
+
+const CLUSTER_SECRET = new Uint8Array(32)
+const CLUSTER_PROOFS = new ClusterProofs({ proving: CLUSTER_SECRET, accepted: [CLUSTER_SECRET] })
+
+const COMMON_CONFIG = {
+  instance: 'default',
+  host: 'localhost',
+  port: PORT,
+  allowedHosts: [],
+  registerIntervalMs: 2_000,
+  requestTimeoutMs: 5_000,
+  shutdownTimeoutMs: 5_000,
+  storage: { kind: 'embedded', dataDir: 'virtual' },
+  placementPolicy: 'round-robin',
+  failoverAfterMs: 6_000,
+  movesPerSecond: 50,
+  mainAcceptsSessions: true,
+  logLevel: 'debug',
+} as const satisfies Partial<ServerConfig>
+
+const noMetrics: Metrics = {
+  requestFinished: () => {},
+  sessionStarted: () => {},
+  sessionExited: () => {},
+  sessionReplaced: () => {},
+  sessionMoved: () => {},
+  sessionExpired: () => {},
+  startForwarded: () => {},
+  breakerChanged: () => {},
+  storeAnswered: () => {},
+  observe: () => {},
+  text: async () => ({ contentType: 'text/plain', text: '' }),
+}
+
+export interface SabotagedServer {
+  readonly name: string
+  readonly runtime: Runtime
+  readonly rules: SessionRules
+  readonly database: SimDatabase
+}
+
+/** Wrappers around the parts of each server that make them behave as if they had a bug. */
+export interface Sabotage {
+  runtime?(runtime: Runtime): Runtime
+  tables?(tables: TablePort, server: SabotagedServer): TablePort
+  store?(store: SessionStore, server: SabotagedServer): SessionStore
+  client?(client: RegionClient, server: SabotagedServer): RegionClient
+  players?(players: PlayerStore, server: SabotagedServer): PlayerStore
+  book?(book: ServerBook, server: SabotagedServer): ServerBook
+  mesh?(openMesh: OpenMesh, server: SabotagedServer): OpenMesh
+  application?(application: Application, server: SabotagedServer): Application
+}

@@ -1,0 +1,120 @@
+import type { Logger } from '../../../base/logger-port.ts'
+import { type RandomStream, seededStream } from '../../../base/rng.ts'
+import { REQUEST_ID_HEADER, SESSION_ID_HEADER } from '../../../platform/http/headers.ts'
+import { readStartBatch, START_BATCH_PATH } from '../../../backend/api/schemas/start-batch.ts'
+import type { OutgoingRequest } from '../../../backend/regions/ports.ts'
+import { Links } from '../world/links.ts'
+import { EPOCH_MS, Scheduler } from '../world/scheduler.ts'
+import { SimNetwork } from '../world/sim-network.ts'
+import { Tally, Trace } from '../world/trace.ts'
+import { CrashPlan, DatabaseHealth } from './database/faults.ts'
+import type { BookTable } from './database/sim-registry.ts'
+import type { PlayerTable } from './database/sim-players.ts'
+import { SimDatabase } from './database/sim-database.ts'
+import type { FleetPlan } from './fleet-plan.ts'
+import { LiveHistory } from './history/feeds.ts'
+import { History } from './history/history.ts'
+import { MeshLinks } from './mesh-links.ts'
+
+/** The request id carries the number of the operation, also when main forwards the request. */
+export function requestIdOf(operation: number): string {
+  return `operation-${operation}`
+}
+
+function operationOf(requestId = ''): number {
+  return Number(requestId.slice('operation-'.length))
+}
+
+/**
+ * Under `allow` a forwarded start without an idempotency key is not idempotent. HTTP forbids proxies to repeat it, and main
+ * marks it when it asks a second server.
+ */
+function hasUnkeyedForward(request: OutgoingRequest): boolean {
+  return headersIn(request).some((headers) => headers[SESSION_ID_HEADER] !== undefined)
+}
+
+/** The headers of each start in the request, or those of the request. */
+function headersIn({ url, headers, body = '' }: OutgoingRequest): OutgoingRequest['headers'][] {
+  if (!url.endsWith(START_BATCH_PATH)) return [headers]
+  return readStartBatch(Buffer.from(body)).map((start) => start.headers)
+}
+
+/** What all servers and clients share: time, network, database, and the records of the run. */
+export class FleetWorld {
+  readonly seed: number
+  readonly plan: FleetPlan
+  readonly scheduler = new Scheduler()
+  readonly trace: Trace
+  readonly links: Links
+  readonly network: SimNetwork
+  readonly mesh: MeshLinks
+  readonly book: BookTable = new Map()
+  readonly players: PlayerTable = new Map()
+  readonly database = new SimDatabase()
+  readonly health = new DatabaseHealth()
+  readonly history = new History()
+  readonly live = new LiveHistory()
+  readonly faultsMet = new Tally()
+  readonly crashPointsHit = new Tally()
+  /** The server that has died for good, and when. */
+  lost: { readonly server: string; readonly region: string; readonly atMs: number } | undefined
+  /** Regions whose servers were dead, suspended or cut off at some time. */
+  readonly awayRegions = new Set<string>()
+  readonly crashes = new CrashPlan(this.crashPointsHit)
+  /** Errors that servers logged. */
+  readonly errors: string[] = []
+
+  constructor(seed: number, plan: FleetPlan, show?: (line: string) => void) {
+    this.seed = seed
+    this.plan = plan
+    const { scheduler, faultsMet } = this
+    this.trace = new Trace(() => scheduler.nowMs, show)
+    this.links = new Links(this.random('links'), plan.links)
+    this.mesh = new MeshLinks(scheduler, this.links, this.random('mesh links'))
+    this.network = new SimNetwork({
+      scheduler,
+      links: this.links,
+      random: this.random('network'),
+      trace: this.trace,
+      faultsMet,
+      mayRepeat: (request) => plan.rules.policy !== 'allow' || !hasUnkeyedForward(request),
+      onRepeated: (request) => {
+        for (const headers of headersIn(request)) {
+          const operation = this.history.operations[operationOf(headers[REQUEST_ID_HEADER])]
+          if (operation) operation.isRepeated = true
+        }
+      },
+    })
+  }
+
+  random(name: string): RandomStream {
+    return seededStream(this.seed, name)
+  }
+
+  /** Wall time without clock skew. */
+  get trueMs(): number {
+    return EPOCH_MS + this.scheduler.nowMs
+  }
+
+  fault(what: string, detail = ''): void {
+    this.faultsMet.add(what)
+    this.trace.add('world', `${what} ${detail}`)
+  }
+
+  /** Log lines are part of the trace. */
+  logger(name: string): Logger {
+    const add = (level: string) => (message: string, fields?: object) => {
+      const line = `${level} ${message} ${JSON.stringify(fields)}`
+      this.trace.add(name, line)
+      if (level === 'error') this.errors.push(`${name} ${line}`)
+    }
+    const log: Logger = {
+      debug: add('debug'),
+      info: add('info'),
+      warn: add('warn'),
+      error: add('error'),
+      child: () => log,
+    }
+    return log
+  }
+}

@@ -1,0 +1,272 @@
+import { RealTimeGuard } from '../world/real-time-guard.ts'
+import type { Counts, Violation } from '../world/trace.ts'
+import { ALL_REPLICAS } from './database/replicas.ts'
+import { FIRST_LEASE_MS, unsignedRegions } from './database/sim-registry.ts'
+import { FinalState } from './final-state.ts'
+import { FleetClient } from './fleet-client.ts'
+import { FleetOperator } from './fleet-operator.ts'
+import { drawPlan, type FleetPlan } from './fleet-plan.ts'
+import { FleetServer, type Sabotage } from './fleet-server.ts'
+import { FleetWorld } from './fleet-world.ts'
+import { checkHistory } from './history/check-history.ts'
+import { WorldFaults } from './world-faults.ts'
+
+interface FleetOptions {
+  readonly seed: number
+  /** How long there are faults, in virtual time. */
+  readonly seconds: number
+  readonly sabotage?: Sabotage
+  /** In place of what the seed draws. */
+  readonly plan?: Partial<FleetPlan> | undefined
+  /** Gets each line of the trace. */
+  readonly show?: (line: string) => void
+}
+
+export interface FleetReport {
+  readonly seed: number
+  readonly traceHash: string
+  readonly traceLength: number
+  readonly virtualMs: number
+  readonly operations: number
+  readonly answered: number
+  readonly answers: Counts
+  readonly faults: Counts
+  readonly crashPoints: Counts
+  readonly sessions: number
+  readonly moves: number
+  readonly violations: readonly Violation[]
+}
+
+/** After the faults: clients have their answers by then, retries included. */
+const FINISH_MS = 20_000
+/** Sweeps have repaired everything by then: late writes, then two passes. */
+const SETTLE_MS = 26_000
+/** Reads of all lists repair what they touch within this time. */
+const READ_REPAIR_MS = 6_000
+/** After the faults: the servers have found each other again. */
+const LOSS_KNOWN_MS = 8_000
+/** A server that has just started does not know the others yet. */
+const OTHERS_KNOWN_MS = 6_000
+const REQUEST_MS = 5_000
+const STATEMENT_MS = 2_000
+const CLOCK_ROUGHNESS_MS = 60
+/** One client of each. */
+const USERS_WITH_FEEDS = 2
+
+/**
+ * The whole backend in one process and virtual time: main, regions and clients with production composition and session
+ * repository on a simulated clock, network and database. First the faults of the seed are injected, then they end and
+ * everything must converge; then the history of all client operations is checked. One seed always gives the same trace.
+ */
+export async function runFleet(options: FleetOptions): Promise<FleetReport> {
+  const guard = new RealTimeGuard()
+  guard.watch()
+  let used: readonly string[] = []
+  try {
+    const report = await new Fleet(options).run()
+    used = guard.end()
+    const real = used.map((use) => ({ rule: 'real time or chance was used', detail: use }))
+    return { ...report, violations: [...real, ...report.violations] }
+  } finally {
+    guard.end()
+  }
+}
+
+class Fleet {
+  readonly #options: FleetOptions
+  readonly #world: FleetWorld
+  readonly #servers: readonly FleetServer[]
+  readonly #clients: readonly FleetClient[]
+  readonly #operator: FleetOperator
+  readonly #faults: WorldFaults
+  readonly #violations: Violation[] = []
+  #healedMs = Infinity
+  #startsAgainMs = Infinity
+  /** The servers that know of the loss by then. */
+  #knowLoss: ReadonlySet<string> = new Set()
+
+  constructor(options: FleetOptions) {
+    const { seed, seconds, sabotage = {}, show } = options
+    const plan = { ...drawPlan(seed, seconds * 1000), ...options.plan }
+    this.#options = options
+    this.#world = new FleetWorld(seed, plan, show)
+    const world = this.#world
+    const main = new FleetServer(world, { name: 'main', region: 'main', dc: 'dc1' }, sabotage)
+    const secondMain = new FleetServer(world, { name: 'main2', region: 'main', dc: 'dc2' }, sabotage)
+    const regions = Array.from({ length: plan.regionCount }, (_, index) => {
+      const name = `region${index}`
+      const dc = index % 2 === 0 ? 'dc2' : 'dc1'
+      return new FleetServer(world, { name, region: name, dc, mainUrl: main.origin }, sabotage)
+    })
+    this.#servers = [main, secondMain, ...regions]
+    this.#clients = Array.from({ length: plan.clientCount }, (_, index) => {
+      const user = Math.floor(index / plan.clientsPerUser)
+      const hasFeed = user < USERS_WITH_FEEDS && index % plan.clientsPerUser === 0
+      return new FleetClient(world, `client-${index}`, `user-${user}`, this.#servers, hasFeed)
+    })
+    this.#operator = new FleetOperator(world, this.#servers)
+    this.#faults = new WorldFaults(
+      world,
+      this.#servers,
+      this.#clients.flatMap(({ live }) => live ?? []),
+    )
+  }
+
+  async run(): Promise<FleetReport> {
+    const { scheduler } = this.#world
+    for (const server of this.#servers) server.start()
+    for (const client of this.#clients) client.play()
+    scheduler.after(FIRST_LEASE_MS, () => this.#operator.begin())
+    this.#faults.begin()
+    const { lossAtMs } = this.#world.plan
+    if (lossAtMs !== undefined) scheduler.after(lossAtMs, () => this.#servers.at(-1)?.lose())
+    await scheduler.runUntil(this.#options.seconds * 1000)
+    this.#faults.heal()
+    this.#healedMs = this.#world.trueMs
+    this.#operator.finish()
+    for (const client of this.#clients) void client.finish()
+    await this.#startAgain()
+    await this.#finish()
+    await this.#settle()
+    return this.#report()
+  }
+
+  /** Every user starts again, at servers that know of the loss: they were there when it happened. */
+  async #startAgain(): Promise<void> {
+    const { scheduler, lost } = this.#world
+    if (!lost) return
+    await scheduler.runUntil(scheduler.nowMs + LOSS_KNOWN_MS)
+    const left = this.#servers.filter(
+      ({ name, isMain, isOld, upSinceMs }) =>
+        !isMain && !isOld && name !== lost.server && upSinceMs < lost.atMs - OTHERS_KNOWN_MS,
+    )
+    this.#startsAgainMs = this.#world.trueMs
+    this.#knowLoss = new Set(left.map(({ name }) => name))
+    for (const client of this.#clients)
+      for (const server of left) void client.request({ kind: 'start' }, server)
+  }
+
+  /** Every client gets its answer. */
+  async #finish(): Promise<void> {
+    const { scheduler } = this.#world
+    for (const client of this.#clients) void client.finish()
+    await scheduler.runUntil(scheduler.nowMs + FINISH_MS)
+    for (const client of this.#clients) {
+      if (!client.isDone) this.#addViolation('a client waits for ever', client.name)
+    }
+  }
+
+  async #settle(): Promise<void> {
+    const { scheduler, database } = this.#world
+    // As Cassandra's Paxos repair does for partitions without requests.
+    for (const user of database.users()) user.settle(ALL_REPLICAS, scheduler.nowMs)
+    await scheduler.runUntil(scheduler.nowMs + SETTLE_MS)
+    await this.#readAllLists()
+    await this.#readAllLists()
+    for (const { url } of this.#world.network.inProgress)
+      this.#addViolation('a server works on a request for ever', url)
+    await this.#checkMains()
+  }
+
+  /** Heartbeats go to the first main. The others know a region by the mesh, or by the first main if it is no member. */
+  async #checkMains(): Promise<void> {
+    const mains = this.#servers.filter(({ isMain }) => isMain)
+    const [first] = mains
+    for (const main of mains) {
+      const known = await main.availableRegions()
+      const isThere = ({ isMain, name, region }: FleetServer) =>
+        !isMain && name !== this.#world.lost?.server && region !== this.#operator.drained
+      for (const server of this.#servers.filter(isThere)) {
+        const isTold = main === first || (!main.isOld && !(server.isOld && first?.isOld))
+        if (isTold && !known.includes(server.region))
+          this.#addViolation('a main server does not know a region', `${main.name}: ${server.name}`)
+      }
+    }
+  }
+
+  /** Reads every list at every server. */
+  async #readAllLists(): Promise<void> {
+    const { scheduler } = this.#world
+    const ofUsers = new Map(this.#clients.map((client) => [client.userId, client]))
+    for (const server of this.#servers) {
+      for (const client of ofUsers.values()) void client.request({ kind: 'list of user' }, server)
+      const [client] = this.#clients
+      for (const { region } of this.#servers) void client?.request({ kind: 'active list', region }, server)
+    }
+    await scheduler.runUntil(scheduler.nowMs + READ_REPAIR_MS)
+  }
+
+  #addViolation(rule: string, detail: string): void {
+    this.#violations.push({ rule, detail })
+  }
+
+  #report(): FleetReport {
+    const { scheduler, database, plan, history, trace, trueMs, book, lost, live, players } = this.#world
+    const final = new FinalState(database, plan.rules, scheduler.nowMs, trueMs)
+    const regions = this.#servers.map(({ region }) => region)
+    for (const region of [this.#operator.drained, lost?.region]) {
+      // Servers of earlier versions move no sessions, and may be unknown to those that do.
+      const left = this.#servers.filter((server) => !server.isOld && server.name !== lost?.server)
+      if (left.every((server) => server.region === region || server.region === this.#operator.drained))
+        continue
+      for (const { sessionId } of final.activeIn(region))
+        this.#addViolation('a drained or failed region has sessions', `${region}: ${sessionId}`)
+    }
+    for (const error of this.#world.errors) this.#addViolation('a server logged a fault of its own', error)
+    this.#violations.push(...final.violations())
+    this.#violations.push(
+      ...checkHistory({
+        operations: history.operations,
+        rules: plan.rules,
+        final: final.sessions,
+        moves: final.moves,
+        live,
+        players,
+        allowance: {
+          skewMs: plan.skewMs + CLOCK_ROUGHNESS_MS,
+          jumpMs: this.#faults.jumpedMs,
+          areReadsStale: plan.consistency !== 'QUORUM',
+          requestMs: REQUEST_MS + STATEMENT_MS,
+          awayRegions: this.#awayRegions(),
+          unsignedRegions: unsignedRegions(book, regions, scheduler.nowMs),
+          hasFeeds: this.#servers.some((server) => !server.isOld && server.name !== lost?.server),
+          healedMs: this.#healedMs,
+          ...(lost && {
+            lost: { region: lost.region, knownFromMs: this.#startsAgainMs, knownAt: this.#knowLoss },
+          }),
+        },
+      }),
+    )
+    return {
+      seed: this.#options.seed,
+      traceHash: trace.hash(),
+      traceLength: trace.length,
+      virtualMs: scheduler.nowMs,
+      operations: history.operations.length,
+      answered: history.operations.filter(({ output }) => output.kind !== 'unknown').length,
+      answers: this.#answers(),
+      faults: this.#world.faultsMet.counts(),
+      crashPoints: this.#world.crashPointsHit.counts(),
+      sessions: final.sessions.size,
+      moves: final.sessions.values().reduce((sum, { epoch }) => sum + epoch, 0),
+      violations: this.#violations,
+    }
+  }
+
+  /** Where messages are lost or late, any server may seem to be dead. */
+  #awayRegions(): ReadonlySet<string> {
+    const { plan, awayRegions } = this.#world
+    const isReliable = plan.links.lossShare === 0 && plan.links.heldUpShare === 0
+    return isReliable ? awayRegions : new Set(this.#servers.map(({ region }) => region))
+  }
+
+  #answers(): Counts {
+    const counts: Record<string, number> = {}
+    for (const { input, output } of this.#world.history.operations) {
+      const answer = output.kind === 'unknown' ? output.why : 'status' in output ? output.status : 'listed'
+      const name = `${input.kind}: ${answer}`
+      counts[name] = (counts[name] ?? 0) + 1
+    }
+    return counts
+  }
+}

@@ -1,0 +1,114 @@
+import type { Session } from '../../../../backend/sessions/session.ts'
+import type { Feed, SentScore } from './feeds.ts'
+import type { Findings, HistoryIndex } from './history.ts'
+import { wasDrained } from './move-rules.ts'
+
+/** Feeds tell the truth in the right order, keep their sessions alive, and lose no scores. */
+export function* checkFeeds(history: HistoryIndex): Findings {
+  for (const feed of history.live.feeds) {
+    const session = history.final.get(feed.sessionId)
+    if (!session) {
+      yield ['a feed followed a session that does not exist', describe(feed)]
+      continue
+    }
+    yield* checkVersions(history, feed, session)
+    yield* checkKeptAlive(history, feed, session)
+    yield* checkLeftLostRegion(history, feed)
+    yield* checkPlayers(history, feed)
+  }
+  yield* checkLastFeeds(history)
+  yield* checkScores(history)
+}
+
+function* checkVersions({ allowance }: HistoryIndex, feed: Feed, session: Session): Findings {
+  let known = allowance.areReadsStale ? 0 : feed.after
+  for (const { version, status, region } of feed.told) {
+    if (version <= known) yield ['a feed told an older version after a newer one', describe(feed)]
+    known = version
+    const isNewest = version === session.version && status === session.status && region === session.region
+    if (version >= session.version && !isNewest) yield ['a feed told what never was', describe(feed)]
+  }
+}
+
+/** After the faults a feed has kept its session alive by then. */
+const KEPT_ALIVE_WITHIN_MS = 10_000
+
+function* checkKeptAlive({ allowance }: HistoryIndex, feed: Feed, session: Session): Findings {
+  if (session.status !== 'expired') return
+  const keptFromMs = Math.max(feed.openedMs, allowance.healedMs) + KEPT_ALIVE_WITHIN_MS
+  if (keptFromMs < session.exitedAtMs && session.exitedAtMs < feed.closedMs)
+    yield ['a session expired although its client followed it', `${describe(feed)}; at ${session.exitedAtMs}`]
+}
+
+/** A server has looked at its feeds again by then. */
+const MOVED_WITHIN_MS = 5_000
+
+/** Before any other request of the player, and before the time of a fail-over. */
+function* checkLeftLostRegion(history: HistoryIndex, feed: Feed): Findings {
+  const { lost, skewMs, jumpMs } = history.allowance
+  if (!lost || !lost.knownAt.has(feed.server)) return
+  const { region, knownFromMs } = lost
+  if (feed.openedMs + MOVED_WITHIN_MS > knownFromMs || feed.closedMs < knownFromMs) return
+  // A server takes no sessions while its own region is drained.
+  if (wasDrained(history, feed.region, knownFromMs, skewMs + jumpMs)) return
+  const last = feed.told.findLast(({ atMs }) => atMs <= knownFromMs)
+  if (last?.status === 'active' && last.region === region)
+    yield ['a feed left its session in a region without a server', describe(feed)]
+}
+
+function* checkPlayers({ players }: HistoryIndex, feed: Feed): Findings {
+  for (const [id, told] of feed.players) {
+    if (told.some((timestamp, index) => timestamp < (told[index - 1] ?? 0n)))
+      yield ['a feed told an older score after a newer one', `${id}: ${describe(feed)}`]
+    if (feed.closedMs === Infinity && told.at(-1) !== players.get(id)?.at(-1)?.state.timestamp)
+      yield ['a feed does not show the last score of a player', `${id}: ${describe(feed)}`]
+  }
+}
+
+/** In the end each client knows the truth, and has a feed unless its session has ended. */
+function* checkLastFeeds({ live, final, allowance }: HistoryIndex): Findings {
+  if (!allowance.hasFeeds) return
+  const last = new Map(live.feeds.map((feed) => [feed.client, feed]))
+  for (const feed of last.values()) {
+    const session = final.get(feed.sessionId)
+    if (session?.status === 'active' && (feed.closedMs < Infinity || feed.openedMs === Infinity))
+      yield ['a client is left without a feed', describe(feed)]
+    const known = feed.told.at(-1)?.version ?? feed.after
+    if (session && known !== session.version)
+      yield ['the last message of a feed is not the truth', `${describe(feed)}; ${JSON.stringify(session)}`]
+  }
+}
+
+/** Of the scores of one session the newest counts, and no saved one is lost. */
+function* checkScores({ live, players }: HistoryIndex): Findings {
+  for (const [id, states] of players) {
+    const newest = new Map<string, number>()
+    for (const { writes } of states) {
+      const [order] = writes
+      if (!order) continue
+      const { sessionId, number } = order
+      if (number < (newest.get(sessionId) ?? 0))
+        yield ['an older score has replaced a newer one', `${id}: ${sessionId} ${number}`]
+      newest.set(sessionId, number)
+    }
+  }
+  const written = new Map(live.scores.map((sent) => [`${sent.sessionId} ${sent.write}`, sent]))
+  for (const sent of live.scores) {
+    if (sent.savedMs === Infinity) continue
+    const last = players.get(sent.userId)?.at(-1)
+    const [order] = last?.writes ?? []
+    const stored = written.get(`${order?.sessionId} ${order?.number}`)
+    if (!stored || BigInt(stored.score) !== last?.state.score)
+      yield ['a player has a score that was not sent', `${sent.userId}: ${JSON.stringify(order)}`]
+    else if (isBefore(stored, sent)) yield ['a saved score is lost', JSON.stringify({ stored, sent })]
+  }
+}
+
+function isBefore(stored: SentScore, sent: SentScore): boolean {
+  return stored.sessionId === sent.sessionId ? stored.write < sent.write : stored.savedMs < sent.sentMs
+}
+
+function describe({ client, sessionId, server, beganMs, closedMs, after, told }: Feed): string {
+  const time = `${Math.round(beganMs)}-${Math.round(closedMs)}`
+  return `${client} follows ${sessionId} at ${server} (${time}) after ${after}: ${JSON.stringify(told)}`
+}

@@ -1,0 +1,62 @@
+import type { StoredPlayer } from '../../../../backend/players/player-store.ts'
+import type { SessionStatus } from '../../../../backend/sessions/session.ts'
+
+/** A message of a feed about its session. */
+interface ToldSession {
+  readonly atMs: number
+  readonly version: number
+  readonly status: SessionStatus
+  readonly region: string
+}
+
+/** One connection of a client that follows its session, in virtual time without clock skew. */
+export interface Feed {
+  readonly client: string
+  readonly sessionId: string
+  readonly server: string
+  /** Of the server. */
+  readonly region: string
+  readonly beganMs: number
+  /** The version of the session that the client knew. */
+  readonly after: number
+  /** Infinity until the server has accepted the client. */
+  openedMs: number
+  /** Infinity while the client believes in it. */
+  closedMs: number
+  readonly told: ToldSession[]
+  /** The timestamps of each watched player, in the order of the messages. */
+  readonly players: Map<string, bigint[]>
+}
+
+/** A score that a client has sent, perhaps several times. */
+export interface SentScore {
+  readonly userId: string
+  readonly sessionId: string
+  /** Grows within the session. */
+  readonly write: number
+  readonly score: number
+  readonly sentMs: number
+  /** Infinity until a server has answered that it is stored. */
+  savedMs: number
+}
+
+/** What clients with live feeds have seen. */
+export class LiveHistory {
+  readonly feeds: Feed[] = []
+  readonly scores: SentScore[] = []
+
+  open(feed: Pick<Feed, 'client' | 'sessionId' | 'server' | 'region' | 'beganMs' | 'after'>): Feed {
+    const opened = { ...feed, openedMs: Infinity, closedMs: Infinity, told: [], players: new Map() }
+    this.feeds.push(opened)
+    return opened
+  }
+
+  send(score: Omit<SentScore, 'savedMs'>): SentScore {
+    const sent = { ...score, savedMs: Infinity }
+    this.scores.push(sent)
+    return sent
+  }
+}
+
+/** All states of each player in the store, the last one last. */
+export type PlayerStates = ReadonlyMap<string, readonly StoredPlayer[]>

@@ -1,0 +1,200 @@
+import { parseBigIntJson } from '../../../base/exact-json.ts'
+import { between, type RandomStream } from '../../../base/rng.ts'
+import type { SessionStatus } from '../../../backend/sessions/session.ts'
+import type { SimProcess } from '../world/sim-process.ts'
+import { SimSocket } from '../world/sim-socket.ts'
+import { pick } from './fleet-plan.ts'
+import type { FleetServer } from './fleet-server.ts'
+import type { FleetWorld } from './fleet-world.ts'
+import type { Feed, SentScore } from './history/feeds.ts'
+
+const ROUND_MS = 1_000
+const SHORTEST_PAUSE_MS = 50
+const LONGEST_PAUSE_MS = 1_000
+const ASKS_AFTER_MS = 5_000
+const GIVES_UP_AFTER_MS = 10_000
+/** A score without an answer for so long is sent to another server. */
+const ANSWERS_WITHIN_MS = 1_500
+const SCORE_SHARE = 0.7
+const LEAVES_SHARE = 0.03
+const WATCHES_ALL_SHARE = 0.5
+/** The close code of a feed whose session has ended. */
+const ENDED = 1000
+
+/** The part of the messages that is checked. */
+type FeedMessage =
+  | {
+      readonly type: 'session'
+      readonly version: bigint
+      readonly status: SessionStatus
+      readonly region: string
+    }
+  | {
+      readonly type: 'players'
+      readonly players: ReadonlyArray<{ readonly id: string; readonly timestamp: bigint }>
+    }
+  | { readonly type: 'saved'; readonly write: bigint }
+  | { readonly type: 'pong' }
+
+/** The live part of a game client: follows a session at any server, sends scores, and watches players. */
+export class LiveClient {
+  readonly #world: FleetWorld
+  readonly #life: SimProcess
+  readonly #random: RandomStream
+  readonly #userId: string
+  readonly #servers: readonly FleetServer[]
+  #sessionId: string | undefined
+  #version = 0
+  #socket: SimSocket | undefined
+  #feed: Feed | undefined
+  #heardAtMs = 0
+  #writes = 0
+  /** The newest score, until it is saved. */
+  #unsaved: SentScore | undefined
+  /** Since then a score has been without an answer. */
+  #waitsSinceMs: number | undefined
+  #isFinishing = false
+
+  constructor(world: FleetWorld, life: SimProcess, userId: string, servers: readonly FleetServer[]) {
+    this.#world = world
+    this.#life = life
+    this.#userId = userId
+    this.#servers = servers
+    this.#random = world.random(`live ${life.name}`)
+    this.#next()
+  }
+
+  get name(): string {
+    return this.#life.name
+  }
+
+  /** The name of the server that it is connected to, or tries. */
+  get server(): string | undefined {
+    return this.#feed?.server
+  }
+
+  /** The session in which the player is now. */
+  follow(sessionId: string): void {
+    if (sessionId === this.#sessionId) return
+    this.#leave()
+    this.#sessionId = sessionId
+    this.#version = 0
+    this.#unsaved = undefined
+    this.#open()
+  }
+
+  /** Sends no new scores, and leaves no server without a reason. */
+  finish(): void {
+    this.#isFinishing = true
+  }
+
+  #next(): void {
+    this.#life.arm(ROUND_MS, () => {
+      this.#round()
+      this.#next()
+    })
+  }
+
+  #round(): void {
+    const { nowMs } = this.#world.scheduler
+    if (!this.#feed || this.#feed.openedMs === Infinity) return
+    const silentMs = nowMs - this.#heardAtMs
+    const isUnanswered = nowMs - (this.#waitsSinceMs ?? nowMs) > ANSWERS_WITHIN_MS
+    const isBored = !this.#isFinishing && this.#random.next() < LEAVES_SHARE
+    if (silentMs > GIVES_UP_AFTER_MS || isUnanswered || isBored) {
+      this.#leave()
+      return this.#openSoon()
+    }
+    if (silentMs > ASKS_AFTER_MS) this.#say({ type: 'ping' })
+    if (!this.#isFinishing && this.#random.next() < SCORE_SHARE) this.#score()
+  }
+
+  #score(): void {
+    const { trueMs, live } = this.#world
+    const write = ++this.#writes
+    const [userId, sessionId = ''] = [this.#userId, this.#sessionId]
+    this.#unsaved = live.send({ userId, sessionId, write, score: write, sentMs: trueMs })
+    this.#sendScore(this.#unsaved)
+  }
+
+  #sendScore({ score, write }: SentScore): void {
+    this.#waitsSinceMs ??= this.#world.scheduler.nowMs
+    this.#say({ type: 'score', score, write })
+  }
+
+  #say(message: object): void {
+    this.#socket?.send(JSON.stringify(message))
+  }
+
+  #leave(): void {
+    this.#socket?.close()
+    if (this.#feed) this.#feed.closedMs = this.#world.trueMs
+    this.#socket = this.#feed = this.#waitsSinceMs = undefined
+  }
+
+  #openSoon(): void {
+    const sessionId = this.#sessionId
+    this.#life.arm(between(this.#random, SHORTEST_PAUSE_MS, LONGEST_PAUSE_MS), () => {
+      if (sessionId !== undefined && sessionId === this.#sessionId && !this.#feed) this.#open()
+    })
+  }
+
+  #open(): void {
+    const { trueMs, live, network } = this.#world
+    const sessionId = this.#sessionId ?? ''
+    const server = pick(this.#random, this.#servers)
+    const after = this.#version
+    const feed = live.open({
+      client: this.#life.name,
+      sessionId,
+      server: server.name,
+      region: server.region,
+      beganMs: trueMs,
+      after,
+    })
+    this.#feed = feed
+    const url = new URL(`/game/sessions/${sessionId}/live?after=${after}`, server.origin)
+    this.#socket = new SimSocket(network, this.#random, this.#life, url, {
+      opened: () => this.#opened(feed),
+      message: (text) => this.#hear(feed, text),
+      closed: (code) => this.#closed(feed, code),
+    })
+  }
+
+  #opened(feed: Feed): void {
+    feed.openedMs = this.#world.trueMs
+    this.#heardAtMs = this.#world.scheduler.nowMs
+    const all = this.#random.next() < WATCHES_ALL_SHARE
+    this.#say({ type: 'watch', players: all ? 'all' : [this.#userId] })
+    if (this.#unsaved) this.#sendScore(this.#unsaved)
+  }
+
+  #closed(feed: Feed, code: number | undefined): void {
+    feed.closedMs = this.#world.trueMs
+    this.#socket = this.#feed = this.#waitsSinceMs = undefined
+    if (code !== ENDED) this.#openSoon()
+  }
+
+  #hear(feed: Feed, text: string): void {
+    this.#heardAtMs = this.#world.scheduler.nowMs
+    const message = parseBigIntJson(text) as unknown as FeedMessage
+    switch (message.type) {
+      case 'session':
+        this.#version = Number(message.version)
+        {
+          const { status, region } = message
+          feed.told.push({ atMs: this.#world.trueMs, version: this.#version, status, region })
+        }
+        break
+      case 'players':
+        for (const { id, timestamp } of message.players)
+          feed.players.set(id, [...(feed.players.get(id) ?? []), timestamp])
+        break
+      case 'saved':
+        this.#waitsSinceMs = undefined
+        if (this.#unsaved?.write !== Number(message.write)) return
+        this.#unsaved.savedMs = this.#world.trueMs
+        this.#unsaved = undefined
+    }
+  }
+}

@@ -1,0 +1,183 @@
+import { between, type RandomStream } from '../../../base/rng.ts'
+import { GOOD_LINKS } from '../world/links.ts'
+import { HEALTHY_DATABASE } from './database/faults.ts'
+import { DATA_CENTRES, type DataCentre } from './database/replicas.ts'
+import { pick, type WorldFault } from './fleet-plan.ts'
+import type { FleetServer } from './fleet-server.ts'
+import type { FleetWorld } from './fleet-world.ts'
+import type { LiveClient } from './live-client.ts'
+
+const HOUR_MS = 3_600_000
+const SHORTEST_MS = 200
+const LONGEST_MS = 8_000
+const TUNNEL_SHARE = 0.3
+/** Long enough for each half to take the other for dead, and for a fail-over. */
+const LONGEST_SPLIT_MS = 20_000
+const JUMPS_MS = [-HOUR_MS, HOUR_MS, -HOUR_MS, HOUR_MS, 5_000, -5_000]
+
+/** Injects the faults of the plan into processes, clocks, links and the database, and ends them. */
+export class WorldFaults {
+  readonly #world: FleetWorld
+  readonly #servers: readonly FleetServer[]
+  readonly #clients: readonly LiveClient[]
+  readonly #random: RandomStream
+  readonly #ends = new Set<() => void>()
+  #isHealed = false
+  /** The largest jump of a clock under a running server. */
+  jumpedMs = 0
+
+  constructor(world: FleetWorld, servers: readonly FleetServer[], clients: readonly LiveClient[]) {
+    this.#world = world
+    this.#servers = servers
+    this.#clients = clients
+    this.#random = world.random('world faults')
+  }
+
+  begin(): void {
+    const { plan, links, network, health, crashes, scheduler } = this.#world
+    links.quality = plan.links
+    network.faults = plan.requests
+    health.faults = plan.database
+    for (const { atMs, point, passes } of plan.crashes) {
+      scheduler.after(atMs, () => {
+        if (!this.#isHealed) crashes.arm(point, passes)
+      })
+    }
+    for (const fault of plan.worldFaults) this.#next(fault)
+  }
+
+  /** Ends all faults. Servers whose clock was set restart, which synchronizes it. */
+  heal(): void {
+    const { links, network, health, crashes } = this.#world
+    this.#isHealed = true
+    for (const end of this.#ends) end()
+    this.#ends.clear()
+    links.quality = GOOD_LINKS
+    network.faults = {}
+    health.faults = HEALTHY_DATABASE
+    crashes.disarm()
+    for (const server of this.#servers) if (server.clock.wasSet) server.life?.kill()
+    this.#world.trace.add('world', 'heals')
+  }
+
+  #next(fault: WorldFault): void {
+    const { scheduler, plan } = this.#world
+    scheduler.after(between(this.#random, 0, 2 * plan.worldFaultEveryMs), () => {
+      if (this.#isHealed) return
+      this.#happen(fault)
+      this.#next(fault)
+    })
+  }
+
+  #happen(fault: WorldFault): void {
+    const server = pick(this.#random, this.#servers)
+    switch (fault) {
+      case 'crash':
+        return this.#crash(server)
+      case 'graceful restart':
+        this.#world.fault(fault, server.name)
+        return void server.stop()
+      case 'pause':
+        return this.#pause(server)
+      case 'clock jump':
+        return this.#jump(server)
+      case 'partition':
+      case 'one-way partition':
+        return this.#partition(fault, server)
+      case 'client cut off':
+        return this.#cutOff(pick(this.#random, this.#clients))
+      case 'split':
+        return this.#split()
+      case 'database outage':
+        return this.#outage(fault, DATA_CENTRES)
+      default:
+        return this.#outage(fault, [pick(this.#random, DATA_CENTRES)])
+    }
+  }
+
+  #crash(server: FleetServer): void {
+    if (!server.life) return
+    this.#world.fault('crash', server.name)
+    server.life.kill()
+  }
+
+  #pause(server: FleetServer): void {
+    const { life } = server
+    if (!life?.isRunning) return
+    this.#world.fault('pause', server.name)
+    this.#world.awayRegions.add(server.region)
+    life.pause()
+    this.#later(() => life.resume())
+  }
+
+  /** Some clocks are corrected after a while. */
+  #jump(server: FleetServer): void {
+    const ms = pick(this.#random, JUMPS_MS)
+    if (server.clock.isWrong) return
+    this.#world.fault('clock jump', `${server.name} ${ms}`)
+    server.clock.jump(ms)
+    this.jumpedMs = Math.max(this.jumpedMs, Math.abs(ms))
+    if (this.#random.next() < 0.5) this.#later(() => server.clock.correct())
+  }
+
+  #partition(fault: WorldFault, server: FleetServer): void {
+    const { links } = this.#world
+    const other = pick(this.#random, this.#servers)
+    if (other === server) return
+    this.#world.fault(fault, `${server.name} ${other.name}`)
+    for (const { region } of [server, other]) this.#world.awayRegions.add(region)
+    const isBothWays = fault === 'partition'
+    links.block(server.name, other.name)
+    if (isBothWays) links.block(other.name, server.name)
+    this.#later(() => {
+      links.unblock(server.name, other.name)
+      if (isBothWays) links.unblock(other.name, server.name)
+    })
+  }
+
+  /** The player is in a tunnel, or the way to its server is broken. */
+  #cutOff({ name, server }: LiveClient): void {
+    const isInTunnel = server === undefined || this.#random.next() < TUNNEL_SHARE
+    const servers = isInTunnel ? this.#servers.map((each) => each.name) : [server]
+    this.#world.fault('client cut off', `${name} ${servers.join(' ')}`)
+    this.#separate([name], servers, LONGEST_MS)
+  }
+
+  /** Two halves of the cluster do not reach each other, and both reach the database. */
+  #split(): void {
+    const [one, other] = [new Set<string>(), new Set<string>()]
+    for (const { name, region } of this.#servers) {
+      this.#world.awayRegions.add(region)
+      const half = this.#random.next() < 0.5 ? one : other
+      half.add(name)
+    }
+    this.#world.fault('split', [...one].join(' '))
+    this.#separate([...one], [...other], LONGEST_SPLIT_MS)
+  }
+
+  #separate(some: readonly string[], others: readonly string[], longestMs: number): void {
+    const { links } = this.#world
+    const ways = some.flatMap((a) => others.flatMap((b) => [[a, b] as const, [b, a] as const]))
+    for (const [from, to] of ways) links.block(from, to)
+    this.#later(() => {
+      for (const [from, to] of ways) links.unblock(from, to)
+    }, longestMs)
+  }
+
+  #outage(fault: WorldFault, centres: readonly DataCentre[]): void {
+    const { health } = this.#world
+    this.#world.fault(fault, centres.join(' '))
+    for (const dc of centres) health.out.add(dc)
+    this.#later(() => {
+      for (const dc of centres) health.out.delete(dc)
+    })
+  }
+
+  /** Ends a fault after a while, or when all faults end. */
+  #later(end: () => void, longestMs = LONGEST_MS): void {
+    this.#ends.add(end)
+    this.#world.scheduler.after(between(this.#random, SHORTEST_MS, longestMs), () => {
+      if (this.#ends.delete(end)) end()
+    })
+  }
+}

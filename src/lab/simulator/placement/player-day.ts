@@ -1,0 +1,74 @@
+import { between, integerBelow, seededStream } from '../../../base/rng.ts'
+import { distanceKm, type Location } from '../../../backend/regions/location.ts'
+import type { Scenario } from './scenario.ts'
+
+export const HOUR_MS = 3_600_000
+const DAY_MS = 24 * HOUR_MS
+const DEGREES_PER_HOUR = 15
+/** Sessions of the day before still run when the day begins. Of those that are older than 8 mean lengths, 1 in 3,000 does. */
+const MEAN_LENGTHS_BEFORE = 8
+
+/** What the players of one place tell main. */
+export interface Player {
+  readonly location: Location
+  /** To each region. */
+  readonly latenciesMs: ReadonlyMap<string, number>
+}
+
+/** One session that a player wants to start. */
+export interface PlayerStart {
+  /** From midnight UTC. Negative: the day before, which only fills the regions. */
+  readonly atMs: number
+  readonly endMs: number
+  readonly playerId: number
+  readonly player: Player
+}
+
+/** All starts of a day in order. Each policy gets the same. */
+export function drawDay(scenario: Scenario, seed: number): PlayerStart[] {
+  const { hours, sessions_per_player: sessions, session_minutes: minutes } = scenario
+  const meanMs = minutes * 60_000
+  const starts: PlayerStart[] = []
+  let firstId = 0
+  for (const { place, location, players } of scenario.places) {
+    const player = { location, latenciesMs: drawLatencies(place, location, scenario, seed) }
+    const random = seededStream(seed, `players of ${place}`)
+    for (let start = Math.ceil(players * sessions); start > 0; start--) {
+      const localMs = (drawIndex(hours, random.next()) + random.next()) * HOUR_MS
+      const atMs = modulo(localMs - (location.longitude / DEGREES_PER_HOUR) * HOUR_MS, DAY_MS)
+      const lengthMs = -Math.log(1 - random.next()) * meanMs
+      const playerId = firstId + integerBelow(random, players)
+      starts.push({ atMs, endMs: atMs + lengthMs, playerId, player })
+      const beforeMs = atMs - DAY_MS
+      if (beforeMs >= -MEAN_LENGTHS_BEFORE * meanMs)
+        starts.push({ atMs: beforeMs, endMs: beforeMs + lengthMs, playerId, player })
+    }
+    firstId += players
+  }
+  return starts.sort((a, b) => a.atMs - b.atMs)
+}
+
+/** Connections take short ways and long ones, so what players measure differs from the map. */
+const SHORTEST_WAY = 0.8
+const LONGEST_WAY = 1.4
+const NEAREST_MS = 20
+const KM_PER_MS = 75
+
+function drawLatencies(place: string, from: Location, { regions }: Scenario, seed: number) {
+  return new Map(
+    regions.map(({ region, location }) => {
+      const way = between(seededStream(seed, `way from ${place} to ${region}`), SHORTEST_WAY, LONGEST_WAY)
+      return [region, (NEAREST_MS + distanceKm(from, location) / KM_PER_MS) * way]
+    }),
+  )
+}
+
+/** The index of a weight, drawn in proportion to the weights. */
+function drawIndex(weights: readonly number[], draw: number): number {
+  let rest = draw * weights.reduce((sum, weight) => sum + weight, 0)
+  return weights.findIndex((weight) => (rest -= weight) < 0)
+}
+
+function modulo(value: number, length: number): number {
+  return ((value % length) + length) % length
+}

@@ -1,0 +1,119 @@
+import { PLACEMENT_POLICIES, type PlacementPolicyName } from '../../../backend/regions/placement/policies.ts'
+import { meanOf } from '../report/text.ts'
+import { HOUR_MS, type PlayerStart } from './player-day.ts'
+import type { Scenario } from './scenario.ts'
+import { type Placed, SimRegions } from './sim-regions.ts'
+
+/** What a policy makes of a day. */
+export interface PolicyDay {
+  readonly policy: PlacementPolicyName
+  readonly starts: number
+  readonly meanMs: number
+  readonly p95Ms: number
+  /** Starts that a full region rejected, or that no region took. */
+  readonly beyondCapacity: number
+  /** The region that was the fullest at any time. Absent: none has a capacity. */
+  readonly fullest?: { readonly region: string; readonly full: number }
+  /** The worst first. */
+  readonly losses: readonly Loss[]
+}
+
+/** A region fails when it has the most players, and all of them start again at once. */
+interface Loss {
+  readonly region: string
+  /** In UTC. */
+  readonly hour: number
+  readonly players: number
+  /** What the move adds to their latency, on average. */
+  readonly addedMs: number
+  readonly beyondCapacity: number
+}
+
+interface Session {
+  readonly start: PlayerStart
+  readonly placed: Placed
+}
+
+interface Peak {
+  readonly atMs: number
+  readonly sessions: number
+}
+
+/** Runs all starts of a day, in order. */
+export function runDay(
+  scenario: Scenario,
+  starts: readonly PlayerStart[],
+  policy: PlacementPolicyName,
+): PolicyDay {
+  const regions = new SimRegions(scenario, PLACEMENT_POLICIES[policy], starts[0]?.atMs ?? 0)
+  const sessions: Session[] = []
+  const ends = starts.map(({ endMs }, index) => ({ endMs, index })).sort((a, b) => a.endMs - b.endMs)
+  const lastRegions = new Map<number, string>()
+  const peaks = new Map<string, Peak>()
+  let ended = 0
+  for (const start of starts) {
+    for (let end = ends[ended]; end && end.endMs <= start.atMs; end = ends[++ended]) {
+      const region = sessions[end.index]?.placed.region
+      if (region !== undefined) regions.end(region, end.endMs)
+    }
+    const placed = regions.start(start.player, lastRegions.get(start.playerId), start.atMs)
+    sessions.push({ start, placed })
+    const { region } = placed
+    if (region === undefined) continue
+    lastRegions.set(start.playerId, region)
+    const running = regions.sessionsIn(region)
+    if (start.atMs >= 0 && running > (peaks.get(region)?.sessions ?? 0))
+      peaks.set(region, { atMs: start.atMs, sessions: running })
+  }
+  const ofTheDay = sessions.filter(({ start }) => start.atMs >= 0).map(({ placed }) => placed)
+  const latencies = ofTheDay.flatMap(({ ms }) => ms ?? []).sort((a, b) => a - b)
+  const fullest = fullestOf(scenario, peaks)
+  const losses = [...peaks].map(([region, { atMs }]) => loseRegion(scenario, sessions, policy, region, atMs))
+  return {
+    policy,
+    starts: ofTheDay.length,
+    meanMs: meanOf(latencies),
+    p95Ms: latencies[Math.floor(latencies.length * 0.95)] ?? 0,
+    beyondCapacity: ofTheDay.filter(({ isBeyondCapacity }) => isBeyondCapacity).length,
+    ...(fullest && { fullest }),
+    losses: losses.sort(
+      (a, b) => b.beyondCapacity - a.beyondCapacity || b.addedMs * b.players - a.addedMs * a.players,
+    ),
+  }
+}
+
+function fullestOf({ regions }: Scenario, peaks: ReadonlyMap<string, Peak>): PolicyDay['fullest'] {
+  const [fullest] = regions
+    .flatMap(({ region, capacity }) =>
+      capacity === undefined ? [] : [{ region, full: (peaks.get(region)?.sessions ?? 0) / capacity }],
+    )
+    .sort((a, b) => b.full - a.full)
+  return fullest
+}
+
+function loseRegion(
+  scenario: Scenario,
+  sessions: readonly Session[],
+  policy: PlacementPolicyName,
+  lost: string,
+  atMs: number,
+): Loss {
+  const running = sessions.filter(({ start }) => start.atMs <= atMs && start.endMs > atMs)
+  const counts = new Map<string, number>()
+  for (const { placed } of running)
+    if (placed.region !== undefined) counts.set(placed.region, (counts.get(placed.region) ?? 0) + 1)
+  const regions = new SimRegions(scenario, PLACEMENT_POLICIES[policy], atMs, counts)
+  regions.fail(lost)
+  const players = running.filter(({ placed }) => placed.region === lost)
+  const moved = players.map(({ start }) => regions.start(start.player, lost, atMs))
+  const added = moved.flatMap(({ ms }, index) =>
+    ms === undefined ? [] : ms - (players[index]?.placed.ms ?? 0),
+  )
+  return {
+    region: lost,
+    hour: Math.floor(atMs / HOUR_MS),
+    players: players.length,
+    addedMs: added.length === 0 ? 0 : meanOf(added),
+    beyondCapacity: moved.filter(({ isBeyondCapacity }) => isBeyondCapacity).length,
+  }
+}

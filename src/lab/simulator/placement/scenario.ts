@@ -1,0 +1,101 @@
+import { z } from 'zod'
+import { errorMessage } from '../../../base/errors.ts'
+import { type Location, parseLocation } from '../../../backend/regions/location.ts'
+import { PLACEMENT_POLICY_NAMES } from '../../../backend/regions/placement/policies.ts'
+import { isRegionName } from '../../../backend/regions/region.ts'
+
+/** The file that describes a day: where players live, when and how long they play, and the operator's regions. */
+
+const MAX_PLACES = 1_000
+const MAX_REGIONS = 100
+const MAX_COUNT = 1_000_000_000
+const MAX_STARTS = 1_000_000
+const MAX_SESSIONS_PER_PLAYER = 100
+/** On average. The day before the simulated one has room for eight of them, so that it fills the regions. */
+const MAX_SESSION_MINUTES = 180
+
+const LOCATION_RULE = 'must be a latitude and a longitude, such as "50.1,8.7"'
+const location = z.string(LOCATION_RULE).transform((text, context): Location => {
+  const place = parseLocation(text)
+  if (place) return place
+  context.addIssue(LOCATION_RULE)
+  return z.NEVER
+})
+
+const REGION_RULE = 'must be 1 to 32 of the characters a-z, 0-9 and -'
+const region = z.string(REGION_RULE).refine(isRegionName, REGION_RULE)
+
+const PLACE_RULE = 'must be a name'
+const place = z.string(PLACE_RULE).min(1, PLACE_RULE)
+
+const scenario = z
+  .strictObject({
+    places: list(z.strictObject({ place, location, players: whole(1) }), 1, MAX_PLACES),
+    sessions_per_player: amount(MAX_SESSIONS_PER_PLAYER),
+    session_minutes: amount(MAX_SESSION_MINUTES),
+    /** How many sessions begin in each hour of the players' own day, compared with the other hours. */
+    hours: list(whole(0), 24, 24),
+    regions: list(z.strictObject({ region, location, capacity: whole(1).optional() }), 1, MAX_REGIONS),
+    policies: z
+      .array(z.enum(PLACEMENT_POLICY_NAMES, `must be one of ${PLACEMENT_POLICY_NAMES.join(', ')}`))
+      .min(1)
+      .default([...PLACEMENT_POLICY_NAMES]),
+  })
+  .refine(({ places }) => areDifferent(places.map((one) => one.place)), {
+    path: ['places'],
+    error: 'must have different names',
+  })
+  .refine(({ regions }) => areDifferent(regions.map((one) => one.region)), {
+    path: ['regions'],
+    error: 'must have different names',
+  })
+  .refine(({ hours }) => hours.some((starts) => starts > 0), { path: ['hours'], error: 'must not all be 0' })
+  .refine(({ places, sessions_per_player: each }) => playersIn(places) * each <= MAX_STARTS, {
+    path: ['places'],
+    error: `must not make more than ${MAX_STARTS} starts (players times sessions_per_player); divide players and capacities by the same number`,
+  })
+
+export type Scenario = z.output<typeof scenario>
+
+function amount(most: number) {
+  const rule = `must be a number above 0, up to ${most}`
+  return z.number(rule).positive(rule).max(most, rule)
+}
+
+function whole(least: number) {
+  const rule = `must be a whole number from ${least} to ${MAX_COUNT}`
+  return z.int(rule).min(least, rule).max(MAX_COUNT, rule)
+}
+
+function list<Item extends z.ZodType>(item: Item, least: number, most: number) {
+  const rule = `must be a list of ${least === most ? most : `${least} to ${most}`}`
+  return z.array(item, rule).min(least, rule).max(most, rule)
+}
+
+function areDifferent(names: readonly string[]): boolean {
+  return new Set(names).size === names.length
+}
+
+function playersIn(places: ReadonlyArray<{ readonly players: number }>): number {
+  return places.reduce((sum, { players }) => sum + players, 0)
+}
+
+const MAX_PROBLEMS = 8
+
+/** Throws an `Error` with one line for each problem. */
+export function parseScenario(text: string): Scenario {
+  const result = scenario.safeParse(parseJson(text))
+  if (result.success) return result.data
+  const problems = result.error.issues
+    .slice(0, MAX_PROBLEMS)
+    .map(({ path, message }) => `${path.join('.') || 'the file'}: ${message}`)
+  throw new Error(problems.join('\n'))
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text.replace(/^\uFEFF/, ''))
+  } catch (error) {
+    throw new Error(`not valid JSON: ${errorMessage(error).replaceAll('\n', ' ')}`, { cause: error })
+  }
+}

@@ -1,0 +1,188 @@
+import { fnv1a } from '../../../base/rng.ts'
+import type { Engine } from '../../../mesh/engine/engine.ts'
+import type { Effect, Input } from '../../../mesh/engine/port.ts'
+import { decodeFrame, encodeFrame } from '../../../mesh/wire/frame.ts'
+import {
+  type DigestHash,
+  type Entry,
+  type MemberRow,
+  type Message,
+  NEWEST_VERSION,
+  type Piece,
+} from '../../../mesh/wire/messages.ts'
+import type { EngineSabotage } from '../cluster/cluster-world.ts'
+import { type PlantedBug, withMethods } from './planted-bug.ts'
+
+type EngineBug = PlantedBug<EngineSabotage>
+
+interface Rewrite {
+  /** Changes what the engine receives; undefined: nothing. */
+  readonly read?: (message: Message, engine: Engine) => Message | undefined
+  /** Changes what the engine sends. */
+  readonly write?: (message: Message, engine: Engine) => Message
+}
+
+/** Imitates a bug by changing the messages that the engine receives and sends. */
+function messageBug(name: string, makeRewrite: () => Rewrite): EngineBug {
+  const engine = (inner: Engine): Engine => {
+    const { read, write } = makeRewrite()
+    return withMethods(inner, {
+      step: (nowMs: number, input: Input): Effect[] => {
+        const taken = read && input.kind === 'frame' ? rewriteInput(input, read, inner) : input
+        const effects = taken ? inner.step(nowMs, taken) : []
+        return write ? effects.map((effect) => rewriteEffect(effect, write, inner)) : effects
+      },
+    })
+  }
+  return { name, plant: () => ({ engine }) }
+}
+
+function rewriteInput(
+  input: Extract<Input, { kind: 'frame' }>,
+  read: (message: Message, engine: Engine) => Message | undefined,
+  engine: Engine,
+): Input | undefined {
+  const decoded = decodeFrame(input.bytes)
+  if (!decoded.ok) return input
+  const message = read(decoded.message, engine)
+  if (message === decoded.message) return input
+  return message && { ...input, bytes: encodeFrame(message, NEWEST_VERSION) }
+}
+
+function rewriteEffect(
+  effect: Effect,
+  write: (message: Message, engine: Engine) => Message,
+  engine: Engine,
+): Effect {
+  if (effect.kind !== 'send') return effect
+  const decoded = decodeFrame(effect.bytes)
+  if (!decoded.ok) return effect
+  const message = write(decoded.message, engine)
+  return message === decoded.message ? effect : { ...effect, bytes: encodeFrame(message, NEWEST_VERSION) }
+}
+
+function withPieces(message: Message, change: (piece: Piece) => Piece): Message {
+  if (message.type !== 'delta' && message.type !== 'rumour') return message
+  return message.pieces.length === 0 ? message : { ...message, pieces: message.pieces.map(change) }
+}
+
+function withEntries(
+  message: Message,
+  keep: (entry: Entry, index: number, all: readonly Entry[]) => boolean,
+): Message {
+  return withPieces(message, (piece) => ({ ...piece, entries: piece.entries.filter(keep) }))
+}
+
+const isGone = ({ status }: { readonly status: MemberRow['status'] }) =>
+  status === 'dead' || status === 'left'
+
+/** The checks of the mesh must find all of these. */
+export const PLANTED_ENGINE_BUGS: readonly EngineBug[] = [
+  messageBug('a refutation is skipped', () => ({ read: withoutOwnAccusation })),
+  messageBug('a delta has a gap', () => ({
+    write: (message) =>
+      message.type === 'delta'
+        ? withEntries(message, (_, index, { length }) => length < 3 || index !== 1)
+        : message,
+  })),
+  messageBug('a tombstone is collected before everyone has it', () => ({
+    write: (message) =>
+      message.type === 'delta' ? withEntries(message, ({ kind }) => kind !== 'tombstone') : message,
+  })),
+  messageBug('the hash of the digest is stale', () => ({
+    write: (message, engine) =>
+      message.type === 'ping' ? { ...message, hash: hashOfNames(engine) } : message,
+    read: (message, engine) => {
+      if (message.type !== 'ping') return message
+      const stale = hashOfNames(engine)
+      const isAlike = message.hash.low === stale.low && message.hash.high === stale.high
+      return isAlike ? { ...message, hash: engine.status().hash } : message
+    },
+  })),
+  messageBug('who is gone is left out of digests', () => ({
+    write: (message) =>
+      message.type === 'ack' && message.digest
+        ? {
+            ...message,
+            digest: { ...message.digest, rows: message.digest.rows.filter((row) => !isGone(row)) },
+          }
+        : message,
+    read: (message) =>
+      message.type === 'delta' || message.type === 'rumour'
+        ? { ...message, members: message.members.filter((row) => !isGone(row)) }
+        : message,
+  })),
+  messageBug('a relay always says that it has reached the target', () => ({
+    write: (message, engine) => {
+      if (message.type !== 'relay-ack' || message.reached) return message
+      const held = engine.members().find(({ name }) => name === message.target)
+      return { ...message, reached: true, incarnation: (held?.incarnation ?? 0) + 1 }
+    },
+  })),
+  messageBug('a refutation does not raise the incarnation', () => ({ write: withoutIncarnation })),
+  {
+    name: 'a generation is used again',
+    plant: () => ({ generation: (fresh, before) => before ?? fresh }),
+  },
+  {
+    name: 'a queue has no bound',
+    plant: () => ({ config: (config) => ({ ...config, maxWaitingWrites: Number.POSITIVE_INFINITY }) }),
+  },
+]
+
+/** The node always reports incarnation 0 for itself. */
+function withoutIncarnation(message: Message, { self }: Engine): Message {
+  const first = <T extends { readonly name: string; readonly incarnation: number }>(row: T): T =>
+    row.name === self.name ? { ...row, incarnation: 0 } : row
+  switch (message.type) {
+    case 'ack': {
+      const { digest } = message
+      const plain = { ...message, incarnation: 0 }
+      return digest ? { ...plain, digest: { ...digest, rows: digest.rows.map(first) } } : plain
+    }
+    case 'delta':
+    case 'rumour':
+      return { ...message, members: message.members.map(first) }
+    default:
+      return message
+  }
+}
+
+/** The node never hears that others suspect it or declare it dead. */
+function withoutOwnAccusation(message: Message, { self }: Engine): Message {
+  const isAboutSelf = ({ name, status }: Pick<MemberRow, 'name' | 'status'>) =>
+    name === self.name && status !== 'alive'
+  switch (message.type) {
+    case 'ping': {
+      const { suspicion: _, ...plain } = message
+      return message.suspicion ? plain : message
+    }
+    case 'delta':
+    case 'rumour':
+      return message.members.some(isAboutSelf)
+        ? { ...message, members: message.members.filter((row) => !isAboutSelf(row)) }
+        : message
+    case 'join-accepted':
+      return { ...message, members: message.members.filter((row) => !isAboutSelf(row)) }
+    case 'ack':
+      return message.digest
+        ? {
+            ...message,
+            digest: { ...message.digest, rows: message.digest.rows.filter((row) => !isAboutSelf(row)) },
+          }
+        : message
+    default:
+      return message
+  }
+}
+
+/** A digest hash that ignores changes of keys. */
+function hashOfNames(engine: Engine): DigestHash {
+  const names = engine
+    .members()
+    .filter((row) => !isGone(row))
+    .map(({ name, generation }) => `${name}/${generation}`)
+    .sort()
+    .join(' ')
+  return { low: fnv1a(names), high: fnv1a(names, 1) }
+}

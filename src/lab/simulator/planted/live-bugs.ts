@@ -1,0 +1,74 @@
+import type { Application } from '../../../platform/http/application.ts'
+import type { ClientSocket } from '../../../platform/http/messages.ts'
+import { MAX_SESSIONS_REMEMBERED } from '../../../backend/players/player-store.ts'
+import type { SabotagedServer } from '../fleet/fleet-server.ts'
+import { type PlantedBug, withMethods } from './planted-bug.ts'
+
+const SLOW_SHARE = 0.2
+const SLOW_MS = 2_000
+const IS_SESSION = '{"type":"session"'
+
+/** Replaces the server's end of each feed. */
+function withSockets(application: Application, replace: (socket: ClientSocket) => ClientSocket): Application {
+  return {
+    ...application,
+    async handle(request) {
+      const response = await application.handle(request)
+      const { accept } = response
+      return accept ? { ...response, accept: (socket) => accept(replace(socket)) } : response
+    },
+  }
+}
+
+/** Messages that newer ones overtake. */
+function hesitating(socket: ClientSocket, { runtime }: SabotagedServer): ClientSocket {
+  return withMethods(socket, {
+    send(text) {
+      if (!text.startsWith(IS_SESSION) || runtime.random('bug').next() >= SLOW_SHARE) return socket.send(text)
+      void runtime.sleep(SLOW_MS).then(() => socket.send(text))
+    },
+  })
+}
+
+/** Bugs in live feeds and scores. */
+export const LIVE_BUGS: readonly PlantedBug[] = [
+  {
+    name: 'a feed sends an older version after a newer one',
+    plant: () => ({
+      application: (application, server) => withSockets(application, (socket) => hesitating(socket, server)),
+    }),
+  },
+  {
+    name: 'news are lost and no look replaces them',
+    plant: () => ({
+      mesh: (openMesh) => async (events) => withMethods(await openMesh(events), { broadcast: () => {} }),
+      store: (store) =>
+        withMethods(store, {
+          async keepAlive(...given) {
+            const kept = await store.keepAlive(...given)
+            // A heartbeat names the owner, if only as undefined.
+            const isLook = given.length === 3
+            return isLook ? undefined : kept
+          },
+        }),
+    }),
+  },
+  {
+    name: 'a late score replaces a newer one',
+    plant: () => ({
+      players: (players) =>
+        withMethods(players, {
+          async write(id, write, nowNanos, deadline) {
+            // So many other sessions have written since that the numbers are not compared.
+            const [known] = (await players.read([id], deadline)).values()
+            if (known)
+              for (let other = 0; other < MAX_SESSIONS_REMEMBERED; other++) {
+                const order = { sessionId: `other ${other}`, number: 0 }
+                await players.write(id, { score: known.score, metadata: 'keep', order }, nowNanos, deadline)
+              }
+            return players.write(id, write, nowNanos, deadline)
+          },
+        }),
+    }),
+  },
+]

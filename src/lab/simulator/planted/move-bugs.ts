@@ -1,0 +1,124 @@
+import type { Mesh } from '../../../backend/regions/mesh-port.ts'
+import type { Decision } from '../../../backend/storage/cassandra/table-port.ts'
+import type { SabotagedServer } from '../fleet/fleet-server.ts'
+import { decisionBug, type PlantedBug, tableBug, withMethods } from './planted-bug.ts'
+
+const ALONE_MS = 3_000
+
+/** The server's own name: servers in the book are called by host and port. */
+function hostOf(nameInBook: string): string {
+  return nameInBook.split(':')[0] ?? ''
+}
+
+const isMove = ({ ifVersion, to }: Decision) => ifVersion !== undefined && to.session.status === 'active'
+
+/** Bugs in moves between regions. */
+export const MOVE_BUGS: readonly PlantedBug[] = [
+  decisionBug('a move revives the session', async (decision, tables) => {
+    const outcome = await tables.decide(decision)
+    if (!isMove(decision) || outcome.kind !== 'refused') return outcome
+    const { userId, sessionId } = decision.to.session
+    const [row] = (await tables.readUserSessions(userId, [sessionId], 'serial')).rows
+    if (!row || row.session.status === 'active') return outcome
+    const ifVersion = row.session.version
+    const to = { ...decision.to, session: { ...decision.to.session, version: ifVersion + 1 } }
+    return tables.decide({ to, ifVersion, slot: { kind: 'keep' } })
+  }),
+  tableBug('a moved session leaves its old rows behind', (tables) => ({
+    write: (rows, timestampUs) => {
+      const isOfMove = rows.some(({ table }) => table === 'session_moves')
+      return tables.write(isOfMove ? rows.filter((row) => !('gone' in row)) : rows, timestampUs)
+    },
+  })),
+  {
+    name: 'a start leaves the session in a region without a server',
+    plant: () => ({
+      store: (store, { name }) =>
+        withMethods(store, {
+          move: async (sessionId, command, deadline) =>
+            command.from !== undefined && command.to === name
+              ? undefined
+              : store.move(sessionId, command, deadline),
+        }),
+    }),
+  },
+  {
+    name: 'a server that has just started believes that it is alone',
+    plant: () => ({
+      book: (book, { name: ownName, runtime }) => {
+        const startedAtMs = runtime.monotonicNowMs()
+        return withMethods(book, {
+          read: async () => {
+            const content = await book.read()
+            if (runtime.monotonicNowMs() - startedAtMs > ALONE_MS) return content
+            return {
+              ...content,
+              servers: content.servers.filter(({ name }) => hostOf(name) === ownName),
+            }
+          },
+        })
+      },
+    }),
+  },
+  {
+    name: 'the region from which a session moves is ignored',
+    plant: () => ({
+      store: (store) =>
+        withMethods(store, {
+          move: (sessionId, { to, nowMs }, deadline) => store.move(sessionId, { to, nowMs }, deadline),
+        }),
+    }),
+  },
+  {
+    name: 'the next move does not wait for the rows of the last one',
+    plant: () => {
+      /** By server and session. */
+      const moving = new Set<string>()
+      return {
+        store: (store, { name }) =>
+          withMethods(store, {
+            async move(sessionId, command, deadline) {
+              const key = `${name} ${sessionId}`
+              moving.add(key)
+              try {
+                return await store.move(sessionId, command, deadline)
+              } finally {
+                moving.delete(key)
+              }
+            },
+          }),
+        tables: (tables, { name }) =>
+          withMethods(tables, {
+            async readPublicRow(sessionId, level) {
+              const row = await tables.readPublicRow(sessionId, level)
+              const isWaiting = level === 'quorum' && moving.has(`${name} ${sessionId}`)
+              return row && isWaiting ? { ...row, version: Infinity } : row
+            },
+          }),
+      }
+    },
+  },
+  {
+    name: 'a region that the mesh has lost counts as one that does not sign',
+    plan: { worldFaults: ['split'], worldFaultEveryMs: 6_000, crashes: [] },
+    plant: () => {
+      const meshes = new WeakMap<SabotagedServer, Mesh>()
+      return {
+        mesh: (openMesh, server) => async (events) => {
+          const mesh = await openMesh(events)
+          meshes.set(server, mesh)
+          return mesh
+        },
+        book: (book, server) =>
+          withMethods(book, {
+            async read() {
+              const content = await book.read()
+              const members = meshes.get(server)?.members() ?? []
+              const lost = members.filter(({ status }) => status === 'dead').map(({ name }) => name)
+              return { ...content, servers: content.servers.filter(({ name }) => !lost.includes(name)) }
+            },
+          }),
+      }
+    },
+  },
+]

@@ -1,0 +1,204 @@
+import type { BenchReport, DetectionRow } from '../../compare/run-bench.ts'
+import type { RoundRow, StrategyRow } from '../../compare/strategies.ts'
+import type { FanoutRow, SizesReport } from '../../compare/scaling.ts'
+import type { Axis, LineChart, Point, Section, Series, Tone } from '../../../../base/report.ts'
+import { linearScale, logScale } from '../../../../base/scale.ts'
+import { compact, percent } from '../text.ts'
+
+export function benchCharts(report: BenchReport): Section[] {
+  const { strategies, duplicates, fanouts, sizes, failureDetection } = report
+  return [
+    ...(strategies && severalSizes(strategies) ? strategyCharts(strategies) : []),
+    ...(duplicates && duplicates.length > 0 ? [duplicatesChart(duplicates)] : []),
+    ...(fanouts && fanouts.length > 1 ? [fanoutsChart(fanouts)] : []),
+    ...(sizes && sizes.rows.length > 1 ? sizeCharts(sizes) : []),
+    ...(failureDetection && failureDetection.length > 1 ? [detectionChart(failureDetection)] : []),
+  ]
+}
+
+const TONES: readonly Tone[] = ['blue', 'orange', 'green', 'purple', 'red', 'grey']
+/** As many as can be told apart; the table has all. */
+const DRAWN = ['push', 'pull', 'push-pull', 'tree', 'flood', 'chain'] as const
+
+function severalSizes(rows: readonly StrategyRow[]): boolean {
+  return new Set(rows.map(({ nodes }) => nodes)).size > 1
+}
+
+/** Rows without a value have no point. */
+function pointsOf<Row>(
+  rows: readonly Row[],
+  x: (row: Row) => number,
+  y: (row: Row) => number | undefined,
+): Point[] {
+  return rows.flatMap((row): Point[] => {
+    const value = y(row)
+    return value === undefined ? [] : [[x(row), value]]
+  })
+}
+
+function measured(name: string, tone: Tone | undefined, points: readonly Point[]): Series {
+  return { name, tone: tone ?? 'grey', hasDots: true, points }
+}
+
+function predicted(name: string, tone: Tone, points: readonly Point[]): Series {
+  return { name, tone, look: 'dashes', points }
+}
+
+/** An axis from 0 to the largest value. */
+function linearAxis(name: string, values: readonly number[]): Axis {
+  return { name, scale: linearScale(0, Math.max(...values)), shown: compact }
+}
+
+function logAxis(name: string, values: readonly number[]): Axis {
+  return { name, scale: logScale(Math.min(...values), Math.max(...values)), shown: compact }
+}
+
+function heightsOf(series: readonly Series[]): number[] {
+  return series.flatMap(({ points }) => points.map(([, y]) => y))
+}
+
+function strategyCharts(rows: readonly StrategyRow[]): Section[] {
+  const x = logAxis(
+    'nodes',
+    rows.map(({ nodes }) => nodes),
+  )
+  const drawn = (title: string, unit: string, value: (row: StrategyRow) => number): Section => {
+    const series = DRAWN.map((strategy, index) => {
+      const own = rows.filter(
+        (row) => row.strategy === strategy && row.preset === undefined && value(row) > 0,
+      )
+      return measured(
+        strategy,
+        TONES[index],
+        pointsOf(own, ({ nodes }) => nodes, value),
+      )
+    })
+    return {
+      title,
+      parts: [{ kind: 'lines', title: `${title} by size`, x, y: logAxis(unit, heightsOf(series)), series }],
+    }
+  }
+  return [
+    drawn('Rounds', 'rounds until all have it', ({ rounds }) => rounds?.mean ?? 0),
+    drawn('Messages', 'messages', ({ messages }) => messages),
+  ]
+}
+
+function duplicatesChart(rows: readonly RoundRow[]): Section {
+  const roundOf = ({ round }: RoundRow) => round
+  const names = [...new Set(rows.map(({ strategy }) => strategy))]
+  return {
+    title: 'Waste',
+    parts: [
+      {
+        kind: 'lines',
+        title: 'Share of what arrived that was known already',
+        x: linearAxis('round', rows.map(roundOf)),
+        y: { name: 'duplicates', scale: linearScale(0, 1), shown: (value) => percent(value) },
+        series: names.map((name, index) => {
+          const own = rows.filter(({ strategy }) => strategy === name)
+          return measured(
+            name,
+            TONES[index],
+            pointsOf(own, roundOf, ({ wasted }) => wasted),
+          )
+        }),
+      },
+    ],
+  }
+}
+
+/** Where the fanout still matters. */
+const DRAWN_FANOUTS = 20
+
+function fanoutsChart(rows: readonly FanoutRow[]): Section {
+  const fanoutOf = ({ fanout }: FanoutRow) => fanout
+  const drawn = rows.filter(({ fanout }) => fanout <= DRAWN_FANOUTS)
+  const points = (value: (row: FanoutRow) => number | undefined) => pointsOf(drawn, fanoutOf, value)
+  const series = [
+    predicted(
+      'rule of thumb log_F N',
+      'grey',
+      points((row) => row.ruleOfThumb),
+    ),
+    predicted(
+      'theory',
+      'purple',
+      points((row) => row.predicted),
+    ),
+    measured(
+      'textbook push',
+      'orange',
+      points((row) => row.textbook.rounds?.mean),
+    ),
+    measured(
+      'our push',
+      'blue',
+      points((row) => row.push.rounds?.mean),
+    ),
+  ]
+  return {
+    title: 'Fanout',
+    parts: [
+      {
+        kind: 'lines',
+        title: 'Rounds until all have it, by fanout',
+        x: linearAxis('fanout', drawn.map(fanoutOf)),
+        y: linearAxis('rounds', heightsOf(series)),
+        series,
+      },
+    ],
+  }
+}
+
+function sizeCharts({ rows, ...fits }: SizesReport): Section[] {
+  const fitted = (
+    title: string,
+    xName: string,
+    points: readonly Point[],
+    fit: SizesReport['rounds'],
+  ): LineChart => {
+    const xs = points.map(([x]) => x)
+    const ends = [Math.min(...xs), Math.max(...xs)].map((x): Point => [x, fit.base + fit.slope * x])
+    const found = measured('measured', 'blue', points)
+    const series = [predicted('fitted line', 'purple', ends), found]
+    return { kind: 'lines', title, x: linearAxis(xName, xs), y: linearAxis('', heightsOf([found])), series }
+  }
+  const rounds = rows.map((row): Point => [Math.log2(row.nodes), row.rounds?.mean ?? 0])
+  const messages = rows.map((row): Point => [row.nodes * Math.log2(row.nodes), row.messages])
+  return [
+    { title: 'O(log N) rounds', parts: [fitted('Rounds against log2 N', 'log2 N', rounds, fits.rounds)] },
+    {
+      title: 'O(N log N) messages',
+      parts: [fitted('Messages against N log2 N', 'N log2 N', messages, fits.messages)],
+    },
+  ]
+}
+
+function detectionChart(rows: readonly DetectionRow[]): Section {
+  const sizeOf = ({ nodes }: DetectionRow) => nodes
+  const series = [
+    measured(
+      'heartbeats to all',
+      'red',
+      pointsOf(rows, sizeOf, ({ heartbeats }) => heartbeats),
+    ),
+    measured(
+      'SWIM, measured',
+      'green',
+      pointsOf(rows, sizeOf, ({ swimMessages }) => swimMessages),
+    ),
+  ]
+  return {
+    title: 'Failure detection',
+    parts: [
+      {
+        kind: 'lines',
+        title: 'Messages a second and node',
+        x: linearAxis('nodes', rows.map(sizeOf)),
+        y: linearAxis('messages', heightsOf(series)),
+        series,
+      },
+    ],
+  }
+}

@@ -1,0 +1,166 @@
+import type { ManyRuns } from '../../compare/many-runs.ts'
+import { BLOCKCHAIN_FANOUT, USUAL_FANOUT } from '../../compare/options.ts'
+import type { BenchReport, DetectionRow } from '../../compare/run-bench.ts'
+import type { FanoutRow, SizesReport } from '../../compare/scaling.ts'
+import type { RoundRow, StrategyRow } from '../../compare/strategies.ts'
+import type { Table } from '../../../../base/report.ts'
+import { compact, grouped, percent, short, tableText } from '../text.ts'
+
+export function benchText(report: BenchReport): string {
+  const parts = [...benchTables(report).map(tableText), ...benchWords(report).map((line) => `${line}\n`)]
+  return parts.join('\n')
+}
+
+/** For the console and for the page. */
+export function benchTables(report: BenchReport): Table[] {
+  const { strategies, duplicates, fanouts, sizes, failureDetection, nodes } = report
+  return [
+    ...(strategies ? [strategiesTable(strategies)] : []),
+    ...(duplicates ? [duplicatesTable(duplicates, nodes)] : []),
+    ...(fanouts ? [fanoutsTable(fanouts, nodes)] : []),
+    ...(sizes ? [sizesTable(sizes)] : []),
+    ...(failureDetection ? [detectionTable(failureDetection)] : []),
+  ]
+}
+
+type Column<Row> = readonly [name: string, text: (row: Row) => string]
+
+function tableOf<Row>(caption: string, rows: readonly Row[], columns: readonly Column<Row>[]): Table {
+  return {
+    kind: 'table',
+    caption,
+    head: columns.map(([name]) => name),
+    rows: rows.map((row) => columns.map(([, text]) => text(row))),
+  }
+}
+
+function strategiesTable(rows: readonly StrategyRow[]): Table {
+  const caption =
+    'Strategies: one broadcast, means over the seeds; time and memory of one run on this machine'
+  return tableOf(caption, rows, [
+    ['Strategy', ({ strategy, preset }) => (preset === undefined ? strategy : `${strategy} (${preset})`)],
+    ['Nodes', ({ nodes }) => grouped(nodes)],
+    ['Fanout', ({ fanout }) => String(fanout)],
+    ['Converged', convergedText],
+    ['Rounds', roundsText],
+    ['Messages', ({ messages }) => grouped(messages)],
+    ['Per node', ({ messages, nodes }) => short(messages / nodes, 1)],
+    ['Wasted', ({ duplicateShare }) => percent(duplicateShare)],
+    ['Virtual', ({ convergenceMs }) => msText(convergenceMs?.mean)],
+    ['Wall', ({ wallMs }) => `${wallMs < 10 ? short(wallMs, 1) : grouped(wallMs)} ms`],
+    ['Memory', ({ memoryBytes }) => `${compact(memoryBytes)}B`],
+  ])
+}
+
+function duplicatesTable(rows: readonly RoundRow[], nodes: number): Table {
+  const caption = `Wasted messages by round, ${nodes} nodes: the share of what arrived that was known already`
+  return tableOf(caption, rows, [
+    ['Strategy', ({ strategy }) => strategy],
+    ['Round', ({ round }) => String(round)],
+    ['Nodes', ({ coverage }) => short(coverage, 1)],
+    ['Sent', ({ messages }) => short(messages, 1)],
+    ['Duplicates', ({ duplicates }) => short(duplicates, 1)],
+    ['Ratio', ({ wasted }) => (wasted === undefined ? '-' : percent(wasted))],
+  ])
+}
+
+/** Above 10 only some; JSON and CSV have all. */
+const SHOWN_FANOUTS = new Set([12, 15, 20, 25, 30, 40, 50, 75])
+const ALL_UP_TO = 10
+
+function fanoutsTable(rows: readonly FanoutRow[], nodes: number): Table {
+  const caption = `Fanout, ${nodes} nodes: predicted and measured rounds until all have it (means over the seeds)`
+  const last = rows.at(-1)?.fanout
+  const shown = rows.filter(
+    ({ fanout }) => fanout <= ALL_UP_TO || SHOWN_FANOUTS.has(fanout) || fanout === last,
+  )
+  return tableOf(caption, shown, [
+    ['Fanout', ({ fanout }) => (fanout === BLOCKCHAIN_FANOUT ? `${fanout} (blockchain)` : String(fanout))],
+    ['log_F N', ({ ruleOfThumb }) => String(ruleOfThumb ?? '-')],
+    ['Theory', ({ predicted }) => short(predicted, 1)],
+    ['Textbook', ({ textbook }) => roundsText(textbook)],
+    ['Messages', ({ textbook }) => grouped(textbook.messages)],
+    ['Our push', ({ push }) => roundsText(push)],
+    ['Messages', ({ push }) => grouped(push.messages)],
+    ['Wasted', ({ push }) => percent(push.duplicateShare)],
+    ['Converged', ({ push }) => convergedText(push)],
+  ])
+}
+
+function sizesTable({ fanout, rows }: SizesReport): Table {
+  return tableOf(`Sizes: push, fanout ${fanout} (means over the seeds)`, rows, [
+    ['Nodes', ({ nodes }) => grouped(nodes)],
+    [`log${fanout} N`, ({ ruleOfThumb }) => short(ruleOfThumb ?? 0, 1)],
+    ['Textbook to 99%', ({ textbook }) => textbook.roundsTo99?.toFixed(1) ?? 'never'],
+    ['to all', ({ textbook }) => roundsText(textbook)],
+    ['Messages', ({ textbook }) => grouped(textbook.messages)],
+    ['Our push', roundsText],
+    ['Rounds/log2 N', ({ rounds, nodes }) => short((rounds?.mean ?? 0) / Math.log2(nodes))],
+    ['Messages', ({ messages }) => grouped(messages)],
+    ['Messages/(N log2 N)', ({ messages, nodes }) => short(messages / (nodes * Math.log2(nodes)))],
+    ['Converged', convergedText],
+  ])
+}
+
+function detectionTable(rows: readonly DetectionRow[]): Table {
+  const caption = 'Failure detection: messages a second and node; and how long one death takes to be noticed'
+  return tableOf(caption, rows, [
+    ['Nodes', ({ nodes }) => grouped(nodes)],
+    ['Heartbeat to all', ({ heartbeats }) => grouped(heartbeats)],
+    ['SWIM', ({ swimMessages }) => short(swimMessages)],
+    ['SWIM bytes', ({ swimBytes }) => grouped(swimBytes)],
+    ['First to know', ({ firstAfterMs }) => msText(firstAfterMs)],
+    ['Last to know', ({ lastAfterMs }) => msText(lastAfterMs)],
+    ['False deaths', ({ falseDeaths }) => String(falseDeaths)],
+  ])
+}
+
+function roundsText({ rounds }: ManyRuns): string {
+  return rounds?.mean.toFixed(1) ?? 'never'
+}
+
+function convergedText({ converged, runs }: ManyRuns): string {
+  return `${converged}/${runs}`
+}
+
+function msText(ms: number | undefined): string {
+  return ms === undefined ? 'never' : `${grouped(ms)} ms`
+}
+
+/** The results that are in no table. */
+export function benchWords({ connections, sizes, fanouts, nodes }: BenchReport): string[] {
+  const lines: string[] = []
+  if (connections) {
+    const [all, mesh, used] = [connections.nodes, connections.fullMesh, connections.gossip].map((count) =>
+      grouped(count),
+    )
+    lines.push(
+      `Connections among ${all} nodes: a full mesh has n(n-1)/2 = ${mesh}; one broadcast by push used ${used}.`,
+    )
+  }
+  const usual = fanouts?.find(({ fanout }) => fanout === USUAL_FANOUT)
+  if (usual?.ruleOfThumb !== undefined) lines.push(messagesSaved(usual, usual.ruleOfThumb, nodes))
+  if (sizes && sizes.rows.length >= LEAST_POINTS) lines.push(...growth(sizes))
+  return lines
+}
+
+/** N x F x k is the estimate if all nodes send in all rounds. */
+function messagesSaved({ push, textbook }: FanoutRow, rounds: number, nodes: number): string {
+  const estimate = grouped(nodes * USUAL_FANOUT * rounds)
+  const compared = `textbook push ${grouped(textbook.messages)}, estimate N x F x k = ${estimate}`
+  return `Messages until all of ${grouped(nodes)} nodes have it, fanout ${USUAL_FANOUT}: ${grouped(push.messages)} (${compared}); everybody to everybody: ${grouped(nodes * (nodes - 1))}.`
+}
+
+/** Two points always fit a line. */
+const LEAST_POINTS = 3
+/** The least r2 for which the growth is called by its name. */
+const GOOD_FIT = 0.95
+
+function growth({ rounds, messages }: SizesReport): string[] {
+  const law = ({ r2 }: SizesReport['rounds'], name: string) =>
+    `explains ${percent(r2, 1)} of what was measured${r2 >= GOOD_FIT ? `: ${name}` : ''}.`
+  return [
+    `Rounds = ${short(rounds.base)} + ${short(rounds.slope)} log2 N ${law(rounds, 'O(log N)')}`,
+    `Messages = ${short(messages.base, 0)} + ${short(messages.slope)} N log2 N ${law(messages, 'O(N log N)')}`,
+  ]
+}

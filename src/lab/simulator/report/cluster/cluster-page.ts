@@ -1,0 +1,200 @@
+import type { MergeKind } from '../../cluster/cluster-options.ts'
+import type { ClusterReport } from '../../cluster/run/cluster-run.ts'
+import type { Traffic } from '../../cluster/run/counts.ts'
+import type { PartitionReport } from '../../cluster/run/partition-watch.ts'
+import type { DeathReport } from '../../cluster/run/watches.ts'
+import {
+  type BarList,
+  type LineChart,
+  MAX_RING_NODES,
+  type Report,
+  type Section,
+  type Stat,
+} from '../../../../base/report.ts'
+import { linearScale, type Scale } from '../../../../base/scale.ts'
+import { aboutSection, type Envelope } from '../envelope.ts'
+import { compact, grouped, percent, short, timeAxis } from '../text.ts'
+import { clusterOutcome, heldText, wasBackSoon } from './cluster-text.ts'
+import { membershipFlow } from './membership-flow.ts'
+import { membershipTimeline } from './membership-timeline.ts'
+
+const CURSOR_ID = 'now'
+
+/** A run of real engines as a page: who was there, who noticed what, and what it cost. */
+export function clusterPage(report: ClusterReport, envelope: Envelope): Report {
+  const time = timeScale(report)
+  const hasRing = report.nodes <= MAX_RING_NODES && report.timeline.events.length > 0
+  return {
+    title: `Cluster simulation: ${grouped(report.nodes)} nodes`,
+    intro: `The real gossip engine in virtual time: ${report.detector} detector, ${report.preset} timing, seed ${report.seed}. Times count from when the mesh was formed.`,
+    stats: statsOf(report),
+    sections: [
+      ...violationsOf(report),
+      membershipTimeline(report, time),
+      [
+        { title: 'Views', parts: [accuracyChart(report, time, hasRing ? CURSOR_ID : undefined)] },
+        { title: 'Agreement', parts: [statesChart(report, time)] },
+      ],
+      { title: 'Traffic', parts: [trafficChart(report.traffic)] },
+      ...(hasRing ? [membershipFlow(report, { id: CURSOR_ID, ...endsOf(time) })] : []),
+      ...(report.deaths.length === 0 ? [] : [deathsTable(report)]),
+      ...report.partitions.map((partition) => partitionTable(partition, report.merge)),
+      aboutSection(envelope),
+    ],
+  }
+}
+
+/** From when the mesh was formed. */
+function timeScale({ accuracy, timeline, durationMs }: ClusterReport): Scale {
+  const last = [accuracy.at(-1), timeline.events.at(-1)].map((one) => one?.atMs ?? 0)
+  return linearScale(0, Math.max(durationMs, ...last))
+}
+
+function endsOf({ ticks }: Scale): { readonly fromMs: number; readonly toMs: number } {
+  return { fromMs: ticks[0] ?? 0, toMs: ticks.at(-1) ?? 1 }
+}
+
+function statsOf(report: ClusterReport): Stat[] {
+  const { traffic, mistakes, broadcasts, keys, deaths, violations, settledAfterMs } = report
+  const isWell = violations.length === 0 && settledAfterMs !== undefined
+  const missed = deaths.filter((death) => !wasBackSoon(death, report))
+  const slowest = Math.max(...missed.map(({ lastAfterMs }) => lastAfterMs ?? Number.NaN))
+  return [
+    {
+      name: 'Result',
+      value: isWell ? 'Converged' : 'Not converged',
+      note: clusterOutcome(report),
+      state: isWell ? 'good' : 'bad',
+    },
+    {
+      name: 'Deaths noticed',
+      value: `${missed.filter(({ noticedBy, observers }) => noticedBy === observers).length} of ${missed.length}`,
+      ...(Number.isFinite(slowest) && { note: `everywhere within ${grouped(slowest)} ms` }),
+    },
+    {
+      name: 'False deaths',
+      value: grouped(mistakes.falseDeaths),
+      note: `${grouped(mistakes.suspicions)} live nodes suspected, ${grouped(mistakes.refutations)} refuted`,
+      state: mistakes.falseDeaths === 0 ? 'good' : 'bad',
+    },
+    {
+      name: 'Messages',
+      value: grouped(traffic.frames),
+      note: `${short(traffic.framesPerSecondAndNode, 1)} a second and node`,
+    },
+    {
+      name: 'Bytes',
+      value: compact(traffic.bytes),
+      note: `${grouped(traffic.bytesPerSecondAndNode)} a second and node`,
+    },
+    {
+      name: 'Broadcasts',
+      value: grouped(broadcasts.sent),
+      note: `${broadcasts.missed} missed, median ${broadcasts.spread.p50 === undefined ? 'none' : `${grouped(broadcasts.spread.p50)} ms`}`,
+    },
+    {
+      name: 'Keys',
+      value: grouped(keys.written),
+      note: keys.agreed ? 'the same everywhere' : 'not the same everywhere',
+    },
+  ]
+}
+
+function violationsOf({ violations }: ClusterReport): Section[] {
+  if (violations.length === 0) return []
+  const items = violations.map(({ rule, detail }) => ({ name: rule, text: detail }))
+  return [{ title: 'Violated', parts: [{ kind: 'list', items }] }]
+}
+
+function accuracyChart({ accuracy }: ClusterReport, scale: Scale, id: string | undefined): LineChart {
+  return {
+    kind: 'lines',
+    title: 'How right the views of all nodes are',
+    x: timeAxis(scale),
+    y: { name: 'share', scale: linearScale(0, 1), shown: (value) => percent(value) },
+    series: [
+      {
+        name: 'views that are right',
+        tone: 'green',
+        points: accuracy.map((one) => [one.atMs, one.accuracy] as const),
+      },
+    ],
+    id,
+  }
+}
+
+function statesChart({ accuracy }: ClusterReport, scale: Scale): LineChart {
+  const most = Math.max(1, ...accuracy.map(({ states }) => states))
+  return {
+    kind: 'lines',
+    title: 'How many different states the nodes hold',
+    x: timeAxis(scale),
+    y: { name: 'states', scale: linearScale(0, most, Math.min(most, 5)), shown: compact },
+    series: [
+      {
+        name: 'different states; 1 means that all agree',
+        tone: 'orange',
+        isStepped: true,
+        points: accuracy.map(({ atMs, states }) => [atMs, states] as const),
+      },
+    ],
+  }
+}
+
+function trafficChart({ framesByType }: Traffic): BarList {
+  const types = Object.entries(framesByType).toSorted(([, a], [, b]) => b - a)
+  return {
+    kind: 'bars',
+    title: 'Messages by kind',
+    tone: 'blue',
+    shown: grouped,
+    bars: types.map(([name, value]) => ({ name, value })),
+  }
+}
+
+function partitionTable({ sides, fromMs, toMs, keys }: PartitionReport, merge: MergeKind): Section {
+  const title = `Partition from ${grouped(fromMs)} to ${grouped(toMs)} ms`
+  if (keys.length === 0) return { title, text: ['No key differed between the sides at its end.'], parts: [] }
+  return {
+    title,
+    parts: [
+      {
+        kind: 'table',
+        caption: `Keys that differed at its end, and their value after merging (${merge})`,
+        head: ['Key', ...sides, 'Merged'],
+        rows: keys.map(({ key, held, merged }) => [
+          key,
+          ...held.map(heldText),
+          merged === undefined ? 'not merged' : heldText([merged]),
+        ]),
+      },
+    ],
+  }
+}
+
+function noticedText(death: DeathReport, report: ClusterReport): string {
+  if (wasBackSoon(death, report)) return 'back before noticed'
+  return death.observers === 0 ? 'declared dead before' : `${death.noticedBy} of ${death.observers}`
+}
+
+function deathsTable(report: ClusterReport): Section {
+  const after = (ms: number | undefined) => (ms === undefined ? 'never' : `${grouped(ms)} ms`)
+  return {
+    title: 'Deaths',
+    parts: [
+      {
+        kind: 'table',
+        caption: 'How long each death took to be noticed',
+        head: ['Node', 'Died at', 'First suspicion', 'First to know', 'Last to know', 'Noticed by'],
+        rows: report.deaths.map((death) => [
+          death.node,
+          `${grouped(death.atMs)} ms`,
+          after(death.suspectedAfterMs),
+          `${after(death.firstAfterMs)}${death.firstObserver === undefined ? '' : ` (${death.firstObserver})`}`,
+          `${after(death.lastAfterMs)}${death.lastObserver === undefined ? '' : ` (${death.lastObserver})`}`,
+          noticedText(death, report),
+        ]),
+      },
+    ],
+  }
+}

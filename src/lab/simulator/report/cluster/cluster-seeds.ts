@@ -1,0 +1,86 @@
+import type { ClusterRunOptions } from '../../cluster/cluster-options.ts'
+import type { ClusterReport } from '../../cluster/run/cluster-run.ts'
+import type { Report } from '../../../../base/report.ts'
+import type { Envelope } from '../envelope.ts'
+import { seedsPage } from '../seeds-page.ts'
+import { csv, grouped, type Measure, summaryLines } from '../text.ts'
+import { wasBackSoon } from './cluster-text.ts'
+
+export type ClusterSeedRow = ReturnType<typeof clusterSeedRow>
+
+/** The result of one seed of many. */
+export function clusterSeedRow(report: ClusterReport) {
+  const { seed, settledAfterMs, violations, mistakes, traffic, broadcasts, traceHash } = report
+  const deaths = report.deaths.filter((death) => death.observers > 0 && !wasBackSoon(death, report))
+  const isNoticed = deaths.length > 0 && deaths.every(({ noticedBy, observers }) => noticedBy === observers)
+  return {
+    seed,
+    ok: violations.length === 0 && settledAfterMs !== undefined,
+    settledAfterMs,
+    violations: violations.length,
+    falseDeaths: mistakes.falseDeaths,
+    frames: traffic.frames,
+    missedBroadcasts: broadcasts.missed,
+    traceHash,
+    /** The longest time until all nodes knew of a death; absent without deaths, or if some node missed one. */
+    deathsNoticedAfterMs: isNoticed
+      ? Math.max(...deaths.map(({ lastAfterMs }) => lastAfterMs ?? 0))
+      : undefined,
+  }
+}
+
+export function clusterSeedsText(rows: readonly ClusterSeedRow[]): string {
+  const failed = rows.filter(({ ok }) => !ok)
+  const failures = failed.map(
+    ({ seed, violations }) => `Seed ${seed}: not converged, ${violations} violations`,
+  )
+  return `${[...summaryLines(rows, failed.length, measuresOf(rows)), ...failures].join('\n')}\n`
+}
+
+export function clusterSeedsPage(
+  rows: readonly ClusterSeedRow[],
+  { nodes, preset, detector }: ClusterRunOptions,
+  envelope: Envelope,
+): Report {
+  return seedsPage(
+    {
+      title: `Cluster simulation: ${grouped(nodes)} nodes, ${grouped(rows.length)} runs`,
+      intro: `The real gossip engine in virtual time: ${detector} detector, ${preset} timing, seeds ${rows[0]?.seed} to ${rows.at(-1)?.seed}.`,
+      runs: rows.length,
+      failed: rows.filter(({ ok }) => !ok).map(({ seed }) => seed),
+      measures: measuresOf(rows),
+    },
+    envelope,
+  )
+}
+
+function measuresOf(rows: readonly ClusterSeedRow[]): Measure[] {
+  const noticed = rows.flatMap(({ deathsNoticedAfterMs }) => deathsNoticedAfterMs ?? [])
+  return [
+    ...(noticed.length === 0 ? [] : [{ name: 'Death known everywhere', unit: 'ms', values: noticed }]),
+    {
+      name: 'Agreement after faults',
+      unit: 'ms',
+      values: rows.flatMap(({ settledAfterMs }) => settledAfterMs ?? []),
+    },
+    { name: 'False deaths', values: rows.map(({ falseDeaths }) => falseDeaths) },
+    { name: 'Total messages', values: rows.map(({ frames }) => frames) },
+    { name: 'Missed broadcasts', values: rows.map(({ missedBroadcasts }) => missedBroadcasts) },
+  ]
+}
+
+const CSV_COLUMNS = {
+  seed: 'seed',
+  ok: 'ok',
+  settled_after_ms: 'settledAfterMs',
+  violations: 'violations',
+  false_deaths: 'falseDeaths',
+  messages: 'frames',
+  missed_broadcasts: 'missedBroadcasts',
+  trace_hash: 'traceHash',
+  deaths_noticed_after_ms: 'deathsNoticedAfterMs',
+} as const
+
+export function clusterSeedsCsv(rows: readonly ClusterSeedRow[]): string {
+  return csv(CSV_COLUMNS, rows)
+}

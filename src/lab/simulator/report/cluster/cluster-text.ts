@@ -1,0 +1,201 @@
+import { suspicionTimeouts } from '../../../../mesh/membership/timing.ts'
+import { type ClusterRunOptions, type MergeKind, timingOf } from '../../cluster/cluster-options.ts'
+import type { ClusterReport, TracedMessage } from '../../cluster/run/cluster-run.ts'
+import type { PartitionReport } from '../../cluster/run/partition-watch.ts'
+import type { DeathReport, Spread } from '../../cluster/run/watches.ts'
+import { payloadFields } from '../envelope.ts'
+import { csv, percent, short } from '../text.ts'
+import { groupEvents, eventGroupText } from './timeline-text.ts'
+
+/** The page and the JSON report have all events. */
+const MAX_EVENTS = 40
+const MAX_VIOLATIONS = 10
+
+export function clusterText(
+  report: ClusterReport,
+  options: ClusterRunOptions,
+  showsMembers: boolean,
+): string {
+  const parts = [
+    header(report, options),
+    happened(report.timeline),
+    report.deaths.map((death) => deathLine(death, report)),
+    ...report.partitions.map((partition) => partitionLines(partition, report.merge)),
+    showsMembers ? members(report) : [],
+    statistics(report),
+    outcome(report),
+  ]
+  return `${parts
+    .filter(({ length }) => length > 0)
+    .map((lines) => lines.join('\n'))
+    .join('\n\n')}\n`
+}
+
+export function clusterOutcome({ settledAfterMs, settleLimitMs, violations }: ClusterReport): string {
+  if (settledAfterMs === undefined) return `not converged within ${settleLimitMs}ms of healing`
+  if (violations.length > 0) return `${violations.length} violations`
+  const when = settledAfterMs === 0 ? 'at the end' : `${short(settledAfterMs, 0)}ms after the faults ended`
+  return `all live nodes agree ${when}`
+}
+
+function header(report: ClusterReport, options: ClusterRunOptions): string[] {
+  const { fanout, links } = options
+  const { fastestMs, slowestMs, lossShare } = links
+  const timing = timingOf(options)
+  const { probeIntervalMs, minProbeTimeoutMs, indirectProbes } = timing
+  const suspicionMs = suspicionTimeouts(timing, options.nodes, 0).minMs
+  return [
+    '=== Gossip Cluster Simulation ===',
+    `Nodes: ${report.nodes}`,
+    `Fanout: ${fanout}`,
+    `Latency: ${fastestMs === slowestMs ? '' : `${short(fastestMs)}-`}${short(slowestMs)}ms`,
+    `Drop rate: ${percent(lossShare, 2)}`,
+    `Detector: ${report.detector}, timing ${report.preset}`,
+    `Probes: every ${short(probeIntervalMs)}ms, ${short(minProbeTimeoutMs)}ms for the answer, ${indirectProbes === 0 ? 'not' : 'then'} through ${indirectProbes === 0 ? 'others' : `${indirectProbes} others`}; a suspicion lasts at least ${short(suspicionMs, 0)}ms`,
+    `Seed: ${report.seed}`,
+  ]
+}
+
+function happened({ events, leftOut }: ClusterReport['timeline']): string[] {
+  const all = groupEvents(events)
+  const more = all.length - MAX_EVENTS
+  return [
+    ...all.slice(0, MAX_EVENTS).map(eventGroupText),
+    ...(more > 0 ? [`and ${more} more lines; --json has the events`] : []),
+    ...(leftOut > 0 ? [`and ${leftOut} later events, which were only counted`] : []),
+  ]
+}
+
+function deathLine(death: DeathReport, report: ClusterReport): string {
+  const { node, atMs, suspectedAfterMs, firstAfterMs, lastAfterMs, noticedBy, observers } = death
+  const after = (ms: number | undefined) => (ms === undefined ? 'never' : `after ${short(ms, 0)}ms`)
+  const began = `${node} died at ${short(atMs, 0)}ms: `
+  if (wasBackSoon(death, report)) return `${began}it was started again before another node noticed`
+  if (observers === 0) return `${began}all other nodes had declared it dead before`
+  if (noticedBy === 0)
+    return `${began}suspected ${after(suspectedAfterMs)}, declared dead by none of ${observers} nodes`
+  return `${began}suspected ${after(suspectedAfterMs)}, declared dead by the first node ${after(firstAfterMs)} and by the last ${after(lastAfterMs)}; dead at ${noticedBy} of ${observers} nodes`
+}
+
+function partitionLines({ sides, fromMs, toMs, keys }: PartitionReport, merge: MergeKind): string[] {
+  const head = `Partition ${sides.join(' | ')}, ${short(fromMs, 0)}ms to ${short(toMs, 0)}ms`
+  if (keys.length === 0) return [`${head}: no key differed between the sides at its end`]
+  return [
+    `${head}. Keys that differed at its end, and their value after merging (${merge}):`,
+    ...keys.map(
+      ({ key, held, merged }) =>
+        `  ${key}: ${held.map(heldText).join(' | ')} -> ${merged === undefined ? 'not merged' : heldText([merged])}`,
+    ),
+  ]
+}
+
+export function heldText(values: ReadonlyArray<string | null>): string {
+  return values.length === 0 ? 'no live node' : values.map((value) => value ?? 'nothing').join(' or ')
+}
+
+function members({ views, viewsLeftOut }: ClusterReport): string[] {
+  const lines = views.map(
+    ({ observer, members: held }) =>
+      `${observer} holds ${held.map(({ name, status }) => `${name} ${status}`).join(', ')}`,
+  )
+  return viewsLeftOut > 0 ? [...lines, `and what ${viewsLeftOut} more nodes hold`] : lines
+}
+
+function statistics(report: ClusterReport): string[] {
+  const { traffic, mistakes, keys, broadcasts, formedAfterMs } = report
+  return [
+    'Statistics:',
+    `Formed after: ${formedAfterMs === undefined ? 'never' : `${short(formedAfterMs, 0)}ms`}`,
+    `Total messages: ${traffic.frames}`,
+    `Dropped messages: ${traffic.droppedFrames}`,
+    `Messages per second and node: ${short(traffic.framesPerSecondAndNode)} (${short(traffic.bytesPerSecondAndNode, 0)} bytes)`,
+    `False deaths: ${mistakes.falseDeaths} of nodes in reach, ${mistakes.deathsOfTheUnreachable} of nodes out of reach (one per observer)`,
+    `Suspicions: ${mistakes.suspicionsOfTheDead} of dead nodes, ${mistakes.suspicions} of live ones, ${mistakes.refutations} refuted (one per observer)`,
+    `Keys: ${keys.written} written, ${keys.agreed ? 'the same everywhere' : 'NOT the same everywhere'}${spreadWords(keys.spread)}`,
+    `Broadcasts: ${broadcasts.sent} sent, ${broadcasts.missed} missed, ${broadcasts.doubled} doubled${spreadWords(broadcasts.spread)}`,
+    `Trace: ${report.traceHash}`,
+  ]
+}
+
+function spreadWords({ p50, max }: Partial<Spread>): string {
+  if (p50 === undefined || max === undefined) return ''
+  return `, at all nodes within ${short(p50, 0)}ms (median), ${short(max, 0)}ms (worst)`
+}
+
+function outcome(report: ClusterReport): string[] {
+  const { violations, settledAfterMs } = report
+  const isWell = violations.length === 0 && settledAfterMs !== undefined
+  const more = violations.length - MAX_VIOLATIONS
+  return [
+    ...violations.slice(0, MAX_VIOLATIONS).map(({ rule, detail }) => `VIOLATED ${rule}: ${detail}`),
+    ...(more > 0 ? [`and ${more} more violations`] : []),
+    `${isWell ? 'CONVERGED' : 'NOT CONVERGED'}: ${clusterOutcome(report)}`,
+  ]
+}
+
+/** Whether the process restarted before any node could notice its death, which is no fault of the detector. */
+export function wasBackSoon(
+  { node, atMs, firstAfterMs, suspectedAfterMs }: DeathReport,
+  { timeline }: ClusterReport,
+): boolean {
+  if (firstAfterMs !== undefined || suspectedAfterMs !== undefined) return false
+  return timeline.events.some(
+    ({ observer, kind, subject, atMs: startedMs }) =>
+      observer === 'world' && kind === 'start' && subject === node && startedMs >= atMs,
+  )
+}
+
+type Column = readonly [name: string, text: (report: ClusterReport) => string]
+
+const DETECTOR_COLUMNS: readonly Column[] = [
+  ['Detector', ({ detector }) => detector],
+  ['First to know', ({ deaths }) => longest(deaths, 'firstAfterMs')],
+  ['Last to know', ({ deaths }) => longest(deaths, 'lastAfterMs')],
+  ['False deaths', ({ mistakes }) => String(mistakes.falseDeaths)],
+  ['Refuted', ({ mistakes }) => String(mistakes.refutations)],
+  ['Least accuracy', ({ accuracy }) => percent(Math.min(...accuracy.map((one) => one.accuracy)), 1)],
+  ['Bytes/s a node', ({ traffic }) => short(traffic.bytesPerSecondAndNode, 0)],
+]
+const COLUMN_WIDTH = 16
+
+/** The results of both failure detectors under the same faults, side by side. */
+export function detectorsText(reports: readonly ClusterReport[]): string {
+  const line = (cells: readonly string[]) =>
+    cells
+      .map((cell) => cell.padEnd(COLUMN_WIDTH))
+      .join('')
+      .trimEnd()
+  const rows = reports.map((report) => line(DETECTOR_COLUMNS.map(([, text]) => text(report))))
+  const outcomes = reports.map((report) => `${report.detector}: ${clusterOutcome(report)}`)
+  return `${[line(DETECTOR_COLUMNS.map(([name]) => name)), ...rows, '', ...outcomes].join('\n')}\n`
+}
+
+/** The longest delay of all deaths that could be noticed; `never` if some node did not notice one. */
+function longest(deaths: readonly DeathReport[], delay: 'firstAfterMs' | 'lastAfterMs'): string {
+  const delaysMs = deaths.filter(({ observers }) => observers > 0).map((death) => death[delay])
+  if (delaysMs.length === 0) return '-'
+  if (delaysMs.includes(undefined)) return 'never'
+  return `${Math.round(Math.max(...delaysMs.map((delayMs) => delayMs ?? 0)))}ms`
+}
+
+const CSV_COLUMNS = {
+  at_ms: 'atMs',
+  live_nodes: 'liveNodes',
+  accuracy: 'accuracy',
+  missing: 'missing',
+  suspected: 'suspected',
+  lingering: 'lingering',
+  states: 'states',
+} as const
+
+/** One row for each sample of all nodes' views. */
+export function clusterCsv({ accuracy }: ClusterReport): string {
+  return csv(CSV_COLUMNS, accuracy)
+}
+
+/** One frame, as a line of the trace. Frames are not relayed, so they have no hops. */
+export function clusterTraceLine(message: TracedMessage): string {
+  const { atMs: timestamp, from, to, messageId, type, dropped, payload, ...more } = message
+  const common = { timestamp, from, to, messageId, type, hops: null, dropped, ...payloadFields(payload) }
+  return `${JSON.stringify({ ...common, ...more })}\n`
+}

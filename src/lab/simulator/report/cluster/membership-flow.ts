@@ -1,0 +1,98 @@
+import type { ClusterReport } from '../../cluster/run/cluster-run.ts'
+import type { TimelineEvent } from '../../cluster/run/views.ts'
+import { nodeName } from '../../world/schedule.ts'
+import {
+  type EventLook,
+  MAX_RING_EVENTS,
+  type Ring,
+  type RingEvent,
+  type Section,
+  type StateLook,
+  type Tone,
+} from '../../../../base/report.ts'
+import { EVENT_WORDS } from './timeline-text.ts'
+
+const TONES: Readonly<Partial<Record<TimelineEvent['kind'], Tone>>> = {
+  join: 'green',
+  refute: 'green',
+  restart: 'green',
+  suspect: 'orange',
+  dead: 'red',
+  left: 'grey',
+  forgotten: 'grey',
+  kill: 'red',
+  leave: 'grey',
+  pause: 'grey',
+  partition: 'purple',
+  cut: 'purple',
+  slow: 'purple',
+}
+
+const STATES = {
+  runs: { words: 'run', tone: 'green' },
+  still: { words: 'stand still', tone: 'grey' },
+  gone: { words: 'are gone', tone: 'red', isHollow: true },
+} as const satisfies Readonly<Record<string, StateLook>>
+
+const BECOMES: Readonly<Partial<Record<TimelineEvent['kind'], keyof typeof STATES>>> = {
+  start: 'runs',
+  resume: 'runs',
+  kill: 'gone',
+  leave: 'gone',
+  pause: 'still',
+}
+
+/** Who noticed what about whom, event by event. */
+export function membershipFlow(report: ClusterReport, cursor: NonNullable<Ring['cursor']>): Section {
+  const { nodes, timeline } = report
+  const names = Array.from({ length: nodes }, (_, index) => nodeName(index))
+  const numbers = new Map(names.map((name, index) => [name, index]))
+  const all = timeline.events.flatMap((event) => eventOf(event, numbers))
+  const shown = all.slice(0, MAX_RING_EVENTS)
+  const leftOut = all.length - shown.length + timeline.leftOut
+  const looks = Object.fromEntries(
+    shown.map(([, , , look]) => [look, lookOf(look)] as const).filter(([, look]) => look !== undefined),
+  ) as Readonly<Record<string, EventLook>>
+  return {
+    title: 'Who noticed what',
+    text: [
+      'Each line goes from a node to the one that it has news about. Play it, or move the slider: with the mouse, or with the arrow keys.',
+      ...(leftOut > 0 ? [`The last ${leftOut} events are left out.`] : []),
+    ],
+    parts: [
+      {
+        kind: 'ring',
+        names,
+        looks,
+        states: STATES,
+        initial: names.map(() => 'runs'),
+        counted: 'runs',
+        events: shown,
+        cursor,
+      },
+    ],
+  }
+}
+
+function lookOf(kind: string): EventLook | undefined {
+  const words: Readonly<Record<string, string>> = EVENT_WORDS
+  const tones: Readonly<Record<string, Tone | undefined>> = TONES
+  const text = words[kind]
+  return text === undefined ? undefined : { words: text, tone: tones[kind] ?? 'blue' }
+}
+
+function eventOf(
+  { atMs, observer, kind, subject }: TimelineEvent,
+  numbers: ReadonlyMap<string, number>,
+): RingEvent[] {
+  const [from, to] = [numbers.get(observer), numbers.get(subject)]
+  if (to === undefined) return []
+  const becomes = observer === 'world' ? BECOMES[kind] : undefined
+  const event = [
+    Math.round(atMs * 1000) / 1000,
+    from === undefined || from === to ? -1 : from,
+    to,
+    kind,
+  ] as const
+  return [becomes ? [...event, becomes] : event]
+}

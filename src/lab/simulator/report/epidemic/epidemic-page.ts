@@ -1,0 +1,135 @@
+import type { EpidemicReport } from '../../epidemic/report.ts'
+import {
+  type ColumnChart,
+  MAX_RING_NODES,
+  type Report,
+  type Section,
+  type Stat,
+} from '../../../../base/report.ts'
+import { aboutSection, type Envelope } from '../envelope.ts'
+import {
+  broadcastCount,
+  describeLatency,
+  outcomeDetail,
+  roundLines,
+  roundsPerBroadcast,
+} from './epidemic-report.ts'
+import { compact, grouped, percent, short } from '../text.ts'
+import { coverageChart, coverageEndMs } from './coverage-chart.ts'
+import { messageFlow } from './message-flow.ts'
+import type { Recording } from './recording.ts'
+
+const CURSOR_ID = 'now'
+
+/** A run as a page: how the message got around, and what that cost. */
+export function epidemicPage(report: EpidemicReport, recording: Recording, envelope: Envelope): Report {
+  const hasRing = report.nodes <= MAX_RING_NODES
+  const endMs = coverageEndMs(report, recording)
+  return {
+    title: `Gossip simulation: ${report.strategy}, ${grouped(report.nodes)} nodes`,
+    intro: `Fanout ${report.fanout}, ${describeLatency(report.latency)} latency, ${percent(report.drop, 2)} loss, ${report.topology} network, seed ${report.seed}.`,
+    stats: statsOf(report),
+    sections: [
+      [
+        {
+          title: 'Coverage',
+          parts: [coverageChart(report, recording, endMs, hasRing ? CURSOR_ID : undefined)],
+        },
+        { title: 'Messages', parts: [messagesChart(report)] },
+      ],
+      hasRing
+        ? messageFlow(report, recording, { id: CURSOR_ID, fromMs: 0, toMs: endMs })
+        : {
+            title: 'Message flow',
+            text: [`It is drawn for up to ${MAX_RING_NODES} nodes: run fewer to watch it.`],
+            parts: [],
+          },
+      roundsTable(report),
+      aboutSection(envelope),
+    ],
+  }
+}
+
+function statsOf(report: EpidemicReport): Stat[] {
+  const { converged, convergenceMs, predicted, totalMessages, nodes, droppedMessages } = report
+  const rounds = roundsPerBroadcast(report)
+  const thumb = predicted?.ruleOfThumb ?? undefined
+  return [
+    {
+      name: 'Result',
+      value: converged ? 'Converged' : 'Not converged',
+      note: outcomeDetail(report),
+      state: converged ? 'good' : 'bad',
+    },
+    { name: 'Convergence time', value: convergenceMs === null ? 'never' : `${grouped(convergenceMs)} ms` },
+    {
+      name: broadcastCount(report) > 1 ? 'Rounds per message' : 'Rounds',
+      value: rounds === null ? 'never' : short(rounds, 1),
+      ...(predicted && {
+        note: `predicted ${short(predicted.rounds, 1)}${thumb === undefined ? '' : `, by the rule of thumb ${short(thumb, 1)}`}`,
+      }),
+    },
+    { name: 'Messages', value: grouped(totalMessages), note: `${short(totalMessages / nodes, 1)} per node` },
+    { name: 'Dropped', value: grouped(droppedMessages), note: shareOf(droppedMessages, totalMessages) },
+    {
+      name: 'Duplicates',
+      value: grouped(report.duplicates),
+      note: shareOf(report.duplicates, totalMessages),
+    },
+    { name: 'Average hops', value: report.averageHops.toFixed(1), note: `at most ${report.maxHops}` },
+  ]
+}
+
+function shareOf(part: number, whole: number): string {
+  return `${percent(whole === 0 ? 0 : part / whole, 1)} of all`
+}
+
+/** Columns are no use when there are hundreds. */
+const MOST_COLUMNS = 60
+
+function messagesChart({ messagesByRound, duplicatesByRound }: EpidemicReport): ColumnChart {
+  const width = Math.max(1, Math.ceil(messagesByRound.length / MOST_COLUMNS))
+  const starts = messagesByRound.map((_, index) => index).filter((index) => index % width === 0)
+  const sum = (values: readonly number[], start: number) =>
+    values.slice(start, start + width).reduce((total, value) => total + value, 0)
+  return {
+    kind: 'columns',
+    title: width === 1 ? 'Messages by round' : `Messages by ${width} rounds each`,
+    columns: starts.map((start) => String(start + 1)),
+    xName: 'round',
+    yName: 'messages',
+    shown: compact,
+    layers: [
+      { name: 'sent', tone: 'blue', values: starts.map((start) => sum(messagesByRound, start)) },
+      {
+        name: 'arrived where it was known',
+        tone: 'orange',
+        values: starts.map((start) => sum(duplicatesByRound, start)),
+      },
+    ],
+  }
+}
+
+function roundsTable(report: EpidemicReport): Section {
+  const { messagesByRound, duplicatesByRound, roundMs, live } = report
+  const isMean = broadcastCount(report) > 1
+  const which = isMean ? 'a message, on average,' : 'the message'
+  return {
+    title: 'Rounds',
+    parts: [
+      {
+        kind: 'table',
+        caption: `Nodes that have ${which} at the end of each round, and what was sent in it`,
+        head: ['Round', 'Until', 'Nodes', 'Share', 'Sent', 'Known already'],
+        rows: roundLines(report).map(({ round, nodes }) => [
+          String(round),
+          `${grouped(round * roundMs)} ms`,
+          grouped(nodes, isMean ? 1 : 0),
+          percent(nodes / Math.max(1, live), 1),
+          grouped(messagesByRound[round - 1] ?? 0),
+          grouped(duplicatesByRound[round - 1] ?? 0),
+        ]),
+      },
+    ],
+  }
+}

@@ -1,0 +1,181 @@
+import { assertNever } from '../../../../base/errors.ts'
+import type { Epidemic } from '../../epidemic/epidemic.ts'
+import type { EpidemicObserver } from '../../epidemic/observer.ts'
+import { DEFAULT_OPTIONS, type Latency } from '../../epidemic/options.ts'
+import { type EpidemicReport, messageName, type NodeContent, plainContent } from '../../epidemic/report.ts'
+import type { HeldStates } from '../../epidemic/written-values.ts'
+import { nodeName } from '../../world/schedule.ts'
+import { payloadFields } from '../envelope.ts'
+import { csv, percent, short } from '../text.ts'
+
+/** The console output of a run. Its lines are those of the classic simulation, with a few more. */
+export function classicText(report: EpidemicReport): string {
+  return `${[...header(report), '', ...progress(report), '', ...statistics(report)].join('\n')}\n`
+}
+
+/** The distinct states of the live nodes after writes. */
+export function statesText({ states, agree }: HeldStates): string {
+  const lines = states.map(({ state, nodes }) => `  ${nodes} nodes hold ${JSON.stringify(state)}`)
+  return `${[`States: ${agree ? 'the same at all live nodes' : 'different'}`, ...lines].join('\n')}\n`
+}
+
+export function outcomeLine(report: EpidemicReport): string {
+  return `${report.converged ? 'converged' : 'not converged'}: ${outcomeDetail(report)}`
+}
+
+export function outcomeDetail(report: EpidemicReport): string {
+  const { converged, rounds, convergenceMs, reached, live, endedMs } = report
+  if (converged) return `after ${short(rounds ?? 0)} rounds, ${short(convergenceMs ?? 0, 0)}ms`
+  const what = broadcastCount(report) > 1 ? 'all messages' : 'the message'
+  return `${reached} of ${live} live nodes have ${what} after ${short(endedMs, 0)}ms`
+}
+
+export function broadcastCount({
+  broadcasts,
+  broadcastsLeftOut,
+}: Pick<EpidemicReport, 'broadcasts' | 'broadcastsLeftOut'>): number {
+  return broadcasts.length + broadcastsLeftOut
+}
+
+function header({ nodes, fanout, latency, drop, strategy, topology }: EpidemicReport): string[] {
+  return [
+    '=== Gossip Network Simulation ===',
+    `Nodes: ${nodes}`,
+    `Fanout: ${fanout}`,
+    `Latency: ${describeLatency(latency)}`,
+    `Drop rate: ${percent(drop, 2)}`,
+    ...(strategy === DEFAULT_OPTIONS.strategy ? [] : [`Strategy: ${strategy}`]),
+    ...(topology === DEFAULT_OPTIONS.topology ? [] : [`Topology: ${topology}`]),
+  ]
+}
+
+function progress(report: EpidemicReport): string[] {
+  const origin = nodeName(report.broadcasts[0]?.origin ?? 0)
+  const count = broadcastCount(report)
+  const [begins, has] =
+    count > 1
+      ? [`Initiating ${count} broadcasts, the first from ${origin}...`, 'have a message on average']
+      : [`Initiating broadcast from ${origin}...`, 'have the message']
+  const lines = roundLines(report).map(({ round, nodes, isLast }) => {
+    const end = isLast && report.converged ? ' (CONVERGED)' : ''
+    return `Round ${round}: ${short(nodes)} nodes ${has}${end}`
+  })
+  const missed = report.converged ? [] : [`NOT CONVERGED: ${outcomeDetail(report)}`]
+  return [begins, ...lines, ...missed]
+}
+
+function statistics(report: EpidemicReport): string[] {
+  const { totalMessages, droppedMessages, convergenceMs, averageHops, duplicates, undeliverable } = report
+  return [
+    'Statistics:',
+    `Total messages: ${totalMessages}`,
+    `Dropped messages: ${droppedMessages}`,
+    `Convergence time: ${convergenceMs === null ? 'never' : `${short(convergenceMs, 0)}ms`}`,
+    `Average hops: ${averageHops.toFixed(1)}`,
+    `Duplicates: ${duplicates}`,
+    ...(undeliverable > 0 ? [`Undeliverable messages: ${undeliverable}`] : []),
+    ...roundsCompared(report),
+    `Seed: ${report.seed}`,
+  ]
+}
+
+/** Rounds from a broadcast's start until all nodes have it, as predictions count them; the mean over the broadcasts, null if one never converged. */
+export function roundsPerBroadcast({ rounds: inAll, roundMs, broadcasts }: EpidemicReport): number | null {
+  if (broadcasts.length === 1 || inAll === null) return inAll
+  const each = broadcasts.map(({ convergenceMs }) => Math.ceil((convergenceMs ?? 0) / roundMs))
+  return each.reduce((sum, one) => sum + one, 0) / each.length
+}
+
+function roundsCompared(report: EpidemicReport): string[] {
+  const { predicted } = report
+  const measured = roundsPerBroadcast(report)
+  const mean = broadcastCount(report) > 1 ? ' on average' : ''
+  const found = `measured: ${measured === null ? 'never' : `${short(measured, 1)}${mean}`}`
+  if (!predicted) return [`Predicted rounds: none for this strategy; ${found}`]
+  const { rounds: count, formula, ruleOfThumb } = predicted
+  const thumb = ruleOfThumb === null ? '' : `; rule of thumb log_F n: ${short(ruleOfThumb, 1)}`
+  return [`Predicted rounds: ${short(count, 1)} (${formula}${thumb}), ${found}`]
+}
+
+/** Of longer runs, such as chains, only some rounds are shown. */
+const MAX_LINES = 60
+
+/**
+ * The number of informed nodes at the end of each round; with several broadcasts the mean. It never decreases, and the last
+ * round is that of convergence.
+ */
+export function roundLines({ coverageByRound, rounds, reached }: EpidemicReport) {
+  const last = Math.max(1, Math.ceil(rounds ?? coverageByRound.length))
+  const lines = []
+  let nodes = 0
+  for (let round = 1; round <= last; round++) {
+    nodes = Math.max(nodes, coverageByRound[round - 1] ?? nodes)
+    if (round === last && rounds !== null) nodes = Math.max(nodes, reached)
+    lines.push({ round, nodes, isLast: round === last })
+  }
+  if (lines.length <= MAX_LINES) return lines
+  const every = Math.ceil(lines.length / MAX_LINES)
+  return lines.filter(({ round, isLast }) => round % every === 0 || isLast)
+}
+
+export function describeLatency(latency: Latency): string {
+  switch (latency.kind) {
+    case 'constant':
+      return `${short(latency.ms)}ms`
+    case 'uniform':
+      return `${short(latency.fromMs)}-${short(latency.toMs)}ms`
+    case 'exponential':
+      return `exponential, mean ${short(latency.meanMs)}ms`
+    case 'log-normal':
+      return `log-normal, median ${short(latency.medianMs)}ms`
+    case 'regions':
+      return 'between measured regions'
+    default:
+      return assertNever(latency)
+  }
+}
+
+const CSV_COLUMNS = {
+  round: 'round',
+  until_ms: 'untilMs',
+  nodes_reached: 'reached',
+  messages: 'messages',
+  duplicates: 'duplicates',
+} as const
+
+export function epidemicCsv(report: EpidemicReport): string {
+  const rows = report.messagesByRound.map((messages, index) => ({
+    round: index + 1,
+    untilMs: (index + 1) * report.roundMs,
+    reached: report.coverageByRound[index],
+    messages,
+    duplicates: report.duplicatesByRound[index],
+  }))
+  return csv(CSV_COLUMNS, rows)
+}
+
+type Sent = Parameters<NonNullable<EpidemicObserver['message']>>
+
+/**
+ * One send, as a line of the trace. A message about several broadcasts has no id. The payload of a broadcast or update is the
+ * content that it carries, that of a ping or ack the content that its sender has.
+ */
+export function traceLine(
+  epidemic: Epidemic,
+  contentOf: (broadcasts: readonly number[]) => NodeContent,
+  [atMs, from, to, broadcast, type, hops, dropped, , carried]: Sent,
+): string {
+  const one = broadcast < 0 ? undefined : [broadcast]
+  const isContent = type === 'update' || type === 'broadcast'
+  const payload = isContent ? contentOf(one ?? carried) : plainContent(one ?? epidemic.heldBy(from))
+  return `${JSON.stringify({
+    timestamp: atMs,
+    from: nodeName(from),
+    to: nodeName(to),
+    messageId: one ? messageName(broadcast) : null,
+    type,
+    hops,
+    dropped,
+    ...payloadFields(payload),
+  })}\n`
+}

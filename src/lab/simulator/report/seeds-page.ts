@@ -1,0 +1,98 @@
+import type { ColumnChart, Report, Table } from '../../../base/report.ts'
+import { linearScale } from '../../../base/scale.ts'
+import { aboutSection, type Envelope } from './envelope.ts'
+import { compact, grouped, meanOf, type Measure, namedSeeds, short } from './text.ts'
+
+const MAX_COLUMNS = 20
+const PERCENTILES = [
+  ['Median', 0.5],
+  ['90th percentile', 0.9],
+  ['99th percentile', 0.99],
+] as const
+
+export interface SeedsPage {
+  readonly title: string
+  readonly intro: string
+  readonly runs: number
+  /** Seeds that did not converge. */
+  readonly failed: readonly number[]
+  readonly measures: readonly Measure[]
+}
+
+/** The distributions of all measures. */
+export function seedsPage({ title, intro, runs, failed, measures }: SeedsPage, envelope: Envelope): Report {
+  const measured = measures.filter(({ values }) => values.length > 0)
+  const varied = measured.filter(({ values }) => values.some((value) => value !== values[0]))
+  return {
+    title,
+    intro,
+    stats: [
+      {
+        name: 'Converged',
+        value: `${grouped(runs - failed.length)} of ${grouped(runs)}`,
+        state: failed.length === 0 ? 'good' : 'bad',
+        ...(failed.length > 0 && { note: `not: ${namedSeeds(failed)}` }),
+      },
+      ...measured.map(({ name, unit, values }) => ({
+        name,
+        value: `${figure(meanOf(values))}${unit === undefined ? '' : ` ${unit}`}`,
+        note: 'mean',
+      })),
+    ],
+    sections: [
+      varied.map((one) => ({ title: one.name, parts: [histogram(one)] })),
+      { title: 'Figures', parts: [figuresTable(measured)] },
+      aboutSection(envelope),
+    ],
+  }
+}
+
+/** How many runs have which value. A column begins at its label and ends before the next one. */
+function histogram({ name, unit, values }: Measure): ColumnChart {
+  const low = values.reduce((least, value) => Math.min(least, value), Infinity)
+  const high = values.reduce((most, value) => Math.max(most, value), -Infinity)
+  const isWhole = values.every((value) => Number.isInteger(value))
+  const wanted = isWhole ? Math.min(MAX_COLUMNS, Math.max(1, high - low)) : MAX_COLUMNS
+  const { ticks } = linearScale(low, Math.max(high, low + 1), wanted)
+  const [first = 0, second = 1] = ticks
+  const counts = ticks.map(() => 0)
+  for (const value of values) {
+    const column = Math.min(ticks.length - 1, Math.floor((value - first) / (second - first) + 1e-9))
+    counts[column] = (counts[column] ?? 0) + 1
+  }
+  const last = counts.findLastIndex((count) => count > 0) + 1
+  return {
+    kind: 'columns',
+    title: `Runs by ${name.toLowerCase()}`,
+    columns: ticks.slice(0, last).map(compact),
+    xName: unit ?? name.toLowerCase(),
+    yName: 'runs',
+    shown: compact,
+    layers: [{ name: 'runs', tone: 'blue', values: counts.slice(0, last) }],
+  }
+}
+
+function figuresTable(measures: readonly Measure[]): Table {
+  return {
+    kind: 'table',
+    caption: 'Over all runs that have the figure',
+    head: ['Figure', 'Runs', 'Mean', 'Least', ...PERCENTILES.map(([title]) => title), 'Most'],
+    rows: measures.map(({ name, unit, values }) => {
+      const sorted = values.toSorted((a, b) => a - b)
+      const percentiles = PERCENTILES.map(([, share]) => percentile(sorted, share))
+      const shown = [meanOf(sorted), sorted[0], ...percentiles, sorted.at(-1)].map((value) =>
+        figure(value ?? 0),
+      )
+      return [unit === undefined ? name : `${name}, ${unit}`, grouped(values.length), ...shown]
+    }),
+  }
+}
+
+/** The least value that at least this share of all values does not exceed. */
+function percentile(sorted: readonly number[], share: number): number | undefined {
+  return sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)]
+}
+
+function figure(value: number): string {
+  return value < 100 ? short(value, 1) : grouped(value)
+}

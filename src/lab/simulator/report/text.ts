@@ -1,0 +1,125 @@
+import type { Axis, Table } from '../../../base/report.ts'
+import type { Scale } from '../../../base/scale.ts'
+
+/** Numbers and tables as text, the same on every machine, whatever its locale. */
+
+/** 1234567.8 -> "1,234,568". */
+export function grouped(value: number, decimals = 0): string {
+  if (!Number.isFinite(value) || roundsToZero(value, decimals)) return short(value, decimals)
+  const [whole = '', fraction] = value.toFixed(decimals).split('.')
+  const groups = whole.replaceAll(/\B(?=(\d{3})+$)/g, ',')
+  return fraction === undefined ? groups : `${groups}.${fraction}`
+}
+
+/** Without trailing zeros: 2.50 -> "2.5". Small numbers do not become 0: 0.004 -> "0.004". */
+export function short(value: number, decimals = 2): string {
+  if (!Number.isFinite(value)) return String(value)
+  return String(Number(roundsToZero(value, decimals) ? value.toPrecision(1) : value.toFixed(decimals)))
+}
+
+function roundsToZero(value: number, decimals: number): boolean {
+  return value !== 0 && Number(value.toFixed(decimals)) === 0
+}
+
+const LARGE_UNITS: ReadonlyArray<readonly [least: number, letter: string]> = [
+  [1e9, 'G'],
+  [1e6, 'M'],
+  [1e4, 'k'],
+]
+
+/** For the labels of an axis: 20000 -> "20k". */
+export function compact(value: number): string {
+  const unit = LARGE_UNITS.find(([least]) => Math.abs(value) >= least)
+  if (!unit) return short(value)
+  const [least, letter] = unit
+  return `${short(value / (letter === 'k' ? 1000 : least), 1)}${letter}`
+}
+
+/** Only 1 is shown as 100%. */
+export function percent(share: number, decimals = 0): string {
+  const text = short(share * 100, decimals)
+  return `${text === '100' && share < 1 ? short(100 - 10 ** -decimals, decimals) : text}%`
+}
+
+const LONG_MS = 10_000
+
+/** The scale is in milliseconds. Long times are shown in seconds. */
+export function timeAxis(scale: Scale): Axis {
+  const isLong = (scale.ticks.at(-1) ?? 0) >= LONG_MS
+  return isLong
+    ? { name: 'seconds', scale, shown: (atMs) => short(atMs / 1000) }
+    : { name: 'milliseconds', scale, shown: (atMs) => grouped(atMs, 1) }
+}
+
+/** Columns of equal width: names to the left, figures to the right. */
+export function tableText({ caption, head, rows }: Pick<Table, 'caption' | 'head' | 'rows'>): string {
+  const widths = head.map((name, column) =>
+    Math.max(name.length, ...rows.map((row) => row[column]?.length ?? 0)),
+  )
+  const line = (cells: readonly string[]) =>
+    cells
+      .map((cell, column) =>
+        column === 0 ? cell.padEnd(widths[0] ?? 0) : cell.padStart(widths[column] ?? 0),
+      )
+      .join('  ')
+      .trimEnd()
+  return `${[caption, line(head), ...rows.map(line)].join('\n')}\n`
+}
+
+/** One figure of many runs. */
+export interface Measure {
+  readonly name: string
+  readonly unit?: string
+  /** One for each run that has this figure. */
+  readonly values: readonly number[]
+}
+
+/** The first lines of a summary of many seeds: how many converged, and each measure. */
+export function summaryLines(
+  rows: readonly { readonly seed: number }[],
+  failed: number,
+  measures: readonly Measure[],
+): string[] {
+  const converged = `${rows.length - failed} of ${rows.length} converged`
+  return [`Seeds ${rows[0]?.seed} to ${rows.at(-1)?.seed}: ${converged}`, ...measures.map(measureLine)]
+}
+
+function measureLine({ name, unit, values }: Measure): string {
+  const sorted = values.toSorted((a, b) => a - b)
+  const [least, most] = [sorted[0], sorted.at(-1)]
+  if (least === undefined || most === undefined) return `${name}: none`
+  const text = `mean ${short(meanOf(sorted))}, least ${short(least)}, most ${short(most)}`
+  return `${name}: ${text}${unit === undefined ? '' : ` ${unit}`}`
+}
+
+export function meanOf(values: readonly number[]): number {
+  return values.reduce((sum, value) => sum + value, 0) / values.length
+}
+
+const MAX_NAMED_SEEDS = 20
+
+export function namedSeeds(seeds: readonly number[]): string {
+  const more = seeds.length - MAX_NAMED_SEEDS
+  return `seeds ${seeds.slice(0, MAX_NAMED_SEEDS).join(', ')}${more > 0 ? ` and ${more} more` : ''}`
+}
+
+export type Cell = string | number | boolean | null | undefined
+
+/** Rows as RFC 4180 has them. `columns`: the name of each column and the property that it shows. */
+export function csv<Name extends string>(
+  columns: Readonly<Record<string, Name>>,
+  rows: ReadonlyArray<Readonly<Partial<Record<Name, Cell>>>>,
+): string {
+  const names = Object.values(columns)
+  const lines = rows.map((row) => names.map((name) => csvField(row[name])))
+  return [Object.keys(columns), ...lines].map((fields) => `${fields.join(',')}\n`).join('')
+}
+
+/** A spreadsheet would run a cell that begins like a formula. */
+const FORMULA = /^[=+\-@\t\r]/
+
+function csvField(cell: Cell): string {
+  if (typeof cell !== 'string') return String(cell ?? '')
+  const text = FORMULA.test(cell) ? `'${cell}` : cell
+  return /[",\n\r]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text
+}

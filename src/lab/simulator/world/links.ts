@@ -1,0 +1,62 @@
+import { type RandomStream, between } from '../../../base/rng.ts'
+
+export const GOOD_LINKS = {
+  fastestMs: 0.5,
+  slowestMs: 40,
+  /** The share of messages that are delayed by up to `heldUpMs` more, so that others overtake them. */
+  heldUpShare: 0,
+  heldUpMs: 0,
+  lossShare: 0,
+}
+
+export type LinkQuality = Readonly<typeof GOOD_LINKS>
+
+/** The links between hosts: delay, loss, blocked directions, and hosts whose own connection is slow. */
+export class Links {
+  readonly #random: RandomStream
+  readonly #blocked = new Set<string>()
+  readonly #slow = new Map<string, number>()
+  /** Blocks links by a rule: for partitions of many hosts. */
+  cutOff: ((from: string, to: string) => boolean) | undefined
+  quality: LinkQuality
+
+  constructor(random: RandomStream, quality: LinkQuality) {
+    this.#random = random
+    this.quality = quality
+  }
+
+  /** How long a message takes now; `undefined`: it is lost. One kind of traffic can have draws of its own. */
+  travelMs(from: string, to: string, random = this.#random): number | undefined {
+    const { fastestMs, slowestMs, heldUpShare, heldUpMs, lossShare } = this.quality
+    const delayMs = between(random, fastestMs, slowestMs)
+    const chance = random.next()
+    if (chance < lossShare || this.isBlocked(from, to)) return undefined
+    const slowMs = this.#slow.size === 0 ? 0 : this.#slowMs(from) + this.#slowMs(to)
+    if (chance < lossShare + heldUpShare) return delayMs + slowMs + random.next() * heldUpMs
+    return delayMs + slowMs
+  }
+
+  isBlocked(from: string, to: string): boolean {
+    if (this.cutOff?.(from, to)) return true
+    return this.#blocked.size > 0 && this.#blocked.has(`${from}>${to}`)
+  }
+
+  /** In this direction only. */
+  block(from: string, to: string): void {
+    this.#blocked.add(`${from}>${to}`)
+  }
+
+  unblock(from: string, to: string): void {
+    this.#blocked.delete(`${from}>${to}`)
+  }
+
+  /** Every message to and from this host takes `byMs` longer; 0 ends that. */
+  slow(host: string, byMs: number): void {
+    if (byMs > 0) this.#slow.set(host, byMs)
+    else this.#slow.delete(host)
+  }
+
+  #slowMs(host: string): number {
+    return this.#slow.get(host) ?? 0
+  }
+}

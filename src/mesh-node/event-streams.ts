@@ -1,0 +1,77 @@
+import type { HttpResponse, StreamClient } from '../platform/http/messages.ts'
+import { RequestRefusedError } from '../platform/http/problems.ts'
+
+export const MAX_STREAMS = 32
+/** What a client may leave unread before it is cut off. */
+export const MAX_UNREAD_BYTES = 1_048_576
+/** An empty line is sent this often, so that the client knows that the stream is open. */
+const KEEP_ALIVE_MS = 15_000
+
+/** Calls back with each event; returns how to unsubscribe. */
+export type Subscribe = (listener: (event: unknown) => void) => () => void
+
+/** Answers that go on until the client, or this server, ends them: one line of JSON for each event. */
+export class EventStreams {
+  readonly #toJson: (value: unknown) => string
+  /** Each open stream, with the function that stops writing to it. */
+  readonly #open = new Map<StreamClient, () => void>()
+  /** Answered, and not yet open. */
+  #starting = 0
+
+  constructor(toJson: (value: unknown) => string) {
+    this.#toJson = toJson
+  }
+
+  answer(subscribe: Subscribe): HttpResponse {
+    if (this.#open.size + this.#starting >= MAX_STREAMS)
+      throw new RequestRefusedError('too_many_streams', `${MAX_STREAMS} are open: close one`)
+    this.#starting++
+    return {
+      status: 200,
+      contentType: 'application/x-ndjson',
+      stream: (client) => {
+        this.#starting--
+        if (!client.destroyed) this.#start(client, subscribe)
+      },
+    }
+  }
+
+  has(client: StreamClient): boolean {
+    return this.#open.has(client)
+  }
+
+  endAll(): void {
+    for (const [client, stop] of this.#open) {
+      // A write after the end would be an unhandled error of the response.
+      stop()
+      client.end()
+    }
+  }
+
+  /** The first line is empty: every event after it will be sent. */
+  #start(client: StreamClient, subscribe: Subscribe): void {
+    const write = (text: string) => {
+      client.write(text)
+      // A client that has missed events cannot know which, so it has to connect again.
+      if (client.writableLength > MAX_UNREAD_BYTES) client.destroy()
+    }
+    const unsubscribe = subscribe((event) => {
+      try {
+        write(this.#toJson(event))
+      } catch (error) {
+        // The client has missed this event too. The source of the events reports the error.
+        client.destroy()
+        throw error
+      }
+    })
+    const timer = setInterval(() => write('\n'), KEEP_ALIVE_MS)
+    const stop = () => {
+      if (!this.#open.delete(client)) return
+      clearInterval(timer)
+      unsubscribe()
+    }
+    this.#open.set(client, stop)
+    client.once('close', stop)
+    write('\n')
+  }
+}

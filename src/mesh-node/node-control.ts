@@ -1,0 +1,171 @@
+import type { Json } from '../base/exact-json.ts'
+import type { Runtime } from '../base/runtime-port.ts'
+import type { GossipNode } from '../mesh/sdk/gossip-node.ts'
+import type { MemberInfo, NodeEvent } from '../mesh/sdk/node-event.ts'
+import type { Payload } from '../mesh/sdk/messages.ts'
+import { roundSpan } from '../mesh/sdk/round-span.ts'
+import type { MetricsSource } from '../backend/api/ports.ts'
+
+interface NodeControlParts {
+  readonly node: GossipNode
+  readonly runtime: Runtime
+  readonly metrics: MetricsSource
+  readonly cluster: string
+  readonly network: string
+  readonly version: string
+  /** Begins to leave; the process ends when it is done. */
+  readonly leave: () => void
+}
+
+/** A node of the mesh for its HTTP routes: values have the form in which they are answered. */
+export type NodeControl = ReturnType<typeof createNodeControl>
+
+export interface KeyView {
+  readonly key: string
+  /** Absent after a deletion. */
+  readonly value?: unknown
+  /** The name of the value's type. */
+  readonly type?: string
+}
+
+/** One line of the stream of events. */
+export type EventView = { readonly event: string } & Readonly<Record<string, unknown>>
+
+interface Question {
+  readonly name: string
+  readonly payload: Json
+  /** Names of members; all live ones if absent. */
+  readonly to: readonly string[] | undefined
+  readonly timeoutMs: number
+}
+
+export function createNodeControl(parts: NodeControlParts) {
+  const { node, runtime, metrics, cluster, network, version, leave } = parts
+  const beganMs = runtime.monotonicNowMs()
+  return {
+    status() {
+      const { alive, suspect: suspicious, dead, left } = node.stats().members
+      return {
+        name: node.name,
+        address: node.address,
+        cluster,
+        network,
+        generation: node.generation,
+        version,
+        uptime_seconds: Math.floor((runtime.monotonicNowMs() - beganMs) / 1000),
+        members: { alive, suspicious, dead, left },
+      }
+    },
+    members: () =>
+      node
+        .members()
+        .map((member) => memberView(node, member))
+        .toSorted((a, b) => (a.name < b.name ? -1 : 1)),
+    *keys(prefix: string): Iterable<KeyView> {
+      for (const key of node.keys(prefix)) {
+        const view = keyView(node, key)
+        if (view) yield view
+      }
+    },
+    get: (key: string) => keyView(node, key),
+    set: (key: string, value: Json) => node.set(key, value),
+    delete: (key: string) => node.delete(key),
+    describe: (metadata: Readonly<Record<string, Json>>) => node.describe(metadata),
+    broadcast: (name: string, payload: Json, ttl: number | undefined) =>
+      node.broadcast(name, payload, ttl === undefined ? {} : { ttl }),
+    async query({ name, payload, to, timeoutMs }: Question) {
+      const query = node.query(name, payload, { timeoutMs, ...(to && { to }) })
+      const { answers, silent } = await query.collect()
+      return {
+        answers: answers.map(({ payload: body, ...answer }) => ({ ...answer, payload: readable(body) })),
+        silent,
+      }
+    },
+    watch: (prefix: string, listener: (change: KeyView) => void) =>
+      node.watch(prefix, ({ key, value, type }) =>
+        listener({ key, ...(value !== undefined && { value }), ...(type !== undefined && { type }) }),
+      ),
+    onEvent: (listener: (event: EventView) => void, withRounds: boolean) =>
+      node.onEvent((event) => {
+        const view = eventView(event, withRounds, runtime)
+        if (view) listener(view)
+      }),
+    stats(): Readonly<Record<string, unknown>> {
+      const { members, ...others } = node.stats()
+      const { suspect: suspicious, ...same } = members
+      return { ...others, members: { ...same, suspicious } }
+    },
+    metrics,
+    leave,
+  }
+}
+
+const STATES = { alive: 'alive', suspect: 'suspicious', dead: 'dead', left: 'left' } as const
+
+function memberView(
+  node: GossipNode,
+  { name, address, status, generation, incarnation, isSelf, metadata }: MemberInfo,
+) {
+  const isMeasured = !isSelf && (status === 'alive' || status === 'suspect')
+  return {
+    name,
+    address,
+    state: STATES[status],
+    generation,
+    incarnation,
+    self: isSelf,
+    /** The suspicion level. */
+    phi: isMeasured ? rounded(node.phi(name)) : null,
+    rtt_ms: isMeasured ? rounded(node.roundTrip(name)) : null,
+    metadata,
+  }
+}
+
+function keyView(node: GossipNode, key: string): KeyView | undefined {
+  const value = node.get(key)
+  return value === undefined ? undefined : { key, value }
+}
+
+function rounded(value: number | undefined): number | null {
+  return value === undefined || !Number.isFinite(value) ? null : Math.round(value * 1000) / 1000
+}
+
+/** The payload as JSON if it is that, else as text, else as bytes. */
+function readable({ bytes, json, text }: Payload): unknown {
+  if (json !== undefined) return json
+  return text.includes('\uFFFD') ? bytes : text
+}
+
+function eventView(event: NodeEvent, withRounds: boolean, runtime: Runtime): EventView | undefined {
+  if ('member' in event) {
+    const { name, address, status, generation, metadata } = event.member
+    return { event: event.kind, name, address, state: STATES[status], generation, metadata }
+  }
+  switch (event.kind) {
+    case 'delta':
+      return undefined
+    case 'round':
+      return withRounds ? spanOf(event, runtime) : undefined
+    case 'change':
+      return { event: 'change', key: event.key, ...(event.value !== undefined && { value: event.value }) }
+    case 'broadcast':
+      return { event: 'broadcast', from: event.from, name: event.name, payload: readable(event.payload) }
+    default: {
+      const { kind, ...rest } = event
+      return { event: kind, ...rest }
+    }
+  }
+}
+
+const SPAN_ID_DIGITS = 16
+
+/** The length of the span is the smoothed round trip. */
+function spanOf(
+  { peer, roundTripMs, mismatch }: NodeEvent & { readonly kind: 'round' },
+  runtime: Runtime,
+): EventView {
+  const hexId = () => runtime.newId().replaceAll('-', '')
+  const ids = { traceId: hexId(), spanId: hexId().slice(-SPAN_ID_DIGITS) }
+  const round = { peer, durationMs: roundTripMs, mismatch }
+  return { event: 'round', ...roundSpan(round, runtime.wallNowMs(), ids) }
+}

@@ -1,0 +1,286 @@
+import { generateKeyPairSync } from 'node:crypto'
+import { describe, expect, it } from '@jest/globals'
+import { createSigner } from 'fast-jwt'
+import { ClusterProofs, RegionToken } from '../../../src/backend/auth/cluster-credentials.ts'
+import { Access } from '../../../src/backend/auth/access.ts'
+import { hasTokenEnded } from '../../../src/platform/http/callers.ts'
+import { LoginServiceKeys } from '../../../src/backend/auth/login-service-keys.ts'
+import { PlayerTokens, sharedSecretKeys } from '../../../src/backend/auth/player-tokens.ts'
+import { clusterProofs } from '../../support/cluster-credentials.ts'
+import { manualRuntime } from '../../support/manual-runtime.ts'
+import { type LogLine, recordingLog } from '../api/fixture.ts'
+
+const SECRET = 'a-secret-of-the-login-service-0123'
+const bytes = (text: string) => Buffer.from(text.padEnd(32, '.'))
+
+describe('proofs of servers and operators', () => {
+  const proofs = clusterProofs()
+
+  it('[ACC-1] are derived from the secret of the cluster, and hold for one role and name', () => {
+    expect(proofs.claimOf(proofs.prove('register', 'eu'))).toEqual({ role: 'register', name: 'eu' })
+    expect(proofs.claimOf(proofs.prove('operator', 'alice'))).toEqual({ role: 'operator', name: 'alice' })
+    const proof = proofs.prove('register', 'eu')
+    for (const forged of [
+      proof.replace('-eu', '-us'),
+      proof.replace('register', 'forward'),
+      proof.replace('register', 'operator'),
+      clusterProofs('another secret').prove('register', 'eu'),
+      `${proof}A`,
+      proof.slice(0, -1),
+      '',
+    ])
+      expect(proofs.claimOf(forged)).toBeUndefined()
+  })
+
+  it('[ACC-2] made with the previous secret count until that is dropped', () => {
+    const [old, renewed] = [bytes('old'), bytes('new')]
+    const secrets = { proving: old, accepted: [old] }
+    const changing = new ClusterProofs(secrets)
+    const proof = changing.prove('reader', 'bob')
+    Object.assign(secrets, { proving: renewed, accepted: [renewed, old] })
+    expect(changing.claimOf(proof)).toEqual({ role: 'reader', name: 'bob' })
+    expect(changing.prove('reader', 'bob')).not.toBe(proof)
+    secrets.accepted = [renewed]
+    expect(changing.claimOf(proof)).toBeUndefined()
+  })
+
+  it('[ACC-15] of a region with a store of its own come from its token', () => {
+    const main = clusterProofs()
+    const asia = new RegionToken(RegionToken.of(main, 'asia')).extend(clusterProofs('the secret of asia'))
+    expect(main.claimOf(asia.prove('register', 'asia'))).toEqual({ role: 'register', name: 'asia' })
+    expect(asia.claimOf(main.prove('forward', 'asia'))).toEqual({ role: 'forward', name: 'asia' })
+    expect(asia.claimOf(main.prove('forward', 'eu'))).toBeUndefined()
+    expect(asia.claimOf(asia.prove('operator', 'bob'))).toEqual({ role: 'operator', name: 'bob' })
+  })
+})
+
+describe('tokens of players', () => {
+  const { runtime, advance } = manualRuntime()
+  const nowSeconds = () => Math.floor(runtime.wallNowMs() / 1000)
+  const token = (claims: object, key = SECRET) =>
+    createSigner({ key, algorithm: 'HS256', noTimestamp: true })({
+      sub: 'alice',
+      exp: nowSeconds() + 600,
+      ...claims,
+    })
+  const tokens = (audience?: string) =>
+    new PlayerTokens(sharedSecretKeys([SECRET, 'the-secret-before-this-one-456789'], audience), () =>
+      runtime.wallNowMs(),
+    )
+
+  it('[ACC-3] name the player, signed with the present secret or the one before', () => {
+    expect(tokens().check(token({}))).toMatchObject({ ok: true, userId: 'alice' })
+    expect(tokens().check(token({}, 'the-secret-before-this-one-456789'))).toMatchObject({
+      ok: true,
+      userId: 'alice',
+    })
+  })
+
+  it.each([
+    ['has expired', () => token({ exp: nowSeconds() - 61 })],
+    ['no expiry', () => token({ exp: undefined })],
+    ['not valid yet', () => token({ nbf: nowSeconds() + 61 })],
+    ['no user_id', () => token({ sub: '' })],
+    ['no user_id', () => token({ sub: 7 })],
+    ['signature', () => token({}, 'another-secret-0123456789-0123456')],
+    [
+      'signature',
+      () => token({}).replace(/\.[^.]*\./, `.${segment({ sub: 'bob', exp: nowSeconds() + 60 })}.`),
+    ],
+    ['not signed', () => `${segment({ alg: 'none' })}.${segment({ sub: 'bob', exp: nowSeconds() + 60 })}.`],
+    ['malformed', () => 'nonsense'],
+    ['characters', () => token({ pad: 'x'.repeat(9_000) })],
+  ])('[ACC-4] are refused with the reason: %s', (reason, make) => {
+    expect(tokens().check(make())).toEqual({ ok: false, reason: expect.stringContaining(reason) })
+  })
+
+  it('[ACC-4] are refused when they are for another audience', () => {
+    expect(tokens('game').check(token({ aud: 'game' }))).toMatchObject({ ok: true })
+    expect(tokens('game').check(token({ aud: 'shop' }))).toMatchObject({ ok: false })
+    expect(tokens('game').check(token({}))).toMatchObject({ ok: false })
+  })
+
+  it('[ACC-5] a token in use is checked once a minute, while new ones evict unused ones', () => {
+    let nowMs = 0
+    const checked: string[] = []
+    const check = (sub: string) => {
+      checked.push(sub)
+      return { sub, exp: 3_600 }
+    }
+    const players = new PlayerTokens({ checksFor: () => [check] }, () => nowMs)
+    const checksOf = (text: string) => {
+      void players.check(text)
+      return checked.filter((each) => each === text).length
+    }
+    for (; nowMs < 60_000; nowMs += 5) {
+      if (nowMs % 5_000 === 0) expect(checksOf('ann')).toBe(1)
+      void players.check(`new-${nowMs}`)
+    }
+    expect(checksOf('new-5')).toBe(2)
+    expect(checksOf('ann')).toBe(2)
+  })
+
+  it('[ACC-5] end with their expiry, also when they were checked before', async () => {
+    const checked = tokens()
+    const short = token({ exp: nowSeconds() + 1 })
+    expect(checked.check(short)).toMatchObject({ ok: true })
+    await advance(61_000)
+    expect(checked.check(short)).toMatchObject({ ok: false })
+  })
+})
+
+describe('keys of a login service', () => {
+  const pair = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+  const jwk = { ...pair.publicKey.export({ format: 'jwk' }), kid: 'k1', use: 'sig' }
+  const privateKey = pair.privateKey.export({ type: 'pkcs8', format: 'pem' })
+
+  function service(answer: () => Promise<string>) {
+    const { runtime, advance } = manualRuntime()
+    const lines: LogLine[] = []
+    let fetches = 0
+    const keys = new LoginServiceKeys({
+      address: 'https://login.example/keys',
+      audience: 'game',
+      load: () => {
+        fetches += 1
+        return answer()
+      },
+      runtime,
+      log: recordingLog(lines),
+    })
+    const tokens = new PlayerTokens(keys, () => runtime.wallNowMs())
+    const exp = () => Math.floor(runtime.wallNowMs() / 1000) + 600
+    const sign = (kid: string) =>
+      createSigner({ key: privateKey, algorithm: 'ES256', kid })({ sub: 'alice', aud: 'game', exp: exp() })
+    return { tokens, sign, exp, advance, lines, fetches: () => fetches }
+  }
+
+  it('[ACC-6] are fetched once, and then again in the background', async () => {
+    const { tokens, sign, advance, fetches } = service(async () => JSON.stringify({ keys: [jwk] }))
+    expect(await tokens.check(sign('k1'))).toMatchObject({ ok: true, userId: 'alice' })
+    expect(tokens.check(sign('k1'))).toMatchObject({ ok: true, userId: 'alice' })
+    expect(fetches()).toBe(1)
+    await advance(61_000)
+    expect(tokens.check(sign('k1'))).toMatchObject({ ok: true })
+    expect(fetches()).toBe(2)
+  })
+
+  it('[ACC-6] unknown ones are asked for at most every ten seconds', async () => {
+    const { tokens, sign, advance, fetches } = service(async () => JSON.stringify({ keys: [jwk] }))
+    for (let index = 0; index < 50; index++)
+      expect(await tokens.check(sign(`x${index}`))).toMatchObject({ ok: false })
+    expect(fetches()).toBe(1)
+    await advance(10_000)
+    await tokens.check(sign('y'))
+    expect(fetches()).toBe(2)
+  })
+
+  it('[ACC-4] a public key never counts as a shared secret', async () => {
+    const { tokens, exp } = service(async () => JSON.stringify({ keys: [jwk] }))
+    const pem = pair.publicKey.export({ type: 'spki', format: 'pem' })
+    const { createHmac } = await import('node:crypto')
+    const input = `${segment({ alg: 'HS256', kid: 'k1' })}.${segment({ sub: 'bob', aud: 'game', exp: exp() })}`
+    const mac = createHmac('sha256', pem).update(input).digest('base64url')
+    expect(await tokens.check(`${input}.${mac}`)).toMatchObject({ ok: false })
+  })
+
+  const failures: [string, () => Promise<string>][] = [
+    ['lies', async () => '{"keys": "none"}'],
+    ['has no keys', async () => '{"keys": []}'],
+    ['has only a shared key', async () => '{"keys": [{"kty": "oct", "k": "AAAA"}]}'],
+    ['is no JSON', async () => '<html>'],
+    ['fails', () => Promise.reject(new Error('connection refused'))],
+  ]
+
+  it.each(failures)('[ACC-7] stay in use when the service %s', async (_what, failure) => {
+    let answer = async () => JSON.stringify({ keys: [jwk] })
+    const { tokens, sign, advance, lines, fetches } = service(() => answer())
+    await tokens.check(sign('k1'))
+    answer = failure
+    await advance(61_000)
+    await tokens.check(sign('unknown'))
+    expect(fetches()).toBe(2)
+    expect(await tokens.check(sign('k1'))).toMatchObject({ ok: true })
+    expect(lines.filter(({ level }) => level === 'warn')).toHaveLength(1)
+  })
+
+  it.each(failures)(
+    '[ACC-7] a service that %s makes players try again and is logged once',
+    async (_what, answer) => {
+      const { tokens, sign, advance, lines } = service(answer)
+      const check = async () => tokens.check(sign('k1'))
+      await expect(check()).rejects.toMatchObject({ code: 'login_unavailable' })
+      await expect(check()).rejects.toMatchObject({ code: 'login_unavailable' })
+      await advance(10_000)
+      await expect(check()).rejects.toMatchObject({ code: 'login_unavailable' })
+      expect(lines.filter(({ level }) => level === 'warn')).toHaveLength(1)
+    },
+  )
+})
+
+describe('identifying callers', () => {
+  const proofs = clusterProofs()
+  const players = new PlayerTokens(sharedSecretKeys([SECRET], undefined), () => 0)
+  const player = createSigner({ key: SECRET, algorithm: 'HS256', noTimestamp: true })({
+    sub: 'alice',
+    exp: 600,
+  })
+
+  it('[ACC-8] an open cluster ignores tokens that prove nothing', () => {
+    const open = new Access({ proofs, region: 'eu' })
+    expect(open.identify({ headers: {} })).toEqual({ kind: 'anonymous' })
+    expect(open.identify({ headers: { authorization: 'Bearer nonsense' } })).toEqual({ kind: 'anonymous' })
+    expect(
+      open.identify({ headers: { authorization: `Bearer ${proofs.prove('operator', 'alice')}` } }),
+    ).toMatchObject({
+      kind: 'operator',
+    })
+  })
+
+  it('[ACC-9] a protected one refuses them', () => {
+    const closed = new Access({ proofs, players, region: 'eu' })
+    expect(closed.identify({ headers: {} })).toEqual({ kind: 'anonymous' })
+    expect(closed.identify({ headers: { authorization: `bearer ${player}` } })).toMatchObject({
+      kind: 'player',
+      userId: 'alice',
+    })
+    for (const authorization of [
+      'Bearer nonsense',
+      player,
+      `Basic ${player}`,
+      `Bearer ${player}, Bearer ${player}`,
+    ])
+      expect(() => closed.identify({ headers: { authorization } })).toThrow(/token/i)
+  })
+
+  it.each(['operator', 'reader', 'register'] as const)(
+    '[ACC-22] the token of a known %s ends with the secret that it was made with',
+    async (role) => {
+      const secrets = { proving: bytes('old'), accepted: [bytes('old')] }
+      const changing = new ClusterProofs(secrets)
+      const headers = { authorization: `Bearer ${changing.prove(role, 'ann')}` }
+      const caller = await new Access({ proofs: changing, players, region: 'eu' }).identify({ headers })
+      const inOpenCluster = await new Access({ proofs: changing, region: 'eu' }).identify({ headers })
+      expect(hasTokenEnded(caller, 0)).toBe(false)
+      secrets.accepted = [bytes('new')]
+      expect([hasTokenEnded(caller, 0), hasTokenEnded(inOpenCluster, 0)]).toEqual([true, false])
+    },
+  )
+
+  it('[ACC-10] only a main server can forward starts to a protected one', () => {
+    const closed = new Access({ proofs, players, region: 'eu' })
+    const main = closed.identify({ headers: { authorization: `Bearer ${proofs.prove('forward', 'eu')}` } })
+    expect(main).toEqual({ kind: 'main' })
+    const canForward = (token: string) => closed.canForward({ headers: { authorization: `Bearer ${token}` } })
+    expect(canForward(proofs.prove('forward', 'eu'))).toBe(true)
+    for (const token of [player, 'nonsense', proofs.prove('forward', 'us'), proofs.prove('operator', 'ann')])
+      expect(canForward(token)).toBe(false)
+    expect(closed.canForward({ headers: {} })).toBe(false)
+    expect(closed.canForward({ headers: {}, caller: { kind: 'main' } })).toBe(true)
+    expect(new Access({ proofs, region: 'eu' }).canForward({ headers: {} })).toBe(true)
+  })
+})
+
+function segment(value: object): string {
+  return Buffer.from(JSON.stringify(value)).toString('base64url')
+}

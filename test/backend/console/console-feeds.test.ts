@@ -1,0 +1,170 @@
+import { describe, expect, it } from '@jest/globals'
+import { ANONYMOUS, type Caller } from '../../../src/platform/http/callers.ts'
+import {
+  ConsoleFeeds,
+  type ConsoleParts,
+  MAX_CONSOLES,
+  regionsOf,
+} from '../../../src/backend/console/console-feeds.ts'
+import type { RegionInstance } from '../../../src/backend/regions/region.ts'
+import { manualRuntime } from '../../support/manual-runtime.ts'
+import { regionServer } from '../../support/region-server.ts'
+import { Client } from '../live/feeds-fixture.ts'
+
+function consoleOf(parts: Partial<ConsoleParts> = {}) {
+  const { runtime, advance } = manualRuntime()
+  const servers: RegionInstance[] = [regionServer('eu', { activeSessions: 3 }), regionServer('us')]
+  let asked = 0
+  const feeds = new ConsoleFeeds({
+    identity: { role: 'main', region: 'main', version: '1' },
+    servers: { list: () => servers },
+    members: () => [],
+    askViews: async () => [{ name: `view ${++asked}`, members: {} }],
+    runtime,
+    ...parts,
+  })
+  feeds.start()
+  const open = async (caller: Caller = ANONYMOUS) => {
+    const page = new Client()
+    page.listener = feeds.admit(caller)(page)
+    await advance(0)
+    return page
+  }
+  return { feeds, servers, advance, open, asked: () => asked }
+}
+
+describe('the console', () => {
+  it('[CON-1] gets the whole state at first, and then only what changes', async () => {
+    const { open, advance, servers } = consoleOf()
+    const page = await open()
+    expect(page.take('cluster')).toHaveLength(1)
+    await advance(5_000)
+    expect(page.messages).toEqual([])
+    servers[0] = regionServer('eu', { liveness: 'unavailable' })
+    await advance(300)
+    const { cluster } = page.messages.find(({ type }) => type === 'cluster') as {
+      cluster: { regions: unknown[] }
+    }
+    expect(cluster.regions[0]).toMatchObject({ region: 'eu', status: 'away' })
+  })
+
+  it('[CON-8] shows that it is alive when nothing changes', async () => {
+    const { open, advance } = consoleOf()
+    const page = await open()
+    page.take('cluster')
+    await advance(11_000)
+    expect(page.messages).toEqual([
+      { type: 'events', events: [] },
+      { type: 'events', events: [] },
+    ])
+  })
+
+  it('[CON-3] remembers what happened while no page was open, and tells each event once', async () => {
+    const { open, advance, servers, feeds } = consoleOf()
+    await advance(1_500)
+    servers[0] = regionServer('eu', { liveness: 'unavailable' })
+    await advance(1_500)
+    feeds.log.moved('eu', 'us', 2)
+    feeds.log.moved('eu', 'us', 3)
+    await advance(3_000)
+    const page = await open()
+    const kinds = () =>
+      page.take('events').flatMap(({ events }) => events as { kind: string; sessions?: number }[])
+    expect(kinds()).toEqual([
+      expect.objectContaining({ kind: 'away', region: 'eu' }),
+      expect.objectContaining({ kind: 'moved', sessions: 5 }),
+    ])
+    servers[0] = regionServer('eu')
+    await advance(1_500)
+    expect(kinds()).toEqual([expect.objectContaining({ kind: 'back' })])
+  })
+
+  it('[CON-4] lets no stranger take the place of an operator', async () => {
+    const { open } = consoleOf({ identify: () => ({ kind: 'operator', name: 'ann', readOnly: true }) })
+    const strangers = await Promise.all(Array.from({ length: MAX_CONSOLES }, () => open()))
+    const operator = await open()
+    operator.say({ token: 'operator' })
+    // Not 4401, after which a page does not come back: its token may be on its way.
+    expect(strangers.flatMap(({ closed }) => closed ?? [])).toEqual([expect.objectContaining({ code: 1012 })])
+    expect(operator.closed).toBeUndefined()
+  })
+
+  it('[CON-8] of a server that stops refuses no page whose token is on its way, and takes no more', async () => {
+    const { open, feeds } = consoleOf({
+      identify: () => ({ kind: 'operator', name: 'ann', readOnly: true }),
+    })
+    const page = await open()
+    await feeds.stop()
+    expect(page.closed).toMatchObject({ code: 1012 })
+    await expect(open()).rejects.toMatchObject({ code: 'shutting_down' })
+  })
+
+  it('[CON-1] cuts a page off that reads nothing for a minute: others need its place', async () => {
+    const { open, advance, feeds } = consoleOf()
+    const [stuck, page] = [await open(), await open()]
+    stuck.unsentBytes = 1_000_000
+    await advance(50_000)
+    expect(stuck.closed).toBeUndefined()
+    await advance(15_000)
+    expect([stuck.closed, page.closed, feeds.size]).toEqual(['cut', undefined, 1])
+  })
+
+  it('[CON-4] of a protected cluster tells only operators', async () => {
+    const identify = (token: string): Caller =>
+      token === 'operator'
+        ? { kind: 'operator', name: 'ann', readOnly: true }
+        : { kind: 'player', userId: 'bob', untilMs: Infinity }
+    const { open, advance } = consoleOf({ identify })
+    const [silent, player, operator] = [await open(), await open(), await open()]
+    player.say({ token: 'player' })
+    operator.say({ token: 'operator' })
+    await advance(6_000)
+    expect(player.closed).toMatchObject({ code: 4401 })
+    expect(silent.closed).toMatchObject({ code: 4401 })
+    expect([...silent.messages, ...player.messages]).toEqual([])
+    expect(operator.take('cluster')).toHaveLength(1)
+  })
+
+  it('[ACC-22] is closed when its token is revoked, whether that came in the header or later', async () => {
+    let isRenewed = false
+    const ann: Caller = { kind: 'operator', name: 'ann', readOnly: true, isRevoked: () => isRenewed }
+    const { open, advance } = consoleOf({ identify: () => ann })
+    const [byHeader, byMessage] = [await open(ann), await open()]
+    byMessage.say({ token: 'of ann' })
+    await advance(10_000)
+    expect([byHeader.closed, byMessage.closed]).toEqual([undefined, undefined])
+    isRenewed = true
+    await advance(1_000)
+    expect([byHeader.closed, byMessage.closed]).toMatchObject([{ code: 4401 }, { code: 4401 }])
+  })
+
+  it('[CON-1] asks the other servers for their views only while a page shows them', async () => {
+    const { open, advance, asked } = consoleOf()
+    const page = await open()
+    await advance(3_000)
+    expect(asked()).toBe(0)
+    page.say({ views: true })
+    await advance(2_500)
+    expect(page.take('views').length).toBeGreaterThan(1)
+    page.say({ views: false })
+    await advance(0)
+    const before = asked()
+    await advance(3_000)
+    expect(asked()).toBeLessThanOrEqual(before + 1)
+  })
+})
+
+describe('a region in the console', () => {
+  it('[CON-1] adds up its servers, and has no number that no server has told', () => {
+    const one = { activeSessions: 10, capacity: 100 }
+    const regions = regionsOf([
+      regionServer('eu', { ...one, instance: 'a' }),
+      regionServer('eu', { ...one, instance: 'b' }),
+      regionServer('us', { draining: true }),
+    ])
+    expect(regions).toEqual([
+      { region: 'eu', status: 'up', instances: 2, sessions: 10, capacity: 200 },
+      { region: 'us', status: 'draining', instances: 1 },
+    ])
+  })
+})

@@ -1,0 +1,140 @@
+import { describe, expect, it } from '@jest/globals'
+import type { Cluster, ConsoleEvent, DemoPlayer, DemoState } from '../../../src/backend/console/state.ts'
+import { NO_DEMO } from '../../../src/backend/supervisor-link.ts'
+import { sayMesh, sayNow } from '../../../src/backend/console/i18n/sentences.ts'
+import { RUSSIAN } from '../../../src/backend/console/i18n/messages.ru.ts'
+import { ENGLISH } from '../../../src/backend/console/i18n/messages.ts'
+
+const server = (name: string) => ({ name, status: 'alive', isSelf: false }) as const
+const region = (name: string, more: Partial<Cluster['regions'][number]> = {}) =>
+  ({ region: name, status: 'up', instances: 1, sessions: 0, ...more }) as const
+const CLUSTER: Cluster = {
+  server: { region: 'main', role: 'main', version: '1' },
+  regions: [region('eu'), region('us')],
+  servers: [server('main'), server('eu'), server('us')],
+}
+const player = (id: string, at: string, more: Partial<DemoPlayer> = {}): DemoPlayer => ({
+  id,
+  userId: id,
+  sessionId: id,
+  began: 'eu',
+  region: at,
+  isLive: true,
+  ...more,
+})
+const say = (demo: DemoState | undefined, cluster = CLUSTER) => sayNow(cluster, demo, ENGLISH.now)
+
+describe('the first sentence of the console', () => {
+  it('[CON-2] counts the players where they are', () => {
+    expect(say(NO_DEMO)).toBe('3 servers, no players yet.')
+    const players = [player('a', 'eu'), player('b', 'us'), player('c', 'us')]
+    expect(say({ ...NO_DEMO, players })).toBe('3 players play: 1 in eu, 2 in us.')
+  })
+
+  it('[CON-2] says that all play on only once all have arrived and are connected', () => {
+    const kill = { region: 'eu', atMs: 1, players: ['a', 'b'] }
+    const down = { ...NO_DEMO, down: ['eu'], kill }
+    const of = (...players: DemoPlayer[]) => say({ ...down, players: [...players, player('z', 'us')] })
+    expect(of(player('a', 'eu'), player('b', 'eu'))).toBe('eu is down. Its 2 players are on the way.')
+    expect(of(player('a', 'us'), player('b', 'eu'))).toBe(
+      'eu is down. 1 of its 2 players plays on in us, 1 is on the way.',
+    )
+    expect(of(player('a', 'us'), player('b', 'us', { isLive: false }))).toContain('1 is on the way')
+    expect(of(player('a', 'us'), player('b', 'us'))).toBe('eu is down. All 2 of its players play on in us.')
+  })
+
+  it('[CON-2] shows no player playing on in a region that is down too', () => {
+    const kill = { region: 'us', atMs: 1, players: ['a'] }
+    const demo = { ...NO_DEMO, down: ['eu', 'us'], kill, players: [player('a', 'eu')] }
+    expect(say(demo)).toBe('us is down. Its player is on the way.')
+  })
+
+  it('[CON-2] does not speak of players who play on if there were none, or if they have gone home', () => {
+    const kill = { region: 'eu', atMs: 1, players: [] as string[] }
+    expect(say({ ...NO_DEMO, down: ['eu'], kill })).toBe('eu is down. It had no players.')
+    expect(say({ ...NO_DEMO, down: ['eu'], kill: { ...kill, players: ['a'] } })).toBe('eu is down.')
+    expect(say({ ...NO_DEMO, down: ['us'], kill: { ...kill, players: ['a'] } })).toBe('us is down.')
+  })
+
+  it('[CON-2] tells of a real cluster what its regions say', () => {
+    expect(say(undefined, { ...CLUSTER, regions: [] })).toBe('No regional server has come yet.')
+    const regions = [region('eu', { sessions: 1_200 }), region('us', { sessions: 1 })]
+    expect(say(undefined, { ...CLUSTER, regions })).toBe('1,201 sessions in 2 regions.')
+    const away = [region('eu', { sessions: 30, status: 'away' }), region('us')]
+    expect(say(undefined, { ...CLUSTER, regions: away })).toBe('eu does not answer, with 30 sessions.')
+  })
+
+  it('[CON-1] gives no number of sessions that no server has counted', () => {
+    const { sessions: _, ...uncounted } = region('eu')
+    expect(say(undefined, { ...CLUSTER, regions: [uncounted] })).toBe('1 region.')
+    expect(say(undefined, { ...CLUSTER, regions: [{ ...uncounted, status: 'away' }, region('us')] })).toBe(
+      'eu does not answer.',
+    )
+  })
+})
+
+describe('the first sentence of the mesh', () => {
+  const view = (
+    name: string,
+    members: Record<string, 'alive' | 'dead'>,
+    answeredMs: number | undefined = 3,
+  ) => ({
+    name,
+    members,
+    ...(answeredMs !== undefined && { answeredMs }),
+  })
+  const [all, without] = [{ a: 'alive', b: 'alive' } as const, { a: 'alive', b: 'dead' } as const]
+  const mesh = (...views: ReturnType<typeof view>[]) => sayMesh(views, ENGLISH.mesh)
+
+  it('[CON-2] says that all agree only if they do', () => {
+    expect(mesh(view('a', all), view('b', all))).toBe(
+      'All 2 servers agree on who is there. The slowest answered after 3 ms.',
+    )
+    expect(mesh(view('a', without), view('b', all))).toBe('a sees b differently than others do.')
+    expect(mesh(view('a', all), { name: 'b', members: {} })).toBe('No answer from b.')
+    expect(mesh(view('a', { a: 'alive' }))).toBe('Only this server is there.')
+  })
+})
+
+describe('the words of the console', () => {
+  const EVENTS: ConsoleEvent[] = [
+    { atMs: 0, kind: 'away', region: 'eu' },
+    { atMs: 0, kind: 'back', region: 'eu' },
+    { atMs: 0, kind: 'new', region: 'eu' },
+    { atMs: 0, kind: 'drained', region: 'eu' },
+    { atMs: 0, kind: 'released', region: 'eu' },
+    { atMs: 0, kind: 'moved', from: 'eu', to: 'us', sessions: 3 },
+    { atMs: 0, kind: 'came', players: { eu: 12, us: 12 } },
+    { atMs: 0, kind: 'went', players: 24 },
+    { atMs: 0, kind: 'killed', region: 'eu', players: 12 },
+    { atMs: 0, kind: 'moved on', region: 'eu', players: 12, longestPauseMs: 360 },
+  ]
+
+  it.each([ENGLISH, RUSSIAN])('[CON-5] have a sentence for every event: %#', (words) => {
+    const sentences = EVENTS.map((event) => words.event(event))
+    expect(new Set(sentences).size).toBe(EVENTS.length)
+    for (const sentence of sentences) expect(sentence).not.toMatch(/undefined|NaN|\[object/)
+  })
+
+  it('[CON-5] count one player, and those of whom some have moved', () => {
+    const movedOn = { atMs: 0, kind: 'moved on', region: 'eu', players: 1, longestPauseMs: 360 } as const
+    expect(ENGLISH.event(movedOn)).toBe('The player of eu plays on; the longest wait was 360 ms')
+    expect(RUSSIAN.event(movedOn)).toMatch(/^Игрок из eu играет дальше/)
+    expect(RUSSIAN.event({ atMs: 0, kind: 'went', players: 1 })).toBe('Ушёл 1 игрок')
+    expect(RUSSIAN.now.playing(1, '1 в eu')).toBe('Играет 1 игрок: 1 в eu.')
+    expect(RUSSIAN.now.downSome('eu', 2, 24, 'us', 22)).toBe(
+      'eu не работает. 2 из 24 игроков играют дальше в us, ещё 22 в пути.',
+    )
+  })
+
+  it('[CON-5] are Russian in Russian', () => {
+    const texts = (value: unknown): string[] =>
+      typeof value === 'string'
+        ? [value]
+        : typeof value === 'object'
+          ? Object.values(value ?? {}).flatMap(texts)
+          : []
+    const others = texts(RUSSIAN).filter((text) => !/[а-я]/i.test(text))
+    expect(others).toEqual(['ru', '-', 'API'])
+  })
+})

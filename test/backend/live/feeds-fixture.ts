@@ -1,0 +1,112 @@
+import { silentLogger } from '../../../src/base/logger-port.ts'
+import { withDeadline } from '../../../src/base/runtime-port.ts'
+import { LiveFeeds, type LiveFeedsParts } from '../../../src/backend/live/live-feeds.ts'
+import type { ClientSocket, SocketListener } from '../../../src/platform/http/messages.ts'
+import { PlayerRateLimiter } from '../../../src/backend/auth/player-rate-limiter.ts'
+import { type Caller, ANONYMOUS } from '../../../src/platform/http/callers.ts'
+import { PlayerService } from '../../../src/backend/players/player-service.ts'
+import { DEFAULT_RULES, type SessionRules } from '../../../src/backend/sessions/session.ts'
+import { manualRuntime } from '../../support/manual-runtime.ts'
+import { memoryPlayers } from '../../support/memory-players.ts'
+import { MemorySessionData, MemorySessionStore } from '../../support/memory-session-store.ts'
+import { noStoreEvents } from '../../support/no-events.ts'
+
+export const USER = 'alice'
+
+/** The client's end of a feed. */
+export class Client implements ClientSocket {
+  /** The server's end, once it has accepted the client. */
+  listener: SocketListener | undefined
+  unsentBytes = 0
+  readonly messages: Record<string, unknown>[] = []
+  closed: { readonly code: number; readonly reason: string } | 'cut' | undefined
+  answersPings = true
+
+  send(text: string): void {
+    this.messages.push(JSON.parse(text))
+  }
+
+  close(code: number, reason: string): void {
+    this.closed = { code, reason }
+    this.listener?.closed()
+  }
+
+  terminate(): void {
+    this.closed = 'cut'
+    this.listener?.closed()
+  }
+
+  ping(): void {
+    if (this.answersPings) this.listener?.answered()
+  }
+
+  say(message: object): void {
+    void this.listener?.message(JSON.stringify(message))
+  }
+
+  /** The messages of one type since the last call. */
+  take(type: string): Record<string, unknown>[] {
+    const taken = this.messages.filter((message) => message['type'] === type)
+    this.messages.splice(0)
+    return taken
+  }
+}
+
+/** The feeds of one server, on memory and virtual time. */
+export async function feedsOfServer(
+  parts: Partial<LiveFeedsParts> = {},
+  rules: SessionRules = DEFAULT_RULES,
+) {
+  const { runtime, advance } = manualRuntime()
+  const store = new MemorySessionStore(new MemorySessionData(), rules, runtime, noStoreEvents)
+  const gone = new Set<string>()
+  const players = new PlayerService(memoryPlayers(), runtime, (id, state) => feeds.playerChanged(id, state))
+  const feeds: LiveFeeds = new LiveFeeds({
+    store,
+    players,
+    rateLimiter: new PlayerRateLimiter(runtime),
+    regions: { isGone: (region) => gone.has(region) },
+    placeFor: async () => 'us',
+    urlOf: (region) => `http://${region}`,
+    ttlMs: rules.ttlMs,
+    events: { sessionMoved: () => {} },
+    runtime,
+    log: silentLogger,
+    ...parts,
+  })
+  feeds.start()
+  const inTime = <T>(work: Parameters<typeof withDeadline<T>>[2]) => withDeadline(runtime, 5_000, work)
+  const { session } = await inTime((deadline) =>
+    store.start(
+      {
+        sessionId: runtime.newId(),
+        userId: USER,
+        region: 'eu',
+        nowMs: runtime.wallNowMs(),
+        idFrom: 'here',
+        mayRepeat: false,
+      },
+      deadline,
+    ),
+  )
+  const { sessionId } = session
+  const connect = async (given: { after?: number; caller?: Caller; sessionId?: string } = {}) => {
+    const { after = 0, caller = ANONYMOUS } = given
+    const client = new Client()
+    const accept = await inTime((deadline) =>
+      feeds.admit(given.sessionId ?? sessionId, after, caller, {
+        requestId: 'test',
+        deadline,
+        log: silentLogger,
+      }),
+    )
+    client.listener = accept(client)
+    await advance(0)
+    return client
+  }
+  const move = (to: string) =>
+    inTime((deadline) => store.move(sessionId, { to, nowMs: runtime.wallNowMs() }, deadline))
+  const exit = () => inTime((deadline) => store.exit(sessionId, runtime.wallNowMs(), deadline))
+  const find = () => inTime((deadline) => store.find(sessionId, runtime.wallNowMs(), deadline))
+  return { feeds, players, store, sessionId, gone, advance, connect, move, exit, find, runtime, inTime }
+}

@@ -1,0 +1,350 @@
+import { describe, expect, it } from '@jest/globals'
+import { silentLogger } from '../../../src/base/logger-port.ts'
+import { RequestRefusedError } from '../../../src/platform/http/problems.ts'
+import { PlayerService } from '../../../src/backend/players/player-service.ts'
+import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
+import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
+import { manualRuntime } from '../../support/manual-runtime.ts'
+import { memoryPlayers } from '../../support/memory-players.ts'
+import { type Client, feedsOfServer, USER } from './feeds-fixture.ts'
+
+const regions = (client: Client) =>
+  client.take('session').map(({ region, version }) => `${String(region)} ${String(version)}`)
+const scores = (client: Client) =>
+  client
+    .take('players')
+    .flatMap(({ players }) => players as { id: string; score: number }[])
+    .map(({ id, score }) => `${id} ${score}`)
+
+describe('a live feed', () => {
+  it('[LIVE-2] begins with the present state, and tells each newer one once', async () => {
+    const { connect, move, feeds, sessionId, advance } = await feedsOfServer()
+    const client = await connect()
+    expect(client.take('session')).toEqual([
+      expect.objectContaining({ version: 1, session_id: sessionId, region: 'eu', url: 'http://eu' }),
+    ])
+    await move('us')
+    feeds.sessionChanged(sessionId, 2)
+    feeds.sessionChanged(sessionId, 2)
+    await advance(0)
+    expect(regions(client)).toEqual(['us 2'])
+  })
+
+  it('[LIVE-2] never tells an older state after a newer one', async () => {
+    const { connect, move, feeds, find, advance } = await feedsOfServer()
+    const client = await connect()
+    const before = await find()
+    await move('us')
+    const after = await find()
+    if (!before || !after) throw new Error('the session is there')
+    feeds.sessionSeen(after)
+    feeds.sessionSeen(before)
+    await advance(60_000)
+    expect(regions(client)).toEqual(['eu 1', 'us 2'])
+  })
+
+  it('[LIVE-2] leaves out the version that a client knows, but believes none that does not exist yet', async () => {
+    const { connect } = await feedsOfServer()
+    expect(regions(await connect({ after: 1 }))).toEqual([])
+    expect(regions(await connect({ after: 99 }))).toEqual(['eu 1'])
+  })
+
+  it('[LIVE-2] gives a new client what others know, though its own look into the store was earlier', async () => {
+    let isSlow = false
+    const { connect, move, feeds, find, store, advance } = await feedsOfServer()
+    const keepAlive = store.keepAlive.bind(store)
+    store.keepAlive = async (...given) => {
+      const kept = await keepAlive(...given)
+      if (isSlow) await new Promise(() => {})
+      return kept
+    }
+    const first = await connect()
+    isSlow = true
+    await advance(2_000)
+    const before = await find()
+    await move('us')
+    const after = await find()
+    if (!before || !after) throw new Error('the session is there')
+    feeds.sessionSeen(after)
+    store.find = async () => before
+    const second = await connect()
+    expect([regions(first), regions(second).at(-1)]).toEqual([['eu 1', 'us 2'], 'us 2'])
+  })
+
+  it('[LIVE-3] finds a change whose news were lost', async () => {
+    const { connect, move, advance } = await feedsOfServer()
+    const client = await connect()
+    await advance(5_000)
+    regions(client)
+    await move('us')
+    await advance(31_000)
+    expect(regions(client)).toEqual(['us 2'])
+  })
+
+  it('[LIVE-4] keeps its session alive, which expires without it', async () => {
+    const rules = { ...DEFAULT_RULES, ttlMs: 6_000 }
+    const { connect, find, advance } = await feedsOfServer({}, rules)
+    const client = await connect()
+    await advance(60_000)
+    expect((await find())?.status).toBe('active')
+    client.listener?.closed()
+    await advance(7_000)
+    expect((await find())?.status).toBe('expired')
+  })
+
+  it('[LIVE-4] moves its session when the region is gone', async () => {
+    const { connect, gone, advance, find } = await feedsOfServer()
+    const client = await connect()
+    await advance(5_000)
+    gone.add('eu')
+    await advance(1_000)
+    expect(regions(client)).toEqual(['eu 1', 'us 2'])
+    expect((await find())?.lastMove).toMatchObject({ from: 'eu', to: 'us' })
+  })
+
+  it('[LIVE-9] ends with the session', async () => {
+    const { connect, exit, feeds, sessionId, advance } = await feedsOfServer()
+    const client = await connect()
+    await exit()
+    feeds.sessionChanged(sessionId, 2)
+    await advance(0)
+    expect(client.take('session').at(-1)).toMatchObject({ status: 'exited' })
+    expect(client.closed).toMatchObject({ code: 1000 })
+    expect(feeds.size).toBe(0)
+  })
+
+  it('[LIVE-9] closes at once, and stores no score, if the client already knows that the session has ended', async () => {
+    const { connect, exit, advance, players, inTime } = await feedsOfServer()
+    await exit()
+    const client = await connect({ after: 2 })
+    client.say({ type: 'score', score: 1, write: 1 })
+    await advance(0)
+    expect([client.messages, client.closed]).toMatchObject([[], { code: 1000 }])
+    const stored = await inTime((deadline) =>
+      players.read([USER], { requestId: 'test', deadline, log: silentLogger }),
+    )
+    expect(stored.size).toBe(0)
+  })
+
+  it("[LIVE-3] gets a change within 3 s if it was made before other servers knew about this server's first feed", async () => {
+    const store = memoryPlayers()
+    const players = new PlayerService(store, manualRuntime().runtime, () => {})
+    const { connect, move, advance } = await feedsOfServer({ players })
+    await advance(20_500)
+    const client = await connect()
+    client.say({ type: 'watch', players: ['bob'] })
+    await advance(600)
+    await move('us')
+    await store.write('bob', { score: 7n, metadata: 'keep' }, 1_000n)
+    await advance(2_400)
+    expect(client.messages).toMatchObject([{ region: 'eu' }, { region: 'us' }, { players: [{ score: 7 }] }])
+  })
+
+  it('[LIVE-9] of a server that stops closes within two seconds, not all at once', async () => {
+    const caller = { kind: 'operator', name: 'ann', readOnly: true } as const
+    const { connect, feeds, advance } = await feedsOfServer()
+    const clients = await Promise.all(Array.from({ length: 40 }, () => connect({ caller })))
+    const stopped = feeds.stop()
+    await advance(500)
+    const closed = () => clients.filter((client) => client.closed !== undefined).length
+    expect(closed()).toBeGreaterThan(5)
+    expect(closed()).toBeLessThan(20)
+    await advance(1_600)
+    await stopped
+    expect(clients.map((client) => client.closed)).toEqual(
+      clients.map(() => expect.objectContaining({ code: 1012 })),
+    )
+  })
+})
+
+describe('a server that stops', () => {
+  const identify = () => ({ kind: 'player', userId: USER, untilMs: Infinity }) as const
+
+  it('[LIVE-9] does not blame the token of a client that has just come, and takes no more', async () => {
+    const { connect, feeds, advance } = await feedsOfServer({ identify })
+    const client = await connect()
+    const stopped = feeds.stop()
+    await expect(connect()).rejects.toMatchObject({ code: 'shutting_down' })
+    await advance(2_100)
+    await stopped
+    expect(client.closed).toMatchObject({ code: 1012 })
+  })
+})
+
+describe('players in a live feed', () => {
+  it('[LIVE-7] come as they are now, and then with each change', async () => {
+    const { connect, players, inTime, advance } = await feedsOfServer()
+    const put = (id: string, score: bigint) =>
+      inTime((deadline) =>
+        players.write(id, { score, metadata: 'keep' }, { requestId: '', deadline, log: silentLogger }),
+      )
+    await put('bob', 1n)
+    await put('chen', 2n)
+    const [byName, all] = [await connect(), await connect()]
+    byName.say({ type: 'watch', players: ['bob', 'dora'] })
+    all.say({ type: 'watch', players: 'all' })
+    await advance(200)
+    expect(scores(byName)).toEqual(['bob 1'])
+    expect(scores(all)).toEqual(['chen 2', 'bob 1'])
+    await put('bob', 3n)
+    await put('chen', 4n)
+    await put('dora', 5n)
+    await advance(200)
+    expect(scores(byName)).toEqual(['bob 3', 'dora 5'])
+    expect(scores(all)).toEqual(['bob 3', 'chen 4', 'dora 5'])
+    byName.say({ type: 'watch', players: [] })
+    await put('bob', 6n)
+    await advance(200)
+    expect(scores(byName)).toEqual([])
+  })
+
+  it('[LIVE-7] come as they are now, also right after another client', async () => {
+    const { connect, players, inTime, advance } = await feedsOfServer()
+    const put = (id: string, score: bigint) =>
+      inTime((deadline) =>
+        players.write(id, { score, metadata: 'keep' }, { requestId: '', deadline, log: silentLogger }),
+      )
+    await put('bob', 1n)
+    const [first, second] = [await connect(), await connect()]
+    first.say({ type: 'watch', players: 'all' })
+    await advance(200)
+    await put('bob', 2n)
+    await put('dora', 3n)
+    await advance(200)
+    second.say({ type: 'watch', players: 'all' })
+    await advance(15_000)
+    expect(scores(second)).toEqual(['dora 3', 'bob 2'])
+  })
+
+  it('[LIVE-7] never come as they were before, also when news are late', async () => {
+    const { connect, players, feeds, inTime, advance } = await feedsOfServer()
+    const context = { requestId: '', log: silentLogger }
+    await inTime((deadline) =>
+      players.write('bob', { score: 2n, metadata: 'keep' }, { ...context, deadline }),
+    )
+    const client = await connect()
+    client.say({ type: 'watch', players: ['bob'] })
+    await advance(200)
+    feeds.playerChanged('bob', { score: 1n, timestamp: 1n })
+    await advance(200)
+    expect(scores(client)).toEqual(['bob 2'])
+  })
+
+  it('[LIVE-8] a score is stored also if its client leaves while the one before is', async () => {
+    const stored: bigint[] = []
+    let finish = () => {}
+    const { connect, advance } = await feedsOfServer({
+      players: {
+        read: async () => new Map(),
+        best: async () => [],
+        async write(_id, { score }) {
+          stored.push(score)
+          await new Promise<void>((resolve) => (finish = resolve))
+          return { score, timestamp: 1n }
+        },
+      },
+    })
+    const client = await connect()
+    for (const score of [1, 2]) client.say({ type: 'score', score })
+    client.listener?.closed()
+    finish()
+    await advance(0)
+    expect(stored).toEqual([1n, 2n])
+  })
+
+  it('[LIVE-8] a score that fails is not repeated without a pause by a server that stops', async () => {
+    let writes = 0
+    const { connect, feeds, advance } = await feedsOfServer({
+      players: {
+        read: async () => new Map(),
+        best: async () => [],
+        async write(_id, { score }) {
+          writes += 1
+          if (writes < 1_000) throw new StoreUnavailableError('away')
+          return { score, timestamp: 1n }
+        },
+      },
+    })
+    const clients = await Promise.all(Array.from({ length: 40 }, () => connect()))
+    clients.at(-1)?.say({ type: 'score', score: 1 })
+    const stopped = feeds.stop()
+    await advance(2_100)
+    await stopped
+    expect(writes).toBeLessThan(5)
+  })
+
+  it('[LIVE-8] a score is answered once it is stored; while the store is away the newest one waits', async () => {
+    let isAway = true
+    const stored: bigint[] = []
+    const { connect, advance } = await feedsOfServer({
+      players: {
+        read: async () => new Map(),
+        best: async () => [],
+        async write(id, write) {
+          if (isAway) throw new StoreUnavailableError('away')
+          expect(id).toBe(USER)
+          stored.push(write.score)
+          return { score: write.score, timestamp: 1n }
+        },
+      },
+    })
+    const client = await connect()
+    for (const score of [1, 2, 3]) client.say({ type: 'score', score, write: score })
+    await advance(3_000)
+    expect(client.take('saved')).toEqual([])
+    isAway = false
+    await advance(1_000)
+    expect(client.take('saved')).toEqual([{ type: 'saved', write: 3 }])
+    expect(stored).toEqual([3n])
+  })
+})
+
+describe('the token of a live feed', () => {
+  const NOW = { untilMs: Number.MAX_SAFE_INTEGER }
+  const identify = (token: string) => {
+    if (token === 'bad') throw new RequestRefusedError('unauthorized', 'no')
+    return { kind: 'player', userId: token, ...NOW } as const
+  }
+
+  it('[LIVE-5] has to be the first message, within five seconds', async () => {
+    const { connect, advance } = await feedsOfServer({ identify })
+    const [silent, early, late] = [await connect(), await connect(), await connect()]
+    expect([silent, early, late].flatMap(({ messages }) => messages)).toEqual([])
+    early.say({ type: 'watch', players: 'all' })
+    expect(early.closed).toMatchObject({ code: 4401 })
+    await advance(4_900)
+    late.say({ type: 'token', token: USER })
+    late.say({ type: 'ping' })
+    await advance(1_000)
+    expect(silent.closed).toMatchObject({ code: 4401 })
+    expect(late.messages.map(({ type }) => type)).toEqual(['session', 'pong'])
+  })
+
+  it('[LIVE-5] opens only the own session', async () => {
+    const { connect, advance } = await feedsOfServer({ identify })
+    const [bad, other] = [await connect(), await connect()]
+    bad.say({ type: 'token', token: 'bad' })
+    other.say({ type: 'token', token: 'bob' })
+    await advance(0)
+    expect(bad.closed).toMatchObject({ code: 4401 })
+    expect(other.closed).toMatchObject({ code: 4404 })
+  })
+
+  it('[LIVE-5] ends the feed with it, unless a new one has come', async () => {
+    let untilMs = 0
+    const { connect, advance, runtime } = await feedsOfServer({
+      identify: (userId) => ({ kind: 'player', userId, untilMs }),
+    })
+    untilMs = runtime.wallNowMs() + 10_000
+    const [one, other] = [await connect(), await connect()]
+    for (const client of [one, other]) client.say({ type: 'token', token: USER })
+    await advance(9_000)
+    untilMs += 20_000
+    one.say({ type: 'token', token: USER })
+    await advance(3_000)
+    expect(one.closed).toBeUndefined()
+    expect(other.closed).toMatchObject({ code: 4401 })
+    await advance(20_000)
+    expect(one.closed).toMatchObject({ code: 4401 })
+  })
+})

@@ -1,0 +1,89 @@
+import { describe, expect, it } from '@jest/globals'
+import { silentLogger } from '../../src/base/logger-port.ts'
+import { createNode } from '../../src/mesh/sdk/create-node.ts'
+import { MemoryHub } from '../../src/mesh/transport/memory.ts'
+import { type Transport, Traffic, type TransportHandler } from '../../src/mesh/transport/transport.ts'
+import { encodeFrame } from '../../src/mesh/wire/frame.ts'
+import { openMeshNode } from '../../src/backend/mesh-node.ts'
+
+const AN_HOUR_MS = 3_600_000
+const ADDRESS = '10.0.0.1:1'
+const PEER = { name: 'peer', address: '10.0.0.2:1', generation: 1, incarnation: 0, status: 'alive' } as const
+
+/** Timers on virtual time. */
+class Clock {
+  readonly #armed = new Set<{ readonly atMs: number; readonly fire: () => void }>()
+  nowMs = 0
+
+  readonly arm = (ms: number, fire: () => void) => {
+    const timer = { atMs: this.nowMs + ms, fire }
+    this.#armed.add(timer)
+    return () => void this.#armed.delete(timer)
+  }
+
+  play(ms: number): void {
+    const untilMs = this.nowMs + ms
+    for (;;) {
+      const [next] = [...this.#armed].toSorted((a, b) => a.atMs - b.atMs)
+      if (!next || next.atMs > untilMs) break
+      this.#armed.delete(next)
+      this.nowMs = next.atMs
+      next.fire()
+    }
+    this.nowMs = untilMs
+  }
+}
+
+describe('the mesh node of a server', () => {
+  it('[REG-5] reports once that the mesh has lost a member', async () => {
+    const clock = new Clock()
+    const changes: string[] = []
+    let handler: TransportHandler | undefined
+    const transport: Transport = {
+      address: ADDRESS,
+      counts: new Traffic().snapshot({ links: 0, queuedFrames: 0 }),
+      listen: async (own) => void (handler = own),
+      send: () => {},
+      drop: () => {},
+      close: () => Promise.resolve(),
+    }
+    await openMeshNode({
+      addresses: { listen: ADDRESS, advertise: ADDRESS },
+      httpPort: 80,
+      log: silentLogger,
+      events: {
+        changed: ({ status }) => changes.push(status),
+        answered: () => {},
+        told: () => {},
+        ended: () => {},
+      },
+      around: {
+        transport,
+        timers: { monotonicNowMs: () => clock.nowMs, arm: clock.arm },
+        wallMs: () => clock.nowMs,
+      },
+    })
+    const join = { type: 'join', cluster: 'gamemesh-servers', oldestVersion: 1, newestVersion: 1 } as const
+    handler?.onFrame(PEER.address, encodeFrame({ ...join, row: PEER, asked: '' }, 1))
+    clock.play(AN_HOUR_MS + 60_000)
+    expect(changes).toEqual(['alive', 'suspect', 'dead'])
+  })
+
+  it.each([null, { peer: 7 }])('[CON-7] treats the view %j of a member as no response', async (view) => {
+    const hub = new MemoryHub()
+    const clock = new Clock()
+    const timers = { monotonicNowMs: () => clock.nowMs, arm: clock.arm }
+    const mesh = await openMeshNode({
+      addresses: { listen: ADDRESS, advertise: ADDRESS },
+      httpPort: 80,
+      log: silentLogger,
+      events: { changed: () => {}, answered: () => {}, told: () => {}, ended: () => {} },
+      around: { transport: hub.transport(ADDRESS), timers },
+    })
+    const options = { name: PEER.name, cluster: 'gamemesh-servers' }
+    const peer = await createNode(options, { transport: hub.transport(PEER.address), timers })
+    peer.answer('views', () => view)
+    await peer.join([ADDRESS])
+    expect(await mesh.askViews()).toContainEqual({ name: PEER.name, members: {} })
+  })
+})

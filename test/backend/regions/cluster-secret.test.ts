@@ -1,0 +1,122 @@
+import { describe, expect, it } from '@jest/globals'
+import { silentLogger } from '../../../src/base/logger-port.ts'
+import { ClusterProofs } from '../../../src/backend/auth/cluster-credentials.ts'
+import { ClusterSecret, renewSecret, setProtected } from '../../../src/backend/regions/cluster-secret.ts'
+import { MemoryValues } from '../../support/memory-values.ts'
+import { manualRuntime } from '../../support/manual-runtime.ts'
+
+const drawn = (text: string) => Buffer.from(text.padEnd(32, '.')).toString('base64url')
+
+async function twoServers() {
+  const values = new MemoryValues()
+  const { runtime, advance } = manualRuntime()
+  const open = async (secret: string) => {
+    const opened = await ClusterSecret.open(values, drawn(secret), runtime, silentLogger)
+    return { secret: opened, proofs: new ClusterProofs(opened) }
+  }
+  const renew = (secret: string, skewMs = 0) =>
+    renewSecret(values, drawn(secret), runtime.wallNowMs() + skewMs)
+  const startServer = async () => {
+    const server = await open('unused')
+    await server.secret.joinRenewal()
+    server.secret.start()
+    return server
+  }
+  return { values, advance, renew, startServer, main: await open('one'), eu: await open('two') }
+}
+
+describe('the secret of a cluster', () => {
+  it('[ACC-12] is that of the first server', async () => {
+    const { main, eu } = await twoServers()
+    expect(eu.proofs.claimOf(main.proofs.prove('forward', 'eu'))).toEqual({ role: 'forward', name: 'eu' })
+  })
+
+  it('[ACC-12] can be renewed while servers notice it at different times', async () => {
+    const { renew, advance, main, eu } = await twoServers()
+    const old = main.proofs.prove('operator', 'alice')
+    main.secret.start()
+    await advance(1_000)
+    eu.secret.start()
+    await renew('three')
+    for (let second = 0; second < 59; second++) {
+      await advance(1_000)
+      expect(eu.proofs.claimOf(main.proofs.prove('forward', 'eu'))).toBeDefined()
+      expect(main.proofs.claimOf(eu.proofs.prove('register', 'eu'))).toBeDefined()
+    }
+    await advance(5_000)
+    expect(main.proofs.claimOf(old)).toBeUndefined()
+    expect(eu.proofs.claimOf(main.proofs.prove('forward', 'eu'))).toBeDefined()
+  })
+
+  it('[ACC-13] tells running servers that the cluster is protected', async () => {
+    const { values, advance, eu } = await twoServers()
+    eu.secret.start()
+    await setProtected(values, true)
+    await advance(2_000)
+    expect(eu.secret.isProtected).toBe(true)
+    await setProtected(values, false)
+    await advance(2_000)
+    expect(eu.secret.isProtected).toBe(false)
+  })
+})
+
+describe('a server that starts after a renewal', () => {
+  it.each([0, 1_000, 5_000, 11_000, 40_000])(
+    '[ACC-24] %i ms later authenticates with the running servers in both directions',
+    async (delayMs) => {
+      const { advance, renew, startServer } = await twoServers()
+      const main = await startServer()
+      await advance(1)
+      await renew('three')
+      await advance(delayMs)
+      const eu = await startServer()
+      for (let second = 0; second < 70; second++) {
+        expect(eu.proofs.claimOf(main.proofs.prove('forward', 'eu'))).toBeDefined()
+        expect(main.proofs.claimOf(eu.proofs.prove('register', 'eu'))).toBeDefined()
+        await advance(1_000)
+      }
+    },
+  )
+
+  it.each([-25_000, 0, 25_000, 3_600_000])(
+    '[ACC-24] rejects old tokens a minute after the renewal, whenever it starts (clock skew %i ms)',
+    async (skewMs) => {
+      const { advance, renew, startServer, main } = await twoServers()
+      const old = main.proofs.prove('operator', 'alice')
+      await renew('three', skewMs)
+      const servers = []
+      for (let count = 0; count < 12; count++) {
+        servers.push(await startServer())
+        await advance(5_000)
+      }
+      servers.push(await startServer())
+      for (const { proofs } of servers) expect(proofs.claimOf(old)).toBeUndefined()
+    },
+  )
+
+  it('[ACC-24] rejects old tokens later, even if its clock shows the time of the renewal', async () => {
+    const { advance, renew, startServer, main } = await twoServers()
+    const old = main.proofs.prove('operator', 'alice')
+    main.secret.start()
+    await advance(1)
+    await renew('three', 120_000)
+    await advance(120_000)
+    expect((await startServer()).proofs.claimOf(old)).toBeUndefined()
+  })
+
+  it('[ACC-24] rejects tokens from before the last two renewals at once', async () => {
+    const { renew, startServer, main } = await twoServers()
+    const old = main.proofs.prove('operator', 'alice')
+    await renew('three')
+    await renew('four')
+    expect((await startServer()).proofs.claimOf(old)).toBeUndefined()
+  })
+
+  it('[ACC-24] ignores the record of an earlier renewal if an older version renewed the secret since', async () => {
+    const { values, renew, startServer, main } = await twoServers()
+    const old = main.proofs.prove('operator', 'alice')
+    await renew('three')
+    await values.replace('secret', drawn('three'), drawn('four'))
+    expect((await startServer()).proofs.claimOf(old)).toBeUndefined()
+  })
+})

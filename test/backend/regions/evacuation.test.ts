@@ -1,0 +1,292 @@
+import { describe, expect, it } from '@jest/globals'
+import { silentLogger } from '../../../src/base/logger-port.ts'
+import { withDeadline } from '../../../src/base/runtime-port.ts'
+import { Evacuation } from '../../../src/backend/regions/evacuation.ts'
+import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
+import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
+import { MemorySessionData, MemorySessionStore } from '../../support/memory-session-store.ts'
+import { noStoreEvents } from '../../support/no-events.ts'
+import { fleet } from '../../support/servers-of-one-store.ts'
+
+const FAILOVER_MS = 60_000
+const PER_SECOND = 10
+
+type Server = Awaited<ReturnType<typeof fleet>>['main']
+
+/** Four servers that move sessions, and asia, which starts later. */
+async function movingFleet(sessions: Readonly<Record<string, number>>, failoverAfterMs = FAILOVER_MS) {
+  const { world, main, other, eu, us } = await fleet()
+  const data = new MemorySessionData()
+  const moved: string[] = []
+  /** Regions whose lists cannot be read. */
+  const unreadable = new Set<string>()
+  const storeOf = ({ runtime }: Server) => new MemorySessionStore(data, DEFAULT_RULES, runtime, noStoreEvents)
+  const moving = (server: Server) => {
+    const store = storeOf(server)
+    const evacuation = new Evacuation({
+      store: {
+        async activeRegions(deadline) {
+          if (unreadable.size > 0) throw new StoreUnavailableError('some replicas are down')
+          return store.activeRegions(deadline)
+        },
+        async listActive(query, deadline) {
+          if (unreadable.has(query.region)) throw new StoreUnavailableError('its replicas are down')
+          return store.listActive(query, deadline)
+        },
+        countActive: (region, deadline) => store.countActive(region, deadline),
+        async move(sessionId, command, deadline) {
+          const result = await store.move(sessionId, command, deadline)
+          if (result?.hasMoved) moved.push(sessionId)
+          return result
+        },
+      },
+      regions: server.gone,
+      failoverAfterMs,
+      movesPerSecond: PER_SECOND,
+      events: { sessionMoved: () => {} },
+      runtime: server.runtime,
+      log: silentLogger,
+    })
+    evacuation.start()
+  }
+  for (const server of [main, other, eu, us]) moving(server)
+  const { runtime } = main
+  const store = storeOf(main)
+  const begin = async (region: string) => {
+    const start = {
+      sessionId: runtime.newId(),
+      userId: runtime.newId(),
+      idFrom: 'here',
+      mayRepeat: false,
+    } as const
+    const command = { ...start, region, nowMs: runtime.wallNowMs() }
+    await withDeadline(runtime, 1_000, (deadline) => store.start(command, deadline))
+  }
+  for (const [region, count] of Object.entries(sessions))
+    for (let index = 0; index < count; index++) await begin(region)
+  const counts = async () => {
+    const regions = ['eu', 'us', 'asia', 'main']
+    const all = regions.map((region) =>
+      withDeadline(runtime, 1_000, (deadline) => store.countActive(region, deadline)),
+    )
+    return Object.fromEntries((await Promise.all(all)).map((count, index) => [regions[index], count]))
+  }
+  const running = new Map(Object.entries({ main, main2: other, eu }))
+  /** Restarts every server but us. */
+  const restartAll = async (downMs: number) => {
+    for (const { life } of running.values()) life.kill()
+    await world.play(downMs)
+    for (const name of running.keys()) {
+      const server = world.start(name)
+      running.set(name, server)
+      moving(server)
+    }
+  }
+  /** Registers a server without a token, with the longest interval. */
+  const registerStranger = (region: string) =>
+    running.get('main')?.servers.register({
+      ...us.registration('http://stranger:1'),
+      region,
+      instance: 'stranger',
+      intervalMs: 3_600_000,
+      isProven: false,
+    })
+  return {
+    restartAll,
+    registerStranger,
+    world,
+    main,
+    other,
+    eu,
+    us,
+    moved,
+    unreadable,
+    moving,
+    begin,
+    counts,
+  }
+}
+
+describe('a drained region', () => {
+  it('[DRAIN-1] [DRAIN-4] ends empty: each of its sessions moves once, at the set rate, and the regions stay even', async () => {
+    const { world, main, counts, moved, moving } = await movingFleet({ eu: 100, us: 10 })
+    moving(world.start('asia'))
+    await world.play(6_000)
+    void main.finder.drain('eu', true)
+    await world.play(5_000)
+    const halfWay = (await counts())['eu']
+    expect(halfWay).toBeGreaterThanOrEqual(100 - 5 * PER_SECOND)
+    expect(halfWay).toBeLessThanOrEqual(100 - 4 * PER_SECOND)
+    await world.play(7_000)
+    expect(await counts()).toEqual({ eu: 0, us: 60, asia: 50, main: 0 })
+    expect(new Set(moved).size).toBe(100)
+    expect(moved).toHaveLength(100)
+  })
+
+  it('[DRAIN-1] [DRAIN-5] gets no new sessions until it is released; those that it gets directly move on', async () => {
+    const { world, main, other, begin, counts } = await movingFleet({})
+    void main.finder.drain('eu', true)
+    await world.play(1_000)
+    expect(other.servers.list()).toMatchObject([
+      { region: 'eu', draining: true },
+      { region: 'us', draining: false },
+    ])
+    await begin('eu')
+    await world.play(2_000)
+    expect(await counts()).toMatchObject({ eu: 0, us: 1 })
+    void other.finder.drain('eu', false)
+    await world.play(1_000)
+    expect(main.servers.list()).toMatchObject([{ region: 'eu', draining: false }, {}])
+    await begin('eu')
+    await world.play(10_000)
+    expect(await counts()).toMatchObject({ eu: 1, us: 1 })
+  })
+
+  it('[DRAIN-5] is released at once at all servers, also after a drain by one whose clock is ahead', async () => {
+    const { world, main, other } = await movingFleet({})
+    const ahead = world.start('main3', 60_000)
+    await world.play(1_000)
+    void ahead.finder.drain('eu', true)
+    await world.play(1_000)
+    expect(other.servers.list()[0]).toMatchObject({ region: 'eu', draining: true })
+    void main.finder.drain('eu', false)
+    await world.play(1_000)
+    expect(other.servers.list()[0]).toMatchObject({ region: 'eu', draining: false })
+  })
+
+  it('[DRAIN-1] is emptied into the region of a main server when no other is left', async () => {
+    const { world, main, counts } = await movingFleet({ eu: 5, us: 5 })
+    void main.finder.drain('eu', true)
+    void main.finder.drain('us', true)
+    await world.play(10_000)
+    expect(await counts()).toMatchObject({ eu: 0, us: 0, main: 10 })
+  })
+
+  it('[DRAIN-4] is emptied while the sessions of another one cannot be read', async () => {
+    const { world, main, other, eu, us, unreadable, counts } = await movingFleet({ eu: 5, us: 5 })
+    for (const { life } of [other, eu, us]) life.kill()
+    await world.play(30_000)
+    unreadable.add('eu')
+    void main.finder.drain('eu', true)
+    void main.finder.drain('us', true)
+    await world.play(10_000)
+    expect(await counts()).toMatchObject({ eu: 5, us: 0, main: 5 })
+  })
+
+  it('[PLC-17] fills another region only up to its capacity, and main takes the rest', async () => {
+    const { world, main, counts, moving } = await movingFleet({ eu: 150, asia: 5 })
+    moving(world.start('asia', 0, { capacity: 30 }))
+    await world.play(6_000)
+    void main.finder.drain('us', true)
+    void main.finder.drain('eu', true)
+    await world.play(25_000)
+    expect(await counts()).toEqual({ eu: 0, us: 0, asia: 30, main: 125 })
+  })
+
+  it('[DRAIN-3] is emptied by another server when the one that did it dies', async () => {
+    const { world, main, other, eu, us, counts, moved } = await movingFleet({ eu: 60 })
+    void main.finder.drain('eu', true)
+    await world.play(2_000)
+    const all = [main, other, eu, us]
+    const [adopter, ...others] = all.filter(({ gone }) => gone.isMine('eu'))
+    expect(others).toEqual([])
+    adopter?.life.kill()
+    await world.play(12_000)
+    expect(await counts()).toMatchObject({ eu: 0 })
+    expect(moved).toHaveLength(60)
+  })
+})
+
+describe('a region whose servers have died', () => {
+  it('[DRAIN-2] keeps its sessions for the set time, then they move', async () => {
+    const { world, us, counts } = await movingFleet({ us: 30, unknown: 1 })
+    us.life.kill()
+    await world.play(FAILOVER_MS)
+    expect(await counts()).toMatchObject({ us: 30 })
+    await world.play(45_000)
+    expect(await counts()).toMatchObject({ us: 0, eu: 30 })
+  })
+
+  it('[DRAIN-2] keeps them for ever if the time is 0', async () => {
+    const { world, us, counts } = await movingFleet({ us: 1 }, 0)
+    us.life.kill()
+    await world.play(10 * FAILOVER_MS)
+    expect(await counts()).toMatchObject({ us: 1 })
+  })
+
+  it('[DRAIN-6] fails over although no running server has ever seen it', async () => {
+    const { world, counts } = await movingFleet({ asia: 5 })
+    await world.play(FAILOVER_MS)
+    expect(await counts()).toMatchObject({ asia: 5 })
+    await world.play(20_000)
+    expect(await counts()).toMatchObject({ asia: 0, eu: 3, us: 2 })
+  })
+
+  it('[DRAIN-6] fails over when all other servers restart more often than the failover delay', async () => {
+    const { world, us, restartAll, counts } = await movingFleet({ us: 5 })
+    us.life.kill()
+    for (let restart = 0; restart < 7; restart++) {
+      await world.play(15_000)
+      if (restart === 3) expect(await counts()).toMatchObject({ us: 5 })
+      await restartAll(0)
+    }
+    expect(await counts()).toMatchObject({ us: 0, eu: 5 })
+  })
+
+  it('[DRAIN-6] keeps its sessions when it is the last to start after the whole cluster was down', async () => {
+    const { world, us, restartAll, counts } = await movingFleet({ us: 5 })
+    us.life.kill()
+    await restartAll(10 * FAILOVER_MS)
+    await world.play(FAILOVER_MS - 5_000)
+    world.start('us')
+    await world.play(FAILOVER_MS)
+    expect(await counts()).toMatchObject({ us: 5 })
+  })
+
+  it('[DRAIN-6] gets the full delay again after it has recovered', async () => {
+    const { world, us, counts } = await movingFleet({ us: 5 })
+    us.life.kill()
+    await world.play(FAILOVER_MS)
+    const recovered = world.start('us')
+    await world.play(5_000)
+    recovered.life.kill()
+    await world.play(FAILOVER_MS)
+    expect(await counts()).toMatchObject({ us: 5 })
+  })
+
+  it('[DRAIN-7] fails over despite unauthenticated registrations under its name, also after a restart', async () => {
+    const { world, us, restartAll, registerStranger, counts } = await movingFleet({ us: 5 })
+    registerStranger('us')
+    us.life.kill()
+    await world.play(30_000)
+    await restartAll(0)
+    for (let step = 0; step < 7; step++) {
+      registerStranger('us')
+      await world.play(10_000)
+    }
+    expect(await counts()).toMatchObject({ us: 0, eu: 5 })
+  })
+
+  it('[DRAIN-7] fails over to main rather than to an unauthenticated server', async () => {
+    const { world, eu, us, registerStranger, counts } = await movingFleet({ us: 5 })
+    registerStranger('asia')
+    for (const { life } of [eu, us]) life.kill()
+    await world.play(2 * FAILOVER_MS)
+    expect(await counts()).toEqual({ eu: 0, us: 0, asia: 0, main: 5 })
+  })
+
+  it('[DRAIN-7] a region that has only ever had unauthenticated servers keeps its sessions while they are registered', async () => {
+    const { world, other, registerStranger, counts } = await movingFleet({ asia: 5 })
+    registerStranger('asia')
+    await world.play(3 * FAILOVER_MS)
+    expect(other.gone.isGone('asia')).toBe(false)
+    expect(await counts()).toMatchObject({ asia: 5 })
+  })
+
+  it('[DRAIN-2] a region that is cut off from the others and signs the book keeps its sessions', async () => {
+    const { world, counts } = await movingFleet({ us: 5, eu: 5, main: 5 })
+    world.cut('us', ['main', 'main2', 'eu'])
+    await world.play(5 * FAILOVER_MS)
+    expect(await counts()).toMatchObject({ us: 5, eu: 5, main: 5 })
+  })
+})

@@ -1,0 +1,270 @@
+import { describe, expect, it } from '@jest/globals'
+import type { Location } from '../../../src/backend/regions/location.ts'
+import { place, type PlacementRequest } from '../../../src/backend/regions/placement/place.ts'
+import {
+  PLACEMENT_POLICIES,
+  type PlacementPolicyName,
+} from '../../../src/backend/regions/placement/policies.ts'
+import { RecentStarts } from '../../../src/backend/regions/placement/recent-starts.ts'
+import { sessionsByServer } from '../../../src/backend/regions/region-load.ts'
+import type { RegionInstance } from '../../../src/backend/regions/region.ts'
+import { regionServer as server } from '../../support/region-server.ts'
+
+const euAndUs = [server('eu'), server('us')]
+
+function placed(
+  policy: PlacementPolicyName,
+  servers: readonly RegionInstance[],
+  request: Partial<PlacementRequest> = {},
+  starts = new RecentStarts(),
+) {
+  return place(servers, PLACEMENT_POLICIES[policy], { turn: 0, ...request }, starts)
+}
+
+function regions(...given: Parameters<typeof placed>): string[] {
+  return placed(...given).ranked.map(({ instance }) => instance.region)
+}
+
+function reasons(...given: Parameters<typeof placed>): string[] {
+  return placed(...given).ranked.map(({ instance, why }) => `${instance.region}: ${why()}`)
+}
+
+/** Where a number of starts go, one after the other. */
+function burst(policy: PlacementPolicyName, servers: readonly RegionInstance[], starts: number) {
+  const recent = new RecentStarts()
+  const counts: Record<string, number> = {}
+  for (let turn = 0; turn < starts; turn++) {
+    const [first] = placed(policy, servers, { turn }, recent).ranked
+    if (!first) throw new Error('no server takes the start')
+    recent.add(first.instance, first.siblings)
+    const name = `${first.instance.region} ${first.instance.instance}`
+    counts[name] = (counts[name] ?? 0) + 1
+  }
+  return counts
+}
+
+describe('every policy', () => {
+  const policies = Object.keys(PLACEMENT_POLICIES) as PlacementPolicyName[]
+
+  it.each(policies)('[PLC-2] %s: takes the preferred region when it is available', (policy) => {
+    expect(regions(policy, euAndUs, { preferredRegion: 'us', lastRegion: 'eu' })[0]).toBe('us')
+    expect(
+      regions(policy, [server('eu'), server('us', { draining: true })], { preferredRegion: 'us' }),
+    ).toEqual(['eu'])
+  })
+
+  it.each(policies)(
+    '[ACC-11] %s: takes servers that have not proved themselves last, unless their region is preferred',
+    (policy) => {
+      const stranger = server('asia', { isProven: false, activeSessions: 0 })
+      const impostor = server('eu', { instance: 'a', baseUrl: 'http://impostor', isProven: false })
+      const all = [stranger, impostor, ...euAndUs]
+      for (const turn of [0, 1, 2])
+        expect(regions(policy, all, { turn }).slice(0, 2).toSorted()).toEqual(['eu', 'us'])
+      expect(regions(policy, all, { preferredRegion: 'asia' })[0]).toBe('asia')
+      const [first] = placed(policy, all, { preferredRegion: 'eu' }).ranked
+      expect(first?.instance.baseUrl).toBe('http://eu')
+    },
+  )
+
+  it('[ACC-11] the figures of servers that have not proved themselves change no other score', () => {
+    const liar = server('eu', { instance: 'a', isProven: false, activeSessions: 1_000_000, countedAtMs: 9 })
+    const busy = [server('eu', { activeSessions: 8 }), server('us', { activeSessions: 2 })]
+    expect(reasons('load', [liar, ...busy]).slice(0, 2)).toEqual(reasons('load', busy))
+  })
+
+  it('[PLC-4] excludes servers that miss heartbeats, drain or are full, and says why', () => {
+    const { ranked, excluded } = placed('first', [
+      server('a', { liveness: 'unavailable' }),
+      server('b', { draining: true }),
+      server('c', { capacity: 10, activeSessions: 10 }),
+      server('d', { capacity: 10, activeSessions: 9 }),
+    ])
+    expect(ranked.map(({ instance }) => instance.region)).toEqual(['d'])
+    expect(excluded.map(({ why }) => why)).toEqual([
+      'missed heartbeats',
+      'draining',
+      'full: 10 of 10 sessions in the region',
+    ])
+  })
+
+  it('[PLC-5] explains every score', () => {
+    expect(reasons('first', euAndUs, { preferredRegion: 'us' })).toEqual([
+      'us: the preferred region',
+      'eu: by name',
+    ])
+  })
+})
+
+describe('first', () => {
+  it('[PLC-1] takes the alphabetically first region, whatever the order of registration', () => {
+    expect(regions('first', [server('us'), server('asia'), server('eu')])).toEqual(['asia', 'eu', 'us'])
+    expect(regions('first', euAndUs, { preferredRegion: 'mars' })[0]).toBe('eu')
+  })
+})
+
+describe('round-robin', () => {
+  it('[PLC-3] takes the regions in turn, and the others follow as fallbacks', () => {
+    expect([0, 1, 2].map((turn) => regions('round-robin', euAndUs, { turn }))).toEqual([
+      ['eu', 'us'],
+      ['us', 'eu'],
+      ['eu', 'us'],
+    ])
+  })
+
+  it('[PLC-3] a region with two servers has one turn', () => {
+    const servers = [server('eu', { instance: 'a' }), server('eu', { instance: 'b' }), server('us')]
+    expect([0, 1, 2].map((turn) => regions('round-robin', servers, { turn })[0])).toEqual(['eu', 'us', 'eu'])
+  })
+})
+
+const BERLIN: Location = { latitude: 52.5, longitude: 13.4 }
+const FRANKFURT = { location: { latitude: 50.1, longitude: 8.7 } }
+const VIRGINIA = { location: { latitude: 39, longitude: -77.5 } }
+
+describe('policies that add up a cost in milliseconds', () => {
+  it('[PLC-7] latency takes the region with the shortest measured time, else the nearest on the map', () => {
+    const servers = [server('asia'), server('eu', FRANKFURT), server('us', VIRGINIA)]
+    const latenciesMs = new Map([
+      ['eu', 95],
+      ['asia', 24],
+    ])
+    expect(reasons('latency', servers, { latenciesMs, location: BERLIN })).toEqual([
+      'asia: 24 ms measured',
+      'eu: 95 ms measured',
+      'us: 110 ms for 6732 km',
+    ])
+    expect(reasons('latency', servers, { location: BERLIN })).toEqual([
+      'eu: 26 ms for 422 km',
+      'asia: 68 ms as the mean of the others: its distance is unknown',
+      'us: 110 ms for 6732 km',
+    ])
+  })
+
+  it('[PLC-7] latency without any distance leaves the order to the names', () => {
+    expect(reasons('latency', euAndUs, { location: BERLIN })).toEqual(['eu: by name', 'us: by name'])
+  })
+
+  it('[PLC-8] geo looks at the map alone', () => {
+    const servers = [server('eu', FRANKFURT), server('us', VIRGINIA)]
+    const latenciesMs = new Map([['us', 1]])
+    expect(regions('geo', servers, { latenciesMs, location: BERLIN })).toEqual(['eu', 'us'])
+  })
+
+  it('[PLC-9] load takes the emptiest region', () => {
+    const servers = [
+      server('asia', { capacity: 100, activeSessions: 50 }),
+      server('eu', { capacity: 1000, activeSessions: 380 }),
+    ]
+    expect(reasons('load', servers)).toEqual([
+      'eu: 12 ms for being 38 % full',
+      'asia: 20 ms for being 50 % full',
+    ])
+    const unlimited = [server('eu', { activeSessions: 40 }), server('us', { activeSessions: 10 })]
+    expect(reasons('load', unlimited)).toEqual([
+      'us: 3 ms for 10 active against 40 in the fullest region',
+      'eu: 20 ms for 40 active against 40 in the fullest region',
+    ])
+  })
+
+  it.each([undefined, 1_000])('[PLC-9] load spreads a burst between two counts (capacity %s)', (capacity) => {
+    const limit = capacity === undefined ? {} : { capacity }
+    const servers = ['asia', 'eu', 'us'].map((region) => server(region, { activeSessions: 0, ...limit }))
+    expect(burst('load', servers, 250)).toEqual({ 'asia default': 84, 'eu default': 83, 'us default': 83 })
+  })
+
+  it('[PLC-9] starts that a newer count includes are not added to it, nor taken back from it', () => {
+    const recent = new RecentStarts()
+    const eu = server('eu', { countedAtMs: 10 })
+    expect(recent.since(eu, 10)).toBe(0)
+    const takeBack = recent.add(eu, [eu])
+    recent.add(eu, [eu])
+    expect(recent.since(eu, 10)).toBe(2)
+    takeBack()
+    expect(recent.since(eu, 10)).toBe(1)
+    const late = recent.add(eu, [eu])
+    expect(recent.since(eu, 20)).toBe(0)
+    late()
+    expect(recent.since(eu, 20)).toBe(0)
+  })
+
+  it("[PLC-10] history takes the region of the user's last session, then by name", () => {
+    expect(reasons('history', [server('asia'), ...euAndUs], { lastRegion: 'us' })).toEqual([
+      'us: 15 ms less: last played here',
+      'asia: by name',
+      'eu: by name',
+    ])
+  })
+
+  it('[PLC-11] balanced adds up distance, crowd and habit', () => {
+    const servers = [
+      server('eu', { capacity: 100, activeSessions: 38 }),
+      server('us', { capacity: 100, activeSessions: 0 }),
+    ]
+    const latenciesMs = new Map([
+      ['eu', 24],
+      ['us', 22],
+    ])
+    const request = { latenciesMs, lastRegion: 'eu' }
+    expect(reasons('balanced', servers, request)).toEqual([
+      'eu: 24 ms measured, 12 ms for being 38 % full, 15 ms less: last played here',
+      'us: 22 ms measured, 0 ms for being 0 % full',
+    ])
+    const [eu, us] = placed('balanced', servers, request).ranked
+    expect(eu?.score).toBeCloseTo(24 + (20 * 0.38) / 0.62 - 15)
+    expect(us?.score).toBe(22)
+  })
+
+  it('[PLC-11] a region that is full by the starts since its count is still taken if all others are', () => {
+    const full = server('eu', { capacity: 2, activeSessions: 1 })
+    expect(burst('balanced', [full], 5)).toEqual({ 'eu default': 5 })
+  })
+})
+
+describe('the servers of one region', () => {
+  const eu = (instance: string, more: Partial<RegionInstance> = {}) => server('eu', { instance, ...more })
+
+  it('[PLC-6] take turns', () => {
+    expect(burst('first', [eu('a'), eu('b'), eu('c')], 30)).toEqual({ 'eu a': 10, 'eu b': 10, 'eu c': 10 })
+  })
+
+  it('[PLC-6] share the starts by their capacities', () => {
+    const servers = [eu('a', { capacity: 10 }), eu('b', { capacity: 30 })]
+    expect(burst('first', servers, 40)).toEqual({ 'eu a': 10, 'eu b': 30 })
+  })
+
+  it('[PLC-6] do not make up for the turns that they missed', () => {
+    const recent = new RecentStarts()
+    const next = (...servers: RegionInstance[]) => {
+      const [first] = placed('first', servers, {}, recent).ranked
+      if (first) recent.add(first.instance, first.siblings)
+      return first?.instance.instance
+    }
+    const [a, b] = [eu('a'), eu('b')]
+    for (let start = 0; start < 100; start++) next(a)
+    const later = Array.from({ length: 4 }, () => next(a, b))
+    expect(later.filter((name) => name === 'b')).toHaveLength(2)
+  })
+
+  it('[PLC-13] are full together, by the newest count', () => {
+    const servers = (activeSessions: number) => [
+      eu('a', { capacity: 10, activeSessions, countedAtMs: 2 }),
+      eu('b', { capacity: 30, activeSessions: 100, countedAtMs: 1 }),
+    ]
+    expect(placed('first', servers(39)).ranked).toHaveLength(2)
+    expect(placed('first', servers(40)).excluded.map(({ why }) => why)).toEqual([
+      'full: 40 of 40 sessions in the region',
+      'full: 40 of 40 sessions in the region',
+    ])
+  })
+
+  it('[PLC-13] are shown with parts that add up to the sessions of the region', () => {
+    const shown = (...servers: RegionInstance[]) => [...sessionsByServer(servers).values()]
+    const count = { activeSessions: 40 }
+    expect(shown(eu('a', count), eu('b', count), eu('c', count))).toEqual([13, 14, 13])
+    expect(shown(eu('a', { capacity: 10, ...count }), eu('b', { capacity: 30 }))).toEqual([10, 30])
+    expect(shown(eu('a', { ...count, liveness: 'unavailable' }), eu('b'))).toEqual([0, 40])
+    expect(shown(eu('a', { ...count, draining: true }), eu('b', { draining: true }))).toEqual([20, 20])
+    expect(shown(eu('a'), server('us', count))).toEqual([undefined, 40])
+  })
+})

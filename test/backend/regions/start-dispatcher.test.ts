@@ -1,0 +1,291 @@
+import { describe, expect, it } from '@jest/globals'
+import { DeadlineExceededError } from '../../../src/base/errors.ts'
+import { silentLogger } from '../../../src/base/logger-port.ts'
+import type { RequestContext } from '../../../src/base/request-context.ts'
+import { Breakers, FAILURES_UNTIL_OPEN } from '../../../src/backend/regions/breakers.ts'
+import { NoRegionError } from '../../../src/backend/regions/errors.ts'
+import { KnownServers } from '../../../src/backend/regions/known-servers.ts'
+import { Placer } from '../../../src/backend/regions/placement/placer.ts'
+import type { PlacementPolicyName } from '../../../src/backend/regions/placement/policies.ts'
+import type { ForwardResult, PlacedStartRequest } from '../../../src/backend/regions/ports.ts'
+import { StartRouter } from '../../../src/backend/regions/start-dispatcher.ts'
+import { OutcomeUnknownError } from '../../../src/backend/sessions/errors.ts'
+import { GameService } from '../../../src/backend/sessions/session-service.ts'
+import { MemorySessionData, MemorySessionStore } from '../../support/memory-session-store.ts'
+import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
+import { manualRuntime } from '../../support/manual-runtime.ts'
+import { noneGone, noSessionEvents, noStoreEvents } from '../../support/no-events.ts'
+import { requestContext } from '../../support/request-context.ts'
+
+type Answer = (request: PlacedStartRequest, context: RequestContext) => Promise<ForwardResult>
+
+const created: ForwardResult = {
+  kind: 'answered',
+  answer: { status: 201, body: {}, contentType: 'application/json' },
+}
+const unreachable: ForwardResult = {
+  kind: 'failed',
+  reason: 'unreachable',
+  detail: 'connection refused',
+  countsAsFailure: true,
+  mayHaveHappened: false,
+}
+const busy: ForwardResult = {
+  kind: 'failed',
+  reason: 'full',
+  detail: '429',
+  countsAsFailure: false,
+  mayHaveHappened: false,
+}
+
+interface Options {
+  readonly acceptsSessions?: boolean
+  readonly policy?: PlacementPolicyName
+}
+
+function newRouter(
+  regions: Record<string, Answer>,
+  { acceptsSessions = true, policy = 'first' }: Options = {},
+) {
+  const { runtime, advance } = manualRuntime()
+  const asked: { region: string; sessionId: string; earlierAttempts: number; remainingMs: number }[] = []
+  const events = {
+    startForwarded: () => {},
+    breakerChanged: () => {},
+  }
+  const store = new MemorySessionStore(new MemorySessionData(), DEFAULT_RULES, runtime, noStoreEvents)
+  const registry = new KnownServers(runtime)
+  for (const region of Object.keys(regions)) {
+    registry.register({
+      region,
+      instance: 'default',
+      baseUrl: `http://${region}`,
+      intervalMs: 3_600_000,
+      draining: false,
+      isProven: true,
+    })
+  }
+  const breakers = new Breakers(runtime, events)
+  const games = new GameService(store, runtime, 'main', { ...noSessionEvents, ...events }, noneGone)
+  const placer = new Placer({ regions: registry, policy, sessions: games, breakers, runtime })
+  const router = new StartRouter({
+    placer,
+    gateway: {
+      async forwardStart(target, request, context) {
+        asked.push({
+          region: target.region,
+          sessionId: request.sessionId,
+          earlierAttempts: request.earlierAttempts,
+          remainingMs: context.deadline.remainingMs(),
+        })
+        return (await regions[target.region]?.(request, context)) ?? unreachable
+      },
+    },
+    breakers,
+    events,
+    runtime,
+    local: games,
+    acceptsSessions,
+  })
+  const request = () =>
+    ({ userId: 'ann', sessionId: runtime.newId(), idFrom: 'here', mayRepeat: false }) as const
+  const start = (context = requestContext(runtime)) => router.start(request(), false, context)
+  const explain = () => placer.explain(request(), requestContext(runtime))
+  const regionsAsked = () => asked.map(({ region }) => region)
+  return { start, explain, asked, runtime, advance, store, regionsAsked }
+}
+
+describe('routing of starts', () => {
+  it("[FWD-1] relays the first region's valid answer and asks no other region", async () => {
+    const { start, regionsAsked } = newRouter({ eu: async () => created, us: async () => created })
+    expect(await start()).toMatchObject({ kind: 'relayed', answer: { status: 201 } })
+    expect(regionsAsked()).toEqual(['eu'])
+  })
+
+  it('[FWD-1] relays a refusal too: another region would repeat it', async () => {
+    const refusal: ForwardResult = {
+      kind: 'answered',
+      answer: { status: 409, body: {}, contentType: 'application/problem+json' },
+    }
+    const { start, regionsAsked } = newRouter({ eu: async () => refusal, us: async () => created })
+    expect(await start()).toMatchObject({ answer: { status: 409 } })
+    expect(regionsAsked()).toEqual(['eu'])
+  })
+
+  it('[FWD-2] asks the next region after a failure, with the same session id', async () => {
+    const { start, asked, regionsAsked } = newRouter({ eu: async () => unreachable, us: async () => created })
+    expect(await start()).toMatchObject({ kind: 'relayed' })
+    expect(regionsAsked()).toEqual(['eu', 'us'])
+    expect(new Set(asked.map(({ sessionId }) => sessionId)).size).toBe(1)
+  })
+
+  it('[FWD-3] runs the session on main when no region takes it', async () => {
+    const { start } = newRouter({ eu: async () => unreachable })
+    expect(await start()).toMatchObject({
+      kind: 'session',
+      result: { outcome: 'created', session: { region: 'main' } },
+    })
+  })
+
+  it('[FWD-3] answers no_region when main accepts no sessions', async () => {
+    const { start } = newRouter({ eu: async () => unreachable }, { acceptsSessions: false })
+    await expect(start()).rejects.toThrow(NoRegionError)
+  })
+
+  it('[FWD-4] gives an attempt at most half of the remaining time', async () => {
+    const hang: Answer = async (_request, { deadline }) => {
+      await new Promise<void>((resolve) => {
+        deadline.signal.addEventListener('abort', () => resolve(), { once: true })
+      })
+      return {
+        kind: 'failed',
+        reason: 'timeout',
+        detail: 'no answer',
+        countsAsFailure: true,
+        mayHaveHappened: true,
+      }
+    }
+    const { start, asked, runtime, advance } = newRouter({ a: hang, b: hang, c: async () => created })
+    const answer = start(requestContext(runtime, 8_000))
+    await advance(8_000)
+    expect(await answer).toMatchObject({ kind: 'relayed' })
+    expect(asked.map(({ remainingMs }) => remainingMs)).toEqual([4_000, 2_000, 1_000])
+  })
+
+  it('[FWD-25] when the time is up after a lost answer, the outcome is unknown', async () => {
+    const lost: Answer = async (_request, { deadline }) => {
+      // The event loop was busy, so the answer comes after the deadline of the whole start.
+      await runtime.sleep(3 * deadline.remainingMs())
+      return { ...unreachable, reason: 'timeout', mayHaveHappened: true }
+    }
+    const { start, runtime, advance } = newRouter({ eu: lost })
+    const answer = start(requestContext(runtime, 1_000))
+    const refusal = expect(answer).rejects.toThrow(OutcomeUnknownError)
+    await advance(2_000)
+    await refusal
+  })
+
+  it('[FWD-5] skips a server whose breaker is open, until its rest is over', async () => {
+    const { start, asked, regionsAsked, advance } = newRouter({
+      eu: async () => unreachable,
+      us: async () => created,
+    })
+    for (let count = 0; count < FAILURES_UNTIL_OPEN; count++) await start()
+    asked.length = 0
+    await start()
+    expect(regionsAsked()).toEqual(['us'])
+    await advance(1_000)
+    await start()
+    expect(regionsAsked()).toEqual(['us', 'eu', 'us'])
+  })
+
+  it('[FWD-5] does not count a full server as a failure', async () => {
+    const { start, asked, regionsAsked } = newRouter({ eu: async () => busy, us: async () => created })
+    for (let count = 0; count < 2 * FAILURES_UNTIL_OPEN; count++) await start()
+    asked.length = 0
+    await start()
+    expect(regionsAsked()).toEqual(['eu', 'us'])
+  })
+
+  it('[PLC-15] reaches a region with free slots behind any number of full ones, as a first attempt', async () => {
+    const full: Answer = async () => ({ ...busy, reason: 'region_full' })
+    const regions = Object.fromEntries(['a', 'b', 'c', 'd', 'e', 'f'].map((name) => [name, full]))
+    const { start, asked } = newRouter({ ...regions, us: async () => created })
+    expect(await start()).toMatchObject({ kind: 'relayed' })
+    expect(asked.at(-1)).toMatchObject({ region: 'us', earlierAttempts: 0 })
+  })
+
+  it('[FWD-6] gives up when the caller has gone', async () => {
+    const { start, runtime, regionsAsked } = newRouter({
+      eu: async () => unreachable,
+      us: async () => created,
+    })
+    const context = requestContext(runtime)
+    context.deadline.cancel('the client went away')
+    await expect(start(context)).rejects.toThrow(DeadlineExceededError)
+    expect(regionsAsked()).toEqual([])
+  })
+
+  it('[HTTP-18] warns of a failed forward, and not of one that its caller cancelled', async () => {
+    const warnings: string[] = []
+    const log = { ...silentLogger, warn: (message: string) => void warnings.push(message) }
+    const failing: Answer = async () => unreachable
+    const brokenOff: Answer = async (_request, { deadline }) => {
+      await new Promise((resolve) => deadline.signal.addEventListener('abort', resolve))
+      return { ...busy, reason: 'timeout' }
+    }
+    const { start, runtime } = newRouter({ eu: failing })
+    await start({ ...requestContext(runtime), log })
+    expect(warnings).toEqual(['forwarding failed'])
+
+    const left = newRouter({ eu: brokenOff })
+    const context = { ...requestContext(left.runtime), log }
+    const answer = left.start(context)
+    context.deadline.cancel('the client went away')
+    await expect(answer).rejects.toThrow(DeadlineExceededError)
+    expect(warnings).toEqual(['forwarding failed'])
+  })
+
+  it('[PLC-9] in a burst each start sees those before it, and failed ones do not count', async () => {
+    const regions = { asia: async () => created, eu: async () => created, us: async () => created }
+    const { start, regionsAsked } = newRouter(regions, { policy: 'load' })
+    await Promise.all(Array.from({ length: 30 }, () => start()))
+    for (const region of Object.keys(regions))
+      expect(regionsAsked().filter((asked) => asked === region)).toHaveLength(10)
+
+    const full = newRouter({ eu: async () => busy, us: async () => created }, { policy: 'load' })
+    for (let count = 0; count < 3; count++) await full.start()
+    expect(full.regionsAsked()).toEqual(['eu', 'us', 'eu', 'us', 'eu', 'us'])
+  })
+
+  it("[PLC-10] history asks the region of the user's last session first", async () => {
+    const { start, store, runtime, regionsAsked } = newRouter(
+      { eu: async () => created, us: async () => created },
+      { policy: 'history' },
+    )
+    const last = { userId: 'ann', sessionId: runtime.newId(), region: 'us', nowMs: runtime.wallNowMs() }
+    await store.start({ ...last, idFrom: 'here', mayRepeat: false }, runtime.deadline(1_000))
+    await start()
+    expect(regionsAsked()).toEqual(['us'])
+  })
+
+  it('[PLC-10] a store that is slow or fails delays a start by 50 ms at most, and only if the policy asks', async () => {
+    const regions = { eu: async () => created }
+    const slow = newRouter(regions, { policy: 'balanced' })
+    slow.store.listOfUser = () => new Promise(() => {})
+    const began = slow.runtime.monotonicNowMs()
+    const answer = slow.start()
+    await slow.advance(50)
+    expect(await answer).toMatchObject({ kind: 'relayed' })
+    expect(slow.asked).toMatchObject([{ remainingMs: (5_000 - 50) / 2 }])
+    expect(slow.runtime.monotonicNowMs() - began).toBe(50)
+
+    const failing = newRouter(regions, { policy: 'balanced' })
+    failing.store.listOfUser = () => Promise.reject(new Error('the store is away'))
+    expect(await failing.start()).toMatchObject({ kind: 'relayed' })
+
+    const indifferent = newRouter(regions, { policy: 'latency' })
+    indifferent.store.listOfUser = () => {
+      throw new Error('nobody needs this')
+    }
+    expect(await indifferent.start()).toMatchObject({ kind: 'relayed' })
+  })
+
+  it.each(['first', 'round-robin', 'load', 'balanced'] as const)(
+    '[PLC-14] %s: an explanation is what happens next, and changes nothing',
+    async (policy) => {
+      const regions = { asia: async () => unreachable, eu: async () => created, us: async () => created }
+      const { start, explain, asked, regionsAsked } = newRouter(regions, { policy })
+      for (let turn = 0; turn < 4 * FAILURES_UNTIL_OPEN; turn++) {
+        asked.length = 0
+        const [explained] = [await explain(), await explain()]
+        await start()
+        const servers = explained.ranked.map(({ instance }) => instance.region)
+        expect(regionsAsked()).toEqual(servers.slice(0, regionsAsked().length))
+      }
+      expect((await explain()).excluded).toMatchObject([
+        { instance: { region: 'asia' }, why: expect.stringContaining('did not answer') },
+      ])
+    },
+  )
+})

@@ -1,0 +1,28 @@
+import { describe, expect, it } from '@jest/globals'
+import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
+import { ActiveCount } from '../../../src/backend/sessions/active-count.ts'
+import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
+import { manualRuntime } from '../../support/manual-runtime.ts'
+import { MemorySessionData, MemorySessionStore } from '../../support/memory-session-store.ts'
+import { noStoreEvents } from '../../support/no-events.ts'
+
+describe('the count of active sessions', () => {
+  it.each([
+    ['another number', () => 1],
+    ['a failure', () => Promise.reject(new StoreUnavailableError('too slow'))],
+  ])('[REG-7] one that comes late with %s replaces no newer one', async (_, late) => {
+    const { runtime, advance } = manualRuntime()
+    const store = new MemorySessionStore(new MemorySessionData(), DEFAULT_RULES, runtime, noStoreEvents)
+    const count = new ActiveCount(store, runtime, 'eu')
+    store.countActive = () => runtime.sleep(2_000).then(late)
+    const first = count.refresh()
+    await advance(1_000)
+    store.countActive = async () => 2
+    await count.refresh()
+    const countedAtMs = count.countedAtMs
+    await advance(1_000)
+    await first
+    expect(count.current).toBe(2)
+    expect(count.countedAtMs).toBe(countedAtMs)
+  })
+})

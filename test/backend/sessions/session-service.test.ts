@@ -1,0 +1,134 @@
+import { describe, expect, it } from '@jest/globals'
+import { SessionEndedError, SessionNotFoundError } from '../../../src/backend/sessions/errors.ts'
+import { GameService } from '../../../src/backend/sessions/session-service.ts'
+import { DEFAULT_RULES, sessionIdForKey, type SessionRules } from '../../../src/backend/sessions/session.ts'
+import { MemorySessionData, MemorySessionStore } from '../../support/memory-session-store.ts'
+import { manualRuntime } from '../../support/manual-runtime.ts'
+import { noStoreEvents } from '../../support/no-events.ts'
+import { requestContext } from '../../support/request-context.ts'
+
+function newService(
+  region = 'eu',
+  rules: SessionRules = DEFAULT_RULES,
+  { data, runtime, advance } = { data: new MemorySessionData(), ...manualRuntime() },
+) {
+  const gone = new Set<string>()
+  const told: string[] = []
+  const store = new MemorySessionStore(data, rules, runtime, noStoreEvents)
+  const events = {
+    sessionStarted: (outcome: string) => told.push(`started: ${outcome}`),
+    sessionExited: (outcome: string) => told.push(`exited: ${outcome}`),
+    sessionReplaced: () => told.push('replaced'),
+    sessionMoved: () => told.push('moved'),
+  }
+  const known = { isGone: (name: string) => gone.has(name) }
+  const service = new GameService(store, runtime, region, events, known)
+  const context = () => requestContext(runtime)
+  const start = (userId: string, sessionId = runtime.newId()) =>
+    service.start({ userId, sessionId, idFrom: 'here', mayRepeat: false }, context())
+  return { service, start, context, advance, runtime, told, gone }
+}
+
+/** Two servers in two regions, on the same data. */
+function newRegions(rules?: SessionRules) {
+  const shared = { data: new MemorySessionData(), ...manualRuntime() }
+  return [newService('eu', rules, shared), newService('us', rules, shared)] as const
+}
+
+describe('game service', () => {
+  it('starts sessions in its own region, at the time of its clock', async () => {
+    const { start, runtime } = newService('us')
+    const { session } = await start('ann')
+    expect(session).toMatchObject({
+      userId: 'ann',
+      region: 'us',
+      startedAtMs: runtime.wallNowMs(),
+      status: 'active',
+    })
+  })
+
+  it('[SES-23] reports a replaced session to the metrics', async () => {
+    const { start, told } = newService('eu', { policy: 'replace', ttlMs: 0 })
+    await start('ann')
+    await start('ann')
+    expect(told).toEqual(['started: created', 'started: created', 'replaced'])
+  })
+
+  it('[SES-27] extends an active session, and rejects for an ended one', async () => {
+    const { service, start, context, advance } = newService('eu', { policy: 'resume', ttlMs: 10_000 })
+    const { session } = await start('ann')
+    await advance(9_000)
+    const { expiresAtMs } = await service.keepAlive(session.sessionId, context())
+    expect((expiresAtMs ?? 0) - session.startedAtMs).toBe(19_000)
+    await advance(9_000)
+    expect(await service.find(session.sessionId, context())).toEqual(session)
+    await advance(1_000)
+    await expect(service.keepAlive(session.sessionId, context())).rejects.toThrow(SessionEndedError)
+    await expect(service.keepAlive('nobody', context())).rejects.toThrow(SessionNotFoundError)
+  })
+
+  it('starts a new session after an exit', async () => {
+    const { service, start, context, advance } = newService()
+    const one = await start('ann')
+    await advance(60_000)
+    const exited = await service.exit(one.session.sessionId, context())
+    expect(exited.exitedAtMs - one.session.startedAtMs).toBe(60_000)
+    const two = await start('ann')
+    expect(two.outcome).toBe('created')
+    expect(two.session.sessionId).not.toBe(one.session.sessionId)
+  })
+
+  it('names an unknown session in its error', async () => {
+    const { service, context, runtime } = newService()
+    const id = runtime.newId()
+    await expect(service.exit(id, context())).rejects.toThrow(SessionNotFoundError)
+    await expect(service.find(id, context())).rejects.toThrow(id)
+  })
+
+  it('reports the outcome of each start and exit to the metrics', async () => {
+    const { service, start, context, told } = newService()
+    const { session } = await start('ann')
+    await start('ann')
+    await service.exit(session.sessionId, context())
+    await service.exit(session.sessionId, context())
+    expect(told).toEqual(['started: created', 'started: resumed', 'exited: ended', 'exited: repeated'])
+  })
+})
+
+describe('a session whose region is gone', () => {
+  it('[SES-33] moves to the region of the server that runs the next start', async () => {
+    const [eu, us] = newRegions()
+    const { session } = await eu.start('ann')
+    expect(await us.start('ann')).toEqual({ outcome: 'resumed', session })
+    us.gone.add('eu')
+    const rescued = await us.start('ann')
+    expect(rescued).toMatchObject({ outcome: 'resumed', session: { region: 'us', epoch: 1 } })
+    expect(await eu.service.find(session.sessionId, eu.context())).toEqual(rescued.session)
+    expect(await eu.start('ann')).toEqual(rescued)
+    expect(us.told).toEqual(['started: resumed', 'moved', 'started: resumed'])
+  })
+
+  it('[SES-4] moves with a retry of its start too, and not once it has ended', async () => {
+    const [eu, us] = newRegions({ policy: 'replace', ttlMs: 0 })
+    const { session } = await eu.start('ann')
+    us.gone.add('eu')
+    const retried = await us.start('ann', session.sessionId)
+    expect(retried).toMatchObject({ outcome: 'repeated', session: { region: 'us', version: 2 } })
+
+    const other = await eu.start('bob')
+    const ended = await eu.service.exit(other.session.sessionId, eu.context())
+    expect((await us.start('bob', other.session.sessionId)).session).toEqual(ended)
+  })
+})
+
+describe("the session of a client's key", () => {
+  it('[SES-7] is the same on every server, and another for another user or key', () => {
+    expect(sessionIdForKey('ann', 'k1')).toBe(sessionIdForKey('ann', 'k1'))
+    const ids = [sessionIdForKey('ann', 'k1'), sessionIdForKey('ann', 'k2'), sessionIdForKey('bob', 'k1')]
+    expect(new Set(ids).size).toBe(3)
+  })
+
+  it('[SES-7] cannot be mixed up by characters that look like a separator', () => {
+    expect(sessionIdForKey('a","b', 'c')).not.toBe(sessionIdForKey('a', 'b","c'))
+  })
+})

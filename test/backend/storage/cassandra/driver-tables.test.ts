@@ -1,0 +1,48 @@
+import { setImmediate as endOfTurn } from 'node:timers/promises'
+import { describe, expect, it } from '@jest/globals'
+import type { Connection } from '../../../../src/backend/storage/cassandra/connect.ts'
+import { DriverTables } from '../../../../src/backend/storage/cassandra/driver-tables.ts'
+import { levelsOf } from '../../../../src/backend/storage/cassandra/levels.ts'
+
+const LEVELS = levelsOf({
+  contactPoints: [],
+  keyspace: 'ks',
+  rules: { policy: 'resume', ttlMs: 0 },
+  consistency: 'QUORUM',
+  serialConsistency: 'SERIAL',
+})
+
+/** A driver that takes everything and notes whose slot it was asked for. */
+function openTables() {
+  const asked: unknown[] = []
+  const client = {
+    execute: async (_query: string, [userId]: unknown[]) => {
+      asked.push(userId)
+      return { rows: [] }
+    },
+  }
+  const connection = { client, close: async () => {} } as unknown as Connection
+  return { asked, tables: new DriverTables(connection, 'ks', LEVELS) }
+}
+
+describe('statements for the driver', () => {
+  it('are sent together at the end of their turn of the event loop, in one write', async () => {
+    const { asked, tables } = openTables()
+    const first = tables.readSlot('u1', 'plain')
+    await Promise.resolve()
+    const second = tables.readSlot('u2', 'plain')
+    expect(asked).toEqual([])
+    await endOfTurn()
+    expect(asked).toEqual(['u1', 'u2'])
+    await Promise.all([first, second])
+  })
+
+  it('do not wait for a later turn', async () => {
+    const { asked, tables } = openTables()
+    await tables.readSlot('u1', 'plain')
+    const second = tables.readSlot('u2', 'plain')
+    expect(asked).toEqual(['u1'])
+    await second
+    expect(asked).toEqual(['u1', 'u2'])
+  })
+})

@@ -1,0 +1,45 @@
+import { describe, expect, it } from '@jest/globals'
+import cassandra from 'cassandra-driver'
+import { DEFAULT_RULES } from '../../../../src/backend/sessions/session.ts'
+import { checkSerialLevel, holdersOf, levelsOf } from '../../../../src/backend/storage/cassandra/levels.ts'
+import { type CassandraOptions, CONSISTENCIES } from '../../../../src/backend/storage/cassandra/options.ts'
+
+const { consistencies } = cassandra.types
+
+const options: CassandraOptions = {
+  contactPoints: ['a:9042'],
+  keyspace: 'game_backend',
+  consistency: 'QUORUM',
+  serialConsistency: 'LOCAL_SERIAL',
+  rules: DEFAULT_RULES,
+}
+
+describe('levels', () => {
+  it('[CAS-31] rows that other data centres read at QUORUM are never written at a lower level', () => {
+    for (const consistency of CONSISTENCIES) {
+      const of = levelsOf({ ...options, consistency })
+      expect([consistencies.quorum, consistencies.eachQuorum, consistencies.all]).toContain(of.writeForAll)
+      expect(of.read('quorum')).toBe(consistencies.quorum)
+    }
+  })
+})
+
+describe('LOCAL_SERIAL', () => {
+  it('[CAS-9] is refused in a keyspace with replicas in two data centres', () => {
+    const holders = holdersOf(
+      { class: 'org.apache.cassandra.locator.NetworkTopologyStrategy', eu: '3', us: '3' },
+      [],
+    )
+    expect(() => checkSerialLevel(options, holders)).toThrow('replicated to eu, us')
+    expect(() =>
+      checkSerialLevel(options, holdersOf({ class: 'SimpleStrategy' }, ['us', 'eu', 'us'])),
+    ).toThrow('replicated to eu, us')
+  })
+
+  it('[CAS-9] is accepted with one data centre, or with CASSANDRA_SERIAL_SINGLE_DC', () => {
+    const one = holdersOf({ class: 'NetworkTopologyStrategy', eu: '3', us: '0' }, ['eu', 'us'])
+    expect(() => checkSerialLevel(options, one)).not.toThrow()
+    expect(() => checkSerialLevel({ ...options, serialSingleDc: true }, ['eu', 'us'])).not.toThrow()
+    expect(() => checkSerialLevel({ ...options, serialConsistency: 'SERIAL' }, ['eu', 'us'])).not.toThrow()
+  })
+})

@@ -1,0 +1,66 @@
+import { describe, expect, it } from '@jest/globals'
+import { silentLogger } from '../../../../src/base/logger-port.ts'
+import { RegionTable } from '../../../../src/backend/storage/cassandra/region-table.ts'
+import { manualRuntime } from '../../../support/manual-runtime.ts'
+import { repositoryOn } from './repository-fixture.ts'
+
+const MINUTE_MS = 60_000
+
+describe('sessions_by_region_and_user', () => {
+  /** A running server's view of the setting, and the setting. */
+  const watched = async (stored: string | undefined) => {
+    const { runtime, advance } = manualRuntime()
+    const setting = { stored, canBeRead: true }
+    const settings = {
+      read: async () => {
+        if (!setting.canBeRead) throw new Error('away')
+        return setting.stored
+      },
+      replace: async () => undefined,
+    }
+    const table = new RegionTable(settings, runtime, silentLogger)
+    const stop = new AbortController()
+    const running = table.run(stop.signal)
+    await advance(MINUTE_MS)
+    const close = async () => {
+      stop.abort()
+      await running
+    }
+    return { table, setting, advance, close }
+  }
+
+  it('[CAS-41] is written in a keyspace from before the setting', async () => {
+    const { table, close } = await watched(undefined)
+    expect(table.isWritten).toBe(true)
+    await close()
+  })
+
+  it('[CAS-41] is not written while it is switched off; a running server notices a change', async () => {
+    const { table, setting, advance, close } = await watched('off')
+    expect(table.isWritten).toBe(false)
+    setting.stored = undefined
+    await advance(MINUTE_MS)
+    expect(table.isWritten).toBe(true)
+    setting.stored = 'off'
+    await advance(MINUTE_MS)
+    expect(table.isWritten).toBe(false)
+    await close()
+  })
+
+  it('[CAS-41] is written by a server that cannot read the setting, because it may have been switched on', async () => {
+    const { table, setting, advance, close } = await watched('off')
+    setting.canBeRead = false
+    await advance(MINUTE_MS)
+    expect(table.isWritten).toBe(true)
+    await close()
+  })
+
+  it('[CAS-41] costs a start nothing while it is switched off', async () => {
+    const { table: regionTable, close } = await watched('off')
+    const { tables, start } = repositoryOn({ regionTable })
+    await start('s1')
+    expect(tables.statements).toContain('write sessions_by_user')
+    expect(tables.statements).not.toContain('write sessions_by_region_and_user')
+    await close()
+  })
+})

@@ -1,0 +1,114 @@
+import { describe, expect, it } from '@jest/globals'
+import * as fc from 'fast-check'
+import type { ListPosition } from '../../../../src/backend/sessions/ports.ts'
+import type { ActiveSession, EndedSession } from '../../../../src/backend/sessions/session.ts'
+import {
+  countBytes,
+  countIn,
+  endOfList,
+  listKey,
+  ownerKey,
+  pointerBytes,
+  pointerIn,
+  positionIn,
+  rowOfRegionList,
+  rowOfUserList,
+  sessionOfRegion,
+  sessionOfUser,
+} from '../../../../src/backend/storage/embedded/rows.ts'
+import { anyText } from '../../../support/any-text.ts'
+
+const owner = anyText({ minLength: 1, maxLength: 128 })
+const facts = {
+  sessionId: fc.uuid(),
+  userId: owner,
+  region: owner,
+  startedAtMs: fc.maxSafeNat(),
+  epoch: fc.nat(2 ** 32 - 1),
+  version: fc.nat(2 ** 32 - 1),
+}
+const active: fc.Arbitrary<ActiveSession> = fc.record({ ...facts, status: fc.constant('active' as const) })
+const ended: fc.Arbitrary<EndedSession> = fc.record({
+  ...facts,
+  status: fc.constantFrom('exited' as const, 'expired' as const),
+  exitedAtMs: fc.maxSafeNat(),
+})
+
+describe('rows of the embedded store', () => {
+  it('[EMB-6] decode, together with their keys, to the session that they encode', () => {
+    fc.assert(
+      fc.property(fc.oneof(active, ended), (session) => {
+        expect(sessionOfUser(session.userId, session, rowOfUserList(session))).toEqual(session)
+      }),
+    )
+    fc.assert(
+      fc.property(active, (session) => {
+        expect(sessionOfRegion(session.region, session, rowOfRegionList(session))).toEqual(session)
+      }),
+    )
+  })
+
+  it('[EMB-6] with pointers or counts decode to what they encode', () => {
+    fc.assert(
+      fc.property(fc.record({ startedAtMs: fc.maxSafeNat(), name: owner }), fc.nat(), (pointer, count) => {
+        expect(pointerIn(pointerBytes(pointer))).toEqual(pointer)
+        expect(countIn(countBytes(count))).toBe(count)
+      }),
+    )
+  })
+})
+
+const position = fc.record({
+  startedAtMs: fc.oneof(fc.maxSafeInteger(), fc.integer({ min: -3, max: 3 })),
+  sessionId: fc.oneof(fc.uuid(), fc.constantFrom('00000000-0000-4000-8000-000000000000')),
+})
+
+function oldestFirst(a: ListPosition, b: ListPosition): number {
+  if (a.startedAtMs !== b.startedAtMs) return a.startedAtMs - b.startedAtMs
+  return a.sessionId < b.sessionId ? -1 : Number(a.sessionId > b.sessionId)
+}
+
+describe('keys of the embedded store', () => {
+  it("[EMB-6] order an owner's sessions by start, then by id, between the bare owner and its end", () => {
+    fc.assert(
+      fc.property(owner, position, position, (name, a, b) => {
+        const [left, right] = [listKey(name, a), listKey(name, b)]
+        expect(Math.sign(left.compare(right))).toBe(Math.sign(oldestFirst(a, b)))
+        expect(ownerKey(name).compare(left)).toBe(-1)
+        expect(left.compare(endOfList(name))).toBe(-1)
+      }),
+    )
+  })
+
+  it('[EMB-6] decode to the position that they encode', () => {
+    fc.assert(
+      fc.property(owner, position, (name, at) => {
+        expect(positionIn(listKey(name, at))).toEqual(at)
+      }),
+    )
+  })
+
+  it('[EMB-6] of two owners never interleave', () => {
+    fc.assert(
+      fc.property(owner, owner, position, (name, other, at) => {
+        fc.pre(name !== other)
+        const key = listKey(other, at)
+        const within = key.compare(ownerKey(name)) >= 0 && key.compare(endOfList(name)) <= 0
+        expect(within).toBe(false)
+      }),
+    )
+    const prefixes = ['a', 'a\u0000', 'ab', 'a\u0000b']
+    for (const one of prefixes) {
+      for (const two of prefixes.filter((name) => name !== one)) {
+        const key = ownerKey(two)
+        expect(key.compare(ownerKey(one)) > 0 && key.compare(endOfList(one)) < 0).toBe(false)
+      }
+    }
+  })
+
+  it('[EMB-6] of the longest user id fit into LMDB', () => {
+    const LONGEST_KEY = 1978
+    const key = listKey('\u4e16'.repeat(128), { startedAtMs: 0, sessionId: '0'.repeat(36) })
+    expect(key.length).toBeLessThan(LONGEST_KEY)
+  })
+})

@@ -1,0 +1,106 @@
+import { describe, expect, it } from '@jest/globals'
+import { createMetrics, measuredSessionStore } from '../../../src/backend/telemetry/metrics.ts'
+import {
+  OutcomeUnknownError,
+  SessionIdTakenError,
+  StoreUnavailableError,
+} from '../../../src/backend/sessions/errors.ts'
+import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
+import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
+import { manualRuntime } from '../../support/manual-runtime.ts'
+import { MemorySessionData, MemorySessionStore } from '../../support/memory-session-store.ts'
+import { FAILURES_UNTIL_OPEN } from '../../../src/backend/regions/breakers.ts'
+import { clusterProofs } from '../../support/cluster-credentials.ts'
+import { endedSession, post, send } from '../api/fixture.ts'
+import { newMain } from '../composed-main.ts'
+
+describe('metrics', () => {
+  it('[TEL-1] report requests, starts, exits, forwards, breakers and the store, with few labels', async () => {
+    const metrics = createMetrics('main')
+    metrics.requestFinished('/game/start', 'POST', 201, 0.02)
+    metrics.sessionStarted('created')
+    metrics.sessionExited('ended', endedSession('exited'))
+    metrics.sessionReplaced(endedSession('exited'))
+    metrics.sessionExpired()
+    metrics.startForwarded('eu', 'answered')
+    metrics.startForwarded('us', 'timeout')
+    metrics.breakerChanged('us', 'open')
+    metrics.storeAnswered('start', 'ok', 0.01)
+    const { text } = await metrics.text()
+    for (const line of [
+      'gamemesh_http_request_duration_seconds_count{server_region="main",route="/game/start",method="POST",status="201"} 1',
+      'gamemesh_session_starts_total{outcome="created",server_region="main"} 1',
+      'gamemesh_session_exits_total{outcome="ended",server_region="main"} 1',
+      'gamemesh_session_replacements_total{server_region="main"} 1',
+      'gamemesh_session_expiries_total{server_region="main"} 1',
+      'gamemesh_forwarded_starts_total{to_region="us",result="timeout",server_region="main"} 1',
+      'gamemesh_breaker_changes_total{to_region="us",state="open",server_region="main"} 1',
+      'gamemesh_store_duration_seconds_count{server_region="main",operation="start",outcome="ok"} 1',
+    ]) {
+      expect(text).toContain(line)
+    }
+    expect(text).toMatch(/^nodejs_eventloop_lag_p99_seconds/m)
+  })
+
+  it('[TEL-1] report active sessions and available regions at each scrape, NaN while unknown', async () => {
+    const metrics = createMetrics('main')
+    let active: number | undefined
+    metrics.observe({
+      activeSessions: () => active,
+      liveFeeds: () => 3,
+      regionsAlive: () => 2,
+      breakersOpen: () => new Map([['us', 1]]),
+    })
+    expect((await metrics.text()).text).toMatch(/^gamemesh_active_sessions\{server_region="main"\} Nan$/im)
+    active = 5
+    const { text } = await metrics.text()
+    expect(text).toContain('gamemesh_active_sessions{server_region="main"} 5')
+    expect(text).toContain('gamemesh_breakers_open{to_region="us",server_region="main"} 1')
+    expect(text).toContain('gamemesh_live_feeds{server_region="main"} 3')
+    expect(text).toContain('gamemesh_regions_alive{server_region="main"} 2')
+  })
+})
+
+describe('metrics of a main server', () => {
+  it('[TEL-7] do not name regions that anyone can have registered', async () => {
+    const { application } = newMain()
+    const proven = { authorization: `Bearer ${clusterProofs().prove('register', 'eu')}` }
+    await post(application, '/api/regions/register', { region: 'eu', base_url: 'http://eu' }, proven)
+    await post(application, '/api/regions/register', { region: 'invented', base_url: 'http://eu' })
+    for (let start = 0; start < FAILURES_UNTIL_OPEN; start++)
+      await post(application, '/game/start', { user_id: `u${start}`, region: 'invented' })
+    const { body } = await send(application, 'GET', '/metrics')
+    expect(new Set(body.match(/to_region="[^"]*"/g))).toEqual(
+      new Set(['to_region="eu"', 'to_region="other"']),
+    )
+    expect(body).toContain('gamemesh_breakers_open{to_region="other",server_region="main"} 1')
+  })
+})
+
+function measured(change: Partial<SessionStore>) {
+  const { runtime } = manualRuntime()
+  const reported: [string, string][] = []
+  const metrics = createMetrics('eu')
+  metrics.storeAnswered = (operation: string, outcome: string) => void reported.push([operation, outcome])
+  const memory = new MemorySessionStore(new MemorySessionData(), DEFAULT_RULES, runtime, metrics)
+  const store = measuredSessionStore(Object.assign(memory, change), runtime, metrics)
+  return { store, reported, deadline: runtime.deadline(1_000) }
+}
+
+describe('a measured store', () => {
+  it("[TEL-2] returns the store's answer, and reports its outcome", async () => {
+    const { store, reported, deadline } = measured({})
+    expect(await store.find('unknown', 0, deadline)).toBeUndefined()
+    expect(reported).toEqual([['find', 'ok']])
+  })
+
+  it.each([
+    [new StoreUnavailableError('gone'), 'unavailable'],
+    [new OutcomeUnknownError('lost'), 'unknown'],
+    [new SessionIdTakenError('taken'), 'refused'],
+  ])('[TEL-2] rethrows %s unchanged, and reports it as %s', async (error, outcome) => {
+    const { store, reported, deadline } = measured({ find: () => Promise.reject(error) })
+    await expect(store.find('any', 0, deadline)).rejects.toBe(error)
+    expect(reported).toEqual([['find', outcome]])
+  })
+})

@@ -1,0 +1,43 @@
+import { describe, expect, it } from '@jest/globals'
+import { InvariantError } from '../../src/base/errors.ts'
+import { contain, every } from '../../src/base/runtime-port.ts'
+import { systemRuntime } from '../../src/platform/system-runtime.ts'
+import { manualRuntime } from '../support/manual-runtime.ts'
+import { recordingLogger } from '../support/recording-logger.ts'
+
+const bug = () => {
+  throw new TypeError('a bug')
+}
+
+describe('an unexpected exception', () => {
+  it('[BUG-1] in a periodic task is logged with its stack, and the task runs again', async () => {
+    const { log, lines } = recordingLogger()
+    const server = systemRuntime({ log })
+    const { runtime, advance } = manualRuntime()
+    let runs = 0
+    const task = async () => (++runs === 2 ? bug() : undefined)
+    const reporting = { ...runtime, reportError: (error: unknown) => server.reportError(error) }
+    void every(reporting, new AbortController().signal, task, () => 1_000)
+    await advance(3_500)
+    expect(runs).toBe(4)
+    expect(lines.map((line) => JSON.parse(line))).toMatchObject([
+      { level: 'error', error: 'a bug', stack: expect.stringContaining('containment.test.ts') },
+    ])
+  })
+
+  it.each([
+    ['synchronous', bug],
+    ['asynchronous', async () => bug()],
+  ])('[BUG-1] in a %s handler triggers the cleanup and is reported', async (_kind, handler) => {
+    const events: unknown[] = []
+    contain({ reportError: (error) => events.push(error) }, handler, () => events.push('closed'))
+    await Promise.resolve()
+    expect(events).toEqual(['closed', new TypeError('a bug')])
+  })
+
+  it('[BUG-1] is rethrown if it is a broken invariant, and always in the simulator', () => {
+    const server = systemRuntime({ log: recordingLogger().log })
+    expect(() => server.reportError(new InvariantError('broken'))).toThrow('broken')
+    expect(() => contain(manualRuntime().runtime, bug)).toThrow('a bug')
+  })
+})

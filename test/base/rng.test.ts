@@ -1,0 +1,81 @@
+import { describe, expect, it } from '@jest/globals'
+import {
+  between,
+  fnv1a,
+  integerBelow,
+  jittered,
+  SeededRandom,
+  seededStream,
+  thresholdFor,
+} from '../../src/base/rng.ts'
+
+const DRAWS = 10_000
+
+function draws(seed: number, name: string, count = DRAWS): number[] {
+  const stream = seededStream(seed, name)
+  return Array.from({ length: count }, () => stream.next())
+}
+
+describe('random streams', () => {
+  it('repeat themselves for one seed and name', () => {
+    expect(draws(7, 'network')).toEqual(draws(7, 'network'))
+  })
+
+  it('differ by seed and by name, also where seeds differ above 32 bits', () => {
+    const firsts = [
+      draws(7, 'network', 1),
+      draws(8, 'network', 1),
+      draws(7, 'ids', 1),
+      draws(7 + 2 ** 40, 'network', 1),
+    ]
+    expect(new Set(firsts.flat()).size).toBe(4)
+  })
+
+  it('are uniform enough: a tenth of the draws in each tenth', () => {
+    const counts = Array.from({ length: 10 }, () => 0)
+    for (const draw of draws(1, 'uniform'))
+      counts[Math.floor(draw * 10)] = (counts[Math.floor(draw * 10)] ?? 0) + 1
+    for (const count of counts) expect(Math.abs(count - DRAWS / 10)).toBeLessThan(DRAWS / 50)
+  })
+
+  it('return numbers within the given bounds', () => {
+    const stream = seededStream(3, 'bounds')
+    for (let count = 0; count < 1_000; count++) {
+      expect(integerBelow(stream, 6)).toBeLessThan(6)
+      const number = between(stream, -1, 1)
+      expect(number >= -1 && number < 1).toBe(true)
+      expect(Math.abs(jittered(stream, 100, 0.1) - 100)).toBeLessThanOrEqual(10)
+    }
+  })
+
+  it.each([
+    [0, 'f8e0034'],
+    [1, '9cfb59e'],
+    [42, '26877e90'],
+    [-7, 'c40a4a7b'],
+    [2147483648, '2033bd9a'],
+    [1099511627779, '3f41517b'],
+    [9007199254740991, '82af9926'],
+  ])('[EPI-2] always give the same numbers for seed %d', (seed, hash) => {
+    const numbers = draws(seed, 'losses', 1_000).map((draw) => draw * 2 ** 32)
+    expect(fnv1a(numbers.join(' ')).toString(16)).toBe(hash)
+  })
+
+  it('[EPI-2] are uniform below a bound', () => {
+    const random = new SeededRandom(3, 'below')
+    const counts = Array.from({ length: 7 }, () => 0)
+    for (let draw = 0; draw < 70_000; draw++) {
+      const value = random.below(7)
+      counts[value] = (counts[value] ?? 0) + 1
+    }
+    // Chi-square with 6 degrees of freedom: 22.5 is exceeded once in a thousand.
+    expect(counts.reduce((sum, count) => sum + (count - 10_000) ** 2 / 10_000, 0)).toBeLessThan(22.5)
+  })
+
+  it('[EPI-2] meet shares of 0 and 1 exactly', () => {
+    const random = new SeededRandom(4, 'share')
+    const isMet = (share: number) => random.next32() < thresholdFor(share)
+    expect(Array.from({ length: 1000 }, () => isMet(1))).not.toContain(false)
+    expect(Array.from({ length: 1000 }, () => isMet(0))).not.toContain(true)
+  })
+})

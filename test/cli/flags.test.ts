@@ -1,0 +1,120 @@
+import { describe, expect, it } from '@jest/globals'
+import { type Command, commandHelp, mostSimilar, readCommandLine } from '../../src/cli/flags.ts'
+import { UP } from '../../src/cli/up/up.ts'
+import { text, whole } from '../../src/platform/config/parsers.ts'
+
+const COMMAND = {
+  name: 'send',
+  about: 'Sends a message.',
+  words: '[NAME …]',
+  flags: {
+    nodeAddr: { form: 'HOST:PORT', parse: text, about: 'the node' },
+    hops: { form: 'N', parse: whole(1, 9), default: '3', about: 'how far it goes', aliases: ['n'] },
+    to: { form: 'NAME', parse: text, many: true, about: 'a receiver; may be repeated' },
+    trace: { form: 'FILE', parse: text, optional: true, about: 'every message, to FILE or standard output' },
+    json: { about: 'the answer as JSON' },
+    rounds: { about: 'rounds too', of: ['watch', 'events'] },
+  },
+} satisfies Command
+
+const NOTHING = { nodeAddr: undefined, hops: 3, to: [], trace: undefined, json: false, rounds: false }
+
+const read = (...args: string[]) => readCommandLine(COMMAND, args)
+
+describe('flags', () => {
+  it('[CLI-1] that are not given have their defaults', () => {
+    expect(read()).toEqual({ flags: NOTHING, words: [], passedOn: [] })
+  })
+
+  it.each([
+    [['-nodeAddr=a:1']],
+    [['--nodeAddr=a:1']],
+    [['-nodeAddr', 'a:1']],
+    [['--node-addr', 'a:1']],
+    [['-NODEADDR=a:1']],
+  ])('[NODE-16] have one dash or two, and a value after "=" or in the next word: %j', (args) => {
+    expect(read(...args).flags).toEqual({ ...NOTHING, nodeAddr: 'a:1' })
+  })
+
+  it('[NODE-16] without a value leave the next word alone', () => {
+    expect(read('--json', 'x')).toMatchObject({ flags: { json: true }, words: ['x'] })
+    expect(read('--json=false', '-n', '5')).toMatchObject({ flags: { json: false, hops: 5 }, words: [] })
+    expect(read('--trace', '--json').flags).toMatchObject({ trace: '', json: true })
+  })
+
+  it('[NODE-16] end at "--"; negative numbers and single dashes are no flags', () => {
+    const args = ['temperature', '-5', '-', '--', '-x', '--']
+    expect(read(...args).words).toEqual(['temperature', '-5', '-', '-x', '--'])
+    expect(readCommandLine({ ...COMMAND, passedOn: 'WORDS' }, args)).toMatchObject({
+      words: ['temperature', '-5', '-'],
+      passedOn: ['-x', '--'],
+    })
+  })
+
+  it('[NODE-16] that may be repeated keep all values; of the others the last counts, or a second is refused', () => {
+    const args = ['--to', 'a', '--to=b', '--hops=1', '--hops=2']
+    expect(read(...args).flags).toMatchObject({ to: ['a', 'b'], hops: 2 })
+    expect(() => readCommandLine({ ...COMMAND, refusesRepeats: true }, args)).toThrow(
+      /^--hops: it is given twice$/,
+    )
+  })
+
+  it.each([
+    [['--hopps=1'], '--hopps: there is no such flag; did you mean --hops?'],
+    [['--colour', 'red'], '--colour: there is no such flag'],
+    [['--node-addr'], '--node-addr: its value is missing: HOST:PORT'],
+    [['--node-addr', '--json'], '--node-addr: its value is missing: HOST:PORT'],
+    [['--node-addr='], '--node-addr: its value is missing: HOST:PORT'],
+    [['--hops=10'], '--hops: "10" is not a whole number from 1 to 9'],
+    [['--json=maybe'], '--json: "maybe" is neither true nor false'],
+    [['--rounds'], '--rounds: not a flag of "send", but of "watch", "events"'],
+    [['--hops=x', '-nodeAddr'], '-nodeAddr: its value is missing: HOST:PORT\n--hops: "x" is not a'],
+  ])('[NODE-5] %j is refused by name', (args, message) => {
+    expect(() => read(...args)).toThrow(message)
+  })
+
+  it.each([
+    ['KEY VALUE', ['k'], '"send": takes KEY VALUE'],
+    ['KEY [VALUE]', ['a', 'b', 'c'], '"send": takes KEY [VALUE]'],
+    ['KEY …', [], '"send": takes KEY …'],
+  ])('[CLI-1] a command that takes %s refuses %j', (words, args, message) => {
+    expect(() => readCommandLine({ ...COMMAND, words }, args)).toThrow(message)
+    expect(readCommandLine({ ...COMMAND, words }, ['a', 'b']).words).toEqual(['a', 'b'])
+  })
+
+  it('[CLI-1] help shows each flag of the command with its default', () => {
+    expect(commandHelp(COMMAND)).toBe(`Sends a message.
+
+Usage: gamemesh send [NAME …] [flags]
+
+  --node-addr HOST:PORT     the node
+  -n, --hops N              how far it goes (default: 3)
+  --to NAME                 a receiver; may be repeated
+  --trace [FILE]            every message, to FILE or standard output
+  --json                    the answer as JSON
+`)
+  })
+
+  it('[CLI-1] a name with one or two wrong letters is recognized', () => {
+    expect(mostSimilar('strat', ['start', 'rtt', 'stats'])).toBe('start')
+    expect(mostSimilar('glomer', ['gossiper', 'glomers'])).toBe('glomers')
+    expect([mostSimilar('deploy', ['up', 'delete']), mostSimilar('', ['up'])]).toEqual([undefined, undefined])
+  })
+})
+
+describe('gamemesh up', () => {
+  it('[CLI-1] takes a port and a folder', () => {
+    const line = ['--port', '9080', '--data-dir=/srv/data']
+    expect(readCommandLine(UP, line).flags).toEqual({ port: 9080, dataDir: '/srv/data' })
+  })
+
+  it.each([
+    ['now', 'unexpected argument: now'],
+    ['--prot 1', '--prot: there is no such flag; did you mean --port?'],
+    ['--port 65534', 'from 1 to 65533'],
+    ['--port http', 'from 1 to 65533'],
+    ['--data-dir=', '--data-dir: its value is missing'],
+  ])('[CLI-1] "%s" is refused: %s', (line, message) => {
+    expect(() => readCommandLine(UP, line.split(' '))).toThrow(message)
+  })
+})

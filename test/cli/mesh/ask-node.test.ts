@@ -1,0 +1,37 @@
+import { describe, expect, it } from '@jest/globals'
+import { readCommandLine } from '../../../src/cli/flags.ts'
+import { type Request, controlCommand, requestOf } from '../../../src/cli/mesh/ask-node.ts'
+import type { ControlCommand } from '../../../src/cli/mesh/commands.ts'
+
+function asked(command: ControlCommand, ...args: readonly string[]): Request {
+  return requestOf(command, readCommandLine(controlCommand(command), args))
+}
+
+describe('the requests of the commands', () => {
+  it('[CTL-13] a value is JSON, or else a text; a key may hold anything', () => {
+    expect(asked('set', 'a/b ?', '{"x":1}')).toMatchObject({
+      method: 'PUT',
+      path: '/keys/a%2Fb%20%3F',
+      body: { x: 1 },
+    })
+    expect(asked('set', 'k', 'plain words')).toMatchObject({ body: 'plain words' })
+    expect(asked('keys', 'p/')).toMatchObject({ path: '/keys?prefix=p%2F' })
+    expect(asked('broadcast', 'n', '--ttl=2')).toMatchObject({ body: { name: 'n', payload: null, ttl: 2 } })
+    expect(asked('query', 'ping', '--to=a,b')).toMatchObject({ body: { to: ['a', 'b'] } })
+    expect(asked('events', '--rounds')).toMatchObject({ kind: 'stream', path: '/events?rounds=true' })
+  })
+
+  it.each<[ControlCommand, readonly string[], string]>([
+    ['get', [], '"get": takes KEY'],
+    ['set', ['k'], '"set": takes KEY VALUE'],
+    ['members', ['x'], 'unexpected argument: x'],
+    ['members', ['--ttl=1'], '--ttl: not a flag of "members", but of "broadcast"'],
+    ['broadcast', ['n', '--ttl=x'], '--ttl: "x" is not a whole number'],
+    ['meta', ['x'], '"x" is not key=value'],
+    ['set', ['k', '9007199254740993'], '9007199254740993 has more digits than a number keeps here'],
+    ['set', ['k', '{"n":1e999}'], '1e999 has more digits'],
+    ['meta', ['build=-9007199254740993'], '-9007199254740993 has more digits'],
+  ])('[CTL-13] %s %j is refused', (command, words, message) => {
+    expect(() => asked(command, ...words)).toThrow(message)
+  })
+})

@@ -1,0 +1,92 @@
+import { once } from 'node:events'
+import { type RequestListener, type Server, createServer } from 'node:http'
+import { afterEach, describe, expect, it } from '@jest/globals'
+import { MeshClient } from '../../../src/cli/mesh/node-client.ts'
+import { createNode } from '../../../src/mesh/sdk/create-node.ts'
+import { plainLayer } from '../../../src/mesh/transport/socket-layer.ts'
+import { problemDocumentOf } from '../../../src/platform/http/problems.ts'
+import { PROBLEM_TYPE } from '../../../src/platform/http/headers.ts'
+
+const ANSWER_MS = 20_000
+const servers: Server[] = []
+
+afterEach(() => {
+  for (const server of servers.splice(0)) {
+    server.close()
+    server.closeAllConnections()
+  }
+})
+
+function clientOf(answer: (write: (text: string) => boolean, end: () => void) => void) {
+  return clientOfServer((_request, response) => {
+    response.writeHead(200, { 'content-type': 'application/json' })
+    response.on('drain', () =>
+      answer(
+        (text) => response.write(text),
+        () => response.end(),
+      ),
+    )
+    answer(
+      (text) => response.write(text),
+      () => response.end(),
+    )
+  })
+}
+
+async function clientOfServer(answer: RequestListener) {
+  const server = createServer(answer).listen(0, '127.0.0.1')
+  servers.push(server)
+  await once(server, 'listening')
+  const bound = server.address()
+  const port = typeof bound === 'object' && bound ? bound.port : 0
+  return new MeshClient(`127.0.0.1:${port}`, plainLayer, ANSWER_MS)
+}
+
+describe('what asks a running node', () => {
+  it('[CTL-17] takes an answer that ends', async () => {
+    const client = await clientOf((write, end) => {
+      write('{"a":1}')
+      end()
+    })
+    expect(await client.call({ method: 'GET', path: '/status' })).toEqual({ a: 1 })
+  })
+
+  it('[CTL-17] gives up one that does not', async () => {
+    const piece = ' '.repeat(1_048_576)
+    const client = await clientOf((write) => {
+      while (write(piece));
+    })
+    await expect(client.call({ method: 'GET', path: '/status' })).rejects.toThrow('the answer does not end')
+  })
+
+  it('[CTL-18] says that a game server is no node of the mesh, and how to name one', async () => {
+    const client = await clientOfServer((_request, response) => {
+      response.writeHead(404, { 'content-type': PROBLEM_TYPE })
+      response.end(JSON.stringify(problemDocumentOf('not_found', 'r1')))
+    })
+    const refusal = /another Gamemesh server.* not a node of the mesh; name a node with --addr/
+    await expect(client.call({ method: 'GET', path: '/members' })).rejects.toThrow(refusal)
+    await expect(client.stream('/watch', () => {}, new AbortController().signal)).rejects.toThrow(refusal)
+  })
+
+  it.each([200, 404])('[CTL-18] says so of any web page, too (status %d)', async (status) => {
+    const client = await clientOfServer((_request, response) => {
+      response.writeHead(status, { 'content-type': 'text/html' }).end('<p>Welcome</p>')
+    })
+    await expect(client.call({ method: 'GET', path: '/members' })).rejects.toThrow(
+      `this is no node of the mesh; name one with --addr HOST:PORT (it answered with status ${status})`,
+    )
+  })
+
+  it('[CTL-18] says of a node inside another program that it takes no commands, and which would', async () => {
+    const node = await createNode({ name: 'shop', listen: '127.0.0.1:0' })
+    try {
+      const client = new MeshClient(node.address, plainLayer, ANSWER_MS)
+      await expect(client.call({ method: 'PUT', path: '/keys/a', body: 1 })).rejects.toThrow(
+        new RegExp(`inside another program, and takes no commands; .* -routes=${node.address}$`),
+      )
+    } finally {
+      await node.close()
+    }
+  })
+})

@@ -1,0 +1,50 @@
+import { afterEach, describe, expect, it, jest } from '@jest/globals'
+import { Progress } from '../../src/cli/progress.ts'
+
+const stderr = process.stderr
+const wasTerminal = Object.getOwnPropertyDescriptor(stderr, 'isTTY')
+const hadColumns = Object.getOwnPropertyDescriptor(stderr, 'columns')
+
+function restore(name: string, before: PropertyDescriptor | undefined): void {
+  if (before) Object.defineProperty(stderr, name, before)
+  else Reflect.deleteProperty(stderr, name)
+}
+
+afterEach(() => {
+  jest.restoreAllMocks()
+  restore('isTTY', wasTerminal)
+  restore('columns', hadColumns)
+})
+
+/** What is written in 20 seconds, in which the share rises from 0 to 1. */
+function written(isTerminal: boolean, linesElsewhere: boolean): string[] {
+  Object.defineProperty(stderr, 'isTTY', { configurable: true, value: isTerminal })
+  Object.defineProperty(stderr, 'columns', { configurable: true, value: 50 })
+  const write = jest.spyOn(stderr, 'write').mockReturnValue(true)
+  let nowMs = 1000
+  const progress = new Progress('', { linesElsewhere, nowMs: () => nowMs })
+  for (let step = 0; step <= 1000; step++) {
+    progress.show(step / 1000, '3d batched: clients at work')
+    nowMs += 20
+  }
+  progress.end()
+  return write.mock.calls.map(([text]) => String(text))
+}
+
+describe('progress', () => {
+  it('[GLOM-20] is one line that renews itself on a terminal, fits it, and leaves it empty', () => {
+    const lines = written(true, true)
+    expect(lines.length).toBeGreaterThan(100)
+    expect(lines.at(-2)).toBe(`\r[${'#'.repeat(30)}] 100% 3d batched:\x1b[K`)
+    expect(lines.at(-1)).toBe('\r\x1b[K')
+    expect(lines.join('')).not.toContain('\n')
+  })
+
+  it('[GLOM-20] is a line now and then elsewhere, or nothing', () => {
+    expect(written(false, true)).toEqual(
+      [25, 50, 75, 100].map((share) => `gamemesh: ${share}% 3d batched: clients at work\n`),
+    )
+    jest.restoreAllMocks()
+    expect(written(false, false)).toEqual([])
+  })
+})

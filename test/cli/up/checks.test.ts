@@ -1,0 +1,128 @@
+import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { type AddressInfo, type Server, createServer } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { foreignContent, portObstacle, unusedVariables } from '../../../src/cli/up/checks.ts'
+
+const open: Server[] = []
+
+async function busyPort(host: string): Promise<number> {
+  const server = createServer((socket) => socket.destroy())
+  open.push(server)
+  await new Promise<void>((resolve) => server.listen(0, host, resolve))
+  return (server.address() as AddressInfo).port
+}
+
+afterEach(async () => {
+  await Promise.all(open.splice(0).map((server) => new Promise((resolve) => server.close(resolve))))
+})
+
+describe('ports before the start', () => {
+  it('[CLI-5] a busy port is named in one line', async () => {
+    const port = await busyPort('127.0.0.1')
+    expect(await portObstacle('127.0.0.1', [port])).toEqual({
+      at: 'port',
+      reason: `port ${port} is busy: stop the program that uses it`,
+    })
+  })
+
+  it('[CLI-5] a port that is busy on every address is busy', async () => {
+    const port = await busyPort('0.0.0.0')
+    expect(await portObstacle('127.0.0.1', [port])).toMatchObject({
+      reason: expect.stringContaining(`port ${port} is busy`),
+    })
+  })
+
+  it('[CLI-5] several busy ports are named together', async () => {
+    const ports = [await busyPort('127.0.0.1'), await busyPort('127.0.0.1')]
+    expect(await portObstacle('127.0.0.1', ports)).toEqual({
+      at: 'port',
+      reason: `ports ${ports.join(', ')} are busy: stop the programs that use them`,
+    })
+  })
+
+  it('[CLI-5] free ports raise no objection, and stay free', async () => {
+    const port = await busyPort('127.0.0.1')
+    await new Promise((resolve) => open.pop()?.close(resolve))
+    expect(await portObstacle('127.0.0.1', [port])).toBeUndefined()
+    expect(await portObstacle('127.0.0.1', [port])).toBeUndefined()
+  })
+
+  it('[CLI-5] an address that this machine does not have is the fault of HOST, not of the port', async () => {
+    expect(await portObstacle('192.0.2.1', [1])).toEqual({
+      at: 'host',
+      reason: 'HOST=192.0.2.1 is no address of this machine (EADDRNOTAVAIL)',
+    })
+  })
+})
+
+let folder: string
+
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'gamemesh-folder-'))
+})
+
+afterEach(() => rmSync(folder, { recursive: true }))
+
+function put(...names: readonly string[]): void {
+  for (const name of names) writeFileSync(join(folder, name), '')
+}
+
+describe('a data folder', () => {
+  it('[CLI-12] of something else is refused in one line that names what is in it', () => {
+    put('passwd', 'hosts', 'fstab', 'group')
+    expect(foreignContent(folder)).toBe(
+      `the data folder ${folder} holds other things (fstab, group, hosts, …) and no sessions: ` +
+        'choose an empty or a new one with --data-dir',
+    )
+  })
+
+  it('[CLI-12] that is new, empty or holds only logs, a lock and hidden files is taken', () => {
+    expect(foreignContent(join(folder, 'new'))).toBeUndefined()
+    expect(foreignContent(folder)).toBeUndefined()
+    put('lock.mdb', '.gitkeep')
+    mkdirSync(join(folder, 'logs'))
+    mkdirSync(join(folder, 'lost+found'))
+    expect(foreignContent(folder)).toBeUndefined()
+  })
+
+  it('[CLI-12] that holds sessions is taken, whatever else is in it', () => {
+    put('data.mdb', 'notes.txt')
+    expect(foreignContent(folder)).toBeUndefined()
+  })
+
+  it('[CLI-12] that is a file is not judged here', () => {
+    put('file')
+    expect(foreignContent(join(folder, 'file'))).toBeUndefined()
+  })
+})
+
+describe('variables that the three local servers do not use', () => {
+  it('[CLI-11] STORAGE and what is set for Cassandra are named in one line, with what would use them', () => {
+    expect(unusedVariables({ STORAGE: 'cassandra', CASSANDRA_KEYSPACE: 'games', CASSANDRA_HOST: 'db' })).toBe(
+      'STORAGE, CASSANDRA_HOST, CASSANDRA_KEYSPACE are set, but the three local servers do not use them: they keep ' +
+        'sessions in an embedded store; "npm start" with CASSANDRA_HOSTS set starts one server on Cassandra',
+    )
+    expect(unusedVariables({ CASSANDRA_KEYSPACE: 'games' })).toMatch(
+      /^CASSANDRA_KEYSPACE is set, but the three local servers do not use it: /,
+    )
+  })
+
+  it('[CLI-11] a value is never shown', () => {
+    expect(unusedVariables({ CASSANDRA_PASSWORD: 'hush-hush' })).not.toContain('hush-hush')
+  })
+
+  it.each([
+    {},
+    { PORT: '9080', LOG_LEVEL: 'debug' },
+    { STORAGE: ' Embedded ' },
+    { STORAGE: '', CASSANDRA_TLS: ' ' },
+  ])('[CLI-11] nothing is said of %j', (environment) => {
+    expect(unusedVariables(environment)).toBeUndefined()
+  })
+
+  it('[CLI-11] nothing is said of the query timeout, which is the default of the request timeout', () => {
+    expect(unusedVariables({ CASSANDRA_TIMEOUT_SECONDS: '1' })).toBeUndefined()
+  })
+})

@@ -1,0 +1,154 @@
+import { afterEach, describe, expect, it } from '@jest/globals'
+import { fileURLToPath } from 'node:url'
+import { SupervisedServer, launchServer } from '../../../src/cli/up/server-process.ts'
+import { NO_DEMO } from '../../../src/backend/supervisor-link.ts'
+import { freePorts } from '../../support/ports.ts'
+
+const SCRIPT = fileURLToPath(new URL('../stand-in-server.js', import.meta.url))
+
+interface Started {
+  readonly server: SupervisedServer
+  readonly url: string
+  readonly told: string[]
+  readonly output: string[]
+}
+
+const servers: SupervisedServer[] = []
+
+async function supervise(behaviour: string, stopTimeoutMs = 20_000): Promise<Started> {
+  const port = await freePorts(1)
+  const url = `http://127.0.0.1:${port}`
+  const told: string[] = []
+  const output: string[] = []
+  const environment = { PORT: String(port), BEHAVIOUR: behaviour }
+  const launch = () => launchServer(SCRIPT, [], environment, (line) => output.push(line))
+  const server = new SupervisedServer({
+    name: 'eu',
+    url,
+    stopTimeoutMs,
+    launch,
+    tell: (line) => told.push(line),
+  })
+  servers.push(server)
+  return { server, url, told, output }
+}
+
+async function pidAt(url: string): Promise<number> {
+  return Number(await (await fetch(url)).text())
+}
+
+async function untilGone(url: string): Promise<void> {
+  const isThere = () => pidAt(url).then(Boolean, () => false)
+  while (await isThere()) await new Promise((resolve) => setTimeout(resolve, 20))
+}
+
+async function untilTold(told: readonly string[], text: string, times = 1): Promise<void> {
+  const endsAtMs = performance.now() + 20_000
+  while (told.filter((line) => line.includes(text)).length < times) {
+    if (performance.now() > endsAtMs) throw new Error(`never told "${text}", only ${JSON.stringify(told)}`)
+    await new Promise((resolve) => setTimeout(resolve, 20))
+  }
+}
+
+afterEach(async () => {
+  for (const server of servers.splice(0)) {
+    server.kill()
+    await server.stop()
+  }
+})
+
+describe('a server process', () => {
+  it('[CLI-7] that has just died can be sent messages, which are lost', async () => {
+    const environment = { PORT: String(await freePorts(1)), BEHAVIOUR: 'serves' }
+    const server = launchServer(SCRIPT, [], environment, () => {})
+    server.kill()
+    // Blocks this process, so that it has not noticed the end yet.
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300)
+    for (let message = 0; message < 2; message++) server.send({ demo: NO_DEMO })
+    expect(await server.ended).toBe('killed by SIGKILL')
+  })
+})
+
+describe('a supervised server', () => {
+  it('[CLI-7] has started when it serves, and ends when it is stopped', async () => {
+    const { server, url, told, output } = await supervise('serves')
+    await server.start()
+    expect(await pidAt(url)).toBeGreaterThan(0)
+    await server.stop()
+    await expect(pidAt(url)).rejects.toThrow()
+    expect([told, output]).toEqual([[], ['finished']])
+  })
+
+  it('[CLI-7] is started again when it dies, which is told with the reason', async () => {
+    const { server, url, told } = await supervise('serves')
+    await server.start()
+    const first = await pidAt(url)
+    process.kill(first, 'SIGKILL')
+    await untilTold(told, 'serves again')
+    expect(await pidAt(url)).not.toBe(first)
+    expect(told[0]).toBe('eu ended (killed by SIGKILL); starting it again in 0.25 s')
+  })
+
+  it('[CLI-7] waits longer before each restart while it keeps dying', async () => {
+    const { server, url, told } = await supervise('serves')
+    await server.start()
+    for (const [round, delay] of ['0.25 s', '0.5 s'].entries()) {
+      process.kill(await pidAt(url), 'SIGKILL')
+      await untilTold(told, `again in ${delay}`)
+      await untilTold(told, 'serves again', round + 1)
+    }
+  })
+
+  it('[CLI-19] that is kept down is killed, and starts again only when it is released', async () => {
+    const { server, url, told } = await supervise('serves')
+    await server.start()
+    const first = await pidAt(url)
+    expect([server.keepDown(), server.keepDown()]).toEqual([true, false])
+    await untilGone(url)
+    server.release()
+    await untilTold(told, 'serves again')
+    expect(await pidAt(url)).not.toBe(first)
+    // Told by the caller of `keepDown`: the server did not end by itself.
+    expect(told).toEqual([`eu serves again on ${url}`])
+  })
+
+  it('[CLI-19] stays down if it had died just before, and can be stopped then', async () => {
+    const { server, url, told } = await supervise('serves')
+    await server.start()
+    process.kill(await pidAt(url), 'SIGKILL')
+    await untilTold(told, 'starting it again')
+    server.keepDown()
+    await server.stop()
+    await expect(pidAt(url)).rejects.toThrow()
+  })
+
+  it('[CLI-7] that fails at its first start is not started again: the reason is told', async () => {
+    const { server, output } = await supervise('fails')
+    await expect(server.start()).rejects.toThrow('eu did not start: exit status 1')
+    expect(output).toEqual(['the store cannot be opened'])
+  })
+
+  it('[CLI-8] that does not stop by itself is killed when its time is up', async () => {
+    const { server, url, told } = await supervise('does not stop', 200)
+    await server.start()
+    await server.stop()
+    expect(told).toEqual(['eu does not stop by itself: killing it'])
+    await expect(pidAt(url)).rejects.toThrow()
+  })
+
+  it('[CLI-8] that is stopped before its start is never launched', async () => {
+    const { server, url } = await supervise('serves')
+    await server.stop()
+    await server.start()
+    await expect(pidAt(url)).rejects.toThrow()
+  })
+
+  it('[CLI-8] can be stopped while it waits for its restart, and is not started again', async () => {
+    const { server, url, told } = await supervise('serves')
+    await server.start()
+    process.kill(await pidAt(url), 'SIGKILL')
+    await untilTold(told, 'starting it again')
+    await server.stop()
+    await expect(pidAt(url)).rejects.toThrow()
+  })
+})

@@ -1,0 +1,246 @@
+// The client on real sockets, with a server that does what real ones do rarely.
+import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals'
+import { mock } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { type ConnectOptions, connect, type GameSession } from '../../src/client/index.ts'
+import { eventually } from '../e2e/gamemesh-process.ts'
+import { type Message, StandIn } from './stand-in.ts'
+
+let server: StandIn
+let session: GameSession | undefined
+
+beforeEach(async () => {
+  server = await StandIn.open()
+})
+
+afterEach(() => {
+  session?.disconnect()
+  server.close()
+  mock.timers.reset()
+  jest.restoreAllMocks()
+})
+
+async function play(options: ConnectOptions = {}): Promise<string[]> {
+  session = await (await connect(server.url, options)).start('ann')
+  const told: string[] = []
+  session.on('state', ({ now }) => told.push(now))
+  session.on('moved', ({ to }) => told.push(to))
+  session.on('ended', ({ why }) => told.push(why))
+  return told
+}
+
+const tokens = () => server.messages.filter(({ type }) => type === 'token').map(({ token }) => token)
+const feeds = (one: StandIn) => one.requests.filter((request) => request.startsWith('LIVE')).length
+
+/** Nothing that the client reads is signed. */
+function tokenUntil(ms: number): string {
+  return `header.${btoa(JSON.stringify({ exp: ms / 1000 }))}.signature`
+}
+
+describe('a-token', () => {
+  it('[CLIENT-5] that ends is renewed on the same connection, also if the login service fails at first', async () => {
+    mock.timers.enable({ apis: ['setInterval'] })
+    const now = jest.spyOn(Date, 'now')
+    const [first, second] = [tokenUntil(Date.now() + 60_000), tokenUntil(Date.now() + 3_600_000)]
+    const token = jest.fn(async () => first)
+    const told = await play({ token })
+    await eventually('the first token', () => tokens().length === 1 || undefined)
+    await eventually('the connection', () => told.includes('live') || undefined)
+    const tick = (laterMs: number) => {
+      now.mockReturnValue(Date.now() + laterMs)
+      mock.timers.tick(1_000)
+    }
+    token.mockRejectedValueOnce(new Error('the login service is down')).mockResolvedValue(second)
+    const calls = token.mock.calls.length
+    tick(30_000)
+    expect(token.mock.calls.length).toBe(calls)
+    tick(31_000)
+    expect(token.mock.calls.length).toBe(calls + 1)
+    tick(10_000)
+    await eventually('the second token', () => tokens().length === 2 || undefined)
+    tick(60_000)
+    expect(tokens()).toEqual([first, second])
+    expect(told).toEqual(['live'])
+    now.mockRestore()
+  })
+
+  it('[CLIENT-5] that is refused is replaced once, then the game is told', async () => {
+    server.onMessage = (socket) => socket.close(4401)
+    const told = await play({ token: 'refused' })
+    await eventually('the end', () => told.includes('refused') || undefined)
+    expect(tokens()).toEqual(['refused', 'refused'])
+  })
+
+  it('[CLIENT-5] that cannot be had for a while ends nothing', async () => {
+    const token = jest.fn(async () => 'a-token')
+    const told = await play({ token })
+    await eventually('the connection', () => told.includes('live') || undefined)
+    token.mockRejectedValueOnce(new Error('down')).mockRejectedValueOnce(new Error('down'))
+    server.hangUp(4401)
+    await eventually('the new connection', () => told.length === 3 || undefined)
+    expect(told).toEqual(['live', 'reconnecting', 'live'])
+  })
+})
+
+describe('exit()', () => {
+  const EXIT = 'POST /game/exit'
+
+  it.each([
+    [4409, 'replaced'],
+    [4400, 'refused'],
+    [1000, 'exited'],
+  ])(
+    '[CLIENT-7, CLIENT-12] ends the session after close code %s has stopped the client',
+    async (code, why) => {
+      const events = await play()
+      await eventually('the connection', () => events.includes('live') || undefined)
+      server.hangUp(code)
+      await eventually('the next event', () => events[1])
+      server.answers[EXIT] = () => [401, { code: 'unauthorized', detail: 'the token has expired' }]
+      await expect(session?.exit()).rejects.toMatchObject({ code: 'unauthorized' })
+      server.answers[EXIT] = () => [200, { status: 'exited' }]
+      await session?.exit()
+      await session?.exit()
+      expect(server.requests.filter((request) => request === EXIT)).toHaveLength(2)
+      expect(events).toEqual(['live', why])
+      expect(feeds(server)).toBe(1)
+    },
+  )
+
+  it('[CLIENT-7] is not called by `await using` after disconnect()', async () => {
+    await play()
+    session?.disconnect()
+    await session?.[Symbol.asyncDispose]()
+    expect(server.requests).not.toContain(EXIT)
+  })
+})
+
+describe('a server that', () => {
+  it('[CLIENT-2] stops is left for another one', async () => {
+    const other = await StandIn.open()
+    server.answers['GET /game/regions'] = () => [200, { regions: [{ region: 'eu', url: other.url }] }]
+    const told = await play()
+    await eventually('the connection', () => told.includes('live') || undefined)
+    expect([feeds(other), feeds(server)]).toEqual([1, 0])
+    other.hangUp(1012)
+    await eventually('the new connection', () => told.length === 3 || undefined)
+    expect([feeds(other), feeds(server)]).toEqual([1, 1])
+    other.close()
+  })
+
+  it('[CLIENT-2] hangs up again and again is not asked without a pause', async () => {
+    server.onMessage = (socket) => {
+      socket.send('{"type":"pong"}')
+      socket.close(1011)
+    }
+    await play()
+    await sleep(500)
+    expect(feeds(server)).toBeGreaterThan(1)
+    expect(feeds(server)).toBeLessThan(10)
+  })
+
+  it.each([1009, 4403])('[CLIENT-6] refuses a message by %s does not get it again', async (code) => {
+    server.onMessage = (socket, { type }) => {
+      if (type === 'score') socket.close(code)
+      else socket.send('{"type":"pong"}')
+    }
+    const told = await play()
+    session?.score(1)
+    await eventually('the end', () => told.includes('refused') || undefined)
+    expect(feeds(server)).toBe(1)
+  })
+
+  it('[CLIENT-7] is gone leaves no timer to a client that gives up', async () => {
+    const timers = () => process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length
+    const told = await play()
+    await eventually('the connection', () => told.includes('live') || undefined)
+    server.refusesSockets = true
+    server.hangUp(1011)
+    await eventually('some attempts', () => feeds(server) > 3 || undefined)
+    session?.disconnect()
+    expect(timers()).toBe(0)
+  })
+
+  it('[CLIENT-3] is back gets the sessions of its region again', async () => {
+    const other = await StandIn.open()
+    // Another form of the same address.
+    const url = other.url.replace('127.0.0.1', '127.1')
+    server.answers['GET /game/regions'] = () => [200, { regions: [{ region: 'eu', url }] }]
+    mock.timers.enable({ apis: ['setInterval'] })
+    const told = await play()
+    await eventually('the connection', () => told.includes('live') || undefined)
+    other.hangUp(1012)
+    await eventually('the new connection', () => told.length === 3 || undefined)
+    jest.spyOn(Math, 'random').mockReturnValue(0)
+    mock.timers.tick(1_000)
+    await eventually('the return', () => feeds(other) === 2 || undefined)
+    await sleep(100)
+    mock.timers.tick(1_000)
+    await sleep(100)
+    expect([feeds(other), feeds(server)]).toEqual([2, 1])
+    expect(told).toEqual(['live', 'reconnecting', 'live'])
+    other.close()
+  })
+
+  it('[CLIENT-3] knows less than the one before does not turn a move back', async () => {
+    const told = await play()
+    await eventually('the connection', () => told.includes('live') || undefined)
+    const state = (version: number, region: string): Message => ({
+      type: 'session',
+      version,
+      region,
+      status: 'active',
+    })
+    for (const message of [state(2, 'us'), state(1, 'eu'), state(3, 'asia')]) server.say(message)
+    await eventually('the last move', () => told.includes('asia') || undefined)
+    expect(told).toEqual(['live', 'us', 'asia'])
+  })
+
+  it('[CLIENT-6] has lost the session tells so, though browsers hide why a WebSocket is refused', async () => {
+    server.answers['GET /game/sessions/a-session'] = () => [404, { code: 'session_not_found' }]
+    const told = await play()
+    await eventually('the connection', () => told.includes('live') || undefined)
+    server.refusesSockets = true
+    server.hangUp(1011)
+    await eventually('the end', () => told.includes('not_found') || undefined)
+    expect(told).toEqual(['live', 'reconnecting', 'not_found'])
+  })
+
+  it('[CLIENT-6] is away behind a proxy that answers 404 has not lost the session', async () => {
+    server.answers['GET /game/sessions/a-session'] = () => [404, 'default backend - 404']
+    const told = await play()
+    await eventually('the connection', () => told.includes('live') || undefined)
+    server.refusesSockets = true
+    server.hangUp(1011)
+    const look = 'GET /game/sessions/a-session'
+    await eventually('a look', () => server.requests.includes(look) || undefined)
+    server.refusesSockets = false
+    await eventually('the new connection', () => told.length === 3 || undefined)
+    expect(told).toEqual(['live', 'reconnecting', 'live'])
+  })
+
+  it('[CLIENT-11] responds with 429 gets the request again', async () => {
+    const { answers } = server
+    server.answers = {
+      'GET /game/regions': () => {
+        server.answers = answers
+        return [429, { code: 'rate_limited', detail: 'too many requests' }]
+      },
+    }
+    await connect(server.url)
+    expect(server.requests).toEqual(['GET /game/regions', 'GET /game/regions'])
+  })
+
+  it('[CLIENT-6] is overloaded is asked again; a page of something else is an error at once', async () => {
+    const regions = server.answers['GET /game/regions']
+    server.answers['GET /game/regions'] = () => {
+      if (regions) server.answers['GET /game/regions'] = regions
+      return [503, { code: 'overloaded', detail: 'later' }]
+    }
+    await connect(server.url)
+    expect(server.requests).toEqual(['GET /game/regions', 'GET /game/regions'])
+    server.answers['GET /game/regions'] = () => [200, '<!doctype html>']
+    await expect(connect(server.url)).rejects.toMatchObject({ code: 'unexpected_answer', status: 200 })
+    expect(server.requests.length).toBe(3)
+  })
+})

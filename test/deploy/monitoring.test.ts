@@ -1,0 +1,92 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { beforeAll, describe, expect, it } from '@jest/globals'
+import { parse } from 'yaml'
+import { StoreUnavailableError } from '../../src/backend/sessions/errors.ts'
+import { post, send } from '../backend/api/fixture.ts'
+import { newMain } from '../backend/composed-main.ts'
+import { parsePromql, selects, type Series, seriesIn } from './promql.ts'
+
+const ROOT = join(import.meta.dirname, '../..')
+const read = (path: string) => readFileSync(join(ROOT, path), 'utf8')
+
+interface Alert {
+  readonly alert: string
+  readonly expr: string
+  readonly labels: { readonly severity: string }
+  readonly annotations: { readonly summary: string }
+}
+
+interface Dashboard {
+  readonly panels: ReadonlyArray<{
+    readonly title: string
+    readonly targets: ReadonlyArray<{ readonly expr: string; readonly legendFormat: string }>
+  }>
+}
+
+const alerts: readonly Alert[] = parse(read('deploy/alerts.yml')).groups[0].rules
+const dashboard: Dashboard = JSON.parse(read('deploy/dashboard.json'))
+const runbook = read('docs/runbook.md')
+
+/** Prometheus adds these to each series that it reads. */
+const ADDED_LABELS = ['instance', 'job']
+
+/** Grafana replaces its variables before Prometheus gets the query. */
+function withoutVariables(query: string): string {
+  return query.replaceAll('$__rate_interval', '5m').replaceAll('$region', '.+')
+}
+
+const queries = [
+  ...alerts.map(({ alert, expr }) => ({ where: alert, query: expr, shownLabels: [] })),
+  ...dashboard.panels.flatMap(({ title, targets }) =>
+    targets.map(({ expr, legendFormat }) => ({
+      where: title,
+      query: withoutVariables(expr),
+      shownLabels: [...legendFormat.matchAll(/\{\{(\w+)\}\}/g)].map(([, label = '']) => label),
+    })),
+  ),
+]
+
+/** The metrics of a main server that has met every kind of trouble. */
+async function troubledMetrics(): Promise<Series[]> {
+  const { application, store } = newMain()
+  await post(application, '/api/regions/register', { region: 'eu', base_url: 'http://127.0.0.1:1' })
+  await post(application, '/game/start', { user_id: 'user123' })
+  store.start = () => Promise.reject(new StoreUnavailableError('gone'))
+  await post(application, '/game/start', { user_id: 'user456' })
+  return seriesIn((await send(application, 'GET', '/metrics')).body)
+}
+
+describe('alerts and dashboard', () => {
+  let series: Series[] = []
+  beforeAll(async () => {
+    series = await troubledMetrics()
+  })
+
+  it.each(queries)('[OPS-1] $where asks for series that a server has', ({ query, shownLabels }) => {
+    const { errors, selectors, groupedBy } = parsePromql(query)
+    expect(errors).toEqual([])
+    expect(selectors).not.toEqual([])
+    for (const selector of selectors) {
+      const selected = series.filter((each) => selects(selector, each))
+      expect({ selector, found: selected.length > 0 }).toEqual({ selector, found: true })
+      const labels = [...Object.keys(selected[0]?.labels ?? {}), ...ADDED_LABELS]
+      expect(labels).toEqual(expect.arrayContaining([...groupedBy, ...shownLabels]))
+    }
+  })
+
+  it('[OPS-1] a query for what no server has is found', () => {
+    const { selectors } = parsePromql('rate(gamemesh_session_starts_total{outcome="lost"}[5m])')
+    expect(selectors.map((selector) => series.some((each) => selects(selector, each)))).toEqual([false])
+    expect(parsePromql('sum(rate(up[5m])').errors).toHaveLength(1)
+  })
+
+  it('[OPS-1] each alert has its paragraph in the runbook, which has no other', () => {
+    const titles = [...runbook.matchAll(/^## (.*)$/gm)].map(([, title]) => title)
+    expect(titles).toEqual(alerts.map(({ alert }) => alert))
+    for (const { labels, annotations } of alerts) {
+      expect(labels.severity).toMatch(/^(critical|warning)$/)
+      expect(annotations.summary).not.toBe('')
+    }
+  })
+})

@@ -1,0 +1,51 @@
+import { execFile } from 'node:child_process'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { afterAll, beforeAll, expect, it } from '@jest/globals'
+import { freePorts } from '../../support/ports.ts'
+import { eventually, type Running, runGamemesh } from '../gamemesh-process.ts'
+
+const run = promisify(execFile)
+const PAGE = readFileSync(new URL('../../../docs/api.md', import.meta.url), 'utf8')
+const FIRST_PORT = 8080
+const SERVERS = 3
+
+let folder: string
+let port: number
+let gamemesh: Running
+
+beforeAll(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'gamemesh-examples-'))
+  port = await freePorts(SERVERS)
+  gamemesh = runGamemesh(['up', '--port', String(port)], { folder })
+  await eventually('the servers run', () => gamemesh.written().stdout.includes('Ctrl-C') || undefined)
+})
+
+afterAll(async () => {
+  gamemesh.signal('SIGTERM')
+  await gamemesh.finished
+  rmSync(folder, { recursive: true })
+})
+
+/** The command blocks of the page, each with the answer that is printed below it. */
+function examples() {
+  const blocks = [...PAGE.matchAll(/^```\n(.*?)^```(?:\n```json\n(.*?)^```)?/gms)]
+  return blocks.map(([, commands = '', answer]) => ({ commands, answer }))
+}
+
+it('[DOC-1] the examples in docs/api.md work in the order in which they stand, and answer as printed', async () => {
+  const script = examples().map(({ commands }) => `${commands}echo; echo ==`)
+  const text = [`curl() { command curl --silent --show-error --fail-with-body "$@"; }`, 'set -e', ...script]
+    .join('\n')
+    .replaceAll(/localhost:(\d+)/g, (_, documented) => `localhost:${port + Number(documented) - FIRST_PORT}`)
+  const { stdout } = await run('bash', ['-c', text])
+  const answers = stdout.split('\n==\n')
+  for (const [index, { commands, answer }] of examples().entries()) {
+    if (answer === undefined) continue
+    const keys = (json: string) => Object.keys(JSON.parse(json))
+    expect({ commands, keys: keys(answers[index] ?? '') }).toEqual({ commands, keys: keys(answer) })
+  }
+  expect(examples().length).toBeGreaterThan(7)
+})

@@ -1,0 +1,38 @@
+import { afterEach, expect, it } from '@jest/globals'
+import { type RoundReport, runCampaign } from '../../crash/campaign.ts'
+import { type Harm, HARMS, Servers } from '../../crash/servers.ts'
+import { tableHead, tableRow } from '../../crash/table.ts'
+
+/** Short ones; `npm run test:crash` and `npm run test:chaos` run more rounds, and also harm Cassandra. */
+const USERS_PER_ROUND = 60
+/** Within two rounds it kills one server, freezes another and cuts off main. */
+const SEED_OF_ALL_HARMS = 7
+/** A busy machine delays answers, and a kill then comes too late. So it is tried with several seeds. */
+const SEEDS_OF_KILLS = [4, 5, 6, 7, 8, 9, 10, 11]
+const CARELESS = new URL('../../contract/support/careless-lmdb.ts', import.meta.url).href
+
+let servers: Servers
+
+afterEach(() => servers.close())
+
+function campaign(seed: number, rounds: number, harms: readonly Harm[]): Promise<RoundReport[]> {
+  return runCampaign({ seed, rounds, usersPerRound: USERS_PER_ROUND, servers, harms })
+}
+
+it('[CRS-1, CRS-2, CRS-4] servers on one embedded store are killed, frozen and cut off under load, and no answer becomes untrue', async () => {
+  servers = await Servers.start({}, true)
+  const rounds = await campaign(SEED_OF_ALL_HARMS, 2, HARMS)
+  const table = [`seed ${SEED_OF_ALL_HARMS}`, tableHead(), ...rounds.map(tableRow)].join('\n')
+  expect({ faults: rounds.flatMap(({ faults }) => faults), table }).toEqual({ faults: [], table })
+  for (const { acknowledged } of rounds) expect(acknowledged).toBeGreaterThan(USERS_PER_ROUND)
+  expect(rounds.flatMap(({ harmed }) => harmed)).toEqual(['eu', 'main cut off', 'us frozen'])
+})
+
+it('[CRS-3] servers that answer before they have written are found out', async () => {
+  servers = await Servers.start({ NODE_OPTIONS: `--import ${CARELESS}`, CARELESS_LMDB: 'does-not-wait' })
+  for (const seed of SEEDS_OF_KILLS) {
+    const [round] = await campaign(seed, 1, ['kill'])
+    if (round && round.faults.length > 0) return
+  }
+  throw new Error(`no fault was found with ${SEEDS_OF_KILLS.length} seeds`)
+})

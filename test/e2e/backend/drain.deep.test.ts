@@ -1,0 +1,101 @@
+// A region with 10,000 sessions is drained while its players go on. Real servers, on the embedded store.
+import { afterAll, beforeAll, expect, it } from '@jest/globals'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { freePorts } from '../../support/ports.ts'
+import { eventually, type Running, runGamemesh } from '../gamemesh-process.ts'
+
+const SESSIONS = 10_000
+const PER_SECOND = Number(process.env['MOVES_PER_SECOND'] ?? 500)
+const AT_ONCE = 64
+const REGIONS = ['eu', 'us', 'asia']
+
+interface Shown {
+  readonly session_id: string
+  readonly region: string
+  readonly status: string
+  readonly epoch?: number
+}
+
+let folder: string
+let firstPort: number
+const servers = new Map<string, Running>()
+const urlOf = (region: string) => `http://127.0.0.1:${firstPort + 1 + REGIONS.indexOf(region)}`
+
+async function ask<Answer>(method: string, url: string, body?: object): Promise<Answer> {
+  const response = await fetch(url, {
+    method,
+    ...(body && { headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) }),
+  })
+  const text = await response.text()
+  if (!response.ok) throw new Error(`${method} ${url}: ${response.status} ${text}`)
+  return JSON.parse(text) as Answer
+}
+
+async function forAll<Item, Result>(items: readonly Item[], work: (item: Item) => Promise<Result>) {
+  const results: Result[] = []
+  const left = items.entries()
+  const next = async () => {
+    for (const [index, item] of left) results[index] = await work(item)
+  }
+  await Promise.all(Array.from({ length: AT_ONCE }, next))
+  return results
+}
+
+beforeAll(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'gamemesh-drain-'))
+  firstPort = await freePorts(1 + REGIONS.length)
+  const common = {
+    HOST: '127.0.0.1',
+    STORAGE: 'embedded',
+    DATA_DIR: join(folder, 'data'),
+    MOVES_PER_SECOND: String(PER_SECOND),
+    LOG_LEVEL: 'warn',
+  }
+  const mainUrl = `http://127.0.0.1:${firstPort}`
+  const serve = (environment: Readonly<Record<string, string>>, port: number) =>
+    runGamemesh(['serve'], { folder, environment: { ...common, ...environment, PORT: String(port) } })
+  servers.set('main', serve({}, firstPort))
+  for (const [index, region] of REGIONS.entries())
+    servers.set(region, serve({ REGION: region, MAIN_SERVER_URL: mainUrl }, firstPort + 1 + index))
+  await eventually('all servers are in the mesh', async () => {
+    const { servers: seen } = await ask<{ servers: unknown[] }>('GET', `${mainUrl}/api/servers`)
+    return seen.length === servers.size || undefined
+  })
+})
+
+afterAll(async () => {
+  for (const server of servers.values()) server.signal('SIGKILL')
+  await Promise.all([...servers.values()].map(({ finished }) => finished))
+  rmSync(folder, { recursive: true })
+})
+
+it(`[DRAIN-1] [DRAIN-4] ${SESSIONS} sessions leave a drained region at the set rate, none is lost or moves twice`, async () => {
+  const users = Array.from({ length: SESSIONS }, (_, index) => `user-${index}`)
+  const started = await forAll(users, (user_id) =>
+    ask<Shown>('POST', `${urlOf('eu')}/game/start`, { user_id }),
+  )
+  const beganMs = performance.now()
+  const drain = () =>
+    ask<{ active_sessions: number }>('POST', `http://127.0.0.1:${firstPort}/api/regions/eu/drain`)
+  expect((await drain()).active_sessions).toBeGreaterThan(SESSIONS / 2)
+  await eventually('the region is empty', async () => (await drain()).active_sessions === 0 || undefined)
+  const tookMs = performance.now() - beganMs
+
+  const now = await forAll(started, ({ session_id }) =>
+    ask<Shown>('GET', `${urlOf('us')}/game/sessions/${session_id}`),
+  )
+  const wrong = now.filter(
+    ({ region, status, epoch }) => region === 'eu' || status !== 'active' || epoch !== 1,
+  )
+  expect(wrong).toEqual([])
+  const inUs = now.filter(({ region }) => region === 'us').length
+  expect(Math.abs(inUs - SESSIONS / 2)).toBeLessThan(SESSIONS / 20)
+  const rate = (SESSIONS / tookMs) * 1_000
+  process.stderr.write(
+    `${SESSIONS} sessions moved in ${Math.round(tookMs)} ms: ${rate.toFixed(1)} a second\n`,
+  )
+  // No timing of this machine: a faster drain than the set rate is a fault on any.
+  expect(rate).toBeLessThan(PER_SECOND * 1.1)
+})

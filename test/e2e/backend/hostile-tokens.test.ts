@@ -1,0 +1,66 @@
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
+import { createSigner } from 'fast-jwt'
+import { silentLogger } from '../../../src/base/logger-port.ts'
+import { createExpressListener } from '../../../src/backend/app.ts'
+import { type HttpServer, listen } from '../../../src/platform/http/listen.ts'
+import { newMain } from '../../backend/composed-main.ts'
+import { Wire, type WireAnswer } from '../http-wire.ts'
+
+const KEY = 'the secret of the login service 01'
+const main = newMain({ logLevel: 'debug' }, KEY)
+const exp = Math.floor(main.nowMs() / 1000) + 600
+const sign = (claims: object) =>
+  createSigner({ key: KEY, algorithm: 'HS256', noTimestamp: true })({ sub: 'alice', exp, ...claims })
+const good = sign({})
+
+let server: HttpServer
+beforeAll(async () => {
+  const listener = createExpressListener(main.application, [])
+  server = await listen(listener, { host: '127.0.0.1', port: 0, log: silentLogger })
+})
+afterAll(() => server.close(0))
+
+async function list(headers: readonly string[], query = ''): Promise<WireAnswer | undefined> {
+  const wire = new Wire(server.port)
+  const head = [`GET /game/sessions?user_id=alice${query} HTTP/1.1`, 'Host: localhost', ...headers]
+  const [answer] = await wire.write(`${head.join('\r\n')}\r\n\r\n`).answers()
+  wire.socket.destroy()
+  return answer
+}
+
+describe('a request to a protected server', () => {
+  it('[ACC-16] with one valid token is served', async () => {
+    expect((await list([`Authorization: Bearer ${good}`]))?.status).toBe(200)
+    expect((await list([`authorization:bearer   ${good}`]))?.status).toBe(200)
+  })
+
+  const bearer = `Authorization: Bearer ${good}`
+  const refused: [what: string, headers: string[], query?: string][] = [
+    ['two tokens', [bearer, bearer]],
+    ['two tokens, of which only the first is valid', [bearer, 'authorization: Bearer x']],
+    ['two tokens in one header', [`${bearer}, Bearer x`]],
+    ['a token in the query', [], `&access_token=${good}&token=${good}`],
+    ['a token in a cookie', [`Cookie: token=${good}`]],
+    ['another scheme', [`Authorization: Basic ${good}`]],
+    ['a token without a scheme', [`Authorization: ${good}`]],
+    ['an empty token', ['Authorization: Bearer ']],
+    ['a token of 8 KB', [`Authorization: Bearer ${sign({ filler: 'x'.repeat(6_200) })}`]],
+    ['a token cut short', [bearer.slice(0, -1)]],
+    ['bytes that are no text', [`Authorization: Bearer \xff\xfe.\xfd.\x80`]],
+  ]
+  it.each(refused.map(([what, ...request]) => [what, request] as const))(
+    '[ACC-16] with %s is refused with 401',
+    async (_what, request) => {
+      const answer = await list(...request)
+      expect(answer?.status).toBe(401)
+      expect(answer?.headers['www-authenticate']).toBe('Bearer')
+      expect(answer?.body).not.toContain(good.slice(0, 20))
+    },
+  )
+
+  it('[ACC-16] leaves no part of a token in the log', () => {
+    expect(main.lines.length).toBeGreaterThan(10)
+    const log = JSON.stringify(main.lines)
+    for (const part of good.split('.')) expect(log).not.toContain(part)
+  })
+})

@@ -1,0 +1,186 @@
+// The live feed on real sockets, with clients that do not behave.
+import { connect, type Socket } from 'node:net'
+import { once } from 'node:events'
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
+import { signPlayerToken } from '../../../src/backend/auth/player-tokens.ts'
+import { eventually } from '../gamemesh-process.ts'
+import { Wire } from '../http-wire.ts'
+import { FeedClient, type LocalCluster, startCluster, startSession } from './live-server.ts'
+
+const KEY = 'the secret of the login service 01'
+const UNKNOWN = '550e8400-e29b-41d4-a716-446655440000'
+const bearer = (userId: string) => ({ authorization: `Bearer ${signPlayerToken(KEY, userId)}` })
+
+let cluster: LocalCluster
+let sessionId: string
+
+beforeAll(async () => {
+  cluster = await startCluster({ PLAYER_KEY: KEY })
+  sessionId = await startSession(cluster.url, 'alice', bearer('alice'))
+})
+
+afterAll(() => cluster.close())
+
+const urlOf = (index: number) => `http://127.0.0.1:${cluster.port + index}`
+
+describe('the handshake', () => {
+  it('[LIVE-1] is refused as any request', async () => {
+    const refused = (id: string, userId: string, query = '') =>
+      new FeedClient(cluster.url, id, { headers: bearer(userId), query }).ended
+    expect(await refused(UNKNOWN, 'alice')).toBe('HTTP 404')
+    expect(await refused(sessionId, 'bob')).toBe('HTTP 404')
+    expect(await refused('no-uuid', 'alice')).toBe('HTTP 400')
+    expect(await refused(sessionId, 'alice', '?after=x')).toBe('HTTP 400')
+    const plain = await fetch(`${cluster.url}/game/sessions/${sessionId}/live`, { headers: bearer('alice') })
+    expect([plain.status, plain.headers.get('upgrade')]).toEqual([426, 'websocket'])
+    expect(await plain.json()).toMatchObject({ code: 'upgrade_required' })
+  })
+
+  it('[LIVE-1] of another path is a plain request', async () => {
+    const headers = { connection: 'Upgrade', upgrade: 'websocket' }
+    const answer = await new Promise<string>((resolve) => {
+      const socket = connect(cluster.port, '127.0.0.1')
+      const lines = [
+        'GET /health HTTP/1.1',
+        'Host: localhost',
+        ...Object.entries(headers).map((one) => one.join(': ')),
+      ]
+      socket.write(`${lines.join('\r\n')}\r\n\r\n`)
+      socket.once('data', (data) => {
+        resolve(data.toString())
+        socket.destroy()
+      })
+    })
+    expect(answer).toMatch(/^HTTP\/1.1 200 /)
+  })
+
+  const handshake = () =>
+    `GET /game/sessions/${sessionId}/live HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n` +
+    `Authorization: ${bearer('alice').authorization}\r\n`
+
+  it.each([
+    ['of a known length', 'Content-Length: 2\r\n\r\n{}'],
+    ['in chunks', 'Transfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n0\r\n\r\n'],
+    ['that does not come', 'Expect: 100-continue\r\nContent-Length: 2\r\n\r\n'],
+  ])('[LIVE-11] with a body %s is a plain request', async (_what, rest) => {
+    const wire = new Wire(cluster.port).write(handshake() + rest)
+    expect(await wire.answers()).toMatchObject([{ status: 426 }])
+    wire.socket.destroy()
+  })
+
+  it('[LIVE-11] behind an unanswered request is a plain request, and after the answer a handshake', async () => {
+    const probe = 'GET /ready HTTP/1.1\r\nHost: localhost\r\n\r\n'
+    const wire = new Wire(cluster.port).write(`${probe}${handshake()}\r\n`)
+    expect(await wire.answers(2)).toMatchObject([{ status: 200 }, { status: 426 }])
+    wire.write(`${handshake()}Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: ${'A'.repeat(22)}==\r\n\r\n`)
+    await eventually('it is a WebSocket', async () => wire.received.includes('HTTP/1.1 101 ') || undefined)
+    wire.socket.destroy()
+  })
+})
+
+describe('a live feed between servers', () => {
+  it('[LIVE-3, LIVE-5] tells at one server what happens at another', async () => {
+    const [atMain, atUs] = [0, 2].map((index) => new FeedClient(urlOf(index), sessionId))
+    if (!atMain || !atUs) throw new Error('there are two')
+    await Promise.all([once(atMain.socket, 'open'), once(atUs.socket, 'open')])
+    atMain.say({ type: 'token', token: signPlayerToken(KEY, 'alice') })
+    atUs.say({ type: 'token', token: signPlayerToken(KEY, 'alice') })
+    expect(await atUs.next('session')).toMatchObject({ session_id: sessionId, status: 'active' })
+    atUs.say({ type: 'watch', players: 'all' })
+    atMain.say({ type: 'score', score: 7, write: 1 })
+    expect(await atMain.next('saved')).toEqual({ type: 'saved', write: 1 })
+    expect(await atUs.next('players')).toMatchObject({ players: [{ id: 'alice', score: 7 }] })
+    atMain.socket.close()
+    atUs.socket.close()
+  })
+})
+
+describe('an object that poses as a string or an array', () => {
+  const impostor = { length: { toString: 1 } }
+
+  it('[LIVE-6] closes the socket of a client without a token, and the server keeps running', async () => {
+    const stranger = new FeedClient(cluster.url, UNKNOWN)
+    await once(stranger.socket, 'open')
+    stranger.say({ type: 'watch', players: impostor })
+    expect(await stranger.ended).toMatch(/^4401 /)
+  })
+
+  it('[LIVE-6] closes the socket of a player, with the reason', async () => {
+    const client = new FeedClient(cluster.url, sessionId, { headers: bearer('alice') })
+    await client.next('session')
+    client.say({ type: 'watch', players: impostor })
+    expect(await client.ended).toMatch(/^4400 players must be /)
+  })
+
+  it('[HTTP-4] gets 400 over HTTP', async () => {
+    const response = await fetch(`${cluster.url}/game/start`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json', ...bearer('alice') },
+      body: JSON.stringify({ user_id: impostor }),
+    })
+    expect(await response.json()).toMatchObject({ status: 400, detail: 'user_id must be a string' })
+  })
+})
+
+describe('a client that does not behave', () => {
+  it.each<[string, (client: FeedClient) => void, RegExp]>([
+    ['floods', (client) => Array.from({ length: 1_000 }, () => client.say({ type: 'ping' })), /^4429 /],
+    ['sends 5 MB', (client) => client.socket.send('x'.repeat(5_000_000)), /^1009/],
+    ['sends bytes', (client) => client.socket.send(Buffer.from([1, 2, 3])), /^4400 /],
+    ['breaks the protocol', (client) => rawSocketOf(client).write(Buffer.from([0xff, 0xff, 0, 0])), /^1002/],
+    [
+      'cuts the line in the middle of a frame',
+      (client) => rawSocketOf(client).end(Buffer.from([0x81, 0xfe, 1])),
+      /^100/,
+    ],
+  ])('[LIVE-6] and %s is cut off; others notice nothing', async (what, act, code) => {
+    const headers = bearer(what)
+    const [bad, good] = [
+      new FeedClient(cluster.url, await startSession(cluster.url, what, headers), { headers }),
+      new FeedClient(cluster.url, sessionId, { headers: bearer('alice') }),
+    ]
+    await Promise.all([bad.next('session'), good.next('session')])
+    act(bad)
+    expect(await bad.ended).toMatch(code)
+    good.say({ type: 'ping' })
+    await good.next('pong')
+    good.socket.close()
+  })
+
+  it('[LIVE-6] and does not answer the close keeps its connection only for seconds', async () => {
+    const client = new FeedClient(cluster.url, sessionId, { headers: bearer('alice') })
+    await client.next('session')
+    const feeds = async () => {
+      const metrics = await (await fetch(`${cluster.url}/metrics`)).text()
+      return /^gamemesh_live_feeds\S* (\d+)$/m.exec(metrics)?.[1]
+    }
+    await eventually('only this feed is left', async () => (await feeds()) === '1' || undefined)
+    rawSocketOf(client).pause()
+    client.say({ type: 'nonsense' })
+    const closedAtMs = performance.now()
+    await eventually('no feed is left', async () => (await feeds()) === '0' || undefined)
+    expect(performance.now() - closedAtMs).toBeLessThan(15_000)
+    client.socket.terminate()
+  })
+
+  it('[LIVE-6, LIVE-10] and opens and drops many connections leaves nothing behind', async () => {
+    const users = Array.from({ length: 10 }, (_, index) => ({ headers: bearer(`user-${index}`) }))
+    const ids = await Promise.all(
+      users.map(({ headers }, index) => startSession(cluster.url, `user-${index}`, headers)),
+    )
+    for (let round = 0; round < 20; round++) {
+      const clients = ids.map((id, index) => new FeedClient(cluster.url, id, users[index]))
+      await Promise.all(clients.map((client) => client.next('session')))
+      for (const client of clients) client.socket.terminate()
+    }
+    await eventually('no feed is left', async () => {
+      const metrics = await (await fetch(`${cluster.url}/metrics`)).text()
+      return /^gamemesh_live_feeds\S* 0$/m.test(metrics) || undefined
+    })
+  })
+})
+
+/** The library's own socket, to send what it would not. */
+function rawSocketOf(client: FeedClient) {
+  return Reflect.get(client.socket, '_socket') as Socket
+}

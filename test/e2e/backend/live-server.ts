@@ -1,0 +1,98 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { WebSocket } from 'ws'
+import { freePorts } from '../../support/ports.ts'
+import { eventually, pidOf, runGamemesh } from '../gamemesh-process.ts'
+
+/** Main, eu and us, as `npm start` runs them. */
+export interface LocalCluster {
+  /** Of main; eu and us follow. */
+  readonly port: number
+  readonly url: string
+  /** The working directory of its servers. */
+  readonly folder: string
+  /** Kills the server of the region until it is released. */
+  hold(region: string): void
+  release(region: string): void
+  /** Suspends the server's process, until the returned function lets it go on. */
+  freeze(region: string): () => void
+  /** Asks the server of the region to stop. It is started again. */
+  restart(region: string): void
+  close(): Promise<void>
+}
+
+export async function startCluster(environment: Record<string, string> = {}): Promise<LocalCluster> {
+  const { writeFileSync } = await import('node:fs')
+  const folder = mkdtempSync(join(tmpdir(), 'gamemesh-live-'))
+  const port = await freePorts(3)
+  const servers = runGamemesh(['up', '--port', String(port)], { folder, environment })
+  const url = `http://127.0.0.1:${port}`
+  await eventually('the servers run', () => servers.written().stdout.includes('Ctrl-C') || undefined)
+  await eventually('main knows both regions', async () => {
+    const { regions } = (await (await fetch(`${url}/game/regions`)).json()) as { regions: unknown[] }
+    return regions.length === 2 || undefined
+  })
+  const mark = (region: string) => join(folder, 'data', `${region}.down`)
+  return {
+    port,
+    url,
+    folder,
+    hold: (region) => writeFileSync(mark(region), ''),
+    release: (region) => rmSync(mark(region), { force: true }),
+    freeze(region) {
+      const pid = pidOf(servers.pid, region)
+      process.kill(pid, 'SIGSTOP')
+      return () => void process.kill(pid, 'SIGCONT')
+    },
+    restart: (region) => void process.kill(pidOf(servers.pid, region), 'SIGTERM'),
+    async close() {
+      servers.signal('SIGTERM')
+      await servers.finished
+      rmSync(folder, { recursive: true })
+    },
+  }
+}
+
+export async function startSession(url: string, userId: string, headers: Record<string, string> = {}) {
+  const response = await fetch(`${url}/game/start`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json', ...headers },
+    body: JSON.stringify({ user_id: userId }),
+  })
+  const { session_id: id } = (await response.json()) as { session_id: string }
+  return id
+}
+
+/** A client of a live feed that notes what happens. */
+export class FeedClient {
+  readonly socket: WebSocket
+  readonly messages: Record<string, unknown>[] = []
+  /** The code and reason of the close, or the status of the refusal. */
+  readonly ended: Promise<string>
+
+  constructor(
+    url: string,
+    sessionId: string,
+    options: { query?: string; headers?: Record<string, string> } = {},
+  ) {
+    const target = `${url.replace('http', 'ws')}/game/sessions/${sessionId}/live${options.query ?? ''}`
+    this.socket = new WebSocket(target, { headers: options.headers ?? {} })
+    this.socket.on('message', (data: Buffer) => this.messages.push(JSON.parse(data.toString())))
+    this.ended = new Promise((resolve) => {
+      this.socket.on('close', (code, reason) => resolve(`${code} ${reason.toString()}`))
+      this.socket.on('unexpected-response', (_request, response) => resolve(`HTTP ${response.statusCode}`))
+      this.socket.on('error', () => {})
+    })
+  }
+
+  say(message: object): void {
+    this.socket.send(JSON.stringify(message))
+  }
+
+  next(type: string, wanted: (message: Record<string, unknown>) => boolean = () => true) {
+    return eventually(`a message "${type}"`, () =>
+      this.messages.find((message) => message['type'] === type && wanted(message)),
+    )
+  }
+}

@@ -1,0 +1,98 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, it } from '@jest/globals'
+import { createSigner } from 'fast-jwt'
+import { freePorts } from '../../support/ports.ts'
+import { eventually, type Running, runGamemesh } from '../gamemesh-process.ts'
+
+const PLAYER_KEY = 'the secret of the login service 01'
+const PLAYERS = 4
+/** Between the starts of a player. Without it they would use up the machine while the other tests run. */
+const PAUSE_MS = 80
+/** Servers notice a renewal within 2 s, and prove themselves with the new secret 10 s later. */
+const PLAY_AFTER_RENEWAL_MS = 13_000
+
+let folder: string
+let port: number
+let servers: Running
+
+beforeEach(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'gamemesh-renewal-'))
+  port = await freePorts(4)
+  servers = runGamemesh(['up', '--port', String(port)], { folder, environment: { PLAYER_KEY } })
+  await eventually('the servers run', () => servers.written().stdout.includes('Ctrl-C') || undefined)
+})
+
+afterEach(async () => {
+  servers.signal('SIGTERM')
+  await servers.finished
+  rmSync(folder, { recursive: true })
+})
+
+const sign = createSigner({ key: PLAYER_KEY, algorithm: 'HS256', expiresIn: 600_000 })
+
+/** Starts a session through main. Returns what is wrong with the answer. */
+async function startIn(region: string, userId: string): Promise<string | undefined> {
+  const response = await fetch(`http://127.0.0.1:${port}/game/start`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json', authorization: `Bearer ${sign({ sub: userId })}` },
+    body: JSON.stringify({ user_id: userId, region }),
+  })
+  const answer = await response.text()
+  // Main itself runs a start whose region refuses it.
+  return response.status === 201 && answer.includes(`"region":"${region}"`) ? undefined : answer
+}
+
+const onStore = (...words: string[]) =>
+  runGamemesh(words, { folder, environment: { STORAGE: 'embedded' } }).finished
+const operatorToken = async () => (await onStore('token', 'ann')).stdout.trim()
+
+it('[ACC-2] while the secret is renewed under load, no start fails and each reaches its region', async () => {
+  const tokenBefore = await operatorToken()
+  const over = new AbortController()
+  const faults: string[] = []
+  let starts = 0
+  const play = async (player: number) => {
+    while (!over.signal.aborted) {
+      const fault = await startIn(starts % 2 === 0 ? 'eu' : 'us', `player-${player}-${starts++}`)
+      if (fault !== undefined) faults.push(fault)
+      await new Promise((resolve) => setTimeout(resolve, PAUSE_MS))
+    }
+  }
+  const playing = Promise.all(Array.from({ length: PLAYERS }, (_, player) => play(player)))
+  const renewal = await onStore('secret', '--renew')
+  await new Promise((resolve) => setTimeout(resolve, PLAY_AFTER_RENEWAL_MS))
+  over.abort()
+  await playing
+  expect(renewal).toMatchObject({ status: 0, stderr: '' })
+  const tokenAfter = await operatorToken()
+  expect(tokenAfter).not.toBe(tokenBefore)
+  for (const serverPort of [port, port + 1, port + 2]) {
+    const headers = { authorization: `Bearer ${tokenAfter}` }
+    expect((await fetch(`http://127.0.0.1:${serverPort}/api/servers`, { headers })).status).toBe(200)
+  }
+  expect(faults).toEqual([])
+  expect(starts).toBeGreaterThan(100)
+  expect(servers.written().stderr).toBe('')
+})
+
+it('[ACC-24] a server that starts right after a renewal accepts the first start that main forwards', async () => {
+  const tokenBefore = await operatorToken()
+  await onStore('secret', '--renew')
+  const mainUrl = `http://127.0.0.1:${port}`
+  const regional = { REGION: 'asia', MAIN_SERVER_URL: mainUrl, PORT: String(port + 3) }
+  const environment = { ...regional, HOST: '127.0.0.1', STORAGE: 'embedded', PLAYER_KEY }
+  const asia = runGamemesh(['serve'], { folder, environment })
+  try {
+    await eventually(
+      'asia registers',
+      () => asia.written().stdout.includes('registered at main') || undefined,
+    )
+    expect(await startIn('asia', 'ann')).toBeUndefined()
+    expect(await operatorToken()).not.toBe(tokenBefore)
+  } finally {
+    asia.signal('SIGKILL')
+    await asia.finished
+  }
+})

@@ -1,0 +1,32 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { join } from 'node:path'
+import { expect, it } from '@jest/globals'
+import { eventually } from '../gamemesh-process.ts'
+
+const ENTRY = join(import.meta.dirname, '../../../dist/cli/main.js')
+
+it('players of the demonstration that are refused say so in one line', async () => {
+  const refusing = createServer((_request, response) => {
+    response.writeHead(401, { 'content-type': 'application/problem+json' })
+    response.end(JSON.stringify({ code: 'unauthorized', detail: 'the token is refused' }))
+  })
+  await once(refusing.listen(0, '127.0.0.1'), 'listening')
+  const url = `http://127.0.0.1:${(refusing.address() as AddressInfo).port}`
+  const players = spawn(process.execPath, [ENTRY, 'demo-players', url], {
+    stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+  })
+  let stderr = ''
+  players.stderr?.on('data', (text: Buffer) => void (stderr += text.toString()))
+  const ended = once(players, 'exit')
+  players.send({ play: 1 })
+  await eventually('the refusal is told', () => stderr.includes('refused') || undefined)
+  const stoppedMs = performance.now()
+  players.kill('SIGTERM')
+  expect(await ended).toEqual([0, null])
+  expect(performance.now() - stoppedMs).toBeLessThan(2_500)
+  expect(stderr).toBe('gamemesh: no players can come: the token is refused\n')
+  refusing.close()
+})

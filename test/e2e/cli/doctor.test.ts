@@ -1,0 +1,73 @@
+import { once } from 'node:events'
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { createServer } from 'node:http'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { stripVTControlCharacters } from 'node:util'
+import { afterAll, beforeAll, expect, it } from '@jest/globals'
+import { eventually, type Finished, runGamemesh } from '../gamemesh-process.ts'
+import { type LocalCluster, startCluster } from '../backend/live-server.ts'
+
+let cluster: LocalCluster
+const empty = mkdtempSync(join(tmpdir(), 'gamemesh-empty-'))
+
+beforeAll(async () => {
+  cluster = await startCluster()
+})
+
+afterAll(async () => {
+  await cluster.close()
+  rmSync(empty, { recursive: true })
+})
+
+const run = (folder: string, ...words: string[]): Promise<Finished> => runGamemesh(words, { folder }).finished
+
+it('[CLI-20] top shows the regions once behind a pipe, and says so if there is no server', async () => {
+  const shown = await run(empty, 'top', cluster.url)
+  expect(shown).toMatchObject({ status: 0, stderr: '' })
+  expect(shown.stdout).toMatch(/^.*3 servers, no players yet\..*$/m)
+  expect(shown.stdout).toMatch(/^eu +up +0 +1$/m)
+  const failed = await run(empty, 'top', 'http://127.0.0.1:9')
+  expect(failed).toMatchObject({ status: 1, stdout: '' })
+  expect(failed.stderr.trim().split('\n')).toHaveLength(1)
+  expect(await run(empty, 'top', 'localhost')).toMatchObject({ status: 2, stdout: '' })
+})
+
+it('[CLI-20] top shows its first line in bold where there are colours', async () => {
+  const environment = { FORCE_COLOR: '1' }
+  const shown = await runGamemesh(['top', cluster.url], { folder: empty, environment }).finished
+  expect(stripVTControlCharacters(shown.stdout)).toMatch(/^3 servers, no players yet\.\n/)
+  expect(shown.stdout.startsWith('\u001B[1m')).toBe(true)
+})
+
+it('[CLI-21] doctor finds no fault in running servers, and names the remedy where none runs', async () => {
+  const well = await run(cluster.folder, 'doctor')
+  expect(well.stdout).not.toContain('fault')
+  for (const region of ['main', 'eu', 'us'])
+    expect(well.stdout).toMatch(new RegExp(`^ok +${region} at http`, 'm'))
+  expect(well.status).toBe(0)
+  const alone = await run(empty, 'doctor')
+  expect(alone.stdout).toMatch(/^fault +no server of this store runs\n +start one/m)
+  expect(alone.status).toBe(1)
+  // A store would keep the session rules of this environment.
+  expect(readdirSync(empty)).toEqual([])
+})
+
+it('[CLI-21] doctor is not misled by another program on the port of a server', async () => {
+  cluster.hold('eu')
+  const url = `http://127.0.0.1:${cluster.port + 1}`
+  const other = createServer((_request, response) => response.end('<html>'))
+  // A dying process resets its connections before it frees its port.
+  await eventually('the port of eu is free', () =>
+    once(other.listen(cluster.port + 1, '127.0.0.1'), 'listening'),
+  )
+  const checked = await run(cluster.folder, 'doctor')
+  const environment = { STORAGE: 'embedded', REGION: 'us', MAIN_SERVER_URL: url }
+  const ofRegion = await runGamemesh(['doctor'], { folder: cluster.folder, environment }).finished
+  other.close()
+  cluster.release('eu')
+  expect(checked).toMatchObject({ status: 1, stderr: '' })
+  expect(checked.stdout).toMatch(/^fault +eu at \S+ does not answer: another program is there/m)
+  expect(checked.stdout).toMatch(/^ok +us at \S+ answers/m)
+  expect(ofRegion.stdout).toMatch(/^fault +the main server does not answer at .*: another program is there/m)
+})

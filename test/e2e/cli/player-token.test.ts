@@ -1,0 +1,78 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, expect, it } from '@jest/globals'
+import { signPlayerToken } from '../../../src/backend/auth/player-tokens.ts'
+import { freePorts } from '../../support/ports.ts'
+import { JSON_HEADERS, post } from '../../backend/api/fixture.ts'
+import { newMain } from '../../backend/composed-main.ts'
+import { eventually, type Finished, type Running, runGamemesh } from '../gamemesh-process.ts'
+
+const PLAYER_KEY = 'the secret of the login service 01'
+const folder = mkdtempSync(join(tmpdir(), 'gamemesh-token-'))
+
+const running: Running[] = []
+
+afterAll(async () => {
+  for (const server of running) server.signal('SIGKILL')
+  await Promise.all(running.map(({ finished }) => finished))
+  rmSync(folder, { recursive: true })
+})
+
+function token(words: readonly string[], environment: Record<string, string>): Promise<Finished> {
+  return runGamemesh(['token', ...words], { folder, environment }).finished
+}
+
+it('[ACC-21] a token for trying starts the sessions of its player, without a login service', async () => {
+  const { stdout, stderr } = await token(['--player', 'alice'], {
+    PLAYER_KEY: `${PLAYER_KEY},the secret of the login service 00`,
+  })
+  expect(stderr).toBe('')
+  const { application } = newMain({}, PLAYER_KEY)
+  const start = (userId: string) =>
+    post(application, '/game/start', { user_id: userId }, { authorization: `Bearer ${stdout.trim()}` })
+  expect((await start('alice')).status).toBe(201)
+  expect((await start('bob')).status).toBe(403)
+})
+
+it('[ACC-21] no token is made without the secret of the login service', async () => {
+  const keys = { PLAYER_KEY: 'https://login.example/keys', PLAYER_AUDIENCE: 'game' }
+  for (const environment of [{}, keys]) {
+    const refused = await token(['--player', 'alice'], environment)
+    expect(refused).toMatchObject({ status: 2, stdout: '' })
+    expect(refused.stderr).toContain('PLAYER_KEY')
+  }
+})
+
+it('[ACC-15, ACC-21] a region with a store of its own gets starts by its token, and a reading operator sees it and changes nothing', async () => {
+  const port = await freePorts(2)
+  const mainUrl = `http://127.0.0.1:${port}`
+  const shared = { STORAGE: 'embedded', HOST: '127.0.0.1', PLAYER_KEY }
+  const main = { ...shared, DATA_DIR: 'main', PORT: String(port) }
+  const regionToken = (await token(['--region', 'asia'], main)).stdout.trim()
+  const reader = (await token(['ann', '--read'], main)).stdout.trim()
+  const asia = {
+    ...shared,
+    DATA_DIR: 'asia',
+    PORT: String(port + 1),
+    REGION: 'asia',
+    REGION_TOKEN: regionToken,
+    MAIN_SERVER_URL: mainUrl,
+    REGISTER_INTERVAL_SECONDS: '2',
+  }
+  for (const environment of [main, asia]) running.push(runGamemesh(['serve'], { folder, environment }))
+  const ask = (path: string, bearer: string, body?: object) =>
+    fetch(mainUrl + path, {
+      headers: { ...JSON_HEADERS, authorization: `Bearer ${bearer}` },
+      ...(body && { method: 'POST', body: JSON.stringify(body) }),
+    })
+  await eventually(
+    'asia is registered',
+    async () => (await (await ask('/api/regions', reader)).text()).includes('"available"') || undefined,
+  )
+  const start = { user_id: 'alice', region: 'asia' }
+  expect((await ask('/game/start', reader, start)).status).toBe(403)
+  const started = await ask('/game/start', signPlayerToken(PLAYER_KEY, 'alice', undefined), start)
+  // Main itself runs a start whose region refuses it.
+  expect([started.status, await started.json()]).toEqual([201, expect.objectContaining({ region: 'asia' })])
+})

@@ -1,0 +1,86 @@
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
+import { execFile } from 'node:child_process'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { type Finished, eventually, runGamemesh } from '../gamemesh-process.ts'
+
+const run = promisify(execFile)
+
+let folder: string
+
+beforeAll(() => {
+  folder = mkdtempSync(join(tmpdir(), 'gamemesh-rules-'))
+})
+
+afterAll(() => rmSync(folder, { recursive: true }))
+
+function rules(words: readonly string[], environment: Record<string, string>): Promise<Finished> {
+  return runGamemesh(['rules', ...words], { folder, environment: { STORAGE: 'embedded', ...environment } })
+    .finished
+}
+
+describe('gamemesh rules', () => {
+  it('[CLI-13] shows the rules of the store and those of the environment, and applies the latter', async () => {
+    const wanted = { ACTIVE_SESSION_POLICY: 'replace', SESSION_TTL_SECONDS: '90' }
+    const shown = await rules([], wanted)
+    expect([shown.status, shown.stderr]).toEqual([0, ''])
+    expect(shown.stdout).toContain('keeps sessions by ACTIVE_SESSION_POLICY=resume SESSION_TTL_SECONDS=0')
+    expect(shown.stdout).toContain('run this again with --apply')
+
+    const applied = await rules(['--apply'], wanted)
+    expect(applied.status).toBe(0)
+    expect(applied.stdout).toContain('keeps sessions by ACTIVE_SESSION_POLICY=replace SESSION_TTL_SECONDS=90')
+
+    const back = await rules(['--apply'], { ACTIVE_SESSION_POLICY: 'reject' })
+    expect(back.stdout).toContain('by ACTIVE_SESSION_POLICY=reject SESSION_TTL_SECONDS=0')
+    expect(back.stdout).toContain('it kept them by ACTIVE_SESSION_POLICY=replace SESSION_TTL_SECONDS=90')
+  })
+
+  it('[CLI-13] refuses a wrong configuration with status 2, and names a store that it cannot open', async () => {
+    const wrong = await rules(['--apply'], { ACTIVE_SESSION_POLICY: 'maybe' })
+    expect([wrong.status, wrong.stdout]).toEqual([2, ''])
+    expect(wrong.stderr).toContain('ACTIVE_SESSION_POLICY: "maybe"')
+    const unusable = await rules([], { DATA_DIR: '/dev/null' })
+    expect(unusable.status).toBe(1)
+    expect(unusable.stderr).toContain('cannot write to the data folder /dev/null')
+  })
+
+  it('[CLI-17] a server with other rules prints the command that changes them, and that works as printed', async () => {
+    const environment = { STORAGE: 'embedded', DATA_DIR: join(folder, "ann's data"), PORT: '0' }
+    await rules(['--apply'], { ...environment, ACTIVE_SESSION_POLICY: 'reject' })
+    const wanted = { ...environment, ACTIVE_SESSION_POLICY: 'replace', SESSION_TTL_SECONDS: '60' }
+    const refused = await runGamemesh(['serve'], { folder, environment: wanted }).finished
+    expect(refused).toMatchObject({ status: 1, stdout: '' })
+    const [, command = ''] = / run: (.+)\n$/.exec(refused.stderr) ?? []
+    const { stdout } = await run('sh', ['-c', command], { cwd: folder, env: { PATH: process.env['PATH'] } })
+    expect(stdout).toContain('keeps sessions by ACTIVE_SESSION_POLICY=replace SESSION_TTL_SECONDS=60')
+    const server = runGamemesh(['serve'], { folder, environment: wanted })
+    await eventually('it serves', () => server.written().stdout.includes('"serving"') || undefined)
+    server.signal('SIGTERM')
+    expect((await server.finished).status).toBe(0)
+  })
+
+  it('[ACC-13] no command but `rules --open` lets a server without PLAYER_KEY into a protected cluster', async () => {
+    const environment = { STORAGE: 'embedded', DATA_DIR: join(folder, 'protected'), PORT: '0' }
+    const key = { PLAYER_KEY: 'the secret of the login service 01' }
+    const first = runGamemesh(['serve'], { folder, environment: { ...environment, ...key } })
+    await eventually('it serves', () => first.written().stdout.includes('"serving"') || undefined)
+    first.signal('SIGTERM')
+    await first.finished
+    expect((await rules(['--apply'], { ...environment, ACTIVE_SESSION_POLICY: 'reject' })).stdout).toContain(
+      'is protected',
+    )
+    const wanted = { ...environment, ACTIVE_SESSION_POLICY: 'reject' }
+    const refused = await runGamemesh(['serve'], { folder, environment: wanted }).finished
+    expect(refused.status).toBe(1)
+    const [, command = ''] = / open the cluster: (.+)\n$/.exec(refused.stderr) ?? []
+    const { stdout } = await run('sh', ['-c', command], { cwd: folder, env: { PATH: process.env['PATH'] } })
+    expect(stdout).toContain('is open')
+    const open = runGamemesh(['serve'], { folder, environment: wanted })
+    await eventually('it serves', () => open.written().stdout.includes('"serving"') || undefined)
+    open.signal('SIGTERM')
+    expect((await open.finished).status).toBe(0)
+  })
+})

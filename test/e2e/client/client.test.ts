@@ -1,0 +1,321 @@
+// The client of games against real servers, over lines that break in every way.
+import { execFile } from 'node:child_process'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { promisify } from 'node:util'
+import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals'
+import { mock } from 'node:test'
+import { connect, GamemeshError, type GameSession } from '../../../src/client/index.ts'
+import { DamagedLines } from '../maelstrom/damaged-lines.ts'
+import { eventually } from '../gamemesh-process.ts'
+import { FeedClient, type LocalCluster, startCluster } from '../backend/live-server.ts'
+
+let cluster: LocalCluster
+let lines: DamagedLines
+const sessions: GameSession[] = []
+
+beforeAll(async () => {
+  // Each start that is not a repeated one gives a new session.
+  cluster = await startCluster({ ACTIVE_SESSION_POLICY: 'allow' })
+  lines = await DamagedLines.open(cluster.port, 3)
+})
+
+afterEach(() => {
+  for (const session of sessions.splice(0)) session.disconnect()
+  lines.delay(0)
+  lines.drop()
+})
+
+afterAll(async () => {
+  lines.close()
+  await cluster.close()
+})
+
+/** A player in the game, with everything that the game is told. */
+async function play(userId: string) {
+  const session = await (await connect(lines.url)).start(userId)
+  sessions.push(session)
+  const told: string[] = []
+  session.on('state', ({ now }) => told.push(now))
+  session.on('moved', ({ from, to }) => told.push(`${from} -> ${to}`))
+  session.on('ended', ({ why }) => told.push(why))
+  const hears = (what: string) => eventually(what, () => told.includes(what) || undefined)
+  await hears('live')
+  return { session, told, hears }
+}
+
+/** What another server says about the player. */
+async function stored(userId: string): Promise<unknown> {
+  return (await fetch(`${cluster.url}/game/players/${userId}`)).json()
+}
+
+/** After the loss of one. */
+function bothRegions() {
+  return eventually('both regions are there', async () => {
+    const { regions } = (await (await fetch(`${cluster.url}/game/regions`)).json()) as { regions: unknown[] }
+    return regions.length === 2 || undefined
+  })
+}
+
+const otherThan = (region: string) => (region === 'eu' ? 'us' : 'eu')
+
+describe('a line that', () => {
+  it.each<[string, () => void]>([
+    ['drops', () => lines.drop()],
+    ['is cut in the middle of a message', () => lines.cutNextFrame()],
+  ])('[CLIENT-2] %s is replaced, and the score of that moment is stored', async (_what, damage) => {
+    const { session, told, hears } = await play('ann')
+    damage()
+    for (const score of [1, 2, 3]) session.score(score, { team: 'red' })
+    await hears('reconnecting')
+    session.score(4)
+    await session.saved()
+    expect(await stored('ann')).toMatchObject({ score: 4, metadata: { team: 'red' } })
+    expect(told).toEqual(['live', 'reconnecting', 'live'])
+  })
+
+  it('[CLIENT-2] is dead without an end is replaced', async () => {
+    mock.timers.enable({ apis: ['setInterval'] })
+    try {
+      const { session, told, hears } = await play('ben')
+      lines.silence()
+      session.score(5)
+      mock.timers.tick(60_000)
+      await hears('reconnecting')
+      await session.saved()
+      expect(await stored('ben')).toMatchObject({ score: 5 })
+      expect(told).toEqual(['live', 'reconnecting', 'live'])
+    } finally {
+      mock.timers.reset()
+    }
+  })
+
+  it('[CLIENT-2] is slow loses nothing', async () => {
+    lines.delay(300)
+    const { session, told } = await play('cat')
+    for (let score = 1; score <= 50; score++) session.score(score)
+    await session.saved()
+    expect(await stored('cat')).toMatchObject({ score: 50 })
+    expect(told).toEqual(['live'])
+  })
+})
+
+describe('a region that', () => {
+  it('[CLIENT-1, CLIENT-3] is killed: its player goes on elsewhere, with all points', async () => {
+    const { session, told, hears } = await play('dan')
+    const from = session.region
+    const to = otherThan(from)
+    let pausedMs = 0
+    session.on('moved', (move) => (pausedMs = move.pausedMs))
+    let score = 0
+    const playing = setInterval(() => session.score(++score), 10)
+    cluster.hold(from)
+    await hears(`${from} -> ${to}`)
+    // Though each moment brings a new one.
+    await session.saved()
+    clearInterval(playing)
+    cluster.release(from)
+    await session.saved()
+    expect(await stored('dan')).toMatchObject({ score })
+    expect(told).toEqual(['live', 'reconnecting', 'live', `${from} -> ${to}`])
+    expect(pausedMs).toBeGreaterThan(0)
+    expect(session.region).toBe(to)
+  })
+
+  it('[CLIENT-3] is drained: its player moves without a break', async () => {
+    await bothRegions()
+    const { session, told, hears } = await play('eve')
+    const from = session.region
+    const drain = `${cluster.url}/api/regions/${from}/drain`
+    await fetch(drain, { method: 'POST' })
+    await hears(`${from} -> ${otherThan(from)}`)
+    session.score(6)
+    await session.saved()
+    await fetch(drain, { method: 'DELETE' })
+    expect(told).toEqual(['live', `${from} -> ${otherThan(from)}`])
+  })
+
+  it('[CLIENT-2] is restarted: its player goes on at another server', async () => {
+    await bothRegions()
+    const { session, hears } = await play('ida')
+    cluster.restart(session.region)
+    await hears('reconnecting')
+    session.score(8)
+    expect(await session.saved()).toBe(true)
+    expect(await stored('ida')).toMatchObject({ score: 8 })
+  })
+})
+
+describe('a page', () => {
+  it('[CLIENT-4] gets its session again whenever it is reloaded, and a new one after the exit', async () => {
+    const kept = new Map<string, string>()
+    const sessionStorage = {
+      getItem: (key: string) => kept.get(key) ?? null,
+      setItem: (key: string, value: string) => void kept.set(key, value),
+    }
+    Object.assign(globalThis, { document: new EventTarget(), sessionStorage })
+    try {
+      const mesh = await connect(cluster.url)
+      // This page is gone before it has the answer.
+      const gone = new AbortController()
+      const unseen = mesh.start('fay', { signal: gone.signal })
+      gone.abort()
+      await expect(unseen).rejects.toMatchObject({ name: 'AbortError' })
+      const ids = new Set<string>()
+      for (let reload = 0; reload < 20; reload++) {
+        const session = await mesh.start('fay')
+        ids.add(session.id)
+        session.disconnect()
+      }
+      expect(ids.size).toBe(1)
+      const last = await mesh.start('fay')
+      await last.exit()
+      const next = await mesh.start('fay')
+      expect(ids).not.toContain(next.id)
+      await next.exit()
+    } finally {
+      Object.assign(globalThis, { document: undefined, sessionStorage: undefined })
+    }
+  })
+})
+
+describe('the end of a session', () => {
+  it('[CLIENT-7] comes after its last score, at every client that follows it', async () => {
+    const { session, told } = await play('gus')
+    session.score(7)
+    await session.exit()
+    expect(await stored('gus')).toMatchObject({ score: 7 })
+    expect(told).toEqual(['live', 'exited'])
+    await expect(session.exit()).resolves.toBeUndefined()
+    session.score(8)
+    expect(await session.saved()).toBe(false)
+  })
+
+  it.each(['exit', 'disconnect'])('[CLIENT-7] by %s() leaves nothing that keeps a process', async (leave) => {
+    const output = await run(`
+      session.score(9)
+      await session.${leave}()
+      console.log(process.getActiveResourcesInfo().filter((name) => name === 'Timeout'))`)
+    expect(output).toBe('[]\n')
+  })
+})
+
+describe('a game that', () => {
+  const serverOf = ({ region }: GameSession) => `http://127.0.0.1:${cluster.port + (region === 'eu' ? 1 : 2)}`
+  const hundredPlayers = (first: number) =>
+    Array.from({ length: 100 }, (_, index) => `player-${first + index}`)
+
+  // A client that starts while its region restarts would connect to another server.
+  beforeAll(bothRegions)
+
+  it('[CLIENT-7, CLIENT-10] passes bad arguments stays connected, and can exit even after disconnect()', async () => {
+    const { session, told } = await play('jan')
+    session.score(1, { team: 'red' })
+    expect(() => session.watch([''])).toThrow('players[0] must')
+    expect(() => session.score(2, { text: 'x'.repeat(5_000) })).toThrow('metadata must')
+    expect(await session.saved()).toBe(true)
+    expect(await stored('jan')).toMatchObject({ score: 1, metadata: { team: 'red' } })
+    expect(told).toEqual(['live'])
+    session.disconnect()
+    await session.exit()
+    const response = await fetch(`${cluster.url}/game/sessions/${session.id}`)
+    expect(await response.json()).toMatchObject({ status: 'exited' })
+  })
+
+  it('[CLIENT-11] calls score() and watch() in every frame stays connected', async () => {
+    const { session, told } = await play('kim')
+    const metadata = { text: '€'.repeat(4_000) }
+    for (let frame = 1; frame <= 120; frame++) {
+      session.watch(hundredPlayers(frame))
+      session.score(frame, metadata)
+      await sleep(16)
+    }
+    await session.saved()
+    expect(await stored('kim')).toMatchObject({ score: 120, metadata })
+    expect(told).toEqual(['live'])
+  })
+
+  it('[CLIENT-11] is cut off because another socket used up the rate limit reconnects and loses nothing', async () => {
+    const { session, told } = await play('max')
+    let round = 0
+    await eventually('close code 4429', async () => {
+      if (told.includes('reconnecting')) return true
+      const greedy = new FeedClient(serverOf(session), session.id)
+      greedy.socket.on('open', () => {
+        for (let count = 0; count < 10; count++) greedy.say({ type: 'watch', players: 'all' })
+      })
+      await greedy.ended
+      round += 1
+      session.watch(hundredPlayers(round))
+      return undefined
+    })
+    session.score(11)
+    expect(await session.saved()).toBe(true)
+    expect(await stored('max')).toMatchObject({ score: 11 })
+    expect(told).toEqual(['live', 'reconnecting', 'live'])
+  })
+
+  it('[CLIENT-12] is replaced by 8 newer sockets stops, and can still exit', async () => {
+    const { session, told, hears } = await play('ned')
+    const tabs = Array.from({ length: 8 }, () => new FeedClient(serverOf(session), session.id))
+    await hears('replaced')
+    await session.exit()
+    for (const tab of tabs) expect(await tab.ended).toMatch(/^1000 /)
+    expect(told).toEqual(['live', 'replaced'])
+  })
+
+  it('[CLIENT-13] runs without a global WebSocket, as on Node 20, fails at once and starts no session', async () => {
+    const failure = run('', 'lea', ['--import', 'data:text/javascript,delete globalThis.WebSocket'])
+    await expect(failure).rejects.toMatchObject({ code: 1, stderr: expect.stringContaining('Use Node 22') })
+    const response = await fetch(`${cluster.url}/game/sessions?user_id=lea`)
+    expect(await response.json()).toEqual({ sessions: [] })
+  })
+})
+
+describe('a listener', () => {
+  it('[CLIENT-8] that throws disturbs neither the client nor other listeners', async () => {
+    const output = await run(`
+      process.on('uncaughtException', ({ message }) => console.log(message))
+      for (const kind of ['state', 'player', 'ended'])
+        session.on(kind, () => { throw new Error(kind + ' fails') })
+      session.on('player', ({ id, score }) => id === 'hal' && score === 10 && session.exit())
+      session.on('ended', ({ why }) => console.log(why))
+      session.score(10)`)
+    expect(new Set(output.trim().split('\n'))).toEqual(
+      new Set(['state fails', 'player fails', 'ended fails', 'exited']),
+    )
+  })
+})
+
+/** Runs a program in which the user has a session, and returns its output once it ends by itself. */
+async function run(program: string, userId = 'hal', flags: readonly string[] = []): Promise<string> {
+  const client = new URL('../../../dist/client/index.js', import.meta.url)
+  const start = `import { connect } from '${client}'
+    const session = await (await connect('${cluster.url}')).start('${userId}')`
+  const words = [...flags, '--input-type=module', '-e', `${start}\n${program}`]
+  return (await promisify(execFile)(process.execPath, words)).stdout
+}
+
+describe('a refusal', () => {
+  it('[CLIENT-6] is a GamemeshError with the code of the server, at once', async () => {
+    const connections = lines.count
+    const refusal = await connect(`${lines.url}/wrong-path`).catch((error: unknown) => error)
+    expect(refusal).toBeInstanceOf(GamemeshError)
+    expect(refusal).toMatchObject({ status: 404, code: 'not_found', requestId: expect.any(String) })
+    expect(lines.count).toBeLessThanOrEqual(connections + 1)
+  })
+})
+
+describe('two devices in one session', () => {
+  it('[PLAYER-4] the score of the device with the slower clock is stored when it is the last one', async () => {
+    const { session } = await play('two-devices')
+    const otherDevice = new FeedClient(cluster.url, session.id)
+    await otherDevice.next('session')
+    otherDevice.say({ type: 'score', score: 1, write: Date.now() + 3_600_000 })
+    await otherDevice.next('saved')
+    otherDevice.socket.close()
+    session.score(999, { sword: 'epic' })
+    expect(await session.saved()).toBe(true)
+    const response = await fetch(`${cluster.url}/game/players/two-devices`)
+    expect(await response.json()).toMatchObject({ score: 999, metadata: { sword: 'epic' } })
+  })
+})

@@ -1,0 +1,159 @@
+// CI has neither Unity nor Godot. These tests read the examples' source, and replay what they send against real servers.
+// `npm run test:engines` runs the examples themselves.
+import { readFileSync } from 'node:fs'
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
+import { CLOSE } from '../../../src/backend/live/protocol.ts'
+import { FeedClient, type LocalCluster, startCluster } from '../backend/live-server.ts'
+
+type Fields = Readonly<Record<string, unknown>>
+
+interface EngineFile {
+  /** Path and body of each POST, in the order of the file. */
+  readonly requests: readonly (readonly [path: string, body: Fields])[]
+  readonly messages: readonly Fields[]
+  /** The path of the live feed, up to the session id and after it. */
+  readonly live: readonly string[]
+  /** The names of the fields and the types of the messages that it expects from the server. */
+  readonly reads: readonly string[]
+  /** The code that handles each close code. */
+  readonly onClose: Readonly<Record<string, string>>
+  /** Whether it sends the exit in a loop over all servers, including those of other regions. */
+  readonly exitsAnywhere: boolean
+}
+
+const VALUES: Fields = { user_id: 'ann', score: 1500, write: 1 }
+
+const fileOf = (path: string) => readFileSync(new URL(`../../../examples/${path}`, import.meta.url), 'utf8')
+const all = (text: string, pattern: RegExp) => [...text.matchAll(pattern)].map(([, ...groups]) => groups)
+
+const byCode = (branches: string[][]) =>
+  Object.fromEntries(
+    branches.flatMap(([codes = '', body = '']) => codes.split(/\D+/).map((code) => [code, body])),
+  )
+
+/** Requests and messages are classes there: `class ExitRequest { public string session_id; }`. */
+function unityFile(): EngineFile {
+  const text = fileOf('unity/Gamemesh.cs')
+  const classes = all(text, /class (\w+)(?: : \w+)? \{ (.*) \}$/gm).map(([name = '', body = '']) => {
+    const fields = all(body, /public \S+ (\w+)(?: = "(\w+)")?;/g)
+    return [name, fields.map(([field = '', value]) => [field, value ?? VALUES[field]] as const)] as const
+  })
+  const fieldsOf = (name: string) => classes.find(([one]) => one === name)?.[1] ?? []
+  const sent = classes.filter(([, fields]) => fields.some(([field, value]) => field === 'type' && value))
+  return {
+    requests: all(text, /Request<\w+>\(\w+ \+ "(\S+)", new (\w+)/g).map(([path = '', name = '']) => [
+      path,
+      Object.fromEntries(fieldsOf(name)),
+    ]),
+    messages: sent.map(([, fields]) => Object.fromEntries(fields)),
+    live: /(\/game[^"{]*)\{session\.session_id\}([^"]*)"/.exec(text)?.slice(1) ?? [],
+    reads: [
+      ...['RegionList', 'Region', 'Session', 'Message', 'Player'].flatMap((name) =>
+        fieldsOf(name).map(([field]) => field),
+      ),
+      ...all(text, /type == "(\w+)"/g).flat(),
+    ],
+    onClose: byCode(all(text, /if \(code is ([\d or]+)\) (.*);/g)),
+    exitsAnywhere:
+      /foreach \(var url in Urls\(\)\)[^;]*url \+ "\/game\/exit"/.test(text) &&
+      /Urls\(\) =>[^;]*regions\.Select/.test(text),
+  }
+}
+
+/** Requests and messages are dictionaries there: `_request(url + "/game/exit", {"session_id": _session.session_id})`. */
+function godotFile(): EngineFile {
+  const text = fileOf('godot/gamemesh.gd')
+  const read = (dictionary: string): Fields =>
+    JSON.parse(
+      dictionary.replace(
+        /"(\w+)": [\w.]+/g,
+        (_, name) => `"${name}": ${JSON.stringify(VALUES[name] ?? null)}`,
+      ),
+    )
+  return {
+    requests: all(text, /_request\(\w+ \+ "(\S+)", (\{.*?\})\)/g).map(([path = '', body = '']) => [
+      path,
+      read(body),
+    ]),
+    messages: all(text, /_send\((\{.*?\})\)/g).map(([message = '']) => read(message)),
+    live: /(\/game[^"%]*)%s([^"]*)"/.exec(text)?.slice(1) ?? [],
+    reads: [
+      ...all(text, /\b(?:message|state|response|region|player|_session)\.([a-z_]+)\b(?!\()/g).flat(),
+      ...all(text, /^\t\t"(\w+)":$/gm).flat(),
+    ],
+    onClose: byCode(all(text, /^\t\t([\d, ]+):\n((?:\t\t\t.*\n)+)/gm)),
+    exitsAnywhere:
+      /for url in _urls\(\):\n.*url \+ "\/game\/exit"/.test(text) && /for url in .*_region_urls/.test(text),
+  }
+}
+
+let cluster: LocalCluster
+
+beforeAll(async () => {
+  cluster = await startCluster()
+})
+
+afterAll(() => cluster.close())
+
+async function post(path: string, body: Fields): Promise<Fields> {
+  const response = await fetch(cluster.url + path, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify(body),
+  })
+  expect(response.ok).toBe(true)
+  return (await response.json()) as Fields
+}
+
+it.each([
+  ['Unity', unityFile()],
+  ['Godot', godotFile()],
+])('[GAME-2] the file for %s speaks the protocol', async (_engine, { requests, messages, live, reads }) => {
+  const [start, exit] = requests
+  if (!start || !exit) throw new Error('the file has no start or no exit')
+  const session = await post(...start)
+  const id = String(session['session_id'])
+  expect(live).toEqual(['/game/sessions/', '/live'])
+  const feed = new FeedClient(cluster.url, id)
+  const first = await feed.next('session')
+  expect(new Set(messages.map(({ type }) => type))).toEqual(new Set(['ping', 'score', 'watch']))
+  for (const message of messages) feed.say(message)
+  await feed.next('pong')
+  expect(await feed.next('saved')).toMatchObject({ write: VALUES['write'] })
+  const { players } = await feed.next('players', (message) => (message['players'] as Fields[]).length > 0)
+  expect(players).toMatchObject([{ id: VALUES['user_id'], score: VALUES['score'] }])
+  const [path, body] = exit
+  expect(Object.keys(body)).toEqual(['session_id'])
+  expect(await post(path, { session_id: id })).toMatchObject({ status: 'exited' })
+  expect(await feed.ended).toMatch(/^1000 /)
+  const regionList = (await (await fetch(`${cluster.url}/game/regions`)).json()) as Fields
+  const known = [regionList, first, ...feed.messages, ...(players as Fields[])].flatMap((message) => [
+    ...Object.keys(message),
+    message['type'],
+  ])
+  expect(reads.length).toBeGreaterThan(5)
+  expect(reads.filter((name) => !known.includes(name))).toEqual([])
+})
+
+describe.each([
+  ['Unity', unityFile()],
+  ['Godot', godotFile()],
+])('the source of the %s example', (_engine, { onClose, exitsAnywhere }) => {
+  it('[GAME-4] stops after a final close code, and waits after 4429', () => {
+    expect(onClose).toMatchObject({
+      [CLOSE.invalid]: expect.stringMatching(/end\("refused"\)/i),
+      [CLOSE.forbidden]: expect.stringMatching(/end\("refused"\)/i),
+      [CLOSE.sessionNotFound]: expect.stringMatching(/end\("refused"\)/i),
+      [CLOSE.replaced]: expect.stringMatching(/end\("replaced"\)/i),
+      [CLOSE.tooManyMessages]: expect.stringContaining('2_000'),
+    })
+  })
+
+  it('[GAME-4] sends the exit to any server', () => {
+    expect(exitsAnywhere).toBe(true)
+  })
+})
+
+it('[GAME-4] the Godot example fetches the status after close code 1000, because Godot drops the last message', () => {
+  expect(godotFile().onClose[CLOSE.ended]).toContain('_fetch_final_status()')
+})

@@ -1,0 +1,106 @@
+import { once } from 'node:events'
+import { connect, createServer, type Server, type Socket } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { freePorts } from '../../support/ports.ts'
+
+/** The first byte of a text message of a server. */
+const TEXT_FRAME = 0x81
+
+/**
+ * Lines to neighbouring ports of this machine, which can be damaged. Servers tell their players under which addresses they are
+ * reached: in what passes here, those of the lines stand instead. All ports have five digits, so no length changes.
+ */
+export class DamagedLines {
+  readonly #port: number
+  readonly #target: number
+  readonly #servers: Server[] = []
+  readonly #sockets = new Set<Socket>()
+  /** Those of WebSockets. */
+  readonly #feeds = new Set<Socket>()
+  #delayMs = 0
+  #cutsNextFrame = false
+  /** How many connections were made. */
+  count = 0
+
+  private constructor(port: number, target: number) {
+    this.#port = port
+    this.#target = target
+  }
+
+  static async open(target: number, count: number): Promise<DamagedLines> {
+    const lines = new DamagedLines(await freePorts(count), target)
+    for (let index = 0; index < count; index++) {
+      const server = createServer((client) => lines.#join(client, target + index))
+      lines.#servers.push(server.listen(lines.#port + index, '127.0.0.1'))
+      await once(server, 'listening')
+    }
+    return lines
+  }
+
+  get url(): string {
+    return `http://127.0.0.1:${this.#port}`
+  }
+
+  /** Ends all connections. */
+  drop(): void {
+    for (const socket of this.#sockets) socket.destroy()
+  }
+
+  /** From now on nothing passes on the present WebSockets, and neither end notices it. New ones work. */
+  silence(): void {
+    for (const socket of this.#feeds) socket.removeAllListeners('data').removeAllListeners('close').resume()
+  }
+
+  /** Ends the connection that carries the next message of a server, after half of that message. */
+  cutNextFrame(): void {
+    this.#cutsNextFrame = true
+  }
+
+  delay(ms: number): void {
+    this.#delayMs = ms
+  }
+
+  close(): void {
+    this.drop()
+    for (const server of this.#servers) server.close()
+  }
+
+  #join(client: Socket, port: number): void {
+    this.count += 1
+    const server = connect(port, '127.0.0.1')
+    this.#passOn(client, server, (data) => data)
+    this.#passOn(server, client, (data) => this.#withOwnPorts(data))
+  }
+
+  #passOn(from: Socket, to: Socket, change: (data: Buffer) => Buffer): void {
+    this.#sockets.add(from)
+    let before = Promise.resolve()
+    from.on('data', (data: Buffer) => {
+      const isMessage = data[0] === TEXT_FRAME
+      if (isMessage) this.#feeds.add(from).add(to)
+      const cuts = this.#cutsNextFrame && isMessage
+      if (cuts) this.#cutsNextFrame = false
+      const delay = this.#delayMs > 0 && sleep(this.#delayMs)
+      before = before.then(async () => {
+        await delay
+        if (cuts) to.end(data.subarray(0, data.length / 2))
+        else to.write(change(data))
+      })
+    })
+    // 'close' follows.
+    from.on('error', () => {})
+    from.on('close', () => {
+      this.#sockets.delete(from)
+      void before.then(() => to.destroySoon())
+    })
+  }
+
+  #withOwnPorts(data: Buffer): Buffer {
+    const text = data.toString('latin1')
+    const changed = this.#servers.reduce(
+      (known, _server, index) => known.replaceAll(`:${this.#target + index}`, `:${this.#port + index}`),
+      text,
+    )
+    return Buffer.from(changed, 'latin1')
+  }
+}

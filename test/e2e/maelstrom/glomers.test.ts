@@ -1,0 +1,183 @@
+import { spawn } from 'node:child_process'
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, describe, expect, it } from '@jest/globals'
+import { readGlomersCommand } from '../../../src/cli/glomers/options.ts'
+import { runOnce } from '../../../src/cli/glomers/run.ts'
+
+const COMMAND = join(import.meta.dirname, 'glomers', 'run-glomers.ts')
+const NODE = join(import.meta.dirname, 'glomers', 'node.js')
+
+const folder = mkdtempSync(join(tmpdir(), 'glomers-test-'))
+afterAll(() => rmSync(folder, { recursive: true, force: true }))
+
+/** A short run of two nodes, one process each; the mood says what is wrong with them. */
+const echo = (mood: string, ...flags: string[]) => [
+  ...`run -w echo --node-count 2 --rate 100 --time-limit 0.2 --bin ${NODE}`.split(' '),
+  ...flags,
+  '--',
+  mood,
+]
+
+/** Runs the bench in this process. */
+async function run(...words: string[]) {
+  const command = readGlomersCommand(words)
+  if (command.what !== 'run') throw new Error(`not a run: ${command.what}`)
+  const phases = new Set<string>()
+  const watcher = {
+    onProgress: ({ phase }: { readonly phase: string }) => void phases.add(phase),
+    onLog: () => undefined,
+  }
+  return { ...(await runOnce(command, new AbortController().signal, watcher)), phases }
+}
+
+/** Runs `gamemesh glomers <words>` as a process whose temporary files are its own; `onLog` sees its standard error. */
+function glomers(
+  words: readonly string[],
+  onLog: (text: string, stop: (signal: NodeJS.Signals) => void) => void = () => undefined,
+) {
+  const temporary = mkdtempSync(join(folder, 'tmp-'))
+  const child = spawn(process.execPath, [COMMAND, ...words], {
+    stdio: ['ignore', 'pipe', 'pipe'],
+    env: { ...process.env, TMPDIR: temporary },
+  })
+  let [stdout, stderr] = ['', '']
+  child.stdout.setEncoding('utf8').on('data', (text: string) => (stdout += text))
+  child.stderr.setEncoding('utf8').on('data', (text: string) => {
+    stderr += text
+    onLog(stderr, (signal) => child.kill(signal))
+  })
+  return new Promise<{ status: number | null; stdout: string; stderr: string; left: string[] }>((resolve) => {
+    child.once('close', (status) => resolve({ status, stdout, stderr, left: readdirSync(temporary) }))
+  })
+}
+
+function isAlive(pid: number): boolean {
+  try {
+    process.kill(pid, 0)
+    return true
+  } catch {
+    return false
+  }
+}
+
+const pidsIn = (log: string) => [...log.matchAll(/is process (\d+)/g)].map(([, pid]) => Number(pid))
+
+/** A killed process is there until it has been waited for. The test's own limit ends this. */
+async function allGone(pids: readonly number[]): Promise<void> {
+  while (pids.some(isAlive)) await new Promise((resolve) => setTimeout(resolve, 10))
+}
+
+describe('a run with real processes', () => {
+  it('[GLOM-16] runs any executable as one process per node, keeps all files, and leaves no process', async () => {
+    const out = join(folder, 'good')
+    const { result, phases } = await run(...echo('good', '--out', out))
+    expect(result).toMatchObject({ valid: true, net: { servers: { 'msg-count': 0 } } })
+    expect(result.net.clients['msg-count']).toBeGreaterThan(4)
+    expect([...phases]).toEqual(['starting the nodes', 'clients at work'])
+    const files = ['history.jsonl', 'messages.jsonl', 'node-logs', 'results.json', 'timeline.html']
+    expect(readdirSync(out).toSorted()).toEqual(files)
+    const log = (node: string) => readFileSync(join(out, 'node-logs', `${node}.log`), 'utf8')
+    const pids = ['n0', 'n1'].flatMap((node) => pidsIn(log(node)))
+    expect(pids).toHaveLength(2)
+    await allGone(pids)
+    writeFileSync(join(out, 'node-logs', 'n0.log'), 'of an earlier run\n')
+    await run(...echo('good', '--out', out))
+    expect(log('n0')).toMatch(/^n0 is process \d+\n$/)
+  })
+
+  it('[GLOM-13] ends when a node dies, with its exit status and its last lines, and says where the logs are', async () => {
+    const out = join(folder, 'dies')
+    await expect(run(...echo('dies', '--out', out))).rejects.toThrow(
+      /n\d ended with exit status 7 before the run was over; its last lines:[^]*something terrible happened[^]*standard error: .*dies.node-logs$/,
+    )
+  })
+
+  it('[GLOM-13] ends when a node ends but its child does not, shows the last half line, and kills the child', async () => {
+    const ended = run(...echo('leaves a child', '--out', join(folder, 'child')))
+    const { message } = await ended.then(
+      () => new Error('it went on'),
+      (error: Error) => error,
+    )
+    expect(message).toMatch(/n\d ended with exit status 9 before the run was over[^]*half a line/)
+    expect(pidsIn(message).length).toBeGreaterThan(1)
+    await allGone(pidsIn(message))
+  })
+
+  it('[GLOM-13] reports an executable that does not exist', async () => {
+    const out = ['--out', join(folder, 'missing')]
+    const missing = run('run', '-w', 'echo', '--bin', join(folder, 'nothing'), ...out)
+    await expect(missing).rejects.toThrow(/n0 cannot be started: .*ENOENT/)
+    const below = run('run', '-w', 'echo', '--bin', join(NODE, 'file'), ...out)
+    await expect(below).rejects.toThrow(/n0 cannot be started: .*ENOTDIR/)
+  })
+
+  it('[GLOM-16] reports an unusable folder, if possible before the run', async () => {
+    await expect(run('1', '--in-process', '--out', NODE)).rejects.toThrow(
+      /the folder for the results cannot be used: EEXIST/,
+    )
+    const full = join(folder, 'full')
+    mkdirSync(join(full, 'results.json'), { recursive: true })
+    await expect(run('1', '--in-process', '--time-limit', '1', '--out', full)).rejects.toThrow(
+      /verdict: valid, but the run cannot be kept in .*EISDIR/,
+    )
+  })
+})
+
+describe('gamemesh glomers', () => {
+  it('[GLOM-15, GLOM-22] ends with 0 after a valid run, and leaves no files', async () => {
+    const { status, stdout, left } = await glomers(['1', '--in-process', '--time-limit', '1', '--json'])
+    expect(JSON.parse(stdout)).toMatchObject({ valid: true, folder: null })
+    expect([status, left]).toEqual([0, []])
+  })
+
+  it('[GLOM-8, GLOM-15, GLOM-21, GLOM-22] ends with 1 after an invalid run, with the reasons and the folder of its files', async () => {
+    const { status, stdout, left } = await glomers(echo('talks'))
+    expect(status).toBe(1)
+    expect(stdout).toMatch(
+      /^verdict: INVALID[^]*protocol +INVALID: lines that are no message .*: just some words\n/,
+    )
+    expect(left).toHaveLength(1)
+    expect(stdout).toMatch(new RegExp(`timeline: .*${left[0]}; kept until 5 later runs fail\n$`))
+  })
+
+  it('[GLOM-15] ends with 2 after a run that is too short to judge', async () => {
+    const { status, stdout } = await glomers(['1', '--in-process', '--time-limit', '0'])
+    expect(stdout).toMatch(/^verdict: unknown/)
+    expect(status).toBe(2)
+  })
+
+  it('[GLOM-15] ends with 0 when its output has no reader', async () => {
+    const child = spawn(process.execPath, [COMMAND, 'list'], { stdio: ['ignore', 'pipe', 'pipe'] })
+    child.stdout.destroy()
+    const status = await new Promise((resolve) => child.once('close', resolve))
+    expect(status).toBe(0)
+  })
+
+  it('[GLOM-14] kills its nodes when its terminal closes', async () => {
+    let isStopped = false
+    const words = echo('deaf', '--log-stderr').map((word) => (word === '0.2' ? '600' : word))
+    const { status, stderr } = await glomers(words, (log, stop) => {
+      if (isStopped || pidsIn(log).length < 2) return
+      isStopped = true
+      stop('SIGHUP')
+    })
+    expect(status).toBe(1)
+    expect(stderr).toContain('the run was stopped')
+    await allGone(pidsIn(stderr))
+  })
+
+  it('[GLOM-14] starts no other challenge after Ctrl-C', async () => {
+    let isStopped = false
+    const { status, stdout, stderr } = await glomers(['all', '--processes'], (log, stop) => {
+      if (isStopped || !log.includes('challenge 1 plain')) return
+      isStopped = true
+      stop('SIGINT')
+    })
+    expect(status).toBe(1)
+    expect(stderr).not.toContain('challenge 2')
+    expect(stdout.trim().split('\n')).toHaveLength(2)
+    expect(stdout).toMatch(/ERROR +the run was stopped/)
+  })
+})

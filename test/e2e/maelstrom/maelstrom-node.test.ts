@@ -1,0 +1,63 @@
+import { afterEach, describe, expect, it, jest } from '@jest/globals'
+import { maelstrom } from '../../../src/cli/glomers/maelstrom.ts'
+import { MaelstromProcess } from './maelstrom-process.ts'
+
+const running: MaelstromProcess[] = []
+
+async function started(...words: readonly string[]): Promise<MaelstromProcess> {
+  const node = new MaelstromProcess(...words)
+  running.push(node)
+  expect(await node.init('n2', 'n3')).toEqual({ type: 'init_ok', in_reply_to: 1 })
+  return node
+}
+
+afterEach(() => {
+  jest.restoreAllMocks()
+  for (const node of running.splice(0)) node.kill()
+})
+
+describe('a node as a process', () => {
+  it('[MAEL-3, MAEL-24] echoes messages and ends with status 0 when its input ends', async () => {
+    const node = await started('echo')
+    for (const echo of ['please', null, { deep: [1, { ünï: '☃' }] }])
+      expect(await node.ask({ type: 'echo', echo })).toMatchObject({ type: 'echo_ok', echo })
+    expect(node.messages.every(({ src, dest }) => src === 'n1' && dest === 'c1')).toBe(true)
+    expect(await node.end()).toMatchObject({ status: 0, stderr: '' })
+  })
+
+  it('[MAEL-1, MAEL-24] keeps answering when its log has no reader, and ends in spite of pending timers', async () => {
+    const node = await started('broadcast', '--variant', 'batched')
+    node.closeLog()
+    for (let message = 0; message < 3; message++) {
+      node.line('garbage')
+      expect(await node.ask({ type: 'broadcast', message })).toMatchObject({ type: 'broadcast_ok' })
+    }
+    expect((await node.end()).status).toBe(0)
+  })
+
+  it('[MAEL-24] ends with a reason when its answers have no reader', async () => {
+    const node = await started('echo')
+    node.closeOutput()
+    for (let count = 0; count < 3; count++) node.tell('c1', { type: 'echo', msg_id: count, echo: 1 })
+    const { status, stderr } = await node.ended
+    expect(status).toBe(1)
+    expect(stderr).toMatch(/^gamemesh: standard output cannot be written: .*\n$/)
+  })
+
+  it.each([
+    [['chess'], 'there are: echo, unique-ids, broadcast'],
+    [['kafka', '--variant', 'x'], 'there are: single, multi, efficient, interleaved'],
+    [[], '"maelstrom list" lists them'],
+    [['echo', '--loud'], '--loud'],
+  ])('[MAEL-23] ends with status 2 and a list for an unknown workload: %j', async (words, message) => {
+    const written = jest.spyOn(process.stderr, 'write').mockReturnValue(true)
+    expect(await maelstrom(words)).toBe(2)
+    expect(written.mock.calls.join('')).toContain(message)
+  })
+
+  it('[MAEL-23] is listed with its variants', async () => {
+    const written = jest.spyOn(process.stdout, 'write').mockReturnValue(true)
+    expect(await maelstrom(['list'])).toBe(0)
+    expect(written.mock.calls.join('')).toMatch(/^echo\n  plain .*\(default\)\n[^]*txn-rw-register\n/)
+  })
+})

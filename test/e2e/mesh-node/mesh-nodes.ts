@@ -1,0 +1,115 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { controlCommand } from '../../../src/cli/mesh/ask-node.ts'
+import { MeshClient } from '../../../src/cli/mesh/node-client.ts'
+import { openLayer } from '../../../src/cli/mesh/open-layer.ts'
+import { readCommandLine } from '../../../src/cli/flags.ts'
+import { type Finished, type Running, eventually, runGamemesh } from '../gamemesh-process.ts'
+
+const ANSWER_MS = 10_000
+
+export interface Member {
+  readonly name: string
+  readonly address: string
+  readonly state: string
+  readonly generation: number
+}
+
+export interface MeshNode extends Running {
+  readonly name: string
+  readonly address: string
+  /** What a person sees of a control command that is sent to it, with its own secret or certificate unless another is given. */
+  readonly ask: (...words: readonly string[]) => Promise<Finished>
+  readonly members: () => Promise<readonly Member[]>
+  /** Waits until the key has this value there. */
+  readonly has: (key: string, value: string | number | boolean) => Promise<void>
+  /** Waits until it holds the member to be in that state. */
+  readonly sees: (member: string, state: string) => Promise<Member>
+  /** Waits until it has written this line. */
+  readonly says: (line: string) => Promise<void>
+}
+
+/** Nodes of one test file: all of them end with `stopAll`. */
+export class MeshNodes {
+  readonly folder = mkdtempSync(join(tmpdir(), 'gamemesh-mesh-'))
+  readonly #running: Running[] = []
+
+  run(words: readonly string[]): Running {
+    const running = runGamemesh(words, { folder: this.folder })
+    this.#running.push(running)
+    return running
+  }
+
+  /** Starts a node with exactly these words; it listens when this resolves. */
+  async start(name: string, address: string, words: readonly string[]): Promise<MeshNode> {
+    const running = this.run(words)
+    const ask = (...asked: readonly string[]) => {
+      const proofs = asked.some(isProof) ? [] : words.filter(isProof)
+      return this.run([...asked, `--addr=${address}`, ...proofs]).finished
+    }
+    const read = readerOf(address, words.filter(isProof))
+    const members = async () => ((await read('/members')) as { readonly members: readonly Member[] }).members
+    const node: MeshNode = {
+      ...running,
+      name,
+      address,
+      ask,
+      members,
+      sees: (member, state) =>
+        eventually(`${name} sees ${member} ${state}`, async () =>
+          (await members()).find((row) => row.name === member && row.state === state),
+        ),
+      has: (key, value) =>
+        eventually(`${name} has ${key} = ${value}`, async () => {
+          const held = (await read(`/keys/${encodeURIComponent(key)}`)) as { readonly value: unknown }
+          return held.value === value || undefined
+        }).then(() => {}),
+      says: (line) =>
+        eventually(`${name} says ${line}`, () =>
+          running.written().stdout.split('\n').includes(line) ? true : undefined,
+        ).then(() => {}),
+    }
+    await eventually(`${name} listens`, () =>
+      running.written().stderr.includes(`${name} is listening at ${address}`) ? true : undefined,
+    )
+    return node
+  }
+
+  seed(name: string, port: number, ...more: readonly string[]): Promise<MeshNode> {
+    const address = `localhost:${port}`
+    return this.start(name, address, ['node', '-mode=seed', `-name=${name}`, `-nodeAddr=${address}`, ...more])
+  }
+
+  node(name: string, port: number, routes: string, ...more: readonly string[]): Promise<MeshNode> {
+    const address = `localhost:${port}`
+    const words = ['node', '-mode=node', `-name=${name}`, `-nodeAddr=${address}`, `-routes=${routes}`]
+    return this.start(name, address, [...words, ...more])
+  }
+
+  async stopAll(): Promise<void> {
+    for (const running of this.#running) {
+      running.signal('SIGCONT')
+      running.signal('SIGKILL')
+    }
+    await Promise.all(this.#running.map(({ finished }) => finished))
+    this.#running.length = 0
+  }
+
+  remove(): void {
+    rmSync(this.folder, { recursive: true })
+  }
+}
+
+function isProof(word: string): boolean {
+  return /^--(secret-file|tls-)/.test(word)
+}
+
+/** Asks a node as a command does, but from this process: each command takes 0.2 s of CPU time, and a wait asks often. */
+function readerOf(address: string, proofs: readonly string[]): (path: string) => Promise<unknown> {
+  const { flags } = readCommandLine(controlCommand('members'), proofs)
+  return async (path) => {
+    const { layer } = await openLayer(flags)
+    return new MeshClient(address, layer, ANSWER_MS).call({ method: 'GET', path })
+  }
+}

@@ -1,0 +1,166 @@
+import { describe, expect, it } from '@jest/globals'
+import { seededStream } from '../../src/base/rng.ts'
+import { HybridClock, nanosOfMs } from '../../src/mesh/crdt/hlc.ts'
+import { createNode } from '../../src/mesh/sdk/create-node.ts'
+import type { GossipNode } from '../../src/mesh/sdk/gossip-node.ts'
+import { MemoryHub } from '../../src/mesh/transport/memory.ts'
+import { PlayerBoard } from '../../src/gossiper/player-board.ts'
+import { type PlayerForm, lastWriterForm, siblingsForm } from '../../src/gossiper/player-form.ts'
+import { Scheduler } from '../../src/lab/simulator/world/scheduler.ts'
+import { keep } from '../backend/players/samples.ts'
+
+const NOON_MS = 1_700_000_000_000
+const TOO_FAR_MS = 120_000
+const SETTLE_MS = 5_000
+const DEAD_MS = 20_000
+
+interface Gossiper<V> {
+  readonly node: GossipNode
+  readonly board: PlayerBoard<V>
+  readonly update: (id: string, score: bigint) => void
+  /** While it is cut, no frame of this node gets out. */
+  readonly link: { isCut: boolean }
+}
+
+/** Gossipers with a mesh between them, on virtual time. */
+function meshOf<V>(form: PlayerForm<V>) {
+  const scheduler = new Scheduler()
+  const hub = new MemoryHub((run) => void scheduler.after(1, run))
+  const timers = {
+    monotonicNowMs: () => scheduler.nowMs,
+    arm: (ms: number, fire: () => void) => scheduler.after(ms, fire),
+  }
+  const play = (ms: number) => scheduler.runUntil(scheduler.nowMs + ms)
+  const add = async (name: string, skewMs = 0): Promise<Gossiper<V>> => {
+    const wallMs = () => NOON_MS + scheduler.nowMs + skewMs
+    const wallNanos = () => nanosOfMs(wallMs())
+    const clock = new HybridClock(nanosOfMs(60_000))
+    const board = new PlayerBoard({ actor: `${name}:${wallMs()}`, form, clock })
+    const link = { isCut: false }
+    const transport = hub.transport(`${name}:1`)
+    const send = transport.send.bind(transport)
+    transport.send = (to, frame, priority) => void (link.isCut || send(to, frame, priority))
+    const around = { transport, timers, wallMs, clock, random: seededStream(7, name) }
+    const node = await createNode({ name, types: [form.type] }, around)
+    board.connect(node, wallNanos, () => {})
+    node.join(['a:1'], { keepTrying: true }).catch(() => {})
+    const update = (id: string, score: bigint) => void board.update(id, keep(score), wallNanos())
+    return { node, board, update, link }
+  }
+  return { add, play }
+}
+
+/** The owners whose key spaces hold an entry, as this node sees it. */
+function writersAt({ node }: Gossiper<unknown>): Set<string> {
+  const writers = new Set<string>()
+  node.on('delta', ({ owner, isDeletion }) => void (isDeletion ? writers.delete(owner) : writers.add(owner)))
+  return writers
+}
+
+describe('boards on a mesh', () => {
+  it('[PLY-11] show what any node wrote, and let the last writer win', async () => {
+    const { add, play } = meshOf(lastWriterForm)
+    const [a, b] = [await add('a'), await add('b')]
+    a.update('x', 1n)
+    await play(SETTLE_MS)
+    expect(b.board.state('x')?.score).toBe(1n)
+    b.update('x', 2n)
+    b.update('y', 3n)
+    await play(SETTLE_MS)
+    expect(a.board.text()).toBe(b.board.text())
+    expect(a.board.state('x')?.score).toBe(2n)
+  })
+
+  it('[PLY-10] ignore a player with an invalid id, which would make the whole state unreadable', async () => {
+    const { add, play } = meshOf(lastWriterForm)
+    const [a, b] = [await add('a'), await add('b')]
+    for (const id of ['', 'line\nbreak', 'x']) a.update(id, 1n)
+    await play(SETTLE_MS)
+    expect([...b.board.ids()]).toEqual(['x'])
+  })
+
+  it('[PLY-11] share earlier writes when they join, and settle on one entry at the last writer', async () => {
+    const { add, play } = meshOf(lastWriterForm)
+    const a = await add('a')
+    const writers = writersAt(a)
+    a.update('x', 1n)
+    await play(SETTLE_MS)
+    const b = await add('b')
+    await play(SETTLE_MS)
+    expect(b.board.state('x')?.score).toBe(1n)
+    expect([...writers]).toEqual(['a'])
+    b.update('x', 2n)
+    await play(SETTLE_MS)
+    expect([...writers]).toEqual(['b'])
+  })
+
+  it('[PLY-11] keep the players of a node that has died, for newcomers too', async () => {
+    const { add, play } = meshOf(lastWriterForm)
+    const [a, b] = [await add('a'), await add('b')]
+    b.update('x', 1n)
+    await play(SETTLE_MS)
+    b.link.isCut = true
+    await play(DEAD_MS)
+    expect(a.node.stats().members.dead).toBe(1)
+    const c = await add('c')
+    await play(SETTLE_MS)
+    expect(c.board.state('x')?.score).toBe(1n)
+  })
+
+  it('[PLY-11] accept writes again from a node that was falsely declared dead', async () => {
+    const { add, play } = meshOf(lastWriterForm)
+    const [a, b] = [await add('a'), await add('b')]
+    b.update('x', 1n)
+    await play(SETTLE_MS)
+    b.link.isCut = true
+    await play(DEAD_MS)
+    b.update('x', 2n)
+    await play(SETTLE_MS)
+    expect(a.board.state('x')?.score).toBe(1n)
+    b.link.isCut = false
+    await play(DEAD_MS)
+    expect(a.board.state('x')?.score).toBe(2n)
+  })
+
+  it('[PLY-5] leave out writes stamped too far ahead until their time has come', async () => {
+    const { add, play } = meshOf(lastWriterForm)
+    const [a, b] = [await add('a'), await add('b', TOO_FAR_MS)]
+    b.update('x', 1n)
+    await play(SETTLE_MS)
+    expect(a.board.state('x')).toBeUndefined()
+    expect(a.node.stats().early).toBe(1)
+    a.update('x', 2n)
+    await play(SETTLE_MS)
+    expect(a.board.state('x')?.score).toBe(2n)
+    expect(b.board.state('x')?.score).toBe(1n)
+    await play(TOO_FAR_MS)
+    expect(a.board.text()).toBe(b.board.text())
+    expect(a.board.state('x')?.score).toBe(1n)
+  })
+
+  it('[PLY-4] stamp a write later than what they have seen even if their clock is behind', async () => {
+    const { add, play } = meshOf(lastWriterForm)
+    const [a, b] = [await add('a'), await add('b', 30_000)]
+    b.update('x', 1n)
+    await play(SETTLE_MS)
+    a.update('x', 2n)
+    await play(SETTLE_MS)
+    expect(b.board.state('x')?.score).toBe(2n)
+    expect(a.board.text()).toBe(b.board.text())
+  })
+
+  it('[PLY-7] keep concurrent writes side by side until one has seen both', async () => {
+    const { add, play } = meshOf(siblingsForm)
+    const [a, b] = [await add('a'), await add('b')]
+    await play(SETTLE_MS)
+    a.update('x', 1n)
+    b.update('x', 2n)
+    await play(SETTLE_MS)
+    expect(a.board.text()).toBe(b.board.text())
+    expect(JSON.parse(a.board.text()).x.siblings).toHaveLength(1)
+    a.update('x', 3n)
+    await play(SETTLE_MS)
+    expect(JSON.parse(b.board.text()).x).toMatchObject({ score: 3 })
+    expect(JSON.parse(b.board.text()).x).not.toHaveProperty('siblings')
+  })
+})

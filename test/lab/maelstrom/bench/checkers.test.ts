@@ -1,0 +1,170 @@
+import { describe, expect, it } from '@jest/globals'
+import {
+  checkCounter,
+  type CounterOperation,
+  checkUniqueIds,
+} from '../../../../src/lab/maelstrom/bench/checkers/simple.ts'
+import { checkSet, type SetOperation } from '../../../../src/lab/maelstrom/bench/checkers/set.ts'
+import { checkKafka } from '../../../../src/lab/maelstrom/bench/checkers/kafka.ts'
+import type { KafkaOperation } from '../../../../src/lab/maelstrom/bench/checkers/kafka-history.ts'
+import { quantiles, worst } from '../../../../src/lab/maelstrom/bench/checkers/verdict.ts'
+import {
+  checkExamples,
+  isAsExpected,
+  examplesTable,
+} from '../../../../src/lab/maelstrom/bench/examples/examples.ts'
+import { info, ok, historyOf } from '../../../../src/lab/maelstrom/bench/examples/example.ts'
+
+const cases = checkExamples()
+
+describe('the checkers', () => {
+  it.each(cases.map((one) => [one.checker, one.name, one] as const))(
+    '[GLOM-1] %s: %s',
+    (_checker, _name, { expected, found, expectedFaults, foundFaults }) => {
+      expect({ valid: found, faults: foundFaults.toSorted() }).toEqual({
+        valid: expected,
+        faults: expectedFaults.toSorted(),
+      })
+    },
+  )
+
+  it('[GLOM-1] each have at least five examples that must fail, and some that must pass', () => {
+    const families = [
+      'echo',
+      'unique-ids',
+      'availability',
+      'stats',
+      'set',
+      'counter',
+      'kafka',
+      'kafka commits',
+      'txn',
+    ]
+    const few = families.filter((family) => {
+      const own = cases.filter(({ checker }) => checker === family || checker.startsWith(`${family} read`))
+      return (
+        own.filter(({ expected }) => expected === false).length < 5 ||
+        own.every(({ expected }) => expected === false)
+      )
+    })
+    expect(few).toEqual([])
+  })
+
+  it('[GLOM-21] explain in bounded length why a history is not valid', () => {
+    for (const { name, found, why } of cases) expect([name, why.length > 0]).toEqual([name, found !== true])
+    const added = [10, 11, 12].map((value) => ok('add', value, null))
+    const [few] = checkSet(historyOf<SetOperation>([...added, ok('read', null, [])])).why
+    expect(few).toBe('lost: 10, 11, 12')
+    const long = Array.from({ length: 1000 }, (_, value) => ok('add', `${value}\u001b[2J`.repeat(99), null))
+    const [many] = checkSet(historyOf<SetOperation>([...long, ok('read', null, [])])).why
+    expect(many).toMatch(/^lost: "0.{0,200} and 99\d more$/)
+  })
+
+  it('[GLOM-1] are listed in a table that marks wrong verdicts', () => {
+    expect(examplesTable(cases)).toMatch(/every checker says what it must\n$/)
+    const [first] = cases
+    const wrong = first ? { ...first, found: !first.found } : undefined
+    expect(wrong && isAsExpected(wrong as (typeof cases)[number])).toBe(false)
+    expect(examplesTable(wrong ? [wrong as (typeof cases)[number]] : [])).toMatch(/1 verdicts are WRONG/)
+  })
+})
+
+describe('verdicts', () => {
+  it('[GLOM-2] combine to the worst one, and to unknown if there are none', () => {
+    expect(worst([true, true])).toBe(true)
+    expect(worst([true, 'unknown', true])).toBe('unknown')
+    expect(worst(['unknown', false, true])).toBe(false)
+    expect(worst([])).toBe('unknown')
+  })
+})
+
+describe('the set analysis', () => {
+  const times: SetOperation[] = [
+    ok('add', 1, null, { from: 0, to: 10.9 }),
+    ok('add', 2, null, { from: 1, to: 20 }),
+    ok('read', null, [2], { from: 100, to: 101 }),
+    ok('read', null, [1, 2], { from: 200, to: 201 }),
+  ]
+
+  it('[GLOM-3] measures from the acknowledgement to the last invocation of a read that missed the element, in whole ms', () => {
+    const verdict = checkSet(historyOf(times))
+    expect(verdict['stable-latencies']).toEqual({ 0: 0, 0.5: 89, 0.95: 89, 0.99: 89, 1: 89 })
+    expect(verdict).toMatchObject({ 'attempt-count': 2, 'stable-count': 2, stale: [1], 'stale-count': 1 })
+    expect(verdict['worst-stale']).toEqual([{ element: 1, 'known-ms': 10, 'stable-latency': 89 }])
+  })
+
+  it('[GLOM-3] measures from the first read that shows the element, if it is earlier', () => {
+    const verdict = checkSet(
+      historyOf<SetOperation>([
+        ok('add', 1, null, { from: 0, to: 500 }),
+        ok('read', null, [1], { from: 5, to: 30 }),
+        ok('read', null, [], { from: 60, to: 61 }),
+        ok('read', null, [1], { from: 70, to: 71 }),
+      ]),
+    )
+    expect(verdict['stable-latencies']?.['1']).toBe(30)
+  })
+
+  it('[GLOM-3] has no latencies without elements', () => {
+    expect(checkSet([])).toMatchObject({ valid: 'unknown', 'stable-latencies': null, 'lost-latencies': null })
+  })
+
+  it('[GLOM-3] takes quantiles at index floor(n·p)', () => {
+    const hundred = Array.from({ length: 100 }, (_, index) => 100 - index)
+    expect(quantiles(hundred)).toEqual({ 0: 1, 0.5: 51, 0.95: 96, 0.99: 100, 1: 100 })
+    expect(quantiles([7])).toEqual({ 0: 7, 0.5: 7, 0.95: 7, 0.99: 7, 1: 7 })
+  })
+})
+
+describe('the counter check', () => {
+  it('[GLOM-3] returns the acceptable values as inclusive ranges', () => {
+    const history = historyOf<CounterOperation>([
+      ok('add', 10, null),
+      info('add', 1),
+      info('add', 5),
+      ok('read', null, 16, { final: true }),
+    ])
+    expect(checkCounter(history).acceptable).toEqual([
+      [10, 11],
+      [15, 16],
+    ])
+  })
+
+  it('[GLOM-3] handles a thousand uncertain additions', () => {
+    const many = Array.from({ length: 1000 }, () => info('add', 4))
+    const verdict = checkCounter(
+      historyOf<CounterOperation>([...many, ok('read', null, 2002, { final: true })]),
+    )
+    expect(verdict).toMatchObject({ valid: false, errors: [{ node: 'n0', value: 2002 }] })
+  })
+})
+
+describe('the check of ids', () => {
+  it('[GLOM-3] returns the number of occurrences and the range', () => {
+    const ids = [3, 1, 3, 2].map((id) => ok('generate', null, id))
+    expect(checkUniqueIds(historyOf(ids))).toMatchObject({
+      'attempted-count': 4,
+      'acknowledged-count': 4,
+      'duplicated-count': 1,
+      duplicated: { 3: 2 },
+      range: [1, 3],
+    })
+  })
+})
+
+describe('the check of logs', () => {
+  it('[GLOM-3] measures how long the first message that a poll did not return had been acknowledged', () => {
+    const history = historyOf<KafkaOperation>([
+      ok('send', { key: 'k', msg: 1 }, { offset: 0 }, { from: 0, to: 100 }),
+      ok('send', { key: 'k', msg: 2 }, { offset: 1 }, { from: 200, to: 300 }),
+      ok('poll', { k: 0 }, { msgs: { k: [[0, 1] as const] } }, { from: 2300, to: 2301, process: 4 }),
+      ok(
+        'poll',
+        { k: 0 },
+        { msgs: { k: [[0, 1] as const, [1, 2] as const] } },
+        { from: 2400, to: 2401, process: 5 },
+      ),
+    ])
+    expect(checkKafka(history)['worst-realtime-lag']).toEqual({ time: 2.3, process: 4, key: 'k', lag: 2 })
+  })
+})

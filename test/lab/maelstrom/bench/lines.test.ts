@@ -1,0 +1,117 @@
+import { describe, expect, it } from '@jest/globals'
+import { checkUniqueIds } from '../../../../src/lab/maelstrom/bench/checkers/simple.ts'
+import { VirtualClock } from '../../../../src/lab/maelstrom/bench/clock.ts'
+import { canonical, type Json, parseRawJson } from '../../../../src/base/exact-json.ts'
+import { highestOffsets } from '../../../../src/lab/maelstrom/bench/load/kafka-client.ts'
+import { Journal } from '../../../../src/lab/maelstrom/bench/network/journal.ts'
+import { Network } from '../../../../src/lab/maelstrom/bench/network/network.ts'
+import { parseRoutedLine } from '../../../../src/lab/maelstrom/bench/run/processes.ts'
+import { attachServices } from '../../../../src/lab/maelstrom/bench/services.ts'
+import { ok, historyOf } from '../../../../src/lab/maelstrom/bench/examples/example.ts'
+import { seededStream } from '../../../../src/base/rng.ts'
+import { LineReader } from '../../../../src/lab/maelstrom/protocol/line-reader.ts'
+
+function linesOf(chunks: readonly Buffer[], maxLength = 100): string[] {
+  const lines: string[] = []
+  const reader = new LineReader(
+    maxLength,
+    (line) => lines.push(line),
+    (beginning) => lines.push(`too long: ${beginning}`),
+  )
+  for (const chunk of chunks) reader.push(chunk)
+  reader.end()
+  return lines
+}
+
+describe('lines of a node', () => {
+  it('[GLOM-13] are complete however the chunks are cut, without blank ones, and with the last one', () => {
+    const text = Buffer.from('{"a":"ü€"}\n\n  \nsecond line\nrest')
+    const whole = ['{"a":"ü€"}', 'second line', 'rest']
+    expect(linesOf([text])).toEqual(whole)
+    expect(linesOf([...text].map((byte) => Buffer.from([byte])))).toEqual(whole)
+  })
+
+  it('[GLOM-13] are cut where they are too long, and reading continues with the next one', () => {
+    const chunks = ['first\nlong', 'er than five', ' letters\nlast'].map((text) => Buffer.from(text))
+    expect(linesOf(chunks, 5)).toEqual(['first', 'too long: longer than five', 'last'])
+  })
+})
+
+const LARGE = '18446744073709551615'
+const line = (body: string) => `{"src":"n0","dest":"lin-kv","body":${body}}`
+
+/** What n0 writes, and what comes back to it. */
+function talk(bodies: readonly string[]): string[] {
+  const clock = new VirtualClock()
+  const latency = { meanMs: 0, kind: 'constant' } as const
+  const network = new Network(
+    clock,
+    { latency, loss: 0, delivery: 'prompt' },
+    seededStream(1, 'x'),
+    new Journal(false),
+  )
+  attachServices(network, (name) => seededStream(1, name))
+  const answers: string[] = []
+  network.attach('n0', ({ body }) => answers.push(JSON.stringify(body)))
+  for (const body of bodies) {
+    const parsed = parseRoutedLine(line(body))
+    if (parsed.ok) network.send(parsed.message)
+    while (clock.step());
+  }
+  return answers
+}
+
+describe('a message of any node', () => {
+  it('[GLOM-4] keeps integers of any size on the network, in stores and as message numbers', () => {
+    expect(
+      talk([
+        `{"type":"write","key":${LARGE},"value":[${LARGE}],"msg_id":9007199254740993}`,
+        `{"type":"read","key":${LARGE},"msg_id":1}`,
+        `{"type":"read","key":18446744073709551614,"msg_id":2}`,
+      ]),
+    ).toEqual([
+      '{"type":"write_ok","in_reply_to":9007199254740993}',
+      `{"type":"read_ok","value":[${LARGE}],"in_reply_to":1}`,
+      expect.stringContaining('"code":20'),
+    ])
+  })
+
+  it('[GLOM-4] takes effect in a store without a number too, but gets no reply', () => {
+    const bodies = ['{"type":"write","key":1,"value":2,"msg_id":null}', '{"type":"read","key":1,"msg_id":1}']
+    expect(talk(bodies)).toEqual(['{"type":"read_ok","value":2,"in_reply_to":1}'])
+  })
+
+  it('[GLOM-1] may have ids with more digits than a JavaScript number', () => {
+    const ids = ['9007199254740992', '9007199254740993', '9007199254740993'].map(
+      (id) => parseRawJson(id) as Json,
+    )
+    const { valid, duplicated } = checkUniqueIds(historyOf(ids.map((id) => ok('generate', null, id))))
+    expect([valid, duplicated]).toEqual([false, { '9007199254740993': 2 }])
+    expect(canonical(parseRawJson('{"b":[1e300,-9007199254740993],"a":0.5000000000000000}') as Json)).toBe(
+      '{"a":0.5,"b":[1e+300,-9007199254740993]}',
+    )
+  })
+
+  it('[GLOM-8] is free-form between servers beyond the type of a body', () => {
+    expect(parseRoutedLine(line('{"type":"gossip","msg_id":null,"in_reply_to":"x"}'))).toMatchObject({
+      ok: true,
+    })
+    expect(parseRoutedLine(line('{"msg_id":1}'))).toMatchObject({
+      ok: false,
+      reason: 'the type is not a text',
+    })
+  })
+
+  it('[GLOM-8] is malformed if it is nested too deeply', () => {
+    const nested = (depth: number) => line(`{"type":"x","y":${'['.repeat(depth)}${']'.repeat(depth)}}`)
+    expect(parseRoutedLine(nested(100))).toMatchObject({ ok: true })
+    expect(parseRoutedLine(nested(100_000))).toEqual({ ok: false, reason: 'nested more than 500 deep' })
+    const text = JSON.stringify({ type: 'x', y: '[\\"{'.repeat(1000) })
+    expect(parseRoutedLine(line(text))).toMatchObject({ ok: true })
+  })
+
+  it('[GLOM-3] may be a poll reply with very many messages', () => {
+    const pairs = Array.from({ length: 300_000 }, (_, offset) => [offset, 0] as const)
+    expect(highestOffsets({ k: pairs, l: [] })).toEqual({ k: 299_999 })
+  })
+})

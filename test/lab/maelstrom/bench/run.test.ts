@@ -1,0 +1,195 @@
+import { createHash } from 'node:crypto'
+import { describe, expect, it } from '@jest/globals'
+import { stableLatencies } from '../../../../src/lab/maelstrom/bench/presets/figures.ts'
+import type { FinishedRun } from '../../../../src/lab/maelstrom/bench/report/judge-run.ts'
+import type { NodeProgram } from '../../../../src/lab/maelstrom/node/node-port.ts'
+import { counterNode } from './nodes/counter-nodes.ts'
+import { echo, silent, uniqueIds } from './nodes/id-nodes.ts'
+import { kafkaNode } from './nodes/kafka-nodes.ts'
+import { broadcastNode } from './nodes/set-nodes.ts'
+import { smallNode } from './nodes/small-node.ts'
+import { txnNode } from './nodes/txn-nodes.ts'
+import { runSmall } from './run-small.ts'
+
+const hashOf = ({ record }: FinishedRun) =>
+  createHash('sha256')
+    .update(JSON.stringify([record.journal.entries, record.history]))
+    .digest('hex')
+
+describe('a run in virtual time', () => {
+  it('[GLOM-10] is the same for equal seeds, and differs for others', () => {
+    const run = (seed: number) =>
+      hashOf(
+        runSmall('broadcast', broadcastNode(), {
+          seed,
+          partitions: true,
+          nemesisIntervalMs: 1000,
+          latency: { meanMs: 50, kind: 'exponential' },
+          timeLimitMs: 3000,
+        }),
+      )
+    const first = run(7)
+    expect(run(7)).toBe(first)
+    expect(run(8)).not.toBe(first)
+  })
+
+  it.each([
+    ['echo', echo],
+    ['unique-ids', uniqueIds],
+    ['broadcast', broadcastNode()],
+    ['g-counter', counterNode()],
+    ['kafka', kafkaNode()],
+    ['txn-rw-register', txnNode()],
+  ] as const)('[GLOM-2] that was too short to judge is unknown, not valid: %s', (workload, program) => {
+    const { result } = runSmall(workload, program, { nodeCount: 1, concurrency: 1, timeLimitMs: 0 })
+    expect(result.valid).toBe('unknown')
+  })
+
+  it('[GLOM-7] issues operations at the requested rate, half of them reads, at every node', () => {
+    const { record } = runSmall('broadcast', broadcastNode(), { rate: 100 })
+    const history = record.history.filter(({ final }) => !final)
+    const reads = history.filter(({ f }) => f === 'read').length
+    expect(Math.abs(history.length - 1000)).toBeLessThan(100)
+    expect(Math.abs(reads / history.length - 0.5)).toBeLessThan(0.05)
+    expect(new Set(history.map(({ node }) => node)).size).toBe(3)
+    const gaps = history.slice(1).map(({ invokedMs }, index) => invokedMs - (history[index]?.invokedMs ?? 0))
+    expect(Math.max(...gaps)).toBeLessThanOrEqual(20)
+  })
+
+  it('[GLOM-7] reads once at every worker after ten quiet seconds', () => {
+    const { record } = runSmall('g-counter', counterNode(), { partitions: true })
+    const history = record.history
+    const finals = history.filter(({ final }) => final)
+    const lastBefore = Math.max(...history.filter(({ final }) => !final).map(({ invokedMs }) => invokedMs))
+    expect(finals.map(({ node }) => node).toSorted()).toEqual(['n0', 'n1', 'n2'])
+    expect(finals.every(({ invokedMs }) => invokedMs - lastBefore >= 10_000)).toBe(true)
+  })
+
+  it('[GLOM-7] gives up after five seconds and continues as a new process', () => {
+    const { record } = runSmall('echo', silent, { nodeCount: 1, concurrency: 2, timeLimitMs: 11_000 })
+    const history = record.history
+    expect(history.every(({ outcome, error }) => outcome === 'info' && error === 'timeout')).toBe(true)
+    expect(history.every(({ invokedMs, completedMs }) => Math.round(completedMs - invokedMs) === 5000)).toBe(
+      true,
+    )
+    expect(history.map(({ process }) => process).toSorted((a, b) => a - b)).toEqual([0, 1, 2, 3, 4, 5])
+  })
+
+  const refusing = (code: number) =>
+    smallNode(() => ({
+      topology: () => ({ type: 'topology_ok' }),
+      broadcast: () => ({ type: 'error', code, text: 'no' }),
+      read: () => ({ type: 'error', code, text: 'no' }),
+      add: () => ({ type: 'error', code, text: 'no' }),
+    }))
+  const outcomes = (workload: string, code: number) => {
+    const { record } = runSmall(workload, refusing(code), { nodeCount: 1, concurrency: 1 })
+    const history = record.history
+    return [...new Set(history.map(({ f, outcome }) => `${f} ${outcome}`))].toSorted()
+  }
+
+  it('[GLOM-7] maps definite errors to fail and others to info, except for idempotent operations', () => {
+    expect(outcomes('broadcast', 11)).toEqual(['broadcast fail', 'read fail'])
+    expect(outcomes('broadcast', 13)).toEqual(['broadcast info', 'read fail'])
+    expect(outcomes('broadcast', 1234)).toEqual(['broadcast info', 'read fail'])
+    expect(outcomes('g-set', 11)).toEqual(['add info', 'read info'])
+    expect(outcomes('g-counter', 11)).toEqual(['add info', 'read info'])
+  })
+
+  it('[GLOM-7] crashes clients of a log at intervals, and lets each read everything at the end', () => {
+    const { record } = runSmall('kafka', kafkaNode(), {
+      nodeCount: 1,
+      concurrency: 4,
+      rate: 20,
+      timeLimitMs: 60_000,
+    })
+    const history = record.history
+    const crashes = history.filter(({ f, final }) => f === 'crash' && !final)
+    expect(crashes.length).toBeGreaterThan(2)
+    expect(crashes.every(({ outcome }) => outcome === 'info')).toBe(true)
+    const finals = history.filter(({ final }) => final).map(({ f }) => f)
+    expect(finals.filter((f) => f === 'crash')).toHaveLength(4)
+    expect(finals.filter((f) => f === 'assign')).toHaveLength(4)
+    expect(finals.filter((f) => f === 'poll').length).toBeGreaterThanOrEqual(4)
+    expect(history.filter(({ f }) => f === 'assign').length).toBeGreaterThan(10)
+  })
+
+  it('[GLOM-7] writes each value of a key once, in transactions of every length', () => {
+    const { record } = runSmall('txn-rw-register', txnNode(), { nodeCount: 1, concurrency: 2, rate: 200 })
+    const txns = record.history.map(({ value }) => value as [string, number, number][])
+    const writes = txns.flat().filter(([f]) => f === 'w')
+    expect(new Set(writes.map(([, key, value]) => `${key} ${value}`)).size).toBe(writes.length)
+    expect(Math.max(...writes.map(([, , value]) => value))).toBeLessThanOrEqual(16)
+    expect(new Set(txns.map(({ length }) => length))).toEqual(new Set([1, 2, 3, 4]))
+  })
+
+  it('[GLOM-11] groups the nodes by state when they differ', () => {
+    const { result } = runSmall('broadcast', broadcastNode({ forget: true }), {
+      partitions: true,
+      nemesisIntervalMs: 2000,
+    })
+    const { groups } = result.parts['agreement'] as unknown as { groups: string[][] }
+    expect(groups.length).toBeGreaterThan(1)
+    expect(groups.flat().toSorted()).toEqual(['n0', 'n1', 'n2'])
+  })
+
+  it('[GLOM-12] measures when a value is visible everywhere, however late its acknowledgement', () => {
+    const latency = { meanMs: 100, kind: 'constant' } as const
+    const options = { latency, probeMs: 10, timeLimitMs: 3000 }
+    const { result } = runSmall('broadcast', broadcastNode(), options)
+    const times = result.visibility?.['accept-to-everywhere-ms']
+    expect(times?.['0']).toBeGreaterThanOrEqual(100)
+    expect(times?.['1']).toBeLessThanOrEqual(120)
+    expect(result.visibility?.['not-everywhere-count']).toBe(0)
+    expect(result['client-latency-ms']['broadcast']?.['1']).toBe(0)
+  })
+
+  it('[GLOM-12] shows what a late acknowledgement hides from the classic figure', () => {
+    const latency = { meanMs: 300, kind: 'constant' } as const
+    const options = { latency, nodeCount: 10, concurrency: 60, probeMs: 25, timeLimitMs: 3000 }
+    const [prompt, late] = [{}, { lateMs: 400 }].map((fault) => {
+      const { result } = runSmall('broadcast', broadcastNode(fault), options)
+      return {
+        classic: stableLatencies(result)?.['0.5'],
+        client: result['client-latency-ms']['broadcast']?.['0.5'],
+        visible: Math.floor((result.visibility?.['accept-to-everywhere-ms']?.['0'] ?? 0) / 100) * 100,
+      }
+    })
+    expect(prompt).toEqual({ classic: expect.any(Number), client: 0, visible: 300 })
+    expect(prompt?.classic).toBeGreaterThan(200)
+    expect(late).toEqual({ classic: 0, client: 400, visible: 300 })
+  })
+
+  it('[GLOM-18] gives every node its own clock error, up to the requested one', () => {
+    const clocksWith = (clockErrorMs: number) => {
+      const clocks: number[] = []
+      const program: NodeProgram = (host) => {
+        clocks.push(host.nowMs())
+        return echo(host)
+      }
+      runSmall('echo', program, { clockErrorMs, nodeCount: 20, timeLimitMs: 100 })
+      return clocks
+    }
+    const [right = 0] = clocksWith(0)
+    expect(new Set(clocksWith(0)).size).toBe(1)
+    const errors = clocksWith(30).map((clock) => clock - right)
+    expect(Math.max(...errors.map(Math.abs))).toBeLessThanOrEqual(30)
+    expect(new Set(errors).size).toBe(20)
+  })
+
+  it('[GLOM-12] measures from healing for values that a partition held back', () => {
+    const { result } = runSmall('broadcast', broadcastNode(), {
+      partitions: true,
+      nemesisIntervalMs: 2000,
+      probeMs: 10,
+    })
+    expect(result.visibility?.['accept-to-everywhere-ms']?.['1']).toBeGreaterThan(1000)
+    expect(result.visibility?.['heal-to-everywhere-ms']?.['1']).toBeLessThanOrEqual(510)
+  })
+
+  it('[GLOM-12] measures the age of counter reads', () => {
+    const { result } = runSmall('g-counter', counterNode(), { rate: 100 })
+    expect(result['staleness-ms']?.['1']).toBeGreaterThan(50)
+    expect(result['staleness-ms']?.['1']).toBeLessThan(1000)
+  })
+})

@@ -1,0 +1,87 @@
+import { describe, expect, it } from '@jest/globals'
+import type { NodeProgram } from '../../../src/lab/maelstrom/node/node-port.ts'
+import { broadcasts } from '../../../src/lab/maelstrom/workloads/broadcast.ts'
+import { runBroadcast } from './broadcast-run.ts'
+import { VirtualNetwork } from './virtual-network.ts'
+
+const { 'all-to-all': allToAll, auto, batched, single, throughput, tree, wide } = broadcasts
+
+const LATENCY_MS = 100
+const usual = { nodes: 25, latencyMs: LATENCY_MS, rate: 100 }
+const SPREADING = { allToAll, tree, batched, throughput, auto }
+const each = Object.entries(SPREADING)
+
+function messagesAt(network: VirtualNetwork, node: string): unknown {
+  return network.answer(node, { type: 'read' })['messages']
+}
+
+describe('broadcast', () => {
+  it('[MAEL-3] answers with exactly the keys of the protocol', () => {
+    const network = new VirtualNetwork(single, { nodes: 1 })
+    const topology = network.answer('n0', { type: 'topology', topology: { n0: [] } })
+    const broadcast = network.answer('n0', { type: 'broadcast', message: 5 })
+    const read = network.answer('n0', { type: 'read' })
+    expect([topology, broadcast, read].map((answer) => Object.keys(answer).toSorted())).toEqual([
+      ['in_reply_to', 'type'],
+      ['in_reply_to', 'type'],
+      ['in_reply_to', 'messages', 'type'],
+    ])
+    expect(read['messages']).toEqual([5])
+    expect(network.answer('n0', { type: 'broadcast' })).toMatchObject({ type: 'error', code: 12 })
+  })
+
+  it.each(each)('[MAEL-11] %s: a value that two nodes accept is stored once', (_, program) => {
+    const network = new VirtualNetwork(program, { nodes: 5, latencyMs: 10 })
+    for (const node of ['n0', 'n3', 'n0']) network.answer(node, { type: 'broadcast', message: 7 })
+    network.answer('n1', { type: 'broadcast', message: '7' })
+    network.runFor(4000)
+    for (const node of network.names) {
+      const messages = messagesAt(network, node)
+      expect(messages).toHaveLength(2)
+      expect(messages).toEqual(expect.arrayContaining([7, '7']))
+    }
+  })
+
+  it.each(each)('[MAEL-12] %s: sends nothing without new values', (_, program) => {
+    const network = new VirtualNetwork(program, { nodes: 5, latencyMs: 10 })
+    network.answer('n2', { type: 'broadcast', message: 1 })
+    network.runFor(10_000)
+    const sent = network.serverMessages
+    expect(sent).toBeGreaterThan(0)
+    network.runFor(60_000)
+    expect(network.serverMessages).toBe(sent)
+  })
+
+  it('[MAEL-8] is repeated exactly by its seed', () => {
+    const course = (seed: number) => {
+      const { network, ...figures } = runBroadcast(batched, { ...usual, seconds: 1, seed })
+      return [figures, [...network.sentByType]]
+    }
+    const first = course(4)
+    expect(course(4)).toEqual(first)
+    expect(course(5)).not.toEqual(first)
+  })
+})
+
+describe('broadcast among 25 nodes with 100 ms between them, 100 operations a second', () => {
+  const limits: Array<[name: string, messages: number, median: number, max: number, program: NodeProgram]> = [
+    ['batched', 1.2, 380, 595, batched],
+    ['wide', 1.05, 440, 660, wide],
+    ['throughput', 0.5, 1000, 1900, throughput],
+    ['all-to-all', 12.6, 90, 115, allToAll],
+    ['tree', 13, 190, 215, tree],
+    ['auto', 1.5, 390, 610, auto],
+  ]
+
+  // In so short a run the beginning and the end weigh more; the deep tests have the figures of a whole one.
+  it.each(limits)(
+    '[MAEL-13] %s: sends at most %s messages per operation, with the median within %s ms and all within %s',
+    (_, messages, median, max, program) => {
+      const run = runBroadcast(program, { ...usual, seconds: 4 })
+      expect(run.lost).toEqual([])
+      expect(run.messagesPerOperation).toBeLessThanOrEqual(messages)
+      expect(run.medianMs).toBeLessThanOrEqual(median)
+      expect(run.maxMs).toBeLessThanOrEqual(max)
+    },
+  )
+})

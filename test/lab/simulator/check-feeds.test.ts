@@ -1,0 +1,115 @@
+import { describe, expect, it } from '@jest/globals'
+import { checkHistory } from '../../../src/lab/simulator/fleet/history/check-history.ts'
+import { type Feed, LiveHistory, type SentScore } from '../../../src/lab/simulator/fleet/history/feeds.ts'
+import type { Allowance, HistoryParts } from '../../../src/lab/simulator/fleet/history/history.ts'
+import type { Session } from '../../../src/backend/sessions/session.ts'
+
+const TTL_MS = 10_000
+const LATE_MS = 60_000
+
+const session: Session = {
+  sessionId: 'a',
+  userId: 'alice',
+  region: 'us',
+  startedAtMs: 0,
+  status: 'active',
+  epoch: 1,
+  version: 2,
+  lastMove: { from: 'eu', to: 'us', atMs: 30_000 },
+}
+const allowance: Allowance = {
+  skewMs: 0,
+  jumpMs: 0,
+  areReadsStale: false,
+  requestMs: 10,
+  awayRegions: new Set(['eu']),
+  unsignedRegions: new Set(),
+  hasFeeds: true,
+  healedMs: 0,
+}
+const first = { atMs: 2, version: 1, status: 'active', region: 'eu' } as const
+const second = { atMs: 30_001, version: 2, status: 'active', region: 'us' } as const
+const score = (write: number, times: Partial<SentScore> = {}): SentScore => ({
+  userId: 'alice',
+  sessionId: 'a',
+  write,
+  score: write,
+  sentMs: write,
+  savedMs: write + 1,
+  ...times,
+})
+
+interface Given extends Partial<Omit<HistoryParts, 'final' | 'allowance'>> {
+  readonly feed?: Partial<Feed>
+  readonly scores?: readonly SentScore[]
+  readonly final?: Session
+  readonly allowance?: Partial<Allowance>
+  /** The numbers of the writes in the order in which they were stored, and their session. */
+  readonly stored?: readonly number[]
+  readonly storedBy?: string
+}
+
+/** The names of the rules that a client breaks who has followed the session from the first moment on. */
+function broken(given: Given = {}) {
+  const live = new LiveHistory()
+  const opened = live.open({
+    client: 'c',
+    sessionId: 'a',
+    server: 'eu-1',
+    region: 'eu',
+    beganMs: 0,
+    after: 0,
+  })
+  Object.assign(opened, { openedMs: 1, told: [first, second] }, given.feed)
+  live.scores.push(...(given.scores ?? []))
+  const { final = session, stored = [1, 2], storedBy: sessionId = 'a' } = given
+  const states = stored.map((number) => ({
+    state: { score: BigInt(number), timestamp: 7n },
+    writes: [{ sessionId, number }],
+  }))
+  const found = checkHistory({
+    operations: [],
+    rules: { policy: 'resume', ttlMs: TTL_MS },
+    allowance: { ...allowance, ...given.allowance },
+    final: new Map([['a', final]]),
+    moves: new Map([['a', final.lastMove ? [final.lastMove] : []]]),
+    live,
+    players: new Map([['alice', states]]),
+  })
+  return [...new Set(found.map(({ rule }) => rule))]
+}
+
+describe('the check of live feeds', () => {
+  it('[SIM-22] accepts a feed that tells each version, keeps its session alive and loses no score', () => {
+    expect(
+      broken({ feed: { players: new Map([['alice', [5n, 7n]]]) }, scores: [score(1), score(2)] }),
+    ).toEqual([])
+  })
+
+  it.each<[rule: string, given: Given]>([
+    ['a feed told an older version after a newer one', { feed: { told: [second, first, second] } }],
+    ['a feed told an older version after a newer one', { feed: { after: 2 } }],
+    ['a feed told what never was', { feed: { told: [first, { ...second, region: 'eu' }] } }],
+    ['the last message of a feed is not the truth', { feed: { told: [first] } }],
+    ['a client is left without a feed', { feed: { closedMs: LATE_MS } }],
+    [
+      'a session expired although its client followed it',
+      { final: { ...session, status: 'expired', exitedAtMs: LATE_MS, version: 3 } },
+    ],
+    [
+      'a feed left its session in a region without a server',
+      { allowance: { lost: { region: 'eu', knownFromMs: 20_000, knownAt: new Set(['eu-1']) } } },
+    ],
+    [
+      'a feed told an older score after a newer one',
+      { feed: { players: new Map([['alice', [7n, 5n, 7n]]]) } },
+    ],
+    ['a feed does not show the last score of a player', { feed: { players: new Map([['alice', [5n]]]) } }],
+    ['a saved score is lost', { scores: [score(2), score(3)] }],
+    ['a saved score is lost', { scores: [score(2), { ...score(5), sessionId: 'b' }] }],
+    ['an older score has replaced a newer one', { scores: [score(1), score(2)], stored: [2, 1, 2] }],
+    ['a player has a score that was not sent', { scores: [score(1)] }],
+  ])('[SIM-22] finds: %s', (rule, given) => {
+    expect(broken(given)).toContain(rule)
+  })
+})

@@ -1,0 +1,361 @@
+import { describe, expect, it } from '@jest/globals'
+import { checkHistory } from '../../../src/lab/simulator/fleet/history/check-history.ts'
+import { LiveHistory } from '../../../src/lab/simulator/fleet/history/feeds.ts'
+import {
+  type Allowance,
+  type Input,
+  History,
+  type ShownSession,
+  type Output,
+} from '../../../src/lab/simulator/fleet/history/history.ts'
+import { DEFAULT_RULES, type Session, type SessionRules } from '../../../src/backend/sessions/session.ts'
+
+const EXACT: Allowance = {
+  skewMs: 0,
+  jumpMs: 0,
+  areReadsStale: false,
+  requestMs: 10,
+  awayRegions: new Set(),
+  unsignedRegions: new Set(),
+  hasFeeds: true,
+  healedMs: 0,
+}
+
+type Step = readonly [beganMs: number, endedMs: number, input: Input, output: Output]
+
+const active = (sessionId: string, startedAtMs: number): Session => ({
+  sessionId,
+  userId: 'user',
+  region: 'eu',
+  startedAtMs,
+  status: 'active',
+  epoch: 0,
+  version: 1,
+})
+const exited = (session: Session, exitedAtMs: number, status: 'exited' | 'expired' = 'exited'): Session => ({
+  ...session,
+  status,
+  exitedAtMs,
+  version: 2,
+})
+const moved = (session: Session, atMs: number): Session => {
+  const lastMove = { from: session.region, to: 'us', atMs }
+  return { ...session, region: 'us', epoch: 1, version: 2, lastMove }
+}
+const START: Input = { kind: 'start' }
+const keyed = (key: string, sessionIdOfKey: string): Input => ({ kind: 'start', key, sessionIdOfKey })
+const exit = (sessionId: string): Input => ({ kind: 'exit', sessionId })
+const heartbeat = (sessionId: string): Input => ({ kind: 'heartbeat', sessionId })
+const find = (sessionId: string): Input => ({ kind: 'find', sessionId })
+const move: Input = { kind: 'move', sessionId: 'a', to: 'us' }
+const LIST: Input = { kind: 'list of user' }
+const NOTHING: Output = { kind: 'unknown', why: 'timeout' }
+
+function shown(session: Session): ShownSession {
+  const { sessionId, userId, region, startedAtMs, status, epoch } = session
+  const exitedAtMs = session.status === 'active' ? {} : { exitedAtMs: session.exitedAtMs }
+  return { sessionId, userId, region, startedAtMs, status, epoch, ...exitedAtMs }
+}
+const output = (session: Session, status: 200 | 201 = 200): Output => ({
+  kind: 'session',
+  status,
+  session: shown(session),
+})
+const alive = (session: Session, expiresAtMs: number): Output => ({
+  kind: 'session',
+  status: 200,
+  session: shown(session),
+  expiresAtMs,
+})
+const refused = (status: number, code: string, sessionId?: string): Output => ({
+  kind: 'refused',
+  status,
+  code,
+  ...(sessionId !== undefined && { sessionId, region: 'eu' }),
+})
+
+/** The names of the rules that the history breaks. */
+function broken(
+  steps: readonly Step[],
+  final: readonly Session[],
+  rules: SessionRules = DEFAULT_RULES,
+  allowance: Allowance = EXACT,
+) {
+  const history = new History()
+  for (const [beganMs, endedMs, input, answer] of steps) {
+    const place = { client: 'c', userId: 'user', server: 'eu', isMain: false }
+    const operation = history.begin({ ...place, input, beganMs })
+    operation.endedMs = endedMs
+    operation.output = answer
+  }
+  const sessions = new Map(final.map((session) => [session.sessionId, session]))
+  const moves = new Map(
+    final.map(({ sessionId, lastMove }) => [sessionId, lastMove ? [lastMove] : []] as const),
+  )
+  const parts = { operations: history.operations, rules, allowance }
+  const live = { live: new LiveHistory(), players: new Map() }
+  const found = checkHistory({ ...parts, ...live, final: sessions, moves })
+  return [...new Set(found.map(({ rule }) => rule))]
+}
+
+const a = active('a', 1)
+const b = active('b', 21)
+const TTL = 50
+const mortal: SessionRules = { policy: 'resume', ttlMs: TTL }
+
+describe('the check of a history', () => {
+  it('[SIM-17] accepts a session that is started, resumed, kept alive, read, ended twice and started again', () => {
+    const end = exited(a, 15)
+    const steps: Step[] = [
+      [0, 5, START, output(a, 201)],
+      [6, 8, START, output(a)],
+      [9, 10, find('a'), output(a)],
+      [10, 11, LIST, { kind: 'sessions', sessions: [shown(a)], isWhole: true }],
+      [14, 18, exit('a'), output(end)],
+      [19, 20, exit('a'), output(end)],
+      [20, 25, START, output(b, 201)],
+      [26, 27, heartbeat('a'), refused(409, 'session_ended')],
+    ]
+    expect(broken(steps, [end, b])).toEqual([])
+  })
+
+  it('[SIM-17] accepts a session that an operator moves', () => {
+    const steps: Step[] = [
+      [0, 5, START, output(a, 201)],
+      [6, 9, move, output(moved(a, 7))],
+      [6, 8, find('a'), output(a)],
+      [10, 12, START, output(moved(a, 7))],
+    ]
+    expect(broken(steps, [moved(a, 7)])).toEqual([])
+  })
+
+  it('[SIM-17] accepts a move out of a region that is drained or has failed, and none after its release', () => {
+    const drain = (isDrained: boolean): Input => ({ kind: 'drain', region: 'eu', isDrained })
+    const drained: Step[] = [
+      [0, 5, START, output(a, 201)],
+      [6, 8, drain(true), { kind: 'done' }],
+    ]
+    expect(broken(drained, [moved(a, 7)])).toEqual([])
+    const released: Step[] = [...drained, [9, 10, drain(false), { kind: 'done' }]]
+    expect(broken(released, [moved(a, 20_000)])).toEqual(['a session moved without a reason'])
+    const failed = { ...EXACT, unsignedRegions: new Set(['eu']) }
+    expect(broken([[0, 5, START, output(a, 201)]], [moved(a, 7)], DEFAULT_RULES, failed)).toEqual([])
+  })
+
+  it('[SIM-17] finds a start that gives a session in a region without a server', () => {
+    const steps: Step[] = [
+      [0, 5, START, output(a, 201)],
+      [20, 25, START, output(a)],
+    ]
+    const lost = (knownFromMs: number) => ({
+      ...EXACT,
+      lost: { region: 'eu', knownFromMs, knownAt: new Set<string>() },
+    })
+    expect(broken(steps, [a], DEFAULT_RULES, lost(21))).toEqual([])
+    expect(broken(steps, [a], DEFAULT_RULES, lost(20))).toEqual(['a start told a region without a server'])
+  })
+
+  it('[SIM-17] accepts both effects of an operation with an unknown outcome', () => {
+    expect(broken([[0, 5, START, NOTHING]], [])).toEqual([])
+    expect(broken([[0, 5, START, NOTHING]], [a])).toEqual([])
+    const steps: Step[] = [
+      [0, 5, START, output(a, 201)],
+      [6, 9, exit('a'), NOTHING],
+    ]
+    expect(broken(steps, [a])).toEqual([])
+    expect(broken(steps, [exited(a, 7)])).toEqual([])
+  })
+
+  it.each<[rule: string, steps: Step[], final: Session[], rules?: SessionRules]>([
+    ['an acknowledged session is lost', [[0, 5, START, output(a, 201)]], []],
+    ['a session has changed', [[0, 5, START, output(a, 201)]], [{ ...a, region: 'us' }]],
+    ['a session moved without a reason', [[0, 5, START, output(a, 201)]], [moved(a, 7)]],
+    [
+      'a session was told to be in a region that it had left',
+      [
+        [0, 5, START, output(a, 201)],
+        [6, 9, move, output(moved(a, 7))],
+        [10, 12, START, output(a)],
+      ],
+      [moved(a, 7)],
+    ],
+    [
+      '201 came twice for one session',
+      [
+        [0, 5, START, output(a, 201)],
+        [0, 6, START, output(a, 201)],
+      ],
+      [a],
+    ],
+    [
+      '201 came for a session that was there',
+      [
+        [0, 5, find('a'), output(a)],
+        [6, 8, START, output(a, 201)],
+      ],
+      [a],
+    ],
+    ['a key made a session of another id', [[0, 5, keyed('k', 'x'), output(a, 201)]], [a]],
+    [
+      'a retry of a keyed start gave another session',
+      [
+        [0, 5, keyed('k', 'a'), output(a, 201)],
+        [6, 9, exit('a'), output(exited(a, 7))],
+        [20, 25, keyed('k', 'a'), output(b, 201)],
+      ],
+      [exited(a, 7), b],
+    ],
+    ['no client was told that it made a session', [[0, 5, START, output(a)]], [a]],
+    [
+      'a start was told that nothing happened, and it had',
+      [[0, 5, keyed('k', 'a'), { kind: 'unknown', why: 'store_unavailable' }]],
+      [a],
+    ],
+    [
+      'an ended session is active again',
+      [
+        [0, 5, START, output(a, 201)],
+        [6, 9, exit('a'), output(exited(a, 7))],
+      ],
+      [a],
+    ],
+    [
+      'exited_at has changed',
+      [
+        [0, 5, START, output(a, 201)],
+        [6, 9, exit('a'), output(exited(a, 7))],
+        [10, 11, exit('a'), output(exited(a, 10))],
+      ],
+      [exited(a, 7)],
+    ],
+    [
+      'exited_at lies before started_at',
+      [
+        [0, 5, START, output(a, 201)],
+        [6, 9, exit('a'), output(exited(a, 0))],
+      ],
+      [exited(a, 0)],
+    ],
+    [
+      'an ended session was told to be active',
+      [
+        [0, 5, START, output(a, 201)],
+        [6, 9, exit('a'), output(exited(a, 7))],
+        [10, 12, START, output(a)],
+      ],
+      [exited(a, 7)],
+    ],
+    ['a session ended without a request', [[0, 5, START, output(a, 201)]], [exited(a, 7)]],
+    [
+      'a user has two active sessions',
+      [
+        [0, 5, START, output(a, 201)],
+        [20, 25, START, output(b, 201)],
+      ],
+      [a, b],
+    ],
+    [
+      'two sessions of a user were active together',
+      [
+        [0, 5, START, output(a, 201)],
+        [20, 25, START, output(b, 201)],
+        [30, 35, exit('a'), output(exited(a, 31))],
+      ],
+      [exited(a, 31), b],
+    ],
+    [
+      'the times of two sessions of a user overlap',
+      [
+        [0, 90, START, NOTHING],
+        [20, 25, START, output(b, 201)],
+        [40, 45, exit('b'), output(exited(b, 41))],
+        [91, 95, START, output(a)],
+      ],
+      [a, exited(b, 41)],
+    ],
+    [
+      'a session expired before the moment that a heartbeat was told',
+      [
+        [0, 5, START, output(a, 201)],
+        [30, 31, heartbeat('a'), alive(a, 80)],
+        [60, 61, find('a'), output(exited(a, 51, 'expired'))],
+      ],
+      [exited(a, 51, 'expired')],
+      mortal,
+    ],
+    [
+      'an expired session did not end with its time after a sign',
+      [[0, 5, START, output(a, 201)]],
+      [exited(a, 60, 'expired')],
+      mortal,
+    ],
+    [
+      'a session was told to have expired before its time',
+      [
+        [0, 5, START, output(a, 201)],
+        [40, 41, find('a'), output(exited(a, 51, 'expired'))],
+      ],
+      [exited(a, 51, 'expired')],
+      mortal,
+    ],
+    [
+      'a session expired although sessions do not',
+      [[0, 5, START, output(a, 201)]],
+      [exited(a, 51, 'expired')],
+    ],
+    ['an answer that nothing justifies', [[0, 5, START, refused(500, 'internal')]], []],
+    [
+      'an acknowledged session was not found',
+      [
+        [0, 5, START, output(a, 201)],
+        [6, 7, exit('a'), refused(404, 'session_not_found')],
+      ],
+      [a],
+    ],
+    [
+      'a heartbeat was refused for a session that is active',
+      [
+        [0, 5, START, output(a, 201)],
+        [6, 7, heartbeat('a'), refused(409, 'session_ended')],
+      ],
+      [a],
+    ],
+    [
+      'a refusal names a session that had ended',
+      [
+        [0, 5, START, output(a, 201)],
+        [6, 9, exit('a'), output(exited(a, 7))],
+        [10, 12, START, refused(409, 'active_session_exists', 'a')],
+      ],
+      [exited(a, 7)],
+      { policy: 'reject', ttlMs: 0 },
+    ],
+    [
+      'a start was refused because of itself',
+      [[0, 5, keyed('k', 'a'), refused(409, 'active_session_exists', 'a')]],
+      [a],
+      { policy: 'reject', ttlMs: 0 },
+    ],
+    [
+      'a start was refused although the policy does not',
+      [[0, 5, START, refused(409, 'active_session_exists', 'a')]],
+      [a],
+    ],
+    ['an answer shows another session', [[0, 5, find('x'), output(a)]], [a]],
+    [
+      'a list lacks an acknowledged session',
+      [
+        [0, 5, START, output(a, 201)],
+        [6, 7, LIST, { kind: 'sessions', sessions: [], isWhole: true }],
+      ],
+      [a],
+    ],
+    [
+      'a list shows a session twice',
+      [[6, 7, LIST, { kind: 'sessions', sessions: [shown(a), shown(a)], isWhole: true }]],
+      [a],
+    ],
+  ])('[SIM-17] finds: %s', (rule, steps, final, rules = DEFAULT_RULES) => {
+    expect(broken(steps, final, rules)).toContain(rule)
+  })
+})

@@ -1,0 +1,68 @@
+import { describe, expect, it } from '@jest/globals'
+import type { EngineConfig } from '../../../../src/mesh/engine/config.ts'
+import { drawChaosPlan } from '../../../../src/lab/simulator/cluster/chaos/chaos-plan.ts'
+import { checkMeshSeed, runMeshSeed } from '../../../../src/lab/simulator/cluster/chaos/mesh-seeds.ts'
+import { runChaos, SETTLE_LIMIT_MS } from '../../../../src/lab/simulator/cluster/chaos/run-chaos.ts'
+
+/** Small meshes: the first seeds draw large ones. `chaos.deep.test.ts` runs a hundred. */
+const FIRST_SEED = 9
+const SEEDS = 8
+
+describe('meshes under random faults', () => {
+  it('[MESH-56] keep their invariants under faults, and recover within a minute after healing', () => {
+    for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
+      const { violations, settledMs } = runChaos(seed)
+      expect({ seed, violations }).toEqual({ seed, violations: [] })
+      expect(settledMs).toBeLessThan(SETTLE_LIMIT_MS)
+    }
+  })
+
+  it('[CLU-31] do the same with other timings, more nodes, drifting clocks, slow nodes, duplicate names and lost generations', () => {
+    for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++)
+      expect({ seed, violations: runMeshSeed(seed).violations }).toEqual({ seed, violations: [] })
+  })
+
+  it('[CLU-32] running a seed twice must give the same trace', async () => {
+    expect(await checkMeshSeed(FIRST_SEED, { twice: true })).toMatchObject({ violations: [] })
+    let draws = 0
+    const unlike = () => ({ config: (config: EngineConfig) => ({ ...config, fanout: 1 + (draws++ % 2) }) })
+    const { violations } = await checkMeshSeed(FIRST_SEED, { twice: true, sabotage: unlike })
+    expect(violations.at(-1)?.rule).toBe('one seed took two courses')
+  })
+
+  it('[CLU-32] an exception is a failed seed', async () => {
+    const breaking = () => ({
+      engine: () => {
+        throw new Error('broken')
+      },
+    })
+    const { seed, violations } = await checkMeshSeed(1, { twice: false, sabotage: breaking })
+    expect({ seed, rules: violations.map(({ rule }) => rule) }).toEqual({
+      seed: 1,
+      rules: ['the world broke'],
+    })
+  })
+
+  it('[MESH-57] a seed determines the trace, and another seed gives another one', () => {
+    const traces = [11, 12].map((seed) => {
+      const one = runChaos(seed)
+      expect(runChaos(seed)).toEqual(one)
+      return one.traceHash
+    })
+    expect(traces[0]).not.toBe(traces[1])
+  })
+
+  it('[MESH-58] without faults nothing stalls, and all data arrives at once', () => {
+    const plan = {
+      ...drawChaosPlan(1),
+      quietMs: 3_000,
+      faultPauseMs: Number.MAX_SAFE_INTEGER,
+      links: { fastestMs: 0, slowestMs: 20, heldUpShare: 0, heldUpMs: 0, lossShare: 0 },
+      frames: { duplicateShare: 0, corruptShare: 0 },
+    }
+    const lines: string[] = []
+    const report = runChaos(1, { plan, show: (line) => lines.push(line) })
+    expect(report).toMatchObject({ violations: [], settledMs: 0, faults: {} })
+    expect(lines.filter((line) => line.endsWith(' stalled'))).toEqual([])
+  })
+})

@@ -1,0 +1,27 @@
+import { describe, expect, it } from '@jest/globals'
+import { runMeshSeed } from '../../../../src/lab/simulator/cluster/chaos/mesh-seeds.ts'
+import { PLANTED_ENGINE_BUGS } from '../../../../src/lab/simulator/planted/engine-bugs.ts'
+import { findEngineBug } from '../../../../src/lab/simulator/planted/find-bug.ts'
+import { PLANTED_ENGINE_SEEDS } from './planted-engine-seeds.ts'
+
+/** A change of the engine changes the courses of all seeds; then the bug is found at a seed near by. */
+const SEEDS_NEAR_BY = 120
+
+describe('bugs planted in the engine', () => {
+  it('[CLU-30] each has a known seed', () => {
+    const names = PLANTED_ENGINE_BUGS.map(({ name }) => name)
+    expect(Object.keys(PLANTED_ENGINE_SEEDS).toSorted()).toEqual(names.toSorted())
+    expect(names.length).toBeGreaterThanOrEqual(6)
+    expect(Math.max(...Object.values(PLANTED_ENGINE_SEEDS))).toBeLessThanOrEqual(500)
+  })
+
+  it.each(PLANTED_ENGINE_BUGS.map((bug) => [bug.name, bug] as const))(
+    '[CLU-30] is found, and nothing is found without it: %s',
+    async (name, bug) => {
+      const range = { from: PLANTED_ENGINE_SEEDS[name] ?? 1, seeds: SEEDS_NEAR_BY }
+      const { seed, rules } = await findEngineBug(bug, range)
+      expect(rules).not.toEqual([])
+      expect(runMeshSeed(seed ?? 1).violations).toEqual([])
+    },
+  )
+})

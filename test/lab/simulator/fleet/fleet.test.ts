@@ -1,0 +1,53 @@
+import { describe, expect, it } from '@jest/globals'
+import { runFleet } from '../../../../src/lab/simulator/fleet/fleet.ts'
+import { drawPlan, type FleetPlan } from '../../../../src/lab/simulator/fleet/fleet-plan.ts'
+import { checkFleetSeed, summarizeFleet } from '../../../../src/lab/simulator/fleet/fleet-seeds.ts'
+import { HEALTHY_DATABASE } from '../../../../src/lab/simulator/fleet/database/faults.ts'
+import { GOOD_LINKS } from '../../../../src/lab/simulator/world/links.ts'
+
+const SECONDS = 20
+
+const { lossAtMs: _, ...drawn } = drawPlan(1, SECONDS * 1000)
+const noFaults: FleetPlan = {
+  ...drawn,
+  rules: { policy: 'resume', ttlMs: 0 },
+  consistency: 'QUORUM',
+  skewMs: 0,
+  links: GOOD_LINKS,
+  requests: {},
+  database: HEALTHY_DATABASE,
+  worldFaults: [],
+  crashes: [],
+}
+
+describe('main, its regions and their clients in virtual time', () => {
+  it('[SIM-1] the same seed gives the same trace, another seed another', async () => {
+    const options = { seconds: SECONDS }
+    const one = await runFleet({ ...options, seed: 42 })
+    const again = await runFleet({ ...options, seed: 42 })
+    const other = await runFleet({ ...options, seed: 43 })
+    expect(one.traceLength).toBeGreaterThan(1_000)
+    expect(again).toEqual(one)
+    expect(other.traceHash).not.toBe(one.traceHash)
+  })
+
+  it('[SIM-2] without faults every start is answered and no user has two active sessions', async () => {
+    const report = await runFleet({ seed: 42, seconds: SECONDS, plan: noFaults })
+    expect(report.violations).toEqual([])
+    expect(report.faults).toEqual({})
+    const { 'start: 200': resumed = 0, 'start: 201': created = 0 } = report.answers
+    expect(created + resumed).toBeGreaterThan(50)
+    const starts = Object.keys(report.answers).filter((answer) => answer.startsWith('start: '))
+    expect(starts.filter((answer) => !/: 20[01]$|: no answer/.test(answer))).toEqual([])
+  })
+
+  it('[SIM-12] all guarantees hold under faults, and everything converges after them', async () => {
+    const checked = []
+    for (let seed = 5; seed < 10; seed++)
+      checked.push(await checkFleetSeed(seed, { seconds: SECONDS, twice: false }))
+    const summary = summarizeFleet(checked)
+    expect(summary.failed).toEqual([])
+    expect(summary.operations).toBeGreaterThan(500)
+    expect(Object.keys(summary.faults).length).toBeGreaterThan(15)
+  })
+})

@@ -1,0 +1,115 @@
+import { describe, expect, it } from '@jest/globals'
+import { seededStream } from '../../../src/base/rng.ts'
+import {
+  CRASH_POINTS,
+  CrashPlan,
+  DatabaseHealth,
+  type DecisionFault,
+  HEALTHY_DATABASE,
+} from '../../../src/lab/simulator/fleet/database/faults.ts'
+import { SimDatabase } from '../../../src/lab/simulator/fleet/database/sim-database.ts'
+import { SimTables } from '../../../src/lab/simulator/fleet/database/sim-tables.ts'
+import { Scheduler } from '../../../src/lab/simulator/world/scheduler.ts'
+import { SimProcess } from '../../../src/lab/simulator/world/sim-process.ts'
+import { Tally } from '../../../src/lab/simulator/world/trace.ts'
+import { type Decision, EMPTY_SLOT } from '../../../src/backend/storage/cassandra/table-port.ts'
+
+const LATEST_MS = 10_000
+
+const START: Decision = {
+  to: {
+    session: {
+      sessionId: 'a',
+      userId: 'user',
+      region: 'eu',
+      startedAtMs: 1,
+      status: 'active',
+      epoch: 0,
+      version: 1,
+    },
+    startedBy: 'operation',
+  },
+  slot: { kind: 'take', seen: EMPTY_SLOT },
+}
+
+function world(fault?: DecisionFault) {
+  const scheduler = new Scheduler()
+  const health = new DatabaseHealth()
+  const hit = new Tally()
+  const crashes = new CrashPlan(hit)
+  const life = new SimProcess('server', scheduler)
+  const tables = new SimTables({
+    database: new SimDatabase(),
+    health,
+    scheduler,
+    life,
+    dc: 'dc1',
+    consistency: 'QUORUM',
+    random: seededStream(7, 'tables'),
+    crashes,
+    faultsMet: new Tally(),
+  })
+  if (fault) health.faults = { ...HEALTHY_DATABASE, decisions: { [fault]: 1 }, latestMs: LATEST_MS }
+  const told = async <T>(work: Promise<T>, ms = 3_000) => {
+    const answers: (T | string)[] = []
+    work.then(
+      (value) => answers.push(value),
+      (error: unknown) => answers.push(String(error)),
+    )
+    await scheduler.runUntil(scheduler.nowMs + ms)
+    return answers
+  }
+  const holder = async () => {
+    health.faults = HEALTHY_DATABASE
+    const [slot] = await told(tables.readSlot('user', 'serial'))
+    return typeof slot === 'object' ? slot.activeSessionId : slot
+  }
+  return { scheduler, health, tables, told, holder, crashes, hit, life }
+}
+
+describe('the simulated tables', () => {
+  it.each<[DecisionFault, string, boolean | undefined]>([
+    ['not sent', 'not-sent', false],
+    ['unknown, not applied', 'unknown', false],
+    ['unknown, applied', 'unknown', true],
+    ['applied, told as refused', 'refused', true],
+  ])('[SIM-16] a decision that is %s', async (fault, kind, isThere) => {
+    const { tables, told, holder } = world(fault)
+    expect(await told(tables.decide(START))).toEqual([expect.objectContaining({ kind })])
+    expect(await holder()).toBe(isThere ? 'a' : undefined)
+  })
+
+  it('[SIM-16] checks the conditions of a late decision when it is applied', async () => {
+    const { tables, told, health } = world('unknown, applied late')
+    await told(tables.decide(START), 1)
+    health.faults = HEALTHY_DATABASE
+    const { to } = START
+    const other = { ...START, to: { ...to, session: { ...to.session, sessionId: 'b' } } }
+    expect(await told(tables.decide(other), 100)).toEqual([{ kind: 'applied' }])
+    const [slot] = await told(tables.readSlot('user', 'serial'), 2 * LATEST_MS)
+    expect(slot).toEqual({ activeSessionId: 'b', lastSessionId: 'b' })
+  })
+
+  it('[SIM-16] write nothing and fail every statement during an outage', async () => {
+    const { tables, told, health, holder } = world()
+    health.out.add('dc1')
+    expect(await told(tables.readSlot('user', 'plain'))).toEqual([
+      expect.stringContaining('StoreUnavailable'),
+    ])
+    const [outcome] = await told(tables.decide(START))
+    expect(outcome).not.toMatchObject({ kind: 'applied' })
+    health.out.clear()
+    expect(await holder()).toBeUndefined()
+  })
+
+  it('[SIM-14] a crash before a statement prevents it; after a crash it is carried out without an answer', async () => {
+    for (const moment of ['before', 'after'] as const) {
+      const { tables, told, crashes, hit, life } = world()
+      crashes.arm(`${moment} decide start`, 0)
+      expect(await told(tables.decide(START))).toEqual([])
+      expect(life.isAlive).toBe(false)
+      expect(hit.counts()).toEqual({ [`${moment} decide start`]: 1 })
+    }
+    expect(CRASH_POINTS).toContain('before decide start')
+  })
+})

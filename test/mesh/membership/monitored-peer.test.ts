@@ -1,0 +1,37 @@
+import { describe, expect, it } from '@jest/globals'
+import { MemberTable, monitoredPeer } from '../../../src/mesh/membership/member-table.ts'
+import type { MemberRow, MemberStatus } from '../../../src/mesh/wire/messages.ts'
+
+const NAMES = Array.from({ length: 9 }, (_, index) => `node-${index}`)
+
+function row(name: string, status: MemberStatus = 'alive'): MemberRow {
+  return { name, address: `${name}:1`, generation: 5, incarnation: 0, status }
+}
+
+/** The table of `self`, which knows everyone; some are not well. */
+function tableOf(self: string, ill: Readonly<Record<string, MemberStatus>> = {}): MemberTable {
+  const table = new MemberTable(row(self), 0)
+  for (const name of NAMES) if (name !== self) table.put(row(name, ill[name]), 0)
+  return table
+}
+
+describe('the monitored peer', () => {
+  it('[MEMB-61] every member is monitored by exactly one other', () => {
+    const wards = NAMES.map((name) => monitoredPeer(tableOf(name)))
+    expect(new Set(wards)).toEqual(new Set(NAMES))
+    for (const name of NAMES) expect(monitoredPeer(tableOf(name))).not.toBe(name)
+  })
+
+  it('[MEMB-61] is never suspect or gone: the next alive member on the ring is monitored', () => {
+    const ward = monitoredPeer(tableOf('node-0')) ?? ''
+    const nextWard = monitoredPeer(tableOf(ward))
+    for (const status of ['suspect', 'dead', 'left'] as const)
+      expect(monitoredPeer(tableOf('node-0', { [ward]: status }))).toBe(nextWard)
+  })
+
+  it('[MEMB-61] does not exist for a single node', () => {
+    expect(monitoredPeer(new MemberTable(row('alone'), 0))).toBeUndefined()
+    const others = Object.fromEntries(NAMES.slice(1).map((name) => [name, 'suspect' as const]))
+    expect(monitoredPeer(tableOf('node-0', others))).toBeUndefined()
+  })
+})

@@ -1,0 +1,118 @@
+import { describe, expect, it } from '@jest/globals'
+import {
+  MAX_PROBES,
+  MAX_RELAYED_PROBES,
+  ProbeCycle,
+  type ProbePlan,
+} from '../../../src/mesh/membership/probe-cycle.ts'
+import { MAX_SENT_PINGS, SentPings } from '../../../src/mesh/membership/round-trip.ts'
+
+const PLAN: ProbePlan = { directMs: 50, indirectMs: 100, chooseRelays: () => ['r1', 'r2', 'r3'] }
+
+describe('a probe', () => {
+  it('[MEMB-17] is a ping, then an indirect probe, then a miss, each after its timeout', () => {
+    const cycle = new ProbeCycle()
+    expect(cycle.start('x', PLAN, 0)).toEqual([{ kind: 'send-ping', target: 'x', seq: 1 }])
+    expect(cycle.wake(49)).toEqual([])
+    expect(cycle.wake(50)).toEqual([
+      { kind: 'send-ping-request', relay: 'r1', seq: 2, target: 'x' },
+      { kind: 'send-ping-request', relay: 'r2', seq: 3, target: 'x' },
+      { kind: 'send-ping-request', relay: 'r3', seq: 4, target: 'x' },
+    ])
+    expect(cycle.nextMs).toBe(150)
+    expect(cycle.wake(150)).toEqual([
+      { kind: 'missed', target: 'x', withRelays: true, nackedBy: [], missedNacks: 3 },
+    ])
+    expect(cycle.size).toBe(0)
+  })
+
+  it('[MEMB-18] succeeds with a direct answer, which also measures the round trip', () => {
+    const cycle = new ProbeCycle()
+    cycle.start('x', PLAN, 0)
+    const reached = { kind: 'reached', target: 'x', indirect: false }
+    expect(cycle.receiveAck('x', 1, 0, 20)).toEqual({ roundTripMs: 20, commands: [reached] })
+    expect(cycle.receiveAck('x', 1, 0, 21)).toEqual({ roundTripMs: undefined, commands: [] })
+  })
+
+  it('[MEMB-19] ignores answers of other members and other sequence numbers', () => {
+    const cycle = new ProbeCycle()
+    cycle.start('x', PLAN, 0)
+    expect(cycle.receiveAck('y', 1, 0, 20).commands).toEqual([])
+    expect(cycle.receiveAck('x', 2, 0, 20).commands).toEqual([])
+    expect(cycle.isProbing('x')).toBe(true)
+  })
+
+  it('[MEMB-20] succeeds through one relay', () => {
+    const cycle = new ProbeCycle()
+    cycle.start('x', PLAN, 0)
+    cycle.wake(50)
+    expect(cycle.receiveRelayAck('r1', 2, 'x', false)).toEqual([])
+    expect(cycle.receiveRelayAck('r2', 3, 'x', true)).toEqual([
+      { kind: 'reached', target: 'x', indirect: true },
+    ])
+    expect(cycle.wake(999)).toEqual([])
+  })
+
+  it('[MEMB-21] is missed as soon as all relays have reported it; each relay counts once and for its own request', () => {
+    const cycle = new ProbeCycle()
+    cycle.start('x', PLAN, 0)
+    cycle.wake(50)
+    expect(cycle.receiveRelayAck('r1', 2, 'x', false)).toEqual([])
+    expect(cycle.receiveRelayAck('r1', 2, 'x', false)).toEqual([])
+    expect(cycle.receiveRelayAck('r1', 3, 'x', false)).toEqual([])
+    expect(cycle.receiveRelayAck('r2', 3, 'x', false)).toEqual([])
+    expect(cycle.receiveRelayAck('r3', 4, 'x', false)).toEqual([
+      { kind: 'missed', target: 'x', withRelays: true, nackedBy: ['r1', 'r2', 'r3'], missedNacks: 0 },
+    ])
+  })
+
+  it('[MEMB-22] keeps pinging directly during the indirect probe, and any answer counts', () => {
+    const cycle = new ProbeCycle()
+    cycle.start('x', PLAN, 0)
+    expect(cycle.pingAgain(40)).toEqual([])
+    cycle.wake(50)
+    expect(cycle.pingAgain(100)).toEqual([{ kind: 'send-ping', target: 'x', seq: 5 }])
+    expect(cycle.receiveAck('x', 5, 0, 110).commands).toHaveLength(1)
+  })
+
+  it('[MEMB-23] starts indirectly if the transport cannot reach the target', () => {
+    const cycle = new ProbeCycle()
+    const kinds = cycle.startIndirect('x', PLAN, 0).map(({ kind }) => kind)
+    expect(kinds).toEqual(['send-ping', 'send-ping-request', 'send-ping-request', 'send-ping-request'])
+    expect(cycle.startIndirect('x', PLAN, 0)).toEqual([])
+  })
+
+  it('[MEMB-24] is bounded: concurrent probes, probes for others, open pings', () => {
+    const cycle = new ProbeCycle()
+    for (let index = 0; index < MAX_PROBES; index++) expect(cycle.start(`x${index}`, PLAN, 0)).toHaveLength(1)
+    expect(cycle.start('one more', PLAN, 0)).toEqual([])
+    for (let seq = 0; seq < MAX_RELAYED_PROBES; seq++)
+      expect(cycle.receiveRequest({ to: 'b', seq, target: 'c' }, 50, 0)).toHaveLength(1)
+    expect(cycle.receiveRequest({ to: 'b', seq: -1, target: 'c' }, 50, 0)).toEqual([])
+    const pings = new SentPings()
+    for (let index = 0; index < 2 * MAX_SENT_PINGS; index++) pings.send('x', 0)
+    expect(pings.size).toBe(MAX_SENT_PINGS)
+  })
+})
+
+describe('a relay', () => {
+  it('[MEMB-25] pings the target and reports an answer to the requesting node', () => {
+    const cycle = new ProbeCycle()
+    const duty = { to: 'a', seq: 77, target: 'x' }
+    expect(cycle.receiveRequest(duty, 50, 0)).toEqual([{ kind: 'send-ping', target: 'x', seq: 1 }])
+    expect(cycle.receiveRequest(duty, 50, 0)).toEqual([])
+    expect(cycle.receiveAck('x', 1, 6, 10).commands).toEqual([
+      { kind: 'answer-relay', ...duty, reached: true, incarnation: 6 },
+    ])
+    expect(cycle.wake(99)).toEqual([])
+  })
+
+  it('[MEMB-26] reports a missing answer in time', () => {
+    const cycle = new ProbeCycle()
+    cycle.receiveRequest({ to: 'a', seq: 77, target: 'x' }, 50, 0)
+    expect(cycle.nextMs).toBe(50)
+    expect(cycle.wake(50)).toEqual([
+      { kind: 'answer-relay', to: 'a', seq: 77, target: 'x', reached: false, incarnation: 0 },
+    ])
+  })
+})

@@ -1,0 +1,103 @@
+import { describe, expect, it } from '@jest/globals'
+import { LocalHealth, MAX_HEALTH_SCORE, StallDetector } from '../../../src/mesh/membership/local-health.ts'
+import { RoundTrips, smooth } from '../../../src/mesh/membership/round-trip.ts'
+import {
+  indirectProbeTimeoutMs,
+  probeTimeoutMs,
+  suspicionTimeouts,
+  TIMING_PRESETS,
+} from '../../../src/mesh/membership/timing.ts'
+
+const { local, lan, wan } = TIMING_PRESETS
+
+describe('the round trip', () => {
+  it('[MEMB-27] is smoothed with its variation, and bounded by four variations', () => {
+    const first = smooth(undefined, 100)
+    expect(first).toEqual({ smoothedMs: 100, variationMs: 50, boundMs: 300 })
+    expect(smooth(first, 180)).toEqual({ smoothedMs: 110, variationMs: 57.5, boundMs: 340 })
+  })
+
+  it('[MEMB-28] converges to just above constant samples and follows rising ones', () => {
+    const trips = new RoundTrips(100)
+    for (let count = 0; count < 40; count++) trips.record('a', 1)
+    expect(trips.boundMs('a')).toBeLessThan(1.1)
+    for (let count = 0; count < 60; count++) trips.record('a', 400)
+    expect(trips.get('a')?.smoothedMs).toBeGreaterThan(390)
+    expect(trips.boundMs('a')).toBeLessThan(500)
+  })
+
+  it('[MEMB-29] is not distorted by one paused peer', () => {
+    const trips = new RoundTrips(100)
+    for (let count = 0; count < 40; count++) trips.record('a', 1)
+    trips.record('a', 8_000)
+    expect(trips.boundMs('a')).toBeLessThan(150)
+  })
+
+  it('[MEMB-30] of the mesh is used for a peer that has not been measured yet', () => {
+    const trips = new RoundTrips(100)
+    expect(trips.boundMs('a')).toBeUndefined()
+    for (let count = 0; count < 40; count++) trips.record('a', 400)
+    expect(trips.boundMs('b')).toBe(trips.mesh?.boundMs)
+    trips.record('b', 400)
+    expect(trips.boundMs('b')).toBeLessThan(420)
+  })
+})
+
+describe('timeouts', () => {
+  it('[MEMB-31] of probes follow the round trip between their bounds, times the local health plus one', () => {
+    expect(probeTimeoutMs(local, 1, 0)).toBe(50)
+    expect(probeTimeoutMs(local, 400, 0)).toBe(410)
+    expect(probeTimeoutMs(local, 9_999, 0)).toBe(2_000)
+    expect(probeTimeoutMs(local, 400, 8)).toBe(9 * 410)
+    expect(probeTimeoutMs(local, undefined, 0)).toBe(510)
+    expect(indirectProbeTimeoutMs(local, 400, 0)).toBe(820)
+  })
+
+  it('[MEMB-32] of suspicions grow with log10(N), the interval and the round trip, and need other members for confirmations', () => {
+    expect(suspicionTimeouts(local, 16, 0)).toEqual({ minMs: 300, maxMs: 1_500, confirmations: 2 })
+    expect(suspicionTimeouts(local, 1_000, 0).minMs).toBeCloseTo(540)
+    expect(suspicionTimeouts(lan, 1_000, 0).minMs).toBeCloseTo(2_400)
+    expect(suspicionTimeouts(local, 16, 400).minMs).toBe(900)
+    expect(suspicionTimeouts(local, 3, 0).confirmations).toBe(0)
+  })
+
+  it('[MEMB-33] of the presets: lan probes once a second, waits 500 ms, asks three', () => {
+    expect(lan).toMatchObject({ probeIntervalMs: 1_000, minProbeTimeoutMs: 500, indirectProbes: 3 })
+    expect(probeTimeoutMs(lan, 1, 0)).toBe(500)
+    expect(local.probeIntervalMs).toBe(100)
+    expect(wan.probeIntervalMs).toBe(5_000)
+  })
+})
+
+describe('local health', () => {
+  it('[MEMB-34] worsens with misses, missing nacks and refutations, recovers with successes, within 0 to 8', () => {
+    const health = new LocalHealth()
+    health.change(-1)
+    expect(health.score).toBe(0)
+    health.change(1)
+    health.change(2)
+    health.change(1)
+    expect(health.score).toBe(4)
+    health.change(-1)
+    expect(health.score).toBe(3)
+    for (let count = 0; count < 20; count++) health.change(1)
+    expect(health.score).toBe(MAX_HEALTH_SCORE)
+  })
+
+  it('[MEMB-35] stays 0 if Lifeguard is off', () => {
+    const health = new LocalHealth(false)
+    health.change(1)
+    expect(health.score).toBe(0)
+  })
+})
+
+describe('a paused process', () => {
+  it('[MEMB-36] is detected once, by a wake-up much later than requested', () => {
+    const watch = new StallDetector(50)
+    expect(watch.detectStall(1_000)).toBe(0)
+    watch.expectWake(1_100)
+    expect(watch.detectStall(1_150)).toBe(0)
+    expect(watch.detectStall(9_100)).toBe(8_000)
+    expect(watch.detectStall(9_100)).toBe(0)
+  })
+})

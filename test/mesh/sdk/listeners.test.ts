@@ -1,0 +1,56 @@
+import { describe, expect, it } from '@jest/globals'
+import type { KeyChange } from '../../../src/mesh/sdk/node-event.ts'
+import { Listeners, MAX_LISTENERS, PrefixListeners } from '../../../src/mesh/sdk/listeners.ts'
+
+describe('listeners', () => {
+  it('[SDK-18] are called in order, twice if added twice, until they are removed', () => {
+    const heard: string[] = []
+    const listeners = new Listeners<string>(() => {})
+    const listen = (item: string) => heard.push(item)
+    const off = listeners.add(listen)
+    listeners.add(listen)
+    listeners.tell('one')
+    off()
+    off()
+    listeners.tell('two')
+    expect(heard).toEqual(['one', 'one', 'two'])
+  })
+
+  it('[SDK-18] that throw or reject are reported and do not affect the others', async () => {
+    const errors: unknown[] = []
+    const heard: number[] = []
+    const listeners = new Listeners<number>((error) => errors.push(error))
+    listeners.add(() => {
+      throw new Error('thrown')
+    })
+    listeners.add(async () => {
+      throw new Error('rejected')
+    })
+    listeners.add((item) => heard.push(item))
+    listeners.tell(1)
+    await Promise.resolve()
+    expect(errors.map(String)).toEqual(['Error: thrown', 'Error: rejected'])
+    expect(heard).toEqual([1])
+  })
+
+  it('[SDK-18] are bounded in number', () => {
+    const listeners = new Listeners<number>(() => {})
+    for (let count = 0; count < MAX_LISTENERS; count++) listeners.add(() => {})
+    expect(() => listeners.add(() => {})).toThrow(/no longer needed/)
+  })
+})
+
+describe('listeners for keys', () => {
+  it('[SDK-11] get the changes of keys with their prefix', () => {
+    const watches = new PrefixListeners<KeyChange>(() => {})
+    const seen: string[] = []
+    const off = watches.add('a/', ({ key }) => seen.push(`a: ${key}`))
+    watches.add('', ({ key }) => seen.push(`all: ${key}`))
+    const change = { value: 1, before: undefined, type: 'lww-json' }
+    watches.tell({ key: 'a/1', ...change })
+    watches.tell({ key: 'b', ...change })
+    off()
+    watches.tell({ key: 'a/2', ...change })
+    expect(seen).toEqual(['a: a/1', 'all: a/1', 'all: b', 'all: a/2'])
+  })
+})

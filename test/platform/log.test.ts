@@ -1,0 +1,98 @@
+import { afterAll, describe, expect, it } from '@jest/globals'
+import { spawnSync } from 'node:child_process'
+import { closeSync, constants, mkdtempSync, openSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+
+const LOG = JSON.stringify(new URL('../../src/platform/log.ts', import.meta.url).href)
+
+const HANGING_MS = 60_000
+
+/** Runs a script in a process of its own: the log writes to standard output. */
+function run(script: string, stdout: 'pipe' | number = 'pipe') {
+  const source = `const { createLog } = await import(${LOG});\n${script}`
+  return spawnSync(process.execPath, ['--input-type=module', '--eval', source], {
+    encoding: 'utf8',
+    stdio: ['ignore', stdout, 'pipe'],
+    timeout: HANGING_MS,
+    killSignal: 'SIGKILL',
+  })
+}
+
+function linesOf(script: string): Record<string, unknown>[] {
+  const { stdout, stderr, status } = run(script)
+  expect([status, stderr]).toEqual([0, ''])
+  return stdout
+    .split('\n')
+    .slice(0, -1)
+    .map((line) => JSON.parse(line))
+}
+
+describe('the log', () => {
+  it('[TEL-3] writes JSON lines with time, level, message and the fields of the server and the request', () => {
+    const [line] = linesOf(`
+      const { logger, flush } = createLog('info', { region: 'eu' })
+      logger.child({ request_id: 'r1' }).warn('slow', { ms: 7 })
+      await flush()`)
+    expect(line).toEqual({
+      level: 'warn',
+      time: expect.stringMatching(/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/),
+      region: 'eu',
+      request_id: 'r1',
+      ms: 7,
+      message: 'slow',
+    })
+  })
+
+  it('[TEL-3] omits lines below its level', () => {
+    const lines = linesOf(`
+      const { logger, flush } = createLog('warn', {})
+      logger.info('one'); logger.warn('two'); logger.error('three')
+      await flush()`)
+    expect(lines.map(({ message }) => message)).toEqual(['two', 'three'])
+  })
+
+  it('[TEL-3] drops lines after its end', () => {
+    const lines = linesOf(`
+      const { logger, flush } = createLog('info', {})
+      logger.info('last words')
+      await flush()
+      logger.info('too late')`)
+    expect(lines.map(({ message }) => message)).toEqual(['last words'])
+  })
+
+  describe('that cannot be written', () => {
+    const folder = mkdtempSync(join(tmpdir(), 'gamemesh-log-'))
+    const pipe = join(folder, 'pipe')
+    spawnSync('mkfifo', [pipe])
+    afterAll(() => rmSync(folder, { recursive: true }))
+
+    /** Says on standard error that it goes on after more lines than a pipe holds. */
+    const SERVER = `
+      const { logger, flush } = createLog('info', {})
+      for (let part = 0; part < 3; part++) {
+        logger.info('x'.repeat(100_000))
+        await new Promise(setImmediate)
+      }
+      process.stderr.write('goes on')
+      await flush()`
+
+    it.each(['reads no more', 'has gone'])(
+      '[TEL-6] stops no server and keeps none from ending: the reader %s',
+      (what) => {
+        const reader = openSync(pipe, constants.O_RDONLY | constants.O_NONBLOCK)
+        const writer = openSync(pipe, 'w')
+        if (what === 'has gone') closeSync(reader)
+        expect(run(SERVER, writer)).toMatchObject({ status: 0, stderr: 'goes on' })
+        closeSync(writer)
+        if (what !== 'has gone') closeSync(reader)
+      },
+    )
+
+    it('[TEL-6] neither stops the server nor delays its end when the disk is full', () => {
+      const full = openSync('/dev/full', 'w')
+      expect(run(SERVER, full)).toMatchObject({ status: 0, stderr: 'goes on' })
+      closeSync(full)
+    })
+  })
+})

@@ -1,0 +1,119 @@
+import { describe, expect, it } from '@jest/globals'
+import type { Part, Report } from '../../src/base/report.ts'
+import { linearScale, logScale } from '../../src/base/scale.ts'
+import { pageTexts } from '../../src/platform/http/web-files.ts'
+
+const EVIL = `"></script><script>alert('x')</script>&`
+const AXIS = { name: EVIL, scale: linearScale(0, 1), shown: () => EVIL }
+
+/** One of each kind, with the same text wherever there is text. */
+const PARTS: readonly Part[] = [
+  {
+    kind: 'lines',
+    title: EVIL,
+    x: AXIS,
+    y: AXIS,
+    series: [{ name: EVIL, tone: 'blue', points: [[0, 1]] }],
+  },
+  {
+    kind: 'columns',
+    title: EVIL,
+    columns: [EVIL],
+    xName: EVIL,
+    yName: EVIL,
+    shown: () => EVIL,
+    layers: [{ name: EVIL, tone: 'red', values: [1] }],
+  },
+  { kind: 'bars', title: EVIL, tone: 'blue', shown: () => EVIL, bars: [{ name: EVIL, value: 1 }] },
+  { kind: 'table', caption: EVIL, head: [EVIL], rows: [[EVIL, EVIL]] },
+  {
+    kind: 'timeline',
+    summary: EVIL,
+    legend: [],
+    time: AXIS,
+    rows: [{ name: EVIL, spans: [{ fromMs: 0, toMs: 1, tone: 'red', what: EVIL }] }],
+  },
+  {
+    kind: 'ring',
+    names: [EVIL],
+    looks: { [EVIL]: { words: EVIL, tone: 'red' } },
+    states: { [EVIL]: { words: EVIL } },
+    initial: [EVIL],
+    counted: EVIL,
+    events: [[0, -1, 0, EVIL]],
+  },
+  {
+    kind: 'lanes',
+    names: [EVIL],
+    messages: [{ from: EVIL, to: EVIL, sentMs: 0, endMs: 1, tone: 'red', isLost: false, what: EVIL }],
+    marks: [{ atMs: 0, tone: 'red', what: EVIL }],
+  },
+  { kind: 'list', items: [{ name: EVIL, text: EVIL }] },
+  { kind: 'details', summary: EVIL, text: EVIL },
+]
+
+function pageOf(...parts: readonly Part[]): string {
+  const report: Report = {
+    title: EVIL,
+    intro: EVIL,
+    stats: [{ name: EVIL, value: EVIL, note: EVIL }],
+    sections: [{ title: EVIL, text: [EVIL], parts }],
+  }
+  return pageTexts().report(report)
+}
+
+describe('the page of a report', () => {
+  it.each(PARTS.map((part) => [part.kind, part] as const))(
+    '[SIMR-8] escapes all text of %s',
+    (_kind, part) => {
+      const page = pageOf(part)
+      expect(page).toContain('alert(')
+      expect(page).not.toContain(`<script>alert`)
+    },
+  )
+
+  it('[SIMR-8] allows no script but its own', () => {
+    const ring = PARTS.filter(({ kind }) => kind === 'ring')
+    expect(pageOf(...ring)).toMatch(/content="default-src 'none';[^"]* script-src 'sha256-[\w+/]{43}=';/)
+    expect(pageOf()).toContain(`script-src 'none'`)
+    expect(pageOf()).not.toContain('<script')
+  })
+
+  it('[SIMR-15] draws a line through its points, whatever the room', () => {
+    const axis = { name: '', scale: linearScale(0, 10), shown: String }
+    const points = [
+      [0, 0],
+      [5, 10],
+    ] as const
+    const page = pageOf({
+      kind: 'lines',
+      title: 't',
+      x: axis,
+      y: axis,
+      series: [{ name: 's', tone: 'blue', points }],
+    })
+    expect(page).toContain('d="M0 1000L500 0"')
+    expect(page).toContain('aria-label="t: s from 0 at 0 to 10 at 5"')
+  })
+})
+
+describe('an axis', () => {
+  it.each([
+    [0, 1, [0, 0.2, 0.4, 0.6, 0.8, 1]],
+    [0, 43, [0, 10, 20, 30, 40, 50]],
+    [0, 0, [0, expect.any(Number)]],
+  ])('[SIMR-15] from %d to %d has round ticks and ends at them', (low, high, ticks) => {
+    expect(linearScale(low, high).ticks).toEqual(ticks)
+  })
+
+  it('[SIMR-15] places values between its ends', () => {
+    const scale = linearScale(0, 100)
+    expect([0, 50, 100].map(scale.at)).toEqual([0, 0.5, 1])
+  })
+
+  it('[SIMR-15] of powers of ten has equal distances for equal ratios', () => {
+    const scale = logScale(10, 1000)
+    expect(scale.ticks).toEqual([10, 100, 1000])
+    expect([10, 100, 1000].map(scale.at)).toEqual([0, 0.5, 1])
+  })
+})

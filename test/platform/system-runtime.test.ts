@@ -1,0 +1,148 @@
+import { afterEach, describe, expect, it } from '@jest/globals'
+import type { Deadline } from '../../src/base/runtime-port.ts'
+import { silentLogger } from '../../src/base/logger-port.ts'
+import { ExpirySweep } from '../../src/backend/sessions/expiry-sweep.ts'
+import { expiresAtMs } from '../../src/backend/sessions/decide.ts'
+import { GameService } from '../../src/backend/sessions/session-service.ts'
+import { isSessionId, type Session, type SessionRules } from '../../src/backend/sessions/session.ts'
+import { relatedIds, systemRuntime } from '../../src/platform/system-runtime.ts'
+import { MemorySessionData, MemorySessionStore } from '../support/memory-session-store.ts'
+import { noneGone, noSessionEvents, noStoreEvents } from '../support/no-events.ts'
+import { requestContext } from '../support/request-context.ts'
+
+/** The wall clock as programs of this machine see it, set by hours while time itself goes on. */
+
+const HOUR_MS = 3_600_000
+/** Longer than this whole file takes, and much shorter than a jump. */
+const A_WHILE_MS = 10 * 60_000
+/** The two clocks of a machine count milliseconds from different moments, and one of them is corrected all the time. */
+const CLOCKS_DIFFER_MS = 100
+
+const machinesNow = Date.now
+function setClock(byMs: number): void {
+  Date.now = () => machinesNow() + byMs
+}
+const deadlines: Deadline[] = []
+afterEach(() => {
+  Date.now = machinesNow
+  for (const deadline of deadlines.splice(0)) deadline.dispose()
+})
+
+const RULES: SessionRules = { policy: 'allow', ttlMs: A_WHILE_MS }
+
+function newServer() {
+  const jumps: number[] = []
+  const runtime = systemRuntime({ onClockJump: (jumpMs) => jumps.push(jumpMs) })
+  const data = new MemorySessionData()
+  const store = new MemorySessionStore(data, RULES, runtime, noStoreEvents)
+  const games = new GameService(store, runtime, 'eu', noSessionEvents, noneGone)
+  const context = () => {
+    const made = requestContext(runtime)
+    deadlines.push(made.deadline)
+    return made
+  }
+  return {
+    runtime,
+    jumps,
+    start: async (userId: string): Promise<Session> => {
+      const named = { sessionId: runtime.newId(), idFrom: 'here', mayRepeat: false } as const
+      return (await games.start({ userId, ...named }, context())).session
+    },
+    exit: (id: string) => games.exit(id, context()),
+    keepAlive: (id: string) => games.keepAlive(id, context()),
+    find: (id: string) => games.find(id, context()),
+    list: async (userId: string) => (await games.listOfUser({ userId, limit: 10 }, context())).sessions,
+    sweep: async () => {
+      const sweep = new ExpirySweep(store, runtime, 'eu', RULES, silentLogger)
+      sweep.start()
+      await sweep.stop()
+    },
+  }
+}
+
+describe.each([HOUR_MS, -HOUR_MS])('a machine whose clock is set by %d ms', (jumpMs) => {
+  it('[SES-29] is reported once, and the servers’ time never goes back', () => {
+    const { runtime, jumps } = newServer()
+    let lastMs = runtime.wallNowMs()
+    for (const byMs of [0, jumpMs, jumpMs, jumpMs]) {
+      setClock(byMs)
+      const nowMs = runtime.wallNowMs()
+      expect(nowMs).toBeGreaterThanOrEqual(lastMs)
+      lastMs = nowMs
+    }
+    expect(jumps.map((ms) => Math.round(ms / HOUR_MS))).toEqual([jumpMs / HOUR_MS])
+    const certainMs = lastMs - runtime.clockDoubtMs()
+    expect(certainMs).toBeLessThanOrEqual(machinesNow() + Math.min(0, jumpMs) + CLOCKS_DIFFER_MS)
+    expect(lastMs).toBeGreaterThanOrEqual(Math.max(0, jumpMs) + machinesNow() - A_WHILE_MS)
+  })
+
+  it('[SES-29] keeps its deadlines and its waits', async () => {
+    const { runtime } = newServer()
+    const deadline = runtime.deadline(A_WHILE_MS)
+    const beganMs = runtime.monotonicNowMs()
+    setClock(jumpMs)
+    await runtime.sleep(1)
+    expect(deadline.expired).toBe(false)
+    expect(deadline.remainingMs()).toBeGreaterThan(0)
+    expect(deadline.remainingMs()).toBeLessThanOrEqual(A_WHILE_MS)
+    expect(runtime.monotonicNowMs() - beganMs).toBeGreaterThanOrEqual(0)
+    expect(runtime.monotonicNowMs() - beganMs).toBeLessThan(A_WHILE_MS)
+    deadline.dispose()
+  })
+
+  it('[SES-29] ends no session early, whatever the request', async () => {
+    const server = newServer()
+    const { sessionId } = await server.start('u')
+    setClock(jumpMs)
+    await server.sweep()
+    expect((await server.find(sessionId)).status).toBe('active')
+    const { session, expiresAtMs: endMs = 0 } = await server.keepAlive(sessionId)
+    expect(session.status).toBe('active')
+    expect(endMs).toBeGreaterThanOrEqual(
+      expiresAtMs({ session: { ...session, status: 'active' } }, RULES) ?? 0,
+    )
+    await server.sweep()
+    expect((await server.exit(sessionId)).status).toBe('exited')
+  })
+
+  it('[SES-29] keeps sessions in the order of their starts, and ends after starts', async () => {
+    const server = newServer()
+    const ids: string[] = []
+    const sessions: Session[] = []
+    for (const byMs of [0, jumpMs, 0, -jumpMs]) {
+      setClock(byMs)
+      const session = await server.start('u')
+      ids.push(session.sessionId)
+      sessions.push(session)
+    }
+    expect(new Set(ids).size).toBe(ids.length)
+    expect(ids.every(isSessionId)).toBe(true)
+    const times = sessions.map(({ startedAtMs }) => startedAtMs)
+    expect(times).toEqual([...times].sort((a, b) => a - b))
+    expect((await server.list('u')).map(({ startedAtMs }) => startedAtMs)).toEqual(times.toReversed())
+    for (const { sessionId, startedAtMs } of sessions) {
+      const { exitedAtMs } = await server.exit(sessionId)
+      expect(exitedAtMs).toBeGreaterThanOrEqual(startedAtMs)
+      expect((await server.exit(sessionId)).exitedAtMs).toBe(exitedAtMs)
+    }
+  })
+})
+
+const VERSION_4 = /^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/
+
+describe('ids that a server generates', () => {
+  it('[SES-30] are version 4 UUIDs, all distinct, and consecutive ones share a prefix', () => {
+    const newId = relatedIds()
+    const ids = Array.from({ length: 20_000 }, newId)
+    expect(ids.filter((id) => !VERSION_4.test(id))).toEqual([])
+    expect(new Set(ids).size).toBe(ids.length)
+    const prefixes = new Set(ids.map((id) => id.slice(0, 8)))
+    expect(prefixes.size).toBeGreaterThan(100)
+    expect(prefixes.size).toBeLessThan(200)
+    expect(new Set(ids.map((id) => id.slice(9))).size).toBe(ids.length)
+  })
+
+  it('[SES-30] of two servers have different prefixes', () => {
+    expect(relatedIds()().slice(0, 8)).not.toBe(relatedIds()().slice(0, 8))
+  })
+})
