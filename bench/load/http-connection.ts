@@ -6,7 +6,7 @@ const LENGTH = /\r\ncontent-length: (\d+)/i
 const RETRY_AFTER = /\r\nretry-after: (\d+)/i
 /** Of all connections: what has arrived is read at once. */
 const received = Buffer.allocUnsafe(RECEIVE_BYTES)
-const REFUSED_STATUS = 503
+const REJECTED_STATUS = 503
 const END_OF_HEAD = '\r\n\r\n'
 
 export interface Answer {
@@ -73,7 +73,7 @@ export class HttpConnection {
     }
     this.#received = ''
     const status = Number(answer.slice(STATUS_AT, STATUS_AT + 3))
-    const retryAfter = status === REFUSED_STATUS ? RETRY_AFTER.exec(answer)?.[1] : undefined
+    const retryAfter = status === REJECTED_STATUS ? RETRY_AFTER.exec(answer)?.[1] : undefined
     this.#onAnswer({
       status,
       body: answer.slice(bodyAt),

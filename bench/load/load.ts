@@ -11,7 +11,7 @@ export interface LoadOrder {
   readonly seconds?: number
   readonly requests?: number
   /** What clients do when they are refused with 503: wait as they are told, or ask again at once. Otherwise it is an error. */
-  readonly whenRefused?: 'wait' | 'insist'
+  readonly whenRejected?: 'wait' | 'insist'
   /** Clients ask as soon as they are connected, and the load's time includes connecting. Otherwise all connect first. */
   readonly asksOnConnect?: boolean
 }
@@ -56,7 +56,7 @@ export class Load {
   readonly #done = new Set<HttpConnection>()
   #errors = 0
   #refused = 0
-  #slowestRefusalMs = 0
+  #slowestRejectionMs = 0
   #firstError: string | undefined
   #sent = 0
   #endsAtMs = Infinity
@@ -93,7 +93,7 @@ export class Load {
       seconds,
       perSecond: answered / seconds,
       ...latencies,
-      maxMs: Math.max(latencies.maxMs, this.#slowestRefusalMs),
+      maxMs: Math.max(latencies.maxMs, this.#slowestRejectionMs),
     }
   }
 
@@ -125,8 +125,8 @@ export class Load {
       this.#order.port,
       (answer) => {
         const ms = performance.now() - sentAtMs
-        if (this.#order.whenRefused !== undefined && answer.retryAfterSeconds !== undefined)
-          return this.#refusedAfter(ms, answer.retryAfterSeconds, ask)
+        if (this.#order.whenRejected !== undefined && answer.retryAfterSeconds !== undefined)
+          return this.#rejectedAfter(ms, answer.retryAfterSeconds, ask)
         this.#latencies.add(ms)
         this.#lastAnswerAtMs = sentAtMs + ms
         this.#judge(answer)
@@ -140,10 +140,10 @@ export class Load {
     return { connection, ask }
   }
 
-  #refusedAfter(ms: number, retryAfterSeconds: number, ask: () => void): void {
+  #rejectedAfter(ms: number, retryAfterSeconds: number, ask: () => void): void {
     this.#refused += 1
-    this.#slowestRefusalMs = Math.max(this.#slowestRefusalMs, ms)
-    if (this.#order.whenRefused === 'insist') return ask()
+    this.#slowestRejectionMs = Math.max(this.#slowestRejectionMs, ms)
+    if (this.#order.whenRejected === 'insist') return ask()
     const leftMs = Math.max(0, this.#endsAtMs - performance.now())
     setTimeout(ask, Math.min(retryAfterSeconds * 1000, leftMs))
   }

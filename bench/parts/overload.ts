@@ -41,7 +41,7 @@ async function compare(store: string, region: ServerProcess, take: typeof measur
   const generator = new RemoteGenerator()
   const contender = (
     name: string,
-    load: Pick<GeneratorOrder, 'connections' | 'whenRefused' | 'asksOnConnect'>,
+    load: Pick<GeneratorOrder, 'connections' | 'whenRejected' | 'asksOnConnect'>,
   ): Contender => ({
     name,
     measure: () =>
@@ -63,11 +63,11 @@ async function compare(store: string, region: ServerProcess, take: typeof measur
     const series = await interleaved(
       [
         ...FEW_CLIENTS.map((connections) => contender(`${connections} clients`, { connections })),
-        contender(`${crowd} clients that wait`, { connections: crowd, whenRefused: 'wait' }),
-        contender(`${crowd} clients that insist`, { connections: crowd, whenRefused: 'insist' }),
+        contender(`${crowd} clients that wait`, { connections: crowd, whenRejected: 'wait' }),
+        contender(`${crowd} clients that insist`, { connections: crowd, whenRejected: 'insist' }),
         contender(`${crowd} clients that connect and insist`, {
           connections: crowd,
-          whenRefused: 'insist',
+          whenRejected: 'insist',
           asksOnConnect: true,
         }),
       ],

@@ -6,7 +6,7 @@ import express, { type NextFunction, type Request, type Response, type Router } 
 import { hostFault } from '../platform/http/web-pages.ts'
 import type { Application } from '../platform/http/application.ts'
 import { DOCS_ASSETS } from './api/docs-page.ts'
-import { RequestRefusedError } from '../platform/http/problems.ts'
+import { RequestRejectedError } from '../platform/http/problems.ts'
 import { BodyBudget, serveRequest, transportFault } from '../platform/http/request-listener.ts'
 import { MAX_BATCH_BYTES, START_BATCH_PATH } from './api/schemas/start-batch.ts'
 
@@ -43,7 +43,7 @@ export function createExpressListener(
         budget,
         request,
         response,
-        new RequestRefusedError('not_found', 'this file cannot be sent'),
+        new RequestRejectedError('not_found', 'this file cannot be sent'),
       ),
   )
   app.use((request: Request, response: Response) => serveRequest(application, budget, request, response))

@@ -1,7 +1,7 @@
 import type { Logger } from '../base/logger-port.ts'
 import type { Runtime } from '../base/runtime-port.ts'
 import { Access } from './auth/access.ts'
-import type { Proofs } from './auth/cluster-credentials.ts'
+import type { Credentials } from './auth/cluster-credentials.ts'
 import type { PlayerTokens } from './auth/player-tokens.ts'
 import { type Application, createApplication, type RequestTracer } from '../platform/http/application.ts'
 import { takingBatches } from './api/batched-starts.ts'
@@ -31,12 +31,12 @@ import type { RegionClient } from './regions/ports.ts'
 import { MAIN_REGION, type RegionRegistration } from './regions/region.ts'
 import { RegionNames } from './regions/region-names.ts'
 import { type Relocate, relocateOnMain, relocateOnRegional } from './regions/relocation.ts'
-import { type ServerBook, withoutUnproven } from './regions/server-registry.ts'
+import { type ServerRegistry, withoutUnauthenticated } from './regions/server-registry.ts'
 import { ServerFinder } from './regions/server-finder.ts'
-import { StartRouter } from './regions/start-dispatcher.ts'
+import { StartDispatcher } from './regions/start-dispatcher.ts'
 import { ActiveCount } from './sessions/active-count.ts'
 import { ExpirySweep } from './sessions/expiry-sweep.ts'
-import { GameService } from './sessions/session-service.ts'
+import { SessionService } from './sessions/session-service.ts'
 import type { SessionEvents, SessionStore } from './sessions/ports.ts'
 import type { Session } from './sessions/session.ts'
 import { isLoopback } from '../platform/config/parsers.ts'
@@ -45,7 +45,7 @@ import { readiness } from './readiness.ts'
 import type { Metrics } from './telemetry/metrics.ts'
 
 /** The parts that differ between production and simulation. */
-export interface ComposeParts {
+export interface ComposeDeps {
   readonly config: ServerConfig
   readonly version: string
   readonly runtime: Runtime
@@ -54,9 +54,9 @@ export interface ComposeParts {
   readonly players: PlayerStore
   readonly client: RegionClient
   /** By the book and the mesh the servers of one store find each other. */
-  readonly book: ServerBook
+  readonly registry: ServerRegistry
   readonly openMesh: OpenMesh
-  readonly proofs: Proofs
+  readonly proofs: Credentials
   /** Absent in an open cluster. */
   readonly playerTokens?: PlayerTokens
   /** True when the cluster is protected and this server is not. */
@@ -83,7 +83,7 @@ export interface ComposedServer {
 }
 
 /** A main server: knows the regional servers, routes starts to regions, and runs in its own region what no region takes. */
-export function composeMain(parts: ComposeParts): ComposedServer {
+export function composeMain(parts: ComposeDeps): ComposedServer {
   const { config, runtime, client, metrics } = parts
   const servers = new KnownServers(runtime, [MAIN_REGION, config.region])
   const breakers = new Breakers(runtime, metrics)
@@ -96,7 +96,7 @@ export function composeMain(parts: ComposeParts): ComposedServer {
     serve(local, gone) {
       const policy = config.placementPolicy
       const placement = new Placer({ regions: servers, policy, sessions: local, breakers, runtime })
-      const starts = new StartRouter({
+      const starts = new StartDispatcher({
         placer: placement,
         gateway: new Forwarder(new StartSender(client, runtime), config.region, parts.proofs),
         breakers,
@@ -119,14 +119,14 @@ function countAvailableRegions(servers: KnownServers): number {
   return new Set(available.map(({ region }) => region)).size
 }
 
-interface RegionalParts extends ComposeParts {
+interface RegionalDeps extends ComposeDeps {
   readonly config: RegionalConfig
   /** The address under which main reaches this server. Rejects while it cannot be determined. */
   readonly publicUrl: () => Promise<string>
 }
 
 /** A regional server: runs the starts that reach it up to its capacity, and keeps itself registered at main. */
-export function composeRegional(parts: RegionalParts): ComposedServer {
+export function composeRegional(parts: RegionalDeps): ComposedServer {
   const { config, runtime, log, client, proofs, openMesh } = parts
   let baseUrl = config.publicUrl
   const publicUrl = async () => (baseUrl = await parts.publicUrl())
@@ -207,7 +207,7 @@ interface Role {
   /** Where others reach this server, if that is known. */
   readonly baseUrl: () => string | undefined
   readonly serve: (
-    local: GameService,
+    local: SessionService,
     gone: GoneRegions,
     activeCount: ActiveCount,
   ) => {
@@ -226,9 +226,9 @@ interface Described {
   readonly describe: (baseUrl: string) => RegionRegistration
 }
 
-function composeServer(parts: ComposeParts, role: Role): ComposedServer & Described {
+function composeServer(parts: ComposeDeps, role: Role): ComposedServer & Described {
   const { config, runtime, log, store, metrics, openMesh } = parts
-  const book = parts.playerTokens ? withoutUnproven(parts.book) : parts.book
+  const registry = parts.playerTokens ? withoutUnauthenticated(parts.registry) : parts.registry
   const { servers } = role
   const gone = new GoneRegions(servers, runtime)
   const news = new News(runtime, (text, isForAll) => finder.tellNews(text, isForAll))
@@ -242,7 +242,7 @@ function composeServer(parts: ComposeParts, role: Role): ComposedServer & Descri
     if (session.status === 'active' && session.lastMove)
       sessionsMoved(session.lastMove.from, session.lastMove.to, 1)
   })
-  const games = new GameService(store, runtime, config.region, events, gone)
+  const games = new SessionService(store, runtime, config.region, events, gone)
   const players = new PlayerService(parts.players, runtime, (id, state) => {
     feeds.playerChanged(id, state)
     news.playerChanged(id, state)
@@ -274,7 +274,7 @@ function composeServer(parts: ComposeParts, role: Role): ComposedServer & Descri
     ...(config.playerUrl !== undefined && { playerUrl: config.playerUrl }),
   })
   const finder = new ServerFinder({
-    book,
+    registry,
     openMesh,
     servers,
     gone,
@@ -346,7 +346,7 @@ function composeServer(parts: ComposeParts, role: Role): ComposedServer & Descri
     runtime,
     ...starting,
     sessions: games,
-    regionNames: new RegionNames({ ownRegion: config.region, servers, book, store }),
+    regionNames: new RegionNames({ ownRegion: config.region, servers, registry, store }),
     players,
     feeds,
     gameRegions: servers,

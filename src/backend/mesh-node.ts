@@ -43,7 +43,7 @@ export function meshAddresses({ host, storage, meshAddress }: ServerConfig): Add
   return { listen, advertise: advertisedAddress(listen, undefined) ?? listen }
 }
 
-export interface MeshNodeParts {
+export interface MeshNodeDeps {
   readonly addresses: Addresses
   /** Of this process's HTTP server. */
   readonly httpPort: number
@@ -55,7 +55,7 @@ export interface MeshNodeParts {
 }
 
 /** Opens the node of this server, which is a mesh of one until it joins others. */
-export async function openMeshNode(parts: MeshNodeParts): Promise<Mesh> {
+export async function openMeshNode(parts: MeshNodeDeps): Promise<Mesh> {
   const { addresses, httpPort, secret, events, log, around } = parts
   const place = formatAddress({ host: parseAddress(addresses.advertise).host, port: httpPort })
   let isOpen = true

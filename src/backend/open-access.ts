@@ -2,12 +2,12 @@ import { randomBytes } from 'node:crypto'
 import type { Lifecycle } from '../base/lifecycle.ts'
 import type { Logger } from '../base/logger-port.ts'
 import type { Runtime } from '../base/runtime-port.ts'
-import { ClusterProofs, RegionToken } from './auth/cluster-credentials.ts'
+import { ClusterCredentials, RegionToken } from './auth/cluster-credentials.ts'
 import type { PlayerTokens } from './auth/player-tokens.ts'
 import { ClusterSecret, type ClusterValues, isProtected, setProtected } from './regions/cluster-secret.ts'
 import { ClusterProtectedError } from './regions/errors.ts'
 import type { RegionClient } from './regions/ports.ts'
-import type { ComposeParts } from './context.ts'
+import type { ComposeDeps } from './context.ts'
 import type { PlayerKey } from '../platform/config/parsers.ts'
 import type { Secrets, ServerConfig } from './config/server-config.ts'
 
@@ -31,7 +31,7 @@ export async function openAccess(
   config: ServerConfig,
   { playerKey, regionToken }: Secrets,
   { values, client, runtime, log, lifecycle }: AccessSurroundings,
-): Promise<Pick<ComposeParts, 'proofs' | 'playerTokens' | 'isLocked'> & { readonly secret: ClusterSecret }> {
+): Promise<Pick<ComposeDeps, 'proofs' | 'playerTokens' | 'isLocked'> & { readonly secret: ClusterSecret }> {
   if (playerKey) await setProtected(values, true)
   else if (await isProtected(values))
     throw new ClusterProtectedError('this cluster is protected, and PLAYER_KEY is not set')
@@ -39,7 +39,7 @@ export async function openAccess(
   await secret.joinRenewal()
   secret.start()
   lifecycle.opened('the secret of the cluster', () => secret.stop())
-  const own = new ClusterProofs(secret)
+  const own = new ClusterCredentials(secret)
   const proofs = regionToken === undefined ? own : new RegionToken(regionToken).extend(own)
   if (playerKey)
     return { proofs, secret, playerTokens: await openPlayerTokens(playerKey, config, client, runtime, log) }

@@ -2,11 +2,11 @@ import type { Logger } from '../base/logger-port.ts'
 import type { Runtime } from '../base/runtime-port.ts'
 import type { HasPlayerStore } from './players/player-store.ts'
 import type { HasClusterValues } from './regions/cluster-secret.ts'
-import type { HasServerBook } from './regions/server-registry.ts'
+import type { HasServerRegistry } from './regions/server-registry.ts'
 import type { SessionStore, StoreEvents } from './sessions/ports.ts'
 import { cassandraOptions, type Secrets, type ServerConfig } from './config/server-config.ts'
 
-export type OpenedStore = SessionStore & HasClusterValues & HasServerBook & HasPlayerStore
+export type OpenedStore = SessionStore & HasClusterValues & HasServerRegistry & HasPlayerStore
 
 /** Opens the configured store. Loads only that store's library. */
 export async function openStore(

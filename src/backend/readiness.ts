@@ -7,7 +7,7 @@ import type { SessionStore } from './sessions/ports.ts'
 /** A check whose caller leaves sooner says nothing about the store. Probes of Kubernetes wait for at least a second. */
 const LEAST_PATIENCE_MS = 500
 
-interface ReadinessParts {
+interface ReadinessDeps {
   readonly store: Pick<SessionStore, 'check'>
   readonly isStopping: () => boolean
   readonly runtime: Runtime
@@ -20,7 +20,7 @@ interface ReadinessParts {
  * reason, because it is public and the reason names hosts.
  */
 export function readiness(
-  { store, isStopping, runtime, log }: ReadinessParts,
+  { store, isStopping, runtime, log }: ReadinessDeps,
   isLooking: () => boolean,
 ): Readiness {
   let lastFailure: string | undefined

@@ -6,7 +6,7 @@ import { RequestPacer } from '../platform/http/request-pacer.ts'
 import { UndiciRegionClient } from './forwarding/undici-region-client.ts'
 import { createLog } from '../platform/log.ts'
 import { createMetrics, measuredPlayerStore, measuredSessionStore } from './telemetry/metrics.ts'
-import { type ComposeParts, type ComposedServer, composeMain, composeRegional } from './context.ts'
+import { type ComposeDeps, type ComposedServer, composeMain, composeRegional } from './context.ts'
 import type { RequestTracer } from '../platform/http/application.ts'
 import { CONSOLE_PATH } from './api/console-routes.ts'
 import { LIVE_FEED } from './api/live-route.ts'
@@ -99,7 +99,7 @@ async function openServer(
   const httpPort = () => server?.port ?? config.port
   const demo = linkToSupervisor()
   const pacer = new RequestPacer(runtime, config.requestTimeoutMs)
-  const parts: ComposeParts = {
+  const parts: ComposeDeps = {
     ...access,
     config,
     version: version(),
@@ -108,7 +108,7 @@ async function openServer(
     store,
     players: measuredPlayerStore(opened.players, runtime, metrics),
     client,
-    book: opened.serverBook,
+    registry: opened.serverRegistry,
     async openMesh(events) {
       const addresses = meshAddresses(config)
       const around = { wallMs: () => runtime.wallNowMs(), random: runtime.random('mesh') }
@@ -164,7 +164,7 @@ function logClockJump(jumpMs: number, log: Logger): void {
   )
 }
 
-function compose(parts: ComposeParts, port: () => number): ComposedServer {
+function compose(parts: ComposeDeps, port: () => number): ComposedServer {
   const { config } = parts
   if (config.role === 'main') return composeMain(parts)
   const { publicUrl: configured, mainServerUrl } = config

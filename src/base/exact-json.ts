@@ -70,10 +70,10 @@ const MAX_SHOWN_DIGITS = 40
 
 /** Throws `InexactNumberError` for an integer that a number cannot hold exactly, and `SyntaxError` for what is not JSON. */
 export function parseJson(text: string): Json {
-  return parseWithEscapedKeys(text, refuseInexact) as Json
+  return parseWithEscapedKeys(text, rejectInexact) as Json
 }
 
-function refuseInexact(
+function rejectInexact(
   _name: string,
   value: unknown,
   { source = '' }: { readonly source?: string },

@@ -1,5 +1,5 @@
 import { silentLogger } from '../base/logger-port.ts'
-import { ClusterProofs, RegionToken } from '../backend/auth/cluster-credentials.ts'
+import { ClusterCredentials, RegionToken } from '../backend/auth/cluster-credentials.ts'
 import { signPlayerToken } from '../backend/auth/player-tokens.ts'
 import { ClusterSecret, type ClusterValues, renewSecret } from '../backend/regions/cluster-secret.ts'
 import { readEnvironment } from '../platform/config/env.ts'
@@ -70,7 +70,7 @@ export function token(args: readonly string[]): Promise<number> {
     if (region === undefined && (words.length !== 1 || !OPERATOR_NAME.test(name)))
       throw new UsageError('NAME says whose token it is: 1 to 64 letters, digits, "_" and "-"')
     return withStoredValues(async (values) => {
-      const proofs = new ClusterProofs(
+      const proofs = new ClusterCredentials(
         await ClusterSecret.open(values, drawSecret(), systemRuntime(), silentLogger),
       )
       if (region !== undefined) return RegionToken.of(proofs, region)

@@ -104,7 +104,7 @@ async function* examine(store: OpenedStore, config: ServerConfig, secrets: Secre
     const durability = await readDurability(cassandraOptions(storage, config, secrets), systemRuntime())
     yield* examineDurability(durability, storage.username)
   }
-  const { servers, drainedRegions } = await store.serverBook.read()
+  const { servers, drainedRegions } = await store.serverRegistry.read()
   if (config.role === 'regional') yield await examineMain(config.mainServerUrl)
   if (servers.length === 0) yield NO_SERVER
   for (const region of drainedRegions)

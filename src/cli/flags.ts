@@ -33,7 +33,7 @@ export interface Command<F extends Flags = Flags> {
   /** Stands below the flags in help. */
   readonly notes?: string
   /** A flag that is given twice is a mistake. Otherwise the last one counts. */
-  readonly refusesRepeats?: true
+  readonly rejectsRepeats?: true
 }
 
 export interface CommandLine<F extends Flags> {
@@ -170,7 +170,7 @@ function misuse(command: Command, flag: Flag, text: string, isRepeated: boolean)
   if (flag.of && !flag.of.includes(command.name))
     return `not a flag of "${command.name}", but of ${flag.of.map((name) => `"${name}"`).join(', ')}`
   if (text.trim() === '' && !flag.optional) return `its value is missing: ${flag.form ?? 'true or false'}`
-  return isRepeated && !flag.many && command.refusesRepeats ? 'it is given twice' : undefined
+  return isRepeated && !flag.many && command.rejectsRepeats ? 'it is given twice' : undefined
 }
 
 function noSuchFlag({ name, flags }: Command, written: string): string {

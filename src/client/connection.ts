@@ -55,7 +55,7 @@ export class Connection {
   #isSteady = false
   #silentTicks = 0
   #renewsTokenAtMs = Infinity
-  #isRefused = false
+  #isRejected = false
 
   constructor(servers: Servers, events: Events) {
     this.#servers = servers
@@ -117,7 +117,7 @@ export class Connection {
     this.#socket = socket
     this.#next = undefined
     this.#isSteady = false
-    this.#isRefused = false
+    this.#isRejected = false
     before?.close()
     this.#events.opened()
   }
@@ -130,11 +130,11 @@ export class Connection {
     else return
     socket.close()
     // A new token is tried once.
-    if (FINAL_CODES.includes(code ?? 0) || (code === UNAUTHORIZED && this.#isRefused)) {
+    if (FINAL_CODES.includes(code ?? 0) || (code === UNAUTHORIZED && this.#isRejected)) {
       this.close()
       return this.#events.ended(code ?? 0)
     }
-    this.#isRefused = code === UNAUTHORIZED
+    this.#isRejected = code === UNAUTHORIZED
     const wasSteady = wasOpen && this.#isSteady
     // A server that is silent or stops is not asked first.
     if (wasSteady) this.#attempt = code === undefined || code === RESTART ? 1 : 0

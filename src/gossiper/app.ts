@@ -6,7 +6,7 @@ import { type HttpServer, listen, type ListenOptions, type ServerBounds } from '
 import { MAX_GOSSIP_BYTES } from './peer-client.ts'
 import { BodyBudget, createRequestListener } from '../platform/http/request-listener.ts'
 import { gossipRoute } from './gossip-route.ts'
-import { type PlayerParts, playerRoutes } from './router.ts'
+import { type PlayerDeps, playerRoutes } from './router.ts'
 
 const REQUEST_TIMEOUT_MS = 30_000
 /** The metadata of a player come in the query. */
@@ -16,7 +16,7 @@ const MAX_TOTAL_BODY_BYTES = 128 * 1024 * 1024
 const BOUNDS: Partial<ServerBounds> = { requestTimeoutMs: REQUEST_TIMEOUT_MS, stalledMs: 30_000 }
 
 /** The HTTP interface of a gossiper. */
-export function createPlayersApplication(parts: PlayerParts): Application {
+export function createPlayersApplication(parts: PlayerDeps): Application {
   const { runtime, log, events, token, hostNames } = parts
   return createApplication({
     routes: [...playerRoutes(parts), gossipRoute(parts)],

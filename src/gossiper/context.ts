@@ -11,7 +11,7 @@ import type { TlsIdentity } from '../platform/http/listen.ts'
 import { PeerClient } from './peer-client.ts'
 import { lockFolder, PlayerJournal } from './player-journal.ts'
 import { createPlayersApplication, listenForPlayers } from './app.ts'
-import { type PlayerParts, wallNanos } from './router.ts'
+import { type PlayerDeps, wallNanos } from './router.ts'
 import { type PlayerForm, lastWriterForm, siblingsForm } from './player-form.ts'
 import type { GossiperEvents } from './events.ts'
 import { type Board, PlayerBoard } from './player-board.ts'
@@ -21,7 +21,7 @@ import { isLoopback } from '../platform/config/parsers.ts'
 import { meshGauges, openGossiperMesh } from './delta-mesh.ts'
 import { assetRoutes, filesOfPage, pageTexts } from '../platform/http/web-files.ts'
 
-export interface GossiperParts {
+export interface GossiperDeps {
   readonly config: GossiperConfig
   readonly tls?: TlsIdentity
   readonly runtime: Runtime
@@ -42,7 +42,7 @@ export interface OpenedGossiper {
 const CLOSE_GRACE_MS = 2_000
 
 /** Opens a gossiper part by part. `lifecycle` closes the parts in reverse order. */
-export async function openGossiper(parts: GossiperParts): Promise<OpenedGossiper> {
+export async function openGossiper(parts: GossiperDeps): Promise<OpenedGossiper> {
   const { config, tls, runtime, log, lifecycle, onFatal, onSpan } = parts
   const metrics = createGossiperMetrics(config.id)
   const events = onSpan ? traced({ events: metrics, runtime, log, onSpan }) : metrics
@@ -68,7 +68,7 @@ export async function openGossiper(parts: GossiperParts): Promise<OpenedGossiper
       schedule: setImmediate,
       nowMs: () => runtime.monotonicNowMs(),
     })
-  const served: PlayerParts = {
+  const served: PlayerDeps = {
     id: config.id,
     board,
     runtime,
@@ -126,7 +126,7 @@ interface OpenedBoard {
   readonly saved: () => Promise<void>
 }
 
-function openBoard(parts: GossiperParts): Promise<OpenedBoard> {
+function openBoard(parts: GossiperDeps): Promise<OpenedBoard> {
   return parts.config.conflicts === 'siblings'
     ? openBoardOf(siblingsForm, parts)
     : openBoardOf(lastWriterForm, parts)
@@ -135,7 +135,7 @@ function openBoard(parts: GossiperParts): Promise<OpenedBoard> {
 /** Restores the saved players, and journals their changes from then on. */
 async function openBoardOf<V>(
   form: PlayerForm<V>,
-  { config, runtime, log, lifecycle }: GossiperParts,
+  { config, runtime, log, lifecycle }: GossiperDeps,
 ): Promise<OpenedBoard> {
   const { id, dataDir, maxDriftMs } = config
   const generation = await new Generations(dataDir, () => runtime.wallNowMs()).next()
@@ -159,7 +159,7 @@ async function openBoardOf<V>(
   return { board, saved: () => saved.journal.saved() }
 }
 
-export interface TraceParts {
+export interface TraceDeps {
   readonly events: GossiperEvents
   readonly runtime: Runtime
   readonly log: Logger
@@ -170,7 +170,7 @@ export interface TraceParts {
 const SPAN_ID_DIGITS = 16
 
 /** Also reports each exchange as a span. A hook that throws does not affect gossip. */
-export function traced({ events, runtime, log, onSpan }: TraceParts): GossiperEvents {
+export function traced({ events, runtime, log, onSpan }: TraceDeps): GossiperEvents {
   const hexId = () => runtime.newId().replaceAll('-', '')
   const tell = (round: EndedRound) => {
     try {

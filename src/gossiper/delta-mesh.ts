@@ -12,7 +12,7 @@ import { type Board, MAX_PLAYERS } from './player-board.ts'
 import type { GossiperEvents } from './events.ts'
 import type { GossiperConfig } from './config.ts'
 
-export interface GossiperMeshParts {
+export interface GossiperMeshDeps {
   readonly config: GossiperConfig
   readonly board: Board
   readonly frames: HttpFrames
@@ -31,7 +31,7 @@ const LEAVE_MS = 500
 const MAX_FOLLOW_UP_MS = 400
 
 /** Opens a node of the mesh that shares the players of the board. Changes travel instead of full states. */
-export async function openGossiperMesh(parts: GossiperMeshParts): Promise<GossipNode> {
+export async function openGossiperMesh(parts: GossiperMeshDeps): Promise<GossipNode> {
   const { config, board, frames, runtime, log, events } = parts
   const node = await createNode(
     {
@@ -73,7 +73,7 @@ function engineConfig({ intervalMs, fanout }: GossiperConfig): Partial<EngineCon
   }
 }
 
-function observe(event: NodeEvent, { config, log, events, onFatal }: GossiperMeshParts): void {
+function observe(event: NodeEvent, { config, log, events, onFatal }: GossiperMeshDeps): void {
   switch (event.kind) {
     case 'round':
       events.roundBegan(1)

@@ -9,7 +9,7 @@ import { type PeerAnswer, PeerError, type PeerPort } from './peer-client.ts'
 import { wallNanos } from './router.ts'
 import { JSON_TYPE } from '../platform/http/headers.ts'
 
-export interface FullExchangeParts {
+export interface FullExchangeDeps {
   readonly peers: readonly string[]
   readonly intervalMs: number
   readonly fanout: number
@@ -27,7 +27,7 @@ const TEXT = new TextDecoder('utf-8', { fatal: true })
 
 /** Gossip of full states: some random peers get the state of this node and answer with theirs, so that both have the union. */
 export class FullExchange {
-  readonly #parts: FullExchangeParts
+  readonly #parts: FullExchangeDeps
   readonly #random: RandomStream
   readonly #stop = new AbortController()
   readonly #busy = new Set<string>()
@@ -35,7 +35,7 @@ export class FullExchange {
   readonly #refusing = new Set<string>()
   #loop: Promise<void> | undefined
 
-  constructor(parts: FullExchangeParts) {
+  constructor(parts: FullExchangeDeps) {
     this.#parts = parts
     this.#random = parts.runtime.random('gossiper peers')
   }

@@ -20,7 +20,7 @@ import { carriesToken } from './shared-token.ts'
 import { isFromOtherSite } from '../platform/http/web-pages.ts'
 import type { HttpRequest, HttpResponse, Query } from '../platform/http/messages.ts'
 import { GOSSIPER_PAGE_HEADERS } from '../platform/http/page-headers.ts'
-import { RequestRefusedError } from '../platform/http/problems.ts'
+import { RequestRejectedError } from '../platform/http/problems.ts'
 import { HTML, type Route } from '../platform/http/router.ts'
 import { metricsRoute } from '../platform/http/metrics-route.ts'
 import type { MetricsSource } from '../backend/api/ports.ts'
@@ -41,7 +41,7 @@ export interface ShownPlayer {
   readonly updatedMs: number
 }
 
-export interface PlayerParts {
+export interface PlayerDeps {
   readonly id: string
   readonly board: Board
   readonly runtime: Runtime
@@ -70,7 +70,7 @@ interface FramesAnswer {
 
 const SHOWN_PLAYERS = 100
 
-export function playerRoutes(parts: PlayerParts): Route[] {
+export function playerRoutes(parts: PlayerDeps): Route[] {
   const { id, board, token } = parts
   const callers = ['operator'] as const
   return [
@@ -79,7 +79,7 @@ export function playerRoutes(parts: PlayerParts): Route[] {
       method: 'GET',
       path: '/update',
       callers,
-      refusesHead: true,
+      rejectsHead: true,
       handle: (request) => update(request, parts),
     },
     { method: 'GET', path: '/state', callers, handle: () => ({ status: 200, body: board.bytes() }) },
@@ -106,20 +106,20 @@ function shownPlayer({ rank, id, state: { score, timestamp } }: Ranked): ShownPl
   return { rank, id, score: String(score), updatedMs: Number(timestamp / 1_000_000n) }
 }
 
-async function update({ query, raw, caller }: HttpRequest, parts: PlayerParts): Promise<HttpResponse> {
+async function update({ query, raw, caller }: HttpRequest, parts: PlayerDeps): Promise<HttpResponse> {
   // Any page could otherwise change a score with an image link.
   if (caller.kind === 'anonymous' && isFromOtherSite(raw))
-    throw new RequestRefusedError(
+    throw new RequestRejectedError(
       'cross_site',
       'a browser may send this only for a page of this node: use the form at /, or a program such as curl',
     )
   const { playerId, ...change } = readUpdate(query)
   const outcome = parts.board.update(playerId, change, wallNanos(parts.runtime))
-  if (!outcome.ok) throw new RequestRefusedError('too_many_players', outcome.detail)
+  if (!outcome.ok) throw new RequestRejectedError('too_many_players', outcome.detail)
   // Read before the first wait: this is the state that the update made.
   const body = parts.board.playerText(playerId) ?? '{}'
   await parts.saved().catch(() => {
-    throw new RequestRefusedError(
+    throw new RequestRejectedError(
       'not_saved',
       'the update counts on the nodes that run, but was not written to disk',
     )
@@ -180,6 +180,6 @@ function parameter(query: Query, name: string): string | undefined {
   throw invalid(`the parameter ${JSON.stringify(name)} came twice`)
 }
 
-function invalid(detail: string): RequestRefusedError {
-  return new RequestRefusedError('invalid_request', detail)
+function invalid(detail: string): RequestRejectedError {
+  return new RequestRejectedError('invalid_request', detail)
 }

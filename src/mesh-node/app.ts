@@ -25,12 +25,12 @@ export const MAX_HEADER_BYTES = 8_192
 export const MAX_BODY_BYTES = 262_144
 const MAX_TARGET_LENGTH = 2_048
 
-export interface ServerParts {
+export interface ServerDeps {
   readonly runtime: Runtime
   readonly log: Logger
 }
 
-interface MeshServerParts extends ServerParts {
+interface MeshServerDeps extends ServerDeps {
   readonly node: NodeControl
   readonly access: NodeAccess
   /** Names, besides addresses and `localhost`, by which the node is called. */
@@ -46,7 +46,7 @@ export class MeshServer {
   readonly #limit = new ConnectionLimit<Socket>(MAX_CONNECTIONS)
   #isClosed = false
 
-  constructor({ node, access, hostNames, runtime, log }: MeshServerParts) {
+  constructor({ node, access, hostNames, runtime, log }: MeshServerDeps) {
     const application = createApplication({
       routes: meshRoutes(node, this.#streams, toJsonLine),
       runtime,
@@ -132,7 +132,7 @@ export const MAX_SCRAPES = 16
 export function listenForMetrics(
   address: { readonly host: string; readonly port: number },
   metrics: MetricsSource,
-  { runtime, log }: ServerParts,
+  { runtime, log }: ServerDeps,
   timeoutMs = REQUEST_TIMEOUT_MS,
 ): Promise<HttpServer> {
   const routes = [metricsRoute(metrics)]

@@ -1,5 +1,5 @@
 import type { HttpResponse, StreamClient } from '../platform/http/messages.ts'
-import { RequestRefusedError } from '../platform/http/problems.ts'
+import { RequestRejectedError } from '../platform/http/problems.ts'
 
 export const MAX_STREAMS = 32
 /** What a client may leave unread before it is cut off. */
@@ -24,7 +24,7 @@ export class EventStreams {
 
   answer(subscribe: Subscribe): HttpResponse {
     if (this.#open.size + this.#starting >= MAX_STREAMS)
-      throw new RequestRefusedError('too_many_streams', `${MAX_STREAMS} are open: close one`)
+      throw new RequestRejectedError('too_many_streams', `${MAX_STREAMS} are open: close one`)
     this.#starting++
     return {
       status: 200,

@@ -6,7 +6,7 @@ import type { Payload } from '../mesh/sdk/messages.ts'
 import { roundSpan } from '../mesh/sdk/round-span.ts'
 import type { MetricsSource } from '../backend/api/ports.ts'
 
-interface NodeControlParts {
+interface NodeControlDeps {
   readonly node: GossipNode
   readonly runtime: Runtime
   readonly metrics: MetricsSource
@@ -39,7 +39,7 @@ interface Question {
   readonly timeoutMs: number
 }
 
-export function createNodeControl(parts: NodeControlParts) {
+export function createNodeControl(parts: NodeControlDeps) {
   const { node, runtime, metrics, cluster, network, version, leave } = parts
   const beganMs = runtime.monotonicNowMs()
   return {

@@ -3,7 +3,7 @@ import { OperatingError, errorMessage, isError } from '../base/errors.ts'
 import { MAX_TTL } from '../mesh/wire/limits.ts'
 import type { EventStreams } from './event-streams.ts'
 import type { HttpRequest, HttpResponse, Query } from '../platform/http/messages.ts'
-import { isProblemCode, RequestRefusedError } from '../platform/http/problems.ts'
+import { isProblemCode, RequestRejectedError } from '../platform/http/problems.ts'
 import type { Route } from '../platform/http/router.ts'
 import { metricsRoute } from '../platform/http/metrics-route.ts'
 import type { KeyView, NodeControl } from './node-control.ts'
@@ -86,24 +86,24 @@ export function meshRoutes(
       method: 'GET',
       path: '/watch',
       callers,
-      refusesHead: true,
+      rejectsHead: true,
       handle: ({ query }) => streams.answer((listener) => node.watch(text(query, 'prefix') ?? '', listener)),
     },
     {
       method: 'GET',
       path: '/events',
       callers,
-      refusesHead: true,
+      rejectsHead: true,
       handle: ({ query }) =>
         streams.answer((listener) => node.onEvent(listener, text(query, 'rounds') === 'true')),
     },
   ]
-  return routes.map((route) => ({ ...route, handle: (request) => withRefusals(route, request) }))
+  return routes.map((route) => ({ ...route, handle: (request) => withRejections(route, request) }))
 }
 
 function keyRoutes(node: NodeControl): Route[] {
   const path = '/keys/{key*}'
-  const missing = (key: string) => new RequestRefusedError('key_not_found', `"${key}" has no value here`)
+  const missing = (key: string) => new RequestRejectedError('key_not_found', `"${key}" has no value here`)
   return [
     {
       method: 'GET',
@@ -139,19 +139,19 @@ function keyRoutes(node: NodeControl): Route[] {
 }
 
 /** Errors of the node that the client can do something about become refusals with their own text. */
-async function withRefusals(route: Route, request: HttpRequest): Promise<HttpResponse> {
+async function withRejections(route: Route, request: HttpRequest): Promise<HttpResponse> {
   try {
     return await route.handle(request)
   } catch (error) {
-    if (error instanceof RequestRefusedError) throw error
+    if (error instanceof RequestRejectedError) throw error
     if (error instanceof OperatingError)
-      throw new RequestRefusedError(isProblemCode(error.code) ? error.code : 'overloaded', error.message)
+      throw new RequestRejectedError(isProblemCode(error.code) ? error.code : 'overloaded', error.message)
     // The node throws these for names and values that it does not take.
-    const isRefusal =
+    const isRejection =
       error instanceof RangeError ||
       error instanceof TypeError ||
       (isError(error) && error.name === 'ValueTypeError')
-    throw isRefusal ? invalid(errorMessage(error)) : error
+    throw isRejection ? invalid(errorMessage(error)) : error
   }
 }
 
@@ -170,7 +170,7 @@ function roundTrips(node: NodeControl, query: Query) {
   const wanted = text(query, 'member')
   const members = node.members().filter(({ name, self }) => (wanted === undefined ? !self : name === wanted))
   if (wanted !== undefined && members.length === 0)
-    throw new RequestRefusedError('unknown_member', `"${wanted}" is no member`)
+    throw new RequestRejectedError('unknown_member', `"${wanted}" is no member`)
   return members.map(({ name, address, state, rtt_ms }) => ({ name, address, state, rtt_ms }))
 }
 
@@ -209,6 +209,6 @@ function ok(body: unknown): HttpResponse {
   return { status: 200, body }
 }
 
-function invalid(detail: string): RequestRefusedError {
-  return new RequestRefusedError('invalid_request', detail)
+function invalid(detail: string): RequestRejectedError {
+  return new RequestRejectedError('invalid_request', detail)
 }

@@ -1,12 +1,12 @@
 import { memoryPlayers } from '../support/memory-players.ts'
 import { PlayerTokens, sharedSecretKeys } from '../../src/backend/auth/player-tokens.ts'
 import type { MainConfig } from '../../src/backend/config/server-config.ts'
-import { type ComposedServer, composeMain, type ComposeParts } from '../../src/backend/context.ts'
+import { type ComposedServer, composeMain, type ComposeDeps } from '../../src/backend/context.ts'
 import type { SessionStore } from '../../src/backend/sessions/ports.ts'
 import { DEFAULT_RULES } from '../../src/backend/sessions/session.ts'
 import { MemorySessionData, MemorySessionStore } from '../support/memory-session-store.ts'
 import { createMetrics, measuredSessionStore } from '../../src/backend/telemetry/metrics.ts'
-import { clusterProofs } from '../support/cluster-credentials.ts'
+import { clusterCredentials } from '../support/cluster-credentials.ts'
 import { manualRuntime } from '../support/manual-runtime.ts'
 import { noStoreEvents } from '../support/no-events.ts'
 import { type LogLine, recordingLog } from './api/fixture.ts'
@@ -44,7 +44,7 @@ const unused = () => Promise.reject(new Error('this server was not started'))
 export function newMain(
   config: Partial<MainConfig> = {},
   playerSecret?: string,
-  parts: Partial<ComposeParts> = {},
+  parts: Partial<ComposeDeps> = {},
 ): MainServer {
   const { runtime, advance } = manualRuntime()
   const playerTokens =
@@ -64,10 +64,10 @@ export function newMain(
     players: memoryPlayers(),
     client: { send: () => Promise.reject(new Error('there is no other server')), close: async () => {} },
     // Only a server that has been started uses them.
-    book: { sign: unused, read: unused, put: unused },
+    registry: { sign: unused, read: unused, put: unused },
     openMesh: unused,
     metrics,
-    proofs: clusterProofs(),
+    proofs: clusterCredentials(),
     ...(playerTokens && { playerTokens }),
     isStopping: () => state.isStopping,
     ...parts,

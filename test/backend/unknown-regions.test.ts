@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import { withDeadline } from '../../src/base/runtime-port.ts'
 import { problemDocument } from '../../src/platform/http/problem.ts'
 import {
-  type BookRow,
+  type RegistryRow,
   contentOf,
   rowOfDrain,
   rowOfServer,
@@ -15,13 +15,13 @@ import { newMain } from './composed-main.ts'
 /** asia has registered here, us only has a lease in the store, eu is down with one session, and old is drained. */
 async function cluster() {
   const us = rowOfServer({ name: 'us:8080', facts: { ...regionServer('us'), role: 'regional' } })
-  const rows = new Map<string, BookRow>([us, rowOfDrain('old', true)].map((row) => [row.name, row]))
-  const book = {
+  const rows = new Map<string, RegistryRow>([us, rowOfDrain('old', true)].map((row) => [row.name, row]))
+  const registry = {
     sign: async () => {},
     read: async () => contentOf([...rows.values()]),
-    put: async (row: BookRow) => void rows.set(row.name, row),
+    put: async (row: RegistryRow) => void rows.set(row.name, row),
   }
-  const { application, store, nowMs } = newMain({}, undefined, { book })
+  const { application, store, nowMs } = newMain({}, undefined, { registry })
   await post(application, '/api/regions/register', { region: 'asia', base_url: 'http://localhost:1' })
   const start = { sessionId: SESSION_ID, userId: 'ann', idFrom: 'here', mayRepeat: false } as const
   await withDeadline(manualRuntime().runtime, 1_000, (deadline) =>
@@ -29,7 +29,7 @@ async function cluster() {
   )
   return {
     application,
-    book,
+    registry,
     move: (region: string) => post(application, `/game/sessions/${SESSION_ID}/move`, { region }),
     drain: (region: string) => post(application, `/api/regions/${region}/drain`, {}),
     release: (region: string) => send(application, 'DELETE', `/api/regions/${region}/drain`),
@@ -40,7 +40,7 @@ describe('a request that names a region', () => {
   it.each(['move', 'drain', 'release'] as const)(
     '[DRAIN-8] a %s of an unknown region is rejected with the known ones, and changes nothing',
     async (action) => {
-      const { application, book, ...actions } = await cluster()
+      const { application, registry, ...actions } = await cluster()
       const { status, json } = await actions[action]('ue')
       expect(status).toBe(404)
       expect(problemDocument.parse(json)).toMatchObject({
@@ -49,7 +49,7 @@ describe('a request that names a region', () => {
         known_regions: ['asia', 'eu', 'main', 'old', 'us'],
       })
       expect((await send(application, 'GET', `/game/sessions/${SESSION_ID}`)).json['region']).toBe('eu')
-      expect((await book.read()).drainedRegions).toEqual(['old'])
+      expect((await registry.read()).drainedRegions).toEqual(['old'])
     },
   )
 
@@ -66,14 +66,14 @@ describe('a request that names a region', () => {
   })
 
   it('[DRAIN-8] releases a drained name that has neither servers nor sessions', async () => {
-    const { book, release } = await cluster()
+    const { registry, release } = await cluster()
     expect((await release('old')).status).toBe(200)
-    expect((await book.read()).drainedRegions).toEqual([])
+    expect((await registry.read()).drainedRegions).toEqual([])
   })
 
   it('[DRAIN-8] gets 503 instead of 404 when the store cannot be read', async () => {
-    const { book, move } = await cluster()
-    book.read = () => Promise.reject(new Error('the driver gave up'))
+    const { registry, move } = await cluster()
+    registry.read = () => Promise.reject(new Error('the driver gave up'))
     expect(await move('us')).toMatchObject({ status: 503, json: { code: 'store_unavailable' } })
   })
 

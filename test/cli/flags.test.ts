@@ -54,7 +54,7 @@ describe('flags', () => {
   it('[NODE-16] that may be repeated keep all values; of the others the last counts, or a second is refused', () => {
     const args = ['--to', 'a', '--to=b', '--hops=1', '--hops=2']
     expect(read(...args).flags).toMatchObject({ to: ['a', 'b'], hops: 2 })
-    expect(() => readCommandLine({ ...COMMAND, refusesRepeats: true }, args)).toThrow(
+    expect(() => readCommandLine({ ...COMMAND, rejectsRepeats: true }, args)).toThrow(
       /^--hops: it is given twice$/,
     )
   })

@@ -154,7 +154,7 @@ describe('a server that', () => {
     const timers = () => process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length
     const told = await play()
     await eventually('the connection', () => told.includes('live') || undefined)
-    server.refusesSockets = true
+    server.rejectsSockets = true
     server.hangUp(1011)
     await eventually('some attempts', () => feeds(server) > 3 || undefined)
     session?.disconnect()
@@ -200,7 +200,7 @@ describe('a server that', () => {
     server.answers['GET /game/sessions/a-session'] = () => [404, { code: 'session_not_found' }]
     const told = await play()
     await eventually('the connection', () => told.includes('live') || undefined)
-    server.refusesSockets = true
+    server.rejectsSockets = true
     server.hangUp(1011)
     await eventually('the end', () => told.includes('not_found') || undefined)
     expect(told).toEqual(['live', 'reconnecting', 'not_found'])
@@ -210,11 +210,11 @@ describe('a server that', () => {
     server.answers['GET /game/sessions/a-session'] = () => [404, 'default backend - 404']
     const told = await play()
     await eventually('the connection', () => told.includes('live') || undefined)
-    server.refusesSockets = true
+    server.rejectsSockets = true
     server.hangUp(1011)
     const look = 'GET /game/sessions/a-session'
     await eventually('a look', () => server.requests.includes(look) || undefined)
-    server.refusesSockets = false
+    server.rejectsSockets = false
     await eventually('the new connection', () => told.length === 3 || undefined)
     expect(told).toEqual(['live', 'reconnecting', 'live'])
   })

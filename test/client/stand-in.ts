@@ -20,7 +20,7 @@ export class StandIn {
     ],
   }
   /** As for a session that does not exist, in an open cluster. */
-  refusesSockets = false
+  rejectsSockets = false
   readonly #server = createServer((request, response) => this.#answer(request, response))
   readonly #sockets = new WebSocketServer({ noServer: true })
 
@@ -30,7 +30,7 @@ export class StandIn {
       standIn.requests.push(`LIVE ${request.url}`)
       // A client that has gone resets its connection.
       socket.on('error', () => {})
-      if (standIn.refusesSockets) socket.end('HTTP/1.1 404 Not Found\r\n\r\n')
+      if (standIn.rejectsSockets) socket.end('HTTP/1.1 404 Not Found\r\n\r\n')
       else standIn.#sockets.handleUpgrade(request, socket, head, (accepted) => standIn.#listen(accepted))
     })
     await once(standIn.#server.listen(0, '127.0.0.1'), 'listening')

@@ -1,14 +1,14 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import type { HasClusterValues } from '../../src/backend/regions/cluster-secret.ts'
 import {
-  type HasServerBook,
+  type HasServerRegistry,
   rowOfAuthenticated,
   rowOfDrain,
   rowOfOutage,
   type ServerFacts,
 } from '../../src/backend/regions/server-registry.ts'
 
-type Store = HasClusterValues & HasServerBook
+type Store = HasClusterValues & HasServerRegistry
 
 interface TablesUnderTest {
   /** Two servers of one store. */
@@ -69,23 +69,23 @@ export function clusterTablesContract(name: string, open: () => Promise<TablesUn
       const [a, b] = opened.servers
       const eu = { name: '10.0.0.1:8081', facts: facts('eu'), meshAddress: '10.0.0.1:4000' }
       const us = { name: '10.0.0.2:8081', facts: facts('us') }
-      await a.serverBook.sign({ ...eu, meshAddress: '10.0.0.1:3999' }, LONG_MS)
-      await b.serverBook.sign(us, LONG_MS)
-      await a.serverBook.sign(eu, LONG_MS)
-      expect((await b.serverBook.read()).servers).toEqual([eu, us])
+      await a.serverRegistry.sign({ ...eu, meshAddress: '10.0.0.1:3999' }, LONG_MS)
+      await b.serverRegistry.sign(us, LONG_MS)
+      await a.serverRegistry.sign(eu, LONG_MS)
+      expect((await b.serverRegistry.read()).servers).toEqual([eu, us])
     })
 
     it('[BOOK-1] a server that signs no more disappears', async () => {
       const [a, b] = opened.servers
       const isListed = async () =>
-        (await b.serverBook.read()).servers.some((server) => server.name === 'short:1')
-      await a.serverBook.sign({ name: 'short:1', facts: facts('asia') }, SHORT_MS)
+        (await b.serverRegistry.read()).servers.some((server) => server.name === 'short:1')
+      await a.serverRegistry.sign({ name: 'short:1', facts: facts('asia') }, SHORT_MS)
       expect(await isListed()).toBe(true)
       while (await isListed()) await opened.pause()
     })
 
     it('[DRAIN-6] all servers read the latest outage of a region, and that it was authenticated', async () => {
-      const [{ serverBook: a }, { serverBook: b }] = opened.servers
+      const [{ serverRegistry: a }, { serverRegistry: b }] = opened.servers
       await a.put(rowOfAuthenticated('eu'))
       await a.put(rowOfOutage('eu', 12_000))
       const content = await b.read()
@@ -95,7 +95,7 @@ export function clusterTablesContract(name: string, open: () => Promise<TablesUn
     })
 
     it('[BOOK-2] a region that is drained stays so until it is released, at every server', async () => {
-      const [{ serverBook: a }, { serverBook: b }] = opened.servers
+      const [{ serverRegistry: a }, { serverRegistry: b }] = opened.servers
       expect((await b.read()).drainedRegions).toEqual([])
       await a.put(rowOfDrain('eu', true))
       await b.put(rowOfDrain('eu', true))

@@ -2,11 +2,11 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { silentLogger } from '../../src/base/logger-port.ts'
-import type { ServerBook } from '../../src/backend/regions/server-registry.ts'
+import type { ServerRegistry } from '../../src/backend/regions/server-registry.ts'
 import { systemRuntime } from '../../src/platform/system-runtime.ts'
 import { DEFAULT_RULES } from '../../src/backend/sessions/session.ts'
 import { DatabaseHealth } from '../../src/lab/simulator/fleet/database/faults.ts'
-import { type BookTable, SimServerBook } from '../../src/lab/simulator/fleet/database/sim-registry.ts'
+import { type RegistryTable, SimServerRegistry } from '../../src/lab/simulator/fleet/database/sim-registry.ts'
 import { Scheduler } from '../../src/lab/simulator/world/scheduler.ts'
 import { SimProcess } from '../../src/lab/simulator/world/sim-process.ts'
 import { openEmbeddedSessionStore } from '../../src/backend/storage/embedded/embedded-session-store.ts'
@@ -33,21 +33,27 @@ clusterTablesContract('embedded', async () => {
 clusterTablesContract('simulated', async () => {
   const scheduler = new Scheduler()
   const pause = () => scheduler.runUntil(scheduler.nowMs + 50)
-  const table: BookTable = new Map()
+  const table: RegistryTable = new Map()
   const clusterValues = new MemoryValues()
   const open = (name: string) => {
     const life = new SimProcess(name, scheduler)
-    const book = new SimServerBook({ table, scheduler, health: new DatabaseHealth(), dc: 'dc1', life })
+    const registry = new SimServerRegistry({
+      table,
+      scheduler,
+      health: new DatabaseHealth(),
+      dc: 'dc1',
+      life,
+    })
     const settled = async <T>(answer: Promise<T>) => {
       await pause()
       return answer
     }
-    const serverBook: ServerBook = {
-      sign: (server, forMs) => settled(book.sign(server, forMs)),
-      read: () => settled(book.read()),
-      put: (row) => settled(book.put(row)),
+    const serverRegistry: ServerRegistry = {
+      sign: (server, forMs) => settled(registry.sign(server, forMs)),
+      read: () => settled(registry.read()),
+      put: (row) => settled(registry.put(row)),
     }
-    return { clusterValues, serverBook }
+    return { clusterValues, serverRegistry }
   }
   return { servers: [open('a'), open('b')], pause, dispose: async () => {} }
 })

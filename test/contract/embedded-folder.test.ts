@@ -37,7 +37,10 @@ describe('embedded store, its data folder', () => {
   const openStore = (dataDir = folder, rules = DEFAULT_RULES): Promise<SessionStore & HasPlayerStore> =>
     openEmbeddedSessionStore({ dataDir, rules }, runtime, noStoreEvents, silentLogger)
 
-  async function refusal(opening: Promise<unknown>, kind: Function = StoreUnavailableError): Promise<string> {
+  async function rejection(
+    opening: Promise<unknown>,
+    kind: Function = StoreUnavailableError,
+  ): Promise<string> {
     const error: unknown = await opening.then(
       () => undefined,
       (reason: unknown) => reason,
@@ -86,7 +89,7 @@ describe('embedded store, its data folder', () => {
     const store = await openStore()
     await store.close()
     const write = store.players.write('u', { score: 1n, metadata: 'keep' }, 1n, deadline())
-    expect(await refusal(write)).toBe('the session store is closed')
+    expect(await rejection(write)).toBe('the session store is closed')
   })
 
   it('[EMB-3] refuses a server with other session rules, and names both', async () => {
@@ -96,11 +99,11 @@ describe('embedded store, its data folder', () => {
       { policy: 'resume', ttlMs: 30_000 },
     ]
     const whileOpen = await Promise.all(
-      others.map((rules) => refusal(openStore(folder, rules), DifferentRulesError)),
+      others.map((rules) => rejection(openStore(folder, rules), DifferentRulesError)),
     )
     await first.close()
     const afterwards = await Promise.all(
-      others.map((rules) => refusal(openStore(folder, rules), DifferentRulesError)),
+      others.map((rules) => rejection(openStore(folder, rules), DifferentRulesError)),
     )
     for (const messages of [whileOpen, afterwards]) {
       for (const message of messages) {
@@ -153,8 +156,8 @@ describe('embedded store, its data folder', () => {
 
       const changing = folderRules(folder, { policy: 'replace' }, silentLogger)
       const message = `${age} version of Gamemesh (format ${format}, this version knows 2): run that version`
-      expect(await refusal(openStore())).toContain(message)
-      expect(await refusal(changing)).toContain(message)
+      expect(await rejection(openStore())).toContain(message)
+      expect(await rejection(changing)).toContain(message)
       const left = openRoot()
       expect(left.get('gamemesh')).toEqual(header)
       await left.close()
@@ -165,7 +168,7 @@ describe('embedded store, its data folder', () => {
     const file = join(folder, 'file')
     await writeFile(file, '')
     for (const dataDir of [file, join(file, 'below'), '/dev/null']) {
-      const message = await refusal(openStore(dataDir))
+      const message = await rejection(openStore(dataDir))
       expect(message).toContain(`cannot write to the data folder ${dataDir}`)
       expect(message).toContain('DATA_DIR')
     }
@@ -179,7 +182,7 @@ describe('embedded store, its data folder', () => {
       Buffer.alloc(900, 1),
     ]) {
       await writeFile(file, content)
-      expect(await refusal(openStore())).toContain(`cannot open the data in ${folder}: data.mdb`)
+      expect(await rejection(openStore())).toContain(`cannot open the data in ${folder}: data.mdb`)
       expect(await readFile(file)).toEqual(content)
     }
   })
@@ -203,7 +206,7 @@ describe('embedded store, its data folder', () => {
     )
     await store.close()
     await truncate(join(folder, 'data.mdb'), 100_000)
-    expect(await refusal(openStore())).toMatch(
+    expect(await rejection(openStore())).toMatch(
       /pages are missing at the end\. Restore the folder from a backup/,
     )
   })

@@ -2,7 +2,7 @@ import { describe } from '@jest/globals'
 import { type OpenStores, useServers } from './contract-servers.ts'
 import { expiryRules } from './rules/expiry.ts'
 import { policyRules } from './rules/policies.ts'
-import { refusalRules } from './rules/refusals.ts'
+import { rejectionRules } from './rules/refusals.ts'
 import { listRules } from './rules/lists.ts'
 import { moveRules } from './rules/moves.ts'
 import { ownerRules } from './rules/owners.ts'
@@ -26,7 +26,7 @@ export function sessionStoreContract(name: string, open: OpenStores): void {
     listRules(servers)
     raceRules(servers)
     textRules(servers)
-    refusalRules(servers)
+    rejectionRules(servers)
     policyRules(open)
     expiryRules(open)
     moveRules(open)

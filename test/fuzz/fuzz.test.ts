@@ -4,7 +4,7 @@ import { gossipRoute } from '../../src/gossiper/gossip-route.ts'
 import { playerRoutes } from '../../src/gossiper/router.ts'
 import { serverRoutes } from '../../src/backend/api/server-routes.ts'
 import { manualRuntime } from '../support/manual-runtime.ts'
-import { FakeParts } from '../backend/api/fixture.ts'
+import { FakeDeps } from '../backend/api/fixture.ts'
 import { backend } from './backend.ts'
 import { fuzz } from './harness.ts'
 import { mesh } from './mesh.ts'
@@ -27,7 +27,7 @@ it('[FUZZ-2] every route that can take a body has a fuzz target', () => {
   const unused = { pageFiles: [] } as never
   const routes = [
     ...serverRoutes({
-      ...new FakeParts().serverParts(manualRuntime().runtime),
+      ...new FakeDeps().serverDeps(manualRuntime().runtime),
       demo: unused,
       console: unused,
     }),

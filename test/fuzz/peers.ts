@@ -18,14 +18,14 @@ import { regionList, serverList } from '../../src/backend/api/schemas/region.ts'
 import { startAnswer } from '../../src/backend/api/schemas/session.ts'
 import type { IncomingAnswer, OutgoingRequest } from '../../src/backend/regions/ports.ts'
 import {
-  type BookRow,
+  type RegistryRow,
   contentOf,
   rowOfServer,
   type ServerFacts,
 } from '../../src/backend/regions/server-registry.ts'
 import { openMeshNode } from '../../src/backend/mesh-node.ts'
 import { NO_DEMO } from '../../src/backend/supervisor-link.ts'
-import { clusterProofs } from '../support/cluster-credentials.ts'
+import { clusterCredentials } from '../support/cluster-credentials.ts'
 import { manualRuntime } from '../support/manual-runtime.ts'
 import { noGossiperEvents } from '../support/no-events.ts'
 import { JSON_HEADERS, type LogLine, recordingLog, send } from '../backend/api/fixture.ts'
@@ -61,7 +61,7 @@ async function startMain() {
     wallMs: () => runtime.wallNowMs(),
     random: runtime.random(address),
   })
-  const rows = new Map<string, BookRow>()
+  const rows = new Map<string, RegistryRow>()
   const hostile = {
     respond: (_request: OutgoingRequest): IncomingAnswer => ({ status: 429, headers: {}, body: '' }),
     view: '{}',
@@ -70,7 +70,7 @@ async function startMain() {
     runtime,
     log,
     client: { send: async (outgoing) => hostile.respond(outgoing), close: async () => {} },
-    book: {
+    registry: {
       sign: async (signed) => void rows.set(signed.name, rowOfServer(signed)),
       read: async () => contentOf([...rows.values()]),
       put: async (row) => void rows.set(row.name, row),
@@ -174,7 +174,7 @@ async function isListed({ request, page }: Main, id: string): Promise<boolean> {
 async function isRelayed(main: Main, id: string, batchSize: number, respond: Main['hostile']['respond']) {
   // A new address has a closed circuit breaker.
   const region = { region: 'eu', base_url: `http://eu/${id}`, starts_per_batch: batchSize }
-  const headers = { authorization: `Bearer ${clusterProofs().prove('register', 'eu')}` }
+  const headers = { authorization: `Bearer ${clusterCredentials().prove('register', 'eu')}` }
   bodyOf(await main.request('POST /api/regions/register', toJson(region), headers))
   main.hostile.respond = respond
   const response = await main.request('POST /game/start', toJson({ user_id: id }))
@@ -249,7 +249,7 @@ const targets: Record<string, Target<Main>> = {
       mainServerUrl: 'http://main',
       describe: async () => ({ ...factsOf(id), intervalMs: 100 }),
       client: { send: respond, close: async () => {} },
-      proofs: clusterProofs(),
+      proofs: clusterCredentials(),
       runtime,
       log,
     })

@@ -1,8 +1,8 @@
 import { silentLogger } from '../../src/base/logger-port.ts'
 import type { RequestHeaders } from '../../src/platform/http/messages.ts'
 import { createPlayersApplication } from '../../src/gossiper/app.ts'
-import { RequestRefusedError } from '../../src/platform/http/problems.ts'
-import type { PlayerParts } from '../../src/gossiper/router.ts'
+import { RequestRejectedError } from '../../src/platform/http/problems.ts'
+import type { PlayerDeps } from '../../src/gossiper/router.ts'
 import { pageTexts } from '../../src/platform/http/web-files.ts'
 import { MAX_GOSSIP_BYTES } from '../../src/gossiper/peer-client.ts'
 import { noGossiperEvents } from '../support/no-events.ts'
@@ -23,9 +23,9 @@ interface Answer {
 }
 
 /** A gossiper's HTTP interface without a server, and its board. */
-export function playersFixture(overrides: Partial<PlayerParts> = {}) {
+export function playersFixture(overrides: Partial<PlayerDeps> = {}) {
   const board = plainBoard()
-  const parts: PlayerParts = {
+  const parts: PlayerDeps = {
     id: 'node1',
     board,
     runtime: manualRuntime().runtime,
@@ -50,7 +50,7 @@ export function playersFixture(overrides: Partial<PlayerParts> = {}) {
       connection: { authorized: certified },
       readBody: async () => {
         const bytes = Buffer.from(body)
-        if (bytes.length > MAX_GOSSIP_BYTES) throw new RequestRefusedError('payload_too_large', 'too large')
+        if (bytes.length > MAX_GOSSIP_BYTES) throw new RequestRejectedError('payload_too_large', 'too large')
         return bytes
       },
     })

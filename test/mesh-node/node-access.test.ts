@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import { isOwnMachine, nodeAccess, type NodeSecurity } from '../../src/mesh-node/node-access.ts'
 import { hostFault } from '../../src/platform/http/web-pages.ts'
-import { RequestRefusedError } from '../../src/platform/http/problems.ts'
+import { RequestRejectedError } from '../../src/platform/http/problems.ts'
 
 interface Caller {
   readonly ip?: string
@@ -31,7 +31,7 @@ function verdict(
     void nodeAccess({ security, openReads }).identify(request)
     return 'welcome'
   } catch (error) {
-    return error instanceof RequestRefusedError ? `${error.code}: ${error.message}` : String(error)
+    return error instanceof RequestRejectedError ? `${error.code}: ${error.message}` : String(error)
   }
 }
 
@@ -69,14 +69,14 @@ describe('callers of a node with a secret or certificates', () => {
   it.each([
     ['secret', /^forbidden: .*--secret-file FILE/],
     ['certificates', /^forbidden: .*--tls-key FILE --tls-cert FILE --tls-ca FILE/],
-  ] as const)('[CTL-1] prove themselves over TLS, also on its own machine: %s', (security, refusal) => {
+  ] as const)('[CTL-1] prove themselves over TLS, also on its own machine: %s', (security, rejection) => {
     for (const ip of ['127.0.0.1', '10.0.0.9', '10.0.0.1']) {
-      expect(verdict({ ip }, { security })).toMatch(refusal)
-      expect(verdict({ ip, isRead: true }, { security })).toMatch(refusal)
+      expect(verdict({ ip }, { security })).toMatch(rejection)
+      expect(verdict({ ip, isRead: true }, { security })).toMatch(rejection)
       expect(verdict({ ip, isProven: true }, { security })).toBe('welcome')
     }
     expect(verdict({ isRead: true }, { security, openReads: true })).toBe('welcome')
-    expect(verdict({}, { security, openReads: true })).toMatch(refusal)
+    expect(verdict({}, { security, openReads: true })).toMatch(rejection)
   })
 })
 
@@ -93,7 +93,7 @@ describe('web pages', () => {
   })
 
   const hosts = { names: ['node.example'], remedy: 'use its address' }
-  const refusalOf = (host: string) => hostFault({ target: '/keys/a', headers: { host } }, hosts)?.code
+  const rejectionOf = (host: string) => hostFault({ target: '/keys/a', headers: { host } }, hosts)?.code
 
   it.each([
     'localhost',
@@ -104,13 +104,13 @@ describe('web pages', () => {
     'Node.Example:80',
     'node.example.',
   ])('[CTL-7] the host %s is served', (host) => {
-    expect(refusalOf(host)).toBeUndefined()
+    expect(rejectionOf(host)).toBeUndefined()
   })
 
   it.each(['', 'evil.example', 'localhost.evil.example', '127.0.0.1.evil.example:8081', 'evil'])(
     '[CTL-7] the host %s is refused: its owner may have made it point here',
     (host) => {
-      expect(refusalOf(host)).toBe('host_not_served')
+      expect(rejectionOf(host)).toBe('host_not_served')
     },
   )
 })

@@ -3,7 +3,7 @@ import type { Deadline } from '../../src/base/runtime-port.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import { ExpirySweep } from '../../src/backend/sessions/expiry-sweep.ts'
 import { expiresAtMs } from '../../src/backend/sessions/decide.ts'
-import { GameService } from '../../src/backend/sessions/session-service.ts'
+import { SessionService } from '../../src/backend/sessions/session-service.ts'
 import { isSessionId, type Session, type SessionRules } from '../../src/backend/sessions/session.ts'
 import { relatedIds, systemRuntime } from '../../src/platform/system-runtime.ts'
 import { MemorySessionData, MemorySessionStore } from '../support/memory-session-store.ts'
@@ -35,7 +35,7 @@ function newServer() {
   const runtime = systemRuntime({ onClockJump: (jumpMs) => jumps.push(jumpMs) })
   const data = new MemorySessionData()
   const store = new MemorySessionStore(data, RULES, runtime, noStoreEvents)
-  const games = new GameService(store, runtime, 'eu', noSessionEvents, noneGone)
+  const games = new SessionService(store, runtime, 'eu', noSessionEvents, noneGone)
   const context = () => {
     const made = requestContext(runtime)
     deadlines.push(made.deadline)

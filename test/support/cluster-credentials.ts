@@ -1,7 +1,7 @@
-import { ClusterProofs } from '../../src/backend/auth/cluster-credentials.ts'
+import { ClusterCredentials } from '../../src/backend/auth/cluster-credentials.ts'
 
 /** Proofs of a cluster with a fixed secret. */
-export function clusterProofs(secret = 'a secret of 32 bytes for tests..'): ClusterProofs {
+export function clusterCredentials(secret = 'a secret of 32 bytes for tests..'): ClusterCredentials {
   const bytes = Buffer.from(secret)
-  return new ClusterProofs({ proving: bytes, accepted: [bytes] })
+  return new ClusterCredentials({ proving: bytes, accepted: [bytes] })
 }

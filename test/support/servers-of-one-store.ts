@@ -7,7 +7,7 @@ import type { ServerFacts } from '../../src/backend/regions/server-registry.ts'
 import { ServerFinder } from '../../src/backend/regions/server-finder.ts'
 import { openMeshNode } from '../../src/backend/mesh-node.ts'
 import { DatabaseHealth } from '../../src/lab/simulator/fleet/database/faults.ts'
-import { type BookTable, SimServerBook } from '../../src/lab/simulator/fleet/database/sim-registry.ts'
+import { type RegistryTable, SimServerRegistry } from '../../src/lab/simulator/fleet/database/sim-registry.ts'
 import { MeshLinks } from '../../src/lab/simulator/fleet/mesh-links.ts'
 import { GOOD_LINKS, Links } from '../../src/lab/simulator/world/links.ts'
 import { Scheduler, SimClock } from '../../src/lab/simulator/world/scheduler.ts'
@@ -33,7 +33,7 @@ export class Servers {
   readonly links = new Links(seededStream(1, 'links'), GOOD_LINKS)
   readonly health = new DatabaseHealth()
   readonly #mesh = new MeshLinks(this.scheduler, this.links, seededStream(1, 'mesh links'))
-  readonly #table: BookTable = new Map()
+  readonly #table: RegistryTable = new Map()
   #lives = 0
 
   /** Main servers are called `main…`; the others have a region of their name. */
@@ -55,9 +55,9 @@ export class Servers {
       isProven: true,
       ...facts,
     })
-    const book = new SimServerBook({ table: this.#table, scheduler, health, dc: 'dc1', life })
+    const registry = new SimServerRegistry({ table: this.#table, scheduler, health, dc: 'dc1', life })
     const finder = new ServerFinder({
-      book,
+      registry,
       openMesh: (events) =>
         openMeshNode({
           addresses: { listen: address, advertise: address },
@@ -75,7 +75,7 @@ export class Servers {
     })
     finder.start()
     const seen = () => servers.list().map(({ region, liveness }) => `${region} ${liveness}`)
-    return { life, runtime, book, servers, gone, finder, seen, registration: factsOf }
+    return { life, runtime, registry, servers, gone, finder, seen, registration: factsOf }
   }
 
   async play(ms: number): Promise<void> {

@@ -85,7 +85,7 @@ export function useToken(token: string): void {
 }
 
 /** A refusal of the server, in its own words. */
-export class Refusal extends Error {}
+export class Rejection extends Error {}
 
 export async function ask<T>(method: string, path: string, body?: object): Promise<T> {
   const token = operatorToken()
@@ -98,6 +98,6 @@ export async function ask<T>(method: string, path: string, body?: object): Promi
     ...(body && { body: JSON.stringify(body) }),
   })
   const answer = await response.json()
-  if (!response.ok) throw new Refusal(answer.detail)
+  if (!response.ok) throw new Rejection(answer.detail)
   return answer
 }

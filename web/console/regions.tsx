@@ -2,7 +2,7 @@ import { signal, useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import type { ConsoleRegion } from '../../src/backend/console/state.ts'
 import { Action } from '../parts/controls.tsx'
-import { ask, cluster, Refusal } from './connection.ts'
+import { ask, cluster, Rejection } from './connection.ts'
 import { words } from './language.ts'
 
 const text = words.regions
@@ -15,7 +15,7 @@ interface Explanation {
 }
 
 const explained = signal<Explanation | undefined>(undefined)
-const refusal = signal('')
+const rejection = signal('')
 
 /** Where would the next player go, and why? */
 export function Regions() {
@@ -35,7 +35,7 @@ export function Regions() {
   return (
     <>
       {explained.value && <h1>{first ? text.where(first.region, explained.value.policy) : text.nowhere}</h1>}
-      {refusal.value !== '' && <p class="bad">{refusal.value}</p>}
+      {rejection.value !== '' && <p class="bad">{rejection.value}</p>}
       <form class="fields" onSubmit={(event) => event.preventDefault()}>
         {text.from}
         {regions.map(({ region }) => (
@@ -158,6 +158,6 @@ async function explain(latencies: Readonly<Record<string, string>>, wanted: stri
   const answer = await ask<Explanation>('POST', 'api/placement/explain', body).catch((error: Error) => error)
   if (turn < lastShown) return
   lastShown = turn
-  if (answer instanceof Refusal) [explained.value, refusal.value] = [undefined, answer.message]
-  else if (!(answer instanceof Error)) [explained.value, refusal.value] = [answer, '']
+  if (answer instanceof Rejection) [explained.value, rejection.value] = [undefined, answer.message]
+  else if (!(answer instanceof Error)) [explained.value, rejection.value] = [answer, '']
 }

@@ -2,7 +2,7 @@ import { signal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import { Action } from '../parts/controls.tsx'
 import { fieldOf } from '../parts/form-fields.ts'
-import { ask, cluster, Refusal } from './connection.ts'
+import { ask, cluster, Rejection } from './connection.ts'
 import { timeText, words } from './language.ts'
 
 const text = words.sessions
@@ -25,13 +25,13 @@ const REFRESH_MS = 2_000
 
 /** Absent until the server has answered. */
 const found = signal<readonly Session[] | undefined>(undefined)
-const refusal = signal('')
+const rejection = signal('')
 
 /** Where is this player, and how did they get there? `argument` is a user or the id of a session. */
 export function Sessions({ argument }: { readonly argument: string }) {
   useEffect(() => {
     found.value = undefined
-    refusal.value = ''
+    rejection.value = ''
     let isShown = true
     let timer: ReturnType<typeof setTimeout>
     const look = async () => {
@@ -39,7 +39,7 @@ export function Sessions({ argument }: { readonly argument: string }) {
       // Another player may have been asked for meanwhile.
       if (!isShown) return
       if (Array.isArray(answer)) found.value = answer
-      refusal.value = answer instanceof Refusal ? answer.message : ''
+      rejection.value = answer instanceof Rejection ? answer.message : ''
       timer = setTimeout(() => void look(), REFRESH_MS)
     }
     void look()
@@ -71,7 +71,7 @@ export function Sessions({ argument }: { readonly argument: string }) {
         <button class="main">{text.find}</button>
       </form>
       {argument === '' && <p class="quiet">{text.first}</p>}
-      {refusal.value !== '' && <p class="bad">{refusal.value}</p>}
+      {rejection.value !== '' && <p class="bad">{rejection.value}</p>}
       {sessions && (
         <div class={only ? 'beside' : undefined}>
           <div class="panel scrolls" tabIndex={0}>

@@ -45,11 +45,11 @@ interface MessageProps {
 export function Message({ given, base, hasApi }: MessageProps) {
   const first = useMemo(() => read(given, base), [])
   const run = useMemo(() => new MessageRun(first.options ?? base), [])
-  const refusal = useSignal(first.refusal)
+  const rejection = useSignal(first.rejection)
   useEffect(() => () => run.pause(), [])
   const begin = (asked: URLSearchParams) => {
-    const { options, refusal: why } = read(asked, base)
-    refusal.value = why
+    const { options, rejection: why } = read(asked, base)
+    rejection.value = why
     if (!options) return run.pause()
     setAddress('message', parametersOf(options))
     run.begin(options)
@@ -83,7 +83,7 @@ export function Message({ given, base, hasApi }: MessageProps) {
       <div class="stack">
         <section class="panel">
           <h2>{words.settings}</h2>
-          <Settings options={run.playback.options} refusal={refusal.value} onChange={begin} />
+          <Settings options={run.playback.options} rejection={rejection.value} onChange={begin} />
           <Share command={() => commandOf(run.playback.options)} />
         </section>
         <NodePanel run={run} startAt={startAt} />
@@ -102,7 +102,7 @@ function commandOf(options: EpidemicOptions): string {
 
 interface Asked {
   readonly options?: EpidemicOptions
-  readonly refusal?: { readonly name?: string; readonly text: string }
+  readonly rejection?: { readonly name?: string; readonly text: string }
 }
 
 function read(given: URLSearchParams, base: EpidemicOptions): Asked {
@@ -116,7 +116,7 @@ function read(given: URLSearchParams, base: EpidemicOptions): Asked {
     return { options }
   } catch (error) {
     const name = error instanceof OptionError ? { name: error.option } : {}
-    return { refusal: { ...name, text: errorMessage(error) } }
+    return { rejection: { ...name, text: errorMessage(error) } }
   }
 }
 
@@ -297,11 +297,11 @@ const LATENCY_TEXTS: Readonly<Record<Latency['kind'], (first: string, second: st
 
 interface SettingsProps {
   readonly options: EpidemicOptions
-  readonly refusal: Asked['refusal']
+  readonly rejection: Asked['rejection']
   readonly onChange: (given: URLSearchParams) => void
 }
 
-function Settings({ options: given, refusal, onChange }: SettingsProps) {
+function Settings({ options: given, rejection, onChange }: SettingsProps) {
   const form = useRef<HTMLFormElement>(null)
   const first = useMemo(() => ({ ...DEFAULT_OPTIONS, ...given }), [])
   const kind = useSignal<Latency['kind']>(first.latency.kind)
@@ -317,7 +317,7 @@ function Settings({ options: given, refusal, onChange }: SettingsProps) {
     asked.set('origin', String(origin < Number(asked.get('nodes')) ? origin : 0))
     onChange(asked)
   }
-  const isWrong = (name: string) => refusal?.name === name
+  const isWrong = (name: string) => rejection?.name === name
   const numbers = Object.values(first.latency).filter((value) => typeof value === 'number')
   return (
     <form
@@ -388,7 +388,7 @@ function Settings({ options: given, refusal, onChange }: SettingsProps) {
         </Field>
       ))}
       <p role="alert" class="bad">
-        {refusal?.text}
+        {rejection?.text}
       </p>
     </form>
   )

@@ -28,15 +28,15 @@ interface ActionProps {
 export function Action({ act, question, kind, isOff, children }: ActionProps) {
   const dialog = useRef<HTMLDialogElement>(null)
   const isBusy = useSignal(false)
-  const refusal = useSignal('')
+  const rejection = useSignal('')
   const run = async () => {
     dialog.current?.close()
     isBusy.value = true
-    refusal.value = ''
+    rejection.value = ''
     try {
       await act()
     } catch (error) {
-      refusal.value = error instanceof Error ? error.message : String(error)
+      rejection.value = error instanceof Error ? error.message : String(error)
     }
     isBusy.value = false
   }
@@ -49,7 +49,7 @@ export function Action({ act, question, kind, isOff, children }: ActionProps) {
       >
         {children}
       </button>
-      {refusal.value !== '' && <span class="bad">{refusal.value}</span>}
+      {rejection.value !== '' && <span class="bad">{rejection.value}</span>}
       {question !== undefined && (
         <dialog ref={dialog}>
           <p>{question}</p>

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import type { ZodOpenApiResponseObject } from 'zod-openapi'
-import { RequestRefusedError } from '../../platform/http/problems.ts'
+import { RequestRejectedError } from '../../platform/http/problems.ts'
 import { JSON_TYPE, PROBLEM_TYPE } from '../../platform/http/headers.ts'
 import { type FieldError, MAX_FIELD_PATH_LENGTH, problemDocument } from '../../platform/http/problem.ts'
 import { sessionIdInput } from './schemas/session.ts'
@@ -14,7 +14,7 @@ export function validated<Schema extends z.ZodType>(schema: Schema, input: unkno
   if (result.success) return result.data
   const errors = result.error.issues.slice(0, MAX_FIELD_ERRORS).map(fieldError)
   const detail = errors.map(({ path, message }) => `${path} ${message}`).join('; ')
-  throw new RequestRefusedError('invalid_request', detail, { errors })
+  throw new RequestRejectedError('invalid_request', detail, { errors })
 }
 
 function fieldError(issue: z.core.$ZodIssue): FieldError {
@@ -43,7 +43,7 @@ export function jsonBody(schema: z.ZodType) {
   return { required: true, content: { [JSON_TYPE]: { schema } } }
 }
 
-export const REFUSED_BODY = {
+export const REJECTED_BODY = {
   400: problemAnswer('The request is not valid.'),
   413: problemAnswer('The body is too large.'),
   415: problemAnswer('The body is not JSON in UTF-8, or it is compressed.'),

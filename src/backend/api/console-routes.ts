@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import type { ConsoleFeeds, Demo } from '../console/console-feeds.ts'
 import type { DemoCommand } from '../console/state.ts'
-import { RequestRefusedError } from '../../platform/http/problems.ts'
+import { RequestRejectedError } from '../../platform/http/problems.ts'
 import type { Route } from '../../platform/http/router.ts'
 import { regionName } from './schemas/session.ts'
 import { validated } from './common.ts'
@@ -16,9 +16,9 @@ export function consoleRoute(feeds: Pick<ConsoleFeeds, 'admit'>): Route {
     path: CONSOLE_PATH,
     callers: ['region', 'operator'],
     tokenMayFollow: true,
-    refusesHead: true,
+    rejectsHead: true,
     handle({ caller, raw }) {
-      if (!raw.isUpgrade) throw new RequestRefusedError('upgrade_required', 'connect with a WebSocket')
+      if (!raw.isUpgrade) throw new RequestRejectedError('upgrade_required', 'connect with a WebSocket')
       return { status: 101, accept: feeds.admit(caller) }
     },
   }

@@ -23,9 +23,9 @@ export function gameRegionsRoute(servers: { list(): readonly RegionInstance[] })
 /** Anyone can register a server in an open cluster: its address counts only where no server has proved itself. */
 export function gameRegionsOf(servers: readonly RegionInstance[]): GameRegionsView {
   const taking = servers.filter(({ liveness, draining }) => liveness === 'available' && !draining)
-  const provenRegions = new Set(taking.filter(({ isProven }) => isProven).map(({ region }) => region))
+  const authenticatedRegions = new Set(taking.filter(({ isProven }) => isProven).map(({ region }) => region))
   const urls = new Map<string, string | undefined>()
   for (const { region, playerUrl, isProven } of taking)
-    if (isProven || !provenRegions.has(region)) urls.set(region, urls.get(region) ?? playerUrl)
+    if (isProven || !authenticatedRegions.has(region)) urls.set(region, urls.get(region) ?? playerUrl)
   return { regions: [...urls].map(([region, url]) => ({ region, ...(url !== undefined && { url }) })) }
 }

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import type { LiveFeeds } from '../live/live-feeds.ts'
-import { RequestRefusedError } from '../../platform/http/problems.ts'
+import { RequestRejectedError } from '../../platform/http/problems.ts'
 import type { Route } from '../../platform/http/router.ts'
 import { problemAnswer, sessionPath, UNAVAILABLE, validated } from './common.ts'
 
@@ -26,7 +26,7 @@ export function liveRoute(feeds: Pick<LiveFeeds, 'admit'>): Route {
     callers: ['player', 'operator'],
     tokenMayFollow: true,
     usesStore: true,
-    refusesHead: true,
+    rejectsHead: true,
     operation: {
       operationId: 'followSession',
       summary:
@@ -43,7 +43,7 @@ export function liveRoute(feeds: Pick<LiveFeeds, 'admit'>): Route {
     },
     async handle({ params, query, context, caller, raw }) {
       if (!raw.isUpgrade)
-        throw new RequestRefusedError('upgrade_required', 'connect with a WebSocket', {
+        throw new RequestRejectedError('upgrade_required', 'connect with a WebSocket', {
           headers: { upgrade: 'websocket' },
         })
       const { session_id: sessionId } = validated(sessionPath, params)

@@ -3,7 +3,7 @@ import type { Explanation } from '../regions/placement/placer.ts'
 import type { Route } from '../../platform/http/router.ts'
 import { explanation, type ExplanationView } from './schemas/placement.ts'
 import { startRequest } from './schemas/session.ts'
-import { jsonAnswer, jsonBody, REFUSED_BODY, UNAVAILABLE } from './common.ts'
+import { jsonAnswer, jsonBody, REJECTED_BODY, UNAVAILABLE } from './common.ts'
 import type { PlacementPort } from './ports.ts'
 import { placedStart } from './start-route.ts'
 
@@ -21,7 +21,7 @@ export function placementRoute(placement: PlacementPort, runtime: Runtime): Rout
       requestBody: jsonBody(startRequest),
       responses: {
         200: jsonAnswer('All servers that main knows.', explanation),
-        ...REFUSED_BODY,
+        ...REJECTED_BODY,
         503: UNAVAILABLE,
       },
     },

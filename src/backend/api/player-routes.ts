@@ -4,11 +4,11 @@ import { type PlayerState, type Ranked, stateFields } from '../players/player.ts
 import type { PlayerWrite, WriteResult } from '../players/player-store.ts'
 import { checkUser } from '../../platform/http/check-caller.ts'
 import { readingCost } from '../auth/player-rate-limiter.ts'
-import { RequestRefusedError } from '../../platform/http/problems.ts'
+import { RequestRejectedError } from '../../platform/http/problems.ts'
 import type { Route } from '../../platform/http/router.ts'
 import { bestPlayers, bestPlayersQuery, playerRequest, playerView } from './schemas/player.ts'
 import { newUserId, userId } from './schemas/session.ts'
-import { jsonAnswer, jsonBody, problemAnswer, REFUSED_BODY, UNAVAILABLE, validated } from './common.ts'
+import { jsonAnswer, jsonBody, problemAnswer, REJECTED_BODY, UNAVAILABLE, validated } from './common.ts'
 
 /** The players of the game. */
 export interface PlayersPort {
@@ -40,7 +40,7 @@ function writeRoute(players: PlayersPort): Route {
       requestBody: jsonBody(playerRequest),
       responses: {
         200: jsonAnswer('Stored, and the same at every server.', playerView),
-        ...REFUSED_BODY,
+        ...REJECTED_BODY,
         503: UNAVAILABLE,
       },
     },
@@ -76,7 +76,7 @@ function readRoute(players: PlayersPort): Route {
     async handle({ params, context }) {
       const { player_id: id } = validated(playerPath, params)
       const state = (await players.read([id], context)).get(id)
-      if (!state) throw new RequestRefusedError('player_not_found', `the player "${id}" has no score`)
+      if (!state) throw new RequestRejectedError('player_not_found', `the player "${id}" has no score`)
       return { status: 200, body: playerText(id, state) }
     },
   }

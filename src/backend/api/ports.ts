@@ -6,7 +6,7 @@ import type { PlacedStartRequest } from '../regions/ports.ts'
 import type { RegionInstance, RegionRegistration } from '../regions/region.ts'
 import type { RegionNames } from '../regions/region-names.ts'
 import type { StartAnswer } from '../regions/start-dispatcher.ts'
-import type { GameService } from '../sessions/session-service.ts'
+import type { SessionService } from '../sessions/session-service.ts'
 
 /** Decides where a session starts. A forwarded start stays on this server. */
 export interface StartPort {
@@ -17,7 +17,7 @@ export interface StartPort {
 export type PlacementPort = Pick<Placer, 'explain'>
 
 export type SessionsPort = Pick<
-  GameService,
+  SessionService,
   'exit' | 'keepAlive' | 'find' | 'move' | 'listMoves' | 'listOfUser' | 'listActive' | 'countActive'
 >
 
@@ -25,7 +25,7 @@ export type RegionNamesPort = Pick<RegionNames, 'assertKnown'>
 
 /** What main knows of the regional servers. */
 export interface RegionDirectory {
-  /** Throws `RegistrationRefusedError`. */
+  /** Throws `RegistrationRejectedError`. */
   register(registration: RegionRegistration): RegionInstance
   list(): readonly RegionInstance[]
 }

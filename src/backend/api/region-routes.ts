@@ -3,8 +3,8 @@ import type { MeshMember } from '../regions/mesh-port.ts'
 import type { RegionInstance } from '../regions/region.ts'
 import { sessionsByServer } from '../regions/region-load.ts'
 import { forbidden } from '../../platform/http/check-caller.ts'
-import { isPublicHost, isRefusedAddress } from '../forwarding/forbidden-addresses.ts'
-import { RequestRefusedError } from '../../platform/http/problems.ts'
+import { isPublicHost, isRejectedAddress } from '../forwarding/forbidden-addresses.ts'
+import { RequestRejectedError } from '../../platform/http/problems.ts'
 import type { Route } from '../../platform/http/router.ts'
 import {
   regionList,
@@ -19,7 +19,7 @@ import {
   jsonAnswer,
   jsonBody,
   problemAnswer,
-  REFUSED_BODY,
+  REJECTED_BODY,
   rfc3339,
   UNAVAILABLE,
   validated,
@@ -63,7 +63,7 @@ function registerRoute(regions: RegionDirectory): Route {
       requestBody: jsonBody(registerRequest),
       responses: {
         200: jsonAnswer('The server is registered.', registerAnswer),
-        ...REFUSED_BODY,
+        ...REJECTED_BODY,
         429: problemAnswer('The registry is full.'),
         503: UNAVAILABLE,
       },
@@ -104,9 +104,9 @@ function registerRoute(regions: RegionDirectory): Route {
 
 /** Names are checked at each connection, because they may point elsewhere by then. */
 function checkAddress(baseUrl: string): void {
-  if (!isRefusedAddress(new URL(baseUrl).hostname)) return
+  if (!isRejectedAddress(new URL(baseUrl).hostname)) return
   const message = 'must not be a link-local, multicast or metadata address'
-  throw new RequestRefusedError('invalid_request', `base_url ${message}`, {
+  throw new RequestRejectedError('invalid_request', `base_url ${message}`, {
     errors: [{ path: 'base_url', message }],
   })
 }

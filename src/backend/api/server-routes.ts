@@ -26,7 +26,7 @@ import { regionRoutes, serversRoute } from './region-routes.ts'
 import { sessionRoutes } from './session-routes.ts'
 import { startRoute } from './start-route.ts'
 
-export interface ServerParts {
+export interface ServerDeps {
   readonly identity: ServerIdentity
   readonly runtime: Runtime
   readonly starts: StartPort
@@ -51,7 +51,7 @@ export interface ServerParts {
   readonly placement?: PlacementPort
 }
 
-export function serverRoutes(parts: ServerParts): Route[] {
+export function serverRoutes(parts: ServerDeps): Route[] {
   const { identity, runtime, starts, sessions, readiness, metrics, servers, regions, placement } = parts
   const described = [
     startRoute(starts, runtime),

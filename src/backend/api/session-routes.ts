@@ -22,7 +22,7 @@ import {
   jsonAnswer,
   jsonBody,
   problemAnswer,
-  REFUSED_BODY,
+  REJECTED_BODY,
   rfc3339,
   sessionPath,
   UNAVAILABLE,
@@ -55,7 +55,7 @@ function exitRoute(sessions: SessionsPort): Route {
       requestBody: jsonBody(exitRequest),
       responses: {
         200: jsonAnswer('The session has ended.', exitAnswer),
-        ...REFUSED_BODY,
+        ...REJECTED_BODY,
         404: problemAnswer('There is no such session.'),
         503: UNAVAILABLE,
       },
@@ -120,7 +120,7 @@ function moveRoute(sessions: SessionsPort, regionNames: RegionNamesPort): Route 
       requestBody: jsonBody(moveRequest),
       responses: {
         200: jsonAnswer('The session is in that region.', sessionWithMoves),
-        ...REFUSED_BODY,
+        ...REJECTED_BODY,
         404: problemAnswer(
           'There is no such session, or the region is unknown; `known_regions` then lists the known ones.',
         ),

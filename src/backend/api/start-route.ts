@@ -11,7 +11,7 @@ import {
   type HttpResponse,
   type RequestHeaders,
 } from '../../platform/http/messages.ts'
-import { RequestRefusedError } from '../../platform/http/problems.ts'
+import { RequestRejectedError } from '../../platform/http/problems.ts'
 import type { Route } from '../../platform/http/router.ts'
 import {
   CLIENT_LOCATION_HEADER,
@@ -20,7 +20,7 @@ import {
   SESSION_ID_HEADER,
 } from '../../platform/http/headers.ts'
 import { startAnswer, startRequest } from './schemas/session.ts'
-import { jsonAnswer, jsonBody, problemAnswer, REFUSED_BODY, UNAVAILABLE, validated } from './common.ts'
+import { jsonAnswer, jsonBody, problemAnswer, REJECTED_BODY, UNAVAILABLE, validated } from './common.ts'
 import type { StartPort } from './ports.ts'
 import { startedView } from './session-routes.ts'
 
@@ -53,7 +53,7 @@ export function startRoute(starts: StartPort, runtime: Runtime): Route {
       responses: {
         200: jsonAnswer('The session that there was already, as it is now.', startAnswer),
         201: jsonAnswer('A new session.', startAnswer),
-        ...REFUSED_BODY,
+        ...REJECTED_BODY,
         409: problemAnswer(
           'The user is in a session (`active_session_exists`, under the policy `reject`), or the session id belongs to another session.',
         ),
@@ -91,7 +91,7 @@ export function placedStart(request: HttpRequest, runtime: Runtime): PlacedStart
 function idempotencyKey(headers: RequestHeaders): string | undefined {
   const key = headerText(headers, IDEMPOTENCY_KEY_HEADER)
   if (key === undefined || IDEMPOTENCY_KEY.test(key)) return key
-  throw new RequestRefusedError(
+  throw new RequestRejectedError(
     'invalid_request',
     'Idempotency-Key must be 1 to 255 visible ASCII characters',
   )
@@ -109,7 +109,7 @@ function sessionName(
   if (given === undefined) return { sessionId: runtime.newId(), idFrom: 'here', mayRepeat: false }
   const mayRepeat = headerText(headers, EARLIER_ATTEMPTS_HEADER) !== undefined
   if (isRandomSessionId(given)) return { sessionId: given, idFrom: 'elsewhere', mayRepeat }
-  throw new RequestRefusedError(
+  throw new RequestRejectedError(
     'invalid_request',
     `${SESSION_ID_HEADER} must be a UUID of version 4 in lower case`,
   )

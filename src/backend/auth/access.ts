@@ -1,15 +1,15 @@
 import { headerText, type RawRequest } from '../../platform/http/messages.ts'
-import { RequestRefusedError } from '../../platform/http/problems.ts'
+import { RequestRejectedError } from '../../platform/http/problems.ts'
 import { ANONYMOUS, type Caller } from '../../platform/http/callers.ts'
 import { type Authenticator, forbidden, unauthorized } from '../../platform/http/check-caller.ts'
-import type { ClusterProofs } from './cluster-credentials.ts'
+import type { ClusterCredentials } from './cluster-credentials.ts'
 import type { PlayerTokens, TokenResult } from './player-tokens.ts'
 import { isFromForeignPage } from '../../platform/http/web-pages.ts'
 
 const SCHEME = /^bearer +/i
 
-export interface AccessParts {
-  readonly proofs: Pick<ClusterProofs, 'claimOf'>
+export interface AccessDeps {
+  readonly proofs: Pick<ClusterCredentials, 'claimOf'>
   /** The region of this server: only a proof for it may forward starts here. */
   readonly region: string
   /** Absent in an open cluster. */
@@ -26,9 +26,9 @@ export interface AccessParts {
 export class Access implements Authenticator {
   readonly isProtected: boolean
   readonly isLocal: boolean
-  readonly #parts: AccessParts
+  readonly #parts: AccessDeps
 
-  constructor(parts: AccessParts) {
+  constructor(parts: AccessDeps) {
     this.#parts = parts
     this.isProtected = parts.players !== undefined
     this.isLocal = parts.isLocal === true
@@ -38,13 +38,13 @@ export class Access implements Authenticator {
   identify({ headers }: Pick<RawRequest, 'headers'>): Caller | Promise<Caller> {
     const { players, hostNames = [], isLocked } = this.#parts
     if (isLocked?.())
-      throw new RequestRefusedError('player_key_missing', 'set PLAYER_KEY on this server, and restart it')
+      throw new RequestRejectedError('player_key_missing', 'set PLAYER_KEY on this server, and restart it')
     if (!players && isFromForeignPage(headers, hostNames))
       throw forbidden('web pages of other hosts can use this server only once PLAYER_KEY is set')
     const authorization = headerText(headers, 'authorization')
     if (authorization === undefined) return ANONYMOUS
     const token = authorization.replace(SCHEME, '')
-    const proven = this.#provenCaller(token)
+    const proven = this.#authenticatedCaller(token)
     if (proven) return proven
     if (!players) return ANONYMOUS
     // A comma joins the values of repeated headers; no token has one.
@@ -58,10 +58,10 @@ export class Access implements Authenticator {
   canForward({ headers, caller }: Pick<RawRequest, 'headers' | 'caller'>): boolean {
     if (!this.isProtected) return true
     const token = headerText(headers, 'authorization')?.replace(SCHEME, '') ?? ''
-    return (caller ?? this.#provenCaller(token))?.kind === 'main'
+    return (caller ?? this.#authenticatedCaller(token))?.kind === 'main'
   }
 
-  #provenCaller(token: string): Caller | undefined {
+  #authenticatedCaller(token: string): Caller | undefined {
     const { proofs, region } = this.#parts
     const claim = proofs.claimOf(token)
     if (!claim) return undefined

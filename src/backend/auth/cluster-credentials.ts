@@ -6,7 +6,7 @@ import { createHmac, timingSafeEqual } from 'node:crypto'
  * clocks may be wrong; a renewed secret ends them.
  */
 
-export interface ProofSecrets {
+export interface CredentialSecrets {
   /** The secret to make proofs with. */
   readonly proving: Uint8Array
   /** The secrets whose proofs count: two for a while after a renewal. */
@@ -16,38 +16,38 @@ export interface ProofSecrets {
 }
 
 /** `register` may register the region NAME, `forward` may forward starts to it. `operator` and `reader` are people. */
-export type ProvenRole = 'register' | 'forward' | 'operator' | 'reader'
+export type AuthenticatedRole = 'register' | 'forward' | 'operator' | 'reader'
 
-export interface ProvenClaim {
-  readonly role: ProvenRole
+export interface AuthenticatedClaim {
+  readonly role: AuthenticatedRole
   readonly name: string
 }
 
-const PROOF = /^(register|forward|operator|reader)-([A-Za-z0-9_-]{1,64})\.([\w-]{43})$/
+const CREDENTIAL = /^(register|forward|operator|reader)-([A-Za-z0-9_-]{1,64})\.([\w-]{43})$/
 export const REGION_TOKEN = /^register-([a-z0-9-]{1,32})\.[\w-]{43},forward-\1\.[\w-]{43}$/
 /** A cluster uses two proofs per region and some operators'. Beyond this number they are computed again. */
 const MAX_REMEMBERED = 2_000
 const MAX_SECRETS = 2
 
-export type Proofs = Pick<ClusterProofs, 'prove' | 'claimOf'>
+export type Credentials = Pick<ClusterCredentials, 'prove' | 'claimOf'>
 
-export class ClusterProofs {
-  readonly #secrets: ProofSecrets
+export class ClusterCredentials {
+  readonly #secrets: CredentialSecrets
   /** By secret and claim: a comparison costs less than an HMAC. */
   readonly #macs = new Map<Uint8Array, Map<string, Buffer>>()
 
-  constructor(secrets: ProofSecrets) {
+  constructor(secrets: CredentialSecrets) {
     this.#secrets = secrets
   }
 
-  prove(role: ProvenRole, name: string): string {
+  prove(role: AuthenticatedRole, name: string): string {
     const claim = `${role}-${name}`
     return `${claim}.${this.#mac(this.#secrets.proving, claim).toString('base64url')}`
   }
 
   /** What the token proves; undefined if nothing. */
-  claimOf(token: string): ProvenClaim | undefined {
-    const [, role, name = '', mac = ''] = PROOF.exec(token) ?? []
+  claimOf(token: string): AuthenticatedClaim | undefined {
+    const [, role, name = '', mac = ''] = CREDENTIAL.exec(token) ?? []
     if (!isRole(role)) return undefined
     const given = Buffer.from(mac, 'base64url')
     const excluded = role === 'operator' || role === 'reader' ? this.#secrets.serversOnly : undefined
@@ -74,7 +74,7 @@ export class ClusterProofs {
   }
 }
 
-function isRole(text: string | undefined): text is ProvenRole {
+function isRole(text: string | undefined): text is AuthenticatedRole {
   return text === 'register' || text === 'forward' || text === 'operator' || text === 'reader'
 }
 
@@ -92,12 +92,12 @@ export class RegionToken {
     this.#forward = forward
   }
 
-  static of(proofs: ClusterProofs, region: string): string {
+  static of(proofs: ClusterCredentials, region: string): string {
     return [proofs.prove('register', region), proofs.prove('forward', region)].join(',')
   }
 
   /** Adds the token to the proofs of the region's own store. */
-  extend(own: Proofs): Proofs {
+  extend(own: Credentials): Credentials {
     return {
       prove: (role, name) => (role === 'register' ? this.#register : own.prove(role, name)),
       claimOf: (token) =>
@@ -113,6 +113,6 @@ function isEqual(a: string, b: string): boolean {
   return first.length === second.length && timingSafeEqual(first, second)
 }
 
-function regionOf(forwardProof: string): string {
-  return PROOF.exec(forwardProof)?.[2] ?? ''
+function regionOf(forwardCredential: string): string {
+  return CREDENTIAL.exec(forwardCredential)?.[2] ?? ''
 }

@@ -3,7 +3,7 @@ import { z } from 'zod'
 import { errorMessage } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
-import { RequestRefusedError } from '../../platform/http/problems.ts'
+import { RequestRejectedError } from '../../platform/http/problems.ts'
 import type { TokenCheck } from './hs256.ts'
 import { type PlayerKeys, tokenCheck } from './player-tokens.ts'
 
@@ -16,7 +16,7 @@ const MAX_KEYS = 100
 /** A token without a key id is tried with all keys, if they are not more. */
 const MAX_TRIED = 4
 
-export interface LoginServiceParts {
+export interface LoginServiceDeps {
   readonly address: string
   readonly audience: string | undefined
   /** Resolves with the body of a 200; bounded in size, and without following redirects. */
@@ -32,13 +32,13 @@ interface LoginKey {
 
 /** The public keys that the login service publishes as a JSON Web Key Set (RFC 7517). */
 export class LoginServiceKeys implements PlayerKeys {
-  readonly #parts: LoginServiceParts
+  readonly #parts: LoginServiceDeps
   #keys: readonly LoginKey[] | undefined
   #refreshedAtMs = Number.NEGATIVE_INFINITY
   #refreshing: Promise<void> | undefined
   #hasFailed = false
 
-  constructor(parts: LoginServiceParts) {
+  constructor(parts: LoginServiceDeps) {
     this.#parts = parts
   }
 
@@ -56,7 +56,7 @@ export class LoginServiceKeys implements PlayerKeys {
 
   /** Without keys no token can be checked. A client whose token is refused gives its session up. */
   #certainlyFitting(id: string | undefined): readonly TokenCheck[] {
-    if (!this.#keys) throw new RequestRefusedError('login_unavailable', 'no token can be checked yet')
+    if (!this.#keys) throw new RequestRejectedError('login_unavailable', 'no token can be checked yet')
     return this.#fitting(id)
   }
 

@@ -1,5 +1,5 @@
 import type { Runtime } from '../../base/runtime-port.ts'
-import { RequestRefusedError } from '../../platform/http/problems.ts'
+import { RequestRejectedError } from '../../platform/http/problems.ts'
 
 /** An ordinary request or socket message costs one unit. A game needs a few per second. */
 const UNITS_PER_SECOND = 50
@@ -42,7 +42,7 @@ export class PlayerRateLimiter {
 
   /** Throws `rate_limited` if the bucket has too few units. */
   charge(userId: string, units: number): void {
-    if (!this.tryCharge(userId, units)) throw new RequestRefusedError('rate_limited', RATE_LIMIT_EXCEEDED)
+    if (!this.tryCharge(userId, units)) throw new RequestRejectedError('rate_limited', RATE_LIMIT_EXCEEDED)
   }
 
   #sweep(nowMs: number): void {

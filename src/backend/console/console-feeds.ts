@@ -6,7 +6,7 @@ import type { RegionInstance } from '../regions/region.ts'
 import { sessionsByServer } from '../regions/region-load.ts'
 import { type Caller, hasTokenEnded } from '../../platform/http/callers.ts'
 import type { AcceptSocket, ClientSocket, SocketListener } from '../../platform/http/messages.ts'
-import { problemCode, RequestRefusedError } from '../../platform/http/problems.ts'
+import { problemCode, RequestRejectedError } from '../../platform/http/problems.ts'
 import type { ServerIdentity } from '../api/ports.ts'
 import { guardSocket } from '../../platform/http/socket-guard.ts'
 import { EventLog } from './event-log.ts'
@@ -33,7 +33,7 @@ export interface Demo {
   onEvent(listener: (event: DemoEvent) => void): void
 }
 
-export interface ConsoleParts {
+export interface ConsoleDeps {
   readonly identity: ServerIdentity
   readonly servers: { list(): readonly RegionInstance[] }
   readonly members: () => readonly MeshMember[]
@@ -59,14 +59,14 @@ interface Page {
 
 /** Keeps the pages of the console informed. Without any open page it only notes events. */
 export class ConsoleFeeds {
-  readonly #parts: ConsoleParts
+  readonly #parts: ConsoleDeps
   readonly log: EventLog
   readonly #pages = new Set<Page>()
   readonly #stop = new AbortController()
   #loops: readonly Promise<void>[] = []
   #views: readonly MeshView[] = []
 
-  constructor(parts: ConsoleParts) {
+  constructor(parts: ConsoleDeps) {
     this.#parts = parts
     this.log = new EventLog(parts.runtime)
     parts.demo?.onEvent((event) => this.log.add(event))
@@ -101,9 +101,9 @@ export class ConsoleFeeds {
   }
 
   admit(caller: Caller): AcceptSocket {
-    if (this.#stop.signal.aborted) throw new RequestRefusedError('shutting_down', 'ask another server')
-    if (this.#pages.size >= MAX_CONSOLES && !this.#closeUnproven())
-      throw new RequestRefusedError(
+    if (this.#stop.signal.aborted) throw new RequestRejectedError('shutting_down', 'ask another server')
+    if (this.#pages.size >= MAX_CONSOLES && !this.#closeUnauthenticated())
+      throw new RequestRejectedError(
         'overloaded',
         `${MAX_CONSOLES} pages of the console are open at this server`,
       )
@@ -127,7 +127,7 @@ export class ConsoleFeeds {
   }
 
   /** Strangers must not take the places of operators: the first one without a token goes. */
-  #closeUnproven(): boolean {
+  #closeUnauthenticated(): boolean {
     const first = this.#pages.values().find(({ isAdmitted }) => !isAdmitted)
     if (!first) return false
     this.#pages.delete(first)

@@ -26,7 +26,7 @@ const REFUSED = ranges(
 )
 
 /** `host` is an address, an IPv6 one with or without brackets. Names are judged by `allowedLookup`. */
-export function isRefusedAddress(host: string): boolean {
+export function isRejectedAddress(host: string): boolean {
   const address = host.replace(/^\[|\]$|%.*$/g, '')
   const family = isIP(address)
   return family !== 0 && REFUSED.check(address, family === 6 ? 'ipv6' : 'ipv4')
@@ -51,10 +51,10 @@ const resolveBySystem: Resolve = (name) => lookup(name, { all: true })
 /** Looks names up for each connection, so that one that points elsewhere since its registration gets no request. */
 export function allowedLookup(resolve = resolveBySystem): LookupFunction {
   const find = async (name: string) => {
-    const allowed = (await resolve(name)).filter(({ address }) => !isRefusedAddress(address))
+    const allowed = (await resolve(name)).filter(({ address }) => !isRejectedAddress(address))
     if (allowed.length > 0) return allowed
-    const refusal = new Error(`${name} is at an address to which no requests are sent`)
-    throw Object.assign(refusal, { code: ADDRESS_REFUSED })
+    const rejection = new Error(`${name} is at an address to which no requests are sent`)
+    throw Object.assign(rejection, { code: ADDRESS_REFUSED })
   }
   return (name, { all }, callback) => {
     find(name).then(

@@ -1,7 +1,7 @@
 import { tryParseJson } from '../../base/exact-json.ts'
 import { DeadlineExceededError, errorMessage } from '../../base/errors.ts'
 import type { RequestContext } from '../../base/request-context.ts'
-import type { ClusterProofs } from '../auth/cluster-credentials.ts'
+import type { ClusterCredentials } from '../auth/cluster-credentials.ts'
 import {
   EARLIER_ATTEMPTS_HEADER,
   FORWARDED_HEADER,
@@ -32,9 +32,9 @@ import type { StartSender } from './start-sender.ts'
 export class Forwarder implements RegionGateway {
   readonly #sender: StartSender
   readonly #ownRegion: string
-  readonly #proofs: Pick<ClusterProofs, 'prove'>
+  readonly #proofs: Pick<ClusterCredentials, 'prove'>
 
-  constructor(sender: StartSender, ownRegion: string, proofs: Pick<ClusterProofs, 'prove'>) {
+  constructor(sender: StartSender, ownRegion: string, proofs: Pick<ClusterCredentials, 'prove'>) {
     this.#sender = sender
     this.#ownRegion = ownRegion
     this.#proofs = proofs
@@ -112,7 +112,7 @@ function checkAnswer(answer: IncomingAnswer, request: PlacedStartRequest): Forwa
       return checkSession(answer, answer.status, request)
     case 400:
     case 409:
-      return checkRefusal(answer, answer.status)
+      return checkRejection(answer, answer.status)
     case 429:
       return failure(problemCodeOf(answer) === 'region_full' ? 'region_full' : 'full', 'answered 429', {
         countsAsFailure: false,
@@ -147,7 +147,7 @@ function checkSession(answer: IncomingAnswer, status: 200 | 201, request: Placed
   }
 }
 
-function checkRefusal(answer: IncomingAnswer, status: 400 | 409): ForwardResult {
+function checkRejection(answer: IncomingAnswer, status: 400 | 409): ForwardResult {
   if (!hasType(answer, PROBLEM_TYPE))
     return failure('invalid_answer', 'the refusal is not a problem document')
   const problem = problemDocument.safeParse(tryParseJson(answer.body))

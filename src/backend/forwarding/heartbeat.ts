@@ -2,7 +2,7 @@ import { errorMessage } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import { type RandomStream, jittered } from '../../base/rng.ts'
 import { every, type Runtime } from '../../base/runtime-port.ts'
-import type { ClusterProofs } from '../auth/cluster-credentials.ts'
+import type { ClusterCredentials } from '../auth/cluster-credentials.ts'
 import { REQUEST_ID_HEADER } from '../../platform/http/headers.ts'
 import type { RegionClient } from '../regions/ports.ts'
 import type { RegionRegistration } from '../regions/region.ts'
@@ -17,26 +17,26 @@ const ANSWER_TIMEOUT_MS = 5_000
 const LAST_ANSWER_MS = 1_000
 const MAX_ANSWER_BYTES = 16 * 1024
 
-export interface HeartbeatParts {
+export interface HeartbeatDeps {
   readonly mainServerUrl: string
   /** What this server says about itself now. May fail while main is out of reach: the address is found by reaching it. */
   readonly describe: () => Promise<RegionRegistration>
   readonly client: RegionClient
-  readonly proofs: Pick<ClusterProofs, 'prove'>
+  readonly proofs: Pick<ClusterCredentials, 'prove'>
   readonly runtime: Runtime
   readonly log: Logger
 }
 
 /** Keeps this server registered at main. Main may come and go: the region serves on, and registers when main is back. */
 export class Heartbeat {
-  readonly #parts: HeartbeatParts
+  readonly #parts: HeartbeatDeps
   readonly #random: RandomStream
   readonly #stop = new AbortController()
   #loop: Promise<void> | undefined
   #failuresInARow = 0
   #everSucceeded = false
 
-  constructor(parts: HeartbeatParts) {
+  constructor(parts: HeartbeatDeps) {
     this.#parts = parts
     this.#random = parts.runtime.random('heartbeat')
   }

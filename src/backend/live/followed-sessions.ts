@@ -17,7 +17,7 @@ export const SECOND_POLL_MS = 2_000
 const LOOKS_AT_ONCE = 32
 const CALL_TIMEOUT_MS = 5_000
 
-export interface FollowedSessionsParts {
+export interface FollowedSessionsDeps {
   readonly store: Pick<SessionStore, 'keepAlive' | 'move'>
   readonly regions: KnownRegions
   /** The region that takes a session whose own one is gone. */
@@ -44,13 +44,13 @@ interface Followed {
  * are lost. A look also keeps the session alive, and moves it if its region is gone.
  */
 export class FollowedSessions {
-  readonly #parts: FollowedSessionsParts
+  readonly #parts: FollowedSessionsDeps
   readonly #followed = new Map<string, Followed>()
   readonly #due = new Set<string>()
   readonly #lookIntervalMs: number
   #looking = 0
 
-  constructor(parts: FollowedSessionsParts) {
+  constructor(parts: FollowedSessionsDeps) {
     this.#parts = parts
     const perTtl = parts.ttlMs === 0 ? Infinity : parts.ttlMs / LOOKS_PER_TTL
     this.#lookIntervalMs = Math.min(LONGEST_LOOK_INTERVAL_MS, perTtl)

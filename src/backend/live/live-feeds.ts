@@ -13,12 +13,12 @@ import {
   RATE_LIMIT_EXCEEDED,
   readingCost,
 } from '../auth/player-rate-limiter.ts'
-import { problemCode, RequestRefusedError } from '../../platform/http/problems.ts'
+import { problemCode, RequestRejectedError } from '../../platform/http/problems.ts'
 import type { PlayersPort } from '../api/player-routes.ts'
 import { MAX_BEST_PLAYERS } from '../api/schemas/player.ts'
 import { guardSocket } from '../../platform/http/socket-guard.ts'
 import { Feed } from './feed.ts'
-import { FollowedSessions, type FollowedSessionsParts, SECOND_POLL_MS } from './followed-sessions.ts'
+import { FollowedSessions, type FollowedSessionsDeps, SECOND_POLL_MS } from './followed-sessions.ts'
 import type { NewsReader } from './change-events.ts'
 import { MAX_SOCKETS_PER_PLAYER, PlayerSockets } from './player-sockets.ts'
 import {
@@ -44,7 +44,7 @@ const TOKEN_WITHIN_MS = 5_000
 const STOPPING_MS = 2_000
 const STOP_STEP_MS = 100
 
-export interface LiveFeedsParts extends FollowedSessionsParts {
+export interface LiveFeedsDeps extends FollowedSessionsDeps {
   readonly store: Pick<SessionStore, 'find' | 'keepAlive' | 'move'>
   readonly players: PlayersPort
   readonly rateLimiter: PlayerRateLimiter
@@ -55,7 +55,7 @@ export interface LiveFeedsParts extends FollowedSessionsParts {
 
 /** The WebSockets of clients: each follows one session, tells scores and watches players. */
 export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
-  readonly #parts: LiveFeedsParts
+  readonly #parts: LiveFeedsDeps
   readonly #feeds = new Set<Feed>()
   readonly #playerSockets = new PlayerSockets()
   readonly #sessions: FollowedSessions
@@ -68,7 +68,7 @@ export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
   readonly #stop = new AbortController()
   #loops: readonly Promise<void>[] = []
 
-  constructor(parts: LiveFeedsParts) {
+  constructor(parts: LiveFeedsDeps) {
     this.#parts = parts
     this.#sessions = new FollowedSessions(parts)
     this.#watched = new WatchedPlayers(parts.runtime)
@@ -120,9 +120,9 @@ export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
     context: RequestContext,
   ): Promise<AcceptSocket> {
     const { maxFeeds = MAX_FEEDS } = this.#parts
-    if (this.#stop.signal.aborted) throw new RequestRefusedError('shutting_down', 'ask another server')
-    if (this.#feeds.size >= maxFeeds && !this.#closeUnproven())
-      throw new RequestRefusedError('overloaded', `this server has ${maxFeeds} live feeds: ask another one`)
+    if (this.#stop.signal.aborted) throw new RequestRejectedError('shutting_down', 'ask another server')
+    if (this.#feeds.size >= maxFeeds && !this.#closeUnauthenticated())
+      throw new RequestRejectedError('overloaded', `this server has ${maxFeeds} live feeds: ask another one`)
     const isKnown = !this.#needsToken(caller)
     const found = isKnown ? await this.#find(sessionId, caller, context.deadline) : undefined
     // The request pipeline has charged a player with a token. In an open cluster only the session identifies the player.
@@ -154,7 +154,7 @@ export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
   async #find(sessionId: string, caller: Caller, deadline: Deadline): Promise<Session> {
     const { store, runtime } = this.#parts
     const session = await store.find(sessionId, runtime.wallNowMs(), deadline, ownerOf(caller))
-    if (!session) throw new RequestRefusedError('session_not_found', `there is no session ${sessionId}`)
+    if (!session) throw new RequestRejectedError('session_not_found', `there is no session ${sessionId}`)
     return session
   }
 
@@ -243,7 +243,7 @@ export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
   }
 
   /** Strangers must not take the places of players: the first one without a token goes. */
-  #closeUnproven(): boolean {
+  #closeUnauthenticated(): boolean {
     const first = this.#feeds.values().find(({ caller }) => this.#needsToken(caller))
     // Not as unauthorized: its token may be on its way.
     if (first) this.#evict(first, CLOSE.restart, 'this server is full: connect to another one')
@@ -260,7 +260,7 @@ export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
     try {
       const caller = await identify(token)
       if (caller.kind !== 'player' && caller.kind !== 'operator')
-        throw new RequestRefusedError('unauthorized', 'the token is not one of a player')
+        throw new RequestRejectedError('unauthorized', 'the token is not one of a player')
       const isNew = this.#needsToken(feed.caller)
       if (isNew && caller.kind === 'player') this.#parts.rateLimiter.charge(caller.userId, 1)
       const session = await this.#inTime((deadline) => this.#find(feed.sessionId, caller, deadline))

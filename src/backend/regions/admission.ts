@@ -2,7 +2,7 @@ import type { RequestContext } from '../../base/request-context.ts'
 import type { ActiveCount } from '../sessions/active-count.ts'
 import type { StartRequest } from '../sessions/decide.ts'
 import { OutcomeUnknownError, RegionFullError } from '../sessions/errors.ts'
-import type { GameService } from '../sessions/session-service.ts'
+import type { SessionService } from '../sessions/session-service.ts'
 import type { StartResult } from '../sessions/ports.ts'
 import type { RegionInstance } from './region.ts'
 import { capacityOf, takesSessions } from './region-load.ts'
@@ -11,7 +11,7 @@ interface AdmissionDeps {
   readonly region: string
   /** Of this server. Absent: no limit. */
   readonly capacity: number | undefined
-  readonly sessions: Pick<GameService, 'start'>
+  readonly sessions: Pick<SessionService, 'start'>
   readonly activeCount: ActiveCount
   readonly servers: { list(): readonly RegionInstance[] }
 }

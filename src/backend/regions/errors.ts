@@ -17,10 +17,10 @@ export class RegionNotFoundError extends OperatingError {
 }
 
 /** Main refuses a registration: the name is main's own, the server is another's, or the registry is full. */
-export class RegistrationRefusedError extends OperatingError {
+export class RegistrationRejectedError extends OperatingError {
   readonly code: 'region_name_reserved' | 'registry_full' | 'forbidden'
 
-  constructor(code: RegistrationRefusedError['code'], message: string) {
+  constructor(code: RegistrationRejectedError['code'], message: string) {
     super(message)
     this.code = code
   }

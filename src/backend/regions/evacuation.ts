@@ -17,7 +17,7 @@ const MOVES_AT_ONCE = 32
 /** For one page of the list, or one move. Longer than a request may take: no caller waits, and a slow store must not stop the work. */
 const STEP_DEADLINE_MS = 15_000
 
-interface EvacuationParts {
+interface EvacuationDeps {
   readonly store: Pick<SessionStore, 'activeRegions' | 'listActive' | 'countActive' | 'move'>
   readonly regions: Pick<GoneRegions, 'drained' | 'watch' | 'outageMs' | 'isMine' | 'takingServers'>
   /** 0: the sessions of failed regions stay. */
@@ -42,7 +42,7 @@ interface Progress {
  * still moves once.
  */
 export class Evacuation {
-  readonly #parts: EvacuationParts
+  readonly #parts: EvacuationDeps
   readonly #stop = new AbortController()
   /** Spreads the sessions that move between two counts of the regions. */
   readonly #starts = new RecentStarts()
@@ -54,7 +54,7 @@ export class Evacuation {
   #withSessions: readonly string[] = []
   #lookedAtMs = Number.NEGATIVE_INFINITY
 
-  constructor(parts: EvacuationParts) {
+  constructor(parts: EvacuationDeps) {
     this.#parts = parts
   }
 

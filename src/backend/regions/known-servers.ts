@@ -1,5 +1,5 @@
 import type { Runtime } from '../../base/runtime-port.ts'
-import { RegistrationRefusedError } from './errors.ts'
+import { RegistrationRejectedError } from './errors.ts'
 import { keyOf, type RegionInstance, type RegionRegistration } from './region.ts'
 import type { ServerFacts, SignedServer } from './server-registry.ts'
 
@@ -81,7 +81,7 @@ export class KnownServers {
       this.#replace(facts)
     } catch (error) {
       // That main knows too little to refuse it, or has more room.
-      if (!(error instanceof RegistrationRefusedError)) throw error
+      if (!(error instanceof RegistrationRejectedError)) throw error
     }
   }
 
@@ -128,10 +128,10 @@ export class KnownServers {
   }
 
   /** Main servers count too: they run sessions in their own region. */
-  hasAvailable(region: string, mustBeProven: boolean): boolean {
+  hasAvailable(region: string, mustBeAuthenticated: boolean): boolean {
     return this.#entries.values().some((entry) => {
       const { facts } = entry
-      if (facts.region !== region || (mustBeProven && !facts.isProven)) return false
+      if (facts.region !== region || (mustBeAuthenticated && !facts.isProven)) return false
       return !facts.draining && this.#isAvailable(entry)
     })
   }
@@ -145,7 +145,7 @@ export class KnownServers {
   #replace(facts: ServerFacts): Entry {
     const { region, instance, isProven } = facts
     if (this.#reservedRegions.includes(region)) {
-      throw new RegistrationRefusedError(
+      throw new RegistrationRejectedError(
         'region_name_reserved',
         `the region name "${region}" belongs to the main server; give the regional server another REGION`,
       )
@@ -153,7 +153,7 @@ export class KnownServers {
     this.#forgetGone()
     const before = [...this.#entries].filter(([, known]) => isSameInstance(known.facts, facts))
     if (!isProven && before.some(([, known]) => this.#isHeld(known))) {
-      throw new RegistrationRefusedError(
+      throw new RegistrationRejectedError(
         'forbidden',
         `the server "${instance}" of "${region}" has proved itself: register with a token of \`gamemesh token\`, or as another instance`,
       )
@@ -164,7 +164,7 @@ export class KnownServers {
     for (const [other] of replaced) this.#remove(other)
     const known = this.#entries.get(key)
     if (!known && !this.#makeRoom()) {
-      throw new RegistrationRefusedError(
+      throw new RegistrationRejectedError(
         'registry_full',
         `the registry holds its limit of ${MAX_KNOWN_SERVERS} instances; entries that stop sending heartbeats make room`,
       )

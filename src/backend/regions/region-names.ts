@@ -3,12 +3,12 @@ import { StoreUnavailableError } from '../sessions/errors.ts'
 import type { SessionStore } from '../sessions/ports.ts'
 import { RegionNotFoundError } from './errors.ts'
 import type { KnownServers } from './known-servers.ts'
-import type { ServerBook } from './server-registry.ts'
+import type { ServerRegistry } from './server-registry.ts'
 
 interface RegionNamesDeps {
   readonly ownRegion: string
   readonly servers: Pick<KnownServers, 'list'>
-  readonly book: Pick<ServerBook, 'read'>
+  readonly registry: Pick<ServerRegistry, 'read'>
   readonly store: Pick<SessionStore, 'activeRegions'>
 }
 
@@ -30,8 +30,8 @@ export class RegionNames {
   }
 
   async #readStored(deadline: Deadline): Promise<string[]> {
-    const { book, store } = this.#deps
-    const content = book.read().catch((cause: unknown) => {
+    const { registry, store } = this.#deps
+    const content = registry.read().catch((cause: unknown) => {
       throw new StoreUnavailableError('the server registry could not be read', { cause })
     })
     const [{ servers, drainedRegions }, withSessions] = await Promise.all([

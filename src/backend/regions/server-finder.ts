@@ -7,22 +7,22 @@ import { type KnownServers, MISSED_UNTIL_UNAVAILABLE } from './known-servers.ts'
 import type { Mesh, MeshMember, MeshView, OpenMesh } from './mesh-port.ts'
 import { keyOf } from './region.ts'
 import {
-  type BookContent,
+  type RegistryContent,
   rowOfDrain,
-  type ServerBook,
+  type ServerRegistry,
   type ServerFacts,
   type SignedServer,
 } from './server-registry.ts'
 
 /** How often a server renews its lease and reads the registry. A server that is alone in the mesh detects a crash within four intervals. */
-const BOOK_INTERVAL_MS = 2_000
+const REGISTRY_INTERVAL_MS = 2_000
 /** Other main servers see a heartbeat only when they read the registry, and those of the previous version read it this often. */
 const MIN_SHARED_INTERVAL_MS = 5_000
 /** A server is in the book for so long after its last signature. */
 const SIGNED_FOR_MS = 20_000
 /** A server that stops leaves the book soon: this is the shortest time that all stores know. */
 const LAST_SIGNATURE_MS = 1_000
-const BOOK_TIMEOUT_MS = 4_000
+const REGISTRY_TIMEOUT_MS = 4_000
 /** How often the facts of this server are compared with what the others know, and new registrations go to the book. */
 const NEWS_INTERVAL_MS = 500
 /** A change of the number of sessions by less than this share is not told at once. */
@@ -32,7 +32,7 @@ const COUNT_COUNTS_MS = 30_000
 /** Anyone can register servers in an open cluster. The others wait for the next time. */
 const MAX_SIGNED_FOR_AT_ONCE = 20
 /** With so many registrations in the book, servers that have not proved themselves stay known to one main alone. */
-const MAX_UNPROVEN_IN_BOOK = 200
+const MAX_UNAUTHENTICATED_IN_REGISTRY = 200
 /** A server that finds no other within this time serves on without them. */
 const FOUND_WITHIN_MS = 2_000
 const MAX_DIALLED = 16
@@ -41,8 +41,8 @@ const JOIN_INTERVAL_MS = 5_000
 /** Servers that have crashed are still in the book for a while, so only this many rounds in a row without an answer tell something. */
 const ROUNDS_UNTIL_WARNING = 6
 
-export interface ServerFinderParts {
-  readonly book: ServerBook
+export interface ServerFinderDeps {
+  readonly registry: ServerRegistry
   readonly openMesh: OpenMesh
   readonly servers: KnownServers
   readonly gone: GoneRegions
@@ -59,7 +59,7 @@ export interface ServerFinderParts {
  * then tells who is there. Without store or mesh the server goes on with what it knows and with heartbeats.
  */
 export class ServerFinder {
-  readonly #parts: ServerFinderParts
+  readonly #parts: ServerFinderDeps
   readonly #stop = new AbortController()
   #loops: readonly Promise<void>[] = []
   #mesh: Mesh | undefined
@@ -82,7 +82,7 @@ export class ServerFinder {
   /** The same of the others by name, each by its own clock. */
   readonly #drainedAtOthers = new Map<string, number>()
 
-  constructor(parts: ServerFinderParts) {
+  constructor(parts: ServerFinderDeps) {
     this.#parts = parts
   }
 
@@ -111,8 +111,8 @@ export class ServerFinder {
     const repeat = (task: () => Promise<void>, intervalMs: number) =>
       every(runtime, this.#stop.signal, task, () => intervalMs)
     this.#loops = [
-      repeat(() => this.#useBook(), BOOK_INTERVAL_MS),
-      repeat(() => this.#saveRegionRows(), BOOK_INTERVAL_MS),
+      repeat(() => this.#useRegistry(), REGISTRY_INTERVAL_MS),
+      repeat(() => this.#saveRegionRows(), REGISTRY_INTERVAL_MS),
       repeat(() => this.#tellChanges(), NEWS_INTERVAL_MS),
     ]
   }
@@ -123,8 +123,8 @@ export class ServerFinder {
     await Promise.all(this.#loops)
     const mesh = this.#mesh
     if (!mesh) return
-    const { book } = this.#parts
-    const signed = this.#inTime(LAST_SIGNATURE_MS, book.sign(this.#signature(mesh), LAST_SIGNATURE_MS))
+    const { registry } = this.#parts
+    const signed = this.#inTime(LAST_SIGNATURE_MS, registry.sign(this.#signature(mesh), LAST_SIGNATURE_MS))
     await Promise.all([mesh.close(), signed.catch(() => {})])
   }
 
@@ -135,20 +135,20 @@ export class ServerFinder {
 
   /** A drained region takes no new sessions until it is released. All servers learn of it at once. */
   async drain(region: string, isDrained: boolean): Promise<void> {
-    const { book, runtime } = this.#parts
-    await this.#inTime(BOOK_TIMEOUT_MS, book.put(rowOfDrain(region, isDrained)))
+    const { registry, runtime } = this.#parts
+    await this.#inTime(REGISTRY_TIMEOUT_MS, registry.put(rowOfDrain(region, isDrained)))
     this.#drainedAt = runtime.wallNowMs()
     if (this.#mesh) this.#tell(this.#mesh)
-    await this.readBook()
+    await this.readRegistry()
   }
 
   /** Reads the book now, because its content has changed. */
-  async readBook(): Promise<void> {
-    const { book, gone } = this.#parts
+  async readRegistry(): Promise<void> {
+    const { registry, gone } = this.#parts
     const mesh = this.#mesh
     if (!mesh) return
     const reading = ++this.#readings
-    const content = await this.#inTime(BOOK_TIMEOUT_MS, book.read())
+    const content = await this.#inTime(REGISTRY_TIMEOUT_MS, registry.read())
     // A later one may have ended first.
     if (reading < this.#latestReading) return
     this.#latestReading = reading
@@ -158,12 +158,12 @@ export class ServerFinder {
     this.#join(content, mesh)
   }
 
-  async #useBook(): Promise<void> {
-    const { book, log } = this.#parts
+  async #useRegistry(): Promise<void> {
+    const { registry, log } = this.#parts
     try {
       this.#mesh ??= await this.#openMesh()
-      await this.#inTime(BOOK_TIMEOUT_MS, book.sign(this.#signature(this.#mesh), SIGNED_FOR_MS))
-      await this.readBook()
+      await this.#inTime(REGISTRY_TIMEOUT_MS, registry.sign(this.#signature(this.#mesh), SIGNED_FOR_MS))
+      await this.readRegistry()
       this.#hasFailed = false
     } catch (error) {
       if (this.#stop.signal.aborted) return
@@ -176,9 +176,9 @@ export class ServerFinder {
 
   /** Runs in its own loop, so that a slow conditional write cannot delay the renewal of the lease. */
   async #saveRegionRows(): Promise<void> {
-    const { book, gone, log } = this.#parts
+    const { registry, gone, log } = this.#parts
     try {
-      await this.#inTime(BOOK_TIMEOUT_MS, Promise.all(gone.unsavedRows().map((row) => book.put(row))))
+      await this.#inTime(REGISTRY_TIMEOUT_MS, Promise.all(gone.unsavedRows().map((row) => registry.put(row))))
     } catch (error) {
       log.debug('the failover state was not saved; retrying', { error: errorMessage(error) })
     }
@@ -220,7 +220,7 @@ export class ServerFinder {
     const { drainedAt } = facts
     if (drainedAt === undefined || drainedAt === this.#drainedAtOthers.get(name)) return
     this.#drainedAtOthers.set(name, drainedAt)
-    this.readBook().catch(() => {
+    this.readRegistry().catch(() => {
       // The next regular reading comes soon.
     })
   }
@@ -252,16 +252,23 @@ export class ServerFinder {
 
   /** Servers that are no nodes register at one main. The others learn of them by the book. */
   async #signForRegistered(mesh: Mesh): Promise<void> {
-    const { servers, book, log } = this.#parts
+    const { servers, registry, log } = this.#parts
     const { host: at } = parseAddress(mesh.address)
     for (const { facts: told, atMs } of servers.takeRegistered(MAX_SIGNED_FOR_AT_ONCE)) {
       const facts = { ...told, intervalMs: Math.max(told.intervalMs, MIN_SHARED_INTERVAL_MS) }
       const name = `${facts.region}/${facts.instance}`
-      if (!facts.isProven && !this.#registered.has(name) && this.#registered.size >= MAX_UNPROVEN_IN_BOOK)
+      if (
+        !facts.isProven &&
+        !this.#registered.has(name) &&
+        this.#registered.size >= MAX_UNAUTHENTICATED_IN_REGISTRY
+      )
         continue
       const forMs = MISSED_UNTIL_UNAVAILABLE * facts.intervalMs
       try {
-        await this.#inTime(BOOK_TIMEOUT_MS, book.sign({ name, facts, registered: { at, atMs } }, forMs))
+        await this.#inTime(
+          REGISTRY_TIMEOUT_MS,
+          registry.sign({ name, facts, registered: { at, atMs } }, forMs),
+        )
         this.#registered.set(name, atMs)
       } catch (error) {
         // Its next heartbeat comes soon.
@@ -270,7 +277,7 @@ export class ServerFinder {
     }
   }
 
-  #hearRegistrations({ servers }: BookContent, mesh: Mesh): void {
+  #hearRegistrations({ servers }: RegistryContent, mesh: Mesh): void {
     const before = this.#registered
     const now = new Map<string, number>()
     for (const { name, facts, registered } of servers) {
@@ -287,7 +294,7 @@ export class ServerFinder {
   }
 
   /** Joins those that the mesh does not know. It finds lost members again by itself. */
-  #join({ servers }: BookContent, mesh: Mesh): void {
+  #join({ servers }: RegistryContent, mesh: Mesh): void {
     const known = new Set(mesh.members().map(({ address }) => address))
     const addresses = servers
       .flatMap(({ meshAddress }) => meshAddress ?? [])

@@ -24,7 +24,7 @@ export interface SignedServer {
   readonly registered?: { readonly at: string; readonly atMs: number }
 }
 
-export interface BookContent {
+export interface RegistryContent {
   readonly servers: readonly SignedServer[]
   /** The regions that an operator has drained, by name. */
   readonly drainedRegions: readonly string[]
@@ -35,21 +35,21 @@ export interface BookContent {
 }
 
 /** The list of live servers in the store. Servers that share a store find each other by it. */
-export interface ServerBook {
+export interface ServerRegistry {
   /** Says that the server is alive. Its row disappears after `forMs`, unless it is signed again. */
   sign(server: SignedServer, forMs: number): Promise<void>
-  read(): Promise<BookContent>
+  read(): Promise<RegistryContent>
   /** Writes a row that never expires. The last write wins, whatever the clocks of the writers say. */
-  put(row: BookRow): Promise<void>
+  put(row: RegistryRow): Promise<void>
 }
 
 /** The book as a protected server reads it. Registrations from the time when the cluster was open can stay in it for hours. */
-export function withoutUnproven(book: ServerBook): ServerBook {
+export function withoutUnauthenticated(registry: ServerRegistry): ServerRegistry {
   return {
-    sign: (server, forMs) => book.sign(server, forMs),
-    put: (row) => book.put(row),
+    sign: (server, forMs) => registry.sign(server, forMs),
+    put: (row) => registry.put(row),
     async read() {
-      const content = await book.read()
+      const content = await registry.read()
       return {
         ...content,
         servers: content.servers.filter(({ facts, registered }) => !registered || facts.isProven),
@@ -59,8 +59,8 @@ export function withoutUnproven(book: ServerBook): ServerBook {
 }
 
 /** What an opened store has besides its sessions. */
-export interface HasServerBook {
-  readonly serverBook: ServerBook
+export interface HasServerRegistry {
+  readonly serverRegistry: ServerRegistry
 }
 
 /** Prefixes of the rows that describe a region. Their entries are not objects, so every version skips them when it lists servers. */
@@ -72,29 +72,29 @@ const YES = 'yes'
 const NO = 'no'
 
 /** One row of the table in which stores keep the book. */
-export interface BookRow {
+export interface RegistryRow {
   readonly name: string
   readonly entry: string
 }
 
-export function rowOfServer({ name, ...rest }: SignedServer): BookRow {
+export function rowOfServer({ name, ...rest }: SignedServer): RegistryRow {
   return { name, entry: JSON.stringify(rest) }
 }
 
-export function rowOfDrain(region: string, isDrained: boolean): BookRow {
+export function rowOfDrain(region: string, isDrained: boolean): RegistryRow {
   return { name: DRAINED + region, entry: isDrained ? YES : NO }
 }
 
-export function rowOfAuthenticated(region: string): BookRow {
+export function rowOfAuthenticated(region: string): RegistryRow {
   return { name: AUTHENTICATED + region, entry: YES }
 }
 
-export function rowOfOutage(region: string, outageMs: number): BookRow {
+export function rowOfOutage(region: string, outageMs: number): RegistryRow {
   return { name: OUTAGE + region, entry: String(outageMs) }
 }
 
 /** Rows that a later version wrote in another form are left out. */
-export function contentOf(rows: readonly BookRow[]): BookContent {
+export function contentOf(rows: readonly RegistryRow[]): RegistryContent {
   const sorted = rows.toSorted((a, b) => (a.name < b.name ? -1 : 1))
   const byRegion = (prefix: string) =>
     sorted
@@ -110,7 +110,7 @@ export function contentOf(rows: readonly BookRow[]): BookContent {
   }
 }
 
-function serverIn({ name, entry }: BookRow): SignedServer[] {
+function serverIn({ name, entry }: RegistryRow): SignedServer[] {
   const server = tryParseJson(entry)
   return isServerEntry(server) ? [{ ...server, name }] : []
 }

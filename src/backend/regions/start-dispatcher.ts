@@ -2,7 +2,7 @@ import { DeadlineExceededError, OverloadedError } from '../../base/errors.ts'
 import type { RequestContext } from '../../base/request-context.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import { OutcomeUnknownError, RegionFullError, StoreUnavailableError } from '../sessions/errors.ts'
-import type { GameService } from '../sessions/session-service.ts'
+import type { SessionService } from '../sessions/session-service.ts'
 import type { StartResult } from '../sessions/ports.ts'
 import type { Breakers } from './breakers.ts'
 import { NoRegionError } from './errors.ts'
@@ -28,13 +28,13 @@ export type StartAnswer =
   /** A regional server's answer, to be relayed unchanged. */
   | { readonly kind: 'relayed'; readonly answer: RegionAnswer }
 
-interface StartRouterParts {
+interface StartDispatcherDeps {
   readonly placer: Placer
   readonly gateway: RegionGateway
   readonly breakers: Breakers
   readonly events: RegionEvents
   readonly runtime: Runtime
-  readonly local: GameService
+  readonly local: SessionService
   /** Whether main runs the sessions that no region takes (MAIN_ACCEPTS_SESSIONS). */
   readonly acceptsSessions: boolean
 }
@@ -44,10 +44,10 @@ interface StartRouterParts {
  * retry after a lost answer finds the session instead of making a second one. A region's valid answer is final, even a
  * refusal: another region would refuse too.
  */
-export class StartRouter {
-  readonly #parts: StartRouterParts
+export class StartDispatcher {
+  readonly #parts: StartDispatcherDeps
 
-  constructor(parts: StartRouterParts) {
+  constructor(parts: StartDispatcherDeps) {
     this.#parts = parts
   }
 

@@ -3,8 +3,8 @@ import type { Runtime } from '../../base/runtime-port.ts'
 import type { KnownServers } from './known-servers.ts'
 import { keyOf } from './region.ts'
 import {
-  type BookContent,
-  type BookRow,
+  type RegistryContent,
+  type RegistryRow,
   rowOfAuthenticated,
   rowOfOutage,
   type SignedServer,
@@ -21,7 +21,7 @@ const ANSWERS_WITHIN_MS = 2_000
 const RENEWALS_UNTIL_STALE = 3
 
 interface Reading {
-  readonly content: BookContent
+  readonly content: RegistryContent
   readonly own: SignedServer
   readonly atMs: number
   /** By server: how often this server has renewed its lease since that one did. */
@@ -46,7 +46,7 @@ export class GoneRegions {
     this.#runtime = runtime
   }
 
-  noteReading(content: BookContent, ownName: string): void {
+  noteReading(content: RegistryContent, ownName: string): void {
     this.#servers.drainedRegions = content.drainedRegions
     const previous = this.#lastReading()
     const own = content.servers.find(({ name }) => name === ownName)
@@ -94,12 +94,12 @@ export class GoneRegions {
   }
 
   /** What this server has to store so that failover survives restarts. Empty while all regions are healthy. */
-  unsavedRows(): BookRow[] {
+  unsavedRows(): RegistryRow[] {
     const reading = this.#lastReading()
     if (!reading) return []
     const { content, own } = reading
     const regions = new Set([...content.servers.map(({ facts }) => facts.region), ...this.#watched])
-    const rows: BookRow[] = []
+    const rows: RegistryRow[] = []
     for (const region of regions) {
       if (region !== own.facts.region && !this.isMine(region)) continue
       if (isAuthenticated(content, region) && !content.authenticatedRegions.includes(region))
@@ -182,7 +182,7 @@ export class GoneRegions {
 /** Leases without `renewedAt` never become stale; they only expire. */
 function countMissedRenewals(
   previous: Reading | undefined,
-  { servers }: BookContent,
+  { servers }: RegistryContent,
   own: SignedServer,
 ): Map<string, number> {
   const missed = new Map<string, number>()
@@ -210,7 +210,7 @@ function countMissedRenewals(
 }
 
 /** Whether the region has, or ever had, an authenticated server. */
-function isAuthenticated({ servers, authenticatedRegions }: BookContent, region: string): boolean {
+function isAuthenticated({ servers, authenticatedRegions }: RegistryContent, region: string): boolean {
   return (
     authenticatedRegions.includes(region) ||
     servers.some(({ facts }) => facts.region === region && facts.isProven)
@@ -218,18 +218,18 @@ function isAuthenticated({ servers, authenticatedRegions }: BookContent, region:
 }
 
 /** Anyone can register a server in an open cluster, so such a server cannot keep an authenticated region alive. */
-function countsForRegion(content: BookContent, { facts }: SignedServer): boolean {
+function countsForRegion(content: RegistryContent, { facts }: SignedServer): boolean {
   return facts.isProven || !isAuthenticated(content, facts.region)
 }
 
 /** The last heartbeat of a server that has shut down stays in the registry for three intervals, and does not count. */
-function hasRunningServer(content: BookContent, region: string): boolean {
+function hasRunningServer(content: RegistryContent, region: string): boolean {
   return leasesOf(content, region).some(
     ({ facts, registered }) => !(registered && facts.isProven && facts.draining),
   )
 }
 
-function leasesOf(content: BookContent, region: string): SignedServer[] {
+function leasesOf(content: RegistryContent, region: string): SignedServer[] {
   return content.servers.filter(
     (server) => server.facts.region === region && countsForRegion(content, server),
   )

@@ -15,7 +15,7 @@ import type {
 import type { EndedSession, Move, Session } from './session.ts'
 
 /** The session operations of one server, in its own region. */
-export class GameService {
+export class SessionService {
   readonly #store: SessionStore
   readonly #runtime: Runtime
   readonly #region: string

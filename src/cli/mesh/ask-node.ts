@@ -51,7 +51,7 @@ A node with a secret or certificates needs the same flags here. Any other answer
 
 /** The command line of one question to a running node. */
 export function controlCommand(name: ControlCommand): Command<typeof FLAGS> {
-  return { ...CONTROL_COMMANDS[name], name, flags: FLAGS, notes: NOTES, refusesRepeats: true }
+  return { ...CONTROL_COMMANDS[name], name, flags: FLAGS, notes: NOTES, rejectsRepeats: true }
 }
 
 /** Beyond the time that the node itself has for an answer. */

@@ -33,14 +33,14 @@ export class MeshClient {
   async call(call: MeshCall): Promise<unknown> {
     const response = await this.#send(call)
     const text = await wholeText(response)
-    if (!isAnswer(response)) throw this.#refusal(response, text)
+    if (!isAnswer(response)) throw this.#rejection(response, text)
     return jsonOf(text)
   }
 
   /** Calls `onLine` for each line until `signal` aborts or the node ends the stream. Returns whether the node ended it. */
   async stream(path: string, onLine: (value: unknown) => void, signal: AbortSignal): Promise<boolean> {
     const response = await this.#send({ method: 'GET', path }, signal)
-    if (!isAnswer(response)) throw this.#refusal(response, await wholeText(response))
+    if (!isAnswer(response)) throw this.#rejection(response, await wholeText(response))
     try {
       for await (const line of createInterface({ input: response })) if (line !== '') onLine(jsonOf(line))
       return !signal.aborted
@@ -49,7 +49,7 @@ export class MeshClient {
     }
   }
 
-  #refusal({ statusCode }: IncomingMessage, text: string): Error {
+  #rejection({ statusCode }: IncomingMessage, text: string): Error {
     const problem = jsonOf(text)
     const type = fieldOf(problem, 'type')
     const detail = fieldOf(problem, 'detail')

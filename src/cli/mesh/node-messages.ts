@@ -67,8 +67,8 @@ const REPORTED_STALL_MS = 1_000
 const FAULT_PAUSE_MS = 60_000
 const MAX_FAULT_REASONS = 64
 
-/** Retries until a seed answers. If all seeds refuse, `onRefused` is called. */
-export function joinRoutes(node: GossipNode, seeds: SeedFailures, onRefused: () => void): void {
+/** Retries until a seed answers. If all seeds refuse, `onRejected` is called. */
+export function joinRoutes(node: GossipNode, seeds: SeedFailures, onRejected: () => void): void {
   const { routes } = seeds
   if (routes.length === 0) return
   const timer = setTimeout(() => {
@@ -81,7 +81,7 @@ export function joinRoutes(node: GossipNode, seeds: SeedFailures, onRefused: () 
       if (error instanceof NodeClosedError) return
       // A seed may have put anything into its reason.
       tell(printable(errorMessage(error)))
-      onRefused()
+      onRejected()
     })
     .finally(() => clearTimeout(timer))
 }

@@ -5,7 +5,7 @@ import { seededStream } from '../../base/rng.ts'
 import type { NodeConfig } from '../../mesh-node/config.ts'
 import { isOwnMachine } from '../../mesh-node/node-access.ts'
 import type { HttpServer } from '../../platform/http/listen.ts'
-import { listenForMetrics, MeshServer, type ServerParts } from '../../mesh-node/app.ts'
+import { listenForMetrics, MeshServer, type ServerDeps } from '../../mesh-node/app.ts'
 import { createNodeControl } from '../../mesh-node/node-control.ts'
 import { type EngineConfig, presetConfig } from '../../mesh/engine/config.ts'
 import { TIMING_PRESETS } from '../../mesh/membership/timing.ts'
@@ -136,7 +136,7 @@ function engineConfig({ preset, gossipInterval, fanout, detector }: NodeConfig):
 async function openMetrics(
   { metricsAddr }: NodeConfig,
   metrics: MeshMetrics,
-  served: ServerParts,
+  served: ServerDeps,
 ): Promise<HttpServer | undefined> {
   if (metricsAddr === undefined) return undefined
   try {

@@ -40,7 +40,7 @@ const durationIn = (about: string, { min, max }: Bound) => timeSpan(about, min, 
 export const CLUSTER = {
   name: 'sim cluster',
   about: 'The real gossip engine on a virtual network, under the faults that you name.',
-  refusesRepeats: true,
+  rejectsRepeats: true,
   flags: {
     ...SEED_FLAGS,
     ...JOB_FLAGS,

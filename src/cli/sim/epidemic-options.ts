@@ -58,7 +58,7 @@ export const EPIDEMIC_BASICS = {
 export const EPIDEMIC = {
   name: 'sim epidemic',
   about: 'One message among any number of nodes. "gamemesh sim" alone does the same.',
-  refusesRepeats: true,
+  rejectsRepeats: true,
   flags: {
     ...SEED_FLAGS,
     ...JOB_FLAGS,
@@ -268,15 +268,15 @@ function readWrites(flags: EpidemicFlags, nodes: number) {
 }
 
 function readWrite(given: string, nodes: number, merge: Merge): { write: Write; origin: number } {
-  const refusal = (allowed: string) =>
+  const rejection = (allowed: string) =>
     new UsageError(`--write: ${JSON.stringify(given.slice(0, 80))} is not allowed; allowed: ${allowed}`)
   const [, key, json = '', node] = /^([^=]+)=(.+)@([^@]+)$/.exec(given) ?? []
   const value = parseJson(json)
   if (key === undefined || node === undefined || value === undefined)
-    throw refusal("a key, a JSON value and a node, such as 'score=10@node-3'")
-  if (merge === 'max' && !Number.isFinite(value)) throw refusal('with --merge max a number')
+    throw rejection("a key, a JSON value and a node, such as 'score=10@node-3'")
+  if (merge === 'max' && !Number.isFinite(value)) throw rejection('with --merge max a number')
   if (merge === 'crdt' && !(Number.isSafeInteger(value) && Number(value) >= 0))
-    throw refusal('with --merge crdt a whole number from 0 on')
+    throw rejection('with --merge crdt a whole number from 0 on')
   return { write: { key, value }, origin: readNode('--write', node, nodes) }
 }
 

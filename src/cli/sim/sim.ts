@@ -42,21 +42,21 @@ const ONCE = { once: { about: 'does not run each seed twice to compare' } }
 const MESH = {
   name: 'sim mesh',
   about: 'The real gossip engine under random faults, seed by seed, checked.',
-  refusesRepeats: true,
+  rejectsRepeats: true,
   flags: { ...SEED_FLAGS, ...JOB_FLAGS, ...ONCE, ...JSON_FLAG, ...TRACE_FLAG },
 } satisfies Command
 
 const FLEET = {
   name: 'sim fleet',
   about: 'The whole backend under random faults, seed by seed, checked.',
-  refusesRepeats: true,
+  rejectsRepeats: true,
   flags: { ...SEED_FLAGS, ...JOB_FLAGS, ...SECONDS, ...ONCE, ...JSON_FLAG, ...TRACE_FLAG },
 } satisfies Command
 
 const PLANTED = {
   name: 'sim planted',
   about: 'Searches for the bugs that are planted to test the checks of "sim fleet" and "sim mesh".',
-  refusesRepeats: true,
+  rejectsRepeats: true,
   flags: { ...SEED_FLAGS, ...SECONDS, ...JSON_FLAG },
 } satisfies Command
 
@@ -68,7 +68,7 @@ const BENCH = {
   name: 'sim bench',
   about: `Compares ${BENCH_PARTS.join(', ')}, or those that you name.`,
   words: '[COMPARISON…]',
-  refusesRepeats: true,
+  rejectsRepeats: true,
   flags: {
     ...SEED_FLAGS,
     nodes: count('the one size to compare at (default: 100)', 2, MAX_FANOUT_NODES),
@@ -88,7 +88,7 @@ const PLACEMENT = {
   name: 'sim placement',
   about: 'A day of players, placed by each placement policy in the regions that FILE describes.',
   words: '[FILE]',
-  refusesRepeats: true,
+  rejectsRepeats: true,
   flags: {
     seed: { ...SEED_FLAGS.seed, default: '1', about: 'the run follows from it' },
     policies: {
@@ -109,7 +109,7 @@ Examples:
 const SERVE = {
   name: 'sim serve',
   about: 'A live page of the simulator.',
-  refusesRepeats: true,
+  rejectsRepeats: true,
   flags: {
     seed: SEED_FLAGS.seed,
     ...EPIDEMIC_BASICS,
@@ -185,7 +185,7 @@ export function readSimCommand(args: readonly string[]): SimCommand {
   if (level === undefined)
     throw new UsageError(`"sim" ${quoted(first)}: there is no such level; allowed: ${SIM_LEVELS.join(', ')}`)
   const rest = first === level ? args.slice(1) : args
-  refuseFlagsOfOthers(level, rest)
+  rejectFlagsOfOthers(level, rest)
   switch (level) {
     case 'epidemic':
       return readEpidemic(readCommandLine(EPIDEMIC, rest).flags)
@@ -209,7 +209,7 @@ export function readSimCommand(args: readonly string[]): SimCommand {
 }
 
 /** A flag of another level is refused with the names of the levels that have it. */
-function refuseFlagsOfOthers(level: SimLevel, args: readonly string[]): void {
+function rejectFlagsOfOthers(level: SimLevel, args: readonly string[]): void {
   for (const word of args) {
     const [, written] = /^--?([a-z][\w-]*)/i.exec(word) ?? []
     const owners = SIM_LEVELS.filter((one) => written && settingNamed(LEVELS[one].flags, written))

@@ -13,22 +13,24 @@ export interface PortObstacle {
   readonly reason: string
 }
 
-const HOST_REFUSALS = new Set(['EADDRNOTAVAIL', 'ENOTFOUND', 'EAI_AGAIN', 'EINVAL', 'EAFNOSUPPORT'])
+const HOST_REJECTIONS = new Set(['EADDRNOTAVAIL', 'ENOTFOUND', 'EAI_AGAIN', 'EINVAL', 'EAFNOSUPPORT'])
 
 /** Why the ports cannot all be used, if they cannot. */
 export async function portObstacle(
   host: string,
   ports: readonly number[],
 ): Promise<PortObstacle | undefined> {
-  const refusals = await Promise.all(ports.map(async (port) => ({ port, code: await refusal(host, port) })))
-  const busy = refusals.filter(({ code }) => code === 'EADDRINUSE').map(({ port }) => port)
+  const rejections = await Promise.all(
+    ports.map(async (port) => ({ port, code: await rejection(host, port) })),
+  )
+  const busy = rejections.filter(({ code }) => code === 'EADDRINUSE').map(({ port }) => port)
   if (busy.length === 1)
     return { at: 'port', reason: `port ${busy[0]} is busy: stop the program that uses it` }
   if (busy.length > 1)
     return { at: 'port', reason: `ports ${busy.join(', ')} are busy: stop the programs that use them` }
-  const other = refusals.find(({ code }) => code !== undefined)
+  const other = rejections.find(({ code }) => code !== undefined)
   if (other?.code === undefined) return undefined
-  if (HOST_REFUSALS.has(other.code))
+  if (HOST_REJECTIONS.has(other.code))
     return { at: 'host', reason: `HOST=${host} is no address of this machine (${other.code})` }
   return { at: 'port', reason: `port ${other.port} on ${host} cannot be used (${other.code})` }
 }
@@ -37,12 +39,12 @@ export async function portObstacle(
  * A port counts as busy also when a program answers on either loopback address: `localhost` would lead there, and some
  * systems let a second program listen on one address of a port that a first one has on all.
  */
-async function refusal(host: string, port: number): Promise<string | undefined> {
+async function rejection(host: string, port: number): Promise<string | undefined> {
   const answered = await Promise.all(LOOPBACKS.map((address) => answers(address, port)))
-  return answered.includes(true) ? 'EADDRINUSE' : listenRefusal(host, port)
+  return answered.includes(true) ? 'EADDRINUSE' : listenRejection(host, port)
 }
 
-function listenRefusal(host: string, port: number): Promise<string | undefined> {
+function listenRejection(host: string, port: number): Promise<string | undefined> {
   return new Promise((resolve) => {
     const probe = createServer()
     probe.once('error', (error: NodeJS.ErrnoException) => resolve(error.code ?? error.message))

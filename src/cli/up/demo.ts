@@ -5,7 +5,7 @@ import { type FromSupervisor, NO_DEMO } from '../../backend/supervisor-link.ts'
 import type { Environment } from '../../platform/config/env.ts'
 import type { PlayersState, ToPlayers } from './demo-players.ts'
 
-interface DemoParts {
+interface DemoDeps {
   readonly script: string
   readonly mainUrl: string
   readonly environment: Environment
@@ -18,7 +18,7 @@ interface DemoParts {
 
 /** The demonstration on the first page: players in a process of their own, and regions that are killed. */
 export class SupervisedDemo {
-  readonly #parts: DemoParts
+  readonly #parts: DemoDeps
   #players: ChildProcess | undefined
   #state: DemoState = NO_DEMO
   #kill: Kill | undefined
@@ -26,7 +26,7 @@ export class SupervisedDemo {
   /** So many players are coming. */
   #expected: number | undefined
 
-  constructor(parts: DemoParts) {
+  constructor(parts: DemoDeps) {
     this.#parts = parts
   }
 

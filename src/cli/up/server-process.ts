@@ -61,7 +61,7 @@ const LONGEST_RESTART_DELAY_MS = 10_000
 /** A server that ran this long is not in a crash loop, so its restart delay is reset. */
 const STABLE_AFTER_MS = 30_000
 
-export interface SupervisedServerParts {
+export interface SupervisedServerDeps {
   readonly name: string
   readonly url: string
   /** How long a stop may take before the process is killed. */
@@ -72,7 +72,7 @@ export interface SupervisedServerParts {
 
 /** Starts a server, restarts it when it ends by itself, and stops it. */
 export class SupervisedServer {
-  readonly #parts: SupervisedServerParts
+  readonly #parts: SupervisedServerDeps
   readonly #stopping = new AbortController()
   /** Resolves when the server may run again. Absent unless it is kept down. */
   #down: PromiseWithResolvers<void> | undefined
@@ -81,7 +81,7 @@ export class SupervisedServer {
   #killed: ServerProcess | undefined
   #restarting: Promise<void> | undefined
 
-  constructor(parts: SupervisedServerParts) {
+  constructor(parts: SupervisedServerDeps) {
     this.#parts = parts
   }
 

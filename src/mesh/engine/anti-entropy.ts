@@ -4,7 +4,7 @@ import { isLive, type Member } from '../membership/member-table.ts'
 import type { Delta, Digest, DigestRow, MemberRow } from '../wire/messages.ts'
 import { digestRowSize, memberRowSize } from '../wire/records.ts'
 import { HEADER_BYTES } from '../wire/limits.ts'
-import type { EngineParts } from './parts.ts'
+import type { EngineDeps } from './parts.ts'
 
 /** Upper bound of the fixed fields of an ack or a delta. */
 const FIXED_BYTES = 48
@@ -14,11 +14,11 @@ const FIXED_BYTES = 48
  * which it has in advance. Gone members stay in digests for a limited time and are never part of the hash.
  */
 export class AntiEntropy {
-  readonly #parts: EngineParts
+  readonly #parts: EngineDeps
   /** The first row of the next partial digest. */
   #nextRow = 0
 
-  constructor(parts: EngineParts) {
+  constructor(parts: EngineDeps) {
     this.#parts = parts
   }
 

@@ -205,7 +205,7 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
     const { message } = decoded
     this.#history.joining = this.#nowMs < (this.#joiningUntilMs ?? this.#nowMs)
     if (message.type === 'join') return this.#joining.receiveJoin(from, message, this.#nowMs)
-    if (message.type === 'join-refused') return this.#joining.receiveRefused(from, message, this.#nowMs)
+    if (message.type === 'join-refused') return this.#joining.receiveRejected(from, message, this.#nowMs)
     if (message.type === 'join-accepted') return this.#receiveAccepted(message)
     const sender = this.#membership.table.byAddress(from)?.row
     if (!sender) {

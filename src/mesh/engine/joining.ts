@@ -4,7 +4,7 @@ import {
   commonVersion,
   type Join,
   type JoinAccepted,
-  type JoinRefused,
+  type JoinRejected,
   type MemberRow,
   NEWEST_VERSION,
   OLDEST_VERSION,
@@ -12,7 +12,7 @@ import {
 } from '../wire/messages.ts'
 import { memberRowSize } from '../wire/records.ts'
 import { isLive } from '../membership/member-table.ts'
-import type { EngineParts } from './parts.ts'
+import type { EngineDeps } from './parts.ts'
 import type { MembershipExecutor } from './membership-executor.ts'
 import type { Rumours } from './rumours.ts'
 
@@ -27,26 +27,26 @@ interface Seed {
   readonly address: string
   attempts: number
   /** The number of attempts at the first `generation_behind`, which may be meant for an earlier start of this node. */
-  attemptsAtRefusal: number | undefined
+  attemptsAtRejection: number | undefined
   pauseMs: number
   nextMs: number
 }
 
-interface JoiningParts extends EngineParts {
+interface JoiningDeps extends EngineDeps {
   readonly executor: MembershipExecutor
   readonly rumours: Rumours
 }
 
 /** Both sides of joining: asks seeds until one accepts, and decides about joins of other nodes. */
 export class Joining {
-  readonly #parts: JoiningParts
+  readonly #parts: JoiningDeps
   readonly #seeds = new Map<string, Seed>()
   readonly #names = new DuplicateNames()
   readonly #rejoinMs = new Map<string, number>()
   /** The address that a waiting node used for this one, by its name. */
   readonly #contested = new Map<string, string>()
 
-  constructor(parts: JoiningParts) {
+  constructor(parts: JoiningDeps) {
     this.#parts = parts
   }
 
@@ -60,7 +60,7 @@ export class Joining {
       this.#seeds.set(address, {
         address,
         attempts: 0,
-        attemptsAtRefusal: undefined,
+        attemptsAtRejection: undefined,
         pauseMs: this.#parts.config.joinPauseMs,
         nextMs: nowMs,
       })
@@ -92,7 +92,7 @@ export class Joining {
     if (wasAsked) outbox.event({ kind: 'join-accepted', address: message.asked, by: message.row.name })
   }
 
-  receiveRefused(from: string, { code, knownGeneration, detail, asked }: JoinRefused, nowMs: number): void {
+  receiveRejected(from: string, { code, knownGeneration, detail, asked }: JoinRejected, nowMs: number): void {
     if (code === 'unknown_member') return this.rejoin(from, nowMs)
     if (code === 'generation_behind' && this.#isOutdated(asked, knownGeneration)) return
     const wasAsked = this.#seeds.delete(asked)
@@ -112,8 +112,8 @@ export class Joining {
     if (knownGeneration < own) return true
     if (!seed) return true
     // A refusal of this start is repeated after the next attempt; a duplicated frame is not.
-    const isRepeated = seed.attempts > (seed.attemptsAtRefusal ?? seed.attempts)
-    seed.attemptsAtRefusal ??= seed.attempts
+    const isRepeated = seed.attempts > (seed.attemptsAtRejection ?? seed.attempts)
+    seed.attemptsAtRejection ??= seed.attempts
     return !isRepeated
   }
 
@@ -122,7 +122,7 @@ export class Joining {
   receiveJoin(from: string, join: Join, nowMs: number): void {
     const { config, membership } = this.#parts
     if (join.cluster !== config.cluster) {
-      return this.#refuse(
+      return this.#reject(
         from,
         join.asked,
         'other_cluster',
@@ -131,7 +131,7 @@ export class Joining {
     }
     const theirs = { oldest: join.oldestVersion, newest: join.newestVersion }
     if (commonVersion(theirs, SPOKEN_VERSIONS) === undefined) {
-      return this.#refuse(
+      return this.#reject(
         from,
         join.asked,
         'no_common_version',
@@ -211,11 +211,11 @@ export class Joining {
       case 'probe-holder':
         return executor.perform(membership.ping(verdict.holder.name, nowMs))
       case 'refuse':
-        return this.#refuse(
+        return this.#reject(
           to,
           asked,
           verdict.code,
-          describeRefusal(verdict.code, row),
+          describeRejection(verdict.code, row),
           verdict.knownGeneration,
         )
       case 'accept':
@@ -227,7 +227,7 @@ export class Joining {
     const { config, membership, executor, rumours, outbox } = this.#parts
     executor.perform(membership.applyClaim(row, nowMs))
     const known = membership.table.get(row.name)?.row
-    if (!known) return this.#refuse(to, asked, 'bad_address', 'the mesh has no room for another member')
+    if (!known) return this.#reject(to, asked, 'bad_address', 'the mesh has no room for another member')
     if (known.status === 'alive') rumours.addMember(known)
     let room = config.frameBytes - HEADER_BYTES - FIXED_BYTES
     const members: MemberRow[] = []
@@ -247,12 +247,12 @@ export class Joining {
     })
   }
 
-  #refuse(to: string, asked: string, code: JoinRefused['code'], detail: string, knownGeneration = 0): void {
+  #reject(to: string, asked: string, code: JoinRejected['code'], detail: string, knownGeneration = 0): void {
     this.#parts.outbox.send(to, { type: 'join-refused', code, knownGeneration, detail, asked })
   }
 }
 
-function describeRefusal(code: JoinRefused['code'], row: MemberRow): string {
+function describeRejection(code: JoinRejected['code'], row: MemberRow): string {
   return code === 'name_taken'
     ? `a live member is named "${row.name}" already: choose another name`
     : `"${row.name}" was started with a higher generation before`

@@ -4,14 +4,14 @@ import { sample } from '../membership/sample.ts'
 import { MAX_HOPS } from '../wire/limits.ts'
 import type { LimitedEvent } from '../wire/messages.ts'
 import type { EngineConfig } from './config.ts'
-import type { EngineParts } from './parts.ts'
+import type { EngineDeps } from './parts.ts'
 
 /** Broadcasts with a limited number of hops: each node forwards an event once, to random members (rumour mongering). */
 export class LimitedEvents {
-  readonly #parts: EngineParts
+  readonly #parts: EngineDeps
   readonly #seen: SeenIds
 
-  constructor(parts: EngineParts) {
+  constructor(parts: EngineDeps) {
     this.#parts = parts
     this.#seen = createSeenIds(parts.config)
   }

@@ -3,21 +3,21 @@ import type { MergeOutcome } from '../membership/merge.ts'
 import { hash32 } from '../wire/hash32.ts'
 import type { MemberRow } from '../wire/messages.ts'
 import type { BroadcastHistory } from './broadcast-history.ts'
-import type { EngineParts } from './parts.ts'
+import type { EngineDeps } from './parts.ts'
 import type { Rumours } from './rumours.ts'
 
-interface ExecutorParts extends EngineParts {
+interface ExecutorDeps extends EngineDeps {
   readonly rumours: Rumours
   readonly history: BroadcastHistory
 }
 
 /** Executes the commands of `Membership`: sends frames, updates the digest and the key spaces, reports events. */
 export class MembershipExecutor {
-  readonly #parts: ExecutorParts
+  readonly #parts: ExecutorDeps
   /** The highest generation of another node with this node's name. */
   #displacedBy = 0
 
-  constructor(parts: ExecutorParts) {
+  constructor(parts: ExecutorDeps) {
     this.#parts = parts
   }
 

@@ -7,7 +7,7 @@ import { type Message, NEWEST_VERSION } from '../wire/messages.ts'
 import type { EngineConfig } from './config.ts'
 import type { Effect, MeshEvent } from './port.ts'
 
-export interface EngineParts {
+export interface EngineDeps {
   readonly config: EngineConfig
   readonly membership: Membership
   readonly table: MemberTable
@@ -47,19 +47,19 @@ export class Overload {
   readonly #what: 'writes' | 'requests'
   readonly #outbox: Outbox
   #lastMs: number | undefined
-  #refusals = 0
+  #rejections = 0
 
   constructor(what: 'writes' | 'requests', outbox: Outbox) {
     this.#what = what
     this.#outbox = outbox
   }
 
-  get refusals(): number {
-    return this.#refusals
+  get rejections(): number {
+    return this.#rejections
   }
 
-  refuse(detail: string, nowMs: number): void {
-    this.#refusals++
+  reject(detail: string, nowMs: number): void {
+    this.#rejections++
     const begins = this.#lastMs === undefined
     this.#lastMs = nowMs
     if (begins) this.#outbox.event({ kind: 'overload', what: this.#what, begins, detail })

@@ -1,4 +1,4 @@
-import type { DigestHash, Entry, JoinRefusal, MemberRow } from '../wire/messages.ts'
+import type { DigestHash, Entry, JoinRejection, MemberRow } from '../wire/messages.ts'
 
 /**
  * The interface of an engine. It is a function of its state, the time and the input: it performs nothing itself, but returns the
@@ -110,7 +110,7 @@ export type MeshEvent =
   | {
       readonly kind: 'join-refused'
       readonly address: string
-      readonly code: JoinRefusal
+      readonly code: JoinRejection
       readonly knownGeneration: number
       readonly detail: string
     }

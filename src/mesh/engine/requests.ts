@@ -11,7 +11,7 @@ interface OpenRequest {
   nextTryMs: number
 }
 
-interface RequestsParts {
+interface RequestsDeps {
   readonly self: string
   readonly retryMs: number
   readonly outbox: Outbox
@@ -20,12 +20,12 @@ interface RequestsParts {
 
 /** Requests to members, repeated until the reply or the timeout. The receiver handles each once and caches its answer. */
 export class Requests {
-  readonly #parts: RequestsParts
+  readonly #parts: RequestsDeps
   readonly #open = new Map<string, OpenRequest>()
   readonly #answered = new AnswerCache()
   readonly #overload: Overload
 
-  constructor(parts: RequestsParts) {
+  constructor(parts: RequestsDeps) {
     this.#parts = parts
     this.#overload = new Overload('requests', parts.outbox)
   }
@@ -33,7 +33,7 @@ export class Requests {
   ask(nowMs: number, { id, to, name, bytes, timeoutMs }: Command & { readonly kind: 'request' }): void {
     const { self, retryMs, outbox } = this.#parts
     const isFull = this.#open.size >= MAX_OPEN_REQUESTS
-    if (isFull) this.#overload.refuse(`${MAX_OPEN_REQUESTS} questions are open`, nowMs)
+    if (isFull) this.#overload.reject(`${MAX_OPEN_REQUESTS} questions are open`, nowMs)
     if (isFull || to.length === 0 || this.#open.has(id)) {
       outbox.event({ kind: 'unanswered', id, from: to })
       return
@@ -85,7 +85,7 @@ export class Requests {
   }
 
   get overloads(): number {
-    return this.#overload.refusals
+    return this.#overload.rejections
   }
 
   nextWakeMs(): number {

@@ -2,7 +2,7 @@ import { arcMembers, type Child, split, wholeRing } from '../broadcast/spread.ts
 import { sample } from '../membership/sample.ts'
 import { MAX_HOPS } from '../wire/limits.ts'
 import type { MemberRow, Piece, Rumour } from '../wire/messages.ts'
-import type { EngineParts } from './parts.ts'
+import type { EngineDeps } from './parts.ts'
 
 /** Member rows of one push. The rest follows with the next. */
 const MAX_ROWS = 64
@@ -17,14 +17,14 @@ interface SentBroadcast {
  * whole ring. Received rumours are forwarded at once to the arc that this node is responsible for.
  */
 export class Rumours {
-  readonly #parts: EngineParts
+  readonly #parts: EngineDeps
   readonly #rows = new Map<string, MemberRow>()
   readonly #broadcasts: SentBroadcast[] = []
   #pushedVersion = 0
   #hasKeys = false
   #notBeforeMs = Number.NEGATIVE_INFINITY
 
-  constructor(parts: EngineParts) {
+  constructor(parts: EngineDeps) {
     this.#parts = parts
   }
 

@@ -1,20 +1,20 @@
 import { type QueuedWrite, QueuedWrites, UpdateRate } from './flow-control.ts'
 import type { DigestRow } from '../wire/messages.ts'
-import { type EngineParts, Overload } from './parts.ts'
+import { type EngineDeps, Overload } from './parts.ts'
 import type { Rumours } from './rumours.ts'
 
-interface WriteParts extends EngineParts {
+interface WriteDeps extends EngineDeps {
   readonly rumours: Rumours
 }
 
 /** Changes this node's own key space, at once or as soon as flow control permits. */
 export class Writes {
-  readonly #parts: WriteParts
+  readonly #parts: WriteDeps
   readonly #rate: UpdateRate
   readonly #waiting: QueuedWrites
   readonly #overload: Overload
 
-  constructor(parts: WriteParts, nowMs: number) {
+  constructor(parts: WriteDeps, nowMs: number) {
     this.#parts = parts
     this.#overload = new Overload('writes', parts.outbox)
     this.#rate = new UpdateRate(parts.config.updateRate, nowMs)
@@ -30,20 +30,20 @@ export class Writes {
   }
 
   get overloads(): number {
-    return this.#overload.refusals
+    return this.#overload.rejections
   }
 
   write(write: QueuedWrite, nowMs: number): void {
     if (this.#waiting.size === 0 && this.#rate.take(nowMs)) return this.#apply(write, nowMs)
     if (this.#waiting.add(write)) return
-    this.#overload.refuse(`more than ${this.#parts.config.maxWaitingWrites} keys wait to be changed`, nowMs)
+    this.#overload.reject(`more than ${this.#parts.config.maxWaitingWrites} keys wait to be changed`, nowMs)
   }
 
   broadcast(id: string, name: string, bytes: Uint8Array, nowMs: number): void {
     const { state, rumours } = this.#parts
     const result = state.publish(nowMs, name, bytes)
     if (result.ok) return rumours.addBroadcast({ id, version: result.entry.version })
-    this.#overload.refuse(`the broadcast "${name}" has no room (${result.code})`, nowMs)
+    this.#overload.reject(`the broadcast "${name}" has no room (${result.code})`, nowMs)
     rumours.addBroadcast({ id, version: 0 })
   }
 
@@ -75,7 +75,7 @@ export class Writes {
       return outbox.event({ kind: 'entry', owner: state.self, entry })
     }
     const result = state.set(write.key, write.type, write.bytes)
-    if (!result.ok) return this.#overload.refuse(`the key "${write.key}" was not set (${result.code})`, nowMs)
+    if (!result.ok) return this.#overload.reject(`the key "${write.key}" was not set (${result.code})`, nowMs)
     if (!result.changed) return
     rumours.markKeysChanged()
     outbox.event({ kind: 'entry', owner: state.self, entry: result.entry })

@@ -1,4 +1,4 @@
-import type { JoinRefusal, MemberRow } from '../wire/messages.ts'
+import type { JoinRejection, MemberRow } from '../wire/messages.ts'
 import { isLive, type MemberTable } from './member-table.ts'
 
 /** Joins that wait for a probe of the name's holder. Further ones get no answer and try again. */
@@ -8,7 +8,7 @@ export type JoinVerdict =
   | { readonly kind: 'accept' }
   /** A live member at another address has this name. Its answer to a ping decides. */
   | { readonly kind: 'probe-holder'; readonly holder: MemberRow }
-  | { readonly kind: 'refuse'; readonly code: JoinRefusal; readonly knownGeneration: number }
+  | { readonly kind: 'refuse'; readonly code: JoinRejection; readonly knownGeneration: number }
   /** The holder is being probed already, or too many joins wait. */
   | { readonly kind: 'wait' }
 
@@ -27,7 +27,7 @@ export class DuplicateNames {
   judgeJoin(table: MemberTable, row: MemberRow, nowMs: number, waitMs: number): JoinVerdict {
     const holder = table.get(row.name)?.row
     if (!holder) return { kind: 'accept' }
-    if (row.name === table.self.row.name) return this.#refuse('name_taken', holder)
+    if (row.name === table.self.row.name) return this.#reject('name_taken', holder)
     if (!isLive(holder.status) || holder.address === row.address) return this.#byGeneration(holder, row)
     if (this.#contested.has(row.name) || this.#contested.size >= MAX_CONTESTED_NAMES) return { kind: 'wait' }
     this.#contested.set(row.name, { row, deadlineMs: nowMs + waitMs })
@@ -43,7 +43,7 @@ export class DuplicateNames {
     const { row } = contest
     // Another member may have accepted the joining node in the meantime. Then it is the holder, and has answered itself.
     const isHolder = holder.address === row.address
-    return { row, verdict: isHolder ? this.#byGeneration(holder, row) : this.#refuse('name_taken', holder) }
+    return { row, verdict: isHolder ? this.#byGeneration(holder, row) : this.#reject('name_taken', holder) }
   }
 
   /** The holder has not answered in time, so the join is accepted if it has a higher generation. */
@@ -67,10 +67,10 @@ export class DuplicateNames {
   #byGeneration(holder: MemberRow, row: MemberRow): JoinVerdict {
     if (row.generation > holder.generation) return { kind: 'accept' }
     const again = row.generation === holder.generation && row.address === holder.address
-    return again ? { kind: 'accept' } : this.#refuse('generation_behind', holder)
+    return again ? { kind: 'accept' } : this.#reject('generation_behind', holder)
   }
 
-  #refuse(code: JoinRefusal, holder: MemberRow): JoinVerdict {
+  #reject(code: JoinRejection, holder: MemberRow): JoinVerdict {
     return { kind: 'refuse', code, knownGeneration: holder.generation }
   }
 }

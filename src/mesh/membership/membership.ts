@@ -265,11 +265,11 @@ export class Membership {
 
   #declareDead(nowMs: number): MembershipCommand[] {
     const commands: MembershipCommand[] = []
-    const proofMs = (name: string) => probeTimeoutMs(this.#timing, this.#boundMs(name), 0)
+    const credentialMs = (name: string) => probeTimeoutMs(this.#timing, this.#boundMs(name), 0)
     const isolated = this.#isIsolated(nowMs)
     this.#noDeathsBeforeMs = isolated ? nowMs + this.#timing.probeIntervalMs : -Infinity
     for (;;) {
-      const expired = isolated ? undefined : this.suspicions.takeExpired(nowMs, proofMs)
+      const expired = isolated ? undefined : this.suspicions.takeExpired(nowMs, credentialMs)
       const before = expired && this.table.get(expired.name)?.row
       if (!expired || !before) return commands
       const row: MemberRow = { ...before, status: 'dead' }

@@ -77,21 +77,21 @@ export class Suspicions {
     if (suspicion) suspicion.firstPingMs ??= nowMs
   }
 
-  /** Removes and returns the next expired suspicion. If this node has not waited `proofMs` for a ping, it does so first. */
+  /** Removes and returns the next expired suspicion. If this node has not waited `credentialMs` for a ping, it does so first. */
   takeExpired(
     nowMs: number,
-    proofMs: (name: string) => number,
+    credentialMs: (name: string) => number,
   ): { readonly name: string; readonly own: boolean } | undefined {
     for (;;) {
       const name = this.#deadlines.takeDue(nowMs)
       const suspicion = name === undefined ? undefined : this.#suspicions.get(name)
       if (name === undefined || !suspicion) return undefined
-      const proofAtMs = (suspicion.firstPingMs ?? nowMs) + proofMs(name)
-      if (proofAtMs <= nowMs) {
+      const credentialAtMs = (suspicion.firstPingMs ?? nowMs) + credentialMs(name)
+      if (credentialAtMs <= nowMs) {
         this.#suspicions.delete(name)
         return { name, own: suspicion.own }
       }
-      this.#deadlines.set(name, proofAtMs)
+      this.#deadlines.set(name, credentialAtMs)
     }
   }
 

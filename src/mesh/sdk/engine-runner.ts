@@ -10,7 +10,7 @@ import type { Transport } from '../transport/transport.ts'
 import { NodeClosedError } from './errors.ts'
 import type { Generations } from './generations.ts'
 
-export interface RunnerParts {
+export interface RunnerDeps {
   readonly name: string
   readonly config: EngineConfig
   readonly transport: Transport
@@ -43,7 +43,7 @@ export function laterStart(event: MeshEvent, ownAddress: string): number | undef
 
 /** Runs the engine on a transport, and replaces it when it has thrown or the node needs a higher generation. */
 export class EngineRunner {
-  readonly #parts: RunnerParts
+  readonly #parts: RunnerDeps
   readonly #events: RunnerEvents
   readonly #host: EngineHost<Command, MeshEvent>
   readonly #left = Promise.withResolvers<void>()
@@ -56,7 +56,7 @@ export class EngineRunner {
   /** When the engine will have pushed all changes so far. */
   #pushedAtMs = Number.NEGATIVE_INFINITY
 
-  constructor(parts: RunnerParts, events: RunnerEvents) {
+  constructor(parts: RunnerDeps, events: RunnerEvents) {
     this.#parts = parts
     this.#events = events
     const { transport, timers } = parts
@@ -89,8 +89,8 @@ export class EngineRunner {
     return this.#parts.transport.address
   }
 
-  get refusedInputs(): number {
-    return this.#host.refusedInputs
+  get rejectedInputs(): number {
+    return this.#host.rejectedInputs
   }
 
   get isOpen(): boolean {

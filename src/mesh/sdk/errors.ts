@@ -49,8 +49,8 @@ export class JoinError extends OperatingError {
   constructor(failures: readonly SeedFailure[]) {
     const reasons = failures.map(({ address, detail }) => `${address} ${detail}`)
     super(`could not join the mesh: ${reasons.join('; ')}`)
-    const refusal = failures.find(({ code }) => code !== 'no_seed_answered')
-    this.code = refusal?.code ?? 'no_seed_answered'
+    const rejection = failures.find(({ code }) => code !== 'no_seed_answered')
+    this.code = rejection?.code ?? 'no_seed_answered'
     this.failures = failures
   }
 }

@@ -22,7 +22,7 @@ import {
   OWN_PREFIX,
   readableValue,
 } from './node-event.ts'
-import { NodeCore, type NodeParts } from './node-core.ts'
+import { NodeCore, type NodeDeps } from './node-core.ts'
 
 export const DEFAULT_QUERY_TIMEOUT_MS = 5_000
 /** Of the random prefix that makes the ids of this node's messages unique. */
@@ -57,7 +57,7 @@ export class GossipNode {
   readonly #idPrefix = randomBytes(ID_BYTES).toString('hex')
   #ids = 0
 
-  constructor({ layer, ...parts }: NodeParts & { readonly layer: Partial<MutualTls> }) {
+  constructor({ layer, ...parts }: NodeDeps & { readonly layer: Partial<MutualTls> }) {
     this.#transport = parts.transport
     this.#layer = layer
     this.#core = new NodeCore(parts)
@@ -231,7 +231,7 @@ export class GossipNode {
       unwritten: keys.unwritten,
       early: keys.early,
       openQueries: queries.size,
-      refusedInputs: runner.refusedInputs,
+      rejectedInputs: runner.rejectedInputs,
       engine: runner.engine.status(),
       transport: this.#transport.counts,
     }

@@ -8,7 +8,7 @@ import type { Entry, MemberRow } from '../wire/messages.ts'
 import { NodeClosedError, NodeRebornError } from './errors.ts'
 import { Joins } from './joins.ts'
 import { Listeners, PrefixListeners } from './listeners.ts'
-import { EngineRunner, laterStart, type RunnerEvents, type RunnerParts } from './engine-runner.ts'
+import { EngineRunner, laterStart, type RunnerEvents, type RunnerDeps } from './engine-runner.ts'
 import { Answers, Broadcasts, Payload, Queries } from './messages.ts'
 import {
   decodeMetadata,
@@ -24,7 +24,7 @@ import {
 import type { NodeOptions } from './node-options.ts'
 import { SharedKeys } from './shared-keys.ts'
 
-export interface NodeParts extends Omit<RunnerParts, 'name'> {
+export interface NodeDeps extends Omit<RunnerDeps, 'name'> {
   readonly options: NodeOptions
   readonly wallMs: () => number
   readonly clock?: HybridClock
@@ -48,12 +48,12 @@ export class NodeCore {
   readonly listeners: Listeners<NodeEvent>
   readonly watches: PrefixListeners<KeyChange>
   readonly #onError: (error: unknown) => void
-  readonly #onUnreachable: NodeParts['onUnreachable']
+  readonly #onUnreachable: NodeDeps['onUnreachable']
   #metadata: Metadata
   #restarts = 0
   #closing: Promise<void> | undefined
 
-  constructor({ options, wallMs, clock, onUnreachable, ...runner }: NodeParts) {
+  constructor({ options, wallMs, clock, onUnreachable, ...runner }: NodeDeps) {
     const { name, metadata = {}, types = [], onEvent, onError = warn } = options
     const arm: Arm = (ms, fire) => runner.timers.arm(ms, () => contain({ reportError: onError }, fire))
     this.name = name

@@ -5,7 +5,7 @@ import { MvRegister } from '../crdt/mv-register.ts'
 import { OrSet } from '../crdt/or-set.ts'
 import type { EngineStatus, MemberChange, MeshEvent } from '../engine/port.ts'
 import type { TransportCounts } from '../transport/transport.ts'
-import type { Entry, JoinRefusal, MemberRow, MemberStatus } from '../wire/messages.ts'
+import type { Entry, JoinRejection, MemberRow, MemberStatus } from '../wire/messages.ts'
 import { bytesOf, type Payload } from './messages.ts'
 
 /** A node's description of itself, such as readiness, zone and version. */
@@ -54,7 +54,7 @@ export type NodeEvent =
   | {
       readonly kind: 'join-refused'
       readonly address: string
-      readonly code: JoinRefusal
+      readonly code: JoinRejection
       readonly detail: string
     }
   /** Another process has this node's name and takes precedence: this one has to stop. `address` is empty if unknown. */
@@ -94,7 +94,7 @@ export interface NodeStats {
   readonly early: number
   readonly openQueries: number
   /** Commands beyond the bound of one turn. */
-  readonly refusedInputs: number
+  readonly rejectedInputs: number
   readonly engine: EngineStatus
   readonly transport: TransportCounts
 }

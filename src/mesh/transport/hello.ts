@@ -111,7 +111,7 @@ interface OwnIdentity {
   readonly instance: string
 }
 
-type HelloRefusal =
+type HelloRejection =
   | 'other_cluster'
   | 'no_common_version'
   /** This node has dialled itself by another name. */
@@ -121,7 +121,7 @@ type HelloRefusal =
   | 'wrong_network'
 
 /** Returns why the sender of a hello is refused, or undefined. */
-export function checkHello(own: OwnIdentity, hello: Hello): HelloRefusal | undefined {
+export function checkHello(own: OwnIdentity, hello: Hello): HelloRejection | undefined {
   if (hello.instance === own.instance) return 'own_address'
   if (hello.cluster !== own.cluster) return 'other_cluster'
   const versions = { oldest: hello.oldestVersion, newest: hello.newestVersion }

@@ -50,7 +50,7 @@ export class EngineHost<Command extends { readonly kind: string }, Event> {
   }
 
   /** Inputs dropped because too many waited. */
-  get refusedInputs(): number {
+  get rejectedInputs(): number {
     return this.#refused
   }
 

@@ -142,10 +142,10 @@ export class Link {
     clearTimeout(this.#deadline)
     if (this.#end) return
     this.#peer = peer
-    const refusal = this.#handler.onHello(this, peer)
-    if (refusal === undefined) return
+    const rejection = this.#handler.onHello(this, peer)
+    if (rejection === undefined) return
     // A graceful end lets the peer read this node's hello and find the reason itself.
-    this.finish(refusal, { fault: true, discardInput: true })
+    this.finish(rejection, { fault: true, discardInput: true })
   }
 
   #countTraffic(read: number, written: number): void {

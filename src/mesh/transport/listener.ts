@@ -7,7 +7,7 @@ import { discard, type SocketLayer } from './socket-layer.ts'
 
 interface ListenerEvents {
   readonly onReady: (socket: Socket, admitted: Admitted) => void
-  readonly onRefused: (reason: string, remoteIp: string) => void
+  readonly onRejected: (reason: string, remoteIp: string) => void
   readonly reportError: (error: unknown) => void
   /** Without it, every connection is treated as a node. */
   readonly other?: OtherProtocol | undefined
@@ -17,15 +17,15 @@ interface ListenerEvents {
 export class Listener {
   readonly #server: Server
   readonly #admission: Admission
-  readonly #onRefused: ListenerEvents['onRefused']
+  readonly #onRejected: ListenerEvents['onRejected']
   /** By remote address and port, because a TLS layer returns a different socket than the accepted one. */
   readonly #admitted = new Map<string, Admitted>()
 
   constructor(layer: SocketLayer, limits: TcpLimits, events: ListenerEvents) {
-    const { onReady, onRefused, other } = events
+    const { onReady, onRejected, other } = events
     const timeoutMs = limits.helloTimeoutMs
     this.#admission = new Admission(limits)
-    this.#onRefused = onRefused
+    this.#onRejected = onRejected
     const guard = (socket: Socket, step: () => void) => contain(events, step, () => discard(socket))
     const route = (socket: Socket, admitted: Admitted, http: OtherProtocol, onMesh: () => void) =>
       sniff(socket, {
@@ -35,7 +35,7 @@ export class Listener {
       })
     const server = layer.serve({
       handshakeTimeoutMs: limits.helloTimeoutMs,
-      onRefused,
+      onRejected,
       guard,
       onReady: (socket) => {
         const admitted = this.#admitted.get(keyOf(socket))
@@ -58,7 +58,7 @@ export class Listener {
     this.#server.listen({ host, port })
     await once(this.#server, 'listening')
     // For example out of file descriptors. Existing connections are not affected.
-    this.#server.on('error', () => this.#onRefused('accept_failed', ''))
+    this.#server.on('error', () => this.#onRejected('accept_failed', ''))
     const bound = this.#server.address()
     return typeof bound === 'object' && bound ? bound.port : port
   }
@@ -77,7 +77,7 @@ export class Listener {
     raw.on('error', () => {})
     const admitted = this.#admission.admit(raw.remoteAddress ?? '')
     if (typeof admitted === 'string') {
-      this.#onRefused(admitted, raw.remoteAddress ?? '')
+      this.#onRejected(admitted, raw.remoteAddress ?? '')
       raw.destroy()
       return undefined
     }
@@ -99,7 +99,7 @@ function keyOf({ remoteAddress, remotePort }: Socket): string {
 
 type AdmissionBounds = Pick<TcpLimits, 'maxIncoming' | 'maxIncomingPerIp' | 'maxUnknownPerIp'>
 
-type AdmissionRefusal = 'too_many_links' | 'too_many_links_of_ip' | 'too_many_unknown_links_of_ip'
+type AdmissionRejection = 'too_many_links' | 'too_many_links_of_ip' | 'too_many_unknown_links_of_ip'
 
 export interface Admitted {
   /** The peer has identified itself by its hello. */
@@ -126,7 +126,7 @@ export class Admission {
     return this.#open
   }
 
-  admit(ip: string): Admitted | AdmissionRefusal {
+  admit(ip: string): Admitted | AdmissionRejection {
     const ofIp = this.#ofIps.get(ip) ?? { open: 0, unknown: 0 }
     if (this.#open >= this.#bounds.maxIncoming) return 'too_many_links'
     if (ofIp.open >= this.#bounds.maxIncomingPerIp) return 'too_many_links_of_ip'

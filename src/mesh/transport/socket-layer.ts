@@ -12,13 +12,13 @@ export interface SocketLayer {
 interface ServeEvents {
   readonly handshakeTimeoutMs: number
   readonly onReady: (socket: Socket) => void
-  readonly onRefused: (refusal: Refusal, remoteIp: string) => void
+  readonly onRejected: (rejection: Rejection, remoteIp: string) => void
   /** Runs a step of the handshake. If it throws, the socket is destroyed and the error is reported. */
   readonly guard: (socket: Socket, step: () => void) => void
 }
 
 interface SocketLayerServer {
-  /** Performs the handshake of an accepted connection, then calls `onReady` or `onRefused`. */
+  /** Performs the handshake of an accepted connection, then calls `onReady` or `onRejected`. */
   take(raw: Socket): void
 }
 
@@ -27,7 +27,7 @@ export interface DialTarget extends HostPort {
 }
 
 /** Why a handshake was refused. */
-export type Refusal =
+export type Rejection =
   | 'not_tls'
   | 'no_certificate'
   | 'foreign_certificate'

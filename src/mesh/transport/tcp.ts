@@ -149,7 +149,7 @@ export class TcpTransport implements Transport {
         if (this.#closing) socket.destroy()
         else this.#admitted.set(this.#open(socket), admitted)
       },
-      onRefused: (reason, remoteIp) => this.#reportRefusal(remoteIp, reason),
+      onRejected: (reason, remoteIp) => this.#reportRejection(remoteIp, reason),
       reportError: (error) => this.#notices.reportError(error),
       other: this.#options.other,
     })
@@ -244,11 +244,11 @@ export class TcpTransport implements Transport {
   #receiveHello(link: Link, hello: Hello): string | undefined {
     const { cluster, versions = SPOKEN_VERSIONS, networkType } = this.#options
     const own = { cluster, versions, networkType, address: this.#address, instance: this.#instance }
-    const refusal = checkHello(own, hello)
-    if (refusal === 'own_address' && link.dialled !== undefined && this.#ownNames.size < MAX_OWN_NAMES) {
+    const rejection = checkHello(own, hello)
+    if (rejection === 'own_address' && link.dialled !== undefined && this.#ownNames.size < MAX_OWN_NAMES) {
       this.#ownNames.add(link.dialled)
     }
-    if (refusal !== undefined) return refusal
+    if (rejection !== undefined) return rejection
     const attempt = this.#attempts.get(link)
     const peer = attempt?.peer.address === hello.address ? attempt.peer : this.#peers.findOrAdd(hello.address)
     if (!peer) return 'too_many_peers'
@@ -280,7 +280,7 @@ export class TcpTransport implements Transport {
   #closed(link: Link, end: LinkEnd): void {
     this.#links.delete(link)
     this.#admitted.delete(link)
-    if (end.fault) this.#reportRefusal(link.peer?.address ?? link.remote, end.reason)
+    if (end.fault) this.#reportRejection(link.peer?.address ?? link.remote, end.reason)
     else if (!link.peer && link.dialled === undefined) this.#traffic.refused.add(end.reason)
     const attempt = this.#attempts.get(link)
     this.#attempts.delete(link)
@@ -293,7 +293,7 @@ export class TcpTransport implements Transport {
     this.#onChanged()
   }
 
-  #reportRefusal(address: string, reason: string): void {
+  #reportRejection(address: string, reason: string): void {
     this.#traffic.refused.add(reason)
     if (reason !== 'own_address') this.#notices.fault(address, reason)
   }

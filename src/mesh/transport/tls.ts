@@ -13,17 +13,17 @@ import {
 } from 'node:tls'
 import { errorMessage } from '../../base/errors.ts'
 import { isCluster } from '../wire/text.ts'
-import { codeOf, type DialTarget, discard, type Refusal, type SocketLayer } from './socket-layer.ts'
+import { codeOf, type DialTarget, discard, type Rejection, type SocketLayer } from './socket-layer.ts'
 
-interface TlsParts {
+interface TlsDeps {
   readonly serverOptions: () => TlsOptions
   /** The pre-shared key for a client's identity. */
   readonly findKey?: (socket: TLSSocket, identity: string) => Buffer | undefined
   readonly clientOptions: () => ConnectionOptions
   /** Checks the peer after the handshake. */
-  readonly check: (socket: TLSSocket) => Refusal | undefined
+  readonly check: (socket: TLSSocket) => Rejection | undefined
   /** A refusal recorded during a failed handshake, which says more than its error. */
-  readonly recordedRefusal?: (socket: TLSSocket) => Refusal | undefined
+  readonly recordedRejection?: (socket: TLSSocket) => Rejection | undefined
   /** Receives the server, so that its certificates can be replaced later. */
   readonly onServer?: (server: Server) => void
 }
@@ -31,9 +31,9 @@ interface TlsParts {
 const TLS_VERSION = { minVersion: 'TLSv1.3' } as const
 
 /** The common part of TLS with a shared secret and TLS with certificates. */
-function tlsLayer(parts: TlsParts): SocketLayer {
+function tlsLayer(parts: TlsDeps): SocketLayer {
   return {
-    serve({ handshakeTimeoutMs: handshakeTimeout, onReady, onRefused, guard }) {
+    serve({ handshakeTimeoutMs: handshakeTimeout, onReady, onRejected, guard }) {
       const { findKey } = parts
       const pskCallback = (socket: TLSSocket, identity: string) => {
         let psk: Buffer | undefined
@@ -47,15 +47,18 @@ function tlsLayer(parts: TlsParts): SocketLayer {
         handshakeTimeout,
       })
       const secured = (socket: TLSSocket) => {
-        const refusal = parts.check(socket)
-        if (!refusal) return onReady(socket)
-        onRefused(refusal, socket.remoteAddress ?? '')
+        const rejection = parts.check(socket)
+        if (!rejection) return onReady(socket)
+        onRejected(rejection, socket.remoteAddress ?? '')
         discard(socket)
       }
       server.on('secureConnection', (socket) => guard(socket, () => secured(socket)))
       // Node does not close the socket after a failed handshake.
       server.on('tlsClientError', (error, socket) => {
-        onRefused(parts.recordedRefusal?.(socket) ?? refusalOf(error, socket), socket.remoteAddress ?? '')
+        onRejected(
+          parts.recordedRejection?.(socket) ?? rejectionOf(error, socket),
+          socket.remoteAddress ?? '',
+        )
         discard(socket)
       })
       parts.onServer?.(server)
@@ -68,14 +71,14 @@ function tlsLayer(parts: TlsParts): SocketLayer {
 }
 
 function dialTls(
-  parts: TlsParts,
+  parts: TlsDeps,
   target: DialTarget,
   onReady: (socket: Socket) => void,
   onFailed: (reason: string) => void,
 ): Socket {
   let connected = false
   const socket = connect({ ...parts.clientOptions(), ...TLS_VERSION, ...target })
-  const failed = (error: Error) => onFailed(connected ? refusalOf(error, socket) : codeOf(error))
+  const failed = (error: Error) => onFailed(connected ? rejectionOf(error, socket) : codeOf(error))
   socket.once('connect', () => {
     connected = true
     socket.setNoDelay(true)
@@ -83,10 +86,10 @@ function dialTls(
   socket.once('error', failed)
   socket.once('secureConnect', () => {
     socket.off('error', failed)
-    const refusal = parts.check(socket)
-    if (!refusal) return onReady(socket)
+    const rejection = parts.check(socket)
+    if (!rejection) return onReady(socket)
     discard(socket)
-    onFailed(refusal)
+    onFailed(rejection)
   })
   return socket
 }
@@ -141,12 +144,12 @@ export function pskLayer({ cluster, secret }: PskOptions): SocketLayer {
       return { ...common, pskCallback: () => key, checkServerIdentity: () => undefined }
     },
     check: checkUsedSecret,
-    recordedRefusal: (socket) => (otherClusters.has(socket) ? 'wrong_cluster' : undefined),
+    recordedRejection: (socket) => (otherClusters.has(socket) ? 'wrong_cluster' : undefined),
   })
 }
 
 /** OpenSSL treats a handshake with a pre-shared key as a resumption, which has no certificate. */
-function checkUsedSecret(socket: TLSSocket): Refusal | undefined {
+function checkUsedSecret(socket: TLSSocket): Rejection | undefined {
   return Object.keys(socket.getPeerCertificate()).length === 0 ? undefined : 'wrong_secret'
 }
 
@@ -258,7 +261,7 @@ async function readValid(file: string, what: string, parse: (bytes: Buffer) => u
 // --- reasons of failed handshakes
 
 /** Error codes of OpenSSL and Node, for the versions of Node that the project supports. */
-const BY_CODE: ReadonlyArray<readonly [pattern: RegExp, refusal: Refusal]> = [
+const BY_CODE: ReadonlyArray<readonly [pattern: RegExp, rejection: Rejection]> = [
   [/BINDER_DOES_NOT_VERIFY|ALERT_DECRYPT_ERROR/, 'wrong_secret'],
   [/DID_NOT_RETURN_A_CERTIFICATE|CERTIFICATE_REQUIRED/, 'no_certificate'],
   [/WRONG_VERSION_NUMBER|HTTP_REQUEST|HTTPS_PROXY|PACKET_LENGTH|UNEXPECTED_MESSAGE|BAD_RECORD/, 'not_tls'],
@@ -266,7 +269,7 @@ const BY_CODE: ReadonlyArray<readonly [pattern: RegExp, refusal: Refusal]> = [
   [/HANDSHAKE_TIMEOUT/, 'tls_timeout'],
 ]
 
-function refusalOf(error: Error, socket: TLSSocket): Refusal {
+function rejectionOf(error: Error, socket: TLSSocket): Rejection {
   // After a refused certificate the error says only that the socket hung up.
   const code = [authorizationCode(socket), 'code' in error ? String(error.code) : ''].join(' ')
   return BY_CODE.find(([pattern]) => pattern.test(code))?.[1] ?? 'tls_failed'

@@ -15,7 +15,7 @@ import {
   MAX_PIECES,
   MAX_VALUE_BYTES,
 } from './limits.ts'
-import { isVersionRange, type JoinRefusal, type Message, type MessageType } from './messages.ts'
+import { isVersionRange, type JoinRejection, type Message, type MessageType } from './messages.ts'
 import {
   readDigestRows,
   readMemberRow,
@@ -35,7 +35,7 @@ interface Body<M extends Message> {
   read(reader: ByteReader, flag: boolean): M
 }
 
-const REFUSALS: readonly JoinRefusal[] = [
+const REJECTIONS: readonly JoinRejection[] = [
   'other_cluster',
   'name_taken',
   'generation_behind',
@@ -89,13 +89,13 @@ const BODIES: { readonly [T in MessageType]: Body<Extract<Message, { readonly ty
   },
   'join-refused': {
     write(writer, { code, knownGeneration, detail, asked }) {
-      writer.byte(REFUSALS.indexOf(code))
+      writer.byte(REJECTIONS.indexOf(code))
       writer.varint(knownGeneration)
       writer.text(detail, 0, MAX_DETAIL_BYTES)
       writer.text(asked, 0, MAX_ADDRESS_LENGTH)
     },
     read(reader) {
-      const code = REFUSALS[reader.byte()]
+      const code = REJECTIONS[reader.byte()]
       const knownGeneration = reader.varint()
       const detail = reader.text(0, MAX_DETAIL_BYTES)
       const asked = reader.text(0, MAX_ADDRESS_LENGTH)

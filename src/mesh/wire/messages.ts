@@ -2,7 +2,7 @@
 export type Message =
   | Join
   | JoinAccepted
-  | JoinRefused
+  | JoinRejected
   | Ping
   | Ack
   | PingRequest
@@ -98,7 +98,7 @@ export interface JoinAccepted {
   readonly members: readonly MemberRow[]
 }
 
-export type JoinRefusal =
+export type JoinRejection =
   | 'other_cluster'
   | 'name_taken'
   | 'generation_behind'
@@ -107,9 +107,9 @@ export type JoinRefusal =
   /** Answers any frame from a sender that is not a member here: it has to join again. */
   | 'unknown_member'
 
-export interface JoinRefused {
+export interface JoinRejected {
   readonly type: 'join-refused'
-  readonly code: JoinRefusal
+  readonly code: JoinRejection
   /** The known generation of this name with `generation_behind`, otherwise 0. */
   readonly knownGeneration: number
   readonly detail: string

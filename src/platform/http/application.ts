@@ -9,7 +9,7 @@ import { hasForwardMark, requestId, timeToAnswerMs, traceContext } from './incom
 import { LATEST_BEGIN_SHARE, LONGEST_RETRY_SECONDS, StoreLimit } from './load-limits.ts'
 import { headerText, type HttpResponse, type RawRequest, type RawResponse } from './messages.ts'
 import { parsingCost, type PlayerRateLimiter } from '../../backend/auth/player-rate-limiter.ts'
-import { problemCode, problemKind, problemResponse, RequestRefusedError } from './problems.ts'
+import { problemCode, problemKind, problemResponse, RequestRejectedError } from './problems.ts'
 import { checkBodyHeaders, parseExact, readJsonObject, readJsonValue } from './read-body.ts'
 import type { RequestPacer } from './request-pacer.ts'
 import {
@@ -90,7 +90,7 @@ interface Exchange {
   heldMs: number
   isPaced: boolean
   /** Because of overload. */
-  isRefused: boolean
+  isRejected: boolean
   /** Counted by the store's limit until it is answered. */
   usesStore: boolean
   span: Span | undefined
@@ -108,7 +108,7 @@ const CLIENT_GONE_STATUS = 499
 const OVERLOADED = Array.from(
   { length: LONGEST_RETRY_SECONDS + 1 },
   (_, seconds) =>
-    new RequestRefusedError(
+    new RequestRejectedError(
       'overloaded',
       'The server has as many requests as it can answer in time. Nothing was changed; try again.',
       { headers: { 'retry-after': String(seconds) } },
@@ -145,7 +145,7 @@ export function createApplication(options: ApplicationOptions): Application {
       clientGone: false,
       heldMs: 0,
       isPaced: false,
-      isRefused: false,
+      isRejected: false,
       usesStore: false,
       span: undefined,
       operator: undefined,
@@ -167,7 +167,7 @@ export function createApplication(options: ApplicationOptions): Application {
     const target = parseTarget(raw.target, maxTargetLength)
     const match = router.match(target.path)
     const route = match && routeFor(match, raw.method)
-    if (!match) throw new RequestRefusedError('not_found', notFoundDetail)
+    if (!match) throw new RequestRejectedError('not_found', notFoundDetail)
     exchange.template = match.template
     if (!route) return answerOtherMethod(raw.method, match, options.answersOptions === true)
     if (route.quiet) exchange.quiet = true
@@ -179,7 +179,7 @@ export function createApplication(options: ApplicationOptions): Application {
     }
     // A forwarded start has waited for its turn at main.
     if (pacer && route.usesStore && !isForwarded) {
-      if (!pacer.hasRoom(raw.isPipelined === true)) refuse(raw, exchange)
+      if (!pacer.hasRoom(raw.isPipelined === true)) reject(raw, exchange)
       await pacer.waitForTurn()
       exchange.isPaced = true
       endWait(raw, exchange)
@@ -203,7 +203,7 @@ export function createApplication(options: ApplicationOptions): Application {
     }
     if (route.usesStore) {
       exchange.usesStore = storeLimit.tryEnter(exchange.startedAtMs + exchange.heldMs)
-      if (!exchange.usesStore) refuse(raw, exchange)
+      if (!exchange.usesStore) reject(raw, exchange)
     }
     const deadline = runtime.deadline(
       isForwarded ? timeToAnswerMs(raw.headers, requestTimeoutMs) : requestTimeoutMs - exchange.heldMs,
@@ -251,7 +251,7 @@ export function createApplication(options: ApplicationOptions): Application {
     // Main does not insist: its connections carry the requests of many players, and it asks the next region.
     const isClient = connection && !isForwarded
     const penaltyMs = isClient ? storeLimit.penaltyMs(nowMs, connection, pacer?.length) : 0
-    if (isFull && penaltyMs === 0) refuse(raw, exchange)
+    if (isFull && penaltyMs === 0) reject(raw, exchange)
     return penaltyMs
   }
 
@@ -263,13 +263,13 @@ export function createApplication(options: ApplicationOptions): Application {
     // A client that has left gets no turn to come back.
     if (exchange.clientGone) throw OVERLOADED[1]
     if (exchange.heldMs > requestTimeoutMs * LATEST_BEGIN_SHARE || storeLimit.isFull(nowMs))
-      refuse(raw, exchange)
+      reject(raw, exchange)
   }
 
-  function refuse({ connection }: RawRequest, exchange: Exchange): never {
-    exchange.quiet = exchange.isRefused = true
-    const seconds = storeLimit.refuse(runtime.monotonicNowMs(), connection)
-    if (storeLimit.isFirstRefusal)
+  function reject({ connection }: RawRequest, exchange: Exchange): never {
+    exchange.quiet = exchange.isRejected = true
+    const seconds = storeLimit.reject(runtime.monotonicNowMs(), connection)
+    if (storeLimit.isFirstRejection)
       options.log.warn(
         'more requests arrive than this server and its store can answer in time; the rest get 503',
       )
@@ -299,7 +299,7 @@ export function createApplication(options: ApplicationOptions): Application {
     const method = COMMON_METHODS.has(raw.method) ? raw.method : 'other'
     events?.requestFinished(exchange.template, method, status, ms / 1000)
     exchange.span?.end({ 'http.response.status_code': status }, status >= 500)
-    const level = exchange.quiet && (status < 500 || exchange.isRefused) ? 'debug' : 'info'
+    const level = exchange.quiet && (status < 500 || exchange.isRejected) ? 'debug' : 'info'
     options.log[level]('request', {
       method,
       path: exchange.template,
@@ -331,7 +331,7 @@ function answerOtherMethod(method: string, match: Match, answersOptions: boolean
     const isForGames = match.template.startsWith(GAME_PATHS)
     return { status: 204, headers: isForGames ? { ...headers, ...ALLOWED_TO_PAGES } : headers }
   }
-  throw new RequestRefusedError('method_not_allowed', `this path takes ${headers.allow}`, { headers })
+  throw new RequestRejectedError('method_not_allowed', `this path takes ${headers.allow}`, { headers })
 }
 
 function logFailure(error: unknown, exchange: Exchange): void {
@@ -339,7 +339,7 @@ function logFailure(error: unknown, exchange: Exchange): void {
   if (code === 'internal') {
     const stack = isError(error) ? error.stack : undefined
     exchange.log.error('request failed by a fault', { error: errorMessage(error), stack })
-  } else if (problemKind(code).status >= 500 && !exchange.clientGone && !exchange.isRefused) {
+  } else if (problemKind(code).status >= 500 && !exchange.clientGone && !exchange.isRejected) {
     const cause = isError(error) && error.cause !== undefined ? errorMessage(error.cause) : undefined
     exchange.log.warn('request failed', { code, error: errorMessage(error), cause })
   }

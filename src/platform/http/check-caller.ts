@@ -1,5 +1,5 @@
 import type { RawRequest } from './messages.ts'
-import { RequestRefusedError } from './problems.ts'
+import { RequestRejectedError } from './problems.ts'
 import type { Caller, Callers } from './callers.ts'
 
 /** Identifies the callers of a server. */
@@ -45,10 +45,10 @@ export function isForOperators(callers: Callers): boolean {
   return callers !== 'everyone' && callers.every((kind) => kind === 'operator')
 }
 
-export function forbidden(detail: string): RequestRefusedError {
-  return new RequestRefusedError('forbidden', detail)
+export function forbidden(detail: string): RequestRejectedError {
+  return new RequestRejectedError('forbidden', detail)
 }
 
-export function unauthorized(detail: string): RequestRefusedError {
-  return new RequestRefusedError('unauthorized', detail, { headers: { 'www-authenticate': 'Bearer' } })
+export function unauthorized(detail: string): RequestRejectedError {
+  return new RequestRejectedError('unauthorized', detail, { headers: { 'www-authenticate': 'Bearer' } })
 }

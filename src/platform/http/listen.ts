@@ -111,14 +111,14 @@ export async function listen(serve: RequestListener, options: ListenOptions): Pr
     guard(socket, () => serve(request, responseOnUpgrade(request, socket, head)))
   })
   server.on('connect', (_request, socket: Socket) =>
-    refuse(socket, 'invalid_request', 'this server is no proxy'),
+    rejectConnection(socket, 'invalid_request', 'this server is no proxy'),
   )
   server.on('clientError', (error: NodeJS.ErrnoException, socket: Socket) => {
     const code = codeOfClientError(error.code)
     if (exchanges.isAnswering(socket)) socket.destroy()
     else if (code === 'invalid_request')
-      refuse(socket, code, 'the request is not HTTP/1.1 as this server reads it')
-    else refuse(socket, code)
+      rejectConnection(socket, code, 'the request is not HTTP/1.1 as this server reads it')
+    else rejectConnection(socket, code)
   })
   await bound(server, host, port)
   // For example, out of file descriptors. Without a listener this event would stop the process.
@@ -237,7 +237,7 @@ function codeOfClientError(code: string | undefined): ProblemCode {
 const LAST_ANSWER_MS = 500
 
 /** Answers on a connection that has no request that could be answered, and closes it. */
-function refuse(socket: Socket, code: ProblemCode, detail?: string): void {
+function rejectConnection(socket: Socket, code: ProblemCode, detail?: string): void {
   // Each further piece of what the client sends arrives here again.
   if (socket.writableEnded) return
   if (!socket.writable) return void socket.destroy()
@@ -349,7 +349,7 @@ class OpenExchanges {
   /** Answers the requests under way with `shutting_down`, and cuts all connections. */
   cut(): void {
     for (const [socket, { response }] of this.#bySocket) {
-      if (response && !response.headersSent) refuse(socket, 'shutting_down')
+      if (response && !response.headersSent) rejectConnection(socket, 'shutting_down')
       else socket.destroy()
     }
   }

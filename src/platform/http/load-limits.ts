@@ -60,7 +60,7 @@ export class StoreLimit {
    * Counts a refusal. Returns after how many seconds the client should ask again: each gets a turn of its own, as the server
    * can answer them. If they all came back at once, most would be refused again.
    */
-  refuse(nowMs: number, connection?: object): number {
+  reject(nowMs: number, connection?: object): number {
     this.#refused += 1
     const turnInMs = Math.max(0, this.#lastTurnAtMs - nowMs) + 1000 / this.#perSecond
     const seconds = Math.min(LONGEST_RETRY_SECONDS, Math.ceil(turnInMs / 1000))
@@ -71,7 +71,7 @@ export class StoreLimit {
   }
 
   /** True for one refusal per second: a log line for each would add to the load. */
-  get isFirstRefusal(): boolean {
+  get isFirstRejection(): boolean {
     return this.#refused === 1
   }
 

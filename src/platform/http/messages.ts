@@ -10,7 +10,7 @@ export interface RawRequest {
   /** Path and query, still percent-encoded. */
   readonly target: string
   readonly headers: RequestHeaders
-  /** Called at most once; rejects with a `RequestRefusedError`. */
+  /** Called at most once; rejects with a `RequestRejectedError`. */
   readBody(): Promise<Uint8Array>
   /** Calls back when the client gives up before the answer. */
   onClientGone?(gone: () => void): void

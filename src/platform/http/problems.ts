@@ -109,13 +109,13 @@ export const PROBLEM_KINDS = {
 export type ProblemCode = keyof typeof PROBLEM_KINDS
 
 /** A request that is answered with a problem document. Its message is written for the client. */
-export class RequestRefusedError extends OperatingError {
+export class RequestRejectedError extends OperatingError {
   readonly code: ProblemCode
   override readonly stateChanged: 'no' | 'unknown'
   readonly errors: readonly FieldError[] | undefined
   readonly headers: Readonly<Record<string, string>> | undefined
 
-  constructor(code: ProblemCode, message: string, extras: RefusalExtras = {}) {
+  constructor(code: ProblemCode, message: string, extras: RejectionExtras = {}) {
     super(message)
     this.code = code
     this.stateChanged = code === 'not_saved' ? 'unknown' : 'no'
@@ -124,7 +124,7 @@ export class RequestRefusedError extends OperatingError {
   }
 }
 
-interface RefusalExtras {
+interface RejectionExtras {
   readonly errors?: readonly FieldError[]
   readonly headers?: Readonly<Record<string, string>>
 }
@@ -137,15 +137,15 @@ export function problemCode(error: unknown): ProblemCode {
 export function problemResponse(error: unknown, requestId: string, type?: string): HttpResponse {
   const code = problemCode(error)
   const { status, detail, retryAfterSeconds } = problemKind(code)
-  const refusal = error instanceof RequestRefusedError ? error : undefined
+  const rejection = error instanceof RequestRejectedError ? error : undefined
   const message = error instanceof OperatingError ? error.message : undefined
   return {
     status,
     contentType: PROBLEM_TYPE,
     body: {
-      ...problemDocumentOf(code, requestId, refusal?.message ?? detail ?? message),
+      ...problemDocumentOf(code, requestId, rejection?.message ?? detail ?? message),
       ...(type !== undefined && { type }),
-      ...(refusal?.errors && { errors: refusal.errors }),
+      ...(rejection?.errors && { errors: rejection.errors }),
       ...conflictingSession(error),
       ...(error instanceof RegionNotFoundError && {
         known_regions: error.knownRegions.slice(0, MAX_LISTED_REGIONS),
@@ -153,7 +153,7 @@ export function problemResponse(error: unknown, requestId: string, type?: string
     },
     headers: {
       ...(retryAfterSeconds !== undefined && { 'retry-after': String(retryAfterSeconds) }),
-      ...refusal?.headers,
+      ...rejection?.headers,
     },
   }
 }

@@ -7,7 +7,7 @@ import {
   parseJson,
 } from '../../base/exact-json.ts'
 import { headerText, type RequestHeaders } from './messages.ts'
-import { RequestRefusedError } from './problems.ts'
+import { RequestRejectedError } from './problems.ts'
 
 /** Deeper than any body that a route reads; keeps every walk over a body bounded. */
 export const MAX_BODY_DEPTH = 32
@@ -21,11 +21,11 @@ const utf8 = new TextDecoder('utf-8', { fatal: true })
 export function checkBodyHeaders(headers: RequestHeaders): void {
   const encoding = headerText(headers, 'content-encoding')
   if (encoding !== undefined && encoding.toLowerCase() !== 'identity') {
-    throw new RequestRefusedError('unsupported_encoding', 'send the body without a Content-Encoding')
+    throw new RequestRejectedError('unsupported_encoding', 'send the body without a Content-Encoding')
   }
   const type = headerText(headers, 'content-type')
   if (type !== undefined && type !== 'application/json' && !JSON_TYPE.test(type)) {
-    throw new RequestRefusedError('unsupported_media_type', 'send the body as application/json in UTF-8')
+    throw new RequestRejectedError('unsupported_media_type', 'send the body as application/json in UTF-8')
   }
 }
 
@@ -36,14 +36,14 @@ export function readJsonObject(
   parse: (text: string) => unknown = JSON.parse,
 ): object {
   if (bytes.length === 0) {
-    throw new RequestRefusedError('invalid_request', 'the request needs a JSON object as its body')
+    throw new RequestRejectedError('invalid_request', 'the request needs a JSON object as its body')
   }
   const value = parseBody(bytes, headers, parse)
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-    throw new RequestRefusedError('invalid_request', 'the body must be a JSON object')
+    throw new RequestRejectedError('invalid_request', 'the body must be a JSON object')
   }
   if (isDeeperThan(value, MAX_BODY_DEPTH)) {
-    throw new RequestRefusedError(
+    throw new RequestRejectedError(
       'invalid_request',
       `the body is nested more than ${MAX_BODY_DEPTH} levels deep`,
     )
@@ -65,7 +65,7 @@ export function readJsonValue(bytes: Uint8Array, headers: RequestHeaders): Json 
 
 function parseBody<T>(bytes: Uint8Array, headers: RequestHeaders, parse: (text: string) => T): T {
   if (headerText(headers, 'content-type') === undefined) {
-    throw new RequestRefusedError(
+    throw new RequestRejectedError(
       'unsupported_media_type',
       'the request needs Content-Type: application/json',
     )
@@ -73,8 +73,8 @@ function parseBody<T>(bytes: Uint8Array, headers: RequestHeaders, parse: (text: 
   try {
     return parse(utf8.decode(bytes))
   } catch (error) {
-    if (error instanceof InexactNumberError) throw new RequestRefusedError('invalid_request', error.message)
+    if (error instanceof InexactNumberError) throw new RequestRejectedError('invalid_request', error.message)
     // The parser's own message quotes the body, which may hold what does not belong into a log.
-    throw new RequestRefusedError('invalid_json', 'the body is not JSON in UTF-8')
+    throw new RequestRejectedError('invalid_json', 'the body is not JSON in UTF-8')
   }
 }

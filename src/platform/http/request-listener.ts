@@ -3,7 +3,7 @@ import { setImmediate } from 'node:timers/promises'
 import { contain } from '../../base/runtime-port.ts'
 import type { Application } from './application.ts'
 import type { RawRequest, RawResponse, RequestHeaders } from './messages.ts'
-import { RequestRefusedError } from './problems.ts'
+import { RequestRejectedError } from './problems.ts'
 import { FORWARDED_HEADER } from './headers.ts'
 
 /** So much of an unread body is taken before the answer: a client that is cut off while it sends may never see one. */
@@ -33,7 +33,7 @@ export function serveRequest(
   budget: BodyBudget,
   request: IncomingMessage,
   response: ServerResponse,
-  fault?: RequestRefusedError,
+  fault?: RequestRejectedError,
 ): void {
   const { socket } = request
   contain(
@@ -48,7 +48,7 @@ async function respond(
   budget: BodyBudget,
   request: IncomingMessage,
   response: ServerResponse,
-  fault: RequestRefusedError | undefined,
+  fault: RequestRejectedError | undefined,
 ): Promise<void> {
   if (response.headersSent) return void response.destroy()
   const body = new IncomingBody(request, response, budget)
@@ -130,16 +130,19 @@ function onClientGone(request: IncomingMessage, response: ServerResponse, gone: 
 }
 
 /** What is wrong with a request whatever its path and method. */
-export function transportFault(request: IncomingMessage): RequestRefusedError | undefined {
+export function transportFault(request: IncomingMessage): RequestRejectedError | undefined {
   const { expect, 'transfer-encoding': transferEncoding } = request.headers
   if (request.httpVersion === '1.1' && countOfHeader(request.rawHeaders, 'host') !== 1) {
-    return new RequestRefusedError('invalid_request', 'the request needs exactly one Host header')
+    return new RequestRejectedError('invalid_request', 'the request needs exactly one Host header')
   }
   if (transferEncoding !== undefined && transferEncoding.toLowerCase() !== 'chunked') {
-    return new RequestRefusedError('unsupported_encoding', 'the only Transfer-Encoding taken here is chunked')
+    return new RequestRejectedError(
+      'unsupported_encoding',
+      'the only Transfer-Encoding taken here is chunked',
+    )
   }
   if (expect !== undefined && expect.toLowerCase() !== '100-continue') {
-    return new RequestRefusedError('expectation_failed', 'the only Expect taken here is 100-continue')
+    return new RequestRejectedError('expectation_failed', 'the only Expect taken here is 100-continue')
   }
   return undefined
 }
@@ -203,8 +206,8 @@ class IncomingBody {
     if (this.#request.readableEnded)
       return chunks.length === 1 && chunks[0] ? chunks[0] : Buffer.concat(chunks)
     throw isBusy
-      ? new RequestRefusedError('too_busy', 'too many bodies are on their way; try again')
-      : new RequestRefusedError('invalid_request', 'the body ended early')
+      ? new RequestRejectedError('too_busy', 'too many bodies are on their way; try again')
+      : new RequestRejectedError('invalid_request', 'the body ended early')
   }
 
   async discardRest(): Promise<void> {
@@ -241,6 +244,6 @@ export function hasBody({ headers }: IncomingMessage): boolean {
   return headers['transfer-encoding'] !== undefined || (length !== undefined && length !== '0')
 }
 
-function tooLarge({ maxBytes }: BodyBudget): RequestRefusedError {
-  return new RequestRefusedError('payload_too_large', `a body has at most ${maxBytes} bytes here`)
+function tooLarge({ maxBytes }: BodyBudget): RequestRejectedError {
+  return new RequestRejectedError('payload_too_large', `a body has at most ${maxBytes} bytes here`)
 }

@@ -2,7 +2,7 @@ import type { ZodOpenApiOperationObject } from 'zod-openapi'
 import { assert } from '../../base/errors.ts'
 import type { Callers } from './callers.ts'
 import type { HttpRequest, HttpResponse, PathParams, Query } from './messages.ts'
-import { RequestRefusedError } from './problems.ts'
+import { RequestRejectedError } from './problems.ts'
 
 /** One operation of a server over HTTP. */
 export interface Route {
@@ -16,7 +16,7 @@ export interface Route {
    */
   readonly takes?: 'object' | 'exact object' | 'value'
   /** HEAD is refused: the GET changes something, or its answer has no end. */
-  readonly refusesHead?: true
+  readonly rejectsHead?: true
   /** Its requests are logged at debug level: probes and heartbeats come every few seconds. */
   readonly quiet?: boolean
   /** The callers that a protected server accepts here. */
@@ -110,12 +110,12 @@ function matchSegments(template: readonly string[], segments: readonly string[])
 export function routeFor({ routes }: Match, method: string): Route | undefined {
   if (method !== 'HEAD') return routes.get(method)
   const route = routes.get('GET')
-  return route?.refusesHead ? undefined : route
+  return route?.rejectsHead ? undefined : route
 }
 
 export function allowedMethods({ routes }: Match): string[] {
-  return [...routes.values()].flatMap(({ method, refusesHead }) =>
-    method === 'GET' && !refusesHead ? ['GET', 'HEAD'] : [method],
+  return [...routes.values()].flatMap(({ method, rejectsHead }) =>
+    method === 'GET' && !rejectsHead ? ['GET', 'HEAD'] : [method],
   )
 }
 
@@ -150,7 +150,7 @@ export function hostOfTarget(target: string): string | undefined {
 /** Takes the origin form `/path?query` and the absolute form that a proxy sends (RFC 9112, 3.2). */
 export function parseTarget(target: string, maxLength: number): RequestTarget {
   if (target.length > maxLength) {
-    throw new RequestRefusedError('uri_too_long', `a URI has at most ${maxLength} characters here`)
+    throw new RequestRejectedError('uri_too_long', `a URI has at most ${maxLength} characters here`)
   }
   const local = target.startsWith('/') ? target : withoutAuthority(target)
   const queryAt = local.indexOf('?')
@@ -160,7 +160,7 @@ export function parseTarget(target: string, maxLength: number): RequestTarget {
 
 function withoutAuthority(target: string): string {
   if (ABSOLUTE_FORM.test(target) && URL.canParse(target)) return target.replace(ABSOLUTE_FORM, '')
-  throw new RequestRefusedError('invalid_request', 'the request target is neither a path nor an http URL')
+  throw new RequestRejectedError('invalid_request', 'the request target is neither a path nor an http URL')
 }
 
 /** Decoded one by one, so that an encoded slash stays inside its segment. */
@@ -196,6 +196,6 @@ function decoded(text: string, where: string): string {
   try {
     return decodeURIComponent(text)
   } catch {
-    throw new RequestRefusedError('invalid_request', `the ${where} is not valid percent-encoded UTF-8`)
+    throw new RequestRejectedError('invalid_request', `the ${where} is not valid percent-encoded UTF-8`)
   }
 }

@@ -1,5 +1,5 @@
 import { headerText, type RawRequest, type RequestHeaders } from './messages.ts'
-import { RequestRefusedError } from './problems.ts'
+import { RequestRejectedError } from './problems.ts'
 import { hostOfTarget } from './router.ts'
 
 /**
@@ -30,14 +30,14 @@ const LOCAL_NAME = /^[^.]*\.?(?::\d*)?$/
 export function hostFault(
   request: Pick<RawRequest, 'target' | 'headers'>,
   { names, servesLocalNames = false, remedy }: ServedHosts,
-): RequestRefusedError | undefined {
+): RequestRejectedError | undefined {
   const host = requestedHost(request)
   if (host === undefined || (servesLocalNames && LOCAL_NAME.test(host)) || ADDRESS.test(host))
     return undefined
   const name = nameIn(host)
   if (name === 'localhost' || name.endsWith('.localhost') || names.some((own) => nameIn(own) === name))
     return undefined
-  return new RequestRefusedError('host_not_served', `this server is not known as ${host}: ${remedy}`)
+  return new RequestRejectedError('host_not_served', `this server is not known as ${host}: ${remedy}`)
 }
 
 /** The host that the client asked for, with its port. */

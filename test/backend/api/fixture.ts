@@ -5,7 +5,7 @@ import { createApplication, type Application } from '../../../src/platform/http/
 import type { RawRequest, RawResponse } from '../../../src/platform/http/messages.ts'
 import type { PlacementPort, RegionDirectory, SessionsPort } from '../../../src/backend/api/ports.ts'
 import type { StartAnswer } from '../../../src/backend/regions/start-dispatcher.ts'
-import { serverRoutes, type ServerParts } from '../../../src/backend/api/server-routes.ts'
+import { serverRoutes, type ServerDeps } from '../../../src/backend/api/server-routes.ts'
 import type { MeshMember } from '../../../src/backend/regions/mesh-port.ts'
 import type { PlacedStartRequest } from '../../../src/backend/regions/ports.ts'
 import type { RegionInstance, RegionRegistration } from '../../../src/backend/regions/region.ts'
@@ -60,7 +60,7 @@ interface StartCall {
 }
 
 /** What the routes talk to: answers as told, and remembers what it was asked. */
-export class FakeParts {
+export class FakeDeps {
   readonly starts: StartCall[] = []
   readonly listQueries: unknown[] = []
   readonly registrations: RegionRegistration[] = []
@@ -142,7 +142,7 @@ export class FakeParts {
     },
   }
 
-  serverParts(runtime: Runtime, role: 'main' | 'regional' = 'main'): ServerParts {
+  serverDeps(runtime: Runtime, role: 'main' | 'regional' = 'main'): ServerDeps {
     return {
       identity: { role, region: role === 'main' ? 'main' : 'eu', version: '0.0.0' },
       runtime,
@@ -182,7 +182,7 @@ function instanceOf(registration: RegionRegistration): RegionInstance {
 
 export interface Fixture {
   readonly application: Application
-  readonly parts: FakeParts
+  readonly parts: FakeDeps
   readonly lines: LogLine[]
   readonly finished: Array<[route: string, method: string, status: number, seconds: number]>
   readonly runtime: Runtime
@@ -193,11 +193,11 @@ export const REQUEST_TIMEOUT_MS = 5_000
 
 export function fixture(role: 'main' | 'regional' = 'main'): Fixture {
   const { runtime, advance } = manualRuntime()
-  const parts = new FakeParts()
+  const parts = new FakeDeps()
   const lines: LogLine[] = []
   const finished: Fixture['finished'] = []
   const application = createApplication({
-    routes: serverRoutes(parts.serverParts(runtime, role)),
+    routes: serverRoutes(parts.serverDeps(runtime, role)),
     runtime,
     log: recordingLog(lines),
     requestTimeoutMs: REQUEST_TIMEOUT_MS,

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from '@jest/globals'
-import { RegistrationRefusedError } from '../../../src/backend/regions/errors.ts'
+import { RegistrationRejectedError } from '../../../src/backend/regions/errors.ts'
 import { fixture, post, send, type Fixture } from './fixture.ts'
 
 const PATH = '/api/regions/register'
@@ -60,7 +60,7 @@ describe('POST /api/regions/register', () => {
 
   it('[HTTP-9] refuses a reserved region name with 400', async () => {
     main.parts.regions.register = () => {
-      throw new RegistrationRefusedError('region_name_reserved', 'no regional server can be named main')
+      throw new RegistrationRejectedError('region_name_reserved', 'no regional server can be named main')
     }
     const answer = await post(main.application, PATH, { region: 'main', base_url: 'http://localhost:1' })
     expect([answer.status, answer.json['code']]).toEqual([400, 'region_name_reserved'])

@@ -14,7 +14,7 @@ import {
 } from '../../../src/backend/api/schemas/start-batch.ts'
 import { RegionUnreachableError } from '../../../src/backend/regions/errors.ts'
 import type { IncomingAnswer, OutgoingRequest } from '../../../src/backend/regions/ports.ts'
-import { clusterProofs } from '../../support/cluster-credentials.ts'
+import { clusterCredentials } from '../../support/cluster-credentials.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { regionServer } from '../../support/region-server.ts'
 import { fixture, SESSION_ID } from './fixture.ts'
@@ -174,7 +174,7 @@ describe('starts that reach main together', () => {
 /** A regional server's side, with the pipeline of a real one. */
 function taking() {
   const parts = fixture('regional')
-  const proofs = clusterProofs()
+  const proofs = clusterCredentials()
   const application = takingBatches(parts.application, new Access({ proofs, region: 'eu' }))
   const authorization = `Bearer ${proofs.prove('forward', 'eu')}`
   const headers = { authorization, 'gamemesh-forwarded': 'main', 'content-type': 'application/x-ndjson' }
@@ -272,7 +272,7 @@ describe('a batch of starts at a regional server', () => {
 
   it('[FWD-35] is taken only from a main server that has proved itself', async () => {
     const { ask, headers, batchOf, parts } = taking()
-    for (const authorization of [undefined, `Bearer ${clusterProofs().prove('operator', 'ann')}`]) {
+    for (const authorization of [undefined, `Bearer ${clusterCredentials().prove('operator', 'ann')}`]) {
       const response = await ask(batchOf('ann'), { headers: { ...headers, authorization } })
       expect(response.status).toBe(403)
     }

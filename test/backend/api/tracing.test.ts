@@ -6,12 +6,12 @@ import { createApplication } from '../../../src/platform/http/application.ts'
 import { Forwarder } from '../../../src/backend/forwarding/forwarder.ts'
 import { StartSender } from '../../../src/backend/forwarding/start-sender.ts'
 import type { Route } from '../../../src/platform/http/router.ts'
-import { clusterProofs } from '../../support/cluster-credentials.ts'
+import { clusterCredentials } from '../../support/cluster-credentials.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { regionServer } from '../../support/region-server.ts'
 import { type LogLine, post, recordingLog, send } from './fixture.ts'
 
-const proofs = clusterProofs()
+const proofs = clusterCredentials()
 const TRACEPARENT = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`
 const EU = regionServer('eu')
 

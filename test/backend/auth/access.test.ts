@@ -1,12 +1,12 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { describe, expect, it } from '@jest/globals'
 import { createSigner } from 'fast-jwt'
-import { ClusterProofs, RegionToken } from '../../../src/backend/auth/cluster-credentials.ts'
+import { ClusterCredentials, RegionToken } from '../../../src/backend/auth/cluster-credentials.ts'
 import { Access } from '../../../src/backend/auth/access.ts'
 import { hasTokenEnded } from '../../../src/platform/http/callers.ts'
 import { LoginServiceKeys } from '../../../src/backend/auth/login-service-keys.ts'
 import { PlayerTokens, sharedSecretKeys } from '../../../src/backend/auth/player-tokens.ts'
-import { clusterProofs } from '../../support/cluster-credentials.ts'
+import { clusterCredentials } from '../../support/cluster-credentials.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { type LogLine, recordingLog } from '../api/fixture.ts'
 
@@ -14,7 +14,7 @@ const SECRET = 'a-secret-of-the-login-service-0123'
 const bytes = (text: string) => Buffer.from(text.padEnd(32, '.'))
 
 describe('proofs of servers and operators', () => {
-  const proofs = clusterProofs()
+  const proofs = clusterCredentials()
 
   it('[ACC-1] are derived from the secret of the cluster, and hold for one role and name', () => {
     expect(proofs.claimOf(proofs.prove('register', 'eu'))).toEqual({ role: 'register', name: 'eu' })
@@ -24,7 +24,7 @@ describe('proofs of servers and operators', () => {
       proof.replace('-eu', '-us'),
       proof.replace('register', 'forward'),
       proof.replace('register', 'operator'),
-      clusterProofs('another secret').prove('register', 'eu'),
+      clusterCredentials('another secret').prove('register', 'eu'),
       `${proof}A`,
       proof.slice(0, -1),
       '',
@@ -35,7 +35,7 @@ describe('proofs of servers and operators', () => {
   it('[ACC-2] made with the previous secret count until that is dropped', () => {
     const [old, renewed] = [bytes('old'), bytes('new')]
     const secrets = { proving: old, accepted: [old] }
-    const changing = new ClusterProofs(secrets)
+    const changing = new ClusterCredentials(secrets)
     const proof = changing.prove('reader', 'bob')
     Object.assign(secrets, { proving: renewed, accepted: [renewed, old] })
     expect(changing.claimOf(proof)).toEqual({ role: 'reader', name: 'bob' })
@@ -45,8 +45,10 @@ describe('proofs of servers and operators', () => {
   })
 
   it('[ACC-15] of a region with a store of its own come from its token', () => {
-    const main = clusterProofs()
-    const asia = new RegionToken(RegionToken.of(main, 'asia')).extend(clusterProofs('the secret of asia'))
+    const main = clusterCredentials()
+    const asia = new RegionToken(RegionToken.of(main, 'asia')).extend(
+      clusterCredentials('the secret of asia'),
+    )
     expect(main.claimOf(asia.prove('register', 'asia'))).toEqual({ role: 'register', name: 'asia' })
     expect(asia.claimOf(main.prove('forward', 'asia'))).toEqual({ role: 'forward', name: 'asia' })
     expect(asia.claimOf(main.prove('forward', 'eu'))).toBeUndefined()
@@ -219,7 +221,7 @@ describe('keys of a login service', () => {
 })
 
 describe('identifying callers', () => {
-  const proofs = clusterProofs()
+  const proofs = clusterCredentials()
   const players = new PlayerTokens(sharedSecretKeys([SECRET], undefined), () => 0)
   const player = createSigner({ key: SECRET, algorithm: 'HS256', noTimestamp: true })({
     sub: 'alice',
@@ -257,7 +259,7 @@ describe('identifying callers', () => {
     '[ACC-22] the token of a known %s ends with the secret that it was made with',
     async (role) => {
       const secrets = { proving: bytes('old'), accepted: [bytes('old')] }
-      const changing = new ClusterProofs(secrets)
+      const changing = new ClusterCredentials(secrets)
       const headers = { authorization: `Bearer ${changing.prove(role, 'ann')}` }
       const caller = await new Access({ proofs: changing, players, region: 'eu' }).identify({ headers })
       const inOpenCluster = await new Access({ proofs: changing, region: 'eu' }).identify({ headers })

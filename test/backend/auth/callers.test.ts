@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { describe, expect, it } from '@jest/globals'
 import { createSigner } from 'fast-jwt'
 import { contentOf, rowOfServer, type SignedServer } from '../../../src/backend/regions/server-registry.ts'
-import { clusterProofs } from '../../support/cluster-credentials.ts'
+import { clusterCredentials } from '../../support/cluster-credentials.ts'
 import { regionServer } from '../../support/region-server.ts'
 import { MESH_OF_ONE } from '../../support/servers-of-one-store.ts'
 import { JSON_HEADERS, post, send, SESSION_ID } from '../api/fixture.ts'
@@ -11,7 +11,7 @@ import { newMain } from '../composed-main.ts'
 
 const KEY = 'the secret of the login service 01'
 const main = newMain({}, KEY)
-const proofs = clusterProofs()
+const proofs = clusterCredentials()
 const exp = Math.floor(main.nowMs() / 1000) + 600
 const player = (claims: object, key = KEY) =>
   createSigner({ key, algorithm: 'HS256', noTimestamp: true })({ sub: 'alice', exp, ...claims })
@@ -26,7 +26,7 @@ const CALLERS: ReadonlyArray<readonly [who: string, token: string | undefined, k
   ['an expired player', player({ exp: exp - 3_600 }), undefined],
   ['a player signed by another service', player({}, 'the secret of another service 0123'), undefined],
   ['an unsigned player', unsigned, undefined],
-  ['an operator of another cluster', clusterProofs('another').prove('operator', 'eve'), undefined],
+  ['an operator of another cluster', clusterCredentials('another').prove('operator', 'eve'), undefined],
   ['main of another region', proofs.prove('forward', 'us'), undefined],
   ['a player', player({}), 'player'],
   ['a region', proofs.prove('register', 'eu'), 'region'],
@@ -53,7 +53,7 @@ const operations: Operation[] = described.map(([path, method, operation]) => ({
 }))
 
 /** The answer to a caller that gets past the check differs by route; only the refusals of the check count here. */
-function expectedRefusal({ method, callers }: Operation, kind: string | undefined): number | undefined {
+function expectedRejection({ method, callers }: Operation, kind: string | undefined): number | undefined {
   if (!callers) return undefined
   if (kind === undefined) return 401
   if (kind === 'reader') return callers.includes('operator') && method === 'GET' ? undefined : 403
@@ -87,8 +87,8 @@ describe('every route of a protected server', () => {
       const { method, path } = operation
       const body = method === 'GET' ? {} : { headers: { ...JSON_HEADERS, ...headers }, body: '{}' }
       const answer = await send(main.application, method, path, { headers, ...body })
-      const refusal = [401, 403].includes(answer.status) ? answer.status : undefined
-      expect([method, path, refusal]).toEqual([method, path, expectedRefusal(operation, kind)])
+      const rejection = [401, 403].includes(answer.status) ? answer.status : undefined
+      expect([method, path, rejection]).toEqual([method, path, expectedRejection(operation, kind)])
     }
   })
 
@@ -113,13 +113,13 @@ describe('every route of a protected server', () => {
         },
       })
       const headers = token === undefined ? {} : { authorization: `Bearer ${token}` }
-      const refusal = kind === undefined ? 401 : 403
+      const rejection = kind === undefined ? 401 : 403
       const pressed = await post(application, '/api/demo', { do: 'kill', region: 'eu' }, headers)
-      expect([pressed.status, sent.length]).toEqual(kind === 'operator' ? [200, 1] : [refusal, 0])
+      expect([pressed.status, sent.length]).toEqual(kind === 'operator' ? [200, 1] : [rejection, 0])
       // A WebSocket without a token is let in, to send it as its first message.
       const isLetIn = token === undefined || ['operator', 'reader', 'region'].includes(kind ?? '')
       const opened = await send(application, 'GET', '/api/console', { headers, isUpgrade: true })
-      expect(opened.status).toBe(isLetIn ? 101 : refusal)
+      expect(opened.status).toBe(isLetIn ? 101 : rejection)
     },
   )
 })
@@ -250,7 +250,7 @@ describe('a server that has not proved itself', () => {
       }),
     )
     const server = newMain({}, key, {
-      book: {
+      registry: {
         read: async () => contentOf(servers.map(rowOfServer)),
         sign: async () => {},
         put: async () => {},

@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import { ANONYMOUS, type Caller } from '../../../src/platform/http/callers.ts'
 import {
   ConsoleFeeds,
-  type ConsoleParts,
+  type ConsoleDeps,
   MAX_CONSOLES,
   regionsOf,
 } from '../../../src/backend/console/console-feeds.ts'
@@ -11,7 +11,7 @@ import { manualRuntime } from '../../support/manual-runtime.ts'
 import { regionServer } from '../../support/region-server.ts'
 import { Client } from '../live/feeds-fixture.ts'
 
-function consoleOf(parts: Partial<ConsoleParts> = {}) {
+function consoleOf(parts: Partial<ConsoleDeps> = {}) {
   const { runtime, advance } = manualRuntime()
   const servers: RegionInstance[] = [regionServer('eu', { activeSessions: 3 }), regionServer('us')]
   let asked = 0

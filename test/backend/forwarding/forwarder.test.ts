@@ -9,7 +9,7 @@ import type {
   RegionClient,
   StartAttempt,
 } from '../../../src/backend/regions/ports.ts'
-import { clusterProofs } from '../../support/cluster-credentials.ts'
+import { clusterCredentials } from '../../support/cluster-credentials.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { regionServer } from '../../support/region-server.ts'
 import { requestContext } from '../../support/request-context.ts'
@@ -61,7 +61,7 @@ async function forward(reply: IncomingAnswer | Error, change: Partial<StartAttem
     },
     close: async () => {},
   }
-  const forwarder = new Forwarder(new StartSender(client, runtime), 'main', clusterProofs())
+  const forwarder = new Forwarder(new StartSender(client, runtime), 'main', clusterCredentials())
   const trace = { traceparent: '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01', tracestate: 'a=b' }
   const result = await forwarder.forwardStart(
     target,
@@ -85,7 +85,7 @@ describe('forwarding a start', () => {
     expect(JSON.parse(outgoing?.body ?? '')).toEqual({ user_id: 'ann', region: 'eu' })
     expect(outgoing?.headers).toEqual({
       'content-type': 'application/json',
-      authorization: `Bearer ${clusterProofs().prove('forward', 'eu')}`,
+      authorization: `Bearer ${clusterCredentials().prove('forward', 'eu')}`,
       'x-request-id': 'test-request',
       'gamemesh-forwarded': 'main',
       'gamemesh-deadline-ms': '5000',

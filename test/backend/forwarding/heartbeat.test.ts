@@ -3,7 +3,7 @@ import { silentLogger } from '../../../src/base/logger-port.ts'
 import { Heartbeat } from '../../../src/backend/forwarding/heartbeat.ts'
 import { RegionUnreachableError } from '../../../src/backend/regions/errors.ts'
 import type { OutgoingRequest } from '../../../src/backend/regions/ports.ts'
-import { clusterProofs } from '../../support/cluster-credentials.ts'
+import { clusterCredentials } from '../../support/cluster-credentials.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 
 function newHeartbeat(intervalMs: number) {
@@ -28,7 +28,7 @@ function newHeartbeat(intervalMs: number) {
       },
       close: async () => {},
     },
-    proofs: clusterProofs(),
+    proofs: clusterCredentials(),
     runtime,
     log: silentLogger,
   })

@@ -1,6 +1,6 @@
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { withDeadline } from '../../../src/base/runtime-port.ts'
-import { LiveFeeds, type LiveFeedsParts } from '../../../src/backend/live/live-feeds.ts'
+import { LiveFeeds, type LiveFeedsDeps } from '../../../src/backend/live/live-feeds.ts'
 import type { ClientSocket, SocketListener } from '../../../src/platform/http/messages.ts'
 import { PlayerRateLimiter } from '../../../src/backend/auth/player-rate-limiter.ts'
 import { type Caller, ANONYMOUS } from '../../../src/platform/http/callers.ts'
@@ -53,10 +53,7 @@ export class Client implements ClientSocket {
 }
 
 /** The feeds of one server, on memory and virtual time. */
-export async function feedsOfServer(
-  parts: Partial<LiveFeedsParts> = {},
-  rules: SessionRules = DEFAULT_RULES,
-) {
+export async function feedsOfServer(parts: Partial<LiveFeedsDeps> = {}, rules: SessionRules = DEFAULT_RULES) {
   const { runtime, advance } = manualRuntime()
   const store = new MemorySessionStore(new MemorySessionData(), rules, runtime, noStoreEvents)
   const gone = new Set<string>()

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../../src/base/logger-port.ts'
-import { RequestRefusedError } from '../../../src/platform/http/problems.ts'
+import { RequestRejectedError } from '../../../src/platform/http/problems.ts'
 import { PlayerService } from '../../../src/backend/players/player-service.ts'
 import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
 import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
@@ -302,7 +302,7 @@ describe('players in a live feed', () => {
 describe('the token of a live feed', () => {
   const NOW = { untilMs: Number.MAX_SAFE_INTEGER }
   const identify = (token: string) => {
-    if (token === 'bad') throw new RequestRefusedError('unauthorized', 'no')
+    if (token === 'bad') throw new RequestRejectedError('unauthorized', 'no')
     return { kind: 'player', userId: token, ...NOW } as const
   }
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../../src/base/logger-port.ts'
-import { ClusterProofs } from '../../../src/backend/auth/cluster-credentials.ts'
+import { ClusterCredentials } from '../../../src/backend/auth/cluster-credentials.ts'
 import { ClusterSecret, renewSecret, setProtected } from '../../../src/backend/regions/cluster-secret.ts'
 import { MemoryValues } from '../../support/memory-values.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
@@ -12,7 +12,7 @@ async function twoServers() {
   const { runtime, advance } = manualRuntime()
   const open = async (secret: string) => {
     const opened = await ClusterSecret.open(values, drawn(secret), runtime, silentLogger)
-    return { secret: opened, proofs: new ClusterProofs(opened) }
+    return { secret: opened, proofs: new ClusterCredentials(opened) }
   }
   const renew = (secret: string, skewMs = 0) =>
     renewSecret(values, drawn(secret), runtime.wallNowMs() + skewMs)

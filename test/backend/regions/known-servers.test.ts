@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { RegistrationRefusedError } from '../../../src/backend/regions/errors.ts'
+import { RegistrationRejectedError } from '../../../src/backend/regions/errors.ts'
 import { KnownServers, MAX_KNOWN_SERVERS } from '../../../src/backend/regions/known-servers.ts'
 import type { RegionRegistration } from '../../../src/backend/regions/region.ts'
 import type { ServerFacts } from '../../../src/backend/regions/server-registry.ts'
@@ -52,7 +52,7 @@ describe('known servers', () => {
 
   it.each(['main', 'hub'])('[REG-2] refuses the name "%s", which belongs to the main server', (name) => {
     const { servers } = newServers()
-    expect(() => servers.register(registration(name))).toThrow(RegistrationRefusedError)
+    expect(() => servers.register(registration(name))).toThrow(RegistrationRejectedError)
     expect(servers.list()).toEqual([])
   })
 
@@ -106,7 +106,7 @@ describe('known servers', () => {
     const { servers, advance } = newServers()
     const stranger = registration('eu', { baseUrl: 'http://stranger', isProven: false })
     servers.register(registration('eu'))
-    expect(() => servers.register(stranger)).toThrow(RegistrationRefusedError)
+    expect(() => servers.register(stranger)).toThrow(RegistrationRejectedError)
     await advance(3 * INTERVAL_MS)
     servers.register(stranger)
     servers.register(registration('eu', { draining: true }))
@@ -200,7 +200,7 @@ describe('known servers', () => {
     const { servers } = newServers()
     servers.heard('eu:1', facts('eu'))
     const stranger = registration('eu', { isProven: false, capacity: 0 })
-    expect(() => servers.register(stranger)).toThrow(RegistrationRefusedError)
+    expect(() => servers.register(stranger)).toThrow(RegistrationRejectedError)
     servers.registeredElsewhere({ ...stranger, role: 'regional' }, 0)
     expect(servers.list()[0]).not.toHaveProperty('capacity')
   })

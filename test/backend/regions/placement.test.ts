@@ -68,7 +68,12 @@ describe('every policy', () => {
   )
 
   it('[ACC-11] the figures of servers that have not proved themselves change no other score', () => {
-    const liar = server('eu', { instance: 'a', isProven: false, activeSessions: 1_000_000, countedAtMs: 9 })
+    const liar = server('eu', {
+      instance: 'a',
+      isProven: false,
+      activeSessions: 1_000_000,
+      countedAtMs: 9,
+    })
     const busy = [server('eu', { activeSessions: 8 }), server('us', { activeSessions: 2 })]
     expect(reasons('load', [liar, ...busy]).slice(0, 2)).toEqual(reasons('load', busy))
   })

@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { GoneRegions } from '../../../src/backend/regions/unavailable-regions.ts'
 import { KnownServers } from '../../../src/backend/regions/known-servers.ts'
-import { type BookRow, contentOf } from '../../../src/backend/regions/server-registry.ts'
+import { type RegistryRow, contentOf } from '../../../src/backend/regions/server-registry.ts'
 import { ServerFinder } from '../../../src/backend/regions/server-finder.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { fleet, HEARTBEAT_MS, MESH_OF_ONE, mainAndEu } from '../../support/servers-of-one-store.ts'
@@ -215,7 +215,7 @@ describe('gone regions', () => {
   it('[BOOK-10] the region stays gone when its registration outlives its lease', async () => {
     const { world, main, eu } = await mainAndEu()
     const registration = { name: 'eu/default', facts: eu.registration(), registered: { at: 'main', atMs: 0 } }
-    void main.book.sign(registration, 3 * HEARTBEAT_MS)
+    void main.registry.sign(registration, 3 * HEARTBEAT_MS)
     await world.play(3_000)
     eu.life.kill()
     for (let step = 0; step < 10; step++) {
@@ -245,7 +245,7 @@ describe('gone regions', () => {
     eu.life.kill()
     await world.play(9_000)
     const lease = { name: 'eu2:8080', facts: eu.registration(), meshAddress: 'eu2:7946' }
-    void main.book.sign(lease, 20_000)
+    void main.registry.sign(lease, 20_000)
     await world.play(4_000)
     expect(main.gone.isGone('eu')).toBe(false)
   })
@@ -254,7 +254,10 @@ describe('gone regions', () => {
     const { world, main, eu } = await mainAndEu()
     main.gone.watch(['eu'])
     const facts = { ...eu.registration(), draining: true }
-    void main.book.sign({ name: 'eu/default', facts, registered: { at: 'main', atMs: 0 } }, 3 * HEARTBEAT_MS)
+    void main.registry.sign(
+      { name: 'eu/default', facts, registered: { at: 'main', atMs: 0 } },
+      3 * HEARTBEAT_MS,
+    )
     eu.life.kill()
     await world.play(40_000)
     expect(main.gone.outageMs('eu')).toBeGreaterThan(15_000)
@@ -274,7 +277,7 @@ describe('gone regions', () => {
   it('[BOOK-10] a partitioned server of the previous version is not gone until its lease expires', async () => {
     const { world, main, eu } = await mainAndEu()
     const lease = { name: 'us:8080', facts: { ...eu.registration(), region: 'us' }, meshAddress: 'us:7946' }
-    void main.book.sign(lease, 20_000)
+    void main.registry.sign(lease, 20_000)
     await world.play(19_000)
     expect(main.gone.isGone('us')).toBe(false)
     await world.play(4_000)
@@ -352,10 +355,10 @@ describe('gone regions', () => {
   it('[DRAIN-5] a reading of the book that began before a drain and ends later does not undo it', async () => {
     const { runtime, advance } = manualRuntime()
     const servers = new KnownServers(runtime)
-    const rows: BookRow[] = []
+    const rows: RegistryRow[] = []
     let readMs = 3_000
     const finder = new ServerFinder({
-      book: {
+      registry: {
         sign: async () => {},
         async read() {
           const content = contentOf(rows)

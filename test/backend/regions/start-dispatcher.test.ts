@@ -8,9 +8,9 @@ import { KnownServers } from '../../../src/backend/regions/known-servers.ts'
 import { Placer } from '../../../src/backend/regions/placement/placer.ts'
 import type { PlacementPolicyName } from '../../../src/backend/regions/placement/policies.ts'
 import type { ForwardResult, PlacedStartRequest } from '../../../src/backend/regions/ports.ts'
-import { StartRouter } from '../../../src/backend/regions/start-dispatcher.ts'
+import { StartDispatcher } from '../../../src/backend/regions/start-dispatcher.ts'
 import { OutcomeUnknownError } from '../../../src/backend/sessions/errors.ts'
-import { GameService } from '../../../src/backend/sessions/session-service.ts'
+import { SessionService } from '../../../src/backend/sessions/session-service.ts'
 import { MemorySessionData, MemorySessionStore } from '../../support/memory-session-store.ts'
 import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
@@ -66,9 +66,9 @@ function newRouter(
     })
   }
   const breakers = new Breakers(runtime, events)
-  const games = new GameService(store, runtime, 'main', { ...noSessionEvents, ...events }, noneGone)
+  const games = new SessionService(store, runtime, 'main', { ...noSessionEvents, ...events }, noneGone)
   const placer = new Placer({ regions: registry, policy, sessions: games, breakers, runtime })
-  const router = new StartRouter({
+  const router = new StartDispatcher({
     placer,
     gateway: {
       async forwardStart(target, request, context) {
@@ -103,11 +103,11 @@ describe('routing of starts', () => {
   })
 
   it('[FWD-1] relays a refusal too: another region would repeat it', async () => {
-    const refusal: ForwardResult = {
+    const rejection: ForwardResult = {
       kind: 'answered',
       answer: { status: 409, body: {}, contentType: 'application/problem+json' },
     }
-    const { start, regionsAsked } = newRouter({ eu: async () => refusal, us: async () => created })
+    const { start, regionsAsked } = newRouter({ eu: async () => rejection, us: async () => created })
     expect(await start()).toMatchObject({ answer: { status: 409 } })
     expect(regionsAsked()).toEqual(['eu'])
   })
@@ -160,9 +160,9 @@ describe('routing of starts', () => {
     }
     const { start, runtime, advance } = newRouter({ eu: lost })
     const answer = start(requestContext(runtime, 1_000))
-    const refusal = expect(answer).rejects.toThrow(OutcomeUnknownError)
+    const rejection = expect(answer).rejects.toThrow(OutcomeUnknownError)
     await advance(2_000)
-    await refusal
+    await rejection
   })
 
   it('[FWD-5] skips a server whose breaker is open, until its rest is over', async () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { SessionEndedError, SessionNotFoundError } from '../../../src/backend/sessions/errors.ts'
-import { GameService } from '../../../src/backend/sessions/session-service.ts'
+import { SessionService } from '../../../src/backend/sessions/session-service.ts'
 import { DEFAULT_RULES, sessionIdForKey, type SessionRules } from '../../../src/backend/sessions/session.ts'
 import { MemorySessionData, MemorySessionStore } from '../../support/memory-session-store.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
@@ -22,7 +22,7 @@ function newService(
     sessionMoved: () => told.push('moved'),
   }
   const known = { isGone: (name: string) => gone.has(name) }
-  const service = new GameService(store, runtime, region, events, known)
+  const service = new SessionService(store, runtime, region, events, known)
   const context = () => requestContext(runtime)
   const start = (userId: string, sessionId = runtime.newId()) =>
     service.start({ userId, sessionId, idFrom: 'here', mayRepeat: false }, context())

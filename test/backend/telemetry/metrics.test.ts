@@ -10,7 +10,7 @@ import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { MemorySessionData, MemorySessionStore } from '../../support/memory-session-store.ts'
 import { FAILURES_UNTIL_OPEN } from '../../../src/backend/regions/breakers.ts'
-import { clusterProofs } from '../../support/cluster-credentials.ts'
+import { clusterCredentials } from '../../support/cluster-credentials.ts'
 import { endedSession, post, send } from '../api/fixture.ts'
 import { newMain } from '../composed-main.ts'
 
@@ -64,7 +64,7 @@ describe('metrics', () => {
 describe('metrics of a main server', () => {
   it('[TEL-7] do not name regions that anyone can have registered', async () => {
     const { application } = newMain()
-    const proven = { authorization: `Bearer ${clusterProofs().prove('register', 'eu')}` }
+    const proven = { authorization: `Bearer ${clusterCredentials().prove('register', 'eu')}` }
     await post(application, '/api/regions/register', { region: 'eu', base_url: 'http://eu' }, proven)
     await post(application, '/api/regions/register', { region: 'invented', base_url: 'http://eu' })
     for (let start = 0; start < FAILURES_UNTIL_OPEN; start++)

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { v4 } from 'uuid'
 import { silentLogger } from '../../../src/base/logger-port.ts'
-import { ClusterProofs } from '../../../src/backend/auth/cluster-credentials.ts'
+import { ClusterCredentials } from '../../../src/backend/auth/cluster-credentials.ts'
 import type { HasPlayerStore } from '../../../src/backend/players/player-store.ts'
 import { ClusterSecret, type HasClusterValues } from '../../../src/backend/regions/cluster-secret.ts'
 import { drawSecret } from '../../../src/backend/open-access.ts'
@@ -62,15 +62,15 @@ function start(store: SessionStore, userId: string) {
 }
 
 /** As a server that starts on this store has them. */
-async function proofsOf({ clusterValues }: HasClusterValues): Promise<ClusterProofs> {
-  return new ClusterProofs(await ClusterSecret.open(clusterValues, drawSecret(), runtime, silentLogger))
+async function credentialsOf({ clusterValues }: HasClusterValues): Promise<ClusterCredentials> {
+  return new ClusterCredentials(await ClusterSecret.open(clusterValues, drawSecret(), runtime, silentLogger))
 }
 
 it('[OPS-5] the documented commands back up the sessions and scores in Cassandra and restore them in a new keyspace with a new secret', async () => {
   const { shell } = cluster
   if (!shell) throw new Error('this Cassandra has no shell')
   const { kept, token } = await withStore('game_backend', async (store) => {
-    const proof = (await proofsOf(store)).prove('operator', 'ann')
+    const proof = (await credentialsOf(store)).prove('operator', 'ann')
     const { session } = await start(store, 'user123')
     const { session: ended } = await start(store, 'user789')
     await inTime(DEADLINE_MS, (deadline) => store.exit(ended.sessionId, runtime.wallNowMs(), deadline))
@@ -79,7 +79,7 @@ it('[OPS-5] the documented commands back up the sessions and scores in Cassandra
     await inTime(DEADLINE_MS, (deadline) => store.players.write('user123', score, now, deadline))
     await shell(documented('nodetool snapshot'))
     await start(store, 'user456')
-    expect((await proofsOf(store)).claimOf(proof)).toBeDefined()
+    expect((await credentialsOf(store)).claimOf(proof)).toBeDefined()
     return { kept: session, token: proof }
   })
 
@@ -90,7 +90,7 @@ it('[OPS-5] the documented commands back up the sessions and scores in Cassandra
   await shell(documented('nodetool import'))
 
   await withStore('game_restored', async (store) => {
-    expect((await proofsOf(store)).claimOf(token)).toBeUndefined()
+    expect((await credentialsOf(store)).claimOf(token)).toBeUndefined()
     expect(await start(store, 'user123')).toEqual({ outcome: 'resumed', session: kept })
     expect((await start(store, 'user456')).outcome).toBe('created')
     expect((await start(store, 'user789')).outcome).toBe('created')

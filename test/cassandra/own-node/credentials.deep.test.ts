@@ -101,7 +101,7 @@ async function open(credentials: Credentials, keyspace = newKeyspace()): Promise
 }
 
 /** The one sentence that the operator gets. */
-async function refusalOf(opening: Promise<SessionStore>): Promise<string> {
+async function rejectionOf(opening: Promise<SessionStore>): Promise<string> {
   const error = await opening.then(
     async (store) => {
       await store.close()
@@ -140,7 +140,7 @@ describe('a Cassandra that asks for credentials', () => {
   })
 
   it('[CAS-27] without credentials a start fails at once, naming the variables to set', async () => {
-    const message = await refusalOf(open({}))
+    const message = await rejectionOf(open({}))
     expect(message).toMatch(/^Cassandra at 127\.0\.0\.1:\d+ /)
     expect(message).toContain('CASSANDRA_USERNAME and CASSANDRA_PASSWORD')
     expect(message).not.toContain('\n')
@@ -151,7 +151,7 @@ describe('a Cassandra that asks for credentials', () => {
     ['an unknown user', { username: 'nobody', password: SECRET }],
     ['an empty password', { username: 'game', password: '' }],
   ])('[CAS-27] with %s a start fails at once, naming user and variables', async (_, credentials) => {
-    const message = await refusalOf(open(credentials))
+    const message = await rejectionOf(open(credentials))
     expect(message).toContain(`the credentials of user "${credentials.username}"`)
     expect(message).toContain('correct CASSANDRA_USERNAME and CASSANDRA_PASSWORD')
     expect(message).not.toContain('\n')
@@ -163,7 +163,7 @@ describe('a user without rights', () => {
     await makeUser('guest')
     const keyspace = newKeyspace()
     const guest: Credentials = { username: 'guest', password: SECRET }
-    const first = await refusalOf(open(guest, keyspace))
+    const first = await rejectionOf(open(guest, keyspace))
     expect(first).toMatch(
       new RegExp(
         `^the Cassandra user "guest" lacks rights for keyspace ${keyspace} \\(.*CREATE.*\\); create it`,
@@ -174,7 +174,7 @@ describe('a user without rights', () => {
     await admin.execute(
       `CREATE KEYSPACE ${keyspace} WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}`,
     )
-    const second = await refusalOf(open(guest, keyspace))
+    const second = await rejectionOf(open(guest, keyspace))
     expect(second).toMatch(/\); grant CREATE, ALTER, SELECT and MODIFY on it$/)
     for (const right of ['CREATE', 'ALTER', 'SELECT', 'MODIFY']) {
       await admin.execute(`GRANT ${right} ON KEYSPACE ${keyspace} TO guest`)

@@ -64,9 +64,9 @@ describe('what asks a running node', () => {
       response.writeHead(404, { 'content-type': PROBLEM_TYPE })
       response.end(JSON.stringify(problemDocumentOf('not_found', 'r1')))
     })
-    const refusal = /another Gamemesh server.* not a node of the mesh; name a node with --addr/
-    await expect(client.call({ method: 'GET', path: '/members' })).rejects.toThrow(refusal)
-    await expect(client.stream('/watch', () => {}, new AbortController().signal)).rejects.toThrow(refusal)
+    const rejection = /another Gamemesh server.* not a node of the mesh; name a node with --addr/
+    await expect(client.call({ method: 'GET', path: '/members' })).rejects.toThrow(rejection)
+    await expect(client.stream('/watch', () => {}, new AbortController().signal)).rejects.toThrow(rejection)
   })
 
   it.each([200, 404])('[CTL-18] says so of any web page, too (status %d)', async (status) => {

@@ -25,7 +25,7 @@ beforeAll(async () => {
 })
 
 /** The node refuses for `reason`, hears nothing, and goes on serving its own. */
-async function expectRefusal(node: TestNode, layer: SocketLayer, reason: string): Promise<void> {
+async function expectRejection(node: TestNode, layer: SocketLayer, reason: string): Promise<void> {
   await eventually(() => (node.transport.counts.refused[reason] ?? 0) > 0)
   expect(Object.keys(node.transport.counts.refused)).toEqual([reason])
   const friend = await nodes.open({ layer })
@@ -51,7 +51,7 @@ describe('mutual TLS', () => {
     const bare = connectTls({ host, port: Number(port), ca, checkServerIdentity: () => undefined })
     bare.on('error', () => {})
     bare.resume()
-    await expectRefusal(node, mutual, 'no_certificate')
+    await expectRejection(node, mutual, 'no_certificate')
   })
 
   it('[TLS-1] refuses a certificate of another authority, at both ends', async () => {
@@ -71,7 +71,7 @@ describe('mutual TLS', () => {
     const plain = await nodes.open()
     plain.send(node, 'let me in')
     await plain.until(() => plain.unreachable.length > 0)
-    await expectRefusal(node, mutual, 'not_tls')
+    await expectRejection(node, mutual, 'not_tls')
   })
 
   it('[TLS-1] is not spoken to a plain node', async () => {
@@ -97,7 +97,7 @@ describe('TLS with a shared secret', () => {
     const node = await nodes.open({ layer: psk })
     const layer = pskLayer({ cluster: CLUSTER, secret: 'not what the cluster knows' })
     expect(await refusedDial(await nodes.open({ layer }), node)).toBe('wrong_secret')
-    await expectRefusal(node, psk, 'wrong_secret')
+    await expectRejection(node, psk, 'wrong_secret')
   })
 
   it('[TLS-3] refuses another cluster with the same secret', async () => {
@@ -107,7 +107,7 @@ describe('TLS with a shared secret', () => {
       layer: pskLayer({ cluster: 'other', secret: SECRET }),
     })
     await refusedDial(other, node)
-    await expectRefusal(node, psk, 'wrong_cluster')
+    await expectRejection(node, psk, 'wrong_cluster')
   })
 
   it('[TLS-3] refuses plain text, and is not spoken to a plain node', async () => {
@@ -116,7 +116,7 @@ describe('TLS with a shared secret', () => {
     expect(await refusedDial(node, plain)).toBe('not_tls')
     plain.send(node, 'let me in')
     await plain.until(() => plain.unreachable.length > 0)
-    await expectRefusal(node, psk, 'not_tls')
+    await expectRejection(node, psk, 'not_tls')
   })
 
   it('[TLS-3] refuses certificates instead of the secret, at both ends', async () => {
@@ -186,7 +186,7 @@ describe('a TLS node', () => {
       hostile.write('GET / HTTP/1.1\r\n\r\n')
       await hostile.closed
     }
-    await expectRefusal(node, psk, 'not_tls')
+    await expectRejection(node, psk, 'not_tls')
     expect(node.transport.counts.refused).toEqual({ not_tls: 10 })
   })
 

@@ -48,7 +48,7 @@ async function expectNothingAfterNo(servers: Servers, start: StartCommand, failu
   expect(await servers.second.find(start.sessionId)).toBeUndefined()
 }
 
-export function refusalRules(servers: () => Servers): void {
+export function rejectionRules(servers: () => Servers): void {
   describe('deadlines', () => {
     for (const how of ['passed', 'cancelled'] as const) {
       it(`[SES-19] a deadline that was ${how} before the call ends it at once, and nothing is stored`, async () => {

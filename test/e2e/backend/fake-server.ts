@@ -4,11 +4,11 @@ import { createExpressListener } from '../../../src/backend/app.ts'
 import { type HttpServer, type ServerBounds, listen } from '../../../src/platform/http/listen.ts'
 import { serverRoutes } from '../../../src/backend/api/server-routes.ts'
 import { systemRuntime } from '../../../src/platform/system-runtime.ts'
-import { FakeParts } from '../../backend/api/fixture.ts'
+import { FakeDeps } from '../../backend/api/fixture.ts'
 
 export interface FakeServer {
   readonly server: HttpServer
-  readonly parts: FakeParts
+  readonly parts: FakeDeps
 }
 
 /** The HTTP surface of a main server on a real port; what lies behind the routes answers as told. */
@@ -16,9 +16,9 @@ export async function serveFake(
   bounds: Partial<ServerBounds> = {},
   allowedHosts: readonly string[] = [],
 ): Promise<FakeServer> {
-  const parts = new FakeParts()
+  const parts = new FakeDeps()
   const runtime = systemRuntime()
-  const routes = serverRoutes(parts.serverParts(runtime))
+  const routes = serverRoutes(parts.serverDeps(runtime))
   const application = createApplication({
     routes,
     runtime,

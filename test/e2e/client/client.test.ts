@@ -298,9 +298,9 @@ async function run(program: string, userId = 'hal', flags: readonly string[] = [
 describe('a refusal', () => {
   it('[CLIENT-6] is a GamemeshError with the code of the server, at once', async () => {
     const connections = lines.count
-    const refusal = await connect(`${lines.url}/wrong-path`).catch((error: unknown) => error)
-    expect(refusal).toBeInstanceOf(GamemeshError)
-    expect(refusal).toMatchObject({ status: 404, code: 'not_found', requestId: expect.any(String) })
+    const rejection = await connect(`${lines.url}/wrong-path`).catch((error: unknown) => error)
+    expect(rejection).toBeInstanceOf(GamemeshError)
+    expect(rejection).toMatchObject({ status: 404, code: 'not_found', requestId: expect.any(String) })
     expect(lines.count).toBeLessThanOrEqual(connections + 1)
   })
 })

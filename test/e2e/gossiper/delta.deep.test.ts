@@ -52,7 +52,7 @@ async function idleBytesPerRound(port: number): Promise<number> {
   })
 }
 
-function refusal(asked: string, detail: string): Uint8Array<ArrayBuffer> {
+function rejection(asked: string, detail: string): Uint8Array<ArrayBuffer> {
   const message = { type: 'join-refused', code: 'name_taken', knownGeneration: 0, detail, asked } as const
   return Uint8Array.from(encodeFrame(message, 1))
 }
@@ -64,7 +64,7 @@ describe('gossipers with --delta', () => {
     await isServing(port)
     const post = async (asked: string, detail: string) => {
       const headers = { 'content-type': 'application/vnd.gamemesh.frames', 'gossip-from': asked }
-      const body = refusal(asked, detail)
+      const body = rejection(asked, detail)
       return (await fetch(`http://localhost:${port}/gossip`, { method: 'POST', headers, body })).status
     }
     expect(await post('10.0.0.1:1', 'not asked')).toBe(200)

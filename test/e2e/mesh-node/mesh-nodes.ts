@@ -45,10 +45,10 @@ export class MeshNodes {
   async start(name: string, address: string, words: readonly string[]): Promise<MeshNode> {
     const running = this.run(words)
     const ask = (...asked: readonly string[]) => {
-      const proofs = asked.some(isProof) ? [] : words.filter(isProof)
+      const proofs = asked.some(isCredential) ? [] : words.filter(isCredential)
       return this.run([...asked, `--addr=${address}`, ...proofs]).finished
     }
-    const read = readerOf(address, words.filter(isProof))
+    const read = readerOf(address, words.filter(isCredential))
     const members = async () => ((await read('/members')) as { readonly members: readonly Member[] }).members
     const node: MeshNode = {
       ...running,
@@ -101,7 +101,7 @@ export class MeshNodes {
   }
 }
 
-function isProof(word: string): boolean {
+function isCredential(word: string): boolean {
   return /^--(secret-file|tls-)/.test(word)
 }
 

@@ -30,7 +30,7 @@ function certificates(name: string, authority = 'authority'): readonly string[] 
   ]
 }
 
-async function refusal(port: number, seed: string, ...more: readonly string[]): Promise<string> {
+async function rejection(port: number, seed: string, ...more: readonly string[]): Promise<string> {
   const words = ['node', '-name=stranger', `-nodeAddr=localhost:${port}`, `-routes=${seed}`, ...more]
   const { status, stderr, stdout } = await mesh.run(words).finished
   expect({ status, stdout }).toEqual({ status: 1, stdout: '' })
@@ -91,7 +91,7 @@ describe('a cluster with a secret', () => {
     const node = await mesh.node('node', port + 1, seed.address, ...right)
     await node.sees('seed', 'alive')
     const wrong = secret('wrong', 'another secret altogether')
-    expect(await refusal(port + 2, seed.address, ...wrong)).toContain('knows another cluster secret')
+    expect(await rejection(port + 2, seed.address, ...wrong)).toContain('knows another cluster secret')
     expect((await seed.members()).map(({ name }) => name)).toEqual(['node', 'seed'])
   })
 
@@ -131,7 +131,9 @@ describe('a cluster with certificates', () => {
     expect(seed.written().stderr).toContain('a link was refused: foreign_certificate')
     expect(seed.written().stderr).toContain('a link was refused: not_tls')
     const distrustful = certificates('foreign', 'other-authority')
-    expect(await refusal(port + 2, seed.address, ...distrustful)).toContain('does not take this certificate')
+    expect(await rejection(port + 2, seed.address, ...distrustful)).toContain(
+      'does not take this certificate',
+    )
     expect((await seed.members()).map(({ name }) => name)).toEqual(['node', 'seed'])
     expect((await seed.ask('members', '--lines', ...certificates('two'))).stdout).toContain('Member: node')
   })
@@ -170,7 +172,7 @@ describe('a cluster with certificates', () => {
     const moved = certificates('foreign', 'other-authority')
     const node = await mesh.node('node', port + 1, seed.address, ...moved)
     await node.sees('seed', 'alive')
-    expect(await refusal(port + 2, seed.address, ...certificates('two'))).toContain(
+    expect(await rejection(port + 2, seed.address, ...certificates('two'))).toContain(
       'does not take this certificate',
     )
   })

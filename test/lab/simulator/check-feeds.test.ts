@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import { checkHistory } from '../../../src/lab/simulator/fleet/history/check-history.ts'
 import { type Feed, LiveHistory, type SentScore } from '../../../src/lab/simulator/fleet/history/feeds.ts'
-import type { Allowance, HistoryParts } from '../../../src/lab/simulator/fleet/history/history.ts'
+import type { Allowance, HistoryDeps } from '../../../src/lab/simulator/fleet/history/history.ts'
 import type { Session } from '../../../src/backend/sessions/session.ts'
 
 const TTL_MS = 10_000
@@ -39,7 +39,7 @@ const score = (write: number, times: Partial<SentScore> = {}): SentScore => ({
   ...times,
 })
 
-interface Given extends Partial<Omit<HistoryParts, 'final' | 'allowance'>> {
+interface Given extends Partial<Omit<HistoryDeps, 'final' | 'allowance'>> {
   readonly feed?: Partial<Feed>
   readonly scores?: readonly SentScore[]
   readonly final?: Session

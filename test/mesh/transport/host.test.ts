@@ -161,7 +161,7 @@ describe('the host of an engine', () => {
     host.command(say('outer'))
     expect(taken.filter(Boolean)).toHaveLength(MAX_WAITING_INPUTS)
     expect(taken.at(-1)).toBe(false)
-    expect(host.refusedInputs).toBe(1)
+    expect(host.rejectedInputs).toBe(1)
     expect(engine.inputs).toHaveLength(1 + MAX_WAITING_INPUTS)
   })
 

@@ -3,7 +3,7 @@ import { decodeFrame, encodeFrame, VERSION_AT } from '../../../src/mesh/wire/fra
 import {
   commonVersion,
   type Join,
-  type JoinRefused,
+  type JoinRejected,
   type Message,
   NEWEST_VERSION,
   OLDEST_VERSION,
@@ -12,7 +12,7 @@ import {
 import { changed, withRightSums } from './frame-surgery.ts'
 
 const row = { name: 'a', address: 'a:1', generation: 1, incarnation: 0, status: 'alive' } as const
-const refused: JoinRefused = {
+const refused: JoinRejected = {
   type: 'join-refused',
   code: 'no_common_version',
   knownGeneration: 0,

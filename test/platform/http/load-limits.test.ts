@@ -12,7 +12,7 @@ const STARTS_PER_MS = 1.3
 const OK = { status: 200 }
 
 /** A refusal takes some 35 µs of processor time, a start on Cassandra 1.5 ms, Cassandra's own included. */
-const STARTS_PER_REFUSAL = 1 / 40
+const STARTS_PER_REJECTION = 1 / 40
 
 interface Crowd {
   readonly limit?: StoreLimit
@@ -51,8 +51,8 @@ function answersPerSecond({ limit, insists = false }: Crowd): { inTime: number; 
       function enter(): void {
         if (limit && (heldMs > TIMEOUT_MS * LATEST_BEGIN_SHARE || !limit.tryEnter(nowMs))) {
           isAwaited = false
-          capacity -= STARTS_PER_REFUSAL
-          const waitMs = limit.refuse(nowMs, connection) * 1000
+          capacity -= STARTS_PER_REJECTION
+          const waitMs = limit.reject(nowMs, connection) * 1000
           return at(nowMs + (insists ? 1 : waitMs), ask)
         }
         queue.push(() => {
@@ -91,12 +91,12 @@ describe('the limit of requests that use the store', () => {
 
   it('[HTTP-44] tells refused clients to come back when there will be room, one after another', () => {
     const limit = new StoreLimit(TIMEOUT_MS)
-    const waits = Array.from({ length: 12_000 }, () => limit.refuse(0))
+    const waits = Array.from({ length: 12_000 }, () => limit.reject(0))
     expect([0, 999, 1_000, 4_500, 11_999].map((index) => waits[index])).toEqual([1, 1, 2, 5, 10])
-    expect(limit.refuse(20_000)).toBe(1)
+    expect(limit.reject(20_000)).toBe(1)
     // At any time: a sum of fractions may be a little too large.
     for (let nowMs = 30_000; nowMs < 30_030; nowMs += 0.37)
-      for (let refused = 0; refused < 2_000; refused++) expect(limit.refuse(nowMs)).toBeLessThanOrEqual(10)
+      for (let refused = 0; refused < 2_000; refused++) expect(limit.reject(nowMs)).toBeLessThanOrEqual(10)
   })
 
   describe('on a server with a thousand requests under way', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { clusterProofs } from '../../support/cluster-credentials.ts'
+import { clusterCredentials } from '../../support/cluster-credentials.ts'
 import { JSON_HEADERS, post, send } from '../../backend/api/fixture.ts'
 import { newMain } from '../../backend/composed-main.ts'
 
@@ -25,7 +25,7 @@ describe('a game in a browser', () => {
   it('[ACC-17] reads sessions and refusals of a protected cluster', async () => {
     const { application } = closed
     const origin = 'https://studio.example'
-    const authorization = `Bearer ${clusterProofs().prove('operator', 'ann')}`
+    const authorization = `Bearer ${clusterCredentials().prove('operator', 'ann')}`
     const started = await post(application, '/game/start', { user_id: 'u' }, { origin, authorization })
     const refused = await post(application, '/game/start', { user_id: 'u' }, { origin })
     expect([started.status, refused.status]).toEqual([201, 401])
@@ -33,7 +33,7 @@ describe('a game in a browser', () => {
   })
 
   it('[ACC-17] reads nothing but the paths for games', async () => {
-    const authorization = `Bearer ${clusterProofs().prove('operator', 'ann')}`
+    const authorization = `Bearer ${clusterCredentials().prove('operator', 'ann')}`
     for (const path of ['/api/regions', '/metrics', '/health']) {
       const headers = { origin: 'https://studio.example', authorization }
       const answer = await send(closed.application, 'GET', path, { headers })

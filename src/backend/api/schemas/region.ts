@@ -12,14 +12,14 @@ export const MAX_INTERVAL_SECONDS = 3600
 const MAX_BASE_URL_LENGTH = 512
 
 /** What the URL parser would drop or change without a word: whitespace, controls, backslashes; and what we refuse. */
-const REFUSED_IN_BASE_URL = /[\s\p{Cc}\\?#]/u
+const REJECTED_IN_BASE_URL = /[\s\p{Cc}\\?#]/u
 const WITH_HOST = /^https?:\/\/[^/@]+(\/[^@]*)?$/i
 /** As the URL parser writes it: an IPv6 address, or a name or IPv4 address that begins and ends with a letter or digit. */
 const HOST_NAME = /^(\[[0-9a-f:.]+\]|[a-z0-9]([a-z0-9._-]*[a-z0-9])?)$/
 
 /** Where a regional server is reached, without a slash at the end; `undefined` when the text names no such place. */
 function normalisedBaseUrl(text: string): string | undefined {
-  if (REFUSED_IN_BASE_URL.test(text) || !WITH_HOST.test(text) || !text.isWellFormed()) return undefined
+  if (REJECTED_IN_BASE_URL.test(text) || !WITH_HOST.test(text) || !text.isWellFormed()) return undefined
   const url = URL.parse(text)
   if (!url || !HOST_NAME.test(url.hostname) || url.port === '0') return undefined
   return url.href.replace(/\/+$/, '')
@@ -34,7 +34,7 @@ const DESCRIBED_BASE_URL = [
 ].join('')
 
 /** Addresses to which main sends no requests, as far as a pattern can tell: `peers/refused-addresses.ts` has all of them. */
-const REFUSED_BASE_URL = String.raw`^[Hh][Tt][Tt][Pp][Ss]?://(0|169\.254|22[4-9]|2[3-5][0-9])\.`
+const REJECTED_BASE_URL = String.raw`^[Hh][Tt][Tt][Pp][Ss]?://(0|169\.254|22[4-9]|2[3-5][0-9])\.`
 
 const baseUrl = boundedString(MAX_BASE_URL_LENGTH)
   .transform((text, context) => {
@@ -52,7 +52,7 @@ const baseUrl = boundedString(MAX_BASE_URL_LENGTH)
       format: 'uri',
       maxLength: MAX_BASE_URL_LENGTH,
       pattern: DESCRIBED_BASE_URL,
-      not: { pattern: REFUSED_BASE_URL },
+      not: { pattern: REJECTED_BASE_URL },
       examples: ['http://localhost:8083', 'https://asia.game.example', 'http://[2001:db8::7]:8080/backend'],
     },
     description:

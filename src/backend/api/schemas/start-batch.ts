@@ -1,6 +1,6 @@
 import { isObject } from '../../../base/exact-json.ts'
 import type { IncomingAnswer } from '../../regions/ports.ts'
-import { RequestRefusedError } from '../../../platform/http/problems.ts'
+import { RequestRejectedError } from '../../../platform/http/problems.ts'
 
 /**
  * Several starts in one request, as a main server sends them to a regional one. Both directions are lines of JSON, two for each
@@ -57,8 +57,8 @@ function readHeaders(line: Uint8Array): Record<string, string> {
   return headers as Record<string, string>
 }
 
-function malformed(why: string): RequestRefusedError {
-  return new RequestRefusedError('invalid_request', `the batch of starts is malformed: ${why}`)
+function malformed(why: string): RequestRejectedError {
+  return new RequestRejectedError('invalid_request', `the batch of starts is malformed: ${why}`)
 }
 
 /** The headers of an answer that mean something to main. */

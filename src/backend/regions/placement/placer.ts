@@ -1,7 +1,7 @@
 import { errorMessage } from '../../../base/errors.ts'
 import type { RequestContext } from '../../../base/request-context.ts'
 import { type Runtime, withDeadline, within } from '../../../base/runtime-port.ts'
-import type { GameService } from '../../sessions/session-service.ts'
+import type { SessionService } from '../../sessions/session-service.ts'
 import type { Breakers } from '../breakers.ts'
 import type { PlacedStartRequest } from '../ports.ts'
 import type { RegionInstance } from '../region.ts'
@@ -14,10 +14,10 @@ const LOOK_UP_MS = 50
 
 const RESTING = 'did not answer the last starts; main tries it again within half a minute'
 
-interface PlacerParts {
+interface PlacerDeps {
   readonly regions: { list(): readonly RegionInstance[] }
   readonly policy: PlacementPolicyName
-  readonly sessions: Pick<GameService, 'listOfUser'>
+  readonly sessions: Pick<SessionService, 'listOfUser'>
   readonly breakers: Pick<Breakers, 'wouldPass'>
   readonly runtime: Runtime
 }
@@ -28,11 +28,11 @@ export interface Explanation extends Pick<Placement, 'ranked' | 'excluded'> {
 
 /** The placements of one main server: gives the policy what it looks at, and remembers what was sent where. */
 export class Placer {
-  readonly #parts: PlacerParts
+  readonly #parts: PlacerDeps
   readonly #starts = new RecentStarts()
   #turn = 0
 
-  constructor(parts: PlacerParts) {
+  constructor(parts: PlacerDeps) {
     this.#parts = parts
   }
 

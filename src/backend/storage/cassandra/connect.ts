@@ -85,7 +85,7 @@ async function open(
     abandon(client, connecting)
     if (error instanceof CassandraStartError) throw error
     if (error instanceof DeadlineExceededError) return { reason: undefined }
-    throwIfRefused(error, options)
+    throwIfRejected(error, options)
     return { reason: connectReason(error, options) }
   }
 }
@@ -197,11 +197,11 @@ function checkDataCenter(client: cassandra.Client, policy: LocalFirstPolicy): vo
   )
 }
 
-function throwIfRefused(error: unknown, { username }: CassandraOptions): void {
+function throwIfRejected(error: unknown, { username }: CassandraOptions): void {
   const inner = error instanceof errors.NoHostAvailableError ? innerErrors(error) : []
-  const refusal = inner.find(([, each]) => each instanceof errors.AuthenticationError)
-  if (!refusal) return
-  const [host, why] = refusal
+  const rejection = inner.find(([, each]) => each instanceof errors.AuthenticationError)
+  if (!rejection) return
+  const [host, why] = rejection
   const who =
     username === undefined ? 'a server without credentials' : `the credentials of user "${username}"`
   throw new CassandraStartError(

@@ -5,7 +5,7 @@ import type { SessionStore, StoreEvents } from '../../sessions/ports.ts'
 import { DEFAULT_RULES, sameRules, type SessionRules } from '../../sessions/session.ts'
 import type { ClusterValues, HasClusterValues } from '../../regions/cluster-secret.ts'
 import type { HasPlayerStore } from '../../players/player-store.ts'
-import type { HasServerBook } from '../../regions/server-registry.ts'
+import type { HasServerRegistry } from '../../regions/server-registry.ts'
 import { StoredValues } from './cluster-values.ts'
 import { connect, type Connection } from './connect.ts'
 import { DriverTables } from './driver-tables.ts'
@@ -15,7 +15,7 @@ import { isRegionTableOn, RegionTable, switchRegionTableOff, switchRegionTableOn
 import { SLOW_SWEEP } from './repair.ts'
 import { Schema } from './schema.ts'
 import { CassandraPlayerStore } from './player-store.ts'
-import { CassandraServerBook } from './server-registry.ts'
+import { CassandraServerRegistry } from './server-registry.ts'
 import { SessionRepository } from './session-repository.ts'
 import { checkRules, readRules, settleRules, writeRules } from './rules.ts'
 
@@ -25,7 +25,7 @@ export async function openCassandraSessionStore(
   runtime: Runtime,
   events: StoreEvents,
   log: Logger,
-): Promise<SessionStore & HasClusterValues & HasServerBook & HasPlayerStore> {
+): Promise<SessionStore & HasClusterValues & HasServerRegistry & HasPlayerStore> {
   const { rules } = options
   const keyspace = keyspaceName(options)
   const levels = levelsOf(options)
@@ -56,7 +56,7 @@ export async function openCassandraSessionStore(
   repository.run()
   return Object.assign(repository, {
     clusterValues,
-    serverBook: new CassandraServerBook(client, keyspace, levels),
+    serverRegistry: new CassandraServerRegistry(client, keyspace, levels),
     players: new CassandraPlayerStore({ client, keyspace, levels, runtime, log }),
   })
 }

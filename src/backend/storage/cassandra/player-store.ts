@@ -40,7 +40,7 @@ interface Entry {
   readonly at: bigint
 }
 
-interface PlayerStoreParts {
+interface PlayerStoreDeps {
   readonly client: cassandra.Client
   readonly keyspace: string
   readonly levels: Levels
@@ -53,11 +53,11 @@ interface PlayerStoreParts {
  * old one removed afterwards, so that the ranking never lacks a player; readers check what they find.
  */
 export class CassandraPlayerStore implements PlayerStore {
-  readonly #parts: PlayerStoreParts
+  readonly #parts: PlayerStoreDeps
   readonly #cql: ReturnType<typeof statements>
   readonly #queue = new UserQueue()
 
-  constructor(parts: PlayerStoreParts) {
+  constructor(parts: PlayerStoreDeps) {
     this.#parts = parts
     this.#cql = statements(parts.keyspace)
   }

@@ -38,7 +38,7 @@ export function conflicts(row: PublicRow, session: Session): boolean {
   )
 }
 
-interface RepairParts {
+interface RepairDeps {
   readonly tables: TablePort
   readonly authority: UserAuthority
   readonly derived: DerivedRows
@@ -48,10 +48,10 @@ interface RepairParts {
 
 /** Repairs derived rows in the background. A start that was tried at two servers may have left rows that do not count. */
 export class Repair {
-  readonly #parts: RepairParts
+  readonly #parts: RepairDeps
   readonly #underWay = new Map<string, Promise<void>>()
 
-  constructor(parts: RepairParts) {
+  constructor(parts: RepairDeps) {
     this.#parts = parts
   }
 
@@ -144,7 +144,7 @@ export const SLOW_SWEEP: SweepPace = { pageSize: 100, atOnce: 8, pauseMs: 1_000,
 
 const PAGE_DEADLINE_MS = 60_000
 
-interface SweepParts {
+interface SweepDeps {
   readonly tables: TablePort
   readonly check: (row: AuthorityRow, call: Call) => Promise<void>
   readonly pace: SweepPace
@@ -154,9 +154,9 @@ interface SweepParts {
 
 /** Checks the whole authority, slowly and repeatedly: repairs the incomplete writes of crashed servers without a request. */
 export class RepairSweep {
-  readonly #parts: SweepParts
+  readonly #parts: SweepDeps
 
-  constructor(parts: SweepParts) {
+  constructor(parts: SweepDeps) {
     this.#parts = parts
   }
 

@@ -1,10 +1,10 @@
 import type cassandra from 'cassandra-driver'
 import {
-  type BookContent,
-  type BookRow,
+  type RegistryContent,
+  type RegistryRow,
   contentOf,
   rowOfServer,
-  type ServerBook,
+  type ServerRegistry,
   type SignedServer,
 } from '../../regions/server-registry.ts'
 import { text } from './cql.ts'
@@ -14,7 +14,7 @@ import type { Levels } from './levels.ts'
 const BOOK = 'servers'
 
 /** The book as a table. Rows of servers end by their TTL, so no clocks are compared. */
-export class CassandraServerBook implements ServerBook {
+export class CassandraServerRegistry implements ServerRegistry {
   readonly #client: cassandra.Client
   readonly #table: string
   readonly #levels: Levels
@@ -35,7 +35,7 @@ export class CassandraServerBook implements ServerBook {
     })
   }
 
-  async read(): Promise<BookContent> {
+  async read(): Promise<RegistryContent> {
     const query = `SELECT name, entry FROM ${this.#table} WHERE book = ?`
     const { rows } = await this.#client.execute(query, [BOOK], {
       prepare: true,
@@ -46,7 +46,7 @@ export class CassandraServerBook implements ServerBook {
   }
 
   /** Conditional, because then the order of the writes counts and not the clocks of their writers. */
-  async put({ name, entry }: BookRow): Promise<void> {
+  async put({ name, entry }: RegistryRow): Promise<void> {
     const query = `UPDATE ${this.#table} SET entry = ? WHERE book = ? AND name = ? IF entry != ?`
     await this.#client.execute(query, [entry, BOOK, name, entry], {
       prepare: true,

@@ -57,7 +57,7 @@ const MAX_SESSION_ID_LENGTH = 256
 /** Nothing is ever written under this id. */
 const CHECKED_USER_ID = ' readiness check'
 
-export interface RepositoryParts {
+export interface RepositoryDeps {
   readonly tables: TablePort
   readonly rules: SessionRules
   readonly runtime: Runtime
@@ -94,7 +94,7 @@ export class SessionRepository implements SessionStore {
   #loops: Promise<unknown> = Promise.resolve()
   #closing: Promise<void> | undefined
 
-  constructor({ tables, rules, runtime, events, log, readRules, regionTable, sweep }: RepositoryParts) {
+  constructor({ tables, rules, runtime, events, log, readRules, regionTable, sweep }: RepositoryDeps) {
     this.#tables = tables
     this.#rules = rules
     this.#runtime = runtime

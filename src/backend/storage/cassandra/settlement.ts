@@ -12,7 +12,7 @@ import type { NextState, Settled, UserAuthority } from './user-authority.ts'
 const EXPIRIES_AT_ONCE = 8
 const CHECKS_AT_ONCE = 32
 
-interface SettlementParts {
+interface SettlementDeps {
   readonly tables: TablePort
   readonly rules: SessionRules
   readonly keepAlives: KeepAlives
@@ -24,9 +24,9 @@ interface SettlementParts {
 
 /** Reads of sessions. Each read ends a session that has expired, and repairs derived rows that it finds wrong. */
 export class Settlement {
-  readonly #parts: SettlementParts
+  readonly #parts: SettlementDeps
 
-  constructor(parts: SettlementParts) {
+  constructor(parts: SettlementDeps) {
     this.#parts = parts
   }
 

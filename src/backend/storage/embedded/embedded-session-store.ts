@@ -41,14 +41,14 @@ import {
   type SessionRules,
 } from '../../sessions/session.ts'
 import type { ClusterValues, HasClusterValues } from '../../regions/cluster-secret.ts'
-import type { HasServerBook, ServerBook } from '../../regions/server-registry.ts'
+import type { HasServerRegistry, ServerRegistry } from '../../regions/server-registry.ts'
 import type { HasPlayerStore, PlayerStore } from '../../players/player-store.ts'
 import { EmbeddedClusterValues } from './cluster-values.ts'
 import { currentRules, type DataFolder, headerBytes, openDataFolder } from './data-folder.ts'
 import type { Environment } from './environment.ts'
 import { type Decision, GroupCommit } from './group-commit.ts'
 import { EmbeddedPlayerStore } from './player-store.ts'
-import { EmbeddedServerBook } from './server-registry.ts'
+import { EmbeddedServerRegistry } from './server-registry.ts'
 import { SessionTables } from './session-tables.ts'
 
 interface EmbeddedStoreOptions {
@@ -76,16 +76,16 @@ export async function openEmbeddedSessionStore(
   runtime: Runtime,
   events: StoreEvents,
   logger: Logger,
-): Promise<SessionStore & HasClusterValues & HasServerBook & HasPlayerStore> {
+): Promise<SessionStore & HasClusterValues & HasServerRegistry & HasPlayerStore> {
   const folder = await openDataFolder(options.dataDir, options.rules, logger)
   logger.info('embedded session store opened', { data_dir: folder.environment.path })
   return new EmbeddedSessionStore(folder, options, runtime, events, logger)
 }
 
 /** Sessions in LMDB, on one machine. Decisions are flushed to disk before the answer; without a change there is no flush. */
-class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerBook, HasPlayerStore {
+class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerRegistry, HasPlayerStore {
   readonly clusterValues: ClusterValues
-  readonly serverBook: ServerBook
+  readonly serverRegistry: ServerRegistry
   readonly players: PlayerStore
   readonly #folder: DataFolder
   readonly #environment: Environment
@@ -111,7 +111,7 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerB
     this.#events = events
     this.#environment = folder.environment
     this.clusterValues = new EmbeddedClusterValues(folder.environment)
-    this.serverBook = new EmbeddedServerBook(folder.environment)
+    this.serverRegistry = new EmbeddedServerRegistry(folder.environment)
     this.#tables = new SessionTables(folder.environment)
     this.#header = headerBytes(folder.environment)
     this.#commits = new GroupCommit((work) => this.#transact(work), runtime, logger)

@@ -1,9 +1,9 @@
 import {
-  type BookContent,
-  type BookRow,
+  type RegistryContent,
+  type RegistryRow,
   contentOf,
   rowOfServer,
-  type ServerBook,
+  type ServerRegistry,
   type SignedServer,
 } from '../../regions/server-registry.ts'
 import type { Environment, ServerRow } from './environment.ts'
@@ -14,7 +14,7 @@ function machineMs(): number {
 }
 
 /** The book in the data folder, for the servers of one machine. */
-export class EmbeddedServerBook implements ServerBook {
+export class EmbeddedServerRegistry implements ServerRegistry {
   readonly #environment: Environment
 
   constructor(environment: Environment) {
@@ -29,12 +29,12 @@ export class EmbeddedServerBook implements ServerBook {
     })
   }
 
-  async read(): Promise<BookContent> {
+  async read(): Promise<RegistryContent> {
     this.#environment.refresh()
     return contentOf([...this.#rows()].filter(isPresent))
   }
 
-  async put({ name, entry }: BookRow): Promise<void> {
+  async put({ name, entry }: RegistryRow): Promise<void> {
     await this.#environment.transact(() => {
       this.#environment.tables.servers.putSync(name, { entry })
     })
@@ -45,7 +45,7 @@ export class EmbeddedServerBook implements ServerBook {
     for (const { name } of ended) this.#environment.tables.servers.removeSync(name)
   }
 
-  *#rows(): Generator<BookRow & ServerRow> {
+  *#rows(): Generator<RegistryRow & ServerRow> {
     for (const { key: name, value } of this.#environment.tables.servers.getRange()) yield { name, ...value }
   }
 }

@@ -1,4 +1,4 @@
-import { ClusterProofs } from '../../../backend/auth/cluster-credentials.ts'
+import { ClusterCredentials } from '../../../backend/auth/cluster-credentials.ts'
 import type { Application } from '../../../platform/http/application.ts'
 import type { RawRequest } from '../../../platform/http/messages.ts'
 import { LIVE_FEED } from '../../../backend/api/live-route.ts'
@@ -8,11 +8,11 @@ import type { Runtime } from '../../../base/runtime-port.ts'
 import type { PlayerStore } from '../../../backend/players/player-store.ts'
 import type { OpenMesh } from '../../../backend/regions/mesh-port.ts'
 import type { RegionClient } from '../../../backend/regions/ports.ts'
-import type { ServerBook } from '../../../backend/regions/server-registry.ts'
+import type { ServerRegistry } from '../../../backend/regions/server-registry.ts'
 import {
   type ComposedServer,
   composeMain,
-  type ComposeParts,
+  type ComposeDeps,
   composeRegional,
 } from '../../../backend/context.ts'
 import type { RegionalConfig, ServerConfig } from '../../../backend/config/server-config.ts'
@@ -26,7 +26,7 @@ import type { TablePort } from '../../../backend/storage/cassandra/table-port.ts
 import { SimClock } from '../world/scheduler.ts'
 import { SimProcess, simRuntime } from '../world/sim-process.ts'
 import type { DataCentre } from './database/replicas.ts'
-import { runStatement, SimServerBook } from './database/sim-registry.ts'
+import { runStatement, SimServerRegistry } from './database/sim-registry.ts'
 import type { SimDatabase } from './database/sim-database.ts'
 import { SimPlayerStore } from './database/sim-players.ts'
 import { SimTables } from './database/sim-tables.ts'
@@ -189,8 +189,8 @@ export class FleetServer {
     })
     const client = this.isOld ? registeringWithoutBatches(network.client(life)) : network.client(life)
     const address = `${this.name}:${MESH_PORT}`
-    const { mesh, book: table } = this.#world
-    const book = new SimServerBook({ table, scheduler, health, dc, life })
+    const { mesh, registry: table } = this.#world
+    const registry = new SimServerRegistry({ table, scheduler, health, dc, life })
     const players = new SimPlayerStore(this.#world.players, (carryOut) =>
       runStatement({ scheduler, health, dc, life }, carryOut),
     )
@@ -204,7 +204,7 @@ export class FleetServer {
         around: mesh.around(address, life, runtime),
       })
     }
-    const parts: ComposeParts = {
+    const parts: ComposeDeps = {
       config: this.#config(),
       version: 'simulated',
       runtime,
@@ -212,10 +212,10 @@ export class FleetServer {
       store: this.#sabotage.store?.(repository, server) ?? repository,
       players: this.#sabotage.players?.(players, server) ?? players,
       client: this.#sabotage.client?.(client, server) ?? client,
-      book: this.#sabotage.book?.(book, server) ?? book,
+      registry: this.#sabotage.registry?.(registry, server) ?? registry,
       openMesh: this.#sabotage.mesh?.(openMesh, server) ?? openMesh,
       metrics: noMetrics,
-      proofs: CLUSTER_PROOFS,
+      proofs: CLUSTER_CREDENTIALS,
       isStopping: () => this.#running?.isStopping ?? false,
     }
     const composed = this.#composeRole(parts)
@@ -223,7 +223,7 @@ export class FleetServer {
     return { life, repository, composed: { ...composed, application }, isStopping: false }
   }
 
-  #composeRole(parts: ComposeParts): ComposedServer {
+  #composeRole(parts: ComposeDeps): ComposedServer {
     const { config } = parts
     if (config.role === 'main') return composeMain(parts)
     return composeRegional({ ...parts, config, publicUrl: async () => this.origin })
@@ -263,7 +263,7 @@ function registeringWithoutBatches(client: RegionClient): RegionClient {
 }
 
 const CLUSTER_SECRET = new Uint8Array(32)
-const CLUSTER_PROOFS = new ClusterProofs({ proving: CLUSTER_SECRET, accepted: [CLUSTER_SECRET] })
+const CLUSTER_CREDENTIALS = new ClusterCredentials({ proving: CLUSTER_SECRET, accepted: [CLUSTER_SECRET] })
 
 const COMMON_CONFIG = {
   instance: 'default',
@@ -309,7 +309,7 @@ export interface Sabotage {
   store?(store: SessionStore, server: SabotagedServer): SessionStore
   client?(client: RegionClient, server: SabotagedServer): RegionClient
   players?(players: PlayerStore, server: SabotagedServer): PlayerStore
-  book?(book: ServerBook, server: SabotagedServer): ServerBook
+  registry?(registry: ServerRegistry, server: SabotagedServer): ServerRegistry
   mesh?(openMesh: OpenMesh, server: SabotagedServer): OpenMesh
   application?(application: Application, server: SabotagedServer): Application
 }

@@ -8,7 +8,7 @@ import { EPOCH_MS, Scheduler } from '../world/scheduler.ts'
 import { SimNetwork } from '../world/sim-network.ts'
 import { Tally, Trace } from '../world/trace.ts'
 import { CrashPlan, DatabaseHealth } from './database/faults.ts'
-import type { BookTable } from './database/sim-registry.ts'
+import type { RegistryTable } from './database/sim-registry.ts'
 import type { PlayerTable } from './database/sim-players.ts'
 import { SimDatabase } from './database/sim-database.ts'
 import type { FleetPlan } from './fleet-plan.ts'
@@ -48,7 +48,7 @@ export class FleetWorld {
   readonly links: Links
   readonly network: SimNetwork
   readonly mesh: MeshLinks
-  readonly book: BookTable = new Map()
+  readonly registry: RegistryTable = new Map()
   readonly players: PlayerTable = new Map()
   readonly database = new SimDatabase()
   readonly health = new DatabaseHealth()

@@ -201,7 +201,7 @@ class Fleet {
   }
 
   #report(): FleetReport {
-    const { scheduler, database, plan, history, trace, trueMs, book, lost, live, players } = this.#world
+    const { scheduler, database, plan, history, trace, trueMs, registry, lost, live, players } = this.#world
     const final = new FinalState(database, plan.rules, scheduler.nowMs, trueMs)
     const regions = this.#servers.map(({ region }) => region)
     for (const region of [this.#operator.drained, lost?.region]) {
@@ -228,7 +228,7 @@ class Fleet {
           areReadsStale: plan.consistency !== 'QUORUM',
           requestMs: REQUEST_MS + STATEMENT_MS,
           awayRegions: this.#awayRegions(),
-          unsignedRegions: unsignedRegions(book, regions, scheduler.nowMs),
+          unsignedRegions: unsignedRegions(registry, regions, scheduler.nowMs),
           hasFeeds: this.#servers.some((server) => !server.isOld && server.name !== lost?.server),
           healedMs: this.#healedMs,
           ...(lost && {

@@ -286,9 +286,9 @@ const SERVER_BUGS: readonly PlantedBug[] = [
   {
     name: 'what registers at one main stays unknown at the others',
     plant: () => ({
-      book: (book) =>
-        withMethods(book, {
-          sign: async (server, forMs) => (server.registered ? undefined : book.sign(server, forMs)),
+      registry: (registry) =>
+        withMethods(registry, {
+          sign: async (server, forMs) => (server.registered ? undefined : registry.sign(server, forMs)),
         }),
     }),
   },

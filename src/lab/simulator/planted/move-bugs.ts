@@ -6,8 +6,8 @@ import { decisionBug, type PlantedBug, tableBug, withMethods } from './planted-b
 const ALONE_MS = 3_000
 
 /** The server's own name: servers in the book are called by host and port. */
-function hostOf(nameInBook: string): string {
-  return nameInBook.split(':')[0] ?? ''
+function hostOf(nameInRegistry: string): string {
+  return nameInRegistry.split(':')[0] ?? ''
 }
 
 const isMove = ({ ifVersion, to }: Decision) => ifVersion !== undefined && to.session.status === 'active'
@@ -45,11 +45,11 @@ export const MOVE_BUGS: readonly PlantedBug[] = [
   {
     name: 'a server that has just started believes that it is alone',
     plant: () => ({
-      book: (book, { name: ownName, runtime }) => {
+      registry: (registry, { name: ownName, runtime }) => {
         const startedAtMs = runtime.monotonicNowMs()
-        return withMethods(book, {
+        return withMethods(registry, {
           read: async () => {
-            const content = await book.read()
+            const content = await registry.read()
             if (runtime.monotonicNowMs() - startedAtMs > ALONE_MS) return content
             return {
               ...content,
@@ -109,10 +109,10 @@ export const MOVE_BUGS: readonly PlantedBug[] = [
           meshes.set(server, mesh)
           return mesh
         },
-        book: (book, server) =>
-          withMethods(book, {
+        registry: (registry, server) =>
+          withMethods(registry, {
             async read() {
-              const content = await book.read()
+              const content = await registry.read()
               const members = meshes.get(server)?.members() ?? []
               const lost = members.filter(({ status }) => status === 'dead').map(({ name }) => name)
               return { ...content, servers: content.servers.filter(({ name }) => !lost.includes(name)) }

@@ -1,5 +1,5 @@
 import { DeadlineExceededError } from '../../../base/errors.ts'
-import { RequestRefusedError } from '../../../platform/http/problems.ts'
+import { RequestRejectedError } from '../../../platform/http/problems.ts'
 import { Epidemic } from '../epidemic/epidemic.ts'
 import { OptionError } from '../epidemic/settings.ts'
 import { DEFAULT_OPTIONS, type EpidemicOptions, TICKS_PER_MS } from '../epidemic/options.ts'
@@ -22,7 +22,7 @@ export class BoundedRuns {
   async run(options: EpidemicOptions, signal: AbortSignal): Promise<Epidemic> {
     checkSize(options)
     if (this.#running >= MAX_RUNS_AT_ONCE)
-      throw new RequestRefusedError('overloaded', 'other runs are under way: try again')
+      throw new RequestRejectedError('overloaded', 'other runs are under way: try again')
     this.#running += 1
     try {
       return await runInSteps(options, signal)
@@ -33,10 +33,13 @@ export class BoundedRuns {
 }
 
 /** Errors of a run that the visitor can do something about, as refusals. */
-export function refusalOf(error: unknown): unknown {
-  if (error instanceof OptionError) return new RequestRefusedError('invalid_request', error.message)
+export function rejectionOf(error: unknown): unknown {
+  if (error instanceof OptionError) return new RequestRejectedError('invalid_request', error.message)
   if (error instanceof DeadlineExceededError)
-    return new RequestRefusedError('deadline_exceeded', `${error.message}: ask for fewer nodes, or try again`)
+    return new RequestRejectedError(
+      'deadline_exceeded',
+      `${error.message}: ask for fewer nodes, or try again`,
+    )
   return error
 }
 

@@ -10,7 +10,7 @@ import { checkEpidemicOptions } from '../epidemic/settings.ts'
 import type { EpidemicOptions } from '../epidemic/options.ts'
 import { readParameters } from './parameters.ts'
 import { START } from './start.ts'
-import { BoundedRuns, refusalOf } from './bounded-runs.ts'
+import { BoundedRuns, rejectionOf } from './bounded-runs.ts'
 import { topologyView } from './topology-view.ts'
 
 export interface ServeOptions {
@@ -62,7 +62,7 @@ function runRoutes(simulation: EpidemicOptions): Route[] {
         const options = readParameters(searchParams, simulation)
         return { status: 200, body: view(await runs.run(options, context.deadline.signal)) }
       } catch (error) {
-        throw refusalOf(error)
+        throw rejectionOf(error)
       }
     },
   })

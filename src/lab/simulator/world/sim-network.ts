@@ -20,7 +20,7 @@ export type RequestFault = (typeof REQUEST_FAULTS)[number]
 
 export type RequestFaults = Readonly<Partial<Record<RequestFault, number>>>
 
-interface NetworkParts {
+interface NetworkDeps {
   readonly scheduler: Scheduler
   readonly links: Links
   readonly random: RandomStream
@@ -50,14 +50,14 @@ const LATEST_FAULT_MS = 300
  * other; they get lost, cut off and repeated. The fault of a request is drawn when it is sent.
  */
 export class SimNetwork {
-  readonly parts: NetworkParts
+  readonly parts: NetworkDeps
   /** By origin, such as `http://main:8080`. */
   readonly servers = new Map<string, Server>()
   /** Requests that live servers are working on. */
   readonly inProgress = new Set<OutgoingRequest>()
   faults: RequestFaults = {}
 
-  constructor(parts: NetworkParts) {
+  constructor(parts: NetworkDeps) {
     this.parts = parts
   }
 
@@ -191,7 +191,7 @@ class Exchange {
     this.#travelThere(() => {
       const server = this.#network.servers.get(this.#url.origin)
       if (server?.life.isAlive) server.life.deliver(() => this.#arrive(server, fault))
-      else this.#refuse('no')
+      else this.#failUnreachable('no')
     })
   }
 
@@ -200,7 +200,7 @@ class Exchange {
     // The machine outlives its process and closes the connections.
     const forgetDeath = life.onDeath(() => {
       inProgress.delete(this.#request)
-      this.#refuse('unknown')
+      this.#failUnreachable('unknown')
     })
     inProgress.add(this.#request)
     const answered = listener.handle({
@@ -251,7 +251,7 @@ class Exchange {
     )
   }
 
-  #refuse(stateChanged: 'no' | 'unknown'): void {
+  #failUnreachable(stateChanged: 'no' | 'unknown'): void {
     this.#travelBack(() => this.#fail(`nothing listens at ${this.#url.origin}`, stateChanged))
   }
 

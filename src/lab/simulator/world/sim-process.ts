@@ -77,7 +77,7 @@ export class SimProcess {
   }
 }
 
-interface SimRuntimeParts {
+interface SimRuntimeDeps {
   readonly scheduler: Scheduler
   readonly seed: number
   readonly life: SimProcess
@@ -85,7 +85,7 @@ interface SimRuntimeParts {
 }
 
 /** The runtime of one simulated process: virtual time, and randomness that depends only on the seed and the process's id. */
-export function simRuntime({ scheduler, seed, life, clock }: SimRuntimeParts): Runtime {
+export function simRuntime({ scheduler, seed, life, clock }: SimRuntimeDeps): Runtime {
   const streams = new Map<string, RandomStream>()
   const random = (name: string) => {
     const stream = streams.get(name) ?? seededStream(seed, `${life.id}/${name}`)

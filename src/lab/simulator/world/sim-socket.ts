@@ -18,7 +18,7 @@ const AGAIN_MS = 250
 /** An end that gets nothing through for so long gives the connection up. The other end is not told. */
 const GIVES_UP_MS = 15_000
 
-interface LineParts {
+interface LineDeps {
   readonly scheduler: Scheduler
   readonly links: Links
   readonly random: RandomStream
@@ -29,12 +29,12 @@ interface LineParts {
 
 /** One direction of a connection: messages arrive in order. */
 class Line {
-  readonly #parts: LineParts
+  readonly #parts: LineDeps
   readonly #waiting: (() => void)[] = []
   #arrivesAtMs = 0
   #stuckSinceMs: number | undefined
 
-  constructor(parts: LineParts) {
+  constructor(parts: LineDeps) {
     this.#parts = parts
   }
 

@@ -3,7 +3,7 @@ import type { Deadline } from '../../../../src/base/runtime-port.ts'
 import type { StartCommand } from '../../../../src/backend/sessions/decide.ts'
 import { DEFAULT_RULES, type SessionRules } from '../../../../src/backend/sessions/session.ts'
 import {
-  type RepositoryParts,
+  type RepositoryDeps,
   SessionRepository,
 } from '../../../../src/backend/storage/cassandra/session-repository.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
@@ -14,10 +14,7 @@ export const DEADLINE_MS = 5_000
 export const BEGIN_MS = 1_000
 
 /** One server on tables of its own in virtual time. */
-export function repositoryOn(
-  given: Partial<Omit<RepositoryParts, 'tables'>> = {},
-  tables = new FakeTables(),
-) {
+export function repositoryOn(given: Partial<Omit<RepositoryDeps, 'tables'>> = {}, tables = new FakeTables()) {
   const { runtime, advance } = manualRuntime()
   const told = { expired: 0 }
   const repository = new SessionRepository({

@@ -34,7 +34,7 @@ describe('good nodes', () => {
     ['g-counter', counterNode(), parted],
     ['pn-counter', counterNode(), parted],
     ['kafka', kafkaNode(), log],
-    ['kafka', kafkaNode({ refuseCommits: true }), log],
+    ['kafka', kafkaNode({ rejectCommits: true }), log],
     ['txn-rw-register', txnNode(), { ...txns, availability: 'total' }],
   ])('[GLOM-9] pass: %s', (workload, program, options) => {
     expect(badParts(workload, program, options)).toEqual([])

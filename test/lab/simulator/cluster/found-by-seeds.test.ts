@@ -37,10 +37,10 @@ function joiningEngine(): Engine {
   return engine
 }
 
-function refuse(engine: Engine, nowMs: number, knownGeneration: number): Effect[] {
+function reject(engine: Engine, nowMs: number, knownGeneration: number): Effect[] {
   const code = 'generation_behind'
-  const refusal: Message = { type: 'join-refused', code, knownGeneration, detail: '', asked: 'seed:1' }
-  const bytes = encodeFrame(refusal, NEWEST_VERSION)
+  const rejection: Message = { type: 'join-refused', code, knownGeneration, detail: '', asked: 'seed:1' }
+  const bytes = encodeFrame(rejection, NEWEST_VERSION)
   return engine.step(nowMs, { kind: 'frame', from: 'seed:1', bytes })
 }
 
@@ -55,17 +55,17 @@ describe('regressions found by seeds', () => {
 
   it('[MESH-9] a refusal meant for an earlier start is ignored, however often it is repeated', () => {
     const engine = joiningEngine()
-    for (const nowMs of [1, 2, 3]) expect(eventsOf(refuse(engine, nowMs, GENERATION - 1))).toEqual([])
+    for (const nowMs of [1, 2, 3]) expect(eventsOf(reject(engine, nowMs, GENERATION - 1))).toEqual([])
   })
 
   it('[MESH-9] a refusal that names the own generation is believed when it is repeated after another request', () => {
     const engine = joiningEngine()
     // Repeated on its way, it says no more than once.
-    for (const nowMs of [1, 2, 3]) expect(eventsOf(refuse(engine, nowMs, GENERATION))).toEqual([])
+    for (const nowMs of [1, 2, 3]) expect(eventsOf(reject(engine, nowMs, GENERATION))).toEqual([])
     const askedAgainMs = engine.nextWakeMs()
     engine.step(askedAgainMs, { kind: 'wake' })
     engine.step(askedAgainMs + presetConfig('local').joinPauseMs, { kind: 'wake' })
-    const [event] = eventsOf(refuse(engine, askedAgainMs + 200, GENERATION))
+    const [event] = eventsOf(reject(engine, askedAgainMs + 200, GENERATION))
     expect(event).toMatchObject({ kind: 'join-refused', knownGeneration: GENERATION })
   })
 

@@ -6,7 +6,7 @@ import {
 } from '../../../../src/lab/simulator/epidemic/settings.ts'
 import { TICKS_PER_MS } from '../../../../src/lab/simulator/epidemic/options.ts'
 
-function refusal(options: object): string {
+function rejection(options: object): string {
   try {
     checkEpidemicOptions(options)
   } catch (error) {
@@ -61,8 +61,8 @@ describe('the options of an epidemic', () => {
 
   for (const [options, message] of refused)
     it(`[EPI-12] are refused in one line that names option, value and range: ${JSON.stringify(options)}`, () => {
-      expect(refusal(options)).toMatch(message)
-      expect(refusal(options)).not.toContain('\n')
+      expect(rejection(options)).toMatch(message)
+      expect(rejection(options)).not.toContain('\n')
     })
 
   it('[EPI-12] may all be left out, also as undefined', () => {
@@ -87,9 +87,9 @@ describe('the options of an epidemic', () => {
   })
 
   it('[EPI-12] at their limits are allowed', () => {
-    expect(refusal({ drop: 0 })).toBe('allowed')
-    expect(refusal({ drop: 1, duplicate: 1, ttl: 0, maxRounds: 0, fanout: 10 })).toBe('allowed')
-    expect(refusal({ nodes: 4_000_000 })).toBe('allowed')
-    expect(refusal({ latency: { kind: 'constant', ms: 10_000 } })).toBe('allowed')
+    expect(rejection({ drop: 0 })).toBe('allowed')
+    expect(rejection({ drop: 1, duplicate: 1, ttl: 0, maxRounds: 0, fanout: 10 })).toBe('allowed')
+    expect(rejection({ nodes: 4_000_000 })).toBe('allowed')
+    expect(rejection({ latency: { kind: 'constant', ms: 10_000 } })).toBe('allowed')
   })
 })

@@ -15,9 +15,9 @@ describe('regressions that random seeds have found', () => {
     const [dying, other] = [open('dying'), open('other')]
     dying.crashes.arm('before write lists', 0)
     expect(await dying.start(HERE)).toBe('dead')
-    const refusal = await other.start(THERE)
-    expect(refusal).toBeInstanceOf(ActiveSessionExistsError)
-    expect(refusal).toMatchObject({ session: { sessionId: HERE } })
+    const rejection = await other.start(THERE)
+    expect(rejection).toBeInstanceOf(ActiveSessionExistsError)
+    expect(rejection).toMatchObject({ session: { sessionId: HERE } })
     expect(await other.exit(HERE)).toMatchObject({ outcome: 'ended' })
   })
 

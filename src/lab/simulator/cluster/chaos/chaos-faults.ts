@@ -15,7 +15,7 @@ const LEAVING_MS = 500
 /** The share of stopped processes that never come back. */
 const GONE_SHARE = 0.2
 
-export interface ChaosParts {
+export interface ChaosDeps {
   readonly world: ClusterWorld
   readonly random: RandomStream
   readonly counts: Tally
@@ -33,7 +33,7 @@ export class ChaosFaults {
   readonly #world: ClusterWorld
   readonly #random: RandomStream
   readonly #counts: Tally
-  readonly #parts: ChaosParts
+  readonly #parts: ChaosDeps
   readonly #pace: number
   readonly #undo = new Set<() => void>()
   #rivals = 0
@@ -49,7 +49,7 @@ export class ChaosFaults {
     () => this.#wall(),
   ]
 
-  constructor(parts: ChaosParts) {
+  constructor(parts: ChaosDeps) {
     this.#parts = parts
     this.#world = parts.world
     this.#random = parts.random

@@ -11,7 +11,7 @@ import type { TimelineKind } from './views.ts'
 const SHORTEST_DOWN_INTERVALS = 1
 const LONGEST_DOWN_INTERVALS = 30
 
-export interface FaultParts {
+export interface FaultDeps {
   readonly world: ClusterWorld
   readonly schedule: FaultSchedule
   readonly random: RandomStream
@@ -29,7 +29,7 @@ export interface FaultParts {
 /** Injects the scheduled faults. `heal` ends those that are still active. */
 export class ScheduledFaults {
   readonly counts = new Tally()
-  readonly #parts: FaultParts
+  readonly #parts: FaultDeps
   /** Present and past ones, to tell which deaths are no mistakes of the detector. */
   readonly #separations: Array<{ readonly separates: Separates; untilMs: number }> = []
   /** Those that stop frames now. */
@@ -40,7 +40,7 @@ export class ScheduledFaults {
   readonly #indexOf = new Map<string, number>()
   #isHealed = false
 
-  constructor(parts: FaultParts) {
+  constructor(parts: FaultDeps) {
     this.#parts = parts
     for (const [index, { address }] of parts.world.nodes.entries()) this.#indexOf.set(address, index)
   }

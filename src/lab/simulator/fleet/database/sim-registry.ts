@@ -1,10 +1,10 @@
 import { StoreUnavailableError } from '../../../../backend/sessions/errors.ts'
 import {
-  type BookContent,
-  type BookRow,
+  type RegistryContent,
+  type RegistryRow,
   contentOf,
   rowOfServer,
-  type ServerBook,
+  type ServerRegistry,
   type SignedServer,
 } from '../../../../backend/regions/server-registry.ts'
 import type { Scheduler } from '../../world/scheduler.ts'
@@ -12,21 +12,25 @@ import type { SimProcess } from '../../world/sim-process.ts'
 import type { DatabaseHealth } from './faults.ts'
 import type { DataCentre } from './replicas.ts'
 
-interface TimedRow extends BookRow {
+interface TimedRow extends RegistryRow {
   readonly endsAtMs: number
   /** The row was missing for a while: it had expired, or was first written late. */
   readonly hadGap: boolean
 }
 
 /** The rows of the book by name. */
-export type BookTable = Map<string, TimedRow>
+export type RegistryTable = Map<string, TimedRow>
 
 /** Without faults, every server has its lease this soon after the run begins. */
 export const FIRST_LEASE_MS = 500
 
 /** The regions that have never had a lease, or have a server that lacked one for a while. */
-export function unsignedRegions(table: BookTable, regions: readonly string[], nowMs: number): Set<string> {
-  const regionsOf = (rows: BookRow[]) => contentOf(rows).servers.map(({ facts }) => facts.region)
+export function unsignedRegions(
+  table: RegistryTable,
+  regions: readonly string[],
+  nowMs: number,
+): Set<string> {
+  const regionsOf = (rows: RegistryRow[]) => contentOf(rows).servers.map(({ facts }) => facts.region)
   const rows = [...table.values()]
   const signed = regionsOf(rows)
   const lapsed = regionsOf(rows.filter(({ endsAtMs, hadGap }) => hadGap || endsAtMs <= nowMs))
@@ -35,7 +39,7 @@ export function unsignedRegions(table: BookTable, regions: readonly string[], no
 
 const ANSWER_MS = 4
 
-export interface StatementParts {
+export interface StatementDeps {
   readonly scheduler: Scheduler
   readonly health: DatabaseHealth
   readonly dc: DataCentre
@@ -44,7 +48,7 @@ export interface StatementParts {
 
 /** A statement of one server that the whole database answers, or nothing of it. */
 export function runStatement<T>(
-  { scheduler, health, dc, life }: StatementParts,
+  { scheduler, health, dc, life }: StatementDeps,
   carryOut: (nowMs: number) => T,
 ): Promise<T> {
   return new Promise((resolve, reject) => {
@@ -60,15 +64,15 @@ export function runStatement<T>(
   })
 }
 
-interface SimBookParts extends StatementParts {
-  readonly table: BookTable
+interface SimRegistryDeps extends StatementDeps {
+  readonly table: RegistryTable
 }
 
 /** The book as one server sees it. During an outage of its data centre it cannot be used. */
-export class SimServerBook implements ServerBook {
-  readonly #parts: SimBookParts
+export class SimServerRegistry implements ServerRegistry {
+  readonly #parts: SimRegistryDeps
 
-  constructor(parts: SimBookParts) {
+  constructor(parts: SimRegistryDeps) {
     this.#parts = parts
   }
 
@@ -76,17 +80,17 @@ export class SimServerBook implements ServerBook {
     return this.#statement((nowMs) => this.#put(rowOfServer(server), nowMs, nowMs + forMs))
   }
 
-  read(): Promise<BookContent> {
+  read(): Promise<RegistryContent> {
     return this.#statement((nowMs) =>
       contentOf([...this.#parts.table.values()].filter(({ endsAtMs }) => endsAtMs > nowMs)),
     )
   }
 
-  put(row: BookRow): Promise<void> {
+  put(row: RegistryRow): Promise<void> {
     return this.#statement((nowMs) => this.#put(row, nowMs, Infinity))
   }
 
-  #put(row: BookRow, nowMs: number, endsAtMs: number): void {
+  #put(row: RegistryRow, nowMs: number, endsAtMs: number): void {
     const { table } = this.#parts
     const before = table.get(row.name)
     const hadGap = before ? before.hadGap || before.endsAtMs <= nowMs : nowMs > FIRST_LEASE_MS

@@ -48,7 +48,7 @@ const SLOWED_MS = 1_500
 const SOONEST_TIMEOUT_MS = 200
 const LATEST_TIMEOUT_MS = 2_000
 
-interface SimTablesParts {
+interface SimTablesDeps {
   readonly database: SimDatabase
   readonly health: DatabaseHealth
   readonly scheduler: Scheduler
@@ -64,9 +64,9 @@ interface SimTablesParts {
 
 /** The database as one server sees it: statements and answers take time and meet faults. */
 export class SimTables implements TablePort {
-  readonly #parts: SimTablesParts
+  readonly #parts: SimTablesDeps
 
-  constructor(parts: SimTablesParts) {
+  constructor(parts: SimTablesDeps) {
     this.#parts = parts
   }
 

@@ -72,8 +72,8 @@ export class UserPartition {
     deliveryTimes: Delivery,
   ): DecisionOutcome {
     this.settle(quorum, nowMs)
-    const refusal = this.#refusal(statement, quorum, nowMs)
-    if (refusal) return refusal
+    const rejection = this.#rejection(statement, quorum, nowMs)
+    if (rejection) return rejection
     this.#commit(statement, nowMs, deliveryTimes(nowMs))
     return { kind: 'applied' }
   }
@@ -81,7 +81,7 @@ export class UserPartition {
   /** The coordinator dies after its proposal. */
   hang(statement: Conditional, quorum: readonly number[], nowMs: number, isAccepted: boolean): void {
     this.settle(quorum, nowMs)
-    if (!this.#refusal(statement, quorum, nowMs)) this.#hanging = { statement, isAccepted }
+    if (!this.#rejection(statement, quorum, nowMs)) this.#hanging = { statement, isAccepted }
   }
 
   /** Unconditional. */
@@ -89,7 +89,7 @@ export class UserPartition {
     this.#row(sessionId).add({ timestampUs, cells, visibleAtMs }, nowMs)
   }
 
-  #refusal(statement: Conditional, quorum: readonly number[], nowMs: number): DecisionOutcome | undefined {
+  #rejection(statement: Conditional, quorum: readonly number[], nowMs: number): DecisionOutcome | undefined {
     const rowNow = (id: string) => this.row(id, quorum, nowMs)
     if (statement.kind === 'mark') {
       const { session } = statement.row

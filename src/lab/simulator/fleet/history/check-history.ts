@@ -5,7 +5,7 @@ import {
   type Findings,
   indexHistory,
   type HistoryIndex,
-  type HistoryParts,
+  type HistoryDeps,
   type Operation,
 } from './history.ts'
 import { checkMoves } from './move-rules.ts'
@@ -26,7 +26,7 @@ const RULES = [
  * Checks that the answers of all operations and the final sessions fit some order of events that the guarantees allow. An
  * operation with an unknown outcome may have taken effect at any time after it began, or not at all.
  */
-export function checkHistory(parts: HistoryParts): Violation[] {
+export function checkHistory(parts: HistoryDeps): Violation[] {
   const history = indexHistory(parts)
   return RULES.flatMap((rule) => Array.from(rule(history), ([name, detail]) => ({ rule: name, detail })))
 }
@@ -45,14 +45,14 @@ function* checkAnswers(history: HistoryIndex): Findings {
     if (output.kind === 'refused') {
       if (!EXPECTED.includes(`${output.status} ${output.code}`))
         yield ['an answer that nothing justifies', describe(operation)]
-      yield* checkRefusal(history, operation)
+      yield* checkRejection(history, operation)
     }
     yield* checkStart(history, operation)
     yield* checkSessionId(operation)
   }
 }
 
-function* checkRefusal(history: HistoryIndex, operation: Operation): Findings {
+function* checkRejection(history: HistoryIndex, operation: Operation): Findings {
   const { output, input } = operation
   if (output.kind !== 'refused') return
   if (output.code === 'session_not_found' && 'sessionId' in input) {
@@ -68,10 +68,10 @@ function* checkRefusal(history: HistoryIndex, operation: Operation): Findings {
     if (history.final.get(input.sessionId)?.status === 'active')
       yield ['a heartbeat was refused for a session that is active', describe(operation)]
   }
-  if (output.code === 'active_session_exists') yield* checkActiveSessionRefusal(history, operation)
+  if (output.code === 'active_session_exists') yield* checkActiveSessionRejection(history, operation)
 }
 
-function* checkActiveSessionRefusal(history: HistoryIndex, operation: Operation): Findings {
+function* checkActiveSessionRejection(history: HistoryIndex, operation: Operation): Findings {
   const { output, input, userId } = operation
   if (output.kind !== 'refused' || input.kind !== 'start') return
   if (history.rules.policy !== 'reject')

@@ -107,7 +107,7 @@ export interface Allowance {
   }
 }
 
-export interface HistoryParts {
+export interface HistoryDeps {
   readonly operations: readonly Operation[]
   readonly rules: SessionRules
   readonly allowance: Allowance
@@ -130,7 +130,7 @@ const NOTICED_WITHIN_MS = 32_000
 export type HistoryIndex = ReturnType<typeof indexHistory>
 
 /** A finished history, indexed by session and user for the rules. */
-export function indexHistory(parts: HistoryParts) {
+export function indexHistory(parts: HistoryDeps) {
   const { operations, rules, allowance, final, moves } = parts
   const { skewMs, jumpMs, requestMs } = allowance
   const all = operations.flatMap((operation): Sighting[] =>
@@ -141,7 +141,7 @@ export function indexHistory(parts: HistoryParts) {
   const byInput = Map.groupBy(operations, ({ input }) =>
     'sessionId' in input ? `${input.kind} ${input.sessionId}` : input.kind,
   )
-  const refusals = Map.groupBy(operations, ({ output }) =>
+  const rejections = Map.groupBy(operations, ({ output }) =>
     output.kind === 'refused' ? output.sessionId : undefined,
   )
 
@@ -166,7 +166,7 @@ export function indexHistory(parts: HistoryParts) {
   /** The end of the first answer that proves its existence, or Infinity. Lists may show a session before its start is answered. */
   const knownStartedMs = (sessionId: string) => {
     const shown = sightings(sessionId).map(({ operation }) => operation)
-    const answered = [...shown, ...(refusals.get(sessionId) ?? [])].filter(
+    const answered = [...shown, ...(rejections.get(sessionId) ?? [])].filter(
       ({ output }) => output.kind !== 'sessions',
     )
     return Math.min(Infinity, ...answered.map(({ endedMs }) => endedMs))

@@ -10,7 +10,7 @@ export function* checkCreation(history: HistoryIndex): Findings {
   for (const userId of history.users) {
     yield* checkKeys(history, userId)
     yield* checkCreator(history, userId)
-    yield* checkRefusedStarts(history, userId)
+    yield* checkRejectedStarts(history, userId)
   }
 }
 
@@ -70,7 +70,7 @@ const NOTHING_HAPPENED: readonly string[] = ['store_unavailable', 'deadline_exce
 const NOTHING_HAPPENED_ANYWHERE: readonly string[] = ['store_unavailable', 'no_region', 'overloaded']
 
 /** A session of a key was created by a start that was not told otherwise. */
-function* checkRefusedStarts(history: HistoryIndex, userId: string): Findings {
+function* checkRejectedStarts(history: HistoryIndex, userId: string): Findings {
   const starts = history.startsOf(userId)
   for (const start of starts) {
     const { input } = start

@@ -6,7 +6,7 @@ export interface KafkaFaults {
   readonly forgetCommits?: boolean
   readonly loseSends?: boolean
   /** Now and then, with a definite error. */
-  readonly refuseCommits?: boolean
+  readonly rejectCommits?: boolean
   /** Gives everything, from wherever it is asked. */
   readonly ignorePositions?: boolean
 }
@@ -43,7 +43,7 @@ export function kafkaNode(faults: KafkaFaults = {}) {
       }),
       commit_offsets: ({ offsets }) => {
         commits += 1
-        if (faults.refuseCommits && commits % 5 === 0) return { type: 'error', code: 11 }
+        if (faults.rejectCommits && commits % 5 === 0) return { type: 'error', code: 11 }
         if (!faults.forgetCommits)
           mapEntries(offsets, (key, offset) => committed.set(key, Math.max(offset, committed.get(key) ?? 0)))
         return { type: 'commit_offsets_ok' }
