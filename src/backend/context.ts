@@ -3,8 +3,7 @@ import type { Runtime } from '../base/runtime-port.ts'
 import { Access } from './auth/access.ts'
 import type { Credentials } from './auth/cluster-credentials.ts'
 import type { PlayerTokens } from './auth/player-tokens.ts'
-import { type Application, createApplication, type RequestTracer } from '../platform/http/application.ts'
-import { takingBatches } from './api/batched-starts.ts'
+import { LoadShedder } from '../platform/http/middleware/load-shedding.ts'
 import { Forwarder } from './forwarding/forwarder.ts'
 import { Heartbeat } from './forwarding/heartbeat.ts'
 import { StartSender } from './forwarding/start-sender.ts'
@@ -12,11 +11,8 @@ import { ConsoleFeeds, type Demo } from './console/console-feeds.ts'
 import { LiveFeeds } from './live/live-feeds.ts'
 import { News, readNews } from './live/change-events.ts'
 import { PlayerRateLimiter } from './auth/player-rate-limiter.ts'
-import { gameRegionsOf } from './api/game-regions-route.ts'
-import type { PlacementPort, RegionDirectory, StartPort } from './api/ports.ts'
-import type { RequestPacer } from '../platform/http/request-pacer.ts'
-import type { Route } from '../platform/http/router.ts'
-import { serverRoutes } from './api/server-routes.ts'
+import { gameRegionsView } from './api/views.ts'
+import type { AppDeps, PlacementPort, RegionDirectory, StartPort } from './api/deps.ts'
 import { MAX_BATCH_STARTS } from './api/schemas/start-batch.ts'
 import { PlayerService } from './players/player-service.ts'
 import type { PlayerStore } from './players/player-store.ts'
@@ -45,7 +41,7 @@ import { readiness } from './readiness.ts'
 import type { Metrics } from './telemetry/metrics.ts'
 
 /** The parts that differ between production and simulation. */
-export interface ComposeDeps {
+export interface ComposeDeps extends Pick<AppDeps, 'acceptWebSocket' | 'tracer'> {
   readonly config: ServerConfig
   readonly version: string
   readonly runtime: Runtime
@@ -62,12 +58,6 @@ export interface ComposeDeps {
   /** True when the cluster is protected and this server is not. */
   readonly isLocked?: () => boolean
   readonly metrics: Metrics
-  /** Absent unless traces are sent somewhere. */
-  readonly tracer?: RequestTracer
-  /** Absent in the simulator, which has no event loop. */
-  readonly pacer?: RequestPacer
-  /** Pages for browsers. */
-  readonly pages?: readonly Route[]
   /** Absent unless the server runs under `gamemesh up`. */
   readonly demo?: Demo
   /** True from the moment the server was asked to stop. */
@@ -75,7 +65,7 @@ export interface ComposeDeps {
 }
 
 export interface ComposedServer {
-  readonly application: Application
+  readonly appDeps: AppDeps
   /** Starts the background work: counting, the expiry sweep, the search for other servers, heartbeats. */
   start(): void
   /** Stops it. A regional server tells main that it leaves. */
@@ -321,7 +311,7 @@ function composeServer(parts: ComposeDeps, role: Role): ComposedServer & Describ
     rateLimiter,
     regions: gone,
     placeFor,
-    urlOf: (region) => gameRegionsOf(servers.list()).regions.find((one) => one.region === region)?.url,
+    urlOf: (region) => gameRegionsView(servers.list()).regions.find((one) => one.region === region)?.url,
     ...(identify && { identify }),
     ttlMs: config.rules.ttlMs,
     events,
@@ -338,37 +328,33 @@ function composeServer(parts: ComposeDeps, role: Role): ComposedServer & Describ
     ...(parts.demo && { demo: parts.demo }),
     runtime,
   })
-  const routes = serverRoutes({
-    identity,
-    console: consoles,
-    ...(parts.demo && { demo: parts.demo }),
-    ...(parts.pages && { pages: parts.pages }),
-    runtime,
+  const appDeps: AppDeps = {
     ...starting,
-    sessions: games,
-    regionNames: new RegionNames({ ownRegion: config.region, servers, registry, store }),
-    players,
-    feeds,
-    gameRegions: servers,
-    servers: finder,
-    readiness: readiness(parts, () => config.role === 'main' && finder.isLooking),
-    metrics: () => metrics.text(),
-    ...(role.regions && { regions: role.regions }),
-  })
-  const application = createApplication({
-    routes,
     runtime,
     log,
+    version: parts.version,
     requestTimeoutMs: config.requestTimeoutMs,
+    allowedHosts: config.allowedHosts,
     access,
     rateLimiter,
-    answersOptions: true,
+    loadShedder: new LoadShedder({ runtime, log, requestTimeoutMs: config.requestTimeoutMs }),
+    acceptWebSocket: parts.acceptWebSocket,
     events: metrics,
-    pacer: parts.pacer,
-    ...(parts.tracer && { tracer: parts.tracer }),
-  })
+    tracer: parts.tracer,
+    metrics: () => metrics.text(),
+    readiness: readiness(parts, () => config.role === 'main' && finder.isLooking),
+    sessions: games,
+    players,
+    feeds,
+    consoleFeeds: consoles,
+    regionNames: new RegionNames({ ownRegion: config.region, servers, registry, store }),
+    gameRegions: servers,
+    servers: finder,
+    regions: role.regions,
+    demo: parts.demo,
+  }
   return {
-    application: takingBatches(application, access),
+    appDeps,
     activeCount,
     describe,
     start() {

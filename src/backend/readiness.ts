@@ -1,7 +1,7 @@
 import { errorMessage } from '../base/errors.ts'
 import type { Logger } from '../base/logger-port.ts'
 import type { Deadline, Runtime } from '../base/runtime-port.ts'
-import type { Readiness } from './api/ports.ts'
+import type { Readiness } from './api/deps.ts'
 import type { SessionStore } from './sessions/ports.ts'
 
 /** A check whose caller leaves sooner says nothing about the store. Probes of Kubernetes wait for at least a second. */

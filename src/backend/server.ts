@@ -2,15 +2,15 @@ import { Lifecycle } from '../base/lifecycle.ts'
 import type { Logger } from '../base/logger-port.ts'
 import type { Environment } from '../platform/config/env.ts'
 import type { Secrets, ServerConfig } from './config/server-config.ts'
-import { RequestPacer } from '../platform/http/request-pacer.ts'
+import { acceptWebSocket } from './live/web-sockets.ts'
 import { UndiciRegionClient } from './forwarding/undici-region-client.ts'
 import { createLog } from '../platform/log.ts'
 import { createMetrics, measuredPlayerStore, measuredSessionStore } from './telemetry/metrics.ts'
 import { type ComposeDeps, type ComposedServer, composeMain, composeRegional } from './context.ts'
-import type { RequestTracer } from '../platform/http/application.ts'
-import { CONSOLE_PATH } from './api/console-routes.ts'
-import { LIVE_FEED } from './api/live-route.ts'
-import { createExpressListener } from './app.ts'
+import type { RequestTracer } from '../platform/http/middleware/request-context.ts'
+import { CONSOLE_PATH } from './api/console.ts'
+import { LIVE_FEED } from './api/live.ts'
+import { createApp } from './app.ts'
 import { type HttpServer, listen } from '../platform/http/listen.ts'
 import { collectStartupGarbage, tuneGarbageCollector } from './heap.ts'
 import { openStore } from './open-store.ts'
@@ -21,7 +21,6 @@ import { type StopRequest, awaitStopRequest } from '../platform/stop-request.ts'
 import { linkToSupervisor } from './supervisor-link.ts'
 import { systemRuntime } from '../platform/system-runtime.ts'
 import { version } from '../platform/version.ts'
-import { pageRoutes } from '../platform/http/web-files.ts'
 
 /** Time to close everything else, after SHUTDOWN_TIMEOUT_SECONDS for requests. */
 const CLOSE_GRACE_MS = 5_000
@@ -98,7 +97,6 @@ async function openServer(
   let server: HttpServer | undefined
   const httpPort = () => server?.port ?? config.port
   const demo = linkToSupervisor()
-  const pacer = new RequestPacer(runtime, config.requestTimeoutMs)
   const parts: ComposeDeps = {
     ...access,
     config,
@@ -115,8 +113,7 @@ async function openServer(
       return openMeshNode({ addresses, httpPort: httpPort(), secret, events, log, around })
     },
     metrics,
-    pacer,
-    pages: pageRoutes(),
+    acceptWebSocket,
     ...(demo && { demo }),
     ...(tracer && { tracer }),
     isStopping: () => stop.requested,
@@ -125,16 +122,15 @@ async function openServer(
   tuneGarbageCollector()
   // Before the first request, because it blocks the process.
   collectStartupGarbage()
-  server = await listen(createExpressListener(composed.application, config.allowedHosts), {
+  server = await listen(createApp(composed.appDeps), {
     host: config.host,
     port: config.port,
     log,
     bounds: { stalledMs: config.requestTimeoutMs + STALLED_CLIENT_MS },
-    onConnection: () => pacer.connected(),
+    onConnection: () => composed.appDeps.loadShedder.connectionAccepted(),
     takesUpgrade: ({ method, url = '' }) => method === 'GET' && (LIVE_FEED.test(url) || url === CONSOLE_PATH),
   })
   lifecycle.opened('HTTP server', () => server?.close(config.shutdownTimeoutMs))
-  lifecycle.opened('paused connections', () => pacer.stopPausing())
   composed.start()
   lifecycle.opened('heartbeat, mesh and counting', () => composed.stop())
   log.info('serving', { host: config.host, port: server.port, storage: config.storage.kind })

@@ -1,39 +1,46 @@
 import { lookup } from 'node:dns/promises'
+import type { Express } from 'express'
 import type { Logger } from '../base/logger-port.ts'
-import { sharedToken } from './shared-token.ts'
-import { type Application, createApplication } from '../platform/http/application.ts'
+import { createExpressApp, notFound } from '../platform/http/express.ts'
 import { type HttpServer, listen, type ListenOptions, type ServerBounds } from '../platform/http/listen.ts'
-import { MAX_GOSSIP_BYTES } from './peer-client.ts'
-import { BodyBudget, createRequestListener } from '../platform/http/request-listener.ts'
-import { gossipRoute } from './gossip-route.ts'
-import { type PlayerDeps, playerRoutes } from './router.ts'
+import { metricsRouter } from '../platform/http/metrics-router.ts'
+import { createAuth } from '../platform/http/middleware/auth.ts'
+import { errorHandler } from '../platform/http/middleware/error-handler.ts'
+import { checkHost, checkRequest, defaultHeaders } from '../platform/http/middleware/request-checks.ts'
+import { requestContext } from '../platform/http/middleware/request-context.ts'
+import { logQuietly, type RequestEvents, requestLog } from '../platform/http/middleware/request-log.ts'
+import { webAssets } from '../platform/http/static-files.ts'
+import { gossipRouter } from './gossip-router.ts'
+import { type PlayerDeps, playersRouter } from './router.ts'
+import { sharedToken } from './shared-token.ts'
 
 const REQUEST_TIMEOUT_MS = 30_000
-/** The metadata of a player come in the query. */
-const MAX_TARGET_LENGTH = 16 * 1024
-/** Of all bodies that are being read at once. */
-const MAX_TOTAL_BODY_BYTES = 128 * 1024 * 1024
+/** A player's metadata is sent in the query string. */
+const MAX_URL_LENGTH = 16 * 1024
 const BOUNDS: Partial<ServerBounds> = { requestTimeoutMs: REQUEST_TIMEOUT_MS, stalledMs: 30_000 }
 
-/** The HTTP interface of a gossiper. */
-export function createPlayersApplication(parts: PlayerDeps): Application {
-  const { runtime, log, events, token, hostNames } = parts
-  return createApplication({
-    routes: [...playerRoutes(parts), gossipRoute(parts)],
-    runtime,
-    log,
-    logsQuietly: true,
-    requestTimeoutMs: REQUEST_TIMEOUT_MS,
-    maxTargetLength: MAX_TARGET_LENGTH,
-    ...(token !== undefined && { access: sharedToken(token) }),
-    ...(hostNames && {
-      hosts: { names: hostNames, remedy: 'use its address or localhost, or start it with --hosts' },
-    }),
-    events: {
-      requestFinished: (route, ...measured) =>
-        events.requestFinished(route === 'unmatched' ? 'other' : route, ...measured),
-    },
-  })
+export function createGossiperApp(deps: PlayerDeps): Express {
+  const { runtime, log, hostNames } = deps
+  const auth = createAuth(sharedToken(deps.token))
+  const events: RequestEvents = {
+    requestFinished: (route, ...rest) =>
+      deps.events.requestFinished(route === 'unmatched' ? 'other' : route, ...rest),
+  }
+  const app = createExpressApp()
+
+  app.use(requestContext({ runtime, log, requestTimeoutMs: REQUEST_TIMEOUT_MS }))
+  app.use(requestLog({ runtime, log, events }), logQuietly, defaultHeaders(), checkRequest(MAX_URL_LENGTH))
+  if (hostNames)
+    app.use(checkHost({ names: hostNames, remedy: 'use its address or localhost, or start it with --hosts' }))
+
+  app.use(playersRouter(deps, auth))
+  app.use(gossipRouter(deps, auth))
+  app.use(metricsRouter(deps.metrics, auth.allow('operator')))
+  app.use('/assets', webAssets())
+
+  app.use(notFound('no route matches this path; docs/gossiper.md lists the routes'))
+  app.use(errorHandler(runtime))
+  return app
 }
 
 interface PlayersListenOptions extends Pick<ListenOptions, 'port' | 'tls'> {
@@ -44,11 +51,10 @@ interface PlayersListenOptions extends Pick<ListenOptions, 'port' | 'tls'> {
 }
 
 export async function listenForPlayers(
-  application: Application,
+  app: Express,
   { host, maxConnections, ...options }: PlayersListenOptions,
 ): Promise<HttpServer> {
-  const budget = new BodyBudget(MAX_GOSSIP_BYTES, MAX_TOTAL_BODY_BYTES)
-  return listen(createRequestListener(application, budget), {
+  return listen(app, {
     ...options,
     host: host === '' ? undefined : (await lookup(host, { order: 'ipv4first' })).address,
     bounds: { ...BOUNDS, ...(maxConnections !== undefined && { maxConnections }) },

@@ -10,7 +10,7 @@ import { HttpFrames } from './http-frames.ts'
 import type { TlsIdentity } from '../platform/http/listen.ts'
 import { PeerClient } from './peer-client.ts'
 import { lockFolder, PlayerJournal } from './player-journal.ts'
-import { createPlayersApplication, listenForPlayers } from './app.ts'
+import { createGossiperApp, listenForPlayers } from './app.ts'
 import { type PlayerDeps, wallNanos } from './router.ts'
 import { type PlayerForm, lastWriterForm, siblingsForm } from './player-form.ts'
 import type { GossiperEvents } from './events.ts'
@@ -19,7 +19,7 @@ import { createGossiperMetrics } from './metrics.ts'
 import type { GossiperConfig } from './config.ts'
 import { isLoopback } from '../platform/config/parsers.ts'
 import { meshGauges, openGossiperMesh } from './delta-mesh.ts'
-import { assetRoutes, filesOfPage, pageTexts } from '../platform/http/web-files.ts'
+import { filesOfPage, pageTexts } from '../platform/http/web-files.ts'
 
 export interface GossiperDeps {
   readonly config: GossiperConfig
@@ -76,14 +76,13 @@ export async function openGossiper(parts: GossiperDeps): Promise<OpenedGossiper>
     events,
     metrics: () => metrics.text(),
     page: (shown) => pageTexts().players(shown, filesOfPage('gossiper')),
-    pageFiles: assetRoutes(),
     saved,
     certifiedPeers: tls?.ca !== undefined,
     ...(frames && { frames: (from, bytes) => ({ from: address, frames: frames.receive(from, bytes) }) }),
     ...(config.token !== undefined && { token: config.token }),
     ...(isForThisMachine(config) && { hostNames: config.hostNames }),
   }
-  const server = await listenForPlayers(createPlayersApplication(served), {
+  const server = await listenForPlayers(createGossiperApp(served), {
     host: config.host,
     port: config.port,
     log,

@@ -1,3 +1,4 @@
+import type { Request, RequestHandler, Router } from 'express'
 import { parseBigIntJson } from '../base/exact-json.ts'
 import type { Logger } from '../base/logger-port.ts'
 import type { Runtime } from '../base/runtime-port.ts'
@@ -16,30 +17,16 @@ import {
 } from '../backend/players/player.ts'
 import type { Board } from './player-board.ts'
 import type { GossiperEvents } from './events.ts'
-import { carriesToken } from './shared-token.ts'
-import { isFromOtherSite } from '../platform/http/web-pages.ts'
-import type { HttpRequest, HttpResponse, Query } from '../platform/http/messages.ts'
+import { hasToken } from './shared-token.ts'
+import { createRouter, methodNotAllowed } from '../platform/http/express.ts'
+import type { MetricsSource } from '../platform/http/metrics-router.ts'
+import type { Auth } from '../platform/http/middleware/auth.ts'
+import { isCrossSite } from '../platform/http/origins.ts'
 import { GOSSIPER_PAGE_HEADERS } from '../platform/http/page-headers.ts'
 import { RequestRejectedError } from '../platform/http/problems.ts'
-import { HTML, type Route } from '../platform/http/router.ts'
-import { metricsRoute } from '../platform/http/metrics-route.ts'
-import type { MetricsSource } from '../backend/api/ports.ts'
+import type { PlayersPage, ShownPlayer } from '../platform/http/web-files.ts'
 
-/** What the page shows before its script has run. */
-export interface PlayersPage {
-  readonly node: string
-  readonly total: number
-  /** Absent: the reader has to give the token first. */
-  readonly players?: readonly ShownPlayer[]
-}
-
-export interface ShownPlayer {
-  readonly rank: number
-  readonly id: string
-  /** In digits: it may be beyond 2^53. */
-  readonly score: string
-  readonly updatedMs: number
-}
+type Query = Request['query']
 
 export interface PlayerDeps {
   readonly id: string
@@ -49,8 +36,6 @@ export interface PlayerDeps {
   readonly events: GossiperEvents
   readonly metrics: MetricsSource
   readonly page: (shown: PlayersPage) => string
-  /** The files that the page needs. */
-  readonly pageFiles: readonly Route[]
   /** Resolves when all changes so far are on disk; at once without a data folder. */
   readonly saved: () => Promise<void>
   /** Takes frames of a peer's engine and returns those for it; absent: full states are exchanged. */
@@ -70,69 +55,68 @@ interface FramesAnswer {
 
 const SHOWN_PLAYERS = 100
 
-export function playerRoutes(parts: PlayerDeps): Route[] {
-  const { id, board, token } = parts
-  const callers = ['operator'] as const
-  return [
-    // HEAD would change the score like GET.
-    {
-      method: 'GET',
-      path: '/update',
-      callers,
-      rejectsHead: true,
-      handle: (request) => update(request, parts),
-    },
-    { method: 'GET', path: '/state', callers, handle: () => ({ status: 200, body: board.bytes() }) },
-    { method: 'GET', path: '/leaderboard', callers, handle: (request) => showLeaderboard(request, board) },
-    { ...metricsRoute(parts.metrics), callers },
-    {
-      method: 'GET',
-      path: '/',
-      callers: 'everyone',
-      handle({ headers }) {
-        const isAuthorized = token === undefined || carriesToken(headers, token)
-        const players = isAuthorized && {
-          players: leaderboard(board.states(), SHOWN_PLAYERS).map(shownPlayer),
-        }
-        const body = parts.page({ node: id, total: board.size, ...players })
-        return { status: 200, contentType: HTML, body, headers: GOSSIPER_PAGE_HEADERS }
-      },
-    },
-    ...parts.pageFiles,
-  ]
+export function playersRouter(deps: PlayerDeps, { allow }: Auth): Router {
+  const { board, token } = deps
+  const router = createRouter()
+
+  router
+    .route('/update')
+    .head(methodNotAllowed)
+    .get(allow('operator'), rejectCrossSite, async (req, res) => {
+      const { playerId, ...change } = readUpdate(req.query)
+      const outcome = board.update(playerId, change, wallNanos(deps.runtime))
+      if (!outcome.ok) throw new RequestRejectedError('too_many_players', outcome.detail)
+      // Read before the save, so that the response shows this update and not a later one.
+      const player = board.playerText(playerId) ?? '{}'
+      await deps.saved().catch(() => {
+        throw new RequestRejectedError(
+          'not_saved',
+          'the update was applied in memory but not written to disk',
+        )
+      })
+      res.type('json').send(player)
+    })
+    .all(methodNotAllowed)
+
+  router
+    .route('/state')
+    .get(allow('operator'), (_req, res) => void res.type('json').send(board.bytes()))
+    .all(methodNotAllowed)
+
+  router
+    .route('/leaderboard')
+    .get(allow('operator'), (req, res) => {
+      const rows = leaderboard(board.states(), readLimit(req.query)).map(
+        ({ rank, id, state }) => `{"rank":${rank},"playerId":${JSON.stringify(id)},${stateFields(state)}}`,
+      )
+      res.type('json').send(`{"total":${board.size},"players":[${rows.join(',')}]}`)
+    })
+    .all(methodNotAllowed)
+
+  router
+    .route('/')
+    .get((req, res) => {
+      const isAuthorized = token === undefined || hasToken(req.headers, token)
+      const players = isAuthorized && { players: leaderboard(board.states(), SHOWN_PLAYERS).map(shownPlayer) }
+      res.set(GOSSIPER_PAGE_HEADERS).send(deps.page({ node: deps.id, total: board.size, ...players }))
+    })
+    .all(methodNotAllowed)
+
+  return router
+}
+
+/** An update is a GET request, so any web page could otherwise change a score with an image link. */
+const rejectCrossSite: RequestHandler = (req, res, next) => {
+  if (res.locals.caller.kind === 'anonymous' && isCrossSite(req.headers))
+    throw new RequestRejectedError(
+      'cross_site',
+      "a browser can send this only from this node's page: use the form at /, or a program such as curl",
+    )
+  next()
 }
 
 function shownPlayer({ rank, id, state: { score, timestamp } }: Ranked): ShownPlayer {
   return { rank, id, score: String(score), updatedMs: Number(timestamp / 1_000_000n) }
-}
-
-async function update({ query, raw, caller }: HttpRequest, parts: PlayerDeps): Promise<HttpResponse> {
-  // Any page could otherwise change a score with an image link.
-  if (caller.kind === 'anonymous' && isFromOtherSite(raw))
-    throw new RequestRejectedError(
-      'cross_site',
-      'a browser may send this only for a page of this node: use the form at /, or a program such as curl',
-    )
-  const { playerId, ...change } = readUpdate(query)
-  const outcome = parts.board.update(playerId, change, wallNanos(parts.runtime))
-  if (!outcome.ok) throw new RequestRejectedError('too_many_players', outcome.detail)
-  // Read before the first wait: this is the state that the update made.
-  const body = parts.board.playerText(playerId) ?? '{}'
-  await parts.saved().catch(() => {
-    throw new RequestRejectedError(
-      'not_saved',
-      'the update counts on the nodes that run, but was not written to disk',
-    )
-  })
-  return { status: 200, body }
-}
-
-function showLeaderboard({ query }: HttpRequest, board: Board): HttpResponse {
-  const ranked = leaderboard(board.states(), readLimit(query))
-  const rows = ranked.map(
-    ({ rank, id, state }) => `{"rank":${rank},"playerId":${JSON.stringify(id)},${stateFields(state)}}`,
-  )
-  return { status: 200, body: `{"total":${board.size},"players":[${rows.join(',')}]}` }
 }
 
 export function wallNanos(runtime: Runtime): bigint {

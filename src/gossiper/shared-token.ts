@@ -1,26 +1,27 @@
 import { createHash, timingSafeEqual } from 'node:crypto'
-import { headerText, type RequestHeaders } from '../platform/http/messages.ts'
+import type { IncomingHttpHeaders } from 'node:http'
 import { ANONYMOUS } from '../platform/http/callers.ts'
-import type { Authenticator } from '../platform/http/check-caller.ts'
+import type { Authenticator } from '../platform/http/middleware/auth.ts'
 
 const BEARER = /^Bearer +(\S+) *$/i
 
-/** Who has the token may do everything. */
-export function sharedToken(token: string): Authenticator {
+/** Anyone who has the token is an operator. Without a token, the gossiper is open to everyone. */
+export function sharedToken(token: string | undefined): Authenticator {
   return {
-    isProtected: true,
+    requiresCredential: () => token !== undefined,
     identify: ({ headers }) =>
-      carriesToken(headers, token) ? { kind: 'operator', name: 'token', readOnly: false } : ANONYMOUS,
-    canForward: () => false,
+      token !== undefined && hasToken(headers, token)
+        ? { kind: 'operator', name: 'token', readOnly: false }
+        : ANONYMOUS,
   }
 }
 
-/** Whether the request carries the token. The comparison takes the same time wherever the two differ. */
-export function carriesToken(headers: RequestHeaders, token: string): boolean {
-  const given = BEARER.exec(headerText(headers, 'authorization') ?? '')?.[1]
-  return given !== undefined && timingSafeEqual(digest(given), digest(token))
+/** Compares in constant time. */
+export function hasToken({ authorization = '' }: IncomingHttpHeaders, token: string): boolean {
+  const presented = BEARER.exec(authorization)?.[1]
+  return presented !== undefined && timingSafeEqual(sha256(presented), sha256(token))
 }
 
-function digest(text: string): Buffer {
-  return createHash('sha256').update(text, 'utf8').digest()
+function sha256(value: string): Buffer {
+  return createHash('sha256').update(value, 'utf8').digest()
 }

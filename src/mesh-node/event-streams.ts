@@ -1,4 +1,4 @@
-import type { HttpResponse, StreamClient } from '../platform/http/messages.ts'
+import type { ServerResponse } from 'node:http'
 import { RequestRejectedError } from '../platform/http/problems.ts'
 
 export const MAX_STREAMS = 32
@@ -14,29 +14,20 @@ export type Subscribe = (listener: (event: unknown) => void) => () => void
 export class EventStreams {
   readonly #toJson: (value: unknown) => string
   /** Each open stream, with the function that stops writing to it. */
-  readonly #open = new Map<StreamClient, () => void>()
-  /** Answered, and not yet open. */
-  #starting = 0
+  readonly #open = new Map<ServerResponse, () => void>()
 
   constructor(toJson: (value: unknown) => string) {
     this.#toJson = toJson
   }
 
-  answer(subscribe: Subscribe): HttpResponse {
-    if (this.#open.size + this.#starting >= MAX_STREAMS)
+  open(client: ServerResponse, subscribe: Subscribe): void {
+    if (this.#open.size >= MAX_STREAMS)
       throw new RequestRejectedError('too_many_streams', `${MAX_STREAMS} are open: close one`)
-    this.#starting++
-    return {
-      status: 200,
-      contentType: 'application/x-ndjson',
-      stream: (client) => {
-        this.#starting--
-        if (!client.destroyed) this.#start(client, subscribe)
-      },
-    }
+    client.setHeader('content-type', 'application/x-ndjson')
+    if (!client.destroyed) this.#start(client, subscribe)
   }
 
-  has(client: StreamClient): boolean {
+  has(client: ServerResponse): boolean {
     return this.#open.has(client)
   }
 
@@ -49,7 +40,7 @@ export class EventStreams {
   }
 
   /** The first line is empty: every event after it will be sent. */
-  #start(client: StreamClient, subscribe: Subscribe): void {
+  #start(client: ServerResponse, subscribe: Subscribe): void {
     const write = (text: string) => {
       client.write(text)
       // A client that has missed events cannot know which, so it has to connect again.

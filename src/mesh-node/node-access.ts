@@ -1,6 +1,6 @@
-import type { RawRequest } from '../platform/http/messages.ts'
-import type { Caller } from '../platform/http/callers.ts'
-import { type Authenticator, forbidden } from '../platform/http/check-caller.ts'
+import type { IncomingMessage } from 'node:http'
+import { type Caller, forbidden } from '../platform/http/callers.ts'
+import type { Authenticator } from '../platform/http/middleware/auth.ts'
 
 /** How connections to a mesh node are secured, and so what a caller can prove itself with. */
 export type NodeSecurity = 'plain' | 'secret' | 'certificates'
@@ -28,24 +28,22 @@ const REMEDIES: Readonly<Record<NodeSecurity, string>> = {
  */
 export function nodeAccess({ security, openReads }: NodeAccess): Authenticator {
   return {
-    isProtected: true,
+    requiresCredential: () => true,
     identify(request) {
-      const { headers, method, connection = {} } = request
+      const { headers, method, socket } = request
       const fetchSite = headers['sec-fetch-site']
       if (headers['origin'] !== undefined || (fetchSite !== undefined && fetchSite !== 'none'))
         throw forbidden('web pages may not talk to a node')
-      if (connection.encrypted === true || (security === 'plain' && isFromOwnMachine(request)))
-        return OPERATOR
+      if ('encrypted' in socket || (security === 'plain' && isFromOwnMachine(request))) return OPERATOR
       const isRead = method === 'GET' || method === 'HEAD'
       if (isRead && openReads) return OPERATOR
       throw forbidden(REMEDIES[security] + (isRead ? '; or start the node with --open-reads' : ''))
     },
-    canForward: () => false,
   }
 }
 
-function isFromOwnMachine({ headers, connection = {} }: RawRequest): boolean {
-  const { remoteAddress = '', localAddress = '' } = connection
+function isFromOwnMachine({ headers, socket }: Pick<IncomingMessage, 'headers' | 'socket'>): boolean {
+  const { remoteAddress = '', localAddress = '' } = socket
   return isOwnMachine(remoteAddress, localAddress) && !PROXY_HEADERS.some((name) => name in headers)
 }
 

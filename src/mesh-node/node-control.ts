@@ -4,7 +4,7 @@ import type { GossipNode } from '../mesh/sdk/gossip-node.ts'
 import type { MemberInfo, NodeEvent } from '../mesh/sdk/node-event.ts'
 import type { Payload } from '../mesh/sdk/messages.ts'
 import { roundSpan } from '../mesh/sdk/round-span.ts'
-import type { MetricsSource } from '../backend/api/ports.ts'
+import type { MetricsSource } from '../platform/http/metrics-router.ts'
 
 interface NodeControlDeps {
   readonly node: GossipNode

@@ -1,183 +1,163 @@
-import { isInteger, isObject, type Json, type JsonObject } from '../base/exact-json.ts'
+import type { ErrorRequestHandler, Request, Router } from 'express'
 import { OperatingError, errorMessage, isError } from '../base/errors.ts'
+import { isInteger, isObject, type Json, type JsonObject, parseJson } from '../base/exact-json.ts'
 import { MAX_TTL } from '../mesh/wire/limits.ts'
-import type { EventStreams } from './event-streams.ts'
-import type { HttpRequest, HttpResponse, Query } from '../platform/http/messages.ts'
+import { createRouter, methodNotAllowed } from '../platform/http/express.ts'
+import type { Auth } from '../platform/http/middleware/auth.ts'
+import { exactJsonBody } from '../platform/http/middleware/body.ts'
 import { isProblemCode, RequestRejectedError } from '../platform/http/problems.ts'
-import type { Route } from '../platform/http/router.ts'
-import { metricsRoute } from '../platform/http/metrics-route.ts'
+import type { EventStreams } from './event-streams.ts'
+import { toJsonLine } from './json-lines.ts'
 import type { KeyView, NodeControl } from './node-control.ts'
 
+type Query = Request['query']
+
+/** Fits the largest value even if every character is escaped. */
+export const MAX_BODY_BYTES = 262_144
 /** Keys in one list, and characters of JSON that they take; the last one may exceed it. */
 const MAX_LISTED_KEYS = 10_000
 export const MAX_LISTED_LENGTH = 8 * 1_048_576
-const callers = ['operator'] as const
 const DEFAULT_QUERY_MS = 5_000
 const MAX_QUERY_MS = 60_000
 
 /** The routes of a mesh node, which docs/mesh.md lists. */
-export function meshRoutes(
-  node: NodeControl,
-  streams: EventStreams,
-  toJson: (value: unknown) => string,
-): Route[] {
-  const routes: Route[] = [
-    { method: 'GET', path: '/status', callers, handle: () => ok(node.status()) },
-    { method: 'GET', path: '/members', callers, handle: () => ok({ members: node.members() }) },
-    { method: 'GET', path: '/stats', callers, handle: () => ok(node.stats()) },
-    {
-      method: 'GET',
-      path: '/rtt',
-      callers,
-      handle: ({ query }) => ok({ round_trips: roundTrips(node, query) }),
-    },
-    metricsRoute(node.metrics),
-    {
-      method: 'POST',
-      path: '/leave',
-      callers,
-      handle() {
-        node.leave()
-        return { status: 202, body: { leaving: node.status().name } }
-      },
-    },
-    {
-      method: 'PATCH',
-      path: '/metadata',
-      callers,
-      takes: 'value',
-      handle({ body }) {
-        if (!isObject(body)) throw invalid('the body is a JSON object: the new metadata of this node')
-        node.describe(body)
-        return { status: 204 }
-      },
-    },
-    {
-      method: 'GET',
-      path: '/keys',
-      callers,
-      handle: ({ query }) => ok(listKeys(node, text(query, 'prefix') ?? '', toJson)),
-    },
-    ...keyRoutes(node),
-    {
-      method: 'POST',
-      path: '/broadcast',
-      callers,
-      takes: 'value',
-      async handle({ body }) {
-        const { name, payload, ttl } = readFields(body, ['name', 'payload', 'ttl'])
-        await node.broadcast(readName(name), payload ?? null, readInteger('ttl', ttl, 0, MAX_TTL))
-        return ok({ sent: true })
-      },
-    },
-    {
-      method: 'POST',
-      path: '/query',
-      callers,
-      takes: 'value',
-      async handle({ body }) {
-        const { name, payload, to, timeout_ms } = readFields(body, ['name', 'payload', 'to', 'timeout_ms'])
-        const timeoutMs = readInteger('timeout_ms', timeout_ms, 1, MAX_QUERY_MS) ?? DEFAULT_QUERY_MS
-        const question = { name: readName(name), payload: payload ?? null, to: readMembers(to), timeoutMs }
-        return ok(await node.query(question))
-      },
-    },
-    {
-      method: 'GET',
-      path: '/watch',
-      callers,
-      rejectsHead: true,
-      handle: ({ query }) => streams.answer((listener) => node.watch(text(query, 'prefix') ?? '', listener)),
-    },
-    {
-      method: 'GET',
-      path: '/events',
-      callers,
-      rejectsHead: true,
-      handle: ({ query }) =>
-        streams.answer((listener) => node.onEvent(listener, text(query, 'rounds') === 'true')),
-    },
-  ]
-  return routes.map((route) => ({ ...route, handle: (request) => withRejections(route, request) }))
-}
+export function meshRouter(node: NodeControl, streams: EventStreams, { allow }: Auth): Router {
+  const operator = allow('operator')
+  const json = exactJsonBody(parseJson, { maxBytes: MAX_BODY_BYTES })
+  const router = createRouter()
 
-function keyRoutes(node: NodeControl): Route[] {
-  const path = '/keys/{key*}'
-  const missing = (key: string) => new RequestRejectedError('key_not_found', `"${key}" has no value here`)
-  return [
-    {
-      method: 'GET',
-      path,
-      callers,
-      handle({ params: { key = '' } }) {
-        const found = node.get(key)
-        if (!found) throw missing(key)
-        return ok(found)
-      },
-    },
-    {
-      method: 'PUT',
-      path,
-      callers,
-      takes: 'value',
-      handle({ params: { key = '' }, body }) {
-        if (body === undefined) throw invalid('the body is the value, as JSON')
-        node.set(key, body as Json)
-        return ok(node.get(key))
-      },
-    },
-    {
-      method: 'DELETE',
-      path,
-      callers,
-      handle({ params: { key = '' } }) {
-        if (!node.delete(key)) throw missing(key)
-        return { status: 204 }
-      },
-    },
-  ]
-}
-
-/** Errors of the node that the client can do something about become refusals with their own text. */
-async function withRejections(route: Route, request: HttpRequest): Promise<HttpResponse> {
-  try {
-    return await route.handle(request)
-  } catch (error) {
-    if (error instanceof RequestRejectedError) throw error
-    if (error instanceof OperatingError)
-      throw new RequestRejectedError(isProblemCode(error.code) ? error.code : 'overloaded', error.message)
-    // The node throws these for names and values that it does not take.
-    const isRejection =
-      error instanceof RangeError ||
-      error instanceof TypeError ||
-      (isError(error) && error.name === 'ValueTypeError')
-    throw isRejection ? invalid(errorMessage(error)) : error
+  const views: Record<string, (query: Query) => unknown> = {
+    '/status': () => node.status(),
+    '/members': () => ({ members: node.members() }),
+    '/stats': () => node.stats(),
+    '/rtt': (query) => ({ round_trips: roundTrips(node, query) }),
+    '/keys': (query) => listKeys(node, parameter(query, 'prefix') ?? ''),
   }
+  for (const [path, view] of Object.entries(views))
+    router
+      .route(path)
+      .get(operator, (req, res) => void res.json(view(req.query)))
+      .all(methodNotAllowed)
+
+  router
+    .route('/leave')
+    .post(operator, (_req, res) => {
+      node.leave()
+      res.status(202).json({ leaving: node.status().name })
+    })
+    .all(methodNotAllowed)
+
+  router
+    .route('/metadata')
+    .patch(operator, json, (req, res) => {
+      if (!isObject(req.body)) throw invalid('the body is a JSON object: the new metadata of this node')
+      node.describe(req.body)
+      res.status(204).end()
+    })
+    .all(methodNotAllowed)
+
+  router
+    .route('/keys/*key')
+    .get(operator, (req, res) => {
+      const found = node.get(keyParameter(req))
+      if (!found) throw keyNotFound(keyParameter(req))
+      res.json(found)
+    })
+    .put(operator, json, (req, res) => {
+      if (req.body === undefined) throw invalid('the body is the value, as JSON')
+      node.set(keyParameter(req), req.body as Json)
+      res.json(node.get(keyParameter(req)))
+    })
+    .delete(operator, (req, res) => {
+      if (!node.delete(keyParameter(req))) throw keyNotFound(keyParameter(req))
+      res.status(204).end()
+    })
+    .all(methodNotAllowed)
+
+  router
+    .route('/broadcast')
+    .post(operator, json, async (req, res) => {
+      const { name, payload, ttl } = readFields(req.body, ['name', 'payload', 'ttl'])
+      await node.broadcast(readName(name), payload ?? null, readInteger('ttl', ttl, 0, MAX_TTL))
+      res.json({ sent: true })
+    })
+    .all(methodNotAllowed)
+
+  router
+    .route('/query')
+    .post(operator, json, async (req, res) => {
+      const { name, payload, to, timeout_ms } = readFields(req.body, ['name', 'payload', 'to', 'timeout_ms'])
+      const timeoutMs = readInteger('timeout_ms', timeout_ms, 1, MAX_QUERY_MS) ?? DEFAULT_QUERY_MS
+      res.json(
+        await node.query({ name: readName(name), payload: payload ?? null, to: readMembers(to), timeoutMs }),
+      )
+    })
+    .all(methodNotAllowed)
+
+  router
+    .route('/watch')
+    .head(methodNotAllowed)
+    .get(operator, ({ query }, res) => {
+      streams.open(res, (listener) => node.watch(parameter(query, 'prefix') ?? '', listener))
+    })
+    .all(methodNotAllowed)
+
+  router
+    .route('/events')
+    .head(methodNotAllowed)
+    .get(operator, ({ query }, res) => {
+      streams.open(res, (listener) => node.onEvent(listener, parameter(query, 'rounds') === 'true'))
+    })
+    .all(methodNotAllowed)
+
+  return router.use(exposeNodeErrors)
 }
 
-function listKeys(node: NodeControl, prefix: string, toJson: (value: unknown) => string) {
+/** A key can contain slashes, at which Express splits the wildcard. */
+function keyParameter({ params }: Request): string {
+  return [params['key']].flat().join('/')
+}
+
+function keyNotFound(key: string): RequestRejectedError {
+  return new RequestRejectedError('key_not_found', `"${key}" has no value here`)
+}
+
+/** Passes on the message of errors that the client can fix. */
+const exposeNodeErrors: ErrorRequestHandler = (error: unknown, _req, _res, _next) => {
+  if (error instanceof RequestRejectedError) throw error
+  if (error instanceof OperatingError)
+    throw new RequestRejectedError(isProblemCode(error.code) ? error.code : 'overloaded', error.message)
+  // The node throws these for invalid names and values.
+  const isInvalidInput =
+    error instanceof RangeError ||
+    error instanceof TypeError ||
+    (isError(error) && error.name === 'ValueTypeError')
+  throw isInvalidInput ? invalid(errorMessage(error)) : error
+}
+
+function listKeys(node: NodeControl, prefix: string) {
   const keys: KeyView[] = []
   let length = 0
   for (const key of node.keys(prefix)) {
     if (keys.length === MAX_LISTED_KEYS || length > MAX_LISTED_LENGTH) return { keys, more: true }
     keys.push(key)
-    length += toJson(key).length
+    length += toJsonLine(key).length
   }
   return { keys, more: false }
 }
 
 function roundTrips(node: NodeControl, query: Query) {
-  const wanted = text(query, 'member')
+  const wanted = parameter(query, 'member')
   const members = node.members().filter(({ name, self }) => (wanted === undefined ? !self : name === wanted))
   if (wanted !== undefined && members.length === 0)
     throw new RequestRejectedError('unknown_member', `"${wanted}" is no member`)
   return members.map(({ name, address, state, rtt_ms }) => ({ name, address, state, rtt_ms }))
 }
 
-/** Of a parameter that came several times the first counts. */
-function text(query: Query, name: string): string | undefined {
-  const value = query[name]
-  return typeof value === 'string' ? value : value?.[0]
+/** Returns the first value of a repeated parameter. */
+function parameter(query: Query, name: string): string | undefined {
+  const [value] = [query[name]].flat()
+  return typeof value === 'string' ? value : undefined
 }
 
 function readFields(body: unknown, known: readonly string[]): Partial<JsonObject> {
@@ -203,10 +183,6 @@ function readMembers(value: Json | undefined): readonly string[] | undefined {
 function readInteger(field: string, value: Json | undefined, low: number, high: number): number | undefined {
   if (value === undefined || (isInteger(value) && value >= low && value <= high)) return value
   throw invalid(`${field}: a whole number from ${low} to ${high}`)
-}
-
-function ok(body: unknown): HttpResponse {
-  return { status: 200, body }
 }
 
 function invalid(detail: string): RequestRejectedError {

@@ -14,7 +14,7 @@ const AREAS: ReadonlyArray<readonly [prefix: string, rank: number]> = [
   ['src/backend/sessions/', 4],
   ['src/backend/players/', 4.1],
   ['src/backend/regions/', 4.1],
-  ['src/backend/auth/', 4.2],
+  ['src/backend/auth/', 4.25],
   ['src/backend/api/schemas/', 4.2],
   ['src/backend/storage/cassandra/', 4.3],
   ['src/backend/storage/embedded/', 4.3],

@@ -20,8 +20,9 @@ const EDGES: readonly RegExp[] = [
   /^src\/mesh\/(transport|sdk)\//,
   /^src\/backend\/forwarding\/(undici-region-client|forbidden-addresses)\.ts$/,
   /^src\/backend\/live\/web-sockets\.ts$/,
-  /^src\/platform\/http\/(listen|node-http|request-listener|web-files)\.ts$/,
-  /^src\/lab\/simulator\/serve\//,
+  /^src\/platform\/http\/(listen|node-http|static-files|web-files)\.ts$/,
+  /^src\/backend\/api\/docs\.ts$/,
+  /^src\/lab\/simulator\/(serve\/|world\/sim-http\.ts$)/,
 ]
 
 const DRIVER = 'cassandra-driver'
@@ -66,8 +67,10 @@ const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   'src/lab/simulator/world/scheduler.ts': ['process'],
 }
 
+const TYPE_ONLY = /^\s*type\s/
+
 const FORBIDDEN_MODULES =
-  /^(?:undici|express|cassandra-driver|lmdb|node:(?:timers|perf_hooks|process|http|https|http2|net|tls|dgram|dns|fs|child_process|worker_threads|cluster|os)(?:\/.*)?)$/
+  /^(?:undici|cassandra-driver|lmdb|node:(?:timers|perf_hooks|process|http|https|http2|net|tls|dgram|dns|fs|child_process|worker_threads|cluster|os)(?:\/.*)?)$/
 
 export function purityFaults(sources: Sources): string[] {
   return [...sources].flatMap(([path, text]) => (mustBePure(path, text) ? faultsIn(path, text) : []))
@@ -77,6 +80,7 @@ function faultsIn(path: string, text: string): string[] {
   const { code } = readSource(text)
   const names = FORBIDDEN_CODE.filter(([, pattern]) => pattern.test(code)).map(([what]) => what)
   const modules = importsOf(path, text)
+    .filter(({ clause }) => !TYPE_ONLY.test(clause))
     .filter(({ to, clause }) =>
       to === 'node:crypto' ? !HARMLESS_CRYPTO.test(clause) : FORBIDDEN_MODULES.test(to),
     )

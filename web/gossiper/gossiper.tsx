@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { fieldOf } from '../parts/form-fields.ts'
-import type { PlayersPage, ShownPlayer } from '../../src/gossiper/router.ts'
+import type { PlayersPage, ShownPlayer } from '../../src/platform/http/web-files.ts'
 
 const REFRESH_MS = 2_000
 

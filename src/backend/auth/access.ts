@@ -1,80 +1,76 @@
-import { headerText, type RawRequest } from '../../platform/http/messages.ts'
+import type { IncomingHttpHeaders } from 'node:http'
+import { ANONYMOUS, type Caller, forbidden, type Role, unauthorized } from '../../platform/http/callers.ts'
+import type { Authenticator } from '../../platform/http/middleware/auth.ts'
+import { isForeignOrigin } from '../../platform/http/origins.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
-import { ANONYMOUS, type Caller } from '../../platform/http/callers.ts'
-import { type Authenticator, forbidden, unauthorized } from '../../platform/http/check-caller.ts'
 import type { ClusterCredentials } from './cluster-credentials.ts'
 import type { PlayerTokens, TokenResult } from './player-tokens.ts'
-import { isFromForeignPage } from '../../platform/http/web-pages.ts'
 
-const SCHEME = /^bearer +/i
+const BEARER_PREFIX = /^bearer +/i
 
 export interface AccessDeps {
   readonly proofs: Pick<ClusterCredentials, 'claimOf'>
-  /** The region of this server: only a proof for it may forward starts here. */
+  /** This server's region. A credential for forwarding starts is valid for only one region. */
   readonly region: string
   /** Absent in an open cluster. */
   readonly players?: PlayerTokens
-  /** The server listens on a loopback address. */
+  /** The server listens only on a loopback address. */
   readonly isLocal?: boolean
-  /** Besides addresses and `localhost`. Pages of these hosts may use an open server. */
+  /** Pages on these hosts can use an open server, as can pages on the server's own machine. */
   readonly hostNames?: readonly string[]
-  /** An open server of a cluster that has been protected since it started. It serves no more players. */
+  /** True if the cluster became protected after this server started without a player key. */
   readonly isLocked?: () => boolean
 }
 
 /** Identifies callers by their `Authorization` header. */
 export class Access implements Authenticator {
-  readonly isProtected: boolean
-  readonly isLocal: boolean
-  readonly #parts: AccessDeps
+  readonly #deps: AccessDeps
 
-  constructor(parts: AccessDeps) {
-    this.#parts = parts
-    this.isProtected = parts.players !== undefined
-    this.isLocal = parts.isLocal === true
+  constructor(deps: AccessDeps) {
+    this.#deps = deps
   }
 
-  /** Throws `unauthorized` for a token that proves nothing. An open cluster ignores such tokens, and refuses foreign web pages. */
-  identify({ headers }: Pick<RawRequest, 'headers'>): Caller | Promise<Caller> {
-    const { players, hostNames = [], isLocked } = this.#parts
+  /** An open cluster still protects its operator-only routes, unless only this machine can reach the server. */
+  requiresCredential(roles: readonly Role[]): boolean {
+    const { players, isLocal } = this.#deps
+    return players !== undefined || (!isLocal && roles.every((role) => role === 'operator'))
+  }
+
+  /** A protected cluster rejects invalid tokens. An open cluster ignores them, and rejects pages on other hosts instead. */
+  identify({ headers }: { readonly headers: IncomingHttpHeaders }): Caller | Promise<Caller> {
+    const { players, hostNames = [], isLocked } = this.#deps
     if (isLocked?.())
       throw new RequestRejectedError('player_key_missing', 'set PLAYER_KEY on this server, and restart it')
-    if (!players && isFromForeignPage(headers, hostNames))
-      throw forbidden('web pages of other hosts can use this server only once PLAYER_KEY is set')
-    const authorization = headerText(headers, 'authorization')
+    if (!players && isForeignOrigin(headers, hostNames))
+      throw forbidden('web pages on other hosts can use this server only if PLAYER_KEY is set')
+    const { authorization } = headers
     if (authorization === undefined) return ANONYMOUS
-    const token = authorization.replace(SCHEME, '')
-    const proven = this.#authenticatedCaller(token)
-    if (proven) return proven
+    const token = authorization.replace(BEARER_PREFIX, '')
+    const member = this.#identifyClusterCaller(token)
+    if (member) return member
     if (!players) return ANONYMOUS
-    // A comma joins the values of repeated headers; no token has one.
+    // A proxy joins repeated headers with a comma, which no token contains.
     if (token === authorization || token.includes(','))
       throw unauthorized('the request needs one header "Authorization: Bearer TOKEN"')
     const result = players.check(token)
-    return result instanceof Promise ? result.then(playerOf) : playerOf(result)
+    return result instanceof Promise ? result.then(toPlayer) : toPlayer(result)
   }
 
-  /** Whether the `gamemesh-` headers of the caller count. In an open cluster they can only affect the caller's own start. */
-  canForward({ headers, caller }: Pick<RawRequest, 'headers' | 'caller'>): boolean {
-    if (!this.isProtected) return true
-    const token = headerText(headers, 'authorization')?.replace(SCHEME, '') ?? ''
-    return (caller ?? this.#authenticatedCaller(token))?.kind === 'main'
-  }
-
-  #authenticatedCaller(token: string): Caller | undefined {
-    const { proofs, region } = this.#parts
+  /** Servers and operators have credentials that are signed with the cluster secret. */
+  #identifyClusterCaller(token: string): Caller | undefined {
+    const { proofs, region, players } = this.#deps
     const claim = proofs.claimOf(token)
     if (!claim) return undefined
     const { role, name } = claim
     if (role === 'forward') return name === region ? { kind: 'main' } : undefined
-    // An open cluster serves WebSockets without a token too.
-    const isRevoked = () => this.isProtected && !proofs.claimOf(token)
+    // An open cluster accepts WebSockets without a token, so closing one would achieve nothing.
+    const isRevoked = () => players !== undefined && !proofs.claimOf(token)
     if (role === 'register') return { kind: 'region', region: name, isRevoked }
     return { kind: 'operator', name, readOnly: role === 'reader', isRevoked }
   }
 }
 
-function playerOf(result: TokenResult): Caller {
+function toPlayer(result: TokenResult): Caller {
   if (result.ok) return { kind: 'player', userId: result.userId, untilMs: result.untilMs }
-  throw unauthorized(`the token is refused: ${result.reason}`)
+  throw unauthorized(`the token is invalid: ${result.reason}`)
 }

@@ -5,10 +5,9 @@ import type { MeshMember, MeshView } from '../regions/mesh-port.ts'
 import type { RegionInstance } from '../regions/region.ts'
 import { sessionsByServer } from '../regions/region-load.ts'
 import { type Caller, hasTokenEnded } from '../../platform/http/callers.ts'
-import type { AcceptSocket, ClientSocket, SocketListener } from '../../platform/http/messages.ts'
+import type { AcceptSocket, ClientSocket, SocketListener } from '../../platform/http/sockets.ts'
 import { problemCode, RequestRejectedError } from '../../platform/http/problems.ts'
-import type { ServerIdentity } from '../api/ports.ts'
-import { guardSocket } from '../../platform/http/socket-guard.ts'
+import { guardSocket } from '../../platform/http/sockets.ts'
 import { EventLog } from './event-log.ts'
 import type { Cluster, ConsoleMessage, ConsoleRegion, DemoCommand, DemoEvent, DemoState } from './state.ts'
 
@@ -34,7 +33,7 @@ export interface Demo {
 }
 
 export interface ConsoleDeps {
-  readonly identity: ServerIdentity
+  readonly identity: { readonly role: 'main' | 'regional'; readonly region: string; readonly version: string }
   readonly servers: { list(): readonly RegionInstance[] }
   readonly members: () => readonly MeshMember[]
   /** Asks all members what they think of each other. */

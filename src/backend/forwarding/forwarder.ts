@@ -14,7 +14,7 @@ import {
   TRACEPARENT_HEADER,
   TRACESTATE_HEADER,
 } from '../../platform/http/headers.ts'
-import { problemDocument } from '../../platform/http/problem.ts'
+import { problemDocument } from '../api/schemas/problem.ts'
 import { startAnswer } from '../api/schemas/session.ts'
 import { RegionUnreachableError } from '../regions/errors.ts'
 import type {

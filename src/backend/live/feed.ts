@@ -1,5 +1,5 @@
 import type { Caller } from '../../platform/http/callers.ts'
-import type { ClientSocket } from '../../platform/http/messages.ts'
+import type { ClientSocket } from '../../platform/http/sockets.ts'
 import { CLOSE, type PlayersMessage, playersMessages, type ScoreMessage } from './protocol.ts'
 
 /** Above it only the newest state of each thing waits for the client. */

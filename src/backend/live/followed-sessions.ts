@@ -4,7 +4,7 @@ import type { RequestContext } from '../../base/request-context.ts'
 import { contain, type Deadline, type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import type { KnownRegions, SessionEvents, SessionStore } from '../sessions/ports.ts'
 import type { Session } from '../sessions/session.ts'
-import { guardSocket } from '../../platform/http/socket-guard.ts'
+import { guardSocket } from '../../platform/http/sockets.ts'
 import type { Feed } from './feed.ts'
 import { CLOSE, sessionMessage } from './protocol.ts'
 

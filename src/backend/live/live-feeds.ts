@@ -5,8 +5,8 @@ import type { PlayerState } from '../players/player.ts'
 import type { SessionStore } from '../sessions/ports.ts'
 import type { Session } from '../sessions/session.ts'
 import { type Caller, hasTokenEnded } from '../../platform/http/callers.ts'
-import { ownerOf } from '../../platform/http/check-caller.ts'
-import type { AcceptSocket, SocketListener } from '../../platform/http/messages.ts'
+import { ownerOf } from '../../platform/http/callers.ts'
+import type { AcceptSocket, SocketListener } from '../../platform/http/sockets.ts'
 import {
   parsingCost,
   type PlayerRateLimiter,
@@ -14,9 +14,9 @@ import {
   readingCost,
 } from '../auth/player-rate-limiter.ts'
 import { problemCode, RequestRejectedError } from '../../platform/http/problems.ts'
-import type { PlayersPort } from '../api/player-routes.ts'
+import type { PlayerService } from '../players/player-service.ts'
 import { MAX_BEST_PLAYERS } from '../api/schemas/player.ts'
-import { guardSocket } from '../../platform/http/socket-guard.ts'
+import { guardSocket } from '../../platform/http/sockets.ts'
 import { Feed } from './feed.ts'
 import { FollowedSessions, type FollowedSessionsDeps, SECOND_POLL_MS } from './followed-sessions.ts'
 import type { NewsReader } from './change-events.ts'
@@ -46,7 +46,7 @@ const STOP_STEP_MS = 100
 
 export interface LiveFeedsDeps extends FollowedSessionsDeps {
   readonly store: Pick<SessionStore, 'find' | 'keepAlive' | 'move'>
-  readonly players: PlayersPort
+  readonly players: Pick<PlayerService, 'write' | 'read' | 'best'>
   readonly rateLimiter: PlayerRateLimiter
   /** Throws for a token that proves nothing. Absent in an open cluster: tokens are ignored. */
   readonly identify?: (token: string) => Caller | Promise<Caller>
@@ -61,7 +61,7 @@ export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
   readonly #sessions: FollowedSessions
   readonly #watched: WatchedPlayers
   /** The next ranking, while its turn has not come. */
-  #ranking: ReturnType<PlayersPort['best']> | undefined
+  #ranking: ReturnType<Pick<PlayerService, 'write' | 'read' | 'best'>['best']> | undefined
   #rankedAtMs = Number.NEGATIVE_INFINITY
   #nextPlayer = 0
   #pollPlayersAtMs = 0
@@ -298,12 +298,12 @@ export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
   }
 
   /** Read after the call: a client that has just come has missed the changes before it. */
-  #best(): ReturnType<PlayersPort['best']> {
+  #best(): ReturnType<Pick<PlayerService, 'write' | 'read' | 'best'>['best']> {
     this.#ranking ??= this.#readRanking()
     return this.#ranking
   }
 
-  async #readRanking(): ReturnType<PlayersPort['best']> {
+  async #readRanking(): ReturnType<Pick<PlayerService, 'write' | 'read' | 'best'>['best']> {
     const { players, runtime } = this.#parts
     const waitMs = Math.max(0, this.#rankedAtMs + RANKING_INTERVAL_MS - runtime.monotonicNowMs())
     await runtime.sleep(waitMs, this.#stop.signal)

@@ -1,6 +1,6 @@
 import type { Runtime } from '../../base/runtime-port.ts'
 import type { PlayerState } from '../players/player.ts'
-import { playerText } from '../api/player-routes.ts'
+import { playerJson } from '../api/schemas/player.ts'
 import type { Feed } from './feed.ts'
 import { Paced } from './paced.ts'
 import { playersMessages } from './protocol.ts'
@@ -63,7 +63,7 @@ export class WatchedPlayers {
     for (const [id, state] of players) {
       const { timestamp } = this.#newest.get(id) ?? { timestamp: -1n }
       if (timestamp > state.timestamp) continue
-      texts.set(id, playerText(id, state))
+      texts.set(id, playerJson(id, state))
       // News of an earlier state may still come, or wait in `#changed`.
       if (this.#changed.has(id)) this.changed(id, state)
       else if (timestamp < state.timestamp) this.#note(id, state, false)
@@ -77,7 +77,7 @@ export class WatchedPlayers {
     if (timestamp > state.timestamp || (timestamp === state.timestamp && isForAll)) return
     this.#note(id, state, true)
     this.#changed.delete(id)
-    this.#changed.set(id, playerText(id, state))
+    this.#changed.set(id, playerJson(id, state))
     this.#flush.soon()
   }
 

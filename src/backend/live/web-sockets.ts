@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { type WebSocket, WebSocketServer } from 'ws'
-import type { AcceptSocket } from '../../platform/http/messages.ts'
+import type { AcceptSocket } from '../../platform/http/sockets.ts'
 import { CLOSE, MAX_MESSAGE_BYTES } from './protocol.ts'
 
 /** How long a client may take to answer a close. Closed connections no longer count, so strangers could pile them up. */
@@ -37,7 +37,12 @@ export function acceptWebSocket(
   accept: AcceptSocket,
 ): void {
   const { socket } = request
+  // A client that has disconnected still needs its response closed, which Node does.
+  if (!socket.writable) return
   response.detachSocket(socket)
+  // The request is over. Without its socket, the response would never tell the middleware.
+  response.statusCode = 101
+  response.emit('close')
   server.handleUpgrade(request, socket, NO_BYTES, (webSocket) => attach(webSocket, accept))
 }
 

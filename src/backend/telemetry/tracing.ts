@@ -16,8 +16,7 @@ import { NodeSDK } from '@opentelemetry/sdk-node'
 import { AlwaysOnSampler, StackContextManager } from '@opentelemetry/sdk-trace'
 import type { Logger } from '../../base/logger-port.ts'
 import type { Span, SpanAttributes, TraceContext } from '../../base/tracer-port.ts'
-import type { RequestTracer } from '../../platform/http/application.ts'
-import type { Route } from '../../platform/http/router.ts'
+import type { RequestTracer } from '../../platform/http/middleware/request-context.ts'
 import { type Environment, shareWithLibraries } from '../../platform/config/env.ts'
 import type { ServerConfig } from '../config/server-config.ts'
 import { version } from '../../platform/version.ts'
@@ -81,7 +80,7 @@ export function openTracing(
 /** Undefined if the SDK is switched off by its variables. */
 function startRequest(
   tracer: Tracer,
-  { method, path }: Route,
+  { method, path }: { readonly method: string; readonly path: string },
   parent: TraceContext | undefined,
 ): Span | undefined {
   const attributes = { 'http.request.method': method, 'http.route': path }

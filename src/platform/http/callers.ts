@@ -1,29 +1,27 @@
-/** The sender of a request, as far as it has proved itself. */
+import { RequestRejectedError } from './problems.ts'
+
+/** The authenticated sender of a request. */
 export type Caller =
   | { readonly kind: 'anonymous' }
-  /** Has a token of the studio's login service, and acts only for this user. */
+  /** Has a token from the studio's login service, and can act only as this user. */
   | {
       readonly kind: 'player'
       readonly userId: string
-      /** When the token ends, in wall time. */
+      /** When the token expires, in wall-clock time. */
       readonly untilMs: number
     }
-  /** A regional server, which may register this region. */
+  /** A regional server, which can register this region. */
   | ({ readonly kind: 'region'; readonly region: string } & Revocable)
-  /** A main server, which may forward starts to this server. */
+  /** A main server, which can forward starts to this server. */
   | { readonly kind: 'main' }
   | ({ readonly kind: 'operator'; readonly name: string; readonly readOnly: boolean } & Revocable)
 
 interface Revocable {
-  /** True once the cluster's secret that the proof was made with is no longer accepted. */
+  /** True once the cluster secret that signed the credential is no longer accepted. */
   readonly isRevoked?: () => boolean
 }
 
-/**
- * The callers that a route accepts in a protected cluster. An open cluster accepts all callers. Routes for operators alone need
- * an operator's token there too, unless the server listens on a loopback address.
- */
-export type Callers = 'everyone' | ReadonlyArray<Exclude<Caller['kind'], 'anonymous'>>
+export type Role = Exclude<Caller['kind'], 'anonymous'>
 
 export const ANONYMOUS: Caller = { kind: 'anonymous' }
 
@@ -31,4 +29,23 @@ export const ANONYMOUS: Caller = { kind: 'anonymous' }
 export function hasTokenEnded(caller: Caller, wallMs: number): boolean {
   if (caller.kind === 'player') return caller.untilMs <= wallMs
   return 'isRevoked' in caller && caller.isRevoked()
+}
+
+/** Throws if a player tries to act as another user. */
+export function checkUser(caller: Caller, userId: string): void {
+  if (caller.kind === 'player' && caller.userId !== userId)
+    throw forbidden('the token belongs to another user_id')
+}
+
+/** The only user whose sessions the caller can access, or undefined if the caller can access all sessions. */
+export function ownerOf(caller: Caller): string | undefined {
+  return caller.kind === 'player' ? caller.userId : undefined
+}
+
+export function forbidden(detail: string): RequestRejectedError {
+  return new RequestRejectedError('forbidden', detail)
+}
+
+export function unauthorized(detail: string): RequestRejectedError {
+  return new RequestRejectedError('unauthorized', detail, { headers: { 'www-authenticate': 'Bearer' } })
 }

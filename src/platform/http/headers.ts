@@ -1,4 +1,16 @@
-/** Names of the headers and types of the bodies that Gamemesh reads or sends, in lower case. */
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http'
+
+/** Returns a header as one string. Repeated headers are joined with commas. */
+export function getHeader(headers: IncomingHttpHeaders, name: string): string | undefined {
+  const value = headers[name]
+  return typeof value === 'string' ? value : value?.join(', ')
+}
+
+export function hasBody({ headers }: Pick<IncomingMessage, 'headers'>): boolean {
+  return headers['transfer-encoding'] !== undefined || Number(headers['content-length']) > 0
+}
+
+// The content types and headers that Gamemesh reads or sends, in lowercase.
 
 export const PROBLEM_TYPE = 'application/problem+json'
 export const JSON_TYPE = 'application/json'

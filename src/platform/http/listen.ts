@@ -7,8 +7,8 @@ import { type Logger, logUnexpected } from '../../base/logger-port.ts'
 import { contain } from '../../base/runtime-port.ts'
 import { createServer, ServerResponse as NodeResponse, STATUS_CODES } from './node-http.ts'
 import { problemDocumentOf, problemKind, type ProblemCode } from './problems.ts'
-import { hasBody } from './request-listener.ts'
-import { PROBLEM_TYPE, REQUEST_ID_HEADER } from './headers.ts'
+import { prepareRequest } from './prepare-request.ts'
+import { hasBody, PROBLEM_TYPE, REQUEST_ID_HEADER } from './headers.ts'
 
 /** What one client, and all of them together, can hold of the server. */
 export interface ServerBounds {
@@ -85,6 +85,10 @@ export async function listen(serve: RequestListener, options: ListenOptions): Pr
   }
   const server = boundedServer(bounds, tls, canUpgrade)
   const limit = new ConnectionLimit<Socket>(maxConnections, closedConnections(maxConnections, log))
+  const handle: RequestListener = (request, response) => {
+    prepareRequest(request, response)
+    serve(request, response)
+  }
   const onRequest: RequestListener = (request, response) => {
     if (exchanges.unanswered(request.socket) >= MAX_PIPELINED) {
       request.socket.destroy()
@@ -92,7 +96,11 @@ export async function listen(serve: RequestListener, options: ListenOptions): Pr
     }
     exchanges.opened(request.socket, response)
     limit.requested(request, response)
-    guard(request.socket, () => serve(request, response))
+    const start = () => guard(request.socket, () => handle(request, response))
+    // Node assigns the socket once the previous response is sent. Waiting for that keeps one pipelined request per connection in
+    // progress, so a client that never reads cannot pile up responses in memory.
+    if (response.socket) start()
+    else response.once('socket', () => process.nextTick(start))
   }
   const handshakes = new Handshakes(maxConnections)
   if (tls) server.on('connection', (socket: Socket) => handshakes.began(socket))
@@ -108,7 +116,7 @@ export async function listen(serve: RequestListener, options: ListenOptions): Pr
   server.on('checkExpectation', onRequest)
   server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
     limit.release(socket)
-    guard(socket, () => serve(request, responseOnUpgrade(request, socket, head)))
+    guard(socket, () => handle(request, responseOnUpgrade(request, socket, head)))
   })
   server.on('connect', (_request, socket: Socket) =>
     rejectConnection(socket, 'invalid_request', 'this server is no proxy'),

@@ -1,9 +1,25 @@
-import { OperatingError } from '../../base/errors.ts'
-import { RegionNotFoundError } from '../../backend/regions/errors.ts'
-import { ActiveSessionExistsError } from '../../backend/sessions/errors.ts'
-import type { HttpResponse } from './messages.ts'
-import { PROBLEM_TYPE } from './headers.ts'
-import { type FieldError, MAX_LISTED_REGIONS, type ProblemDocument } from './problem.ts'
+import { errorMessage, isError, OperatingError } from '../../base/errors.ts'
+
+/** An error response, as defined by RFC 9457. */
+export interface ProblemDocument {
+  readonly type: string
+  readonly title: string
+  readonly status: number
+  readonly detail: string
+  readonly code: ProblemCode
+  readonly request_id: string
+  readonly errors?: readonly FieldError[]
+}
+
+export interface FieldError {
+  readonly path: string
+  readonly message: string
+}
+
+export interface Problem {
+  readonly headers: Readonly<Record<string, string>>
+  readonly document: ProblemDocument
+}
 
 interface ProblemKind {
   readonly status: number
@@ -20,6 +36,8 @@ export const PROBLEM_KINDS = {
   invalid_request: { status: 400, title: 'The request is not valid' },
   invalid_json: { status: 400, title: 'The body is not valid JSON' },
   region_name_reserved: { status: 400, title: 'The region name is reserved' },
+  /** Thrown by a studio's route or hook, which chooses the status. */
+  rejected: { status: 400, title: 'The application rejected the request' },
   unauthorized: { status: 401, title: 'The request needs a valid token' },
   forbidden: { status: 403, title: 'The caller may not do this' },
   certificate_required: { status: 403, title: 'Gossip needs a certificate of the cluster' },
@@ -129,38 +147,42 @@ interface RejectionExtras {
   readonly headers?: Readonly<Record<string, string>>
 }
 
-/** The code under which clients learn of the error. Unexpected errors are faults of the server. */
+/** The code that clients see. Any error that we did not anticipate is `internal`. */
 export function problemCode(error: unknown): ProblemCode {
   return error instanceof OperatingError && isProblemCode(error.code) ? error.code : 'internal'
 }
 
-export function problemResponse(error: unknown, requestId: string, type?: string): HttpResponse {
+/** Maps an error to a response. Only messages that were written for clients are exposed. */
+export function toProblem(error: unknown, requestId: string): Problem {
+  if (!(error instanceof OperatingError) && isClientError(error)) {
+    const document = { ...problemDocumentOf('rejected', requestId, error.message), status: error.status }
+    const retryAfter = error.headers?.['retry-after'] ?? error.headers?.['Retry-After']
+    return { headers: retryAfter === undefined ? {} : { 'retry-after': String(retryAfter) }, document }
+  }
   const code = problemCode(error)
-  const { status, detail, retryAfterSeconds } = problemKind(code)
+  const { detail, retryAfterSeconds } = problemKind(code)
   const rejection = error instanceof RequestRejectedError ? error : undefined
-  const message = error instanceof OperatingError ? error.message : undefined
   return {
-    status,
-    contentType: PROBLEM_TYPE,
-    body: {
-      ...problemDocumentOf(code, requestId, rejection?.message ?? detail ?? message),
-      ...(type !== undefined && { type }),
-      ...(rejection?.errors && { errors: rejection.errors }),
-      ...conflictingSession(error),
-      ...(error instanceof RegionNotFoundError && {
-        known_regions: error.knownRegions.slice(0, MAX_LISTED_REGIONS),
-      }),
-    },
     headers: {
       ...(retryAfterSeconds !== undefined && { 'retry-after': String(retryAfterSeconds) }),
       ...rejection?.headers,
     },
+    document: {
+      ...problemDocumentOf(code, requestId, rejection?.message ?? detail ?? errorMessage(error)),
+      ...(rejection?.errors && { errors: rejection.errors }),
+    },
   }
 }
 
-function conflictingSession(error: unknown): Pick<ProblemDocument, 'session_id' | 'region'> {
-  if (!(error instanceof ActiveSessionExistsError)) return {}
-  return { session_id: error.session.sessionId, region: error.session.region }
+/** The shape of errors from `http-errors`, which Express and its middleware use. */
+interface ClientError extends Error {
+  readonly status: number
+  readonly headers?: Readonly<Record<string, string | number>>
+}
+
+export function isClientError(error: unknown): error is ClientError {
+  const status = isError(error) && 'status' in error ? error.status : undefined
+  return typeof status === 'number' && Number.isInteger(status) && status >= 400 && status < 500
 }
 
 const MAX_DETAIL_LENGTH = 1024

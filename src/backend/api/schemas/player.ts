@@ -1,8 +1,17 @@
 /// <reference types="zod-openapi" />
 import { z } from 'zod'
 import type { BigIntJson } from '../../../base/exact-json.ts'
-import { isScore, MAX_METADATA_LENGTH, MAX_SCORE, MIN_SCORE, readMetadata } from '../../players/player.ts'
-import { regionName, userId } from './session.ts'
+import {
+  isScore,
+  MAX_METADATA_LENGTH,
+  MAX_SCORE,
+  MIN_SCORE,
+  type PlayerState,
+  type Ranked,
+  readMetadata,
+  stateFields,
+} from '../../players/player.ts'
+import { newUserId, regionName, userId } from './session.ts'
 
 export const MAX_BEST_PLAYERS = 100
 
@@ -28,6 +37,9 @@ const metadata = z
     override: { type: 'object', examples: [{ team: 'red' }] },
     description: `Anything that the game keeps with its player, at most ${MAX_METADATA_LENGTH} characters of JSON. An empty object removes it.`,
   })
+
+export const playerParams = z.object({ player_id: userId })
+export const newPlayerParams = z.object({ player_id: newUserId })
 
 export const playerRequest = z.object({ score, metadata: metadata.optional() }).meta({
   id: 'PlayerRequest',
@@ -56,6 +68,16 @@ const rankedPlayer = z
   .meta({ id: 'RankedPlayer' })
 
 export const bestPlayers = z.strictObject({ players: z.array(rankedPlayer) }).meta({ id: 'BestPlayers' })
+
+/** Metadata is stored as JSON and inserted as is. Parsing it for each response would let one player slow down all rankings. */
+export function playerJson(id: string, state: PlayerState): string {
+  return `{"id":${JSON.stringify(id)},${stateFields(state)}}`
+}
+
+export function rankingJson(ranking: readonly Ranked[]): string {
+  const players = ranking.map(({ rank, id, state }) => `{"rank":${rank},${playerJson(id, state).slice(1)}`)
+  return `{"players":[${players.join(',')}]}`
+}
 
 export const bestPlayersQuery = z.object({
   limit: z

@@ -157,6 +157,8 @@ const serverView = z
 
 export const serverList = z.strictObject({ servers: z.array(serverView) }).meta({ id: 'ServerList' })
 
+export const regionParams = z.object({ region: regionName })
+
 export const drainAnswer = z
   .strictObject({
     region: regionName,

@@ -9,6 +9,7 @@ import {
   SESSION_STATUSES,
 } from '../../sessions/session.ts'
 import { boundedArray } from '../../../platform/http/bounded.ts'
+import { CLIENT_LOCATION_HEADER, IDEMPOTENCY_KEY_HEADER } from '../../../platform/http/headers.ts'
 
 /** Control characters garble logs, and half a surrogate pair has no UTF-8 form: no store could give it back. */
 const USER_ID = /^[^\p{Cc}\p{Cs}]*$/u
@@ -137,6 +138,33 @@ export const startAnswer = z
     status: sessionStatus,
   })
   .meta({ id: 'StartedSession' })
+
+export const IDEMPOTENCY_KEY = /^[\x21-\x7e]{1,255}$/
+
+export const startHeaders = z.object({
+  [IDEMPOTENCY_KEY_HEADER]: z.string().regex(IDEMPOTENCY_KEY).optional().meta({
+    description: 'Makes the start repeatable: the same user and key always give the same session.',
+  }),
+  [CLIENT_LOCATION_HEADER]: z.string().optional().meta({
+    description:
+      "The player's latitude and longitude, for proxies that know them. It counts if the body has no `location`; other texts are ignored.",
+    example: '52.5,13.4',
+  }),
+})
+
+export const sessionParams = z.object({ session_id: sessionIdInput })
+
+export const liveQuery = z.object({
+  after: z
+    .string('must be given once')
+    .refine((text) => /^\d{1,15}$/.test(text), 'must be the version of the last message')
+    .transform(Number)
+    .default(0)
+    .meta({
+      override: { type: 'integer', minimum: 0, default: 0 },
+      description: 'The `version` of the session that the client knows: it is not sent again.',
+    }),
+})
 
 export const exitRequest = z.object({ session_id: sessionIdInput }).meta({ id: 'ExitRequest' })
 

@@ -1,7 +1,6 @@
 import { ClusterCredentials } from '../../../backend/auth/cluster-credentials.ts'
-import type { Application } from '../../../platform/http/application.ts'
-import type { RawRequest } from '../../../platform/http/messages.ts'
-import { LIVE_FEED } from '../../../backend/api/live-route.ts'
+import { createApp } from '../../../backend/app.ts'
+import { LIVE_FEED } from '../../../backend/api/live.ts'
 import { START_BATCH_PATH } from '../../../backend/api/schemas/start-batch.ts'
 import { between, type RandomStream } from '../../../base/rng.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
@@ -24,6 +23,7 @@ import type { SweepPace } from '../../../backend/storage/cassandra/repair.ts'
 import { SessionRepository } from '../../../backend/storage/cassandra/session-repository.ts'
 import type { TablePort } from '../../../backend/storage/cassandra/table-port.ts'
 import { SimClock } from '../world/scheduler.ts'
+import { acceptSimSocket, serveInMemory, type SimHttpServer, type SimRequest } from '../world/sim-http.ts'
 import { SimProcess, simRuntime } from '../world/sim-process.ts'
 import type { DataCentre } from './database/replicas.ts'
 import { runStatement, SimServerRegistry } from './database/sim-registry.ts'
@@ -59,6 +59,7 @@ interface RegionListBody {
 interface Running {
   readonly life: SimProcess
   readonly composed: ComposedServer
+  readonly http: SimHttpServer
   readonly repository: SessionRepository
   isStopping: boolean
 }
@@ -129,19 +130,18 @@ export class FleetServer {
       const downMs = between(this.#random, SHORTEST_DOWNTIME_MS, LONGEST_DOWNTIME_MS)
       world.scheduler.after(downMs, () => this.start())
     })
-    const { application } = running.composed
-    world.network.listen(this.origin, life, this.isOld ? ofEarlierVersion(application) : application)
+    const { http } = running
+    world.network.listen(this.origin, life, this.isOld ? ofEarlierVersion(http) : http)
     running.repository.run()
     running.composed.start()
   }
 
   /** The regions that this main server would send starts to. */
   async availableRegions(): Promise<readonly string[]> {
-    const answer = await this.#running?.composed.application.handle({
+    const answer = await this.#running?.http.handle({
       method: 'GET',
       target: '/api/regions',
       headers: { host: this.name },
-      readBody: async () => new Uint8Array(),
     })
     const { regions }: RegionListBody = JSON.parse(String(answer?.body))
     return regions.flatMap(({ region, status }) => (status === 'available' ? region : []))
@@ -215,12 +215,19 @@ export class FleetServer {
       registry: this.#sabotage.registry?.(registry, server) ?? registry,
       openMesh: this.#sabotage.mesh?.(openMesh, server) ?? openMesh,
       metrics: noMetrics,
+      acceptWebSocket: acceptSimSocket,
       proofs: CLUSTER_CREDENTIALS,
       isStopping: () => this.#running?.isStopping ?? false,
     }
     const composed = this.#composeRole(parts)
-    const application = this.#sabotage.application?.(composed.application, server) ?? composed.application
-    return { life, repository, composed: { ...composed, application }, isStopping: false }
+    const http = serveInMemory(createApp(composed.appDeps))
+    return {
+      life,
+      repository,
+      composed,
+      http: this.#sabotage.http?.(http, server) ?? http,
+      isStopping: false,
+    }
   }
 
   #composeRole(parts: ComposeDeps): ComposedServer {
@@ -243,11 +250,10 @@ function busy(runtime: Runtime): Runtime {
   return { ...runtime, sleep: (ms, signal) => runtime.sleep(ms === 0 ? turnMs() : ms, signal) }
 }
 
-function ofEarlierVersion(application: Application): Application {
-  const isUnknown = ({ target }: RawRequest) => target === START_BATCH_PATH || LIVE_FEED.test(target)
+function ofEarlierVersion(http: SimHttpServer): SimHttpServer {
+  const isUnknown = ({ target }: SimRequest) => target === START_BATCH_PATH || LIVE_FEED.test(target)
   return {
-    ...application,
-    handle: (raw) => application.handle(isUnknown(raw) ? { ...raw, target: '/no-such-path' } : raw),
+    handle: (request) => http.handle(isUnknown(request) ? { ...request, target: '/no-such-path' } : request),
   }
 }
 
@@ -311,5 +317,5 @@ export interface Sabotage {
   players?(players: PlayerStore, server: SabotagedServer): PlayerStore
   registry?(registry: ServerRegistry, server: SabotagedServer): ServerRegistry
   mesh?(openMesh: OpenMesh, server: SabotagedServer): OpenMesh
-  application?(application: Application, server: SabotagedServer): Application
+  http?(http: SimHttpServer, server: SabotagedServer): SimHttpServer
 }

@@ -1,7 +1,7 @@
-import type { Application } from '../../../platform/http/application.ts'
-import type { ClientSocket } from '../../../platform/http/messages.ts'
+import type { ClientSocket } from '../../../platform/http/sockets.ts'
 import { MAX_SESSIONS_REMEMBERED } from '../../../backend/players/player-store.ts'
 import type { SabotagedServer } from '../fleet/fleet-server.ts'
+import type { SimHttpServer } from '../world/sim-http.ts'
 import { type PlantedBug, withMethods } from './planted-bug.ts'
 
 const SLOW_SHARE = 0.2
@@ -9,11 +9,10 @@ const SLOW_MS = 2_000
 const IS_SESSION = '{"type":"session"'
 
 /** Replaces the server's end of each feed. */
-function withSockets(application: Application, replace: (socket: ClientSocket) => ClientSocket): Application {
+function withSockets(http: SimHttpServer, replace: (socket: ClientSocket) => ClientSocket): SimHttpServer {
   return {
-    ...application,
     async handle(request) {
-      const response = await application.handle(request)
+      const response = await http.handle(request)
       const { accept } = response
       return accept ? { ...response, accept: (socket) => accept(replace(socket)) } : response
     },
@@ -35,7 +34,7 @@ export const LIVE_BUGS: readonly PlantedBug[] = [
   {
     name: 'a feed sends an older version after a newer one',
     plant: () => ({
-      application: (application, server) => withSockets(application, (socket) => hesitating(socket, server)),
+      http: (http, server) => withSockets(http, (socket) => hesitating(socket, server)),
     }),
   },
   {

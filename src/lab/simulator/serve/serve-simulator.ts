@@ -1,10 +1,13 @@
-import { errorLog } from '../../../base/logger-port.ts'
-import { createApplication } from '../../../platform/http/application.ts'
+import type { Express, RequestHandler, Router } from 'express'
+import { errorLog, type Logger } from '../../../base/logger-port.ts'
+import { createExpressApp, createRouter, methodNotAllowed, notFound } from '../../../platform/http/express.ts'
 import { type HttpServer, listen } from '../../../platform/http/listen.ts'
-import { BodyBudget, createRequestListener } from '../../../platform/http/request-listener.ts'
-import { HTML, type Route, textRoute } from '../../../platform/http/router.ts'
+import { errorHandler } from '../../../platform/http/middleware/error-handler.ts'
+import { checkHost, checkRequest, defaultHeaders } from '../../../platform/http/middleware/request-checks.ts'
+import { requestContext } from '../../../platform/http/middleware/request-context.ts'
+import { webAssets } from '../../../platform/http/static-files.ts'
+import { filesOfPage, pageTexts } from '../../../platform/http/web-files.ts'
 import { systemRuntime } from '../../../platform/system-runtime.ts'
-import { assetRoutes, filesOfPage, pageTexts } from '../../../platform/http/web-files.ts'
 import type { Epidemic } from '../epidemic/epidemic.ts'
 import { checkEpidemicOptions } from '../epidemic/settings.ts'
 import type { EpidemicOptions } from '../epidemic/options.ts'
@@ -36,43 +39,42 @@ export async function serveSimulator({
 }: ServeOptions & { readonly simulation?: EpidemicOptions }): Promise<SimulatorServer> {
   const simulation = { ...START, ...given }
   checkEpidemicOptions(simulation)
-  const page = pageTexts().lab(simulation, filesOfPage('lab'))
-  const server = await serveRoutes(
-    [
-      textRoute('/', HTML, page, { 'content-security-policy': PAGE_POLICY }),
-      ...assetRoutes(),
-      ...runRoutes(simulation),
-    ],
-    options,
-  )
+  const server = await serveRouter(simulatorRouter(simulation), options)
   const { host } = options
   const shownHost = host.includes(':') ? `[${host}]` : host
   return { url: `http://${shownHost}:${server.port}/`, close: () => server.close(CLOSE_GRACE_MS) }
 }
 
-function runRoutes(simulation: EpidemicOptions): Route[] {
+function simulatorRouter(simulation: EpidemicOptions): Router {
+  const page = pageTexts().lab(simulation, filesOfPage('lab'))
   const runs = new BoundedRuns()
-  const route = (path: string, view: (epidemic: Epidemic) => unknown): Route => ({
-    method: 'GET',
-    path,
-    callers: 'everyone',
-    async handle({ raw, context }) {
+  const run =
+    (view: (epidemic: Epidemic) => unknown): RequestHandler =>
+    async (req, res) => {
       try {
-        const { searchParams } = new URL(raw.target, 'http://localhost')
-        const options = readParameters(searchParams, simulation)
-        return { status: 200, body: view(await runs.run(options, context.deadline.signal)) }
+        const options = readParameters(new URL(req.url, 'http://localhost').searchParams, simulation)
+        const epidemic = await runs.run(options, res.locals.context.deadline.signal)
+        res.type('json').send(`${JSON.stringify(view(epidemic))}\n`)
       } catch (error) {
         throw rejectionOf(error)
       }
-    },
-  })
-  return [route('/api/stats', (epidemic) => epidemic.report()), route('/api/topology', topologyView)]
+    }
+  const router = createRouter()
+  router
+    .route('/')
+    .get((_req, res) => void res.set('content-security-policy', PAGE_POLICY).send(page))
+    .all(methodNotAllowed)
+  router
+    .route('/api/stats')
+    .get(run((epidemic) => epidemic.report()))
+    .all(methodNotAllowed)
+  router.route('/api/topology').get(run(topologyView)).all(methodNotAllowed)
+  return router.use('/assets', webAssets())
 }
 
 export const MAX_TARGET_LENGTH = 1_024
 const ANSWER_TIMEOUT_MS = 10_000
 const CLOSE_GRACE_MS = 200
-const MAX_BODY_BYTES = 0
 const BOUNDS = { keepAliveMs: 5_000, stalledMs: 30_000, maxConnections: 256 }
 
 /** The page gets nothing from elsewhere, and runs only scripts that this server gave. */
@@ -87,22 +89,25 @@ const SECURITY_HEADERS = {
   'referrer-policy': 'no-referrer',
 }
 
-export function serveRoutes(
-  routes: readonly Route[],
-  { host, port, onFault, answerTimeoutMs = ANSWER_TIMEOUT_MS }: ServeOptions,
-): Promise<HttpServer> {
+export function serveRouter(router: Router, options: ServeOptions): Promise<HttpServer> {
+  const { host, port, onFault } = options
   const log = errorLog(onFault)
-  const application = createApplication({
-    routes,
-    runtime: systemRuntime({ log }),
-    log,
-    requestTimeoutMs: answerTimeoutMs,
-    maxTargetLength: MAX_TARGET_LENGTH,
-    hosts: { names: [host], servesLocalNames: true, remedy: 'use its address, or localhost' },
-    headers: SECURITY_HEADERS,
-    toJson: (value) => `${JSON.stringify(value)}\n`,
-    notFoundDetail: 'there are /, /api/stats and /api/topology',
-  })
-  const listener = createRequestListener(application, new BodyBudget(MAX_BODY_BYTES))
-  return listen(listener, { host, port, log, bounds: BOUNDS })
+  return listen(createApp(router, options, log), { host, port, log, bounds: BOUNDS })
+}
+
+function createApp(
+  router: Router,
+  { host, answerTimeoutMs = ANSWER_TIMEOUT_MS }: ServeOptions,
+  log: Logger,
+): Express {
+  const runtime = systemRuntime({ log })
+  return createExpressApp().use(
+    requestContext({ runtime, log, requestTimeoutMs: answerTimeoutMs }),
+    defaultHeaders(SECURITY_HEADERS),
+    checkRequest(MAX_TARGET_LENGTH),
+    checkHost({ names: [host], allowsLocalNames: true, remedy: 'use its address, or localhost' }),
+    router,
+    notFound('the routes are /, /api/stats and /api/topology'),
+    errorHandler(runtime),
+  )
 }

@@ -17,6 +17,7 @@ const SOURCES: ReadonlyArray<readonly [name: string, method?: string]> = [
 const SHOWN_FRAMES = 2
 /** Node's own code, with the HTTP parser that it runs as WebAssembly. */
 const NODE_FRAME = /node:|wasm:/
+const EXPRESS_ROUTER_FRAME = /node_modules[\\/]router[\\/]/
 
 /**
  * Detects real time and real randomness while a simulation runs: a timer left behind would fire into another simulation,
@@ -45,6 +46,11 @@ export class RealTimeGuard {
     if (typeof original !== 'function') return
     const recording = (...given: unknown[]): unknown => {
       const frames = callers()
+      // Express defers the step from one router to the next. As a microtask, it happens before virtual time advances.
+      if (name === 'setImmediate' && EXPRESS_ROUTER_FRAME.test(frames[0] ?? '')) {
+        const [callback, ...args] = given as [(...args: unknown[]) => void, ...unknown[]]
+        return void Promise.resolve().then(() => callback(...args))
+      }
       // Node's own work for something else in this process, such as the end of an earlier request.
       if (!frames.every((frame) => NODE_FRAME.test(frame))) {
         this.#uses.push(`${shown} ${frames.slice(0, SHOWN_FRAMES).join(' ')}`)

@@ -1,9 +1,9 @@
 import type { RandomStream } from '../../../base/rng.ts'
-import type { RawRequest, RawResponse, StreamClient } from '../../../platform/http/messages.ts'
 import { RegionUnreachableError } from '../../../backend/regions/errors.ts'
 import type { IncomingAnswer, OutgoingRequest, RegionClient } from '../../../backend/regions/ports.ts'
 import type { Links } from './links.ts'
 import type { Scheduler } from './scheduler.ts'
+import type { SimHttpServer, SimResponse } from './sim-http.ts'
 import type { SimProcess } from './sim-process.ts'
 import type { Tally, Trace } from './trace.ts'
 
@@ -34,8 +34,7 @@ interface NetworkDeps {
 
 export interface Server {
   readonly life: SimProcess
-  /** The server's application. */
-  readonly listener: { handle(request: RawRequest): Promise<RawResponse> }
+  readonly listener: SimHttpServer
 }
 
 interface DrawnFault {
@@ -129,25 +128,6 @@ const SILENCED: ReadonlySet<RequestFault> = new Set([
   'answered with garbage',
 ])
 
-const encoder = new TextEncoder()
-
-/** The server's end of an answer that goes on. */
-class StreamBack implements StreamClient {
-  readonly writableLength = 0
-  readonly destroyed = false
-  readonly write: (text: string) => void
-  readonly end: () => void
-
-  constructor(write: (text: string) => void, end: () => void) {
-    this.write = write
-    this.end = end
-  }
-
-  /** No route that the simulator runs cuts its clients off. */
-  destroy(): void {}
-  once(): void {}
-}
-
 /** One request on its way, and its answer on the way back. */
 class Exchange {
   readonly #network: SimNetwork
@@ -207,30 +187,26 @@ class Exchange {
       method: this.#request.method,
       target: `${this.#url.pathname}${this.#url.search}`,
       headers: { host: this.#url.host, ...this.#request.headers },
-      readBody: async () => encoder.encode(this.#request.body ?? ''),
+      body: this.#request.body,
+      onChunk: (chunk) => life.isAlive && this.#sendText(chunk, fault),
       onClientGone: (gone) => {
         this.#onGone = () => life.deliver(gone)
         if (this.#isOver) gone()
       },
     })
     void answered.then((response) => {
-      const finish = () => {
-        forgetDeath()
-        inProgress.delete(this.#request)
-        this.#onGone = undefined
-        if (life.isAlive) this.#sendBack(response, fault)
-      }
-      if (response.stream)
-        response.stream(new StreamBack((text) => life.isAlive && this.#sendText(text, fault), finish))
-      else finish()
+      forgetDeath()
+      inProgress.delete(this.#request)
+      this.#onGone = undefined
+      if (life.isAlive) this.#sendBack(response, fault)
     })
     if (fault?.kind === 'cut in the middle') this.#breakAfter(fault.afterMs)
   }
 
-  #sendBack({ status, headers, body }: RawResponse, fault: DrawnFault | undefined): void {
+  #sendBack({ status, headers, body }: SimResponse, fault: DrawnFault | undefined): void {
     if (fault?.kind === 'cut before its answer') return this.#breakAfter(fault.afterMs)
     if (fault?.kind === 'answer lost') return
-    const answer = fault?.kind === 'answered with garbage' ? GARBAGE : { status, headers, body: String(body) }
+    const answer = fault?.kind === 'answered with garbage' ? GARBAGE : { status, headers, body }
     this.#travelBack(() =>
       this.#end(() => {
         this.#network.parts.trace.add(this.#from.name, `gets ${answer.status} ${answer.body}`)

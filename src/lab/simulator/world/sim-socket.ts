@@ -1,5 +1,5 @@
 import type { RandomStream } from '../../../base/rng.ts'
-import type { SocketListener } from '../../../platform/http/messages.ts'
+import type { SocketListener } from '../../../platform/http/sockets.ts'
 import type { Links } from './links.ts'
 import type { Scheduler } from './scheduler.ts'
 import type { Server, SimNetwork } from './sim-network.ts'
@@ -107,7 +107,6 @@ export class SimSocket {
       method: 'GET',
       target: `${pathname}${search}`,
       headers: { host },
-      readBody: async () => new Uint8Array(),
       isUpgrade: true,
     })
     if (!life.isAlive) return

@@ -1,0 +1,47 @@
+import type { Router } from 'express'
+import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
+import { logQuietly } from '../../platform/http/middleware/request-log.ts'
+import { CONSOLE_PAGE_HEADERS } from '../../platform/http/page-headers.ts'
+import { guardedAccept } from '../../platform/http/sockets.ts'
+import { webAssets } from '../../platform/http/static-files.ts'
+import { WEB_ROOT } from '../../platform/http/web-files.ts'
+import type { AppDeps } from './deps.ts'
+import { type Middleware, requireWebSocket } from './middleware.ts'
+import { demoRequest } from './schemas/demo.ts'
+import { validate } from './validate.ts'
+
+export const CONSOLE_PATH = '/api/console'
+
+const PAGES = { '/': 'console.html', '/lab': 'lab.html' }
+
+/** The pages built from `web/`, and the WebSocket that updates the console. */
+export function consoleRouter(deps: AppDeps, { allow, allowSocket, json }: Middleware): Router {
+  const { consoleFeeds, demo, runtime, acceptWebSocket } = deps
+  const router = createRouter()
+
+  for (const [path, file] of Object.entries(PAGES))
+    router
+      .route(path)
+      .get(logQuietly, (_req, res) => res.sendFile(file, { root: WEB_ROOT, headers: CONSOLE_PAGE_HEADERS }))
+      .all(methodNotAllowed)
+  router.use('/assets', webAssets())
+
+  router
+    .route(CONSOLE_PATH)
+    .head(methodNotAllowed)
+    .get(allowSocket('region', 'operator'), requireWebSocket, (req, res) => {
+      acceptWebSocket(req, res, guardedAccept(runtime, consoleFeeds.admit(res.locals.caller)))
+    })
+    .all(methodNotAllowed)
+
+  if (demo)
+    router
+      .route('/api/demo')
+      .post(allow('operator'), json, (req, res) => {
+        demo.send(validate(demoRequest, req.body))
+        res.json({})
+      })
+      .all(methodNotAllowed)
+
+  return router
+}

@@ -1,0 +1,29 @@
+import type { Router } from 'express'
+import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
+import { guardedAccept } from '../../platform/http/sockets.ts'
+import type { AppDeps } from './deps.ts'
+import { type Middleware, requireWebSocket } from './middleware.ts'
+import { liveQuery, sessionParams } from './schemas/session.ts'
+import { validate } from './validate.ts'
+
+/** Matches the URLs of the route below. */
+export const LIVE_FEED = /^\/game\/sessions\/[^/?]+\/live(?:\?|$)/
+
+/** The WebSocket that streams session updates and scores to a game. */
+export function liveRouter(deps: AppDeps, { allowSocket, shedLoad }: Middleware): Router {
+  const { feeds, runtime, acceptWebSocket } = deps
+  const router = createRouter()
+
+  router
+    .route('/game/sessions/:session_id/live')
+    .head(methodNotAllowed)
+    .get(allowSocket('player', 'operator'), requireWebSocket, shedLoad, async (req, res) => {
+      const id = (res.locals.sessionId = validate(sessionParams, req.params).session_id)
+      const { after } = validate(liveQuery, req.query)
+      const accept = await feeds.admit(id, after, res.locals.caller, res.locals.context)
+      acceptWebSocket(req, res, guardedAccept(runtime, accept))
+    })
+    .all(methodNotAllowed)
+
+  return router
+}

@@ -1,0 +1,83 @@
+import cors from 'cors'
+import type { Request, RequestHandler, Response } from 'express'
+import { parseBigIntJson } from '../../base/exact-json.ts'
+import type { Caller } from '../../platform/http/callers.ts'
+import { type Auth, createAuth } from '../../platform/http/middleware/auth.ts'
+import { exactJsonBody, jsonBody } from '../../platform/http/middleware/body.ts'
+import type { ExtendProblem } from '../../platform/http/middleware/error-handler.ts'
+import type { AllowedHosts } from '../../platform/http/origins.ts'
+import { RequestRejectedError } from '../../platform/http/problems.ts'
+import { parsingCost } from '../auth/player-rate-limiter.ts'
+import { RegionNotFoundError } from '../regions/errors.ts'
+import { ActiveSessionExistsError } from '../sessions/errors.ts'
+import type { AppDeps } from './deps.ts'
+import { MAX_LISTED_REGIONS } from './schemas/problem.ts'
+
+/** Many times the size of any valid body. */
+export const MAX_BODY_BYTES = 16 * 1024
+/** Fits a cursor and the longest `user_id`, even if each of its characters is percent-encoded. */
+export const MAX_URL_LENGTH = 4096
+
+/** The middleware that routes choose from. They apply it in this order. */
+export interface Middleware extends Auth {
+  /** Parses a JSON object of up to 16 KiB into `req.body`. */
+  readonly json: RequestHandler
+  /** Like `json`, but integers become BigInts, and the body can be any JSON value. */
+  readonly exactJson: RequestHandler
+  /** For routes that use the store. Responds with 503 when the server is overloaded. */
+  readonly shedLoad: RequestHandler
+  /** Charges a player's rate limit for expensive work. `allow` has already charged one unit for the request. */
+  readonly charge: (caller: Caller, units: number) => void
+}
+
+export function createMiddleware({ access, rateLimiter, loadShedder }: AppDeps): Middleware {
+  const charge = (caller: Caller, units: number) => {
+    if (caller.kind === 'player') rateLimiter.charge(caller.userId, units)
+  }
+  const bodyOptions = {
+    maxBytes: MAX_BODY_BYTES,
+    onRead: (res: Response, bytes: number) => charge(res.locals.caller, parsingCost(bytes)),
+  }
+  return {
+    ...createAuth(access, (caller) => charge(caller, 1)),
+    json: jsonBody(bodyOptions),
+    exactJson: exactJsonBody(parseBigIntJson, bodyOptions),
+    shedLoad: loadShedder.middleware,
+    charge,
+  }
+}
+
+/** Any origin is safe: a protected server requires a token, and an open one rejects foreign pages when it identifies the caller. */
+const CORS_OPTIONS: cors.CorsOptions = {
+  origin: '*',
+  allowedHeaders: 'authorization, content-type, idempotency-key, x-request-id, traceparent, tracestate',
+  exposedHeaders: 'retry-after, x-request-id',
+  maxAge: 7200,
+}
+
+/** Lets games that run in a browser call the API. Requests without an `Origin` are left alone. */
+export const gameCors = cors<Request>((req, done) =>
+  done(null, req.headers.origin === undefined ? { origin: false } : CORS_OPTIONS),
+)
+
+export function allowedHosts(names: readonly string[]): AllowedHosts {
+  return { names, allowsLocalNames: true, remedy: 'if this is its name, add it to ALLOWED_HOSTS' }
+}
+
+export const requireWebSocket: RequestHandler = (req, _res, next) => {
+  // Node sets `upgrade` when it hands over the connection.
+  if (!('upgrade' in req && req.upgrade === true))
+    throw new RequestRejectedError('upgrade_required', 'connect with a WebSocket', {
+      headers: { upgrade: 'websocket' },
+    })
+  next()
+}
+
+/** Adds the fields that help a client recover from the error. */
+export const problemDetails: ExtendProblem = (error) => {
+  if (error instanceof ActiveSessionExistsError)
+    return { session_id: error.session.sessionId, region: error.session.region }
+  if (error instanceof RegionNotFoundError)
+    return { known_regions: error.knownRegions.slice(0, MAX_LISTED_REGIONS) }
+  return undefined
+}

@@ -1,0 +1,119 @@
+import type { RequestHandler, Router } from 'express'
+import type { Logger } from '../../base/logger-port.ts'
+import { within } from '../../base/runtime-port.ts'
+import { forbidden } from '../../platform/http/callers.ts'
+import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
+import { logQuietly } from '../../platform/http/middleware/request-log.ts'
+import { RequestRejectedError } from '../../platform/http/problems.ts'
+import { isPublicHost, isRejectedAddress } from '../forwarding/forbidden-addresses.ts'
+import { sessionsByServer } from '../regions/region-load.ts'
+import type { RegionRegistration } from '../regions/region.ts'
+import { OutcomeUnknownError } from '../sessions/errors.ts'
+import type { AppDeps } from './deps.ts'
+import type { Middleware } from './middleware.ts'
+import { type DrainAnswer, regionParams, registerRequest } from './schemas/region.ts'
+import { validate } from './validate.ts'
+import { gameRegionsView, regionView, registrationView } from './views.ts'
+
+/** The list of regions for games, and main's region registry. */
+export function regionsRouter(deps: AppDeps, { allow, json, shedLoad }: Middleware): Router {
+  const { gameRegions, regions, regionNames, servers, sessions } = deps
+  const router = createRouter()
+
+  // Public, because a game measures its latency to each region before the player has logged in.
+  router
+    .route('/game/regions')
+    .get(logQuietly, (_req, res) => void res.json(gameRegionsView(gameRegions.list())))
+    .all(methodNotAllowed)
+
+  if (!regions) return router
+
+  router
+    .route('/api/regions')
+    .get(allow('region', 'operator'), (_req, res) => {
+      const registered = regions.list()
+      const load = sessionsByServer(registered)
+      res.json({ regions: registered.map((server) => regionView(server, load.get(server))) })
+    })
+    .all(methodNotAllowed)
+
+  const warnedUrls = new Set<string>()
+  router
+    .route('/api/regions/register')
+    .post(logQuietly, allow('region', 'operator'), json, (req, res) => {
+      const { caller, context } = res.locals
+      const registration = parseRegistration(req.body, caller.kind === 'region' || caller.kind === 'operator')
+      if (caller.kind === 'region' && caller.region !== registration.region)
+        throw forbidden(`the token is for the region "${caller.region}"`)
+      checkAddress(registration.baseUrl)
+      const server = regions.register(registration)
+      warnIfUnencrypted(server, warnedUrls, context.log)
+      res.json(registrationView(server))
+    })
+    .all(methodNotAllowed)
+
+  const setDrained =
+    (drained: boolean): RequestHandler =>
+    async (req, res) => {
+      const { context } = res.locals
+      const { region } = validate(regionParams, req.params)
+      await regionNames.assertKnown(region, context.deadline)
+      try {
+        await within(context.deadline, 'the drain', servers.drain(region, drained))
+        const active = await sessions.countActive(region, context)
+        res.json({ region, drained, active_sessions: active } satisfies DrainAnswer)
+      } catch (error) {
+        throw new OutcomeUnknownError('the change may have been saved; repeat the request', { cause: error })
+      }
+    }
+  router
+    .route('/api/regions/:region/drain')
+    .post(allow('operator'), shedLoad, setDrained(true))
+    .delete(allow('operator'), shedLoad, setDrained(false))
+    .all(methodNotAllowed)
+
+  return router
+}
+
+function parseRegistration(body: unknown, isProven: boolean): RegionRegistration {
+  const fields = validate(registerRequest, body)
+  return {
+    region: fields.region,
+    instance: fields.instance,
+    baseUrl: fields.base_url,
+    intervalMs: fields.interval_seconds * 1000,
+    draining: fields.draining,
+    isProven,
+    ...(fields.capacity !== undefined && { capacity: fields.capacity }),
+    ...(fields.active_sessions !== undefined && { activeSessions: fields.active_sessions }),
+    ...(fields.counted_at !== undefined && { countedAt: fields.counted_at }),
+    ...(fields.location && { location: fields.location }),
+    ...(fields.player_url !== undefined && { playerUrl: fields.player_url }),
+    // A batch needs main's credential, which main sends only to authenticated servers.
+    ...(isProven && fields.starts_per_batch !== undefined && { startsPerBatch: fields.starts_per_batch }),
+  }
+}
+
+/** Checks only IP addresses. Host names are checked on each connection, because their DNS records can change. */
+function checkAddress(baseUrl: string): void {
+  if (!isRejectedAddress(new URL(baseUrl).hostname)) return
+  const message = 'must not be a link-local, multicast or metadata address'
+  throw new RequestRejectedError('invalid_request', `base_url ${message}`, {
+    errors: [{ path: 'base_url', message }],
+  })
+}
+
+/** In an open cluster anyone can register URLs, so the number of warnings is limited. */
+const MAX_WARNINGS = 100
+
+function warnIfUnencrypted({ region, baseUrl }: RegionRegistration, warnedUrls: Set<string>, log: Logger) {
+  const { protocol, hostname } = new URL(baseUrl)
+  if (protocol === 'https:' || !isPublicHost(hostname)) return
+  if (warnedUrls.has(baseUrl) || warnedUrls.size === MAX_WARNINGS) return
+  warnedUrls.add(baseUrl)
+  log.warn('a region has a public address without encryption, so its requests can be read and replayed', {
+    to_region: region,
+    base_url: baseUrl,
+    remedy: "put an HTTPS proxy in front of the region, and set the region's PUBLIC_URL to the proxy's URL",
+  })
+}

@@ -1,0 +1,10 @@
+import { z } from 'zod'
+import { regionName } from './session.ts'
+
+const MAX_DEMO_PLAYERS = 200
+
+/** The demo buttons of the console. */
+export const demoRequest = z.discriminatedUnion('do', [
+  z.object({ do: z.literal('play'), players: z.int().min(0).max(MAX_DEMO_PLAYERS) }),
+  z.object({ do: z.enum(['kill', 'start']), region: regionName }),
+])

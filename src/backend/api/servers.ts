@@ -1,0 +1,19 @@
+import type { Router } from 'express'
+import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
+import type { AppDeps } from './deps.ts'
+import type { Middleware } from './middleware.ts'
+import { serverView } from './views.ts'
+
+/** This server's view of the mesh. */
+export function serversRouter({ servers }: AppDeps, { allow }: Middleware): Router {
+  const router = createRouter()
+
+  router
+    .route('/api/servers')
+    .get(allow('region', 'operator'), (_req, res) => {
+      res.json({ servers: servers.members().map(serverView) })
+    })
+    .all(methodNotAllowed)
+
+  return router
+}

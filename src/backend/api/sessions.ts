@@ -1,0 +1,88 @@
+import type { Response, Router } from 'express'
+import { checkUser, forbidden, ownerOf } from '../../platform/http/callers.ts'
+import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
+import { logQuietly } from '../../platform/http/middleware/request-log.ts'
+import { readingCost } from '../auth/player-rate-limiter.ts'
+import type { Session } from '../sessions/session.ts'
+import type { AppDeps } from './deps.ts'
+import type { Middleware } from './middleware.ts'
+import { sessionListQuery } from './schemas/session-list.ts'
+import { exitRequest, moveRequest, sessionParams } from './schemas/session.ts'
+import { validate } from './validate.ts'
+import { exitView, heartbeatView, movedSessionView, sessionPageView, sessionView } from './views.ts'
+
+/** Sessions that have already started. Any server can handle any session. */
+export function sessionsRouter({ sessions, regionNames }: AppDeps, middleware: Middleware): Router {
+  const { allow, json, shedLoad, charge } = middleware
+  const router = createRouter()
+
+  router
+    .route('/game/exit')
+    .post(allow('player', 'operator'), json, shedLoad, async (req, res) => {
+      const { context, caller } = res.locals
+      const id = (res.locals.sessionId = validate(exitRequest, req.body).session_id)
+      const session = await sessions.exit(id, context, ownerOf(caller))
+      res.locals.userId = session.userId
+      res.json(exitView(session))
+    })
+    .all(methodNotAllowed)
+
+  router
+    .route('/game/sessions/:session_id/heartbeat')
+    .post(logQuietly, allow('player', 'operator'), shedLoad, async (req, res) => {
+      const { context, caller } = res.locals
+      const id = (res.locals.sessionId = validate(sessionParams, req.params).session_id)
+      const result = await sessions.keepAlive(id, context, ownerOf(caller))
+      res.locals.userId = result.session.userId
+      res.json(heartbeatView(result))
+    })
+    .all(methodNotAllowed)
+
+  router
+    .route('/game/sessions/:session_id/move')
+    .post(allow('operator'), json, shedLoad, async (req, res) => {
+      const { context } = res.locals
+      const id = (res.locals.sessionId = validate(sessionParams, req.params).session_id)
+      const { region } = validate(moveRequest, req.body)
+      await regionNames.assertKnown(region, context.deadline)
+      await sendSession(res, await sessions.move(id, region, context))
+    })
+    .all(methodNotAllowed)
+
+  router
+    .route('/game/sessions/:session_id')
+    .get(allow('player', 'operator'), shedLoad, async (req, res) => {
+      const { context, caller } = res.locals
+      const id = (res.locals.sessionId = validate(sessionParams, req.params).session_id)
+      await sendSession(res, await sessions.find(id, context, ownerOf(caller)))
+    })
+    .all(methodNotAllowed)
+
+  router
+    .route('/game/sessions')
+    .get(allow('player', 'operator'), shedLoad, async (req, res) => {
+      const { context, caller } = res.locals
+      const { user_id: userId = '', region, status, limit, cursor } = validate(sessionListQuery, req.query)
+      charge(caller, readingCost(limit))
+      const page = { limit, ...(cursor && { after: cursor }) }
+      if (region !== undefined) {
+        if (caller.kind === 'player') throw forbidden('players can list only their own sessions')
+        res.json(sessionPageView(await sessions.listActive({ region, ...page }, context)))
+        return
+      }
+      checkUser(caller, userId)
+      res.locals.userId = userId
+      const query = { userId, ...(status && { status }), ...page }
+      res.json(sessionPageView(await sessions.listOfUser(query, context)))
+    })
+    .all(methodNotAllowed)
+
+  async function sendSession(res: Response, session: Session): Promise<void> {
+    res.locals.userId = session.userId
+    // A session that has never moved needs no second read.
+    const moves = session.epoch > 0 && (await sessions.listMoves(session.sessionId, res.locals.context))
+    res.json(moves ? movedSessionView(session, moves) : sessionView(session))
+  }
+
+  return router
+}

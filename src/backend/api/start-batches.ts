@@ -1,0 +1,89 @@
+import type { Request, RequestHandler, Response } from 'express'
+import { contain } from '../../base/runtime-port.ts'
+import { FORWARDED_HEADER, PROBLEM_TYPE } from '../../platform/http/headers.ts'
+import type { RequestLocals } from '../../platform/http/locals.ts'
+import { checkJsonObject, parseJsonBytes } from '../../platform/http/middleware/body.ts'
+import { handleError } from '../../platform/http/middleware/error-handler.ts'
+import { openContext } from '../../platform/http/middleware/request-context.ts'
+import { CLIENT_CLOSED_REQUEST, startRecording } from '../../platform/http/middleware/request-log.ts'
+import type { AppDeps } from './deps.ts'
+import { problemDetails } from './middleware.ts'
+import { answerLines, type BatchedStart, LINES_TYPE, readStartBatch } from './schemas/start-batch.ts'
+import { detectForwarding, type StartMessage } from './start-request.ts'
+
+/** The response to one start. */
+export interface StartOutcome {
+  readonly status: number
+  readonly headers: Readonly<Record<string, string>>
+  readonly body: unknown
+}
+
+type Start = (message: StartMessage, locals: RequestLocals) => Promise<StartOutcome>
+
+/**
+ * Runs the starts of a batch concurrently, and streams each response as soon as it is ready. Each start has its own deadline,
+ * in-flight slot, log line, measurement and span, as if it had been sent alone.
+ */
+export function batchHandler(deps: AppDeps, start: Start): RequestHandler {
+  async function run(entry: BatchedStart, req: Request, res: Response, aborts: Set<Abort>) {
+    const headers = { ...entry.headers, [FORWARDED_HEADER]: req.headers[FORWARDED_HEADER] }
+    const head = { method: 'POST', headers, socket: req.socket }
+    const isClientGone = () => res.closed || req.socket.readableEnded
+    const locals = { routeName: '/game/start' } as RequestLocals
+    const closeContext = openContext(deps, head, locals, isClientGone)
+    const record = startRecording(deps, head, locals)
+    locals.caller = res.locals.caller
+    detectForwarding(headers, locals, deps)
+    aborts.add(closeContext)
+
+    let outcome: StartOutcome
+    let releaseSlot: ((succeeded: boolean) => void) | undefined
+    try {
+      const body = parseJsonBytes(entry.body)
+      checkJsonObject(body)
+      releaseSlot = deps.loadShedder.acquire(locals)
+      outcome = await start({ headers, body }, locals)
+    } catch (error) {
+      const { document, ...problem } = handleError(error, locals, isClientGone(), problemDetails)
+      outcome = {
+        status: document.status,
+        headers: { 'content-type': PROBLEM_TYPE, ...problem.headers },
+        body: document,
+      }
+    }
+    releaseSlot?.(outcome.status < 500)
+    aborts.delete(closeContext)
+    closeContext(false)
+    record(isClientGone() ? CLIENT_CLOSED_REQUEST : outcome.status)
+    return outcome
+  }
+
+  return async (req, res) => {
+    const entries = readStartBatch(req.body)
+    await deps.loadShedder.detectDisconnects()
+    res.locals.logging = 'off'
+    res.type(LINES_TYPE)
+    const aborts = new Set<Abort>()
+    res.on('close', () => contain(deps.runtime, () => aborts.forEach((abort) => abort(true))))
+
+    let unsent = ''
+    const respond = async (entry: BatchedStart, index: number) => {
+      const { status, headers, body } = await run(entry, req, res, aborts)
+      const isFirst = unsent === ''
+      unsent += answerLines(index, { status, headers, body: JSON.stringify(body) })
+      if (!isFirst) return
+      // The starts of one commit finish together. Yielding once lets them share a write.
+      await Promise.resolve()
+      res.write(unsent)
+      unsent = ''
+    }
+    const respondToAll = async () => {
+      await Promise.all(entries.map(respond))
+      res.end()
+    }
+    // Main retries the starts of a broken batch with the same session IDs.
+    contain(deps.runtime, respondToAll, () => res.destroy())
+  }
+}
+
+type Abort = (isAborted: true) => void

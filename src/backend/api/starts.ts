@@ -1,0 +1,60 @@
+import type { RequestHandler, Router } from 'express'
+import { isObject } from '../../base/exact-json.ts'
+import { forbidden } from '../../platform/http/callers.ts'
+import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
+import { JSON_TYPE } from '../../platform/http/headers.ts'
+import type { RequestLocals } from '../../platform/http/locals.ts'
+import { rawBody } from '../../platform/http/middleware/body.ts'
+import type { AppDeps } from './deps.ts'
+import type { Middleware } from './middleware.ts'
+import { MAX_BATCH_BYTES, START_BATCH_PATH } from './schemas/start-batch.ts'
+import { batchHandler, type StartOutcome } from './start-batches.ts'
+import { detectForwarding, parseStart, type StartMessage } from './start-request.ts'
+import { startView } from './views.ts'
+
+/** Starts sessions. Main forwards each start to a region, and batches them when it is busy. */
+export function startsRouter(deps: AppDeps, { allow, json, shedLoad }: Middleware): Router {
+  const router = createRouter()
+
+  const forwarding: RequestHandler = (req, res, next) => {
+    detectForwarding(req.headers, res.locals, deps)
+    next()
+  }
+  router
+    .route('/game/start')
+    .post(allow('player', 'main', 'operator'), forwarding, json, shedLoad, async (req, res) => {
+      const { status, headers, body } = await start(req, res.locals)
+      res.status(status).set(headers).json(body)
+    })
+    .all(methodNotAllowed)
+
+  // Unlike `allow('main')`, this requires main's credential in an open cluster too.
+  const mainOnly: RequestHandler = async (req, res, next) => {
+    res.locals.caller = await deps.access.identify(req)
+    if (res.locals.caller.kind !== 'main') throw forbidden('only a main server can send a batch of starts')
+    next()
+  }
+  const batchBody = rawBody({ maxBytes: MAX_BATCH_BYTES, maxTotalBytes: 64 * MAX_BATCH_BYTES })
+  router.route(START_BATCH_PATH).post(mainOnly, batchBody, batchHandler(deps, start)).all(methodNotAllowed)
+
+  async function start(message: StartMessage, locals: RequestLocals): Promise<StartOutcome> {
+    const request = parseStart(message, locals, deps.runtime)
+    const started = await deps.starts.start(request, locals.isForwarded === true, locals.context)
+    if (started.kind === 'session') {
+      const { outcome, session } = started.result
+      locals.sessionId = session.sessionId
+      const status = outcome === 'created' ? 201 : 200
+      return { status, headers: { 'content-type': JSON_TYPE }, body: startView(session) }
+    }
+    // A region handled the start, so its response goes to the client unchanged.
+    const { status, body, contentType, retryAfter } = started.answer
+    if (isObject(body) && typeof body['session_id'] === 'string') locals.sessionId = body['session_id']
+    const headers = {
+      'content-type': contentType,
+      ...(retryAfter !== undefined && { 'retry-after': retryAfter }),
+    }
+    return { status, headers, body }
+  }
+
+  return router
+}

@@ -1,0 +1,121 @@
+import type { MeshMember } from '../regions/mesh-port.ts'
+import type { Explanation } from '../regions/placement/placer.ts'
+import type { RegionInstance } from '../regions/region.ts'
+import type { KeepAliveResult, SessionPage } from '../sessions/ports.ts'
+import type { EndedSession, Move, Session } from '../sessions/session.ts'
+import type { ExplanationView } from './schemas/placement.ts'
+import type { GameRegionsView } from './schemas/player.ts'
+import type { RegionView, RegisterAnswer, ServerView } from './schemas/region.ts'
+import { encodeCursor } from './schemas/session-list.ts'
+import type {
+  ExitAnswer,
+  HeartbeatAnswer,
+  SessionPageView,
+  SessionView,
+  SessionWithMovesView,
+  StartAnswer,
+} from './schemas/session.ts'
+
+// Converts domain objects to response bodies.
+
+export function startView(session: Session): StartAnswer {
+  return {
+    session_id: session.sessionId,
+    user_id: session.userId,
+    region: session.region,
+    started_at: rfc3339(session.startedAtMs),
+    status: session.status,
+  }
+}
+
+export function exitView(session: EndedSession): ExitAnswer {
+  return {
+    session_id: session.sessionId,
+    user_id: session.userId,
+    exited_at: rfc3339(session.exitedAtMs),
+    status: session.status,
+  }
+}
+
+export function heartbeatView({ session, expiresAtMs }: KeepAliveResult): HeartbeatAnswer {
+  return { ...startView(session), ...(expiresAtMs !== undefined && { expires_at: rfc3339(expiresAtMs) }) }
+}
+
+export function sessionView(session: Session): SessionView {
+  return {
+    ...startView(session),
+    ...(session.epoch > 0 && { epoch: session.epoch }),
+    ...(session.status !== 'active' && { exited_at: rfc3339(session.exitedAtMs) }),
+  }
+}
+
+export function movedSessionView(session: Session, moves: readonly Move[]): SessionWithMovesView {
+  return {
+    ...sessionView(session),
+    moves: moves.map(({ from, to, atMs }) => ({ from, to, moved_at: rfc3339(atMs) })),
+  }
+}
+
+export function sessionPageView({ sessions, next }: SessionPage): SessionPageView {
+  return { sessions: sessions.map(sessionView), ...(next && { next_cursor: encodeCursor(next) }) }
+}
+
+/** Anyone can register a server in an open cluster, so its URL is used only if the region has no authenticated server. */
+export function gameRegionsView(servers: readonly RegionInstance[]): GameRegionsView {
+  const available = servers.filter(({ liveness, draining }) => liveness === 'available' && !draining)
+  const authenticated = new Set(available.filter(({ isProven }) => isProven).map(({ region }) => region))
+  const urls = new Map<string, string | undefined>()
+  for (const { region, playerUrl, isProven } of available)
+    if (isProven || !authenticated.has(region)) urls.set(region, urls.get(region) ?? playerUrl)
+  return { regions: [...urls].map(([region, url]) => ({ region, ...(url !== undefined && { url }) })) }
+}
+
+export function registrationView({ region, instance, baseUrl, intervalMs }: RegionInstance): RegisterAnswer {
+  return { region, instance, base_url: baseUrl, status: 'registered', interval_seconds: intervalMs / 1000 }
+}
+
+export function regionView(server: RegionInstance, activeSessions: number | undefined): RegionView {
+  return {
+    region: server.region,
+    instance: server.instance,
+    base_url: server.baseUrl,
+    status: server.draining && server.liveness === 'available' ? 'draining' : server.liveness,
+    last_seen: rfc3339(server.lastSeenAtMs),
+    interval_seconds: server.intervalMs / 1000,
+    ...(server.capacity !== undefined && { capacity: server.capacity }),
+    ...(activeSessions !== undefined && { active_sessions: activeSessions }),
+    ...(server.location && { location: server.location }),
+  }
+}
+
+export function serverView({ name, address, status, isSelf, facts }: MeshMember): ServerView {
+  return {
+    name,
+    status,
+    is_self: isSelf,
+    mesh_address: address,
+    ...(facts && {
+      role: facts.role,
+      region: facts.region,
+      instance: facts.instance,
+      base_url: facts.baseUrl,
+      draining: facts.draining,
+      ...(facts.capacity !== undefined && { capacity: facts.capacity }),
+      ...(facts.activeSessions !== undefined && { active_sessions: facts.activeSessions }),
+    }),
+  }
+}
+
+export function explanationView({ policy, ranked, excluded }: Explanation): ExplanationView {
+  return {
+    policy,
+    ranked: ranked.map(({ instance: { region, instance }, score, why }) => {
+      return { region, instance, score: Math.round(score * 10) / 10, why: why() }
+    }),
+    excluded: excluded.map(({ instance: { region, instance }, why }) => ({ region, instance, why })),
+  }
+}
+
+function rfc3339(ms: number): string {
+  return new Date(ms).toISOString()
+}

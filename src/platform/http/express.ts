@@ -1,0 +1,55 @@
+import express, { type Express, type RequestHandler, type Router } from 'express'
+import type { RequestLocals } from './locals.ts'
+import { RequestRejectedError } from './problems.ts'
+
+declare global {
+  namespace Express {
+    interface Locals extends RequestLocals {}
+  }
+}
+
+/** Every resource has exactly one URL: `/Health` and `/health/` are not found. */
+const EXACT_PATHS = { caseSensitive: true, strict: true }
+
+/** An Express app with the settings that all Gamemesh servers share. */
+export function createExpressApp(): Express {
+  const app = express()
+  app.disable('x-powered-by')
+  app.disable('etag')
+  app.set('case sensitive routing', EXACT_PATHS.caseSensitive)
+  app.set('strict routing', EXACT_PATHS.strict)
+  return app
+}
+
+export function createRouter(): Router {
+  return express.Router(EXACT_PATHS)
+}
+
+/** An app setting: when it is enabled, OPTIONS gets 204 with an `Allow` header instead of 405. */
+export const RESPOND_TO_OPTIONS = 'respond to options'
+
+/**
+ * Ends a route: `router.route(path).get(handler).all(methodNotAllowed)`. Express would otherwise respond with 404.
+ *
+ * Express serves HEAD with the GET handler. If that handler changes state or never ends, add `.head(methodNotAllowed)`.
+ */
+export const methodNotAllowed: RequestHandler = (req, res) => {
+  const { _all, head: rejectsHead, ...declared }: Record<string, boolean> = req.route.methods
+  const methods = Object.keys(declared).flatMap((method) =>
+    method === 'get' && !rejectsHead ? ['GET', 'HEAD'] : method.toUpperCase(),
+  )
+  const respondsToOptions = req.app.enabled(RESPOND_TO_OPTIONS)
+  const allow = (respondsToOptions ? [...methods, 'OPTIONS'] : methods).join(', ')
+  if (!respondsToOptions || req.method !== 'OPTIONS')
+    throw new RequestRejectedError('method_not_allowed', `this path supports ${allow}`, {
+      headers: { allow },
+    })
+  res.set({ allow }).status(204).end()
+}
+
+/** Goes after the last router. `detail` tells the client where to find the valid paths. */
+export function notFound(detail: string): RequestHandler {
+  return () => {
+    throw new RequestRejectedError('not_found', detail)
+  }
+}

@@ -1,0 +1,162 @@
+import { isUtf8 } from 'node:buffer'
+import express, { type Request, type RequestHandler, type Response } from 'express'
+import { InexactNumberError, isDeeperThan, isObject } from '../../../base/exact-json.ts'
+import { hasBody } from '../headers.ts'
+import { RequestRejectedError } from '../problems.ts'
+
+/** Deeper than any valid body. It keeps recursive code that walks a body from overflowing the stack. */
+export const MAX_BODY_DEPTH = 32
+
+export interface BodyOptions {
+  readonly maxBytes: number
+  /** Runs before the body is parsed, and can reject it by throwing. */
+  readonly onRead?: (res: Response, bytes: number) => void
+}
+
+/** `express.json` for a body that must be an object in valid UTF-8. */
+export function jsonBody(options: BodyOptions): RequestHandler {
+  const parser = express.json({
+    ...parserOptions(options),
+    strict: false,
+    verify(_req, res, bytes) {
+      options.onRead?.(res as Response, bytes.length)
+      if (!isUtf8(bytes)) throw invalidJson()
+    },
+  })
+  return async (req, res, next) => {
+    checkJsonHeaders(req)
+    await read(parser, req, res, options)
+    checkJsonObject(req.body)
+    next()
+  }
+}
+
+/**
+ * Parses the body with `parse` instead of `JSON.parse`, which rounds large integers and can corrupt keys that users choose (see
+ * `exact-json.ts`). The body can be any JSON value. Without a body, `req.body` is undefined.
+ */
+export function exactJsonBody(parse: (json: string) => unknown, options: BodyOptions): RequestHandler {
+  const parser = express.raw(parserOptions(options))
+  return async (req, res, next) => {
+    checkJsonHeaders(req)
+    await read(parser, req, res, options)
+    const bytes: Uint8Array = req.body ?? Buffer.alloc(0)
+    options.onRead?.(res, bytes.length)
+    req.body = bytes.length === 0 ? undefined : parseJsonBytes(bytes, parse)
+    next()
+  }
+}
+
+/**
+ * `express.raw` for large bodies of any content type. `maxTotalBytes` limits the bodies that are being read at the same time.
+ * Without a body, `req.body` is an empty buffer.
+ */
+export function rawBody(options: {
+  readonly maxBytes: number
+  readonly maxTotalBytes: number
+}): RequestHandler {
+  const parser = express.raw(parserOptions(options))
+  const budget = { maxTotalBytes: options.maxTotalBytes, totalBytes: 0 }
+  return async (req, res, next) => {
+    await read(parser, req, res, options, budget)
+    req.body ??= Buffer.alloc(0)
+    next()
+  }
+}
+
+const utf8 = new TextDecoder('utf-8', { fatal: true })
+
+/** `parse` reports invalid JSON by throwing or by returning undefined. */
+export function parseJsonBytes(bytes: Uint8Array, parse: (json: string) => unknown = JSON.parse): unknown {
+  let value: unknown
+  try {
+    value = parse(utf8.decode(bytes))
+  } catch (error) {
+    if (error instanceof InexactNumberError) throw new RequestRejectedError('invalid_request', error.message)
+  }
+  if (value === undefined) throw invalidJson()
+  return value
+}
+
+export function checkJsonObject(body: unknown): void {
+  if (!isObject(body)) throw new RequestRejectedError('invalid_request', 'the body must be a JSON object')
+  if (isDeeperThan(body, MAX_BODY_DEPTH))
+    throw new RequestRejectedError(
+      'invalid_request',
+      `the body is nested more than ${MAX_BODY_DEPTH} levels deep`,
+    )
+}
+
+function parserOptions({ maxBytes }: BodyOptions) {
+  return { limit: maxBytes, inflate: false, type: () => true }
+}
+
+const JSON_CONTENT_TYPE = /^application\/json[\t ]*(;[\t ]*charset[\t ]*=[\t ]*"?utf-8"?[\t ]*;?[\t ]*)?$/i
+
+function checkJsonHeaders(req: Request): void {
+  const type = req.headers['content-type']
+  if (type === undefined ? hasBody(req) : !JSON_CONTENT_TYPE.test(type))
+    throw new RequestRejectedError('unsupported_media_type', 'send the body as application/json in UTF-8')
+}
+
+/**
+ * Runs one of Express's body parsers. On its own, a parser would read an oversized body to the end before it responds with 413,
+ * and it has no limit across requests.
+ */
+function read(
+  parser: RequestHandler,
+  req: Request,
+  res: Response,
+  { maxBytes }: BodyOptions,
+  budget = { maxTotalBytes: Infinity, totalBytes: 0 },
+): Promise<void> {
+  if (Number(req.headers['content-length']) > maxBytes) throw tooLarge(maxBytes)
+  return new Promise((resolve, reject) => {
+    let bytes = 0
+    const count = (chunk: Buffer) => {
+      bytes += chunk.length
+      budget.totalBytes += chunk.length
+      if (bytes > maxBytes) reject(tooLarge(maxBytes))
+      else if (budget.totalBytes > budget.maxTotalBytes) reject(overBudget(req))
+    }
+    req.on('data', count)
+    void parser(req, res, (error?: unknown) => {
+      req.off('data', count)
+      budget.totalBytes -= bytes
+      if (error) reject(toRejection(error))
+      else resolve()
+    })
+  })
+}
+
+/** The parser holds on to what it has read until the connection closes, so it must not read any more. */
+function overBudget(req: Request): RequestRejectedError {
+  req.pause()
+  return new RequestRejectedError('too_busy', 'the server is receiving too many bodies at once; try again', {
+    headers: { connection: 'close' },
+  })
+}
+
+function toRejection(error: unknown): unknown {
+  if (error instanceof RequestRejectedError) return error
+  switch ((error as { readonly type?: string }).type) {
+    case 'entity.parse.failed':
+      return invalidJson()
+    case 'encoding.unsupported':
+      return new RequestRejectedError('unsupported_encoding', 'send the body without a Content-Encoding')
+    case 'request.aborted':
+    case 'request.size.invalid':
+      return new RequestRejectedError('invalid_request', 'the body ended early')
+    default:
+      return error
+  }
+}
+
+/** The parser's own message quotes the body, which may contain data that must not be logged. */
+function invalidJson(): RequestRejectedError {
+  return new RequestRejectedError('invalid_json', 'the body is not valid JSON in UTF-8')
+}
+
+function tooLarge(maxBytes: number): RequestRejectedError {
+  return new RequestRejectedError('payload_too_large', `the body must be at most ${maxBytes} bytes long`)
+}

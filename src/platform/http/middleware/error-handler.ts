@@ -1,0 +1,53 @@
+import type { ErrorRequestHandler } from 'express'
+import { errorMessage, isError } from '../../../base/errors.ts'
+import { contain, type Runtime } from '../../../base/runtime-port.ts'
+import { PROBLEM_TYPE } from '../headers.ts'
+import type { RequestLocals } from '../locals.ts'
+import { type Problem, toProblem } from '../problems.ts'
+
+/** Returns fields that are added to the problem document, or that replace its standard ones. */
+export type ExtendProblem = (error: unknown) => object | undefined
+
+/** Headers that a handler may have set for the body that it then failed to send. */
+const BODY_HEADERS = ['content-encoding', 'content-length', 'content-range', 'etag', 'last-modified']
+
+/** The last middleware of every app. It turns errors into RFC 9457 problem documents. */
+export function errorHandler(
+  runtime: Pick<Runtime, 'reportError'>,
+  extend?: ExtendProblem,
+): ErrorRequestHandler {
+  return (error: unknown, req, res, _next) => {
+    const respond = () => {
+      const isClientGone = res.closed || !req.socket.writable
+      const { headers, document } = handleError(error, res.locals, isClientGone, extend)
+      // A response that has started cannot become an error. Closing the connection tells the client that it is incomplete.
+      if (res.headersSent) {
+        if (!res.writableEnded) res.destroy()
+        return
+      }
+      for (const name of BODY_HEADERS) res.removeHeader(name)
+      res.status(document.status).set({ 'cache-control': 'no-store', ...headers })
+      res.type(PROBLEM_TYPE).json(document)
+    }
+    contain(runtime, respond, () => res.destroy())
+  }
+}
+
+/** Logs the error if the server or a dependency caused it, and returns what the client gets to see. */
+export function handleError(
+  error: unknown,
+  { context: { requestId, log }, wasShed }: RequestLocals,
+  isClientGone: boolean,
+  extend?: ExtendProblem,
+): Problem {
+  const { headers, document } = toProblem(error, requestId)
+  const { code, status } = document
+  if (code === 'internal') {
+    const stack = isError(error) ? error.stack : undefined
+    log.error('request failed with an unexpected error', { error: errorMessage(error), stack })
+  } else if (status >= 500 && !isClientGone && !wasShed) {
+    const cause = isError(error) && error.cause !== undefined ? errorMessage(error.cause) : undefined
+    log.warn('request failed', { code, error: errorMessage(error), cause })
+  }
+  return { headers, document: { ...document, ...extend?.(error) } }
+}

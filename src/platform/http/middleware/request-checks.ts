@@ -1,0 +1,70 @@
+import type { IncomingMessage } from 'node:http'
+import type { RequestHandler } from 'express'
+import { isAllowedHost, type AllowedHosts } from '../origins.ts'
+import { RequestRejectedError } from '../problems.ts'
+
+/** Sets headers on every response. A route can override them. */
+export function defaultHeaders(extra: Readonly<Record<string, string>> = {}): RequestHandler {
+  const headers = new Map(
+    Object.entries({ 'cache-control': 'no-store', 'x-content-type-options': 'nosniff', ...extra }),
+  )
+  return (_req, res, next) => {
+    res.setHeaders(headers)
+    next()
+  }
+}
+
+/** Rejects requests that Node's parser accepts but that are invalid for every route. */
+export function checkRequest(maxUrlLength: number): RequestHandler {
+  return (req, _res, next) => {
+    const { url, headers } = req
+    // Node keeps only the first of these headers, and a proxy in front may have checked another one.
+    if (req.httpVersion === '1.1' && countHeader(req, 'host') !== 1)
+      throw new RequestRejectedError('invalid_request', 'the request needs exactly one Host header')
+    if (headers.authorization !== undefined && countHeader(req, 'authorization') > 1)
+      throw new RequestRejectedError('invalid_request', 'the request has more than one Authorization header')
+    if ((headers['transfer-encoding']?.toLowerCase() ?? 'chunked') !== 'chunked')
+      throw new RequestRejectedError(
+        'unsupported_encoding',
+        'the only supported Transfer-Encoding is chunked',
+      )
+    if ((headers.expect?.toLowerCase() ?? '100-continue') !== '100-continue')
+      throw new RequestRejectedError('expectation_failed', 'the only supported Expect value is 100-continue')
+    if (url.length > maxUrlLength)
+      throw new RequestRejectedError(
+        'uri_too_long',
+        `the URL must be at most ${maxUrlLength} characters long`,
+      )
+    if (!url.startsWith('/'))
+      throw new RequestRejectedError('invalid_request', 'the request target must be a path or an HTTP URL')
+    if (!isValidEncoding(url))
+      throw new RequestRejectedError('invalid_request', 'the URL is not valid percent-encoded UTF-8')
+    next()
+  }
+}
+
+/** Blocks DNS rebinding, in which a web page points its own domain at a server that only the browser can reach. */
+export function checkHost(allowed: AllowedHosts): RequestHandler {
+  return ({ headers: { host } }, _res, next) => {
+    // Browsers always send the header.
+    if (host !== undefined && !isAllowedHost(host, allowed))
+      throw new RequestRejectedError(
+        'host_not_served',
+        `this server does not serve ${host}: ${allowed.remedy}`,
+      )
+    next()
+  }
+}
+
+function countHeader({ rawHeaders }: IncomingMessage, name: string): number {
+  return rawHeaders.filter((entry, index) => index % 2 === 0 && entry.toLowerCase() === name).length
+}
+
+function isValidEncoding(url: string): boolean {
+  try {
+    decodeURIComponent(url)
+    return true
+  } catch {
+    return false
+  }
+}

@@ -1,0 +1,158 @@
+import type { IncomingHttpHeaders } from 'node:http'
+import type { RequestHandler } from 'express'
+import type { LogFields, Logger } from '../../../base/logger-port.ts'
+import { contain, type Deadline, type Runtime } from '../../../base/runtime-port.ts'
+import type { Span, TraceContext } from '../../../base/tracer-port.ts'
+import { ANONYMOUS } from '../callers.ts'
+import {
+  getHeader,
+  REQUEST_ID_HEADER,
+  TRACED_HEADER,
+  TRACEPARENT_HEADER,
+  TRACESTATE_HEADER,
+} from '../headers.ts'
+import type { RequestLocals } from '../locals.ts'
+
+export interface RequestContextDeps {
+  readonly runtime: Runtime
+  readonly log: Logger
+  readonly requestTimeoutMs: number
+  readonly tracer?: RequestTracer | undefined
+}
+
+export interface RequestTracer {
+  /** Starts a span if the request is sampled. A request that main is tracing is always sampled. */
+  start(
+    route: { readonly method: string; readonly path: string },
+    parent: TraceContext | undefined,
+    isTracedByMain: boolean,
+  ): Span | undefined
+}
+
+/** The parts of a request that identify it. An Express request has them, and so does each start in a batch. */
+export interface RequestHead {
+  readonly method: string
+  readonly headers: IncomingHttpHeaders
+  readonly socket: { readonly remoteAddress?: string | undefined }
+  readonly route?: { readonly path: unknown }
+}
+
+/** Sets up `res.locals`. The deadline is canceled when the client disconnects, which stops the work done for it. */
+export function requestContext(deps: RequestContextDeps): RequestHandler {
+  return (req, res, next) => {
+    const { socket } = req
+    // Node closes the response only some time after the client has closed its side.
+    const release = openContext(deps, req, res.locals, () => socket.readableEnded)
+    res.setHeader(REQUEST_ID_HEADER, res.locals.context.requestId)
+    res.on('close', () => contain(deps.runtime, () => release(!res.writableFinished)))
+    next()
+  }
+}
+
+/**
+ * Fills in `locals` and returns a function to call when the request is over.
+ *
+ * The deadline and the span start when a handler first reads `context.deadline`. By then the body has arrived, so a slow upload
+ * does not use up the server's time, and the route and the caller are known.
+ */
+export function openContext(
+  { runtime, log, requestTimeoutMs, tracer }: RequestContextDeps,
+  req: RequestHead,
+  locals: Partial<RequestLocals>,
+  isClientGone: () => boolean,
+): (isAborted: boolean) => void {
+  const requestId = parseRequestId(req.headers) ?? runtime.newId()
+  const trace = parseTraceContext(req.headers)
+  let deadline: Deadline | undefined
+  let wasAborted = false
+
+  function startDeadline(): Deadline {
+    const started = runtime.deadline(locals.timeoutMs ?? requestTimeoutMs)
+    if (wasAborted || isClientGone()) started.cancel(DISCONNECTED)
+    if (tracer && locals.logging === 'normal') {
+      const isTracedByMain = locals.caller?.kind === 'main' && req.headers[TRACED_HEADER] !== undefined
+      const route = { method: req.method, path: routeName(req, locals) }
+      started.span = locals.span = tracer.start(route, trace, isTracedByMain)
+    }
+    return started
+  }
+
+  locals.caller = ANONYMOUS
+  locals.logging = 'normal'
+  locals.context = {
+    requestId,
+    log: new RequestLogger(log, requestId),
+    get deadline() {
+      return (deadline ??= startDeadline())
+    },
+    ...(trace && { trace }),
+  }
+  return (isAborted) => {
+    wasAborted = isAborted
+    if (isAborted) deadline?.cancel(DISCONNECTED)
+    else deadline?.dispose()
+  }
+}
+
+const DISCONNECTED = 'the client disconnected'
+
+/** A template such as `/game/sessions/{session_id}`. Actual paths would give metrics an unbounded number of labels. */
+export function routeName(req: RequestHead, locals: Partial<RequestLocals>): string {
+  if (locals.routeName !== undefined) return locals.routeName
+  if (!req.route) return 'unmatched'
+  return String(req.route.path)
+    .replace(/:(\w+)/g, '{$1}')
+    .replace(/\*(\w+)/, '{$1*}')
+}
+
+// A malformed request ID or trace header is ignored. It must not fail a request that is otherwise valid.
+
+const REQUEST_ID = /^[A-Za-z0-9._-]{1,128}$/
+/** Version ff, an all-zero trace ID and an all-zero parent ID are invalid (W3C Trace Context, 3.2.2). */
+const TRACEPARENT = /^(?!ff)[0-9a-f]{2}-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}$/
+const TRACESTATE = /^[\x20-\x7e]{1,512}$/
+
+function parseRequestId(headers: IncomingHttpHeaders): string | undefined {
+  const id = getHeader(headers, REQUEST_ID_HEADER)
+  return id !== undefined && REQUEST_ID.test(id) ? id : undefined
+}
+
+function parseTraceContext(headers: IncomingHttpHeaders): TraceContext | undefined {
+  const traceparent = getHeader(headers, TRACEPARENT_HEADER)
+  if (traceparent === undefined || !TRACEPARENT.test(traceparent)) return undefined
+  const tracestate = getHeader(headers, TRACESTATE_HEADER)
+  return tracestate !== undefined && TRACESTATE.test(tracestate)
+    ? { traceparent, tracestate }
+    : { traceparent }
+}
+
+/** Adds the request ID to each line. Unlike a child logger, it costs nothing for requests that log nothing. */
+class RequestLogger implements Logger {
+  readonly #log: Logger
+  readonly #requestId: string
+
+  constructor(log: Logger, requestId: string) {
+    this.#log = log
+    this.#requestId = requestId
+  }
+
+  debug(message: string, fields?: LogFields): void {
+    this.#log.debug(message, { ...fields, request_id: this.#requestId })
+  }
+
+  info(message: string, fields?: LogFields): void {
+    this.#log.info(message, { ...fields, request_id: this.#requestId })
+  }
+
+  warn(message: string, fields?: LogFields): void {
+    this.#log.warn(message, { ...fields, request_id: this.#requestId })
+  }
+
+  error(message: string, fields?: LogFields): void {
+    this.#log.error(message, { ...fields, request_id: this.#requestId })
+  }
+
+  child(fields: LogFields): Logger {
+    return new RequestLogger(this.#log.child(fields), this.#requestId)
+  }
+}

@@ -1,0 +1,82 @@
+import type { RequestHandler } from 'express'
+import type { Logger } from '../../../base/logger-port.ts'
+import { contain, type Runtime } from '../../../base/runtime-port.ts'
+import { getHeader } from '../headers.ts'
+import type { RequestLocals } from '../locals.ts'
+import { type RequestHead, routeName } from './request-context.ts'
+
+export interface RequestLogDeps {
+  readonly runtime: Runtime
+  readonly log: Logger
+  readonly events?: RequestEvents | undefined
+}
+
+export interface RequestEvents {
+  /** `route` is a template or `unmatched`, and `method` is a standard method or `other`. */
+  requestFinished(route: string, method: string, status: number, seconds: number): void
+}
+
+/** Recorded, but never sent, when the client disconnects first. nginx uses the same code. */
+export const CLIENT_CLOSED_REQUEST = 499
+
+const STANDARD_METHODS = new Set(['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'])
+const MAX_FORWARDED_FOR_LENGTH = 128
+
+/** Writes one log line and records one measurement for each request. */
+export function requestLog(deps: RequestLogDeps): RequestHandler {
+  return (req, res, next) => {
+    const record = startRecording(deps, req, res.locals)
+    res.on('close', () => {
+      const wasSent = res.writableFinished || res.headersSent || res.statusCode === 101
+      contain(deps.runtime, () => record(wasSent ? res.statusCode : CLIENT_CLOSED_REQUEST))
+    })
+    next()
+  }
+}
+
+/** For routes that are called every few seconds, such as probes and heartbeats. Their requests are not traced either. */
+export const logQuietly: RequestHandler = (_req, res, next) => {
+  res.locals.logging = 'quiet'
+  next()
+}
+
+/** Starts the clock and returns a function to call with the final status. */
+export function startRecording(
+  { runtime, log, events }: RequestLogDeps,
+  req: RequestHead,
+  locals: RequestLocals,
+): (status: number) => void {
+  const startedAtMs = runtime.monotonicNowMs()
+  // A closed socket no longer has an address.
+  const { remoteAddress } = req.socket
+  return (status) => {
+    const { caller, span, logging } = locals
+    if (logging === 'off') return
+    const ms = runtime.monotonicNowMs() - startedAtMs
+    const method = STANDARD_METHODS.has(req.method) ? req.method : 'other'
+    const path = routeName(req, locals)
+    events?.requestFinished(path, method, status, ms / 1000)
+    span?.end({ 'http.response.status_code': status }, status >= 500)
+    const operator = caller.kind === 'operator' ? caller.name : undefined
+    // Changes made by operators form the audit trail, so they are always logged.
+    const isAudited = operator !== undefined && method !== 'GET' && method !== 'HEAD'
+    const isQuiet = locals.wasShed || (logging === 'quiet' && status < 500 && !isAudited)
+    const isRejected = status >= 400
+    log[isQuiet ? 'debug' : 'info']('request', {
+      method,
+      path,
+      status,
+      ms: Math.round(ms * 100) / 100,
+      request_id: locals.context.requestId,
+      user_id: caller.kind === 'player' ? caller.userId : locals.userId,
+      session_id: locals.sessionId,
+      operator,
+      client_ip: isRejected ? remoteAddress : undefined,
+      // Proxies append to this header, so its end is the part that a client cannot forge.
+      forwarded_for: isRejected
+        ? getHeader(req.headers, 'x-forwarded-for')?.slice(-MAX_FORWARDED_FOR_LENGTH)
+        : undefined,
+      trace_id: span?.traceId,
+    })
+  }
+}

@@ -1,0 +1,49 @@
+import { contain, type Runtime } from '../../base/runtime-port.ts'
+
+/** Takes over a WebSocket after its handshake. */
+export type AcceptSocket = (socket: ClientSocket) => SocketListener
+
+/** The server's end of a WebSocket. */
+export interface ClientSocket {
+  /** Bytes that are queued for the client. */
+  readonly unsentBytes: number
+  send(text: string): void
+  close(code: number, reason: string): void
+  /** Destroys the connection without a closing handshake. */
+  terminate(): void
+  ping(): void
+}
+
+/** Receives the events of one WebSocket. */
+export interface SocketListener {
+  /** Returns a promise if the work continues, so that a rejection closes this socket instead of ending the process. */
+  message(text: string): void | Promise<void>
+  /** The client responded to a ping. */
+  answered(): void
+  closed(): void
+}
+
+const INTERNAL_ERROR = 1011
+
+/** Runs work for one WebSocket. An exception is reported, and closes that socket only. */
+export function guardSocket(
+  runtime: Runtime,
+  socket: Pick<ClientSocket, 'close'>,
+  work: () => unknown,
+): void {
+  contain(runtime, work, () => socket.close(INTERNAL_ERROR, 'internal server error; reconnect'))
+}
+
+/** Applies `guardSocket` to the handshake and to every event of a WebSocket. */
+export function guardedAccept(runtime: Runtime, accept: AcceptSocket): AcceptSocket {
+  return (socket) => {
+    const guard = (work: () => unknown) => guardSocket(runtime, socket, work)
+    let listener: SocketListener | undefined
+    guard(() => (listener = accept(socket)))
+    return {
+      message: (text) => guard(() => listener?.message(text)),
+      answered: () => guard(() => listener?.answered()),
+      closed: () => contain(runtime, () => listener?.closed()),
+    }
+  }
+}

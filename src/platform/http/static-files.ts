@@ -1,0 +1,22 @@
+import { join } from 'node:path'
+import type { RequestHandler } from 'express'
+import expressStaticGzip from 'express-static-gzip'
+import { WEB_ROOT } from './web-files.ts'
+
+/** Serves the scripts, styles and images of all pages. Mount it at `/assets`. */
+export function webAssets(): RequestHandler {
+  const serve = expressStaticGzip(join(WEB_ROOT, 'assets'), {
+    enableBrotli: true,
+    index: false,
+    serveStatic: {
+      redirect: false,
+      // File names contain a hash of their content.
+      setHeaders: (res) => res.setHeader('cache-control', 'public, max-age=31536000, immutable'),
+    },
+  })
+  return (req, res, next) => {
+    res.locals.routeName = '/assets/{file}'
+    res.locals.logging = 'quiet'
+    void serve(req, res, next)
+  }
+}
