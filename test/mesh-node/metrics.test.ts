@@ -11,7 +11,7 @@ const STATS: NodeStats = {
   unwritten: 2,
   early: 0,
   openQueries: 0,
-  rejectedInputs: 0,
+  refusedInputs: 0,
   engine: {
     entries: 4,
     bytes: 44,

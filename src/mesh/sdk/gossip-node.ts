@@ -231,7 +231,7 @@ export class GossipNode {
       unwritten: keys.unwritten,
       early: keys.early,
       openQueries: queries.size,
-      rejectedInputs: runner.rejectedInputs,
+      refusedInputs: runner.rejectedInputs,
       engine: runner.engine.status(),
       transport: this.#transport.counts,
     }

@@ -94,7 +94,7 @@ export interface NodeStats {
   readonly early: number
   readonly openQueries: number
   /** Commands beyond the bound of one turn. */
-  readonly rejectedInputs: number
+  readonly refusedInputs: number
   readonly engine: EngineStatus
   readonly transport: TransportCounts
 }
