@@ -31,8 +31,8 @@ const LEAVE_MS = 500
 const MAX_FOLLOW_UP_MS = 400
 
 /** Opens a node of the mesh that shares the players of the board. Changes travel instead of full states. */
-export async function openGossiperMesh(parts: GossiperMeshDeps): Promise<GossipNode> {
-  const { config, board, frames, runtime, log, events } = parts
+export async function openGossiperMesh(deps: GossiperMeshDeps): Promise<GossipNode> {
+  const { config, board, frames, runtime, log, events } = deps
   const node = await createNode(
     {
       name: config.id,
@@ -41,7 +41,7 @@ export async function openGossiperMesh(parts: GossiperMeshDeps): Promise<GossipN
       engine: engineConfig(config),
       types: [board.type],
       ...(config.dataDir !== undefined && { dataFolder: config.dataDir }),
-      onEvent: (event) => observe(event, parts),
+      onEvent: (event) => observe(event, deps),
       onError: (error) => logUnexpected(log, error),
     },
     {

@@ -26,7 +26,7 @@ const CALL_DEADLINE_MS = 3_000
 const MAX_WAITING_BYTES = 4 * 1024 * 1024
 const MAX_PEERS = 4_096
 
-interface Waiting {
+interface PeerQueue {
   frames: Uint8Array[]
   bytes: number
   isPosting: boolean
@@ -38,7 +38,7 @@ interface Waiting {
  */
 export class HttpFrames implements Transport {
   readonly #options: HttpFramesOptions
-  readonly #peers = new Map<string, Waiting>()
+  readonly #peers = new Map<string, PeerQueue>()
   readonly #traffic = new Traffic()
   readonly #errors = { reportError: (error: unknown) => this.#handler?.onError(error) }
   #handler: TransportHandler | undefined
@@ -104,13 +104,13 @@ export class HttpFrames implements Transport {
     const frames = this.#takeFrames(address, true)
     const body = Buffer.concat(frames)
     this.#traffic.add(0, body.length, frames.length)
-    const beganMs = this.#options.nowMs()
+    const startedAtMs = this.#options.nowMs()
     const failure = await this.#call(address, body).catch((error: unknown) => {
       if (error instanceof PeerError) return error.reason
       this.#errors.reportError(error)
       return 'broken'
     })
-    const seconds = (this.#options.nowMs() - beganMs) / 1000
+    const seconds = (this.#options.nowMs() - startedAtMs) / 1000
     // Contained here, or the peer's queue would wait for this call forever.
     if (failure !== undefined) contain(this.#errors, () => this.#failed(address, failure, seconds))
     waiting.isPosting = false
@@ -123,12 +123,12 @@ export class HttpFrames implements Transport {
     const { client, events } = this.#options
     events.gossipBytes('sent', body.length)
     const headers = { 'content-type': FRAMES_TYPE, [FROM_HEADER]: this.address }
-    const answer = await client.post(address, body, headers, CALL_DEADLINE_MS)
-    if (answer.status !== 200 || answer.contentType !== FRAMES_TYPE) return 'refused'
-    events.gossipBytes('received', answer.body.length)
-    const from = answer.header(FROM_HEADER)
+    const response = await client.post(address, body, headers, CALL_DEADLINE_MS)
+    if (response.status !== 200 || response.contentType !== FRAMES_TYPE) return 'refused'
+    events.gossipBytes('received', response.body.length)
+    const from = response.header(FROM_HEADER)
     if (from === this.address) return 'own_address'
-    this.#deliver(from !== undefined && isAddress(from) ? from : address, answer.body)
+    this.#deliver(from !== undefined && isAddress(from) ? from : address, response.body)
     return undefined
   }
 
@@ -144,8 +144,8 @@ export class HttpFrames implements Transport {
       this.#traffic.frameIn()
       this.#handler?.onFrame(from, frame)
     }
-    const fault = splitter.end()
-    if (fault !== undefined) this.#handler?.onFault(from, fault)
+    const error = splitter.end()
+    if (error !== undefined) this.#handler?.onFault(from, error)
   }
 
   #takeFrames(address: string, isPosting = false): Uint8Array[] {

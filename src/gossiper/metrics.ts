@@ -60,15 +60,15 @@ export function createGossiperMetrics(node: string): GossiperMetrics {
     'left_out_total',
     'Players that peers sent and that were not taken because their timestamps lie too far ahead.',
   )
-  const agreeing = new Map<string, number>()
-  gauges('converged', '1: the last exchange with the peer found no difference.', 'peer', () => agreeing)
+  const convergedPeers = new Map<string, number>()
+  gauges('converged', '1: the last exchange with the peer found no difference.', 'peer', () => convergedPeers)
   return {
     requestFinished: (route, method, status, seconds) => requests.observe({ route, method, status }, seconds),
     roundBegan: () => rounds.inc(),
     exchanged(peer, same, seconds) {
       exchanges.observe({ peer }, seconds)
       if (!same) mismatches.inc()
-      agreeing.set(peer, same ? 1 : 0)
+      convergedPeers.set(peer, same ? 1 : 0)
     },
     exchangeFailed: (peer, reason) => failures.inc({ peer, reason }),
     gossipBytes: (direction, count) => bytes.inc({ direction }, count),

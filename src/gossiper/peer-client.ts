@@ -6,7 +6,7 @@ import { Agent, request as httpRequest } from '../platform/http/node-http.ts'
 /** A full state of the largest board with short ids fits. */
 export const MAX_GOSSIP_BYTES = 16 * 1024 * 1024
 
-export interface PeerAnswer {
+export interface PeerResponse {
   readonly status: number
   readonly contentType: string
   readonly header: (name: string) => string | undefined
@@ -33,8 +33,8 @@ export interface PeerClientOptions {
 }
 
 const IDLE_SOCKETS_PER_PEER = 2
-const KEPT = { keepAlive: true, maxFreeSockets: IDLE_SOCKETS_PER_PEER }
-const UNREACHABLE = new Set([
+const KEEP_ALIVE_OPTIONS = { keepAlive: true, maxFreeSockets: IDLE_SOCKETS_PER_PEER }
+const UNREACHABLE_CODES = new Set([
   'ECONNREFUSED',
   'EHOSTUNREACH',
   'ENETUNREACH',
@@ -43,7 +43,7 @@ const UNREACHABLE = new Set([
   'ETIMEDOUT',
 ])
 /** Errors of a kept-alive connection that the peer has closed meanwhile. */
-const CLOSED_MEANWHILE = new Set(['ECONNRESET', 'EPIPE'])
+const STALE_CONNECTION_CODES = new Set(['ECONNRESET', 'EPIPE'])
 
 /** Posts gossip to peers, over connections that stay open. */
 export class PeerClient {
@@ -53,7 +53,7 @@ export class PeerClient {
 
   constructor({ tls, token }: PeerClientOptions = {}) {
     this.#isTls = tls !== undefined
-    this.#agent = tls ? tlsAgent(tls) : new Agent(KEPT)
+    this.#agent = tls ? tlsAgent(tls) : new Agent(KEEP_ALIVE_OPTIONS)
     this.#headers = token === undefined ? {} : { authorization: `Bearer ${token}` }
   }
 
@@ -63,7 +63,7 @@ export class PeerClient {
     body: Uint8Array,
     headers: Readonly<Record<string, string>>,
     deadlineMs: number,
-  ): Promise<PeerAnswer> {
+  ): Promise<PeerResponse> {
     const endsAtMs = performance.now() + deadlineMs
     try {
       return await this.#post(peer, body, headers, deadlineMs)
@@ -90,7 +90,7 @@ export class PeerClient {
     body: Uint8Array,
     headers: Readonly<Record<string, string>>,
     deadlineMs: number,
-  ): Promise<PeerAnswer> {
+  ): Promise<PeerResponse> {
     return new Promise((resolve, reject) => {
       const send = this.#isTls ? httpsRequest : httpRequest
       // Addresses come from peers, so they may be anything.
@@ -106,7 +106,7 @@ export class PeerClient {
         () => request.destroy(new PeerError('timeout', `no answer within ${Math.round(deadlineMs)} ms`)),
         deadlineMs,
       )
-      request.on('error', (error) => reject(failureOf(error, request)))
+      request.on('error', (error) => reject(toPeerError(error, request)))
       request.on('close', () => clearTimeout(timer))
       // Without a listener Node closes the connection and emits neither a response nor an error.
       request.on('upgrade', (_response, socket) => {
@@ -115,7 +115,7 @@ export class PeerClient {
       })
       request.on('response', (response) => {
         collect(response).then(
-          (bytes) => resolve(answerOf(response, bytes)),
+          (bytes) => resolve(toPeerResponse(response, bytes)),
           (error: unknown) => {
             request.destroy()
             reject(error instanceof PeerError ? error : new PeerError('broken', 'the answer ended early'))
@@ -132,17 +132,18 @@ export class PeerClient {
  * Without one any certificate that the machine trusts would do, so the name must be the peer's.
  */
 function tlsAgent(tls: TlsIdentity): TlsAgent {
-  const base = { ...KEPT, ...tls, minVersion: 'TLSv1.3' } as const
+  const base = { ...KEEP_ALIVE_OPTIONS, ...tls, minVersion: 'TLSv1.3' } as const
   return new TlsAgent(tls.ca === undefined ? base : { ...base, checkServerIdentity: () => undefined })
 }
 
 class StaleConnectionError extends PeerError {}
 
-function failureOf(error: NodeJS.ErrnoException, request: ClientRequest): PeerError {
+function toPeerError(error: NodeJS.ErrnoException, request: ClientRequest): PeerError {
   if (error instanceof PeerError) return error
   const { code = '' } = error
-  if (request.reusedSocket && CLOSED_MEANWHILE.has(code)) return new StaleConnectionError('broken', code)
-  if (UNREACHABLE.has(code)) return new PeerError('unreachable', code)
+  if (request.reusedSocket && STALE_CONNECTION_CODES.has(code))
+    return new StaleConnectionError('broken', code)
+  if (UNREACHABLE_CODES.has(code)) return new PeerError('unreachable', code)
   const isTls = /^(ERR_TLS|ERR_SSL|CERT|UNABLE_TO|DEPTH_ZERO|SELF_SIGNED)/.test(code)
   return new PeerError(isTls ? 'tls' : 'broken', code || error.message)
 }
@@ -160,7 +161,7 @@ async function collect(response: IncomingMessage): Promise<Buffer> {
   return Buffer.concat(chunks)
 }
 
-function answerOf({ statusCode, headers }: IncomingMessage, body: Buffer): PeerAnswer {
+function toPeerResponse({ statusCode, headers }: IncomingMessage, body: Buffer): PeerResponse {
   const contentType = (headers['content-type'] ?? '').split(';', 1)[0]?.trim() ?? ''
   return {
     status: statusCode ?? 0,

@@ -11,7 +11,7 @@ import { type PlayerForm, readState } from './player-form.ts'
 export const MAX_PLAYERS = 200_000
 
 const PREFIX = 'player/'
-const TO_UTF8 = new TextEncoder()
+const UTF8_ENCODER = new TextEncoder()
 /** The largest value of the mesh, less its overhead. Only many siblings or a very long history of writers reach it. */
 const MAX_PLAYER_BYTES = MAX_VALUE_BYTES - 64
 
@@ -81,11 +81,11 @@ export class PlayerBoard<V> {
 
   state(id: string): PlayerState | undefined {
     const value = this.#players.get(id)
-    return value === undefined ? undefined : this.#form.shown(value)
+    return value === undefined ? undefined : this.#form.winner(value)
   }
 
   *states(): Generator<readonly [string, PlayerState]> {
-    for (const [id, value] of this.#players) yield [id, this.#form.shown(value)]
+    for (const [id, value] of this.#players) yield [id, this.#form.winner(value)]
   }
 
   /** One player as JSON; undefined if there is none. */
@@ -112,7 +112,7 @@ export class PlayerBoard<V> {
 
   /** The same in UTF-8. All callers share these bytes and must not change them. */
   bytes(): Uint8Array {
-    this.#bytes ??= TO_UTF8.encode(this.text())
+    this.#bytes ??= UTF8_ENCODER.encode(this.text())
     return this.#bytes
   }
 
@@ -121,8 +121,8 @@ export class PlayerBoard<V> {
     const known = this.state(id)
     if (!known && this.size >= this.#maxPlayers) return this.#tooMany(1)
     const kept = metadata === 'keep' ? known?.metadata : metadata.text
-    const moment = this.clock.now(wallNanos)
-    const timestamp = known && known.timestamp >= moment ? known.timestamp + 1n : moment
+    const now = this.clock.now(wallNanos)
+    const timestamp = known && known.timestamp >= now ? known.timestamp + 1n : now
     const state = { score, timestamp, ...(kept !== undefined && { metadata: kept }) }
     const value = this.#form.write(this.#players.get(id), this.#actor, state)
     if (!this.#fits(value)) return tooLarge(id)
@@ -132,7 +132,7 @@ export class PlayerBoard<V> {
 
   /** Merges another node's players: all of them, or none if one is invalid. */
   merge(text: string, wallNanos: bigint): MergeOutcome {
-    return text === this.#text ? NOTHING_NEW : this.#merge(text, wallNanos, false)
+    return text === this.#text ? NO_CHANGES : this.#merge(text, wallNanos, false)
   }
 
   /** Merges players that this node saved. They were accepted before, so the clock is not asked again. */
@@ -165,18 +165,18 @@ export class PlayerBoard<V> {
       return undefined
     const merged = known === undefined ? value : this.#form.type.merge(known, value)
     this.#put(id, merged)
-    return this.#form.shown(merged).timestamp
+    return this.#form.winner(merged).timestamp
   }
 
   #merge(text: string, wallNanos: bigint, trusted: boolean): MergeOutcome {
     const read = readState(text, this.#form)
-    if (!read.ok) return { ok: false, code: read.fault, detail: read.detail }
+    if (!read.ok) return { ok: false, code: read.code, detail: read.detail }
     const { fresh, added, leftOut } = this.#newPlayers(read.players, wallNanos, trusted)
     if (this.size + added > this.#maxPlayers) return this.#tooMany(added)
     const large = fresh.find(([, value]) => !this.#fits(value))
     if (large) return tooLarge(large[0])
     const agesNanos = fresh.map(([id, value]) => {
-      const { timestamp } = this.#form.shown(value)
+      const { timestamp } = this.#form.winner(value)
       this.clock.observe(timestamp, wallNanos)
       this.#write(id, value)
       return wallNanos - timestamp
@@ -192,7 +192,7 @@ export class PlayerBoard<V> {
     for (const [id, value] of players) {
       const known = this.#players.get(id)
       if (known !== undefined && this.#form.isKnown(known, value)) continue
-      if (!trusted && !this.clock.accepts(this.#form.shown(value).timestamp, wallNanos)) {
+      if (!trusted && !this.clock.accepts(this.#form.winner(value).timestamp, wallNanos)) {
         leftOut++
         continue
       }
@@ -228,7 +228,7 @@ export class PlayerBoard<V> {
     return this.#form.type.encode(value).length <= MAX_PLAYER_BYTES
   }
 
-  #tooMany(added: number): Refused {
+  #tooMany(added: number): Rejected {
     return {
       ok: false,
       code: 'full',
@@ -241,13 +241,13 @@ export class PlayerBoard<V> {
   }
 }
 
-interface Refused {
+interface Rejected {
   readonly ok: false
   readonly code: 'full'
   readonly detail: string
 }
 
-function tooLarge(id: string): Refused {
+function tooLarge(id: string): Rejected {
   return {
     ok: false,
     code: 'full',
@@ -255,4 +255,4 @@ function tooLarge(id: string): Refused {
   }
 }
 
-const NOTHING_NEW: MergeOutcome = { ok: true, agesNanos: [], leftOut: 0 }
+const NO_CHANGES: MergeOutcome = { ok: true, agesNanos: [], leftOut: 0 }

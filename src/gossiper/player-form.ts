@@ -24,7 +24,7 @@ export type Read<V> =
 export interface PlayerForm<V> {
   readonly type: ValueType<V>
   /** The write that readers are shown. */
-  shown(value: V): PlayerState
+  winner(value: V): PlayerState
   write(current: V | undefined, actor: string, state: PlayerState): V
   /** Whether `current` already includes `incoming`. */
   isKnown(current: V, incoming: V): boolean
@@ -38,7 +38,7 @@ const CAUSAL_TYPE_ID = 17
 /** The last writer wins, by timestamp. One of two concurrent writes is lost. */
 export const lastWriterForm: PlayerForm<PlayerState> = {
   type: { id: PLAIN_TYPE_ID, name: 'player', ...playerCodec, merge: laterState },
-  shown: (value) => value,
+  winner: (value) => value,
   write: (_current, _actor, state) => state,
   isKnown: (current, incoming) => compareStates(current, incoming) >= 0,
   toJson: (value) => `{${stateFields(value)}}`,
@@ -65,14 +65,14 @@ export const siblingsForm: PlayerForm<Causal> = {
     decode: decodeCausal,
     merge: (a, b) => a.merge(b),
   },
-  shown: (value) => value.values.reduce(laterState),
+  winner: (value) => value.values.reduce(laterState),
   write: (current, actor, state) => (current ?? MvRegister.empty(playerCodec)).write(actor, state),
   isKnown: (current, incoming) => toBase64(current.encode()) === toBase64(current.merge(incoming).encode()),
   toJson(value) {
-    const [shown, ...others] = value.values.toSorted((a, b) => compareStates(b, a))
+    const [winner, ...others] = value.values.toSorted((a, b) => compareStates(b, a))
     const siblings = others.map((state) => `{${stateFields(state)}}`).join(',')
     const more = others.length === 0 ? '' : `,"siblings":[${siblings}]`
-    return `{${shown ? stateFields(shown) : ''}${more},"context":"${toBase64(value.encode())}"}`
+    return `{${winner ? stateFields(winner) : ''}${more},"context":"${toBase64(value.encode())}"}`
   },
   fromJson(state, { context, ...others }) {
     // `siblings` is for readers; the context contains them.
@@ -84,7 +84,7 @@ export const siblingsForm: PlayerForm<Causal> = {
         detail: 'has no "context": this node runs with --conflicts=siblings, and so must its peers',
       }
     const value = decodeCausal(fromBase64(context))
-    if (!value || compareStates(siblingsForm.shown(value), state) !== 0)
+    if (!value || compareStates(siblingsForm.winner(value), state) !== 0)
       return { ok: false, detail: 'has a "context" that does not belong to it' }
     return { ok: true, value }
   },
@@ -115,23 +115,23 @@ function fromBase64(text: string): Uint8Array {
 export type ReadState<V> =
   | { readonly ok: true; readonly players: ReadonlyMap<string, V> }
   /** `json`: the text is not JSON. */
-  | { readonly ok: false; readonly fault: 'json' | 'player'; readonly detail: string }
+  | { readonly ok: false; readonly code: 'json' | 'player'; readonly detail: string }
 
-const SHOWN_ID_LENGTH = 40
+const MAX_QUOTED_ID_LENGTH = 40
 
 /** Reads a map from player ids to players. One invalid player invalidates all. */
 export function readState<V>(text: string, form: PlayerForm<V>): ReadState<V> {
   const map = parseBigIntJson(text)
-  if (map === undefined) return { ok: false, fault: 'json', detail: 'the body is not valid JSON' }
+  if (map === undefined) return { ok: false, code: 'json', detail: 'the body is not valid JSON' }
   if (!isBigIntObject(map))
-    return { ok: false, fault: 'player', detail: 'the body must be an object: player id -> player' }
+    return { ok: false, code: 'player', detail: 'the body must be an object: player id -> player' }
   const players = new Map<string, V>()
   for (const [id, value] of Object.entries(map)) {
-    const idFault = playerIdFault(id)
-    const player = idFault === undefined ? readPlayer(value, form) : { ok: false as const, detail: idFault }
+    const idError = playerIdFault(id)
+    const player = idError === undefined ? readPlayer(value, form) : { ok: false as const, detail: idError }
     if (!player.ok) {
-      const shown = JSON.stringify(id.slice(0, SHOWN_ID_LENGTH))
-      return { ok: false, fault: 'player', detail: `player ${shown} ${player.detail}` }
+      const quotedId = JSON.stringify(id.slice(0, MAX_QUOTED_ID_LENGTH))
+      return { ok: false, code: 'player', detail: `player ${quotedId} ${player.detail}` }
     }
     players.set(id, player.value)
   }
@@ -145,11 +145,15 @@ function readPlayer<V>(value: BigIntJson, form: PlayerForm<V>): Read<V> {
     return { ok: false, detail: 'needs a "score" that is a 64-bit integer' }
   if (typeof timestamp !== 'bigint' || !isTimestamp(timestamp))
     return { ok: false, detail: 'needs a "timestamp" that is a number of nanoseconds, 0 to 2^63-2' }
-  const state = stateOf(score, timestamp, metadata)
+  const state = toPlayerState(score, timestamp, metadata)
   return state.ok ? form.fromJson(state.value, extra) : state
 }
 
-function stateOf(score: bigint, timestamp: bigint, metadata: BigIntJson | undefined): Read<PlayerState> {
+function toPlayerState(
+  score: bigint,
+  timestamp: bigint,
+  metadata: BigIntJson | undefined,
+): Read<PlayerState> {
   if (metadata === undefined) return { ok: true, value: { score, timestamp } }
   const read = readMetadata(metadata)
   if (!read.ok) return { ok: false, detail: `has "metadata" that ${read.detail}` }

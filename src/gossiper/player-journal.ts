@@ -21,7 +21,7 @@ const FILE = 'players.journal'
 const MIN_LINES_TO_COMPACT = 10_000
 const LINES_PER_PLAYER = 4
 const LINE = /^(?<sum>[0-9a-f]{8}) (?<text>.*)$/
-const PRIVATE = 0o600
+const FILE_MODE = 0o600
 
 interface Waiter {
   readonly resolve: () => void
@@ -55,10 +55,10 @@ export class PlayerJournal {
   /** Rejects with the system's error when the folder cannot be used. */
   static async open(folder: string, source: JournalSource): Promise<SavedPlayers> {
     const path = join(folder, FILE)
-    const file = await open(path, 'a+', PRIVATE)
+    const file = await open(path, 'a+', FILE_MODE)
     const text = await readFile(path, 'utf8')
     const all = text.split('\n').filter((line) => line !== '')
-    const lines = all.flatMap((line) => checkedText(line) ?? [])
+    const lines = all.flatMap((line) => verifyLine(line) ?? [])
     const journal = new PlayerJournal(path, source, file, all.length, text !== '' && !text.endsWith('\n'))
     return { journal, lines, damaged: all.length - lines.length }
   }
@@ -108,7 +108,7 @@ export class PlayerJournal {
   async #write(ids: ReadonlySet<string>): Promise<void> {
     const isLong = this.#lines > MIN_LINES_TO_COMPACT && this.#lines > LINES_PER_PLAYER * this.#source.size
     if (isLong) return this.#rewrite()
-    const text = (this.#isTorn ? '\n' : '') + this.#linesOf(ids)
+    const text = (this.#isTorn ? '\n' : '') + this.#formatLines(ids)
     this.#isTorn = true
     await this.#file.appendFile(text)
     await this.#file.datasync()
@@ -119,9 +119,9 @@ export class PlayerJournal {
   async #rewrite(): Promise<void> {
     const ids = [...this.#source.ids()]
     const next = `${this.#path}.new`
-    const file = await open(next, 'w', PRIVATE)
+    const file = await open(next, 'w', FILE_MODE)
     try {
-      await file.appendFile(this.#linesOf(ids))
+      await file.appendFile(this.#formatLines(ids))
       await file.datasync()
     } finally {
       await file.close()
@@ -129,17 +129,17 @@ export class PlayerJournal {
     await rename(next, this.#path)
     await syncFolder(dirname(this.#path))
     const before = this.#file
-    this.#file = await open(this.#path, 'a', PRIVATE)
+    this.#file = await open(this.#path, 'a', FILE_MODE)
     await before.close()
     this.#lines = ids.length
     this.#isTorn = false
   }
 
-  #linesOf(ids: Iterable<string>): string {
+  #formatLines(ids: Iterable<string>): string {
     let text = ''
     for (const id of ids) {
       const player = this.#source.textOf(id)
-      text += `${sumOf(player)} ${player}\n`
+      text += `${checksum(player)} ${player}\n`
     }
     return text
   }
@@ -155,12 +155,12 @@ async function syncFolder(path: string): Promise<void> {
   }
 }
 
-function checkedText(line: string): string | undefined {
+function verifyLine(line: string): string | undefined {
   const { sum, text } = LINE.exec(line)?.groups ?? {}
-  return text !== undefined && sumOf(text) === sum ? text : undefined
+  return text !== undefined && checksum(text) === sum ? text : undefined
 }
 
-function sumOf(text: string): string {
+function checksum(text: string): string {
   return crc32(text).toString(16).padStart(8, '0')
 }
 
@@ -168,7 +168,7 @@ function sumOf(text: string): string {
 
 const LOCK_FILE = 'lock'
 /** SQLite's message when another process holds the lock. */
-const IS_HELD = /locked/
+const LOCKED_MESSAGE = /locked/
 
 export interface FolderLock {
   release(): void
@@ -187,7 +187,7 @@ export function lockFolder(folder: string): FolderLock {
     database.exec('BEGIN EXCLUSIVE')
   } catch (error) {
     database.close()
-    if (!isError(error) || !IS_HELD.test(error.message)) throw error
+    if (!isError(error) || !LOCKED_MESSAGE.test(error.message)) throw error
     throw new Error(
       `the data folder ${folder} is in use by another gossiper: stop it, or choose another --data-dir`,
       { cause: error },

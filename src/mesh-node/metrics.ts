@@ -1,5 +1,5 @@
 import type { Counter } from 'prom-client'
-import { msOfNanos } from '../mesh/crdt/hlc.ts'
+import { nanosToMs } from '../mesh/crdt/hlc.ts'
 import type { GossipNode } from '../mesh/sdk/gossip-node.ts'
 import type { MemberEventKind, MemberInfo } from '../mesh/sdk/node-event.ts'
 import { lwwJson } from '../mesh/shared/value-types.ts'
@@ -10,10 +10,10 @@ export const MAX_PHI_PEERS = 64
 /** Deaths that are remembered, to detect false ones. */
 const MAX_REMEMBERED_DEATHS = 4_096
 
-const SECONDS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
+const BUCKETS_SECONDS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
 
 /** An older value was not on its way all the time: this node joined late or was cut off. */
-const LONGEST_WAY_MS = 60_000
+const MAX_CONVERGENCE_MS = 60_000
 
 type MeasuredNode = Pick<GossipNode, 'name' | 'members' | 'phi' | 'stats' | 'get' | 'onEvent'>
 
@@ -32,14 +32,14 @@ export function createMeshMetrics(node: MeasuredNode): MeshMetrics {
   const roundTrips = histogram(
     'round_trip_seconds',
     'Smoothed round trip to the peer of each exchange.',
-    SECONDS,
+    BUCKETS_SECONDS,
   )
   const deltas = counter('deltas_total', 'Changes of keys that have been applied.')
   const broadcasts = counter('broadcasts_received_total', 'Broadcasts of other nodes that have arrived.')
   const convergence = histogram(
     'convergence_seconds',
     "Age of what arrived, by its writer's clock against this one.",
-    SECONDS,
+    BUCKETS_SECONDS,
   )
   const overloads = counter('overloads_total', 'Times that a bound was reached, once per episode.', 'what')
   const stalls = counter('stalls_total', 'Times that this process stood still.')
@@ -56,7 +56,7 @@ export function createMeshMetrics(node: MeasuredNode): MeshMetrics {
       case 'delta':
         return event.owner === node.name ? undefined : deltas.inc()
       case 'change': {
-        const ageMs = ageOf(node, event.key)
+        const ageMs = valueAgeMs(node, event.key)
         return ageMs === undefined ? undefined : convergence.observe(ageMs / 1000)
       }
       case 'broadcast':
@@ -70,22 +70,22 @@ export function createMeshMetrics(node: MeasuredNode): MeshMetrics {
       default:
     }
   })
-  readAtScrape(registry, node)
+  registerScrapeMetrics(registry, node)
   return registry
 }
 
 /** The age of a value of another node, if its type holds the time of its write. */
-function ageOf(node: MeasuredNode, key: string): number | undefined {
+function valueAgeMs(node: MeasuredNode, key: string): number | undefined {
   const stamp = node.get(key, lwwJson)?.stamp
   if (!stamp || stamp.node === node.name) return undefined
-  const ageMs = Date.now() - msOfNanos(stamp.nanos)
+  const ageMs = Date.now() - nanosToMs(stamp.nanos)
   // Negative when this clock is behind the writer's.
-  return ageMs < LONGEST_WAY_MS ? Math.max(0, ageMs) : undefined
+  return ageMs < MAX_CONVERGENCE_MS ? Math.max(0, ageMs) : undefined
 }
 
 /** A death was false if the member comes back with the same generation. */
 function memberCounters(counter: Registry['counter']): (kind: MemberEventKind, member: MemberInfo) => void {
-  const by: Readonly<Partial<Record<MemberEventKind, Counter>>> = {
+  const countersByKind: Readonly<Partial<Record<MemberEventKind, Counter>>> = {
     join: counter('joins_total', 'Members that were seen to come.'),
     leave: counter('leaves_total', 'Members that have said that they leave.'),
     suspect: counter('suspicions_total', 'Members that became suspicious.'),
@@ -100,7 +100,7 @@ function memberCounters(counter: Registry['counter']): (kind: MemberEventKind, m
   const falseDeaths = counter('false_deaths_total', 'Of the dead, those that had been alive all along.')
   const dead = new Map<string, number>()
   return (kind, { name, generation }) => {
-    by[kind]?.inc()
+    countersByKind[kind]?.inc()
     if (kind === 'dead') {
       if (dead.size < MAX_REMEMBERED_DEATHS) dead.set(name, generation)
     } else if (kind !== 'suspect' && kind !== 'flapping') {
@@ -110,7 +110,7 @@ function memberCounters(counter: Registry['counter']): (kind: MemberEventKind, m
   }
 }
 
-function readAtScrape({ gauge, gauges, counters }: Registry, node: MeasuredNode): void {
+function registerScrapeMetrics({ gauge, gauges, counters }: Registry, node: MeasuredNode): void {
   const transport = () => node.stats().transport
   const engine = () => node.stats().engine
   counters('messages_total', 'Frames of the mesh.', 'direction', () => [

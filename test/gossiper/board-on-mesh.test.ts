@@ -23,7 +23,7 @@ interface Gossiper<V> {
 }
 
 /** Gossipers with a mesh between them, on virtual time. */
-function meshOf<V>(form: PlayerForm<V>) {
+function createMesh<V>(form: PlayerForm<V>) {
   const scheduler = new Scheduler()
   const hub = new MemoryHub((run) => void scheduler.after(1, run))
   const timers = {
@@ -40,8 +40,8 @@ function meshOf<V>(form: PlayerForm<V>) {
     const transport = hub.transport(`${name}:1`)
     const send = transport.send.bind(transport)
     transport.send = (to, frame, priority) => void (link.isCut || send(to, frame, priority))
-    const around = { transport, timers, wallMs, clock, random: seededStream(7, name) }
-    const node = await createNode({ name, types: [form.type] }, around)
+    const environment = { transport, timers, wallMs, clock, random: seededStream(7, name) }
+    const node = await createNode({ name, types: [form.type] }, environment)
     board.connect(node, wallNanos, () => {})
     node.join(['a:1'], { keepTrying: true }).catch(() => {})
     const update = (id: string, score: bigint) => void board.update(id, keep(score), wallNanos())
@@ -59,7 +59,7 @@ function writersAt({ node }: Gossiper<unknown>): Set<string> {
 
 describe('boards on a mesh', () => {
   it('[PLY-11] show what any node wrote, and let the last writer win', async () => {
-    const { add, play } = meshOf(lastWriterForm)
+    const { add, play } = createMesh(lastWriterForm)
     const [a, b] = [await add('a'), await add('b')]
     a.update('x', 1n)
     await play(SETTLE_MS)
@@ -72,7 +72,7 @@ describe('boards on a mesh', () => {
   })
 
   it('[PLY-10] ignore a player with an invalid id, which would make the whole state unreadable', async () => {
-    const { add, play } = meshOf(lastWriterForm)
+    const { add, play } = createMesh(lastWriterForm)
     const [a, b] = [await add('a'), await add('b')]
     for (const id of ['', 'line\nbreak', 'x']) a.update(id, 1n)
     await play(SETTLE_MS)
@@ -80,7 +80,7 @@ describe('boards on a mesh', () => {
   })
 
   it('[PLY-11] share earlier writes when they join, and settle on one entry at the last writer', async () => {
-    const { add, play } = meshOf(lastWriterForm)
+    const { add, play } = createMesh(lastWriterForm)
     const a = await add('a')
     const writers = writersAt(a)
     a.update('x', 1n)
@@ -95,7 +95,7 @@ describe('boards on a mesh', () => {
   })
 
   it('[PLY-11] keep the players of a node that has died, for newcomers too', async () => {
-    const { add, play } = meshOf(lastWriterForm)
+    const { add, play } = createMesh(lastWriterForm)
     const [a, b] = [await add('a'), await add('b')]
     b.update('x', 1n)
     await play(SETTLE_MS)
@@ -108,7 +108,7 @@ describe('boards on a mesh', () => {
   })
 
   it('[PLY-11] accept writes again from a node that was falsely declared dead', async () => {
-    const { add, play } = meshOf(lastWriterForm)
+    const { add, play } = createMesh(lastWriterForm)
     const [a, b] = [await add('a'), await add('b')]
     b.update('x', 1n)
     await play(SETTLE_MS)
@@ -123,7 +123,7 @@ describe('boards on a mesh', () => {
   })
 
   it('[PLY-5] leave out writes stamped too far ahead until their time has come', async () => {
-    const { add, play } = meshOf(lastWriterForm)
+    const { add, play } = createMesh(lastWriterForm)
     const [a, b] = [await add('a'), await add('b', TOO_FAR_MS)]
     b.update('x', 1n)
     await play(SETTLE_MS)
@@ -139,7 +139,7 @@ describe('boards on a mesh', () => {
   })
 
   it('[PLY-4] stamp a write later than what they have seen even if their clock is behind', async () => {
-    const { add, play } = meshOf(lastWriterForm)
+    const { add, play } = createMesh(lastWriterForm)
     const [a, b] = [await add('a'), await add('b', 30_000)]
     b.update('x', 1n)
     await play(SETTLE_MS)
@@ -150,7 +150,7 @@ describe('boards on a mesh', () => {
   })
 
   it('[PLY-7] keep concurrent writes side by side until one has seen both', async () => {
-    const { add, play } = meshOf(siblingsForm)
+    const { add, play } = createMesh(siblingsForm)
     const [a, b] = [await add('a'), await add('b')]
     await play(SETTLE_MS)
     a.update('x', 1n)

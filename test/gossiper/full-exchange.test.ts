@@ -1,12 +1,12 @@
 import { describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import { FullExchange } from '../../src/gossiper/full-exchange.ts'
-import { type PeerAnswer, PeerError, type PeerPort } from '../../src/gossiper/peer-client.ts'
+import { type PeerResponse, PeerError, type PeerPort } from '../../src/gossiper/peer-client.ts'
 import { noGossiperEvents } from '../support/no-events.ts'
 import { manualRuntime } from '../support/manual-runtime.ts'
 import { NOON, keep, plainBoard } from '../backend/players/samples.ts'
 
-function answerOf(body: string, status = 200): PeerAnswer {
+function createResponse(body: string, status = 200): PeerResponse {
   return { status, contentType: 'application/json', header: () => undefined, body: Buffer.from(body) }
 }
 
@@ -28,7 +28,7 @@ function loop({ peers = ['a:1', 'b:1', 'c:1'], fanout = 1, intervalMs = 2000, po
   const client: PeerPort = {
     post(peer, body, headers, deadlineMs) {
       calls.push({ peer, body, atMs: manual.runtime.monotonicNowMs() })
-      return post ? post(peer, body, headers, deadlineMs) : Promise.resolve(answerOf('{}'))
+      return post ? post(peer, body, headers, deadlineMs) : Promise.resolve(createResponse('{}'))
     },
   }
   const exchange = new FullExchange({
@@ -69,7 +69,7 @@ describe('the exchange of full states', () => {
 
   it('[GSP-7] counts a response that is not UTF-8 as a failure of the peer', async () => {
     const { exchange, failures, errors } = loop({
-      post: async () => ({ ...answerOf(''), body: Buffer.of(0xff) }),
+      post: async () => ({ ...createResponse(''), body: Buffer.of(0xff) }),
     })
     await exchange.round()
     expect([failures, errors]).toEqual([['bad_answer'], []])
@@ -112,7 +112,7 @@ describe('the exchange of full states', () => {
     other.update('theirs', keep(2n), NOON)
     const post: PeerPort['post'] = async (_peer, body) => {
       expect(other.merge(Buffer.from(body).toString(), NOON)).toMatchObject({ ok: true })
-      return answerOf(other.text())
+      return createResponse(other.text())
     }
     const { board, exchange } = loop({ post })
     board.restore('{"ours":{"score":1,"timestamp":1}}', NOON)
@@ -126,7 +126,7 @@ describe('the exchange of full states', () => {
 
   it('[GSP-7] continues with the other peers while one never answers', async () => {
     const post: PeerPort['post'] = (peer) =>
-      peer === 'a:1' ? new Promise(() => {}) : Promise.resolve(answerOf('{}'))
+      peer === 'a:1' ? new Promise(() => {}) : Promise.resolve(createResponse('{}'))
     const { exchange, manual, calls } = loop({ post, peers: ['a:1', 'b:1'] })
     exchange.start()
     await manual.advance(60_000)
@@ -146,7 +146,9 @@ describe('the exchange of full states', () => {
   })
 
   it('[GSP-7] logs once that a peer refuses its state', async () => {
-    const { exchange, failures, warnings } = loop({ post: async () => answerOf('{"detail":"no"}', 401) })
+    const { exchange, failures, warnings } = loop({
+      post: async () => createResponse('{"detail":"no"}', 401),
+    })
     for (let round = 0; round < 9; round++) await exchange.round()
     expect(failures).toHaveLength(9)
     expect(warnings).toHaveLength(3)
@@ -155,7 +157,7 @@ describe('the exchange of full states', () => {
   it.each(['nonsense', '{"a":{"score":1,"timestamp":-1}}', '\u00ff'])(
     '[GSP-7] changes nothing when a peer answers %s',
     async (body) => {
-      const { exchange, board, failures } = loop({ post: async () => answerOf(body) })
+      const { exchange, board, failures } = loop({ post: async () => createResponse(body) })
       await exchange.round()
       expect(failures).toEqual(['bad_answer'])
       expect(board.text()).toBe('{}')

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import { encodeFrame } from '../../src/mesh/wire/frame.ts'
 import { HttpFrames } from '../../src/gossiper/http-frames.ts'
-import { type PeerAnswer, PeerError } from '../../src/gossiper/peer-client.ts'
+import { type PeerResponse, PeerError } from '../../src/gossiper/peer-client.ts'
 import { noGossiperEvents } from '../support/no-events.ts'
 
 const FRAME = encodeFrame({ type: 'relay-ack', seq: 1, target: 'x', reached: true, incarnation: 0 }, 1)
@@ -9,14 +9,14 @@ const TYPE = 'application/vnd.gamemesh.frames'
 
 function world(events = noGossiperEvents) {
   const nodes = new Map<string, HttpFrames>()
-  const told = new Map<string, string[]>()
+  const notifications = new Map<string, string[]>()
   const add = (address: string, reaction?: (from: string) => void) => {
     const client = {
-      async post(peer: string, body: Uint8Array): Promise<PeerAnswer> {
+      async post(peer: string, body: Uint8Array): Promise<PeerResponse> {
         const node = nodes.get(peer)
         if (!node) throw new PeerError('unreachable', 'ECONNREFUSED')
-        const answer = node.receive(address, body)
-        return { status: 200, contentType: TYPE, header: () => node.address, body: Buffer.from(answer) }
+        const response = node.receive(address, body)
+        return { status: 200, contentType: TYPE, header: () => node.address, body: Buffer.from(response) }
       },
     }
     const log: string[] = []
@@ -37,10 +37,10 @@ function world(events = noGossiperEvents) {
       onError: (error) => log.push(String(error)),
     })
     nodes.set(address, frames)
-    told.set(address, log)
+    notifications.set(address, log)
     return frames
   }
-  return { add, told, nodes }
+  return { add, notifications, nodes }
 }
 
 const turns = async () => {
@@ -49,16 +49,16 @@ const turns = async () => {
 
 describe('frames of the engine over HTTP', () => {
   it('[GSP-12] are sent together, and the answer carries the reaction of the peer', async () => {
-    const { add, told } = world()
+    const { add, notifications } = world()
     const a = add('a:1')
     const b: HttpFrames = add('b:1', (from) => b.send(from, FRAME))
     a.send('b:1', FRAME)
     a.send('b:1', FRAME)
-    expect(told.get('b:1')).toEqual([])
+    expect(notifications.get('b:1')).toEqual([])
     await turns()
     const arrived = `${FRAME.length} from `
-    expect(told.get('b:1')).toEqual([`${arrived}a:1`, `${arrived}a:1`])
-    expect(told.get('a:1')).toEqual([`${arrived}b:1`, `${arrived}b:1`])
+    expect(notifications.get('b:1')).toEqual([`${arrived}a:1`, `${arrived}a:1`])
+    expect(notifications.get('a:1')).toEqual([`${arrived}b:1`, `${arrived}b:1`])
   })
 
   it.each(['gossipBytes', 'exchangeFailed'])('[BUG-14] are still sent after %s has thrown', async (event) => {
@@ -66,39 +66,39 @@ describe('frames of the engine over HTTP', () => {
     const fail = () => {
       if (isBroken) throw new TypeError('planted bug')
     }
-    const { add, told } = world({ ...noGossiperEvents, [event]: fail })
+    const { add, notifications } = world({ ...noGossiperEvents, [event]: fail })
     const a = add('a:1')
     a.send('b:1', FRAME)
     await turns()
-    expect(told.get('a:1')).toContain('TypeError: planted bug')
+    expect(notifications.get('a:1')).toContain('TypeError: planted bug')
     isBroken = false
     add('b:1')
     a.send('b:1', FRAME)
     await turns()
-    expect(told.get('b:1')).toEqual([`${FRAME.length} from a:1`])
+    expect(notifications.get('b:1')).toEqual([`${FRAME.length} from a:1`])
   })
 
   it('[GSP-12] to an absent peer are reported', async () => {
-    const { add, told } = world()
+    const { add, notifications } = world()
     add('a:1').send('nobody:1', FRAME)
     await turns()
-    expect(told.get('a:1')).toEqual(['nobody:1 unreachable'])
+    expect(notifications.get('a:1')).toEqual(['nobody:1 unreachable'])
   })
 
   it('[GSP-16] do not arrive at the node that has sent them, by whatever name it calls itself', async () => {
-    const { add, told, nodes } = world()
+    const { add, notifications, nodes } = world()
     const a = add('a:1')
     nodes.set('alias:1', a)
     a.send('alias:1', FRAME)
     await turns()
-    expect(told.get('a:1')).toEqual(['alias:1 own_address'])
+    expect(notifications.get('a:1')).toEqual(['alias:1 own_address'])
   })
 
   it('[GSP-12] that are truncated are a fault of the peer, whose complete frames are accepted', () => {
-    const { add, told } = world()
+    const { add, notifications } = world()
     const a = add('a:1')
     a.receive('b:1', Buffer.concat([FRAME, FRAME.subarray(0, 9)]))
-    expect(told.get('a:1')).toEqual([`${FRAME.length} from b:1`, 'b:1 truncated'])
+    expect(notifications.get('a:1')).toEqual([`${FRAME.length} from b:1`, 'b:1 truncated'])
   })
 
   it('[GSP-12] wait in a bounded queue', async () => {

@@ -10,7 +10,7 @@ const LONG_MS = 30_000
 const clients: PeerClient[] = []
 const servers: Server[] = []
 
-function clientOf(...options: ConstructorParameters<typeof PeerClient>): PeerClient {
+function createClient(...options: ConstructorParameters<typeof PeerClient>): PeerClient {
   const client = new PeerClient(...options)
   clients.push(client)
   return client
@@ -34,7 +34,7 @@ describe('a call to a peer', () => {
   it.each(['[', 'a:99999', '%@a:1'])(
     '[GSP-7] fails as unreachable if a peer has advertised %s',
     async (peer) => {
-      await expect(clientOf().post(peer, BODY, JSON_HEADERS, LONG_MS)).rejects.toMatchObject({
+      await expect(createClient().post(peer, BODY, JSON_HEADERS, LONG_MS)).rejects.toMatchObject({
         reason: 'unreachable',
       })
     },
@@ -44,7 +44,7 @@ describe('a call to a peer', () => {
     const peer = await serve(
       (_request, response) => void response.writeHead(101, { connection: 'upgrade', upgrade: 'other' }).end(),
     )
-    await expect(clientOf().post(peer, BODY, JSON_HEADERS, LONG_MS)).rejects.toMatchObject({
+    await expect(createClient().post(peer, BODY, JSON_HEADERS, LONG_MS)).rejects.toMatchObject({
       reason: 'broken',
     })
   })
@@ -59,8 +59,8 @@ describe('a call to a peer', () => {
         )
       })
     })
-    const answer = await clientOf({ token: 's3cret' }).post(peer, BODY, JSON_HEADERS, LONG_MS)
-    expect({ ...answer, body: JSON.parse(String(answer.body)) }).toMatchObject({
+    const reply = await createClient({ token: 's3cret' }).post(peer, BODY, JSON_HEADERS, LONG_MS)
+    expect({ ...reply, body: JSON.parse(String(reply.body)) }).toMatchObject({
       status: 200,
       contentType: 'application/json',
       body: { method: 'POST', url: '/gossip', token: 'Bearer s3cret', type: 'application/json' },
@@ -71,16 +71,20 @@ describe('a call to a peer', () => {
     const silent = await serve(() => {})
     const slow = await serve((_request, response) => void response.write('{'))
     for (const peer of [silent, slow])
-      await expect(clientOf().post(peer, BODY, JSON_HEADERS, 50)).rejects.toMatchObject({ name: 'PeerError' })
-    await expect(clientOf().post(silent, BODY, JSON_HEADERS, 50)).rejects.toMatchObject({ reason: 'timeout' })
+      await expect(createClient().post(peer, BODY, JSON_HEADERS, 50)).rejects.toMatchObject({
+        name: 'PeerError',
+      })
+    await expect(createClient().post(silent, BODY, JSON_HEADERS, 50)).rejects.toMatchObject({
+      reason: 'timeout',
+    })
   })
 
   it('[GSP-7] says why it failed: no listener, or a broken connection', async () => {
     const peer = await serve((request) => request.socket.destroy())
-    await expect(clientOf().post(peer, BODY, JSON_HEADERS, LONG_MS)).rejects.toMatchObject({
+    await expect(createClient().post(peer, BODY, JSON_HEADERS, LONG_MS)).rejects.toMatchObject({
       reason: 'broken',
     })
-    await expect(clientOf().post('127.0.0.1:1', BODY, JSON_HEADERS, LONG_MS)).rejects.toMatchObject({
+    await expect(createClient().post('127.0.0.1:1', BODY, JSON_HEADERS, LONG_MS)).rejects.toMatchObject({
       reason: 'unreachable',
     })
   })
@@ -90,7 +94,7 @@ describe('a call to a peer', () => {
     const peer = await serve((_request, response) => {
       for (let sent = 0; sent <= MAX_GOSSIP_BYTES; sent += chunk.length) response.write(chunk)
     })
-    await expect(clientOf().post(peer, BODY, JSON_HEADERS, LONG_MS)).rejects.toMatchObject({
+    await expect(createClient().post(peer, BODY, JSON_HEADERS, LONG_MS)).rejects.toMatchObject({
       reason: 'too_large',
     })
   })
@@ -103,7 +107,7 @@ describe('a call to a peer', () => {
       if (calls === 2) request.socket.destroy()
       else request.resume().on('end', () => response.end('{}'))
     })
-    const client = clientOf()
+    const client = createClient()
     for (let call = 0; call < 2; call++)
       expect((await client.post(peer, BODY, JSON_HEADERS, LONG_MS)).status).toBe(200)
     expect(calls).toBe(3)

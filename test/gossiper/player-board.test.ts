@@ -20,11 +20,11 @@ describe('a board of players', () => {
     fc.assert(
       fc.property(states, (writes) => {
         const texts = writes.map(([id, state]) => `{"${id}":${lastWriterForm.toJson(state)}}`)
-        const forth = plainBoard()
-        const back = plainBoard('node2')
-        for (const text of texts) forth.restore(text, NOON)
-        for (const text of texts.toReversed()) back.restore(text, NOON)
-        expect(forth.text()).toBe(back.text())
+        const forward = plainBoard()
+        const backward = plainBoard('node2')
+        for (const text of texts) forward.restore(text, NOON)
+        for (const text of texts.toReversed()) backward.restore(text, NOON)
+        expect(forward.text()).toBe(backward.text())
       }),
     )
   })
@@ -145,10 +145,10 @@ describe('a board of players', () => {
   })
 
   it('[PLY-9] reports exactly the players that have changed', () => {
-    const told: string[] = []
-    const board = boardOf(lastWriterForm, 'node1', { onChanged: (id) => told.push(id) })
+    const changed: string[] = []
+    const board = boardOf(lastWriterForm, 'node1', { onChanged: (id) => changed.push(id) })
     board.merge('{"a":{"score":1,"timestamp":1},"b":{"score":1,"timestamp":1}}', NOON)
     board.merge('{"a":{"score":1,"timestamp":1},"b":{"score":2,"timestamp":2}}', NOON)
-    expect(told).toEqual(['a', 'b', 'b'])
+    expect(changed).toEqual(['a', 'b', 'b'])
   })
 })

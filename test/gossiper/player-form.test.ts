@@ -55,13 +55,13 @@ describe('a state as JSON', () => {
       `{"score":1,"timestamp":1,"metadata":{"n":${'['.repeat(99)}${']'.repeat(99)}}}`,
     ],
   ])('[PLY-10] is refused with %s', (_what, player) => {
-    expect(readOne(player)).toMatchObject({ ok: false, fault: 'player' })
+    expect(readOne(player)).toMatchObject({ ok: false, code: 'player' })
   })
 
   it.each(['', '{', 'nothing', '{"a":{"score":1,"timestamp":1}', '['.repeat(100_000)])(
     '[PLY-10] is told apart from text that is no JSON: %.10s',
     (text) => {
-      expect(read(text)).toMatchObject({ ok: false, fault: 'json' })
+      expect(read(text)).toMatchObject({ ok: false, code: 'json' })
     },
   )
 
@@ -86,7 +86,7 @@ function exchange(a: ReturnType<typeof causal>, b: ReturnType<typeof causal>): v
 }
 
 const causal = (self: string) => boardOf(siblingsForm, self)
-const shownOf = (board: ReturnType<typeof causal>) => {
+const visibleState = (board: ReturnType<typeof causal>) => {
   const { score, siblings } = JSON.parse(board.text()).a
   return { score, siblings: siblings?.map((sibling: { score: number }) => sibling.score) }
 }
@@ -97,7 +97,7 @@ describe('players with vector clocks', () => {
     one.update('a', keep(1n), NOON)
     two.update('a', keep(2n), NOON + SECOND)
     exchange(one, two)
-    expect(shownOf(one)).toEqual({ score: 2, siblings: [1] })
+    expect(visibleState(one)).toEqual({ score: 2, siblings: [1] })
     expect(two.text()).toBe(one.text())
   })
 
@@ -108,7 +108,7 @@ describe('players with vector clocks', () => {
     exchange(one, two)
     one.update('a', keep(3n), NOON)
     exchange(one, two)
-    expect(shownOf(two)).toEqual({ score: 3, siblings: undefined })
+    expect(visibleState(two)).toEqual({ score: 3, siblings: undefined })
   })
 
   it('[PLY-7] follow causality, not clocks', () => {
@@ -117,7 +117,7 @@ describe('players with vector clocks', () => {
     exchange(one, two)
     two.update('a', keep(2n), NOON - 3600n * SECOND)
     exchange(one, two)
-    expect(shownOf(one)).toEqual({ score: 2, siblings: undefined })
+    expect(visibleState(one)).toEqual({ score: 2, siblings: undefined })
   })
 
   it('[PLY-7] are refused without a vector clock, or with one of another player', () => {

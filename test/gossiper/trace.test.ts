@@ -3,54 +3,54 @@ import { silentLogger } from '../../src/base/logger-port.ts'
 import type { Runtime } from '../../src/base/runtime-port.ts'
 import type { RoundSpan } from '../../src/mesh/sdk/round-span.ts'
 import { FullExchange } from '../../src/gossiper/full-exchange.ts'
-import { type PeerAnswer, PeerError } from '../../src/gossiper/peer-client.ts'
+import { type PeerResponse, PeerError } from '../../src/gossiper/peer-client.ts'
 import { noGossiperEvents } from '../support/no-events.ts'
 import { traced } from '../../src/gossiper/context.ts'
 import { manualRuntime } from '../support/manual-runtime.ts'
 import { plainBoard } from '../backend/players/samples.ts'
 
-const EMPTY: PeerAnswer = {
+const EMPTY: PeerResponse = {
   status: 200,
   contentType: 'application/json',
   header: () => undefined,
   body: Buffer.from('{}'),
 }
 
-type Answering = (runtime: Runtime) => Promise<PeerAnswer>
+type Responder = (runtime: Runtime) => Promise<PeerResponse>
 
-async function rounds(count: number, answer: Answering, hook?: (span: RoundSpan) => void) {
+async function rounds(count: number, respond: Responder, hook?: (span: RoundSpan) => void) {
   const { runtime, advance } = manualRuntime()
   const spans: RoundSpan[] = []
-  const faults: string[] = []
-  const log = { ...silentLogger, error: (message: string) => void faults.push(message) }
+  const errors: string[] = []
+  const log = { ...silentLogger, error: (message: string) => void errors.push(message) }
   const onSpan = hook ?? ((span: RoundSpan) => void spans.push(span))
-  const told: string[] = []
+  const notifications: string[] = []
   const metrics = {
     ...noGossiperEvents,
-    exchanged: (peer: string) => void told.push(peer),
-    exchangeFailed: (_peer: string, reason: string) => void told.push(reason),
+    exchanged: (peer: string) => void notifications.push(peer),
+    exchangeFailed: (_peer: string, reason: string) => void notifications.push(reason),
   }
   const events = traced({ events: metrics, runtime, log, onSpan })
-  const parts = {
+  const deps = {
     peers: ['a:1'],
     intervalMs: 1000,
     fanout: 1,
     board: plainBoard(),
-    client: { post: () => answer(runtime) },
+    client: { post: () => respond(runtime) },
   }
-  const exchange = new FullExchange({ ...parts, runtime, log, events })
+  const exchange = new FullExchange({ ...deps, runtime, log, events })
   for (let round = 0; round < count; round++) {
     const ended = exchange.round()
     await advance(20)
     await ended
   }
-  return { spans, faults, told }
+  return { spans, errors, notifications }
 }
 
 describe('the trace hook of a gossiper', () => {
   it('[GSP-19] is told of each round as a span, with its length and whether it found a difference', async () => {
-    const { spans, told } = await rounds(2, async () => EMPTY)
-    expect(told).toEqual(['a:1', 'a:1'])
+    const { spans, notifications } = await rounds(2, async () => EMPTY)
+    expect(notifications).toEqual(['a:1', 'a:1'])
     expect(spans.map(({ name, attributes }) => ({ name, ...attributes }))).toEqual([
       { name: 'gossip.round', 'peer.name': 'a:1', 'gossip.round_trip_ms': 0, 'gossip.mismatch': false },
       { name: 'gossip.round', 'peer.name': 'a:1', 'gossip.round_trip_ms': 0, 'gossip.mismatch': false },
@@ -74,14 +74,14 @@ describe('the trace hook of a gossiper', () => {
   })
 
   it('[GSP-19] disturbs no gossip when it throws', async () => {
-    const { told, faults } = await rounds(
+    const { notifications, errors } = await rounds(
       1,
       async () => EMPTY,
       () => {
         throw new Error('no collector')
       },
     )
-    expect(told).toEqual(['a:1'])
-    expect(faults).toEqual([expect.stringContaining('unexpected error')])
+    expect(notifications).toEqual(['a:1'])
+    expect(errors).toEqual([expect.stringContaining('unexpected error')])
   })
 })

@@ -56,8 +56,8 @@ export class FakeNode implements NodeControl {
     this.sent.push(args)
   }
 
-  async query(question: unknown) {
-    this.sent.push(question)
+  async query(query: unknown) {
+    this.sent.push(query)
     return { answers: [], silent: ['other'] }
   }
 

@@ -54,20 +54,20 @@ function measured(members: readonly MemberInfo[] = [], writtenMsAgo = 0) {
   })
   const lines = async () =>
     (await metrics.text()).text.split('\n').filter((line) => line.startsWith('gossip_'))
-  return { lines, happens: (event: NodeEvent) => void listener(event) }
+  return { lines, emit: (event: NodeEvent) => void listener(event) }
 }
 
 describe('the metrics of a node', () => {
   it('[TEL-4] report rounds, mismatches, round trips, deltas, arrivals, overloads and stalls', async () => {
-    const { lines, happens } = measured([], 200)
-    happens({ kind: 'round', peer: 'p', roundTripMs: 4, mismatch: true })
-    happens({ kind: 'round', peer: 'p', roundTripMs: 0, mismatch: false })
-    happens({ kind: 'delta', owner: 'p', key: 'k', version: 1, isDeletion: false })
-    happens({ kind: 'change', key: 'k', value: 1, before: undefined, type: undefined })
-    happens({ kind: 'broadcast', from: 'p', name: 'b', payload: undefined as never })
-    happens({ kind: 'overload', what: 'writes', begins: true, detail: '' })
-    happens({ kind: 'stalled', ms: 2 })
-    happens({ kind: 'fault', from: '', reason: 'x' })
+    const { lines, emit } = measured([], 200)
+    emit({ kind: 'round', peer: 'p', roundTripMs: 4, mismatch: true })
+    emit({ kind: 'round', peer: 'p', roundTripMs: 0, mismatch: false })
+    emit({ kind: 'delta', owner: 'p', key: 'k', version: 1, isDeletion: false })
+    emit({ kind: 'change', key: 'k', value: 1, before: undefined, type: undefined })
+    emit({ kind: 'broadcast', from: 'p', name: 'b', payload: undefined as never })
+    emit({ kind: 'overload', what: 'writes', begins: true, detail: '' })
+    emit({ kind: 'stalled', ms: 2 })
+    emit({ kind: 'fault', from: '', reason: 'x' })
     expect(await lines()).toEqual(
       expect.arrayContaining([
         'gossip_rounds_total{node="n"} 2',
@@ -86,8 +86,8 @@ describe('the metrics of a node', () => {
   it('[TEL-4] the age of a value is never below 0, and unknown for one that came late', async () => {
     const change: NodeEvent = { kind: 'change', key: 'k', value: 1, before: undefined, type: undefined }
     const [ahead, late] = [measured([], -5_000), measured([], 70_000)]
-    ahead.happens(change)
-    late.happens(change)
+    ahead.emit(change)
+    late.emit(change)
     expect(await ahead.lines()).toContain('gossip_convergence_seconds_sum{node="n"} 0')
     expect(await late.lines()).toContain('gossip_convergence_seconds_count{node="n"} 0')
   })
@@ -112,7 +112,7 @@ describe('the metrics of a node', () => {
   })
 
   it('[TEL-5] a death was false if the member returns with the same generation, and true with another', async () => {
-    const { lines, happens } = measured()
+    const { lines, emit } = measured()
     const changes: ReadonlyArray<readonly [MemberEventKind, string, number]> = [
       ['suspect', 'a', 1],
       ['dead', 'a', 1],
@@ -123,7 +123,7 @@ describe('the metrics of a node', () => {
       ['suspect', 'a', 1],
       ['alive', 'a', 1],
     ]
-    for (const [kind, name, generation] of changes) happens({ kind, member: member(name, generation) })
+    for (const [kind, name, generation] of changes) emit({ kind, member: member(name, generation) })
     expect(await lines()).toEqual(
       expect.arrayContaining([
         'gossip_suspicions_total{node="n"} 3',

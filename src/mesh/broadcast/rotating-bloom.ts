@@ -8,7 +8,7 @@ interface RotatingBloomOptions {
   readonly expectedIds: number
   /** The share of new ids that may be taken for repeats. */
   readonly falsePositiveRate: number
-  readonly longestLifeMs: number
+  readonly maxLifetimeMs: number
 }
 
 /**
@@ -20,32 +20,32 @@ interface RotatingBloomOptions {
  */
 export class RotatingBloom implements SeenIds {
   readonly #retentionMs: number
-  #younger: BloomFilter
-  #older: BloomFilter
+  #current: BloomFilter
+  #previous: BloomFilter
   #rotatedAtMs: number | undefined
   #rotatedEarly = 0
 
   constructor(options: RotatingBloomOptions) {
-    const { retentionMs = DEFAULT_RETENTION_MS, expectedIds, falsePositiveRate, longestLifeMs } = options
-    checkRetention(retentionMs, longestLifeMs)
+    const { retentionMs = DEFAULT_RETENTION_MS, expectedIds, falsePositiveRate, maxLifetimeMs } = options
+    checkRetention(retentionMs, maxLifetimeMs)
     this.#retentionMs = retentionMs
-    this.#younger = new BloomFilter(expectedIds, falsePositiveRate / 2)
-    this.#older = new BloomFilter(expectedIds, falsePositiveRate / 2)
+    this.#current = new BloomFilter(expectedIds, falsePositiveRate / 2)
+    this.#previous = new BloomFilter(expectedIds, falsePositiveRate / 2)
   }
 
   testAndAdd(id: string, nowMs: number): boolean {
     this.#rotateIfDue(nowMs)
-    if (this.#older.has(id)) return true
-    return this.#younger.add(id)
+    if (this.#previous.has(id)) return true
+    return this.#current.add(id)
   }
 
   size(nowMs: number): number {
     this.#rotateIfDue(nowMs)
-    return this.#younger.added + this.#older.added
+    return this.#current.added + this.#previous.added
   }
 
   get byteLength(): number {
-    return this.#younger.byteLength + this.#older.byteLength
+    return this.#current.byteLength + this.#previous.byteLength
   }
 
   /** Rotations because of a full filter. If this grows, `expectedIds` is too small for the traffic. */
@@ -56,7 +56,7 @@ export class RotatingBloom implements SeenIds {
   #rotateIfDue(nowMs: number): void {
     this.#rotatedAtMs ??= nowMs
     const ageMs = nowMs - this.#rotatedAtMs
-    const full = this.#younger.added >= this.#younger.expectedIds
+    const full = this.#current.added >= this.#current.expectedIds
     if (ageMs < this.#retentionMs && !full) return
     if (ageMs < this.#retentionMs) this.#rotatedEarly += 1
     this.#rotate(nowMs)
@@ -65,10 +65,10 @@ export class RotatingBloom implements SeenIds {
   }
 
   #rotate(nowMs: number): void {
-    const dropped = this.#older
+    const dropped = this.#previous
     dropped.clear()
-    this.#older = this.#younger
-    this.#younger = dropped
+    this.#previous = this.#current
+    this.#current = dropped
     this.#rotatedAtMs = nowMs
   }
 }

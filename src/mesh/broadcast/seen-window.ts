@@ -11,10 +11,10 @@ export interface SeenIds {
 export const DEFAULT_RETENTION_MS = 3_600_000
 
 /** An id must outlive all copies of its message: a late copy would count as new and infect the whole mesh again. */
-export function checkRetention(retentionMs: number, longestLifeMs: number): void {
-  if (retentionMs > longestLifeMs) return
+export function checkRetention(retentionMs: number, maxLifetimeMs: number): void {
+  if (retentionMs > maxLifetimeMs) return
   throw new RangeError(
-    `ids would be forgotten after ${retentionMs} ms, but a message can travel for ${longestLifeMs} ms and would be ` +
+    `ids would be forgotten after ${retentionMs} ms, but a message can travel for ${maxLifetimeMs} ms and would be ` +
       'taken for a new one: remember ids for longer, or let messages travel fewer hops',
   )
 }
@@ -25,7 +25,7 @@ interface SeenWindowOptions {
   readonly retentionMs?: number
   readonly maxIds?: number
   /** The longest time between the first and the last copy of a message. */
-  readonly longestLifeMs: number
+  readonly maxLifetimeMs: number
 }
 
 /**
@@ -42,9 +42,9 @@ export class SeenWindow implements SeenIds {
   constructor({
     retentionMs = DEFAULT_RETENTION_MS,
     maxIds = DEFAULT_MAX_IDS,
-    longestLifeMs,
+    maxLifetimeMs,
   }: SeenWindowOptions) {
-    checkRetention(retentionMs, longestLifeMs)
+    checkRetention(retentionMs, maxLifetimeMs)
     if (!Number.isInteger(maxIds) || maxIds < 1) {
       throw new RangeError(`a window remembers at least one id, not ${maxIds}`)
     }

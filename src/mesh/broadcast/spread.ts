@@ -6,7 +6,7 @@
  * different views and lost frames leave out. (El-Ansary, Alima, Brand, Haridi: "Efficient Broadcast in Structured P2P
  * Networks", 2003.)
  */
-export interface RingPlace {
+export interface RingNode {
   readonly name: string
   /** `hash32` of the name. */
   readonly position: number
@@ -23,20 +23,20 @@ export interface Child {
 }
 
 /** Orders by position; names decide between members that share one. */
-export function compareRingPlaces(a: RingPlace, b: RingPlace): number {
+export function compareRingNodes(a: RingNode, b: RingNode): number {
   if (a.position !== b.position) return a.position - b.position
   if (a.name === b.name) return 0
   return a.name < b.name ? -1 : 1
 }
 
 /** The index of the first member of the sorted ring that is not before `place`. */
-export function ringIndex(ring: readonly RingPlace[], place: RingPlace): number {
+export function ringIndex(ring: readonly RingNode[], place: RingNode): number {
   let low = 0
   let high = ring.length
   while (low < high) {
     const middle = (low + high) >>> 1
-    const there = ring[middle]
-    if (there && compareRingPlaces(there, place) < 0) low = middle + 1
+    const candidate = ring[middle]
+    if (candidate && compareRingNodes(candidate, place) < 0) low = middle + 1
     else high = middle
   }
   return low
@@ -46,34 +46,34 @@ export function ringIndex(ring: readonly RingPlace[], place: RingPlace): number 
  * All members but `self` in ring order, beginning after `self`: the arc of a new item's origin. Members at the position of
  * `self` and before it by name would count `self` into their arcs, so they are leaves.
  */
-export function wholeRing(ring: readonly RingPlace[], self: RingPlace): RingPlace[] {
-  const mates: RingPlace[] = []
-  const others: RingPlace[] = []
+export function wholeRing(ring: readonly RingNode[], self: RingNode): RingNode[] {
+  const colliding: RingNode[] = []
+  const others: RingNode[] = []
   const start = ringIndex(ring, self)
   for (let step = 0; step < ring.length; step++) {
     const place = ring[(start + step) % ring.length]
     if (!place || place.name === self.name) continue
-    const mate = place.position === self.position
-    if (mate && place.name < self.name) mates.push({ ...place, leaf: true })
+    const collides = place.position === self.position
+    if (collides && place.name < self.name) colliding.push({ ...place, leaf: true })
     else others.push(place)
   }
-  return mates.length === 0 ? others : [...mates, ...others]
+  return colliding.length === 0 ? others : [...colliding, ...others]
 }
 
 /** The members after `self` up to and including position `arcEnd`; `from`, who sent the item, is left out. */
 export function arcMembers(
-  ring: readonly RingPlace[],
-  self: RingPlace,
+  ring: readonly RingNode[],
+  self: RingNode,
   arcEnd: number,
   from: string,
-): RingPlace[] {
-  const members: RingPlace[] = []
-  const reach = distance(self.position, arcEnd)
+): RingNode[] {
+  const members: RingNode[] = []
+  const arcLength = distance(self.position, arcEnd)
   const start = ringIndex(ring, self)
   for (let step = 0; step < ring.length; step++) {
     const place = ring[(start + step) % ring.length]
     if (!place || place.name === self.name) continue
-    if (distance(self.position, place.position) > reach) break
+    if (distance(self.position, place.position) > arcLength) break
     // A member at this position and before `self` by name ends the walk; it is never inside the arc.
     if (place.position === self.position && place.name < self.name) break
     if (place.name !== from) members.push(place)
@@ -86,15 +86,15 @@ export function arcMembers(
  * an arc's end is a position. Members for which `avoid` is true receive the item but do not forward it.
  */
 export function split(
-  members: readonly RingPlace[],
+  members: readonly RingNode[],
   fanout: number,
   avoid: (name: string) => boolean = () => false,
 ): Child[] {
   const children: Child[] = []
   let start = 0
   for (let run = 0; run < fanout && start < members.length; run++) {
-    const share = Math.ceil((members.length - start) / (fanout - run))
-    const end = endOfPosition(members, start + share - 1)
+    const runLength = Math.ceil((members.length - start) / (fanout - run))
+    const end = endOfPosition(members, start + runLength - 1)
     appendRun(children, members, start, end, avoid)
     start = end + 1
   }
@@ -103,7 +103,7 @@ export function split(
 
 function appendRun(
   children: Child[],
-  members: readonly RingPlace[],
+  members: readonly RingNode[],
   start: number,
   end: number,
   avoid: (name: string) => boolean,
@@ -116,7 +116,7 @@ function appendRun(
   }
 }
 
-function endOfPosition(members: readonly RingPlace[], index: number): number {
+function endOfPosition(members: readonly RingNode[], index: number): number {
   let end = index
   while (end + 1 < members.length && members[end + 1]?.position === members[index]?.position) end++
   return end

@@ -19,8 +19,8 @@ export interface Lattice<T> extends Codec<T> {
 
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [name: string]: Json }
 
-const TO_UTF8 = new TextEncoder()
-const FROM_UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
+const UTF8_ENCODER = new TextEncoder()
+const UTF8_DECODER = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
 export const bytesCodec: Codec<Uint8Array> = {
   encode: (value) => value,
@@ -37,11 +37,11 @@ export const jsonCodec: Codec<Json> = {
     if (text === undefined) throw new TypeError(`JSON has no ${typeof value}`)
     if (isDeeperThan(value, MAX_JSON_DEPTH))
       throw new RangeError(`a JSON value can be nested at most ${MAX_JSON_DEPTH} levels deep`)
-    return TO_UTF8.encode(text)
+    return UTF8_ENCODER.encode(text)
   },
   decode(bytes) {
     try {
-      const value = parseWithEscapedKeys(FROM_UTF8.decode(bytes)) as Json
+      const value = parseWithEscapedKeys(UTF8_DECODER.decode(bytes)) as Json
       // White space and escapes would give one value several encodings.
       return sameBytes(jsonCodec.encode(value), bytes) ? value : undefined
     } catch {

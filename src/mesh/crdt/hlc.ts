@@ -85,7 +85,7 @@ export function nanosOfMs(ms: number): bigint {
   return BigInt(whole) * NANOS_PER_MS + BigInt(Math.floor((ms - whole) * Number(NANOS_PER_MS)))
 }
 
-export function msOfNanos(nanos: bigint): number {
+export function nanosToMs(nanos: bigint): number {
   return Number(nanos / NANOS_PER_MS) + Number(nanos % NANOS_PER_MS) / Number(NANOS_PER_MS)
 }
 

@@ -4,7 +4,7 @@ import { isLive, type Member } from '../membership/member-table.ts'
 import type { Delta, Digest, DigestRow, MemberRow } from '../wire/messages.ts'
 import { digestRowSize, memberRowSize } from '../wire/records.ts'
 import { HEADER_BYTES } from '../wire/limits.ts'
-import type { EngineDeps } from './parts.ts'
+import type { EngineDeps } from './deps.ts'
 
 /** Upper bound of the fixed fields of an ack or a delta. */
 const FIXED_BYTES = 48
@@ -14,25 +14,25 @@ const FIXED_BYTES = 48
  * which it has in advance. Gone members stay in digests for a limited time and are never part of the hash.
  */
 export class AntiEntropy {
-  readonly #parts: EngineDeps
+  readonly #deps: EngineDeps
   /** The first row of the next partial digest. */
   #nextRow = 0
 
-  constructor(parts: EngineDeps) {
-    this.#parts = parts
+  constructor(deps: EngineDeps) {
+    this.#deps = deps
   }
 
   digest(nowMs: number): Digest {
-    const { membership, config } = this.#parts
+    const { membership, config } = this.#deps
     const reported = [...membership.table.members()].filter((member) => this.#isReported(member, nowMs))
     const rows: DigestRow[] = []
-    let room = config.frameBytes - HEADER_BYTES - FIXED_BYTES
+    let remainingBytes = config.frameBytes - HEADER_BYTES - FIXED_BYTES
     for (let step = 0; step < reported.length; step++) {
       const member = reported[(this.#nextRow + step) % reported.length]
       if (!member) break
-      const row = this.#rowOf(member.row)
-      room -= digestRowSize(row)
-      if (room < 0) {
+      const row = this.#toDigestRow(member.row)
+      remainingBytes -= digestRowSize(row)
+      if (remainingBytes < 0) {
         this.#nextRow = (this.#nextRow + step) % reported.length
         return { rows, partial: true }
       }
@@ -42,8 +42,8 @@ export class AntiEntropy {
   }
 
   /** The delta that answers a digest: what the peer misses, and what it is asked for. Undefined if both are empty. */
-  answerDigest({ rows, partial }: Digest, nowMs: number): Delta | undefined {
-    const { membership } = this.#parts
+  respondToDigest({ rows, partial }: Digest, nowMs: number): Delta | undefined {
+    const { membership } = this.#deps
     const theirs = new Map<string, DigestRow>()
     for (const row of rows) theirs.set(row.name, row)
     const reported = [...membership.table.members()].filter(
@@ -52,8 +52,8 @@ export class AntiEntropy {
     const members = reported
       .map(({ row }) => row)
       .filter((row) => {
-        const their = theirs.get(row.name)
-        return their ? compareClaims(row, their) > 0 : isLive(row.status)
+        const peerRow = theirs.get(row.name)
+        return peerRow ? compareClaims(row, peerRow) > 0 : isLive(row.status)
       })
     const wants = this.#wants(theirs)
     const owners = reported.filter(({ row }) => isLive(row.status)).map(({ row }) => row.name)
@@ -63,8 +63,8 @@ export class AntiEntropy {
   }
 
   /** The delta that answers the requests of a peer. */
-  answerWants(wants: readonly DigestRow[]): Delta {
-    const { membership } = this.#parts
+  respondToWants(wants: readonly DigestRow[]): Delta {
+    const { membership } = this.#deps
     const theirs = new Map<string, DigestRow>()
     for (const row of wants) theirs.set(row.name, row)
     const members = wants.flatMap((row) => {
@@ -80,54 +80,54 @@ export class AntiEntropy {
     owners: Iterable<string>,
     wants: readonly DigestRow[],
   ): Delta {
-    const { config, state } = this.#parts
-    let room = config.frameBytes - HEADER_BYTES - FIXED_BYTES
+    const { config, state } = this.#deps
+    let remainingBytes = config.frameBytes - HEADER_BYTES - FIXED_BYTES
     const take = <T>(rows: readonly T[], size: (row: T) => number): T[] =>
       rows.filter((row) => {
         const bytes = size(row)
-        if (bytes > room) return false
-        room -= bytes
+        if (bytes > remainingBytes) return false
+        remainingBytes -= bytes
         return true
       })
     const memberRows = take(members, memberRowSize)
-    const wanted = take(wants, digestRowSize)
-    const { pieces, more } = state.piecesFor(theirs, owners, room, config.order)
+    const requested = take(wants, digestRowSize)
+    const { pieces, more } = state.piecesFor(theirs, owners, remainingBytes, config.order)
     return {
       type: 'delta',
       members: memberRows,
       pieces,
-      wants: wanted,
-      more: more || memberRows.length < members.length || wanted.length < wants.length,
+      wants: requested,
+      more: more || memberRows.length < members.length || requested.length < wants.length,
     }
   }
 
   /** Rows of owners of which the peer has newer versions, and of members that are unknown here. */
   #wants(theirs: ReadonlyMap<string, DigestRow>): DigestRow[] {
-    const { state, membership } = this.#parts
+    const { state, membership } = this.#deps
     const ahead = state.missing(theirs)
     const wants: DigestRow[] = []
-    for (const their of theirs.values()) {
-      const ours = membership.table.get(their.name)?.row
-      if (their.name === state.self) continue
+    for (const peerRow of theirs.values()) {
+      const ours = membership.table.get(peerRow.name)?.row
+      if (peerRow.name === state.self) continue
       if (!ours) {
-        if (isLive(their.status))
-          wants.push({ name: their.name, incarnation: 0, status: 'alive', ...UNKNOWN })
+        if (isLive(peerRow.status))
+          wants.push({ name: peerRow.name, incarnation: 0, status: 'alive', ...UNKNOWN })
         continue
       }
-      const known = state.version(their.name)
-      const isNewGeneration = their.generation > ours.generation
-      if (ahead.has(their.name) || isNewGeneration || (known && isAhead(their, known)))
-        wants.push(this.#rowOf(ours))
+      const known = state.version(peerRow.name)
+      const isNewGeneration = peerRow.generation > ours.generation
+      if (ahead.has(peerRow.name) || isNewGeneration || (known && isAhead(peerRow, known)))
+        wants.push(this.#toDigestRow(ours))
     }
     return wants
   }
 
   #isReported({ row, sinceMs }: Member, nowMs: number): boolean {
-    return isLive(row.status) || nowMs - sinceMs < this.#parts.config.goneInDigestsMs
+    return isLive(row.status) || nowMs - sinceMs < this.#deps.config.goneInDigestsMs
   }
 
-  #rowOf({ name, generation, incarnation, status }: MemberRow): DigestRow {
-    const { max, collected } = this.#parts.state.version(name) ?? UNKNOWN
+  #toDigestRow({ name, generation, incarnation, status }: MemberRow): DigestRow {
+    const { max, collected } = this.#deps.state.version(name) ?? UNKNOWN
     return { name, generation, incarnation, status, max, collected }
   }
 }

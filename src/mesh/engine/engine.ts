@@ -17,12 +17,12 @@ import { Joining } from './joining.ts'
 import { LimitedEvents } from './limited-events.ts'
 import { Requests } from './requests.ts'
 import { MembershipExecutor } from './membership-executor.ts'
-import { Rumours } from './rumours.ts'
-import { Outbox } from './parts.ts'
+import { Rumors } from './rumors.ts'
+import { Outbox } from './deps.ts'
 import { Writes } from './writes.ts'
 
 /** The peers of a restarted node find it within this many probe intervals, often before a seed answers it. */
-const FOUND_INTERVALS = 5
+const DISCOVERY_INTERVALS = 5
 
 interface Identity {
   readonly name: string
@@ -44,7 +44,7 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
   readonly #state: MeshState
   readonly #phi: PhiAccrual
   readonly #membership: Membership
-  readonly #rumours: Rumours
+  readonly #rumors: Rumors
   readonly #executor: MembershipExecutor
   readonly #antiEntropy: AntiEntropy
   readonly #joining: Joining
@@ -78,19 +78,19 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
     this.#membership = new Membership(row, { timing, lifeguard, random, detector }, nowMs)
     this.#state.setRow(row.name, row.generation, row.incarnation, row.status)
     const { table } = this.#membership
-    const parts = { config, membership: this.#membership, state: this.#state, outbox, table, random }
-    this.#rumours = new Rumours(parts)
-    this.#executor = new MembershipExecutor({ ...parts, rumours: this.#rumours, history: this.#history })
-    this.#antiEntropy = new AntiEntropy(parts)
-    this.#joining = new Joining({ ...parts, executor: this.#executor, rumours: this.#rumours })
+    const deps = { config, membership: this.#membership, state: this.#state, outbox, table, random }
+    this.#rumors = new Rumors(deps)
+    this.#executor = new MembershipExecutor({ ...deps, rumors: this.#rumors, history: this.#history })
+    this.#antiEntropy = new AntiEntropy(deps)
+    this.#joining = new Joining({ ...deps, executor: this.#executor, rumors: this.#rumors })
     this.#requests = new Requests({
       self: self.name,
       retryMs: config.requestRetryMs,
       outbox,
       addressOf: (name) => this.#executor.addressOf(name),
     })
-    this.#limited = new LimitedEvents(parts)
-    this.#writes = new Writes({ ...parts, rumours: this.#rumours }, nowMs)
+    this.#limited = new LimitedEvents(deps)
+    this.#writes = new Writes({ ...deps, rumors: this.#rumors }, nowMs)
   }
 
   step(nowMs: number, input: Input): Effect[] {
@@ -105,7 +105,7 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
   nextWakeMs(): number {
     let next = Math.min(
       this.#membership.nextWakeMs,
-      this.#rumours.nextWakeMs(),
+      this.#rumors.nextWakeMs(),
       this.#joining.nextWakeMs(),
       this.#requests.nextWakeMs(),
       this.#writes.nextWakeMs(this.#nowMs),
@@ -172,8 +172,8 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
       }
       case 'join':
         if (this.liveCount() === 1)
-          this.#joiningUntilMs ??= nowMs + FOUND_INTERVALS * this.#config.timing.probeIntervalMs
-        return this.#joining.ask(input.addresses, nowMs)
+          this.#joiningUntilMs ??= nowMs + DISCOVERY_INTERVALS * this.#config.timing.probeIntervalMs
+        return this.#joining.start(input.addresses, nowMs)
       case 'stop-joining':
         return this.#joining.stop(input.addresses)
       case 'set':
@@ -186,7 +186,7 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
         return this.#outbox.event({ kind: 'broadcast-sent', id, version: 0 })
       }
       case 'request':
-        return this.#requests.ask(nowMs, input)
+        return this.#requests.start(nowMs, input)
       case 'reply':
         return this.#requests.reply(input)
       case 'leave':
@@ -256,7 +256,7 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
         return this.#receiveDelta(sender, message)
       case 'rumour':
         this.#applyUpdates(message.members, message.pieces, true)
-        return this.#rumours.forward(message, sender.name)
+        return this.#rumors.forward(message, sender.name)
       case 'limited-event':
         return this.#limited.receive(sender.name, message, nowMs)
       case 'request':
@@ -268,12 +268,12 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
 
   #receivePing(sender: MemberRow, { seq, targetHash, hash, suspicion }: Ping): void {
     if (targetHash !== hash32(this.self.name)) return
-    this.#executor.notifyIfGone(sender)
+    this.#executor.notifyIfDeparted(sender)
     if (suspicion?.name === this.self.name)
       this.#executor.perform(this.#membership.applyClaim(suspicion, this.#nowMs))
     const { incarnation } = this.#membership.table.self.row
-    const own = this.#state.hash
-    const isSame = own.low === hash.low && own.high === hash.high
+    const localHash = this.#state.hash
+    const isSame = localHash.low === hash.low && localHash.high === hash.high
     const digest = isSame ? undefined : this.#antiEntropy.digest(this.#nowMs)
     this.#outbox.send(sender.address, { type: 'ack', seq, incarnation, ...(digest && { digest }) }, true)
   }
@@ -287,7 +287,7 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
     }
     this.#history.applyDigest(digest)
     for (const row of digest.rows) this.#applyDigestRow(row)
-    const delta = this.#antiEntropy.answerDigest(digest, nowMs)
+    const delta = this.#antiEntropy.respondToDigest(digest, nowMs)
     if (delta) {
       const wants = this.#pendingWants.add(delta.wants, nowMs, this.#requestTimeoutMs())
       if (wants.length + delta.members.length + delta.pieces.length > 0)
@@ -299,18 +299,18 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
 
   #applyDigestRow(row: DigestRow): void {
     if (row.name === this.self.name) this.#writes.observe(row)
-    const held = this.#membership.table.get(row.name)?.row
-    if (!held || held.generation !== row.generation || compareClaims(row, held) <= 0) return
+    const current = this.#membership.table.get(row.name)?.row
+    if (!current || current.generation !== row.generation || compareClaims(row, current) <= 0) return
     const { incarnation, status } = row
-    this.#executor.perform(this.#membership.applyClaim({ ...held, incarnation, status }, this.#nowMs))
+    this.#executor.perform(this.#membership.applyClaim({ ...current, incarnation, status }, this.#nowMs))
   }
 
   #receiveDelta(sender: MemberRow, { members, pieces, wants, more }: Delta): void {
     this.#applyUpdates(members, pieces, false)
     // A delta without requests is the answer to a request of this node.
     if (wants.length > 0) {
-      const answer = this.#antiEntropy.answerWants(wants)
-      if (answer.members.length + answer.pieces.length > 0) this.#outbox.send(sender.address, answer)
+      const response = this.#antiEntropy.respondToWants(wants)
+      if (response.members.length + response.pieces.length > 0) this.#outbox.send(sender.address, response)
     } else if (more) this.#followUp(sender.name)
   }
 
@@ -360,7 +360,7 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
       this.#outbox.event({ kind: 'left' })
     }
     // At the end of the step, so that all its changes are pushed together.
-    if (!this.#rumours.push(nowMs)) this.#pingSome()
+    if (!this.#rumors.push(nowMs)) this.#pingSome()
   }
 
   /** Pings some peers, so that they request changes that are too large to push. */
@@ -379,7 +379,7 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
 
   /** After this time missing entries are requested from another peer. */
   #requestTimeoutMs(): number {
-    return 2 * this.#membership.answerTimeoutMs()
+    return 2 * this.#membership.ackTimeoutMs()
   }
 
   #sweep(): void {

@@ -17,7 +17,7 @@ export interface UpdateRateOptions {
   readonly intervalMs: number
 }
 
-const DECREASE = 0.5
+const DECREASE_FACTOR = 0.5
 /** One token minus rounding errors. Otherwise a difference below the clock's resolution would cause endless wake-ups. */
 const WHOLE_TOKEN = 1 - 1e-6
 
@@ -70,7 +70,7 @@ export class UpdateRate {
     if (this.#worst <= backlogLimit) {
       this.#perSecond = Math.min(maxPerSecond, this.#perSecond + stepPerSecond)
     } else if (this.#worst >= this.#previousWorst) {
-      this.#perSecond = Math.max(minPerSecond, this.#perSecond * DECREASE)
+      this.#perSecond = Math.max(minPerSecond, this.#perSecond * DECREASE_FACTOR)
     }
     this.#previousWorst = this.#worst
     this.#worst = 0

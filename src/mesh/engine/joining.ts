@@ -8,13 +8,13 @@ import {
   type MemberRow,
   NEWEST_VERSION,
   OLDEST_VERSION,
-  SPOKEN_VERSIONS,
+  SUPPORTED_VERSIONS,
 } from '../wire/messages.ts'
 import { memberRowSize } from '../wire/records.ts'
 import { isLive } from '../membership/member-table.ts'
-import type { EngineDeps } from './parts.ts'
+import type { EngineDeps } from './deps.ts'
 import type { MembershipExecutor } from './membership-executor.ts'
-import type { Rumours } from './rumours.ts'
+import type { Rumors } from './rumors.ts'
 
 /** Seeds that are asked at the same time. */
 export const MAX_SEEDS = 64
@@ -34,38 +34,38 @@ interface Seed {
 
 interface JoiningDeps extends EngineDeps {
   readonly executor: MembershipExecutor
-  readonly rumours: Rumours
+  readonly rumors: Rumors
 }
 
 /** Both sides of joining: asks seeds until one accepts, and decides about joins of other nodes. */
 export class Joining {
-  readonly #parts: JoiningDeps
+  readonly #deps: JoiningDeps
   readonly #seeds = new Map<string, Seed>()
   readonly #names = new DuplicateNames()
   readonly #rejoinMs = new Map<string, number>()
   /** The address that a waiting node used for this one, by its name. */
   readonly #contested = new Map<string, string>()
 
-  constructor(parts: JoiningDeps) {
-    this.#parts = parts
+  constructor(deps: JoiningDeps) {
+    this.#deps = deps
   }
 
   // --- joining
 
-  ask(addresses: readonly string[], nowMs: number): void {
-    const own = this.#parts.membership.table.self.row
-    if (own.status === 'left') return
+  start(addresses: readonly string[], nowMs: number): void {
+    const self = this.#deps.membership.table.self.row
+    if (self.status === 'left') return
     for (const address of addresses) {
-      if (address === own.address || this.#seeds.has(address) || this.#seeds.size >= MAX_SEEDS) continue
+      if (address === self.address || this.#seeds.has(address) || this.#seeds.size >= MAX_SEEDS) continue
       this.#seeds.set(address, {
         address,
         attempts: 0,
         attemptsAtRejection: undefined,
-        pauseMs: this.#parts.config.joinPauseMs,
+        pauseMs: this.#deps.config.joinPauseMs,
         nextMs: nowMs,
       })
     }
-    this.#askDue(nowMs)
+    this.#sendDueJoins(nowMs)
   }
 
   stop(addresses: readonly string[]): void {
@@ -74,7 +74,7 @@ export class Joining {
 
   /** A peer does not know this node as a member. */
   rejoin(address: string, nowMs: number): void {
-    if (this.#parts.membership.table.self.row.status === 'left') return
+    if (this.#deps.membership.table.self.row.status === 'left') return
     const lastMs = this.#rejoinMs.get(address) ?? Number.NEGATIVE_INFINITY
     if (nowMs - lastMs < REJOIN_PAUSE_MS || this.#rejoinMs.size >= MAX_SEEDS)
       return this.#removeOldRejoins(nowMs)
@@ -83,22 +83,22 @@ export class Joining {
   }
 
   receiveAccepted(message: JoinAccepted, nowMs: number): void {
-    const { membership, executor, outbox } = this.#parts
-    const wasAsked = this.#seeds.delete(message.asked)
+    const { membership, executor, outbox } = this.#deps
+    const wasPending = this.#seeds.delete(message.asked)
     for (const row of [message.row, ...message.members]) executor.perform(membership.applyClaim(row, nowMs))
     // One accepting seed is enough. Seeds that are members need no further join.
     for (const address of this.#seeds.keys())
       if (membership.table.byAddress(address)) this.#seeds.delete(address)
-    if (wasAsked) outbox.event({ kind: 'join-accepted', address: message.asked, by: message.row.name })
+    if (wasPending) outbox.event({ kind: 'join-accepted', address: message.asked, by: message.row.name })
   }
 
   receiveRejected(from: string, { code, knownGeneration, detail, asked }: JoinRejected, nowMs: number): void {
     if (code === 'unknown_member') return this.rejoin(from, nowMs)
     if (code === 'generation_behind' && this.#isOutdated(asked, knownGeneration)) return
-    const wasAsked = this.#seeds.delete(asked)
-    const { executor, membership, outbox } = this.#parts
+    const wasPending = this.#seeds.delete(asked)
+    const { executor, membership, outbox } = this.#deps
     // This node is no longer a member, because another node has taken its name.
-    if (code === 'name_taken' && !wasAsked && knownGeneration > membership.table.self.row.generation)
+    if (code === 'name_taken' && !wasPending && knownGeneration > membership.table.self.row.generation)
       return executor.reportDisplaced({ generation: knownGeneration, address: '' })
     outbox.event({ kind: 'join-refused', address: asked || from, code, knownGeneration, detail })
   }
@@ -106,10 +106,10 @@ export class Joining {
   /** Whether the refusal answers a delayed join of an earlier start of this node. */
   #isOutdated(address: string, knownGeneration: number): boolean {
     const seed = this.#seeds.get(address)
-    const own = this.#parts.membership.table.self.row.generation
-    if (knownGeneration > own) return false
+    const self = this.#deps.membership.table.self.row.generation
+    if (knownGeneration > self) return false
     // A peer that knows an older generation has no reason to refuse this one.
-    if (knownGeneration < own) return true
+    if (knownGeneration < self) return true
     if (!seed) return true
     // A refusal of this start is repeated after the next attempt; a duplicated frame is not.
     const isRepeated = seed.attempts > (seed.attemptsAtRejection ?? seed.attempts)
@@ -120,7 +120,7 @@ export class Joining {
   // --- joins of other nodes
 
   receiveJoin(from: string, join: Join, nowMs: number): void {
-    const { config, membership } = this.#parts
+    const { config, membership } = this.#deps
     if (join.cluster !== config.cluster) {
       return this.#reject(
         from,
@@ -130,7 +130,7 @@ export class Joining {
       )
     }
     const theirs = { oldest: join.oldestVersion, newest: join.newestVersion }
-    if (commonVersion(theirs, SPOKEN_VERSIONS) === undefined) {
+    if (commonVersion(theirs, SUPPORTED_VERSIONS) === undefined) {
       return this.#reject(
         from,
         join.asked,
@@ -140,21 +140,21 @@ export class Joining {
     }
     // The node has left in the meantime.
     if (!isLive(join.row.status)) return
-    const waitMs = membership.answerTimeoutMs(join.row.name)
-    const verdict = this.#names.judgeJoin(membership.table, join.row, nowMs, waitMs)
+    const waitMs = membership.ackTimeoutMs(join.row.name)
+    const verdict = this.#names.evaluateJoin(membership.table, join.row, nowMs, waitMs)
     if (verdict.kind === 'probe-holder') this.#contested.set(join.row.name, join.asked)
     this.#decide(join.row, from, join.asked, verdict, nowMs)
   }
 
   /** A member is alive, so a join with the same name is refused. */
   confirmHolder(name: string, nowMs: number): void {
-    const decided = this.#names.confirmHolder(this.#parts.membership.table, name)
+    const decided = this.#names.confirmHolder(this.#deps.membership.table, name)
     if (decided) this.#decideWaiting(decided, nowMs)
   }
 
   wake(nowMs: number): void {
-    this.#askDue(nowMs)
-    for (const decided of this.#names.takeExpired(this.#parts.membership.table, nowMs))
+    this.#sendDueJoins(nowMs)
+    for (const decided of this.#names.takeExpired(this.#deps.membership.table, nowMs))
       this.#decideWaiting(decided, nowMs)
   }
 
@@ -168,18 +168,18 @@ export class Joining {
     this.#names.shift(byMs)
   }
 
-  #askDue(nowMs: number): void {
+  #sendDueJoins(nowMs: number): void {
     for (const seed of this.#seeds.values()) {
       if (seed.nextMs > nowMs) continue
       seed.attempts += 1
       seed.nextMs = nowMs + seed.pauseMs
-      seed.pauseMs = Math.min(2 * seed.pauseMs, this.#parts.config.maxJoinPauseMs)
+      seed.pauseMs = Math.min(2 * seed.pauseMs, this.#deps.config.maxJoinPauseMs)
       this.#send(seed.address)
     }
   }
 
   #send(address: string): void {
-    const { config, membership, outbox } = this.#parts
+    const { config, membership, outbox } = this.#deps
     outbox.send(address, {
       type: 'join',
       cluster: config.cluster,
@@ -202,7 +202,7 @@ export class Joining {
   }
 
   #decide(row: MemberRow, to: string, asked: string, verdict: JoinVerdict, nowMs: number): void {
-    const { membership, executor } = this.#parts
+    const { membership, executor } = this.#deps
     // A node that leaves does not answer. The other one asks again and finds another seed, or the next start of this one.
     if (membership.table.self.row.status === 'left') return
     switch (verdict.kind) {
@@ -224,18 +224,18 @@ export class Joining {
   }
 
   #accept(row: MemberRow, to: string, asked: string, nowMs: number): void {
-    const { config, membership, executor, rumours, outbox } = this.#parts
+    const { config, membership, executor, rumors, outbox } = this.#deps
     executor.perform(membership.applyClaim(row, nowMs))
     const known = membership.table.get(row.name)?.row
     if (!known) return this.#reject(to, asked, 'bad_address', 'the mesh has no room for another member')
-    if (known.status === 'alive') rumours.addMember(known)
-    let room = config.frameBytes - HEADER_BYTES - FIXED_BYTES
+    if (known.status === 'alive') rumors.addMember(known)
+    let remainingBytes = config.frameBytes - HEADER_BYTES - FIXED_BYTES
     const members: MemberRow[] = []
     // The entry of the new member comes first, because it may have to refute it.
     for (const member of [known, ...[...membership.table.members()].map((other) => other.row)]) {
       if (member !== known && (!isLive(member.status) || member.name === row.name)) continue
-      room -= memberRowSize(member)
-      if (room < 0) break
+      remainingBytes -= memberRowSize(member)
+      if (remainingBytes < 0) break
       members.push(member)
     }
     outbox.send(to, {
@@ -248,7 +248,7 @@ export class Joining {
   }
 
   #reject(to: string, asked: string, code: JoinRejected['code'], detail: string, knownGeneration = 0): void {
-    this.#parts.outbox.send(to, { type: 'join-refused', code, knownGeneration, detail, asked })
+    this.#deps.outbox.send(to, { type: 'join-refused', code, knownGeneration, detail, asked })
   }
 }
 

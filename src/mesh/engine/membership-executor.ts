@@ -3,36 +3,36 @@ import type { MergeOutcome } from '../membership/merge.ts'
 import { hash32 } from '../wire/hash32.ts'
 import type { MemberRow } from '../wire/messages.ts'
 import type { BroadcastHistory } from './broadcast-history.ts'
-import type { EngineDeps } from './parts.ts'
-import type { Rumours } from './rumours.ts'
+import type { EngineDeps } from './deps.ts'
+import type { Rumors } from './rumors.ts'
 
 interface ExecutorDeps extends EngineDeps {
-  readonly rumours: Rumours
+  readonly rumors: Rumors
   readonly history: BroadcastHistory
 }
 
 /** Executes the commands of `Membership`: sends frames, updates the digest and the key spaces, reports events. */
 export class MembershipExecutor {
-  readonly #parts: ExecutorDeps
+  readonly #deps: ExecutorDeps
   /** The highest generation of another node with this node's name. */
   #displacedBy = 0
 
-  constructor(parts: ExecutorDeps) {
-    this.#parts = parts
+  constructor(deps: ExecutorDeps) {
+    this.#deps = deps
   }
 
   addressOf(name: string): string | undefined {
-    return this.#parts.membership.table.get(name)?.row.address
+    return this.#deps.membership.table.get(name)?.row.address
   }
 
   /**
    * A sender that is considered gone has to learn it in order to refute. Only pings are answered this way: two nodes that consider
    * each other dead would otherwise exchange such notices forever.
    */
-  notifyIfGone(sender: MemberRow): void {
+  notifyIfDeparted(sender: MemberRow): void {
     if (sender.status !== 'dead' && sender.status !== 'left') return
     const notice = { type: 'delta', members: [sender], pieces: [], wants: [], more: false } as const
-    this.#parts.outbox.send(sender.address, notice)
+    this.#deps.outbox.send(sender.address, notice)
   }
 
   perform(commands: readonly MembershipCommand[]): void {
@@ -40,7 +40,7 @@ export class MembershipExecutor {
   }
 
   #performOne(command: MembershipCommand): void {
-    const { outbox, rumours, membership } = this.#parts
+    const { outbox, rumors, membership } = this.#deps
     switch (command.kind) {
       case 'send-ping':
         return this.#ping(command.target, command.seq)
@@ -55,7 +55,7 @@ export class MembershipExecutor {
         )
       }
       case 'spread':
-        return rumours.addMember(command.row)
+        return rumors.addMember(command.row)
       case 'changed':
         return this.#applyChange(command.outcome)
       case 'flapping': {
@@ -76,7 +76,7 @@ export class MembershipExecutor {
   }
 
   #ping(target: string, seq: number): void {
-    const { membership, state, outbox } = this.#parts
+    const { membership, state, outbox } = this.#deps
     const suspicion = membership.suspicionToSend(target)
     this.#sendTo(target, (to) =>
       outbox.send(
@@ -97,13 +97,13 @@ export class MembershipExecutor {
   reportDisplaced({ generation, address }: Pick<MemberRow, 'generation' | 'address'>): void {
     if (generation <= this.#displacedBy) return
     this.#displacedBy = generation
-    this.#parts.outbox.event({ kind: 'displaced', generation, address })
+    this.#deps.outbox.event({ kind: 'displaced', generation, address })
   }
 
   #applyChange(outcome: MergeOutcome): void {
-    const { outbox, state } = this.#parts
+    const { outbox, state } = this.#deps
     if (outcome.kind === 'displaced') return this.reportDisplaced(outcome.row)
-    if (outcome.kind === 'joined') this.#parts.history.addMember(outcome.row)
+    if (outcome.kind === 'joined') this.#deps.history.addMember(outcome.row)
     if (!('row' in outcome)) return
     const { row } = outcome
     if (row.name !== state.self) this.#updateOwner(row)
@@ -116,14 +116,14 @@ export class MembershipExecutor {
 
   /** Adds a key space for a new member. A new generation starts with an empty one. */
   #updateOwner({ name, generation }: MemberRow): void {
-    const { state, outbox } = this.#parts
+    const { state, outbox } = this.#deps
     const { replaced } = state.addOwner(name, generation)
     if (replaced && replaced.length > 0)
       outbox.event({ kind: 'dropped', owner: name, entries: replaced, why: 'restarted' })
   }
 
   #forget(row: MemberRow): void {
-    const { outbox, state } = this.#parts
+    const { outbox, state } = this.#deps
     outbox.event({ kind: 'member', change: 'forgotten', member: row })
     const entries = state.forgetOwner(row.name)
     if (entries.length > 0) outbox.event({ kind: 'dropped', owner: row.name, entries, why: 'forgotten' })

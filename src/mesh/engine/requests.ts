@@ -1,14 +1,14 @@
 import type { Reply, Request } from '../wire/messages.ts'
 import type { Command } from './port.ts'
-import { type Outbox, Overload } from './parts.ts'
+import { type Outbox, Overload } from './deps.ts'
 
 export const MAX_OPEN_REQUESTS = 1000
 
 interface OpenRequest {
   readonly request: Request
   readonly waitingFor: Set<string>
-  readonly endsMs: number
-  nextTryMs: number
+  readonly deadlineMs: number
+  nextRetryMs: number
 }
 
 interface RequestsDeps {
@@ -20,18 +20,18 @@ interface RequestsDeps {
 
 /** Requests to members, repeated until the reply or the timeout. The receiver handles each once and caches its answer. */
 export class Requests {
-  readonly #parts: RequestsDeps
+  readonly #deps: RequestsDeps
   readonly #open = new Map<string, OpenRequest>()
-  readonly #answered = new AnswerCache()
+  readonly #replyCache = new ReplyCache()
   readonly #overload: Overload
 
-  constructor(parts: RequestsDeps) {
-    this.#parts = parts
-    this.#overload = new Overload('requests', parts.outbox)
+  constructor(deps: RequestsDeps) {
+    this.#deps = deps
+    this.#overload = new Overload('requests', deps.outbox)
   }
 
-  ask(nowMs: number, { id, to, name, bytes, timeoutMs }: Command & { readonly kind: 'request' }): void {
-    const { self, retryMs, outbox } = this.#parts
+  start(nowMs: number, { id, to, name, bytes, timeoutMs }: Command & { readonly kind: 'request' }): void {
+    const { self, retryMs, outbox } = this.#deps
     const isFull = this.#open.size >= MAX_OPEN_REQUESTS
     if (isFull) this.#overload.reject(`${MAX_OPEN_REQUESTS} questions are open`, nowMs)
     if (isFull || to.length === 0 || this.#open.has(id)) {
@@ -42,43 +42,43 @@ export class Requests {
     this.#open.set(id, {
       request,
       waitingFor: new Set(to),
-      endsMs: nowMs + timeoutMs,
-      nextTryMs: nowMs + retryMs,
+      deadlineMs: nowMs + timeoutMs,
+      nextRetryMs: nowMs + retryMs,
     })
     for (const member of to) this.#send(member, request)
   }
 
   receiveRequest(from: string, request: Request): void {
     const { id, origin, name, bytes } = request
-    if (this.#answered.addRequest(from, id)) {
-      this.#parts.outbox.event({ kind: 'request', id, from: origin, address: from, name, bytes })
+    if (this.#replyCache.addRequest(from, id)) {
+      this.#deps.outbox.event({ kind: 'request', id, from: origin, address: from, name, bytes })
       return
     }
-    const answer = this.#answered.get(from, id)
-    if (answer) this.#answer(from, id, answer)
+    const reply = this.#replyCache.get(from, id)
+    if (reply) this.#reply(from, id, reply)
   }
 
   /** The program answers a request of another node. */
   reply({ id, to, ok, bytes }: Command & { readonly kind: 'reply' }): void {
-    const answer = { ok, bytes }
-    this.#answered.storeAnswer(to, id, answer)
-    this.#answer(to, id, answer)
+    const reply = { ok, bytes }
+    this.#replyCache.storeReply(to, id, reply)
+    this.#reply(to, id, reply)
   }
 
   receiveReply({ id, from, ok, bytes }: Reply): void {
     const open = this.#open.get(id)
     if (!open?.waitingFor.delete(from)) return
-    this.#parts.outbox.event({ kind: 'reply', id, from, ok, bytes })
+    this.#deps.outbox.event({ kind: 'reply', id, from, ok, bytes })
     if (open.waitingFor.size === 0) this.#end(id, open)
   }
 
   wake(nowMs: number): void {
     this.#overload.wake(nowMs)
     for (const [id, open] of this.#open) {
-      if (nowMs >= open.endsMs) {
+      if (nowMs >= open.deadlineMs) {
         this.#end(id, open)
-      } else if (nowMs >= open.nextTryMs) {
-        open.nextTryMs = nowMs + this.#parts.retryMs
+      } else if (nowMs >= open.nextRetryMs) {
+        open.nextRetryMs = nowMs + this.#deps.retryMs
         for (const member of open.waitingFor) this.#send(member, open.request)
       }
     }
@@ -90,70 +90,71 @@ export class Requests {
 
   nextWakeMs(): number {
     let next = Number.POSITIVE_INFINITY
-    for (const { endsMs, nextTryMs } of this.#open.values()) next = Math.min(next, endsMs, nextTryMs)
+    for (const { deadlineMs, nextRetryMs } of this.#open.values())
+      next = Math.min(next, deadlineMs, nextRetryMs)
     return next
   }
 
   #end(id: string, { waitingFor }: OpenRequest): void {
     this.#open.delete(id)
-    this.#parts.outbox.event({ kind: 'unanswered', id, from: [...waitingFor] })
+    this.#deps.outbox.event({ kind: 'unanswered', id, from: [...waitingFor] })
   }
 
   #send(member: string, request: Request): void {
-    const address = this.#parts.addressOf(member)
-    if (address !== undefined) this.#parts.outbox.send(address, request)
+    const address = this.#deps.addressOf(member)
+    if (address !== undefined) this.#deps.outbox.send(address, request)
   }
 
-  #answer(to: string, id: string, { ok, bytes }: Answer): void {
-    this.#parts.outbox.send(to, { type: 'reply', id, from: this.#parts.self, ok, bytes })
+  #reply(to: string, id: string, { ok, bytes }: CachedReply): void {
+    this.#deps.outbox.send(to, { type: 'reply', id, from: this.#deps.self, ok, bytes })
   }
 }
 
 export const MAX_CACHED_REQUESTS = 4096
-export const MAX_ANSWER_BYTES = 16_777_216
+export const MAX_CACHED_REPLY_BYTES = 16_777_216
 
-export interface Answer {
+export interface CachedReply {
   readonly ok: boolean
   readonly bytes: Uint8Array
 }
 
 /** Requests of other nodes and their answers. The oldest are removed first; a repeat of a removed one counts as new. */
-export class AnswerCache {
+export class ReplyCache {
   /** By sender and id, oldest first. Undefined while the program handles the request. */
-  readonly #answers = new Map<string, Answer | undefined>()
+  readonly #replies = new Map<string, CachedReply | undefined>()
   #bytes = 0
 
   /** Returns false for a repeated request. */
-  addRequest(asker: string, id: string): boolean {
-    const key = requestKey(asker, id)
-    if (this.#answers.has(key)) return false
-    this.#answers.set(key, undefined)
+  addRequest(requester: string, id: string): boolean {
+    const key = requestKey(requester, id)
+    if (this.#replies.has(key)) return false
+    this.#replies.set(key, undefined)
     this.#forget()
     return true
   }
 
-  storeAnswer(asker: string, id: string, answer: Answer): void {
-    const key = requestKey(asker, id)
-    if (!this.#answers.has(key)) return
-    this.#bytes += answer.bytes.length - (this.#answers.get(key)?.bytes.length ?? 0)
-    this.#answers.set(key, answer)
+  storeReply(requester: string, id: string, reply: CachedReply): void {
+    const key = requestKey(requester, id)
+    if (!this.#replies.has(key)) return
+    this.#bytes += reply.bytes.length - (this.#replies.get(key)?.bytes.length ?? 0)
+    this.#replies.set(key, reply)
     this.#forget()
   }
 
-  get(asker: string, id: string): Answer | undefined {
-    return this.#answers.get(requestKey(asker, id))
+  get(requester: string, id: string): CachedReply | undefined {
+    return this.#replies.get(requestKey(requester, id))
   }
 
   #forget(): void {
-    for (const [oldest, answer] of this.#answers) {
-      if (this.#answers.size <= MAX_CACHED_REQUESTS && this.#bytes <= MAX_ANSWER_BYTES) break
-      this.#answers.delete(oldest)
-      this.#bytes -= answer?.bytes.length ?? 0
+    for (const [oldest, reply] of this.#replies) {
+      if (this.#replies.size <= MAX_CACHED_REQUESTS && this.#bytes <= MAX_CACHED_REPLY_BYTES) break
+      this.#replies.delete(oldest)
+      this.#bytes -= reply?.bytes.length ?? 0
     }
   }
 }
 
 /** Ids are unique per sender only. */
-function requestKey(asker: string, id: string): string {
-  return `${asker} ${id}`
+function requestKey(requester: string, id: string): string {
+  return `${requester} ${id}`
 }

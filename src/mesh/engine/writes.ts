@@ -1,24 +1,24 @@
 import { type QueuedWrite, QueuedWrites, UpdateRate } from './flow-control.ts'
 import type { DigestRow } from '../wire/messages.ts'
-import { type EngineDeps, Overload } from './parts.ts'
-import type { Rumours } from './rumours.ts'
+import { type EngineDeps, Overload } from './deps.ts'
+import type { Rumors } from './rumors.ts'
 
 interface WriteDeps extends EngineDeps {
-  readonly rumours: Rumours
+  readonly rumors: Rumors
 }
 
 /** Changes this node's own key space, at once or as soon as flow control permits. */
 export class Writes {
-  readonly #parts: WriteDeps
+  readonly #deps: WriteDeps
   readonly #rate: UpdateRate
   readonly #waiting: QueuedWrites
   readonly #overload: Overload
 
-  constructor(parts: WriteDeps, nowMs: number) {
-    this.#parts = parts
-    this.#overload = new Overload('writes', parts.outbox)
-    this.#rate = new UpdateRate(parts.config.updateRate, nowMs)
-    this.#waiting = new QueuedWrites(parts.config.maxWaitingWrites)
+  constructor(deps: WriteDeps, nowMs: number) {
+    this.#deps = deps
+    this.#overload = new Overload('writes', deps.outbox)
+    this.#rate = new UpdateRate(deps.config.updateRate, nowMs)
+    this.#waiting = new QueuedWrites(deps.config.maxWaitingWrites)
   }
 
   get waiting(): number {
@@ -36,21 +36,21 @@ export class Writes {
   write(write: QueuedWrite, nowMs: number): void {
     if (this.#waiting.size === 0 && this.#rate.take(nowMs)) return this.#apply(write, nowMs)
     if (this.#waiting.add(write)) return
-    this.#overload.reject(`more than ${this.#parts.config.maxWaitingWrites} keys wait to be changed`, nowMs)
+    this.#overload.reject(`more than ${this.#deps.config.maxWaitingWrites} keys wait to be changed`, nowMs)
   }
 
   broadcast(id: string, name: string, bytes: Uint8Array, nowMs: number): void {
-    const { state, rumours } = this.#parts
+    const { state, rumors } = this.#deps
     const result = state.publish(nowMs, name, bytes)
-    if (result.ok) return rumours.addBroadcast({ id, version: result.entry.version })
+    if (result.ok) return rumors.addBroadcast({ id, version: result.entry.version })
     this.#overload.reject(`the broadcast "${name}" has no room (${result.code})`, nowMs)
-    rumours.addBroadcast({ id, version: 0 })
+    rumors.addBroadcast({ id, version: 0 })
   }
 
   /** A peer's digest shows how many changes of this node it misses. */
   observe({ generation, max }: DigestRow): void {
-    const own = this.#parts.state.version(this.#parts.state.self)
-    if (own) this.#rate.recordBacklog(generation === own.generation ? own.max - max : own.max)
+    const local = this.#deps.state.version(this.#deps.state.self)
+    if (local) this.#rate.recordBacklog(generation === local.generation ? local.max - max : local.max)
   }
 
   wake(nowMs: number): void {
@@ -67,17 +67,17 @@ export class Writes {
   }
 
   #apply(write: QueuedWrite, nowMs: number): void {
-    const { state, rumours, outbox } = this.#parts
+    const { state, rumors, outbox } = this.#deps
     if (write.kind === 'delete') {
       const entry = state.delete(nowMs, write.key)
       if (!entry) return
-      rumours.markKeysChanged()
+      rumors.markKeysChanged()
       return outbox.event({ kind: 'entry', owner: state.self, entry })
     }
     const result = state.set(write.key, write.type, write.bytes)
     if (!result.ok) return this.#overload.reject(`the key "${write.key}" was not set (${result.code})`, nowMs)
     if (!result.changed) return
-    rumours.markKeysChanged()
+    rumors.markKeysChanged()
     outbox.event({ kind: 'entry', owner: state.self, entry: result.entry })
   }
 }

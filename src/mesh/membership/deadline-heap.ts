@@ -25,7 +25,7 @@ export class DeadlineHeap {
     this.delete(key)
     this.#slots.push({ key, atMs })
     this.#indexes.set(key, this.#slots.length - 1)
-    this.#rise(this.#slots.length - 1)
+    this.#siftUp(this.#slots.length - 1)
   }
 
   delete(key: string): void {
@@ -36,8 +36,8 @@ export class DeadlineHeap {
     this.#indexes.delete(key)
     if (last.key === key) return
     this.#place(last, index)
-    this.#rise(index)
-    this.#sink(this.#indexes.get(last.key) ?? index)
+    this.#siftUp(index)
+    this.#siftDown(this.#indexes.get(last.key) ?? index)
   }
 
   /** Removes and returns the key with the earliest deadline if it has passed. */
@@ -58,7 +58,7 @@ export class DeadlineHeap {
     this.#indexes.set(slot.key, index)
   }
 
-  #rise(from: number): void {
+  #siftUp(from: number): void {
     let index = from
     while (index > 0) {
       const above = (index - 1) >>> 1
@@ -67,7 +67,7 @@ export class DeadlineHeap {
     }
   }
 
-  #sink(from: number): void {
+  #siftDown(from: number): void {
     let index = from
     for (;;) {
       const left = 2 * index + 1

@@ -24,7 +24,7 @@ export class DuplicateNames {
     return next
   }
 
-  judgeJoin(table: MemberTable, row: MemberRow, nowMs: number, waitMs: number): JoinVerdict {
+  evaluateJoin(table: MemberTable, row: MemberRow, nowMs: number, waitMs: number): JoinVerdict {
     const holder = table.get(row.name)?.row
     if (!holder) return { kind: 'accept' }
     if (row.name === table.self.row.name) return this.#reject('name_taken', holder)
@@ -66,8 +66,8 @@ export class DuplicateNames {
   /** A repeated join of the same process has the same generation and address and is accepted. */
   #byGeneration(holder: MemberRow, row: MemberRow): JoinVerdict {
     if (row.generation > holder.generation) return { kind: 'accept' }
-    const again = row.generation === holder.generation && row.address === holder.address
-    return again ? { kind: 'accept' } : this.#reject('generation_behind', holder)
+    const isRetry = row.generation === holder.generation && row.address === holder.address
+    return isRetry ? { kind: 'accept' } : this.#reject('generation_behind', holder)
   }
 
   #reject(code: JoinRejection, holder: MemberRow): JoinVerdict {

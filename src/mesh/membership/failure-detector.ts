@@ -8,7 +8,7 @@ export interface FailureDetector {
   level(peer: string, nowMs: number): number
   isSuspicious(peer: string, nowMs: number): boolean
   /** true if certainly no peer is suspicious, so that the caller need not check each. */
-  readonly isCalm: boolean
+  readonly hasNoSuspects: boolean
   /** This process was paused for so long. The time does not count against peers. */
   shift(byMs: number): void
   forget(peer: string): void
@@ -43,7 +43,7 @@ export class SwimDetector implements FailureDetector {
     return this.#missed.has(peer)
   }
 
-  get isCalm(): boolean {
+  get hasNoSuspects(): boolean {
     return this.#missed.size === 0
   }
 

@@ -27,7 +27,7 @@ export class HashRing {
     for (const node of nodes) {
       if (this.#nodes.has(node)) continue
       this.#nodes.add(node)
-      this.#points.push(...this.#pointsOf(node))
+      this.#points.push(...this.#createPoints(node))
     }
     this.#points.sort(comparePoints)
   }
@@ -40,7 +40,7 @@ export class HashRing {
   add(node: string): boolean {
     if (this.#nodes.has(node)) return false
     this.#nodes.add(node)
-    this.#points = mergePoints(this.#points, this.#pointsOf(node))
+    this.#points = mergePoints(this.#points, this.#createPoints(node))
     return true
   }
 
@@ -58,17 +58,17 @@ export class HashRing {
 
   /** The nodes for `copies` replicas of the key, in ring order, or all nodes if there are fewer. */
   nodesOf(key: string, copies: number): string[] {
-    const wanted = Math.min(copies, this.#nodes.size)
+    const count = Math.min(copies, this.#nodes.size)
     const found = new Set<string>()
     const start = this.#firstFrom(hash32(key))
-    for (let step = 0; step < this.#points.length && found.size < wanted; step++) {
+    for (let step = 0; step < this.#points.length && found.size < count; step++) {
       const point = this.#points[(start + step) % this.#points.length]
       if (point) found.add(point.node)
     }
     return [...found]
   }
 
-  #pointsOf(node: string): Point[] {
+  #createPoints(node: string): Point[] {
     const points = Array.from({ length: this.#virtualNodes }, (_, index) => ({
       position: hash32(`${index}#${node}`),
       node,

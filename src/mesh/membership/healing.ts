@@ -28,12 +28,12 @@ export class Healing {
   wake(table: MemberTable, nowMs: number): { ping?: string; forgotten: readonly MemberRow[] } {
     if (nowMs < this.#nextMs) return { forgotten: [] }
     this.#nextMs = nowMs + this.#timing.healIntervalMs
-    const gone = goneMembers(table)
-    const forgotten = gone
+    const departed = departedMembers(table)
+    const forgotten = departed
       .filter(({ sinceMs }) => nowMs - sinceMs >= this.#timing.deadMemoryMs)
       .map(({ row }) => row)
     for (const { name } of forgotten) table.remove(name)
-    const dead = gone
+    const dead = departed
       .filter(({ row }) => row.status === 'dead' && table.get(row.name))
       .map(({ row }) => row.name)
       .sort()
@@ -46,9 +46,9 @@ export class Healing {
  * The gone members without this node, which may have left. A loop instead of `filter`, because this runs every interval and usually
  * finds nothing.
  */
-function goneMembers(table: MemberTable): Member[] {
-  const gone: Member[] = []
+function departedMembers(table: MemberTable): Member[] {
+  const departed: Member[] = []
   for (const member of table.members())
-    if (!isLive(member.row.status) && member !== table.self) gone.push(member)
-  return gone
+    if (!isLive(member.row.status) && member !== table.self) departed.push(member)
+  return departed
 }

@@ -1,4 +1,4 @@
-import { compareRingPlaces, ringIndex, type RingPlace } from '../broadcast/spread.ts'
+import { compareRingNodes, ringIndex, type RingNode } from '../broadcast/spread.ts'
 import { hash32 } from '../wire/hash32.ts'
 import type { MemberRow, MemberStatus } from '../wire/messages.ts'
 
@@ -7,7 +7,7 @@ export const MAX_MEMBERS = 4096
 
 export interface Member {
   readonly row: MemberRow
-  readonly place: RingPlace
+  readonly place: RingNode
   /** When the status or generation last changed, by this node's clock. */
   readonly sinceMs: number
 }
@@ -20,7 +20,7 @@ export function isLive(status: MemberStatus): boolean {
 export class MemberTable {
   readonly #byName = new Map<string, Member>()
   readonly #nameByAddress = new Map<string, string>()
-  readonly #ring: RingPlace[] = []
+  readonly #ring: RingNode[] = []
   /** Cached result of `others` until the ring changes. */
   #others: readonly string[] | undefined
   readonly #limit: number
@@ -37,7 +37,7 @@ export class MemberTable {
   }
 
   /** Alive and suspect members in ring order, this node included. */
-  get ring(): readonly RingPlace[] {
+  get ring(): readonly RingNode[] {
     return this.#ring
   }
 
@@ -66,7 +66,7 @@ export class MemberTable {
   }
 
   /** The member that has been gone for longest, to be replaced by a new one. This node is never replaced. */
-  longestGone(): MemberRow | undefined {
+  oldestDeparted(): MemberRow | undefined {
     let oldest: Member | undefined
     for (const member of this.#byName.values()) {
       if (isLive(member.row.status) || member === this.#self) continue
@@ -112,13 +112,13 @@ export class MemberTable {
   }
 
   #moveOnRing(before: Member | undefined, member: Member): void {
-    const was = before !== undefined && isLive(before.row.status)
-    const is = isLive(member.row.status)
-    if (was === is) return
+    const wasLive = before !== undefined && isLive(before.row.status)
+    const isNowLive = isLive(member.row.status)
+    if (wasLive === isNowLive) return
     this.#others = undefined
     const index = ringIndex(this.#ring, member.place)
-    if (is) this.#ring.splice(index, 0, member.place)
-    else if (this.#ring[index] && compareRingPlaces(this.#ring[index], member.place) === 0)
+    if (isNowLive) this.#ring.splice(index, 0, member.place)
+    else if (this.#ring[index] && compareRingNodes(this.#ring[index], member.place) === 0)
       this.#ring.splice(index, 1)
   }
 }

@@ -20,7 +20,7 @@ import {
 /** Suspects pinged per interval. If there are more, they take turns. */
 const MAX_SUSPECT_PINGS = 32
 /** The process was paused if a wake-up is later than this share of the interval. */
-const STALL_SHARE = 1 / 2
+const STALL_RATIO = 1 / 2
 /** Counts as the confirmation of the unknown member that reported a suspicion first. */
 const REPORTED_SUSPICION = ' reported'
 
@@ -80,7 +80,7 @@ export class Membership {
     this.#order = new ProbeOrder(random)
     this.#flaps = new FlapDamping(timing)
     this.#healing = new Healing(timing, random, nowMs)
-    this.#stall = new StallDetector(timing.probeIntervalMs * STALL_SHARE)
+    this.#stall = new StallDetector(timing.probeIntervalMs * STALL_RATIO)
     this.#nextTickMs = nowMs + random.next() * timing.probeIntervalMs
     this.#isolation = new IsolationCheck(timing, lifeguard, nowMs)
   }
@@ -127,7 +127,7 @@ export class Membership {
   }
 
   /** The timeout for an answer of this member, or of any member. */
-  answerTimeoutMs(name?: string): number {
+  ackTimeoutMs(name?: string): number {
     const boundMs = name === undefined ? this.roundTrips.mesh?.boundMs : this.#boundMs(name)
     return probeTimeoutMs(this.#timing, boundMs, this.health.score)
   }
@@ -209,7 +209,7 @@ export class Membership {
     }
     const changed: MembershipCommand[] = [{ kind: 'changed', outcome }]
     if (outcome.kind === 'displaced' || outcome.kind === 'noted') return changed
-    if (outcome.kind === 'joined' && outcome.inPlaceOf) changed.unshift(this.#forget(outcome.inPlaceOf))
+    if (outcome.kind === 'joined' && outcome.evicted) changed.unshift(this.#forget(outcome.evicted))
     const { row } = outcome
     if (row.status === 'suspect') return [...changed, ...this.#investigate(outcome, nowMs)]
     if (outcome.kind === 'restarted' || !isLive(row.status)) this.#clearProbeState(row.name)
@@ -237,7 +237,7 @@ export class Membership {
     return this.#handleProbes(this.#cycle.start(name, this.#plan(name, false), nowMs), nowMs)
   }
 
-  #startSuspicion(name: string, own: boolean, nowMs: number): void {
+  #startSuspicion(name: string, local: boolean, nowMs: number): void {
     const { minMs, maxMs, confirmations } = suspicionTimeouts(
       this.#timing,
       this.table.ring.length,
@@ -245,10 +245,10 @@ export class Membership {
     )
     const factor = this.#flaps.factor(name, nowMs)
     // The node that suspected the member first also announces its death. The others wait for that.
-    const graceMs = own ? 0 : this.#timing.probeIntervalMs
+    const graceMs = local ? 0 : this.#timing.probeIntervalMs
     const longest = this.#lifeguard ? maxMs : minMs
     const timeouts = { minMs: minMs * factor + graceMs, maxMs: longest * factor + graceMs, confirmations }
-    this.suspicions.start(name, timeouts, own, nowMs)
+    this.suspicions.start(name, timeouts, local, nowMs)
   }
 
   #suspectMember(name: string, nowMs: number): MembershipCommand[] {
@@ -265,18 +265,18 @@ export class Membership {
 
   #declareDead(nowMs: number): MembershipCommand[] {
     const commands: MembershipCommand[] = []
-    const credentialMs = (name: string) => probeTimeoutMs(this.#timing, this.#boundMs(name), 0)
+    const pingTimeoutMs = (name: string) => probeTimeoutMs(this.#timing, this.#boundMs(name), 0)
     const isolated = this.#isIsolated(nowMs)
     this.#noDeathsBeforeMs = isolated ? nowMs + this.#timing.probeIntervalMs : -Infinity
     for (;;) {
-      const expired = isolated ? undefined : this.suspicions.takeExpired(nowMs, credentialMs)
+      const expired = isolated ? undefined : this.suspicions.takeExpired(nowMs, pingTimeoutMs)
       const before = expired && this.table.get(expired.name)?.row
       if (!expired || !before) return commands
       const row: MemberRow = { ...before, status: 'dead' }
       this.table.put(row, nowMs)
       this.#clearProbeState(row.name)
       commands.push({ kind: 'changed', outcome: { kind: 'died', row, before } })
-      if (expired.own) commands.push({ kind: 'spread', row })
+      if (expired.local) commands.push({ kind: 'spread', row })
     }
   }
 
@@ -305,14 +305,14 @@ export class Membership {
   #pingSuspects(nowMs: number): ProbeCommand[] {
     const names = this.suspicions.names()
     const start = names.length > MAX_SUSPECT_PINGS ? this.#pingedSuspects % names.length : 0
-    const turn = [...names.slice(start), ...names.slice(0, start)].slice(0, MAX_SUSPECT_PINGS)
-    this.#pingedSuspects = start + turn.length
-    return turn.map((name) => this.#cycle.ping(name, nowMs))
+    const batch = [...names.slice(start), ...names.slice(0, start)].slice(0, MAX_SUSPECT_PINGS)
+    this.#pingedSuspects = start + batch.length
+    return batch.map((name) => this.#cycle.ping(name, nowMs))
   }
 
   /** Probes members that the detector finds suspicious, because silence alone is no proof. */
   #probeSuspicious(nowMs: number): ProbeCommand[] {
-    if (this.detector.isCalm) return []
+    if (this.detector.hasNoSuspects) return []
     return this.table.ring
       .filter(({ name }) => !this.suspicions.has(name) && this.detector.isSuspicious(name, nowMs))
       .flatMap(({ name }) => this.#cycle.start(name, this.#plan(name, true), nowMs))
@@ -351,7 +351,7 @@ export class Membership {
     { target, withRelays, nackedBy, missedNacks }: Extract<ProbeCommand, { kind: 'missed' }>,
     nowMs: number,
   ): MembershipCommand[] {
-    const isReported = this.suspicions.has(target) && !this.suspicions.isOwn(target)
+    const isReported = this.suspicions.has(target) && !this.suspicions.isLocal(target)
     // The direct probe of a reported suspicion that has been refuted meanwhile. One lost frame is no reason for a new suspicion.
     if (!withRelays && !isReported) return []
     // Also for relays that did not even report that the target is unreachable.

@@ -3,8 +3,8 @@ import { isLive, type MemberTable } from './member-table.ts'
 
 /** The result of merging a claim about a member. `row` is the new entry, `before` the previous one. */
 export type MergeOutcome =
-  /** The table was full, and `inPlaceOf`, gone for longest, was removed. */
-  | { readonly kind: 'joined'; readonly row: MemberRow; readonly inPlaceOf?: MemberRow }
+  /** The table was full, and `evicted`, gone for longest, was removed. */
+  | { readonly kind: 'joined'; readonly row: MemberRow; readonly evicted?: MemberRow }
   /** A known member has a new generation. */
   | { readonly kind: 'restarted'; readonly row: MemberRow; readonly before: MemberRow }
   /** Still alive, with a new address or incarnation. */
@@ -50,7 +50,7 @@ export function compareClaims(
  */
 export function merge(table: MemberTable, claim: MemberRow, nowMs: number): MergeOutcome {
   if (claim.incarnation > MAX_INCARNATION) return { kind: 'ignored', reason: 'absurd' }
-  if (claim.name === table.self.row.name) return mergeOwn(table.self.row, claim)
+  if (claim.name === table.self.row.name) return mergeSelf(table.self.row, claim)
   const before = table.get(claim.name)?.row
   if (!before) return mergeUnknown(table, claim, nowMs)
   const order = compareClaims(claim, before)
@@ -61,10 +61,10 @@ export function merge(table: MemberTable, claim: MemberRow, nowMs: number): Merg
     return { kind: 'suspected', row, before, short: true }
   }
   const row = table.put(claim, nowMs).row
-  return outcomeOf(row, before)
+  return classifyChange(row, before)
 }
 
-function outcomeOf(row: MemberRow, before: MemberRow): MergeOutcome {
+function classifyChange(row: MemberRow, before: MemberRow): MergeOutcome {
   const wasLive = isLive(before.status)
   if (!isLive(row.status)) {
     if (!wasLive) return { kind: 'noted', row, before }
@@ -78,14 +78,14 @@ function outcomeOf(row: MemberRow, before: MemberRow): MergeOutcome {
 function mergeUnknown(table: MemberTable, claim: MemberRow, nowMs: number): MergeOutcome {
   if (!isLive(claim.status)) return { kind: 'ignored', reason: 'unknown_gone' }
   if (!table.isFull) return { kind: 'joined', row: table.put(claim, nowMs).row }
-  const inPlaceOf = table.longestGone()
-  if (!inPlaceOf) return { kind: 'ignored', reason: 'full' }
-  table.remove(inPlaceOf.name)
-  return { kind: 'joined', row: table.put(claim, nowMs).row, inPlaceOf }
+  const evicted = table.oldestDeparted()
+  if (!evicted) return { kind: 'ignored', reason: 'full' }
+  table.remove(evicted.name)
+  return { kind: 'joined', row: table.put(claim, nowMs).row, evicted }
 }
 
 /** Of two processes with the same name and generation, the one with the lower address gives way. */
-function mergeOwn(self: MemberRow, claim: MemberRow): MergeOutcome {
+function mergeSelf(self: MemberRow, claim: MemberRow): MergeOutcome {
   if (claim.generation > self.generation) return { kind: 'displaced', row: claim }
   if (self.status === 'left' || claim.generation < self.generation)
     return { kind: 'ignored', reason: 'older' }

@@ -19,7 +19,7 @@ const PHI_DEFAULTS = {
 
 type PhiAccrualOptions = Readonly<typeof PHI_DEFAULTS>
 
-const FIRST_DEVIATION_SHARE = 1 / 4
+const INITIAL_DEVIATION_RATIO = 1 / 4
 
 interface Peer {
   readonly window: ArrivalWindow
@@ -70,7 +70,7 @@ export class PhiAccrual implements FailureDetector {
   }
 
   /** Phi grows with time, so each peer has to be checked. */
-  readonly isCalm = false
+  readonly hasNoSuspects = false
 
   shift(byMs: number): void {
     for (const peer of this.#peers.values()) peer.lastMs += byMs
@@ -89,8 +89,8 @@ export class PhiAccrual implements FailureDetector {
   #firstWindow(): ArrivalWindow {
     const { windowSize, firstIntervalMs } = this.#options
     const window = new ArrivalWindow(windowSize)
-    window.add(firstIntervalMs * (1 - FIRST_DEVIATION_SHARE))
-    window.add(firstIntervalMs * (1 + FIRST_DEVIATION_SHARE))
+    window.add(firstIntervalMs * (1 - INITIAL_DEVIATION_RATIO))
+    window.add(firstIntervalMs * (1 + INITIAL_DEVIATION_RATIO))
     return window
   }
 }
@@ -99,7 +99,7 @@ export function phi(elapsedMs: number, meanMs: number, deviationMs: number): num
   return minusLog10Tail((elapsedMs - meanMs) / deviationMs)
 }
 
-const FIRST_LENGTH = 8
+const INITIAL_CAPACITY = 8
 
 /** The most recent intervals between heartbeats, with their running mean and deviation. */
 export class ArrivalWindow {
@@ -114,7 +114,7 @@ export class ArrivalWindow {
 
   constructor(size: number) {
     this.#size = size
-    this.#intervals = new Float64Array(Math.min(size, FIRST_LENGTH))
+    this.#intervals = new Float64Array(Math.min(size, INITIAL_CAPACITY))
   }
 
   get count(): number {
@@ -136,9 +136,9 @@ export class ArrivalWindow {
     this.#intervals[this.#next] = interval
     this.#next = (this.#next + 1) % size
     this.#count += 1
-    const distance = interval - this.#mean
-    this.#mean += distance / this.#count
-    this.#squares += distance * (interval - this.#mean)
+    const delta = interval - this.#mean
+    this.#mean += delta / this.#count
+    this.#squares += delta * (interval - this.#mean)
     // Removes accumulated rounding errors.
     if (this.#next === 0) this.#recompute()
   }
@@ -156,9 +156,9 @@ export class ArrivalWindow {
       this.#squares = 0
       return
     }
-    const distance = interval - this.#mean
-    this.#mean -= distance / this.#count
-    this.#squares -= distance * (interval - this.#mean)
+    const delta = interval - this.#mean
+    this.#mean -= delta / this.#count
+    this.#squares -= delta * (interval - this.#mean)
   }
 
   #recompute(): void {
@@ -175,7 +175,7 @@ const FRACTION_FROM = 3
 const FRACTION_TERMS = 80
 const SERIES_TERMS = 120
 /** Its square is finite. */
-const FARTHEST = 1e150
+const MAX_Z = 1e150
 const SQRT_TWO_PI = Math.sqrt(2 * Math.PI)
 
 /**
@@ -185,7 +185,7 @@ const SQRT_TWO_PI = Math.sqrt(2 * Math.PI)
 export function minusLog10Tail(z: number): number {
   if (z < 0) return -Math.log1p(-tail(-z)) / Math.LN10
   if (z < FRACTION_FROM) return -Math.log10(tail(z))
-  const far = Math.min(z, FARTHEST)
+  const far = Math.min(z, MAX_Z)
   return (far * far) / 2 / Math.LN10 + Math.log10(SQRT_TWO_PI * laplaceFraction(far))
 }
 

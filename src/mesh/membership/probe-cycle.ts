@@ -80,7 +80,7 @@ export class ProbeCycle {
   startIndirect(target: string, plan: ProbePlan, nowMs: number): ProbeCommand[] {
     const started = this.start(target, plan, nowMs)
     const probe = this.#probes.get(target)
-    return probe && !probe.requests ? [...started, ...this.#askRelays(probe, nowMs)] : started
+    return probe && !probe.requests ? [...started, ...this.#requestIndirectProbes(probe, nowMs)] : started
   }
 
   /** A single ping without a result. */
@@ -102,9 +102,11 @@ export class ProbeCycle {
     incarnation: number,
     nowMs: number,
   ): { readonly roundTripMs: number | undefined; readonly commands: ProbeCommand[] } {
-    const roundTripMs = this.#pings.receiveAnswer(from, seq, nowMs)
+    const roundTripMs = this.#pings.receiveAck(from, seq, nowMs)
     if (roundTripMs === undefined) return { roundTripMs, commands: [] }
-    const commands = this.#relayed.complete(from).map((request) => answerRelay(request, true, incarnation))
+    const commands = this.#relayed
+      .complete(from)
+      .map((request) => relayAckCommand(request, true, incarnation))
     return { roundTripMs, commands: [...commands, ...this.#endReached(from, false)] }
   }
 
@@ -132,10 +134,12 @@ export class ProbeCycle {
     for (let due = this.#deadlines.takeDue(nowMs); due !== undefined; due = this.#deadlines.takeDue(nowMs)) {
       const probe = this.#probes.get(due)
       if (!probe) continue
-      commands.push(...(probe.requests ? [this.#endMissed(probe)] : this.#askRelays(probe, nowMs)))
+      commands.push(
+        ...(probe.requests ? [this.#endMissed(probe)] : this.#requestIndirectProbes(probe, nowMs)),
+      )
     }
     for (let request = this.#relayed.takeExpired(nowMs); request; request = this.#relayed.takeExpired(nowMs))
-      commands.push(answerRelay(request, false, 0))
+      commands.push(relayAckCommand(request, false, 0))
     return commands
   }
 
@@ -145,7 +149,7 @@ export class ProbeCycle {
     this.#pings.shift(byMs)
   }
 
-  #askRelays(probe: Probe, nowMs: number): ProbeCommand[] {
+  #requestIndirectProbes(probe: Probe, nowMs: number): ProbeCommand[] {
     const { target, plan } = probe
     const requests = new Map<number, string>()
     for (const relay of plan.chooseRelays?.() ?? []) requests.set(this.#pings.nextSeq(), relay)
@@ -169,7 +173,11 @@ export class ProbeCycle {
   }
 }
 
-function answerRelay({ to, seq, target }: RelayedProbe, reached: boolean, incarnation: number): ProbeCommand {
+function relayAckCommand(
+  { to, seq, target }: RelayedProbe,
+  reached: boolean,
+  incarnation: number,
+): ProbeCommand {
   return { kind: 'answer-relay', to, seq, target, reached, incarnation }
 }
 

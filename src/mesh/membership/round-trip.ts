@@ -17,12 +17,12 @@ interface RoundTrip {
 /** Measured round trips per peer and of the whole mesh. */
 export class RoundTrips {
   readonly #peers = new Map<string, RoundTrip>()
-  readonly #ordinaryMs: number
+  readonly #outlierFloorMs: number
   #mesh: RoundTrip | undefined
 
-  /** @param ordinaryMs samples up to this are never outliers */
-  constructor(ordinaryMs: number) {
-    this.#ordinaryMs = ordinaryMs
+  /** @param outlierFloorMs samples up to this are never outliers */
+  constructor(outlierFloorMs: number) {
+    this.#outlierFloorMs = outlierFloorMs
   }
 
   get mesh(): RoundTrip | undefined {
@@ -31,7 +31,7 @@ export class RoundTrips {
 
   record(peer: string, sampleMs: number): void {
     const known = this.#peers.get(peer) ?? this.#mesh
-    const limitMs = known ? Math.max(this.#ordinaryMs, OUTLIER_FACTOR * known.boundMs) : Infinity
+    const limitMs = known ? Math.max(this.#outlierFloorMs, OUTLIER_FACTOR * known.boundMs) : Infinity
     const sample = Math.min(Math.max(0, sampleMs), limitMs)
     const next = this.#next(peer, sample)
     this.#peers.delete(peer)
@@ -109,7 +109,7 @@ export class SentPings {
   }
 
   /** Returns the round trip, or undefined if this ping was not sent to `from`. */
-  receiveAnswer(from: string, seq: number, nowMs: number): number | undefined {
+  receiveAck(from: string, seq: number, nowMs: number): number | undefined {
     const ping = this.#pings.get(seq)
     if (!ping || ping.target !== from) return undefined
     this.#pings.delete(seq)

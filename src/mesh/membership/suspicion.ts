@@ -7,7 +7,7 @@ const MAX_CONFIRMERS = 16
 
 interface Suspicion {
   /** Started by this node, not reported by others. */
-  readonly own: boolean
+  readonly local: boolean
   /** Others have declared the member dead already, so it has only the time of one refutation. */
   readonly short: boolean
   readonly timeouts: SuspicionTimeouts
@@ -34,8 +34,8 @@ export class Suspicions {
     return this.#suspicions.has(name)
   }
 
-  isOwn(name: string): boolean {
-    return this.#suspicions.get(name)?.own === true
+  isLocal(name: string): boolean {
+    return this.#suspicions.get(name)?.local === true
   }
 
   /** A member that others have declared dead keeps its time for one refutation when the claim is repeated. */
@@ -55,9 +55,9 @@ export class Suspicions {
     return this.#deadlines.get(name)
   }
 
-  start(name: string, timeouts: SuspicionTimeouts, own: boolean, nowMs: number, short = false): void {
+  start(name: string, timeouts: SuspicionTimeouts, local: boolean, nowMs: number, short = false): void {
     const firstPingMs = undefined
-    this.#suspicions.set(name, { own, short, timeouts, confirmers: new Set(), startMs: nowMs, firstPingMs })
+    this.#suspicions.set(name, { local, short, timeouts, confirmers: new Set(), startMs: nowMs, firstPingMs })
     this.#deadlines.set(name, nowMs + suspicionMs(timeouts, 0))
   }
 
@@ -77,21 +77,21 @@ export class Suspicions {
     if (suspicion) suspicion.firstPingMs ??= nowMs
   }
 
-  /** Removes and returns the next expired suspicion. If this node has not waited `credentialMs` for a ping, it does so first. */
+  /** Removes and returns the next expired suspicion. If this node has not waited `pingTimeoutMs` for a ping, it does so first. */
   takeExpired(
     nowMs: number,
-    credentialMs: (name: string) => number,
-  ): { readonly name: string; readonly own: boolean } | undefined {
+    pingTimeoutMs: (name: string) => number,
+  ): { readonly name: string; readonly local: boolean } | undefined {
     for (;;) {
       const name = this.#deadlines.takeDue(nowMs)
       const suspicion = name === undefined ? undefined : this.#suspicions.get(name)
       if (name === undefined || !suspicion) return undefined
-      const credentialAtMs = (suspicion.firstPingMs ?? nowMs) + credentialMs(name)
-      if (credentialAtMs <= nowMs) {
+      const pingDeadlineMs = (suspicion.firstPingMs ?? nowMs) + pingTimeoutMs(name)
+      if (pingDeadlineMs <= nowMs) {
         this.#suspicions.delete(name)
-        return { name, own: suspicion.own }
+        return { name, local: suspicion.local }
       }
-      this.#deadlines.set(name, credentialAtMs)
+      this.#deadlines.set(name, pingDeadlineMs)
     }
   }
 

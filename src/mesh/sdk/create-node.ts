@@ -31,28 +31,28 @@ export interface Surroundings {
   readonly onUnreachable?: (address: string, reason: string) => void
 }
 
-const HIGHEST_SEED = 2 ** 47
+const MAX_SEED = 2 ** 47
 
-function systemSurroundings(): Surroundings {
-  const random = seededStream(randomInt(HIGHEST_SEED), 'gossip')
+function systemEnvironment(): Surroundings {
+  const random = seededStream(randomInt(MAX_SEED), 'gossip')
   return { timers: systemTimers, wallMs: () => Date.now(), random }
 }
 
 /** Starts a node. It listens when this resolves, and is a mesh of one until it joins another. */
 export async function createNode(
-  given: NodeOptions,
-  around: Partial<Surroundings> = {},
+  userOptions: NodeOptions,
+  overrides: Partial<Surroundings> = {},
 ): Promise<GossipNode> {
-  const options = given.listen === undefined ? localConfig(given) : given
+  const options = userOptions.listen === undefined ? localConfig(userOptions) : userOptions
   const config = engineConfig(options)
-  checkWord('name', options.name, isName, MAX_NAME_LENGTH)
-  checkWord('cluster', config.cluster, isCluster, MAX_CLUSTER_LENGTH)
-  const surroundings = { ...systemSurroundings(), ...around }
-  const layer = await layerOf(options, config.cluster)
-  const transport = around.transport ?? tcp(options, config.cluster, layer, surroundings.random)
-  const generations = new Generations(options.dataFolder, surroundings.wallMs)
+  checkIdentifier('name', options.name, isName, MAX_NAME_LENGTH)
+  checkIdentifier('cluster', config.cluster, isCluster, MAX_CLUSTER_LENGTH)
+  const environment = { ...systemEnvironment(), ...overrides }
+  const layer = await createSocketLayer(options, config.cluster)
+  const transport = overrides.transport ?? tcp(options, config.cluster, layer, environment.random)
+  const generations = new Generations(options.dataFolder, environment.wallMs)
   const generation = await generations.next()
-  const node = new GossipNode({ ...surroundings, options, config, transport, generations, generation, layer })
+  const node = new GossipNode({ ...environment, options, config, transport, generations, generation, layer })
   try {
     await node.start()
   } catch (error) {
@@ -82,7 +82,7 @@ function tcp(options: NodeOptions, cluster: string, layer: SocketLayer, random: 
   })
 }
 
-async function layerOf(
+async function createSocketLayer(
   { secret, tls }: NodeOptions,
   cluster: string,
 ): Promise<SocketLayer & Partial<MutualTls>> {
@@ -92,10 +92,15 @@ async function layerOf(
   return tls ? mutualTlsLayer(tls) : plainLayer
 }
 
-function checkWord(what: string, value: string, isFit: (text: string) => boolean, maxLength: number): void {
-  if (isFit(value)) return
+function checkIdentifier(
+  field: string,
+  value: string,
+  isValid: (input: string) => boolean,
+  maxLength: number,
+): void {
+  if (isValid(value)) return
   throw new RangeError(
-    `the ${what} of a node is 1 to ${maxLength} visible ASCII characters without spaces, not ${JSON.stringify(value.slice(0, maxLength))}`,
+    `the ${field} of a node is 1 to ${maxLength} visible ASCII characters without spaces, not ${JSON.stringify(value.slice(0, maxLength))}`,
   )
 }
 
@@ -118,21 +123,21 @@ const WILDCARDS: readonly string[] = [ALL_IPV4, '::']
 export function advertisedAddress(
   listen: string,
   networkType: NetworkType | undefined,
-  interfaces: () => readonly string[] = ownHosts,
+  interfaces: () => readonly string[] = localHosts,
 ): string | undefined {
   const { host, port } = parseAddress(listen)
   if (!WILDCARDS.includes(host)) return undefined
   const type = networkType ?? 'DYNAMIC'
-  const reachable = interfaces().filter((own) => host !== ALL_IPV4 || !isIPv6(own))
-  const fitting = reachable.find((own) => networkFault(type, own) === undefined)
-  if (fitting !== undefined) return formatAddress({ host: fitting, port })
+  const reachable = interfaces().filter((ip) => host !== ALL_IPV4 || !isIPv6(ip))
+  const allowed = reachable.find((ip) => networkFault(type, ip) === undefined)
+  if (allowed !== undefined) return formatAddress({ host: allowed, port })
   throw new Error(
     `no interface of this machine has an address that fits ${type}: name the one that others reach (advertise)`,
   )
 }
 
 /** Addresses that other machines can reach come first, IPv4 before IPv6. */
-function ownHosts(): string[] {
+function localHosts(): string[] {
   const all = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? [])
   const usable = all.filter(({ scopeid }) => scopeid === undefined || scopeid === 0)
   const rank = ({ internal, family }: (typeof usable)[number]) =>

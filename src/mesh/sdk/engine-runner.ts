@@ -28,38 +28,38 @@ export interface RunnerEvents extends HostEvents<MeshEvent> {
 }
 
 /** A change leaves with the next push, which may be a moment late. */
-const PUSHES = 2
+const FLUSH_PUSH_INTERVALS = 2
 /** In addition to the time that the engine takes to leave. */
 const LEAVE_SLACK_MS = 1_000
 /** Every restart is announced to the whole mesh, so an engine that keeps failing must not restart in a tight loop. */
 export const MIN_RECOVERY_GAP_MS = 1_000
 
 /** The generation of a later start of this node that the mesh knows. The node has to start again above it. */
-export function laterStart(event: MeshEvent, ownAddress: string): number | undefined {
+export function laterStart(event: MeshEvent, selfAddress: string): number | undefined {
   if (event.kind === 'join-refused' && event.code === 'generation_behind') return event.knownGeneration
   // With another address it is another process of this name.
-  return event.kind === 'displaced' && event.address === ownAddress ? event.generation : undefined
+  return event.kind === 'displaced' && event.address === selfAddress ? event.generation : undefined
 }
 
 /** Runs the engine on a transport, and replaces it when it has thrown or the node needs a higher generation. */
 export class EngineRunner {
-  readonly #parts: RunnerDeps
+  readonly #deps: RunnerDeps
   readonly #events: RunnerEvents
   readonly #host: EngineHost<Command, MeshEvent>
   readonly #left = Promise.withResolvers<void>()
   #state: 'running' | 'leaving' | 'closed' = 'running'
   #engine: Engine | undefined
-  #why = ''
+  #reason = ''
   #restarting: Promise<void> | undefined
   #nextRecoveryMs = Number.NEGATIVE_INFINITY
   #cancelRecovery: (() => void) | undefined
   /** When the engine will have pushed all changes so far. */
   #pushedAtMs = Number.NEGATIVE_INFINITY
 
-  constructor(parts: RunnerDeps, events: RunnerEvents) {
-    this.#parts = parts
+  constructor(deps: RunnerDeps, events: RunnerEvents) {
+    this.#deps = deps
     this.#events = events
-    const { transport, timers } = parts
+    const { transport, timers } = deps
     this.#host = new EngineHost<Command, MeshEvent>({
       ...events,
       engine: {
@@ -81,12 +81,12 @@ export class EngineRunner {
 
   /** Made when it is first needed, since the address is known only once the transport listens. */
   get engine(): Engine {
-    this.#engine ??= this.#newEngine(this.#parts.generation)
+    this.#engine ??= this.#newEngine(this.#deps.generation)
     return this.#engine
   }
 
   get address(): string {
-    return this.#parts.transport.address
+    return this.#deps.transport.address
   }
 
   get rejectedInputs(): number {
@@ -104,7 +104,7 @@ export class EngineRunner {
   /** For requests of the program. Throws if the command cannot be taken. */
   command(command: Command): void {
     this.checkOpen()
-    this.#note(command)
+    this.#trackPush(command)
     if (!this.#host.command(command))
       throw new OverloadedError('too much is asked of this node in one turn: go on in a later one')
   }
@@ -112,13 +112,13 @@ export class EngineRunner {
   /** For commands that are repeated later or may be lost. */
   offer(command: Command): void {
     if (this.#state !== 'running') return
-    this.#note(command)
+    this.#trackPush(command)
     this.#host.command(command)
   }
 
   /** Resolves when the last changes have left the engine. */
   async flushed(): Promise<void> {
-    const { timers } = this.#parts
+    const { timers } = this.#deps
     const waitMs = this.#pushedAtMs - timers.monotonicNowMs()
     if (this.#state === 'running' && waitMs > 0) await sleep(timers.arm, waitMs)
   }
@@ -126,7 +126,7 @@ export class EngineRunner {
   checkOpen(): void {
     if (this.#state !== 'running')
       throw new NodeClosedError(
-        `the node "${this.#parts.name}" ${this.#why || 'has left the mesh'}: create another one`,
+        `the node "${this.#deps.name}" ${this.#reason || 'has left the mesh'}: create another one`,
       )
   }
 
@@ -142,16 +142,16 @@ export class EngineRunner {
     if (this.#state === 'running') {
       this.#host.command({ kind: 'leave' })
       this.#state = 'leaving'
-      const { config, timers } = this.#parts
+      const { config, timers } = this.#deps
       const disarm = timers.arm(config.leaveMs + LEAVE_SLACK_MS, () => this.#left.resolve())
       void this.#left.promise.then(disarm)
     }
     await this.#left.promise
   }
 
-  async stop(why: string): Promise<void> {
+  async stop(reason: string): Promise<void> {
     this.#state = 'closed'
-    this.#why ||= why
+    this.#reason ||= reason
     this.#cancelRecovery?.()
     this.#left.resolve()
     await this.#host.stop()
@@ -159,13 +159,13 @@ export class EngineRunner {
 
   /** The addresses of the other live members. */
   liveAddresses(engine = this.engine): string[] {
-    const others = engine.members().filter(({ name, status }) => name !== this.#parts.name && isLive(status))
+    const others = engine.members().filter(({ name, status }) => name !== this.#deps.name && isLive(status))
     return others.map(({ address }) => address)
   }
 
   /** A half-finished step may have left any part of the engine inconsistent. A new engine gets all data back from the peers. */
   #scheduleRecovery(): void {
-    const { timers } = this.#parts
+    const { timers } = this.#deps
     this.#cancelRecovery?.()
     this.#cancelRecovery = timers.arm(Math.max(0, this.#nextRecoveryMs - timers.monotonicNowMs()), () => {
       this.#nextRecoveryMs = timers.monotonicNowMs() + MIN_RECOVERY_GAP_MS
@@ -174,7 +174,7 @@ export class EngineRunner {
   }
 
   async #replaceEngine(above: number): Promise<void> {
-    const generation = await this.#parts.generations.next(above)
+    const generation = await this.#deps.generations.next(above)
     if (this.#state !== 'running') return
     const old = this.engine
     this.#engine = this.#newEngine(generation)
@@ -182,13 +182,13 @@ export class EngineRunner {
     this.#events.onReborn(old)
   }
 
-  #note({ kind }: Command): void {
+  #trackPush({ kind }: Command): void {
     if (kind !== 'set' && kind !== 'delete' && kind !== 'broadcast') return
-    this.#pushedAtMs = this.#parts.timers.monotonicNowMs() + PUSHES * this.#parts.config.pushGapMs
+    this.#pushedAtMs = this.#deps.timers.monotonicNowMs() + FLUSH_PUSH_INTERVALS * this.#deps.config.pushGapMs
   }
 
   #newEngine(generation: number): Engine {
-    const { name, config, random, timers } = this.#parts
+    const { name, config, random, timers } = this.#deps
     return new Engine(config, { name, address: this.address, generation }, random, timers.monotonicNowMs())
   }
 }

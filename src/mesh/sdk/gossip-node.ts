@@ -10,7 +10,7 @@ import { MAX_TTL } from '../wire/limits.ts'
 import { UnknownMemberError } from './errors.ts'
 import type { JoinOptions } from './joins.ts'
 import type { Listener } from './listeners.ts'
-import { type AnswerHandler, type Body, bytesOf, checkName, type Query } from './messages.ts'
+import { type AnswerHandler, type Body, encodeBody, checkName, type Query } from './messages.ts'
 import {
   countByStatus,
   type EventOf,
@@ -19,7 +19,7 @@ import {
   type Metadata,
   type NodeEvent,
   type NodeStats,
-  OWN_PREFIX,
+  RESERVED_PREFIX,
   readableValue,
 } from './node-event.ts'
 import { NodeCore, type NodeDeps } from './node-core.ts'
@@ -57,10 +57,10 @@ export class GossipNode {
   readonly #idPrefix = randomBytes(ID_BYTES).toString('hex')
   #ids = 0
 
-  constructor({ layer, ...parts }: NodeDeps & { readonly layer: Partial<MutualTls> }) {
-    this.#transport = parts.transport
+  constructor({ layer, ...deps }: NodeDeps & { readonly layer: Partial<MutualTls> }) {
+    this.#transport = deps.transport
     this.#layer = layer
-    this.#core = new NodeCore(parts)
+    this.#core = new NodeCore(deps)
   }
 
   get name(): string {
@@ -128,7 +128,7 @@ export class GossipNode {
     this.update(
       key,
       lwwJson,
-      (held, stamp) => held?.write(stamp, value) ?? new LwwRegister(jsonCodec, stamp, value),
+      (current, stamp) => current?.write(stamp, value) ?? new LwwRegister(jsonCodec, stamp, value),
     )
   }
 
@@ -143,7 +143,7 @@ export class GossipNode {
   }
 
   /** Changes a value of any type: `change` gets the present value and returns the new one. Concurrent changes merge. */
-  update<T>(key: string, type: ValueType<T>, change: (held: T | undefined, stamp: Stamp) => T): void {
+  update<T>(key: string, type: ValueType<T>, change: (current: T | undefined, stamp: Stamp) => T): void {
     this.#core.runner.checkOpen()
     checkKey(key)
     this.#core.keys.change(key, type, change)
@@ -178,7 +178,7 @@ export class GossipNode {
     checkName(name, 'broadcast')
     if (ttl !== undefined && !(Number.isInteger(ttl) && ttl >= 0 && ttl <= MAX_TTL))
       throw new RangeError(`a ttl is a whole number from 0 to ${MAX_TTL}, not ${ttl}`)
-    const bytes = bytesOf(body, `the broadcast "${name}"`)
+    const bytes = encodeBody(body, `the broadcast "${name}"`)
     const id = this.#newId()
     const limit = ttl === undefined ? {} : { ttl }
     return broadcasts.wait(id, ttl === undefined, () =>
@@ -191,14 +191,14 @@ export class GossipNode {
     const { runner, queries } = this.#core
     runner.checkOpen()
     checkName(name, 'question')
-    const bytes = bytesOf(body, `the question "${name}"`)
+    const bytes = encodeBody(body, `the question "${name}"`)
     const { timeoutMs = DEFAULT_QUERY_TIMEOUT_MS } = options
-    const asked = this.#asked(options.to)
-    const others = asked.filter((member) => member !== this.name)
+    const targets = this.#targets(options.to)
+    const others = targets.filter((member) => member !== this.name)
     const id = this.#newId()
-    const query = queries.begin(id, asked, timeoutMs)
+    const query = queries.begin(id, targets, timeoutMs)
     if (others.length > 0) runner.command({ kind: 'request', id, to: others, name, bytes, timeoutMs })
-    if (others.length < asked.length) void this.#askSelf(id, name, bytes)
+    if (others.length < targets.length) void this.#querySelf(id, name, bytes)
     return query
   }
 
@@ -216,8 +216,8 @@ export class GossipNode {
 
   /** Calls the listener with events of one kind. */
   on<K extends NodeEvent['kind']>(kind: K, listener: Listener<EventOf<K>>): () => void {
-    const isOne = (event: NodeEvent): event is EventOf<K> => event.kind === kind
-    return this.onEvent((event) => (isOne(event) ? listener(event) : undefined))
+    const isKind = (event: NodeEvent): event is EventOf<K> => event.kind === kind
+    return this.onEvent((event) => (isKind(event) ? listener(event) : undefined))
   }
 
   stats(): NodeStats {
@@ -253,20 +253,20 @@ export class GossipNode {
     return this.close({ leave: true })
   }
 
-  #asked(to: string | readonly string[] | undefined): string[] {
+  #targets(to: string | readonly string[] | undefined): string[] {
     const live = this.#core.runner.engine.members().filter(({ status }) => isLive(status))
     const names = new Set(live.map(({ name }) => name))
     if (to === undefined) return [...names]
-    const asked = [...new Set(typeof to === 'string' ? [to] : to)]
-    const unknown = asked.find((name) => !names.has(name))
-    if (unknown === undefined) return asked
+    const targets = [...new Set(typeof to === 'string' ? [to] : to)]
+    const unknown = targets.find((name) => !names.has(name))
+    if (unknown === undefined) return targets
     throw new UnknownMemberError(`"${unknown}" is no live member: members() tells who is`)
   }
 
-  async #askSelf(id: string, name: string, bytes: Uint8Array): Promise<void> {
+  async #querySelf(id: string, name: string, bytes: Uint8Array): Promise<void> {
     const { answers, queries } = this.#core
-    const { ok, bytes: answer } = await answers.answer(name, bytes, this.name)
-    queries.addAnswer(id, this.name, ok, answer)
+    const { ok, bytes: response } = await answers.answer(name, bytes, this.name)
+    queries.addAnswer(id, this.name, ok, response)
   }
 
   #newId(): string {
@@ -276,6 +276,8 @@ export class GossipNode {
 
 function checkKey(key: string): void {
   checkName(key, 'key')
-  if (key.startsWith(OWN_PREFIX))
-    throw new RangeError(`keys that begin with "${OWN_PREFIX}" are kept for what a node says about itself`)
+  if (key.startsWith(RESERVED_PREFIX))
+    throw new RangeError(
+      `keys that begin with "${RESERVED_PREFIX}" are kept for what a node says about itself`,
+    )
 }

@@ -16,11 +16,11 @@ export interface JoinOptions {
   readonly keepTrying?: boolean
 }
 
-export interface JoinSurroundings {
+export interface JoinDeps {
   readonly arm: Arm
   /** Makes the engine ask these seeds until they answer. */
-  readonly ask: (addresses: readonly string[]) => void
-  readonly stopAsking: (addresses: readonly string[]) => void
+  readonly startJoining: (addresses: readonly string[]) => void
+  readonly stopJoining: (addresses: readonly string[]) => void
   readonly isMember: (address: string) => boolean
 }
 
@@ -31,7 +31,7 @@ type Seed =
   | { readonly kind: 'unreachable'; readonly reason: string }
   | { readonly kind: 'refused'; readonly code: JoinFailureCode; readonly detail: string }
 
-interface Open {
+interface PendingJoin {
   readonly seeds: Map<string, Seed>
   readonly keepTrying: boolean
   disarm: () => void
@@ -41,7 +41,7 @@ interface Open {
 }
 
 /** Failures of the transport that a retry cannot change. */
-const FINAL: ReadonlyMap<string, string> = new Map<JoinFailureCode, string>([
+const PERMANENT_FAILURES: ReadonlyMap<string, string> = new Map<JoinFailureCode, string>([
   ['other_cluster', 'belongs to another cluster'],
   ['wrong_cluster', 'belongs to another cluster'],
   ['no_common_version', 'speaks other versions of the protocol'],
@@ -55,19 +55,19 @@ const FINAL: ReadonlyMap<string, string> = new Map<JoinFailureCode, string>([
 
 /** Pending joins. The engine asks the seeds, and this class records their answers. */
 export class Joins {
-  readonly #around: JoinSurroundings
-  readonly #open = new Set<Open>()
+  readonly #deps: JoinDeps
+  readonly #open = new Set<PendingJoin>()
 
-  constructor(around: JoinSurroundings) {
-    this.#around = around
+  constructor(deps: JoinDeps) {
+    this.#deps = deps
   }
 
   get size(): number {
     return this.#open.size
   }
 
-  join(addresses: readonly string[], own: string, options: JoinOptions): Promise<number> {
-    const others = [...new Set(addresses)].filter((address) => address !== own)
+  join(addresses: readonly string[], selfAddress: string, options: JoinOptions): Promise<number> {
+    const others = [...new Set(addresses)].filter((address) => address !== selfAddress)
     if (others.length > MAX_SEEDS)
       throw new RangeError(
         `${others.length} seeds are too many: at most ${MAX_SEEDS} are asked, and one is enough`,
@@ -79,104 +79,109 @@ export class Joins {
     const { promise, resolve, reject } = Promise.withResolvers<number>()
     const { timeoutMs = DEFAULT_JOIN_TIMEOUT_MS, keepTrying = false } = options
     const seeds = new Map(others.map((address): [string, Seed] => [address, { kind: 'asked' }]))
-    const open: Open = { seeds, keepTrying, disarm: () => {}, isSettling: false, resolve, reject }
-    if (!keepTrying) open.disarm = this.#around.arm(timeoutMs, () => this.#timeUp(open))
+    const open: PendingJoin = { seeds, keepTrying, disarm: () => {}, isSettling: false, resolve, reject }
+    if (!keepTrying) open.disarm = this.#deps.arm(timeoutMs, () => this.#onTimeout(open))
     this.#open.add(open)
     // No frame can carry the others. The transport finds further faults in addresses.
-    this.#around.ask(others.filter(isAddress))
+    this.#deps.startJoining(others.filter(isAddress))
     for (const address of others) if (!isAddress(address)) this.unreachable(address, 'bad_address')
     return promise
   }
 
   /** Asks seeds without an answer again, after the node has started again. */
-  askAgain(): void {
+  retryPending(): void {
     for (const { seeds } of this.#open) {
       const waiting = [...seeds].filter(([, { kind }]) => kind === 'asked' || kind === 'unreachable')
       for (const [address] of waiting) seeds.set(address, { kind: 'asked' })
-      this.#around.ask(waiting.map(([address]) => address))
+      this.#deps.startJoining(waiting.map(([address]) => address))
     }
   }
 
   accepted(address: string): void {
-    this.#note(address, { kind: 'accepted' })
+    this.#updateSeed(address, { kind: 'accepted' })
   }
 
-  refused(address: string, code: JoinFailureCode, detail: string): void {
-    this.#note(address, { kind: 'refused', code, detail: `refused (${code}): ${detail}` })
+  rejected(address: string, code: JoinFailureCode, detail: string): void {
+    this.#updateSeed(address, { kind: 'refused', code, detail: `refused (${code}): ${detail}` })
   }
 
   /** Only the first failure of a seed counts, since it causes the later ones. */
   unreachable(address: string, reason: string): void {
-    const final = FINAL.get(reason)
-    if (reason === 'own_address') this.#note(address, { kind: 'self' })
-    else if (final) this.#note(address, { kind: 'refused', code: reason as JoinFailureCode, detail: final })
-    else this.#note(address, { kind: 'unreachable', reason })
+    const permanent = PERMANENT_FAILURES.get(reason)
+    if (reason === 'own_address') this.#updateSeed(address, { kind: 'self' })
+    else if (permanent)
+      this.#updateSeed(address, { kind: 'refused', code: reason as JoinFailureCode, detail: permanent })
+    else this.#updateSeed(address, { kind: 'unreachable', reason })
   }
 
   end(error: Error): void {
     for (const open of this.#open) this.#close(open, () => open.reject(error))
   }
 
-  #note(address: string, seed: Seed): void {
+  #updateSeed(address: string, seed: Seed): void {
     for (const open of this.#open) {
-      const held = open.seeds.get(address)
-      if (!held || held.kind === 'accepted' || (seed.kind === 'unreachable' && held.kind !== 'asked'))
+      const current = open.seeds.get(address)
+      if (
+        !current ||
+        current.kind === 'accepted' ||
+        (seed.kind === 'unreachable' && current.kind !== 'asked')
+      )
         continue
       open.seeds.set(address, seed)
-      this.#judge(open)
+      this.#evaluate(open)
     }
   }
 
-  #judge(open: Open): void {
+  #evaluate(open: PendingJoin): void {
     const seeds = [...open.seeds]
-    const waits = seeds.some(([address, { kind }]) => kind === 'asked' && !this.#around.isMember(address))
+    const hasPending = seeds.some(([address, { kind }]) => kind === 'asked' && !this.#deps.isMember(address))
     const contacted = this.#contacted(open)
-    if (contacted > 0 && !waits) return this.#close(open, () => open.resolve(contacted))
+    if (contacted > 0 && !hasPending) return this.#close(open, () => open.resolve(contacted))
     if (contacted > 0) return this.#settle(open)
     if (seeds.every(([, { kind }]) => kind === 'self')) return this.#close(open, () => open.resolve(0))
     if (seeds.every(([, { kind }]) => kind === 'refused' || kind === 'self')) this.#fail(open)
   }
 
   /** After the first acceptance, seeds that are members count too, because the engine no longer asks them. */
-  #contacted(open: Open): number {
+  #contacted(open: PendingJoin): number {
     const seeds = [...open.seeds]
     if (!seeds.some(([, { kind }]) => kind === 'accepted')) return 0
     return seeds.filter(
-      ([address, { kind }]) => kind === 'accepted' || (kind !== 'refused' && this.#around.isMember(address)),
+      ([address, { kind }]) => kind === 'accepted' || (kind !== 'refused' && this.#deps.isMember(address)),
     ).length
   }
 
-  #settle(open: Open): void {
+  #settle(open: PendingJoin): void {
     if (open.isSettling) return
     open.isSettling = true
     open.disarm()
-    open.disarm = this.#around.arm(SETTLE_MS, () =>
+    open.disarm = this.#deps.arm(SETTLE_MS, () =>
       this.#close(open, () => open.resolve(this.#contacted(open))),
     )
   }
 
-  #timeUp(open: Open): void {
+  #onTimeout(open: PendingJoin): void {
     const contacted = this.#contacted(open)
     if (contacted > 0) this.#close(open, () => open.resolve(contacted))
     else this.#fail(open)
   }
 
-  #fail(open: Open): void {
-    this.#close(open, () => open.reject(new JoinError([...open.seeds].flatMap(failureOf))))
+  #fail(open: PendingJoin): void {
+    this.#close(open, () => open.reject(new JoinError([...open.seeds].flatMap(toSeedFailure))))
     // Another join may wait for the same seeds.
     const others = [...this.#open]
     const unused = [...open.seeds.keys()].filter((address) => !others.some(({ seeds }) => seeds.has(address)))
-    this.#around.stopAsking(unused)
+    this.#deps.stopJoining(unused)
   }
 
-  #close(open: Open, settle: () => void): void {
+  #close(open: PendingJoin, settle: () => void): void {
     if (!this.#open.delete(open)) return
     open.disarm()
     settle()
   }
 }
 
-function failureOf([address, seed]: [string, Seed]): SeedFailure[] {
+function toSeedFailure([address, seed]: [string, Seed]): SeedFailure[] {
   switch (seed.kind) {
     case 'refused':
       return [{ address, code: seed.code, detail: seed.detail }]

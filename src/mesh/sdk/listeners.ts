@@ -23,12 +23,12 @@ export class Listeners<T> {
       throw new RangeError(
         `there are ${MAX_LISTENERS} listeners already: take off those that are no longer needed`,
       )
-    const own = (item: T) => listener(item)
-    this.#listeners.add(own)
-    return () => void this.#listeners.delete(own)
+    const wrapper = (item: T) => listener(item)
+    this.#listeners.add(wrapper)
+    return () => void this.#listeners.delete(wrapper)
   }
 
-  tell(item: T): void {
+  emit(item: T): void {
     for (const listener of this.#listeners) this.call(listener, item)
   }
 
@@ -63,8 +63,8 @@ export class PrefixListeners<Change extends { readonly key: string }> {
     }
   }
 
-  tell(change: Change): void {
+  emit(change: Change): void {
     for (const [prefix, listeners] of this.#byPrefix)
-      if (change.key.startsWith(prefix)) listeners.tell(change)
+      if (change.key.startsWith(prefix)) listeners.emit(change)
   }
 }

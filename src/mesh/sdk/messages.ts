@@ -6,8 +6,8 @@ import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../wire/limits.ts'
 /** The content of a broadcast, a question or an answer: bytes as they are, or any JSON value. */
 export type Body = Uint8Array | Json
 
-const TO_UTF8 = new TextEncoder()
-const FROM_UTF8 = new TextDecoder()
+const UTF8_ENCODER = new TextEncoder()
+const UTF8_DECODER = new TextDecoder()
 
 /** A received body. */
 export class Payload {
@@ -23,26 +23,26 @@ export class Payload {
   }
 
   get text(): string {
-    return FROM_UTF8.decode(this.bytes)
+    return UTF8_DECODER.decode(this.bytes)
   }
 }
 
-export function bytesOf(body: Body | undefined, what: string): Uint8Array {
+export function encodeBody(body: Body | undefined, label: string): Uint8Array {
   if (body === undefined) return new Uint8Array()
   // A copy, because the caller may reuse its bytes before they are sent.
   const bytes = body instanceof Uint8Array ? Uint8Array.from(body) : jsonCodec.encode(body)
   if (bytes.length <= MAX_VALUE_BYTES) return bytes
   throw new RangeError(
-    `${what} has ${bytes.length} bytes; the mesh carries at most ${MAX_VALUE_BYTES} at once`,
+    `${label} has ${bytes.length} bytes; the mesh carries at most ${MAX_VALUE_BYTES} at once`,
   )
 }
 
 /** Checks the name of a key, a broadcast or a question. */
-export function checkName(name: string, what: string): void {
-  const bytes = TO_UTF8.encode(name).length
+export function checkName(name: string, label: string): void {
+  const bytes = UTF8_ENCODER.encode(name).length
   if (bytes > 0 && bytes <= MAX_KEY_BYTES && name.isWellFormed()) return
   throw new RangeError(
-    `the name of a ${what} is a text of 1 to ${MAX_KEY_BYTES} bytes in UTF-8; this one has ${bytes}`,
+    `the name of a ${label} is a text of 1 to ${MAX_KEY_BYTES} bytes in UTF-8; this one has ${bytes}`,
   )
 }
 
@@ -217,7 +217,7 @@ export interface Asker {
 
 export type AnswerHandler = (payload: Payload, asker: Asker) => Body | undefined | Promise<Body | undefined>
 
-export interface RawAnswer {
+export interface EncodedAnswer {
   readonly ok: boolean
   readonly bytes: Uint8Array
 }
@@ -225,7 +225,7 @@ export interface RawAnswer {
 const MAX_FAILURE_LENGTH = 1_000
 
 /** The handlers with which this node answers questions. */
-export class Answers {
+export class QueryHandlers {
   readonly #handlers = new Map<string, AnswerHandler>()
   readonly #onError: (error: unknown) => void
   #running = 0
@@ -246,7 +246,7 @@ export class Answers {
   }
 
   /** Never rejects. */
-  async answer(name: string, bytes: Uint8Array, from: string): Promise<RawAnswer> {
+  async answer(name: string, bytes: Uint8Array, from: string): Promise<EncodedAnswer> {
     const handler = this.#handlers.get(name)
     if (!handler) return failure(`nothing here answers "${name}"`)
     if (this.#running >= MAX_RUNNING_HANDLERS)
@@ -254,7 +254,7 @@ export class Answers {
     this.#running++
     try {
       const body = await handler(new Payload(bytes), { from })
-      return { ok: true, bytes: bytesOf(body, `the answer to "${name}"`) }
+      return { ok: true, bytes: encodeBody(body, `the answer to "${name}"`) }
     } catch (error) {
       this.#onError(error)
       return failure(errorMessage(error))
@@ -264,7 +264,7 @@ export class Answers {
   }
 }
 
-function failure(reason: string): RawAnswer {
-  const bytes = TO_UTF8.encode(reason.slice(0, MAX_FAILURE_LENGTH).toWellFormed())
+function failure(reason: string): EncodedAnswer {
+  const bytes = UTF8_ENCODER.encode(reason.slice(0, MAX_FAILURE_LENGTH).toWellFormed())
   return { ok: false, bytes: bytes.subarray(0, MAX_VALUE_BYTES) }
 }

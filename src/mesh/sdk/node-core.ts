@@ -9,7 +9,7 @@ import { NodeClosedError, NodeRebornError } from './errors.ts'
 import { Joins } from './joins.ts'
 import { Listeners, PrefixListeners } from './listeners.ts'
 import { EngineRunner, laterStart, type RunnerEvents, type RunnerDeps } from './engine-runner.ts'
-import { Answers, Broadcasts, Payload, Queries } from './messages.ts'
+import { QueryHandlers, Broadcasts, Payload, Queries } from './messages.ts'
 import {
   decodeMetadata,
   encodeMetadata,
@@ -34,7 +34,7 @@ export interface NodeDeps extends Omit<RunnerDeps, 'name'> {
 /** Restarts above a known generation until a seed accepts the node. */
 const MAX_RESTARTS = 5
 
-type Of<K extends MeshEvent['kind']> = Extract<MeshEvent, { readonly kind: K }>
+type MeshEventOf<K extends MeshEvent['kind']> = Extract<MeshEvent, { readonly kind: K }>
 
 /** The parts of a node, and the dispatch of engine events to them. */
 export class NodeCore {
@@ -44,7 +44,7 @@ export class NodeCore {
   readonly joins: Joins
   readonly broadcasts = new Broadcasts()
   readonly queries: Queries
-  readonly answers: Answers
+  readonly answers: QueryHandlers
   readonly listeners: Listeners<NodeEvent>
   readonly watches: PrefixListeners<KeyChange>
   readonly #onError: (error: unknown) => void
@@ -64,12 +64,12 @@ export class NodeCore {
     this.watches = new PrefixListeners(onError)
     if (onEvent) this.listeners.add(onEvent)
     this.queries = new Queries(arm)
-    this.answers = new Answers(onError)
+    this.answers = new QueryHandlers(onError)
     this.runner = new EngineRunner({ ...runner, name }, this.#runnerEvents())
     this.joins = new Joins({
       arm,
-      ask: (addresses) => this.runner.offer({ kind: 'join', addresses }),
-      stopAsking: (addresses) => this.runner.offer({ kind: 'stop-joining', addresses }),
+      startJoining: (addresses) => this.runner.offer({ kind: 'join', addresses }),
+      stopJoining: (addresses) => this.runner.offer({ kind: 'stop-joining', addresses }),
       isMember: (address) => this.runner.liveAddresses().includes(address),
     })
     this.keys = new SharedKeys({
@@ -87,7 +87,7 @@ export class NodeCore {
 
   async start(): Promise<void> {
     await this.runner.start()
-    if (Object.keys(this.#metadata).length > 0) this.#tellMetadata()
+    if (Object.keys(this.#metadata).length > 0) this.#publishMetadata()
     this.keys.start()
   }
 
@@ -96,7 +96,7 @@ export class NodeCore {
     const metadata = { ...this.#metadata, ...patch }
     encodeMetadata(metadata)
     this.#metadata = metadata
-    this.#tellMetadata()
+    this.#publishMetadata()
   }
 
   memberInfo(row: MemberRow): MemberInfo {
@@ -119,7 +119,7 @@ export class NodeCore {
     this.broadcasts.end(error)
     this.queries.end()
     await stopped
-    this.listeners.tell({ kind: 'closed', reason })
+    this.listeners.emit({ kind: 'closed', reason })
   }
 
   #runnerEvents(): RunnerEvents {
@@ -129,8 +129,8 @@ export class NodeCore {
         this.joins.unreachable(address, reason)
         this.#onUnreachable?.(address, reason)
       },
-      onLinkFault: (from, reason) => this.listeners.tell({ kind: 'fault', from, reason }),
-      onReborn: (old) => this.#reborn(old),
+      onLinkFault: (from, reason) => this.listeners.emit({ kind: 'fault', from, reason }),
+      onReborn: (old) => this.#onRestarted(old),
       onListenerError: this.#onError,
       onBroken: this.#onError,
       onRecoveryFailed: (error) => {
@@ -149,7 +149,7 @@ export class NodeCore {
         return this.#entry(event)
       case 'broadcast': {
         const { origin: from, name, bytes } = event
-        return this.listeners.tell({ kind: 'broadcast', from, name, payload: new Payload(bytes) })
+        return this.listeners.emit({ kind: 'broadcast', from, name, payload: new Payload(bytes) })
       }
       case 'broadcast-sent':
         return this.broadcasts.sent(event.id, event.version)
@@ -161,53 +161,54 @@ export class NodeCore {
         this.#restarts = 0
         return this.joins.accepted(event.address)
       case 'join-refused':
-        return this.#refused(event)
+        return this.#rejected(event)
       case 'displaced':
         return this.#displaced(event)
       case 'fault':
       case 'overload':
       case 'stalled':
       case 'round':
-        return this.listeners.tell(event)
+        return this.listeners.emit(event)
     }
   }
 
-  #member({ change, member }: Of<'member'>): void {
+  #member({ change, member }: MeshEventOf<'member'>): void {
     if (member.name === this.name) return
-    this.listeners.tell({ kind: MEMBER_EVENTS[change], member: this.memberInfo(member) })
+    this.listeners.emit({ kind: MEMBER_EVENTS[change], member: this.memberInfo(member) })
   }
 
-  #entry({ owner, entry }: Of<'entry'>): void {
+  #entry({ owner, entry }: MeshEventOf<'entry'>): void {
     const { key, version, kind } = entry
     if (this.listeners.size > 0)
-      this.listeners.tell({ kind: 'delta', owner, key, version, isDeletion: kind === 'tombstone' })
+      this.listeners.emit({ kind: 'delta', owner, key, version, isDeletion: kind === 'tombstone' })
     if (key !== META_KEY) return
     const row = this.runner.engine.members().find(({ name }) => name === owner)
-    if (row) this.listeners.tell({ kind: 'update', member: this.memberInfo(row) })
+    if (row) this.listeners.emit({ kind: 'update', member: this.memberInfo(row) })
   }
 
-  async #answer({ id, name, bytes, from, address }: Of<'request'>): Promise<void> {
+  async #answer({ id, name, bytes, from, address }: MeshEventOf<'request'>): Promise<void> {
     const answer = await this.answers.answer(name, bytes, from)
     this.runner.offer({ kind: 'reply', id, to: address, ...answer })
   }
 
-  #refused(event: Of<'join-refused'>): void {
+  #rejected(event: MeshEventOf<'join-refused'>): void {
     const { address, code, detail, knownGeneration } = event
-    if (this.#restartAboveLater(event, () => this.joins.refused(address, 'generation_behind', detail))) return
+    if (this.#restartIfSuperseded(event, () => this.joins.rejected(address, 'generation_behind', detail)))
+      return
     // The node was a member, and another process has taken its name in the meantime.
     const isLater = knownGeneration >= this.runner.engine.self.generation
     if (code === 'name_taken' && this.joins.size === 0 && isLater) return this.#stopDisplaced(knownGeneration)
-    if (code !== 'unknown_member') this.joins.refused(address, code, detail)
-    this.listeners.tell({ kind: 'join-refused', address, code, detail })
+    if (code !== 'unknown_member') this.joins.rejected(address, code, detail)
+    this.listeners.emit({ kind: 'join-refused', address, code, detail })
   }
 
-  #displaced(event: Of<'displaced'>): void {
+  #displaced(event: MeshEventOf<'displaced'>): void {
     const stop = () => this.#stopDisplaced(event.generation, event.address)
-    if (!this.#restartAboveLater(event, stop)) stop()
+    if (!this.#restartIfSuperseded(event, stop)) stop()
   }
 
   /** Starts again if the event tells of a later start of this node. Returns false if it does not. */
-  #restartAboveLater(event: MeshEvent, onFailure: () => void): boolean {
+  #restartIfSuperseded(event: MeshEvent, onFailure: () => void): boolean {
     const known = laterStart(event, this.runner.address)
     if (known === undefined || this.#restarts >= MAX_RESTARTS) return false
     this.#restarts++
@@ -220,26 +221,26 @@ export class NodeCore {
 
   /** Closes the node: two processes of one name would replace each other for ever. */
   #stopDisplaced(generation: number, address = ''): void {
-    this.listeners.tell({ kind: 'displaced', generation, address })
+    this.listeners.emit({ kind: 'displaced', generation, address })
     void this.close('was displaced: another process goes by its name', false)
   }
 
-  #reborn(old: Engine): void {
+  #onRestarted(old: Engine): void {
     const { generation } = this.runner.engine.self
-    const own: Entry[] = [...old.entries(this.name)]
+    const localEntries: Entry[] = [...old.entries(this.name)]
     this.broadcasts.end(
       new NodeRebornError('the node restarted: it is not known which members got the broadcast'),
     )
-    for (const { name } of old.members()) if (name !== this.name) this.keys.memberGone(name)
+    for (const { name } of old.members()) if (name !== this.name) this.keys.memberDeparted(name)
     // The first command also starts the timers of the new engine.
     this.runner.offer({ kind: 'join', addresses: this.runner.liveAddresses(old) })
-    this.joins.askAgain()
-    this.keys.rewrite(own.filter(({ key }) => key !== META_KEY))
-    if (Object.keys(this.#metadata).length > 0) this.#tellMetadata()
-    this.listeners.tell({ kind: 'reborn', generation })
+    this.joins.retryPending()
+    this.keys.rewrite(localEntries.filter(({ key }) => key !== META_KEY))
+    if (Object.keys(this.#metadata).length > 0) this.#publishMetadata()
+    this.listeners.emit({ kind: 'reborn', generation })
   }
 
-  #tellMetadata(): void {
+  #publishMetadata(): void {
     this.runner.offer({ kind: 'set', key: META_KEY, type: 0, bytes: encodeMetadata(this.#metadata) })
   }
 
@@ -247,17 +248,17 @@ export class NodeCore {
     for (const { key, before, after } of changes) {
       const change: KeyChange = {
         key,
-        value: valueIn(after),
-        before: valueIn(before),
+        value: readView(after),
+        before: readView(before),
         type: after?.type.name,
       }
-      this.watches.tell(change)
-      this.listeners.tell({ kind: 'change', ...change })
+      this.watches.emit(change)
+      this.listeners.emit({ kind: 'change', ...change })
     }
   }
 }
 
-function valueIn(view: View | undefined): unknown {
+function readView(view: View | undefined): unknown {
   return view && readableValue(view.value)
 }
 

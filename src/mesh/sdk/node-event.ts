@@ -6,7 +6,7 @@ import { OrSet } from '../crdt/or-set.ts'
 import type { EngineStatus, MemberChange, MeshEvent } from '../engine/port.ts'
 import type { TransportCounts } from '../transport/transport.ts'
 import type { Entry, JoinRejection, MemberRow, MemberStatus } from '../wire/messages.ts'
-import { bytesOf, type Payload } from './messages.ts'
+import { encodeBody, type Payload } from './messages.ts'
 
 /** A node's description of itself, such as readiness, zone and version. */
 export type Metadata = Readonly<Record<string, Json>>
@@ -110,11 +110,11 @@ export function countByStatus(
 // --- metadata
 
 /** Keys with this prefix describe a node, and are no keys of the mesh. */
-export const OWN_PREFIX = '@'
+export const RESERVED_PREFIX = '@'
 export const META_KEY = '@meta'
 
 export function encodeMetadata(metadata: Metadata): Uint8Array {
-  return bytesOf({ ...metadata }, 'the metadata of this node')
+  return encodeBody({ ...metadata }, 'the metadata of this node')
 }
 
 /** The entry comes from another node, so anything may be in it. */

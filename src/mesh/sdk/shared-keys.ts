@@ -17,7 +17,7 @@ import type { Entry } from '../wire/messages.ts'
 const DEFAULT_MAX_UNWRITTEN = 50_000
 /** After this time any node that holds a value of a gone member adopts it: its adopter may never have received it. */
 export const ADOPTER_ONLY_MS = 10_000
-const TEND_INTERVAL_MS = 1_000
+const MAINTENANCE_INTERVAL_MS = 1_000
 
 export interface KeySpaces {
   get(owner: string, key: string): Entry | undefined
@@ -53,9 +53,9 @@ export class SharedKeys {
   /** Writes that the engine has not taken yet. */
   readonly #unwritten = new Map<string, SharedWrite>()
   /** When members have gone, for those whose values only their adopters may take over. */
-  readonly #goneMs = new Map<string, number>()
+  readonly #departedAtMs = new Map<string, number>()
   #disarm: (() => void) | undefined
-  #tendsSoon = false
+  #isMaintenanceDue = false
 
   constructor(options: SharedKeysOptions) {
     const { self, types, clock = new HybridClock(), maxUnwritten = DEFAULT_MAX_UNWRITTEN } = options
@@ -67,7 +67,7 @@ export class SharedKeys {
 
   /** Tends the keys in intervals from now on, and soon after a change that needs it. */
   start(): void {
-    this.#tendAfter(TEND_INTERVAL_MS)
+    this.#scheduleMaintenance(MAINTENANCE_INTERVAL_MS)
   }
 
   stop(): void {
@@ -76,7 +76,7 @@ export class SharedKeys {
   }
 
   view(key: string): View | undefined {
-    return this.#values.viewOf(key)
+    return this.#values.getView(key)
   }
 
   get<T>(key: string, type: ValueType<T>): T | undefined {
@@ -92,13 +92,13 @@ export class SharedKeys {
   }
 
   change<T>(key: string, type: ValueType<T>, change: (current: T | undefined, stamp: Stamp) => T): void {
-    this.#checkRoom()
+    this.#checkCapacity()
     this.#perform(this.#values.change(key, type, change, this.#wallNanos()))
   }
 
   /** Returns false if there was no value. */
   delete(key: string): boolean {
-    this.#checkRoom()
+    this.#checkCapacity()
     const outcome = this.#values.delete(key, this.#wallNanos())
     this.#perform(outcome)
     return outcome.writes.length > 0
@@ -118,16 +118,16 @@ export class SharedKeys {
     else if (event.kind === 'dropped') this.#dropped(event.owner, event.entries, event.why)
     else if (event.kind === 'member') {
       const { change, member } = event
-      if (change === 'died' || change === 'left' || change === 'forgotten') this.memberGone(member.name)
-      else if (change !== 'flapping') this.#memberLives(member.name)
+      if (change === 'died' || change === 'left' || change === 'forgotten') this.memberDeparted(member.name)
+      else if (change !== 'flapping') this.#memberAlive(member.name)
     }
   }
 
-  memberGone(name: string): void {
+  memberDeparted(name: string): void {
     if (name === this.#options.self) return
     this.#live.delete(name)
     this.#orphan(name)
-    this.#tendSoon()
+    this.#maintainSoon()
   }
 
   /** Restores this node's entries in a new engine. A pending write takes precedence, because it is newer. */
@@ -137,27 +137,28 @@ export class SharedKeys {
   }
 
   /** Writes what has waited, and adopts values of gone members. Returns whether there is more to do at once. */
-  tend(): boolean {
+  maintain(): boolean {
     for (const name of this.#late) if (!this.#live.has(name)) this.#orphan(name)
     this.#late.clear()
     for (const write of this.#unwritten.values()) this.#write(write)
-    this.#forgetLongGone()
+    this.#expireDeparted()
     const adopted = new Map<string, boolean>()
-    const isAdoptedHere = (gone: string): boolean => {
+    const isAdoptedHere = (departed: string): boolean => {
       const known =
-        adopted.get(gone) ?? (!this.#goneMs.has(gone) || adopterOf(gone, this.#live) === this.#options.self)
-      adopted.set(gone, known)
+        adopted.get(departed) ??
+        (!this.#departedAtMs.has(departed) || findAdopter(departed, this.#live) === this.#options.self)
+      adopted.set(departed, known)
       return known
     }
-    const outcome = this.#values.tend(this.#wallNanos(), isAdoptedHere)
+    const outcome = this.#values.maintain(this.#wallNanos(), isAdoptedHere)
     this.#perform(outcome)
     return outcome.writes.length > 0
   }
 
-  #forgetLongGone(): void {
+  #expireDeparted(): void {
     const nowMs = this.#options.wallMs()
-    for (const [name, atMs] of this.#goneMs)
-      if (Math.abs(nowMs - atMs) >= ADOPTER_ONLY_MS) this.#goneMs.delete(name)
+    for (const [name, atMs] of this.#departedAtMs)
+      if (Math.abs(nowMs - atMs) >= ADOPTER_ONLY_MS) this.#departedAtMs.delete(name)
   }
 
   #entry(owner: string, entry: Entry): void {
@@ -165,46 +166,46 @@ export class SharedKeys {
     this.#report(this.#values.apply(owner, entry, this.#wallNanos()))
     if (this.#live.has(owner) || this.#late.has(owner)) return
     this.#late.add(owner)
-    this.#tendSoon()
+    this.#maintainSoon()
   }
 
   /** Entries are gone although their owner did not delete them. */
-  #dropped(owner: string, entries: readonly Entry[], why: 'restarted' | 'forgotten' | 'collected'): void {
-    if (why === 'collected') {
+  #dropped(owner: string, entries: readonly Entry[], reason: 'restarted' | 'forgotten' | 'collected'): void {
+    if (reason === 'collected') {
       const wallNanos = this.#wallNanos()
       for (const entry of entries)
         this.#report(this.#values.apply(owner, { ...entry, kind: 'tombstone' }, wallNanos))
     } else {
       this.#orphan(owner)
-      this.#tendSoon()
+      this.#maintainSoon()
     }
   }
 
-  #memberLives(name: string): void {
+  #memberAlive(name: string): void {
     if (this.#live.has(name)) return
     this.#live.add(name)
     this.#late.delete(name)
     // A member that was only held dead still has its entries.
     for (const entry of this.#options.spaces().entries(name)) this.#entry(name, entry)
-    this.#tendSoon()
+    this.#maintainSoon()
   }
 
   #orphan(name: string): void {
-    this.#goneMs.set(name, this.#options.wallMs())
-    this.#report(this.#values.ownerGone(name))
+    this.#departedAtMs.set(name, this.#options.wallMs())
+    this.#report(this.#values.ownerDeparted(name))
   }
 
-  #tendSoon(): void {
-    if (this.#disarm && !this.#tendsSoon) this.#tendAfter(0)
+  #maintainSoon(): void {
+    if (this.#disarm && !this.#isMaintenanceDue) this.#scheduleMaintenance(0)
   }
 
-  #tendAfter(ms: number): void {
+  #scheduleMaintenance(ms: number): void {
     this.#disarm?.()
-    this.#tendsSoon = ms === 0
+    this.#isMaintenanceDue = ms === 0
     this.#disarm = this.#options.arm(ms, () => {
-      // Armed before `tend`, which may bring the next time forward.
-      this.#tendAfter(TEND_INTERVAL_MS)
-      if (this.tend()) this.#tendSoon()
+      // Armed before `maintain`, which may bring the next time forward.
+      this.#scheduleMaintenance(MAINTENANCE_INTERVAL_MS)
+      if (this.maintain()) this.#maintainSoon()
     })
   }
 
@@ -213,7 +214,7 @@ export class SharedKeys {
     this.#report(changes)
   }
 
-  /** The engine may have no room now. `tend` then offers the write again. */
+  /** The engine may have no room now. `maintain` then offers the write again. */
   #write(write: SharedWrite): void {
     const { kind, key, type, bytes } = write
     this.#unwritten.set(key, write)
@@ -222,16 +223,16 @@ export class SharedKeys {
   }
 
   #isWritten({ key, kind, type, bytes }: SharedWrite): boolean {
-    const held = this.#options.spaces().get(this.#options.self, key)
-    if (kind === 'tombstone') return held === undefined
-    return held !== undefined && held.type === type && sameBytes(held.bytes, bytes)
+    const current = this.#options.spaces().get(this.#options.self, key)
+    if (kind === 'tombstone') return current === undefined
+    return current !== undefined && current.type === type && sameBytes(current.bytes, bytes)
   }
 
   #report(changes: readonly SharedChange[]): void {
     if (changes.length > 0) this.#options.onChanges(changes)
   }
 
-  #checkRoom(): void {
+  #checkCapacity(): void {
     if (this.#unwritten.size >= this.#maxUnwritten)
       throw new OverloadedError(
         `${this.#maxUnwritten} keys wait to be written to the mesh: write more slowly`,
@@ -244,16 +245,16 @@ export class SharedKeys {
 }
 
 /** The live member that adopts the values of a gone one: the next on the ring of name hashes, the same on every node. */
-export function adopterOf(gone: string, live: Iterable<string>): string | undefined {
-  const place = hash32(gone)
+export function findAdopter(departed: string, live: Iterable<string>): string | undefined {
+  const place = hash32(departed)
   let adopter: string | undefined
-  let least = Number.POSITIVE_INFINITY
+  let minDistance = Number.POSITIVE_INFINITY
   for (const name of live) {
     // A member that has started again has lost its values.
-    if (name === gone) continue
+    if (name === departed) continue
     const distance = (hash32(name) - place) >>> 0
-    if (distance < least || (distance === least && adopter !== undefined && name < adopter)) {
-      least = distance
+    if (distance < minDistance || (distance === minDistance && adopter !== undefined && name < adopter)) {
+      minDistance = distance
       adopter = name
     }
   }

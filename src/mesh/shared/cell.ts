@@ -79,8 +79,8 @@ export class Cell {
       entry.content === undefined || entry.floor > 0n || entry.type === type
     const adopted = this.orphans.filter(({ owner }) => isAdoptedHere(owner)).map(({ entry }) => entry)
     if (!adopted.some(hasEffect)) return undefined
-    const own = this.live.get(self)
-    const values = [...adopted, ...(own ? [own] : [])].filter(
+    const local = this.live.get(self)
+    const values = [...adopted, ...(local ? [local] : [])].filter(
       (entry) => entry.type === type && !entry.type.ephemeral,
     )
     const markers = this.all().flatMap(({ type: of, floor }) =>
@@ -91,11 +91,11 @@ export class Cell {
 
   /** Whether a live owner's entry covers that of this node. Of equal entries, the first by owner name is kept. */
   isRedundant(self: string): boolean {
-    const own = this.live.get(self)
-    if (own === undefined) return false
+    const local = this.live.get(self)
+    if (local === undefined) return false
     for (const [owner, other] of this.live) {
-      if (owner === self || !this.#isCovered(own, other)) continue
-      if (owner < self || !this.#isCovered(other, own)) return true
+      if (owner === self || !this.#isCovered(local, other)) continue
+      if (owner < self || !this.#isCovered(other, local)) return true
     }
     return false
   }

@@ -2,7 +2,7 @@ import type { Entry } from '../wire/messages.ts'
 
 export type SharedEntry = Pick<Entry, 'key' | 'kind' | 'type' | 'bytes'>
 
-interface Early {
+interface EarlyEntry {
   readonly owner: string
   readonly entry: SharedEntry
   readonly stamp: bigint
@@ -10,31 +10,31 @@ interface Early {
 
 /** Entries with timestamps too far in the future, until the local clock has caught up. At most one per owner and key. */
 export class EarlyEntries {
-  readonly #byOwner = new Map<string, Map<string, Early>>()
+  readonly #byOwner = new Map<string, Map<string, EarlyEntry>>()
 
   get size(): number {
     let size = 0
-    for (const { size: ofOwner } of this.#byOwner.values()) size += ofOwner
+    for (const { size: ownerEntries } of this.#byOwner.values()) size += ownerEntries
     return size
   }
 
   add(owner: string, entry: SharedEntry, stamp: bigint): void {
-    const ofOwner = this.#byOwner.get(owner) ?? new Map<string, Early>()
-    this.#byOwner.set(owner, ofOwner.set(entry.key, { owner, entry, stamp }))
+    const ownerEntries = this.#byOwner.get(owner) ?? new Map<string, EarlyEntry>()
+    this.#byOwner.set(owner, ownerEntries.set(entry.key, { owner, entry, stamp }))
   }
 
   delete(owner: string, key: string): void {
-    const ofOwner = this.#byOwner.get(owner)
-    if (ofOwner?.delete(key) && ofOwner.size === 0) this.#byOwner.delete(owner)
+    const ownerEntries = this.#byOwner.get(owner)
+    if (ownerEntries?.delete(key) && ownerEntries.size === 0) this.#byOwner.delete(owner)
   }
 
   deleteAll(owner: string): void {
     this.#byOwner.delete(owner)
   }
 
-  due(isDue: (stamp: bigint) => boolean): Early[] {
-    return [...this.#byOwner.values()].flatMap((ofOwner) =>
-      [...ofOwner.values()].filter(({ stamp }) => isDue(stamp)),
+  due(isDue: (stamp: bigint) => boolean): EarlyEntry[] {
+    return [...this.#byOwner.values()].flatMap((ownerEntries) =>
+      [...ownerEntries.values()].filter(({ stamp }) => isDue(stamp)),
     )
   }
 }

@@ -18,8 +18,8 @@ import type { ValueType, ValueTypes } from './value-types.ts'
 
 /** Must exceed the longest time for which a node may be partitioned and still return with its old entries. */
 const DEFAULT_MARKER_GRACE_NANOS = 86_400_000_000_000n
-/** Bound of the writes of one call of `tend`. The next call continues. */
-export const MAX_TENDED_WRITES = 1000
+/** Bound of the writes of one call of `maintain`. The next call continues. */
+export const MAX_MAINTENANCE_WRITES = 1000
 
 interface SharedValuesOptions {
   readonly self: string
@@ -47,7 +47,7 @@ export interface SharedOutcome {
   readonly writes: readonly SharedWrite[]
 }
 
-const NOTHING: SharedOutcome = { changes: [], writes: [] }
+const NO_CHANGES: SharedOutcome = { changes: [], writes: [] }
 
 /**
  * Values that all nodes can write, on top of key spaces with one writer each: the value of a key is the merge of all owners'
@@ -56,7 +56,7 @@ const NOTHING: SharedOutcome = { changes: [], writes: [] }
  *
  * - A write of a durable value builds on the merged value, so its entry covers the others, and their owners delete them. In
  *   the end a key has one entry, at its last writer.
- * - When an owner is gone, its durable entries stay visible as orphans until a live node has written the same. `tend` does
+ * - When an owner is gone, its durable entries stay visible as orphans until a live node has written the same. `maintain` does
  *   this on the adopting node. Several adopters are harmless, and if one fails the next continues.
  * - A deletion writes a marker with a floor, which deletes everything written before. It is kept for as long as a partitioned
  *   node may return with older values.
@@ -71,7 +71,7 @@ export class SharedValues {
   readonly #cells = new Map<string, Cell>()
   readonly #early = new EarlyEntries()
   /** Keys with orphans, markers or redundant entries. */
-  readonly #keysToTend = new Set<string>()
+  readonly #keysToMaintain = new Set<string>()
 
   constructor({ self, types, clock, markerGraceNanos = DEFAULT_MARKER_GRACE_NANOS }: SharedValuesOptions) {
     this.#self = self
@@ -87,7 +87,7 @@ export class SharedValues {
     return view?.type === type ? (view.value as T) : undefined
   }
 
-  viewOf(key: string): View | undefined {
+  getView(key: string): View | undefined {
     return this.#cells.get(key)?.view
   }
 
@@ -123,7 +123,7 @@ export class SharedValues {
   }
 
   /** The owner has died, left or restarted. If it turns out to be alive, its entries have to be applied again. */
-  ownerGone(owner: string): readonly SharedChange[] {
+  ownerDeparted(owner: string): readonly SharedChange[] {
     this.#early.deleteAll(owner)
     const keys = [...this.#cells].filter(([, { live }]) => live.has(owner)).map(([key]) => key)
     return keys.flatMap((key) => this.#updateCell(key, (cell) => cell.orphan(owner)))
@@ -149,7 +149,7 @@ export class SharedValues {
     if (written === undefined)
       throw new TypeError(`value type "${type.name}" cannot read what it encoded for "${key}"`)
     const content = current ? mergeValues(type, current, written) : written
-    if (current && sameBytes(content.bytes, current.bytes)) return NOTHING
+    if (current && sameBytes(content.bytes, current.bytes)) return NO_CHANGES
     const contribution = type.ephemeral
       ? { type, stamp: 0n, floor: 0n, content }
       : { type, stamp: nanos, floor: cell?.floor ?? 0n, content }
@@ -159,9 +159,9 @@ export class SharedValues {
   /** Deletes a durable value for all nodes, or this node's own ephemeral value. */
   delete(key: string, wallNanos: bigint): SharedOutcome {
     const cell = this.#cells.get(key)
-    if (cell?.view === undefined) return NOTHING
+    if (cell?.view === undefined) return NO_CHANGES
     const { type } = cell.view
-    if (type.ephemeral) return cell.live.has(this.#self) ? this.#withdraw(key) : NOTHING
+    if (type.ephemeral) return cell.live.has(this.#self) ? this.#withdraw(key) : NO_CHANGES
     const nanos = this.#clock.now(wallNanos)
     return this.#write(key, { type, stamp: nanos, floor: nanos })
   }
@@ -170,20 +170,20 @@ export class SharedValues {
    * To be called regularly and when an owner is gone. Applies entries that were kept aside, takes over the orphans of owners
    * for which `isAdoptedHere` is true, and deletes redundant entries. Only entries kept aside can change visible values.
    */
-  tend(wallNanos: bigint, isAdoptedHere: (goneOwner: string) => boolean): SharedOutcome {
+  maintain(wallNanos: bigint, isAdoptedHere: (departedOwner: string) => boolean): SharedOutcome {
     const due = this.#early.due((stamp) => this.#clock.accepts(stamp, wallNanos))
     const changes = due.flatMap(({ owner, entry }) => this.apply(owner, entry, wallNanos))
     const writes: SharedWrite[] = []
     // A copy, because the set changes in the loop.
-    const keys = [...this.#keysToTend]
+    const keys = [...this.#keysToMaintain]
     for (const key of keys) {
-      if (writes.length >= MAX_TENDED_WRITES) break
-      writes.push(...this.#tendKey(key, wallNanos, isAdoptedHere))
+      if (writes.length >= MAX_MAINTENANCE_WRITES) break
+      writes.push(...this.#maintainKey(key, wallNanos, isAdoptedHere))
     }
     return { changes, writes }
   }
 
-  #tendKey(
+  #maintainKey(
     key: string,
     wallNanos: bigint,
     isAdoptedHere: (owner: string) => boolean,
@@ -195,7 +195,7 @@ export class SharedValues {
     if (adopted && encodeContribution(adopted).length > MAX_VALUE_BYTES) return []
     if (adopted)
       return this.#write(key, adopted, (written) => written.dropAdoptedOrphans(isAdoptedHere)).writes
-    if (cell?.dropAdoptedOrphans(isAdoptedHere)) return this.#tendKey(key, wallNanos, isAdoptedHere)
+    if (cell?.dropAdoptedOrphans(isAdoptedHere)) return this.#maintainKey(key, wallNanos, isAdoptedHere)
     if (cell && (cell.isRedundant(this.#self) || this.#isMarkerExpired(cell, wallNanos)))
       return this.#withdraw(key).writes
     return []
@@ -203,12 +203,16 @@ export class SharedValues {
 
   /** No owner has values that this node's marker deletes, and no partitioned node can return with them. */
   #isMarkerExpired(cell: Cell, wallNanos: bigint): boolean {
-    const own = cell.live.get(this.#self)
-    if (own === undefined || own.content || wallNanos - own.floor < this.#markerGraceNanos) return false
-    return cell.all().every((other) => other === own || other.type.ephemeral || other.stamp > own.floor)
+    const local = cell.live.get(this.#self)
+    if (local === undefined || local.content || wallNanos - local.floor < this.#markerGraceNanos) return false
+    return cell.all().every((other) => other === local || other.type.ephemeral || other.stamp > local.floor)
   }
 
-  #write(key: string, contribution: Contribution, also: (cell: Cell) => unknown = () => {}): SharedOutcome {
+  #write(
+    key: string,
+    contribution: Contribution,
+    afterWrite: (cell: Cell) => unknown = () => {},
+  ): SharedOutcome {
     const bytes = encodeContribution(contribution)
     if (bytes.length > MAX_VALUE_BYTES) {
       throw new RangeError(
@@ -217,7 +221,7 @@ export class SharedValues {
     }
     const changes = this.#updateCell(key, (cell) => {
       cell.live.set(this.#self, contribution)
-      also(cell)
+      afterWrite(cell)
     })
     return { changes, writes: [{ key, kind: 'value', type: contribution.type.id, bytes }] }
   }
@@ -240,18 +244,19 @@ export class SharedValues {
   }
 
   /** All changes of a cell are made here. Reports a change if the merged value differs. */
-  #updateCell(key: string, act: (cell: Cell) => void): readonly SharedChange[] {
+  #updateCell(key: string, mutate: (cell: Cell) => void): readonly SharedChange[] {
     const cell = this.#cells.get(key) ?? new Cell()
     const before = cell.view
-    act(cell)
+    mutate(cell)
     const after = mergeView(cell)
     cell.view = after
     if (cell.empty) this.#cells.delete(key)
     else this.#cells.set(key, cell)
-    const own = cell.live.get(this.#self)
-    const needsTending = cell.orphans.length > 0 || (own && (own.content === undefined || cell.live.size > 1))
-    if (needsTending) this.#keysToTend.add(key)
-    else this.#keysToTend.delete(key)
+    const local = cell.live.get(this.#self)
+    const needsMaintenance =
+      cell.orphans.length > 0 || (local && (local.content === undefined || cell.live.size > 1))
+    if (needsMaintenance) this.#keysToMaintain.add(key)
+    else this.#keysToMaintain.delete(key)
     return sameView(before, after) ? [] : [{ key, before, after }]
   }
 }

@@ -81,7 +81,7 @@ interface Mergeable<T> {
   merge(other: T): T
 }
 
-function typeOf<T extends Mergeable<T>>(
+function defineType<T extends Mergeable<T>>(
   id: number,
   name: string,
   decode: (bytes: Uint8Array) => T | undefined,
@@ -90,16 +90,16 @@ function typeOf<T extends Mergeable<T>>(
 }
 
 function lww<T>(id: number, name: string, codec: Codec<T>): ValueType<LwwRegister<T>> {
-  return typeOf(id, name, (bytes) => LwwRegister.decode(codec, bytes))
+  return defineType(id, name, (bytes) => LwwRegister.decode(codec, bytes))
 }
 
 export const lwwBytes = lww(1, 'lww-bytes', bytesCodec)
 export const lwwJson = lww(2, 'lww-json', jsonCodec)
-export const gCounter = typeOf(3, 'g-counter', (bytes) => GCounter.decode(bytes))
-export const pnCounter = typeOf(4, 'pn-counter', (bytes) => PnCounter.decode(bytes))
-export const orSet = typeOf(5, 'or-set', (bytes) => OrSet.decode(bytes))
-export const mvJson = typeOf(6, 'mv-json', (bytes) => MvRegister.decode(jsonCodec, bytes))
-export const lwwMapJson = typeOf(7, 'lww-map-json', (bytes) => LwwMap.decode(jsonCodec, bytes))
+export const gCounter = defineType(3, 'g-counter', (bytes) => GCounter.decode(bytes))
+export const pnCounter = defineType(4, 'pn-counter', (bytes) => PnCounter.decode(bytes))
+export const orSet = defineType(5, 'or-set', (bytes) => OrSet.decode(bytes))
+export const mvJson = defineType(6, 'mv-json', (bytes) => MvRegister.decode(jsonCodec, bytes))
+export const lwwMapJson = defineType(7, 'lww-map-json', (bytes) => LwwMap.decode(jsonCodec, bytes))
 
 /** The greatest number written by any node, for example a high score. */
 export const maximum: ValueType<number> = {
@@ -119,7 +119,7 @@ export const liveJson: ValueType<LwwRegister<Json>> = { ...lww(9, 'live-json', j
 
 /** The sum over all live nodes, each with its own count. */
 export const livePnCounter: ValueType<PnCounter> = {
-  ...typeOf(10, 'live-pn-counter', (bytes) => PnCounter.decode(bytes)),
+  ...defineType(10, 'live-pn-counter', (bytes) => PnCounter.decode(bytes)),
   ephemeral: true,
 }
 

@@ -26,7 +26,7 @@ export function choosePieces(
   budget: number,
   order: PieceOrder,
 ) {
-  const needs = candidates.flatMap((candidate) => needOf(candidate, peer, order))
+  const needs = candidates.flatMap((candidate) => findMissingRange(candidate, peer, order))
   needs.sort((a, b) => a.rank - b.rank)
   const pieces: Piece[] = []
   let bytes = 0
@@ -42,7 +42,11 @@ export function choosePieces(
   return { pieces, bytes, more }
 }
 
-function needOf({ space, changed }: Candidate, peer: ReadonlyMap<string, Version>, order: PieceOrder) {
+function findMissingRange(
+  { space, changed }: Candidate,
+  peer: ReadonlyMap<string, Version>,
+  order: PieceOrder,
+) {
   const from = missingFrom(space, peer.get(space.owner) ?? UNKNOWN)
   if (from === undefined) return []
   return [{ space, from, rank: order === 'newest' ? -changed : space.max - from }]

@@ -15,7 +15,7 @@ export interface LiveRow {
   readonly status: 'alive' | 'suspect'
 }
 
-interface Summand {
+interface RowHash {
   low: number
   high: number
   readonly nameLow: number
@@ -25,7 +25,7 @@ interface Summand {
 
 /** An incremental hash of a node's digest, the sum of one hash per row: a changed row costs O(1), in any order. */
 export class DigestSum {
-  readonly #summands = new Map<string, Summand>()
+  readonly #rowHashes = new Map<string, RowHash>()
   #low = 0
   #high = 0
 
@@ -35,38 +35,38 @@ export class DigestSum {
 
   set(name: string, row: LiveRow, version: Version | undefined): void {
     this.clear(name)
-    const summand: Summand = {
+    const rowHash: RowHash = {
       low: 0,
       high: 0,
       nameLow: fnv1a(name),
       nameHigh: fnv1a(name, SECOND_BASIS),
       row,
     }
-    this.#summands.set(name, summand)
-    this.#change(summand, version ?? UNKNOWN)
+    this.#rowHashes.set(name, rowHash)
+    this.#change(rowHash, version ?? UNKNOWN)
   }
 
   clear(name: string): void {
-    const summand = this.#summands.get(name)
-    if (summand === undefined) return
-    this.#summands.delete(name)
-    this.#low = (this.#low - summand.low) >>> 0
-    this.#high = (this.#high - summand.high) >>> 0
+    const rowHash = this.#rowHashes.get(name)
+    if (rowHash === undefined) return
+    this.#rowHashes.delete(name)
+    this.#low = (this.#low - rowHash.low) >>> 0
+    this.#high = (this.#high - rowHash.high) >>> 0
   }
 
   /** Ignores members that are not live. */
   setVersion(name: string, version: Version | undefined): void {
-    const summand = this.#summands.get(name)
-    if (summand !== undefined) this.#change(summand, version ?? UNKNOWN)
+    const rowHash = this.#rowHashes.get(name)
+    if (rowHash !== undefined) this.#change(rowHash, version ?? UNKNOWN)
   }
 
-  #change(summand: Summand, version: Version): void {
-    const low = lane(summand.nameLow, FIRST_FACTOR, summand.row, version)
-    const high = lane(summand.nameHigh, SECOND_FACTOR, summand.row, version)
-    this.#low = (this.#low - summand.low + low) >>> 0
-    this.#high = (this.#high - summand.high + high) >>> 0
-    summand.low = low
-    summand.high = high
+  #change(rowHash: RowHash, version: Version): void {
+    const low = lane(rowHash.nameLow, FIRST_FACTOR, rowHash.row, version)
+    const high = lane(rowHash.nameHigh, SECOND_FACTOR, rowHash.row, version)
+    this.#low = (this.#low - rowHash.low + low) >>> 0
+    this.#high = (this.#high - rowHash.high + high) >>> 0
+    rowHash.low = low
+    rowHash.high = high
   }
 }
 

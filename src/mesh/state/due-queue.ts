@@ -1,5 +1,5 @@
 import type { Entry } from '../wire/messages.ts'
-import { COLLECT_BATCH_SHARE, MAX_SWEPT } from './options.ts'
+import { COLLECT_BATCH_RATIO, MAX_SWEPT } from './options.ts'
 
 interface Delayed<Item> {
   readonly dueMs: number
@@ -56,7 +56,7 @@ export class TombstoneCollector {
 
   constructor(graceMs: number) {
     this.#tombstones = new DueQueue(graceMs)
-    this.#batchMs = graceMs * COLLECT_BATCH_SHARE
+    this.#batchMs = graceMs * COLLECT_BATCH_RATIO
   }
 
   get nextMs(): number {

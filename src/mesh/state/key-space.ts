@@ -22,7 +22,7 @@ interface Changes {
   /** All new events, including those that are not reported. */
   readonly events: Entry[]
   /** Values that were deleted, or will be overwritten by a later piece. They stay visible until they are dropped. */
-  readonly doubtful: Entry[]
+  readonly stale: Entry[]
 }
 
 /**
@@ -98,13 +98,13 @@ export class KeySpace implements Version {
 
   /** Events up to version `historyTo` are stored for other nodes but not reported. */
   apply(piece: Piece, historyTo: number): Changes & { readonly outcome: SpaceOutcome } {
-    const changes: Changes = { fresh: [], events: [], doubtful: [] }
-    const { events, doubtful } = changes
-    if (!isWellFormed(piece)) return { outcome: 'malformed', fresh: [], events, doubtful }
+    const changes: Changes = { fresh: [], events: [], stale: [] }
+    const { events, stale } = changes
+    if (!isWellFormed(piece)) return { outcome: 'malformed', fresh: [], events, stale }
     const outcome =
       piece.from > this.#max ? this.#applyAhead(piece, changes) : this.#applyNext(piece, changes)
     const fresh = changes.fresh.filter(({ kind, version }) => kind !== 'event' || version > historyTo)
-    return { outcome, fresh, events, doubtful }
+    return { outcome, fresh, events, stale }
   }
 
   /** The entries after `from` that fit; `cut` if there are more. Undefined if not even an empty piece fits. */
@@ -143,7 +143,7 @@ export class KeySpace implements Version {
   }
 
   /** Removes a doubtful value unless the key has a newer one. */
-  dropDoubtful(entry: Entry): boolean {
+  dropStale(entry: Entry): boolean {
     return this.#keys.get(entry.key) === entry && this.#keys.delete(entry.key)
   }
 
@@ -178,18 +178,18 @@ export class KeySpace implements Version {
     let next = 0
     for (const entry of entries) {
       if (entry.version <= this.#max) continue
-      for (let held = early[next]; held && held.version < entry.version; held = early[++next]) {
-        this.#keepUnlessCollected(held, changes)
+      for (let stored = early[next]; stored && stored.version < entry.version; stored = early[++next]) {
+        this.#keepUnlessCollected(stored, changes)
       }
-      const held = early[next]
-      if (held?.version === entry.version) {
-        this.#index.append(held)
+      const stored = early[next]
+      if (stored?.version === entry.version) {
+        this.#index.append(stored)
         next++
       } else {
         this.#store(entry, this.#index, changes, this.#isNew(entry.version))
       }
     }
-    for (const held of early.slice(next)) this.#keepUnlessCollected(held, changes)
+    for (const stored of early.slice(next)) this.#keepUnlessCollected(stored, changes)
     this.#max = to
     this.#reached = Math.max(this.#reached, to)
   }
@@ -204,10 +204,10 @@ export class KeySpace implements Version {
       changes.events.push(entry)
       changes.fresh.push(entry)
     } else {
-      const held = this.#keys.get(entry.key)
-      if (held !== undefined && held.version >= entry.version) return
-      this.#supersede(held, entry)
-      if (entry.kind === 'value' || held?.kind === 'value') changes.fresh.push(entry)
+      const stored = this.#keys.get(entry.key)
+      if (stored !== undefined && stored.version >= entry.version) return
+      this.#supersede(stored, entry)
+      if (entry.kind === 'value' || stored?.kind === 'value') changes.fresh.push(entry)
     }
     this.#insert(index, entry)
   }
@@ -216,13 +216,13 @@ export class KeySpace implements Version {
    * Handles a stored entry that is missing in the piece of its range. It was either superseded by a version after the piece, or
    * deleted and its tombstone collected. Above `collected` only the former is possible.
    */
-  #keepUnlessCollected(held: Entry, changes: Changes): void {
-    if (held.version > this.#collected || held.kind !== 'value') {
-      this.#index.append(held)
+  #keepUnlessCollected(stored: Entry, changes: Changes): void {
+    if (stored.version > this.#collected || stored.kind !== 'value') {
+      this.#index.append(stored)
       return
     }
-    this.#bytes -= entryMemory(held)
-    changes.doubtful.push(held)
+    this.#bytes -= entryMemory(stored)
+    changes.stale.push(stored)
   }
 
   #startOver(): void {
@@ -250,8 +250,8 @@ export class KeySpace implements Version {
     }
   }
 
-  #supersede(held: Entry | undefined, entry: Entry): void {
-    if (held !== undefined) this.#remove(held)
+  #supersede(stored: Entry | undefined, entry: Entry): void {
+    if (stored !== undefined) this.#remove(stored)
     this.#keys.set(entry.key, entry)
   }
 

@@ -43,23 +43,23 @@ interface StoredEntry {
 /** The replicated state of a node: its own key space, which only it writes, and its replicas of the other owners'. */
 export class MeshState {
   readonly self: string
-  readonly #own: KeySpace
+  readonly #local: KeySpace
   readonly #options: StateOptions
   readonly #owners = new Map<string, Replica>()
   readonly #sum = new DigestSum()
   readonly #tombstones: TombstoneCollector
   readonly #events: DueQueue<StoredEntry>
-  readonly #doubtful: DueQueue<StoredEntry>
+  readonly #stale: DueQueue<StoredEntry>
   #changes = 0
 
   constructor(self: string, generation: number, options: StateOptions) {
     this.self = self
     this.#options = options
-    this.#own = new KeySpace(self, generation, options.limits)
-    this.#owners.set(self, { space: this.#own, changed: 0 })
+    this.#local = new KeySpace(self, generation, options.limits)
+    this.#owners.set(self, { space: this.#local, changed: 0 })
     this.#tombstones = new TombstoneCollector(options.tombstoneGraceMs)
     this.#events = new DueQueue(options.eventRetentionMs)
-    this.#doubtful = new DueQueue(options.doubtMs)
+    this.#stale = new DueQueue(options.doubtMs)
   }
 
   get hash(): DigestHash {
@@ -67,41 +67,41 @@ export class MeshState {
   }
 
   get generation(): number {
-    return this.#own.generation
+    return this.#local.generation
   }
 
   // --- the own key space
 
   /** Stores `bytes` without copying, so the caller must not change them afterwards. */
   set(key: string, type: number, bytes: Uint8Array): WriteResult {
-    const held = this.#own.find(key)
-    if (held?.kind === 'value' && held.type === type && sameBytes(held.bytes, bytes)) {
-      return { ok: true, entry: held, changed: false }
+    const stored = this.#local.find(key)
+    if (stored?.kind === 'value' && stored.type === type && sameBytes(stored.bytes, bytes)) {
+      return { ok: true, entry: stored, changed: false }
     }
     return this.#write('value', key, type, bytes)
   }
 
   /** Returns the tombstone, or undefined if there is no such key. */
   delete(nowMs: number, key: string): Entry | undefined {
-    if (this.#own.find(key)?.kind !== 'value') return undefined
-    const entry = this.#own.write('tombstone', key, 0, NO_BYTES)
+    if (this.#local.find(key)?.kind !== 'value') return undefined
+    const entry = this.#local.write('tombstone', key, 0, NO_BYTES)
     this.#tombstones.add(nowMs, entry)
-    this.#recordChange(this.#own)
+    this.#recordChange(this.#local)
     return entry
   }
 
   /** Writes an event for all nodes. Events are not stored under keys. */
   publish(nowMs: number, name: string, bytes: Uint8Array): WriteResult {
     const result = this.#write('event', name, 0, bytes)
-    if (result.ok) this.#events.add(nowMs, { space: this.#own, entry: result.entry })
+    if (result.ok) this.#events.add(nowMs, { space: this.#local, entry: result.entry })
     return result
   }
 
   /** The own entries after a version, to be pushed; undefined if there are none or they do not fit. */
   freshPiece(since: number, budget: number): Piece | undefined {
-    const from = Math.max(since, this.#own.collected)
-    if (from >= this.#own.max) return undefined
-    const part = this.#own.cut(from, budget)
+    const from = Math.max(since, this.#local.collected)
+    if (from >= this.#local.max) return undefined
+    const part = this.#local.cut(from, budget)
     return part?.cut === false ? part.piece : undefined
   }
 
@@ -186,9 +186,9 @@ export class MeshState {
     if (piece.generation < known.space.generation) return { outcome: 'old_generation', fresh: [] }
     const isNewer = piece.generation > known.space.generation
     const space = isNewer ? this.#addSpace(piece.owner, piece.generation) : known.space
-    const { outcome, fresh, events, doubtful } = space.apply(piece, historyTo)
+    const { outcome, fresh, events, stale } = space.apply(piece, historyTo)
     for (const entry of events) this.#events.add(nowMs, { space, entry })
-    for (const entry of doubtful) this.#doubtful.add(nowMs, { space, entry })
+    for (const entry of stale) this.#stale.add(nowMs, { space, entry })
     if (outcome === 'applied') this.#recordChange(space)
     return isNewer ? { outcome, fresh, replaced: [...known.space.values()] } : { outcome, fresh }
   }
@@ -207,19 +207,19 @@ export class MeshState {
   /** The owners of which a peer has more, with the versions known here. */
   missing(peer: ReadonlyMap<string, Version>): Map<string, Version> {
     this.#collectFrom(peer)
-    const wanted = new Map<string, Version>()
+    const needed = new Map<string, Version>()
     for (const [owner, theirs] of peer) {
       const ours = this.version(owner) ?? UNKNOWN
-      if (owner !== this.self && isAhead(theirs, ours)) wanted.set(owner, ours)
+      if (owner !== this.self && isAhead(theirs, ours)) needed.set(owner, ours)
     }
-    return wanted
+    return needed
   }
 
   // --- time
 
   /** When the next sweep is due, or Infinity. */
   nextSweepMs(): number {
-    return Math.min(this.#tombstones.nextMs, this.#events.nextMs, this.#doubtful.nextMs)
+    return Math.min(this.#tombstones.nextMs, this.#events.nextMs, this.#stale.nextMs)
   }
 
   /**
@@ -228,22 +228,22 @@ export class MeshState {
    */
   sweep(nowMs: number) {
     for (const { space, entry } of this.#events.takeDue(nowMs, MAX_SWEPT)) space.expire(entry)
-    return { changed: this.#collectOwn(nowMs), dropped: this.#dropDoubtful(nowMs) }
+    return { changed: this.#collectLocal(nowMs), dropped: this.#dropStale(nowMs) }
   }
 
-  #collectOwn(nowMs: number): boolean {
+  #collectLocal(nowMs: number): boolean {
     const due = this.#tombstones.takeDue(nowMs)
-    const last = due.findLast((entry) => this.#own.find(entry.key) === entry)
-    if (last === undefined || !this.#own.collect(last.version)) return false
-    this.#recordChange(this.#own)
+    const last = due.findLast((entry) => this.#local.find(entry.key) === entry)
+    if (last === undefined || !this.#local.collect(last.version)) return false
+    this.#recordChange(this.#local)
     return true
   }
 
-  #dropDoubtful(nowMs: number) {
+  #dropStale(nowMs: number) {
     const dropped = new Map<KeySpace, Entry[]>()
-    for (const { space, entry } of this.#doubtful.takeDue(nowMs, MAX_SWEPT)) {
+    for (const { space, entry } of this.#stale.takeDue(nowMs, MAX_SWEPT)) {
       const isCurrent = this.#owners.get(space.owner)?.space === space
-      if (!isCurrent || !space.dropDoubtful(entry)) continue
+      if (!isCurrent || !space.dropStale(entry)) continue
       const entries = dropped.get(space)
       if (entries === undefined) dropped.set(space, [entry])
       else entries.push(entry)
@@ -255,7 +255,8 @@ export class MeshState {
   #collectFrom(peer: ReadonlyMap<string, Version>): void {
     for (const [owner, { generation, collected }] of peer) {
       const known = this.#owners.get(owner)
-      if (known === undefined || known.space === this.#own || known.space.generation !== generation) continue
+      if (known === undefined || known.space === this.#local || known.space.generation !== generation)
+        continue
       if (known.space.collect(collected)) this.#recordChange(known.space)
     }
   }
@@ -263,18 +264,19 @@ export class MeshState {
   #write(kind: EntryKind, key: string, type: number, bytes: Uint8Array): WriteResult {
     if (!isKey(key)) return { ok: false, code: 'bad_key' }
     if (bytes.length > MAX_VALUE_BYTES) return { ok: false, code: 'too_long' }
-    if (!this.#hasRoom(kind, key, bytes)) return { ok: false, code: 'full' }
-    const entry = this.#own.write(kind, key, type, bytes)
-    this.#recordChange(this.#own)
+    if (!this.#hasCapacity(kind, key, bytes)) return { ok: false, code: 'full' }
+    const entry = this.#local.write(kind, key, type, bytes)
+    this.#recordChange(this.#local)
     return { ok: true, entry, changed: true }
   }
 
-  #hasRoom(kind: EntryKind, key: string, bytes: Uint8Array): boolean {
+  #hasCapacity(kind: EntryKind, key: string, bytes: Uint8Array): boolean {
     const { maxEntries, maxBytes } = this.#options.limits
-    const replaced = kind === 'event' ? undefined : this.#own.find(key)
-    const size = this.#own.size + (replaced === undefined ? 1 : 0)
+    const replaced = kind === 'event' ? undefined : this.#local.find(key)
+    const size = this.#local.size + (replaced === undefined ? 1 : 0)
     const entry: Entry = { key, version: 0, kind, type: 0, bytes }
-    const total = this.#own.bytes + entryMemory(entry) - (replaced === undefined ? 0 : entryMemory(replaced))
+    const total =
+      this.#local.bytes + entryMemory(entry) - (replaced === undefined ? 0 : entryMemory(replaced))
     return size <= maxEntries && total <= maxBytes
   }
 

@@ -27,7 +27,7 @@ export const ENTRY_BYTES = 96
 export const REPLICA_SLACK = 2
 
 /** The pause between two batches of collected tombstones, as a share of their grace time. */
-export const COLLECT_BATCH_SHARE = 1 / 4
+export const COLLECT_BATCH_RATIO = 1 / 4
 
 /** Bound of one sweep for each kind of work. */
 export const MAX_SWEPT = 1_000

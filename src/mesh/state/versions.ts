@@ -67,14 +67,14 @@ export class VersionRanges {
 
   /** Returns false, without a change, if there would be too many ranges. */
   add(from: number, to: number): boolean {
-    const apart = this.#ranges.filter((range) => range.to < from || to < range.from)
-    if (apart.length >= this.#limit) return false
-    const touched = this.#ranges.filter((range) => range.to >= from && to >= range.from)
-    const joined = touched.reduce(
+    const disjoint = this.#ranges.filter((range) => range.to < from || to < range.from)
+    if (disjoint.length >= this.#limit) return false
+    const overlapping = this.#ranges.filter((range) => range.to >= from && to >= range.from)
+    const joined = overlapping.reduce(
       (sum, range) => ({ from: Math.min(sum.from, range.from), to: Math.max(sum.to, range.to) }),
       { from, to },
     )
-    this.#ranges = [...apart, joined].sort((a, b) => a.from - b.from)
+    this.#ranges = [...disjoint, joined].sort((a, b) => a.from - b.from)
     return true
   }
 

@@ -8,7 +8,7 @@ export interface HostPort {
   readonly port: number
 }
 
-const HIGHEST_PORT = 65_535
+const MAX_PORT = 65_535
 const HOST_NAME = /^(?=.{1,253}$)[a-z0-9_]([a-z0-9_-]*[a-z0-9_])?(\.[a-z0-9_]([a-z0-9_-]*[a-z0-9_])?)*\.?$/i
 
 export class AddressError extends Error {
@@ -16,23 +16,23 @@ export class AddressError extends Error {
 }
 
 /** Reads "host:port"; an IPv6 host stands in brackets. */
-export function parseAddress(text: string): HostPort {
-  const found = /^(?:\[(?<six>[^\]]+)\]|(?<host>[^:[\]]+)):(?<port>\d{1,5})$/.exec(text)?.groups
-  if (text.length > MAX_ADDRESS_LENGTH || !found) {
-    throw new AddressError(`"${shorten(text)}" is no address; write host:port, or [host]:port for IPv6`)
+export function parseAddress(value: string): HostPort {
+  const found = /^(?:\[(?<six>[^\]]+)\]|(?<host>[^:[\]]+)):(?<port>\d{1,5})$/.exec(value)?.groups
+  if (value.length > MAX_ADDRESS_LENGTH || !found) {
+    throw new AddressError(`"${truncate(value)}" is no address; write host:port, or [host]:port for IPv6`)
   }
   const host = found['six'] ?? found['host'] ?? ''
   if (found['six'] === undefined ? !HOST_NAME.test(host) : !isIPv6(host)) {
-    throw new AddressError(`"${shorten(text)}" has no valid host; write a name, an IPv4 address or [IPv6]`)
+    throw new AddressError(`"${truncate(value)}" has no valid host; write a name, an IPv4 address or [IPv6]`)
   }
   const port = Number(found['port'])
-  if (port > HIGHEST_PORT) throw new AddressError(`"${shorten(text)}": a port is at most ${HIGHEST_PORT}`)
+  if (port > MAX_PORT) throw new AddressError(`"${truncate(value)}": a port is at most ${MAX_PORT}`)
   return { host, port }
 }
 
-export function isAddress(text: string): boolean {
+export function isAddress(value: string): boolean {
   try {
-    return parseAddress(text).port > 0
+    return parseAddress(value).port > 0
   } catch {
     return false
   }
@@ -42,10 +42,10 @@ export function formatAddress({ host, port }: HostPort): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
 }
 
-const SHOWN_LENGTH = 80
+const MAX_QUOTED_LENGTH = 80
 
-function shorten(text: string): string {
-  return text.length > SHOWN_LENGTH ? `${text.slice(0, SHOWN_LENGTH)}…` : text
+function truncate(value: string): string {
+  return value.length > MAX_QUOTED_LENGTH ? `${value.slice(0, MAX_QUOTED_LENGTH)}…` : value
 }
 
 // --- network types
@@ -54,16 +54,16 @@ function shorten(text: string): string {
 export const NETWORK_TYPES = ['LOCAL', 'PRIVATE', 'PUBLIC', 'DYNAMIC'] as const
 export type NetworkType = (typeof NETWORK_TYPES)[number]
 
-type Reach = 'loopback' | 'private' | 'public' | 'unusable'
+type AddressScope = 'loopback' | 'private' | 'public' | 'unusable'
 
-const FITTING: Readonly<Record<NetworkType, readonly Reach[]>> = {
+const ALLOWED_SCOPES: Readonly<Record<NetworkType, readonly AddressScope[]>> = {
   LOCAL: ['loopback'],
   PRIVATE: ['private'],
   PUBLIC: ['public'],
   DYNAMIC: ['loopback', 'private', 'public'],
 }
 
-const DESCRIPTIONS: Readonly<Record<Reach, string>> = {
+const DESCRIPTIONS: Readonly<Record<AddressScope, string>> = {
   loopback: 'an address of this machine alone',
   private: 'an address of a private network',
   public: 'a public address',
@@ -73,7 +73,7 @@ const DESCRIPTIONS: Readonly<Record<Reach, string>> = {
 type Range = readonly [network: string, prefix: number]
 
 /** The IPv4 ranges include IPv4-mapped IPv6 addresses (::ffff:…). */
-const RANGES: ReadonlyArray<readonly [Reach, BlockList]> = [
+const RANGES: ReadonlyArray<readonly [AddressScope, BlockList]> = [
   ['loopback', ranges(['127.0.0.0', 8], ['::1', 128])],
   [
     'private',
@@ -101,7 +101,7 @@ export function ranges(...list: readonly Range[]): BlockList {
   return block
 }
 
-function reachOf(ip: string): Reach {
+function addressScope(ip: string): AddressScope {
   const plain = ip.replace(/%.*$/, '')
   const family = isIP(plain) === 6 ? 'ipv6' : 'ipv4'
   return RANGES.find(([, block]) => block.check(plain, family))?.[0] ?? 'public'
@@ -118,14 +118,14 @@ export function needsResolving(host: string): boolean {
 
 /** Says why the host (an IP address or `localhost`) does not fit the network type, or returns undefined. */
 export function networkFault(type: NetworkType, host: string): string | undefined {
-  const reach = isLocalName(host) ? 'loopback' : reachOf(host)
-  if (FITTING[type].includes(reach)) return undefined
-  const better = NETWORK_TYPES.filter((other) => FITTING[other].includes(reach))
+  const scope = isLocalName(host) ? 'loopback' : addressScope(host)
+  if (ALLOWED_SCOPES[type].includes(scope)) return undefined
+  const alternatives = NETWORK_TYPES.filter((other) => ALLOWED_SCOPES[other].includes(scope))
   const advice =
-    better.length === 0
+    alternatives.length === 0
       ? 'use an address of one of its interfaces'
-      : `use -clusterNetwork=${better.join(' or ')}, or another address`
-  return `${host} does not fit -clusterNetwork=${type}: it is ${DESCRIPTIONS[reach]}; ${advice}`
+      : `use -clusterNetwork=${alternatives.join(' or ')}, or another address`
+  return `${host} does not fit -clusterNetwork=${type}: it is ${DESCRIPTIONS[scope]}; ${advice}`
 }
 
 type Resolve = (host: string) => Promise<readonly string[]>
@@ -141,8 +141,8 @@ export async function checkNetwork(
 ): Promise<void> {
   const { host } = parseAddress(address)
   const hosts = needsResolving(host) ? await resolveHost(host, resolve) : [host]
-  const faults = hosts.map((one) => networkFault(type, one)).filter((fault) => fault !== undefined)
-  if (faults.length > 0) throw new Error(hosts[0] === host ? faults[0] : `${host}: ${faults[0]}`)
+  const errors = hosts.map((one) => networkFault(type, one)).filter((error) => error !== undefined)
+  if (errors.length > 0) throw new Error(hosts[0] === host ? errors[0] : `${host}: ${errors[0]}`)
 }
 
 async function resolveHost(host: string, resolve: Resolve): Promise<readonly string[]> {

@@ -23,11 +23,11 @@ export interface Hello {
   readonly sequence: number
 }
 
-type HelloFault = 'bad_hello' | 'bad_hello_address'
+type HelloError = 'bad_hello' | 'bad_hello_address'
 
-export type HelloReading =
+export type HelloResult =
   | { readonly kind: 'more' }
-  | { readonly kind: 'fault'; readonly reason: HelloFault }
+  | { readonly kind: 'fault'; readonly reason: HelloError }
   | { readonly kind: 'hello'; readonly hello: Hello; readonly rest: Uint8Array }
 
 const MAGIC = Buffer.from('GMHI', 'latin1')
@@ -48,29 +48,29 @@ export function encodeHello(hello: Hello): Uint8Array {
 export class HelloReader {
   #buffered: Buffer = Buffer.alloc(0)
 
-  push(chunk: Uint8Array): HelloReading {
+  push(chunk: Uint8Array): HelloResult {
     const bytes = Buffer.concat([this.#buffered, chunk])
     const magic = bytes.subarray(0, MAGIC.length)
-    if (!magic.equals(MAGIC.subarray(0, magic.length))) return BAD
+    if (!magic.equals(MAGIC.subarray(0, magic.length))) return BAD_HELLO
     if (bytes.length < HEADER_BYTES) return this.#wait(bytes)
     const length = bytes.readUInt16BE(MAGIC.length)
-    if (length > MAX_HELLO_BODY) return BAD
+    if (length > MAX_HELLO_BODY) return BAD_HELLO
     if (bytes.length < HEADER_BYTES + length) return this.#wait(bytes)
     const body = bytes.subarray(HEADER_BYTES, HEADER_BYTES + length)
-    if (crc32(body) !== bytes.readUInt32BE(MAGIC.length + 2)) return BAD
+    if (crc32(body) !== bytes.readUInt32BE(MAGIC.length + 2)) return BAD_HELLO
     return parseHello(body.toString('utf8'), bytes.subarray(HEADER_BYTES + length))
   }
 
-  #wait(bytes: Buffer): HelloReading {
+  #wait(bytes: Buffer): HelloResult {
     this.#buffered = bytes
     return { kind: 'more' }
   }
 }
 
-const BAD: HelloReading = { kind: 'fault', reason: 'bad_hello' }
+const BAD_HELLO: HelloResult = { kind: 'fault', reason: 'bad_hello' }
 
-function parseHello(text: string, rest: Uint8Array): HelloReading {
-  const fields = parseFields(text)
+function parseHello(input: string, rest: Uint8Array): HelloResult {
+  const fields = parseFields(input)
   const { oldestVersion, newestVersion, cluster, address, dialable, instance, sequence } = fields
   const valid =
     isVersion(oldestVersion) &&
@@ -84,15 +84,15 @@ function parseHello(text: string, rest: Uint8Array): HelloReading {
     isVisible(instance, MAX_ID_LENGTH) &&
     typeof sequence === 'number' &&
     Number.isSafeInteger(sequence)
-  if (!valid) return BAD
+  if (!valid) return BAD_HELLO
   if (!isAddress(address)) return { kind: 'fault', reason: 'bad_hello_address' }
   const hello = { oldestVersion, newestVersion, cluster, address, dialable, instance, sequence }
   return { kind: 'hello', hello, rest }
 }
 
-function parseFields(text: string): Readonly<Record<string, unknown>> {
+function parseFields(input: string): Readonly<Record<string, unknown>> {
   try {
-    const value: unknown = JSON.parse(text)
+    const value: unknown = JSON.parse(input)
     return typeof value === 'object' && value !== null ? { ...value } : {}
   } catch {
     return {}
@@ -103,7 +103,7 @@ function isVersion(value: unknown): value is number {
   return typeof value === 'number' && Number.isInteger(value)
 }
 
-interface OwnIdentity {
+interface LocalIdentity {
   readonly cluster: string
   readonly versions: VersionRange
   readonly networkType: NetworkType | undefined
@@ -121,14 +121,15 @@ type HelloRejection =
   | 'wrong_network'
 
 /** Returns why the sender of a hello is refused, or undefined. */
-export function checkHello(own: OwnIdentity, hello: Hello): HelloRejection | undefined {
-  if (hello.instance === own.instance) return 'own_address'
-  if (hello.cluster !== own.cluster) return 'other_cluster'
+export function checkHello(local: LocalIdentity, hello: Hello): HelloRejection | undefined {
+  if (hello.instance === local.instance) return 'own_address'
+  if (hello.cluster !== local.cluster) return 'other_cluster'
   const versions = { oldest: hello.oldestVersion, newest: hello.newestVersion }
-  if (commonVersion(own.versions, versions) === undefined) return 'no_common_version'
-  if (hello.address === own.address) return 'address_taken'
+  if (commonVersion(local.versions, versions) === undefined) return 'no_common_version'
+  if (hello.address === local.address) return 'address_taken'
   const { host } = parseAddress(hello.address)
   // Names are checked when they are dialled.
-  const wrong = own.networkType && !needsResolving(host) && networkFault(own.networkType, host) !== undefined
-  return wrong ? 'wrong_network' : undefined
+  const isWrongNetwork =
+    local.networkType && !needsResolving(host) && networkFault(local.networkType, host) !== undefined
+  return isWrongNetwork ? 'wrong_network' : undefined
 }

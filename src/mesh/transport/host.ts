@@ -40,7 +40,7 @@ export class EngineHost<Command extends { readonly kind: string }, Event> {
   readonly #waiting: Array<EngineInput<Command>> = []
   #state: 'new' | 'running' | 'suspended' | 'stopped' = 'new'
   #busy = false
-  #refused = 0
+  #rejected = 0
   #wakeAtMs = Infinity
   #disarm: (() => void) | undefined
   #closing: Promise<void> | undefined
@@ -51,7 +51,7 @@ export class EngineHost<Command extends { readonly kind: string }, Event> {
 
   /** Inputs dropped because too many waited. */
   get rejectedInputs(): number {
-    return this.#refused
+    return this.#rejected
   }
 
   get isRunning(): boolean {
@@ -100,7 +100,7 @@ export class EngineHost<Command extends { readonly kind: string }, Event> {
   #enqueue(input: EngineInput<Command>): boolean {
     if (this.#state === 'suspended' && isFrame(input)) return false
     const full = this.#waiting.length >= MAX_WAITING_INPUTS
-    if (full) this.#refused++
+    if (full) this.#rejected++
     if (this.#state === 'stopped' || full) return false
     // Frames that arrive before `start` has returned wait for it.
     this.#waiting.push(input)
@@ -184,7 +184,7 @@ function isFrame(
 }
 
 /** The longest delay of a Node timer. Longer ones would fire at once. */
-const LONGEST_TIMER_MS = 2 ** 31 - 1
+const MAX_TIMER_MS = 2 ** 31 - 1
 
 /** The system's clock and timers. A delay of 0 runs in the next turn of the event loop instead of after 1 ms. */
 export const systemTimers: HostTimers = {
@@ -194,7 +194,7 @@ export const systemTimers: HostTimers = {
       const turn = setImmediate(fire)
       return () => clearImmediate(turn)
     }
-    const timer = setTimeout(fire, Math.min(Math.ceil(ms), LONGEST_TIMER_MS))
+    const timer = setTimeout(fire, Math.min(Math.ceil(ms), MAX_TIMER_MS))
     return () => clearTimeout(timer)
   },
 }

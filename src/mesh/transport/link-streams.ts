@@ -13,7 +13,7 @@ interface LinkReaderHandler {
 }
 
 /** The resolution of timers. Shorter pauses are skipped. */
-const SHORTEST_PAUSE_MS = 1
+const MIN_PAUSE_MS = 1
 
 /**
  * Reads one connection: the hello, then frames. Rate limits apply backpressure: a peer that sends too fast is not read for a
@@ -53,25 +53,25 @@ export class LinkReader {
   }
 
   #readHello(reader: HelloReader, chunk: Buffer): Uint8Array {
-    const reading = reader.push(chunk)
-    if (reading.kind === 'fault') this.#fault(reading.reason)
-    if (reading.kind !== 'hello') return NO_BYTES
+    const result = reader.push(chunk)
+    if (result.kind === 'fault') this.#fail(result.reason)
+    if (result.kind !== 'hello') return NO_BYTES
     this.#hello = undefined
-    this.#handler.onHello(reading.hello)
-    return reading.rest
+    this.#handler.onHello(result.hello)
+    return result.rest
   }
 
   #readFrames(bytes: Uint8Array): number {
-    const { frames, fault } = this.#splitter.push(bytes)
+    const { frames, error } = this.#splitter.push(bytes)
     for (const frame of frames) {
       if (this.#stopped) break
       this.#handler.onFrame(frame)
     }
-    if (fault !== undefined && !this.#stopped) this.#fault(fault)
+    if (error !== undefined && !this.#stopped) this.#fail(error)
     return frames.length
   }
 
-  #fault(reason: string): void {
+  #fail(reason: string): void {
     this.#stopped = true
     this.#handler.onFault(reason)
   }
@@ -79,7 +79,7 @@ export class LinkReader {
   #limitRate(bytes: number, frames: number): void {
     const nowMs = performance.now()
     const waitMs = Math.max(this.#bytes.take(bytes, nowMs), this.#frames.take(frames, nowMs))
-    if (waitMs < SHORTEST_PAUSE_MS || this.#stopped) return
+    if (waitMs < MIN_PAUSE_MS || this.#stopped) return
     this.#socket.pause()
     this.#pause = setTimeout(() => this.#socket.resume(), waitMs)
   }
@@ -101,15 +101,15 @@ export class TokenBucket {
 
   /** Takes `count` tokens and returns how long to wait before the next call. */
   take(count: number, nowMs: number): number {
-    const earned = (Math.max(0, nowMs - this.#atMs) / 1000) * this.#perSecond
+    const refilled = (Math.max(0, nowMs - this.#atMs) / 1000) * this.#perSecond
     this.#atMs = nowMs
-    this.#tokens = Math.min(this.#burst, this.#tokens + earned) - count
+    this.#tokens = Math.min(this.#burst, this.#tokens + refilled) - count
     return this.#tokens >= 0 ? 0 : (-this.#tokens / this.#perSecond) * 1000
   }
 }
 
 /** The most that is written to the socket's buffer at a time: a probe cannot overtake frames that are in it. */
-const PORTION_BYTES = 64 * 1024
+const WRITE_BATCH_BYTES = 64 * 1024
 
 /** Writes frames from a peer's queue to its socket, as fast as the peer reads them. */
 export class LinkWriter {
@@ -142,7 +142,7 @@ export class LinkWriter {
     let taken = true
     // One system call for many small frames.
     this.#socket.cork()
-    while (taken && this.#socket.writableLength < PORTION_BYTES) {
+    while (taken && this.#socket.writableLength < WRITE_BATCH_BYTES) {
       const frame = this.#queue.next()
       if (!frame) break
       taken = this.#socket.write(frame)

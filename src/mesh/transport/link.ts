@@ -4,7 +4,7 @@ import { encodeHello, type Hello } from './hello.ts'
 import { LINGER_MS, TCP_KEEP_ALIVE_MS, type TcpLimits } from './limits.ts'
 import { LinkReader, LinkWriter } from './link-streams.ts'
 import type { SendQueue } from './send-queue.ts'
-import { codeOf } from './socket-layer.ts'
+import { errorCode } from './socket-layer.ts'
 import { INTERNAL_ERROR } from './transport.ts'
 
 export interface LinkHandler {
@@ -28,17 +28,17 @@ export interface LinkEnd {
 interface LinkSetup {
   readonly hello: Hello
   /** The address that was dialled; undefined for an accepted connection. */
-  readonly dialled?: string
+  readonly dialed?: string
   readonly limits: TcpLimits
   readonly handler: LinkHandler
 }
 
 /** One connection: a hello in each direction, then frames. */
 export class Link {
-  readonly dialled: string | undefined
+  readonly dialed: string | undefined
   /** The dialled address, or the IP address of an accepted connection. */
   readonly remote: string
-  readonly #own: Hello
+  readonly #localHello: Hello
   readonly #limits: TcpLimits
   readonly #handler: LinkHandler
   readonly #socket: Socket
@@ -49,10 +49,10 @@ export class Link {
   #deadline: NodeJS.Timeout | undefined
   #idle: NodeJS.Timeout | undefined
 
-  constructor(socket: Socket, { hello, dialled, limits, handler }: LinkSetup) {
-    this.dialled = dialled
-    this.remote = dialled ?? socket.remoteAddress ?? 'unknown'
-    this.#own = hello
+  constructor(socket: Socket, { hello, dialed, limits, handler }: LinkSetup) {
+    this.dialed = dialed
+    this.remote = dialed ?? socket.remoteAddress ?? 'unknown'
+    this.#localHello = hello
     this.#limits = limits
     this.#handler = handler
     this.#socket = socket
@@ -85,7 +85,7 @@ export class Link {
 
   /** The same at both ends. */
   get origin(): LinkOrigin {
-    return this.dialled === undefined && this.#peer ? this.#peer : this.#own
+    return this.dialed === undefined && this.#peer ? this.#peer : this.#localHello
   }
 
   serve(queue: SendQueue): void {
@@ -121,7 +121,7 @@ export class Link {
     const socket = this.#socket
     socket.setKeepAlive(true, TCP_KEEP_ALIVE_MS)
     socket.on('error', (error) => {
-      this.#end ??= { reason: codeOf(error), fault: false, lost: true }
+      this.#end ??= { reason: errorCode(error), fault: false, lost: true }
     })
     socket.on('data', (chunk: Buffer) => this.#contain(() => this.#reader.receive(chunk)))
     socket.on('drain', () => this.#contain(() => this.#writer.drained()))
@@ -130,7 +130,7 @@ export class Link {
     const closed = () => this.#contain(() => this.#closed())
     socket.on('close', closed)
     if (socket.destroyed) queueMicrotask(closed)
-    else socket.write(encodeHello(this.#own))
+    else socket.write(encodeHello(this.#localHello))
   }
 
   /** After an exception the position in the stream is unknown, so the link cannot be used any longer. */
@@ -154,7 +154,7 @@ export class Link {
   }
 
   #startIdleTimer(): void {
-    if (!this.#own.dialable || this.#peer?.dialable === false) return
+    if (!this.#localHello.dialable || this.#peer?.dialable === false) return
     this.#idle = setTimeout(() => this.finish('idle'), this.#limits.idleTimeoutMs)
   }
 

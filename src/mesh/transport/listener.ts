@@ -30,7 +30,7 @@ export class Listener {
     const route = (socket: Socket, admitted: Admitted, http: OtherProtocol, onMesh: () => void) =>
       sniff(socket, {
         timeoutMs,
-        onHttp: () => guard(socket, () => this.#handOver(socket, admitted, http)),
+        onHttp: () => guard(socket, () => this.#handOff(socket, admitted, http)),
         onOther: () => guard(socket, onMesh),
       })
     const server = layer.serve({
@@ -38,7 +38,7 @@ export class Listener {
       onRejected,
       guard,
       onReady: (socket) => {
-        const admitted = this.#admitted.get(keyOf(socket))
+        const admitted = this.#admitted.get(connectionKey(socket))
         if (!admitted) return void socket.destroy()
         if (!other) return onReady(socket, admitted)
         route(socket, admitted, other, () => onReady(socket, admitted))
@@ -68,7 +68,7 @@ export class Listener {
   }
 
   /** The other protocol has its own bounds and sends no hello. */
-  #handOver(socket: Socket, admitted: Admitted, other: OtherProtocol): void {
+  #handOff(socket: Socket, admitted: Admitted, other: OtherProtocol): void {
     admitted.identified()
     other.take(socket)
   }
@@ -81,7 +81,7 @@ export class Listener {
       raw.destroy()
       return undefined
     }
-    const key = keyOf(raw)
+    const key = connectionKey(raw)
     this.#admitted.set(key, admitted)
     raw.once('close', () => {
       admitted.closed()
@@ -91,7 +91,7 @@ export class Listener {
   }
 }
 
-function keyOf({ remoteAddress, remotePort }: Socket): string {
+function connectionKey({ remoteAddress, remotePort }: Socket): string {
   return `${remoteAddress} ${remotePort}`
 }
 
@@ -107,7 +107,7 @@ export interface Admitted {
   closed(): void
 }
 
-interface OfIp {
+interface IpCounts {
   open: number
   unknown: number
 }
@@ -115,7 +115,7 @@ interface OfIp {
 /** Counts accepted connections in total and per IP address, so that one client cannot use up all sockets. */
 export class Admission {
   readonly #bounds: AdmissionBounds
-  readonly #ofIps = new Map<string, OfIp>()
+  readonly #countsByIp = new Map<string, IpCounts>()
   #open = 0
 
   constructor(bounds: AdmissionBounds) {
@@ -127,22 +127,22 @@ export class Admission {
   }
 
   admit(ip: string): Admitted | AdmissionRejection {
-    const ofIp = this.#ofIps.get(ip) ?? { open: 0, unknown: 0 }
+    const ipCounts = this.#countsByIp.get(ip) ?? { open: 0, unknown: 0 }
     if (this.#open >= this.#bounds.maxIncoming) return 'too_many_links'
-    if (ofIp.open >= this.#bounds.maxIncomingPerIp) return 'too_many_links_of_ip'
-    if (ofIp.unknown >= this.#bounds.maxUnknownPerIp) return 'too_many_unknown_links_of_ip'
-    this.#ofIps.set(ip, ofIp)
+    if (ipCounts.open >= this.#bounds.maxIncomingPerIp) return 'too_many_links_of_ip'
+    if (ipCounts.unknown >= this.#bounds.maxUnknownPerIp) return 'too_many_unknown_links_of_ip'
+    this.#countsByIp.set(ip, ipCounts)
     this.#open++
-    ofIp.open++
-    ofIp.unknown++
-    return this.#admitted(ip, ofIp)
+    ipCounts.open++
+    ipCounts.unknown++
+    return this.#admitted(ip, ipCounts)
   }
 
-  #admitted(ip: string, ofIp: OfIp): Admitted {
+  #admitted(ip: string, ipCounts: IpCounts): Admitted {
     let unknown = true
     let open = true
     const identified = () => {
-      if (unknown) ofIp.unknown--
+      if (unknown) ipCounts.unknown--
       unknown = false
     }
     return {
@@ -152,7 +152,7 @@ export class Admission {
         open = false
         identified()
         this.#open--
-        if (--ofIp.open === 0) this.#ofIps.delete(ip)
+        if (--ipCounts.open === 0) this.#countsByIp.delete(ip)
       },
     }
   }
@@ -168,19 +168,19 @@ export interface OtherProtocol {
   readonly plainFrom: (remoteIp: string, localIp: string) => boolean
 }
 
-type FirstBytes = 'http' | 'other' | 'unknown'
+type DetectedProtocol = 'http' | 'other' | 'unknown'
 
 const METHODS = ['GET ', 'HEAD ', 'PUT ', 'POST ', 'DELETE ', 'OPTIONS ', 'PATCH ', 'TRACE ', 'CONNECT ']
-const LONGEST_METHOD = Math.max(...METHODS.map((method) => method.length))
+const MAX_METHOD_LENGTH = Math.max(...METHODS.map((method) => method.length))
 
 /** `unknown`: more bytes are needed. */
-export function detectProtocol(bytes: Uint8Array): FirstBytes {
-  const text = String.fromCharCode(...bytes.subarray(0, LONGEST_METHOD))
+export function detectProtocol(bytes: Uint8Array): DetectedProtocol {
+  const text = String.fromCharCode(...bytes.subarray(0, MAX_METHOD_LENGTH))
   if (METHODS.some((method) => text.startsWith(method))) return 'http'
   return METHODS.some((method) => method.startsWith(text)) ? 'unknown' : 'other'
 }
 
-interface Sniffing {
+interface SniffOptions {
   readonly timeoutMs: number
   readonly onHttp: () => void
   readonly onOther: () => void
@@ -190,7 +190,7 @@ interface Sniffing {
  * Reads a connection until its protocol is known, then puts the bytes back. Closes a connection that stays silent. Until then it
  * does not keep the process running.
  */
-export function sniff(socket: Socket, { timeoutMs, onHttp, onOther }: Sniffing): void {
+export function sniff(socket: Socket, { timeoutMs, onHttp, onOther }: SniffOptions): void {
   let received: Buffer = Buffer.alloc(0)
   const timer = setTimeout(() => socket.destroy(), timeoutMs).unref()
   socket.unref()

@@ -97,11 +97,11 @@ class MemoryTransport implements Transport {
     const queue = this.#queues.get(address)
     this.#queues.delete(address)
     if (!queue || queue.length === 0) return
-    const fault = address === this.address ? 'own_address' : 'unreachable'
+    const error = address === this.address ? 'own_address' : 'unreachable'
     const target = address === this.address ? undefined : this.#hub.find(address)
     if (!target) {
-      this.#traffic.dropped.add(fault, queue.clear())
-      return this.#handler?.onUnreachable(address, fault)
+      this.#traffic.dropped.add(error, queue.clear())
+      return this.#handler?.onUnreachable(address, error)
     }
     for (let frame = queue.next(); frame; frame = queue.next()) {
       this.#traffic.add(0, frame.length, 1)

@@ -44,7 +44,7 @@ export class PeerTable {
   }
 
   removeIfUnused(peer: Peer): void {
-    if (!peer.isWorthKeeping && this.#peers.get(peer.address) === peer) this.#peers.delete(peer.address)
+    if (!peer.shouldKeep && this.#peers.get(peer.address) === peer) this.#peers.delete(peer.address)
   }
 
   #removeIdle(): boolean {

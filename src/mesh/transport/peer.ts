@@ -5,7 +5,7 @@ import { SendQueue } from './send-queue.ts'
 import type { Address, Priority } from './transport.ts'
 
 /** After a link has lasted this long, the next failure counts as the first. */
-const PROVEN_MS = 1_000
+const STABLE_AFTER_MS = 1_000
 
 /** What a peer uses of its transport. */
 export interface PeerContext {
@@ -57,7 +57,7 @@ export class Peer {
     return !this.#link && !this.#cancelDial && !this.#retry && this.queue.length === 0
   }
 
-  get isWorthKeeping(): boolean {
+  get shouldKeep(): boolean {
     return !this.isIdle || this.#backoff.failures > 0 || !this.#dialable
   }
 
@@ -67,7 +67,7 @@ export class Peer {
   }
 
   linkUp(link: Link, dialable: boolean): void {
-    if (link.dialled !== undefined) this.#cancelDial = undefined
+    if (link.dialed !== undefined) this.#cancelDial = undefined
     this.#cancelRetry()
     this.#upSinceMs = performance.now()
     this.#failed = false
@@ -85,16 +85,16 @@ export class Peer {
     if (this.#link !== link) return
     this.#link = undefined
     const nowMs = performance.now()
-    const proven = nowMs - this.#upSinceMs >= PROVEN_MS
-    if (proven) this.#backoff.reset()
+    const wasStable = nowMs - this.#upSinceMs >= STABLE_AFTER_MS
+    if (wasStable) this.#backoff.reset()
     this.#failed = end.lost
     if (end.lost) this.#context.unreachable(this.address, end.reason)
-    if (!this.#context.dialable && link.dialled !== undefined) {
+    if (!this.#context.dialable && link.dialed !== undefined) {
       this.#reopenUntilMs = nowMs + this.#context.limits.reopenForMs
     }
     // A peer that accepts links and closes them at once must not be dialled in a tight loop.
-    const pauses = end.lost || !proven || this.#keepsOpen
-    if (this.#dialable && !this.#cancelDial && pauses) this.#retryLater()
+    const shouldBackOff = end.lost || !wasStable || this.#keepsOpen
+    if (this.#dialable && !this.#cancelDial && shouldBackOff) this.#retryLater()
     else if (this.queue.length > 0) this.#sendQueued()
     this.#context.changed(this)
   }
@@ -110,7 +110,7 @@ export class Peer {
   }
 
   /** Takes over the queue of the same node under another name. */
-  takeQueueOf(other: Peer): void {
+  takeQueueFrom(other: Peer): void {
     this.#context.dropped(other.queue.moveTo(this.queue), 'queue_full')
     this.#link?.pump()
   }
@@ -178,15 +178,15 @@ export class Peer {
   }
 }
 
-const FIRST_BACKOFF_MS = 100
-const LONGEST_BACKOFF_MS = 10_000
+const INITIAL_BACKOFF_MS = 100
+const MAX_BACKOFF_MS = 10_000
 
 /** Random part of each wait, so that the peers of a failed node do not retry in step. */
-const JITTER_SHARE = 0.25
+const JITTER_RATIO = 0.25
 
 /** The wait after the `attempt`-th consecutive failure, counted from 0, without jitter. */
 export function backoffMs(attempt: number): number {
-  return Math.min(FIRST_BACKOFF_MS * 2 ** attempt, LONGEST_BACKOFF_MS)
+  return Math.min(INITIAL_BACKOFF_MS * 2 ** attempt, MAX_BACKOFF_MS)
 }
 
 /** Exponential backoff with jitter. */
@@ -204,7 +204,7 @@ export class Backoff {
 
   next(): number {
     const full = backoffMs(this.#failures++)
-    return Math.max(FIRST_BACKOFF_MS, full * between(this.#random, 1 - JITTER_SHARE, 1))
+    return Math.max(INITIAL_BACKOFF_MS, full * between(this.#random, 1 - JITTER_RATIO, 1))
   }
 
   reset(): void {

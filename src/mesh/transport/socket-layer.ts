@@ -42,7 +42,7 @@ export const plainLayer: SocketLayer = {
 
   dial(target, onReady, onFailed) {
     const socket = connect({ ...target, noDelay: true })
-    const failed = (error: Error) => onFailed(codeOf(error))
+    const failed = (error: Error) => onFailed(errorCode(error))
     socket.once('error', failed)
     socket.once('connect', () => {
       socket.off('error', failed)
@@ -97,25 +97,25 @@ export function discard(socket: Socket): void {
   socket.destroy()
 }
 
-/** Resolves names like the operating system and drops the addresses for which `fault` returns a reason. */
-export function checkedLookup(fault: (ip: string) => string | undefined): LookupFunction {
+/** Resolves names like the operating system and drops the addresses for which `checkAddress` returns a reason. */
+export function checkedLookup(checkAddress: (ip: string) => string | undefined): LookupFunction {
   return (host, options, callback) => {
     lookup(host, { ...options, all: true }, (error, found) => {
       if (error) return callback(error, [])
-      const fitting = found.filter(({ address }) => fault(address) === undefined)
-      const [first] = fitting
+      const allowed = found.filter(({ address }) => checkAddress(address) === undefined)
+      const [first] = allowed
       if (!first)
         return callback(
           Object.assign(new Error(`${host}: no fitting address`), { code: 'wrong_network' }),
           [],
         )
-      if (options.all) callback(null, fitting)
+      if (options.all) callback(null, allowed)
       else callback(null, first.address, first.family)
     })
   }
 }
 
 /** The code of a socket error, such as ECONNREFUSED. */
-export function codeOf(error: Error): string {
+export function errorCode(error: Error): string {
   return 'code' in error && typeof error.code === 'string' ? error.code : 'socket_error'
 }

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net'
 import type { RandomStream } from '../../base/rng.ts'
 import { contain } from '../../base/runtime-port.ts'
 import { MAX_FRAME_BYTES } from '../wire/limits.ts'
-import { SPOKEN_VERSIONS, type VersionRange } from '../wire/messages.ts'
+import { SUPPORTED_VERSIONS, type VersionRange } from '../wire/messages.ts'
 import {
   AddressError,
   checkNetwork,
@@ -18,7 +18,7 @@ import { checkedLookup, dial, discard, plainLayer, type SocketLayer } from './so
 import { checkHello, type Hello } from './hello.ts'
 import { DEFAULT_TCP_LIMITS, type TcpLimits } from './limits.ts'
 import { Link, type LinkEnd, type LinkHandler, prefersNewLink } from './link.ts'
-import { Notices } from './notices.ts'
+import { HandlerNotifier } from './handler-notifier.ts'
 import type { Peer } from './peer.ts'
 import { PeerTable } from './peer-table.ts'
 import {
@@ -56,7 +56,7 @@ interface Attempt {
 
 const INSTANCE_BYTES = 12
 /** Names that turned out to lead to this node itself. */
-const MAX_OWN_NAMES = 64
+const MAX_SELF_ADDRESSES = 64
 
 /** Frames over TCP, plain or TLS. One link per pair of nodes, opened by the first sender and used in both directions. */
 export class TcpTransport implements Transport {
@@ -66,12 +66,12 @@ export class TcpTransport implements Transport {
   readonly #dialable: boolean
   readonly #instance = randomBytes(INSTANCE_BYTES).toString('hex')
   readonly #traffic = new Traffic()
-  readonly #notices = new Notices()
+  readonly #notices = new HandlerNotifier()
   readonly #peers: PeerTable
   readonly #links = new Set<Link>()
   readonly #attempts = new Map<Link, Attempt>()
   readonly #admitted = new Map<Link, Admitted>()
-  readonly #ownNames = new Set<string>()
+  readonly #selfAddresses = new Set<string>()
   #listener: Listener | undefined
   #address = ''
   #sequence = 0
@@ -109,24 +109,24 @@ export class TcpTransport implements Transport {
 
   async listen(handler: TransportHandler): Promise<void> {
     const { listen, advertise, networkType } = this.#options
-    const wanted = advertise ?? listen
-    if (wanted === undefined)
+    const advertised = advertise ?? listen
+    if (advertised === undefined)
       throw new AddressError('a node that does not listen needs an address to advertise')
-    if (networkType) await checkNetwork(networkType, wanted)
+    if (networkType) await checkNetwork(networkType, advertised)
     const port = listen === undefined ? undefined : await this.#accept(listen)
-    const { host, port: wantedPort } = parseAddress(wanted)
-    this.#address = formatAddress({ host, port: wantedPort === 0 ? (port ?? 0) : wantedPort })
-    this.#ownNames.add(this.#address)
-    this.#notices.deliverTo(handler)
+    const { host, port: advertisedPort } = parseAddress(advertised)
+    this.#address = formatAddress({ host, port: advertisedPort === 0 ? (port ?? 0) : advertisedPort })
+    this.#selfAddresses.add(this.#address)
+    this.#notices.setHandler(handler)
   }
 
   send(address: Address, frame: Uint8Array, priority: Priority): void {
     if (this.#closing) return this.#traffic.dropped.add('closed')
     if (frame.length > MAX_FRAME_BYTES) return this.#traffic.dropped.add('too_large')
-    const fault = this.#targetFault(address)
-    const peer = fault === undefined ? this.#peers.findOrAdd(address) : undefined
+    const error = this.#checkTarget(address)
+    const peer = error === undefined ? this.#peers.findOrAdd(address) : undefined
     if (peer) return peer.send(frame, priority)
-    const reason = fault ?? 'too_many_peers'
+    const reason = error ?? 'too_many_peers'
     this.#traffic.dropped.add(reason)
     this.#notices.unreachable(address, reason)
   }
@@ -156,14 +156,14 @@ export class TcpTransport implements Transport {
     return this.#listener.listen(parseAddress(listen))
   }
 
-  #targetFault(address: Address): string | undefined {
-    if (this.#ownNames.has(address)) return 'own_address'
+  #checkTarget(address: Address): string | undefined {
+    if (this.#selfAddresses.has(address)) return 'own_address'
     try {
       const { host, port } = parseAddress(address)
       if (port === 0) return 'bad_address'
       const type = this.#options.networkType
-      const wrong = type && !needsResolving(host) && networkFault(type, host) !== undefined
-      return wrong ? 'wrong_network' : undefined
+      const isWrongNetwork = type && !needsResolving(host) && networkFault(type, host) !== undefined
+      return isWrongNetwork ? 'wrong_network' : undefined
     } catch {
       return 'bad_address'
     }
@@ -208,8 +208,8 @@ export class TcpTransport implements Transport {
     }
   }
 
-  #open(socket: Socket, dialled?: string): Link {
-    const { oldest, newest } = this.#options.versions ?? SPOKEN_VERSIONS
+  #open(socket: Socket, dialed?: string): Link {
+    const { oldest, newest } = this.#options.versions ?? SUPPORTED_VERSIONS
     const hello: Hello = {
       oldestVersion: oldest,
       newestVersion: newest,
@@ -221,7 +221,7 @@ export class TcpTransport implements Transport {
     }
     const link = new Link(socket, {
       hello,
-      ...(dialled !== undefined && { dialled }),
+      ...(dialed !== undefined && { dialed }),
       limits: this.#limits,
       handler: this.#linkHandler,
     })
@@ -242,11 +242,15 @@ export class TcpTransport implements Transport {
   }
 
   #receiveHello(link: Link, hello: Hello): string | undefined {
-    const { cluster, versions = SPOKEN_VERSIONS, networkType } = this.#options
-    const own = { cluster, versions, networkType, address: this.#address, instance: this.#instance }
-    const rejection = checkHello(own, hello)
-    if (rejection === 'own_address' && link.dialled !== undefined && this.#ownNames.size < MAX_OWN_NAMES) {
-      this.#ownNames.add(link.dialled)
+    const { cluster, versions = SUPPORTED_VERSIONS, networkType } = this.#options
+    const local = { cluster, versions, networkType, address: this.#address, instance: this.#instance }
+    const rejection = checkHello(local, hello)
+    if (
+      rejection === 'own_address' &&
+      link.dialed !== undefined &&
+      this.#selfAddresses.size < MAX_SELF_ADDRESSES
+    ) {
+      this.#selfAddresses.add(link.dialed)
     }
     if (rejection !== undefined) return rejection
     const attempt = this.#attempts.get(link)
@@ -264,7 +268,7 @@ export class TcpTransport implements Transport {
     const current = peer.link
     const sameProcess = current?.peer?.instance === hello.instance
     if (current && sameProcess && !current.isClosing && !prefersNewLink(current.origin, candidate.origin)) {
-      if (candidate.dialled === peer.address) peer.dialSettled()
+      if (candidate.dialed === peer.address) peer.dialSettled()
       return candidate.finish('second_link')
     }
     peer.linkUp(candidate, hello.dialable)
@@ -273,7 +277,7 @@ export class TcpTransport implements Transport {
 
   #mergePeers(from: Peer, to: Peer): void {
     from.dialSettled()
-    to.takeQueueOf(from)
+    to.takeQueueFrom(from)
     this.#peers.alias(from.address, to.address)
   }
 
@@ -281,7 +285,7 @@ export class TcpTransport implements Transport {
     this.#links.delete(link)
     this.#admitted.delete(link)
     if (end.fault) this.#reportRejection(link.peer?.address ?? link.remote, end.reason)
-    else if (!link.peer && link.dialled === undefined) this.#traffic.refused.add(end.reason)
+    else if (!link.peer && link.dialed === undefined) this.#traffic.refused.add(end.reason)
     const attempt = this.#attempts.get(link)
     this.#attempts.delete(link)
     attempt?.fail(end.reason)

@@ -13,7 +13,7 @@ import {
 } from 'node:tls'
 import { errorMessage } from '../../base/errors.ts'
 import { isCluster } from '../wire/text.ts'
-import { codeOf, type DialTarget, discard, type Rejection, type SocketLayer } from './socket-layer.ts'
+import { errorCode, type DialTarget, discard, type Rejection, type SocketLayer } from './socket-layer.ts'
 
 interface TlsDeps {
   readonly serverOptions: () => TlsOptions
@@ -31,23 +31,23 @@ interface TlsDeps {
 const TLS_VERSION = { minVersion: 'TLSv1.3' } as const
 
 /** The common part of TLS with a shared secret and TLS with certificates. */
-function tlsLayer(parts: TlsDeps): SocketLayer {
+function tlsLayer(deps: TlsDeps): SocketLayer {
   return {
     serve({ handshakeTimeoutMs: handshakeTimeout, onReady, onRejected, guard }) {
-      const { findKey } = parts
+      const { findKey } = deps
       const pskCallback = (socket: TLSSocket, identity: string) => {
         let psk: Buffer | undefined
         guard(socket, () => void (psk = findKey?.(socket, identity)))
         return psk ?? null
       }
       const server = createServer({
-        ...parts.serverOptions(),
+        ...deps.serverOptions(),
         ...(findKey && { pskCallback }),
         ...TLS_VERSION,
         handshakeTimeout,
       })
       const secured = (socket: TLSSocket) => {
-        const rejection = parts.check(socket)
+        const rejection = deps.check(socket)
         if (!rejection) return onReady(socket)
         onRejected(rejection, socket.remoteAddress ?? '')
         discard(socket)
@@ -56,29 +56,29 @@ function tlsLayer(parts: TlsDeps): SocketLayer {
       // Node does not close the socket after a failed handshake.
       server.on('tlsClientError', (error, socket) => {
         onRejected(
-          parts.recordedRejection?.(socket) ?? rejectionOf(error, socket),
+          deps.recordedRejection?.(socket) ?? classifyTlsError(error, socket),
           socket.remoteAddress ?? '',
         )
         discard(socket)
       })
-      parts.onServer?.(server)
+      deps.onServer?.(server)
       // This server never listens itself. Connections come from `Listener`.
       return { take: (raw) => server.emit('connection', raw) }
     },
 
-    dial: (target, onReady, onFailed) => dialTls(parts, target, onReady, onFailed),
+    dial: (target, onReady, onFailed) => dialTls(deps, target, onReady, onFailed),
   }
 }
 
 function dialTls(
-  parts: TlsDeps,
+  deps: TlsDeps,
   target: DialTarget,
   onReady: (socket: Socket) => void,
   onFailed: (reason: string) => void,
 ): Socket {
   let connected = false
-  const socket = connect({ ...parts.clientOptions(), ...TLS_VERSION, ...target })
-  const failed = (error: Error) => onFailed(connected ? rejectionOf(error, socket) : codeOf(error))
+  const socket = connect({ ...deps.clientOptions(), ...TLS_VERSION, ...target })
+  const failed = (error: Error) => onFailed(connected ? classifyTlsError(error, socket) : errorCode(error))
   socket.once('connect', () => {
     connected = true
     socket.setNoDelay(true)
@@ -86,7 +86,7 @@ function dialTls(
   socket.once('error', failed)
   socket.once('secureConnect', () => {
     socket.off('error', failed)
-    const rejection = parts.check(socket)
+    const rejection = deps.check(socket)
     if (!rejection) return onReady(socket)
     discard(socket)
     onFailed(rejection)
@@ -166,16 +166,18 @@ function fixedKey(cluster: string, secret: string): PskKeys {
   }
 }
 
-const MARK_BYTES = 6
+const FINGERPRINT_BYTES = 6
 
 function renewableKeys(cluster: string, secret: RenewableSecret): PskKeys {
-  const keyOf = (bytes: Uint8Array) => {
-    const mark = Buffer.from(hkdfSync('sha256', bytes, 'gamemesh-psk-mark', cluster, MARK_BYTES))
-    return { psk: deriveKey(cluster, bytes), identity: `${cluster} ${mark.toString('hex')}` }
+  const connectionKey = (bytes: Uint8Array) => {
+    const fingerprint = Buffer.from(
+      hkdfSync('sha256', bytes, 'gamemesh-psk-mark', cluster, FINGERPRINT_BYTES),
+    )
+    return { psk: deriveKey(cluster, bytes), identity: `${cluster} ${fingerprint.toString('hex')}` }
   }
   return {
-    proving: () => keyOf(secret.proving),
-    accepted: (identity) => secret.accepted.map(keyOf).find((key) => key.identity === identity)?.psk,
+    proving: () => connectionKey(secret.proving),
+    accepted: (identity) => secret.accepted.map(connectionKey).find((key) => key.identity === identity)?.psk,
   }
 }
 
@@ -248,20 +250,20 @@ async function readCredentials({ keyFile, certFile, caFile }: MutualTlsFiles): P
   return { key, cert, ca }
 }
 
-async function readValid(file: string, what: string, parse: (bytes: Buffer) => unknown): Promise<Buffer> {
+async function readValid(file: string, label: string, parse: (bytes: Buffer) => unknown): Promise<Buffer> {
   try {
     const bytes = await readFile(file)
     parse(bytes)
     return bytes
   } catch (error) {
-    throw new Error(`${file} cannot be used as ${what} (${errorMessage(error)})`, { cause: error })
+    throw new Error(`${file} cannot be used as ${label} (${errorMessage(error)})`, { cause: error })
   }
 }
 
 // --- reasons of failed handshakes
 
 /** Error codes of OpenSSL and Node, for the versions of Node that the project supports. */
-const BY_CODE: ReadonlyArray<readonly [pattern: RegExp, rejection: Rejection]> = [
+const REJECTIONS_BY_CODE: ReadonlyArray<readonly [pattern: RegExp, rejection: Rejection]> = [
   [/BINDER_DOES_NOT_VERIFY|ALERT_DECRYPT_ERROR/, 'wrong_secret'],
   [/DID_NOT_RETURN_A_CERTIFICATE|CERTIFICATE_REQUIRED/, 'no_certificate'],
   [/WRONG_VERSION_NUMBER|HTTP_REQUEST|HTTPS_PROXY|PACKET_LENGTH|UNEXPECTED_MESSAGE|BAD_RECORD/, 'not_tls'],
@@ -269,10 +271,10 @@ const BY_CODE: ReadonlyArray<readonly [pattern: RegExp, rejection: Rejection]> =
   [/HANDSHAKE_TIMEOUT/, 'tls_timeout'],
 ]
 
-function rejectionOf(error: Error, socket: TLSSocket): Rejection {
+function classifyTlsError(error: Error, socket: TLSSocket): Rejection {
   // After a refused certificate the error says only that the socket hung up.
   const code = [authorizationCode(socket), 'code' in error ? String(error.code) : ''].join(' ')
-  return BY_CODE.find(([pattern]) => pattern.test(code))?.[1] ?? 'tls_failed'
+  return REJECTIONS_BY_CODE.find(([pattern]) => pattern.test(code))?.[1] ?? 'tls_failed'
 }
 
 /** Node declares this property as an Error but sets it to the code. */

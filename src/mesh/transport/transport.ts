@@ -44,13 +44,13 @@ export interface TransportCounts {
   readonly links: number
   readonly queuedFrames: number
   /** Frames that were not sent, by reason. */
-  readonly dropped: Tally
+  readonly dropped: CountsByReason
   /** Links that were refused or closed because of a fault, by reason. */
-  readonly refused: Tally
+  readonly refused: CountsByReason
 }
 
 /** Counts by reason. The reasons are constants of the source code, so their number is bounded. */
-export type Tally = Readonly<Record<string, number>>
+export type CountsByReason = Readonly<Record<string, number>>
 
 export class Counter {
   readonly #counts = new Map<string, number>()
@@ -59,7 +59,7 @@ export class Counter {
     if (by > 0) this.#counts.set(reason, (this.#counts.get(reason) ?? 0) + by)
   }
 
-  read(): Tally {
+  read(): CountsByReason {
     return Object.fromEntries(this.#counts)
   }
 }

@@ -242,11 +242,11 @@ const BODIES: { readonly [T in MessageType]: Body<Extract<Message, { readonly ty
 
 export const MESSAGE_TYPES = Object.keys(BODIES) as readonly MessageType[]
 
-export function bodyOf(type: MessageType): Body<Message> {
+export function bodyCodec(type: MessageType): Body<Message> {
   return BODIES[type]
 }
 
 /** The most bytes that a delta and a rumour take besides their rows and pieces. */
 export const DELTA_OVERHEAD =
   HEADER_BYTES + varintSize(MAX_MEMBER_ROWS) + varintSize(MAX_PIECES) + varintSize(MAX_DIGEST_ROWS)
-export const RUMOUR_OVERHEAD = HEADER_BYTES + 4 + 1 + varintSize(MAX_MEMBER_ROWS) + varintSize(MAX_PIECES)
+export const RUMOR_OVERHEAD = HEADER_BYTES + 4 + 1 + varintSize(MAX_MEMBER_ROWS) + varintSize(MAX_PIECES)

@@ -4,7 +4,7 @@ import { isVisibleCode } from './text.ts'
 /** The highest value of the eighth byte of a varint: 53 = 7 * 7 + 4 bits. */
 const MAX_LAST_BYTE = 0x0f
 /** A loop decodes up to this many bytes faster than `TextDecoder` does. */
-const SHORT_TEXT_BYTES = 20
+const SHORT_STRING_BYTES = 20
 /** Without `ignoreBOM` a leading byte order mark would get lost. */
 const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 export const NO_BYTES = new Uint8Array(0)
@@ -79,7 +79,7 @@ export class ByteReader {
     const length = this.#bounded(minBytes, maxBytes)
     if (!this.#take(length)) return ''
     const start = this.#position - length
-    return (length <= SHORT_TEXT_BYTES ? this.#shortAscii(start) : undefined) ?? this.#utf8(start)
+    return (length <= SHORT_STRING_BYTES ? this.#shortAscii(start) : undefined) ?? this.#utf8(start)
   }
 
   /** Visible ASCII with its length in front. */
@@ -96,7 +96,7 @@ export class ByteReader {
         return ''
       }
     }
-    return (length <= SHORT_TEXT_BYTES ? this.#shortAscii(start) : undefined) ?? this.#utf8(start)
+    return (length <= SHORT_STRING_BYTES ? this.#shortAscii(start) : undefined) ?? this.#utf8(start)
   }
 
   #longVarint(low: number): number {

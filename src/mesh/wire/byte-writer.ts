@@ -17,7 +17,7 @@ export function varintSize(value: number): number {
   return value < 2 ** 49 ? 7 : MAX_VARINT_BYTES
 }
 
-const SMALLEST_CAPACITY = 256
+const MIN_CAPACITY = 256
 /** A loop copies up to this many bytes faster than `set` does. */
 const SHORT_BYTES = 32
 const UTF8 = new TextEncoder()
@@ -25,7 +25,7 @@ const UTF8 = new TextEncoder()
 /** Appends values to a growing buffer. A value beyond its bound is a bug: outside input is validated before. */
 export class ByteWriter {
   readonly #maxBytes: number
-  #bytes = new Uint8Array(SMALLEST_CAPACITY)
+  #bytes = new Uint8Array(MIN_CAPACITY)
   #length = 0
 
   constructor(maxBytes: number) {
@@ -86,52 +86,52 @@ export class ByteWriter {
   }
 
   /** Length and UTF-8. */
-  text(text: string, minBytes: number, maxBytes: number): void {
-    assert(text.length >= minBytes && text.length <= maxBytes, 'a text is within its limits')
+  text(value: string, minBytes: number, maxBytes: number): void {
+    assert(value.length >= minBytes && value.length <= maxBytes, 'a text is within its limits')
     const start = this.#length
-    this.varint(text.length)
-    if (this.#ascii(text)) return
+    this.varint(value.length)
+    if (this.#ascii(value)) return
     this.#length = start
-    this.#utf8(text, maxBytes)
+    this.#utf8(value, maxBytes)
   }
 
   /** Visible ASCII with its length in front. */
-  lengthAndVisible(text: string, maxLength: number): void {
-    this.varint(text.length)
-    this.visible(text, maxLength)
+  lengthAndVisible(value: string, maxLength: number): void {
+    this.varint(value.length)
+    this.visible(value, maxLength)
   }
 
   /** Visible ASCII whose length is written elsewhere. */
-  visible(text: string, maxLength: number): void {
-    assert(text.length > 0 && text.length <= maxLength, 'a name, id or address is within its limits')
-    this.#reserve(text.length)
-    for (let index = 0; index < text.length; index++) {
-      const code = text.charCodeAt(index)
+  visible(value: string, maxLength: number): void {
+    assert(value.length > 0 && value.length <= maxLength, 'a name, id or address is within its limits')
+    this.#reserve(value.length)
+    for (let index = 0; index < value.length; index++) {
+      const code = value.charCodeAt(index)
       assert(isVisibleCode(code), 'a name, id or address is visible ASCII')
       this.#bytes[this.#length + index] = code
     }
-    this.#length += text.length
+    this.#length += value.length
   }
 
   /** Most keys are short ASCII, which a loop writes several times as fast as `TextEncoder`. */
-  #ascii(text: string): boolean {
-    this.#reserve(text.length)
-    for (let index = 0; index < text.length; index++) {
-      const code = text.charCodeAt(index)
+  #ascii(value: string): boolean {
+    this.#reserve(value.length)
+    for (let index = 0; index < value.length; index++) {
+      const code = value.charCodeAt(index)
       if (code > 0x7f) return false
       this.#bytes[this.#length + index] = code
     }
-    this.#length += text.length
+    this.#length += value.length
     return true
   }
 
-  #utf8(text: string, maxBytes: number): void {
-    assert(text.isWellFormed(), 'a text has no halves of surrogate pairs')
-    const length = utf8Length(text)
+  #utf8(value: string, maxBytes: number): void {
+    assert(value.isWellFormed(), 'a text has no halves of surrogate pairs')
+    const length = utf8Length(value)
     assert(length <= maxBytes, 'a text is within its limits')
     this.varint(length)
     this.#reserve(length)
-    UTF8.encodeInto(text, this.#bytes.subarray(this.#length))
+    UTF8.encodeInto(value, this.#bytes.subarray(this.#length))
     this.#length += length
   }
 

@@ -1,12 +1,12 @@
-import { CHECKSUM_AT, type FrameFault, frameLength } from './frame.ts'
+import { CHECKSUM_AT, type FrameError, frameLength } from './frame.ts'
 
-const SMALLEST_CAPACITY = 1_024
+const MIN_CAPACITY = 1_024
 
 interface Split {
   /** Complete by the length in their header; nothing else has been checked. */
   readonly frames: readonly Uint8Array[]
   /** Ends the stream, because the start of the next frame cannot be found. */
-  readonly fault?: FrameFault
+  readonly error?: FrameError
 }
 
 /**
@@ -18,7 +18,7 @@ export class FrameSplitter {
   #length = 0
   /** Bytes needed for the next step: up to the end of the length field, then of the frame. */
   #needed = 0
-  #fault: FrameFault | undefined
+  #error: FrameError | undefined
 
   /** Buffered bytes of an unfinished frame. */
   get buffered(): number {
@@ -28,16 +28,16 @@ export class FrameSplitter {
   push(chunk: Uint8Array): Split {
     const frames: Uint8Array[] = []
     let start = 0
-    while (start < chunk.length && !this.#fault) {
+    while (start < chunk.length && !this.#error) {
       start = this.#length > 0 ? this.#finish(chunk, start, frames) : this.#cut(chunk, start, frames)
     }
-    return this.#fault ? { frames, fault: this.#fault } : { frames }
+    return this.#error ? { frames, error: this.#error } : { frames }
   }
 
   /** To be called at the end of the stream: reports an unfinished frame. */
-  end(): FrameFault | undefined {
+  end(): FrameError | undefined {
     if (this.#length > 0) this.#stop('truncated')
-    return this.#fault
+    return this.#error
   }
 
   #cut(chunk: Uint8Array, start: number, frames: Uint8Array[]): number {
@@ -67,7 +67,7 @@ export class FrameSplitter {
   #keep(chunk: Uint8Array, start: number, end: number): number {
     const needed = this.#length + end - start
     if (needed > this.#partial.length) {
-      const larger = new Uint8Array(Math.max(needed, 2 * this.#partial.length, SMALLEST_CAPACITY))
+      const larger = new Uint8Array(Math.max(needed, 2 * this.#partial.length, MIN_CAPACITY))
       larger.set(this.#partial.subarray(0, this.#length))
       this.#partial = larger
     }
@@ -76,8 +76,8 @@ export class FrameSplitter {
     return end
   }
 
-  #stop(fault: FrameFault): number {
-    this.#fault ??= fault
+  #stop(error: FrameError): number {
+    this.#error ??= error
     this.#reset()
     return 0
   }

@@ -1,5 +1,5 @@
 import { assert } from '../../base/errors.ts'
-import { bodyOf, MESSAGE_TYPES } from './bodies.ts'
+import { bodyCodec, MESSAGE_TYPES } from './bodies.ts'
 import { ByteReader } from './byte-reader.ts'
 import { ByteWriter } from './byte-writer.ts'
 import { crc32c } from './crc32c.ts'
@@ -8,7 +8,7 @@ import {
   isVersionRange,
   type Message,
   type MessageType,
-  SPOKEN_VERSIONS,
+  SUPPORTED_VERSIONS,
   type VersionRange,
 } from './messages.ts'
 
@@ -26,10 +26,10 @@ import {
  * | 8-11 | CRC-32C of bytes 0-7 and the body |
  */
 const MAGIC = 0x474d
-export const VERSION_AT = 2
-export const TYPE_AT = 3
-export const FLAGS_AT = 4
-export const LENGTH_AT = 5
+export const VERSION_OFFSET = 2
+export const TYPE_OFFSET = 3
+export const FLAGS_OFFSET = 4
+export const LENGTH_OFFSET = 5
 export const CHECKSUM_AT = 8
 
 /** The only flag so far. Its meaning depends on the type (`bodies.ts`). */
@@ -38,10 +38,10 @@ const FLAG = 0b0001
  * The low four flags may change what the body means: a frame with an unknown one is refused. The high four are hints that a
  * receiver may ignore, so a later version can send new ones to an older node.
  */
-export const MEANING_FLAGS = 0b1111
+export const CRITICAL_FLAGS = 0b1111
 
 /** Why bytes are refused. The link that they came over is closed. */
-export type FrameFault =
+export type FrameError =
   | 'bad_magic'
   /** The header announces more than a frame may have. */
   | 'too_long'
@@ -58,28 +58,28 @@ export type FrameFault =
 
 export type Decoded =
   | { readonly ok: true; readonly message: Message; readonly version: number }
-  | { readonly ok: false; readonly reason: FrameFault }
+  | { readonly ok: false; readonly reason: FrameError }
 
 /** Encoding is synchronous, so all engines of the process share one writer. */
 const WRITER = new ByteWriter(MAX_FRAME_BYTES)
 
-/** Throws if the message breaks a bound; callers check with `text.ts` and the sizes in `records.ts`. */
+/** Throws if the message breaks a bound; callers check with `strings.ts` and the sizes in `records.ts`. */
 export function encodeFrame(message: Message, version: number): Uint8Array {
   assert(isVersionRange({ oldest: version, newest: version }), 'a frame has a version of the protocol')
-  const body = bodyOf(message.type)
+  const body = bodyCodec(message.type)
   WRITER.reset(HEADER_BYTES)
   body.write(WRITER, message)
   const frame = WRITER.copy()
   const length = frame.length - HEADER_BYTES
   frame[0] = MAGIC >>> 8
   frame[1] = MAGIC & 0xff
-  frame[VERSION_AT] = version
-  frame[TYPE_AT] = MESSAGE_TYPES.indexOf(message.type) + 1
-  frame[FLAGS_AT] = body.flag?.(message) ? FLAG : 0
-  frame[LENGTH_AT] = length >>> 16
-  frame[LENGTH_AT + 1] = length >>> 8
-  frame[LENGTH_AT + 2] = length
-  put32(frame, CHECKSUM_AT, checksum(frame))
+  frame[VERSION_OFFSET] = version
+  frame[TYPE_OFFSET] = MESSAGE_TYPES.indexOf(message.type) + 1
+  frame[FLAGS_OFFSET] = body.flag?.(message) ? FLAG : 0
+  frame[LENGTH_OFFSET] = length >>> 16
+  frame[LENGTH_OFFSET + 1] = length >>> 8
+  frame[LENGTH_OFFSET + 2] = length
+  writeUint32(frame, CHECKSUM_AT, checksum(frame))
   return frame
 }
 
@@ -87,19 +87,19 @@ export function encodeFrame(message: Message, version: number): Uint8Array {
  * Decodes exactly one frame; the message shares no memory with `bytes`. `join` and `join-refused` are understood in every
  * version, other types only in the versions that this node speaks.
  */
-export function decodeFrame(bytes: Uint8Array, spoken: VersionRange = SPOKEN_VERSIONS): Decoded {
+export function decodeFrame(bytes: Uint8Array, supported: VersionRange = SUPPORTED_VERSIONS): Decoded {
   // `slice` of a Node `Buffer` does not copy; that of a plain `Uint8Array` does.
   const plain = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)
-  const fault = frameFault(plain)
-  if (fault) return { ok: false, reason: fault }
-  const version = plain[VERSION_AT] ?? 0
-  const flags = plain[FLAGS_AT] ?? 0
+  const error = validateFrame(plain)
+  if (error) return { ok: false, reason: error }
+  const version = plain[VERSION_OFFSET] ?? 0
+  const flags = plain[FLAGS_OFFSET] ?? 0
   const type = messageType(plain)
-  if (!isUnderstood(type, version, spoken)) return { ok: false, reason: 'unknown_version' }
+  if (!isSupported(type, version, supported)) return { ok: false, reason: 'unknown_version' }
   if (type === undefined) return { ok: false, reason: 'unknown_type' }
-  const body = bodyOf(type)
+  const body = bodyCodec(type)
   const knownFlags = body.flag ? FLAG : 0
-  if ((flags & MEANING_FLAGS & ~knownFlags) !== 0) return { ok: false, reason: 'unknown_flags' }
+  if ((flags & CRITICAL_FLAGS & ~knownFlags) !== 0) return { ok: false, reason: 'unknown_flags' }
   const reader = new ByteReader(plain, HEADER_BYTES)
   const message = body.read(reader, (flags & FLAG) !== 0)
   return reader.failed || reader.remaining > 0
@@ -108,10 +108,10 @@ export function decodeFrame(bytes: Uint8Array, spoken: VersionRange = SPOKEN_VER
 }
 
 export function messageType(frame: Uint8Array): MessageType | undefined {
-  return MESSAGE_TYPES[(frame[TYPE_AT] ?? 0) - 1]
+  return MESSAGE_TYPES[(frame[TYPE_OFFSET] ?? 0) - 1]
 }
 
-function isUnderstood(
+function isSupported(
   type: MessageType | undefined,
   version: number,
   { oldest, newest }: VersionRange,
@@ -120,22 +120,23 @@ function isUnderstood(
   return version >= oldest && version <= newest
 }
 
-function frameFault(bytes: Uint8Array): FrameFault | undefined {
+function validateFrame(bytes: Uint8Array): FrameError | undefined {
   const length = frameLength(bytes, 0, bytes.length)
   if (typeof length === 'string') return length
   if (length === undefined || bytes.length < length) return 'truncated'
   if (bytes.length > length) return 'trailing_bytes'
-  return checksum(bytes) === get32(bytes, CHECKSUM_AT) ? undefined : 'bad_checksum'
+  return checksum(bytes) === readUint32(bytes, CHECKSUM_AT) ? undefined : 'bad_checksum'
 }
 
 /** The length of the frame that begins at `start`; undefined until enough of its header has arrived. */
-export function frameLength(bytes: Uint8Array, start: number, end: number): number | FrameFault | undefined {
+export function frameLength(bytes: Uint8Array, start: number, end: number): number | FrameError | undefined {
   const available = end - start
   if (available > 0 && bytes[start] !== MAGIC >>> 8) return 'bad_magic'
   if (available > 1 && bytes[start + 1] !== (MAGIC & 0xff)) return 'bad_magic'
   if (available < CHECKSUM_AT) return undefined
   let length = 0
-  for (let at = start + LENGTH_AT; at < start + CHECKSUM_AT; at++) length = (length << 8) | (bytes[at] ?? 0)
+  for (let at = start + LENGTH_OFFSET; at < start + CHECKSUM_AT; at++)
+    length = (length << 8) | (bytes[at] ?? 0)
   return length > MAX_BODY_BYTES ? 'too_long' : HEADER_BYTES + length
 }
 
@@ -143,14 +144,14 @@ function checksum(frame: Uint8Array): number {
   return crc32c(frame, HEADER_BYTES, frame.length, crc32c(frame, 0, CHECKSUM_AT))
 }
 
-function put32(bytes: Uint8Array, at: number, value: number): void {
+function writeUint32(bytes: Uint8Array, at: number, value: number): void {
   bytes[at] = value >>> 24
   bytes[at + 1] = value >>> 16
   bytes[at + 2] = value >>> 8
   bytes[at + 3] = value
 }
 
-function get32(bytes: Uint8Array, at: number): number {
+function readUint32(bytes: Uint8Array, at: number): number {
   let value = 0
   for (let index = at; index < at + 4; index++) value = ((value << 8) | (bytes[index] ?? 0)) >>> 0
   return value

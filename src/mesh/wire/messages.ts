@@ -8,7 +8,7 @@ export type Message =
   | PingRequest
   | RelayAck
   | Delta
-  | Rumour
+  | Rumor
   | LimitedEvent
   | Request
   | Reply
@@ -163,7 +163,7 @@ export interface Delta {
 }
 
 /** New data, pushed at once. The receiver forwards it to the ring's members between itself and `arcEnd`. */
-export interface Rumour {
+export interface Rumor {
   readonly type: 'rumour'
   readonly arcEnd: number
   /** false: the receiver does not forward it. */
@@ -214,7 +214,7 @@ export interface VersionRange {
   readonly newest: number
 }
 
-export const SPOKEN_VERSIONS: VersionRange = { oldest: OLDEST_VERSION, newest: NEWEST_VERSION }
+export const SUPPORTED_VERSIONS: VersionRange = { oldest: OLDEST_VERSION, newest: NEWEST_VERSION }
 
 export function isVersionRange({ oldest, newest }: VersionRange): boolean {
   return oldest >= 1 && oldest <= newest && newest <= MAX_VERSION

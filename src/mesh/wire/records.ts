@@ -39,13 +39,13 @@ function readName(reader: ByteReader, head: number): string {
   return reader.visible((head & LENGTH_MASK) + 1)
 }
 
-function statusOf(head: number): MemberStatus {
+function decodeStatus(head: number): MemberStatus {
   return STATUSES[head >>> LENGTH_BITS] ?? 'alive'
 }
 
 export function memberRowSize({ name, address, generation, incarnation }: MemberRow): number {
-  const texts = 1 + name.length + varintSize(address.length) + address.length
-  return texts + varintSize(generation) + varintSize(incarnation)
+  const stringBytes = 1 + name.length + varintSize(address.length) + address.length
+  return stringBytes + varintSize(generation) + varintSize(incarnation)
 }
 
 export function writeMemberRow(writer: ByteWriter, row: MemberRow): void {
@@ -61,7 +61,7 @@ export function readMemberRow(reader: ByteReader): MemberRow {
   const address = reader.lengthAndVisible(MAX_ADDRESS_LENGTH)
   const generation = reader.varint()
   const incarnation = reader.varint()
-  return { name, address, generation, incarnation, status: statusOf(head) }
+  return { name, address, generation, incarnation, status: decodeStatus(head) }
 }
 
 export function writeMemberRows(writer: ByteWriter, rows: readonly MemberRow[]): void {
@@ -74,8 +74,9 @@ export function readMemberRows(reader: ByteReader): MemberRow[] {
 }
 
 export function digestRowSize({ name, generation, incarnation, max, collected }: DigestRow): number {
-  const numbers = varintSize(generation) + varintSize(incarnation) + varintSize(max) + varintSize(collected)
-  return 1 + name.length + numbers
+  const numberBytes =
+    varintSize(generation) + varintSize(incarnation) + varintSize(max) + varintSize(collected)
+  return 1 + name.length + numberBytes
 }
 
 export function writeDigestRows(writer: ByteWriter, rows: readonly DigestRow[]): void {
@@ -100,7 +101,7 @@ function readDigestRow(reader: ByteReader): DigestRow {
   const incarnation = reader.varint()
   const max = reader.varint()
   const collected = reader.varint()
-  return { name, generation, incarnation, status: statusOf(head), max, collected }
+  return { name, generation, incarnation, status: decodeStatus(head), max, collected }
 }
 
 // --- pieces
@@ -120,8 +121,8 @@ export function readPieces(reader: ByteReader): Piece[] {
 
 /** Upper bound for the bytes of a piece without its entries, whose number is not known yet. `to` is the highest possible. */
 export function pieceOverhead({ owner, generation, from, to, collected }: Omit<Piece, 'entries'>): number {
-  const numbers = varintSize(generation) + varintSize(from) + varintSize(collected)
-  return 1 + owner.length + numbers + varintSize(MAX_ENTRIES) + varintSize(to - from)
+  const numberBytes = varintSize(generation) + varintSize(from) + varintSize(collected)
+  return 1 + owner.length + numberBytes + varintSize(MAX_ENTRIES) + varintSize(to - from)
 }
 
 function writePiece(writer: ByteWriter, { owner, generation, from, to, collected, entries }: Piece): void {

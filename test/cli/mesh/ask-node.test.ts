@@ -3,22 +3,22 @@ import { readCommandLine } from '../../../src/cli/flags.ts'
 import { type Request, controlCommand, requestOf } from '../../../src/cli/mesh/ask-node.ts'
 import type { ControlCommand } from '../../../src/cli/mesh/commands.ts'
 
-function asked(command: ControlCommand, ...args: readonly string[]): Request {
+function build(command: ControlCommand, ...args: readonly string[]): Request {
   return requestOf(command, readCommandLine(controlCommand(command), args))
 }
 
 describe('the requests of the commands', () => {
   it('[CTL-13] a value is JSON, or else a text; a key may hold anything', () => {
-    expect(asked('set', 'a/b ?', '{"x":1}')).toMatchObject({
+    expect(build('set', 'a/b ?', '{"x":1}')).toMatchObject({
       method: 'PUT',
       path: '/keys/a%2Fb%20%3F',
       body: { x: 1 },
     })
-    expect(asked('set', 'k', 'plain words')).toMatchObject({ body: 'plain words' })
-    expect(asked('keys', 'p/')).toMatchObject({ path: '/keys?prefix=p%2F' })
-    expect(asked('broadcast', 'n', '--ttl=2')).toMatchObject({ body: { name: 'n', payload: null, ttl: 2 } })
-    expect(asked('query', 'ping', '--to=a,b')).toMatchObject({ body: { to: ['a', 'b'] } })
-    expect(asked('events', '--rounds')).toMatchObject({ kind: 'stream', path: '/events?rounds=true' })
+    expect(build('set', 'k', 'plain words')).toMatchObject({ body: 'plain words' })
+    expect(build('keys', 'p/')).toMatchObject({ path: '/keys?prefix=p%2F' })
+    expect(build('broadcast', 'n', '--ttl=2')).toMatchObject({ body: { name: 'n', payload: null, ttl: 2 } })
+    expect(build('query', 'ping', '--to=a,b')).toMatchObject({ body: { to: ['a', 'b'] } })
+    expect(build('events', '--rounds')).toMatchObject({ kind: 'stream', path: '/events?rounds=true' })
   })
 
   it.each<[ControlCommand, readonly string[], string]>([
@@ -32,6 +32,6 @@ describe('the requests of the commands', () => {
     ['set', ['k', '{"n":1e999}'], '1e999 has more digits'],
     ['meta', ['build=-9007199254740993'], '-9007199254740993 has more digits'],
   ])('[CTL-13] %s %j is refused', (command, words, message) => {
-    expect(() => asked(command, ...words)).toThrow(message)
+    expect(() => build(command, ...words)).toThrow(message)
   })
 })

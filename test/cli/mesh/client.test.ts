@@ -7,7 +7,7 @@ import { plainLayer } from '../../../src/mesh/transport/socket-layer.ts'
 import { problemDocumentOf } from '../../../src/platform/http/problems.ts'
 import { PROBLEM_TYPE } from '../../../src/platform/http/headers.ts'
 
-const ANSWER_MS = 20_000
+const TIMEOUT_MS = 20_000
 const servers: Server[] = []
 
 afterEach(() => {
@@ -17,34 +17,34 @@ afterEach(() => {
   }
 })
 
-function clientOf(answer: (write: (text: string) => boolean, end: () => void) => void) {
-  return clientOfServer((_request, response) => {
+function createClient(respond: (write: (text: string) => boolean, end: () => void) => void) {
+  return connectClient((_request, response) => {
     response.writeHead(200, { 'content-type': 'application/json' })
     response.on('drain', () =>
-      answer(
+      respond(
         (text) => response.write(text),
         () => response.end(),
       ),
     )
-    answer(
+    respond(
       (text) => response.write(text),
       () => response.end(),
     )
   })
 }
 
-async function clientOfServer(answer: RequestListener) {
-  const server = createServer(answer).listen(0, '127.0.0.1')
+async function connectClient(respond: RequestListener) {
+  const server = createServer(respond).listen(0, '127.0.0.1')
   servers.push(server)
   await once(server, 'listening')
   const bound = server.address()
   const port = typeof bound === 'object' && bound ? bound.port : 0
-  return new MeshClient(`127.0.0.1:${port}`, plainLayer, ANSWER_MS)
+  return new MeshClient(`127.0.0.1:${port}`, plainLayer, TIMEOUT_MS)
 }
 
 describe('what asks a running node', () => {
   it('[CTL-17] takes an answer that ends', async () => {
-    const client = await clientOf((write, end) => {
+    const client = await createClient((write, end) => {
       write('{"a":1}')
       end()
     })
@@ -53,14 +53,14 @@ describe('what asks a running node', () => {
 
   it('[CTL-17] gives up one that does not', async () => {
     const piece = ' '.repeat(1_048_576)
-    const client = await clientOf((write) => {
+    const client = await createClient((write) => {
       while (write(piece));
     })
     await expect(client.call({ method: 'GET', path: '/status' })).rejects.toThrow('the answer does not end')
   })
 
   it('[CTL-18] says that a game server is no node of the mesh, and how to name one', async () => {
-    const client = await clientOfServer((_request, response) => {
+    const client = await connectClient((_request, response) => {
       response.writeHead(404, { 'content-type': PROBLEM_TYPE })
       response.end(JSON.stringify(problemDocumentOf('not_found', 'r1')))
     })
@@ -70,7 +70,7 @@ describe('what asks a running node', () => {
   })
 
   it.each([200, 404])('[CTL-18] says so of any web page, too (status %d)', async (status) => {
-    const client = await clientOfServer((_request, response) => {
+    const client = await connectClient((_request, response) => {
       response.writeHead(status, { 'content-type': 'text/html' }).end('<p>Welcome</p>')
     })
     await expect(client.call({ method: 'GET', path: '/members' })).rejects.toThrow(
@@ -81,7 +81,7 @@ describe('what asks a running node', () => {
   it('[CTL-18] says of a node inside another program that it takes no commands, and which would', async () => {
     const node = await createNode({ name: 'shop', listen: '127.0.0.1:0' })
     try {
-      const client = new MeshClient(node.address, plainLayer, ANSWER_MS)
+      const client = new MeshClient(node.address, plainLayer, TIMEOUT_MS)
       await expect(client.call({ method: 'PUT', path: '/keys/a', body: 1 })).rejects.toThrow(
         new RegExp(`inside another program, and takes no commands; .* -routes=${node.address}$`),
       )

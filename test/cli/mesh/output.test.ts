@@ -3,7 +3,7 @@ import { showAnswer, showLine } from '../../../src/cli/mesh/show-answer.ts'
 import { SeedFailures, reportMembers } from '../../../src/cli/mesh/node-messages.ts'
 import type { MemberEventKind } from '../../../src/mesh/sdk/node-event.ts'
 
-const PEOPLE = { json: false, lines: false }
+const HUMAN_READABLE = { json: false, lines: false }
 
 const members = {
   members: [
@@ -23,7 +23,7 @@ const members = {
 
 describe('what the commands show', () => {
   it('[CTL-14] members as a table, as lines of those who are there, and as JSON', () => {
-    expect(showAnswer('members', members, PEOPLE)).toBe(
+    expect(showAnswer('members', members, HUMAN_READABLE)).toBe(
       [
         'NAME  ADDRESS       STATE       RTT      PHI  METADATA',
         'a *   localhost:1   alive       -        -    -',
@@ -39,23 +39,23 @@ describe('what the commands show', () => {
   })
 
   it('[CTL-14] figures, answers and changes as lines', () => {
-    expect(showAnswer('stats', { a: 1, b: { c: 2 } }, PEOPLE)).toBe('a: 1\nb.c: 2\n')
+    expect(showAnswer('stats', { a: 1, b: { c: 2 } }, HUMAN_READABLE)).toBe('a: 1\nb.c: 2\n')
     const outcome = { answers: [{ from: 'a', ok: false, payload: 'no' }], silent: ['b'] }
-    expect(showAnswer('query', outcome, PEOPLE)).toBe('a: failed: no\nb: no answer\n')
-    expect(showAnswer('keys', { keys: [{ key: 'a', value: 1 }], more: true }, PEOPLE)).toBe(
+    expect(showAnswer('query', outcome, HUMAN_READABLE)).toBe('a: failed: no\nb: no answer\n')
+    expect(showAnswer('keys', { keys: [{ key: 'a', value: 1 }], more: true }, HUMAN_READABLE)).toBe(
       'KEY  VALUE\na    1\nThere are more: name a longer PREFIX.\n',
     )
-    expect(showLine({ key: 'k', value: [1] }, PEOPLE)).toBe('k [1]\n')
-    expect(showLine({ key: 'k' }, PEOPLE)).toBe('k (deleted)\n')
-    expect(showLine({ event: 'join', name: 'x' }, PEOPLE)).toBe('join name=x\n')
+    expect(showLine({ key: 'k', value: [1] }, HUMAN_READABLE)).toBe('k [1]\n')
+    expect(showLine({ key: 'k' }, HUMAN_READABLE)).toBe('k (deleted)\n')
+    expect(showLine({ event: 'join', name: 'x' }, HUMAN_READABLE)).toBe('join name=x\n')
     expect(showLine({ key: 'k' }, { json: true })).toBe('{"key":"k"}\n')
   })
 
   it('[CTL-15] nothing that comes from the mesh reaches the terminal as a control character', () => {
-    const shown = showAnswer('get', { key: 'k', value: 'a\u001b[2Jb\nc\u009bd' }, PEOPLE)
+    const shown = showAnswer('get', { key: 'k', value: 'a\u001b[2Jb\nc\u009bd' }, HUMAN_READABLE)
     expect(shown).toBe('a\\u001b[2Jb\\u000ac\\u009bd\n')
-    expect(showLine({ event: 'join', name: '\u001b]0;x' }, PEOPLE)).not.toContain('\u001b')
-    expect(showLine({ key: 'a\u202etxt', value: '\u2066x\u2028' }, PEOPLE)).toBe(
+    expect(showLine({ event: 'join', name: '\u001b]0;x' }, HUMAN_READABLE)).not.toContain('\u001b')
+    expect(showLine({ key: 'a\u202etxt', value: '\u2066x\u2028' }, HUMAN_READABLE)).toBe(
       'a\\u202etxt \\u2066x\\u2028\n',
     )
   })
@@ -66,7 +66,7 @@ describe('the lines of a node', () => {
     const lines: string[] = []
     const notes: string[] = []
     const listener = reportMembers({ line: (text) => lines.push(text), note: (text) => notes.push(text) })
-    const happen = (kind: MemberEventKind, name = 'x', isSelf = false) =>
+    const emit = (kind: MemberEventKind, name = 'x', isSelf = false) =>
       listener({
         kind,
         member: {
@@ -79,20 +79,20 @@ describe('the lines of a node', () => {
           isSelf,
         },
       })
-    return { lines, notes, happen }
+    return { lines, notes, emit }
   }
 
   it('[NODE-18] joining, leaving and new metadata are reported once each, of other nodes only', () => {
-    const { lines, happen } = reported()
-    happen('update', 'self', true)
-    for (const kind of ['join', 'join', 'update', 'leave', 'forget'] as const) happen(kind)
+    const { lines, emit } = reported()
+    emit('update', 'self', true)
+    for (const kind of ['join', 'join', 'update', 'leave', 'forget'] as const) emit(kind)
     expect(lines).toEqual(['Node joined: x', 'Node updated: x', 'Node left: x'])
   })
 
   it('[NODE-18] the dead have left too, with a note why; a member that comes back or restarts joins again', () => {
-    const { lines, notes, happen } = reported()
+    const { lines, notes, emit } = reported()
     for (const kind of ['join', 'suspect', 'alive', 'suspect', 'dead', 'alive', 'restart'] as const)
-      happen(kind)
+      emit(kind)
     expect(lines).toEqual([
       'Node joined: x',
       'Node left: x',

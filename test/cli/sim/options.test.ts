@@ -12,7 +12,7 @@ const SEEDS_OF_FLEET: CheckOptions = {
   once: false,
 }
 
-const read = (line: string) => readSimCommand(line.split(' ').filter((word) => word !== ''))
+const read = (line: string) => readSimCommand(line.split(' ').filter((arg) => arg !== ''))
 
 describe('gamemesh sim fleet, planted and mesh', () => {
   it.each<[string, Partial<CheckOptions>]>([
@@ -140,8 +140,8 @@ describe('gamemesh sim', () => {
   })
 
   it('[SIMR-14] leaves out the largest group of a partition that names all nodes', () => {
-    const parts = { fromMs: 1000, untilMs: 3000, groups: [[0, 1]] }
-    expect(read('--partition node-0,node-1|*@1s-3s')).toMatchObject({ options: { partitions: [parts] } })
+    const partition = { fromMs: 1000, untilMs: 3000, groups: [[0, 1]] }
+    expect(read('--partition node-0,node-1|*@1s-3s')).toMatchObject({ options: { partitions: [partition] } })
   })
 
   it('[SIMR-14] the help lists the levels, and that of a level its flags', () => {

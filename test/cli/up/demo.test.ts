@@ -7,22 +7,22 @@ import { SupervisedDemo } from '../../../src/cli/up/demo.ts'
 import type { DemoState } from '../../../src/backend/console/state.ts'
 import { freePorts } from '../../support/ports.ts'
 
-const STAND_IN = join(import.meta.dirname, '../stand-in-server.js')
+const STUB_SERVER = join(import.meta.dirname, '../stand-in-server.js')
 
-function demoWith(environment: Record<string, string>, told: string[] = []): SupervisedDemo {
+function demoWith(environment: Record<string, string>, notices: string[] = []): SupervisedDemo {
   return new SupervisedDemo({
-    script: STAND_IN,
+    script: STUB_SERVER,
     mainUrl: 'http://127.0.0.1:1',
     environment,
     hold() {},
     send() {},
-    tell: (line) => told.push(line),
+    tell: (line) => notices.push(line),
   })
 }
 
 it('[CLI-7] players that cannot be started end neither the supervisor nor its stop', async () => {
-  const told: string[] = []
-  const demo = demoWith({}, told)
+  const notices: string[] = []
+  const demo = demoWith({}, notices)
   const { execPath } = process
   process.execPath = '/missing/node'
   try {
@@ -30,14 +30,14 @@ it('[CLI-7] players that cannot be started end neither the supervisor nor its st
   } finally {
     process.execPath = execPath
   }
-  while (told.length === 0) await sleep(10)
-  expect(told[0]).toBe('no players can come: spawn /missing/node ENOENT')
+  while (notices.length === 0) await sleep(10)
+  expect(notices[0]).toBe('no players can come: spawn /missing/node ENOENT')
   await demo.stop()
 })
 
 it('[CLI-6] players that do not go home can be ended at once', async () => {
   const port = await freePorts(1)
-  const demo = demoWith({ PORT: String(port), BEHAVIOUR: 'does not stop' })
+  const demo = demoWith({ PORT: String(port), BEHAVIOR: 'does not stop' })
   demo.carryOut({ do: 'play', players: 2 })
   const runs = () =>
     fetch(`http://127.0.0.1:${port}`).then(
@@ -55,19 +55,19 @@ it('[CON-6] still knows which regions are down when the process of the players h
   const folder = mkdtempSync(join(tmpdir(), 'gamemesh-demo-'))
   const script = join(folder, 'players.cjs')
   writeFileSync(script, `process.once('message', () => process.exit())`)
-  const gone = Promise.withResolvers<DemoState>()
+  const stopped = Promise.withResolvers<DemoState>()
   let isPlaying = false
   const demo = new SupervisedDemo({
     script,
     mainUrl: '',
     environment: {},
     hold: () => {},
-    send: (message) => 'demo' in message && isPlaying && gone.resolve(message.demo),
+    send: (message) => 'demo' in message && isPlaying && stopped.resolve(message.demo),
     tell: () => {},
   })
   demo.noteDown('eu', true)
   isPlaying = true
   demo.carryOut({ do: 'play', players: 1 })
-  expect((await gone.promise).down).toEqual(['eu'])
+  expect((await stopped.promise).down).toEqual(['eu'])
   rmSync(folder, { recursive: true })
 })

@@ -4,7 +4,7 @@ import { localServers, portProblems, blameHost } from '../../../src/cli/up/local
 import { welcome } from '../../../src/cli/up/up.ts'
 import { loadServerConfig } from '../../../src/backend/config/server-config.ts'
 
-function configsOf(environment: Record<string, string>, choices = {}) {
+function loadConfigs(environment: Record<string, string>, choices = {}) {
   return localServers(environment, choices).servers.map((server) => {
     const result = loadServerConfig(server.environment)
     if (!result.ok) throw new Error(JSON.stringify(result.problems))
@@ -14,7 +14,7 @@ function configsOf(environment: Record<string, string>, choices = {}) {
 
 describe('the servers of "gamemesh up"', () => {
   it('[CLI-2] are main, eu and us on 8080 to 8082 of the loopback address, on the embedded store in ./data', () => {
-    const [main, eu, us] = configsOf({})
+    const [main, eu, us] = loadConfigs({})
     const storage = { kind: 'embedded', dataDir: resolve('data') }
     expect(main).toMatchObject({ role: 'main', region: 'main', host: '127.0.0.1', port: 8080, storage })
     const mainServerUrl = 'http://127.0.0.1:8080'
@@ -24,7 +24,7 @@ describe('the servers of "gamemesh up"', () => {
   })
 
   it('[CLI-2] ports and folder come from the options, else from PORT and DATA_DIR', () => {
-    const ports = (...args: Parameters<typeof configsOf>) => configsOf(...args).map(({ port }) => port)
+    const ports = (...args: Parameters<typeof loadConfigs>) => loadConfigs(...args).map(({ port }) => port)
     expect(ports({ PORT: '9000' })).toEqual([9000, 9001, 9002])
     expect(ports({ PORT: '9000' }, { port: 7000 })).toEqual([7000, 7001, 7002])
     expect(localServers({ DATA_DIR: '/srv/a' }, {}).dataDir).toBe('/srv/a')
@@ -46,9 +46,9 @@ describe('the servers of "gamemesh up"', () => {
     (host) => {
       const [main] = localServers({ HOST: host, LOG_LEVEL: 'loud' }, {}).servers
       const result = loadServerConfig(main?.environment ?? {})
-      const told = blameHost(result.ok ? [] : result.problems, host)
-      expect(told.map(({ where }) => where)).toEqual(['HOST', 'LOG_LEVEL'])
-      expect(told[0]?.message).toContain(`"${host}"`)
+      const notices = blameHost(result.ok ? [] : result.problems, host)
+      expect(notices.map(({ where }) => where)).toEqual(['HOST', 'LOG_LEVEL'])
+      expect(notices[0]?.message).toContain(`"${host}"`)
     },
   )
 
@@ -63,11 +63,11 @@ describe('the servers of "gamemesh up"', () => {
       STORAGE: 'cassandra',
       CASSANDRA_HOSTS: 'db',
     }
-    expect(configsOf(described)).toEqual(configsOf({}))
+    expect(loadConfigs(described)).toEqual(loadConfigs({}))
   })
 
   it('[CLI-2] keep what is set and does not describe one server', () => {
-    expect(configsOf({ LOG_LEVEL: 'debug', PLACEMENT_POLICY: 'round-robin' })[0]).toMatchObject({
+    expect(loadConfigs({ LOG_LEVEL: 'debug', PLACEMENT_POLICY: 'round-robin' })[0]).toMatchObject({
       logLevel: 'debug',
       placementPolicy: 'round-robin',
     })

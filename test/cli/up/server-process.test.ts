@@ -9,43 +9,43 @@ const SCRIPT = fileURLToPath(new URL('../stand-in-server.js', import.meta.url))
 interface Started {
   readonly server: SupervisedServer
   readonly url: string
-  readonly told: string[]
+  readonly notices: string[]
   readonly output: string[]
 }
 
 const servers: SupervisedServer[] = []
 
-async function supervise(behaviour: string, stopTimeoutMs = 20_000): Promise<Started> {
+async function supervise(behavior: string, stopTimeoutMs = 20_000): Promise<Started> {
   const port = await freePorts(1)
   const url = `http://127.0.0.1:${port}`
-  const told: string[] = []
+  const notices: string[] = []
   const output: string[] = []
-  const environment = { PORT: String(port), BEHAVIOUR: behaviour }
+  const environment = { PORT: String(port), BEHAVIOR: behavior }
   const launch = () => launchServer(SCRIPT, [], environment, (line) => output.push(line))
   const server = new SupervisedServer({
     name: 'eu',
     url,
     stopTimeoutMs,
     launch,
-    tell: (line) => told.push(line),
+    tell: (line) => notices.push(line),
   })
   servers.push(server)
-  return { server, url, told, output }
+  return { server, url, notices, output }
 }
 
 async function pidAt(url: string): Promise<number> {
   return Number(await (await fetch(url)).text())
 }
 
-async function untilGone(url: string): Promise<void> {
-  const isThere = () => pidAt(url).then(Boolean, () => false)
-  while (await isThere()) await new Promise((resolve) => setTimeout(resolve, 20))
+async function untilStopped(url: string): Promise<void> {
+  const isRunning = () => pidAt(url).then(Boolean, () => false)
+  while (await isRunning()) await new Promise((resolve) => setTimeout(resolve, 20))
 }
 
-async function untilTold(told: readonly string[], text: string, times = 1): Promise<void> {
+async function untilNotice(notices: readonly string[], text: string, times = 1): Promise<void> {
   const endsAtMs = performance.now() + 20_000
-  while (told.filter((line) => line.includes(text)).length < times) {
-    if (performance.now() > endsAtMs) throw new Error(`never told "${text}", only ${JSON.stringify(told)}`)
+  while (notices.filter((line) => line.includes(text)).length < times) {
+    if (performance.now() > endsAtMs) throw new Error(`never told "${text}", only ${JSON.stringify(notices)}`)
     await new Promise((resolve) => setTimeout(resolve, 20))
   }
 }
@@ -59,7 +59,7 @@ afterEach(async () => {
 
 describe('a server process', () => {
   it('[CLI-7] that has just died can be sent messages, which are lost', async () => {
-    const environment = { PORT: String(await freePorts(1)), BEHAVIOUR: 'serves' }
+    const environment = { PORT: String(await freePorts(1)), BEHAVIOR: 'serves' }
     const server = launchServer(SCRIPT, [], environment, () => {})
     server.kill()
     // Blocks this process, so that it has not noticed the end yet.
@@ -71,52 +71,52 @@ describe('a server process', () => {
 
 describe('a supervised server', () => {
   it('[CLI-7] has started when it serves, and ends when it is stopped', async () => {
-    const { server, url, told, output } = await supervise('serves')
+    const { server, url, notices, output } = await supervise('serves')
     await server.start()
     expect(await pidAt(url)).toBeGreaterThan(0)
     await server.stop()
     await expect(pidAt(url)).rejects.toThrow()
-    expect([told, output]).toEqual([[], ['finished']])
+    expect([notices, output]).toEqual([[], ['finished']])
   })
 
   it('[CLI-7] is started again when it dies, which is told with the reason', async () => {
-    const { server, url, told } = await supervise('serves')
+    const { server, url, notices } = await supervise('serves')
     await server.start()
     const first = await pidAt(url)
     process.kill(first, 'SIGKILL')
-    await untilTold(told, 'serves again')
+    await untilNotice(notices, 'serves again')
     expect(await pidAt(url)).not.toBe(first)
-    expect(told[0]).toBe('eu ended (killed by SIGKILL); starting it again in 0.25 s')
+    expect(notices[0]).toBe('eu ended (killed by SIGKILL); starting it again in 0.25 s')
   })
 
   it('[CLI-7] waits longer before each restart while it keeps dying', async () => {
-    const { server, url, told } = await supervise('serves')
+    const { server, url, notices } = await supervise('serves')
     await server.start()
     for (const [round, delay] of ['0.25 s', '0.5 s'].entries()) {
       process.kill(await pidAt(url), 'SIGKILL')
-      await untilTold(told, `again in ${delay}`)
-      await untilTold(told, 'serves again', round + 1)
+      await untilNotice(notices, `again in ${delay}`)
+      await untilNotice(notices, 'serves again', round + 1)
     }
   })
 
   it('[CLI-19] that is kept down is killed, and starts again only when it is released', async () => {
-    const { server, url, told } = await supervise('serves')
+    const { server, url, notices } = await supervise('serves')
     await server.start()
     const first = await pidAt(url)
     expect([server.keepDown(), server.keepDown()]).toEqual([true, false])
-    await untilGone(url)
+    await untilStopped(url)
     server.release()
-    await untilTold(told, 'serves again')
+    await untilNotice(notices, 'serves again')
     expect(await pidAt(url)).not.toBe(first)
     // Told by the caller of `keepDown`: the server did not end by itself.
-    expect(told).toEqual([`eu serves again on ${url}`])
+    expect(notices).toEqual([`eu serves again on ${url}`])
   })
 
   it('[CLI-19] stays down if it had died just before, and can be stopped then', async () => {
-    const { server, url, told } = await supervise('serves')
+    const { server, url, notices } = await supervise('serves')
     await server.start()
     process.kill(await pidAt(url), 'SIGKILL')
-    await untilTold(told, 'starting it again')
+    await untilNotice(notices, 'starting it again')
     server.keepDown()
     await server.stop()
     await expect(pidAt(url)).rejects.toThrow()
@@ -129,10 +129,10 @@ describe('a supervised server', () => {
   })
 
   it('[CLI-8] that does not stop by itself is killed when its time is up', async () => {
-    const { server, url, told } = await supervise('does not stop', 200)
+    const { server, url, notices } = await supervise('does not stop', 200)
     await server.start()
     await server.stop()
-    expect(told).toEqual(['eu does not stop by itself: killing it'])
+    expect(notices).toEqual(['eu does not stop by itself: killing it'])
     await expect(pidAt(url)).rejects.toThrow()
   })
 
@@ -144,10 +144,10 @@ describe('a supervised server', () => {
   })
 
   it('[CLI-8] can be stopped while it waits for its restart, and is not started again', async () => {
-    const { server, url, told } = await supervise('serves')
+    const { server, url, notices } = await supervise('serves')
     await server.start()
     process.kill(await pidAt(url), 'SIGKILL')
-    await untilTold(told, 'starting it again')
+    await untilNotice(notices, 'starting it again')
     await server.stop()
     await expect(pidAt(url)).rejects.toThrow()
   })

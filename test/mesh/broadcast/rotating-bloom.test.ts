@@ -49,7 +49,7 @@ describe('a Bloom filter', () => {
 })
 
 describe('rotating Bloom filters', () => {
-  const options = { expectedIds: 10_000, falsePositiveRate: 0.01, longestLifeMs: 60_000 }
+  const options = { expectedIds: 10_000, falsePositiveRate: 0.01, maxLifetimeMs: 60_000 }
 
   it('[DEDUP-11] remember every id for an hour at least and two at most', () => {
     for (const firstMs of [0, 1000, HOUR_MS / 2, HOUR_MS - 1]) {
@@ -81,12 +81,12 @@ describe('rotating Bloom filters', () => {
 
   it('[DEDUP-12] know the last ids after any number of earlier ones', () => {
     const bloom = new RotatingBloom(options)
-    const news = new Set<string>()
+    const newIds = new Set<string>()
     for (let index = 0; index < 55_000; index++) {
-      if (!bloom.testAndAdd(`id-${index}`, 0)) news.add(`id-${index}`)
+      if (!bloom.testAndAdd(`id-${index}`, 0)) newIds.add(`id-${index}`)
     }
     const last = Array.from({ length: 10_000 }, (_, index) => `id-${45_000 + index}`).filter((id) =>
-      news.has(id),
+      newIds.has(id),
     )
     expect(last.length).toBeGreaterThan(9_900)
     expect(last.filter((id) => !bloom.testAndAdd(id, 0))).toEqual([])

@@ -2,17 +2,17 @@ import { describe, expect, it } from '@jest/globals'
 import { DEFAULT_RETENTION_MS, SeenWindow } from '../../../src/mesh/broadcast/seen-window.ts'
 
 const HOUR_MS = 3_600_000
-const longestLifeMs = 60_000
+const maxLifetimeMs = 60_000
 
 describe('the window of seen ids', () => {
   it('[DEDUP-1] accepts an id once', () => {
-    const atC = new SeenWindow({ longestLifeMs })
+    const atC = new SeenWindow({ maxLifetimeMs })
     const arrivals = ['a-1', 'a-1', 'a-2', 'a-1', 'a-2']
     expect(arrivals.map((id, atMs) => atC.testAndAdd(id, atMs))).toEqual([false, true, false, true, true])
   })
 
   it('[DEDUP-2] remembers ids for an hour and is empty afterwards', () => {
-    const window = new SeenWindow({ longestLifeMs })
+    const window = new SeenWindow({ maxLifetimeMs })
     for (let index = 0; index < 1000; index++) window.testAndAdd(`id-${index}`, index)
     expect(DEFAULT_RETENTION_MS).toBe(HOUR_MS)
     expect(window.size(HOUR_MS - 1)).toBe(1000)
@@ -22,14 +22,14 @@ describe('the window of seen ids', () => {
   })
 
   it('[DEDUP-2] counts the hour from the first arrival', () => {
-    const window = new SeenWindow({ retentionMs: 100, longestLifeMs: 50 })
+    const window = new SeenWindow({ retentionMs: 100, maxLifetimeMs: 50 })
     window.testAndAdd('x', 0)
     expect(window.testAndAdd('x', 99)).toBe(true)
     expect(window.testAndAdd('x', 100)).toBe(false)
   })
 
   it('[DEDUP-3] drops the oldest first when it is full, and counts that', () => {
-    const window = new SeenWindow({ maxIds: 3, longestLifeMs })
+    const window = new SeenWindow({ maxIds: 3, maxLifetimeMs })
     for (const id of ['a', 'b', 'c', 'd']) window.testAndAdd(id, 0)
     expect(window.size(0)).toBe(3)
     expect(window.droppedEarly).toBe(1)
@@ -37,7 +37,7 @@ describe('the window of seen ids', () => {
   })
 
   it('[DEDUP-3] stays bounded over 100,000 ids, at a cost that does not grow', () => {
-    const window = new SeenWindow({ maxIds: 1000, longestLifeMs })
+    const window = new SeenWindow({ maxIds: 1000, maxLifetimeMs })
     let repeats = 0
     for (let index = 0; index < 100_000; index++) {
       window.testAndAdd(`id-${index}`, index)
@@ -48,10 +48,10 @@ describe('the window of seen ids', () => {
   })
 
   it('[DEDUP-4] refuses a retention shorter than the life of messages', () => {
-    expect(() => new SeenWindow({ retentionMs: 60_000, longestLifeMs: 60_000 })).toThrow(
+    expect(() => new SeenWindow({ retentionMs: 60_000, maxLifetimeMs: 60_000 })).toThrow(
       /remember ids for longer/,
     )
-    expect(() => new SeenWindow({ retentionMs: 60_001, longestLifeMs: 60_000 })).not.toThrow()
-    expect(() => new SeenWindow({ maxIds: 0, longestLifeMs })).toThrow(RangeError)
+    expect(() => new SeenWindow({ retentionMs: 60_001, maxLifetimeMs: 60_000 })).not.toThrow()
+    expect(() => new SeenWindow({ maxIds: 0, maxLifetimeMs })).toThrow(RangeError)
   })
 })

@@ -2,35 +2,40 @@ import { describe, expect, it } from '@jest/globals'
 import { integerBelow, seededStream } from '../../../src/base/rng.ts'
 import {
   arcMembers,
-  compareRingPlaces,
+  compareRingNodes,
   split,
   wholeRing,
   type Child,
-  type RingPlace,
+  type RingNode,
 } from '../../../src/mesh/broadcast/spread.ts'
 import { hash32 } from '../../../src/mesh/wire/hash32.ts'
 
-function ringOf(size: number, position: (name: string) => number = hash32): RingPlace[] {
+function createRing(size: number, position: (name: string) => number = hash32): RingNode[] {
   const names = Array.from({ length: size }, (_, index) => `node-${index}`)
-  return names.map((name) => ({ name, position: position(name) })).sort(compareRingPlaces)
+  return names.map((name) => ({ name, position: position(name) })).sort(compareRingNodes)
 }
 
-interface Course {
+interface SpreadResult {
   readonly received: Map<string, number>
   readonly hops: number
   readonly frames: number
-  readonly backToSender: number
+  readonly returnedToSender: number
 }
 
 /** Follows one item from `origin` through nodes that all hold the same ring. */
-function course(ring: RingPlace[], origin: RingPlace, fanout: number, avoided = new Set<string>()): Course {
+function simulate(
+  ring: RingNode[],
+  origin: RingNode,
+  fanout: number,
+  avoided = new Set<string>(),
+): SpreadResult {
   const places = new Map(ring.map((place) => [place.name, place]))
   const received = new Map<string, number>()
   const avoid = (name: string) => avoided.has(name)
   let hops = 0
   let frames = 0
-  let backToSender = 0
-  let senders: Array<{ from: string; to: RingPlace; children: Child[] }> = [
+  let returnedToSender = 0
+  let senders: Array<{ from: string; to: RingNode; children: Child[] }> = [
     { from: '', to: origin, children: split(wholeRing(ring, origin), fanout, avoid) },
   ]
   while (senders.some(({ children }) => children.length > 0)) {
@@ -38,7 +43,7 @@ function course(ring: RingPlace[], origin: RingPlace, fanout: number, avoided = 
     senders = senders.flatMap(({ from, to, children }) =>
       children.flatMap(({ name, arcEnd, spread }) => {
         frames += 1
-        if (name === from) backToSender += 1
+        if (name === from) returnedToSender += 1
         received.set(name, (received.get(name) ?? 0) + 1)
         const place = places.get(name)
         if (!spread || !place) return []
@@ -47,28 +52,28 @@ function course(ring: RingPlace[], origin: RingPlace, fanout: number, avoided = 
       }),
     )
   }
-  return { received, hops, frames, backToSender }
+  return { received, hops, frames, returnedToSender }
 }
 
 function expectOnceEach(
-  ring: RingPlace[],
-  origin: RingPlace,
-  { received, frames, backToSender }: Course,
+  ring: RingNode[],
+  origin: RingNode,
+  { received, frames, returnedToSender }: SpreadResult,
 ): void {
   expect(received.has(origin.name)).toBe(false)
   expect([...received.values()].every((count) => count === 1)).toBe(true)
   expect(received.size).toBe(ring.length - 1)
   expect(frames).toBe(ring.length - 1)
-  expect(backToSender).toBe(0)
+  expect(returnedToSender).toBe(0)
 }
 
 describe('a broadcast over the ring', () => {
   for (const size of [1, 2, 3, 16, 64, 512])
     for (const fanout of [2, 3, 4, 8])
       it(`[SPREAD-1] reaches each of ${size} nodes once with fanout ${fanout}, within its hops`, () => {
-        const ring = ringOf(size)
+        const ring = createRing(size)
         for (const origin of ring.slice(0, 16)) {
-          const taken = course(ring, origin, fanout)
+          const taken = simulate(ring, origin, fanout)
           expectOnceEach(ring, origin, taken)
           const rounds = size === 1 ? 0 : Math.ceil(Math.log(size) / Math.log(fanout))
           expect(taken.hops).toBeLessThanOrEqual(rounds + 1)
@@ -80,24 +85,24 @@ describe('a broadcast over the ring', () => {
     for (let round = 0; round < 200; round++) {
       const size = 1 + integerBelow(random, 20)
       const positions = 1 + integerBelow(random, 6)
-      const ring = ringOf(size, () => integerBelow(random, positions) * 0x2000_0000)
+      const ring = createRing(size, () => integerBelow(random, positions) * 0x2000_0000)
       for (const origin of ring)
-        expectOnceEach(ring, origin, course(ring, origin, 1 + integerBelow(random, 4)))
+        expectOnceEach(ring, origin, simulate(ring, origin, 1 + integerBelow(random, 4)))
     }
   })
 
   it('[SPREAD-3] sends to suspects, which do not forward', () => {
-    const ring = ringOf(64)
+    const ring = createRing(64)
     const avoided = new Set(ring.filter((_, index) => index % 5 === 0).map(({ name }) => name))
     for (const origin of ring) {
-      expectOnceEach(ring, origin, course(ring, origin, 3, avoided))
+      expectOnceEach(ring, origin, simulate(ring, origin, 3, avoided))
       const children = split(wholeRing(ring, origin), 3, (name) => avoided.has(name))
       expect(children.filter(({ name, spread }) => spread && avoided.has(name))).toEqual([])
     }
   })
 
   it('[SPREAD-4] never returns to its sender', () => {
-    const ring = ringOf(16)
+    const ring = createRing(16)
     const [self, from] = ring
     if (!self || !from) throw new Error('the ring is empty')
     const everyone = arcMembers(ring, self, (self.position - 1) >>> 0, from.name)

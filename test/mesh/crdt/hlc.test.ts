@@ -4,7 +4,7 @@ import {
   DEFAULT_MAX_DRIFT_NANOS,
   HybridClock,
   MAX_NANOS,
-  msOfNanos,
+  nanosToMs,
   nanosOfMs,
   parseNanos,
 } from '../../../src/mesh/crdt/hlc.ts'
@@ -86,6 +86,6 @@ describe('timestamps', () => {
   it('[CRDT-12] follow a wall clock in milliseconds', () => {
     expect(nanosOfMs(1696012345000)).toBe(1696012345000000000n)
     expect(nanosOfMs(0.5)).toBe(500_000n)
-    expect(msOfNanos(1696012345000500000n)).toBe(1696012345000.5)
+    expect(nanosToMs(1696012345000500000n)).toBe(1696012345000.5)
   })
 })

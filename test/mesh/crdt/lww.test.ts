@@ -20,9 +20,9 @@ function plain(of: LwwMap<Json>): Record<string, Json> {
 
 describe('the last writer', () => {
   it('[CRDT-20] wins; an older write changes nothing', () => {
-    const held = register(10n, 'a', 'new')
-    expect(held.write({ nanos: 9n, node: 'z' }, 'old').value).toBe('new')
-    expect(held.write({ nanos: 11n, node: 'a' }, 'newer').value).toBe('newer')
+    const current = register(10n, 'a', 'new')
+    expect(current.write({ nanos: 9n, node: 'z' }, 'old').value).toBe('new')
+    expect(current.write({ nanos: 11n, node: 'a' }, 'newer').value).toBe('newer')
   })
 
   it('[CRDT-20] is determined by all 19 digits', () => {

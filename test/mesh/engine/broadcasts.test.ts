@@ -1,28 +1,28 @@
 import { describe, expect, it } from '@jest/globals'
 import { NO_DELAY } from '../../../src/lab/simulator/cluster/cluster-world.ts'
 import type { SimNode } from '../../../src/lab/simulator/cluster/sim-node.ts'
-import { bytesOf, WatchedMesh } from './watched-mesh.ts'
+import { toBytes, ObservedMesh } from './observed-mesh.ts'
 
 function broadcast(node: SimNode, name: string, ttl?: number): void {
   const limit = ttl === undefined ? {} : { ttl }
-  node.command({ kind: 'broadcast', id: name, name, bytes: bytesOf('!'), ...limit })
+  node.command({ kind: 'broadcast', id: name, name, bytes: toBytes('!'), ...limit })
 }
 
-function got(mesh: WatchedMesh, node: SimNode): string[] {
-  return mesh.told('broadcast', node).map(({ name }) => name)
+function got(mesh: ObservedMesh, node: SimNode): string[] {
+  return mesh.eventsOf('broadcast', node).map(({ name }) => name)
 }
 
 describe('broadcasts', () => {
   it('[MESH-29] every other node receives a broadcast once, and its origin learns when it has been sent', () => {
-    const mesh = WatchedMesh.formed({ nodes: 16 })
+    const mesh = ObservedMesh.formed({ nodes: 16 })
     broadcast(mesh.node(3), 'b')
     mesh.world.play(1_000)
     for (const node of mesh.world.live) expect(got(mesh, node)).toEqual(node === mesh.node(3) ? [] : ['b'])
-    expect(mesh.told('broadcast-sent')).toMatchObject([{ id: 'b', version: 1 }])
+    expect(mesh.eventsOf('broadcast-sent')).toMatchObject([{ id: 'b', version: 1 }])
   })
 
   it('[MESH-30] this also holds at 30 % loss and with 10 % duplicated frames', () => {
-    const mesh = new WatchedMesh({ nodes: 16, links: { ...NO_DELAY, lossShare: 0.3, slowestMs: 50 } })
+    const mesh = new ObservedMesh({ nodes: 16, links: { ...NO_DELAY, lossShare: 0.3, slowestMs: 50 } })
     mesh.world.form(100, 10_000)
     mesh.world.wire.faults = { duplicateShare: 0.1, corruptShare: 0 }
     mesh.seen.length = 0
@@ -35,21 +35,22 @@ describe('broadcasts', () => {
   })
 
   it('[MESH-31] a broadcast with ttl 0 is not sent', () => {
-    const mesh = WatchedMesh.formed({ nodes: 8 })
+    const mesh = ObservedMesh.formed({ nodes: 8 })
     const before = mesh.node(0).framesSent
     broadcast(mesh.node(0), 'b', 0)
     expect(mesh.node(0).framesSent).toBe(before)
     mesh.world.play(1_000)
-    expect(mesh.told('broadcast')).toEqual([])
+    expect(mesh.eventsOf('broadcast')).toEqual([])
   })
 
   for (const dedup of ['window', 'bloom'] as const)
     it(`[MESH-32] a broadcast with ttl 2 travels two hops at most, to each node once (${dedup})`, () => {
-      const mesh = WatchedMesh.formed({ nodes: 40, config: { dedup, fanout: 3 } })
+      const mesh = ObservedMesh.formed({ nodes: 40, config: { dedup, fanout: 3 } })
       broadcast(mesh.node(0), 'one', 1)
       broadcast(mesh.node(0), 'two', 2)
       mesh.world.play(1_000)
-      const receivers = (name: string) => mesh.told('broadcast').filter((told) => told.name === name).length
+      const receivers = (name: string) =>
+        mesh.eventsOf('broadcast').filter((eventsOf) => eventsOf.name === name).length
       expect(receivers('one')).toBe(3)
       expect(receivers('two')).toBeGreaterThan(3)
       expect(receivers('two')).toBeLessThanOrEqual(3 + 9)
@@ -60,7 +61,7 @@ describe('broadcasts', () => {
     })
 
   it('[MESH-33] earlier broadcasts are not reported to a new node, but forwarded by it', () => {
-    const mesh = WatchedMesh.formed({ nodes: 4 })
+    const mesh = ObservedMesh.formed({ nodes: 4 })
     for (let index = 0; index < 10; index++) broadcast(mesh.node(index % 4), `old-${index}`)
     mesh.world.play(1_000)
     const newcomer = mesh.world.start('newcomer')
@@ -72,13 +73,13 @@ describe('broadcasts', () => {
 
   it('[MESH-34] a new node misses no broadcast after its first exchange', () => {
     for (let seed = 1; seed <= 6; seed++) {
-      const mesh = new WatchedMesh({ nodes: 6, seed, links: { ...NO_DELAY, slowestMs: 40, lossShare: 0.2 } })
+      const mesh = new ObservedMesh({ nodes: 6, seed, links: { ...NO_DELAY, slowestMs: 40, lossShare: 0.2 } })
       mesh.world.form(100, 5_000)
       broadcast(mesh.node(1), 'old')
       mesh.world.play(1_000)
       const newcomer = mesh.world.start('newcomer')
       newcomer.command({ kind: 'join', addresses: ['node-0:1'] })
-      const joined = () => mesh.told('round', newcomer).length > 0
+      const joined = () => mesh.eventsOf('round', newcomer).length > 0
       const sent: string[] = []
       for (let index = 0; index < 100; index++) {
         if (joined()) sent.push(`b-${index}`)
@@ -94,7 +95,7 @@ describe('broadcasts', () => {
   })
 
   it('[MESH-34] a node that waits for another seed misses no broadcast of those that join it', () => {
-    const mesh = new WatchedMesh({ nodes: 2 })
+    const mesh = new ObservedMesh({ nodes: 2 })
     const [seed, newcomer] = [mesh.node(0), mesh.node(1)]
     seed.command({ kind: 'join', addresses: ['absent:1'] })
     mesh.world.play(1_000)
@@ -106,7 +107,7 @@ describe('broadcasts', () => {
   })
 
   it('[MESH-33] earlier broadcasts are not reported to a restarted node that its peers find first', () => {
-    const mesh = WatchedMesh.formed({ nodes: 4 })
+    const mesh = ObservedMesh.formed({ nodes: 4 })
     for (const node of mesh.world.nodes) broadcast(node, `old-${node.name}`)
     mesh.world.play(1_000)
     const again = mesh.world.start('node-3')
@@ -121,20 +122,20 @@ describe('broadcasts', () => {
   })
 
   it('[MESH-35] a member that was declared dead receives the broadcasts of its absence when it rejoins', () => {
-    const mesh = WatchedMesh.formed({ nodes: 5 })
-    const [away, ...others] = [mesh.node(4), ...mesh.world.nodes.slice(0, 4)]
-    mesh.split([away], others)
+    const mesh = ObservedMesh.formed({ nodes: 5 })
+    const [isolated, ...others] = [mesh.node(4), ...mesh.world.nodes.slice(0, 4)]
+    mesh.split([isolated], others)
     mesh.world.play(5_000)
     broadcast(mesh.node(0), 'missed')
     mesh.world.play(5_000)
-    mesh.unsplit([away], others)
-    away.command({ kind: 'join', addresses: ['node-1:1'] })
+    mesh.heal([isolated], others)
+    isolated.command({ kind: 'join', addresses: ['node-1:1'] })
     mesh.world.play(5_000)
-    expect(got(mesh, away)).toEqual(['missed'])
+    expect(got(mesh, isolated)).toEqual(['missed'])
   })
 
   it('[MESH-36] broadcasts of a later start are new', () => {
-    const mesh = WatchedMesh.formed({ nodes: 4 })
+    const mesh = ObservedMesh.formed({ nodes: 4 })
     for (let index = 0; index < 5; index++) broadcast(mesh.node(1), `first-${index}`)
     mesh.world.play(500)
     const newcomer = mesh.world.start('newcomer')

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { NO_DELAY } from '../../../src/lab/simulator/cluster/cluster-world.ts'
-import { WatchedMesh } from './watched-mesh.ts'
+import { ObservedMesh } from './observed-mesh.ts'
 
 const SLOW = {
   updateRate: {
@@ -16,36 +16,36 @@ const SLOW = {
 
 describe('a flood of changes', () => {
   it('[MESH-42] is queued with the latest value of each key, and reaches all nodes in the end', () => {
-    const mesh = WatchedMesh.formed({ nodes: 5, config: SLOW })
+    const mesh = ObservedMesh.formed({ nodes: 5, config: SLOW })
     const writer = mesh.node(0)
     for (let round = 0; round < 20; round++)
       for (let key = 0; key < 100; key++) mesh.set(writer, `key-${key}`, `${round}`)
     expect(writer.engine.status().waitingWrites).toBe(100)
-    expect(mesh.told('overload')).toEqual([])
+    expect(mesh.eventsOf('overload')).toEqual([])
     mesh.world.play(3_000)
     for (const node of mesh.world.live) {
       const values = [...node.engine.entries('node-0')].map(({ bytes }) => new TextDecoder().decode(bytes))
       expect(values).toEqual(Array(100).fill('19'))
     }
     // 50 at once, then one change per key.
-    expect(mesh.told('entry', writer)).toHaveLength(150)
+    expect(mesh.eventsOf('entry', writer)).toHaveLength(150)
   })
 
   it('[MESH-43] beyond the bound is refused, and reported once at the beginning and the end of an episode', () => {
-    const mesh = WatchedMesh.formed({ nodes: 3, config: SLOW })
+    const mesh = ObservedMesh.formed({ nodes: 3, config: SLOW })
     const writer = mesh.node(0)
     for (let key = 0; key < 1_000; key++) mesh.set(writer, `key-${key}`, 'v')
-    expect(mesh.told('overload', writer)).toMatchObject([{ begins: true }])
+    expect(mesh.eventsOf('overload', writer)).toMatchObject([{ begins: true }])
     expect(writer.engine.status().overloads).toBe(850)
     mesh.world.play(20_000)
-    expect(mesh.told('overload', writer).map(({ begins }) => begins)).toEqual([true, false])
+    expect(mesh.eventsOf('overload', writer).map(({ begins }) => begins)).toEqual([true, false])
     expect([...mesh.node(2).engine.entries('node-0')]).toHaveLength(150)
     for (let key = 1_000; key < 2_000; key++) mesh.set(writer, `key-${key}`, 'v')
-    expect(mesh.told('overload', writer).map(({ begins }) => begins)).toEqual([true, false, true])
+    expect(mesh.eventsOf('overload', writer).map(({ begins }) => begins)).toEqual([true, false, true])
   })
 
   it('[MESH-44] keeps the order of a set and a delete of the same key', () => {
-    const mesh = WatchedMesh.formed({ nodes: 3, config: SLOW })
+    const mesh = ObservedMesh.formed({ nodes: 3, config: SLOW })
     const writer = mesh.node(0)
     for (let key = 0; key < 60; key++) mesh.set(writer, `fill-${key}`, 'v')
     mesh.set(writer, 'gone', 'v')
@@ -59,7 +59,7 @@ describe('a flood of changes', () => {
 
   it('[MESH-45] slows down while peers fall behind, and recovers when they keep up', () => {
     const links = { ...NO_DELAY, fastestMs: 400, slowestMs: 400 }
-    const mesh = new WatchedMesh({ nodes: 3, config: SLOW, links })
+    const mesh = new ObservedMesh({ nodes: 3, config: SLOW, links })
     mesh.world.form(100, 20_000)
     const writer = mesh.node(0)
     const rates: number[] = []

@@ -5,12 +5,12 @@ import { Engine } from '../../../src/mesh/engine/engine.ts'
 import { hash32 } from '../../../src/mesh/wire/hash32.ts'
 import { encodeFrame } from '../../../src/mesh/wire/frame.ts'
 import type { MemberRow, Message } from '../../../src/mesh/wire/messages.ts'
-import { messagesIn, WatchedMesh } from './watched-mesh.ts'
+import { sentMessages, ObservedMesh } from './observed-mesh.ts'
 
 const MEMBERS = 4_000
 const PEER: MemberRow = { name: 'peer', address: 'peer:1', generation: 1, incarnation: 0, status: 'alive' }
 
-function engineThatKnows(members: readonly MemberRow[], frameBytes: number): Engine {
+function engineWithMembers(members: readonly MemberRow[], frameBytes: number): Engine {
   const config = presetConfig('local', { frameBytes })
   const engine = new Engine(
     config,
@@ -49,26 +49,26 @@ function memberRows(count: number): MemberRow[] {
 describe('frames', () => {
   for (const frameBytes of [40_000, 65_536])
     it(`[MESH-52] never exceed the bound of ${frameBytes} bytes, also with ${MEMBERS} members`, () => {
-      const engine = engineThatKnows(memberRows(MEMBERS), frameBytes)
+      const engine = engineWithMembers(memberRows(MEMBERS), frameBytes)
       expect(engine.liveCount()).toBe(MEMBERS + 2)
       const targetHash = hashOfSelf(engine)
-      const told = new Set<string>()
+      const eventsOf = new Set<string>()
       let largest = 0
       for (let round = 0; round < 12; round++) {
         const ping: Message = { type: 'ping', seq: round, targetHash, hash: { low: 1, high: 1 } }
         const effects = take(engine, ping, round + 1)
         for (const effect of effects)
           if (effect.kind === 'send') largest = Math.max(largest, effect.bytes.length)
-        for (const { message } of messagesIn(effects)) {
+        for (const { message } of sentMessages(effects)) {
           if (message.type !== 'ack') continue
           expect(message.digest?.partial).toBe(true)
-          for (const { name } of message.digest?.rows ?? []) told.add(name)
+          for (const { name } of message.digest?.rows ?? []) eventsOf.add(name)
         }
       }
       expect(largest).toBeLessThanOrEqual(frameBytes)
       expect(largest).toBeGreaterThan(frameBytes / 2)
       // One partial digest goes on where the last one ended.
-      expect(told.size).toBe(MEMBERS + 2)
+      expect(eventsOf.size).toBe(MEMBERS + 2)
     })
 
   it('[MESH-52] that accept a join keep to the bound with addresses of the greatest length', () => {
@@ -90,17 +90,17 @@ describe('frames', () => {
         more: false,
       })
     const row = { ...PEER, name: 'late', address: 'late:1' }
-    const [answer] = messagesIn(take(engine, { ...join, row, asked: 'x'.repeat(255) }, 1, row.address))
-    expect(answer?.message).toMatchObject({ type: 'join-accepted', asked: 'x'.repeat(255) })
+    const [response] = sentMessages(take(engine, { ...join, row, asked: 'x'.repeat(255) }, 1, row.address))
+    expect(response?.message).toMatchObject({ type: 'join-accepted', asked: 'x'.repeat(255) })
   })
 
   it('[MESH-53] that are malformed are reported, close the link and change nothing', () => {
-    const mesh = WatchedMesh.formed({ nodes: 2 })
+    const mesh = ObservedMesh.formed({ nodes: 2 })
     const node = mesh.node(0)
-    const sound = encodeFrame({ type: 'ping', seq: 1, targetHash: 0, hash: { low: 0, high: 0 } }, 1)
-    const broken = sound.slice()
+    const valid = encodeFrame({ type: 'ping', seq: 1, targetHash: 0, hash: { low: 0, high: 0 } }, 1)
+    const broken = valid.slice()
     broken[broken.length - 1] = (broken.at(-1) ?? 0) ^ 1
-    for (const bytes of [broken, sound.slice(0, 20), new Uint8Array(0), new Uint8Array(100)]) {
+    for (const bytes of [broken, valid.slice(0, 20), new Uint8Array(0), new Uint8Array(100)]) {
       const effects = node.engine.step(mesh.world.nowMs, { kind: 'frame', from: 'node-1:1', bytes })
       expect(effects).toMatchObject([
         { kind: 'event', event: { kind: 'fault', from: 'node-1:1' } },
@@ -111,23 +111,25 @@ describe('frames', () => {
   })
 
   it('[MESH-54] of unknown senders are answered with a request to join and otherwise ignored', () => {
-    const engine = engineThatKnows([], 65_536)
+    const engine = engineWithMembers([], 65_536)
     const row = { ...PEER, name: 'ghost', address: 'ghost:1' }
     const delta: Message = { type: 'delta', members: [row], pieces: [], wants: [], more: false }
     const effects = take(engine, delta, 1, 'stranger:1')
-    expect(messagesIn(effects)).toMatchObject([{ to: 'stranger:1', message: { code: 'unknown_member' } }])
+    expect(sentMessages(effects)).toMatchObject([{ to: 'stranger:1', message: { code: 'unknown_member' } }])
     expect(engine.members().map(({ name }) => name)).not.toContain('ghost')
   })
 
   it('[MESH-55] with the maximum number of hops are not forwarded, whatever their ttl', () => {
-    const engine = engineThatKnows(memberRows(10), 65_536)
+    const engine = engineWithMembers(memberRows(10), 65_536)
     const event = { origin: 'peer', id: 'i', name: 'n', bytes: new Uint8Array(0) }
     const limited: Message = { type: 'limited-event', ...event, ttl: 255, hops: 255 }
     const effects = take(engine, limited, 1)
     expect(effects).toContainEqual(expect.objectContaining({ kind: 'event' }))
-    expect(messagesIn(effects).filter(({ message }) => message.type === 'limited-event')).toEqual([])
-    const rumour: Message = { type: 'rumour', arcEnd: 0, spread: true, hops: 255, members: [], pieces: [] }
-    expect(messagesIn(take(engine, rumour, 2)).filter(({ message }) => message.type === 'rumour')).toEqual([])
+    expect(sentMessages(effects).filter(({ message }) => message.type === 'limited-event')).toEqual([])
+    const rumor: Message = { type: 'rumour', arcEnd: 0, spread: true, hops: 255, members: [], pieces: [] }
+    expect(sentMessages(take(engine, rumor, 2)).filter(({ message }) => message.type === 'rumour')).toEqual(
+      [],
+    )
   })
 })
 

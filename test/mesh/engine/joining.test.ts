@@ -4,7 +4,7 @@ import { presetConfig } from '../../../src/mesh/engine/config.ts'
 import { Engine } from '../../../src/mesh/engine/engine.ts'
 import { encodeFrame } from '../../../src/mesh/wire/frame.ts'
 import type { MemberRow } from '../../../src/mesh/wire/messages.ts'
-import { messagesIn, WatchedMesh } from './watched-mesh.ts'
+import { sentMessages, ObservedMesh } from './observed-mesh.ts'
 
 const CONFIG = presetConfig('local')
 
@@ -26,21 +26,21 @@ function join(row: MemberRow, cluster = 'gamemesh', oldestVersion = 1, newestVer
 
 /** Whom the node asks to be taken in until then, again and again. */
 function joinsSent(node: Engine, untilMs: number): string[] {
-  const asked: string[] = []
+  const contacted: string[] = []
   for (let nowMs = node.nextWakeMs(); nowMs <= untilMs; nowMs = node.nextWakeMs()) {
-    const sent = messagesIn(node.step(nowMs, { kind: 'wake' }))
-    asked.push(...sent.filter(({ message }) => message.type === 'join').map(({ to }) => to))
+    const sent = sentMessages(node.step(nowMs, { kind: 'wake' }))
+    contacted.push(...sent.filter(({ message }) => message.type === 'join').map(({ to }) => to))
   }
-  return asked
+  return contacted
 }
 
 describe('joining', () => {
   it('[MESH-1] a node that joins one member knows all others and is known to all of them', () => {
-    const mesh = WatchedMesh.formed({ nodes: 8 })
+    const mesh = ObservedMesh.formed({ nodes: 8 })
     const newcomer = mesh.world.start('newcomer')
     newcomer.command({ kind: 'join', addresses: [mesh.node(3).address] })
     mesh.world.play(1_000)
-    expect(mesh.told('join-accepted', newcomer)).toEqual([
+    expect(mesh.eventsOf('join-accepted', newcomer)).toEqual([
       { kind: 'join-accepted', address: 'node-3:1', by: 'node-3' },
     ])
     expect(mesh.sizes()).toEqual(new Set([9]))
@@ -48,39 +48,39 @@ describe('joining', () => {
   })
 
   it('[MESH-2] a node of another cluster is refused with the reason', () => {
-    const [answer] = messagesIn(
+    const [response] = sentMessages(
       engine('seed').step(0, { kind: 'frame', from: 'stranger:1', bytes: join(STRANGER, 'elsewhere') }),
     )
-    expect(answer).toMatchObject({ to: 'stranger:1', message: { code: 'other_cluster' } })
+    expect(response).toMatchObject({ to: 'stranger:1', message: { code: 'other_cluster' } })
   })
 
   it('[MESH-3] a node without a common version is refused with the versions of both', () => {
-    const [answer] = messagesIn(
+    const [response] = sentMessages(
       engine('seed').step(0, { kind: 'frame', from: 'stranger:1', bytes: join(STRANGER, 'gamemesh', 7, 9) }),
     )
-    expect(answer?.message).toMatchObject({
+    expect(response?.message).toMatchObject({
       code: 'no_common_version',
       detail: expect.stringMatching(/versions 1 to 1, .* 7 to 9/),
     })
   })
 
   it('[MESH-4] a name whose holder answers is refused to other nodes, without an effect on the holder', () => {
-    const mesh = WatchedMesh.formed({ nodes: 4 })
+    const mesh = ObservedMesh.formed({ nodes: 4 })
     const rival = mesh.world.start('node-2', 'rival:1')
     rival.command({ kind: 'join', addresses: ['node-0:1'] })
     mesh.world.play(3_000)
-    expect(mesh.told('join-refused', rival)).toMatchObject([{ code: 'name_taken' }])
-    expect(mesh.told('displaced')).toEqual([])
+    expect(mesh.eventsOf('join-refused', rival)).toMatchObject([{ code: 'name_taken' }])
+    expect(mesh.eventsOf('displaced')).toEqual([])
     expect(mesh.node(0).engine.members()).toContainEqual(expect.objectContaining({ address: 'node-2:1' }))
   })
 
   it('[MESH-5] a name whose holder is silent is free for a later start, also at another address', () => {
-    const mesh = WatchedMesh.formed({ nodes: 4 })
+    const mesh = ObservedMesh.formed({ nodes: 4 })
     mesh.node(2).kill()
-    const heir = mesh.world.start('node-2', 'heir:1')
-    heir.command({ kind: 'join', addresses: ['node-0:1'] })
+    const successor = mesh.world.start('node-2', 'heir:1')
+    successor.command({ kind: 'join', addresses: ['node-0:1'] })
     mesh.world.play(2_000)
-    expect(mesh.told('join-accepted', heir)).toHaveLength(1)
+    expect(mesh.eventsOf('join-accepted', successor)).toHaveLength(1)
     for (const { engine: at } of mesh.world.live)
       expect(at.members()).toContainEqual(
         expect.objectContaining({ name: 'node-2', address: 'heir:1', status: 'alive' }),
@@ -88,56 +88,56 @@ describe('joining', () => {
   })
 
   it('[MESH-6] a lower generation than the known one is refused, and the refusal contains the known one', () => {
-    const mesh = WatchedMesh.formed({ nodes: 3 })
+    const mesh = ObservedMesh.formed({ nodes: 3 })
     const known = mesh.node(2).generation
     mesh.node(2).kill()
     const behind = mesh.world.start('node-2', 'node-2:1', { generation: known - 1 })
     behind.command({ kind: 'join', addresses: ['node-0:1'] })
     mesh.world.play(1_000)
-    expect(mesh.told('join-refused', behind)).toMatchObject([
+    expect(mesh.eventsOf('join-refused', behind)).toMatchObject([
       { code: 'generation_behind', knownGeneration: known },
     ])
   })
 
   it('[MESH-7] one of two seeds is enough, and an unreachable seed is asked with growing pauses', () => {
-    const mesh = new WatchedMesh({ nodes: 2 })
+    const mesh = new ObservedMesh({ nodes: 2 })
     const newcomer = mesh.node(1)
-    const askedMs: number[] = []
+    const attemptsMs: number[] = []
     newcomer.command({ kind: 'join', addresses: ['nobody:1', 'node-0:1'] })
     mesh.world.play(1_000)
     expect(mesh.sizes()).toEqual(new Set([2]))
     for (let ms = 0; ms < 60_000; ms += 100) {
       const before = newcomer.framesTo.get('nobody:1') ?? 0
       mesh.world.play(100)
-      if ((newcomer.framesTo.get('nobody:1') ?? 0) > before) askedMs.push(mesh.world.nowMs)
+      if ((newcomer.framesTo.get('nobody:1') ?? 0) > before) attemptsMs.push(mesh.world.nowMs)
     }
-    const pauses = askedMs.slice(1).map((ms, index) => ms - (askedMs[index] ?? 0))
+    const pauses = attemptsMs.slice(1).map((ms, index) => ms - (attemptsMs[index] ?? 0))
     expect(pauses.every((pause, index) => pause >= (pauses[index - 1] ?? 0) - 100)).toBe(true)
     expect(pauses.at(-1)).toBeCloseTo(10_000, -3)
   })
 
   it('[MESH-8] a seed that starts later is joined without another command', () => {
-    const mesh = new WatchedMesh({ nodes: 1 })
+    const mesh = new ObservedMesh({ nodes: 1 })
     mesh.node(0).command({ kind: 'join', addresses: ['late:1'] })
     mesh.world.play(5_000)
-    expect(mesh.told('join-accepted')).toEqual([])
+    expect(mesh.eventsOf('join-accepted')).toEqual([])
     mesh.world.start('late')
     mesh.world.play(10_000)
-    expect(mesh.told('join-accepted')).toHaveLength(1)
+    expect(mesh.eventsOf('join-accepted')).toHaveLength(1)
     expect(mesh.sizes()).toEqual(new Set([2]))
   })
 
   it('[MESH-8] a seed that is leaving accepts no node, and its next start does', () => {
-    const mesh = new WatchedMesh({ nodes: 2 })
+    const mesh = new ObservedMesh({ nodes: 2 })
     const seed = mesh.node(0)
     seed.command({ kind: 'leave' })
     mesh.node(1).command({ kind: 'join', addresses: [seed.address] })
     mesh.world.play(300)
     seed.kill()
-    expect(mesh.told('join-accepted')).toEqual([])
+    expect(mesh.eventsOf('join-accepted')).toEqual([])
     mesh.world.start('node-0')
     mesh.world.play(10_000)
-    expect(mesh.told('join-accepted')).toHaveLength(1)
+    expect(mesh.eventsOf('join-accepted')).toHaveLength(1)
     expect(mesh.sizes()).toEqual(new Set([2]))
   })
 
@@ -145,19 +145,19 @@ describe('joining', () => {
     const node = engine('node', 5)
     node.step(0, { kind: 'join', addresses: ['seed:1'] })
     const detail = 'started with a higher generation before'
-    const refused = { type: 'join-refused', code: 'generation_behind', detail, asked: 'seed:1' } as const
-    const late = encodeFrame({ ...refused, knownGeneration: 5 }, 1)
+    const rejected = { type: 'join-refused', code: 'generation_behind', detail, asked: 'seed:1' } as const
+    const late = encodeFrame({ ...rejected, knownGeneration: 5 }, 1)
     expect(
       node.step(1, { kind: 'frame', from: 'seed:1', bytes: late }).filter(({ kind }) => kind === 'event'),
     ).toEqual([])
-    const real = encodeFrame({ ...refused, knownGeneration: 6 }, 1)
+    const real = encodeFrame({ ...rejected, knownGeneration: 6 }, 1)
     expect(node.step(2, { kind: 'frame', from: 'seed:1', bytes: real })).toContainEqual(
       expect.objectContaining({ event: expect.objectContaining({ kind: 'join-refused' }) }),
     )
   })
 
   it('[MESH-10] a restarted seed without state learns the whole mesh from its former peers', () => {
-    const mesh = WatchedMesh.formed({ nodes: 6 })
+    const mesh = ObservedMesh.formed({ nodes: 6 })
     mesh.set(mesh.node(3), 'kept', 'yes')
     mesh.world.play(500)
     const seed = mesh.world.start('node-0', 'node-0:1')
@@ -168,7 +168,7 @@ describe('joining', () => {
   })
 
   it('[MESH-11] the mesh stays connected when both seeds restart at once', () => {
-    const mesh = WatchedMesh.formed({ nodes: 6 })
+    const mesh = ObservedMesh.formed({ nodes: 6 })
     const seeds = ['node-0', 'node-1'].map((name) => mesh.world.start(name))
     for (const seed of seeds) seed.command({ kind: 'join', addresses: ['node-0:1', 'node-1:1'] })
     mesh.world.play(10_000)
@@ -187,8 +187,8 @@ describe('joining', () => {
       asked: '',
     } as const
     const effects = node.step(1, { kind: 'frame', from: 'peer:1', bytes: encodeFrame(unknown, 1) })
-    expect(messagesIn(effects)).toEqual([])
-    expect(messagesIn(node.step(2, { kind: 'join', addresses: ['peer:1'] }))).toEqual([])
+    expect(sentMessages(effects)).toEqual([])
+    expect(sentMessages(node.step(2, { kind: 'join', addresses: ['peer:1'] }))).toEqual([])
   })
 
   it('[MESH-71] a seed may advertise another address than the one that was asked', () => {

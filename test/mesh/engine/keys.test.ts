@@ -1,14 +1,14 @@
 import { describe, expect, it } from '@jest/globals'
 import { DEFAULT_STATE_OPTIONS } from '../../../src/mesh/state/options.ts'
 import { NO_DELAY } from '../../../src/lab/simulator/cluster/cluster-world.ts'
-import { WatchedMesh } from './watched-mesh.ts'
+import { ObservedMesh } from './observed-mesh.ts'
 
 const GRACE_MS = 2_000
 const QUICK_GRACE = { state: { ...DEFAULT_STATE_OPTIONS, tombstoneGraceMs: GRACE_MS, doubtMs: 500 } }
 
 describe('keys', () => {
   it('[MESH-23] sets, overwrites and deletes of a node reach all nodes', () => {
-    const mesh = WatchedMesh.formed({ nodes: 8 })
+    const mesh = ObservedMesh.formed({ nodes: 8 })
     const writer = mesh.node(2)
     mesh.set(writer, 'a', '1')
     mesh.set(writer, 'b', '1')
@@ -19,15 +19,15 @@ describe('keys', () => {
     for (const node of mesh.world.live) {
       expect(mesh.value(node, 'node-2', 'a')).toBe('2')
       expect(mesh.value(node, 'node-2', 'b')).toBeUndefined()
-      const told = mesh
-        .told('entry', node)
+      const eventsOf = mesh
+        .eventsOf('entry', node)
         .map(({ entry: { key, kind, version } }) => `${key} ${kind} ${version}`)
-      expect(told).toEqual(['a value 1', 'b value 2', 'a value 3', 'b tombstone 4'])
+      expect(eventsOf).toEqual(['a value 1', 'b value 2', 'a value 3', 'b tombstone 4'])
     }
   })
 
   it('[MESH-24] setting the same value again changes nothing', () => {
-    const mesh = WatchedMesh.formed({ nodes: 3 })
+    const mesh = ObservedMesh.formed({ nodes: 3 })
     mesh.set(mesh.node(0), 'a', '1')
     mesh.world.play(200)
     mesh.seen.length = 0
@@ -35,13 +35,13 @@ describe('keys', () => {
     mesh.set(mesh.node(0), 'a', '1')
     mesh.node(0).command({ kind: 'delete', key: 'never' })
     mesh.world.play(500)
-    expect(mesh.told('entry')).toEqual([])
+    expect(mesh.eventsOf('entry')).toEqual([])
     expect(mesh.hashes()).toEqual(before)
   })
 
   it('[MESH-25] keys reach all nodes at 30 % loss', () => {
     const links = { ...NO_DELAY, lossShare: 0.3 }
-    const mesh = new WatchedMesh({ nodes: 8, links })
+    const mesh = new ObservedMesh({ nodes: 8, links })
     mesh.world.form(100, 10_000)
     for (let key = 0; key < 50; key++) mesh.set(mesh.node(key % 8), `key-${key}`, `${key}`)
     const done = () =>
@@ -54,7 +54,7 @@ describe('keys', () => {
   })
 
   it('[MESH-26] tombstones are collected on all nodes after their grace time', () => {
-    const mesh = WatchedMesh.formed({ nodes: 6, config: QUICK_GRACE })
+    const mesh = ObservedMesh.formed({ nodes: 6, config: QUICK_GRACE })
     for (let key = 0; key < 20; key++) mesh.set(mesh.node(1), `key-${key}`, 'v')
     mesh.world.play(500)
     for (let key = 0; key < 20; key++) mesh.node(1).command({ kind: 'delete', key: `key-${key}` })
@@ -66,24 +66,24 @@ describe('keys', () => {
   })
 
   it('[MESH-27] a node that was unreachable for longer than tombstones last starts over and revives nothing', () => {
-    const mesh = WatchedMesh.formed({ nodes: 6, config: QUICK_GRACE })
+    const mesh = ObservedMesh.formed({ nodes: 6, config: QUICK_GRACE })
     mesh.set(mesh.node(1), 'deleted', 'v')
     mesh.set(mesh.node(1), 'kept', 'v')
     mesh.world.play(500)
-    const [away, ...others] = [mesh.node(5), ...mesh.world.nodes.slice(0, 5)]
-    mesh.split([away], others)
+    const [isolated, ...others] = [mesh.node(5), ...mesh.world.nodes.slice(0, 5)]
+    mesh.split([isolated], others)
     mesh.node(1).command({ kind: 'delete', key: 'deleted' })
     mesh.set(mesh.node(1), 'later', 'v')
     mesh.world.play(5 * GRACE_MS)
     mesh.seen.length = 0
-    expect(mesh.value(away, 'node-1', 'deleted')).toBe('v')
-    mesh.unsplit([away], others)
+    expect(mesh.value(isolated, 'node-1', 'deleted')).toBe('v')
+    mesh.heal([isolated], others)
     mesh.world.play(5_000)
     for (const node of mesh.world.live) {
       expect([...node.engine.entries('node-1')].map(({ key }) => key).sort()).toEqual(['kept', 'later'])
-      expect(mesh.told('entry', node).filter(({ entry }) => entry.key === 'deleted')).toEqual([])
+      expect(mesh.eventsOf('entry', node).filter(({ entry }) => entry.key === 'deleted')).toEqual([])
     }
-    expect(mesh.told('dropped', away)).toMatchObject([
+    expect(mesh.eventsOf('dropped', isolated)).toMatchObject([
       { owner: 'node-1', why: 'collected', entries: [{ key: 'deleted' }] },
     ])
     expect(mesh.hashes().size).toBe(1)
@@ -91,7 +91,7 @@ describe('keys', () => {
 
   it('[MESH-28] a node that misses much receives the newest owner first, or the one with the fewest missing versions', () => {
     for (const order of ['newest', 'smallest-lag'] as const) {
-      const mesh = WatchedMesh.formed({ nodes: 3, config: { order } })
+      const mesh = ObservedMesh.formed({ nodes: 3, config: { order } })
       const [late, ...others] = [mesh.node(2), mesh.node(0), mesh.node(1)]
       mesh.split([late], others)
       mesh.set(mesh.node(0), 'small', 'v'.repeat(8_000))
@@ -99,9 +99,9 @@ describe('keys', () => {
       for (let key = 0; key < 40; key++) mesh.set(mesh.node(1), `large-${key}`, 'v'.repeat(10_000))
       mesh.world.play(8_000)
       mesh.seen.length = 0
-      mesh.unsplit([late], others)
+      mesh.heal([late], others)
       mesh.world.play(5_000)
-      const owners = mesh.told('entry', late).map(({ owner }) => owner)
+      const owners = mesh.eventsOf('entry', late).map(({ owner }) => owner)
       expect(owners).toHaveLength(41)
       expect(owners.indexOf('node-0')).toBe(order === 'newest' ? 40 : 0)
     }

@@ -1,20 +1,20 @@
 import { describe, expect, it } from '@jest/globals'
-import { WatchedMesh } from './watched-mesh.ts'
+import { ObservedMesh } from './observed-mesh.ts'
 
 describe('phi of the members', () => {
   for (const detector of ['swim', 'phi'] as const) {
     it(`[PHI-7] does not rise while this process is suspended (${detector})`, () => {
-      const mesh = WatchedMesh.formed({ nodes: 2, config: { detector } })
+      const mesh = ObservedMesh.formed({ nodes: 2, config: { detector } })
       const { engine } = mesh.node(0)
       engine.step(mesh.world.nowMs + 60_000, { kind: 'wake' })
       expect(engine.phi('node-1')).toBeLessThan(1)
     })
 
     it(`[PHI-4] is 0 for a member that has been forgotten (${detector})`, () => {
-      const mesh = WatchedMesh.formed({ nodes: 4, config: { detector } })
+      const mesh = ObservedMesh.formed({ nodes: 4, config: { detector } })
       mesh.node(2).command({ kind: 'leave' })
       mesh.world.play(400)
-      for (const gone of [2, 3]) mesh.node(gone).kill()
+      for (const departed of [2, 3]) mesh.node(departed).kill()
       mesh.world.play(620_000)
       const { engine } = mesh.node(0)
       expect(engine.members()).toHaveLength(2)

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { QueuedWrites } from '../../../src/mesh/engine/flow-control.ts'
-import { Outbox, Overload } from '../../../src/mesh/engine/parts.ts'
+import { Outbox, Overload } from '../../../src/mesh/engine/deps.ts'
 
 describe('queued changes', () => {
   it("[MESH-50] keep the order of the keys' first change, with the latest value of each", () => {

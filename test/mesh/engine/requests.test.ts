@@ -3,89 +3,93 @@ import { MAX_OPEN_REQUESTS } from '../../../src/mesh/engine/requests.ts'
 import { NO_DELAY } from '../../../src/lab/simulator/cluster/cluster-world.ts'
 import type { SimNode } from '../../../src/lab/simulator/cluster/sim-node.ts'
 import type { LinkQuality } from '../../../src/lab/simulator/world/links.ts'
-import { bytesOf, WatchedMesh } from './watched-mesh.ts'
+import { toBytes, ObservedMesh } from './observed-mesh.ts'
 
 /** A mesh whose programs answer every request with their own name, in capitals. */
-function answering(nodes: number, links?: LinkQuality): WatchedMesh {
-  const mesh = new WatchedMesh({ nodes, ...(links && { links }) })
+function respondingMesh(nodes: number, links?: LinkQuality): ObservedMesh {
+  const mesh = new ObservedMesh({ nodes, ...(links && { links }) })
   mesh.world.form(100, 10_000)
   mesh.seen.length = 0
   mesh.world.onEvent((node, event) => {
     if (event.kind !== 'request') return
-    const reply = { id: event.id, to: event.address, ok: true, bytes: bytesOf(node.name.toUpperCase()) }
+    const reply = { id: event.id, to: event.address, ok: true, bytes: toBytes(node.name.toUpperCase()) }
     mesh.world.scheduler.after(1, () => node.command({ kind: 'reply', ...reply }))
   })
   return mesh
 }
 
-function ask(node: SimNode, id: string, to: readonly string[], timeoutMs = 2_000): void {
-  node.command({ kind: 'request', id, to, name: 'who', bytes: bytesOf('?'), timeoutMs })
+function request(node: SimNode, id: string, to: readonly string[], timeoutMs = 2_000): void {
+  node.command({ kind: 'request', id, to, name: 'who', bytes: toBytes('?'), timeoutMs })
 }
 
-function answers(mesh: WatchedMesh, node: SimNode): string[] {
-  return mesh.told('reply', node).map(({ from, bytes }) => `${from} ${new TextDecoder().decode(bytes)}`)
+function replies(mesh: ObservedMesh, node: SimNode): string[] {
+  return mesh.eventsOf('reply', node).map(({ from, bytes }) => `${from} ${new TextDecoder().decode(bytes)}`)
 }
 
 describe('requests', () => {
   it('[MESH-37] each member answers once, and then the request is complete', () => {
-    const mesh = answering(4)
-    ask(mesh.node(0), 'q', ['node-1', 'node-2', 'node-3'])
+    const mesh = respondingMesh(4)
+    request(mesh.node(0), 'q', ['node-1', 'node-2', 'node-3'])
     mesh.world.play(100)
-    expect(answers(mesh, mesh.node(0)).sort()).toEqual(['node-1 NODE-1', 'node-2 NODE-2', 'node-3 NODE-3'])
-    expect(mesh.told('unanswered')).toEqual([{ kind: 'unanswered', id: 'q', from: [] }])
+    expect(replies(mesh, mesh.node(0)).sort()).toEqual(['node-1 NODE-1', 'node-2 NODE-2', 'node-3 NODE-3'])
+    expect(mesh.eventsOf('unanswered')).toEqual([{ kind: 'unanswered', id: 'q', from: [] }])
   })
 
   it('[MESH-38] members that have not answered in time are reported', () => {
-    const mesh = answering(4)
+    const mesh = respondingMesh(4)
     mesh.node(2).kill()
-    ask(mesh.node(0), 'q', ['node-1', 'node-2', 'stranger'])
+    request(mesh.node(0), 'q', ['node-1', 'node-2', 'stranger'])
     mesh.world.play(1_999)
-    expect(mesh.told('unanswered')).toEqual([])
+    expect(mesh.eventsOf('unanswered')).toEqual([])
     mesh.world.play(2)
-    expect(mesh.told('unanswered')).toEqual([{ kind: 'unanswered', id: 'q', from: ['node-2', 'stranger'] }])
+    expect(mesh.eventsOf('unanswered')).toEqual([
+      { kind: 'unanswered', id: 'q', from: ['node-2', 'stranger'] },
+    ])
   })
 
   it('[MESH-39] a request is repeated at 30 % loss, handled once and always answered the same', () => {
-    const mesh = answering(8, { ...NO_DELAY, lossShare: 0.3 })
+    const mesh = respondingMesh(8, { ...NO_DELAY, lossShare: 0.3 })
     const others = mesh.world.nodes.slice(1).map(({ name }) => name)
-    for (let index = 0; index < 20; index++) ask(mesh.node(0), `q-${index}`, others, 30_000)
+    for (let index = 0; index < 20; index++) request(mesh.node(0), `q-${index}`, others, 30_000)
     mesh.world.play(30_000)
-    expect(mesh.told('request')).toHaveLength(20 * 7)
-    expect(answers(mesh, mesh.node(0))).toHaveLength(20 * 7)
-    expect(mesh.told('unanswered').flatMap(({ from }) => from)).toEqual([])
+    expect(mesh.eventsOf('request')).toHaveLength(20 * 7)
+    expect(replies(mesh, mesh.node(0))).toHaveLength(20 * 7)
+    expect(mesh.eventsOf('unanswered').flatMap(({ from }) => from)).toEqual([])
   })
 
   it('[MESH-40] equal ids of two nodes are two requests', () => {
-    const mesh = answering(3)
-    ask(mesh.node(0), 'q', ['node-2'])
-    ask(mesh.node(1), 'q', ['node-2'])
+    const mesh = respondingMesh(3)
+    request(mesh.node(0), 'q', ['node-2'])
+    request(mesh.node(1), 'q', ['node-2'])
     mesh.world.play(100)
-    expect(mesh.told('request', mesh.node(2)).map(({ from }) => from)).toEqual(['node-0', 'node-1'])
-    for (const asker of [mesh.node(0), mesh.node(1)]) expect(answers(mesh, asker)).toEqual(['node-2 NODE-2'])
+    expect(mesh.eventsOf('request', mesh.node(2)).map(({ from }) => from)).toEqual(['node-0', 'node-1'])
+    for (const requester of [mesh.node(0), mesh.node(1)])
+      expect(replies(mesh, requester)).toEqual(['node-2 NODE-2'])
   })
 
   it('[MESH-41] a request without targets, or above the bound, is complete at once', () => {
-    const mesh = answering(2)
-    ask(mesh.node(0), 'none', [])
-    expect(mesh.told('unanswered')).toHaveLength(1)
+    const mesh = respondingMesh(2)
+    request(mesh.node(0), 'none', [])
+    expect(mesh.eventsOf('unanswered')).toHaveLength(1)
     mesh.node(1).kill()
-    for (let index = 0; index < 1_001; index++) ask(mesh.node(0), `q-${index}`, ['node-1'], 60_000)
-    expect(mesh.told('unanswered')).toHaveLength(2)
+    for (let index = 0; index < 1_001; index++) request(mesh.node(0), `q-${index}`, ['node-1'], 60_000)
+    expect(mesh.eventsOf('unanswered')).toHaveLength(2)
   })
 
   it('[MESH-73] too many open requests are reported as one overload, and its end once', () => {
-    const mesh = answering(2)
+    const mesh = respondingMesh(2)
     mesh.node(1).kill()
-    for (let index = 0; index < MAX_OPEN_REQUESTS + 2; index++) ask(mesh.node(0), `q-${index}`, ['node-1'])
-    expect(mesh.told('overload')).toEqual([
+    for (let index = 0; index < MAX_OPEN_REQUESTS + 2; index++)
+      request(mesh.node(0), `q-${index}`, ['node-1'])
+    expect(mesh.eventsOf('overload')).toEqual([
       { kind: 'overload', what: 'requests', begins: true, detail: `${MAX_OPEN_REQUESTS} questions are open` },
     ])
     expect(mesh.node(0).engine.status().overloads).toBe(2)
     mesh.world.play(10_000)
-    expect(mesh.told('overload').slice(1)).toEqual([
+    expect(mesh.eventsOf('overload').slice(1)).toEqual([
       { kind: 'overload', what: 'requests', begins: false, detail: '' },
     ])
-    ask(mesh.node(0), 'later', ['node-1'])
-    expect(mesh.told('unanswered').filter(({ id }) => id === 'later')).toEqual([])
+    request(mesh.node(0), 'later', ['node-1'])
+    expect(mesh.eventsOf('unanswered').filter(({ id }) => id === 'later')).toEqual([])
   })
 })

@@ -18,7 +18,7 @@ function tableWith(...rows: MemberRow[]): MemberTable {
 
 describe('a claim about another member', () => {
   it('[MEMB-2] wins by generation, then incarnation, then the worse status', () => {
-    const cases: ReadonlyArray<readonly [held: MemberRow, claim: MemberRow, kind: string]> = [
+    const cases: ReadonlyArray<readonly [current: MemberRow, claim: MemberRow, kind: string]> = [
       [row('a', 'alive', { generation: 2 }), row('a', 'dead', { generation: 1, incarnation: 9 }), 'ignored'],
       [row('a', 'suspect', { incarnation: 3 }), row('a', 'alive', { incarnation: 3 }), 'ignored'],
       [row('a', 'suspect', { incarnation: 3 }), row('a', 'alive', { incarnation: 4 }), 'refuted'],
@@ -31,7 +31,7 @@ describe('a claim about another member', () => {
       [row('a', 'alive'), row('a', 'left', { incarnation: 1 }), 'left'],
       [row('a', 'dead'), row('a', 'left'), 'noted'],
     ]
-    for (const [held, claim, kind] of cases) expect(merge(tableWith(held), claim, 1).kind).toBe(kind)
+    for (const [current, claim, kind] of cases) expect(merge(tableWith(current), claim, 1).kind).toBe(kind)
   })
 
   it('[MEMB-3] that a live member is dead makes it suspect first', () => {
@@ -50,7 +50,7 @@ describe('a claim about another member', () => {
 
   it('[MEMB-5] adds no member beyond the limit, but replaces the one that has been gone for longest', () => {
     const table = tableWith(row('a', 'alive'), row('b', 'alive'), row('c', 'dead'), row('d', 'alive'))
-    expect(merge(table, row('e', 'alive'), 1)).toMatchObject({ kind: 'joined', inPlaceOf: { name: 'c' } })
+    expect(merge(table, row('e', 'alive'), 1)).toMatchObject({ kind: 'joined', evicted: { name: 'c' } })
     expect(table.get('c')).toBeUndefined()
     expect(merge(table, row('f', 'alive'), 1)).toEqual({ kind: 'ignored', reason: 'full' })
   })

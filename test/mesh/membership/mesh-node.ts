@@ -4,7 +4,7 @@ import {
   split,
   wholeRing,
   type Child,
-  type RingPlace,
+  type RingNode,
 } from '../../../src/mesh/broadcast/spread.ts'
 import { isLive } from '../../../src/mesh/membership/member-table.ts'
 import { Membership, type MembershipCommand } from '../../../src/mesh/membership/membership.ts'
@@ -28,7 +28,7 @@ export class MeshNode {
   readonly name: string
   readonly membership: Membership
   readonly #send: (to: string, frame: MeshFrame) => void
-  readonly #tell: (outcome: MergeOutcome) => void
+  readonly #onChange: (outcome: MergeOutcome) => void
   readonly #random: RandomStream
   #hash: number | undefined
 
@@ -37,13 +37,13 @@ export class MeshNode {
     options: MembershipOptions,
     nowMs: number,
     send: (to: string, frame: MeshFrame) => void,
-    tell: (outcome: MergeOutcome) => void,
+    onChange: (outcome: MergeOutcome) => void,
   ) {
     this.name = self.name
     this.membership = new Membership(self, options, nowMs)
     this.#random = options.random
     this.#send = send
-    this.#tell = tell
+    this.#onChange = onChange
   }
 
   wake(nowMs: number): void {
@@ -105,10 +105,10 @@ export class MeshNode {
   }
 
   #do(commands: readonly MembershipCommand[]): void {
-    for (const command of commands) this.#carryOut(command)
+    for (const command of commands) this.#execute(command)
   }
 
-  #carryOut(command: MembershipCommand): void {
+  #execute(command: MembershipCommand): void {
     switch (command.kind) {
       case 'send-ping': {
         const suspicion = this.membership.suspicionToSend(command.target)
@@ -125,7 +125,7 @@ export class MeshNode {
       }
       case 'changed':
         this.#hash = undefined
-        this.#tell(command.outcome)
+        this.#onChange(command.outcome)
         return
       case 'spread':
         this.#originate(command.row)
@@ -146,7 +146,7 @@ export class MeshNode {
     this.#pass(frame.row, split(members, FANOUT, this.#suspect), self.place)
   }
 
-  #pass(row: MemberRow, children: readonly Child[], self: RingPlace): void {
+  #pass(row: MemberRow, children: readonly Child[], self: RingNode): void {
     for (const child of children) this.#send(child.name, { kind: 'rumour', row, ...child })
     const taken = new Set([self.name, ...children.map(({ name }) => name)])
     const rest = this.membership.table.others().filter((name) => !taken.has(name))

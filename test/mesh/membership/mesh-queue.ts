@@ -20,7 +20,7 @@ export class MeshQueue {
     }
   }
 
-  playUntil(endMs: number): void {
+  runUntil(endMs: number): void {
     for (let first = this.#heap[0]; first && first.atMs <= endMs; first = this.#heap[0]) {
       this.#pop()
       this.nowMs = first.atMs

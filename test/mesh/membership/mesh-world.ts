@@ -30,7 +30,7 @@ interface Running {
   readonly node: MeshNode
   dead: boolean
   stalled: StallKind | undefined
-  held: Array<() => void>
+  deferred: Array<() => void>
   armedMs: number
 }
 
@@ -50,7 +50,7 @@ export class MeshWorld {
     const names = Array.from({ length: options.nodes }, (_, index) => `node-${index}`)
     for (const name of names) this.#add(name)
     for (const { node } of this.#running.values())
-      for (const name of names) if (name !== node.name) node.claim(rowOf(name), 0)
+      for (const name of names) if (name !== node.name) node.claim(findRow(name), 0)
     this.seen.length = 0
     for (const running of this.#running.values()) this.#arm(running)
   }
@@ -66,7 +66,7 @@ export class MeshWorld {
   }
 
   run(forMs: number): void {
-    this.queue.playUntil(this.queue.nowMs + forMs)
+    this.queue.runUntil(this.queue.nowMs + forMs)
   }
 
   kill(name: string): void {
@@ -86,7 +86,7 @@ export class MeshWorld {
       running.stalled = undefined
       this.queue.at(this.queue.nowMs + openMs, close)
       this.#act(running, () => running.node.wake(this.queue.nowMs))
-      for (const held of running.held.splice(0)) held()
+      for (const deferred of running.deferred.splice(0)) deferred()
     }
     close()
   }
@@ -96,17 +96,17 @@ export class MeshWorld {
     const random = seededStream(seed, name)
     const timing = TIMING_PRESETS[preset]
     const send = (to: string, frame: MeshFrame) => this.#send(name, to, frame)
-    const tell = (outcome: MergeOutcome) => this.seen.push({ atMs: this.queue.nowMs, by: name, outcome })
+    const onChange = (outcome: MergeOutcome) => this.seen.push({ atMs: this.queue.nowMs, by: name, outcome })
     const detector = this.#options.detector?.()
     const options = { timing, lifeguard, random, ...(detector && { detector }) }
-    const node = new MeshNode(rowOf(name), options, 0, send, tell)
-    this.#running.set(name, { node, dead: false, stalled: undefined, held: [], armedMs: Infinity })
+    const node = new MeshNode(findRow(name), options, 0, send, onChange)
+    this.#running.set(name, { node, dead: false, stalled: undefined, deferred: [], armedMs: Infinity })
   }
 
   #send(from: string, to: string, frame: MeshFrame): void {
     const sender = this.#running.get(from)
     if (sender?.stalled === 'mute') {
-      sender.held.push(() => this.#send(from, to, frame))
+      sender.deferred.push(() => this.#send(from, to, frame))
       return
     }
     this.frames += 1
@@ -119,7 +119,7 @@ export class MeshWorld {
   #deliver(from: string, to: string, frame: MeshFrame): void {
     const receiver = this.#running.get(to)
     if (!receiver || receiver.dead) return
-    if (receiver.stalled) receiver.held.push(() => this.#deliver(from, to, frame))
+    if (receiver.stalled) receiver.deferred.push(() => this.#deliver(from, to, frame))
     else this.#act(receiver, () => receiver.node.receive(from, frame, this.queue.nowMs))
   }
 
@@ -143,6 +143,6 @@ export class MeshWorld {
   }
 }
 
-export function rowOf(name: string) {
+export function findRow(name: string) {
   return { name, address: `${name}:7946`, generation: 1, incarnation: 0, status: 'alive' } as const
 }

@@ -37,7 +37,7 @@ function median(values: readonly number[]): number {
   return values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? Infinity
 }
 
-function deathsOf(world: MeshWorld, unlessAbout: ReadonlySet<string> = new Set()): number {
+function measureDeaths(world: MeshWorld, unlessAbout: ReadonlySet<string> = new Set()): number {
   return world.seen.filter(
     ({ outcome }) => outcome.kind === 'died' && 'row' in outcome && !unlessAbout.has(outcome.row.name),
   ).length
@@ -68,7 +68,7 @@ describe('a mesh of memberships', () => {
   it('[MEMB-50] declares no member dead at 200 ms delay and 5 % loss', () => {
     const world = new MeshWorld({ nodes: 16, seed: 1, delayMs: 200, loss: 0.05 })
     world.run(120_000)
-    expect(deathsOf(world)).toBe(0)
+    expect(measureDeaths(world)).toBe(0)
   })
 
   it('[MEMB-59] suspects no member when delays vary between 20 and 80 ms', () => {
@@ -86,7 +86,7 @@ describe('a mesh of memberships', () => {
     world.run(10_000)
     for (const name of world.names.filter((each) => each !== 'node-3'))
       expect(world.node(name).membership.table.get('node-3')?.row.status).toBe('dead')
-    expect(deathsOf(world)).toBe(15)
+    expect(measureDeaths(world)).toBe(15)
   })
 
   it('[MEMB-51] does not suspect a member for one broken link', () => {
@@ -103,7 +103,7 @@ describe('a mesh of memberships', () => {
     const accused = { ...world.node('node-1').membership.table.self.row, status: 'suspect' } as const
     for (const name of ['node-2', 'node-3']) world.node(name).claim(accused, world.queue.nowMs)
     world.run(2_000)
-    expect(deathsOf(world)).toBe(0)
+    expect(measureDeaths(world)).toBe(0)
     for (const name of world.names)
       expect(world.node(name).membership.table.get('node-1')?.row).toMatchObject({
         status: 'alive',
@@ -131,11 +131,11 @@ describe('a mesh of memberships', () => {
       const stalled = ['node-2', 'node-7', 'node-11']
       for (const name of stalled) world.stall(name, 'mute', 8_000, 500)
       world.run(60_000)
-      return deathsOf(world, new Set(stalled))
+      return measureDeaths(world, new Set(stalled))
     })
-    const [guarded = Infinity, plain = 0] = counts
+    const [withLifeguard = Infinity, plain = 0] = counts
     expect(plain).toBeGreaterThan(12)
-    expect(guarded).toBeLessThanOrEqual(plain / 12)
+    expect(withLifeguard).toBeLessThanOrEqual(plain / 12)
   })
 
   it('[MEMB-55] in which every process is paused for a while declares no member dead', () => {
@@ -143,7 +143,7 @@ describe('a mesh of memberships', () => {
     world.run(WARM_UP_MS)
     for (const name of world.names) world.stall(name, 'frozen', 3_000, 2_000)
     world.run(20_000)
-    expect(deathsOf(world)).toBe(0)
+    expect(measureDeaths(world)).toBe(0)
   })
 
   it('[MEMB-56] distinguishes a member that left from a dead one', () => {
@@ -154,7 +154,7 @@ describe('a mesh of memberships', () => {
     world.run(200)
     world.kill('node-3')
     world.run(5_000)
-    expect(deathsOf(world)).toBe(0)
+    expect(measureDeaths(world)).toBe(0)
     expect(world.node('node-0').membership.table.get('node-3')?.row.status).toBe('left')
   })
 
@@ -166,17 +166,17 @@ describe('a mesh of memberships', () => {
     expect(node.membership.table.get('node-5')?.row.status).toBe('suspect')
     world.run(2_000)
     expect(node.membership.table.get('node-5')?.row.status).toBe('alive')
-    expect(deathsOf(world)).toBe(0)
+    expect(measureDeaths(world)).toBe(0)
   })
 
   it('[MEMB-58] is deterministic for a seed', () => {
-    const course = () => {
+    const simulate = () => {
       const world = new MeshWorld({ nodes: 16, seed: 9, delayMs: 20, loss: 0.05 })
       world.run(WARM_UP_MS)
       world.kill('node-4')
       world.run(WARM_UP_MS)
       return { frames: world.frames, seen: world.seen }
     }
-    expect(course()).toEqual(course())
+    expect(simulate()).toEqual(simulate())
   })
 })

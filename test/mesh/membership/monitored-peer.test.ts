@@ -9,29 +9,29 @@ function row(name: string, status: MemberStatus = 'alive'): MemberRow {
 }
 
 /** The table of `self`, which knows everyone; some are not well. */
-function tableOf(self: string, ill: Readonly<Record<string, MemberStatus>> = {}): MemberTable {
+function createTable(self: string, statuses: Readonly<Record<string, MemberStatus>> = {}): MemberTable {
   const table = new MemberTable(row(self), 0)
-  for (const name of NAMES) if (name !== self) table.put(row(name, ill[name]), 0)
+  for (const name of NAMES) if (name !== self) table.put(row(name, statuses[name]), 0)
   return table
 }
 
 describe('the monitored peer', () => {
   it('[MEMB-61] every member is monitored by exactly one other', () => {
-    const wards = NAMES.map((name) => monitoredPeer(tableOf(name)))
-    expect(new Set(wards)).toEqual(new Set(NAMES))
-    for (const name of NAMES) expect(monitoredPeer(tableOf(name))).not.toBe(name)
+    const monitored = NAMES.map((name) => monitoredPeer(createTable(name)))
+    expect(new Set(monitored)).toEqual(new Set(NAMES))
+    for (const name of NAMES) expect(monitoredPeer(createTable(name))).not.toBe(name)
   })
 
   it('[MEMB-61] is never suspect or gone: the next alive member on the ring is monitored', () => {
-    const ward = monitoredPeer(tableOf('node-0')) ?? ''
-    const nextWard = monitoredPeer(tableOf(ward))
+    const peer = monitoredPeer(createTable('node-0')) ?? ''
+    const nextPeer = monitoredPeer(createTable(peer))
     for (const status of ['suspect', 'dead', 'left'] as const)
-      expect(monitoredPeer(tableOf('node-0', { [ward]: status }))).toBe(nextWard)
+      expect(monitoredPeer(createTable('node-0', { [peer]: status }))).toBe(nextPeer)
   })
 
   it('[MEMB-61] does not exist for a single node', () => {
     expect(monitoredPeer(new MemberTable(row('alone'), 0))).toBeUndefined()
     const others = Object.fromEntries(NAMES.slice(1).map((name) => [name, 'suspect' as const]))
-    expect(monitoredPeer(tableOf('node-0', others))).toBeUndefined()
+    expect(monitoredPeer(createTable('node-0', others))).toBeUndefined()
   })
 })

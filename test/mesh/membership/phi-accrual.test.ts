@@ -90,9 +90,9 @@ describe('the phi accrual detector', () => {
     expect(fresh.level('peer', 1_000)).toBeCloseTo(0.301, 3)
     expect(fresh.isSuspicious('peer', 1_500)).toBe(false)
     expect(fresh.isSuspicious('peer', 3_000)).toBe(true)
-    const patient = new PhiAccrual({ firstIntervalMs: 1_000, acceptablePauseMs: 3_000 })
-    patient.recordHeartbeat('peer', 0)
-    expect(patient.isSuspicious('peer', 3_000)).toBe(false)
+    const tolerant = new PhiAccrual({ firstIntervalMs: 1_000, acceptablePauseMs: 3_000 })
+    tolerant.recordHeartbeat('peer', 0)
+    expect(tolerant.isSuspicious('peer', 3_000)).toBe(false)
   })
 
   it('[PHI-7] does not count the time for which this process was paused', () => {

@@ -98,11 +98,11 @@ describe('a probe', () => {
 describe('a relay', () => {
   it('[MEMB-25] pings the target and reports an answer to the requesting node', () => {
     const cycle = new ProbeCycle()
-    const duty = { to: 'a', seq: 77, target: 'x' }
-    expect(cycle.receiveRequest(duty, 50, 0)).toEqual([{ kind: 'send-ping', target: 'x', seq: 1 }])
-    expect(cycle.receiveRequest(duty, 50, 0)).toEqual([])
+    const request = { to: 'a', seq: 77, target: 'x' }
+    expect(cycle.receiveRequest(request, 50, 0)).toEqual([{ kind: 'send-ping', target: 'x', seq: 1 }])
+    expect(cycle.receiveRequest(request, 50, 0)).toEqual([])
     expect(cycle.receiveAck('x', 1, 6, 10).commands).toEqual([
-      { kind: 'answer-relay', ...duty, reached: true, incarnation: 6 },
+      { kind: 'answer-relay', ...request, reached: true, incarnation: 6 },
     ])
     expect(cycle.wake(99)).toEqual([])
   })

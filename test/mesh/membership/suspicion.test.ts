@@ -4,11 +4,11 @@ import { DeadlineHeap } from '../../../src/mesh/membership/deadline-heap.ts'
 import { suspicionMs, Suspicions } from '../../../src/mesh/membership/suspicion.ts'
 
 const TIMEOUTS = { minMs: 1_000, maxMs: 5_000, confirmations: 3 }
-const credentialMs = () => 100
+const pingTimeoutMs = () => 100
 
-function started(own = true): Suspicions {
+function started(local = true): Suspicions {
   const suspicions = new Suspicions()
-  suspicions.start('a', TIMEOUTS, own, 0)
+  suspicions.start('a', TIMEOUTS, local, 0)
   suspicions.recordPing('a', 0)
   return suspicions
 }
@@ -32,26 +32,26 @@ describe('a suspicion', () => {
   it('[MEMB-13] ends in death only if the suspect has not answered pings of this node', () => {
     const suspicions = new Suspicions()
     suspicions.start('a', TIMEOUTS, false, 0)
-    expect(suspicions.takeExpired(5_000, credentialMs)).toBeUndefined()
+    expect(suspicions.takeExpired(5_000, pingTimeoutMs)).toBeUndefined()
     suspicions.recordPing('a', 5_050)
-    expect(suspicions.takeExpired(5_100, credentialMs)).toBeUndefined()
-    expect(suspicions.takeExpired(5_149, credentialMs)).toBeUndefined()
-    expect(suspicions.takeExpired(5_150, credentialMs)).toEqual({ name: 'a', own: false })
-    expect(suspicions.takeExpired(9_999, credentialMs)).toBeUndefined()
+    expect(suspicions.takeExpired(5_100, pingTimeoutMs)).toBeUndefined()
+    expect(suspicions.takeExpired(5_149, pingTimeoutMs)).toBeUndefined()
+    expect(suspicions.takeExpired(5_150, pingTimeoutMs)).toEqual({ name: 'a', local: false })
+    expect(suspicions.takeExpired(9_999, pingTimeoutMs)).toBeUndefined()
   })
 
   it('[MEMB-14] is extended by the time for which this process was paused', () => {
     const suspicions = started()
     suspicions.shift(8_000)
-    expect(suspicions.takeExpired(12_999, credentialMs)).toBeUndefined()
-    expect(suspicions.takeExpired(13_000, credentialMs)).toEqual({ name: 'a', own: true })
+    expect(suspicions.takeExpired(12_999, pingTimeoutMs)).toBeUndefined()
+    expect(suspicions.takeExpired(13_000, pingTimeoutMs)).toEqual({ name: 'a', local: true })
   })
 
   it('[MEMB-15] that has ended has no deadline', () => {
     const suspicions = started()
     suspicions.end('a')
     expect(suspicions.nextMs).toBe(Infinity)
-    expect(suspicions.takeExpired(99_999, credentialMs)).toBeUndefined()
+    expect(suspicions.takeExpired(99_999, pingTimeoutMs)).toBeUndefined()
   })
 })
 

@@ -3,30 +3,30 @@ import { JoinError } from '../../../src/mesh/sdk/errors.ts'
 import { type JoinOptions, Joins, MAX_OPEN_JOINS, SETTLE_MS } from '../../../src/mesh/sdk/joins.ts'
 import { ManualTimers } from './manual-timers.ts'
 
-const OWN = '10.0.0.9:1'
+const SELF = '10.0.0.9:1'
 
 function world() {
   const timers = new ManualTimers()
-  const asked: Array<readonly string[]> = []
+  const contacted: Array<readonly string[]> = []
   const stopped: string[] = []
   const members = new Set<string>()
   const joins = new Joins({
     arm: timers.arm,
-    ask: (addresses) => asked.push(addresses),
-    stopAsking: (addresses) => stopped.push(...addresses),
+    startJoining: (addresses) => contacted.push(addresses),
+    stopJoining: (addresses) => stopped.push(...addresses),
     isMember: (address) => members.has(address),
   })
   const join = (addresses: readonly string[], options: JoinOptions = {}) =>
-    joins.join(addresses, OWN, options)
-  return { timers, asked, stopped, members, joins, join }
+    joins.join(addresses, SELF, options)
+  return { timers, contacted, stopped, members, joins, join }
 }
 
 describe('a join', () => {
   it('[SDK-4] asks each seed once, and never itself', async () => {
-    const { join, asked, joins } = world()
-    expect(await join([OWN])).toBe(0)
-    const joined = join(['a:1', OWN, 'a:1', 'b:1'])
-    expect(asked).toEqual([['a:1', 'b:1']])
+    const { join, contacted, joins } = world()
+    expect(await join([SELF])).toBe(0)
+    const joined = join(['a:1', SELF, 'a:1', 'b:1'])
+    expect(contacted).toEqual([['a:1', 'b:1']])
     joins.accepted('a:1')
     joins.accepted('b:1')
     expect(await joined).toBe(2)
@@ -45,7 +45,7 @@ describe('a join', () => {
     const { join, joins, members, timers } = world()
     const joined = join(['a:1'])
     members.add('a:1')
-    joins.refused('a:1', 'generation_behind', '')
+    joins.rejected('a:1', 'generation_behind', '')
     timers.fireAll()
     await expect(joined).rejects.toMatchObject({ code: 'generation_behind' })
   })
@@ -81,7 +81,7 @@ describe('a join', () => {
   it('[SDK-6] fails at once when all seeds refuse, even with keepTrying', async () => {
     const { join, joins } = world()
     const joined = join(['a:1', 'b:1'], { keepTrying: true })
-    joins.refused('a:1', 'name_taken', 'a live member is named so')
+    joins.rejected('a:1', 'name_taken', 'a live member is named so')
     joins.unreachable('b:1', 'other_cluster')
     const error = await joined.catch((cause: unknown) => cause)
     expect(error).toBeInstanceOf(JoinError)
@@ -90,13 +90,13 @@ describe('a join', () => {
   })
 
   it('[SDK-7] names seeds whose text can be no address, and does not ask them', async () => {
-    const { join, joins, asked } = world()
+    const { join, joins, contacted } = world()
     const wrong = [`${'a'.repeat(300)}:1`, '\ud800:1', 'a b:1', '']
     await expect(join(wrong)).rejects.toMatchObject({ code: 'bad_address' })
     const joined = join([...wrong, 'a:1'])
     joins.accepted('a:1')
     expect(await joined).toBe(1)
-    expect(asked.flat()).toEqual(['a:1'])
+    expect(contacted.flat()).toEqual(['a:1'])
   })
 
   it('[SDK-5] that has failed stops asking', async () => {
@@ -109,22 +109,22 @@ describe('a join', () => {
 
   it('[SDK-5] that has failed does not stop another one that waits for the same seed', async () => {
     const { join, joins, stopped, timers } = world()
-    const patient = join(['a:1'], { keepTrying: true })
+    const retrying = join(['a:1'], { keepTrying: true })
     const joined = join(['a:1', 'b:1'])
     timers.fireAll()
     await expect(joined).rejects.toMatchObject({ code: 'no_seed_answered' })
     expect(stopped).toEqual(['b:1'])
     joins.accepted('a:1')
-    expect(await patient).toBe(1)
+    expect(await retrying).toBe(1)
   })
 
   it('[SDK-9] asks again after the node has started again', async () => {
-    const { join, joins, asked } = world()
+    const { join, joins, contacted } = world()
     const joined = join(['a:1', 'b:1', 'c:1'], { keepTrying: true })
-    joins.refused('b:1', 'bad_address', '')
+    joins.rejected('b:1', 'bad_address', '')
     joins.unreachable('c:1', 'ETIMEDOUT')
-    joins.askAgain()
-    expect(asked.at(-1)).toEqual(['a:1', 'c:1'])
+    joins.retryPending()
+    expect(contacted.at(-1)).toEqual(['a:1', 'c:1'])
     joins.accepted('a:1')
     joins.accepted('c:1')
     expect(await joined).toBe(2)

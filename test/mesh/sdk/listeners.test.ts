@@ -4,21 +4,21 @@ import { Listeners, MAX_LISTENERS, PrefixListeners } from '../../../src/mesh/sdk
 
 describe('listeners', () => {
   it('[SDK-18] are called in order, twice if added twice, until they are removed', () => {
-    const heard: string[] = []
+    const received: string[] = []
     const listeners = new Listeners<string>(() => {})
-    const listen = (item: string) => heard.push(item)
+    const listen = (item: string) => received.push(item)
     const off = listeners.add(listen)
     listeners.add(listen)
-    listeners.tell('one')
+    listeners.emit('one')
     off()
     off()
-    listeners.tell('two')
-    expect(heard).toEqual(['one', 'one', 'two'])
+    listeners.emit('two')
+    expect(received).toEqual(['one', 'one', 'two'])
   })
 
   it('[SDK-18] that throw or reject are reported and do not affect the others', async () => {
     const errors: unknown[] = []
-    const heard: number[] = []
+    const received: number[] = []
     const listeners = new Listeners<number>((error) => errors.push(error))
     listeners.add(() => {
       throw new Error('thrown')
@@ -26,11 +26,11 @@ describe('listeners', () => {
     listeners.add(async () => {
       throw new Error('rejected')
     })
-    listeners.add((item) => heard.push(item))
-    listeners.tell(1)
+    listeners.add((item) => received.push(item))
+    listeners.emit(1)
     await Promise.resolve()
     expect(errors.map(String)).toEqual(['Error: thrown', 'Error: rejected'])
-    expect(heard).toEqual([1])
+    expect(received).toEqual([1])
   })
 
   it('[SDK-18] are bounded in number', () => {
@@ -47,10 +47,10 @@ describe('listeners for keys', () => {
     const off = watches.add('a/', ({ key }) => seen.push(`a: ${key}`))
     watches.add('', ({ key }) => seen.push(`all: ${key}`))
     const change = { value: 1, before: undefined, type: 'lww-json' }
-    watches.tell({ key: 'a/1', ...change })
-    watches.tell({ key: 'b', ...change })
+    watches.emit({ key: 'a/1', ...change })
+    watches.emit({ key: 'b', ...change })
     off()
-    watches.tell({ key: 'a/2', ...change })
+    watches.emit({ key: 'a/2', ...change })
     expect(seen).toEqual(['a: a/1', 'all: a/1', 'all: b', 'all: a/2'])
   })
 })

@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
 import {
-  Answers,
+  QueryHandlers,
   Broadcasts,
-  bytesOf,
+  encodeBody,
   checkName,
   MAX_OPEN_QUERIES,
   MAX_RUNNING_HANDLERS,
@@ -19,10 +19,10 @@ describe('broadcasts that wait', () => {
     const broadcasts = new Broadcasts()
     const reliable = broadcasts.wait('1', true, () => {})
     const limited = broadcasts.wait('2', false, () => broadcasts.sent('2', 0))
-    const refused = broadcasts.wait('3', true, () => broadcasts.sent('3', 0))
+    const rejected = broadcasts.wait('3', true, () => broadcasts.sent('3', 0))
     broadcasts.sent('1', 12)
     await Promise.all([reliable, limited])
-    await expect(refused).rejects.toMatchObject({ code: 'overloaded' })
+    await expect(rejected).rejects.toMatchObject({ code: 'overloaded' })
   })
 
   it('[SDK-16] are bounded in number, and rejected at the end', async () => {
@@ -61,7 +61,7 @@ describe('questions', () => {
   })
 
   it('[SDK-17] have one handler per name, and a bound for running handlers', async () => {
-    const answers = new Answers(() => {})
+    const answers = new QueryHandlers(() => {})
     const off = answers.add('load', () => 5)
     expect(() => answers.add('load', () => 6)).toThrow(/answered already/)
     expect((await answers.answer('load', NO_BYTES, 'a')).ok).toBe(true)
@@ -73,7 +73,7 @@ describe('questions', () => {
   })
 
   it('[SDK-17] fail with a reason if the answer is too large', async () => {
-    const answers = new Answers(() => {})
+    const answers = new QueryHandlers(() => {})
     answers.add('all', () => 'x'.repeat(40_000))
     const { ok, bytes } = await answers.answer('all', NO_BYTES, 'a')
     expect([ok, new Payload(bytes).text]).toEqual([false, expect.stringContaining('at most 32768')])
@@ -82,12 +82,12 @@ describe('questions', () => {
 
 describe('a payload', () => {
   it('[SDK-16] is bytes as they were, or JSON', () => {
-    const own = Uint8Array.of(1, 2)
-    const sent = bytesOf(own, 'it')
-    own[0] = 9
+    const original = Uint8Array.of(1, 2)
+    const sent = encodeBody(original, 'it')
+    original[0] = 9
     expect(sent).toEqual(Uint8Array.of(1, 2))
-    expect(new Payload(bytesOf({ a: [1, null] }, 'it')).json).toEqual({ a: [1, null] })
-    expect(bytesOf(undefined, 'it')).toHaveLength(0)
+    expect(new Payload(encodeBody({ a: [1, null] }, 'it')).json).toEqual({ a: [1, null] })
+    expect(encodeBody(undefined, 'it')).toHaveLength(0)
   })
 
   it.each(['', 'x'.repeat(257), 'я'.repeat(129), '\ud800'])(

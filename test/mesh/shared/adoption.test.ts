@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import { GCounter } from '../../../src/mesh/crdt/counters.ts'
 import { gCounter, lwwJson } from '../../../src/mesh/shared/value-types.ts'
-import { MAX_TENDED_WRITES } from '../../../src/mesh/shared/shared-values.ts'
+import { MAX_MAINTENANCE_WRITES } from '../../../src/mesh/shared/shared-values.ts'
 import { SmallMesh, SmallNode, seenBy, to } from './small-mesh.ts'
 
 function meshWithFlagAtC(): SmallMesh {
@@ -19,18 +19,21 @@ describe('when an owner is gone', () => {
     const before = seenBy(a)
     mesh.crash('c')
     expect([seenBy(a), seenBy(b)]).toEqual([before, before])
-    expect(a.do((values, wall) => values.tend(wall, () => true))).toEqual({ changes: [], writes: [written] })
-    expect(b.do((values, wall) => values.tend(wall, () => false))).toEqual({ changes: [], writes: [] })
+    expect(a.do((values, wall) => values.maintain(wall, () => true))).toEqual({
+      changes: [],
+      writes: [written],
+    })
+    expect(b.do((values, wall) => values.maintain(wall, () => false))).toEqual({ changes: [], writes: [] })
     mesh.settle()
     expect([seenBy(a), seenBy(b)]).toEqual([before, before])
     expect(mesh.entries).toBe(1)
-    expect(b.do((values, wall) => values.tend(wall, () => true)).writes).toEqual([])
+    expect(b.do((values, wall) => values.maintain(wall, () => true)).writes).toEqual([])
   })
 
   it('[VAL-21] the next adopter continues if the first fails before its writes are seen', () => {
     const mesh = meshWithFlagAtC()
     mesh.crash('c')
-    mesh.node('a').do((values, wall) => values.tend(wall, () => true))
+    mesh.node('a').do((values, wall) => values.maintain(wall, () => true))
     mesh.crash('a')
     mesh.settle()
     expect(mesh.node('b').space.has('flag')).toBe(true)
@@ -40,7 +43,7 @@ describe('when an owner is gone', () => {
   it('[VAL-21] two adopters are harmless: one deletes its entry again', () => {
     const mesh = meshWithFlagAtC()
     mesh.crash('c')
-    for (const node of mesh.nodes) node.do((values, wall) => values.tend(wall, () => true))
+    for (const node of mesh.nodes) node.do((values, wall) => values.maintain(wall, () => true))
     expect(mesh.entries).toBe(2)
     mesh.settle()
     expect(mesh.entries).toBe(1)
@@ -61,7 +64,7 @@ describe('when an owner is gone', () => {
     const mesh = new SmallMesh('a', 'b')
     const count = (node: SmallNode, life: string) =>
       node.do((values, wall) =>
-        values.change('n', gCounter, (held = GCounter.empty) => held.increment(life), wall),
+        values.change('n', gCounter, (current = GCounter.empty) => current.increment(life), wall),
       )
     count(mesh.node('b'), 'b:1')
     mesh.exchangeAll()
@@ -79,13 +82,17 @@ describe('when an owner is gone', () => {
 
   it('[VAL-23] many values are adopted in batches', () => {
     const mesh = new SmallMesh('a', 'b')
-    const total = MAX_TENDED_WRITES + 5
+    const total = MAX_MAINTENANCE_WRITES + 5
     for (let index = 0; index < total; index++) {
       mesh.node('b').do((values, wall) => values.change(`k${index}`, lwwJson, to(index), wall))
     }
     mesh.exchangeAll()
     mesh.crash('b')
-    expect([mesh.tendAll(), mesh.tendAll(), mesh.tendAll()]).toEqual([MAX_TENDED_WRITES, 5, 0])
+    expect([mesh.maintainAll(), mesh.maintainAll(), mesh.maintainAll()]).toEqual([
+      MAX_MAINTENANCE_WRITES,
+      5,
+      0,
+    ])
     expect(mesh.node('a').space.size).toBe(total)
   })
 })

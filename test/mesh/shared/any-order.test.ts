@@ -37,16 +37,16 @@ function perform(
   return node.do((values, wall) => {
     if (act === 'lww') return values.change(where, lwwJson, to(index), wall)
     if (act === 'count')
-      return values.change(where, gCounter, (held = GCounter.empty) => held.increment(name), wall)
+      return values.change(where, gCounter, (current = GCounter.empty) => current.increment(name), wall)
     if (act === 'live')
-      return values.change(where, livePnCounter, (own = PnCounter.empty) => own.add(name), wall)
+      return values.change(where, livePnCounter, (local = PnCounter.empty) => local.add(name), wall)
     if (act === 'add')
-      return values.change(where, orSet, (held = OrSet.empty) => held.add(name, `${index % 3}`), wall)
+      return values.change(where, orSet, (current = OrSet.empty) => current.add(name, `${index % 3}`), wall)
     if (act === 'remove') {
-      return values.change(where, orSet, (held = OrSet.empty) => held.remove(`${index % 3}`), wall)
+      return values.change(where, orSet, (current = OrSet.empty) => current.remove(`${index % 3}`), wall)
     }
     if (act === 'delete') return values.delete(keyFor('lww', index % 2 ? 'k' : 'l'), wall)
-    return act === 'tend' ? values.tend(wall, () => false) : { changes: [], writes: [] }
+    return act === 'tend' ? values.maintain(wall, () => false) : { changes: [], writes: [] }
   })
 }
 

@@ -39,8 +39,8 @@ describe('a clock that is far ahead', () => {
     const mesh = meshWithClockAhead()
     mesh.node('a').wall += DAY_NANOS - DEFAULT_MAX_DRIFT_NANOS - 1n
     mesh.node('b').wall += DAY_NANOS - DEFAULT_MAX_DRIFT_NANOS
-    expect(mesh.node('a').do((values, wall) => values.tend(wall, () => false)).changes).toEqual([])
-    const { changes } = mesh.node('b').do((values, wall) => values.tend(wall, () => false))
+    expect(mesh.node('a').do((values, wall) => values.maintain(wall, () => false)).changes).toEqual([])
+    const { changes } = mesh.node('b').do((values, wall) => values.maintain(wall, () => false))
     expect(changes).toMatchObject([
       { key: 'k', before: { value: { value: 'right' } }, after: { value: { value: 'ahead' } } },
     ])
@@ -54,7 +54,7 @@ describe('a clock that is far ahead', () => {
     const mesh = meshWithClockAhead()
     mesh.node('c').space.delete('k')
     mesh.deliver(mesh.node('c'), mesh.node('a'), 'k')
-    mesh.node('b').values.ownerGone('c')
+    mesh.node('b').values.ownerDeparted('c')
     expect([mesh.node('a').values.waiting, mesh.node('b').values.waiting]).toEqual([0, 0])
   })
 

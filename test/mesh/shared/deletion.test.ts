@@ -44,11 +44,13 @@ describe('a deletion', () => {
     const mesh = new SmallMesh('a', 'b')
     const [a, b] = [mesh.node('a'), mesh.node('b')]
     a.do((values, wall) =>
-      values.change('n', gCounter, (held = GCounter.empty) => held.increment('a', 9), wall),
+      values.change('n', gCounter, (current = GCounter.empty) => current.increment('a', 9), wall),
     )
     mesh.exchangeAll()
     b.do((values, wall) => values.delete('n', wall))
-    b.do((values, wall) => values.change('n', gCounter, (held = GCounter.empty) => held.increment('b'), wall))
+    b.do((values, wall) =>
+      values.change('n', gCounter, (current = GCounter.empty) => current.increment('b'), wall),
+    )
     mesh.settle()
     expect([a.values.get('n', gCounter)?.value, b.values.get('n', gCounter)?.value]).toEqual([1, 1])
   })
@@ -83,7 +85,7 @@ describe('a deletion', () => {
     const b = mesh.node('b')
     b.do((values, wall) => values.delete('flag', wall))
     b.wall += 2n * DAY_NANOS
-    expect(b.do((values, wall) => values.tend(wall, () => false)).writes).toEqual([])
+    expect(b.do((values, wall) => values.maintain(wall, () => false)).writes).toEqual([])
     mesh.settle()
     expect(mesh.entries).toBe(0)
   })

@@ -30,9 +30,11 @@ describe('a durable value', () => {
     const mesh = three()
     for (const { name, do: act } of mesh.nodes.map((node) => ({ name: node.name, do: node.do.bind(node) }))) {
       act((values, wall) =>
-        values.change('n', gCounter, (held = GCounter.empty) => held.increment(name, 2), wall),
+        values.change('n', gCounter, (current = GCounter.empty) => current.increment(name, 2), wall),
       )
-      act((values, wall) => values.change('who', orSet, (held = OrSet.empty) => held.add(name, name), wall))
+      act((values, wall) =>
+        values.change('who', orSet, (current = OrSet.empty) => current.add(name, name), wall),
+      )
       act((values, wall) => values.change('high', maximum, () => name.charCodeAt(0), wall))
     }
     mesh.exchangeAll()
@@ -48,7 +50,7 @@ describe('a durable value', () => {
     for (let round = 0; round < 5; round++) {
       for (const node of mesh.nodes) {
         node.do((values, wall) =>
-          values.change('n', gCounter, (held = GCounter.empty) => held.increment(node.name), wall),
+          values.change('n', gCounter, (current = GCounter.empty) => current.increment(node.name), wall),
         )
         mesh.exchangeAll()
       }
@@ -112,7 +114,7 @@ describe('an ephemeral value', () => {
     const mesh = three()
     for (const node of mesh.nodes) {
       node.do((values, wall) =>
-        values.change('players', livePnCounter, (own = PnCounter.empty) => own.add(node.name, 10), wall),
+        values.change('players', livePnCounter, (local = PnCounter.empty) => local.add(node.name, 10), wall),
       )
       mesh.exchangeAll()
     }

@@ -63,14 +63,15 @@ export class SmallMesh {
   /** The node dies and is not seen again; the others notice. */
   crash(name: string): void {
     this.nodes.splice(this.nodes.indexOf(this.node(name)), 1)
-    for (const node of this.nodes) node.values.ownerGone(name)
+    for (const node of this.nodes) node.values.ownerDeparted(name)
   }
 
   /** The first by name adopts the values of those that are gone, or all do. The number of entries that were written. */
-  tendAll(everyone = false): number {
+  maintainAll(everyone = false): number {
     const [first] = this.nodes.map(({ name }) => name).sort()
     const written = this.nodes.map((node) => {
-      return node.do((values, wall) => values.tend(wall, () => everyone || node.name === first)).writes.length
+      return node.do((values, wall) => values.maintain(wall, () => everyone || node.name === first)).writes
+        .length
     })
     return written.reduce((sum, count) => sum + count, 0)
   }
@@ -78,7 +79,7 @@ export class SmallMesh {
   /** Until nothing is left to do. */
   settle(everyone = false): void {
     this.exchangeAll()
-    for (let rounds = 0; this.tendAll(everyone) > 0; rounds++) {
+    for (let rounds = 0; this.maintainAll(everyone) > 0; rounds++) {
       if (rounds > 20) throw new Error('the mesh does not come to rest')
       this.exchangeAll()
     }
@@ -93,7 +94,7 @@ export class SmallMesh {
 /** Everything that a node's readers see. */
 export function seenBy({ values }: SmallNode): Record<string, string> {
   const views = values.keys().map((key) => {
-    const view = values.viewOf(key)
+    const view = values.getView(key)
     return [key, `${view?.type.name} ${view?.bytes.join(' ')}`]
   })
   return Object.fromEntries(views)

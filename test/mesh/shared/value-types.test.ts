@@ -67,8 +67,8 @@ describe('value types', () => {
       for (const entry of entries) {
         values.apply('bad', { ...entry, bytes: Uint8Array.of(...entry.bytes.slice(0, -1), 0x7a) }, wall)
       }
-      const held = values.get('k', type)
-      expect(held).toBe(part === 'merge' ? 'xz' : part === 'decode' ? undefined : 'xy')
+      const current = values.get('k', type)
+      expect(current).toBe(part === 'merge' ? 'xz' : part === 'decode' ? undefined : 'xy')
     },
   )
 })
@@ -85,7 +85,7 @@ describe('entries of other owners', () => {
           values.apply(`b${index}`, { key: 'k', kind: 'value', type, bytes: form }, wall)
           values.apply(`b${index}`, { key: 'other', kind: 'value', type, bytes: form }, wall)
         }
-        expect(values.viewOf('k')).toBeDefined()
+        expect(values.getView('k')).toBeDefined()
       }),
     )
   })

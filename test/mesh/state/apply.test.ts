@@ -1,11 +1,11 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
 import type { Piece } from '../../../src/mesh/wire/messages.ts'
-import { bytes, must, send, shown, stateOf, TEST_OPTIONS, wholePiece } from './replicas.ts'
+import { bytes, must, send, visibleValues, createState, TEST_OPTIONS, wholePiece } from './replicas.ts'
 
 /** One piece per write, as they are pushed. */
 function pushes(values: ReadonlyArray<readonly [key: string, value: string]>) {
-  const writer = stateOf('w')
+  const writer = createState('w')
   const pieces: Piece[] = []
   for (const [index, [key, value]] of values.entries()) {
     writer.set(key, 0, bytes(value))
@@ -20,9 +20,9 @@ describe('applying pieces', () => {
     fc.assert(
       fc.property(order, (indices) => {
         const { writer, pieces } = pushes([1, 2, 3, 4, 5, 6].map((n) => [`k${n % 2}`, `${n}`] as const))
-        const reader = stateOf('r', ['w'])
+        const reader = createState('r', ['w'])
         for (const index of indices) reader.apply(0, must(pieces[index]))
-        expect(shown(reader, 'w')).toEqual({ k0: '6', k1: '5' })
+        expect(visibleValues(reader, 'w')).toEqual({ k0: '6', k1: '5' })
         expect(reader.version('w')).toEqual(writer.version('w'))
       }),
     )
@@ -35,10 +35,10 @@ describe('applying pieces', () => {
       ['c', '3'],
     ])
     const [first, second, third] = pieces.map(must)
-    const reader = stateOf('r', ['w'])
+    const reader = createState('r', ['w'])
     expect(reader.apply(0, must(third))).toMatchObject({ outcome: 'ahead', fresh: [{ key: 'c' }] })
     expect(reader.apply(0, must(third))).toEqual({ outcome: 'duplicate', fresh: [] })
-    expect([shown(reader, 'w'), reader.version('w')?.max]).toEqual([{ c: '3' }, 0])
+    expect([visibleValues(reader, 'w'), reader.version('w')?.max]).toEqual([{ c: '3' }, 0])
     expect(reader.apply(0, must(first))).toMatchObject({ outcome: 'applied', fresh: [{ key: 'a' }] })
     expect(reader.version('w')?.max).toBe(1)
     expect(reader.apply(0, must(second))).toMatchObject({ outcome: 'applied', fresh: [{ key: 'b' }] })
@@ -48,20 +48,20 @@ describe('applying pieces', () => {
   it('[STATE-6] too many ranges ahead are dropped and received again', () => {
     const { writer, pieces } = pushes(['a', 'b', 'c', 'd', 'e'].map((key) => [key, key] as const))
     const limits = { ...TEST_OPTIONS.limits, maxAheadRanges: 1 }
-    const reader = stateOf('r', ['w'], { limits })
+    const reader = createState('r', ['w'], { limits })
     expect(reader.apply(0, must(pieces[4])).outcome).toBe('ahead')
     expect(reader.apply(0, must(pieces[2]))).toEqual({ outcome: 'ahead_full', fresh: [] })
-    expect(shown(reader, 'w')).toEqual({ e: 'e' })
+    expect(visibleValues(reader, 'w')).toEqual({ e: 'e' })
     send(0, writer, reader)
-    expect(shown(reader, 'w')).toEqual(shown(writer, 'w'))
+    expect(visibleValues(reader, 'w')).toEqual(visibleValues(writer, 'w'))
   })
 
   it('[STATE-6] known versions are not applied again, even if their key has been deleted', () => {
-    const writer = stateOf('w')
+    const writer = createState('w')
     writer.set('k', 0, bytes('1'))
     const old = wholePiece(writer, 'w')
     writer.delete(0, 'k')
-    const reader = stateOf('r', ['w'])
+    const reader = createState('r', ['w'])
     send(0, writer, reader)
     writer.sweep(1_250)
     send(1_250, writer, reader)
@@ -70,19 +70,19 @@ describe('applying pieces', () => {
     const reaching = { ...old, to: 3, entries: [...old.entries, ...wholePiece(writer, 'w').entries] }
     expect(reader.apply(1_250, old)).toEqual({ outcome: 'duplicate', fresh: [] })
     expect(reader.apply(1_250, reaching)).toMatchObject({ outcome: 'applied', fresh: [{ key: 'l' }] })
-    expect(shown(reader, 'w')).toEqual({ l: '2' })
+    expect(visibleValues(reader, 'w')).toEqual({ l: '2' })
     expect(reader.size().entries).toBe(1)
   })
 
   it('[STATE-7] a higher generation replaces the older one, whose values are returned; a lower one is ignored', () => {
     const { writer } = pushes([['k', 'old']])
     const old = wholePiece(writer, 'w')
-    const reader = stateOf('r', ['w'])
+    const reader = createState('r', ['w'])
     reader.apply(0, old)
     const again: Piece = { ...old, generation: 2, to: 0, entries: [] }
     const applied = reader.apply(0, { ...again, to: 1, entries: [{ ...must(old.entries[0]), key: 'l' }] })
     expect(applied).toMatchObject({ outcome: 'applied', fresh: [{ key: 'l' }], replaced: [{ key: 'k' }] })
-    expect(shown(reader, 'w')).toEqual({ l: 'old' })
+    expect(visibleValues(reader, 'w')).toEqual({ l: 'old' })
     expect(reader.apply(0, old)).toEqual({ outcome: 'old_generation', fresh: [] })
     expect(reader.addOwner('w', 1)).toEqual({ outcome: 'old_generation' })
     expect(reader.addOwner('w', 2)).toEqual({ outcome: 'known' })
@@ -93,7 +93,7 @@ describe('applying pieces', () => {
   it('[STATE-7] pieces of unknown or forgotten owners, and of the node itself, are ignored', () => {
     const { writer } = pushes([['k', '1']])
     const piece = wholePiece(writer, 'w')
-    const reader = stateOf('r')
+    const reader = createState('r')
     expect(reader.apply(0, piece)).toEqual({ outcome: 'unknown_owner', fresh: [] })
     reader.addOwner('w', 1)
     reader.apply(0, piece)
@@ -109,7 +109,7 @@ describe('applying pieces', () => {
       ['b', '2'],
     ])
     const whole = wholePiece(writer, 'w')
-    const reader = stateOf('r', ['w'])
+    const reader = createState('r', ['w'])
     for (const bad of [
       { ...whole, entries: whole.entries.toReversed() },
       { ...whole, to: 1 },
@@ -123,12 +123,12 @@ describe('applying pieces', () => {
 
   it('[STATE-6] deletions are reported only if there was a value', () => {
     const { writer } = pushes([['k', '1']])
-    const one = stateOf('one', ['w'])
-    const two = stateOf('two', ['w'])
+    const one = createState('one', ['w'])
+    const two = createState('two', ['w'])
     send(0, writer, one)
     writer.delete(0, 'k')
     expect(send(0, writer, one)).toMatchObject([{ fresh: [{ key: 'k', kind: 'tombstone' }] }])
     expect(send(0, writer, two)).toEqual([{ outcome: 'applied', fresh: [] }])
-    expect([shown(one, 'w'), shown(two, 'w')]).toEqual([{}, {}])
+    expect([visibleValues(one, 'w'), visibleValues(two, 'w')]).toEqual([{}, {}])
   })
 })

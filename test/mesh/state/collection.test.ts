@@ -5,10 +5,10 @@ import {
   bytes,
   must,
   piecesFrom,
-  rowsOf,
+  digestRows,
   send,
-  shown,
-  stateOf,
+  visibleValues,
+  createState,
   TEST_OPTIONS,
   wholePiece,
 } from './replicas.ts'
@@ -26,9 +26,9 @@ function pieceFor(writer: MeshState, known: Omit<Version, 'generation'>, budget 
 
 /** A writer with keys a, b, k, c at versions 1 to 4, and holders that have them. */
 function written(...holders: readonly string[]) {
-  const writer = stateOf('w')
+  const writer = createState('w')
   for (const key of ['a', 'b', 'k', 'c']) writer.set(key, 0, bytes(key))
-  const states = holders.map((name) => stateOf(name, ['w']))
+  const states = holders.map((name) => createState(name, ['w']))
   for (const state of states) send(0, writer, state)
   return { writer, states }
 }
@@ -47,8 +47,8 @@ function finish(writer: MeshState, reader: MeshState, budget?: number): void {
     send(COLLECT_MS, writer, reader, budget)
   }
   reader.sweep(COLLECT_MS + TEST_OPTIONS.doubtMs)
-  expect(shown(reader, 'w')).toEqual({ a: 'a', b: 'b', c: 'c', d: 'd' })
-  expect(rowsOf(reader).get('w')).toEqual({ generation: 1, max: 6, collected: 5 })
+  expect(visibleValues(reader, 'w')).toEqual({ a: 'a', b: 'b', c: 'c', d: 'd' })
+  expect(digestRows(reader).get('w')).toEqual({ generation: 1, max: 6, collected: 5 })
   expect(piecesFrom(writer, reader)).toEqual([])
 }
 
@@ -73,12 +73,12 @@ describe('collection of tombstones', () => {
     writer.delete(0, 'k')
     send(0, writer, reader)
     writer.sweep(COLLECT_MS)
-    expect(reader.missing(rowsOf(writer))).toEqual(new Map())
+    expect(reader.missing(digestRows(writer))).toEqual(new Map())
     expect(reader.version('w')).toEqual(writer.version('w'))
   })
 
   it('[STATE-8] tombstones are collected in batches, without those whose key was written again', () => {
-    const writer = stateOf('w')
+    const writer = createState('w')
     for (const [index, key] of ['a', 'b', 'c'].entries()) {
       writer.set(key, 0, bytes('1'))
       writer.delete(index * 100, key)
@@ -93,7 +93,7 @@ describe('collection of tombstones', () => {
   })
 
   it('[STATE-8] one sweep does a bounded amount of work and requests another at once', () => {
-    const writer = stateOf('w')
+    const writer = createState('w')
     for (let index = 0; index < 1_500; index++) {
       writer.set(`k${index}`, 0, bytes('1'))
       writer.delete(0, `k${index}`)
@@ -121,8 +121,8 @@ describe('collection of tombstones', () => {
   })
 
   it('[STATE-9] starting over in many small pieces terminates while the owner keeps deleting', () => {
-    const writer = stateOf('w')
-    const reader = stateOf('r', ['w'])
+    const writer = createState('w')
+    const reader = createState('r', ['w'])
     for (let index = 0; index < 400; index++) writer.set(`k${index}`, 0, bytes('1'))
     for (const state of [reader]) for (let round = 0; round < 8; round++) send(0, writer, state, 1_000)
     expect(must(reader.version('w')).max).toBe(400)
@@ -146,7 +146,7 @@ describe('collection of tombstones', () => {
       delta()
     }
     expect(rounds).toBeGreaterThan(10)
-    expect(shown(reader, 'w')).toMatchObject(shown(writer, 'w'))
+    expect(visibleValues(reader, 'w')).toMatchObject(visibleValues(writer, 'w'))
   })
 
   it('[STATE-9] no existing key disappears while a node starts over', () => {
@@ -159,7 +159,7 @@ describe('collection of tombstones', () => {
     const seen: unknown[] = []
     for (let round = 0; round < 20 && reader.version('w')?.max !== 7; round++) {
       send(COLLECT_MS, writer, reader, ONE_ENTRY)
-      seen.push(shown(reader, 'w'))
+      seen.push(visibleValues(reader, 'w'))
     }
     expect(seen.length).toBeGreaterThan(2)
     expect(seen.slice(0, -1)).toContainEqual({ a: 'a', b: 'b', k: 'k', c: 'c' })
@@ -167,14 +167,14 @@ describe('collection of tombstones', () => {
     expect(reader.sweep(COLLECT_MS + TEST_OPTIONS.doubtMs).dropped).toMatchObject([
       { entries: [{ key: 'k' }] },
     ])
-    expect(shown(reader, 'w')).toEqual(shown(writer, 'w'))
+    expect(visibleValues(reader, 'w')).toEqual(visibleValues(writer, 'w'))
   })
 
   it('[STATE-9] a node that starts over ignores pieces from senders that do not know of the collection', () => {
     const { writer, states } = written('stale')
     const stale = wholePiece(must(states[0]), 'w')
     deleteAndCollect(writer)
-    const reader = stateOf('r', ['w'])
+    const reader = createState('r', ['w'])
     send(COLLECT_MS, writer, reader, ONE_ENTRY)
     expect(reader.version('w')).toMatchObject({ collected: 5 })
     expect(must(reader.version('w')).max).toBeLessThan(3)
@@ -188,7 +188,7 @@ describe('collection of tombstones', () => {
     const { writer, states } = written('stale')
     const stale = wholePiece(must(states[0]), 'w')
     deleteAndCollect(writer)
-    const reader = stateOf('r', ['w'])
+    const reader = createState('r', ['w'])
     const ahead = { ...stale, from: 2, entries: stale.entries.slice(2) }
     expect(reader.apply(0, ahead).outcome).toBe('ahead')
     reader.apply(COLLECT_MS, pieceFor(writer, { max: 0, collected: 0 }, TWO_ENTRIES))
@@ -203,10 +203,10 @@ describe('collection of tombstones', () => {
     const continuing = pieceFor(writer, { max: 4, collected: 5 })
     expect(continuing).toMatchObject({ from: 4, to: 6 })
     expect(must(reader).apply(COLLECT_MS, continuing)).toEqual({ outcome: 'out_of_step', fresh: [] })
-    const late = stateOf('late', ['w'])
+    const late = createState('late', ['w'])
     expect(late.apply(COLLECT_MS, continuing)).toEqual({ outcome: 'out_of_step', fresh: [] })
     send(COLLECT_MS, must(other), late)
-    expect(must(reader).missing(rowsOf(writer)).get('w')).toEqual({ generation: 1, max: 4, collected: 0 })
+    expect(must(reader).missing(digestRows(writer)).get('w')).toEqual({ generation: 1, max: 4, collected: 0 })
     finish(writer, late)
     finish(writer, must(reader))
   })

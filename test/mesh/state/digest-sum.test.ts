@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
 import { DigestSum, type LiveRow } from '../../../src/mesh/state/digest-sum.ts'
-import { bytes, send, stateOf } from './replicas.ts'
+import { bytes, send, createState } from './replicas.ts'
 
 const ROW: LiveRow = { generation: 1, incarnation: 0, status: 'alive' }
 
@@ -56,8 +56,8 @@ describe('the hash of the digest', () => {
   })
 
   it('[STATE-12] covers live members only', () => {
-    const a = stateOf('a', ['b'])
-    const b = stateOf('b', ['a'])
+    const a = createState('a', ['b'])
+    const b = createState('b', ['a'])
     for (const state of [a, b]) {
       state.setRow('a', 1, 0, 'alive')
       state.setRow('b', 1, 0, 'suspect')

@@ -1,25 +1,25 @@
 import { describe, expect, it } from '@jest/globals'
-import { bytes, must, piecesFrom, send, shown, stateOf, wholePiece } from './replicas.ts'
+import { bytes, must, piecesFrom, send, visibleValues, createState, wholePiece } from './replicas.ts'
 
 describe('events', () => {
   it('[STATE-10] are reported once each, in any order and with any repetition, and are not keys', () => {
-    const writer = stateOf('w')
-    const reader = stateOf('r', ['w'])
+    const writer = createState('w')
+    const reader = createState('r', ['w'])
     const pieces = [0, 1, 2].map((since) => {
       writer.publish(0, 'news', bytes(`${since}`))
       return must(writer.freshPiece(since, 1_000))
     })
     const order = [2, 2, 0, 1, 0, 1, 2].map((index) => must(pieces[index]))
-    const told = order.flatMap((piece) => reader.apply(0, piece).fresh.map(({ version }) => version))
-    expect(told).toEqual([3, 1, 2])
-    expect(shown(reader, 'w')).toEqual({})
+    const events = order.flatMap((piece) => reader.apply(0, piece).fresh.map(({ version }) => version))
+    expect(events).toEqual([3, 1, 2])
+    expect(visibleValues(reader, 'w')).toEqual({})
     expect(reader.get('w', 'news')).toBeUndefined()
   })
 
   it("[STATE-10] are removed after their retention time by each node's own clock, and never reported again", () => {
-    const writer = stateOf('w')
-    const early = stateOf('early', ['w'])
-    const late = stateOf('late', ['w'])
+    const writer = createState('w')
+    const early = createState('early', ['w'])
+    const late = createState('late', ['w'])
     writer.publish(0, 'news', bytes('1'))
     const push = must(writer.freshPiece(0, 1_000))
     early.apply(0, push)
@@ -34,8 +34,8 @@ describe('events', () => {
   })
 
   it('[STATE-10] received out of order are not reported again when the gap is closed', () => {
-    const writer = stateOf('w', [], { eventRetentionMs: 60_000 })
-    const reader = stateOf('r', ['w'])
+    const writer = createState('w', [], { eventRetentionMs: 60_000 })
+    const reader = createState('r', ['w'])
     writer.set('k', 0, bytes('1'))
     writer.publish(0, 'news', bytes('1'))
     expect(reader.apply(0, must(writer.freshPiece(1, 1_000))).fresh).toHaveLength(1)
@@ -45,8 +45,8 @@ describe('events', () => {
   })
 
   it('[STATE-10] are not reported again to a node that starts over', () => {
-    const writer = stateOf('w', [], { eventRetentionMs: 60_000 })
-    const reader = stateOf('r', ['w'])
+    const writer = createState('w', [], { eventRetentionMs: 60_000 })
+    const reader = createState('r', ['w'])
     writer.set('k', 0, bytes('1'))
     writer.publish(0, 'news', bytes('1'))
     expect(send(0, writer, reader)).toMatchObject([{ fresh: [{ key: 'k' }, { key: 'news' }] }])
@@ -60,9 +60,9 @@ describe('events', () => {
   })
 
   it('[STATE-11] from before a join are stored for other nodes, but not reported', () => {
-    const writer = stateOf('w')
-    const joiner = stateOf('joiner', ['w'])
-    const next = stateOf('next', ['w'])
+    const writer = createState('w')
+    const joiner = createState('joiner', ['w'])
+    const next = createState('next', ['w'])
     writer.publish(0, 'news', bytes('before'))
     writer.set('k', 0, bytes('1'))
     expect(joiner.apply(0, wholePiece(writer, 'w'), Infinity).fresh).toMatchObject([{ key: 'k' }])

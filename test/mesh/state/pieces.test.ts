@@ -4,7 +4,7 @@ import { DELTA_OVERHEAD } from '../../../src/mesh/wire/bodies.ts'
 import { encodeFrame } from '../../../src/mesh/wire/frame.ts'
 import { MAX_FRAME_BYTES } from '../../../src/mesh/wire/limits.ts'
 import type { Version } from '../../../src/mesh/state/versions.ts'
-import { bytes, rowsOf, send, shown, stateOf } from './replicas.ts'
+import { bytes, digestRows, send, visibleValues, createState } from './replicas.ts'
 
 const NOTHING: ReadonlyMap<string, Version> = new Map()
 
@@ -16,12 +16,12 @@ describe('choosing pieces', () => {
         fc.array(value, { maxLength: 60 }),
         fc.integer({ min: 150, max: 400 }),
         (writes, budget) => {
-          const writer = stateOf('w')
-          const reader = stateOf('r', ['w'])
+          const writer = createState('w')
+          const reader = createState('r', ['w'])
           for (const [key, length] of writes) writer.set(`k${key}`, 0, new Uint8Array(length))
           let more = true
           for (let round = 0; more && round <= writes.length; round++) {
-            const choice = writer.piecesFor(rowsOf(reader), ['w'], budget, 'newest')
+            const choice = writer.piecesFor(digestRows(reader), ['w'], budget, 'newest')
             const frame = encodeFrame({ type: 'delta', members: [], wants: [], ...choice }, 1)
             expect(frame.length).toBeLessThanOrEqual(budget + DELTA_OVERHEAD)
             expect(choice.bytes).toBeLessThanOrEqual(budget)
@@ -33,16 +33,16 @@ describe('choosing pieces', () => {
             more = choice.more
           }
           expect(more).toBe(false)
-          expect(shown(reader, 'w')).toEqual(shown(writer, 'w'))
-          expect(writer.piecesFor(rowsOf(reader), ['w'], budget, 'newest').pieces).toEqual([])
+          expect(visibleValues(reader, 'w')).toEqual(visibleValues(writer, 'w'))
+          expect(writer.piecesFor(digestRows(reader), ['w'], budget, 'newest').pieces).toEqual([])
         },
       ),
     )
   })
 
   it('[STATE-4] an entry that does not fit ends the piece of its owner and leaves the rest to others', () => {
-    const state = stateOf('a', ['b'])
-    const other = stateOf('b')
+    const state = createState('a', ['b'])
+    const other = createState('b')
     other.set('small', 0, bytes('1'))
     state.set('first', 0, bytes('1'))
     state.set('large', 0, new Uint8Array(500))
@@ -64,23 +64,23 @@ describe('choosing pieces', () => {
   })
 
   it('[STATE-4] a piece includes removed versions, even without any entry', () => {
-    const state = stateOf('a')
-    const reader = stateOf('r', ['a'])
+    const state = createState('a')
+    const reader = createState('r', ['a'])
     state.set('k', 0, bytes('1'))
     send(0, state, reader)
     state.publish(0, 'news', bytes('1'))
     state.publish(0, 'news', bytes('2'))
     state.sweep(600)
-    const { pieces } = state.piecesFor(rowsOf(reader), ['a'], 100, 'newest')
+    const { pieces } = state.piecesFor(digestRows(reader), ['a'], 100, 'newest')
     expect(pieces).toMatchObject([{ from: 1, to: 3, entries: [] }])
     expect(send(600, state, reader)).toEqual([{ outcome: 'applied', fresh: [] }])
     expect(reader.version('a')?.max).toBe(3)
   })
 
   it('[STATE-5] if not everything fits, either the newest changes come first or the owners with the fewest missing versions', () => {
-    const a = stateOf('a', ['b', 'c'])
-    const b = stateOf('b')
-    const c = stateOf('c')
+    const a = createState('a', ['b', 'c'])
+    const b = createState('b')
+    const c = createState('c')
     b.set('k', 0, bytes('b'))
     for (const value of ['1', '2', '3']) c.set(value, 0, bytes(value))
     send(0, b, a)
@@ -93,13 +93,13 @@ describe('choosing pieces', () => {
   })
 
   it('[STATE-4] S3-09, S3-14: one changed key of a thousand costs a small part of the whole', () => {
-    const writer = stateOf('w')
-    const reader = stateOf('r', ['w'])
+    const writer = createState('w')
+    const reader = createState('r', ['w'])
     for (let index = 0; index < 1_000; index++) writer.set(`k${index}`, 0, bytes(`value ${index}`))
-    const whole = writer.piecesFor(rowsOf(reader), ['w'], MAX_FRAME_BYTES, 'newest')
+    const whole = writer.piecesFor(digestRows(reader), ['w'], MAX_FRAME_BYTES, 'newest')
     for (const piece of whole.pieces) reader.apply(0, piece)
     writer.set('k500', 0, bytes('changed'))
-    const delta = writer.piecesFor(rowsOf(reader), ['w'], MAX_FRAME_BYTES, 'newest')
+    const delta = writer.piecesFor(digestRows(reader), ['w'], MAX_FRAME_BYTES, 'newest')
     expect(delta.pieces.flatMap(({ entries }) => entries.map(({ key }) => key))).toEqual(['k500'])
     expect(delta.bytes * 200).toBeLessThan(whole.bytes)
   })

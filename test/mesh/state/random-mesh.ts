@@ -5,7 +5,7 @@ import { MeshState } from '../../../src/mesh/state/mesh-state.ts'
 import type { StateOptions } from '../../../src/mesh/state/options.ts'
 import type { Version } from '../../../src/mesh/state/versions.ts'
 import type { Entry, Piece } from '../../../src/mesh/wire/messages.ts'
-import { bytes, must, rowsOf, shown } from './replicas.ts'
+import { bytes, must, digestRows, visibleValues } from './replicas.ts'
 
 export type Action =
   | { readonly do: 'set' | 'delete'; readonly node: number; readonly key: number }
@@ -23,7 +23,7 @@ export type Action =
   | { readonly do: 'stray'; readonly which: number; readonly to: number }
   | { readonly do: 'wait'; readonly ms: number }
 
-interface Flying {
+interface InFlightPiece {
   readonly to: number
   readonly piece: Piece
 }
@@ -40,12 +40,12 @@ const MAX_QUIET_ROUNDS = 200
 export class RandomMesh {
   readonly nodes: MeshState[] = []
   readonly #options: StateOptions
-  readonly #flying: Flying[] = []
-  readonly #said: Piece[] = []
+  readonly #inFlight: InFlightPiece[] = []
+  readonly #sent: Piece[] = []
   /** By receiver, owner and generation: the latest version that a key showed, and what was reported. */
   readonly #seen = new Map<string, number>()
   readonly #events = new Map<string, number>()
-  readonly #lives: number[] = []
+  readonly #generations: number[] = []
   readonly counts = new Map<string, number>()
   #nowMs = 0
   #writes = 0
@@ -53,7 +53,7 @@ export class RandomMesh {
   constructor(size: number, options: StateOptions) {
     this.#options = options
     for (let index = 0; index < size; index++) {
-      this.#lives.push(1)
+      this.#generations.push(1)
       this.nodes.push(this.#newNode(index, size))
     }
   }
@@ -79,7 +79,7 @@ export class RandomMesh {
         this.#reconcile(this.#node(action.node), action)
         break
       case 'stray': {
-        const piece = this.#said[action.which % Math.max(1, this.#said.length)]
+        const piece = this.#sent[action.which % Math.max(1, this.#sent.length)]
         if (piece !== undefined) this.#apply(action.to, piece)
         break
       }
@@ -87,19 +87,19 @@ export class RandomMesh {
         this.#wait(action.ms)
         break
       default:
-        this.#fly(action.do, action.which)
+        this.#transmit(action.do, action.which)
     }
   }
 
   /** Everybody reconciles with everybody until nothing is left to say. */
   settle(): void {
-    this.#flying.length = 0
+    this.#inFlight.length = 0
     for (let round = 0; round < MAX_QUIET_ROUNDS; round++) {
       if (this.isSettled()) return
       for (const [from, node] of this.nodes.entries()) {
         for (const to of this.nodes.keys()) {
           if (from === to) continue
-          const { pieces } = node.piecesFor(rowsOf(this.#node(to)), node.owners(), QUIET_BUDGET, 'newest')
+          const { pieces } = node.piecesFor(digestRows(this.#node(to)), node.owners(), QUIET_BUDGET, 'newest')
           for (const piece of pieces) this.#apply(to, piece)
         }
       }
@@ -115,7 +115,7 @@ export class RandomMesh {
   }
 
   /** The time of doubt ends everywhere. */
-  endDoubt(): void {
+  expireStaleValues(): void {
     const horizon = this.#nowMs + this.#options.doubtMs
     for (const [index, node] of this.nodes.entries()) {
       let guard = 0
@@ -127,7 +127,8 @@ export class RandomMesh {
 
   checkEqual(): void {
     for (const owner of this.nodes) {
-      for (const node of this.nodes) expect(shown(node, owner.self)).toEqual(shown(owner, owner.self))
+      for (const node of this.nodes)
+        expect(visibleValues(node, owner.self)).toEqual(visibleValues(owner, owner.self))
     }
     for (const { hash } of this.nodes) expect(hash).toEqual(this.nodes[0]?.hash)
   }
@@ -152,28 +153,28 @@ export class RandomMesh {
   #push(node: MeshState, to: number, since: number): void {
     const { max } = must(node.version(node.self))
     const piece = node.freshPiece(Math.max(0, max - since), 10_000)
-    if (piece !== undefined) this.#say(to, piece)
+    if (piece !== undefined) this.#send(to, piece)
   }
 
   #reconcile(node: MeshState, { to, budget, order }: Extract<Action, { do: 'reconcile' }>): void {
     const peer = this.#node(to)
     if (peer === node) return
-    const { pieces, bytes: size } = node.piecesFor(rowsOf(peer), node.owners(), budget, order)
+    const { pieces, bytes: size } = node.piecesFor(digestRows(peer), node.owners(), budget, order)
     assert(size <= budget, 'pieces keep to the budget')
-    for (const piece of pieces) this.#say(to, piece)
+    for (const piece of pieces) this.#send(to, piece)
   }
 
-  #say(to: number, piece: Piece): void {
-    this.#flying.push({ to, piece })
-    this.#said.push(piece)
+  #send(to: number, piece: Piece): void {
+    this.#inFlight.push({ to, piece })
+    this.#sent.push(piece)
   }
 
-  #fly(what: 'deliver' | 'repeat' | 'lose', which: number): void {
-    const index = which % Math.max(1, this.#flying.length)
-    const flying = this.#flying[index]
-    if (flying === undefined) return
-    if (what !== 'repeat') this.#flying.splice(index, 1)
-    if (what !== 'lose') this.#apply(flying.to, flying.piece)
+  #transmit(what: 'deliver' | 'repeat' | 'lose', which: number): void {
+    const index = which % Math.max(1, this.#inFlight.length)
+    const inFlight = this.#inFlight[index]
+    if (inFlight === undefined) return
+    if (what !== 'repeat') this.#inFlight.splice(index, 1)
+    if (what !== 'lose') this.#apply(inFlight.to, inFlight.piece)
   }
 
   #apply(to: number, piece: Piece): void {
@@ -235,7 +236,7 @@ export class RandomMesh {
   }
 
   #restart(index: number): void {
-    this.#lives[index] = (this.#lives[index] ?? 0) + 1
+    this.#generations[index] = (this.#generations[index] ?? 0) + 1
     this.nodes[index] = this.#newNode(index, this.nodes.length)
     const { self, generation } = this.#node(index)
     for (const node of this.nodes) {
@@ -246,9 +247,9 @@ export class RandomMesh {
   }
 
   #newNode(index: number, size: number): MeshState {
-    const node = new MeshState(`n${index}`, this.#lives[index] ?? 1, this.#options)
+    const node = new MeshState(`n${index}`, this.#generations[index] ?? 1, this.#options)
     for (let other = 0; other < size; other++) {
-      const generation = this.#lives[other] ?? 1
+      const generation = this.#generations[other] ?? 1
       node.addOwner(`n${other}`, generation)
       node.setRow(`n${other}`, generation, 0, 'alive')
     }
@@ -256,7 +257,7 @@ export class RandomMesh {
   }
 
   #place(at: number, owner: string, generation: number, what: string): string {
-    return `${at}.${this.#lives[at]} ${owner}.${generation} ${what}`
+    return `${at}.${this.#generations[at]} ${owner}.${generation} ${what}`
   }
 
   #node(index: number): MeshState {

@@ -69,12 +69,12 @@ describe('reconciliation of random replicas', () => {
   it('[STATE-1] all replicas converge to the owners under loss, repetition, reordering, collection and restarts; nothing is revived or reported twice', () => {
     const counts = new Map<string, number>()
     fc.assert(
-      fc.property(actions, (course) => {
+      fc.property(actions, (sequence) => {
         const mesh = new RandomMesh(NODES, TEST_OPTIONS)
-        for (const step of course) mesh.act(step)
+        for (const step of sequence) mesh.act(step)
         mesh.settle()
         mesh.checkEvents()
-        mesh.endDoubt()
+        mesh.expireStaleValues()
         mesh.settle()
         mesh.checkEqual()
         for (const [what, count] of mesh.counts) counts.set(what, (counts.get(what) ?? 0) + count)

@@ -18,13 +18,17 @@ export const TEST_OPTIONS: StateOptions = {
   doubtMs: 1_000_000,
 }
 
-export function stateOf(name: string, others: readonly string[] = [], options: Partial<StateOptions> = {}) {
+export function createState(
+  name: string,
+  others: readonly string[] = [],
+  options: Partial<StateOptions> = {},
+) {
   const state = new MeshState(name, 1, { ...TEST_OPTIONS, ...options })
   for (const other of others) state.addOwner(other, 1)
   return state
 }
 
-export function rowsOf(state: MeshState): Map<string, Version> {
+export function digestRows(state: MeshState): Map<string, Version> {
   const rows = new Map<string, Version>()
   for (const owner of state.owners()) {
     const version = state.version(owner)
@@ -34,7 +38,7 @@ export function rowsOf(state: MeshState): Map<string, Version> {
 }
 
 /** What `owner` shows at `state`, by key. */
-export function shown(state: MeshState, owner: string): Record<string, string | undefined> {
+export function visibleValues(state: MeshState, owner: string): Record<string, string | undefined> {
   return Object.fromEntries([...state.entries(owner)].map((entry) => [entry.key, text(entry)] as const))
 }
 
@@ -44,7 +48,7 @@ export function piecesFrom(
   budget = 60_000,
   order: PieceOrder = 'newest',
 ): Piece[] {
-  return from.piecesFor(rowsOf(to), from.owners(), budget, order).pieces
+  return from.piecesFor(digestRows(to), from.owners(), budget, order).pieces
 }
 
 /** One way, everything that fits. */

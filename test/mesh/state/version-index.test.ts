@@ -3,7 +3,7 @@ import * as fc from 'fast-check'
 import { VersionIndex } from '../../../src/mesh/state/versions.ts'
 import type { Entry } from '../../../src/mesh/wire/messages.ts'
 
-const entryOf = (version: number): Entry => ({
+const createEntry = (version: number): Entry => ({
   key: `${version}`,
   version,
   kind: 'value',
@@ -29,7 +29,7 @@ describe('the index by version', () => {
         let model: number[] = []
         for (const [what, version] of steps) {
           if (what === 'insert') {
-            index.insert(entryOf(version))
+            index.insert(createEntry(version))
             model = [...new Set([...model, version])].sort((a, b) => a - b)
           } else if (what === 'remove') {
             expect(index.remove(version)).toBe(model.includes(version))
@@ -50,7 +50,7 @@ describe('the index by version', () => {
   it('[STATE-2] has fewer positions than twice its entries, after any number of overwrites', () => {
     const index = new VersionIndex()
     for (let version = 1; version <= 10_000; version++) {
-      index.append(entryOf(version))
+      index.append(createEntry(version))
       if (version > 100) index.remove(version - 100)
     }
     expect(index.size).toBe(100)

@@ -1,24 +1,24 @@
 import type { EngineEffect, EngineInput, MeshEngine } from '../../../src/mesh/engine/port.ts'
 import type { HostTimers } from '../../../src/mesh/transport/host.ts'
 
-export interface Say {
-  readonly kind: 'say'
+export interface EchoCommand {
+  readonly kind: 'echo'
   readonly text: string
 }
 
 type Effect = EngineEffect<string>
 
 /** Does what the test tells it to. */
-export class FakeEngine implements MeshEngine<Say, string> {
-  readonly inputs: Array<EngineInput<Say>> = []
+export class FakeEngine implements MeshEngine<EchoCommand, string> {
+  readonly inputs: Array<EngineInput<EchoCommand>> = []
   readonly times: number[] = []
   wakeAtMs = Infinity
-  answer: (input: EngineInput<Say>) => Effect[] = () => []
+  respond: (input: EngineInput<EchoCommand>) => Effect[] = () => []
 
-  step(nowMs: number, input: EngineInput<Say>): Effect[] {
+  step(nowMs: number, input: EngineInput<EchoCommand>): Effect[] {
     this.times.push(nowMs)
     this.inputs.push(input)
-    return this.answer(input)
+    return this.respond(input)
   }
 
   nextWakeMs(): number {

@@ -3,7 +3,7 @@ import {
   encodeHello,
   type Hello,
   HelloReader,
-  type HelloReading,
+  type HelloResult,
   checkHello,
 } from '../../../src/mesh/transport/hello.ts'
 
@@ -17,9 +17,9 @@ const HELLO: Hello = {
   sequence: 3,
 }
 
-const read = (...chunks: Uint8Array[]): HelloReading => {
+const read = (...chunks: Uint8Array[]): HelloResult => {
   const reader = new HelloReader()
-  let reading: HelloReading = { kind: 'more' }
+  let reading: HelloResult = { kind: 'more' }
   for (const chunk of chunks) reading = reader.push(chunk)
   return reading
 }
@@ -81,7 +81,7 @@ describe('the hello', () => {
 })
 
 describe('a node that says hello', () => {
-  const own = {
+  const local = {
     cluster: 'game',
     versions: { oldest: 1, newest: 1 },
     networkType: 'PRIVATE',
@@ -98,6 +98,6 @@ describe('a node that says hello', () => {
     [undefined, {}],
     [undefined, { address: 'node.example.org:7000' }],
   ])('[TRANS-13] is refused with %s when it says %j', (reason, fields) => {
-    expect(checkHello(own, { ...HELLO, ...fields })).toBe(reason)
+    expect(checkHello(local, { ...HELLO, ...fields })).toBe(reason)
   })
 })

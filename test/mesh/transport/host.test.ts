@@ -2,9 +2,9 @@ import { beforeEach, describe, expect, it } from '@jest/globals'
 import { EngineHost, MAX_WAITING_INPUTS } from '../../../src/mesh/transport/host.ts'
 import { MemoryHub } from '../../../src/mesh/transport/memory.ts'
 import type { TransportHandler } from '../../../src/mesh/transport/transport.ts'
-import { FakeEngine, FakeTimers, type Say } from './fake-engine.ts'
+import { FakeEngine, FakeTimers, type EchoCommand } from './fake-engine.ts'
 
-const say = (text: string): Say => ({ kind: 'say', text })
+const echo = (text: string): EchoCommand => ({ kind: 'echo', text })
 const event = (text: string) => ({ kind: 'event', event: text }) as const
 const send = (to: string, urgent: boolean, byte: number) =>
   ({ kind: 'send', to, bytes: Uint8Array.of(byte), urgent }) as const
@@ -20,8 +20,8 @@ describe('the host of an engine', () => {
   const inTurns = () => {
     for (let turn = turns.shift(); turn; turn = turns.shift()) turn()
   }
-  const hostOf = (address: string) =>
-    new EngineHost<Say, string>({
+  const createHost = (address: string) =>
+    new EngineHost<EchoCommand, string>({
       engine,
       transport: hub.transport(address),
       timers,
@@ -31,7 +31,7 @@ describe('the host of an engine', () => {
       onLinkFault: (peer, reason) => log.push(`fault: ${peer} ${reason}`),
     })
   const started = async (address = 'a:1') => {
-    const host = hostOf(address)
+    const host = createHost(address)
     await host.start()
     return host
   }
@@ -59,8 +59,8 @@ describe('the host of an engine', () => {
   it('[TRANS-20] performs effects in the order of the engine', async () => {
     const host = await started()
     await listener('b:1')
-    engine.answer = () => [event('one'), send('b:1', false, 1), event('two'), send('b:1', true, 2)]
-    expect(host.command(say('x'))).toBe(true)
+    engine.respond = () => [event('one'), send('b:1', false, 1), event('two'), send('b:1', true, 2)]
+    expect(host.command(echo('x'))).toBe(true)
     expect(log).toEqual(['one', 'two'])
     inTurns()
     expect(log).toEqual(['one', 'two', 'a:1>b:1 2', 'a:1>b:1 1'])
@@ -69,8 +69,8 @@ describe('the host of an engine', () => {
   it('[TRANS-20] closes the link to a peer on request of the engine', async () => {
     const host = await started()
     await listener('b:1')
-    engine.answer = () => [send('b:1', false, 1), { kind: 'close', address: 'b:1', reason: 'test' }]
-    host.command(say('x'))
+    engine.respond = () => [send('b:1', false, 1), { kind: 'close', address: 'b:1', reason: 'test' }]
+    host.command(echo('x'))
     inTurns()
     expect(log).toEqual([])
   })
@@ -80,7 +80,7 @@ describe('the host of an engine', () => {
     const b = await listener('b:1')
     timers.nowMs = 5.5
     b.send('a:1', Uint8Array.of(7), 'bulk')
-    engine.answer = (input) => (input.kind === 'frame' ? [send('nobody:1', true, 1)] : [])
+    engine.respond = (input) => (input.kind === 'frame' ? [send('nobody:1', true, 1)] : [])
     inTurns()
     expect(engine.inputs).toEqual([
       { kind: 'frame', from: 'b:1', bytes: Uint8Array.of(7) },
@@ -95,18 +95,18 @@ describe('the host of an engine', () => {
     const host = await started()
     expect(timers.armed.map(({ atMs }) => atMs)).toEqual([100])
     engine.wakeAtMs = 50
-    host.command(say('sooner'))
+    host.command(echo('sooner'))
     expect(timers.armed.map(({ atMs }) => atMs)).toEqual([50])
-    engine.answer = () => {
+    engine.respond = () => {
       engine.wakeAtMs += 50
       return []
     }
     timers.advance(60)
-    expect(engine.kinds).toEqual(['say', 'wake'])
+    expect(engine.kinds).toEqual(['echo', 'wake'])
     expect(timers.armed.map(({ atMs }) => atMs)).toEqual([100])
     engine.wakeAtMs = Infinity
-    engine.answer = () => []
-    host.command(say('nothing is due'))
+    engine.respond = () => []
+    host.command(echo('nothing is due'))
     expect(timers.armed).toEqual([])
   })
 
@@ -114,8 +114,8 @@ describe('the host of an engine', () => {
     const host = await started()
     timers.nowMs = 10
     engine.wakeAtMs = 3
-    host.command(say('x'))
-    expect(engine.kinds).toEqual(['say'])
+    host.command(echo('x'))
+    expect(engine.kinds).toEqual(['echo'])
     expect(timers.armed.map(({ atMs }) => atMs)).toEqual([10])
   })
 
@@ -133,32 +133,32 @@ describe('the host of an engine', () => {
       if (one === 'bad') throw new Error('oops')
       log.push(one)
     }
-    engine.answer = () => [event('bad'), event('good')]
-    host.command(say('x'))
+    engine.respond = () => [event('bad'), event('good')]
+    host.command(echo('x'))
     expect(log).toEqual(['listener: Error: oops', 'good'])
     expect(host.isRunning).toBe(true)
   })
 
   it('[TRANS-22] finishes a step before it handles commands of its listeners', async () => {
     const host = await started()
-    engine.answer = (input) =>
-      input.kind === 'say' && input.text === 'outer' ? [event('a'), event('b')] : [event('inner')]
+    engine.respond = (input) =>
+      input.kind === 'echo' && input.text === 'outer' ? [event('a'), event('b')] : [event('inner')]
     onEvent = (one) => {
       log.push(one)
-      if (one === 'a') expect(host.command(say('inner'))).toBe(true)
+      if (one === 'a') expect(host.command(echo('inner'))).toBe(true)
     }
-    host.command(say('outer'))
+    host.command(echo('outer'))
     expect(log).toEqual(['a', 'b', 'inner'])
   })
 
   it('[TRANS-22] bounds the commands of listeners during a step', async () => {
     const host = await started()
     const taken: boolean[] = []
-    engine.answer = (input) => (input.kind === 'say' && input.text === 'outer' ? [event('flood')] : [])
+    engine.respond = (input) => (input.kind === 'echo' && input.text === 'outer' ? [event('flood')] : [])
     onEvent = () => {
-      for (let index = 0; index <= MAX_WAITING_INPUTS; index++) taken.push(host.command(say(`${index}`)))
+      for (let index = 0; index <= MAX_WAITING_INPUTS; index++) taken.push(host.command(echo(`${index}`)))
     }
-    host.command(say('outer'))
+    host.command(echo('outer'))
     expect(taken.filter(Boolean)).toHaveLength(MAX_WAITING_INPUTS)
     expect(taken.at(-1)).toBe(false)
     expect(host.rejectedInputs).toBe(1)
@@ -170,21 +170,21 @@ describe('the host of an engine', () => {
     const host = await started()
     const b = await listener('b:1')
     onEvent = () => void host.stop()
-    engine.answer = () => [event('stop'), send('b:1', true, 1)]
-    host.command(say('x'))
+    engine.respond = () => [event('stop'), send('b:1', true, 1)]
+    host.command(echo('x'))
     b.send('a:1', Uint8Array.of(1), 'bulk')
     timers.advance(100)
     inTurns()
     await host.stop()
     expect(log).toEqual([])
-    expect(engine.kinds).toEqual(['say'])
+    expect(engine.kinds).toEqual(['echo'])
     expect(timers.armed).toEqual([])
-    expect(host.command(say('late'))).toBe(false)
+    expect(host.command(echo('late'))).toBe(false)
     await expect(host.start()).rejects.toThrow('a host starts once')
   })
 
   it('[TRANS-23] can be stopped before it has started', async () => {
-    const host = hostOf('a:1')
+    const host = createHost('a:1')
     const starting = host.start()
     const stopping = host.stop()
     await starting
@@ -195,11 +195,11 @@ describe('the host of an engine', () => {
   })
 
   it('[TRANS-23] keeps commands from before the start', async () => {
-    const host = hostOf('a:1')
-    expect(host.command(say('early'))).toBe(true)
+    const host = createHost('a:1')
+    expect(host.command(echo('early'))).toBe(true)
     expect(engine.inputs).toEqual([])
     await host.start()
-    expect(engine.inputs).toEqual([say('early')])
+    expect(engine.inputs).toEqual([echo('early')])
   })
 
   it('[TRANS-24] drops the link of a frame that made the engine throw, and is suspended until it runs again', async () => {
@@ -207,18 +207,18 @@ describe('the host of an engine', () => {
     const host = await started()
     await listener('b:1')
     await listener('c:1')
-    engine.answer = (input) => {
+    engine.respond = (input) => {
       if (input.kind === 'frame') throw new Error('bug')
       return [send('b:1', false, 1), send('c:1', false, 2)]
     }
-    host.command(say('send'))
+    host.command(echo('send'))
     host.handler.onFrame('b:1', Uint8Array.of(1))
     inTurns()
     expect(log).toEqual(['broken: Error: bug', 'a:1>c:1 2'])
     host.handler.onFrame('c:1', Uint8Array.of(2))
-    expect(host.command(say('waits'))).toBe(true)
-    expect([engine.kinds, timers.armed]).toEqual([['say', 'frame'], []])
+    expect(host.command(echo('waits'))).toBe(true)
+    expect([engine.kinds, timers.armed]).toEqual([['echo', 'frame'], []])
     host.run()
-    expect([engine.kinds, timers.armed.length]).toEqual([['say', 'frame', 'say'], 1])
+    expect([engine.kinds, timers.armed.length]).toEqual([['echo', 'frame', 'echo'], 1])
   })
 })

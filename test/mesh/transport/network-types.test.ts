@@ -6,7 +6,7 @@ import {
   networkFault,
 } from '../../../src/mesh/transport/addresses.ts'
 
-const fitting = (host: string) => NETWORK_TYPES.filter((type) => networkFault(type, host) === undefined)
+const allowedTypes = (host: string) => NETWORK_TYPES.filter((type) => networkFault(type, host) === undefined)
 
 describe('network types', () => {
   it.each([
@@ -37,7 +37,7 @@ describe('network types', () => {
     ['255.255.255.255', ''],
     ['ff02::1', ''],
   ])('[NET-2] take %s for: %s', (host, types) => {
-    expect(fitting(host).join(' ')).toBe(types)
+    expect(allowedTypes(host).join(' ')).toBe(types)
   })
 
   it('[NET-2] say what is wrong and which flag helps', () => {

@@ -5,7 +5,7 @@ import { crc32c } from '../../../src/mesh/wire/crc32c.ts'
 const ascending = Uint8Array.from({ length: 32 }, (_, index) => index)
 
 /** The definition, bit by bit. */
-function slowly(bytes: Uint8Array): number {
+function referenceCrc(bytes: Uint8Array): number {
   let sum = 0xffff_ffff
   for (const byte of bytes) {
     sum ^= byte
@@ -35,8 +35,8 @@ describe('the checksum', () => {
           const placed = new Uint8Array(end + 5).fill(0xaa)
           placed.set(bytes, before)
           const middle = Math.min(before + cut, end)
-          expect(crc32c(placed, before, end)).toBe(slowly(bytes))
-          expect(crc32c(placed, middle, end, crc32c(placed, before, middle))).toBe(slowly(bytes))
+          expect(crc32c(placed, before, end)).toBe(referenceCrc(bytes))
+          expect(crc32c(placed, middle, end, crc32c(placed, before, middle))).toBe(referenceCrc(bytes))
         },
       ),
     )

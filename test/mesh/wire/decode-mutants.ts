@@ -4,20 +4,20 @@ import { MESSAGE_TYPES } from '../../../src/mesh/wire/bodies.ts'
 import {
   decodeFrame,
   encodeFrame,
-  FLAGS_AT,
-  type FrameFault,
-  MEANING_FLAGS,
+  FLAGS_OFFSET,
+  type FrameError,
+  CRITICAL_FLAGS,
 } from '../../../src/mesh/wire/frame.ts'
 import type { Message } from '../../../src/mesh/wire/messages.ts'
 import { ARBITRARY_DELTA, ARBITRARY_MESSAGE } from './arbitrary-messages.ts'
-import { withRightSums } from './frame-surgery.ts'
+import { withValidHeader } from './frame-builders.ts'
 import { readGoldenFrames } from './golden-frames.ts'
-import { mutantOf } from './mutate.ts'
+import { createMutant } from './mutate.ts'
 
 const SEED = 20_261_121
-const MAX_SHOWN = 5
+const MAX_REPORTED = 5
 
-const FAULTS: readonly FrameFault[] = [
+const FRAME_ERRORS: readonly FrameError[] = [
   'bad_magic',
   'too_long',
   'truncated',
@@ -30,7 +30,7 @@ const FAULTS: readonly FrameFault[] = [
 ]
 
 /** Every type of message, and every fault. */
-export const OUTCOMES: readonly string[] = [...MESSAGE_TYPES, ...FAULTS]
+export const OUTCOMES: readonly string[] = [...MESSAGE_TYPES, ...FRAME_ERRORS]
 
 const arbitrary = fc.sample(fc.oneof(ARBITRARY_MESSAGE, ARBITRARY_DELTA), { seed: SEED, numRuns: 300 })
 const frames = [...readGoldenFrames().values(), ...arbitrary.map((message) => encodeFrame(message, 1))]
@@ -39,34 +39,35 @@ const frames = [...readGoldenFrames().values(), ...arbitrary.map((message) => en
 const NAMES_OF_CASES = new Set(['type', 'code', 'kind', 'status'])
 
 /** What a decoded value holds: characters, bytes, and one for each item of a list. */
-function weightOf(value: unknown): number {
+function estimateWeight(value: unknown): number {
   if (typeof value === 'string' || value instanceof Uint8Array) return value.length
   if (typeof value !== 'object' || value === null) return 0
-  if (Array.isArray(value)) return value.reduce((sum: number, item) => sum + weightOf(item), value.length)
+  if (Array.isArray(value))
+    return value.reduce((sum: number, item) => sum + estimateWeight(item), value.length)
   const fields = Object.entries(value).filter(([name]) => !NAMES_OF_CASES.has(name))
-  return fields.reduce((sum, [, field]) => sum + weightOf(field), 0)
+  return fields.reduce((sum, [, field]) => sum + estimateWeight(field), 0)
 }
 
 /** Every message has one frame; hints and what ignores them aside, that is the one it came in. */
-function comesBack(frame: Uint8Array, message: Message, version: number): boolean {
+function roundTrips(frame: Uint8Array, message: Message, version: number): boolean {
   const plain = frame.slice()
-  plain[FLAGS_AT] = (plain[FLAGS_AT] ?? 0) & MEANING_FLAGS
-  return Buffer.compare(encodeFrame(message, version), withRightSums(plain)) === 0
+  plain[FLAGS_OFFSET] = (plain[FLAGS_OFFSET] ?? 0) & CRITICAL_FLAGS
+  return Buffer.compare(encodeFrame(message, version), withValidHeader(plain)) === 0
 }
 
 /** The mutants that did not do what they should, and what has become of them all. */
-export function decodeMutants(count: number): { unsound: string[]; outcomes: Set<string> } {
+export function decodeMutants(count: number): { violations: string[]; outcomes: Set<string> } {
   const random = seededStream(SEED, 'mutants')
   const outcomes = new Set<string>()
   const found: string[] = []
-  for (let index = 0; index < count && found.length < MAX_SHOWN; index++) {
-    const mutant = mutantOf(random, frames)
+  for (let index = 0; index < count && found.length < MAX_REPORTED; index++) {
+    const mutant = createMutant(random, frames)
     const decoded = decodeFrame(mutant)
     outcomes.add(decoded.ok ? decoded.message.type : decoded.reason)
     if (!decoded.ok) continue
     const { message, version } = decoded
-    const sound = weightOf(message) <= mutant.length && comesBack(mutant, message, version)
-    if (!sound) found.push(Buffer.from(mutant).toString('hex'))
+    const valid = estimateWeight(message) <= mutant.length && roundTrips(mutant, message, version)
+    if (!valid) found.push(Buffer.from(mutant).toString('hex'))
   }
-  return { unsound: found, outcomes }
+  return { violations: found, outcomes }
 }

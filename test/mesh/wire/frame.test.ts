@@ -2,15 +2,15 @@ import { describe, expect, it } from '@jest/globals'
 import {
   decodeFrame,
   encodeFrame,
-  FLAGS_AT,
-  type FrameFault,
-  LENGTH_AT,
-  TYPE_AT,
-  VERSION_AT,
+  FLAGS_OFFSET,
+  type FrameError,
+  LENGTH_OFFSET,
+  TYPE_OFFSET,
+  VERSION_OFFSET,
 } from '../../../src/mesh/wire/frame.ts'
 import { MAX_FRAME_BYTES, MAX_VALUE_BYTES } from '../../../src/mesh/wire/limits.ts'
 import type { Message } from '../../../src/mesh/wire/messages.ts'
-import { changed, frameAround, withRightSums } from './frame-surgery.ts'
+import { changed, buildFrame, withValidHeader } from './frame-builders.ts'
 import { readGoldenFrames } from './golden-frames.ts'
 
 const ack: Message = { type: 'ack', seq: 1, incarnation: 0 }
@@ -19,36 +19,40 @@ const ACK = 5
 const RELAY_ACK = 7
 const DELTA = 8
 
-function faultOf(bytes: Uint8Array): FrameFault | undefined {
+function decodeError(bytes: Uint8Array): FrameError | undefined {
   const decoded = decodeFrame(bytes)
   return decoded.ok ? undefined : decoded.reason
 }
 
 describe('malformed frames', () => {
   it('[WIRE-5] are refused with the reason', () => {
-    expect(faultOf(changed(frame, 0, 0x48))).toBe('bad_magic')
-    expect(faultOf(changed(frame, 1, 0x4e))).toBe('bad_magic')
-    expect(faultOf(new Uint8Array(0))).toBe('truncated')
-    expect(faultOf(Uint8Array.of(...frame, 0))).toBe('trailing_bytes')
-    expect(faultOf(withRightSums(changed(frame, VERSION_AT, 2)))).toBe('unknown_version')
-    expect(faultOf(withRightSums(changed(frame, VERSION_AT, 0)))).toBe('unknown_version')
+    expect(decodeError(changed(frame, 0, 0x48))).toBe('bad_magic')
+    expect(decodeError(changed(frame, 1, 0x4e))).toBe('bad_magic')
+    expect(decodeError(new Uint8Array(0))).toBe('truncated')
+    expect(decodeError(Uint8Array.of(...frame, 0))).toBe('trailing_bytes')
+    expect(decodeError(withValidHeader(changed(frame, VERSION_OFFSET, 2)))).toBe('unknown_version')
+    expect(decodeError(withValidHeader(changed(frame, VERSION_OFFSET, 0)))).toBe('unknown_version')
     for (const code of [0, 13, 255]) {
-      expect(faultOf(withRightSums(changed(frame, TYPE_AT, code)))).toBe('unknown_type')
+      expect(decodeError(withValidHeader(changed(frame, TYPE_OFFSET, code)))).toBe('unknown_type')
     }
   })
 
   it('[WIRE-5] are refused when truncated at any byte', () => {
     for (const golden of readGoldenFrames().values()) {
-      const faults = Array.from(golden, (_, length) => faultOf(golden.subarray(0, length)))
-      expect(new Set(faults)).toEqual(new Set(['truncated']))
+      const errors = Array.from(golden, (_, length) => decodeError(golden.subarray(0, length)))
+      expect(new Set(errors)).toEqual(new Set(['truncated']))
     }
   })
 
   it('[WIRE-6] are refused by their announced length, before the rest has arrived', () => {
-    const atLimit = changed(changed(changed(frame, LENGTH_AT, 0), LENGTH_AT + 1, 0xff), LENGTH_AT + 2, 0xf4)
-    expect(faultOf(atLimit)).toBe('truncated')
-    expect(faultOf(changed(atLimit, LENGTH_AT + 2, 0xf5))).toBe('too_long')
-    expect(faultOf(changed(atLimit, LENGTH_AT, 1).subarray(0, 8))).toBe('too_long')
+    const atLimit = changed(
+      changed(changed(frame, LENGTH_OFFSET, 0), LENGTH_OFFSET + 1, 0xff),
+      LENGTH_OFFSET + 2,
+      0xf4,
+    )
+    expect(decodeError(atLimit)).toBe('truncated')
+    expect(decodeError(changed(atLimit, LENGTH_OFFSET + 2, 0xf5))).toBe('too_long')
+    expect(decodeError(changed(atLimit, LENGTH_OFFSET, 1).subarray(0, 8))).toBe('too_long')
   })
 
   it('[WIRE-7] are refused for any single flipped bit', () => {
@@ -66,15 +70,15 @@ describe('malformed frames', () => {
 describe('flags', () => {
   it('[WIRE-8] that may change what a body means are refused if unknown', () => {
     for (const flag of [0b0010, 0b0100, 0b1000]) {
-      expect(faultOf(withRightSums(changed(frame, FLAGS_AT, flag)))).toBe('unknown_flags')
+      expect(decodeError(withValidHeader(changed(frame, FLAGS_OFFSET, flag)))).toBe('unknown_flags')
     }
     const withoutAny = encodeFrame({ type: 'ping-request', seq: 1, target: 'a' }, 1)
-    expect(faultOf(withRightSums(changed(withoutAny, FLAGS_AT, 1)))).toBe('unknown_flags')
+    expect(decodeError(withValidHeader(changed(withoutAny, FLAGS_OFFSET, 1)))).toBe('unknown_flags')
   })
 
   it('[WIRE-8] that are hints are ignored if unknown', () => {
     for (const flag of [0x10, 0x20, 0x40, 0x80, 0xf0]) {
-      expect(decodeFrame(withRightSums(changed(frame, FLAGS_AT, flag)))).toMatchObject({
+      expect(decodeFrame(withValidHeader(changed(frame, FLAGS_OFFSET, flag)))).toMatchObject({
         ok: true,
         message: ack,
       })
@@ -83,7 +87,7 @@ describe('flags', () => {
 })
 
 describe('a body', () => {
-  const bad = (code: number, body: readonly number[], flags = 0) => faultOf(frameAround(code, flags, body))
+  const bad = (code: number, body: readonly number[], flags = 0) => decodeError(buildFrame(code, flags, body))
 
   it('[WIRE-9] that ends too early or too late for its type is refused', () => {
     expect(bad(ACK, [1, 0])).toBeUndefined()
@@ -163,8 +167,8 @@ describe('a frame', () => {
     expect(decodeFrame(encodeFrame(reply(MAX_VALUE_BYTES), 1))).toMatchObject({ ok: true })
     expect(() => encodeFrame(reply(MAX_VALUE_BYTES + 1), 1)).toThrow('within its limit')
     const length = [0x81, 0x80, 0x02]
-    const tooLarge = frameAround(12, 1, [1, 0x69, 1, 0x61, ...length, ...new Uint8Array(MAX_VALUE_BYTES + 1)])
-    expect(faultOf(tooLarge)).toBe('bad_body')
+    const tooLarge = buildFrame(12, 1, [1, 0x69, 1, 0x61, ...length, ...new Uint8Array(MAX_VALUE_BYTES + 1)])
+    expect(decodeError(tooLarge)).toBe('bad_body')
   })
 
   it('[WIRE-6] is written up to exactly its largest size', () => {

@@ -3,8 +3,8 @@ import { decodeMutants, OUTCOMES } from './decode-mutants.ts'
 
 describe('mutated frames', () => {
   it('[WIRE-14] are refused with a reason, or give a message that is not larger and encodes to the same bytes', () => {
-    const { unsound, outcomes } = decodeMutants(20_000)
-    expect(unsound).toEqual([])
+    const { violations, outcomes } = decodeMutants(20_000)
+    expect(violations).toEqual([])
     expect([...outcomes].toSorted()).toEqual(OUTCOMES.toSorted())
   })
 })

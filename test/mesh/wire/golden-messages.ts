@@ -83,7 +83,7 @@ const ping = {
 } as const
 const relayAck = { type: 'relay-ack', seq: 1, target: 'us-1', reached: true, incarnation: 12 } as const
 const delta = { type: 'delta', members: [], pieces: [], wants: [], more: false } as const
-const refused = { type: 'join-refused', knownGeneration: 0, detail: '', asked: '' } as const
+const rejected = { type: 'join-refused', knownGeneration: 0, detail: '', asked: '' } as const
 
 /** One file of `golden/` each. */
 export const GOLDEN_MESSAGES: Readonly<Record<string, Message>> = {
@@ -104,17 +104,17 @@ export const GOLDEN_MESSAGES: Readonly<Record<string, Message>> = {
     asked: 'seed:1',
     members: [suspect, dead, left, largest],
   },
-  'join-refused-other-cluster': { ...refused, code: 'other_cluster', detail: 'this is prod' },
+  'join-refused-other-cluster': { ...rejected, code: 'other_cluster', detail: 'this is prod' },
   'join-refused-name-taken': {
-    ...refused,
+    ...rejected,
     code: 'name_taken',
     detail: 'имя занято',
     asked: 'localhost:8081',
   },
-  'join-refused-generation-behind': { ...refused, code: 'generation_behind', knownGeneration: MAX },
-  'join-refused-no-common-version': { ...refused, code: 'no_common_version' },
-  'join-refused-bad-address': { ...refused, code: 'bad_address' },
-  'join-refused-unknown-member': { ...refused, code: 'unknown_member' },
+  'join-refused-generation-behind': { ...rejected, code: 'generation_behind', knownGeneration: MAX },
+  'join-refused-no-common-version': { ...rejected, code: 'no_common_version' },
+  'join-refused-bad-address': { ...rejected, code: 'bad_address' },
+  'join-refused-unknown-member': { ...rejected, code: 'unknown_member' },
   ping,
   'ping-with-suspicion': { ...ping, suspicion: suspect },
   'ping-largest': {

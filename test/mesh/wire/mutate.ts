@@ -1,15 +1,15 @@
 import { integerBelow, type RandomStream } from '../../../src/base/rng.ts'
-import { LENGTH_AT } from '../../../src/mesh/wire/frame.ts'
+import { LENGTH_OFFSET } from '../../../src/mesh/wire/frame.ts'
 import { HEADER_BYTES, MAX_FRAME_BYTES } from '../../../src/mesh/wire/limits.ts'
-import { withRightSums } from './frame-surgery.ts'
+import { withValidHeader } from './frame-builders.ts'
 
 type Mutation = (random: RandomStream, frame: Uint8Array, other: Uint8Array) => Uint8Array
 
 /** Edges of varints, lengths and packed bytes. */
-const TELLING_BYTES = [0, 1, 3, 0x0f, 0x10, 0x3f, 0x40, 0x7f, 0x80, 0xc3, 0xf0, 0xfc, 0xff]
+const BOUNDARY_BYTES = [0, 1, 3, 0x0f, 0x10, 0x3f, 0x40, 0x7f, 0x80, 0xc3, 0xf0, 0xfc, 0xff]
 const MAX_RUN = 12
 /** Of ten mutants nine get their length and checksum made right, so that their bodies are read. */
-const LEFT_WRONG = 0.1
+const UNREPAIRED_RATE = 0.1
 
 function place(random: RandomStream, bytes: Uint8Array): number {
   return integerBelow(random, bytes.length)
@@ -21,10 +21,10 @@ function bodyPlace(random: RandomStream, bytes: Uint8Array): number {
   return body < 1 || random.next() < 0.05 ? place(random, bytes) : HEADER_BYTES + integerBelow(random, body)
 }
 
-function joined(...parts: readonly Uint8Array[]): Uint8Array {
-  const all = new Uint8Array(parts.reduce((length, part) => length + part.length, 0))
+function joined(...chunks: readonly Uint8Array[]): Uint8Array {
+  const all = new Uint8Array(chunks.reduce((length, part) => length + part.length, 0))
   let at = 0
-  for (const part of parts) {
+  for (const part of chunks) {
     all.set(part, at)
     at += part.length
   }
@@ -43,7 +43,7 @@ const MUTATIONS: readonly Mutation[] = [
   function setBytes(random, frame) {
     const mutant = frame.slice()
     for (let left = 1 + integerBelow(random, 3); left > 0; left--) {
-      mutant[bodyPlace(random, mutant)] = TELLING_BYTES[integerBelow(random, TELLING_BYTES.length)] ?? 0
+      mutant[bodyPlace(random, mutant)] = BOUNDARY_BYTES[integerBelow(random, BOUNDARY_BYTES.length)] ?? 0
     }
     return mutant
   },
@@ -53,29 +53,29 @@ const MUTATIONS: readonly Mutation[] = [
   function splice(random, frame, other) {
     return joined(frame.subarray(0, bodyPlace(random, frame)), other.subarray(bodyPlace(random, other)))
   },
-  function cutOut(random, frame) {
+  function deleteBytes(random, frame) {
     const at = bodyPlace(random, frame)
     return joined(frame.subarray(0, at), frame.subarray(at + 1 + integerBelow(random, MAX_RUN)))
   },
-  function putIn(random, frame) {
+  function insertBytes(random, frame) {
     const run = Uint8Array.from({ length: 1 + integerBelow(random, MAX_RUN) }, () =>
       integerBelow(random, 256),
     )
     const at = bodyPlace(random, frame)
     return joined(frame.subarray(0, at), run, frame.subarray(at))
   },
-  function otherHead(random, frame, other) {
-    const head = other.slice(0, LENGTH_AT)
-    if (random.next() < 0.2) head[integerBelow(random, LENGTH_AT)] = integerBelow(random, 256)
-    return joined(head, frame.subarray(LENGTH_AT))
+  function swapHeader(random, frame, other) {
+    const head = other.slice(0, LENGTH_OFFSET)
+    if (random.next() < 0.2) head[integerBelow(random, LENGTH_OFFSET)] = integerBelow(random, 256)
+    return joined(head, frame.subarray(LENGTH_OFFSET))
   },
 ]
 
 /** A frame that is, more likely than not, wrong in one place. */
-export function mutantOf(random: RandomStream, frames: readonly Uint8Array[]): Uint8Array {
+export function createMutant(random: RandomStream, frames: readonly Uint8Array[]): Uint8Array {
   const [frame, other] = [pick(random, frames), pick(random, frames)]
   const mutant = pick(random, MUTATIONS)(random, frame, other).slice(0, MAX_FRAME_BYTES)
-  return mutant.length < HEADER_BYTES || random.next() < LEFT_WRONG ? mutant : withRightSums(mutant)
+  return mutant.length < HEADER_BYTES || random.next() < UNREPAIRED_RATE ? mutant : withValidHeader(mutant)
 }
 
 function pick<T>(random: RandomStream, from: readonly T[]): T {

@@ -23,7 +23,7 @@ describe('a message', () => {
     const bytes = Uint8Array.of(1, 2, 3)
     const entry = { key: 'k', version: 1, kind: 'value', type: 0, bytes } as const
     const piece = { owner: 'a', generation: 1, from: 0, to: 1, collected: 0, entries: [entry] }
-    const rumour = {
+    const rumor = {
       type: 'rumour',
       arcEnd: 0,
       spread: false,
@@ -31,9 +31,9 @@ describe('a message', () => {
       members: [],
       pieces: [piece],
     } as const
-    const frame = Buffer.from(encodeFrame(rumour, 1))
+    const frame = Buffer.from(encodeFrame(rumor, 1))
     const decoded = decodeFrame(frame)
     frame.fill(0xff)
-    expect(decoded).toEqual({ ok: true, version: 1, message: rumour })
+    expect(decoded).toEqual({ ok: true, version: 1, message: rumor })
   })
 })

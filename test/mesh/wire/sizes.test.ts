@@ -1,14 +1,14 @@
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
-import { DELTA_OVERHEAD, RUMOUR_OVERHEAD } from '../../../src/mesh/wire/bodies.ts'
+import { DELTA_OVERHEAD, RUMOR_OVERHEAD } from '../../../src/mesh/wire/bodies.ts'
 import { digestRowSize, entrySize, memberRowSize, pieceOverhead } from '../../../src/mesh/wire/records.ts'
 import { encodeFrame } from '../../../src/mesh/wire/frame.ts'
 import type { Delta, Entry, Piece } from '../../../src/mesh/wire/messages.ts'
 import { ARBITRARY_DELTA } from './arbitrary-messages.ts'
 
 /** Per piece the count of its entries and the gap behind the last one, per frame three counts. */
-const FORESEEN_TOO_MUCH_PER_PIECE = 1 + 7
-const FORESEEN_TOO_MUCH = 3
+const MAX_OVERESTIMATE_PER_PIECE = 1 + 7
+const MAX_OVERESTIMATE = 3
 
 const empty: Delta = { type: 'delta', members: [], pieces: [], wants: [], more: false }
 
@@ -28,7 +28,7 @@ describe('sizes', () => {
     fc.assert(
       fc.property(ARBITRARY_DELTA, ({ members, wants, pieces }) => {
         const bare = encodeFrame(empty, 1).length
-        const sizeOf = (parts: Partial<Delta>) => encodeFrame({ ...empty, ...parts }, 1).length - bare
+        const sizeOf = (fields: Partial<Delta>) => encodeFrame({ ...empty, ...fields }, 1).length - bare
         expect(sizeOf({ members })).toBe(sum(members.map(memberRowSize)))
         expect(sizeOf({ wants })).toBe(sum(wants.map(digestRowSize)))
         for (const piece of pieces) {
@@ -48,12 +48,14 @@ describe('sizes', () => {
         const { members, wants, pieces } = delta
         const rows = sum([...members.map(memberRowSize), ...wants.map(digestRowSize)])
         const inPieces = sum(pieces.map((piece) => pieceOverhead(piece) + entriesSize(piece)))
-        const tooMuch = DELTA_OVERHEAD + rows + inPieces - encodeFrame(delta, 1).length
-        expect(tooMuch).toBeGreaterThanOrEqual(0)
-        expect(tooMuch).toBeLessThanOrEqual(FORESEEN_TOO_MUCH + pieces.length * FORESEEN_TOO_MUCH_PER_PIECE)
-        const rumour = { type: 'rumour', arcEnd: 1, spread: true, hops: 3, members, pieces } as const
+        const overestimate = DELTA_OVERHEAD + rows + inPieces - encodeFrame(delta, 1).length
+        expect(overestimate).toBeGreaterThanOrEqual(0)
+        expect(overestimate).toBeLessThanOrEqual(
+          MAX_OVERESTIMATE + pieces.length * MAX_OVERESTIMATE_PER_PIECE,
+        )
+        const rumor = { type: 'rumour', arcEnd: 1, spread: true, hops: 3, members, pieces } as const
         const inMembers = sum(members.map(memberRowSize))
-        expect(RUMOUR_OVERHEAD + inMembers + inPieces).toBeGreaterThanOrEqual(encodeFrame(rumour, 1).length)
+        expect(RUMOR_OVERHEAD + inMembers + inPieces).toBeGreaterThanOrEqual(encodeFrame(rumor, 1).length)
       }),
     )
   })

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { decodeFrame, encodeFrame, VERSION_AT } from '../../../src/mesh/wire/frame.ts'
+import { decodeFrame, encodeFrame, VERSION_OFFSET } from '../../../src/mesh/wire/frame.ts'
 import {
   commonVersion,
   type Join,
@@ -7,12 +7,12 @@ import {
   type Message,
   NEWEST_VERSION,
   OLDEST_VERSION,
-  SPOKEN_VERSIONS,
+  SUPPORTED_VERSIONS,
 } from '../../../src/mesh/wire/messages.ts'
-import { changed, withRightSums } from './frame-surgery.ts'
+import { changed, withValidHeader } from './frame-builders.ts'
 
 const row = { name: 'a', address: 'a:1', generation: 1, incarnation: 0, status: 'alive' } as const
-const refused: JoinRejected = {
+const rejected: JoinRejected = {
   type: 'join-refused',
   code: 'no_common_version',
   knownGeneration: 0,
@@ -21,7 +21,7 @@ const refused: JoinRejected = {
 }
 const ack: Message = { type: 'ack', seq: 1, incarnation: 0 }
 
-function joinOf(oldestVersion: number, newestVersion: number): Join {
+function createJoin(oldestVersion: number, newestVersion: number): Join {
   return { type: 'join', cluster: 'c', row, oldestVersion, newestVersion, asked: 'seed:1' }
 }
 
@@ -31,24 +31,28 @@ describe('the version of the protocol', () => {
     expect(commonVersion({ oldest: 2, newest: 3 }, { oldest: 1, newest: 2 })).toBe(2)
     expect(commonVersion({ oldest: 1, newest: 3 }, { oldest: 2, newest: 2 })).toBe(2)
     expect(commonVersion({ oldest: 1, newest: 255 }, { oldest: 1, newest: 255 })).toBe(255)
-    expect(commonVersion(SPOKEN_VERSIONS, { oldest: 1, newest: 2 })).toBe(1)
-    expect(commonVersion(SPOKEN_VERSIONS, { oldest: 2, newest: 3 })).toBeUndefined()
+    expect(commonVersion(SUPPORTED_VERSIONS, { oldest: 1, newest: 2 })).toBe(1)
+    expect(commonVersion(SUPPORTED_VERSIONS, { oldest: 2, newest: 3 })).toBeUndefined()
     expect(commonVersion({ oldest: 3, newest: 4 }, { oldest: 1, newest: 2 })).toBeUndefined()
   })
 
   it('[WIRE-4] does not matter for a join and its refusal', () => {
-    for (const spoken of [SPOKEN_VERSIONS, { oldest: 2, newest: 3 }]) {
+    for (const supported of [SUPPORTED_VERSIONS, { oldest: 2, newest: 3 }]) {
       for (const version of [1, 2, 3, 255]) {
-        for (const message of [joinOf(1, 2), joinOf(2, 3), refused]) {
-          expect(decodeFrame(encodeFrame(message, version), spoken)).toEqual({ ok: true, version, message })
+        for (const message of [createJoin(1, 2), createJoin(2, 3), rejected]) {
+          expect(decodeFrame(encodeFrame(message, version), supported)).toEqual({
+            ok: true,
+            version,
+            message,
+          })
         }
       }
     }
   })
 
   it('[WIRE-4] is never zero', () => {
-    for (const message of [joinOf(1, 1), ack]) {
-      const frame = withRightSums(changed(encodeFrame(message, 1), VERSION_AT, 0))
+    for (const message of [createJoin(1, 1), ack]) {
+      const frame = withValidHeader(changed(encodeFrame(message, 1), VERSION_OFFSET, 0))
       expect(decodeFrame(frame)).toEqual({ ok: false, reason: 'unknown_version' })
       expect(() => encodeFrame(message, 0)).toThrow('a version of the protocol')
     }
@@ -73,7 +77,7 @@ describe('the version of the protocol', () => {
       [older, newer],
       [newer, older],
     ] as const) {
-      const join = decodeFrame(encodeFrame(joinOf(joiner.oldest, joiner.newest), joiner.newest), seed)
+      const join = decodeFrame(encodeFrame(createJoin(joiner.oldest, joiner.newest), joiner.newest), seed)
       if (!join.ok || join.message.type !== 'join') throw new Error('the join was not understood')
       const { oldestVersion: oldest, newestVersion: newest } = join.message
       const version = commonVersion(seed, { oldest, newest })

@@ -2,17 +2,17 @@ import { contain } from '../../base/runtime-port.ts'
 import type { Address, TransportHandler } from './transport.ts'
 
 /** Bound of the notices of one turn; further ones are dropped. */
-const MAX_WAITING_NOTICES = 4_096
+const MAX_PENDING_NOTIFICATIONS = 4_096
 
 /** Calls the handler of a transport. Faults are reported in a later turn, once per address. */
-export class Notices {
+export class HandlerNotifier {
   readonly #unreachable = new Map<Address, string>()
   readonly #faults = new Map<Address, string>()
   #handler: TransportHandler | undefined
   #stopped = false
   #scheduled = false
 
-  deliverTo(handler: TransportHandler): void {
+  setHandler(handler: TransportHandler): void {
     this.#handler = handler
   }
 
@@ -39,7 +39,7 @@ export class Notices {
 
   #schedule(notices: Map<Address, string>, address: Address, reason: string): void {
     // Only the first reason is reported; it causes the others.
-    if (this.#stopped || notices.has(address) || notices.size >= MAX_WAITING_NOTICES) return
+    if (this.#stopped || notices.has(address) || notices.size >= MAX_PENDING_NOTIFICATIONS) return
     notices.set(address, reason)
     if (this.#scheduled) return
     this.#scheduled = true

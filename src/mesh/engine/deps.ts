@@ -40,7 +40,7 @@ export class Outbox {
 }
 
 /** An overload ends after this long without a refusal. */
-const CALM_MS = 5000
+const OVERLOAD_COOLDOWN_MS = 5000
 
 /** Groups refusals into episodes: reports an overload once when it begins and once when it ends. */
 export class Overload {
@@ -66,7 +66,7 @@ export class Overload {
   }
 
   wake(nowMs: number): void {
-    if (this.#lastMs === undefined || nowMs - this.#lastMs < CALM_MS) return
+    if (this.#lastMs === undefined || nowMs - this.#lastMs < OVERLOAD_COOLDOWN_MS) return
     this.#lastMs = undefined
     this.#outbox.event({ kind: 'overload', what: this.#what, begins: false, detail: '' })
   }

@@ -18,7 +18,7 @@ export const FORM_MS = 3_000
 type EventOf<Kind extends MeshEvent['kind']> = Extract<MeshEvent, { readonly kind: Kind }>
 
 /** A mesh of engines on virtual time with a memory of what their programs were told. */
-export class WatchedMesh {
+export class ObservedMesh {
   readonly world: ClusterWorld
   readonly seen: Array<{ readonly node: SimNode; readonly event: MeshEvent; readonly atMs: number }> = []
 
@@ -32,8 +32,8 @@ export class WatchedMesh {
     this.world.onEvent((node, event, atMs) => this.seen.push({ node, event, atMs }))
   }
 
-  static formed(kind: MeshKind): WatchedMesh {
-    const mesh = new WatchedMesh(kind)
+  static formed(kind: MeshKind): ObservedMesh {
+    const mesh = new ObservedMesh(kind)
     mesh.world.form(100, FORM_MS)
     mesh.seen.length = 0
     return mesh
@@ -52,7 +52,7 @@ export class WatchedMesh {
       }
   }
 
-  unsplit(one: readonly SimNode[], other: readonly SimNode[]): void {
+  heal(one: readonly SimNode[], other: readonly SimNode[]): void {
     for (const a of one)
       for (const b of other) {
         this.world.links.unblock(a.address, b.address)
@@ -61,7 +61,7 @@ export class WatchedMesh {
   }
 
   /** What a node was told, of one kind. */
-  told<Kind extends MeshEvent['kind']>(kind: Kind, node?: SimNode): Array<EventOf<Kind>> {
+  eventsOf<Kind extends MeshEvent['kind']>(kind: Kind, node?: SimNode): Array<EventOf<Kind>> {
     return this.seen.flatMap(({ node: at, event }) =>
       (node === undefined || at === node) && isOf(event, kind) ? [event] : [],
     )
@@ -69,11 +69,11 @@ export class WatchedMesh {
 
   /** What became of members, as `change name`, in order and without repeats. */
   changes(node: SimNode): string[] {
-    return [...new Set(this.told('member', node).map(({ change, member }) => `${change} ${member.name}`))]
+    return [...new Set(this.eventsOf('member', node).map(({ change, member }) => `${change} ${member.name}`))]
   }
 
   hashes(): Set<string> {
-    return new Set(this.world.live.map(({ engine }) => hashOf(engine.status().hash)))
+    return new Set(this.world.live.map(({ engine }) => formatHash(engine.status().hash)))
   }
 
   /** The live members that each live node sees: one number if they agree. */
@@ -87,20 +87,20 @@ export class WatchedMesh {
   }
 
   set(node: SimNode, key: string, value: string): void {
-    node.command({ kind: 'set', key, type: 0, bytes: bytesOf(value) })
+    node.command({ kind: 'set', key, type: 0, bytes: toBytes(value) })
   }
 }
 
-export function bytesOf(text: string): Uint8Array {
+export function toBytes(text: string): Uint8Array {
   return new TextEncoder().encode(text)
 }
 
-export function hashOf({ low, high }: { readonly low: number; readonly high: number }): string {
+export function formatHash({ low, high }: { readonly low: number; readonly high: number }): string {
   return `${high} ${low}`
 }
 
 /** The messages among effects, with whom they go to. */
-export function messagesIn(
+export function sentMessages(
   effects: readonly Effect[],
 ): Array<{ readonly to: string; readonly message: Message }> {
   return effects.flatMap((effect) => {

@@ -67,8 +67,8 @@ describe('a join with a known name', () => {
   it('[MEMB-44] is refused while the holder answers', () => {
     const table = tableWith(row('a'))
     const names = new DuplicateNames()
-    expect(names.judgeJoin(table, newcomer, 0, 500)).toEqual({ kind: 'probe-holder', holder: row('a') })
-    expect(names.judgeJoin(table, newcomer, 1, 500)).toEqual({ kind: 'wait' })
+    expect(names.evaluateJoin(table, newcomer, 0, 500)).toEqual({ kind: 'probe-holder', holder: row('a') })
+    expect(names.evaluateJoin(table, newcomer, 1, 500)).toEqual({ kind: 'wait' })
     const verdict = { kind: 'refuse', code: 'name_taken', knownGeneration: 5 }
     expect(names.confirmHolder(table, 'a')).toEqual({ row: newcomer, verdict })
     expect(names.takeExpired(table, 9_999)).toEqual([])
@@ -77,7 +77,7 @@ describe('a join with a known name', () => {
   it('[MEMB-45] is accepted if another member has accepted it meanwhile: it is the holder that answers', () => {
     const table = tableWith(row('a'))
     const names = new DuplicateNames()
-    names.judgeJoin(table, newcomer, 0, 500)
+    names.evaluateJoin(table, newcomer, 0, 500)
     table.put(newcomer, 1)
     expect(names.confirmHolder(table, 'a')).toEqual({ row: newcomer, verdict: { kind: 'accept' } })
   })
@@ -85,12 +85,12 @@ describe('a join with a known name', () => {
   it('[MEMB-45] is a restart if the holder is silent and the generation higher', () => {
     const table = tableWith(row('a'))
     const names = new DuplicateNames()
-    names.judgeJoin(table, newcomer, 0, 500)
+    names.evaluateJoin(table, newcomer, 0, 500)
     expect(names.nextMs).toBe(500)
     expect(names.takeExpired(table, 499)).toEqual([])
     expect(names.takeExpired(table, 500)).toEqual([{ row: newcomer, verdict: { kind: 'accept' } }])
     const behind = { ...newcomer, generation: 5 }
-    names.judgeJoin(table, behind, 1_000, 500)
+    names.evaluateJoin(table, behind, 1_000, 500)
     const verdict = { kind: 'refuse', code: 'generation_behind', knownGeneration: 5 }
     expect(names.takeExpired(table, 1_500)).toEqual([{ row: behind, verdict }])
   })
@@ -98,24 +98,25 @@ describe('a join with a known name', () => {
   it('[MEMB-46] needs no probe from the same address or when the holder is gone', () => {
     const names = new DuplicateNames()
     const again = row('a', { generation: 6 })
-    expect(names.judgeJoin(tableWith(row('a')), again, 0, 500)).toEqual({ kind: 'accept' })
-    expect(names.judgeJoin(tableWith(row('a')), row('a'), 0, 500)).toEqual({ kind: 'accept' })
-    expect(names.judgeJoin(tableWith(row('a', { status: 'dead' })), newcomer, 0, 500)).toEqual({
+    expect(names.evaluateJoin(tableWith(row('a')), again, 0, 500)).toEqual({ kind: 'accept' })
+    expect(names.evaluateJoin(tableWith(row('a')), row('a'), 0, 500)).toEqual({ kind: 'accept' })
+    expect(names.evaluateJoin(tableWith(row('a', { status: 'dead' })), newcomer, 0, 500)).toEqual({
       kind: 'accept',
     })
-    expect(names.judgeJoin(tableWith(row('b')), newcomer, 0, 500)).toEqual({ kind: 'accept' })
+    expect(names.evaluateJoin(tableWith(row('b')), newcomer, 0, 500)).toEqual({ kind: 'accept' })
     const old = row('a', { generation: 4 })
-    expect(names.judgeJoin(tableWith(row('a', { status: 'left' })), old, 0, 500).kind).toBe('refuse')
+    expect(names.evaluateJoin(tableWith(row('a', { status: 'left' })), old, 0, 500).kind).toBe('refuse')
   })
 
   it("[MEMB-47] is refused at once if it is the asked node's own name; waiting joins are bounded", () => {
     const table = new MemberTable(row('self'), 0)
     const names = new DuplicateNames()
-    expect(names.judgeJoin(table, row('self', { address: 'x:1' }), 0, 500)).toMatchObject({
+    expect(names.evaluateJoin(table, row('self', { address: 'x:1' }), 0, 500)).toMatchObject({
       code: 'name_taken',
     })
     for (let index = 0; index <= MAX_CONTESTED_NAMES; index++) table.put(row(`n${index}`), 0)
-    const join = (index: number) => names.judgeJoin(table, row(`n${index}`, { address: 'x:1' }), 0, 500).kind
+    const join = (index: number) =>
+      names.evaluateJoin(table, row(`n${index}`, { address: 'x:1' }), 0, 500).kind
     for (let index = 0; index < MAX_CONTESTED_NAMES; index++) expect(join(index)).toBe('probe-holder')
     expect(join(MAX_CONTESTED_NAMES)).toBe('wait')
   })

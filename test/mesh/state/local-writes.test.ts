@@ -1,10 +1,10 @@
 import { describe, expect, it } from '@jest/globals'
 import { MAX_VALUE_BYTES } from '../../../src/mesh/wire/limits.ts'
-import { bytes, must, shown, stateOf, TEST_OPTIONS, text, wholePiece } from './replicas.ts'
+import { bytes, must, visibleValues, createState, TEST_OPTIONS, text, wholePiece } from './replicas.ts'
 
 describe('writes of one node', () => {
   it('[STATE-3] each change takes the next version; a write of the same value takes none', () => {
-    const state = stateOf('a')
+    const state = createState('a')
     const first = state.set('k', 0, bytes('1'))
     expect(first).toMatchObject({ ok: true, changed: true, entry: { version: 1, kind: 'value' } })
     expect(state.set('k', 0, bytes('1'))).toMatchObject({ changed: false, entry: { version: 1 } })
@@ -18,7 +18,7 @@ describe('writes of one node', () => {
   })
 
   it('[STATE-3] values are found by key, by prefix and by owner', () => {
-    const state = stateOf('a', ['b'])
+    const state = createState('a', ['b'])
     for (const key of ['x/1', 'x/2', 'y/1']) state.set(key, 0, bytes(key))
     state.delete(0, 'x/2')
     expect(text(state.get('a', 'x/1'))).toBe('x/1')
@@ -29,7 +29,7 @@ describe('writes of one node', () => {
 
   it('[STATE-13] a write that does not fit a frame or exceeds the limits is refused and changes nothing', () => {
     const limits = { ...TEST_OPTIONS.limits, maxEntries: 2, maxBytes: 1_000 }
-    const state = stateOf('a', [], { limits })
+    const state = createState('a', [], { limits })
     expect(state.set('', 0, bytes('1'))).toEqual({ ok: false, code: 'bad_key' })
     expect(state.set('\ud800', 0, bytes('1'))).toEqual({ ok: false, code: 'bad_key' })
     expect(state.set('k', 0, new Uint8Array(MAX_VALUE_BYTES + 1))).toEqual({ ok: false, code: 'too_long' })
@@ -45,9 +45,9 @@ describe('writes of one node', () => {
 
   it('[STATE-13] a replica is limited to twice the size of an owner, and the number of owners is limited', () => {
     const limits = { ...TEST_OPTIONS.limits, maxEntries: 2, maxOwners: 2 }
-    const writer = stateOf('w')
+    const writer = createState('w')
     for (let index = 0; index < 5; index++) writer.set(`k${index}`, 0, bytes('1'))
-    const holder = stateOf('h', ['w'], { limits })
+    const holder = createState('h', ['w'], { limits })
     expect(holder.addOwner('x', 1)).toEqual({ outcome: 'full' })
     expect(holder.apply(0, wholePiece(writer, 'w'))).toEqual({ outcome: 'full', fresh: [] })
     const four = { ...wholePiece(writer, 'w'), to: 4, entries: wholePiece(writer, 'w').entries.slice(0, 4) }
@@ -55,13 +55,13 @@ describe('writes of one node', () => {
   })
 
   it('[STATE-3] the changes since a version are one piece, if they fit', () => {
-    const state = stateOf('a')
+    const state = createState('a')
     for (let index = 0; index < 4; index++) state.set(`k${index}`, 0, bytes('1'))
     const piece = must(state.freshPiece(2, 1_000))
     expect(piece).toMatchObject({ owner: 'a', from: 2, to: 4 })
     expect(piece.entries.map(({ version }) => version)).toEqual([3, 4])
     expect(state.freshPiece(4, 1_000)).toBeUndefined()
     expect(state.freshPiece(2, 20)).toBeUndefined()
-    expect(shown(state, 'a')).toEqual({ k0: '1', k1: '1', k2: '1', k3: '1' })
+    expect(visibleValues(state, 'a')).toEqual({ k0: '1', k1: '1', k2: '1', k3: '1' })
   })
 })

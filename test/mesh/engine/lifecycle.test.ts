@@ -1,13 +1,13 @@
 import { describe, expect, it } from '@jest/globals'
-import { hashOf, WatchedMesh } from './watched-mesh.ts'
+import { formatHash, ObservedMesh } from './observed-mesh.ts'
 
 describe('the life cycle of members', () => {
   it('[MESH-13] a node that leaves is left on all nodes at once and never dead', () => {
-    const mesh = WatchedMesh.formed({ nodes: 8 })
+    const mesh = ObservedMesh.formed({ nodes: 8 })
     const leaver = mesh.node(5)
     leaver.command({ kind: 'leave' })
     mesh.world.play(400)
-    expect(mesh.told('left', leaver)).toHaveLength(1)
+    expect(mesh.eventsOf('left', leaver)).toHaveLength(1)
     leaver.kill()
     mesh.world.play(5_000)
     for (const node of mesh.world.live) expect(mesh.changes(node)).toEqual(['left node-5'])
@@ -15,7 +15,7 @@ describe('the life cycle of members', () => {
   })
 
   it('[MESH-14] a node that fails is suspected first and then dead on all nodes', () => {
-    const mesh = WatchedMesh.formed({ nodes: 8 })
+    const mesh = ObservedMesh.formed({ nodes: 8 })
     mesh.node(5).kill()
     mesh.world.play(3_000)
     for (const node of mesh.world.live)
@@ -23,7 +23,7 @@ describe('the life cycle of members', () => {
   })
 
   it("[MESH-15] a new generation replaces a node's keys everywhere, and the removed ones are reported", () => {
-    const mesh = WatchedMesh.formed({ nodes: 5 })
+    const mesh = ObservedMesh.formed({ nodes: 5 })
     mesh.set(mesh.node(2), 'old', 'value')
     mesh.world.play(500)
     const again = mesh.world.start('node-2')
@@ -34,7 +34,7 @@ describe('the life cycle of members', () => {
       expect(mesh.value(node, 'node-2', 'old')).toBeUndefined()
       expect(mesh.value(node, 'node-2', 'new')).toBe('value')
       if (node !== again)
-        expect(mesh.told('dropped', node)).toMatchObject([
+        expect(mesh.eventsOf('dropped', node)).toMatchObject([
           { owner: 'node-2', why: 'restarted', entries: [{ key: 'old' }] },
         ])
     }
@@ -42,7 +42,7 @@ describe('the life cycle of members', () => {
   })
 
   it('[MESH-16] a node that was declared dead while it was paused returns soon after it resumes', () => {
-    const mesh = WatchedMesh.formed({ nodes: 6 })
+    const mesh = ObservedMesh.formed({ nodes: 6 })
     const sleeper = mesh.node(4)
     mesh.set(sleeper, 'mine', 'kept')
     sleeper.stall()
@@ -57,14 +57,14 @@ describe('the life cycle of members', () => {
 
   it('[MESH-17] the sides of a partition that have declared each other dead reunite by themselves', () => {
     for (const lifeguard of [true, false]) {
-      const mesh = WatchedMesh.formed({ nodes: 8, config: { lifeguard } })
+      const mesh = ObservedMesh.formed({ nodes: 8, config: { lifeguard } })
       const halves = [mesh.world.nodes.slice(0, 4), mesh.world.nodes.slice(4)] as const
       mesh.split(...halves)
       mesh.world.play(15_000)
       expect(mesh.sizes()).toEqual(new Set([4]))
       mesh.set(mesh.node(0), 'here', '1')
       mesh.set(mesh.node(7), 'there', '2')
-      mesh.unsplit(...halves)
+      mesh.heal(...halves)
       mesh.world.play(10_000)
       expect(mesh.sizes()).toEqual(new Set([8]))
       expect(mesh.hashes().size).toBe(1)
@@ -76,32 +76,32 @@ describe('the life cycle of members', () => {
   })
 
   it('[MESH-18] two nodes that consider each other dead do not flood each other when they meet', () => {
-    const mesh = WatchedMesh.formed({ nodes: 2 })
+    const mesh = ObservedMesh.formed({ nodes: 2 })
     const [one, other] = [mesh.world.nodes.slice(0, 1), mesh.world.nodes.slice(1)]
     mesh.split(one, other)
     mesh.world.play(15_000)
     const before = mesh.world.frames()
-    mesh.unsplit(one, other)
+    mesh.heal(one, other)
     mesh.world.play(3_000)
     expect(mesh.sizes()).toEqual(new Set([2]))
     expect(mesh.world.frames() - before).toBeLessThan(250)
   })
 
   it('[MESH-19] in an idle mesh the hash is constant and each node sends two frames per interval', () => {
-    const mesh = WatchedMesh.formed({ nodes: 8 })
-    const hash = hashOf(mesh.node(0).engine.status().hash)
+    const mesh = ObservedMesh.formed({ nodes: 8 })
+    const hash = formatHash(mesh.node(0).engine.status().hash)
     const before = mesh.world.frames()
     mesh.world.play(10_000)
     expect(mesh.hashes()).toEqual(new Set([hash]))
     expect((mesh.world.frames() - before) / 8 / 100).toBeCloseTo(2, 1)
-    expect(mesh.told('round').every(({ mismatch }) => !mismatch)).toBe(true)
+    expect(mesh.eventsOf('round').every(({ mismatch }) => !mismatch)).toBe(true)
   })
 
   it('[MESH-20] a ping for another name is not answered, because the address has a new owner', () => {
-    const mesh = WatchedMesh.formed({ nodes: 4 })
+    const mesh = ObservedMesh.formed({ nodes: 4 })
     mesh.node(3).kill()
-    const heir = mesh.world.start('heir', 'node-3:1')
-    heir.command({ kind: 'join', addresses: ['node-0:1'] })
+    const successor = mesh.world.start('heir', 'node-3:1')
+    successor.command({ kind: 'join', addresses: ['node-0:1'] })
     mesh.world.play(5_000)
     for (const node of mesh.world.live) {
       const names = node.engine.members().map(({ name, status }) => `${name} ${status}`)
@@ -111,40 +111,40 @@ describe('the life cycle of members', () => {
   })
 
   it('[MESH-20] a node that has the address of a dead member does not suspect itself', () => {
-    const mesh = WatchedMesh.formed({ nodes: 4 })
+    const mesh = ObservedMesh.formed({ nodes: 4 })
     mesh.node(3).kill()
-    const heir = mesh.world.start('heir', 'node-3:1')
-    heir.command({ kind: 'join', addresses: ['node-0:1'] })
+    const successor = mesh.world.start('heir', 'node-3:1')
+    successor.command({ kind: 'join', addresses: ['node-0:1'] })
     mesh.world.play(5_000)
-    heir.stall()
+    successor.stall()
     mesh.world.play(5_000)
-    heir.goOn()
+    successor.goOn()
     mesh.world.play(5_000)
     mesh.seen.length = 0
     // It pings the dead member in case that returns. No transport reaches the own address.
-    heir.unreachable('node-3:1')
+    successor.unreachable('node-3:1')
     mesh.world.play(5_000)
-    expect(mesh.told('member')).toEqual([])
+    expect(mesh.eventsOf('member')).toEqual([])
     expect(mesh.sizes()).toEqual(new Set([4]))
   })
 
   it("[MESH-21] a takeover of a node's name by a later start is reported once", () => {
-    const mesh = WatchedMesh.formed({ nodes: 4 })
+    const mesh = ObservedMesh.formed({ nodes: 4 })
     const [stale, ...others] = [mesh.node(2), mesh.node(0), mesh.node(1), mesh.node(3)]
     mesh.split([stale], others)
     mesh.world.play(3_000)
-    const heir = mesh.world.start('node-2', 'heir:1')
-    heir.command({ kind: 'join', addresses: ['node-0:1'] })
+    const successor = mesh.world.start('node-2', 'heir:1')
+    successor.command({ kind: 'join', addresses: ['node-0:1'] })
     mesh.world.play(3_000)
-    mesh.unsplit([stale], others)
+    mesh.heal([stale], others)
     mesh.world.play(5_000)
-    expect(mesh.told('displaced', stale)).toMatchObject([{ generation: heir.generation }])
-    expect(mesh.told('join-refused', stale)).toEqual([])
-    expect(mesh.told('displaced', heir)).toEqual([])
+    expect(mesh.eventsOf('displaced', stale)).toMatchObject([{ generation: successor.generation }])
+    expect(mesh.eventsOf('join-refused', stale)).toEqual([])
+    expect(mesh.eventsOf('displaced', successor)).toEqual([])
   })
 
   it('[MESH-22] dead members are removed after a while, together with their keys', () => {
-    const mesh = WatchedMesh.formed({ nodes: 4 })
+    const mesh = ObservedMesh.formed({ nodes: 4 })
     mesh.set(mesh.node(3), 'k', 'v')
     mesh.world.play(500)
     mesh.node(3).kill()
@@ -154,12 +154,12 @@ describe('the life cycle of members', () => {
     for (const node of mesh.world.live) {
       expect(mesh.changes(node).at(-1)).toBe('forgotten node-3')
       expect(mesh.value(node, 'node-3', 'k')).toBeUndefined()
-      expect(mesh.told('dropped', node)).toMatchObject([{ owner: 'node-3', why: 'forgotten' }])
+      expect(mesh.eventsOf('dropped', node)).toMatchObject([{ owner: 'node-3', why: 'forgotten' }])
     }
   })
 
   it('[MESH-22] a node that has left does not forget itself', () => {
-    const mesh = WatchedMesh.formed({ nodes: 2 })
+    const mesh = ObservedMesh.formed({ nodes: 2 })
     const leaver = mesh.node(1)
     mesh.set(leaver, 'k', 'v')
     leaver.command({ kind: 'leave' })

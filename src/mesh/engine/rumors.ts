@@ -1,8 +1,8 @@
 import { arcMembers, type Child, split, wholeRing } from '../broadcast/spread.ts'
 import { sample } from '../membership/sample.ts'
 import { MAX_HOPS } from '../wire/limits.ts'
-import type { MemberRow, Piece, Rumour } from '../wire/messages.ts'
-import type { EngineDeps } from './parts.ts'
+import type { MemberRow, Piece, Rumor } from '../wire/messages.ts'
+import type { EngineDeps } from './deps.ts'
 
 /** Member rows of one push. The rest follows with the next. */
 const MAX_ROWS = 64
@@ -16,16 +16,16 @@ interface SentBroadcast {
  * Pushes new data along the broadcast tree (`broadcast/spread.ts`). Changes of this node are batched for a moment and sent to the
  * whole ring. Received rumours are forwarded at once to the arc that this node is responsible for.
  */
-export class Rumours {
-  readonly #parts: EngineDeps
+export class Rumors {
+  readonly #deps: EngineDeps
   readonly #rows = new Map<string, MemberRow>()
   readonly #broadcasts: SentBroadcast[] = []
   #pushedVersion = 0
   #hasKeys = false
   #notBeforeMs = Number.NEGATIVE_INFINITY
 
-  constructor(parts: EngineDeps) {
-    this.#parts = parts
+  constructor(deps: EngineDeps) {
+    this.#deps = deps
   }
 
   addMember(row: MemberRow): void {
@@ -49,7 +49,7 @@ export class Rumours {
   /** Returns false if the changes are too large to push, so that peers have to request them. */
   push(nowMs: number): boolean {
     if (nowMs < this.nextWakeMs()) return true
-    const { config, state, table } = this.#parts
+    const { config, state, table } = this.#deps
     this.#notBeforeMs = nowMs + config.pushGapMs
     const members = [...this.#rows.values()].slice(0, MAX_ROWS)
     for (const { name } of members) this.#rows.delete(name)
@@ -72,8 +72,8 @@ export class Rumours {
     return wasPushed
   }
 
-  forward({ arcEnd, hops, spread, members, pieces }: Rumour, from: string): void {
-    const { config, table } = this.#parts
+  forward({ arcEnd, hops, spread, members, pieces }: Rumor, from: string): void {
+    const { config, table } = this.#deps
     if (!spread || hops >= MAX_HOPS) return
     const arc = arcMembers(table.ring, table.self.place, arcEnd, from)
     this.#send(split(arc, config.fanout, this.#isSuspect), members, pieces, hops + 1, [from])
@@ -84,10 +84,14 @@ export class Rumours {
     members: readonly MemberRow[],
     pieces: readonly Piece[],
     hops: number,
-    not: readonly string[],
+    excluded: readonly string[],
   ): void {
-    const { config, table, random, outbox } = this.#parts
-    const known = new Set([...not, ...children.map(({ name }) => name), ...pieces.map(({ owner }) => owner)])
+    const { config, table, random, outbox } = this.#deps
+    const known = new Set([
+      ...excluded,
+      ...children.map(({ name }) => name),
+      ...pieces.map(({ owner }) => owner),
+    ])
     const others = table.others().filter((name) => !known.has(name))
     const extras = sample(random, others, config.extraPeers)
     for (const child of [...children, ...extras.map(asLeaf)]) {
@@ -99,11 +103,11 @@ export class Rumours {
   }
 
   /** A suspect receives rumours but does not forward them, because it may be dead. */
-  readonly #isSuspect = (name: string) => this.#parts.table.get(name)?.row.status === 'suspect'
+  readonly #isSuspect = (name: string) => this.#deps.table.get(name)?.row.status === 'suspect'
 
   #reportSent(): void {
     for (const { id, version } of this.#broadcasts.splice(0))
-      this.#parts.outbox.event({ kind: 'broadcast-sent', id, version })
+      this.#deps.outbox.event({ kind: 'broadcast-sent', id, version })
   }
 }
 
