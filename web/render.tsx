@@ -6,9 +6,9 @@ import replay from '../dist/web/replay.js?raw'
 import type * as data from '../src/base/report.ts'
 import type { PageFiles, PageTexts } from '../src/platform/http/web-files.ts'
 import { Gossiper } from './gossiper/gossiper.tsx'
-import base from './parts/base.css?inline'
-import charts from './parts/charts.css?inline'
-import tokens from './parts/tokens.css?inline'
+import base from './components/base.css?inline'
+import charts from './components/charts.css?inline'
+import tokens from './components/tokens.css?inline'
 import reportStyle from './report/report.css?inline'
 import { Report } from './report/report.tsx'
 import { Ring } from './report/ring.tsx'
@@ -20,7 +20,7 @@ export const pages = {
     const script = hasRing
       ? `'sha256-${createHash('sha256').update(replay, 'utf8').digest('base64')}'`
       : "'none'"
-    return textOf(
+    return renderDocument(
       <html lang="en">
         <head>
           <meta charset="utf-8" />
@@ -38,7 +38,7 @@ export const pages = {
             <strong>gamemesh</strong>
           </header>
           <main>
-            <Report report={page} ringOf={SleepingRing} />
+            <Report report={page} ringComponent={RingPlaceholder} />
           </main>
           {hasRing && <script dangerouslySetInnerHTML={{ __html: replay }} />}
         </body>
@@ -47,7 +47,7 @@ export const pages = {
   },
 
   players: (shown, files) =>
-    textOf(
+    renderDocument(
       <LivePage title={`Players at ${shown.node}`} files={files} data={shown}>
         <header>
           <strong>gamemesh</strong>
@@ -66,7 +66,7 @@ export const pages = {
     ),
 
   lab: (simulation, files) =>
-    textOf(
+    renderDocument(
       <LivePage title="Gamemesh Lab" files={files} data={simulation}>
         <noscript>
           <p>
@@ -107,12 +107,12 @@ function LivePage({ title, files: { script, styles }, data: value, children }: L
   )
 }
 
-function textOf(page: JSX.Element): string {
+function renderDocument(page: JSX.Element): string {
   return `<!doctype html>\n${renderToString(page)}\n`
 }
 
 /** `replay.tsx` wakes it with the same data. */
-function SleepingRing(ring: data.Ring) {
+function RingPlaceholder(ring: data.Ring) {
   return (
     <>
       <div data-ring>
@@ -125,9 +125,9 @@ function SleepingRing(ring: data.Ring) {
 
 /** For a script of the page. Nothing in it can end the element that carries it. */
 function Data({ id, value }: { readonly id?: string; readonly value: unknown }) {
-  const text = JSON.stringify(value).replaceAll(
+  const json = JSON.stringify(value).replaceAll(
     /[<>&\u2028\u2029]/g,
     (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
   )
-  return <script type="application/json" id={id} dangerouslySetInnerHTML={{ __html: text }} />
+  return <script type="application/json" id={id} dangerouslySetInnerHTML={{ __html: json }} />
 }

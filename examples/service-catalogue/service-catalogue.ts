@@ -11,7 +11,7 @@ export interface ServiceInstance {
  * Which instances of which services there are. An instance is one key, so that registering it again replaces what was said
  * before. The keys are ephemeral: the instances that a node has registered go when it goes.
  */
-export class ServiceCatalogue {
+export class ServiceCatalog {
   readonly #node: GossipNode
 
   constructor(node: GossipNode) {
@@ -21,19 +21,19 @@ export class ServiceCatalogue {
   register(instance: ServiceInstance): void {
     const value: Json = { ...instance }
     this.#node.update(
-      keyOf(instance.service, instance.id),
+      instanceKey(instance.service, instance.id),
       liveJson,
-      (held, stamp) => held?.write(stamp, value) ?? new LwwRegister(jsonCodec, stamp, value),
+      (current, stamp) => current?.write(stamp, value) ?? new LwwRegister(jsonCodec, stamp, value),
     )
   }
 
   /** Only where it was registered; false: it was not. */
   deregister(service: string, id: string): boolean {
-    return this.#node.delete(keyOf(service, id))
+    return this.#node.delete(instanceKey(service, id))
   }
 
   resolve(service: string): ServiceInstance[] {
-    const prefix = keyOf(service, '')
+    const prefix = instanceKey(service, '')
     return this.#node.keys(prefix).flatMap((key) => {
       const value = this.#node.get(key)
       return isInstance(value) ? [value] : []
@@ -41,11 +41,11 @@ export class ServiceCatalogue {
   }
 
   onChange(service: string, listener: (instances: ServiceInstance[]) => void): () => void {
-    return this.#node.watch(keyOf(service, ''), () => listener(this.resolve(service)))
+    return this.#node.watch(instanceKey(service, ''), () => listener(this.resolve(service)))
   }
 }
 
-function keyOf(service: string, id: string): string {
+function instanceKey(service: string, id: string): string {
   return `service/${encodeURIComponent(service)}/${encodeURIComponent(id)}`
 }
 
@@ -53,5 +53,5 @@ function keyOf(service: string, id: string): string {
 function isInstance(value: unknown): value is ServiceInstance {
   if (typeof value !== 'object' || value === null) return false
   const { id, service, address, port } = value as Partial<Record<keyof ServiceInstance, unknown>>
-  return [id, service, address].every((text) => typeof text === 'string') && typeof port === 'number'
+  return [id, service, address].every((field) => typeof field === 'string') && typeof port === 'number'
 }

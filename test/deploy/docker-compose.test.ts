@@ -7,7 +7,7 @@ import { parse } from 'yaml'
 import { IMAGE_SETTINGS, settingsAsJvmFlags } from '../support/cassandra/settings.ts'
 import {
   PLAYER_KEY,
-  configOf,
+  parseConfig,
   longestStopMs,
   unknownVariables,
   wrongVariables,
@@ -40,9 +40,9 @@ interface Compose {
 /** The file as Compose reads it with these variables set: `${NAME:-default}` and `${NAME:+replacement}` within texts. */
 function readCompose(variables: Readonly<Record<string, string>> = {}): Compose {
   const file = JSON.stringify(parse(read('docker-compose.yml'), { merge: true }))
-  const valueOf = (_: string, name: string, form: string, word: string) =>
-    form === '+' ? (variables[name] ? word : '') : variables[name] || word
-  return JSON.parse(file.replaceAll(/\$\{(\w+):([-+])([^}]*)\}/g, valueOf))
+  const substitute = (_: string, name: string, form: string, fallback: string) =>
+    form === '+' ? (variables[name] ? fallback : '') : variables[name] || fallback
+  return JSON.parse(file.replaceAll(/\$\{(\w+):([-+])([^}]*)\}/g, substitute))
 }
 
 const compose = readCompose()
@@ -98,14 +98,14 @@ describe('docker-compose.yml', () => {
     { name: 'us', service: us, port: 8082, role: 'regional' },
   ])('serves $name on $port', ({ name, service, port, role }) => {
     expect(service.ports).toEqual([`127.0.0.1:${port}:${port}`])
-    expect(configOf(service.environment)).toMatchObject({ region: name, host: '0.0.0.0', port, role })
+    expect(parseConfig(service.environment)).toMatchObject({ region: name, host: '0.0.0.0', port, role })
   })
 
   it.each([
     { name: 'eu', service: eu, publicUrl: 'http://eu:8081' },
     { name: 'us', service: us, publicUrl: 'http://us:8082' },
   ])('tells $name where main is, and main how to reach it', ({ service, publicUrl }) => {
-    expect(configOf(service.environment)).toMatchObject({ mainServerUrl: 'http://main:8080', publicUrl })
+    expect(parseConfig(service.environment)).toMatchObject({ mainServerUrl: 'http://main:8080', publicUrl })
   })
 
   it('builds one image, once, for all servers', () => {
@@ -152,15 +152,15 @@ describe('docker-compose.yml', () => {
     }
     const { services } = readCompose({ DOMAIN: 'game.example', PLAYER_KEY })
     expect(services.caddy.environment).toEqual({ DOMAIN: 'game.example' })
-    expect(configOf(services.main.environment).allowedHosts).toEqual(['game.example'])
+    expect(parseConfig(services.main.environment).allowedHosts).toEqual(['game.example'])
   })
 
   it('[OPS-2] Caddy does not start without a DOMAIN', () => {
     const [shell = '', flag = '', script = ''] = caddy.command ?? []
     // Compose turns $$ into $.
-    const words = [flag, script.replaceAll('$$', '$').replace('exec caddy', 'echo caddy')]
+    const args = [flag, script.replaceAll('$$', '$').replace('exec caddy', 'echo caddy')]
     const run = ({ environment }: Service) =>
-      spawnSync(shell, words, { env: { PATH: process.env['PATH'], ...environment }, encoding: 'utf8' })
+      spawnSync(shell, args, { env: { PATH: process.env['PATH'], ...environment }, encoding: 'utf8' })
     expect(run(caddy)).toMatchObject({ stdout: '', stderr: expect.stringContaining('DOMAIN: set it') })
     const withDomain = readCompose({ DOMAIN: 'game.example' }).services.caddy
     expect(run(withDomain)).toMatchObject({ status: 0, stdout: expect.stringContaining('caddy run') })

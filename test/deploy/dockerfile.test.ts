@@ -6,7 +6,7 @@ const ROOT = join(import.meta.dirname, '../..')
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8')
 
 interface Instruction {
-  readonly word: string
+  readonly keyword: string
   readonly rest: string
 }
 
@@ -16,15 +16,15 @@ const instructions: Instruction[] = read('Dockerfile')
   .split('\n')
   .filter((line) => line.trim() !== '')
   .map((line) => {
-    const [word = '', ...rest] = line.trim().split(/\s+/)
-    return { word, rest: rest.join(' ') }
+    const [keyword = '', ...rest] = line.trim().split(/\s+/)
+    return { keyword, rest: rest.join(' ') }
   })
 
-const lastFrom = instructions.findLastIndex(({ word }) => word === 'FROM')
+const lastFrom = instructions.findLastIndex(({ keyword }) => keyword === 'FROM')
 const runtime = instructions.slice(lastFrom)
-const of = (list: readonly Instruction[], word: string) =>
-  list.filter((entry) => entry.word === word).map(({ rest }) => rest)
-const one = (list: readonly Instruction[], word: string) => of(list, word).at(-1) ?? ''
+const of = (list: readonly Instruction[], keyword: string) =>
+  list.filter((entry) => entry.keyword === keyword).map(({ rest }) => rest)
+const one = (list: readonly Instruction[], keyword: string) => of(list, keyword).at(-1) ?? ''
 
 describe('the Dockerfile', () => {
   it('runs on the Node that package.json pins', () => {

@@ -5,7 +5,7 @@ import { Ajv2020 } from 'ajv/dist/2020.js'
 import { parseAllDocuments } from 'yaml'
 import {
   PLAYER_KEY,
-  configOf,
+  parseConfig,
   longestStopMs,
   unknownVariables,
   wrongVariables,
@@ -65,16 +65,16 @@ function named(kind: string, name: string): Manifest {
 const schema = JSON.parse(readFileSync(join(import.meta.dirname, 'schemas/kubernetes.schema.json'), 'utf8'))
 const ajv = new Ajv2020({ strict: false, allErrors: true, validateFormats: false })
 
-function faultsOf(manifest: Manifest): unknown {
+function schemaErrors(manifest: Manifest): unknown {
   const validate = ajv.compile({ ...schema, $ref: `#/$defs/${manifest.kind}` })
   return validate(manifest) ? [] : validate.errors
 }
 
 /** The environment of a server as its pod gives it, with the values that the operator fills in. */
-function environmentOf(deployment: Manifest, podName: string): Record<string, string> {
+function resolveEnvironment(deployment: Manifest, podName: string): Record<string, string> {
   const [{ env }] = deployment.spec.template.spec.containers
   const fields: Readonly<Record<string, string>> = { 'metadata.name': podName }
-  const own = env.map(({ name, value, valueFrom }) => [
+  const declared = env.map(({ name, value, valueFrom }) => [
     name,
     value ?? fields[valueFrom?.fieldRef.fieldPath ?? ''] ?? '',
   ])
@@ -82,7 +82,7 @@ function environmentOf(deployment: Manifest, podName: string): Record<string, st
     ...named('ConfigMap', 'gamemesh').data,
     ...named('Secret', 'gamemesh').stringData,
     PLAYER_KEY,
-    ...(Object.fromEntries(own) as Record<string, string>),
+    ...(Object.fromEntries(declared) as Record<string, string>),
   }
 }
 
@@ -95,20 +95,20 @@ const servers = [
 
 describe('the Kubernetes manifests', () => {
   it.each(manifests)('[OPS-3] $name is valid by the API of Kubernetes', ({ manifest }) => {
-    expect(faultsOf(manifest)).toEqual([])
+    expect(schemaErrors(manifest)).toEqual([])
   })
 
   it('[OPS-3] a misspelt field is found', () => {
-    expect(faultsOf({ ...main, spec: { ...main.spec, replica: 1 } } as Manifest)).toHaveLength(1)
+    expect(schemaErrors({ ...main, spec: { ...main.spec, replica: 1 } } as Manifest)).toHaveLength(1)
   })
 
   it.each(servers)(
     '[OPS-3] give $name a valid environment, named after its pod',
     ({ name, deployment, podName }) => {
-      const environment = environmentOf(deployment, podName)
+      const environment = resolveEnvironment(deployment, podName)
       expect(unknownVariables(environment)).toEqual([])
       const role = name === 'main' ? 'main' : 'regional'
-      expect(configOf(environment)).toMatchObject({ role, region: name, instance: podName, port: 8080 })
+      expect(parseConfig(environment)).toMatchObject({ role, region: name, instance: podName, port: 8080 })
     },
   )
 
@@ -117,7 +117,7 @@ describe('the Kubernetes manifests', () => {
     ({ deployment, podName }) => {
       const { PLAYER_KEY: shipped } = named('Secret', 'gamemesh').stringData ?? {}
       expect(shipped).toBe('')
-      expect(wrongVariables({ ...environmentOf(deployment, podName), PLAYER_KEY: '' })).toEqual([
+      expect(wrongVariables({ ...resolveEnvironment(deployment, podName), PLAYER_KEY: '' })).toEqual([
         'PLAYER_KEY',
       ])
     },
@@ -128,7 +128,7 @@ describe('the Kubernetes manifests', () => {
     const [{ livenessProbe, readinessProbe, lifecycle }] = containers
     expect([livenessProbe, readinessProbe].map(({ httpGet }) => httpGet.path)).toEqual(['/health', '/ready'])
     const sleepMs = (lifecycle?.preStop.sleep.seconds ?? 0) * 1000
-    const longestMs = sleepMs + longestStopMs(environmentOf(deployment, podName))
+    const longestMs = sleepMs + longestStopMs(resolveEnvironment(deployment, podName))
     expect(terminationGracePeriodSeconds * 1000).toBeGreaterThan(longestMs)
   })
 
@@ -136,6 +136,6 @@ describe('the Kubernetes manifests', () => {
     expect(main.spec.replicas).toBe(2)
     const { rules } = named('Ingress', 'gamemesh').spec
     expect(rules).toMatchObject([{ host: 'game.example', http: { paths: [{ path: '/game/' }] } }])
-    expect(configOf(environmentOf(main, 'main-1')).allowedHosts).toContain('game.example')
+    expect(parseConfig(resolveEnvironment(main, 'main-1')).allowedHosts).toContain('game.example')
   })
 })

@@ -5,7 +5,7 @@ import { parse } from 'yaml'
 import { StoreUnavailableError } from '../../src/backend/sessions/errors.ts'
 import { post, send } from '../backend/api/fixture.ts'
 import { newMain } from '../backend/composed-main.ts'
-import { parsePromql, selects, type Series, seriesIn } from './promql.ts'
+import { parsePromql, selects, type Series, parseSeries } from './promql.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8')
@@ -48,19 +48,19 @@ const queries = [
 ]
 
 /** The metrics of a main server that has met every kind of trouble. */
-async function troubledMetrics(): Promise<Series[]> {
+async function metricsAfterFailures(): Promise<Series[]> {
   const { application, store } = newMain()
   await post(application, '/api/regions/register', { region: 'eu', base_url: 'http://127.0.0.1:1' })
   await post(application, '/game/start', { user_id: 'user123' })
   store.start = () => Promise.reject(new StoreUnavailableError('gone'))
   await post(application, '/game/start', { user_id: 'user456' })
-  return seriesIn((await send(application, 'GET', '/metrics')).body)
+  return parseSeries((await send(application, 'GET', '/metrics')).body)
 }
 
 describe('alerts and dashboard', () => {
   let series: Series[] = []
   beforeAll(async () => {
-    series = await troubledMetrics()
+    series = await metricsAfterFailures()
   })
 
   it.each(queries)('[OPS-1] $where asks for series that a server has', ({ query, shownLabels }) => {

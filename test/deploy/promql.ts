@@ -31,7 +31,7 @@ export function parsePromql(expression: string): ParsedExpression {
     enter: ({ type, from, to, node }) => {
       const text = expression.slice(from, to)
       if (type.isError) errors.push(`at ${from} of ${expression}`)
-      if (type.name === 'VectorSelector') selectors.push(selectorIn(text))
+      if (type.name === 'VectorSelector') selectors.push(parseSelector(text))
       if (type.name === 'LabelName' && node.parent?.name === 'GroupingLabels') groupedBy.push(text)
     },
   })
@@ -40,7 +40,7 @@ export function parsePromql(expression: string): ParsedExpression {
 
 const MATCHER = /(?<label>\w+)\s*(?<operator>=~|!~|!=|=)\s*"(?<value>[^"]*)"/g
 
-function selectorIn(text: string): Selector {
+function parseSelector(text: string): Selector {
   const matchers = [...text.matchAll(MATCHER)].map(({ groups }) => ({
     label: groups?.['label'] ?? '',
     operator: groups?.['operator'] ?? '',
@@ -50,7 +50,7 @@ function selectorIn(text: string): Selector {
 }
 
 /** Reads the text format of Prometheus. */
-export function seriesIn(metrics: string): Series[] {
+export function parseSeries(metrics: string): Series[] {
   return [...metrics.matchAll(/^(?<name>\w+)(?:\{(?<labels>.*)\})? \S+$/gm)].map(({ groups }) => ({
     name: groups?.['name'] ?? '',
     labels: Object.fromEntries(

@@ -10,7 +10,7 @@ const CLOSING_MS = 8_000
 export const PLAYER_KEY = 'the-secret-of-a-login-service-for-tests'
 
 /** The configuration that a server has with this environment. */
-export function configOf(environment: Environment): ServerConfig {
+export function parseConfig(environment: Environment): ServerConfig {
   const loaded = loadServerConfig(environment)
   if (!loaded.ok) throw new Error(JSON.stringify(loaded.problems))
   return loaded.config
@@ -24,7 +24,7 @@ export function wrongVariables(environment: Environment): string[] {
 
 /** The time that a server takes at most to end by itself. */
 export function longestStopMs(environment: Environment): number {
-  return configOf(environment).shutdownTimeoutMs + CLOSING_MS
+  return parseConfig(environment).shutdownTimeoutMs + CLOSING_MS
 }
 
 /** Read by the OpenTelemetry SDK. */

@@ -14,8 +14,8 @@ const UNIT_TESTS = ['backend', 'base', 'cli', 'client', 'gossiper', 'mesh', 'mes
 
 /** The versions between this one and the pinned one run the examples of all READMEs: `test/packages`. */
 it(`the unit tests pass on Node ${OLDEST_NODE}`, async () => {
-  const words = ['--yes', `--package=node@${OLDEST_NODE}`, '--', 'node', 'test/run.ts', ...UNIT_TESTS]
-  const { stdout } = await run('npx', words, { maxBuffer: MAX_OUTPUT_BYTES }).catch(
+  const args = ['--yes', `--package=node@${OLDEST_NODE}`, '--', 'node', 'test/run.ts', ...UNIT_TESTS]
+  const { stdout } = await run('npx', args, { maxBuffer: MAX_OUTPUT_BYTES }).catch(
     (error: { stdout: string; stderr: string }) => ({ stdout: `${error.stderr}\n${error.stdout}` }),
   )
   expect(stdout).toMatch(/^\d+ passed, 0 failed\s*$/m)

@@ -38,8 +38,8 @@ beforeAll(async () => {
     mkdirSync(project(name), { recursive: true })
     writeFileSync(join(project(name), 'package.json'), '{"type":"module"}')
     const tarball = `${name.replace('@', '').replace('/', '-')}-${version}.tgz`
-    const words = ['install', '--no-audit', '--no-fund', join(folder, tarball)]
-    await run('npm', words, { cwd: project(name) })
+    const args = ['install', '--no-audit', '--no-fund', join(folder, tarball)]
+    await run('npm', args, { cwd: project(name) })
     writeFileSync(join(project(name), 'example.ts'), example(name, 'ts'))
   }
 })
@@ -71,32 +71,32 @@ it('[PACK-2] the types of the mesh are complete with those of Node', async () =>
 })
 
 it('[PACK-3] gamemesh/gossip is @gamemesh/mesh', async () => {
-  const exportsOf = async (name: Name, specifier: string) => {
+  const listExports = async (name: Name, specifier: string) => {
     const code = `console.log(Object.keys(await import('${specifier}')).join())`
-    const words = ['--input-type=module', '--eval', code]
-    return (await run(process.execPath, words, { cwd: project(name) })).stdout
+    const args = ['--input-type=module', '--eval', code]
+    return (await run(process.execPath, args, { cwd: project(name) })).stdout
   }
-  const names = await exportsOf('@gamemesh/mesh', '@gamemesh/mesh')
+  const names = await listExports('@gamemesh/mesh', '@gamemesh/mesh')
   expect(names).toContain('createNode')
-  expect(await exportsOf('gamemesh', 'gamemesh/gossip')).toBe(names)
+  expect(await listExports('gamemesh', 'gamemesh/gossip')).toBe(names)
 })
 
 /** The folder of this version's program. */
 async function folderOfNode(major: string): Promise<string> {
-  const words = ['--yes', `--package=node@${major}`, '--', 'node', '--print', 'process.execPath']
-  return dirname((await run('npx', words, { cwd: folder })).stdout.trim())
+  const args = ['--yes', `--package=node@${major}`, '--', 'node', '--print', 'process.execPath']
+  return dirname((await run('npx', args, { cwd: folder })).stdout.trim())
 }
 
 it.each(['22', '24', '26'])('[PACK-4] the examples of all READMEs work on Node %s', async (major) => {
   const env = { ...process.env, PATH: `${await folderOfNode(major)}${delimiter}${process.env['PATH']}` }
   const port = await freePorts(SERVERS)
   const nodePort = await freePorts(2)
-  const here = (text: string) =>
+  const withLocalPorts = (text: string) =>
     text
       .replaceAll('localhost:8080', `localhost:${port}`)
       .replaceAll(/localhost:710(\d)/g, (_, digit) => `localhost:${nodePort + Number(digit) - 1}`)
   const runExample = async (name: Name) => {
-    writeFileSync(join(project(name), 'example.ts'), here(example(name, 'ts')))
+    writeFileSync(join(project(name), 'example.ts'), withLocalPorts(example(name, 'ts')))
     return (await run('node', ['example.ts'], { cwd: project(name), env })).stdout
   }
 
@@ -104,7 +104,7 @@ it.each(['22', '24', '26'])('[PACK-4] the examples of all READMEs work on Node %
 
   const commands = example('gamemesh', 'sh')
   expect(commands).toMatch(/^npx gamemesh start /m)
-  const request = here(/^curl .*/m.exec(commands)?.[0] ?? '')
+  const request = withLocalPorts(/^curl .*/m.exec(commands)?.[0] ?? '')
   const server = spawn('npx', ['gamemesh', 'start', '--port', String(port)], {
     cwd: project('gamemesh'),
     env,
@@ -112,11 +112,11 @@ it.each(['22', '24', '26'])('[PACK-4] the examples of all READMEs work on Node %
     stdio: 'ignore',
   })
   try {
-    const answer = await eventually('a session', async () => {
+    const response = await eventually('a session', async () => {
       const { stdout } = await run('bash', ['-c', request])
       return stdout.includes('session_id') ? stdout : undefined
     })
-    expect(JSON.parse(answer)).toMatchObject({ user_id: 'alice', status: 'active' })
+    expect(JSON.parse(response)).toMatchObject({ user_id: 'alice', status: 'active' })
     const page = await fetch(`http://localhost:${port}/`)
     expect(await page.text()).toMatch(/^<!doctype html>/i)
     expect(await runExample('@gamemesh/client')).toMatch(/^alice plays in \w+$/m)

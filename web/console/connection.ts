@@ -8,17 +8,17 @@ export const demo = signal<DemoState | undefined>(undefined)
 export const events = signal<readonly ConsoleEvent[]>([])
 export const views = signal<readonly MeshView[]>([])
 export const link = signal<'connecting' | 'live' | 'lost' | 'refused'>('connecting')
-export const heardAtMs = signal(0)
+export const lastMessageAtMs = signal(0)
 
-const FIRST_PAUSE_MS = 250
-const LONGEST_PAUSE_MS = 4_000
+const INITIAL_BACKOFF_MS = 250
+const MAX_BACKOFF_MS = 4_000
 /** The server says something every five seconds at least. */
-const LONGEST_SILENCE_MS = 12_000
-const REFUSED = 4401
+const IDLE_TIMEOUT_MS = 12_000
+const UNAUTHORIZED_CLOSE_CODE = 4401
 const TOKEN_KEY = 'gamemesh operator token'
 
 let socket: WebSocket | undefined
-let pauseMs = FIRST_PAUSE_MS
+let backoffMs = INITIAL_BACKOFF_MS
 let wantsViews = false
 let aliveAtMs = 0
 
@@ -39,23 +39,23 @@ export function connectToServer(): void {
     if (opened === socket) receive(JSON.parse(String(data)))
   })
   opened.addEventListener('close', ({ code }) => {
-    if (opened === socket) lose(code)
+    if (opened === socket) handleDisconnect(code)
   })
 }
 
-function lose(code?: number): void {
+function handleDisconnect(code?: number): void {
   socket = undefined
-  link.value = code === REFUSED ? 'refused' : 'lost'
-  if (code === REFUSED) return
-  setTimeout(connectToServer, pauseMs)
-  pauseMs = Math.min(LONGEST_PAUSE_MS, pauseMs * 2)
+  link.value = code === UNAUTHORIZED_CLOSE_CODE ? 'refused' : 'lost'
+  if (code === UNAUTHORIZED_CLOSE_CODE) return
+  setTimeout(connectToServer, backoffMs)
+  backoffMs = Math.min(MAX_BACKOFF_MS, backoffMs * 2)
 }
 
 /** A server that stands still, or is cut off, closes no connection, and does not answer a close. */
 setInterval(() => {
-  if (!socket || Date.now() - aliveAtMs < LONGEST_SILENCE_MS) return
+  if (!socket || Date.now() - aliveAtMs < IDLE_TIMEOUT_MS) return
   socket.close()
-  lose()
+  handleDisconnect()
 }, 1_000)
 
 /** The views of all servers are asked for only while a page shows them. */
@@ -66,8 +66,8 @@ export function watchViews(isOn: boolean): void {
 
 function receive(message: ConsoleMessage): void {
   link.value = 'live'
-  heardAtMs.value = aliveAtMs = Date.now()
-  pauseMs = FIRST_PAUSE_MS
+  lastMessageAtMs.value = aliveAtMs = Date.now()
+  backoffMs = INITIAL_BACKOFF_MS
   if (message.type === 'cluster') cluster.value = message.cluster
   else if (message.type === 'demo') demo.value = message.demo
   else if (message.type === 'views') views.value = message.views
@@ -87,7 +87,7 @@ export function useToken(token: string): void {
 /** A refusal of the server, in its own words. */
 export class Rejection extends Error {}
 
-export async function ask<T>(method: string, path: string, body?: object): Promise<T> {
+export async function callApi<T>(method: string, path: string, body?: object): Promise<T> {
   const token = operatorToken()
   const response = await fetch(new URL(path, document.baseURI), {
     method,
@@ -97,7 +97,7 @@ export async function ask<T>(method: string, path: string, body?: object): Promi
     },
     ...(body && { body: JSON.stringify(body) }),
   })
-  const answer = await response.json()
-  if (!response.ok) throw new Rejection(answer.detail)
-  return answer
+  const result = await response.json()
+  if (!response.ok) throw new Rejection(result.detail)
+  return result
 }

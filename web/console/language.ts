@@ -1,12 +1,12 @@
 import { wordsFor } from '../../src/backend/console/i18n/languages.ts'
 
-export const words = wordsFor(navigator.language)
+export const strings = wordsFor(navigator.language)
 
 /** Hours, minutes and seconds, as in the servers' logs of this machine's time. Before them the date, unless it is today. */
-export function timeText(ms: number): string {
+export function formatTime(ms: number): string {
   const date = new Date(ms)
   const isToday = date.toDateString() === new Date().toDateString()
-  return date.toLocaleString(words.locale, {
+  return date.toLocaleString(strings.locale, {
     ...(!isToday && { day: 'numeric', month: 'short' }),
     hour: '2-digit',
     minute: '2-digit',

@@ -1,16 +1,16 @@
 import { signal } from '@preact/signals'
 import { render } from 'preact'
-import '../parts/tokens.css'
-import '../parts/base.css'
-import '../parts/charts.css'
+import '../components/tokens.css'
+import '../components/base.css'
+import '../components/charts.css'
 import './console.css'
-import { cluster, connectToServer, heardAtMs, link, useToken } from './connection.ts'
-import { fieldOf } from '../parts/form-fields.ts'
+import { cluster, connectToServer, lastMessageAtMs, link, useToken } from './connection.ts'
+import { readField } from '../components/form-fields.ts'
 import { Mesh } from './mesh.tsx'
 import { Now } from './now.tsx'
 import { Regions } from './regions.tsx'
 import { Sessions } from './sessions.tsx'
-import { words } from './language.ts'
+import { strings } from './language.ts'
 
 const VIEWS = { now: Now, sessions: Sessions, regions: Regions, mesh: Mesh } as const
 
@@ -19,7 +19,7 @@ const address = signal(location.hash)
 window.addEventListener('hashchange', () => (address.value = location.hash))
 
 /** People also write addresses by hand: `#sessions/50%`. */
-function decoded(text: string): string {
+function safeDecode(text: string): string {
   try {
     return decodeURIComponent(text)
   } catch {
@@ -39,24 +39,24 @@ function App() {
         <nav>
           {(Object.keys(VIEWS) as (keyof typeof VIEWS)[]).map((one) => (
             <a key={one} href={`#${one}`} aria-current={one === view ? 'page' : undefined}>
-              {words.views[one]}
+              {strings.views[one]}
             </a>
           ))}
-          <a href="lab">{words.views.lab}</a>
+          <a href="lab">{strings.views.lab}</a>
         </nav>
         <span class={`link ${link.value}`} role="status">
-          {words.link[link.value](server?.region ?? location.host)}
+          {strings.link[link.value](server?.region ?? location.host)}
         </span>
       </header>
       {link.value === 'refused' && <TokenForm />}
       {link.value === 'lost' && cluster.value && <LostConnection />}
       {cluster.value && (
         <main class={link.value === 'live' ? undefined : 'stale'}>
-          <View argument={decoded(rest.join('/'))} />
+          <View argument={safeDecode(rest.join('/'))} />
         </main>
       )}
       <footer>
-        <a href="docs">{words.more}</a>
+        <a href="docs">{strings.more}</a>
         <a href="metrics">metrics</a>
         <a href="health">health</a>
         <a href="ready">ready</a>
@@ -73,16 +73,16 @@ function TokenForm() {
         class="panel stack"
         onSubmit={(event) => {
           event.preventDefault()
-          useToken(fieldOf(event.currentTarget, 'token'))
+          useToken(readField(event.currentTarget, 'token'))
         }}
       >
-        <h1>{words.token.title}</h1>
+        <h1>{strings.token.title}</h1>
         <label>
-          {words.token.hint}
+          {strings.token.hint}
           <input name="token" autocomplete="off" required />
         </label>
         <div>
-          <button class="main">{words.token.use}</button>
+          <button class="main">{strings.token.use}</button>
         </div>
       </form>
     </main>
@@ -96,11 +96,11 @@ function LostConnection() {
   const others = (cluster.value?.servers ?? []).filter(
     ({ isSelf, status, url }) => !isSelf && (status === 'alive' || status === 'suspect') && url !== undefined,
   )
-  const seconds = Math.max(1, Math.round((nowMs.value - heardAtMs.value) / 1000))
+  const seconds = Math.max(1, Math.round((nowMs.value - lastMessageAtMs.value) / 1000))
   return (
     <main>
       <div class="panel" role="alert">
-        {words.lost(seconds)} {others.length > 0 && words.others}{' '}
+        {strings.lost(seconds)} {others.length > 0 && strings.others}{' '}
         {others.map(({ url, region }) => (
           <a key={url} href={`${url}/${location.hash}`}>
             {region}{' '}
@@ -111,6 +111,6 @@ function LostConnection() {
   )
 }
 
-document.documentElement.lang = words.locale
+document.documentElement.lang = strings.locale
 connectToServer()
 render(<App />, document.body)

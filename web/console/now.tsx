@@ -1,33 +1,33 @@
 import type { Point, Series, Stat, Tone } from '../../src/base/report.ts'
 import type { DemoCommand, DemoState } from '../../src/backend/console/state.ts'
 import { linearScale } from '../../src/base/scale.ts'
-import { LineChart } from '../parts/charts.tsx'
-import { Action, Copyable } from '../parts/controls.tsx'
-import { WorldMap } from '../parts/map.tsx'
-import { Stats } from '../parts/stats.tsx'
-import { ask, cluster, demo, events } from './connection.ts'
-import { timeText, words } from './language.ts'
+import { LineChart } from '../components/charts.tsx'
+import { Action, Copyable } from '../components/controls.tsx'
+import { WorldMap } from '../components/map.tsx'
+import { Stats } from '../components/stats.tsx'
+import { callApi, cluster, demo, events } from './connection.ts'
+import { formatTime, strings } from './language.ts'
 import { aliveServers, sayNow, sessionsIn } from '../../src/backend/console/i18n/sentences.ts'
 
 const PLAYERS = 24
 const SHOWN_EVENTS = 60
 
-const text = words.now
-const command = (body: DemoCommand) => ask('POST', 'api/demo', body)
+const labels = strings.now
+const command = (body: DemoCommand) => callApi('POST', 'api/demo', body)
 
 /** Are the players all right? */
 export function Now() {
   const known = cluster.value
   const played = demo.value
   if (!known) return null
-  const sentence = sayNow(known, played, text)
+  const sentence = sayNow(known, played, labels)
   const isPlaying = played !== undefined && played.players.length > 0
   return (
     <>
       <div class="headline">
         <div>
           <h1 aria-live="polite">{sentence}</h1>
-          {played && <p class="quiet">{isPlaying ? text.mapHint : text.hint}</p>}
+          {played && <p class="quiet">{isPlaying ? labels.mapHint : labels.hint}</p>}
         </div>
         {played && <DemoButtons demo={played} />}
       </div>
@@ -35,16 +35,16 @@ export function Now() {
       <div class="beside">
         <div class="panel stack">
           <WorldMap regions={regionsOnMap(played)} players={played?.players ?? []} label={sentence} />
-          {isPlaying && <AnswerTimes demo={played} />}
+          {isPlaying && <ResponseTimes demo={played} />}
         </div>
         <div class="stack">
           <section class="panel">
-            <h2>{text.happened}</h2>
+            <h2>{labels.happened}</h2>
             <EventList />
           </section>
           <div class="panel stack">
-            <Copyable title={text.byHand} text={curlCommand()} />
-            <Copyable title={text.inGame} text={CODE} />
+            <Copyable title={labels.byHand} text={curlCommand()} />
+            <Copyable title={labels.inGame} text={CODE} />
           </div>
         </div>
       </div>
@@ -59,12 +59,12 @@ function DemoButtons({ demo: played }: { readonly demo: DemoState }) {
     <div class="buttons">
       {played.down.map((region) => (
         <Action key={region} kind="main" act={() => command({ do: 'start', region })}>
-          {text.start(region)}
+          {labels.start(region)}
         </Action>
       ))}
       {!isPlaying && (
         <Action kind="main" act={() => command({ do: 'play', players: PLAYERS })}>
-          {text.letIn(PLAYERS)}
+          {labels.letIn(PLAYERS)}
         </Action>
       )}
       {isPlaying &&
@@ -72,10 +72,10 @@ function DemoButtons({ demo: played }: { readonly demo: DemoState }) {
           .filter(({ region, status }) => status !== 'away' && !played.down.includes(region))
           .map(({ region }) => (
             <Action key={region} kind="danger" act={() => command({ do: 'kill', region })}>
-              {text.kill(region)}
+              {labels.kill(region)}
             </Action>
           ))}
-      {isPlaying && <Action act={() => command({ do: 'play', players: 0 })}>{text.sendHome}</Action>}
+      {isPlaying && <Action act={() => command({ do: 'play', players: 0 })}>{labels.sendHome}</Action>}
     </div>
   )
 }
@@ -88,14 +88,14 @@ function statsOfPlayers({
   longestPauseMs,
   answerTimes,
 }: DemoState): Stat[] {
-  const { stats } = text
+  const { stats } = labels
   const median = answerTimes.at(-1)?.[1]
   return [
     { name: stats.lost, value: String(lost), state: lost === 0 ? 'good' : 'bad' },
     {
       name: stats.unanswered,
       value: String(unanswered),
-      note: stats.of(answers.toLocaleString(words.locale)),
+      note: stats.of(answers.toLocaleString(strings.locale)),
       state: unanswered === 0 ? 'good' : 'bad',
     },
     { name: stats.moved, value: String(moved) },
@@ -105,7 +105,7 @@ function statsOfPlayers({
 }
 
 function statsOfCluster(): Stat[] {
-  const { stats } = text
+  const { stats } = labels
   const known = cluster.value
   if (!known) return []
   const { regions, servers } = known
@@ -113,7 +113,7 @@ function statsOfCluster(): Stat[] {
   return [
     {
       name: stats.sessions,
-      value: sessionsIn(regions)?.toLocaleString(words.locale) ?? '-',
+      value: sessionsIn(regions)?.toLocaleString(strings.locale) ?? '-',
     },
     {
       name: stats.regions,
@@ -131,53 +131,53 @@ function statsOfCluster(): Stat[] {
 
 function regionsOnMap(played: DemoState | undefined) {
   return (cluster.value?.regions ?? []).map(({ region, status, sessions, latitude, longitude }) => {
-    const isDown = status === 'away' || played?.down.includes(region) === true
-    const here = played?.players.filter((player) => player.region === region).length
-    const count = here ? here : (sessions ?? '-')
+    const isUnavailable = status === 'away' || played?.down.includes(region) === true
+    const playerCount = played?.players.filter((player) => player.region === region).length
+    const count = playerCount ? playerCount : (sessions ?? '-')
     return {
       region,
-      isDown,
-      label: isDown ? text.down(region).replace(/\.$/, '') : `${region} ${count}`,
+      isUnavailable,
+      label: isUnavailable ? labels.down(region).replace(/\.$/, '') : `${region} ${count}`,
       ...(latitude !== undefined && longitude !== undefined && { latitude, longitude }),
     }
   })
 }
 
 /** Some room above, also when all answers are quick. */
-const LEAST_MS = 10
+const MIN_AXIS_MS = 10
 
-function AnswerTimes({ demo: { answerTimes, kill } }: { readonly demo: DemoState }) {
+function ResponseTimes({ demo: { answerTimes, kill } }: { readonly demo: DemoState }) {
   const [fromMs, toMs] = [answerTimes[0]?.[0] ?? 0, answerTimes.at(-1)?.[0] ?? 1]
-  const most = Math.max(LEAST_MS, ...answerTimes.map(([, , longest]) => longest))
-  const y = linearScale(0, most, 4)
+  const maxMs = Math.max(MIN_AXIS_MS, ...answerTimes.map(([, , longest]) => longest))
+  const y = linearScale(0, maxMs, 4)
   const line = (name: string, tone: Tone, points: readonly Point[]): Series => ({ name, tone, points })
   const isShown = kill !== undefined && kill.atMs > fromMs && kill.atMs < toMs
   return (
     <LineChart
       kind="lines"
-      title={text.answers}
+      title={labels.answers}
       x={{
         name: '',
         scale: { at: (atMs) => (atMs - fromMs) / Math.max(1, toMs - fromMs), ticks: [fromMs, toMs] },
-        shown: timeText,
+        shown: formatTime,
       }}
       y={{ name: '', scale: y, shown: (ms) => `${ms} ms` }}
       series={[
         line(
-          text.longest,
+          labels.longest,
           'grey',
           answerTimes.map(([atMs, , longest]) => [atMs, longest]),
         ),
         line(
-          text.stats.answer,
+          labels.stats.answer,
           'blue',
           answerTimes.map(([atMs, median]) => [atMs, median]),
         ),
         ...(isShown
           ? [
-              line(text.down(kill.region).replace(/\.$/, ''), 'red', [
+              line(labels.down(kill.region).replace(/\.$/, ''), 'red', [
                 [kill.atMs, 0],
-                [kill.atMs, y.ticks.at(-1) ?? most],
+                [kill.atMs, y.ticks.at(-1) ?? maxMs],
               ]),
             ]
           : []),
@@ -187,7 +187,7 @@ function AnswerTimes({ demo: { answerTimes, kill } }: { readonly demo: DemoState
 }
 
 function EventList() {
-  if (events.value.length === 0) return <p class="quiet">{text.nothingHappened}</p>
+  if (events.value.length === 0) return <p class="quiet">{labels.nothingHappened}</p>
   return (
     <ol class="events" tabIndex={0}>
       {events.value
@@ -195,8 +195,8 @@ function EventList() {
         .toReversed()
         .map((event, index) => (
           <li key={events.value.length - index}>
-            <time>{timeText(event.atMs)}</time>
-            <span class={STATES[event.kind]}>{words.event(event)}</span>
+            <time>{formatTime(event.atMs)}</time>
+            <span class={STATES[event.kind]}>{strings.event(event)}</span>
           </li>
         ))}
     </ol>

@@ -1,12 +1,12 @@
 import { signal, useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import type { ConsoleRegion } from '../../src/backend/console/state.ts'
-import { Action } from '../parts/controls.tsx'
-import { ask, cluster, Rejection } from './connection.ts'
-import { words } from './language.ts'
+import { Action } from '../components/controls.tsx'
+import { callApi, cluster, Rejection } from './connection.ts'
+import { strings } from './language.ts'
 
-const text = words.regions
-const ASK_AFTER_MS = 200
+const labels = strings.regions
+const DEBOUNCE_MS = 200
 
 interface Explanation {
   readonly policy: string
@@ -21,23 +21,25 @@ const rejection = signal('')
 export function Regions() {
   const known = cluster.value
   const latencies = useSignal<Readonly<Record<string, string>>>({})
-  const wanted = useSignal('')
+  const preferredRegion = useSignal('')
   const isMain = known?.server.role === 'main'
   const regions = known?.regions ?? []
-  const state = JSON.stringify([latencies.value, wanted.value, regions])
+  const state = JSON.stringify([latencies.value, preferredRegion.value, regions])
   useEffect(() => {
     if (!isMain) return undefined
-    const timer = setTimeout(() => void explain(latencies.value, wanted.value), ASK_AFTER_MS)
+    const timer = setTimeout(() => void explain(latencies.value, preferredRegion.value), DEBOUNCE_MS)
     return () => clearTimeout(timer)
   }, [state, isMain])
   if (!isMain) return <OnlyAtMain regions={regions} />
   const [first] = explained.value?.ranked ?? []
   return (
     <>
-      {explained.value && <h1>{first ? text.where(first.region, explained.value.policy) : text.nowhere}</h1>}
+      {explained.value && (
+        <h1>{first ? labels.where(first.region, explained.value.policy) : labels.nowhere}</h1>
+      )}
       {rejection.value !== '' && <p class="bad">{rejection.value}</p>}
       <form class="fields" onSubmit={(event) => event.preventDefault()}>
-        {text.from}
+        {labels.from}
         {regions.map(({ region }) => (
           <label key={region}>
             {region}
@@ -53,9 +55,9 @@ export function Regions() {
           </label>
         ))}
         <label>
-          {text.wants}
-          <select onChange={({ currentTarget }) => (wanted.value = currentTarget.value)}>
-            <option value="">{text.any}</option>
+          {labels.wants}
+          <select onChange={({ currentTarget }) => (preferredRegion.value = currentTarget.value)}>
+            <option value="">{labels.any}</option>
             {regions.map(({ region }) => (
               <option key={region}>{region}</option>
             ))}
@@ -74,7 +76,7 @@ function OnlyAtMain({ regions }: { readonly regions: readonly ConsoleRegion[] })
   return (
     <>
       <p>
-        {text.atMain}{' '}
+        {labels.atMain}{' '}
         {mains.map(({ name, url }) => (
           <a key={name} href={`${url ?? `http://${name}`}/#regions`}>
             {name}
@@ -90,17 +92,17 @@ function Table({ regions }: { readonly regions: readonly ConsoleRegion[] }) {
   const isMain = cluster.value?.server.role === 'main'
   const { ranked = [], excluded = [] } = explained.value ?? {}
   // Of several servers in a region the best one counts, which comes first.
-  const whys = new Map([...ranked, ...excluded].toReversed().map(({ region, why }) => [region, why]))
+  const reasons = new Map([...ranked, ...excluded].toReversed().map(({ region, why }) => [region, why]))
   const [first] = ranked
   return (
     <div class="panel scrolls" tabIndex={0}>
       <table>
         <thead>
           <tr>
-            {text.columns.map((column) => (
+            {labels.columns.map((column) => (
               <th key={column}>{column}</th>
             ))}
-            {isMain && <th>{text.why}</th>}
+            {isMain && <th>{labels.why}</th>}
             {isMain && <th />}
           </tr>
         </thead>
@@ -108,14 +110,14 @@ function Table({ regions }: { readonly regions: readonly ConsoleRegion[] }) {
           {regions.map((region) => (
             <tr key={region.region} class={isMain && region.region === first?.region ? 'chosen' : undefined}>
               <td>{region.region}</td>
-              <td class={STATES[region.status]}>{words.status[region.status]}</td>
+              <td class={STATES[region.status]}>{strings.status[region.status]}</td>
               <td class="number">
                 {/* The last count of a region that is away may be out of date: its players move on. */}
                 {region.status === 'away' ? '-' : (region.sessions ?? '-')}{' '}
-                <span class="quiet">/ {region.capacity ?? text.noLimit}</span>
+                <span class="quiet">/ {region.capacity ?? labels.noLimit}</span>
               </td>
               <td class="number">{region.instances}</td>
-              {isMain && <td class="quiet">{whys.get(region.region) ?? ''}</td>}
+              {isMain && <td class="quiet">{reasons.get(region.region) ?? ''}</td>}
               {isMain && (
                 <td>
                   <DrainButton region={region} />
@@ -133,31 +135,34 @@ const STATES = { up: 'good', draining: 'warning', away: 'bad' } as const
 
 function DrainButton({ region: { region, status } }: { readonly region: ConsoleRegion }) {
   const path = `api/regions/${region}/drain`
-  if (status === 'draining') return <Action act={() => ask('DELETE', path)}>{text.release(region)}</Action>
+  if (status === 'draining')
+    return <Action act={() => callApi('DELETE', path)}>{labels.release(region)}</Action>
   return (
-    <Action question={text.confirmDrain(region)} act={() => ask('POST', path)}>
-      {text.drain(region)}
+    <Action confirmation={labels.confirmDrain(region)} act={() => callApi('POST', path)}>
+      {labels.drain(region)}
     </Action>
   )
 }
 
 /** Answers may overtake each other. */
-let lastAsked = 0
+let lastRequestId = 0
 let lastShown = 0
 
-async function explain(latencies: Readonly<Record<string, string>>, wanted: string): Promise<void> {
-  const turn = ++lastAsked
+async function explain(latencies: Readonly<Record<string, string>>, preferredRegion: string): Promise<void> {
+  const requestId = ++lastRequestId
   const measured = Object.entries(latencies).filter(([, ms]) => ms !== '')
   const body = {
     user_id: 'console',
-    ...(wanted !== '' && { region: wanted }),
+    ...(preferredRegion !== '' && { region: preferredRegion }),
     ...(measured.length > 0 && {
       latencies_ms: Object.fromEntries(measured.map(([region, ms]) => [region, Number(ms)])),
     }),
   }
-  const answer = await ask<Explanation>('POST', 'api/placement/explain', body).catch((error: Error) => error)
-  if (turn < lastShown) return
-  lastShown = turn
-  if (answer instanceof Rejection) [explained.value, rejection.value] = [undefined, answer.message]
-  else if (!(answer instanceof Error)) [explained.value, rejection.value] = [answer, '']
+  const result = await callApi<Explanation>('POST', 'api/placement/explain', body).catch(
+    (error: Error) => error,
+  )
+  if (requestId < lastShown) return
+  lastShown = requestId
+  if (result instanceof Rejection) [explained.value, rejection.value] = [undefined, result.message]
+  else if (!(result instanceof Error)) [explained.value, rejection.value] = [result, '']
 }

@@ -1,11 +1,11 @@
 import { signal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
-import { Action } from '../parts/controls.tsx'
-import { fieldOf } from '../parts/form-fields.ts'
-import { ask, cluster, Rejection } from './connection.ts'
-import { timeText, words } from './language.ts'
+import { Action } from '../components/controls.tsx'
+import { readField } from '../components/form-fields.ts'
+import { callApi, cluster, Rejection } from './connection.ts'
+import { formatTime, strings } from './language.ts'
 
-const text = words.sessions
+const labels = strings.sessions
 
 interface Session {
   readonly session_id: string
@@ -34,15 +34,15 @@ export function Sessions({ argument }: { readonly argument: string }) {
     rejection.value = ''
     let isShown = true
     let timer: ReturnType<typeof setTimeout>
-    const look = async () => {
-      const answer = await find(argument).catch((error: unknown) => error)
+    const poll = async () => {
+      const result = await find(argument).catch((error: unknown) => error)
       // Another player may have been asked for meanwhile.
       if (!isShown) return
-      if (Array.isArray(answer)) found.value = answer
-      rejection.value = answer instanceof Rejection ? answer.message : ''
-      timer = setTimeout(() => void look(), REFRESH_MS)
+      if (Array.isArray(result)) found.value = result
+      rejection.value = result instanceof Rejection ? result.message : ''
+      timer = setTimeout(() => void poll(), REFRESH_MS)
     }
-    void look()
+    void poll()
     return () => {
       isShown = false
       clearTimeout(timer)
@@ -56,7 +56,7 @@ export function Sessions({ argument }: { readonly argument: string }) {
         class="fields"
         onSubmit={(event) => {
           event.preventDefault()
-          const name = fieldOf(event.currentTarget, 'name')
+          const name = readField(event.currentTarget, 'name')
           location.hash = `sessions/${encodeURIComponent(name)}`
         }}
       >
@@ -64,18 +64,18 @@ export function Sessions({ argument }: { readonly argument: string }) {
           key={argument}
           name="name"
           type="search"
-          placeholder={text.placeholder}
-          aria-label={text.placeholder}
+          placeholder={labels.placeholder}
+          aria-label={labels.placeholder}
           defaultValue={argument}
         />
-        <button class="main">{text.find}</button>
+        <button class="main">{labels.find}</button>
       </form>
-      {argument === '' && <p class="quiet">{text.first}</p>}
+      {argument === '' && <p class="quiet">{labels.first}</p>}
       {rejection.value !== '' && <p class="bad">{rejection.value}</p>}
       {sessions && (
         <div class={only ? 'beside' : undefined}>
           <div class="panel scrolls" tabIndex={0}>
-            {sessions.length === 0 ? <p class="quiet">{text.none}</p> : <Table sessions={sessions} />}
+            {sessions.length === 0 ? <p class="quiet">{labels.none}</p> : <Table sessions={sessions} />}
           </div>
           {only && <History key={only.session_id} session={only} />}
         </div>
@@ -89,7 +89,7 @@ function Table({ sessions }: { readonly sessions: readonly Session[] }) {
     <table>
       <thead>
         <tr>
-          {text.columns.map((column) => (
+          {labels.columns.map((column) => (
             <th key={column}>{column}</th>
           ))}
         </tr>
@@ -101,8 +101,8 @@ function Table({ sessions }: { readonly sessions: readonly Session[] }) {
               <a href={`#sessions/${session.session_id}`}>{session.user_id}</a>
             </td>
             <td>{session.region}</td>
-            <td class="number">{timeText(Date.parse(session.started_at))}</td>
-            <td class={session.status === 'active' ? 'good' : 'quiet'}>{text.state[session.status]}</td>
+            <td class="number">{formatTime(Date.parse(session.started_at))}</td>
+            <td class={session.status === 'active' ? 'good' : 'quiet'}>{labels.state[session.status]}</td>
           </tr>
         ))}
       </tbody>
@@ -115,9 +115,9 @@ function History({ session }: { readonly session: Session }) {
   const { moves = [], epoch = 0 } = session
   const first = moves.at(-1)?.from ?? region
   const rows = [
-    ...(moves.length < epoch ? [] : [{ at: startedAt, what: text.started(first) }]),
-    ...moves.toReversed().map(({ from, to, moved_at: at }) => ({ at, what: text.moved(from, to) })),
-    ...(status === 'active' ? [] : [{ at: session.exited_at ?? startedAt, what: text.over[status] }]),
+    ...(moves.length < epoch ? [] : [{ at: startedAt, what: labels.started(first) }]),
+    ...moves.toReversed().map(({ from, to, moved_at: at }) => ({ at, what: labels.moved(from, to) })),
+    ...(status === 'active' ? [] : [{ at: session.exited_at ?? startedAt, what: labels.over[status] }]),
   ]
   const others = (cluster.value?.regions ?? []).filter((one) => one.status === 'up' && one.region !== region)
   return (
@@ -129,7 +129,7 @@ function History({ session }: { readonly session: Session }) {
       <ol class="events" tabIndex={0}>
         {rows.map(({ at, what }) => (
           <li key={at + what}>
-            <time>{timeText(Date.parse(at))}</time>
+            <time>{formatTime(Date.parse(at))}</time>
             <span>{what}</span>
           </li>
         ))}
@@ -139,18 +139,18 @@ function History({ session }: { readonly session: Session }) {
           {others.map((one) => (
             <Action
               key={one.region}
-              act={() => ask('POST', `game/sessions/${id}/move`, { region: one.region })}
+              act={() => callApi('POST', `game/sessions/${id}/move`, { region: one.region })}
             >
-              {text.moveTo} {one.region}
+              {labels.moveTo} {one.region}
             </Action>
           ))}
           <Action
             kind="danger"
             // Isolated: a name that runs from right to left must not turn the question round.
-            question={text.confirmEnd(`\u2068${user}\u2069`)}
-            act={() => ask('POST', 'game/exit', { session_id: id })}
+            confirmation={labels.confirmEnd(`\u2068${user}\u2069`)}
+            act={() => callApi('POST', 'game/exit', { session_id: id })}
           >
-            {text.end}
+            {labels.end}
           </Action>
         </div>
       )}
@@ -160,18 +160,18 @@ function History({ session }: { readonly session: Session }) {
 
 async function find(name: string): Promise<readonly Session[]> {
   const list = async (query: string) =>
-    (await ask<{ sessions: readonly Session[] }>('GET', `game/sessions?${query}&limit=${SHOWN}`)).sessions
+    (await callApi<{ sessions: readonly Session[] }>('GET', `game/sessions?${query}&limit=${SHOWN}`)).sessions
   if (name !== '') {
     const [newest, ...others] = await list(`user_id=${encodeURIComponent(name)}`)
     // Only the look-up by id tells the moves.
-    if (newest) return [await ask<Session>('GET', `game/sessions/${newest.session_id}`), ...others]
+    if (newest) return [await callApi<Session>('GET', `game/sessions/${newest.session_id}`), ...others]
     // Many games give their users such ids too.
-    return UUID.test(name) ? [await ask<Session>('GET', `game/sessions/${name}`)] : []
+    return UUID.test(name) ? [await callApi<Session>('GET', `game/sessions/${name}`)] : []
   }
   const { regions = [], servers = [] } = cluster.value ?? {}
   // Main takes players too while no region does.
-  const places = new Set([...regions, ...servers].flatMap(({ region }) => region ?? []))
-  const lists = [...places].map((region) => list(`region=${region}&status=active`))
+  const regionNames = new Set([...regions, ...servers].flatMap(({ region }) => region ?? []))
+  const lists = [...regionNames].map((region) => list(`region=${region}&status=active`))
   const all = (await Promise.all(lists)).flat()
   return all.sort((a, b) => (a.started_at < b.started_at ? 1 : -1)).slice(0, SHOWN)
 }

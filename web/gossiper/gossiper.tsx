@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { fieldOf } from '../parts/form-fields.ts'
+import { readField } from '../components/form-fields.ts'
 import type { PlayersPage, ShownPlayer } from '../../src/platform/http/web-files.ts'
 
 const REFRESH_MS = 2_000
@@ -12,30 +12,30 @@ export function Gossiper(page: PlayersPage) {
   const [hasScript, setHasScript] = useState(false)
   const token = useRef<HTMLInputElement>(null)
 
-  const ask = (path: string) => {
-    const given = token.current?.value ?? ''
+  const request = (path: string) => {
+    const enteredToken = token.current?.value ?? ''
     return fetch(path, {
-      headers: given === '' ? {} : { authorization: `Bearer ${given}` },
+      headers: enteredToken === '' ? {} : { authorization: `Bearer ${enteredToken}` },
       cache: 'no-store',
     })
   }
   const refresh = async () => {
     try {
-      const answer = await ask('leaderboard')
-      if (answer.ok) setShown(readLeaderboard(await answer.text()))
+      const response = await request('leaderboard')
+      if (response.ok) setShown(readLeaderboard(await response.text()))
       setStatus((before) => (before.text === SILENT.text ? { text: '', isBad: false } : before))
     } catch {
       setStatus(SILENT)
     }
   }
   const update = async (form: HTMLFormElement) => {
-    const [playerId, score] = [fieldOf(form, 'playerId'), fieldOf(form, 'score')]
+    const [playerId, score] = [readField(form, 'playerId'), readField(form, 'score')]
     try {
-      const answer = await ask(`update?${new URLSearchParams({ playerId, score })}`)
-      const text = answer.ok
+      const response = await request(`update?${new URLSearchParams({ playerId, score })}`)
+      const text = response.ok
         ? `${playerId} has ${score}. Other nodes learn of it by gossip.`
-        : (await answer.json()).detail
-      setStatus({ text, isBad: !answer.ok })
+        : (await response.json()).detail
+      setStatus({ text, isBad: !response.ok })
     } catch {
       setStatus(SILENT)
     }
@@ -44,11 +44,11 @@ export function Gossiper(page: PlayersPage) {
   useEffect(() => {
     setHasScript(true)
     let next: ReturnType<typeof setTimeout>
-    const keepFresh = async () => {
+    const poll = async () => {
       if (!document.hidden) await refresh()
-      next = setTimeout(() => void keepFresh(), REFRESH_MS)
+      next = setTimeout(() => void poll(), REFRESH_MS)
     }
-    void keepFresh()
+    void poll()
     return () => clearTimeout(next)
   }, [])
 
@@ -98,7 +98,7 @@ export function Gossiper(page: PlayersPage) {
       </section>
       <section class="panel">
         <table>
-          <caption>{captionOf(total, players)}</caption>
+          <caption>{formatCaption(total, players)}</caption>
           <thead>
             <tr>
               {['Rank', 'Player', 'Score', 'Updated'].map((name) => (
@@ -114,7 +114,7 @@ export function Gossiper(page: PlayersPage) {
                 <td>{rank}</td>
                 <th scope="row">{id}</th>
                 <td class="number">{score}</td>
-                <td>{timeText(updatedMs, hasScript)}</td>
+                <td>{formatTime(updatedMs, hasScript)}</td>
               </tr>
             ))}
           </tbody>
@@ -126,7 +126,7 @@ export function Gossiper(page: PlayersPage) {
 
 const SILENT = { text: 'This node does not answer.', isBad: true }
 
-function captionOf(total: number, players: readonly ShownPlayer[] | undefined): string {
+function formatCaption(total: number, players: readonly ShownPlayer[] | undefined): string {
   if (!players) return 'The token is needed to see the players.'
   if (total === 0) return 'No player yet.'
   if (players.length < total) return `The best ${players.length} of ${total} players`
@@ -137,7 +137,7 @@ function captionOf(total: number, players: readonly ShownPlayer[] | undefined): 
 const LAST_DATE_MS = 8_640_000_000_000_000
 
 /** Without scripts the place of the reader is unknown, and so the time is that of Greenwich. */
-function timeText(ms: number, isLocal: boolean): string {
+function formatTime(ms: number, isLocal: boolean): string {
   if (Math.abs(ms) > LAST_DATE_MS) return ''
   const date = new Date(ms)
   return isLocal ? date.toLocaleString() : `${date.toISOString().slice(0, 19).replace('T', ' ')} UTC`

@@ -1,8 +1,8 @@
 import { hydrate } from 'preact'
-import '../parts/tokens.css'
-import '../parts/base.css'
+import '../components/tokens.css'
+import '../components/base.css'
 import './gossiper.css'
 import { Gossiper } from './gossiper.tsx'
 
-const place = document.querySelector('main')
-if (place) hydrate(<Gossiper {...JSON.parse(document.getElementById('page')?.textContent ?? '')} />, place)
+const root = document.querySelector('main')
+if (root) hydrate(<Gossiper {...JSON.parse(document.getElementById('page')?.textContent ?? '')} />, root)

@@ -4,44 +4,44 @@ import { type Preset, presetOptions } from '../../src/lab/maelstrom/bench/preset
 import { runPage } from '../../src/lab/maelstrom/bench/report/run-page.ts'
 import { runInProcess } from '../../src/lab/maelstrom/bench/run/in-process.ts'
 import { findVariant, WORKLOADS } from '../../src/lab/maelstrom/workloads/workloads.ts'
-import { wholeNumber } from './cluster.tsx'
+import { parseInteger } from './cluster.tsx'
 import { Choice } from './fields.tsx'
 import { commandLine } from './share.tsx'
 import { VirtualRun } from './virtual-run.tsx'
-import { words } from './words.ts'
+import { strings } from './strings.ts'
 
 interface ChallengeProps {
   readonly preset: Preset
-  readonly given: URLSearchParams
+  readonly params: URLSearchParams
 }
 
 /** Our program for a distributed-systems challenge, under its load and faults. */
-export function Challenge({ preset, given }: ChallengeProps) {
+export function Challenge({ preset, params }: ChallengeProps) {
   const { name, workload, answers, limits } = preset
-  const run = async (asked: URLSearchParams) => {
-    const variant = findVariant(workload, asked.get('variant') ?? undefined)
+  const run = async (submitted: URLSearchParams) => {
+    const variant = findVariant(workload, submitted.get('variant') ?? undefined)
     if (!variant.ok) throw new Error(variant.message)
     const load = LOAD_KINDS.get(workload)
     assert(load, 'each challenge has a load')
-    const seed = wholeNumber('--seed', asked.get('seed') ?? '', Number.MAX_SAFE_INTEGER)
+    const seed = parseInteger('--seed', submitted.get('seed') ?? '', Number.MAX_SAFE_INTEGER)
     const finished = runInProcess({ ...presetOptions(preset), seed }, load, await variant.load())
     return runPage(`${name} ${variant.name}`, finished, limits)
   }
   return (
     <VirtualRun
       name={name}
-      command={(asked) => `${commandLine(`glomers ${name}`, asked)} --in-process`}
+      command={(submitted) => `${commandLine(`glomers ${name}`, submitted)} --in-process`}
       run={run}
     >
       <label>
-        {words.seed} <input name="seed" defaultValue={given.get('seed') ?? '1'} size={6} />
+        {strings.seed} <input name="seed" defaultValue={params.get('seed') ?? '1'} size={6} />
       </label>
       <label>
-        {words.variant}{' '}
+        {strings.variant}{' '}
         <Choice
           name="variant"
           all={Object.keys(WORKLOADS[workload]?.variants ?? {})}
-          chosen={given.get('variant') ?? answers[0].variant}
+          chosen={params.get('variant') ?? answers[0].variant}
         />
       </label>
     </VirtualRun>

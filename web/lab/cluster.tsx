@@ -5,15 +5,15 @@ import { clusterPage } from '../../src/lab/simulator/report/cluster/cluster-page
 import { durationMs, readPartitions, readStops } from '../../src/lab/simulator/world/schedule.ts'
 import { commandLine } from './share.tsx'
 import { VirtualRun } from './virtual-run.tsx'
-import { words } from './words.ts'
+import { strings } from './strings.ts'
 
 /** As the flags of `gamemesh sim cluster` have them. */
 const FIELDS = {
-  seed: { name: words.seed, start: '1' },
-  nodes: { name: words.nodes, start: '6' },
-  kill: { name: words.kill, start: 'node-3@500ms' },
-  partition: { name: words.partition, start: 'node-0,node-1|*@5s-9s' },
-  duration: { name: words.duration, start: '15s' },
+  seed: { name: strings.seed, start: '1' },
+  nodes: { name: strings.nodes, start: '6' },
+  kill: { name: strings.kill, start: 'node-3@500ms' },
+  partition: { name: strings.partition, start: 'node-0,node-1|*@5s-9s' },
+  duration: { name: strings.duration, start: '15s' },
 } as const
 
 /** A run of more nodes would keep the page busy for long. */
@@ -21,39 +21,39 @@ const MAX_NODES = 64
 const MAX_DURATION_MS = 120_000
 
 /** The engine that the servers run, on a virtual network with faults. */
-export function Cluster({ given }: { readonly given: URLSearchParams }) {
+export function Cluster({ params }: { readonly params: URLSearchParams }) {
   return (
     <VirtualRun
       name="cluster"
-      command={(asked) =>
+      command={(submitted) =>
         commandLine(
           'sim cluster',
-          [...asked].filter(([, value]) => value !== ''),
+          [...submitted].filter(([, value]) => value !== ''),
         )
       }
       run={run}
     >
       {Object.entries(FIELDS).map(([field, { name, start }]) => (
         <label key={field}>
-          {name} <input name={field} defaultValue={given.get(field) ?? start} size={start.length + 1} />
+          {name} <input name={field} defaultValue={params.get(field) ?? start} size={start.length + 1} />
         </label>
       ))}
     </VirtualRun>
   )
 }
 
-function run(given: URLSearchParams) {
-  const text = (name: keyof typeof FIELDS) => given.get(name) ?? ''
-  const list = (name: keyof typeof FIELDS) => (text(name) === '' ? [] : [text(name)])
-  const nodes = wholeNumber('--nodes', text('nodes'), MAX_NODES)
-  const runsMs = durationMs(text('duration'))
+function run(params: URLSearchParams) {
+  const param = (name: keyof typeof FIELDS) => params.get(name) ?? ''
+  const list = (name: keyof typeof FIELDS) => (param(name) === '' ? [] : [param(name)])
+  const nodes = parseInteger('--nodes', param('nodes'), MAX_NODES)
+  const runsMs = durationMs(param('duration'))
   if (runsMs === undefined || runsMs > MAX_DURATION_MS)
     throw new RangeError(
-      `--duration ${text('duration')}: at most ${MAX_DURATION_MS / 1000}s here, such as 15s`,
+      `--duration ${param('duration')}: at most ${MAX_DURATION_MS / 1000}s here, such as 15s`,
     )
   const options = {
     ...DEFAULT_CLUSTER,
-    seed: wholeNumber('--seed', text('seed'), Number.MAX_SAFE_INTEGER),
+    seed: parseInteger('--seed', param('seed'), Number.MAX_SAFE_INTEGER),
     nodes,
     durationMs: runsMs,
     schedule: {
@@ -75,8 +75,8 @@ function run(given: URLSearchParams) {
   })
 }
 
-export function wholeNumber(flag: string, text: string, most: number): number {
-  const value = Number(text)
-  if (/^\d+$/.test(text) && value >= 1 && value <= most) return value
-  throw new RangeError(`${flag} ${text}: a whole number from 1 to ${most}`)
+export function parseInteger(flag: string, param: string, max: number): number {
+  const value = Number(param)
+  if (/^\d+$/.test(param) && value >= 1 && value <= max) return value
+  throw new RangeError(`${flag} ${param}: a whole number from 1 to ${max}`)
 }

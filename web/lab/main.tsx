@@ -1,9 +1,9 @@
 import { useSignal } from '@preact/signals'
 import { type ComponentType, render } from 'preact'
 import { useEffect } from 'preact/hooks'
-import '../parts/tokens.css'
-import '../parts/base.css'
-import '../parts/charts.css'
+import '../components/tokens.css'
+import '../components/base.css'
+import '../components/charts.css'
 import '../report/report.css'
 import './lab.css'
 import { wordsFor } from '../../src/backend/console/i18n/languages.ts'
@@ -12,7 +12,7 @@ import type { EpidemicOptions } from '../../src/lab/simulator/epidemic/options.t
 import { START } from '../../src/lab/simulator/serve/start.ts'
 import { address, goTo } from './address.ts'
 import { Message } from './message.tsx'
-import { words } from './words.ts'
+import { strings } from './strings.ts'
 
 /** Only `gamemesh sim serve` gives options. Other servers have the console, and no API of the simulator. */
 const served = document.getElementById('page')?.textContent
@@ -21,7 +21,7 @@ const base: EpidemicOptions = served ? JSON.parse(served) : START
 const { views } = wordsFor(navigator.language)
 
 function Lab() {
-  const { name, given } = address.value
+  const { name, params } = address.value
   const preset = findPreset(name)
   const chosen = preset || name === 'cluster' ? name : 'message'
   return (
@@ -45,17 +45,17 @@ function Lab() {
       <main>
         <div class="headline">
           <div>
-            <h1>{words.title}</h1>
-            <p class="quiet">{words.hint}</p>
+            <h1>{strings.title}</h1>
+            <p class="quiet">{strings.hint}</p>
           </div>
           <label>
-            {words.experiment}{' '}
+            {strings.experiment}{' '}
             <select value={chosen} onChange={(event) => goTo(event.currentTarget.value)}>
-              <option value="message">{words.message}</option>
-              <option value="cluster">{words.cluster}</option>
+              <option value="message">{strings.message}</option>
+              <option value="cluster">{strings.cluster}</option>
               {PRESETS.map(({ name: one, workload }) => (
                 <option key={one} value={one}>
-                  {words.challenge(one, workload)}
+                  {strings.challenge(one, workload)}
                 </option>
               ))}
             </select>
@@ -63,10 +63,10 @@ function Lab() {
         </div>
         {/* Each new address is a new experiment, also one that is pasted here. */}
         {chosen === 'message' && (
-          <Message key={given} given={given} base={base} hasApi={served !== undefined} />
+          <Message key={params} params={params} base={base} hasApi={served !== undefined} />
         )}
-        {chosen === 'cluster' && <Loaded key={given} from={loadCluster} given={given} />}
-        {preset && <Loaded key={given} from={loadChallenge} preset={preset} given={given} />}
+        {chosen === 'cluster' && <Loaded key={params} from={loadCluster} params={params} />}
+        {preset && <Loaded key={params} from={loadChallenge} preset={preset} params={params} />}
       </main>
     </>
   )
@@ -85,5 +85,5 @@ function Loaded<Props extends object>({ from, ...props }: LoadedProps<Props>) {
   return Part ? <Part {...(props as unknown as Props)} /> : null
 }
 
-document.documentElement.lang = words.locale
+document.documentElement.lang = strings.locale
 render(<Lab />, document.body)

@@ -1,15 +1,15 @@
 import { signal } from '@preact/signals'
 import type { EpidemicOptions } from '../../src/lab/simulator/epidemic/options.ts'
 import type { EpidemicReport } from '../../src/lab/simulator/epidemic/report.ts'
-import { type Census, DOWN } from './stage/chronicle.ts'
+import { type NodeCounts, DOWN } from './stage/run-history.ts'
 import { MAX_DRAWN_NODES } from './stage/layout.ts'
 import type { Link } from './stage/links.ts'
-import { type Deed, Playback } from './stage/playback.ts'
+import { type Action, Playback } from './stage/playback.ts'
 import { Player } from './stage/player.ts'
 import type { Tool } from './stage/pointer.ts'
 import { START_SPEED } from './stage/speeds.ts'
 import { short } from '../../src/lab/simulator/report/text.ts'
-import { words } from './words.ts'
+import { strings } from './strings.ts'
 
 /** Of large networks the report, which counts all nodes, is made anew only so often while it plays. */
 const FRAMES_PER_REPORT = 15
@@ -26,21 +26,21 @@ export class MessageRun {
   /** It stands out on the stage. */
   readonly isChosen = signal(false)
   playback: Playback
-  census: Census
+  counts: NodeCounts
   report: EpidemicReport
   readonly #player: Player
 
   constructor(options: EpidemicOptions) {
     this.playback = new Playback(options)
-    this.census = this.playback.look()
+    this.counts = this.playback.updateStates()
     this.report = this.playback.report()
     this.#player = new Player(this.playback, START_SPEED, () => this.#onFrame())
     this.#start()
   }
 
   /** Deeds on a network with other nodes or links would mean something else, so only a run of the same ones keeps them. */
-  begin(options: EpidemicOptions, deeds: readonly Deed[] = []): void {
-    this.playback = new Playback(options, deeds)
+  begin(options: EpidemicOptions, actions: readonly Action[] = []): void {
+    this.playback = new Playback(options, actions)
     this.#start()
   }
 
@@ -67,11 +67,11 @@ export class MessageRun {
     this.pause()
     this.playback.show(atMs)
     this.redraw()
-    this.#tellEnd()
+    this.#announceEnd()
   }
 
   redraw(): void {
-    this.census = this.playback.look()
+    this.counts = this.playback.updateStates()
     const frame = this.frame.peek() + 1
     if (!this.#player.isPlaying || !this.isLarge || frame % FRAMES_PER_REPORT === 0)
       this.report = this.playback.report()
@@ -83,8 +83,8 @@ export class MessageRun {
   }
 
   isDown(node: number): boolean {
-    const { chronicle, shownMs } = this.playback
-    return this.hasNode(node) && chronicle.stateAt(shownMs, node) === DOWN
+    const { runHistory, shownMs } = this.playback
+    return this.hasNode(node) && runHistory.stateAt(shownMs, node) === DOWN
   }
 
   choose(node: number): void {
@@ -98,28 +98,28 @@ export class MessageRun {
     const isDown = this.isDown(node)
     this.#act(
       { kind: isDown ? 'revive' : 'kill', nodes: [node] },
-      (isDown ? words.revived : words.died)(node),
+      (isDown ? strings.revived : strings.died)(node),
     )
   }
 
-  cutOrMend(kind: 'cut' | 'mend', links: readonly Link[]): void {
+  cutOrHeal(kind: 'cut' | 'heal', links: readonly Link[]): void {
     if (links.length > 0)
-      this.#act({ kind, links }, (kind === 'cut' ? words.cut : words.mended)(links.length))
+      this.#act({ kind, links }, (kind === 'cut' ? strings.cut : strings.healed)(links.length))
   }
 
   #start(): void {
     this.#player.use(this.playback)
-    this.status.value = this.isLarge ? words.manyNodes : ''
+    this.status.value = this.isLarge ? strings.manyNodes : ''
     this.redraw()
     if (matchMedia('(prefers-reduced-motion: reduce)').matches) this.pause()
     else this.play()
   }
 
-  #act(deed: Deed, told: string): void {
-    if (this.playback.isAtEnd) this.status.value = words.over
+  #act(action: Action, status: string): void {
+    if (this.playback.isAtEnd) this.status.value = strings.over
     else {
-      this.playback.act(deed)
-      this.status.value = told
+      this.playback.act(action)
+      this.status.value = status
       this.redraw()
     }
   }
@@ -127,15 +127,15 @@ export class MessageRun {
   #onFrame(): void {
     this.isPlaying.value = this.#player.isPlaying
     this.redraw()
-    if (!this.#player.isPlaying) this.#tellEnd()
+    if (!this.#player.isPlaying) this.#announceEnd()
   }
 
-  #tellEnd(): void {
+  #announceEnd(): void {
     if (!this.playback.isAtEnd) return
     const { converged, convergenceMs, rounds, live, reached } = this.report
     this.status.value =
       converged && convergenceMs !== null && rounds !== null
-        ? words.converged(short(convergenceMs, 1), short(rounds, 1))
-        : words.notConverged(reached, live)
+        ? strings.converged(short(convergenceMs, 1), short(rounds, 1))
+        : strings.notConverged(reached, live)
   }
 }

@@ -17,14 +17,14 @@ import { Stage } from './stage/stage.ts'
 import { Surface } from './stage/surface.ts'
 import { onThemeChange, readTheme } from './stage/theme.ts'
 import { grouped, percent, short } from '../../src/lab/simulator/report/text.ts'
-import { fieldsOf } from '../parts/form-fields.ts'
+import { readFields } from '../components/form-fields.ts'
 import { setAddress } from './address.ts'
 import { Choice, Field } from './fields.tsx'
 import { NodePanel } from './node-panel.tsx'
-import { MessageFigures } from './message-figures.tsx'
+import { MessageStats } from './message-stats.tsx'
 import { MessageRun } from './message-run.ts'
 import { commandLine, Share } from './share.tsx'
-import { words } from './words.ts'
+import { strings } from './strings.ts'
 
 /** More would take the memory of a browser. */
 const MAX_NODES = 1_000_000
@@ -34,7 +34,7 @@ const MAX_FLOOD_NODES = 1_000
 const SLIDER_STEPS = 1_000
 
 interface MessageProps {
-  readonly given: URLSearchParams
+  readonly params: URLSearchParams
   /** What the address does not say. */
   readonly base: EpidemicOptions
   /** The server of this page runs simulations too. */
@@ -42,13 +42,13 @@ interface MessageProps {
 }
 
 /** One node knows something new: how the others learn of it, and what gets in the way. */
-export function Message({ given, base, hasApi }: MessageProps) {
-  const first = useMemo(() => read(given, base), [])
+export function Message({ params, base, hasApi }: MessageProps) {
+  const first = useMemo(() => read(params, base), [])
   const run = useMemo(() => new MessageRun(first.options ?? base), [])
   const rejection = useSignal(first.rejection)
   useEffect(() => () => run.pause(), [])
-  const begin = (asked: URLSearchParams) => {
-    const { options, rejection: why } = read(asked, base)
+  const begin = (submitted: URLSearchParams) => {
+    const { options, rejection: why } = read(submitted, base)
     rejection.value = why
     if (!options) return run.pause()
     setAddress('message', parametersOf(options))
@@ -58,8 +58,8 @@ export function Message({ given, base, hasApi }: MessageProps) {
     if (!run.hasNode(node)) return
     const options = { ...run.playback.options, origins: [node] }
     setAddress('message', parametersOf(options))
-    run.begin(options, run.playback.startDeeds)
-    run.status.value = words.begins(node)
+    run.begin(options, run.playback.initialActions)
+    run.status.value = strings.begins(node)
   }
   return (
     <div class="beside">
@@ -70,7 +70,7 @@ export function Message({ given, base, hasApi }: MessageProps) {
           <Transport run={run} />
           <p role="status">{run.status}</p>
           <ul class="legend network">
-            {Object.entries(words.legend).map(([kind, text]) => (
+            {Object.entries(strings.legend).map(([kind, text]) => (
               <li key={kind}>
                 <i class={kind} />
                 {text}
@@ -82,37 +82,37 @@ export function Message({ given, base, hasApi }: MessageProps) {
       </div>
       <div class="stack">
         <section class="panel">
-          <h2>{words.settings}</h2>
+          <h2>{strings.settings}</h2>
           <Settings options={run.playback.options} rejection={rejection.value} onChange={begin} />
-          <Share command={() => commandOf(run.playback.options)} />
+          <Share command={() => toCommand(run.playback.options)} />
         </section>
         <NodePanel run={run} startAt={startAt} />
-        <MessageFigures run={run} hasApi={hasApi} />
+        <MessageStats run={run} hasApi={hasApi} />
       </div>
     </div>
   )
 }
 
-function commandOf(options: EpidemicOptions): string {
+function toCommand(options: EpidemicOptions): string {
   const flags = [...parametersOf(options)].map(
     ([name, value]) => [name, name === 'origin' ? `node-${value}` : value] as const,
   )
   return commandLine('sim', flags)
 }
 
-interface Asked {
+interface ParsedOptions {
   readonly options?: EpidemicOptions
   readonly rejection?: { readonly name?: string; readonly text: string }
 }
 
-function read(given: URLSearchParams, base: EpidemicOptions): Asked {
+function read(params: URLSearchParams, base: EpidemicOptions): ParsedOptions {
   try {
-    const options = readParameters(given, base)
+    const options = readParameters(params, base)
     const isFlood = sendsToAllPairs(options)
-    const most = isFlood ? MAX_FLOOD_NODES : MAX_NODES
+    const max = isFlood ? MAX_FLOOD_NODES : MAX_NODES
     const where = isFlood ? 'in a flood in a page' : 'in a page'
     const { nodes = DEFAULT_OPTIONS.nodes } = options
-    if (nodes > most) throw new OptionError('nodes', nodes, `at most ${most} ${where}`)
+    if (nodes > max) throw new OptionError('nodes', nodes, `at most ${max} ${where}`)
     return { options }
   } catch (error) {
     const name = error instanceof OptionError ? { name: error.option } : {}
@@ -126,7 +126,7 @@ function Tools({ run }: { readonly run: MessageRun }) {
   return (
     <div class="headline">
       <fieldset class="tools" disabled={run.isLarge}>
-        <legend>{words.tools}</legend>
+        <legend>{strings.tools}</legend>
         {TOOLS.map((tool) => (
           <label key={tool}>
             <input
@@ -135,17 +135,17 @@ function Tools({ run }: { readonly run: MessageRun }) {
               checked={run.tool.value === tool}
               onChange={() => (run.tool.value = tool)}
             />
-            <span>{words.tool[tool][0]}</span>
+            <span>{strings.tool[tool][0]}</span>
           </label>
         ))}
-        <span class="quiet">{run.isLarge ? '' : words.tool[run.tool.value][1]}</span>
+        <span class="quiet">{run.isLarge ? '' : strings.tool[run.tool.value][1]}</span>
       </fieldset>
       <div class="buttons">
-        <button disabled={links === undefined} onClick={() => run.cutOrMend('cut', linksBetweenHalves(run))}>
-          {words.halve}
+        <button disabled={links === undefined} onClick={() => run.cutOrHeal('cut', linksBetweenHalves(run))}>
+          {strings.halve}
         </button>
-        <button onClick={() => run.cutOrMend('mend', [...run.playback.cutLinks().values()])}>
-          {words.mendAll}
+        <button onClick={() => run.cutOrHeal('heal', [...run.playback.cutLinks().values()])}>
+          {strings.healAll}
         </button>
       </div>
     </div>
@@ -172,7 +172,7 @@ function Network({ run, startAt }: NetworkProps) {
     const pointer = new StagePointer(canvas.current, stage, {
       tool: () => run.tool.peek(),
       playback: () => run.playback,
-      onLinks: (tool, links) => run.cutOrMend(tool, links),
+      onLinks: (tool, links) => run.cutOrHeal(tool, links),
       onNode: (tool, node) => {
         run.choose(node)
         if (tool === 'kill') run.killOrRevive(node)
@@ -198,9 +198,15 @@ function Network({ run, startAt }: NetworkProps) {
       stopDrawing()
     }
   }, [])
-  const isCutting = run.tool.value === 'cut' || run.tool.value === 'mend'
+  const isCutting = run.tool.value === 'cut' || run.tool.value === 'heal'
   return (
-    <canvas ref={canvas} id="stage" class={isCutting ? 'cutting' : ''} role="img" aria-label={words.stage} />
+    <canvas
+      ref={canvas}
+      id="stage"
+      class={isCutting ? 'cutting' : ''}
+      role="img"
+      aria-label={strings.stage}
+    />
   )
 }
 
@@ -213,12 +219,12 @@ function Transport({ run }: { readonly run: MessageRun }) {
   return (
     <div class="fields">
       <button class="main" onClick={() => (isPlaying.value ? run.pause() : run.play())}>
-        {isPlaying.value ? words.pause : words.play}
+        {isPlaying.value ? strings.pause : strings.play}
       </button>
-      <button onClick={() => run.show(shownMs + roundMs)}>{words.step}</button>
-      <button onClick={() => run.begin(playback.options, playback.startDeeds)}>{words.restart}</button>
+      <button onClick={() => run.show(shownMs + roundMs)}>{strings.step}</button>
+      <button onClick={() => run.begin(playback.options, playback.initialActions)}>{strings.restart}</button>
       <label class="time">
-        <span>{words.time}</span>
+        <span>{strings.time}</span>
         <input
           type="range"
           min="0"
@@ -229,11 +235,11 @@ function Transport({ run }: { readonly run: MessageRun }) {
         />
       </label>
       <span id="time-text">{time}</span>
-      <label for={field}>{words.speed}</label>
+      <label for={field}>{strings.speed}</label>
       <select id={field} onChange={(event) => (run.speed = Number(event.currentTarget.value))}>
         {SPEEDS.map((speed) => (
           <option key={speed} value={speed} selected={speed === START_SPEED}>
-            {words.speedOf(speed)}
+            {strings.speedLabel(speed)}
           </option>
         ))}
       </select>
@@ -252,24 +258,24 @@ function Curve({ run }: { readonly run: MessageRun }) {
     })
   }, [])
   void run.frame.value
-  const { playback, census } = run
+  const { playback, counts } = run
   return (
     <section class="panel">
-      <h2>{words.curve}</h2>
-      <canvas ref={canvas} class="curve" role="img" aria-label={words.curve} />
+      <h2>{strings.curve}</h2>
+      <canvas ref={canvas} class="curve" role="img" aria-label={strings.curve} />
       <p class="quiet" id="coverage-text">
-        {words.know(
+        {strings.know(
           short(playback.shownMs, 1),
-          grouped(census.know),
+          grouped(counts.know),
           grouped(playback.nodes),
-          census.down === 0 ? undefined : grouped(census.down),
+          counts.down === 0 ? undefined : grouped(counts.down),
         )}
       </p>
     </section>
   )
 }
 
-type LatencyField = readonly [name: keyof typeof words.latencyField, start: number]
+type LatencyField = readonly [name: keyof typeof strings.latencyField, start: number]
 
 /** What the numbers of each kind mean, and where they start. */
 const LATENCY_FIELDS: Readonly<Record<Latency['kind'], readonly LatencyField[]>> = {
@@ -287,7 +293,7 @@ const LATENCY_FIELDS: Readonly<Record<Latency['kind'], readonly LatencyField[]>>
 }
 
 /** As a parameter has it. */
-const LATENCY_TEXTS: Readonly<Record<Latency['kind'], (first: string, second: string) => string>> = {
+const LATENCY_FORMATS: Readonly<Record<Latency['kind'], (first: string, second: string) => string>> = {
   constant: (first) => first,
   uniform: (first, second) => `${first}..${second}`,
   exponential: (first) => `exponential:${first}`,
@@ -297,25 +303,25 @@ const LATENCY_TEXTS: Readonly<Record<Latency['kind'], (first: string, second: st
 
 interface SettingsProps {
   readonly options: EpidemicOptions
-  readonly rejection: Asked['rejection']
-  readonly onChange: (given: URLSearchParams) => void
+  readonly rejection: ParsedOptions['rejection']
+  readonly onChange: (params: URLSearchParams) => void
 }
 
-function Settings({ options: given, rejection, onChange }: SettingsProps) {
+function Settings({ options: params, rejection, onChange }: SettingsProps) {
   const form = useRef<HTMLFormElement>(null)
-  const first = useMemo(() => ({ ...DEFAULT_OPTIONS, ...given }), [])
+  const first = useMemo(() => ({ ...DEFAULT_OPTIONS, ...params }), [])
   const kind = useSignal<Latency['kind']>(first.latency.kind)
   const drop = useSignal(first.drop)
   const change = () => {
     if (!form.current) return
-    const asked = fieldsOf(form.current)
-    const [from = '', to = ''] = asked.getAll('latency-value')
-    asked.delete('latency-value')
-    asked.set('latency', LATENCY_TEXTS[kind.value](from, to))
+    const submitted = readFields(form.current)
+    const [from = '', to = ''] = submitted.getAll('latency-value')
+    submitted.delete('latency-value')
+    submitted.set('latency', LATENCY_FORMATS[kind.value](from, to))
     // A node that is no longer there cannot begin.
-    const origin = given.origins?.[0] ?? 0
-    asked.set('origin', String(origin < Number(asked.get('nodes')) ? origin : 0))
-    onChange(asked)
+    const origin = params.origins?.[0] ?? 0
+    submitted.set('origin', String(origin < Number(submitted.get('nodes')) ? origin : 0))
+    onChange(submitted)
   }
   const isWrong = (name: string) => rejection?.name === name
   const numbers = Object.values(first.latency).filter((value) => typeof value === 'number')
@@ -330,7 +336,7 @@ function Settings({ options: given, rejection, onChange }: SettingsProps) {
         change()
       }}
     >
-      <Field name={words.nodes}>
+      <Field name={strings.nodes}>
         <input
           name="nodes"
           type="number"
@@ -338,7 +344,7 @@ function Settings({ options: given, rejection, onChange }: SettingsProps) {
           aria-invalid={isWrong('nodes')}
         />
       </Field>
-      <Field name={words.fanout}>
+      <Field name={strings.fanout}>
         <input
           name="fanout"
           type="number"
@@ -346,7 +352,7 @@ function Settings({ options: given, rejection, onChange }: SettingsProps) {
           aria-invalid={isWrong('fanout')}
         />
       </Field>
-      <Field name={words.loss} note={<span id="drop-text">{`${short(drop.value * 100, 1)} %`}</span>}>
+      <Field name={strings.loss} note={<span id="drop-text">{`${short(drop.value * 100, 1)} %`}</span>}>
         <input
           name="drop"
           type="range"
@@ -358,18 +364,18 @@ function Settings({ options: given, rejection, onChange }: SettingsProps) {
           onInput={(event) => (drop.value = event.currentTarget.valueAsNumber)}
         />
       </Field>
-      <Field name={words.seed}>
+      <Field name={strings.seed}>
         <input name="seed" type="number" defaultValue={String(first.seed)} aria-invalid={isWrong('seed')} />
       </Field>
-      <Field name={words.strategy}>
+      <Field name={strings.strategy}>
         <Choice name="strategy" all={STRATEGIES} chosen={first.strategy} />
       </Field>
-      <Field name={words.topology}>
+      <Field name={strings.topology}>
         <Choice name="topology" all={TOPOLOGIES} chosen={first.topology} />
       </Field>
-      <Field name={words.latency}>
+      <Field name={strings.latency}>
         <select onInput={(event) => (kind.value = event.currentTarget.value as Latency['kind'])}>
-          {Object.entries(words.latencies).map(([name, text]) => (
+          {Object.entries(strings.latencies).map(([name, text]) => (
             <option key={name} value={name} selected={name === first.latency.kind}>
               {text}
             </option>
@@ -377,7 +383,7 @@ function Settings({ options: given, rejection, onChange }: SettingsProps) {
         </select>
       </Field>
       {LATENCY_FIELDS[kind.value].map(([name, start], index) => (
-        <Field key={`${kind.value} ${name}`} name={words.latencyField[name]}>
+        <Field key={`${kind.value} ${name}`} name={strings.latencyField[name]}>
           <input
             name="latency-value"
             type="number"

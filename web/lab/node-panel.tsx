@@ -1,9 +1,9 @@
 import { useSignal } from '@preact/signals'
-import { KNOWS } from './stage/chronicle.ts'
+import { INFORMED } from './stage/run-history.ts'
 import type { Link } from './stage/links.ts'
 import { grouped, short } from '../../src/lab/simulator/report/text.ts'
 import type { MessageRun } from './message-run.ts'
-import { words } from './words.ts'
+import { strings } from './strings.ts'
 
 const MAX_ROWS = 1_000
 
@@ -21,35 +21,35 @@ export function NodePanel({ run, startAt }: NodePanelProps) {
   const isLink = run.hasNode(node) && run.hasNode(peer.value) && peer.value !== node
   const link: readonly Link[] = isLink ? [[node, peer.value]] : []
   const isCut = link.some((one) => playback.isCut(one))
-  const linksOfNode = () => (run.hasNode(node) ? playback.linksOf(node) : [])
+  const nodeLinks = () => (run.hasNode(node) ? playback.getLinks(node) : [])
   const last = playback.nodes - 1
   return (
     <section class="panel">
-      <h2>{words.byHand}</h2>
+      <h2>{strings.byHand}</h2>
       <div class="fields">
-        <NodeField name={words.node} last={last} value={node} onInput={(chosen) => run.choose(chosen)} />
-        <button onClick={() => startAt(node)}>{words.startHere}</button>
+        <NodeField name={strings.node} last={last} value={node} onInput={(chosen) => run.choose(chosen)} />
+        <button onClick={() => startAt(node)}>{strings.startHere}</button>
         <button onClick={() => run.killOrRevive(node)}>
-          {run.isDown(node) ? words.revive : words.killNode}
+          {run.isDown(node) ? strings.revive : strings.killNode}
         </button>
-        <button disabled={run.isLarge} onClick={() => run.cutOrMend('cut', linksOfNode())}>
-          {words.cutAll}
+        <button disabled={run.isLarge} onClick={() => run.cutOrHeal('cut', nodeLinks())}>
+          {strings.cutAll}
         </button>
-        <button disabled={run.isLarge} onClick={() => run.cutOrMend('mend', linksOfNode())}>
-          {words.mendNode}
+        <button disabled={run.isLarge} onClick={() => run.cutOrHeal('heal', nodeLinks())}>
+          {strings.healNode}
         </button>
         <NodeField
-          name={words.peer}
+          name={strings.peer}
           last={last}
           value={peer.value}
           onInput={(chosen) => (peer.value = chosen)}
         />
-        <button onClick={() => run.cutOrMend(isCut ? 'mend' : 'cut', link)}>
-          {isCut ? words.mendLink : words.cutLink}
+        <button onClick={() => run.cutOrHeal(isCut ? 'heal' : 'cut', link)}>
+          {isCut ? strings.healLink : strings.cutLink}
         </button>
       </div>
       <p class="quiet" id="node-text">
-        {sentenceOf(run, node)}
+        {describeNode(run, node)}
       </p>
       <NodeTable run={run} />
     </section>
@@ -78,47 +78,49 @@ function NodeField({ name, last, value, onInput }: NodeFieldProps) {
   )
 }
 
-function sentenceOf(run: MessageRun, node: number): string {
+function describeNode(run: MessageRun, node: number): string {
   // The field is empty.
   if (Number.isNaN(node)) return ''
-  if (!run.hasNode(node)) return words.noNode(node)
-  if (run.isDown(node)) return words.nodeDead(node)
-  const { chronicle, shownMs } = run.playback
-  return chronicle.stateAt(shownMs, node) === KNOWS
-    ? words.nodeKnows(node, short(chronicle.learnedMs(node), 1))
-    : words.nodeIgnorant(node)
+  if (!run.hasNode(node)) return strings.noNode(node)
+  if (run.isDown(node)) return strings.nodeDead(node)
+  const { runHistory, shownMs } = run.playback
+  return runHistory.stateAt(shownMs, node) === INFORMED
+    ? strings.nodeKnows(node, short(runHistory.learnedMs(node), 1))
+    : strings.nodeUninformed(node)
 }
 
 function NodeTable({ run }: { readonly run: MessageRun }) {
   const isOpen = useSignal(false)
   void run.frame.value
   const { playback } = run
-  const { nodes, chronicle, shownMs, states } = playback
+  const { nodes, runHistory, shownMs, states } = playback
   const shown = Math.min(nodes, MAX_ROWS)
-  const { legend } = words
-  const names = [legend.ignorant, legend.knows, legend.dead]
+  const { legend } = strings
+  const names = [legend.uninformed, legend.knows, legend.dead]
   return (
     <details onToggle={(event) => (isOpen.value = event.currentTarget.open)}>
-      <summary>{words.everyNode}</summary>
+      <summary>{strings.everyNode}</summary>
       {isOpen.value && (
-        <div class="wide" tabIndex={0} role="region" aria-label={words.everyNode}>
+        <div class="wide" tabIndex={0} role="region" aria-label={strings.everyNode}>
           <table>
-            {shown < nodes && <caption>{words.first(grouped(shown), grouped(nodes))}</caption>}
+            {shown < nodes && <caption>{strings.first(grouped(shown), grouped(nodes))}</caption>}
             <thead>
               <tr>
-                <th scope="col">{words.node}</th>
-                <th scope="col">{words.state}</th>
-                <th scope="col">{words.since}</th>
+                <th scope="col">{strings.node}</th>
+                <th scope="col">{strings.state}</th>
+                <th scope="col">{strings.since}</th>
               </tr>
             </thead>
             <tbody id="nodes-table">
               {Array.from({ length: shown }, (_, node) => {
-                const learnedMs = chronicle.learnedMs(node)
+                const learnedMs = runHistory.learnedMs(node)
                 return (
                   <tr key={node}>
                     <th scope="row">{node}</th>
                     <td>{names[states[node] ?? 0]}</td>
-                    <td>{states[node] === KNOWS && learnedMs <= shownMs && `${short(learnedMs, 1)} ms`}</td>
+                    <td>
+                      {states[node] === INFORMED && learnedMs <= shownMs && `${short(learnedMs, 1)} ms`}
+                    </td>
                   </tr>
                 )
               })}

@@ -3,18 +3,18 @@ import type { ComponentChildren } from 'preact'
 import { useEffect, useRef } from 'preact/hooks'
 import { errorMessage } from '../../src/base/errors.ts'
 import type * as data from '../../src/base/report.ts'
-import { fieldsOf } from '../parts/form-fields.ts'
+import { readFields } from '../components/form-fields.ts'
 import { Report } from '../report/report.tsx'
 import { setAddress } from './address.ts'
 import { Share } from './share.tsx'
-import { words } from './words.ts'
+import { strings } from './strings.ts'
 
 interface VirtualRunProps {
   /** As the address names it. */
   readonly name: string
-  readonly command: (given: URLSearchParams) => string
+  readonly command: (params: URLSearchParams) => string
   /** Takes a moment, in which the page stands still. */
-  readonly run: (given: URLSearchParams) => Promise<data.Report> | data.Report
+  readonly run: (params: URLSearchParams) => Promise<data.Report> | data.Report
   /** The fields of the form. */
   readonly children: ComponentChildren
 }
@@ -24,14 +24,14 @@ export function VirtualRun({ name, command, run, children }: VirtualRunProps) {
   const form = useRef<HTMLFormElement>(null)
   const report = useSignal<data.Report | undefined>(undefined)
   const state = useSignal({ text: '', isBad: false })
-  const given = () => (form.current ? fieldsOf(form.current) : new URLSearchParams())
+  const params = () => (form.current ? readFields(form.current) : new URLSearchParams())
   const start = async () => {
-    state.value = { text: words.running, isBad: false }
-    setAddress(name, given())
+    state.value = { text: strings.running, isBad: false }
+    setAddress(name, params())
     // The browser shows this before the run begins.
     await new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)))
     try {
-      report.value = await run(given())
+      report.value = await run(params())
       state.value = { text: '', isBad: false }
     } catch (error) {
       state.value = { text: errorMessage(error), isBad: true }
@@ -50,8 +50,8 @@ export function VirtualRun({ name, command, run, children }: VirtualRunProps) {
         }}
       >
         {children}
-        <button class="main">{words.run}</button>
-        <Share command={() => command(given())} />
+        <button class="main">{strings.run}</button>
+        <Share command={() => command(params())} />
         <span role="status" class={isBad ? 'bad' : 'quiet'}>
           {text}
         </span>

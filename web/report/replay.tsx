@@ -2,5 +2,5 @@
 import { hydrate } from 'preact'
 import { Ring } from './ring.tsx'
 
-for (const place of document.querySelectorAll('[data-ring]'))
-  hydrate(<Ring {...JSON.parse(place.nextElementSibling?.textContent ?? '')} />, place)
+for (const container of document.querySelectorAll('[data-ring]'))
+  hydrate(<Ring {...JSON.parse(container.nextElementSibling?.textContent ?? '')} />, container)

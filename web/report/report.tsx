@@ -1,16 +1,16 @@
 import type * as data from '../../src/base/report.ts'
-import { BarList, ColumnChart, LineChart, Timeline } from '../parts/charts.tsx'
-import { Stats } from '../parts/stats.tsx'
+import { BarList, ColumnChart, LineChart, Timeline } from '../components/charts.tsx'
+import { Stats } from '../components/stats.tsx'
 import { Lanes } from './lanes.tsx'
 import { Ring } from './ring.tsx'
 
 interface ReportProps {
   readonly report: data.Report
   /** Draws a ring that comes to life in a file; without it the ring lives already. */
-  readonly ringOf?: typeof Ring
+  readonly ringComponent?: typeof Ring
 }
 
-export function Report({ report, ringOf = Ring }: ReportProps) {
+export function Report({ report, ringComponent = Ring }: ReportProps) {
   const { title, intro, stats, sections } = report
   return (
     <>
@@ -20,12 +20,12 @@ export function Report({ report, ringOf = Ring }: ReportProps) {
       </div>
       <Stats stats={stats} />
       {sections.map((one) => {
-        if (!isRow(one)) return <Section key={one.title} section={one} ringOf={ringOf} />
+        if (!isRow(one)) return <Section key={one.title} section={one} ringComponent={ringComponent} />
         if (one.length === 0) return null
         return (
           <div key={one[0]?.title} class="side">
             {one.map((section) => (
-              <Section key={section.title} section={section} ringOf={ringOf} />
+              <Section key={section.title} section={section} ringComponent={ringComponent} />
             ))}
           </div>
         )
@@ -40,22 +40,22 @@ function isRow(one: data.Section | readonly data.Section[]): one is readonly dat
 
 interface SectionProps {
   readonly section: data.Section
-  readonly ringOf: typeof Ring
+  readonly ringComponent: typeof Ring
 }
 
-function Section({ section: { title, text = [], parts }, ringOf }: SectionProps) {
+function Section({ section: { title, text = [], parts }, ringComponent }: SectionProps) {
   return (
     <section class="panel">
       <h2>{title}</h2>
       {text.map((sentence) => (
         <p key={sentence}>{sentence}</p>
       ))}
-      {parts.map((part) => drawn(part, ringOf))}
+      {parts.map((part) => renderPart(part, ringComponent))}
     </section>
   )
 }
 
-function drawn(part: data.Part, RingOrPlace: typeof Ring) {
+function renderPart(part: data.Part, RingComponent: typeof Ring) {
   switch (part.kind) {
     case 'lines':
       return <LineChart {...part} />
@@ -68,7 +68,7 @@ function drawn(part: data.Part, RingOrPlace: typeof Ring) {
     case 'timeline':
       return <Timeline {...part} />
     case 'ring':
-      return <RingOrPlace {...part} />
+      return <RingComponent {...part} />
     case 'lanes':
       return <Lanes {...part} />
     case 'list':

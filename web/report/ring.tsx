@@ -14,7 +14,7 @@ const EVENT_MS = 250
 const LONGEST_PLAY_MS = 12_000
 
 /** The first node is at the top, the others follow clockwise. */
-function placeOf(node: number, count: number): readonly [x: number, y: number] {
+function nodePosition(node: number, count: number): readonly [x: number, y: number] {
   const angle = (2 * Math.PI * node) / count
   return [Math.round(SIZE / 2 + RADIUS * Math.sin(angle)), Math.round(SIZE / 2 - RADIUS * Math.cos(angle))]
 }
@@ -32,7 +32,7 @@ export function Ring(ring: data.Ring) {
   const current = [...initial]
   for (const [, , to, , becomes] of past) if (becomes !== undefined) current[to] = becomes
   const count = current.filter((state) => state === counted).length
-  const sentence = `${told(past.at(-1), ring)} (${count} of ${names.length} ${states[counted]?.words})`
+  const sentence = `${describeEvent(past.at(-1), ring)} (${count} of ${names.length} ${states[counted]?.words})`
   const radius = names.length > FEW ? RADII.many : RADII.few
   return (
     <>
@@ -65,9 +65,9 @@ export function Ring(ring: data.Ring) {
         <Lines ring={ring} past={past} />
         <g class="nodes">
           {names.map((name, node) => {
-            const [x, y] = placeOf(node, names.length)
+            const [x, y] = nodePosition(node, names.length)
             return (
-              <g key={name} class={classOf(states[current[node] ?? ''])}>
+              <g key={name} class={stateClass(states[current[node] ?? ''])}>
                 <title>{name}</title>
                 <circle cx={x} cy={y} r={radius} />
                 {names.length <= FEW && (
@@ -87,15 +87,15 @@ export function Ring(ring: data.Ring) {
 function Lines({ ring, past }: { readonly ring: data.Ring; readonly past: readonly data.RingEvent[] }) {
   const { names, looks, events } = ring
   const isEnd = past.length === events.length
-  const drawn = past.filter(([, from]) => from >= 0)
-  const stays = ([, , , look]: data.RingEvent) => looks[look]?.stays === true
-  const older = drawn.slice(0, -RECENT).filter(stays)
-  const recent = isEnd ? drawn.slice(-RECENT).filter(stays) : drawn.slice(-RECENT)
-  const line = ([, from, to, look]: data.RingEvent, index: number, isOld: boolean) => {
-    const [x1, y1] = placeOf(from, names.length)
-    const [x2, y2] = placeOf(to, names.length)
+  const renderPart = past.filter(([, from]) => from >= 0)
+  const stays = ([, , , style]: data.RingEvent) => looks[style]?.stays === true
+  const older = renderPart.slice(0, -RECENT).filter(stays)
+  const recent = isEnd ? renderPart.slice(-RECENT).filter(stays) : renderPart.slice(-RECENT)
+  const line = ([, from, to, style]: data.RingEvent, index: number, isOld: boolean) => {
+    const [x1, y1] = nodePosition(from, names.length)
+    const [x2, y2] = nodePosition(to, names.length)
     const bend = (a: number, b: number) => Math.round((a + b) * BOW.keep + BOW.add)
-    const { tone, isDashed } = looks[look] ?? { tone: 'grey' }
+    const { tone, isDashed } = looks[style] ?? { tone: 'grey' }
     return (
       <path
         key={index}
@@ -113,12 +113,12 @@ function Lines({ ring, past }: { readonly ring: data.Ring; readonly past: readon
 }
 
 function RingLegend({ looks, states, events }: data.Ring) {
-  const drawn = new Set(events.filter(([, from]) => from >= 0).map(([, , , look]) => look))
+  const renderPart = new Set(events.filter(([, from]) => from >= 0).map(([, , , style]) => style))
   return (
     <ul class="legend">
       {Object.entries(looks).map(
         ([name, { words, tone, isDashed }]) =>
-          drawn.has(name) && (
+          renderPart.has(name) && (
             <li key={name}>
               <i class={`${isDashed ? 'dashes' : 'line'} tone-${tone}`} />
               {words}
@@ -135,16 +135,16 @@ function RingLegend({ looks, states, events }: data.Ring) {
   )
 }
 
-function classOf(state: data.StateLook | undefined): string {
+function stateClass(state: data.StateLook | undefined): string {
   if (!state?.tone) return ''
   return `${state.isHollow ? 'hollow' : 'filled'} tone-${state.tone}`
 }
 
-function told(event: data.RingEvent | undefined, { names, looks }: data.Ring): string {
+function describeEvent(event: data.RingEvent | undefined, { names, looks }: data.Ring): string {
   if (!event) return 'The beginning'
-  const [atMs, from, to, look] = event
+  const [atMs, from, to, style] = event
   const who = from < 0 ? names[to] : `${names[from]} to ${names[to]}`
-  return `${atMs.toFixed(1)} ms: ${who}: ${looks[look]?.words}`
+  return `${atMs.toFixed(1)} ms: ${who}: ${looks[style]?.words}`
 }
 
 /** Moves from event to event, all of them within a few seconds. */
@@ -154,10 +154,10 @@ function usePlayer(events: number, step: number, show: (step: number) => void) {
   useEffect(() => {
     if (!isPlaying) return undefined
     const perMs = Math.max(1 / EVENT_MS, events / LONGEST_PLAY_MS)
-    let beganMs: number | undefined
+    let startedMs: number | undefined
     const turn = (nowMs: number) => {
-      beganMs ??= nowMs
-      const next = Math.min(events, Math.floor(from.current + (nowMs - beganMs) * perMs))
+      startedMs ??= nowMs
+      const next = Math.min(events, Math.floor(from.current + (nowMs - startedMs) * perMs))
       show(next)
       if (next < events) frame = requestAnimationFrame(turn)
       else setPlaying(false)

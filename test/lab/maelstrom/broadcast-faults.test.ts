@@ -11,7 +11,7 @@ const usual = { nodes: 25, latencyMs: LATENCY_MS, rate: 100, seconds: 4 }
 const each = Object.entries({ allToAll, tree, batched, wide, throughput, auto })
 
 function messagesAt(network: VirtualNetwork, node: string): unknown {
-  return network.answer(node, { type: 'read' })['messages']
+  return network.call(node, { type: 'read' })['messages']
 }
 
 describe('broadcast through a partition', () => {
@@ -39,10 +39,10 @@ describe('broadcast among faulty machines', () => {
     '[MAEL-15] %s: survives the permanent loss of any node, including the first one',
     (_, program) => {
       const network = new VirtualNetwork(program, { nodes: 5, latencyMs: 10 })
-      network.answer('n1', { type: 'broadcast', message: 0 })
+      network.call('n1', { type: 'broadcast', message: 0 })
       network.kill('n0')
       for (let message = 1; message <= 30; message++) {
-        network.answer(`n${1 + (message % 4)}`, { type: 'broadcast', message })
+        network.call(`n${1 + (message % 4)}`, { type: 'broadcast', message })
         network.runFor(200)
       }
       network.runFor(5000)
@@ -58,7 +58,7 @@ describe('broadcast among faulty machines', () => {
       const accepted: Array<readonly [message: number, atMs: number]> = []
       let worstMs = 0
       for (let message = from; message < to; message++) {
-        network.answer(alive[message % alive.length] ?? '', { type: 'broadcast', message })
+        network.call(alive[message % alive.length] ?? '', { type: 'broadcast', message })
         accepted.push([message, network.nowMs])
         network.runFor(20)
         const seen = alive.map((node) => new Set(messagesAt(network, node) as number[]))

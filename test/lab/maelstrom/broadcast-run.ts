@@ -34,7 +34,7 @@ export function runBroadcast(program: NodeProgram, run: BroadcastRun): Broadcast
   const read = (node: string) => {
     operations += 1
     const atMs = network.nowMs
-    network.ask(node, { type: 'read' }, ({ messages }) => {
+    network.request(node, { type: 'read' }, ({ messages }) => {
       reads.push({ atMs, seen: new Set(messages as number[]) })
     })
   }
@@ -45,7 +45,7 @@ export function runBroadcast(program: NodeProgram, run: BroadcastRun): Broadcast
     else {
       operations += 1
       const message = values++
-      network.ask(node, { type: 'broadcast', message }, () => known.set(message, network.nowMs))
+      network.request(node, { type: 'broadcast', message }, () => known.set(message, network.nowMs))
     }
     network.after(network.random.next() * (2000 / run.rate), operate)
   }
@@ -56,16 +56,16 @@ export function runBroadcast(program: NodeProgram, run: BroadcastRun): Broadcast
   network.runFor((run.quietSeconds ?? 10) * 1000)
   for (const node of network.names) read(node)
   network.runFor(1000)
-  const judged = judge(known, reads)
+  const measured = measure(known, reads)
   return {
     operations,
     messagesPerOperation: network.serverMessages / operations,
-    ...judged,
+    ...measured,
     network,
   }
 }
 
-function judge(known: ReadonlyMap<number, number>, reads: readonly Read[]) {
+function measure(known: ReadonlyMap<number, number>, reads: readonly Read[]) {
   const lost: number[] = []
   const latencies: number[] = []
   for (const [value, knownMs] of known) {

@@ -46,8 +46,8 @@ describe('broadcast among 25 nodes with 100 ms between them, 100 operations a se
 
   it('[MAEL-13] batched: pays no more than a tenth for fault tolerance', () => {
     const { network, messagesPerOperation, operations } = runBroadcast(batched, { ...usual, seed: 1 })
-    const news = (network.sentByType.get('flush') ?? 0) + (network.sentByType.get('batch') ?? 0)
-    expect(messagesPerOperation).toBeLessThanOrEqual((1.1 * news) / operations)
+    const dataMessages = (network.sentByType.get('flush') ?? 0) + (network.sentByType.get('batch') ?? 0)
+    expect(messagesPerOperation).toBeLessThanOrEqual((1.1 * dataMessages) / operations)
   })
 })
 

@@ -12,28 +12,28 @@ const SPREADING = { allToAll, tree, batched, throughput, auto }
 const each = Object.entries(SPREADING)
 
 function messagesAt(network: VirtualNetwork, node: string): unknown {
-  return network.answer(node, { type: 'read' })['messages']
+  return network.call(node, { type: 'read' })['messages']
 }
 
 describe('broadcast', () => {
   it('[MAEL-3] answers with exactly the keys of the protocol', () => {
     const network = new VirtualNetwork(single, { nodes: 1 })
-    const topology = network.answer('n0', { type: 'topology', topology: { n0: [] } })
-    const broadcast = network.answer('n0', { type: 'broadcast', message: 5 })
-    const read = network.answer('n0', { type: 'read' })
-    expect([topology, broadcast, read].map((answer) => Object.keys(answer).toSorted())).toEqual([
+    const topology = network.call('n0', { type: 'topology', topology: { n0: [] } })
+    const broadcast = network.call('n0', { type: 'broadcast', message: 5 })
+    const read = network.call('n0', { type: 'read' })
+    expect([topology, broadcast, read].map((reply) => Object.keys(reply).toSorted())).toEqual([
       ['in_reply_to', 'type'],
       ['in_reply_to', 'type'],
       ['in_reply_to', 'messages', 'type'],
     ])
     expect(read['messages']).toEqual([5])
-    expect(network.answer('n0', { type: 'broadcast' })).toMatchObject({ type: 'error', code: 12 })
+    expect(network.call('n0', { type: 'broadcast' })).toMatchObject({ type: 'error', code: 12 })
   })
 
   it.each(each)('[MAEL-11] %s: a value that two nodes accept is stored once', (_, program) => {
     const network = new VirtualNetwork(program, { nodes: 5, latencyMs: 10 })
-    for (const node of ['n0', 'n3', 'n0']) network.answer(node, { type: 'broadcast', message: 7 })
-    network.answer('n1', { type: 'broadcast', message: '7' })
+    for (const node of ['n0', 'n3', 'n0']) network.call(node, { type: 'broadcast', message: 7 })
+    network.call('n1', { type: 'broadcast', message: '7' })
     network.runFor(4000)
     for (const node of network.names) {
       const messages = messagesAt(network, node)
@@ -44,7 +44,7 @@ describe('broadcast', () => {
 
   it.each(each)('[MAEL-12] %s: sends nothing without new values', (_, program) => {
     const network = new VirtualNetwork(program, { nodes: 5, latencyMs: 10 })
-    network.answer('n2', { type: 'broadcast', message: 1 })
+    network.call('n2', { type: 'broadcast', message: 1 })
     network.runFor(10_000)
     const sent = network.serverMessages
     expect(sent).toBeGreaterThan(0)
@@ -53,13 +53,13 @@ describe('broadcast', () => {
   })
 
   it('[MAEL-8] is repeated exactly by its seed', () => {
-    const course = (seed: number) => {
+    const runTrace = (seed: number) => {
       const { network, ...figures } = runBroadcast(batched, { ...usual, seconds: 1, seed })
       return [figures, [...network.sentByType]]
     }
-    const first = course(4)
-    expect(course(4)).toEqual(first)
-    expect(course(5)).not.toEqual(first)
+    const first = runTrace(4)
+    expect(runTrace(4)).toEqual(first)
+    expect(runTrace(5)).not.toEqual(first)
   })
 })
 

@@ -18,8 +18,8 @@ function started(program: NodeProgram, latencyMs = 10): VirtualNetwork {
 }
 
 const add = (network: VirtualNetwork, node: string, delta: unknown) =>
-  network.answer(node, { type: 'add', delta })
-const valueAt = (network: VirtualNetwork, node: string) => network.answer(node, { type: 'read' })['value']
+  network.call(node, { type: 'add', delta })
+const valueAt = (network: VirtualNetwork, node: string) => network.call(node, { type: 'read' })['value']
 const values = (network: VirtualNetwork) => network.names.map((node) => valueAt(network, node))
 
 describe('a counter', () => {
@@ -75,9 +75,9 @@ describe('a counter', () => {
       if (network.random.next() < 0.5) {
         sum += 3
         history.push([network.nowMs, sum])
-        network.ask(node, { type: 'add', delta: 3 })
+        network.request(node, { type: 'add', delta: 3 })
       } else {
-        network.ask(node, { type: 'read' }, ({ value }) => {
+        network.request(node, { type: 'read' }, ({ value }) => {
           const [missedMs] = history.find(([, known]) => known > Number(value)) ?? [network.nowMs]
           worstMs = Math.max(worstMs, network.nowMs - missedMs)
         })
@@ -101,9 +101,9 @@ describe('a counter', () => {
         if (turn % (100 * (1 + (seed % 7))) === 0) network.isolate(network.names[turn % 3] ?? '')
         if (turn % (130 * (1 + (seed % 5))) === 0) network.heal()
         const node = network.names[integerBelow(network.random, 3)] ?? ''
-        if (turn % 2 === 0) network.ask(node, { type: 'read' })
+        if (turn % 2 === 0) network.request(node, { type: 'read' })
         else {
-          network.ask(node, { type: 'add', delta: seed })
+          network.request(node, { type: 'add', delta: seed })
           sum += seed
         }
         network.runFor(10)
@@ -119,7 +119,7 @@ describe('a counter', () => {
     for (let seed = 1; seed <= 20; seed++) {
       const network = new VirtualNetwork(gCounter, { nodes: 5, latencyMs: 50, seed })
       for (let turn = 0; turn < 20; turn++) {
-        network.ask(network.names[turn % 5] ?? '', { type: 'add', delta: 1 })
+        network.request(network.names[turn % 5] ?? '', { type: 'add', delta: 1 })
         network.heal()
         const [a, b] = [integerBelow(network.random, 5), integerBelow(network.random, 5)]
         network.partition([`n${a}`], [`n${b}`])
@@ -159,17 +159,17 @@ describe('a counter', () => {
   it('[MAEL-18] on seq-kv, answers with the last known sum while the store is unreachable', () => {
     const network = new VirtualNetwork(gCounterOnSeqKv, { nodes: 3, latencyMs: 10 })
     const keys = new StoredKeys()
-    let isThere = true
+    let isAvailable = true
     network.service('seq-kv', (body, src) =>
-      isThere ? keys.service(body, src) : { type: 'error', code: 11, text: 'away' },
+      isAvailable ? keys.service(body, src) : { type: 'error', code: 11, text: 'away' },
     )
     add(network, 'n0', 5)
     network.runFor(3000)
-    isThere = false
+    isAvailable = false
     add(network, 'n1', 1)
     network.runFor(5000)
     expect(values(network)).toEqual([5, 6, 5])
-    isThere = true
+    isAvailable = true
     network.runFor(3000)
     expect(values(network)).toEqual([6, 6, 6])
   })
@@ -180,14 +180,14 @@ describe('a grow-only set', () => {
     const network = new VirtualNetwork(gSet, { nodes: 3, latencyMs: 10 })
     network.isolate('n0')
     for (const node of network.names) {
-      network.answer(node, { type: 'add', element: 1 })
-      network.answer(node, { type: 'add', element: node })
+      network.call(node, { type: 'add', element: 1 })
+      network.call(node, { type: 'add', element: node })
     }
     network.runFor(3000)
     network.heal()
     network.runFor(3000)
     for (const node of network.names) {
-      const { value, ...rest } = network.answer(node, { type: 'read' })
+      const { value, ...rest } = network.call(node, { type: 'read' })
       expect((value as unknown[]).map(String).toSorted()).toEqual(['1', 'n0', 'n1', 'n2'])
       expect(Object.keys(rest).toSorted()).toEqual(['in_reply_to', 'type'])
     }

@@ -21,7 +21,7 @@ export function healingMs(program: NodeProgram, run: HealingRun): number {
   const publish = (node: string) => {
     const message = accepted.length
     accepted.push(message)
-    network.ask(node, { type: 'broadcast', message })
+    network.request(node, { type: 'broadcast', message })
   }
   let isLoaded = true
   const operate = () => {
@@ -41,17 +41,17 @@ export function healingMs(program: NodeProgram, run: HealingRun): number {
     network.runFor(run.cutMs)
   }
   network.heal()
-  const wanted = [...accepted]
+  const expected = [...accepted]
   for (let afterMs = 0; afterMs <= LIMIT_MS; afterMs += STEP_MS) {
-    if (network.names.every((node) => hasAll(network, node, wanted))) return afterMs
+    if (network.names.every((node) => hasAll(network, node, expected))) return afterMs
     network.runFor(STEP_MS)
   }
   return Infinity
 }
 
-function hasAll(network: VirtualNetwork, node: string, wanted: readonly number[]): boolean {
-  const seen = new Set(network.answer(node, { type: 'read' })['messages'] as number[])
-  return wanted.every((value) => seen.has(value))
+function hasAll(network: VirtualNetwork, node: string, expected: readonly number[]): boolean {
+  const seen = new Set(network.call(node, { type: 'read' })['messages'] as number[])
+  return expected.every((value) => seen.has(value))
 }
 
 export const CUTS = {
@@ -69,9 +69,9 @@ export const CUTS = {
   'majorities ring': (network: VirtualNetwork) => {
     const { names } = network
     const reach = Math.ceil((names.length - 1) / 4)
-    names.forEach((name, place) => {
+    names.forEach((name, position) => {
       const apart = names.filter((_, other) => {
-        const gap = Math.abs(place - other)
+        const gap = Math.abs(position - other)
         return Math.min(gap, names.length - gap) > reach
       })
       network.partition([name], apart)

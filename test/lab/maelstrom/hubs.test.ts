@@ -10,10 +10,10 @@ describe('the rotation of the hub', () => {
   it('[MAEL-15] skips nodes that failed for a while', () => {
     const hubs = new HubRotation(3)
     hubs.reportFailure(1, 10)
-    const turns = Array.from({ length: 6 }, (_, step) => hubs.hubOf(12 + step))
+    const turns = Array.from({ length: 6 }, (_, step) => hubs.hubForPeriod(12 + step))
     expect(turns).toEqual([0, 2, 2, 0, 2, 2])
-    expect(hubs.hubOf(10 + ABSENT_PERIODS)).toBe((10 + ABSENT_PERIODS) % 3)
-    expect(hubs.hubOf(61)).toBe(1)
+    expect(hubs.hubForPeriod(10 + ABSENT_PERIODS)).toBe((10 + ABSENT_PERIODS) % 3)
+    expect(hubs.hubForPeriod(61)).toBe(1)
   })
 
   it('[MAEL-15] is the same for all nodes that have exchanged their absences', () => {
@@ -22,13 +22,13 @@ describe('the rotation of the hub', () => {
     b.reportFailure(3, 101)
     a.merge(b.absencesAt(102), 102)
     b.merge(a.absencesAt(102), 102)
-    for (let period = 102; period < 180; period++) expect(a.hubOf(period)).toBe(b.hubOf(period))
+    for (let period = 102; period < 180; period++) expect(a.hubForPeriod(period)).toBe(b.hubForPeriod(period))
   })
 
   it('[MAEL-15] skips no node if all are absent', () => {
     const hubs = new HubRotation(2)
     for (const node of [0, 1]) hubs.reportFailure(node, 5)
-    expect([hubs.hubOf(6), hubs.hubOf(7)]).toEqual([0, 1])
+    expect([hubs.hubForPeriod(6), hubs.hubForPeriod(7)]).toEqual([0, 1])
   })
 
   it('[MAEL-15] ignores unknown nodes, and bounds the absence that a message claims', () => {

@@ -47,7 +47,7 @@ export function runKafka(
   let operations = 0
   const poll = (node: string) => {
     const positions = KEYS.map((key) => [key, (seen.get(node)?.get(key)?.at(-1)?.[0] ?? -1) + 1])
-    network.ask(node, { type: 'poll', offsets: Object.fromEntries(positions) }, ({ msgs }) => {
+    network.request(node, { type: 'poll', offsets: Object.fromEntries(positions) }, ({ msgs }) => {
       for (const [key, messages] of Object.entries((msgs ?? {}) as Polled)) {
         for (const [offset, message] of messages) {
           // Two polls may be under way at once.
@@ -65,7 +65,7 @@ export function runKafka(
     const key = KEYS[integerBelow(network.random, KEYS.length)] ?? ''
     if (network.random.next() < 0.5) poll(node)
     else {
-      network.ask(node, { type: 'send', key, msg: message }, ({ offset }) => {
+      network.request(node, { type: 'send', key, msg: message }, ({ offset }) => {
         if (typeof offset === 'number') sent.push({ key, offset, message, atMs: network.nowMs })
       })
     }

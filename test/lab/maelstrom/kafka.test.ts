@@ -18,13 +18,13 @@ function started(program: NodeProgram, nodes: number): VirtualNetwork {
 }
 
 /** Every message is at one offset only, and every reader has seen all of them, none passed over. */
-function expectWhole({ sent, seen }: KafkaFigures): void {
+function expectCompleteLogs({ sent, seen }: KafkaFigures): void {
   expect(new Set(sent.map(({ key, offset }) => `${key} ${offset}`)).size).toBe(sent.length)
   for (const logs of seen.values()) {
     for (const [key, messages] of logs) {
-      const wanted = sent.filter((one) => one.key === key).toSorted((a, b) => a.offset - b.offset)
+      const expected = sent.filter((one) => one.key === key).toSorted((a, b) => a.offset - b.offset)
       const polled = new Set(messages.map(([offset, message]) => `${offset} ${message}`))
-      expect(wanted.filter(({ offset, message }) => !polled.has(`${offset} ${message}`))).toEqual([])
+      expect(expected.filter(({ offset, message }) => !polled.has(`${offset} ${message}`))).toEqual([])
     }
   }
 }
@@ -32,28 +32,28 @@ function expectWhole({ sent, seen }: KafkaFigures): void {
 describe('a log', () => {
   it.each(each)('[MAEL-3] %s: answers with exactly the keys of the protocol', (_, program, nodes) => {
     const network = started(program, nodes)
-    const { offset, ...sent } = network.answer('n0', { type: 'send', key: '7', msg: { any: [1] } })
+    const { offset, ...sent } = network.call('n0', { type: 'send', key: '7', msg: { any: [1] } })
     expect(sent).toEqual({ type: 'send_ok', in_reply_to: expect.any(Number) })
     network.runFor(1000)
-    expect(network.answer('n0', { type: 'poll', offsets: { 7: 0, none: 0 } })).toEqual({
+    expect(network.call('n0', { type: 'poll', offsets: { 7: 0, none: 0 } })).toEqual({
       type: 'poll_ok',
       in_reply_to: expect.any(Number),
       msgs: { 7: [[offset, { any: [1] }]] },
     })
-    expect(network.answer('n0', { type: 'commit_offsets', offsets: { 7: offset } })).toEqual({
+    expect(network.call('n0', { type: 'commit_offsets', offsets: { 7: offset } })).toEqual({
       type: 'commit_offsets_ok',
       in_reply_to: expect.any(Number),
     })
-    expect(network.answer('n0', { type: 'list_committed_offsets', keys: ['7', 'none'] })).toEqual({
+    expect(network.call('n0', { type: 'list_committed_offsets', keys: ['7', 'none'] })).toEqual({
       type: 'list_committed_offsets_ok',
       in_reply_to: expect.any(Number),
       offsets: { 7: offset },
     })
-    expect(network.answer('n0', { type: 'poll', offsets: {} })).toMatchObject({ msgs: {} })
-    expect(network.answer('n0', { type: 'commit_offsets', offsets: {} })).toMatchObject({
+    expect(network.call('n0', { type: 'poll', offsets: {} })).toMatchObject({ msgs: {} })
+    expect(network.call('n0', { type: 'commit_offsets', offsets: {} })).toMatchObject({
       type: 'commit_offsets_ok',
     })
-    expect(network.answer('n0', { type: 'list_committed_offsets', keys: [] })).toMatchObject({ offsets: {} })
+    expect(network.call('n0', { type: 'list_committed_offsets', keys: [] })).toMatchObject({ offsets: {} })
   })
 
   it.each(each)('[MAEL-4] %s: refuses what is malformed', (_, program, nodes) => {
@@ -65,24 +65,24 @@ describe('a log', () => {
       { type: 'commit_offsets' },
       { type: 'list_committed_offsets', keys: [7] },
     ]) {
-      expect(network.answer('n0', body)).toMatchObject({ type: 'error', code: 12 })
+      expect(network.call('n0', body)).toMatchObject({ type: 'error', code: 12 })
     }
   })
 
   it.each(each)('[MAEL-19] %s: a committed offset never falls at any node', (_, program, nodes) => {
     const network = started(program, nodes)
     for (const offset of [5, 3]) {
-      network.answer(network.names.at(-1) ?? '', { type: 'commit_offsets', offsets: { a: offset } })
+      network.call(network.names.at(-1) ?? '', { type: 'commit_offsets', offsets: { a: offset } })
       network.runFor(1000)
       for (const node of network.names) {
-        const { offsets } = network.answer(node, { type: 'list_committed_offsets', keys: ['a', 'b'] })
+        const { offsets } = network.call(node, { type: 'list_committed_offsets', keys: ['a', 'b'] })
         expect(offsets).toEqual({ a: 5 })
       }
     }
   })
 
   it.each(each)('[MAEL-20] %s: every reader gets every message, without gaps', (_, program, nodes) => {
-    expectWhole(runKafka(program, { nodes, rate: 200, seconds: 2 }))
+    expectCompleteLogs(runKafka(program, { nodes, rate: 200, seconds: 2 }))
   })
 
   it.each(each.slice(2))('[MAEL-20] %s: also through a partition', (_, program) => {
@@ -92,7 +92,7 @@ describe('a log', () => {
     }
     const figures = runKafka(program, { nodes: 3, latencyMs: 10, rate: 200, seconds: 5, faults })
     expect(figures.sent.length).toBeGreaterThan(300)
-    expectWhole(figures)
+    expectCompleteLogs(figures)
   })
 
   it.each([
@@ -118,17 +118,17 @@ describe('a log', () => {
   it('[MAEL-7] in a store: a send fails when the store does not answer', () => {
     const network = new VirtualNetwork(multi, { nodes: 1 })
     network.partition(['n0'], ['lin-kv'])
-    expect(network.answer('n0', { type: 'commit_offsets', offsets: { k: 3 } })).toMatchObject({ code: 0 })
+    expect(network.call('n0', { type: 'commit_offsets', offsets: { k: 3 } })).toMatchObject({ code: 0 })
   })
 
   it('[MAEL-20] an unanswered send to an owner that is cut off may have happened', () => {
     const network = started(efficient, 3)
     network.isolate('n0')
-    const answers = ['a', 'b', 'c', 'd', 'e', 'f'].map((key) =>
-      network.answer('n0', { type: 'send', key, msg: 1 }),
+    const replies = ['a', 'b', 'c', 'd', 'e', 'f'].map((key) =>
+      network.call('n0', { type: 'send', key, msg: 1 }),
     )
-    for (const { type, code } of answers) expect(type === 'send_ok' || code === 0).toBe(true)
-    expect(new Set(answers.map(({ type }) => type))).toEqual(new Set(['send_ok', 'error']))
+    for (const { type, code } of replies) expect(type === 'send_ok' || code === 0).toBe(true)
+    expect(new Set(replies.map(({ type }) => type))).toEqual(new Set(['send_ok', 'error']))
   })
 })
 
@@ -146,7 +146,7 @@ describe('an interleaved log', () => {
       [4, 'b'],
       [6, 'c'],
     ])
-    expect([log.ownFrontier, log.append('d'), log.append('e')]).toEqual([7, 7, 10])
+    expect([log.localFrontier, log.append('d'), log.append('e')]).toEqual([7, 7, 10])
     expect(log.visible.at(-1)).toEqual([7, 'd'])
   })
 })

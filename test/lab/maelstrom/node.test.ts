@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import { seededStream } from '../../../src/base/rng.ts'
 import { command, noFields, query, readInteger } from '../../../src/lab/maelstrom/node/call.ts'
 import type { NodeProgram } from '../../../src/lab/maelstrom/node/node-port.ts'
-import type { Answer } from '../../../src/lab/maelstrom/node/pending-requests.ts'
+import type { RpcResult } from '../../../src/lab/maelstrom/node/pending-requests.ts'
 import { MAX_EARLY_MESSAGES, nodeProgram } from '../../../src/lab/maelstrom/node/program.ts'
 import type { Body, Envelope } from '../../../src/lab/maelstrom/protocol/messages.ts'
 import { VirtualNetwork } from './virtual-network.ts'
@@ -22,9 +22,9 @@ function alone(program: NodeProgram) {
     send: (message) => void sent.push(message),
     log: (line) => void logs.push(line),
   })
-  const tell = (src: string, body: Body) => node.receive({ src, dest: 'n1', body })
-  const init = () => tell('c0', { type: 'init', msg_id: 1, node_id: 'n1', node_ids: ['n1', 'n2'] })
-  return { sent, logs, timers, tell, init, bodies: () => sent.splice(0).map(({ body }) => body) }
+  const send = (src: string, body: Body) => node.receive({ src, dest: 'n1', body })
+  const init = () => send('c0', { type: 'init', msg_id: 1, node_id: 'n1', node_ids: ['n1', 'n2'] })
+  return { sent, logs, timers, send, init, bodies: () => sent.splice(0).map(({ body }) => body) }
 }
 
 const counting = nodeProgram(() => {
@@ -47,10 +47,10 @@ const counting = nodeProgram(() => {
 
 describe('a node', () => {
   it('[MAEL-3] answers each request once, with the keys of its reply and no others', () => {
-    const { tell, init, bodies } = alone(counting)
+    const { send, init, bodies } = alone(counting)
     init()
-    tell('c1', { type: 'add', msg_id: 2, delta: 3 })
-    tell('c1', { type: 'read', msg_id: 3 })
+    send('c1', { type: 'add', msg_id: 2, delta: 3 })
+    send('c1', { type: 'read', msg_id: 3 })
     expect(bodies()).toEqual([
       { type: 'init_ok', in_reply_to: 1 },
       { type: 'add_ok', in_reply_to: 2 },
@@ -59,12 +59,12 @@ describe('a node', () => {
   })
 
   it('[MAEL-4] answers unknown requests with 10, malformed ones with 12, and its own faults with 13', () => {
-    const { tell, init, bodies, logs } = alone(counting)
+    const { send, init, bodies, logs } = alone(counting)
     init()
     bodies()
-    tell('c1', { type: 'toString', msg_id: 2 })
-    tell('c1', { type: 'add', msg_id: 3, delta: '1' })
-    tell('c1', { type: 'fail', msg_id: 4 })
+    send('c1', { type: 'toString', msg_id: 2 })
+    send('c1', { type: 'add', msg_id: 3, delta: '1' })
+    send('c1', { type: 'fail', msg_id: 4 })
     expect(bodies().map(({ type, code, in_reply_to: to }) => [type, code, to])).toEqual([
       ['error', 10, 2],
       ['error', 12, 3],
@@ -74,11 +74,11 @@ describe('a node', () => {
   })
 
   it('[MAEL-4] refuses an init without its name, and a second name', () => {
-    const { tell, init, bodies } = alone(counting)
-    tell('c0', { type: 'init', msg_id: 1, node_id: 'n1', node_ids: ['n2'] })
+    const { send, init, bodies } = alone(counting)
+    send('c0', { type: 'init', msg_id: 1, node_id: 'n1', node_ids: ['n2'] })
     init()
     init()
-    tell('c0', { type: 'init', msg_id: 2, node_id: 'n2', node_ids: ['n1', 'n2'] })
+    send('c0', { type: 'init', msg_id: 2, node_id: 'n2', node_ids: ['n1', 'n2'] })
     expect(bodies().map(({ type, code }) => [type, code])).toEqual([
       ['error', 12],
       ['init_ok', undefined],
@@ -88,11 +88,11 @@ describe('a node', () => {
   })
 
   it('[MAEL-5] handles early messages of servers after init, and answers early requests of clients with 11', () => {
-    const { tell, init, bodies } = alone(counting)
-    tell('n2', { type: 'add', msg_id: 1, delta: 5 })
-    tell('c1', { type: 'read', msg_id: 1 })
+    const { send, init, bodies } = alone(counting)
+    send('n2', { type: 'add', msg_id: 1, delta: 5 })
+    send('c1', { type: 'read', msg_id: 1 })
     init()
-    tell('c1', { type: 'read', msg_id: 2 })
+    send('c1', { type: 'read', msg_id: 2 })
     expect(bodies()).toEqual([
       expect.objectContaining({ type: 'error', code: 11, in_reply_to: 1 }),
       { type: 'init_ok', in_reply_to: 1 },
@@ -102,23 +102,23 @@ describe('a node', () => {
   })
 
   it('[MAEL-5] keeps a bounded number of early messages', () => {
-    const { tell, init, bodies, logs } = alone(counting)
-    for (let id = 1; id <= MAX_EARLY_MESSAGES + 2; id++) tell('n2', { type: 'add', msg_id: id, delta: 1 })
+    const { send, init, bodies, logs } = alone(counting)
+    for (let id = 1; id <= MAX_EARLY_MESSAGES + 2; id++) send('n2', { type: 'add', msg_id: id, delta: 1 })
     init()
     bodies()
-    tell('c1', { type: 'read', msg_id: 2 })
+    send('c1', { type: 'read', msg_id: 2 })
     expect(bodies()).toEqual([{ type: 'read_ok', in_reply_to: 2, value: MAX_EARLY_MESSAGES }])
     expect(logs).toHaveLength(2)
   })
 
   it('[MAEL-6] runs a repeated request once, and repeats its answer', () => {
-    const { tell, init, bodies } = alone(counting)
+    const { send, init, bodies } = alone(counting)
     init()
     bodies()
-    tell('c1', { type: 'add', msg_id: 2, delta: 3 })
-    tell('c1', { type: 'add', msg_id: 2, delta: 3 })
-    tell('c2', { type: 'add', msg_id: 2, delta: 3 })
-    tell('c1', { type: 'read', msg_id: 3 })
+    send('c1', { type: 'add', msg_id: 2, delta: 3 })
+    send('c1', { type: 'add', msg_id: 2, delta: 3 })
+    send('c2', { type: 'add', msg_id: 2, delta: 3 })
+    send('c1', { type: 'read', msg_id: 3 })
     expect(bodies().map(({ type, value }) => [type, value])).toEqual([
       ['add_ok', undefined],
       ['add_ok', undefined],
@@ -129,48 +129,48 @@ describe('a node', () => {
 })
 
 describe('a request from node to node', () => {
-  const asking = (answers: Answer[]) =>
+  const requesting = (replies: RpcResult[]) =>
     nodeProgram((context) => ({
       ask: query(noFields, (_, call) => {
-        context.request('n2', { type: 'read' }, { timeoutMs: 100, attempts: 3 }, (answer) => {
-          answers.push(answer)
+        context.request('n2', { type: 'read' }, { timeoutMs: 100, attempts: 3 }, (reply) => {
+          replies.push(reply)
           call.reply()
         })
       }),
     }))
 
   it('[MAEL-7] is retried a bounded number of times under one number, and then fails', () => {
-    const answers: Answer[] = []
-    const { tell, init, bodies, timers } = alone(asking(answers))
+    const replies: RpcResult[] = []
+    const { send, init, bodies, timers } = alone(requesting(replies))
     init()
     bodies()
-    tell('c1', { type: 'ask', msg_id: 2 })
+    send('c1', { type: 'ask', msg_id: 2 })
     for (let turn = 0; turn < 5; turn++) timers.shift()?.()
-    const asked = bodies().filter(({ type }) => type === 'read')
-    expect(asked.map(({ msg_id: id }) => id)).toEqual([1, 1, 1])
-    expect(answers).toEqual([{ ok: false, code: 0, text: 'n2 does not answer' }])
+    const requests = bodies().filter(({ type }) => type === 'read')
+    expect(requests.map(({ msg_id: id }) => id)).toEqual([1, 1, 1])
+    expect(replies).toEqual([{ ok: false, code: 0, text: 'n2 does not answer' }])
   })
 
   it('[MAEL-7] ends with the first answer of its receiver', () => {
-    const answers: Answer[] = []
-    const { tell, init } = alone(asking(answers))
+    const replies: RpcResult[] = []
+    const { send, init } = alone(requesting(replies))
     init()
-    tell('c1', { type: 'ask', msg_id: 2 })
-    tell('n3', { type: 'read_ok', in_reply_to: 1, value: 0 })
-    tell('n2', { type: 'error', in_reply_to: 1, code: 20, text: 'none' })
-    tell('n2', { type: 'read_ok', in_reply_to: 1, value: 2 })
-    expect(answers).toEqual([{ ok: false, code: 20, text: 'none' }])
+    send('c1', { type: 'ask', msg_id: 2 })
+    send('n3', { type: 'read_ok', in_reply_to: 1, value: 0 })
+    send('n2', { type: 'error', in_reply_to: 1, code: 20, text: 'none' })
+    send('n2', { type: 'read_ok', in_reply_to: 1, value: 2 })
+    expect(replies).toEqual([{ ok: false, code: 20, text: 'none' }])
   })
 })
 
 describe('a run in virtual time', () => {
   it('[MAEL-8] is repeated exactly by its seed', () => {
-    const course = (seed: number) => {
+    const runTrace = (seed: number) => {
       const network = new VirtualNetwork(counting, { nodes: 3, latencyMs: 10, seed })
-      const answers = network.names.map((name) => network.answer(name, { type: 'add', delta: 1 }))
-      return [answers, network.random.next()]
+      const replies = network.names.map((name) => network.call(name, { type: 'add', delta: 1 }))
+      return [replies, network.random.next()]
     }
-    expect(course(1)).toEqual(course(1))
-    expect(course(1)).not.toEqual(course(2))
+    expect(runTrace(1)).toEqual(runTrace(1))
+    expect(runTrace(1)).not.toEqual(runTrace(2))
   })
 })

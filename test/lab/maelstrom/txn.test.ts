@@ -7,7 +7,7 @@ const KEYS = 10
 const OPERATIONS = 4000
 
 const transact = (network: VirtualNetwork, node: string, txn: unknown) =>
-  network.answer(node, { type: 'txn', txn })
+  network.call(node, { type: 'txn', txn })
 const readAll = (network: VirtualNetwork, node: string) =>
   transact(
     network,

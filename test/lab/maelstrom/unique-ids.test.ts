@@ -22,7 +22,9 @@ describe('unique ids', () => {
   })
 
   it('[MAEL-9] differ between nodes and between starts of a node', () => {
-    const drawn = ['n1', 'n2'].flatMap((node) => [1, 2].map((life) => new IdGenerator(node, life).next(5)))
+    const drawn = ['n1', 'n2'].flatMap((node) =>
+      [1, 2].map((incarnation) => new IdGenerator(node, incarnation).next(5)),
+    )
     expect(new Set(drawn).size).toBe(4)
   })
 
@@ -30,7 +32,7 @@ describe('unique ids', () => {
     const network = new VirtualNetwork(uniqueIds, { nodes: 3, latencyMs: 100 })
     for (const name of network.names) network.isolate(name)
     const ids = Array.from({ length: 300 }, (_, turn) => {
-      const { id, ...rest } = network.answer(network.names[turn % 3] ?? '', { type: 'generate' })
+      const { id, ...rest } = network.call(network.names[turn % 3] ?? '', { type: 'generate' })
       expect(rest).toEqual({ type: 'generate_ok', in_reply_to: expect.any(Number) })
       return id
     })

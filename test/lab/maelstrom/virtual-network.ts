@@ -36,7 +36,7 @@ export class VirtualNetwork {
   readonly #services = new Map<string, Service>()
   readonly #blocked = new Set<string>()
   readonly #dead = new Set<string>()
-  readonly #lives = new Map<string, number>()
+  readonly #incarnations = new Map<string, number>()
   readonly #start: (name: string) => void
   readonly #waiting = new Map<string, (body: Body) => void>()
   #lastMsgId = 0
@@ -49,9 +49,9 @@ export class VirtualNetwork {
     const startMs = EPOCH_MS + Math.floor(this.random.next() * MAX_PHASE_MS)
     this.#start = (name) => {
       const error = options.clockErrorMs?.(this.names.indexOf(name)) ?? 0
-      const life = (this.#lives.get(name) ?? 0) + 1
-      this.#lives.set(name, life)
-      const isAlive = () => this.#lives.get(name) === life && !this.#dead.has(name)
+      const incarnation = (this.#incarnations.get(name) ?? 0) + 1
+      this.#incarnations.set(name, incarnation)
+      const isAlive = () => this.#incarnations.get(name) === incarnation && !this.#dead.has(name)
       const node = program({
         nowMs: () => startMs + this.nowMs + error,
         after: (ms, fire) => {
@@ -60,12 +60,12 @@ export class VirtualNetwork {
             if (isAlive()) fire()
           })
         },
-        random: seededStream(options.seed ?? 1, `${name} ${life}`),
+        random: seededStream(options.seed ?? 1, `${name} ${incarnation}`),
         send: (message) => this.#send(message),
         log: (line) => void this.logs.push(`${name}: ${line}`),
       })
       this.#nodes.set(name, node)
-      this.ask(name, { type: 'init', node_id: name, node_ids: this.names })
+      this.request(name, { type: 'init', node_id: name, node_ids: this.names })
     }
     for (const name of this.names) this.#start(name)
     this.runFor(0)
@@ -76,21 +76,21 @@ export class VirtualNetwork {
   }
 
   /** Sends a client's request. `done` gets the answer, if there is one. */
-  ask(node: string, body: Body, done: (answer: Body) => void = () => {}, client = 'c0'): void {
+  request(node: string, body: Body, done: (reply: Body) => void = () => {}, client = 'c0'): void {
     const msgId = ++this.#lastMsgId
     this.#waiting.set(`${client} ${msgId}`, done)
     this.#send({ src: client, dest: node, body: { ...body, msg_id: msgId } })
   }
 
-  /** Asks and waits until the answer is there. */
-  answer(node: string, body: Body, limitMs = 5000): Body {
-    const answers: Body[] = []
-    this.ask(node, body, (got) => void answers.push(got))
+  /** Sends a request and runs the network until the reply arrives. */
+  call(node: string, body: Body, limitMs = 5000): Body {
+    const replies: Body[] = []
+    this.request(node, body, (reply) => void replies.push(reply))
     const endsAtMs = this.nowMs + limitMs
-    while (answers.length === 0 && this.#step(endsAtMs));
-    const [answer] = answers
-    if (!answer) throw new Error(`${node} does not answer ${JSON.stringify(body)}`)
-    return answer
+    while (replies.length === 0 && this.#step(endsAtMs));
+    const [reply] = replies
+    if (!reply) throw new Error(`${node} does not answer ${JSON.stringify(body)}`)
+    return reply
   }
 
   after(ms: number, fire: () => void): () => void {
@@ -145,18 +145,18 @@ export class VirtualNetwork {
       this.sentByType.set(message.body.type, (this.sentByType.get(message.body.type) ?? 0) + 1)
       this.onSent(message)
     }
-    const text = JSON.stringify(message)
-    this.after(withClient ? 0 : this.#latencyMs(), () => this.#deliver(text))
+    const serialized = JSON.stringify(message)
+    this.after(withClient ? 0 : this.#latencyMs(), () => this.#deliver(serialized))
   }
 
-  #deliver(text: string): void {
-    const message = JSON.parse(text) as Envelope
+  #deliver(serialized: string): void {
+    const message = JSON.parse(serialized) as Envelope
     const { src, dest, body } = message
     if (this.#blocked.has(`${src} ${dest}`) || this.#dead.has(dest)) return
     const service = this.#services.get(dest)
     if (service) {
-      const answer: Body = { ...service(body, src), in_reply_to: body.msg_id ?? 0 }
-      this.#send({ src: dest, dest: src, body: answer })
+      const reply: Body = { ...service(body, src), in_reply_to: body.msg_id ?? 0 }
+      this.#send({ src: dest, dest: src, body: reply })
     } else if (dest.startsWith('c')) {
       const key = `${dest} ${body.in_reply_to}`
       this.#waiting.get(key)?.(body)

@@ -12,7 +12,7 @@ describe('the workloads', () => {
     if (!found.ok) throw new Error(found.message)
     expect(WORKLOADS[workload]?.variants[variant]).toMatch(/^.{10,100}$/)
     const network = new VirtualNetwork(await found.load(), { nodes: 1 })
-    expect(network.answer('n0', { type: 'no-such-request' })).toMatchObject({ type: 'error', code: 10 })
+    expect(network.call('n0', { type: 'no-such-request' })).toMatchObject({ type: 'error', code: 10 })
   })
 
   it('[MAEL-23] have a default variant', () => {

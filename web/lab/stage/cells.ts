@@ -1,4 +1,4 @@
-import { DOWN, KNOWS } from './chronicle.ts'
+import { DOWN, INFORMED } from './run-history.ts'
 import type { Positions } from './layout.ts'
 
 const COLUMNS = 64
@@ -16,16 +16,16 @@ export interface Cell {
 /** Many nodes as a field of cells, each of which says how many of its own know. */
 export class Cells {
   static readonly COLUMNS = COLUMNS
-  readonly #cellOf: Uint16Array
+  readonly #cellByNode: Uint16Array
   readonly #size = new Uint32Array(CELLS)
   readonly #know = new Uint32Array(CELLS)
   readonly #down = new Uint32Array(CELLS)
 
   constructor(positions: Positions) {
-    this.#cellOf = new Uint16Array(positions.length / 2)
-    for (let node = 0; node < this.#cellOf.length; node++) {
+    this.#cellByNode = new Uint16Array(positions.length / 2)
+    for (let node = 0; node < this.#cellByNode.length; node++) {
       const cell = along(positions[node * 2]) + COLUMNS * along(positions[node * 2 + 1])
-      this.#cellOf[node] = cell
+      this.#cellByNode[node] = cell
       this.#size[cell] = (this.#size[cell] ?? 0) + 1
     }
   }
@@ -35,8 +35,8 @@ export class Cells {
     this.#know.fill(0)
     this.#down.fill(0)
     for (let node = 0; node < states.length; node++) {
-      const cell = this.#cellOf[node] ?? 0
-      if (states[node] === KNOWS) this.#know[cell] = (this.#know[cell] ?? 0) + 1
+      const cell = this.#cellByNode[node] ?? 0
+      if (states[node] === INFORMED) this.#know[cell] = (this.#know[cell] ?? 0) + 1
       else if (states[node] === DOWN) this.#down[cell] = (this.#down[cell] ?? 0) + 1
     }
     for (let cell = 0; cell < CELLS; cell++) {

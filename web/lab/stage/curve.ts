@@ -14,7 +14,7 @@ const MIN_MARK_WIDTH = 70
 /** How many nodes knew it by when, the moment that is shown, and the one at which theory expects everyone to know. */
 export function drawCurve(surface: Surface, theme: Theme, playback: Playback): void {
   const { context, width, height } = surface
-  const { curve } = playback.chronicle
+  const { curve } = playback.runHistory
   const { predictedMs } = playback
   const endMs = Math.max(playback.frontMs, playback.roundMs, predictedMs ?? 0)
   const x = (atMs: number) => LEFT + (atMs / endMs) * (width - LEFT - RIGHT)
@@ -95,7 +95,7 @@ function drawFrame(
 
 /** 1, 2 or 5 times a power of ten, so that at most so many marks fit. */
 function markEvery(endMs: number, marks: number): number {
-  const least = endMs / Math.max(1, Math.floor(marks))
-  const power = 10 ** Math.floor(Math.log10(least))
-  return power * ([1, 2, 5, 10].find((factor) => power * factor >= least) ?? 10)
+  const minStep = endMs / Math.max(1, Math.floor(marks))
+  const power = 10 ** Math.floor(Math.log10(minStep))
+  return power * ([1, 2, 5, 10].find((factor) => power * factor >= minStep) ?? 10)
 }

@@ -29,14 +29,14 @@ function squareSide(count: number): number {
 
 /** Begins at the top and goes round clockwise. */
 function circle(count: number): Positions {
-  return placed(count, (node) => {
+  return buildPositions(count, (node) => {
     const angle = (node / count) * 2 * Math.PI - Math.PI / 2
     return [0.5 + (0.5 - MARGIN) * Math.cos(angle), 0.5 + (0.5 - MARGIN) * Math.sin(angle)]
   })
 }
 
 function disc(count: number): Positions {
-  return placed(count, (node) => {
+  return buildPositions(count, (node) => {
     const distance = (0.5 - MARGIN) * Math.sqrt((node + 0.5) / count)
     const angle = node * GOLDEN_ANGLE
     return [0.5 + distance * Math.cos(angle), 0.5 + distance * Math.sin(angle)]
@@ -45,7 +45,7 @@ function disc(count: number): Positions {
 
 function rows(count: number, columns: number): Positions {
   const lines = Math.ceil(count / columns)
-  return placed(count, (node) => [
+  return buildPositions(count, (node) => [
     within((node % columns) + 0.5, columns),
     within(Math.floor(node / columns) + 0.5, lines),
   ])
@@ -58,7 +58,7 @@ function twoSides(count: number): Positions {
   const sides = [left, count - left].map((size) =>
     size <= MAX_DRAWN_NODES / 2 ? disc(size) : rows(size, Math.max(1, Math.ceil(squareSide(size) / 2))),
   )
-  return placed(count, (node) => {
+  return buildPositions(count, (node) => {
     const [side, at, offset] = node < left ? [sides[0], node, 0] : [sides[1], node - left, width + GAP]
     return [offset + width * (side?.[at * 2] ?? 0), side?.[at * 2 + 1] ?? 0]
   })
@@ -68,10 +68,10 @@ function within(at: number, extent: number): number {
   return MARGIN / 2 + (1 - MARGIN) * (at / extent)
 }
 
-function placed(count: number, place: (node: number) => readonly [x: number, y: number]): Positions {
+function buildPositions(count: number, locate: (node: number) => readonly [x: number, y: number]): Positions {
   const positions = new Float32Array(count * 2)
   for (let node = 0; node < count; node++) {
-    const [x, y] = place(node)
+    const [x, y] = locate(node)
     positions[node * 2] = x
     positions[node * 2 + 1] = y
   }

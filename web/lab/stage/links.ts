@@ -9,12 +9,12 @@ export type Link = readonly [a: number, b: number]
 /** Each link once, the lower node first; undefined if there are too many to show. */
 export function collectLinks(
   nodes: number,
-  linksOf: (node: number, limit: number) => readonly number[],
+  getNeighbors: (node: number, limit: number) => readonly number[],
 ): readonly Link[] | undefined {
   if (nodes > MAX_DRAWN_NODES) return undefined
   const found = new Map<number, Link>()
   for (let node = 0; node < nodes; node++) {
-    for (const other of linksOf(node, nodes)) {
+    for (const other of getNeighbors(node, nodes)) {
       const link: Link = node < other ? [node, other] : [other, node]
       found.set(linkKey(link, nodes), link)
     }
@@ -35,42 +35,42 @@ export function placeOf(positions: Positions, node: number, width: number, heigh
 /** The links that a stroke goes across. */
 export function crossedLinks(
   links: readonly Link[],
-  place: (node: number) => Point,
+  locate: (node: number) => Point,
   from: Point,
   to: Point,
 ): Link[] {
-  return links.filter(([a, b]) => cross(from, to, place(a), place(b)))
+  return links.filter(([a, b]) => cross(from, to, locate(a), locate(b)))
 }
 
 /** The link next to a point, if one is within reach. */
 export function linkAt(
   links: readonly Link[],
-  place: (node: number) => Point,
+  locate: (node: number) => Point,
   point: Point,
   reach: number,
 ): Link | undefined {
-  return nearest(links, reach, ([a, b]) => distanceToLine(point, place(a), place(b)))
+  return nearest(links, reach, ([a, b]) => distanceToLine(point, locate(a), locate(b)))
 }
 
 export function nodeAt(
   nodes: number,
-  place: (node: number) => Point,
+  locate: (node: number) => Point,
   point: Point,
   reach: number,
 ): number | undefined {
   return nearest([...Array(nodes).keys()], reach, (node) => {
-    const { x, y } = place(node)
+    const { x, y } = locate(node)
     return Math.hypot(x - point.x, y - point.y)
   })
 }
 
-function nearest<T>(things: readonly T[], reach: number, distanceTo: (thing: T) => number): T | undefined {
+function nearest<T>(items: readonly T[], reach: number, distanceTo: (item: T) => number): T | undefined {
   let best: T | undefined
   let bestDistance = reach
-  for (const thing of things) {
-    const distance = distanceTo(thing)
+  for (const item of items) {
+    const distance = distanceTo(item)
     if (distance > bestDistance) continue
-    best = thing
+    best = item
     bestDistance = distance
   }
   return best

@@ -39,16 +39,16 @@ export class MessageLog {
   }
 
   /** The messages under way at `atMs`, the latest first, at most `limit` of them. */
-  *underWay(atMs: number, limit: number): Generator<LoggedMessage> {
+  *inFlight(atMs: number, limit: number): Generator<LoggedMessage> {
     const oldest = Math.max(0, this.#count - CAPACITY)
-    let given = 0
-    for (let index = this.#firstAfter(atMs) - 1; index >= oldest && given < limit; index--) {
+    let yielded = 0
+    for (let index = this.#firstAfter(atMs) - 1; index >= oldest && yielded < limit; index--) {
       const at = index % CAPACITY
       const sinceMs = atMs - (this.#sentMs[at] ?? 0)
       if (sinceMs > this.#longestMs) return
       const flightMs = this.#flightMs[at] ?? 0
       if (sinceMs >= flightMs) continue
-      given += 1
+      yielded += 1
       const isLost = this.#isLost[at] === 1
       yield { from: this.#from[at] ?? 0, to: this.#to[at] ?? 0, isLost, progress: sinceMs / flightMs }
     }

@@ -5,18 +5,18 @@ import {
   TICKS_PER_MS,
 } from '../../../src/lab/simulator/epidemic/options.ts'
 import type { EpidemicReport } from '../../../src/lab/simulator/epidemic/report.ts'
-import { type Census, Chronicle } from './chronicle.ts'
+import { type NodeCounts, RunHistory } from './run-history.ts'
 import { MAX_DRAWN_NODES } from './layout.ts'
 import { collectLinks, type Link, linkKey } from './links.ts'
 
 /** A change that the user makes to the network. */
-export type Deed =
+export type Action =
   | { readonly kind: 'kill' | 'revive'; readonly nodes: readonly number[] }
-  | { readonly kind: 'cut' | 'mend'; readonly links: readonly Link[] }
+  | { readonly kind: 'cut' | 'heal'; readonly links: readonly Link[] }
 
-interface TimedDeed {
+interface TimedAction {
   readonly atMs: number
-  readonly deed: Deed
+  readonly action: Action
 }
 
 /**
@@ -36,15 +36,15 @@ export class Playback {
   readonly states: Uint8Array
   shownMs = 0
   #epidemic: Epidemic
-  #chronicle: Chronicle
-  #deeds: readonly TimedDeed[]
+  #runHistory: RunHistory
+  #actions: readonly TimedAction[]
 
-  constructor(options: EpidemicOptions, startDeeds: readonly Deed[] = []) {
+  constructor(options: EpidemicOptions, initialActions: readonly Action[] = []) {
     this.options = options
-    this.#deeds = startDeeds.map((deed) => ({ atMs: 0, deed }))
-    const { epidemic, chronicle } = this.#replay()
+    this.#actions = initialActions.map((action) => ({ atMs: 0, action }))
+    const { epidemic, runHistory } = this.#replay()
     this.#epidemic = epidemic
-    this.#chronicle = chronicle
+    this.#runHistory = runHistory
     this.nodes = epidemic.settings.nodes
     this.roundMs = epidemic.roundTicks / TICKS_PER_MS
     const { predicted } = epidemic.report()
@@ -53,8 +53,8 @@ export class Playback {
     this.links = collectLinks(this.nodes, (node, limit) => epidemic.linksOf(node, limit))
   }
 
-  get chronicle(): Chronicle {
-    return this.#chronicle
+  get runHistory(): RunHistory {
+    return this.#runHistory
   }
 
   /** The latest moment that is known. */
@@ -72,8 +72,8 @@ export class Playback {
   }
 
   /** What was done before anything happened. */
-  get startDeeds(): readonly Deed[] {
-    return this.#deeds.filter(({ atMs }) => atMs === 0).map(({ deed }) => deed)
+  get initialActions(): readonly Action[] {
+    return this.#actions.filter(({ atMs }) => atMs === 0).map(({ action }) => action)
   }
 
   report(): EpidemicReport {
@@ -87,28 +87,28 @@ export class Playback {
   }
 
   /** The states of all nodes at the shown moment. */
-  look(): Census {
-    return this.#chronicle.statesAt(this.shownMs, this.states)
+  updateStates(): NodeCounts {
+    return this.#runHistory.statesAt(this.shownMs, this.states)
   }
 
-  act(deed: Deed): void {
+  act(action: Action): void {
     const atMs = this.shownMs
     const isNow = atMs > 0 && atMs >= this.frontMs
-    this.#deeds = [...this.#deeds.filter((done) => done.atMs <= atMs), { atMs, deed }]
-    if (isNow) return perform(this.#epidemic, deed)
-    const { epidemic, chronicle } = this.#replay()
+    this.#actions = [...this.#actions.filter((done) => done.atMs <= atMs), { atMs, action }]
+    if (isNow) return perform(this.#epidemic, action)
+    const { epidemic, runHistory } = this.#replay()
     this.#epidemic = epidemic
-    this.#chronicle = chronicle
+    this.#runHistory = runHistory
     this.show(atMs)
   }
 
   /** The links that are cut at the shown moment, by `linkKey`. */
   cutLinks(): ReadonlyMap<number, Link> {
     const cut = new Map<number, Link>()
-    for (const { atMs, deed } of this.#deeds) {
+    for (const { atMs, action } of this.#actions) {
       if (atMs > this.shownMs) break
-      if (deed.kind === 'cut') for (const link of deed.links) cut.set(linkKey(link, this.nodes), link)
-      if (deed.kind === 'mend') for (const link of deed.links) cut.delete(linkKey(link, this.nodes))
+      if (action.kind === 'cut') for (const link of action.links) cut.set(linkKey(link, this.nodes), link)
+      if (action.kind === 'heal') for (const link of action.links) cut.delete(linkKey(link, this.nodes))
     }
     return cut
   }
@@ -117,36 +117,36 @@ export class Playback {
     return this.cutLinks().has(linkKey(link, this.nodes))
   }
 
-  linksOf(node: number): Link[] {
+  getLinks(node: number): Link[] {
     return this.#epidemic.linksOf(node).map((other): Link => [node, other])
   }
 
   /** Deeds at the beginning come before the first message. */
-  #replay(): { readonly epidemic: Epidemic; readonly chronicle: Chronicle } {
+  #replay(): { readonly epidemic: Epidemic; readonly runHistory: RunHistory } {
     const { nodes = DEFAULT_OPTIONS.nodes } = this.options
-    const chronicle = new Chronicle(nodes, nodes <= MAX_DRAWN_NODES)
-    const epidemic = new Epidemic(this.options, chronicle)
-    for (const { atMs, deed } of this.#deeds) {
+    const runHistory = new RunHistory(nodes, nodes <= MAX_DRAWN_NODES)
+    const epidemic = new Epidemic(this.options, runHistory)
+    for (const { atMs, action } of this.#actions) {
       if (atMs > 0) epidemic.advance(atMs)
-      perform(epidemic, deed)
+      perform(epidemic, action)
     }
     epidemic.advance(epidemic.nowMs)
-    return { epidemic, chronicle }
+    return { epidemic, runHistory }
   }
 }
 
-function perform(epidemic: Epidemic, deed: Deed): void {
-  switch (deed.kind) {
+function perform(epidemic: Epidemic, action: Action): void {
+  switch (action.kind) {
     case 'kill':
-      for (const node of deed.nodes) if (epidemic.isUp(node)) epidemic.kill(node)
+      for (const node of action.nodes) if (epidemic.isUp(node)) epidemic.kill(node)
       break
     case 'revive':
-      for (const node of deed.nodes) if (!epidemic.isUp(node)) epidemic.revive(node)
+      for (const node of action.nodes) if (!epidemic.isUp(node)) epidemic.revive(node)
       break
     case 'cut':
-      for (const [a, b] of deed.links) epidemic.cutLink(a, b)
+      for (const [a, b] of action.links) epidemic.cutLink(a, b)
       break
-    case 'mend':
-      for (const [a, b] of deed.links) epidemic.mendLink(a, b)
+    case 'heal':
+      for (const [a, b] of action.links) epidemic.healLink(a, b)
   }
 }

@@ -53,11 +53,11 @@ export class Player {
   /** The next step follows from how long this one takes. A late frame says nothing: the machine may be busy otherwise. */
   #pass(sinceMs: number): void {
     const playback = this.#playback
-    const wantedMs = (Math.min(sinceMs, LONGEST_FRAME_MS) * this.speed) / 1000
+    const targetMs = (Math.min(sinceMs, LONGEST_FRAME_MS) * this.speed) / 1000
     const knownMs = Math.max(0, playback.frontMs - playback.shownMs)
-    const beganMs = performance.now()
-    playback.show(playback.shownMs + Math.min(wantedMs, knownMs + this.#stepMs))
-    const isSlow = performance.now() - beganMs > SLOW_STEP_MS
+    const startedMs = performance.now()
+    playback.show(playback.shownMs + Math.min(targetMs, knownMs + this.#stepMs))
+    const isSlow = performance.now() - startedMs > SLOW_STEP_MS
     this.#stepMs = Math.max(SHORTEST_STEP_MS, this.#stepMs * (isSlow ? 0.6 : 1.3))
   }
 }

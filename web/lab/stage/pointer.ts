@@ -4,7 +4,7 @@ import { crossedLinks, type Link, linkAt, linkKey, nodeAt } from './links.ts'
 import type { Playback } from './playback.ts'
 import type { Stage } from './stage.ts'
 
-export const TOOLS = ['cut', 'mend', 'kill', 'start'] as const
+export const TOOLS = ['cut', 'heal', 'kill', 'start'] as const
 export type Tool = (typeof TOOLS)[number]
 
 /** A shorter way of the mouse is a click. */
@@ -14,7 +14,7 @@ const REACH_PX = 9
 export interface PointerActions {
   readonly tool: () => Tool
   readonly playback: () => Playback
-  readonly onLinks: (tool: 'cut' | 'mend', links: readonly Link[]) => void
+  readonly onLinks: (tool: 'cut' | 'heal', links: readonly Link[]) => void
   readonly onNode: (tool: Tool, node: number) => void
   /** Something about the stroke has changed. */
   readonly onStroke: () => void
@@ -33,10 +33,10 @@ export class StagePointer {
     canvas.addEventListener('pointerdown', (event) => {
       if (event.button !== 0) return
       canvas.setPointerCapture(event.pointerId)
-      this.stroke = [pointOf(event)]
+      this.stroke = [toPoint(event)]
     })
-    canvas.addEventListener('pointermove', (event) => this.#move(pointOf(event)))
-    canvas.addEventListener('pointerup', (event) => this.#release(pointOf(event)))
+    canvas.addEventListener('pointermove', (event) => this.#move(toPoint(event)))
+    canvas.addEventListener('pointerup', (event) => this.#release(toPoint(event)))
     canvas.addEventListener('pointercancel', () => this.#clear())
   }
 
@@ -47,12 +47,12 @@ export class StagePointer {
   #move(point: Point): void {
     const last = this.stroke.at(-1)
     const tool = this.#actions.tool()
-    if (!last || (tool !== 'cut' && tool !== 'mend')) return
+    if (!last || (tool !== 'cut' && tool !== 'heal')) return
     const playback = this.#actions.playback()
     const cut = playback.cutLinks()
     for (const link of crossedLinks(playback.links ?? [], this.#stage.place, last, point)) {
       const key = linkKey(link, playback.nodes)
-      if (cut.has(key) === (tool === 'mend')) this.#crossed.set(key, link)
+      if (cut.has(key) === (tool === 'heal')) this.#crossed.set(key, link)
     }
     this.stroke.push(point)
     this.#actions.onStroke()
@@ -66,7 +66,7 @@ export class StagePointer {
     const tool = this.#actions.tool()
     const isClick = Math.hypot(point.x - first.x, point.y - first.y) <= CLICK_PX
     if (isClick && crossed.length === 0) this.#click(tool, point)
-    else if (crossed.length > 0 && (tool === 'cut' || tool === 'mend')) this.#actions.onLinks(tool, crossed)
+    else if (crossed.length > 0 && (tool === 'cut' || tool === 'heal')) this.#actions.onLinks(tool, crossed)
   }
 
   #click(tool: Tool, point: Point): void {
@@ -77,7 +77,7 @@ export class StagePointer {
     const node = nodeAt(nodes, this.#stage.place, point, reach)
     if (node !== undefined) return this.#actions.onNode(tool, node)
     const link = linkAt(links, this.#stage.place, point, REACH_PX)
-    if (link && (tool === 'cut' || tool === 'mend')) this.#actions.onLinks(tool, [link])
+    if (link && (tool === 'cut' || tool === 'heal')) this.#actions.onLinks(tool, [link])
   }
 
   #clear(): void {
@@ -87,6 +87,6 @@ export class StagePointer {
   }
 }
 
-function pointOf({ offsetX, offsetY }: PointerEvent): Point {
+function toPoint({ offsetX, offsetY }: PointerEvent): Point {
   return { x: offsetX, y: offsetY }
 }

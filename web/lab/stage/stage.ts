@@ -1,6 +1,6 @@
 import type { Topology } from '../../../src/lab/simulator/epidemic/options.ts'
 import { Cells } from './cells.ts'
-import { DOWN, KNOWS } from './chronicle.ts'
+import { DOWN, INFORMED } from './run-history.ts'
 import type { Point } from './geometry.ts'
 import { MAX_DRAWN_NODES, type Positions, placeNodes, type Shape } from './layout.ts'
 import { type Link, linkKey, placeOf } from './links.ts'
@@ -46,7 +46,7 @@ export class Stage {
 
   use(playback: Playback): void {
     this.#playback = playback
-    const shape = shapeOf(playback)
+    const shape = chooseShape(playback)
     const isLarge = playback.nodes > MAX_DRAWN_NODES
     this.#positions = placeNodes(playback.nodes, shape)
     this.#cells = isLarge ? new Cells(this.#positions) : undefined
@@ -88,7 +88,7 @@ export class Stage {
     for (const { column, row, know, down } of cells.count(this.#playback.states)) {
       const box = [column * cellWidth, row * cellHeight, cellWidth - 1, cellHeight - 1] as const
       context.globalAlpha = 0.45
-      context.fillStyle = theme.ignorant
+      context.fillStyle = theme.uninformed
       context.fillRect(...box)
       context.globalAlpha = know
       context.fillStyle = theme.knows
@@ -132,15 +132,15 @@ export class Stage {
 
   #drawMessages(theme: Theme): void {
     const { context } = this.#surface
-    const { shownMs, chronicle } = this.#playback
+    const { shownMs, runHistory } = this.#playback
     const size = Math.max(2, Math.min(4.5, this.radius * 0.42))
-    for (const message of chronicle.messages?.underWay(shownMs, MAX_DRAWN_MESSAGES) ?? []) {
+    for (const message of runHistory.messages?.inFlight(shownMs, MAX_DRAWN_MESSAGES) ?? []) {
       const { isLost, progress } = message
-      const gone = isLost ? progress * LOST_BEFORE : progress
+      const traveled = isLost ? progress * LOST_BEFORE : progress
       const from = this.place(message.from)
       const to = this.place(message.to)
-      const head = between(from, to, gone)
-      const tail = between(from, to, Math.max(0, gone - TAIL))
+      const head = between(from, to, traveled)
+      const tail = between(from, to, Math.max(0, traveled - TAIL))
       const strength = isLost ? 1 - progress : 1
       context.fillStyle = isLost ? theme.lost : theme.message
       context.globalAlpha = strength * 0.45
@@ -157,12 +157,12 @@ export class Stage {
     const radius = this.radius
     for (let node = 0; node < nodes; node++) {
       const at = this.place(node)
-      if (states[node] === KNOWS) this.#drawGlow(node, at, radius, theme)
-      context.fillStyle = states[node] === KNOWS ? theme.knows : theme.ignorant
+      if (states[node] === INFORMED) this.#drawGlow(node, at, radius, theme)
+      context.fillStyle = states[node] === INFORMED ? theme.knows : theme.uninformed
       if (states[node] === DOWN) drawDead(context, at, radius, theme)
       else dot(context, at, radius)
       if (radius >= MIN_RADIUS_FOR_NUMBERS && states[node] !== DOWN)
-        drawNumber(context, node, at, radius, states[node] === KNOWS ? theme.surface : theme.ink)
+        drawNumber(context, node, at, radius, states[node] === INFORMED ? theme.surface : theme.ink)
     }
     if (chosen !== undefined && chosen < nodes) {
       context.strokeStyle = theme.ink
@@ -173,8 +173,8 @@ export class Stage {
 
   /** Just learned: a ring that widens and fades. */
   #drawGlow(node: number, at: Point, radius: number, theme: Theme): void {
-    const { shownMs, roundMs, chronicle } = this.#playback
-    const age = (shownMs - chronicle.learnedMs(node)) / (roundMs * GLOW_ROUNDS)
+    const { shownMs, roundMs, runHistory } = this.#playback
+    const age = (shownMs - runHistory.learnedMs(node)) / (roundMs * GLOW_ROUNDS)
     if (!(age >= 0 && age < 1)) return
     const { context } = this.#surface
     context.globalAlpha = 0.7 * (1 - age)
@@ -204,7 +204,7 @@ const SHAPES: Readonly<Partial<Record<Topology, Shape>>> = {
   'two-regions': 'two-sides',
 }
 
-function shapeOf({ options: { topology = 'full' } }: Playback): Shape {
+function chooseShape({ options: { topology = 'full' } }: Playback): Shape {
   return SHAPES[topology] ?? 'circle'
 }
 
@@ -221,11 +221,11 @@ function dot(context: CanvasRenderingContext2D, { x, y }: Point, radius: number)
 /** From a point to as wide as `radius` on both sides. */
 function wedge(context: CanvasRenderingContext2D, from: Point, to: Point, radius: number): void {
   const length = Math.hypot(to.x - from.x, to.y - from.y) || 1
-  const aside = { x: ((to.y - from.y) / length) * radius, y: ((from.x - to.x) / length) * radius }
+  const normal = { x: ((to.y - from.y) / length) * radius, y: ((from.x - to.x) / length) * radius }
   context.beginPath()
   context.moveTo(from.x, from.y)
-  context.lineTo(to.x + aside.x, to.y + aside.y)
-  context.lineTo(to.x - aside.x, to.y - aside.y)
+  context.lineTo(to.x + normal.x, to.y + normal.y)
+  context.lineTo(to.x - normal.x, to.y - normal.y)
   context.fill()
 }
 
@@ -253,9 +253,9 @@ function drawNumber(
   node: number,
   { x, y }: Point,
   radius: number,
-  colour: string,
+  color: string,
 ): void {
-  context.fillStyle = colour
+  context.fillStyle = color
   context.font = `600 ${Math.round(radius * 0.85)}px system-ui, sans-serif`
   context.textAlign = 'center'
   context.textBaseline = 'middle'

@@ -1,4 +1,4 @@
-const NAMES = ['knows', 'ignorant', 'dead', 'message', 'lost', 'link', 'ink', 'surface'] as const
+const NAMES = ['knows', 'uninformed', 'dead', 'message', 'lost', 'link', 'ink', 'surface'] as const
 
 /** The colours of the style sheet, as a canvas takes them. */
 export type Theme = Readonly<Record<(typeof NAMES)[number], string>>
@@ -10,8 +10,8 @@ export function readTheme(): Theme {
 }
 
 /** Until the returned function is called. */
-export function onThemeChange(tell: () => void): () => void {
+export function onThemeChange(notify: () => void): () => void {
   const dark = matchMedia('(prefers-color-scheme: dark)')
-  dark.addEventListener('change', tell)
-  return () => dark.removeEventListener('change', tell)
+  dark.addEventListener('change', notify)
+  return () => dark.removeEventListener('change', notify)
 }

@@ -1,6 +1,6 @@
 import { isInteger } from '../../../base/exact-json.ts'
 import type { Body } from '../protocol/messages.ts'
-import type { ProtocolFaults } from './checkers/general.ts'
+import type { ProtocolErrors } from './checkers/general.ts'
 import type { BenchClock } from './clock.ts'
 import type { Network } from './network/network.ts'
 import { readReply, type Reply, type ReplyShape } from './replies.ts'
@@ -21,9 +21,9 @@ export function attachClient(
   id: string,
   network: Network,
   clock: BenchClock,
-  faults: ProtocolFaults,
+  protocolErrors: ProtocolErrors,
 ): SendRequest {
-  const answered = new Set<number>()
+  const repliedIds = new Set<number>()
   let lastMsgId = 0
   let pending: { readonly msgId: number; readonly settle: (body: Body) => void } | undefined
 
@@ -31,12 +31,12 @@ export function attachClient(
     const msgId = body.in_reply_to
     const isExpected = isInteger(msgId) && msgId >= 1 && msgId <= lastMsgId
     // A late reply is allowed, a second one is not.
-    if (!isExpected || answered.has(msgId)) {
-      const fault = isExpected ? 'second-answer' : 'unasked-answer'
-      faults.add(fault, `${src} to ${id}: ${JSON.stringify(body)}`)
+    if (!isExpected || repliedIds.has(msgId)) {
+      const errorKind = isExpected ? 'second-answer' : 'unasked-answer'
+      protocolErrors.add(errorKind, `${src} to ${id}: ${JSON.stringify(body)}`)
       return
     }
-    answered.add(msgId)
+    repliedIds.add(msgId)
     if (pending?.msgId === msgId) pending.settle(body)
   })
 
@@ -50,7 +50,7 @@ export function attachClient(
     const settle = (body: Body) => {
       cancelTimeout()
       const reply = readReply(body, shape)
-      if (reply.kind === 'malformed') faults.add('malformed-reply', `${node}: ${reply.why}`)
+      if (reply.kind === 'malformed') protocolErrors.add('malformed-reply', `${node}: ${reply.why}`)
       finish(reply)
     }
     pending = { msgId, settle }

@@ -114,7 +114,7 @@ function keyValueService(handle: (caller: string, key: string, request: Body) =>
   return (caller, request) =>
     request['key'] === undefined
       ? errorReply(ERROR_CODE.malformedRequest, 'the key is missing')
-      : handle(caller, textOf(request['key']), request)
+      : handle(caller, stringify(request['key']), request)
 }
 
 interface Execution {
@@ -130,12 +130,12 @@ function execute(value: string | undefined, request: Body, canCreate = true): Ex
     case 'read':
       return value === undefined ? missing : { reply: { type: 'read_ok', value: parseRawJson(value) } }
     case 'write':
-      return { reply: { type: 'write_ok' }, write: textOf(request['value']) }
+      return { reply: { type: 'write_ok' }, write: stringify(request['value']) }
     case 'cas': {
-      const success = { reply: { type: 'cas_ok' }, write: textOf(request['to']) }
+      const success = { reply: { type: 'cas_ok' }, write: stringify(request['to']) }
       if (value === undefined)
         return canCreate && request['create_if_not_exists'] === true ? success : missing
-      const from = textOf(request['from'])
+      const from = stringify(request['from'])
       if (value === from) return success
       return { reply: errorReply(ERROR_CODE.preconditionFailed, `expected ${from}, but it is ${value}`) }
     }
@@ -152,7 +152,7 @@ function errorReply(code: number, text: string): Body {
   return { type: 'error', code, text }
 }
 
-function textOf(value: unknown): string {
+function stringify(value: unknown): string {
   // Bodies come from JSON.
   return value === undefined ? 'null' : canonical(value as Json)
 }

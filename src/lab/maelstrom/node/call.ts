@@ -9,13 +9,13 @@ export type Fields = Readonly<Record<string, unknown>>
 export class Call {
   readonly src: string
   readonly #request: Body
-  readonly #answer: (body: Body) => void
-  #isAnswered = false
+  readonly #sendReply: (body: Body) => void
+  #hasReplied = false
 
-  constructor(src: string, request: Body, answer: (body: Body) => void) {
+  constructor(src: string, request: Body, sendReply: (body: Body) => void) {
     this.src = src
     this.#request = request
-    this.#answer = answer
+    this.#sendReply = sendReply
   }
 
   /** `echo` is answered with `echo_ok`, and so on. */
@@ -28,10 +28,10 @@ export class Call {
   }
 
   #end(body: Body): void {
-    if (this.#isAnswered) return
-    this.#isAnswered = true
+    if (this.#hasReplied) return
+    this.#hasReplied = true
     const { msg_id: msgId } = this.#request
-    if (msgId !== undefined) this.#answer({ ...body, in_reply_to: msgId })
+    if (msgId !== undefined) this.#sendReply({ ...body, in_reply_to: msgId })
   }
 }
 
@@ -78,7 +78,7 @@ export function readList<T>(value: unknown, isItem: (item: unknown) => item is T
   return Array.isArray(value) && value.every(isItem) ? value : undefined
 }
 
-export function isText(value: unknown): value is string {
+export function isString(value: unknown): value is string {
   return typeof value === 'string'
 }
 

@@ -14,7 +14,7 @@ export interface RequestOptions {
   readonly attempts?: number
 }
 
-export type Answer =
+export type RpcResult =
   | { readonly ok: true; readonly body: Body }
   | { readonly ok: false; readonly code: number; readonly text: string }
 
@@ -22,7 +22,7 @@ interface Pending {
   readonly message: Envelope
   readonly timeoutMs: number
   attemptsLeft: number
-  readonly done: (answer: Answer) => void
+  readonly done: (result: RpcResult) => void
   cancelTimeout: () => void
 }
 
@@ -41,7 +41,7 @@ export class PendingRequests {
     dest: string,
     request: Body,
     { timeoutMs = DEFAULT_TIMEOUT_MS, attempts = 1 }: RequestOptions,
-    done: (answer: Answer) => void,
+    done: (result: RpcResult) => void,
   ): void {
     if (this.#pending.size >= MAX_PENDING_REQUESTS) {
       done({ ok: false, code: ERROR_CODE.temporarilyUnavailable, text: 'too many requests are under way' })
@@ -75,7 +75,7 @@ export class PendingRequests {
   }
 }
 
-function readError(body: Body): Answer {
+function readError(body: Body): RpcResult {
   const code = typeof body['code'] === 'number' ? body['code'] : ERROR_CODE.crash
   const text = typeof body['text'] === 'string' ? body['text'] : errorName(code)
   return { ok: false, code, text }

@@ -1,9 +1,9 @@
 import { errorMessage } from '../../../base/errors.ts'
 import { ERROR_CODE } from '../protocol/errors.ts'
 import type { Body, Envelope } from '../protocol/messages.ts'
-import { Call, type Handlers, isText, readList } from './call.ts'
+import { Call, type Handlers, isString, readList } from './call.ts'
 import type { MaelstromNode, NodeHost, NodeProgram } from './node-port.ts'
-import { type Answer, PendingRequests, type RequestOptions } from './pending-requests.ts'
+import { type RpcResult, PendingRequests, type RequestOptions } from './pending-requests.ts'
 
 /** Messages of other servers that are kept until `init` arrives. Further ones are dropped. */
 export const MAX_EARLY_MESSAGES = 1024
@@ -20,7 +20,7 @@ export interface NodeContext {
   readonly peers: readonly string[]
   /** Sends without waiting for an answer. */
   send(dest: string, body: Body): void
-  request(dest: string, request: Body, options: RequestOptions, done: (answer: Answer) => void): void
+  request(dest: string, request: Body, options: RequestOptions, done: (result: RpcResult) => void): void
 }
 
 /** Makes a node out of a workload's handlers: `init`, requests and replies, retries and duplicates are the same for all. */
@@ -33,7 +33,7 @@ class ProgrammedNode implements MaelstromNode {
   readonly #workload: (context: NodeContext) => Handlers
   readonly #requests: PendingRequests
   /** Answers to requests that must not run twice; undefined while one is in progress. */
-  readonly #answers = new Map<string, Body | undefined>()
+  readonly #replies = new Map<string, Body | undefined>()
   readonly #early: Envelope[] = []
   #self: string | undefined
   #handlers: Handlers = {}
@@ -55,7 +55,7 @@ class ProgrammedNode implements MaelstromNode {
   #init(message: Envelope): void {
     const call = this.#callOf(message)
     const name = message.body['node_id']
-    const nodes = readList(message.body['node_ids'], isText)
+    const nodes = readList(message.body['node_ids'], isString)
     if (typeof name !== 'string' || !nodes?.includes(name)) {
       return call.fail(ERROR_CODE.malformedRequest, 'init names this node and all nodes, this one among them')
     }
@@ -94,9 +94,9 @@ class ProgrammedNode implements MaelstromNode {
     const mustRunOnce = body.msg_id !== undefined && handler?.isIdempotent === false
     // The whole body belongs to the key: people who type requests by hand repeat numbers.
     const key = mustRunOnce ? `${src} ${JSON.stringify(body)}` : undefined
-    if (key !== undefined && this.#answers.has(key)) {
-      const answer = this.#answers.get(key)
-      if (answer) this.#host.send({ src: message.dest, dest: src, body: answer })
+    if (key !== undefined && this.#replies.has(key)) {
+      const result = this.#replies.get(key)
+      if (result) this.#host.send({ src: message.dest, dest: src, body: result })
       return
     }
     if (key !== undefined) this.#remember(key)
@@ -115,15 +115,15 @@ class ProgrammedNode implements MaelstromNode {
   }
 
   #remember(key: string): void {
-    this.#answers.set(key, undefined)
-    const [oldest] = this.#answers.keys()
-    if (this.#answers.size > MAX_REMEMBERED_REQUESTS && oldest !== undefined) this.#answers.delete(oldest)
+    this.#replies.set(key, undefined)
+    const [oldest] = this.#replies.keys()
+    if (this.#replies.size > MAX_REMEMBERED_REQUESTS && oldest !== undefined) this.#replies.delete(oldest)
   }
 
   #callOf({ src, dest, body }: Envelope, key?: string): Call {
-    return new Call(src, body, (answer) => {
-      if (key !== undefined && this.#answers.has(key)) this.#answers.set(key, answer)
-      this.#host.send({ src: this.#self ?? dest, dest: src, body: answer })
+    return new Call(src, body, (result) => {
+      if (key !== undefined && this.#replies.has(key)) this.#replies.set(key, result)
+      this.#host.send({ src: this.#self ?? dest, dest: src, body: result })
     })
   }
 }

@@ -31,10 +31,10 @@ export type ParsedLine =
 /** How a line is parsed, and what is wrong with a body. */
 export interface LineRules {
   readonly parse: (text: string) => unknown
-  readonly bodyFault: (body: JsonObject) => string | undefined
+  readonly validateBody: (body: JsonObject) => string | undefined
 }
 
-const NODE_RULES: LineRules = { parse: JSON.parse, bodyFault }
+const NODE_RULES: LineRules = { parse: JSON.parse, validateBody }
 
 /** Parses one line into a message, or says why it is none. Never throws. */
 export function parseLine(line: string, rules: LineRules = NODE_RULES): ParsedLine {
@@ -49,7 +49,7 @@ export function parseLine(line: string, rules: LineRules = NODE_RULES): ParsedLi
   if (typeof src !== 'string' || src === '') return { ok: false, reason: 'src is not a name' }
   if (typeof dest !== 'string' || dest === '') return { ok: false, reason: 'dest is not a name' }
   if (!isObject(body)) return { ok: false, reason: 'body is not an object' }
-  const reason = envelopeFault(value) ?? rules.bodyFault(body)
+  const reason = validateEnvelope(value) ?? rules.validateBody(body)
   if (reason !== undefined) return { ok: false, reason, ...errorReply(src, dest, body, reason) }
   // The rules have checked the keys of the body.
   return { ok: true, message: { src, dest, body: body as Body, ...(isInteger(id) ? { id } : {}) } }
@@ -57,19 +57,19 @@ export function parseLine(line: string, rules: LineRules = NODE_RULES): ParsedLi
 
 const ENVELOPE_KEYS: ReadonlySet<string> = new Set(['id', 'src', 'dest', 'body'])
 
-function envelopeFault(value: JsonObject): string | undefined {
+function validateEnvelope(value: JsonObject): string | undefined {
   const unknown = Object.keys(value).find((key) => !ENVELOPE_KEYS.has(key))
   if (unknown !== undefined) return `unknown key ${JSON.stringify(unknown)} beside src, dest and body`
   return value['id'] === undefined || isInteger(value['id']) ? undefined : 'id is not an integer'
 }
 
-export function typeFault(body: JsonObject): string | undefined {
+export function validateType(body: JsonObject): string | undefined {
   return typeof body['type'] === 'string' ? undefined : 'the type is not a text'
 }
 
-function bodyFault(body: JsonObject): string | undefined {
+function validateBody(body: JsonObject): string | undefined {
   const key = ['msg_id', 'in_reply_to'].find((name) => body[name] !== undefined && !isInteger(body[name]))
-  return typeFault(body) ?? (key === undefined ? undefined : `${key} is not an integer`)
+  return validateType(body) ?? (key === undefined ? undefined : `${key} is not an integer`)
 }
 
 function errorReply(src: string, dest: string, { msg_id: msgId, in_reply_to }: JsonObject, text: string) {

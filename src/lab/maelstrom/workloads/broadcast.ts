@@ -14,8 +14,8 @@ const PERIOD_MS = 392
 export const broadcasts = {
   /** For a single node: sends nothing to others. */
   single: broadcast(),
-  'all-to-all': broadcast({ periodMs: DIRECT_PERIOD_MS, onPublish: 'direct', holdMs: 1 }),
-  tree: broadcast({ periodMs: DIRECT_PERIOD_MS, onPublish: 'to-hub', hub: 'first', holdMs: 0 }),
+  'all-to-all': broadcast({ periodMs: DIRECT_PERIOD_MS, onPublish: 'direct', batchDelayMs: 1 }),
+  tree: broadcast({ periodMs: DIRECT_PERIOD_MS, onPublish: 'to-hub', hub: 'first', batchDelayMs: 0 }),
   batched: broadcast({ periodMs: PERIOD_MS }),
   /** Fewer messages, still within the limits as the reference bench measures them. */
   wide: broadcast({ periodMs: 450 }),
@@ -63,7 +63,7 @@ function replicatedSet(context: NodeContext, options?: ReplicationOptions) {
   /** In the order of arrival. */
   const values: unknown[] = []
   const insert = (value: unknown) => {
-    const key = keyOf(value)
+    const key = toSetKey(value)
     if (keys.has(key)) return false
     keys.add(key)
     values.push(value)
@@ -81,7 +81,7 @@ function replicatedSet(context: NodeContext, options?: ReplicationOptions) {
 }
 
 /** Objects with the same members in another order count as different. */
-function keyOf(value: unknown): unknown {
+function toSetKey(value: unknown): unknown {
   if (typeof value === 'string') return `text ${value}`
   return typeof value === 'object' && value !== null ? `json ${JSON.stringify(value)}` : value
 }

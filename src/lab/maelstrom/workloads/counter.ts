@@ -59,7 +59,7 @@ function crdtCounter<T extends Crdt<T>>(
     const actor = `${context.self}:${integerBelow(context.host.random, STARTS)}`
     let counts = type.empty
     const replicator = new StateReplicator(context, CRDT_PERIOD_MS, {
-      get text() {
+      get serialized() {
         return btoa(String.fromCharCode(...counts.encode()))
       },
       merge: (text) => {
@@ -106,7 +106,7 @@ class StoredCounter implements Counter {
   readonly #context: NodeContext
   readonly #store: KvClient
   readonly #others = new Map<string, number>()
-  #own = 0
+  #localCount = 0
   #round = 0
 
   constructor(context: NodeContext) {
@@ -116,11 +116,11 @@ class StoredCounter implements Counter {
   }
 
   get value(): number {
-    return [...this.#others.values()].reduce((sum, count) => sum + count, this.#own)
+    return [...this.#others.values()].reduce((sum, count) => sum + count, this.#localCount)
   }
 
   add(delta: number): void {
-    this.#own += delta
+    this.#localCount += delta
   }
 
   /** Continues from the count that was stored before a restart. The write makes the following read recent. */
@@ -129,9 +129,9 @@ class StoredCounter implements Counter {
     const retry = () => void host.after(STORE_PERIOD_MS, () => this.#recover())
     this.#store.write(`life ${self}`, integerBelow(host.random, STARTS), ({ ok }) => {
       if (!ok) return retry()
-      return this.#store.read(keyOf(self), ({ value, error }) => {
+      return this.#store.read(storeKey(self), ({ value, error }) => {
         if (error !== undefined) return retry()
-        this.#own += countIn(value) ?? 0
+        this.#localCount += parseCount(value) ?? 0
         return this.#exchange()
       })
     })
@@ -139,10 +139,10 @@ class StoredCounter implements Counter {
 
   #exchange(): void {
     const { host, self, peers } = this.#context
-    this.#store.write(keyOf(self), { count: this.#own, turn: ++this.#round }, ({ ok }) => {
+    this.#store.write(storeKey(self), { count: this.#localCount, turn: ++this.#round }, ({ ok }) => {
       for (const peer of ok ? peers : []) {
-        this.#store.read(keyOf(peer), ({ value }) => {
-          const count = countIn(value)
+        this.#store.read(storeKey(peer), ({ value }) => {
+          const count = parseCount(value)
           if (count !== undefined) this.#others.set(peer, count)
         })
       }
@@ -151,11 +151,11 @@ class StoredCounter implements Counter {
   }
 }
 
-function countIn(stored: unknown): number | undefined {
+function parseCount(stored: unknown): number | undefined {
   return isObject(stored) && typeof stored['count'] === 'number' ? stored['count'] : undefined
 }
 
-function keyOf(node: string): string {
+function storeKey(node: string): string {
   return `counter ${node}`
 }
 

@@ -1,5 +1,5 @@
 import type { NodeContext } from '../node/program.ts'
-import type { Answer } from '../node/pending-requests.ts'
+import type { RpcResult } from '../node/pending-requests.ts'
 import type { Body } from '../protocol/messages.ts'
 import { ERROR_CODE } from '../protocol/errors.ts'
 
@@ -22,23 +22,23 @@ export class KvClient {
   }
 
   read(key: string, done: (result: ReadResult) => void): void {
-    this.#request({ type: 'read', key }, (answer) => {
-      if (answer.ok) done({ value: answer.body['value'] })
-      else if (answer.code === ERROR_CODE.keyDoesNotExist) done({ value: undefined })
-      else done({ value: undefined, error: answer.text })
+    this.#request({ type: 'read', key }, (result) => {
+      if (result.ok) done({ value: result.body['value'] })
+      else if (result.code === ERROR_CODE.keyDoesNotExist) done({ value: undefined })
+      else done({ value: undefined, error: result.text })
     })
   }
 
-  write(key: string, value: unknown, done: (answer: Answer) => void = () => {}): void {
+  write(key: string, value: unknown, done: (result: RpcResult) => void = () => {}): void {
     this.#request({ type: 'write', key, value }, done)
   }
 
   /** Creates the key if it does not exist. */
-  compareAndSet(key: string, from: unknown, to: unknown, done: (answer: Answer) => void): void {
+  compareAndSet(key: string, from: unknown, to: unknown, done: (result: RpcResult) => void): void {
     this.#request({ type: 'cas', key, from, to, create_if_not_exists: true }, done)
   }
 
-  #request(body: Body, done: (answer: Answer) => void): void {
+  #request(body: Body, done: (result: RpcResult) => void): void {
     this.#context.request(this.#service, body, { timeoutMs: TIMEOUT_MS }, done)
   }
 }

@@ -7,21 +7,21 @@ export function isSettled(live: readonly SimNode[]): boolean {
   const [first] = live
   if (!first) return true
   const { low, high } = first.engine.status().hash
-  const isAlike = live.every(({ engine }) => {
+  const hashesMatch = live.every(({ engine }) => {
     const hash = engine.status().hash
     return hash.low === low && hash.high === high && engine.liveCount() === live.length
   })
-  return isAlike && memberFaults(first, live).length === 0
+  return hashesMatch && memberViolations(first, live).length === 0
 }
 
 /** Nodes that do not see exactly the live members, or that differ in what they know. */
 export function unsettledMembers(live: readonly SimNode[]): Violation[] {
   const hashes = new Set(live.map(({ engine }) => `${engine.status().hash.low} ${engine.status().hash.high}`))
-  const faults = hashes.size > 1 ? [{ rule: 'all hashes are equal', detail: `${hashes.size}` }] : []
-  return [...faults, ...live.flatMap((node) => memberFaults(node, live))]
+  const violations = hashes.size > 1 ? [{ rule: 'all hashes are equal', detail: `${hashes.size}` }] : []
+  return [...violations, ...live.flatMap((node) => memberViolations(node, live))]
 }
 
-function memberFaults({ name, engine }: SimNode, live: readonly SimNode[]): Violation[] {
+function memberViolations({ name, engine }: SimNode, live: readonly SimNode[]): Violation[] {
   const rule = 'everyone sees who is alive'
   const seen = engine
     .members()
@@ -29,11 +29,11 @@ function memberFaults({ name, engine }: SimNode, live: readonly SimNode[]): Viol
     .map((row) => `${row.name}/${row.generation}/${row.status}`)
     .sort()
     .join(' ')
-  const wanted = live
+  const expected = live
     .map((node) => `${node.name}/${node.generation}/alive`)
     .sort()
     .join(' ')
-  return seen === wanted ? [] : [{ rule, detail: `${name} sees ${seen}, alive are ${wanted}` }]
+  return seen === expected ? [] : [{ rule, detail: `${name} sees ${seen}, alive are ${expected}` }]
 }
 
 interface Known {

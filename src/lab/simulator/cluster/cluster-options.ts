@@ -1,7 +1,7 @@
 import type { DetectorKind } from '../../../mesh/engine/config.ts'
 import { type MembershipTiming, TIMING_PRESETS, type TimingPreset } from '../../../mesh/membership/timing.ts'
 import type { Churn, Cut, Partition, Pause, Restart, Slowness, Stop } from '../world/schedule.ts'
-import { NO_DELAY, SOUND_FRAMES } from './cluster-world.ts'
+import { NO_DELAY, NO_FRAME_FAULTS } from './cluster-world.ts'
 
 /**
  * How concurrent writes of a key merge: the later one wins (`lww`), the greater one wins (`max`), both are kept until the
@@ -40,7 +40,7 @@ export const DEFAULT_CLUSTER = {
   /** How long faults and writes continue after the mesh has formed. Then all faults are healed. */
   durationMs: 30_000,
   links: { ...NO_DELAY, fastestMs: 1, slowestMs: 20 },
-  frames: SOUND_FRAMES,
+  frames: NO_FRAME_FAULTS,
   /** The largest clock drift, as a share. */
   driftShare: 0,
   /** The transport reports frames to dead processes as unreachable. */

@@ -15,7 +15,7 @@ export interface FrameFaults {
   readonly corruptShare: number
 }
 
-export const SOUND_FRAMES: FrameFaults = { duplicateShare: 0, corruptShare: 0 }
+export const NO_FRAME_FAULTS: FrameFaults = { duplicateShare: 0, corruptShare: 0 }
 
 /** A planted bug: changes the configuration, the generation or the calls of each engine. */
 export interface EngineSabotage {
@@ -65,7 +65,7 @@ export class ClusterWorld {
   readonly links: Links
   readonly wire: WireFaults
   readonly nodes: SimNode[] = []
-  readonly faultsMet = new Tally()
+  readonly injectedFaults = new Tally()
   trace: Trace | undefined
   onFrame: FrameListener | undefined
   onStart: ((node: SimNode) => void) | undefined
@@ -73,12 +73,12 @@ export class ClusterWorld {
   readonly #options: ClusterOptions
   readonly #listeners = new Set<Listener>()
   #generation = 1
-  #carried = 0
+  #transmitCount = 0
 
   constructor(options: ClusterOptions) {
     this.#options = options
     this.links = new Links(seededStream(options.seed, 'links'), options.links ?? NO_DELAY)
-    this.wire = new WireFaults(seededStream(options.seed, 'wire'), SOUND_FRAMES)
+    this.wire = new WireFaults(seededStream(options.seed, 'wire'), NO_FRAME_FAULTS)
     for (let index = 0; index < options.nodes; index++) this.start(`node-${index}`)
   }
 
@@ -115,7 +115,7 @@ export class ClusterWorld {
     const node = new SimNode(name, address, number, sabotage?.engine?.(engine) ?? engine, {
       scheduler: this.scheduler,
       clock,
-      send: (from, to, bytes) => this.#carry(from, to, bytes),
+      send: (from, to, bytes) => this.#transmit(from, to, bytes),
       onEvent: (from, event) => {
         this.trace?.add(from.name, event.kind)
         for (const listener of this.#listeners) listener(from, event, this.nowMs)
@@ -186,23 +186,23 @@ export class ClusterWorld {
     else if (this.#options.reportsDown) from.unreachable(to)
   }
 
-  #carry(from: SimNode, to: string, bytes: Uint8Array): void {
-    this.trace?.add(from.name, `${to} ${checksumIn(bytes)}`)
-    if (++this.#carried > (this.#options.maxFrames ?? Number.POSITIVE_INFINITY))
+  #transmit(from: SimNode, to: string, bytes: Uint8Array): void {
+    this.trace?.add(from.name, `${to} ${readChecksum(bytes)}`)
+    if (++this.#transmitCount > (this.#options.maxFrames ?? Number.POSITIVE_INFINITY))
       throw new Error(
         `seed ${this.#options.seed}: more than ${this.#options.maxFrames} frames by ${this.nowMs} ms`,
       )
     const copies = this.wire.copies(bytes)
-    if (copies.length > 1) this.faultsMet.add('frame repeated')
+    if (copies.length > 1) this.injectedFaults.add('frame repeated')
     let arrives = false
     for (const copy of copies) {
-      if (copy !== bytes) this.faultsMet.add('frame garbled')
+      if (copy !== bytes) this.injectedFaults.add('frame garbled')
       const travelMs = this.links.travelMs(from.address, to)
       if (travelMs === undefined) {
-        this.faultsMet.add(this.links.isBlocked(from.address, to) ? 'frame walled off' : 'frame lost')
+        this.injectedFaults.add(this.links.isBlocked(from.address, to) ? 'frame walled off' : 'frame lost')
         continue
       }
-      if (travelMs > this.links.quality.slowestMs) this.faultsMet.add('frame held up')
+      if (travelMs > this.links.quality.slowestMs) this.injectedFaults.add('frame held up')
       arrives ||= copy === bytes
       this.scheduler.after(travelMs, () => this.#arrive(from, to, copy))
     }
@@ -211,7 +211,7 @@ export class ClusterWorld {
 }
 
 /** The checksum in the header, which covers the whole frame. */
-function checksumIn(frame: Uint8Array): number {
+function readChecksum(frame: Uint8Array): number {
   let value = 0
   for (let at = CHECKSUM_AT; at < HEADER_BYTES; at++) value = ((value << 8) | (frame[at] ?? 0)) >>> 0
   return value

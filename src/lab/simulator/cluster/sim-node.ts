@@ -13,7 +13,7 @@ export interface NodeClock {
 
 export const TRUE_CLOCK: NodeClock = { offsetMs: 0, rate: 1 }
 
-export interface NodeSurroundings {
+export interface SimNodeDeps {
   readonly scheduler: Scheduler
   readonly clock?: NodeClock
   send(from: SimNode, to: string, bytes: Uint8Array): void
@@ -30,14 +30,14 @@ export class SimNode {
   readonly generation: number
   readonly engine: Engine
   readonly #host: EngineHost<Command, MeshEvent>
-  readonly #around: NodeSurroundings
+  readonly #deps: SimNodeDeps
   readonly #clock: NodeClock
   #alive = true
   #stalled = false
   #mute = false
   #dueTimer: (() => void) | undefined
-  readonly #piledUp: Array<() => void> = []
-  readonly #heldBack: Array<() => void> = []
+  readonly #backlog: Array<() => void> = []
+  readonly #deferred: Array<() => void> = []
   #wakeAtMs = Number.POSITIVE_INFINITY
   /** The last reading of the clock, which never goes back. */
   #shownMs = Number.NEGATIVE_INFINITY
@@ -46,13 +46,13 @@ export class SimNode {
   /** Frames by the address they went to. */
   readonly framesTo = new Map<string, number>()
 
-  constructor(name: string, address: string, generation: number, engine: Engine, around: NodeSurroundings) {
+  constructor(name: string, address: string, generation: number, engine: Engine, deps: SimNodeDeps) {
     this.name = name
     this.address = address
     this.generation = generation
     this.engine = engine
-    this.#around = around
-    this.#clock = around.clock ?? TRUE_CLOCK
+    this.#deps = deps
+    this.#clock = deps.clock ?? TRUE_CLOCK
     const fail = (error: unknown) => {
       throw error
     }
@@ -63,7 +63,7 @@ export class SimNode {
       },
       transport: this.#transport(),
       timers: { monotonicNowMs: () => this.localMs(), arm: (_ms, fire) => this.#armWake(fire) },
-      onEvent: (event) => around.onEvent(this, event),
+      onEvent: (event) => deps.onEvent(this, event),
       onListenerError: fail,
       onBroken: fail,
     })
@@ -84,7 +84,7 @@ export class SimNode {
 
   receive(from: string, bytes: Uint8Array): void {
     const take = () => this.#host.handler.onFrame(from, bytes)
-    if (this.#mute) this.#piledUp.push(take)
+    if (this.#mute) this.#backlog.push(take)
     else this.#take(take)
   }
 
@@ -110,22 +110,22 @@ export class SimNode {
     this.#stalled = false
     this.#mute = false
     if (!this.#alive) return
-    for (const send of this.#heldBack.splice(0)) send()
+    for (const send of this.#deferred.splice(0)) send()
     this.#dueTimer?.()
     this.#dueTimer = undefined
-    for (const take of this.#piledUp.splice(0)) take()
+    for (const take of this.#backlog.splice(0)) take()
   }
 
   /** The present reading of this machine's clock. */
   localMs(): number {
-    const ms = clockMs(this.#clock, this.#around.scheduler.nowMs)
+    const ms = clockMs(this.#clock, this.#deps.scheduler.nowMs)
     this.#shownMs = Math.max(this.#shownMs, ms)
     return this.#shownMs
   }
 
   #take(input: () => void): void {
     if (!this.#alive) return
-    if (this.#stalled) this.#piledUp.push(input)
+    if (this.#stalled) this.#backlog.push(input)
     else input()
   }
 
@@ -144,15 +144,15 @@ export class SimNode {
     this.framesSent += 1
     this.bytesSent += bytes.length
     this.framesTo.set(to, (this.framesTo.get(to) ?? 0) + 1)
-    if (this.#mute) this.#heldBack.push(() => this.#around.send(this, to, bytes))
-    else this.#around.send(this, to, bytes)
+    if (this.#mute) this.#deferred.push(() => this.#deps.send(this, to, bytes))
+    else this.#deps.send(this, to, bytes)
   }
 
   /** The host arms its timer only for the engine's next wake-up, whose exact moment is free of rounding errors. */
   #armWake(fire: () => void): () => void {
     const atMs = this.#wakeAtMs
     const { offsetMs, rate } = this.#clock
-    return this.#around.scheduler.at((atMs - offsetMs) / rate, () => {
+    return this.#deps.scheduler.at((atMs - offsetMs) / rate, () => {
       // Converted back, the moment may lie a rounding error before the requested one.
       this.#shownMs = Math.max(this.#shownMs, atMs)
       if (this.#stalled) this.#dueTimer = fire

@@ -20,10 +20,10 @@ export function manyRuns(options: EpidemicOptions, range: SeedRange) {
     runs: reports.length,
     converged: reports.filter(({ converged }) => converged).length,
     /** Of the runs that converged. */
-    rounds: spreadOf(reports.flatMap(({ rounds }) => rounds ?? [])),
-    convergenceMs: spreadOf(reports.flatMap(({ convergenceMs }) => convergenceMs ?? [])),
+    rounds: summarizeSamples(reports.flatMap(({ rounds }) => rounds ?? [])),
+    convergenceMs: summarizeSamples(reports.flatMap(({ convergenceMs }) => convergenceMs ?? [])),
     /** Rounds until 99 % of the nodes had the message. */
-    roundsTo99: spreadOf(reports.flatMap(roundsToNearlyAll))?.mean,
+    roundsTo99: summarizeSamples(reports.flatMap(roundsToNearlyAll))?.mean,
     /** Of all runs. */
     messages: messages / reports.length,
     dropped: mean(({ droppedMessages }) => droppedMessages),
@@ -39,7 +39,7 @@ function roundsToNearlyAll({ coverageByRound, nodes }: EpidemicReport): number[]
   return index === -1 ? [] : [index + 1]
 }
 
-function spreadOf(samples: readonly number[]) {
+function summarizeSamples(samples: readonly number[]) {
   if (samples.length === 0) return undefined
   const mean = total(samples, (sample) => sample) / samples.length
   return { mean, min: Math.min(...samples), max: Math.max(...samples) }

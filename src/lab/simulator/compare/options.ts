@@ -28,11 +28,11 @@ export interface BenchContext extends Conditions {
 export function mapWithProgress<Item, Row>(
   items: readonly Item[],
   { onProgress }: BenchContext,
-  rowOf: (item: Item) => Row,
+  toRow: (item: Item) => Row,
 ): Row[] {
   return items.map((item, index) => {
     onProgress(index / items.length)
-    return rowOf(item)
+    return toRow(item)
   })
 }
 

@@ -19,11 +19,11 @@ export type FanoutRow = ReturnType<typeof fanoutRow>
 
 function fanoutRow(fanout: number, context: BenchContext) {
   const { nodes, conditions } = context
-  const thumb = ruleOfThumb(nodes, fanout)
+  const estimate = ruleOfThumb(nodes, fanout)
   return {
     fanout,
     /** log_F N, rounded up. */
-    ruleOfThumb: thumb === undefined ? undefined : Math.ceil(thumb - ROUNDING),
+    ruleOfThumb: estimate === undefined ? undefined : Math.ceil(estimate - ROUNDING),
     /** For the textbook push, up to a constant. */
     predicted: expectedRounds(nodes, fanout),
     textbook: manyRuns(textbookPush(nodes, fanout), context),

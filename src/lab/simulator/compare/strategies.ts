@@ -8,8 +8,8 @@ import { type BenchContext, BLOCKCHAIN_FANOUT, mapWithProgress } from './options
 
 /** Large networks differ little from run to run and need fewer runs: nodes times runs is about this. */
 const NODES_PER_ROW = 30_000
-const LEAST_RUNS = 10
-const LEAST_FLOODS = 3
+const MIN_RUNS = 10
+const MIN_FLOOD_RUNS = 3
 const LONGEST_CHAIN = 1_000
 
 const MAX_MEASURED = 50
@@ -22,7 +22,7 @@ interface Kind {
   readonly preset?: 'blockchain'
 }
 
-function kindsOf(fanout: number): Kind[] {
+function listKinds(fanout: number): Kind[] {
   return [
     ...STRATEGIES.map((strategy) => ({ strategy, fanout })),
     { strategy: 'push', fanout: BLOCKCHAIN_FANOUT, preset: 'blockchain' },
@@ -32,14 +32,14 @@ function kindsOf(fanout: number): Kind[] {
 /** Every strategy at every size, under the same conditions. */
 export function compareStrategies(context: BenchContext): StrategyRow[] {
   const cells = context.sizes.flatMap((nodes) =>
-    kindsOf(context.fanout)
-      .filter((kind) => isWorthIt(kind, nodes))
+    listKinds(context.fanout)
+      .filter((kind) => isFeasible(kind, nodes))
       .map((kind) => ({ nodes, ...kind })),
   )
   return mapWithProgress(cells, context, (cell) => strategyRow(cell, context))
 }
 
-function isWorthIt({ strategy, fanout, preset }: Kind, nodes: number): boolean {
+function isFeasible({ strategy, fanout, preset }: Kind, nodes: number): boolean {
   if (strategy === 'chain') return nodes <= LONGEST_CHAIN
   if (strategy === 'flood') return nodes * nodes <= MAX_FLOOD_LINKS
   return fanout <= nodes || preset === undefined
@@ -59,26 +59,26 @@ function strategyRow(cell: Kind & { readonly nodes: number }, context: BenchCont
     // A chain in which nothing gets lost needs no repair, which would only overtake it.
     ...(strategy === 'chain' && context.conditions.drop === 0 && { antiEntropyMs: 0 }),
   }
-  const least = strategy === 'flood' ? LEAST_FLOODS : LEAST_RUNS
-  const seeds = Math.min(context.seeds, Math.max(least, Math.floor(NODES_PER_ROW / nodes)))
-  const beganMs = context.meter.wallMs()
+  const minRuns = strategy === 'flood' ? MIN_FLOOD_RUNS : MIN_RUNS
+  const seeds = Math.min(context.seeds, Math.max(minRuns, Math.floor(NODES_PER_ROW / nodes)))
+  const startedMs = context.meter.wallMs()
   const runs = manyRuns(options, { from: context.from, seeds })
-  const wallMs = (context.meter.wallMs() - beganMs) / seeds
-  return { ...cell, ...runs, wallMs, memoryBytes: memoryOf({ ...options, seed: context.from }, context) }
+  const wallMs = (context.meter.wallMs() - startedMs) / seeds
+  return { ...cell, ...runs, wallMs, memoryBytes: measureMemory({ ...options, seed: context.from }, context) }
 }
 
 /** The memory of a finished run. Small ones are measured several at a time, to be seen above the noise. */
-function memoryOf(options: EpidemicOptions, { meter }: BenchContext): number {
+function measureMemory(options: EpidemicOptions, { meter }: BenchContext): number {
   const count = Math.max(1, Math.min(MAX_MEASURED, Math.floor(NODES_MEASURED / (options.nodes ?? 1))))
   const before = meter.memoryBytes()
-  const held = Array.from({ length: count }, () => {
+  const retained = Array.from({ length: count }, () => {
     const epidemic = new Epidemic(options)
     epidemic.advance(Number.POSITIVE_INFINITY)
     return epidemic
   })
   const bytes = (meter.memoryBytes() - before) / count
   // Reading them here keeps them alive until memory has been measured.
-  return held.every((epidemic) => epidemic.isOver) ? Math.max(0, bytes) : 0
+  return retained.every((epidemic) => epidemic.isOver) ? Math.max(0, bytes) : 0
 }
 
 const COMPARED: readonly Strategy[] = ['push', 'pull', 'push-pull']
@@ -88,8 +88,8 @@ const MAX_ROUNDS = 20
 export type RoundRow = ReturnType<typeof duplicatesByRound>[number]
 
 /** The share of duplicates by round: push wastes most at the end, pull at the beginning. Means over all seeds. */
-export function duplicatesByRound({ nodes, conditions, fanout: wanted, ...range }: BenchContext) {
-  const fanout = Math.min(wanted, nodes)
+export function duplicatesByRound({ nodes, conditions, fanout: requestedFanout, ...range }: BenchContext) {
+  const fanout = Math.min(requestedFanout, nodes)
   return COMPARED.flatMap((strategy) => {
     const reports = runSeeds({ ...conditions, nodes, fanout, strategy }, range)
     const longest = Math.max(...reports.map(({ messagesByRound }) => messagesByRound.length))

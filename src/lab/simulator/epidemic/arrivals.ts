@@ -2,15 +2,15 @@ import { BloomBank } from './bloom-bank.ts'
 import type { Cells } from './cells.ts'
 import {
   ANNOUNCE,
-  ASK,
+  REQUEST,
   BROADCAST,
   GIVE,
   GIVE_AND_WANT,
   isCopy,
-  kindOf,
+  unpackKind,
   KNEW,
-  receiverOf,
-  senderOf,
+  unpackReceiver,
+  unpackSender,
   WANT,
 } from './in-flight.ts'
 import { type Network, RoundCounts } from './network.ts'
@@ -18,7 +18,7 @@ import { TICKS_PER_MS } from './options.ts'
 import { ABOUT_ALL, type EpidemicObserver } from './observer.ts'
 import type { Sender } from './sender.ts'
 import type { EpidemicSettings } from './settings.ts'
-import type { Behaviour } from './strategies.ts'
+import type { Behavior } from './strategies.ts'
 
 const { max } = Math
 
@@ -31,28 +31,28 @@ export class Arrivals {
   /** Cells reached before the first round. */
   atStart = 0
   /** Cells whose Bloom filter was asked about a new id, and how many of these it took for known. */
-  asked = 0
+  requestCount = 0
   falsePositives = 0
   readonly #cells: Cells
   readonly #network: Network
   readonly #sender: Sender
-  readonly #behaviour: Behaviour
+  readonly #behavior: Behavior
   readonly #bloom: BloomBank | undefined
-  readonly #wasAsked: Uint8Array
+  readonly #wasRequested: Uint8Array
   readonly #onDelivery: EpidemicObserver['delivery']
 
   constructor(
     settings: EpidemicSettings,
     sender: Sender,
-    behaviour: Behaviour,
+    behavior: Behavior,
     observer: EpidemicObserver | undefined,
   ) {
     this.#cells = sender.cells
     this.#network = sender.network
     this.#sender = sender
-    this.#behaviour = behaviour
+    this.#behavior = behavior
     this.#bloom = settings.dedup === 'bloom' ? new BloomBank(settings) : undefined
-    this.#wasAsked = new Uint8Array(this.#bloom ? this.#cells.informedAt.length : 0)
+    this.#wasRequested = new Uint8Array(this.#bloom ? this.#cells.informedAt.length : 0)
     this.#onDelivery = observer?.delivery?.bind(observer)
   }
 
@@ -61,7 +61,7 @@ export class Arrivals {
     this.#bloom?.add(origin, broadcast, tick)
     this.#countReached(tick)
     this.#onDelivery?.(tick / TICKS_PER_MS, origin, origin, broadcast, 0)
-    this.#behaviour.onNew(origin, origin, broadcast)
+    this.#behavior.onNew(origin, origin, broadcast)
   }
 
   /** Delivers everything that arrives at a tick, in the order of sending. */
@@ -76,12 +76,12 @@ export class Arrivals {
       const end = start + inFlight.length(tick, chunk)
       for (let at = start; at < end; at += fields) {
         const word = records[at] ?? 0
-        const to = receiverOf(word)
-        const from = senderOf(records[at + 1] ?? 0)
-        const kind = kindOf(word)
+        const to = unpackReceiver(word)
+        const from = unpackSender(records[at + 1] ?? 0)
+        const kind = unpackKind(word)
         if (anyDown && up[to] === 0) this.#countUndeliverable(records, at, tick)
         else if (kind <= BROADCAST) this.#receivePush(to, from, inFlight.broadcast(records, at), tick)
-        else if (kind === KNEW) this.#behaviour.onKnown(to, inFlight.broadcast(records, at))
+        else if (kind === KNEW) this.#behavior.onKnown(to, inFlight.broadcast(records, at))
         else this.#reconcile(to, from, inFlight.sentTick(records, at, tick), kind)
       }
     }
@@ -107,32 +107,32 @@ export class Arrivals {
 
   #countOne(records: Int32Array, at: number, tick: number): void {
     const word = records[at] ?? 0
-    const to = receiverOf(word)
+    const to = unpackReceiver(word)
     if (this.#cells.up[to] === 0) {
       this.#countUndeliverable(records, at, tick)
       return
     }
     const isKnown = this.#cells.has(this.#network.inFlight.broadcast(records, at), to)
-    if (kindOf(word) <= BROADCAST && isKnown) this.#network.countDuplicate()
+    if (unpackKind(word) <= BROADCAST && isKnown) this.#network.countDuplicate()
   }
 
   #countUndeliverable(records: Int32Array, at: number, tick: number): void {
     const word = records[at] ?? 0
     if (isCopy(word)) return
-    this.#network.countUndeliverable(this.#network.inFlight.sentTick(records, at, tick), kindOf(word))
+    this.#network.countUndeliverable(this.#network.inFlight.sentTick(records, at, tick), unpackKind(word))
   }
 
   #receivePush(to: number, from: number, broadcast: number, tick: number): void {
     if (this.#cells.has(broadcast, to)) {
       this.#network.countDuplicate()
-      if (this.#behaviour.needsDuplicates && this.#cells.hadBefore(broadcast, to, tick)) {
-        this.#behaviour.onDuplicate(to, from, broadcast)
+      if (this.#behavior.needsDuplicates && this.#cells.hadBefore(broadcast, to, tick)) {
+        this.#behavior.onDuplicate(to, from, broadcast)
       }
       return
     }
     if (this.#sender.isTooOld(broadcast)) return
     if (this.#bloom && this.#isTakenForKnown(this.#bloom, to, broadcast, tick)) {
-      this.#behaviour.onDuplicate(to, from, broadcast)
+      this.#behavior.onDuplicate(to, from, broadcast)
       return
     }
     this.#learn(broadcast, to, from, 1 + (this.#cells.hops[broadcast * this.#cells.nodes + from] ?? 0))
@@ -142,9 +142,9 @@ export class Arrivals {
   #isTakenForKnown(bloom: BloomBank, node: number, broadcast: number, tick: number): boolean {
     const cell = broadcast * this.#cells.nodes + node
     const known = bloom.has(node, broadcast, tick)
-    if (this.#wasAsked[cell] === 0) {
-      this.#wasAsked[cell] = 1
-      this.asked += 1
+    if (this.#wasRequested[cell] === 0) {
+      this.#wasRequested[cell] = 1
+      this.requestCount += 1
       if (known) this.falsePositives += 1
     }
     return known
@@ -153,22 +153,22 @@ export class Arrivals {
   #reconcile(to: number, from: number, sentTick: number, kind: number): void {
     if (kind === GIVE || kind === GIVE_AND_WANT) this.#receiveMissing(to, from, sentTick)
     if (kind === GIVE) return
-    this.#answerDigest(to, from, sentTick, kind === WANT || kind === GIVE_AND_WANT ? ASK : kind)
+    this.#respondToDigest(to, from, sentTick, kind === WANT || kind === GIVE_AND_WANT ? REQUEST : kind)
   }
 
   /** `node` received everything that `from` could give at `sentTick`. */
   #receiveMissing(node: number, from: number, sentTick: number): void {
-    let learnt = false
+    let learned = false
     for (let broadcast = 0; broadcast < this.#cells.broadcasts; broadcast++) {
-      if (this.#cells.has(broadcast, node) || !this.#canGive(broadcast, from, sentTick)) continue
-      learnt = true
+      if (this.#cells.has(broadcast, node) || !this.#canSend(broadcast, from, sentTick)) continue
+      learned = true
       const hops = 1 + (this.#cells.hops[broadcast * this.#cells.nodes + from] ?? 0)
       this.#learn(broadcast, node, from, hops)
     }
-    if (!learnt) this.#network.countDuplicate()
+    if (!learned) this.#network.countDuplicate()
   }
 
-  #answerDigest(node: number, from: number, sentTick: number, kind: number): void {
+  #respondToDigest(node: number, from: number, sentTick: number, kind: number): void {
     const carried: number[] | undefined = this.#network.isWatched ? [] : undefined
     let items = 0
     let wants = false
@@ -177,9 +177,9 @@ export class Arrivals {
     for (let broadcast = 0; broadcast < this.#cells.broadcasts; broadcast++) {
       const theirs = this.#cells.hadBefore(broadcast, from, sentTick + 1)
       if (theirs) {
-        if (kind !== ASK && !this.#cells.has(broadcast, node) && this.#sender.mayPass(broadcast, from))
+        if (kind !== REQUEST && !this.#cells.has(broadcast, node) && this.#sender.canForward(broadcast, from))
           wants = true
-      } else if (kind !== ANNOUNCE && this.#canGive(broadcast, node, this.#network.nowTick)) {
+      } else if (kind !== ANNOUNCE && this.#canSend(broadcast, node, this.#network.nowTick)) {
         items += 1
         last = broadcast
         carried?.push(broadcast)
@@ -188,12 +188,12 @@ export class Arrivals {
     }
     if (items === 0 && !wants) return
     const about = items === 1 ? last : ABOUT_ALL
-    const answer = items === 0 ? WANT : wants ? GIVE_AND_WANT : GIVE
-    this.#network.send(node, from, answer, about, items, hops, carried)
+    const responseKind = items === 0 ? WANT : wants ? GIVE_AND_WANT : GIVE
+    this.#network.send(node, from, responseKind, about, items, hops, carried)
   }
 
-  #canGive(broadcast: number, node: number, tick: number): boolean {
-    return this.#cells.hadBefore(broadcast, node, tick) && this.#sender.mayPass(broadcast, node)
+  #canSend(broadcast: number, node: number, tick: number): boolean {
+    return this.#cells.hadBefore(broadcast, node, tick) && this.#sender.canForward(broadcast, node)
   }
 
   #learn(broadcast: number, node: number, from: number, hops: number): void {
@@ -202,11 +202,11 @@ export class Arrivals {
     this.#bloom?.add(node, broadcast, nowTick)
     this.#onDelivery?.(nowTick / TICKS_PER_MS, node, from, broadcast, hops)
     // The node that completes the run sends nothing more.
-    if (this.#cells.pending > 0) this.#behaviour.onNew(node, from, broadcast)
+    if (this.#cells.pending > 0) this.#behavior.onNew(node, from, broadcast)
   }
 
   #countReached(tick: number): void {
     if (tick === 0) this.atStart += 1
-    else this.reachedByRound.add(this.#network.arrivalRoundOf(tick), 1)
+    else this.reachedByRound.add(this.#network.toArrivalRound(tick), 1)
   }
 }

@@ -48,13 +48,13 @@ export class BloomBank {
   add(node: number, id: number, tick: number): void {
     this.#rotateWhenDue(node, tick)
     const filter = 2 * node + (this.#active[node] ?? 0)
-    let place = mix(id ^ mix(node))
-    const step = mix(place) | 1
+    let position = mix(id ^ mix(node))
+    const step = mix(position) | 1
     for (let hash = 0; hash < this.#hashes; hash++) {
-      const bit = place % this.#bits
+      const bit = position % this.#bits
       const word = filter * this.#words + (bit >>> 5)
       this.#filters[word] = (this.#filters[word] ?? 0) | (1 << (bit & 31))
-      place = (place + step) >>> 0
+      position = (position + step) >>> 0
     }
     this.#added[node] = (this.#added[node] ?? 0) + 1
   }
@@ -65,13 +65,13 @@ export class BloomBank {
   }
 
   #isIn(filter: number, node: number, id: number): boolean {
-    let place = mix(id ^ mix(node))
-    const step = mix(place) | 1
+    let position = mix(id ^ mix(node))
+    const step = mix(position) | 1
     for (let hash = 0; hash < this.#hashes; hash++) {
-      const bit = place % this.#bits
+      const bit = position % this.#bits
       const word = this.#filters[filter * this.#words + (bit >>> 5)] ?? 0
       if ((word & (1 << (bit & 31))) === 0) return false
-      place = (place + step) >>> 0
+      position = (position + step) >>> 0
     }
     return true
   }

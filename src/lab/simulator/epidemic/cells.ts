@@ -55,11 +55,11 @@ export class Cells {
     return ((this.#has[cell >>> 5] ?? 0) & (1 << (cell & 31))) !== 0
   }
 
-  heldBy(node: number): number[] {
-    const held: number[] = []
+  broadcastsKnownTo(node: number): number[] {
+    const known: number[] = []
     for (let broadcast = 0; broadcast < this.broadcasts; broadcast++)
-      if (this.has(broadcast, node)) held.push(broadcast)
-    return held
+      if (this.has(broadcast, node)) known.push(broadcast)
+    return known
   }
 
   /**

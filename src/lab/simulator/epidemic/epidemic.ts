@@ -2,16 +2,16 @@ import { SeededRandom } from '../../../base/rng.ts'
 import { Arrivals } from './arrivals.ts'
 import { Cells, NEVER } from './cells.ts'
 import { Population } from './faults.ts'
-import { ASK, EXCHANGE } from './in-flight.ts'
+import { REQUEST, EXCHANGE } from './in-flight.ts'
 import { meanMs, ticks } from './latency.ts'
 import { Network } from './network.ts'
 import type { EpidemicObserver } from './observer.ts'
 import { type EpidemicOptions, TICKS_PER_MS } from './options.ts'
-import { type EpidemicReport, reportOf } from './report.ts'
+import { type EpidemicReport, buildReport } from './report.ts'
 import { Rounds } from './rounds.ts'
 import { Sender } from './sender.ts'
-import { type EpidemicSettings, settingsOf } from './settings.ts'
-import { type Behaviour, behaviourFor } from './strategies.ts'
+import { type EpidemicSettings, resolveSettings } from './settings.ts'
+import { type Behavior, createBehavior } from './strategies.ts'
 import { type Links, linksFor } from './topologies.ts'
 
 const NO_TICK = Infinity
@@ -33,7 +33,7 @@ export class Epidemic {
   readonly #links: Links
   readonly #network: Network
   readonly #sender: Sender
-  readonly #behaviour: Behaviour
+  readonly #behavior: Behavior
   readonly #arrivals: Arrivals
   readonly #population: Population
   readonly #rounds: Rounds
@@ -52,7 +52,7 @@ export class Epidemic {
   #wasDecided = false
 
   constructor(options: EpidemicOptions = {}, observer?: EpidemicObserver) {
-    const settings = settingsOf(options)
+    const settings = resolveSettings(options)
     const { seed, nodes, messages, strategy, antiEntropyMs } = settings
     this.settings = settings
     this.#observer = observer
@@ -64,8 +64,8 @@ export class Epidemic {
     this.#network = new Network(settings, this.roundTicks, observer)
     this.#lossCheckAfter = this.#network.longestTicks + 1
     this.#sender = new Sender(settings, this.#cells, this.#network, this.#links)
-    this.#behaviour = behaviourFor(settings, this.#sender, intervalTicks)
-    this.#arrivals = new Arrivals(settings, this.#sender, this.#behaviour, observer)
+    this.#behavior = createBehavior(settings, this.#sender, intervalTicks)
+    this.#arrivals = new Arrivals(settings, this.#sender, this.#behavior, observer)
     this.#population = new Population(settings, this.#cells)
     const phases = new SeededRandom(seed, 'epidemic phases')
     const spread = settings.topology === 'full' ? 'by-number' : 'scattered'
@@ -118,7 +118,7 @@ export class Epidemic {
     return hops.subarray(broadcast * nodes, (broadcast + 1) * nodes)
   }
 
-  originOf(broadcast: number): number {
+  getOrigin(broadcast: number): number {
     const { origins } = this.settings
     return origins[broadcast % origins.length] ?? 0
   }
@@ -128,8 +128,8 @@ export class Epidemic {
     return this.#cells.startedAt[broadcast] ?? NEVER
   }
 
-  heldBy(node: number): number[] {
-    return this.#cells.heldBy(node)
+  broadcastsKnownTo(node: number): number[] {
+    return this.#cells.broadcastsKnownTo(node)
   }
 
   isUp(node: number): boolean {
@@ -140,7 +140,7 @@ export class Epidemic {
     if (!this.isUp(node)) return
     const { nowTick } = this.#network
     this.#cells.kill(node, nowTick)
-    this.#behaviour.onDown(node)
+    this.#behavior.onDown(node)
     this.#observer?.membership?.(this.nowMs, node, false)
     this.#scheduleLossCheck(nowTick)
   }
@@ -151,7 +151,7 @@ export class Epidemic {
     this.#cells.revive(node, this.#network.nowTick)
     this.#arrivals.forget(node)
     this.#observer?.membership?.(this.nowMs, node, true)
-    if (this.settings.strategy !== 'relay-once') this.#sender.sendDigest(ASK, node, 1)
+    if (this.settings.strategy !== 'relay-once') this.#sender.sendDigest(REQUEST, node, 1)
   }
 
   /** Both ways. */
@@ -159,8 +159,8 @@ export class Epidemic {
     this.#network.connectivity.cut(a, b)
   }
 
-  mendLink(a: number, b: number): void {
-    this.#network.connectivity.mend(a, b)
+  healLink(a: number, b: number): void {
+    this.#network.connectivity.heal(a, b)
   }
 
   isCut(a: number, b: number): boolean {
@@ -194,7 +194,7 @@ export class Epidemic {
 
   report(): EpidemicReport {
     this.#network.flush()
-    return reportOf(
+    return buildReport(
       this.settings,
       { roundTicks: this.roundTicks, endedTick: this.#isOver ? this.#lastTick : this.#network.nowTick },
       this.#cells,
@@ -223,9 +223,9 @@ export class Epidemic {
   }
 
   #nextRound(): number {
-    if (!this.#behaviour.hasRounds) return NO_TICK
+    if (!this.#behavior.hasRounds) return NO_TICK
     const tick = this.#rounds.nextFrom(this.#tick)
-    return this.#behaviour.isQuiet(tick) ? NO_TICK : tick
+    return this.#behavior.isQuiet(tick) ? NO_TICK : tick
   }
 
   #step(tick: number): void {
@@ -240,7 +240,7 @@ export class Epidemic {
       this.#finish()
       return
     }
-    if (this.#behaviour.hasRounds) this.#runRounds(tick)
+    if (this.#behavior.hasRounds) this.#runRounds(tick)
     if (this.#repairs) this.#runRepairs(this.#repairs, tick)
     this.#tick = tick + 1
   }
@@ -253,22 +253,22 @@ export class Epidemic {
   /** A broadcast whose origin is down never begins. */
   #start(tick: number): void {
     const broadcast = this.#nextStart++
-    const origin = this.originOf(broadcast)
+    const origin = this.getOrigin(broadcast)
     if (this.isUp(origin)) this.#arrivals.start(broadcast, origin, tick)
     this.#scheduleLossCheck(tick)
   }
 
   #runRounds(tick: number): void {
-    if (this.#behaviour.isQuiet(tick)) return
+    if (this.#behavior.isQuiet(tick)) return
     const { nodes, up } = this.#cells
     const { stride } = this.#rounds
-    const behaviour = this.#behaviour
+    const behavior = this.#behavior
     let count = this.#rounds.count(tick)
     if (count === 0) return
-    behaviour.beginRounds(tick)
+    behavior.beginRounds(tick)
     let node = this.#rounds.first(tick)
     for (; count > 0; count--) {
-      if (up[node] === 1) behaviour.round(node)
+      if (up[node] === 1) behavior.round(node)
       node += stride
       if (node >= nodes) node -= nodes
     }

@@ -43,7 +43,7 @@ export class Connectivity {
   changeUntil(tick: number): void {
     for (; this.nextChange <= tick; this.#nextIndex++) {
       const { index = 0, begins = false } = this.#changes[this.#nextIndex] ?? {}
-      if (begins) this.#inForce.set(index, this.#groupsOf(this.#partitions[index]))
+      if (begins) this.#inForce.set(index, this.#assignGroups(this.#partitions[index]))
       else this.#inForce.delete(index)
     }
     this.#groups = [...this.#inForce.values()]
@@ -60,7 +60,7 @@ export class Connectivity {
     this.#update()
   }
 
-  mend(a: number, b: number): void {
+  heal(a: number, b: number): void {
     this.#cuts.delete(this.#key(a, b))
     this.#update()
   }
@@ -69,7 +69,7 @@ export class Connectivity {
     return this.#cuts.has(this.#key(a, b))
   }
 
-  #groupsOf(partition: Partition | undefined): Int32Array {
+  #assignGroups(partition: Partition | undefined): Int32Array {
     const group = new Int32Array(this.#nodes)
     for (const [number, members] of (partition?.groups ?? []).entries()) {
       for (let at = 0; at < members.length; at++) group[members[at] ?? 0] = number + 1

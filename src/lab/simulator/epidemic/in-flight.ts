@@ -5,7 +5,7 @@ export const PUSH = 0
 /** A push by the origin of the broadcast, at its start. */
 export const BROADCAST = 1
 /** A digest lists what its sender has. The receiver answers with what the sender lacks. */
-export const ASK = 2
+export const REQUEST = 2
 /** A digest; the receiver also asks for what it lacks itself. */
 export const EXCHANGE = 3
 /** A digest; the receiver only asks for what it lacks. */
@@ -202,12 +202,12 @@ export class InFlight {
 }
 
 /** From the first word of a record. */
-export const receiverOf = (word: number): number => word & NODE_MASK
-export const kindOf = (word: number): number => (word >>> NODE_BITS) & KIND_MASK
+export const unpackReceiver = (word: number): number => word & NODE_MASK
+export const unpackKind = (word: number): number => (word >>> NODE_BITS) & KIND_MASK
 export const isCopy = (word: number): boolean => ((word >>> COPY_SHIFT) & 1) !== 0
 
 /** From the second word. */
-export const senderOf = (word: number): number => word & NODE_MASK
+export const unpackSender = (word: number): number => word & NODE_MASK
 
 /** A kind with the mark of a copy. */
-export const copyOf = (kind: number): number => kind | (1 << KIND_BITS)
+export const markAsCopy = (kind: number): number => kind | (1 << KIND_BITS)

@@ -1,6 +1,6 @@
 import { SeededRandom, thresholdFor } from '../../../base/rng.ts'
 import { Connectivity } from './faults.ts'
-import { copyOf, DIGESTS, InFlight, KINDS, TYPE_OF_KIND } from './in-flight.ts'
+import { markAsCopy, DIGESTS, InFlight, KINDS, TYPE_OF_KIND } from './in-flight.ts'
 import { LatencyTable, QUANTILE_SHIFT } from './latency.ts'
 import { TICKS_PER_MS } from './options.ts'
 import type { EpidemicObserver } from './observer.ts'
@@ -37,8 +37,8 @@ export class Network {
   #items = 0
   readonly #latency: LatencyTable
   /** One draw per message: the high bits give its latency, the low bits whether it is lost. */
-  readonly #fates: SeededRandom
-  readonly #hasFate: boolean
+  readonly #lossDraws: SeededRandom
+  readonly #needsDraw: boolean
   readonly #lossBelow: number
   readonly #copyDraws: SeededRandom
   readonly #copyThreshold: number
@@ -53,8 +53,8 @@ export class Network {
     this.longestTicks = this.#latency.longestTicks
     this.inFlight = new InFlight(this.longestTicks, nodes, messages)
     this.connectivity = new Connectivity(nodes, settings.partitions)
-    this.#fates = new SeededRandom(seed, 'epidemic fates')
-    this.#hasFate = drop > 0 || !this.#latency.isConstant
+    this.#lossDraws = new SeededRandom(seed, 'epidemic fates')
+    this.#needsDraw = drop > 0 || !this.#latency.isConstant
     this.#lossBelow = Math.round(drop * (LOSS_MASK + 1))
     this.#copyDraws = new SeededRandom(seed, 'epidemic copies')
     this.#copyThreshold = thresholdFor(duplicate)
@@ -66,7 +66,7 @@ export class Network {
   setTick(tick: number): void {
     this.nowTick = tick
     const round = this.#roundOf(tick)
-    const arrivalRound = this.arrivalRoundOf(tick)
+    const arrivalRound = this.toArrivalRound(tick)
     if (round === this.#round && arrivalRound === this.#arrivalRound) return
     this.flush()
     this.#round = round
@@ -87,7 +87,7 @@ export class Network {
   }
 
   /** For arrivals a round includes its end, not its beginning: a message that takes one round arrives in the round of its sending. */
-  arrivalRoundOf(tick: number): number {
+  toArrivalRound(tick: number): number {
     return max(0, ceil(tick / this.#roundTicks) - 1)
   }
 
@@ -108,10 +108,10 @@ export class Network {
     this.sends[kind] = (this.sends[kind] ?? 0) + 1
     this.#sentInRound += 1
     this.#items += items
-    const fate = this.#hasFate ? this.#fates.next32() : LOSS_MASK
+    const draw = this.#needsDraw ? this.#lossDraws.next32() : LOSS_MASK
     const cut = this.connectivity.isLimited && !this.connectivity.canReach(from, to)
-    const lost = cut || (fate & LOSS_MASK) < this.#lossBelow
-    const delay = this.#latency.between(from, to, fate)
+    const lost = cut || (draw & LOSS_MASK) < this.#lossBelow
+    const delay = this.#latency.between(from, to, draw)
     if (this.#onMessage) this.#notify(from, to, kind, broadcast, hops, lost, delay, carried)
     if (lost) {
       this.dropped += 1
@@ -121,7 +121,7 @@ export class Network {
     if (this.#copyThreshold > 0 && this.#copyDraws.next32() < this.#copyThreshold) {
       this.copies += 1
       const copyDelay = this.#latency.between(from, to, this.#copyDraws.next32())
-      this.inFlight.add(this.nowTick, copyDelay, to, from, copyOf(kind), broadcast)
+      this.inFlight.add(this.nowTick, copyDelay, to, from, markAsCopy(kind), broadcast)
     }
   }
 

@@ -21,13 +21,13 @@ export function predict(settings: EpidemicSettings, intervalRounds: number): Pre
       return prediction(
         settings,
         spreads(nodes, 1 + fanout, 1 + fanout),
-        fanoutText('log(F+1) n + log(F+1) ln n', fanout),
+        substituteFanout('log(F+1) n + log(F+1) ln n', fanout),
       )
     case 'push-pull':
       return prediction(
         settings,
         spreads(nodes, 1 + 2 * fanout, 1 + fanout),
-        fanoutText('log(2F+1) n + log(F+1) ln n', fanout),
+        substituteFanout('log(2F+1) n + log(F+1) ln n', fanout),
       )
     case 'anti-entropy':
       return prediction(settings, spreads(nodes, 3, 2), 'log3 n + log2 ln n')
@@ -45,8 +45,8 @@ function pushPrediction(settings: EpidemicSettings, intervalRounds: number): Pre
   const { nodes, fanout, repeatFanout } = settings
   if (repeatFanout === 0) return null
   if (repeatFanout === fanout && intervalRounds === 1) {
-    const text = fanoutText('log(F+1) n + (ln n) / F', fanout)
-    return prediction(settings, log(nodes, 1 + fanout) + ln(nodes) / fanout, text)
+    const formula = substituteFanout('log(F+1) n + (ln n) / F', fanout)
+    return prediction(settings, log(nodes, 1 + fanout) + ln(nodes) / fanout, formula)
   }
   const rounds = expectedPushRounds(settings, intervalRounds)
   return rounds === null
@@ -67,9 +67,9 @@ function expectedPushRounds(settings: EpidemicSettings, intervalRounds: number):
   for (let round = 1; round <= MAX_PREDICTED_ROUNDS; round++) {
     const missing = nodes - (informed[round] ?? 0)
     const old = (informed[Math.max(0, round - firstRepeat)] ?? 0) / nodes
-    const heard = old * repeatFanout * (1 - drop)
+    const received = old * repeatFanout * (1 - drop)
     const missedRepeats =
-      repeatTo === 'in-turn' ? missedInTurn(heard, round, intervalRounds) : exp(-heard / intervalRounds)
+      repeatTo === 'in-turn' ? missedInTurn(received, round, intervalRounds) : exp(-received / intervalRounds)
     const left = missing * exp((-fanout * fresh * (1 - drop)) / nodes) * missedRepeats
     if (left < LN2) return round - 1 + (left <= 0 ? 1 : ln(missing / LN2) / ln(missing / left))
     fresh = missing - left
@@ -82,10 +82,10 @@ function expectedPushRounds(settings: EpidemicSettings, intervalRounds: number):
  * In turn, each node is contacted once per interval: of those uninformed at its beginning, the share `heard` is informed at its
  * end, an equal part of them in each of its rounds.
  */
-function missedInTurn(heard: number, round: number, intervalRounds: number): number {
-  const place = (round - 1) % intervalRounds
-  const before = 1 - (Math.min(1, heard) * place) / intervalRounds
-  const after = 1 - (Math.min(1, heard) * (place + 1)) / intervalRounds
+function missedInTurn(received: number, round: number, intervalRounds: number): number {
+  const position = (round - 1) % intervalRounds
+  const before = 1 - (Math.min(1, received) * position) / intervalRounds
+  const after = 1 - (Math.min(1, received) * (position + 1)) / intervalRounds
   return before <= 0 ? 0 : after / before
 }
 
@@ -102,8 +102,8 @@ function spreads(nodes: number, growth: number, shrink: number): number {
   return log(nodes, growth) + Math.max(0, log(ln(nodes), shrink))
 }
 
-function fanoutText(text: string, fanout: number): string {
-  return text
+function substituteFanout(formula: string, fanout: number): string {
+  return formula
     .replaceAll('(2F+1)', String(2 * fanout + 1))
     .replaceAll('(F+1)', String(fanout + 1))
     .replaceAll('F', String(fanout))

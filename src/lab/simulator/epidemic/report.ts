@@ -16,9 +16,9 @@ export const MAX_KEYS_REPORTED = 1000
  * The result of a run. Plain data: its JSON is the same on every machine for the same options and seed. A message is one send.
  * The run ends when every live node has every broadcast; messages still in flight are counted.
  */
-export type EpidemicReport = ReturnType<typeof reportOf>
+export type EpidemicReport = ReturnType<typeof buildReport>
 
-export function reportOf(
+export function buildReport(
   settings: EpidemicSettings,
   { roundTicks, endedTick }: { readonly roundTicks: number; readonly endedTick: number },
   cells: Cells,
@@ -73,13 +73,15 @@ export function reportOf(
       informed: reached,
       missing: cells.live - reached,
       down: nodes - cells.live,
-      ...listNodes(cells.live, cells.broadcasts, (node) => cells.up[node] === 1, messagesOf(cells)),
+      ...listNodes(cells.live, cells.broadcasts, (node) => cells.up[node] === 1, messageContent(cells)),
     },
     leaves: population.leaves,
     joins: population.joins,
     /** Of new ids that a Bloom filter was asked about, how many it took for known; null without Bloom filters. */
     bloom:
-      settings.dedup === 'bloom' ? { asked: arrivals.asked, falsePositives: arrivals.falsePositives } : null,
+      settings.dedup === 'bloom'
+        ? { asked: arrivals.requestCount, falsePositives: arrivals.falsePositives }
+        : null,
     broadcasts: listBroadcasts(settings, cells),
     broadcastsLeftOut: Math.max(0, cells.broadcasts - MAX_BROADCASTS_REPORTED),
   }
@@ -105,27 +107,27 @@ export function listNodes(
   live: number,
   keys: number,
   isUp: (node: number) => boolean,
-  contentOf: (node: number) => NodeContent,
+  getContent: (node: number) => NodeContent,
 ) {
   const count = Math.min(live, Math.floor(MAX_KEYS_REPORTED / keys))
   const nodes: Record<string, NodeContent> = {}
   for (let node = 0, left = count; left > 0; node++) {
     if (!isUp(node)) continue
-    nodes[nodeName(node)] = contentOf(node)
+    nodes[nodeName(node)] = getContent(node)
     left -= 1
   }
   return { nodes, nodesLeftOut: live - count }
 }
 
 /** Names are built once: comparisons make many runs. */
-function messagesOf(cells: Cells): (node: number) => NodeContent {
+function messageContent(cells: Cells): (node: number) => NodeContent {
   const names = Array.from({ length: Math.min(cells.broadcasts, MAX_KEYS_REPORTED) }, (_, id) =>
     messageName(id),
   )
   return (node) => {
-    const held: Record<string, true> = {}
-    for (const [broadcast, name] of names.entries()) if (cells.has(broadcast, node)) held[name] = true
-    return held
+    const known: Record<string, true> = {}
+    for (const [broadcast, name] of names.entries()) if (cells.has(broadcast, node)) known[name] = true
+    return known
   }
 }
 

@@ -29,32 +29,34 @@ export class Rounds {
 
   /** How many nodes act at a tick: `first`, then every `stride`-th, wrapping around. */
   count(tick: number): number {
-    const place = tick % this.#intervalTicks
-    return this.#placesBefore(place + 1) - this.#placesBefore(place)
+    const position = tick % this.#intervalTicks
+    return this.#positionsBefore(position + 1) - this.#positionsBefore(position)
   }
 
   first(tick: number): number {
-    return (this.#placesBefore(tick % this.#intervalTicks) * this.stride + this.#offset) % this.#nodes
+    return (this.#positionsBefore(tick % this.#intervalTicks) * this.stride + this.#offset) % this.#nodes
   }
 
   /** The first tick from this one on at which some node acts. */
   nextFrom(tick: number): number {
     const into = tick % this.#intervalTicks
-    const place = this.#placesBefore(into)
+    const position = this.#positionsBefore(into)
     const start = tick - into
-    return place < this.#nodes ? start + this.#tickOf(place) : start + this.#intervalTicks + this.#tickOf(0)
+    return position < this.#nodes
+      ? start + this.#positionToTick(position)
+      : start + this.#intervalTicks + this.#positionToTick(0)
   }
 
   /** The tick within the interval at which the node at this place in the order acts. */
-  #tickOf(place: number): number {
+  #positionToTick(position: number): number {
     if (this.#aligned) return 0
-    let tick = max(0, floor(((place + 0.5) * this.#intervalTicks) / this.#nodes) - 1)
-    while (this.#placesBefore(tick + 1) <= place) tick += 1
+    let tick = max(0, floor(((position + 0.5) * this.#intervalTicks) / this.#nodes) - 1)
+    while (this.#positionsBefore(tick + 1) <= position) tick += 1
     return tick
   }
 
   /** How many nodes act in the first `ticks` ticks of the interval. */
-  #placesBefore(ticks: number): number {
+  #positionsBefore(ticks: number): number {
     if (this.#aligned) return ticks === 0 ? 0 : this.#nodes
     return ceil((ticks * this.#nodes) / this.#intervalTicks - 0.5)
   }

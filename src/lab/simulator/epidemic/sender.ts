@@ -17,7 +17,7 @@ export class Sender {
   readonly #links: Links
   readonly #picker: PeerPicker
   readonly #ttl: number
-  readonly #lifeTicks: number
+  readonly #retentionTicks: number
 
   constructor(
     { seed, fanout, ttl, dedupRetentionMs }: EpidemicSettings,
@@ -30,16 +30,16 @@ export class Sender {
     this.#links = links
     this.#picker = new PeerPicker(links, new SeededRandom(seed, 'epidemic peers'), fanout)
     this.#ttl = ttl
-    this.#lifeTicks = ticks(dedupRetentionMs)
+    this.#retentionTicks = ticks(dedupRetentionMs)
   }
 
   /** Whether the broadcast has hops left at a node that has it, and its id is still remembered. */
-  mayPass(broadcast: number, node: number): boolean {
+  canForward(broadcast: number, node: number): boolean {
     return this.#hopsAfter(broadcast, node) <= this.#ttl && !this.isTooOld(broadcast)
   }
 
   isTooOld(broadcast: number): boolean {
-    return this.network.nowTick - (this.cells.startedAt[broadcast] ?? 0) >= this.#lifeTicks
+    return this.network.nowTick - (this.cells.startedAt[broadcast] ?? 0) >= this.#retentionTicks
   }
 
   /** To random neighbours other than `except`; returns how many. */
@@ -56,7 +56,7 @@ export class Sender {
   }
 
   pushToAll(node: number, except: number, broadcast: number): void {
-    if (!this.mayPass(broadcast, node)) return
+    if (!this.canForward(broadcast, node)) return
     const degree = this.#links.degree(node)
     for (let index = 0; index < degree; index++) {
       const peer = this.#links.at(node, index)
@@ -139,14 +139,14 @@ export class PeerPicker {
       const peer = this.#links.at(node, index)
       if (peer !== except) pool[candidates++] = peer
     }
-    const wanted = Math.min(count, candidates)
-    for (let filled = 0; filled < wanted; filled++) {
+    const pickCount = Math.min(count, candidates)
+    for (let filled = 0; filled < pickCount; filled++) {
       const chosen = filled + this.#draws.below(candidates - filled)
       const peer = pool[chosen] ?? 0
       pool[chosen] = pool[filled] ?? 0
       pool[filled] = peer
       this.picked[filled] = peer
     }
-    return wanted
+    return pickCount
   }
 }

@@ -39,17 +39,17 @@ export type EpidemicSettings = Required<EpidemicOptions>
 
 /** Throws an `OptionError` of one line for the first option that is out of range. */
 export function checkEpidemicOptions(options: EpidemicOptions): void {
-  settingsOf(options)
+  resolveSettings(options)
 }
 
-export function settingsOf(options: EpidemicOptions): EpidemicSettings {
-  const given = Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined))
+export function resolveSettings(options: EpidemicOptions): EpidemicSettings {
+  const defined = Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined))
   const settings = {
     ...DEFAULT_OPTIONS,
     ttl: Infinity,
     maxRounds: Infinity,
     intervalMs: 0,
-    ...given,
+    ...defined,
   }
   checkNetwork(options, settings)
   checkNumbers(options, settings)
@@ -69,8 +69,8 @@ function checkNetwork(options: EpidemicOptions, settings: EpidemicSettings): voi
   if (!Number.isSafeInteger(settings.seed))
     throw new OptionError('seed', String(settings.seed), 'whole numbers')
   checkInteger('nodes', nodes, 1, MAX_NODES)
-  checkWord('strategy', settings.strategy, STRATEGIES)
-  checkWord('topology', settings.topology, TOPOLOGIES)
+  checkChoice('strategy', settings.strategy, STRATEGIES)
+  checkChoice('topology', settings.topology, TOPOLOGIES)
   checkInteger('fanout', settings.fanout, 1, options.fanout === undefined ? MAX_NODES : nodes)
   checkInteger('degree', settings.degree, 2, MAX_NODES)
   if (settings.degree % 2 !== 0) throw new OptionError('degree', settings.degree, 'even numbers')
@@ -80,7 +80,7 @@ function checkNetwork(options: EpidemicOptions, settings: EpidemicSettings): voi
 }
 
 function checkLatency(latency: Latency): void {
-  checkWord('latency', latency.kind, LATENCIES)
+  checkChoice('latency', latency.kind, LATENCIES)
   switch (latency.kind) {
     case 'constant':
       return checkNumber('latency', latency.ms, 0, MAX_LATENCY_MS)
@@ -112,14 +112,14 @@ function checkNumbers(options: EpidemicOptions, settings: EpidemicSettings): voi
   if (options.intervalMs !== undefined)
     checkNumber('intervalMs', options.intervalMs, 1 / TICKS_PER_MS, MAX_DURATION_MS)
   checkInteger('repeatFanout', settings.repeatFanout, 0, Math.max(nodes, DEFAULT_OPTIONS.repeatFanout))
-  checkWord('repeatTo', settings.repeatTo, REPEAT_TO)
+  checkChoice('repeatTo', settings.repeatTo, REPEAT_TO)
   if (settings.ttl !== Infinity) checkInteger('ttl', settings.ttl, 0, MAX_TTL)
   if (settings.maxRounds !== Infinity) checkInteger('maxRounds', settings.maxRounds, 0, MAX_ROUNDS)
   checkNumber('antiEntropyMs', settings.antiEntropyMs, 0, MAX_DURATION_MS)
-  checkWord('rumour feedback', settings.rumour.feedback, RUMOUR_FEEDBACKS)
-  checkWord('rumour stop', settings.rumour.stop, RUMOUR_STOPS)
+  checkChoice('rumour feedback', settings.rumour.feedback, RUMOUR_FEEDBACKS)
+  checkChoice('rumour stop', settings.rumour.stop, RUMOUR_STOPS)
   checkInteger('rumour k', settings.rumour.k, 1, MAX_K)
-  checkWord('dedup', settings.dedup, DEDUPS)
+  checkChoice('dedup', settings.dedup, DEDUPS)
   checkInteger('bloomIds', settings.bloomIds, 1, MAX_MESSAGES)
   checkNumber('bloomFalsePositives', settings.bloomFalsePositives, 0.000_001, 0.5)
   checkNumber('dedupRetentionMs', settings.dedupRetentionMs, 1 / TICKS_PER_MS, MAX_DURATION_MS)
@@ -149,8 +149,8 @@ function checkCombinations(settings: EpidemicSettings): void {
     throw new OptionError('degree', degree, `2 to half of the nodes (${nodes}), with topology random-regular`)
   }
   if (strategy === 'flood' && !isListed && nodes * nodes > MAX_FLOOD_LINKS) {
-    const most = Math.floor(Math.sqrt(MAX_FLOOD_LINKS))
-    throw new OptionError('nodes', nodes, `1 to ${most}, with strategy flood and topology ${topology}`)
+    const maxNodes = Math.floor(Math.sqrt(MAX_FLOOD_LINKS))
+    throw new OptionError('nodes', nodes, `1 to ${maxNodes}, with strategy flood and topology ${topology}`)
   }
   if (settings.dedup === 'bloom' && bloomBytes(settings) > MAX_BLOOM_BYTES) {
     const allowed = `fewer, with filters for ${nodes} nodes in ${MAX_BLOOM_BYTES} bytes`
@@ -225,7 +225,7 @@ function checkInteger(option: string, value: number, low: number, high: number):
   throw new OptionError(option, value, `whole numbers from ${low} to ${high}`)
 }
 
-function checkWord(option: string, value: string, words: readonly string[]): void {
-  if (words.includes(value)) return
-  throw new OptionError(option, value, words.join(', '))
+function checkChoice(option: string, value: string, choices: readonly string[]): void {
+  if (choices.includes(value)) return
+  throw new OptionError(option, value, choices.join(', '))
 }

@@ -1,6 +1,6 @@
 import { assertNever } from '../../../base/errors.ts'
 import { SeededRandom, thresholdFor } from '../../../base/rng.ts'
-import { ANNOUNCE, ASK, EXCHANGE, KNEW } from './in-flight.ts'
+import { ANNOUNCE, REQUEST, EXCHANGE, KNEW } from './in-flight.ts'
 import type { Sender } from './sender.ts'
 import type { EpidemicSettings } from './settings.ts'
 
@@ -26,22 +26,22 @@ const PASSIVE = {
   onDown(_node: number): void {},
 }
 
-export type Behaviour = Readonly<typeof PASSIVE>
+export type Behavior = Readonly<typeof PASSIVE>
 
-export function behaviourFor(settings: EpidemicSettings, sender: Sender, intervalTicks: number): Behaviour {
+export function createBehavior(settings: EpidemicSettings, sender: Sender, intervalTicks: number): Behavior {
   const { strategy, fanout, nodes, origins } = settings
-  const originOf = (broadcast: number) => origins[broadcast % origins.length] ?? 0
+  const getOrigin = (broadcast: number) => origins[broadcast % origins.length] ?? 0
   switch (strategy) {
     case 'push':
       return new Push(sender, settings, intervalTicks)
     case 'pull':
-      return periodic((node) => sender.sendDigest(ASK, node, fanout))
+      return periodic((node) => sender.sendDigest(REQUEST, node, fanout))
     case 'push-pull':
       return periodic((node) => sender.sendDigest(EXCHANGE, node, fanout))
     case 'anti-entropy':
       return PASSIVE
     case 'rumour':
-      return new RumourMongering(sender, settings, intervalTicks)
+      return new RumorMongering(sender, settings, intervalTicks)
     case 'infect-and-die':
     case 'relay-once':
       return {
@@ -62,17 +62,17 @@ export function behaviourFor(settings: EpidemicSettings, sender: Sender, interva
         ...PASSIVE,
         onNew: (node, _from, broadcast) => {
           const next = (node + 1) % nodes
-          if (next !== originOf(broadcast)) sender.pushTo(node, next, broadcast)
+          if (next !== getOrigin(broadcast)) sender.pushTo(node, next, broadcast)
         },
       }
     case 'tree':
-      return tree(sender, originOf, fanout, intervalTicks)
+      return tree(sender, getOrigin, fanout, intervalTicks)
     default:
       return assertNever(strategy)
   }
 }
 
-function periodic(round: Behaviour['round']): Behaviour {
+function periodic(round: Behavior['round']): Behavior {
   return { ...PASSIVE, hasRounds: true, round, isQuiet: () => false }
 }
 
@@ -83,16 +83,16 @@ function periodic(round: Behaviour['round']): Behaviour {
  */
 function tree(
   sender: Sender,
-  originOf: (broadcast: number) => number,
+  getOrigin: (broadcast: number) => number,
   fanout: number,
   intervalTicks: number,
-): Behaviour {
+): Behavior {
   const { cells, network } = sender
   const { nodes } = cells
   const announce = (node: number) => {
     const longAgo = network.nowTick - intervalTicks + 1
     for (let broadcast = 0; broadcast < cells.broadcasts; broadcast++) {
-      if (!cells.hadBefore(broadcast, node, longAgo) || !sender.mayPass(broadcast, node)) continue
+      if (!cells.hadBefore(broadcast, node, longAgo) || !sender.canForward(broadcast, node)) continue
       sender.sendDigest(ANNOUNCE, node, 1)
       return
     }
@@ -100,10 +100,10 @@ function tree(
   return {
     ...periodic(announce),
     onNew: (node, from, broadcast) => {
-      const origin = originOf(broadcast)
-      const place = (node - origin + nodes) % nodes
-      const end = Math.min(nodes, (place + 1) * fanout + 1)
-      for (let child = place * fanout + 1; child < end; child++) {
+      const origin = getOrigin(broadcast)
+      const position = (node - origin + nodes) % nodes
+      const end = Math.min(nodes, (position + 1) * fanout + 1)
+      for (let child = position * fanout + 1; child < end; child++) {
         const peer = (origin + child) % nodes
         if (peer !== from) sender.pushTo(node, peer, broadcast)
       }
@@ -116,7 +116,7 @@ function tree(
  * nodes, so each node repeats it to `repeatFanout` others at its later rounds, until the run has converged or after
  * `maxRounds`.
  */
-class Push implements Behaviour {
+class Push implements Behavior {
   readonly hasRounds = true
   readonly needsDuplicates = false
   readonly #sender: Sender
@@ -200,11 +200,11 @@ const COUNT = 0x3f
  * Rumour mongering (Demers et al., 1987): a node pushes a hot rumour to `fanout` others at each round until it loses interest.
  * With feedback only contacts with nodes that knew it count, and a useful contact resets the count.
  */
-class RumourMongering implements Behaviour {
+class RumorMongering implements Behavior {
   readonly hasRounds = true
   readonly needsDuplicates: boolean
   readonly #sender: Sender
-  readonly #rumour: EpidemicSettings['rumour']
+  readonly #rumor: EpidemicSettings['rumour']
   readonly #fanout: number
   readonly #restTicks: number
   readonly #coins: SeededRandom
@@ -214,7 +214,7 @@ class RumourMongering implements Behaviour {
 
   constructor(sender: Sender, { seed, rumour, fanout, maxRounds }: EpidemicSettings, intervalTicks: number) {
     this.#sender = sender
-    this.#rumour = rumour
+    this.#rumor = rumour
     this.needsDuplicates = rumour.feedback === 'feedback'
     this.#fanout = fanout
     this.#restTicks = maxRounds * intervalTicks
@@ -264,13 +264,13 @@ class RumourMongering implements Behaviour {
   #contact(node: number, cell: number, broadcast: number): void {
     const { cells, network } = this.#sender
     const age = network.nowTick - (cells.informedAt[cell] ?? 0)
-    if (age >= this.#restTicks || !this.#sender.mayPass(broadcast, node)) {
+    if (age >= this.#restTicks || !this.#sender.canForward(broadcast, node)) {
       this.#cool(cell)
       return
     }
     const contacts = this.#sender.pushToSome(node, cells.source[cell] ?? node, this.#fanout, broadcast)
     if (contacts === 0) this.#cool(cell)
-    if (this.#rumour.feedback === 'feedback') return
+    if (this.#rumor.feedback === 'feedback') return
     for (let contact = 0; contact < contacts; contact++) {
       this.#heat[cell] = (this.#heat[cell] ?? 0) | MISSED
       this.#countContact(cell)
@@ -280,12 +280,12 @@ class RumourMongering implements Behaviour {
   #countContact(cell: number): void {
     const heat = this.#heat[cell] ?? 0
     if ((heat & HOT) === 0) return
-    if (this.#rumour.stop === 'coin') {
+    if (this.#rumor.stop === 'coin') {
       if (this.#coins.next32() < this.#coinThreshold) this.#cool(cell)
       return
     }
     const count = (heat & COUNT) + 1
-    if (count >= this.#rumour.k) this.#cool(cell)
+    if (count >= this.#rumor.k) this.#cool(cell)
     else this.#heat[cell] = heat + 1
   }
 

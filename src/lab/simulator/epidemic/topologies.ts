@@ -51,7 +51,7 @@ export class FullLinks implements Links {
 /** Lists of neighbours in one array (compressed sparse rows). */
 export class ListedLinks implements Links {
   readonly #starts: Int32Array
-  readonly #neighbours: Int32Array
+  readonly #neighbors: Int32Array
 
   /** `ends` holds the two ends of each link, one link after another; none is listed twice. */
   constructor(nodes: number, ends: Int32Array) {
@@ -59,17 +59,17 @@ export class ListedLinks implements Links {
     for (const node of ends) starts[node + 1] = (starts[node + 1] ?? 0) + 1
     for (let node = 0; node < nodes; node++) starts[node + 1] = (starts[node + 1] ?? 0) + (starts[node] ?? 0)
     const next = starts.slice(0, nodes)
-    const neighbours = new Int32Array(ends.length)
+    const neighbors = new Int32Array(ends.length)
     for (let link = 0; link < ends.length; link += 2) {
       const a = ends[link] ?? 0
       const b = ends[link + 1] ?? 0
-      neighbours[next[a] ?? 0] = b
+      neighbors[next[a] ?? 0] = b
       next[a] = (next[a] ?? 0) + 1
-      neighbours[next[b] ?? 0] = a
+      neighbors[next[b] ?? 0] = a
       next[b] = (next[b] ?? 0) + 1
     }
     this.#starts = starts
-    this.#neighbours = neighbours
+    this.#neighbors = neighbors
   }
 
   degree(node: number): number {
@@ -77,7 +77,7 @@ export class ListedLinks implements Links {
   }
 
   at(node: number, index: number): number {
-    return this.#neighbours[(this.#starts[node] ?? 0) + index] ?? 0
+    return this.#neighbors[(this.#starts[node] ?? 0) + index] ?? 0
   }
 }
 
@@ -135,12 +135,12 @@ function randomRegularEnds(nodes: number, degree: number, draws: SeededRandom): 
   const known = new LinkSet(rings * nodes)
   for (let ring = 0; ring < rings; ring++) {
     const order = drawRing(nodes, known, draws)
-    for (let place = 0; place < nodes; place++) {
-      const a = order[place] ?? 0
-      const b = order[(place + 1) % nodes] ?? 0
+    for (let position = 0; position < nodes; position++) {
+      const a = order[position] ?? 0
+      const b = order[(position + 1) % nodes] ?? 0
       known.add(a, b)
-      ends[2 * (ring * nodes + place)] = a
-      ends[2 * (ring * nodes + place) + 1] = b
+      ends[2 * (ring * nodes + position)] = a
+      ends[2 * (ring * nodes + position) + 1] = b
     }
   }
   return ends
@@ -161,31 +161,31 @@ function drawRing(nodes: number, known: LinkSet, draws: SeededRandom): Int32Arra
 function avoidKnownLinks(order: Int32Array, known: LinkSet, draws: SeededRandom): boolean {
   const nodes = order.length
   let swaps = SWAPS_PER_NODE * nodes
-  for (let place = 0; place < nodes;) {
-    if (!known.has(order[place] ?? 0, order[(place + 1) % nodes] ?? 0)) place += 1
+  for (let position = 0; position < nodes;) {
+    if (!known.has(order[position] ?? 0, order[(position + 1) % nodes] ?? 0)) position += 1
     else if (swaps-- === 0) return false
-    else place = swapFarEnd(order, place, draws)
+    else position = swapFarEnd(order, position, draws)
   }
   return true
 }
 
 /** Returns the first place that has to be checked again. */
-function swapFarEnd(order: Int32Array, place: number, draws: SeededRandom): number {
+function swapFarEnd(order: Int32Array, position: number, draws: SeededRandom): number {
   const nodes = order.length
-  const far = (place + 1) % nodes
+  const far = (position + 1) % nodes
   const other = draws.below(nodes)
   const kept = order[far] ?? 0
   order[far] = order[other] ?? 0
   order[other] = kept
-  return Math.max(0, Math.min(place, other - 1, far - 1))
+  return Math.max(0, Math.min(position, other - 1, far - 1))
 }
 
 function shuffle(count: number, draws: SeededRandom): Int32Array {
   const order = new Int32Array(count)
-  for (let place = 0; place < count; place++) {
-    const other = draws.below(place + 1)
-    order[place] = order[other] ?? 0
-    order[other] = place
+  for (let position = 0; position < count; position++) {
+    const other = draws.below(position + 1)
+    order[position] = order[other] ?? 0
+    order[other] = position
   }
   return order
 }
@@ -210,12 +210,12 @@ class LinkSet {
   add(a: number, b: number): boolean {
     const slot = this.#slot(a, b)
     if (this.#keys[slot] !== -1) return false
-    this.#keys[slot] = keyOf(a, b)
+    this.#keys[slot] = linkKey(a, b)
     return true
   }
 
   #slot(a: number, b: number): number {
-    const key = keyOf(a, b)
+    const key = linkKey(a, b)
     let slot = (Math.imul(a ^ b, 0x9e3779b1) ^ Math.imul(a + b, 0x85ebca6b)) & this.#mask
     while (this.#keys[slot] !== -1 && this.#keys[slot] !== key) slot = (slot + 1) & this.#mask
     return slot
@@ -225,7 +225,7 @@ class LinkSet {
 /** Larger than any number of nodes. */
 const KEY_STEP = 0x400_0000
 
-function keyOf(a: number, b: number): number {
+function linkKey(a: number, b: number): number {
   return Math.min(a, b) * KEY_STEP + Math.max(a, b)
 }
 

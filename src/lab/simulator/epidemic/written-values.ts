@@ -47,7 +47,7 @@ export const SIBLINGS: MergeRule<MvRegister<Json>> = {
 
 /** Values are added up. */
 export const COUNTER: MergeRule<GCounter> = {
-  write: (known, { node }, value) => (known ?? GCounter.empty).increment(node, wholeNumber(value)),
+  write: (known, { node }, value) => (known ?? GCounter.empty).increment(node, requireInteger(value)),
   merge: (a, b) => a.merge(b),
   read: ({ value }) => value,
 }
@@ -69,7 +69,7 @@ function finiteNumber(value: Json): number {
   throw new OptionError('value', value, 'finite numbers')
 }
 
-function wholeNumber(value: Json): number {
+function requireInteger(value: Json): number {
   if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value
   throw new OptionError('value', value, 'whole numbers from 0 on')
 }
@@ -87,7 +87,7 @@ export class NodeStates<V> {
   readonly #epidemic: Epidemic
   readonly #rule: MergeRule<V>
   readonly #writes: readonly Write[]
-  readonly #carried: V[] = []
+  readonly #payloads: V[] = []
 
   constructor(epidemic: Epidemic, writes: readonly Write[], rule: MergeRule<V>) {
     this.#epidemic = epidemic
@@ -106,7 +106,7 @@ export class NodeStates<V> {
   }
 
   read(node: number): Record<string, unknown> {
-    return this.#read(this.#held(node, Infinity, this.#writes.length))
+    return this.#read(this.#stateAt(node, Infinity, this.#writes.length))
   }
 
   #read(state: NodeState<V>): Record<string, unknown> {
@@ -114,29 +114,29 @@ export class NodeStates<V> {
   }
 
   #with(state: NodeState<V>, broadcast: number): NodeState<V> {
-    const carried = this.#carriedBy(broadcast)
+    const payload = this.#getPayload(broadcast)
     const key = this.#writes[broadcast]?.key
-    if (carried === undefined || key === undefined) return state
-    return mergedStates(state, new Map([[key, carried]]), this.#rule)
+    if (payload === undefined || key === undefined) return state
+    return mergedStates(state, new Map([[key, payload]]), this.#rule)
   }
 
   /** Computed in order, because writes build on earlier ones. */
-  #carriedBy(broadcast: number): V | undefined {
-    while (this.#carried.length <= broadcast) {
-      const next = this.#carried.length
+  #getPayload(broadcast: number): V | undefined {
+    while (this.#payloads.length <= broadcast) {
+      const next = this.#payloads.length
       const write = this.#writes[next]
       if (!write) return undefined
-      const origin = this.#epidemic.originOf(next)
+      const origin = this.#epidemic.getOrigin(next)
       const startTick = this.#epidemic.startedAt(next)
       const moment = BigInt(Math.max(0, startTick)) * MOMENTS_PER_TICK + BigInt(next)
-      const known = this.#held(origin, startTick, next).get(write.key)
-      this.#carried.push(this.#rule.write(known, { node: nodeName(origin), moment }, write.value))
+      const known = this.#stateAt(origin, startTick, next).get(write.key)
+      this.#payloads.push(this.#rule.write(known, { node: nodeName(origin), moment }, write.value))
     }
-    return this.#carried[broadcast]
+    return this.#payloads[broadcast]
   }
 
   /** The state of a node at a tick, from the first `broadcasts` broadcasts. */
-  #held(node: number, tick: number, broadcasts: number): NodeState<V> {
+  #stateAt(node: number, tick: number, broadcasts: number): NodeState<V> {
     let state: NodeState<V> = new Map()
     for (let broadcast = 0; broadcast < broadcasts; broadcast++) {
       const at = this.#epidemic.informedAt(broadcast)[node] ?? -1
@@ -161,10 +161,10 @@ export function mergedStates<V>(
 
 /** Whether all states have the same keys with the same values. A missing key equals nothing, not even zero. */
 export function haveConverged(states: ReadonlyArray<Readonly<Record<string, unknown>>>): boolean {
-  return new Set(states.map(textOf)).size <= 1
+  return new Set(states.map(serializeState)).size <= 1
 }
 
-function textOf(state: NodeContent): string {
+function serializeState(state: NodeContent): string {
   return JSON.stringify(Object.entries(state).toSorted(([a], [b]) => (a < b ? -1 : 1)))
 }
 
@@ -183,7 +183,7 @@ export function writtenStates(epidemic: Epidemic, writes: readonly Write[], merg
   }
 }
 
-export type HeldStates = ReturnType<typeof heldStates>
+export type FinalStates = ReturnType<typeof heldStates>
 
 export function heldStates(epidemic: Epidemic, states: WrittenStates) {
   const { live, nodeStates } = epidemic.report()
@@ -193,10 +193,10 @@ export function heldStates(epidemic: Epidemic, states: WrittenStates) {
   for (let node = 0; node < epidemic.settings.nodes; node++) {
     if (!isUp(node)) continue
     const state = states.read(node)
-    const text = textOf(state)
-    const same = found.get(text)
+    const serialized = serializeState(state)
+    const same = found.get(serialized)
     if (same) same.nodes += 1
-    else found.set(text, { state, nodes: 1 })
+    else found.set(serialized, { state, nodes: 1 })
   }
   const distinct = [...found.values()].toSorted((a, b) => b.nodes - a.nodes)
   return {

@@ -49,16 +49,20 @@ export function drawDay(scenario: Scenario, seed: number): PlayerStart[] {
 }
 
 /** Connections take short ways and long ones, so what players measure differs from the map. */
-const SHORTEST_WAY = 0.8
-const LONGEST_WAY = 1.4
+const MIN_ROUTE_FACTOR = 0.8
+const MAX_ROUTE_FACTOR = 1.4
 const NEAREST_MS = 20
 const KM_PER_MS = 75
 
 function drawLatencies(place: string, from: Location, { regions }: Scenario, seed: number) {
   return new Map(
     regions.map(({ region, location }) => {
-      const way = between(seededStream(seed, `way from ${place} to ${region}`), SHORTEST_WAY, LONGEST_WAY)
-      return [region, (NEAREST_MS + distanceKm(from, location) / KM_PER_MS) * way]
+      const routeFactor = between(
+        seededStream(seed, `way from ${place} to ${region}`),
+        MIN_ROUTE_FACTOR,
+        MAX_ROUTE_FACTOR,
+      )
+      return [region, (NEAREST_MS + distanceKm(from, location) / KM_PER_MS) * routeFactor]
     }),
   )
 }

@@ -1,5 +1,5 @@
 import { PLACEMENT_POLICIES, type PlacementPolicyName } from '../../../backend/regions/placement/policies.ts'
-import { meanOf } from '../report/text.ts'
+import { average } from '../report/text.ts'
 import { HOUR_MS, type PlayerStart } from './player-day.ts'
 import type { Scenario } from './scenario.ts'
 import { type Placed, SimRegions } from './sim-regions.ts'
@@ -61,20 +61,20 @@ export function runDay(
     const { region } = placed
     if (region === undefined) continue
     lastRegions.set(start.playerId, region)
-    const running = regions.sessionsIn(region)
+    const running = regions.countSessions(region)
     if (start.atMs >= 0 && running > (peaks.get(region)?.sessions ?? 0))
       peaks.set(region, { atMs: start.atMs, sessions: running })
   }
-  const ofTheDay = sessions.filter(({ start }) => start.atMs >= 0).map(({ placed }) => placed)
-  const latencies = ofTheDay.flatMap(({ ms }) => ms ?? []).sort((a, b) => a - b)
-  const fullest = fullestOf(scenario, peaks)
+  const daySessions = sessions.filter(({ start }) => start.atMs >= 0).map(({ placed }) => placed)
+  const latencies = daySessions.flatMap(({ ms }) => ms ?? []).sort((a, b) => a - b)
+  const fullest = findFullestRegion(scenario, peaks)
   const losses = [...peaks].map(([region, { atMs }]) => loseRegion(scenario, sessions, policy, region, atMs))
   return {
     policy,
-    starts: ofTheDay.length,
-    meanMs: meanOf(latencies),
+    starts: daySessions.length,
+    meanMs: average(latencies),
     p95Ms: latencies[Math.floor(latencies.length * 0.95)] ?? 0,
-    beyondCapacity: ofTheDay.filter(({ isBeyondCapacity }) => isBeyondCapacity).length,
+    beyondCapacity: daySessions.filter(({ isBeyondCapacity }) => isBeyondCapacity).length,
     ...(fullest && { fullest }),
     losses: losses.sort(
       (a, b) => b.beyondCapacity - a.beyondCapacity || b.addedMs * b.players - a.addedMs * a.players,
@@ -82,7 +82,7 @@ export function runDay(
   }
 }
 
-function fullestOf({ regions }: Scenario, peaks: ReadonlyMap<string, Peak>): PolicyDay['fullest'] {
+function findFullestRegion({ regions }: Scenario, peaks: ReadonlyMap<string, Peak>): PolicyDay['fullest'] {
   const [fullest] = regions
     .flatMap(({ region, capacity }) =>
       capacity === undefined ? [] : [{ region, full: (peaks.get(region)?.sessions ?? 0) / capacity }],
@@ -113,7 +113,7 @@ function loseRegion(
     region: lost,
     hour: Math.floor(atMs / HOUR_MS),
     players: players.length,
-    addedMs: added.length === 0 ? 0 : meanOf(added),
+    addedMs: added.length === 0 ? 0 : average(added),
     beyondCapacity: moved.filter(({ isBeyondCapacity }) => isBeyondCapacity).length,
   }
 }

@@ -30,12 +30,12 @@ const place = z.string(PLACE_RULE).min(1, PLACE_RULE)
 
 const scenario = z
   .strictObject({
-    places: list(z.strictObject({ place, location, players: whole(1) }), 1, MAX_PLACES),
+    places: list(z.strictObject({ place, location, players: integer(1) }), 1, MAX_PLACES),
     sessions_per_player: amount(MAX_SESSIONS_PER_PLAYER),
     session_minutes: amount(MAX_SESSION_MINUTES),
     /** How many sessions begin in each hour of the players' own day, compared with the other hours. */
-    hours: list(whole(0), 24, 24),
-    regions: list(z.strictObject({ region, location, capacity: whole(1).optional() }), 1, MAX_REGIONS),
+    hours: list(integer(0), 24, 24),
+    regions: list(z.strictObject({ region, location, capacity: integer(1).optional() }), 1, MAX_REGIONS),
     policies: z
       .array(z.enum(PLACEMENT_POLICY_NAMES, `must be one of ${PLACEMENT_POLICY_NAMES.join(', ')}`))
       .min(1)
@@ -50,33 +50,33 @@ const scenario = z
     error: 'must have different names',
   })
   .refine(({ hours }) => hours.some((starts) => starts > 0), { path: ['hours'], error: 'must not all be 0' })
-  .refine(({ places, sessions_per_player: each }) => playersIn(places) * each <= MAX_STARTS, {
+  .refine(({ places, sessions_per_player: each }) => countPlayers(places) * each <= MAX_STARTS, {
     path: ['places'],
     error: `must not make more than ${MAX_STARTS} starts (players times sessions_per_player); divide players and capacities by the same number`,
   })
 
 export type Scenario = z.output<typeof scenario>
 
-function amount(most: number) {
-  const rule = `must be a number above 0, up to ${most}`
-  return z.number(rule).positive(rule).max(most, rule)
+function amount(max: number) {
+  const rule = `must be a number above 0, up to ${max}`
+  return z.number(rule).positive(rule).max(max, rule)
 }
 
-function whole(least: number) {
-  const rule = `must be a whole number from ${least} to ${MAX_COUNT}`
-  return z.int(rule).min(least, rule).max(MAX_COUNT, rule)
+function integer(min: number) {
+  const rule = `must be a whole number from ${min} to ${MAX_COUNT}`
+  return z.int(rule).min(min, rule).max(MAX_COUNT, rule)
 }
 
-function list<Item extends z.ZodType>(item: Item, least: number, most: number) {
-  const rule = `must be a list of ${least === most ? most : `${least} to ${most}`}`
-  return z.array(item, rule).min(least, rule).max(most, rule)
+function list<Item extends z.ZodType>(item: Item, min: number, max: number) {
+  const rule = `must be a list of ${min === max ? max : `${min} to ${max}`}`
+  return z.array(item, rule).min(min, rule).max(max, rule)
 }
 
 function areDifferent(names: readonly string[]): boolean {
   return new Set(names).size === names.length
 }
 
-function playersIn(places: ReadonlyArray<{ readonly players: number }>): number {
+function countPlayers(places: ReadonlyArray<{ readonly players: number }>): number {
   return places.reduce((sum, { players }) => sum + players, 0)
 }
 

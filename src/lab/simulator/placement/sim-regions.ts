@@ -61,7 +61,7 @@ export class SimRegions {
     )
   }
 
-  sessionsIn(region: string): number {
+  countSessions(region: string): number {
     return this.#regions.get(region)?.sessions ?? 0
   }
 
@@ -71,13 +71,13 @@ export class SimRegions {
   }
 
   start({ latenciesMs, location }: Player, lastRegion: string | undefined, nowMs: number): Placed {
-    this.#hearHeartbeats(nowMs)
+    this.#receiveHeartbeats(nowMs)
     const servers = [...this.#regions.values()].map(({ server }) => server)
     const request = { latenciesMs, location, lastRegion, turn: this.#turn++ }
     const { ranked } = place(servers, this.#policy, request, this.#recent)
     // A full region rejects the start, and main tries the next one.
     const first = ranked.find(
-      ({ instance: { region, capacity = Infinity } }) => this.sessionsIn(region) < capacity,
+      ({ instance: { region, capacity = Infinity } }) => this.countSessions(region) < capacity,
     )
     const target = first && this.#regions.get(first.instance.region)
     if (!target) return { isBeyondCapacity: true }
@@ -88,12 +88,12 @@ export class SimRegions {
   }
 
   end(region: string, nowMs: number): void {
-    this.#hearHeartbeats(nowMs)
+    this.#receiveHeartbeats(nowMs)
     const target = this.#regions.get(region)
     if (target) target.sessions -= 1
   }
 
-  #hearHeartbeats(nowMs: number): void {
+  #receiveHeartbeats(nowMs: number): void {
     for (const region of this.#regions.values()) {
       if (region.nextHeartbeatMs > nowMs) continue
       const countedAtMs = nowMs

@@ -1,8 +1,8 @@
 import type { PolicyDay } from '../placement/run-day.ts'
-import { grouped, percent, tableText } from './text.ts'
+import { grouped, percent, formatTable } from './text.ts'
 
 export function placementText(days: readonly PolicyDay[], seed: number): string {
-  return tableText({
+  return formatTable({
     caption: `A day with ${grouped(days[0]?.starts ?? 0)} starts (seed ${seed})`,
     head: [
       'policy',

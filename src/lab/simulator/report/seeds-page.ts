@@ -1,7 +1,7 @@
 import type { ColumnChart, Report, Table } from '../../../base/report.ts'
 import { linearScale } from '../../../base/scale.ts'
 import { aboutSection, type Envelope } from './envelope.ts'
-import { compact, grouped, meanOf, type Measure, namedSeeds, short } from './text.ts'
+import { compact, grouped, average, type Measure, namedSeeds, short } from './text.ts'
 
 const MAX_COLUMNS = 20
 const PERCENTILES = [
@@ -35,7 +35,7 @@ export function seedsPage({ title, intro, runs, failed, measures }: SeedsPage, e
       },
       ...measured.map(({ name, unit, values }) => ({
         name,
-        value: `${figure(meanOf(values))}${unit === undefined ? '' : ` ${unit}`}`,
+        value: `${figure(average(values))}${unit === undefined ? '' : ` ${unit}`}`,
         note: 'mean',
       })),
     ],
@@ -49,11 +49,11 @@ export function seedsPage({ title, intro, runs, failed, measures }: SeedsPage, e
 
 /** How many runs have which value. A column begins at its label and ends before the next one. */
 function histogram({ name, unit, values }: Measure): ColumnChart {
-  const low = values.reduce((least, value) => Math.min(least, value), Infinity)
-  const high = values.reduce((most, value) => Math.max(most, value), -Infinity)
-  const isWhole = values.every((value) => Number.isInteger(value))
-  const wanted = isWhole ? Math.min(MAX_COLUMNS, Math.max(1, high - low)) : MAX_COLUMNS
-  const { ticks } = linearScale(low, Math.max(high, low + 1), wanted)
+  const low = values.reduce((min, value) => Math.min(min, value), Infinity)
+  const high = values.reduce((max, value) => Math.max(max, value), -Infinity)
+  const allIntegers = values.every((value) => Number.isInteger(value))
+  const columnCount = allIntegers ? Math.min(MAX_COLUMNS, Math.max(1, high - low)) : MAX_COLUMNS
+  const { ticks } = linearScale(low, Math.max(high, low + 1), columnCount)
   const [first = 0, second = 1] = ticks
   const counts = ticks.map(() => 0)
   for (const value of values) {
@@ -80,7 +80,7 @@ function figuresTable(measures: readonly Measure[]): Table {
     rows: measures.map(({ name, unit, values }) => {
       const sorted = values.toSorted((a, b) => a - b)
       const percentiles = PERCENTILES.map(([, share]) => percentile(sorted, share))
-      const shown = [meanOf(sorted), sorted[0], ...percentiles, sorted.at(-1)].map((value) =>
+      const shown = [average(sorted), sorted[0], ...percentiles, sorted.at(-1)].map((value) =>
         figure(value ?? 0),
       )
       return [unit === undefined ? name : `${name}, ${unit}`, grouped(values.length), ...shown]

@@ -21,7 +21,7 @@ function roundsToZero(value: number, decimals: number): boolean {
   return value !== 0 && Number(value.toFixed(decimals)) === 0
 }
 
-const LARGE_UNITS: ReadonlyArray<readonly [least: number, letter: string]> = [
+const LARGE_UNITS: ReadonlyArray<readonly [min: number, letter: string]> = [
   [1e9, 'G'],
   [1e6, 'M'],
   [1e4, 'k'],
@@ -29,10 +29,10 @@ const LARGE_UNITS: ReadonlyArray<readonly [least: number, letter: string]> = [
 
 /** For the labels of an axis: 20000 -> "20k". */
 export function compact(value: number): string {
-  const unit = LARGE_UNITS.find(([least]) => Math.abs(value) >= least)
+  const unit = LARGE_UNITS.find(([min]) => Math.abs(value) >= min)
   if (!unit) return short(value)
-  const [least, letter] = unit
-  return `${short(value / (letter === 'k' ? 1000 : least), 1)}${letter}`
+  const [min, letter] = unit
+  return `${short(value / (letter === 'k' ? 1000 : min), 1)}${letter}`
 }
 
 /** Only 1 is shown as 100%. */
@@ -52,7 +52,7 @@ export function timeAxis(scale: Scale): Axis {
 }
 
 /** Columns of equal width: names to the left, figures to the right. */
-export function tableText({ caption, head, rows }: Pick<Table, 'caption' | 'head' | 'rows'>): string {
+export function formatTable({ caption, head, rows }: Pick<Table, 'caption' | 'head' | 'rows'>): string {
   const widths = head.map((name, column) =>
     Math.max(name.length, ...rows.map((row) => row[column]?.length ?? 0)),
   )
@@ -86,13 +86,13 @@ export function summaryLines(
 
 function measureLine({ name, unit, values }: Measure): string {
   const sorted = values.toSorted((a, b) => a - b)
-  const [least, most] = [sorted[0], sorted.at(-1)]
-  if (least === undefined || most === undefined) return `${name}: none`
-  const text = `mean ${short(meanOf(sorted))}, least ${short(least)}, most ${short(most)}`
+  const [min, max] = [sorted[0], sorted.at(-1)]
+  if (min === undefined || max === undefined) return `${name}: none`
+  const text = `mean ${short(average(sorted))}, least ${short(min)}, most ${short(max)}`
   return `${name}: ${text}${unit === undefined ? '' : ` ${unit}`}`
 }
 
-export function meanOf(values: readonly number[]): number {
+export function average(values: readonly number[]): number {
   return values.reduce((sum, value) => sum + value, 0) / values.length
 }
 

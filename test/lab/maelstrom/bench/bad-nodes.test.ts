@@ -8,7 +8,7 @@ import { broadcastNode } from './nodes/set-nodes.ts'
 import { txnNode } from './nodes/txn-nodes.ts'
 import { runSmall } from './run-small.ts'
 
-const parted: Partial<RunOptions> = { partitions: true, nemesisIntervalMs: 2000 }
+const partitioned: Partial<RunOptions> = { partitions: true, nemesisIntervalMs: 2000 }
 const log: Partial<RunOptions> = { nodeCount: 1, concurrency: 2, rate: 100, timeLimitMs: 5000 }
 const txns: Partial<RunOptions> = {
   nodeCount: 2,
@@ -20,7 +20,7 @@ const txns: Partial<RunOptions> = {
 }
 
 /** The parts of the result that are not valid. */
-function badParts(workload: string, program: NodeProgram, options: Partial<RunOptions>): string[] {
+function failedChecks(workload: string, program: NodeProgram, options: Partial<RunOptions>): string[] {
   const { result } = runSmall(workload, program, options)
   expect(result.valid).toBe(Object.values(result.parts).every(({ valid }) => valid === true))
   return Object.entries(result.parts).flatMap(([name, { valid }]) => (valid === false ? [name] : []))
@@ -29,15 +29,15 @@ function badParts(workload: string, program: NodeProgram, options: Partial<RunOp
 describe('good nodes', () => {
   it.each<[string, NodeProgram, Partial<RunOptions>]>([
     ['echo', echo, {}],
-    ['unique-ids', uniqueIds, { ...parted, availability: 'total' }],
-    ['broadcast', broadcastNode(), parted],
-    ['g-counter', counterNode(), parted],
-    ['pn-counter', counterNode(), parted],
+    ['unique-ids', uniqueIds, { ...partitioned, availability: 'total' }],
+    ['broadcast', broadcastNode(), partitioned],
+    ['g-counter', counterNode(), partitioned],
+    ['pn-counter', counterNode(), partitioned],
     ['kafka', kafkaNode(), log],
     ['kafka', kafkaNode({ rejectCommits: true }), log],
     ['txn-rw-register', txnNode(), { ...txns, availability: 'total' }],
   ])('[GLOM-9] pass: %s', (workload, program, options) => {
-    expect(badParts(workload, program, options)).toEqual([])
+    expect(failedChecks(workload, program, options)).toEqual([])
   })
 })
 
@@ -54,9 +54,9 @@ describe('bad nodes', () => {
       'broadcast',
       broadcastNode({ forget: true }),
       ['workload', 'agreement'],
-      parted,
+      partitioned,
     ],
-    ['sends too low counts', 'g-counter', counterNode((own) => own - 1), ['workload'], {}],
+    ['sends too low counts', 'g-counter', counterNode((local) => local - 1), ['workload'], {}],
     ['skips offsets', 'kafka', kafkaNode({ skip: true }), ['workload'], log],
     ['uses an offset twice', 'kafka', kafkaNode({ reuseOffsets: true }), ['workload'], log],
     ['loses acknowledged messages', 'kafka', kafkaNode({ loseSends: true }), ['workload'], log],
@@ -84,18 +84,21 @@ describe('bad nodes', () => {
       ['workload', 'agreement'],
       txns,
     ],
-  ])('[GLOM-9] are found: one that %s', (_what, workload, program, parts, options) => {
-    expect(badParts(workload, program, options)).toEqual(parts)
+  ])('[GLOM-9] are found: one that %s', (_what, workload, program, checks, options) => {
+    expect(failedChecks(workload, program, options)).toEqual(checks)
   })
 
   it.each<[string, NodeProgram, string]>([
-    ['answers twice', broadcastNode({ answerTwice: true }), 'second-answer'],
+    ['answers twice', broadcastNode({ replyTwice: true }), 'second-answer'],
     ['adds a key to its answer', broadcastNode({ extraKey: true }), 'malformed-reply'],
     ['writes to a node that does not exist', broadcastNode({ strangers: true }), 'unknown-destination'],
-  ])('[GLOM-8] are invalid whatever their workload: one that %s', (_what, program, fault) => {
+  ])('[GLOM-8] are invalid whatever their workload: one that %s', (_what, program, errorKind) => {
     const { result } = runSmall('broadcast', program)
     expect(result.valid).toBe(false)
-    expect(result.parts['protocol']).toMatchObject({ valid: false, counts: { [fault]: expect.any(Number) } })
+    expect(result.parts['protocol']).toMatchObject({
+      valid: false,
+      counts: { [errorKind]: expect.any(Number) },
+    })
   })
 
   it('[GLOM-13] a node that crashes ends the run with its last log lines', () => {

@@ -13,17 +13,17 @@ import {
   isAsExpected,
   examplesTable,
 } from '../../../../src/lab/maelstrom/bench/examples/examples.ts'
-import { info, ok, historyOf } from '../../../../src/lab/maelstrom/bench/examples/example.ts'
+import { info, ok, buildHistory } from '../../../../src/lab/maelstrom/bench/examples/example.ts'
 
 const cases = checkExamples()
 
 describe('the checkers', () => {
   it.each(cases.map((one) => [one.checker, one.name, one] as const))(
     '[GLOM-1] %s: %s',
-    (_checker, _name, { expected, found, expectedFaults, foundFaults }) => {
-      expect({ valid: found, faults: foundFaults.toSorted() }).toEqual({
+    (_checker, _name, { expected, found, expectedAnomalies, foundAnomalies }) => {
+      expect({ valid: found, anomalies: foundAnomalies.toSorted() }).toEqual({
         valid: expected,
-        faults: expectedFaults.toSorted(),
+        anomalies: expectedAnomalies.toSorted(),
       })
     },
   )
@@ -41,10 +41,12 @@ describe('the checkers', () => {
       'txn',
     ]
     const few = families.filter((family) => {
-      const own = cases.filter(({ checker }) => checker === family || checker.startsWith(`${family} read`))
+      const familyCases = cases.filter(
+        ({ checker }) => checker === family || checker.startsWith(`${family} read`),
+      )
       return (
-        own.filter(({ expected }) => expected === false).length < 5 ||
-        own.every(({ expected }) => expected === false)
+        familyCases.filter(({ expected }) => expected === false).length < 5 ||
+        familyCases.every(({ expected }) => expected === false)
       )
     })
     expect(few).toEqual([])
@@ -53,10 +55,10 @@ describe('the checkers', () => {
   it('[GLOM-21] explain in bounded length why a history is not valid', () => {
     for (const { name, found, why } of cases) expect([name, why.length > 0]).toEqual([name, found !== true])
     const added = [10, 11, 12].map((value) => ok('add', value, null))
-    const [few] = checkSet(historyOf<SetOperation>([...added, ok('read', null, [])])).why
+    const [few] = checkSet(buildHistory<SetOperation>([...added, ok('read', null, [])])).why
     expect(few).toBe('lost: 10, 11, 12')
     const long = Array.from({ length: 1000 }, (_, value) => ok('add', `${value}\u001b[2J`.repeat(99), null))
-    const [many] = checkSet(historyOf<SetOperation>([...long, ok('read', null, [])])).why
+    const [many] = checkSet(buildHistory<SetOperation>([...long, ok('read', null, [])])).why
     expect(many).toMatch(/^lost: "0.{0,200} and 99\d more$/)
   })
 
@@ -87,7 +89,7 @@ describe('the set analysis', () => {
   ]
 
   it('[GLOM-3] measures from the acknowledgement to the last invocation of a read that missed the element, in whole ms', () => {
-    const verdict = checkSet(historyOf(times))
+    const verdict = checkSet(buildHistory(times))
     expect(verdict['stable-latencies']).toEqual({ 0: 0, 0.5: 89, 0.95: 89, 0.99: 89, 1: 89 })
     expect(verdict).toMatchObject({ 'attempt-count': 2, 'stable-count': 2, stale: [1], 'stale-count': 1 })
     expect(verdict['worst-stale']).toEqual([{ element: 1, 'known-ms': 10, 'stable-latency': 89 }])
@@ -95,7 +97,7 @@ describe('the set analysis', () => {
 
   it('[GLOM-3] measures from the first read that shows the element, if it is earlier', () => {
     const verdict = checkSet(
-      historyOf<SetOperation>([
+      buildHistory<SetOperation>([
         ok('add', 1, null, { from: 0, to: 500 }),
         ok('read', null, [1], { from: 5, to: 30 }),
         ok('read', null, [], { from: 60, to: 61 }),
@@ -118,7 +120,7 @@ describe('the set analysis', () => {
 
 describe('the counter check', () => {
   it('[GLOM-3] returns the acceptable values as inclusive ranges', () => {
-    const history = historyOf<CounterOperation>([
+    const history = buildHistory<CounterOperation>([
       ok('add', 10, null),
       info('add', 1),
       info('add', 5),
@@ -133,7 +135,7 @@ describe('the counter check', () => {
   it('[GLOM-3] handles a thousand uncertain additions', () => {
     const many = Array.from({ length: 1000 }, () => info('add', 4))
     const verdict = checkCounter(
-      historyOf<CounterOperation>([...many, ok('read', null, 2002, { final: true })]),
+      buildHistory<CounterOperation>([...many, ok('read', null, 2002, { final: true })]),
     )
     expect(verdict).toMatchObject({ valid: false, errors: [{ node: 'n0', value: 2002 }] })
   })
@@ -142,7 +144,7 @@ describe('the counter check', () => {
 describe('the check of ids', () => {
   it('[GLOM-3] returns the number of occurrences and the range', () => {
     const ids = [3, 1, 3, 2].map((id) => ok('generate', null, id))
-    expect(checkUniqueIds(historyOf(ids))).toMatchObject({
+    expect(checkUniqueIds(buildHistory(ids))).toMatchObject({
       'attempted-count': 4,
       'acknowledged-count': 4,
       'duplicated-count': 1,
@@ -154,7 +156,7 @@ describe('the check of ids', () => {
 
 describe('the check of logs', () => {
   it('[GLOM-3] measures how long the first message that a poll did not return had been acknowledged', () => {
-    const history = historyOf<KafkaOperation>([
+    const history = buildHistory<KafkaOperation>([
       ok('send', { key: 'k', msg: 1 }, { offset: 0 }, { from: 0, to: 100 }),
       ok('send', { key: 'k', msg: 2 }, { offset: 1 }, { from: 200, to: 300 }),
       ok('poll', { k: 0 }, { msgs: { k: [[0, 1] as const] } }, { from: 2300, to: 2301, process: 4 }),

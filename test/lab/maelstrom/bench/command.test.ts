@@ -15,8 +15,8 @@ import { pageTexts } from '../../../../src/platform/http/web-files.ts'
 import { broadcastNode } from './nodes/set-nodes.ts'
 import { runSmall } from './run-small.ts'
 
-const run = (...words: string[]) => {
-  const command = readGlomersCommand(words)
+const run = (...args: string[]) => {
+  const command = readGlomersCommand(args)
   if (command.what !== 'run') throw new Error(`not a run: ${command.what}`)
   return command
 }
@@ -41,9 +41,9 @@ describe('the command line of the bench', () => {
   })
 
   it('[GLOM-15] reads every flag, and the arguments of the executable after --', () => {
-    const words =
+    const args =
       'run -w kafka --bin ./x --node-count 3 --concurrency 2n --rate 1000 --time-limit 20 --latency 100 --latency-dist uniform --topology tree4 --nemesis partition --nemesis-interval 5 --availability 0.9 --key-count 4 --seed 7 --probe 50 --log-stderr --json --out /o -- a --b'
-    const command = run(...words.split(' '))
+    const command = run(...args.split(' '))
     expect(command.nodes).toEqual({ kind: 'bin', file: './x', words: ['a', '--b'] })
     expect(command).toMatchObject({
       inProcess: false,
@@ -86,8 +86,8 @@ describe('the command line of the bench', () => {
     ['3a -w kafka', /challenge 3a is broadcast/],
     ['all --bin x', /"all" runs every challenge with our own variants/],
     ['run more', /"glomers": takes \[CHALLENGE\]/],
-  ])('[GLOM-15] refuses "%s" in one line with the allowed values', (words, message) => {
-    expect(() => readGlomersCommand(words.split(' '))).toThrow(message)
+  ])('[GLOM-15] refuses "%s" in one line with the allowed values', (args, message) => {
+    expect(() => readGlomersCommand(args.split(' '))).toThrow(message)
   })
 
   it('[GLOM-15] has a help text and a list', () => {
@@ -182,8 +182,8 @@ describe('the page of a run', () => {
   it('[GLOM-16] has the verdict and the messages, and is one file without scripts that escapes all texts', () => {
     const finished = runSmall('broadcast', broadcastNode(), { partitions: true })
     const evil = '<script>alert(1)</script>'
-    const { journal, beganMs } = finished.record
-    journal.entries.push({ kind: 'send', atMs: beganMs, id: -1, src: `n"${evil}`, dest: 'n0', type: evil })
+    const { journal, startedMs } = finished.record
+    journal.entries.push({ kind: 'send', atMs: startedMs, id: -1, src: `n"${evil}`, dest: 'n0', type: evil })
     const page = pageTexts().report(runPage(evil, finished, { 'msgs-per-op': 30 }))
     expect(page).not.toMatch(/<script|(?:src|href)=(?!"data:)/)
     expect(page).toContain('&lt;script>alert(1)&lt;/script>')

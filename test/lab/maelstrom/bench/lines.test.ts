@@ -7,11 +7,11 @@ import { Journal } from '../../../../src/lab/maelstrom/bench/network/journal.ts'
 import { Network } from '../../../../src/lab/maelstrom/bench/network/network.ts'
 import { parseRoutedLine } from '../../../../src/lab/maelstrom/bench/run/processes.ts'
 import { attachServices } from '../../../../src/lab/maelstrom/bench/services.ts'
-import { ok, historyOf } from '../../../../src/lab/maelstrom/bench/examples/example.ts'
+import { ok, buildHistory } from '../../../../src/lab/maelstrom/bench/examples/example.ts'
 import { seededStream } from '../../../../src/base/rng.ts'
 import { LineReader } from '../../../../src/lab/maelstrom/protocol/line-reader.ts'
 
-function linesOf(chunks: readonly Buffer[], maxLength = 100): string[] {
+function readLines(chunks: readonly Buffer[], maxLength = 100): string[] {
   const lines: string[] = []
   const reader = new LineReader(
     maxLength,
@@ -25,15 +25,17 @@ function linesOf(chunks: readonly Buffer[], maxLength = 100): string[] {
 
 describe('lines of a node', () => {
   it('[GLOM-13] are complete however the chunks are cut, without blank ones, and with the last one', () => {
-    const text = Buffer.from('{"a":"ü€"}\n\n  \nsecond line\nrest')
-    const whole = ['{"a":"ü€"}', 'second line', 'rest']
-    expect(linesOf([text])).toEqual(whole)
-    expect(linesOf([...text].map((byte) => Buffer.from([byte])))).toEqual(whole)
+    const serialized = Buffer.from('{"a":"ü€"}\n\n  \nsecond line\nrest')
+    const expectedLines = ['{"a":"ü€"}', 'second line', 'rest']
+    expect(readLines([serialized])).toEqual(expectedLines)
+    expect(readLines([...serialized].map((byte) => Buffer.from([byte])))).toEqual(expectedLines)
   })
 
   it('[GLOM-13] are cut where they are too long, and reading continues with the next one', () => {
-    const chunks = ['first\nlong', 'er than five', ' letters\nlast'].map((text) => Buffer.from(text))
-    expect(linesOf(chunks, 5)).toEqual(['first', 'too long: longer than five', 'last'])
+    const chunks = ['first\nlong', 'er than five', ' letters\nlast'].map((serialized) =>
+      Buffer.from(serialized),
+    )
+    expect(readLines(chunks, 5)).toEqual(['first', 'too long: longer than five', 'last'])
   })
 })
 
@@ -41,7 +43,7 @@ const LARGE = '18446744073709551615'
 const line = (body: string) => `{"src":"n0","dest":"lin-kv","body":${body}}`
 
 /** What n0 writes, and what comes back to it. */
-function talk(bodies: readonly string[]): string[] {
+function exchange(bodies: readonly string[]): string[] {
   const clock = new VirtualClock()
   const latency = { meanMs: 0, kind: 'constant' } as const
   const network = new Network(
@@ -51,20 +53,20 @@ function talk(bodies: readonly string[]): string[] {
     new Journal(false),
   )
   attachServices(network, (name) => seededStream(1, name))
-  const answers: string[] = []
-  network.attach('n0', ({ body }) => answers.push(JSON.stringify(body)))
+  const replies: string[] = []
+  network.attach('n0', ({ body }) => replies.push(JSON.stringify(body)))
   for (const body of bodies) {
     const parsed = parseRoutedLine(line(body))
     if (parsed.ok) network.send(parsed.message)
     while (clock.step());
   }
-  return answers
+  return replies
 }
 
 describe('a message of any node', () => {
   it('[GLOM-4] keeps integers of any size on the network, in stores and as message numbers', () => {
     expect(
-      talk([
+      exchange([
         `{"type":"write","key":${LARGE},"value":[${LARGE}],"msg_id":9007199254740993}`,
         `{"type":"read","key":${LARGE},"msg_id":1}`,
         `{"type":"read","key":18446744073709551614,"msg_id":2}`,
@@ -78,14 +80,14 @@ describe('a message of any node', () => {
 
   it('[GLOM-4] takes effect in a store without a number too, but gets no reply', () => {
     const bodies = ['{"type":"write","key":1,"value":2,"msg_id":null}', '{"type":"read","key":1,"msg_id":1}']
-    expect(talk(bodies)).toEqual(['{"type":"read_ok","value":2,"in_reply_to":1}'])
+    expect(exchange(bodies)).toEqual(['{"type":"read_ok","value":2,"in_reply_to":1}'])
   })
 
   it('[GLOM-1] may have ids with more digits than a JavaScript number', () => {
     const ids = ['9007199254740992', '9007199254740993', '9007199254740993'].map(
       (id) => parseRawJson(id) as Json,
     )
-    const { valid, duplicated } = checkUniqueIds(historyOf(ids.map((id) => ok('generate', null, id))))
+    const { valid, duplicated } = checkUniqueIds(buildHistory(ids.map((id) => ok('generate', null, id))))
     expect([valid, duplicated]).toEqual([false, { '9007199254740993': 2 }])
     expect(canonical(parseRawJson('{"b":[1e300,-9007199254740993],"a":0.5000000000000000}') as Json)).toBe(
       '{"a":0.5,"b":[1e+300,-9007199254740993]}',
@@ -106,8 +108,8 @@ describe('a message of any node', () => {
     const nested = (depth: number) => line(`{"type":"x","y":${'['.repeat(depth)}${']'.repeat(depth)}}`)
     expect(parseRoutedLine(nested(100))).toMatchObject({ ok: true })
     expect(parseRoutedLine(nested(100_000))).toEqual({ ok: false, reason: 'nested more than 500 deep' })
-    const text = JSON.stringify({ type: 'x', y: '[\\"{'.repeat(1000) })
-    expect(parseRoutedLine(line(text))).toMatchObject({ ok: true })
+    const serialized = JSON.stringify({ type: 'x', y: '[\\"{'.repeat(1000) })
+    expect(parseRoutedLine(line(serialized))).toMatchObject({ ok: true })
   })
 
   it('[GLOM-3] may be a poll reply with very many messages', () => {

@@ -15,7 +15,7 @@ import {
   type Delivery,
   Network,
 } from '../../../../src/lab/maelstrom/bench/network/network.ts'
-import { topologyOf } from '../../../../src/lab/maelstrom/bench/network/topologies.ts'
+import { buildTopology } from '../../../../src/lab/maelstrom/bench/network/topologies.ts'
 
 const nodes = ['n0', 'n1', 'n2', 'n3', 'n4']
 
@@ -135,14 +135,14 @@ describe('the network', () => {
 })
 
 describe('partitions', () => {
-  const heard = (grudge: ReadonlyMap<string, ReadonlySet<string>>) =>
+  const reachable = (grudge: ReadonlyMap<string, ReadonlySet<string>>) =>
     nodes.map((node) => nodes.filter((other) => !grudge.get(node)?.has(other)).join(''))
 
   it('[GLOM-6] isolate one node, halve the nodes, cut off fewer than a third, or give each its own majority', () => {
-    expect(heard(isolateOne(nodes))).toEqual(['n0', ...Array.from({ length: 4 }, () => 'n1n2n3n4')])
-    expect(heard(randomHalves(nodes))).toEqual(['n0n1', 'n0n1', 'n2n3n4', 'n2n3n4', 'n2n3n4'])
-    expect(heard(minority(nodes))[0]).toBe('n0')
-    const ring = heard(majoritiesRing(nodes))
+    expect(reachable(isolateOne(nodes))).toEqual(['n0', ...Array.from({ length: 4 }, () => 'n1n2n3n4')])
+    expect(reachable(randomHalves(nodes))).toEqual(['n0n1', 'n0n1', 'n2n3n4', 'n2n3n4', 'n2n3n4'])
+    expect(reachable(minority(nodes))[0]).toBe('n0')
+    const ring = reachable(majoritiesRing(nodes))
     expect(ring.every((one) => one.length === 6)).toBe(true)
     expect(new Set(ring).size).toBe(5)
   })
@@ -164,16 +164,16 @@ describe('partitions', () => {
 
 describe('topologies', () => {
   it('[GLOM-6] connect the nodes in both directions', () => {
-    expect(topologyOf('line', nodes)['n1']).toEqual(['n0', 'n2'])
-    expect(topologyOf('grid', nodes)).toEqual({
+    expect(buildTopology('line', nodes)['n1']).toEqual(['n0', 'n2'])
+    expect(buildTopology('grid', nodes)).toEqual({
       n0: ['n1', 'n3'],
       n1: ['n0', 'n2', 'n4'],
       n2: ['n1'],
       n3: ['n0', 'n4'],
       n4: ['n1', 'n3'],
     })
-    expect(topologyOf('tree2', nodes)['n1']).toEqual(['n0', 'n3', 'n4'])
-    expect(topologyOf('tree4', nodes)['n0']).toEqual(['n1', 'n2', 'n3', 'n4'])
-    expect(topologyOf('total', nodes)['n2']).toEqual(['n0', 'n1', 'n3', 'n4'])
+    expect(buildTopology('tree2', nodes)['n1']).toEqual(['n0', 'n3', 'n4'])
+    expect(buildTopology('tree4', nodes)['n0']).toEqual(['n1', 'n2', 'n3', 'n4'])
+    expect(buildTopology('total', nodes)['n2']).toEqual(['n0', 'n1', 'n3', 'n4'])
   })
 })

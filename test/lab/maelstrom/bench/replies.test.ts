@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import { seededStream } from '../../../../src/base/rng.ts'
 import { attachClient } from '../../../../src/lab/maelstrom/bench/client.ts'
-import { ProtocolFaults } from '../../../../src/lab/maelstrom/bench/checkers/general.ts'
+import { ProtocolErrors } from '../../../../src/lab/maelstrom/bench/checkers/general.ts'
 import {
   readReply,
   type Reply,
@@ -45,7 +45,7 @@ describe('the shape of a reply', () => {
   })
 })
 
-function talk() {
+function exchange() {
   const clock = new VirtualClock()
   const latency = { meanMs: 0, kind: 'constant' } as const
   const network = new Network(
@@ -54,45 +54,45 @@ function talk() {
     seededStream(1, 'x'),
     new Journal(false),
   )
-  const faults = new ProtocolFaults()
+  const protocolErrors = new ProtocolErrors()
   network.attach('n0', () => undefined)
-  const send = attachClient('c0', network, clock, faults)
+  const send = attachClient('c0', network, clock, protocolErrors)
   const replies: Reply[] = []
   send('n0', { type: 'read' }, MESSAGES_READ_OK, (reply) => replies.push(reply), 1000)
-  const answer = (body: Body) => void network.send({ src: 'n0', dest: 'c0', body })
+  const sendReply = (body: Body) => void network.send({ src: 'n0', dest: 'c0', body })
   const play = () => {
     while (clock.step());
-    return { replies, counts: faults.verdict().counts }
+    return { replies, counts: protocolErrors.verdict().counts }
   }
-  return { clock, answer, play }
+  return { clock, sendReply, play }
 }
 
 const READ = { type: 'read_ok', messages: [], in_reply_to: 1 }
 
 describe('a client', () => {
   it('[GLOM-7] accepts the first answer', () => {
-    const { answer, play } = talk()
-    answer(READ)
+    const { sendReply, play } = exchange()
+    sendReply(READ)
     expect(play()).toEqual({ replies: [{ kind: 'ok', body: READ }], counts: {} })
   })
 
   it('[GLOM-7] reports no fault for a late answer', () => {
-    const { clock, answer, play } = talk()
-    clock.after(2000, () => answer(READ))
+    const { clock, sendReply, play } = exchange()
+    clock.after(2000, () => sendReply(READ))
     expect(play()).toEqual({ replies: [{ kind: 'timeout' }], counts: {} })
   })
 
   it('[GLOM-8] reports a second answer, even after a late first one', () => {
-    const { clock, answer, play } = talk()
-    clock.after(2000, () => answer(READ))
-    clock.after(2001, () => answer(READ))
+    const { clock, sendReply, play } = exchange()
+    clock.after(2000, () => sendReply(READ))
+    clock.after(2001, () => sendReply(READ))
     expect(play()).toEqual({ replies: [{ kind: 'timeout' }], counts: { 'second-answer': 1 } })
   })
 
   it('[GLOM-8] reports answers to requests that it never sent', () => {
-    const { answer, play } = talk()
-    answer({ ...READ, in_reply_to: 2 })
-    answer({ type: 'read_ok', messages: [] })
+    const { sendReply, play } = exchange()
+    sendReply({ ...READ, in_reply_to: 2 })
+    sendReply({ type: 'read_ok', messages: [] })
     expect(play().counts).toEqual({ 'unasked-answer': 2 })
   })
 })

@@ -11,7 +11,7 @@ import { smallNode } from './nodes/small-node.ts'
 import { txnNode } from './nodes/txn-nodes.ts'
 import { runSmall } from './run-small.ts'
 
-const hashOf = ({ record }: FinishedRun) =>
+const hashRun = ({ record }: FinishedRun) =>
   createHash('sha256')
     .update(JSON.stringify([record.journal.entries, record.history]))
     .digest('hex')
@@ -19,7 +19,7 @@ const hashOf = ({ record }: FinishedRun) =>
 describe('a run in virtual time', () => {
   it('[GLOM-10] is the same for equal seeds, and differs for others', () => {
     const run = (seed: number) =>
-      hashOf(
+      hashRun(
         runSmall('broadcast', broadcastNode(), {
           seed,
           partitions: true,
@@ -75,7 +75,7 @@ describe('a run in virtual time', () => {
     expect(history.map(({ process }) => process).toSorted((a, b) => a - b)).toEqual([0, 1, 2, 3, 4, 5])
   })
 
-  const refusing = (code: number) =>
+  const rejecting = (code: number) =>
     smallNode(() => ({
       topology: () => ({ type: 'topology_ok' }),
       broadcast: () => ({ type: 'error', code, text: 'no' }),
@@ -83,7 +83,7 @@ describe('a run in virtual time', () => {
       add: () => ({ type: 'error', code, text: 'no' }),
     }))
   const outcomes = (workload: string, code: number) => {
-    const { record } = runSmall(workload, refusing(code), { nodeCount: 1, concurrency: 1 })
+    const { record } = runSmall(workload, rejecting(code), { nodeCount: 1, concurrency: 1 })
     const history = record.history
     return [...new Set(history.map(({ f, outcome }) => `${f} ${outcome}`))].toSorted()
   }

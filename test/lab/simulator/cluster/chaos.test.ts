@@ -25,8 +25,10 @@ describe('meshes under random faults', () => {
   it('[CLU-32] running a seed twice must give the same trace', async () => {
     expect(await checkMeshSeed(FIRST_SEED, { twice: true })).toMatchObject({ violations: [] })
     let draws = 0
-    const unlike = () => ({ config: (config: EngineConfig) => ({ ...config, fanout: 1 + (draws++ % 2) }) })
-    const { violations } = await checkMeshSeed(FIRST_SEED, { twice: true, sabotage: unlike })
+    const nondeterministic = () => ({
+      config: (config: EngineConfig) => ({ ...config, fanout: 1 + (draws++ % 2) }),
+    })
+    const { violations } = await checkMeshSeed(FIRST_SEED, { twice: true, sabotage: nondeterministic })
     expect(violations.at(-1)?.rule).toBe('one seed took two courses')
   })
 

@@ -44,7 +44,7 @@ function reject(engine: Engine, nowMs: number, knownGeneration: number): Effect[
   return engine.step(nowMs, { kind: 'frame', from: 'seed:1', bytes })
 }
 
-function eventsOf(effects: readonly Effect[]): MeshEvent[] {
+function extractEvents(effects: readonly Effect[]): MeshEvent[] {
   return effects.flatMap((effect) => (effect.kind === 'event' ? [effect.event] : []))
 }
 
@@ -55,17 +55,17 @@ describe('regressions found by seeds', () => {
 
   it('[MESH-9] a refusal meant for an earlier start is ignored, however often it is repeated', () => {
     const engine = joiningEngine()
-    for (const nowMs of [1, 2, 3]) expect(eventsOf(reject(engine, nowMs, GENERATION - 1))).toEqual([])
+    for (const nowMs of [1, 2, 3]) expect(extractEvents(reject(engine, nowMs, GENERATION - 1))).toEqual([])
   })
 
   it('[MESH-9] a refusal that names the own generation is believed when it is repeated after another request', () => {
     const engine = joiningEngine()
     // Repeated on its way, it says no more than once.
-    for (const nowMs of [1, 2, 3]) expect(eventsOf(reject(engine, nowMs, GENERATION))).toEqual([])
-    const askedAgainMs = engine.nextWakeMs()
-    engine.step(askedAgainMs, { kind: 'wake' })
-    engine.step(askedAgainMs + presetConfig('local').joinPauseMs, { kind: 'wake' })
-    const [event] = eventsOf(reject(engine, askedAgainMs + 200, GENERATION))
+    for (const nowMs of [1, 2, 3]) expect(extractEvents(reject(engine, nowMs, GENERATION))).toEqual([])
+    const retryAtMs = engine.nextWakeMs()
+    engine.step(retryAtMs, { kind: 'wake' })
+    engine.step(retryAtMs + presetConfig('local').joinPauseMs, { kind: 'wake' })
+    const [event] = extractEvents(reject(engine, retryAtMs + 200, GENERATION))
     expect(event).toMatchObject({ kind: 'join-refused', knownGeneration: GENERATION })
   })
 

@@ -48,7 +48,7 @@ describe('partitions', () => {
   it('[CLU-20] concurrent writes stay side by side with vector clocks', () => {
     const forever = readPartitions('--partition', ['node-0,node-1|node-2,node-3@1ms-8s'], 4)
     const { values } = run({ ...options, merge: 'vector' }, { partitions: forever }).keys
-    const siblings = Object.values(values).map((text) => JSON.parse(text).length)
+    const siblings = Object.values(values).map((json) => JSON.parse(json).length)
     expect(Math.max(...siblings)).toBe(2)
   })
 
@@ -66,11 +66,12 @@ describe('partitions', () => {
   it('[CLU-2] separate only nodes of different groups, only for their time; unnamed nodes form one more group', () => {
     const pairs = readPartitions('--partition', ['node-0,node-1|node-2,node-3@1s-3s'], 6)
     const { messages } = watched({ ...options, nodes: 6 }, { partitions: pairs })
-    const groupOf = (name: string) => Math.floor(Number(name.slice('node-'.length)) / 2)
+    const groupIndex = (name: string) => Math.floor(Number(name.slice('node-'.length)) / 2)
     const areDropped = (isDuring: boolean, isWithinGroup: boolean) => {
       const chosen = messages.filter(
         ({ atMs, from, to }) =>
-          (atMs >= 1_000 && atMs < 3_000) === isDuring && (groupOf(from) === groupOf(to)) === isWithinGroup,
+          (atMs >= 1_000 && atMs < 3_000) === isDuring &&
+          (groupIndex(from) === groupIndex(to)) === isWithinGroup,
       )
       return [...new Set(chosen.map(({ dropped }) => dropped))]
     }

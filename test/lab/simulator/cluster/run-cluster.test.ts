@@ -8,7 +8,7 @@ import {
   readSlowness,
   readStops,
 } from '../../../../src/lab/simulator/world/schedule.ts'
-import { QUIET, run, storyOf, watched } from './watched-run.ts'
+import { QUIET, run, eventKinds, watched } from './watched-run.ts'
 
 const LOSSY = { ...NO_DELAY, fastestMs: 1, slowestMs: 40, lossShare: 0.05, heldUpShare: 0.05, heldUpMs: 300 }
 
@@ -95,7 +95,7 @@ describe('a run of real engines', () => {
     expect(report.deaths).toEqual([])
     expect(report.violations).toEqual([])
     for (const subject of ['node-2', 'node-4'])
-      expect(storyOf(events, subject, 'node-5')).toContain('restart')
+      expect(eventKinds(events, subject, 'node-5')).toContain('restart')
     const [view] = report.views
     const rows = view?.members.filter(({ name }) => name === 'node-2' || name === 'node-4')
     expect(rows?.map(({ status }) => status)).toEqual(['alive', 'alive'])
@@ -106,7 +106,7 @@ describe('a run of real engines', () => {
     const leaves = readStops('--leave', ['node-2@1s'], 6)
     const { report, events } = watched({}, { leaves })
     for (const observer of ['node-0', 'node-1', 'node-3'])
-      expect(storyOf(events, 'node-2', observer)).toContain('left')
+      expect(eventKinds(events, 'node-2', observer)).toContain('left')
     expect(report.deaths).toEqual([])
     expect(report.violations).toEqual([])
   })
@@ -163,8 +163,8 @@ describe('a run of real engines', () => {
     const update = messages.find(({ summary }) => summary.includes('/key-'))
     expect(update).toMatchObject({ type: 'update', dropped: false })
     expect(Object.values(update?.payload ?? {})).toEqual([expect.stringMatching(/^write \d by node-\d$/)])
-    const news = messages.find(({ type }) => type === 'broadcast')
-    expect(Object.values(news?.payload ?? {})).toEqual(['Hello, cluster!'])
+    const broadcast = messages.find(({ type }) => type === 'broadcast')
+    expect(Object.values(broadcast?.payload ?? {})).toEqual(['Hello, cluster!'])
     expect(update?.bytes).toBeGreaterThan(12)
     expect(messages.map(({ messageId }) => messageId)).toEqual(messages.map((_, index) => index))
     expect(messages.filter(({ from, to }) => from === to)).toEqual([])

@@ -7,24 +7,24 @@ const NODES = 12
 const LINKS = { ...NO_DELAY, fastestMs: 5, slowestMs: 20 }
 const HELLO = new TextEncoder().encode('Hello, cluster!')
 
-interface Told {
+interface Deliveries {
   readonly world: ClusterWorld
   /** When each node was told of the broadcast, since it was sent. */
-  readonly toldMs: ReadonlyMap<string, number>
+  readonly deliveredMs: ReadonlyMap<string, number>
 }
 
 /** A formed mesh in which `origin` broadcasts now. */
-function broadcastBy(origin: number, prepare: (world: ClusterWorld) => void = () => {}): Told {
+function broadcastBy(origin: number, prepare: (world: ClusterWorld) => void = () => {}): Deliveries {
   const world = new ClusterWorld({ seed: 1, nodes: NODES, config: presetConfig('local'), links: LINKS })
   world.form(200, 3_000)
   prepare(world)
   const sentMs = world.nowMs
-  const toldMs = new Map<string, number>()
+  const deliveredMs = new Map<string, number>()
   world.onEvent((node, event) => {
-    if (event.kind === 'broadcast') toldMs.set(node.name, world.nowMs - sentMs)
+    if (event.kind === 'broadcast') deliveredMs.set(node.name, world.nowMs - sentMs)
   })
   world.node(origin).command({ kind: 'broadcast', id: 'b', name: 'b', bytes: HELLO })
-  return { world, toldMs }
+  return { world, deliveredMs }
 }
 
 function names(nodes: readonly SimNode[]): string[] {
@@ -35,30 +35,32 @@ describe('news in a mesh of real engines', () => {
   it.each([0, 1, 5, NODES - 1])(
     '[CLU-22] reaches all others although its origin, node-%i, dies after the first hop',
     (origin) => {
-      const { world, toldMs } = broadcastBy(origin)
-      expect(world.playUntil(() => toldMs.size > 0, 100, 1)).toBe(true)
-      expect(toldMs.size).toBeLessThan(NODES - 1)
+      const { world, deliveredMs } = broadcastBy(origin)
+      expect(world.playUntil(() => deliveredMs.size > 0, 100, 1)).toBe(true)
+      expect(deliveredMs.size).toBeLessThan(NODES - 1)
       world.node(origin).kill()
       world.play(3_000)
-      expect([...toldMs.keys()].toSorted()).toEqual(names(world.live))
+      expect([...deliveredMs.keys()].toSorted()).toEqual(names(world.live))
     },
   )
 
   it.each([0, 3, 7])('[CLU-22] reaches all others although node-%i dies at that moment', (victim) => {
-    const { world, toldMs } = broadcastBy(9)
+    const { world, deliveredMs } = broadcastBy(9)
     world.node(victim).kill()
     world.play(3_000)
-    expect([...toldMs.keys()].toSorted()).toEqual(names(world.live.filter(({ name }) => name !== 'node-9')))
+    expect([...deliveredMs.keys()].toSorted()).toEqual(
+      names(world.live.filter(({ name }) => name !== 'node-9')),
+    )
   })
 
   it('[CLU-23] a peer with a delay of 2 s does not delay the others', () => {
     const [plain, slow] = [false, true].map((isSlow) => {
-      const { world, toldMs } = broadcastBy(0, ({ links }) => links.slow('node-4:1', isSlow ? 2_000 : 0))
+      const { world, deliveredMs } = broadcastBy(0, ({ links }) => links.slow('node-4:1', isSlow ? 2_000 : 0))
       world.play(5_000)
-      const others = [...toldMs].filter(([name]) => name !== 'node-4').map(([, ms]) => ms)
-      expect(toldMs.size).toBe(NODES - 1)
+      const others = [...deliveredMs].filter(([name]) => name !== 'node-4').map(([, ms]) => ms)
+      expect(deliveredMs.size).toBe(NODES - 1)
       expect(others).toHaveLength(NODES - 2)
-      return { others: Math.max(...others), one: toldMs.get('node-4') ?? Number.NaN }
+      return { others: Math.max(...others), one: deliveredMs.get('node-4') ?? Number.NaN }
     })
     expect(plain?.one).toBeLessThan(300)
     expect(slow?.one).toBeGreaterThanOrEqual(2_000)

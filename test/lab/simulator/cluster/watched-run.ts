@@ -49,7 +49,7 @@ export function watched(
 }
 
 /** What the observers said of one node, each once and in order. */
-export function storyOf(events: readonly TimelineEvent[], subject: string, observer: string): string[] {
+export function eventKinds(events: readonly TimelineEvent[], subject: string, observer: string): string[] {
   return events
     .filter((event) => event.subject === subject && event.observer === observer)
     .map(({ kind }) => kind)

@@ -32,8 +32,8 @@ describe('the comparison of fanouts', () => {
     [5, 3, 4.2],
   ])(
     '[SIMR-9] fanout %d at 100 nodes: the rule of thumb says %d, measured are about %d',
-    (fanout, thumb, rounds) => {
-      expect(Math.ceil(Math.log(100) / Math.log(fanout))).toBe(thumb)
+    (fanout, estimate, rounds) => {
+      expect(Math.ceil(Math.log(100) / Math.log(fanout))).toBe(estimate)
       const runs = manyRuns(textbookPush(100, fanout), SEEDS)
       expect(runs.converged).toBe(100)
       expect(Math.abs((runs.rounds?.mean ?? 0) - rounds)).toBeLessThan(0.4)

@@ -12,13 +12,13 @@ const options = {
 describe('the Bloom filters of the nodes', () => {
   it('[EPI-13] have at most the configured rate of false positives, even when full', () => {
     const bank = new BloomBank(options)
-    let mistakes = 0
+    let falsePositives = 0
     for (let node = 0; node < options.nodes; node++) {
       // One filter is full and has become the older one, the other one is nearly full.
       for (let id = 0; id < 999; id++) bank.add(node, id, 0)
-      for (let id = 1000; id < 3000; id++) if (bank.has(node, id, 0)) mistakes += 1
+      for (let id = 1000; id < 3000; id++) if (bank.has(node, id, 0)) falsePositives += 1
     }
-    const rate = mistakes / (2000 * options.nodes)
+    const rate = falsePositives / (2000 * options.nodes)
     expect(rate).toBeLessThanOrEqual(options.bloomFalsePositives)
     expect(rate).toBeGreaterThan(options.bloomFalsePositives / 10)
   })
@@ -34,14 +34,14 @@ describe('the Bloom filters of the nodes', () => {
   it('[EPI-13] have independent false positives: an id that one node takes for known is new to another', () => {
     const bank = new BloomBank({ ...options, bloomFalsePositives: 0.2 })
     for (let node = 0; node < options.nodes; node++) for (let id = 0; id < 499; id++) bank.add(node, id, 0)
-    const fooled = Array.from(
+    const falseHits = Array.from(
       { length: 200 },
       (_, index) =>
         Array.from({ length: options.nodes }, (_node, node) => bank.has(node, 5000 + index, 0)).filter(
           Boolean,
         ).length,
     )
-    expect(Math.max(...fooled)).toBeLessThan(options.nodes)
+    expect(Math.max(...falseHits)).toBeLessThan(options.nodes)
   })
 
   it('[EPI-13] are separate for each node and are cleared with it', () => {

@@ -74,7 +74,7 @@ describe('the connectivity of nodes', () => {
       false,
       true,
     ])
-    connectivity.mend(1, 2)
+    connectivity.heal(1, 2)
     expect([connectivity.canReach(1, 2), connectivity.isLimited]).toEqual([true, false])
   })
 })

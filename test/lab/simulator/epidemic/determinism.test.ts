@@ -62,17 +62,17 @@ const RUNS: ReadonlyArray<readonly [hash: string, options: EpidemicOptions]> = [
   ],
 ]
 
-const hashOf = (options: EpidemicOptions) => fnv1a(JSON.stringify(runEpidemic(options))).toString(16)
+const hashRun = (options: EpidemicOptions) => fnv1a(JSON.stringify(runEpidemic(options))).toString(16)
 
 describe('the same options and seed', () => {
   for (const [hash, options] of RUNS)
     it(`[EPI-1] give the same report on every machine and version of Node: ${JSON.stringify(options)}`, () => {
-      expect(hashOf(options)).toBe(hash)
-      expect(hashOf(options)).toBe(hash)
+      expect(hashRun(options)).toBe(hash)
+      expect(hashRun(options)).toBe(hash)
     })
 
   it('[EPI-1] with another seed give another run', () => {
-    const hashes = Array.from({ length: 20 }, (_, seed) => hashOf({ nodes: 50, seed }))
+    const hashes = Array.from({ length: 20 }, (_, seed) => hashRun({ nodes: 50, seed }))
     expect(new Set(hashes).size).toBe(20)
   })
 })

@@ -163,7 +163,7 @@ describe('an epidemic that is watched step by step', () => {
     expect(reachedBy(epidemic, 0)).toEqual([0, 3])
     epidemic.kill(1)
     expect(epidemic.isUp(1)).toBe(false)
-    epidemic.mendLink(2, 3)
+    epidemic.healLink(2, 3)
     epidemic.advance(3000)
     expect(epidemic.report()).toMatchObject({ converged: true, live: 3, reached: 3 })
   })

@@ -1,15 +1,15 @@
 import { describe, expect, it } from '@jest/globals'
 import { SeededRandom } from '../../../../src/base/rng.ts'
 import {
-  copyOf,
+  markAsCopy,
   GIVE,
   InFlight,
   isCopy,
-  kindOf,
+  unpackKind,
   KNEW,
   PUSH,
-  receiverOf,
-  senderOf,
+  unpackReceiver,
+  unpackSender,
 } from '../../../../src/lab/simulator/epidemic/in-flight.ts'
 
 interface Sent {
@@ -28,9 +28,9 @@ function taken(queue: InFlight, tick: number): Sent[] {
     for (let at = start; at < start + queue.length(tick, chunk); at += queue.fields) {
       const word = records[at] ?? 0
       messages.push({
-        to: receiverOf(word),
-        from: senderOf(records[at + 1] ?? 0),
-        kind: kindOf(word),
+        to: unpackReceiver(word),
+        from: unpackSender(records[at + 1] ?? 0),
+        kind: unpackKind(word),
         broadcast: queue.broadcast(records, at),
         sentTick: queue.sentTick(records, at, tick),
       })
@@ -75,9 +75,9 @@ describe('messages in flight', () => {
 
   it('[EPI-4] keep the mark of a copy', () => {
     const queue = new InFlight(10, 10, 1)
-    queue.add(0, 1, 3, 4, copyOf(GIVE), 0)
+    queue.add(0, 1, 3, 4, markAsCopy(GIVE), 0)
     const word = queue.records(queue.first(1))[queue.offset(queue.first(1))] ?? 0
-    expect([isCopy(word), kindOf(word), receiverOf(word)]).toEqual([true, GIVE, 3])
+    expect([isCopy(word), unpackKind(word), unpackReceiver(word)]).toEqual([true, GIVE, 3])
   })
 
   it('[EPI-4] reuse their memory in long runs', () => {

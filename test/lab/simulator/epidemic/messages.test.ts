@@ -67,8 +67,10 @@ describe('the statistics', () => {
     expect(report.rounds).toBe(Math.ceil((report.convergenceMs ?? NaN) / 10))
     expect(report.averageHops).toBeCloseTo(sum(arrivals.map(({ hops }) => hops)) / 49, 2)
     expect(report.maxHops).toBe(Math.max(...arrivals.map(({ hops }) => hops)))
-    const reachedIn = (round: number) => deliveries.filter(({ atMs }) => atMs <= 10 * round).length
-    expect(report.coverageByRound).toEqual(report.coverageByRound.map((_, index) => reachedIn(index + 1)))
+    const reachedByRound = (round: number) => deliveries.filter(({ atMs }) => atMs <= 10 * round).length
+    expect(report.coverageByRound).toEqual(
+      report.coverageByRound.map((_, index) => reachedByRound(index + 1)),
+    )
   })
 
   it('[EPI-48] include the contents of live nodes, up to a limit', () => {
@@ -140,25 +142,25 @@ describe('a relayed message', () => {
         const source = new Map(
           deliveries.filter(({ node, from }) => node !== from).map(({ node, from }) => [node, from]),
         )
-        const back = sends.filter((send) => isContent(send) && source.get(send.from) === send.to)
-        expect(back).toEqual([])
+        const echoes = sends.filter((send) => isContent(send) && source.get(send.from) === send.to)
+        expect(echoes).toEqual([])
       }
     })
 
   it('[EPI-47] is repeated to random others, or to others in turn', () => {
     const nodes = 50
-    const distancesOf = (options: EpidemicOptions) => {
+    const ringOffsets = (options: EpidemicOptions) => {
       const { sends, deliveries } = traced({ nodes, drop: 0, intervalMs: 100, ...options })
-      const learntMs = new Map(deliveries.map(({ node, atMs }) => [node, atMs]))
+      const learnedMs = new Map(deliveries.map(({ node, atMs }) => [node, atMs]))
       const repeats = sends.filter(
         ({ atMs, from, type }) =>
-          type === 'update' && atMs >= 100 && atMs < 200 && atMs !== learntMs.get(from),
+          type === 'update' && atMs >= 100 && atMs < 200 && atMs !== learnedMs.get(from),
       )
       expect(repeats.length).toBeGreaterThan(10)
       return new Set(repeats.map(({ from, to }) => (to - from + nodes) % nodes)).size
     }
-    expect(distancesOf({})).toBeGreaterThan(10)
-    expect(distancesOf({ repeatTo: 'in-turn' })).toBe(1)
+    expect(ringOffsets({})).toBeGreaterThan(10)
+    expect(ringOffsets({ repeatTo: 'in-turn' })).toBe(1)
   })
 
   it('[EPI-23] never goes back when it is repeated either', () => {
@@ -223,7 +225,7 @@ describe('a relayed message', () => {
   })
 
   it('[EPI-43] is repeated in at most `maxRounds` rounds', () => {
-    for (const [maxRounds, most] of [
+    for (const [maxRounds, max] of [
       [0, 0],
       [1, 3],
       [2, 4],
@@ -232,7 +234,7 @@ describe('a relayed message', () => {
       const { sends } = traced({ nodes: 200, maxRounds, drop: 0, antiEntropyMs: 0, durationMs: 5000 })
       const perNode = new Map<number, number>()
       for (const { from } of sends) perNode.set(from, (perNode.get(from) ?? 0) + 1)
-      expect(Math.max(0, ...perNode.values())).toBe(most)
+      expect(Math.max(0, ...perNode.values())).toBe(max)
     }
   })
 })

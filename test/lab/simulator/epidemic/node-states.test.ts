@@ -139,12 +139,15 @@ describe('what nodes hold', () => {
     const rule = LAST_WRITER
     const write = (value: string, version: bigint) =>
       rule.write(undefined, { node: 'node-1', moment: version }, value)
-    const asker = new Map([['X', write('five', 5n)]])
-    const asked = new Map([
+    const requester = new Map([['X', write('five', 5n)]])
+    const responder = new Map([
       ['X', write('four', 4n)],
       ['Y', write('one', 1n)],
     ])
-    for (const merged of [mergedStates(asker, asked, rule), mergedStates(asked, asker, rule)]) {
+    for (const merged of [
+      mergedStates(requester, responder, rule),
+      mergedStates(responder, requester, rule),
+    ]) {
       const read = [...merged].map(([key, value]) => [key, rule.read(value)])
       expect(Object.fromEntries(read)).toEqual({ X: 'five', Y: 'one' })
     }

@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import {
   checkEpidemicOptions,
   OptionError,
-  settingsOf,
+  resolveSettings,
 } from '../../../../src/lab/simulator/epidemic/settings.ts'
 import { TICKS_PER_MS } from '../../../../src/lab/simulator/epidemic/options.ts'
 
@@ -17,7 +17,7 @@ function rejection(options: object): string {
 }
 
 describe('the options of an epidemic', () => {
-  const refused: ReadonlyArray<readonly [options: object, message: string | RegExp]> = [
+  const rejected: ReadonlyArray<readonly [options: object, message: string | RegExp]> = [
     [{ drop: 1.5 }, 'drop is 1.5; allowed: 0 to 1'],
     [{ drop: -0.1 }, 'drop is -0.1; allowed: 0 to 1'],
     [{ drop: NaN }, 'drop is NaN; allowed: 0 to 1'],
@@ -59,21 +59,21 @@ describe('the options of an epidemic', () => {
     [{ dedup: 'bloom', nodes: 1_000_000 }, /^bloomIds is 1000; allowed: fewer/],
   ]
 
-  for (const [options, message] of refused)
+  for (const [options, message] of rejected)
     it(`[EPI-12] are refused in one line that names option, value and range: ${JSON.stringify(options)}`, () => {
       expect(rejection(options)).toMatch(message)
       expect(rejection(options)).not.toContain('\n')
     })
 
   it('[EPI-12] may all be left out, also as undefined', () => {
-    expect(settingsOf(Object.fromEntries([['drop', undefined]]))).toEqual(settingsOf({}))
-    expect(settingsOf({})).toMatchObject({
+    expect(resolveSettings(Object.fromEntries([['drop', undefined]]))).toEqual(resolveSettings({}))
+    expect(resolveSettings({})).toMatchObject({
       nodes: 10,
       fanout: 3,
       drop: 0.05,
       latency: { kind: 'constant', ms: 10 },
     })
-    expect(settingsOf({})).toMatchObject({
+    expect(resolveSettings({})).toMatchObject({
       antiEntropyMs: 10_000,
       dedupRetentionMs: 3_600_000,
       intervalMs: 20,
@@ -81,9 +81,9 @@ describe('the options of an epidemic', () => {
   })
 
   it('[EPI-12] adapt the default fanout to few nodes; only an explicit one can be too large', () => {
-    expect(settingsOf({ nodes: 1 }).fanout).toBe(1)
-    expect(settingsOf({ nodes: 2 }).fanout).toBe(2)
-    expect(settingsOf({ latency: { kind: 'constant', ms: 0 } }).intervalMs).toBe(1 / TICKS_PER_MS)
+    expect(resolveSettings({ nodes: 1 }).fanout).toBe(1)
+    expect(resolveSettings({ nodes: 2 }).fanout).toBe(2)
+    expect(resolveSettings({ latency: { kind: 'constant', ms: 0 } }).intervalMs).toBe(1 / TICKS_PER_MS)
   })
 
   it('[EPI-12] at their limits are allowed', () => {

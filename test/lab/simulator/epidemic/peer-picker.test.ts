@@ -48,14 +48,14 @@ describe('the choice of peers', () => {
 
   it('[EPI-7] does not change the list of neighbours', () => {
     const links = new ListedLinks(10, ringEnds(10, 4))
-    const neighbours = () =>
+    const neighbors = () =>
       Array.from({ length: 10 }, (_, node) => [0, 1, 2, 3].map((index) => links.at(node, index)))
-    const before = neighbours()
+    const before = neighbors()
     const picker = new PeerPicker(links, new SeededRandom(6, 'peers'), 4)
     for (let draw = 0; draw < 100; draw++) {
       for (const count of [1, 3, 4, 9]) picks(picker, draw % 10, NO_NODE, count)
       picker.picked.fill(-5)
     }
-    expect(neighbours()).toEqual(before)
+    expect(neighbors()).toEqual(before)
   })
 })

@@ -4,7 +4,7 @@ import type { MessageType } from '../../../../src/lab/simulator/epidemic/observe
 import { runEpidemic } from '../../../../src/lab/simulator/epidemic/epidemic.ts'
 
 /** The story of a run between few nodes, a line per message. */
-function story(options: EpidemicOptions): string[] {
+function traceLines(options: EpidemicOptions): string[] {
   const lines: string[] = []
   runEpidemic(
     { drop: 0, antiEntropyMs: 0, aligned: true, fanout: 1, ...options },
@@ -18,7 +18,11 @@ function story(options: EpidemicOptions): string[] {
 
 describe('pull', () => {
   it('[EPI-38] asks first and gets only missing broadcasts', () => {
-    expect(story({ nodes: 2, strategy: 'pull' })).toEqual(['0 0>1 ping', '0 1>0 ping', '10 0>1 update 0'])
+    expect(traceLines({ nodes: 2, strategy: 'pull' })).toEqual([
+      '0 0>1 ping',
+      '0 1>0 ping',
+      '10 0>1 update 0',
+    ])
   })
 
   it('[EPI-38] gets nothing if nothing is missing', () => {
@@ -36,7 +40,13 @@ describe('pull', () => {
 
 describe('push-pull', () => {
   it('[EPI-38] sends what the other node lacks and asks for what it lacks itself', () => {
-    const lines = story({ nodes: 2, strategy: 'push-pull', messages: 2, origins: [0, 1], intervalMs: 1000 })
+    const lines = traceLines({
+      nodes: 2,
+      strategy: 'push-pull',
+      messages: 2,
+      origins: [0, 1],
+      intervalMs: 1000,
+    })
     // Both began at once, so there are two exchanges, and each is brought to its end.
     expect(lines).toEqual([
       '0 0>1 ping',
@@ -50,7 +60,7 @@ describe('push-pull', () => {
 
   it('[EPI-38] asks for what it lacks after a digest', () => {
     const partitions = [{ fromMs: 0, untilMs: 5, groups: [[1]] }]
-    const lines = story({
+    const lines = traceLines({
       nodes: 2,
       strategy: 'push-pull',
       intervalMs: 1000,
@@ -104,7 +114,7 @@ describe('the extremes', () => {
   })
 
   it('[EPI-40] anti-entropy alone leaves both sides of an exchange equal', () => {
-    const lines = story({ nodes: 2, strategy: 'anti-entropy', antiEntropyMs: 10_000 })
+    const lines = traceLines({ nodes: 2, strategy: 'anti-entropy', antiEntropyMs: 10_000 })
     expect(lines.slice(0, 4)).toEqual(['0 0>1 ping', '0 1>0 ping', '10 1>0 ack', '10 0>1 update 0'])
   })
 })

@@ -5,22 +5,25 @@ import {
   TOPOLOGIES,
   type Topology,
 } from '../../../../src/lab/simulator/epidemic/options.ts'
-import { settingsOf } from '../../../../src/lab/simulator/epidemic/settings.ts'
+import { resolveSettings } from '../../../../src/lab/simulator/epidemic/settings.ts'
 import { type Links, linksFor } from '../../../../src/lab/simulator/epidemic/topologies.ts'
 
 const NODES = 101
 
-function linksOf(topology: Topology, more: EpidemicOptions = {}): Links {
-  return linksFor(settingsOf({ topology, nodes: NODES, ...more }), new SeededRandom(7, 'epidemic topology'))
+function buildLinks(topology: Topology, more: EpidemicOptions = {}): Links {
+  return linksFor(
+    resolveSettings({ topology, nodes: NODES, ...more }),
+    new SeededRandom(7, 'epidemic topology'),
+  )
 }
 
-function neighbours(links: Links, node: number): number[] {
+function neighbors(links: Links, node: number): number[] {
   return Array.from({ length: links.degree(node) }, (_, index) => links.at(node, index))
 }
 
 function reachable(links: Links): number {
   const seen = new Set([0])
-  for (const node of seen) for (const other of neighbours(links, node)) seen.add(other)
+  for (const node of seen) for (const other of neighbors(links, node)) seen.add(other)
   return seen.size
 }
 
@@ -30,42 +33,42 @@ const degrees = (links: Links, nodes = NODES) =>
 describe('topologies', () => {
   for (const topology of TOPOLOGIES)
     it(`[EPI-8] ${topology}: links are symmetric and unique, without loops, and connect all nodes`, () => {
-      const links = linksOf(topology)
+      const links = buildLinks(topology)
       for (let node = 0; node < NODES; node++) {
-        const others = neighbours(links, node)
+        const others = neighbors(links, node)
         expect(new Set(others).size).toBe(others.length)
         expect(others).not.toContain(node)
-        expect(others.filter((other) => !neighbours(links, other).includes(node))).toEqual([])
+        expect(others.filter((other) => !neighbors(links, other).includes(node))).toEqual([])
       }
       expect(reachable(links)).toBe(NODES)
     })
 
   for (const topology of TOPOLOGIES.filter((name) => name !== 'random-regular'))
     it(`[EPI-8] ${topology}: also of one, two, three and four nodes`, () => {
-      for (const nodes of [1, 2, 3, 4]) expect(reachable(linksOf(topology, { nodes }))).toBe(nodes)
+      for (const nodes of [1, 2, 3, 4]) expect(reachable(buildLinks(topology, { nodes }))).toBe(nodes)
     })
 
   it('[EPI-8] have the degrees that their names say', () => {
-    expect(new Set(degrees(linksOf('full')))).toEqual(new Set([NODES - 1]))
-    expect(new Set(degrees(linksOf('ring', { degree: 6 })))).toEqual(new Set([6]))
-    expect(new Set(degrees(linksOf('random-regular', { degree: 6 })))).toEqual(new Set([6]))
-    expect(new Set(degrees(linksOf('grid', { nodes: 100 }), 100))).toEqual(new Set([2, 3, 4]))
-    expect(degrees(linksOf('small-world')).reduce((sum, degree) => sum + degree, 0)).toBe(4 * NODES)
-    const regions = degrees(linksOf('two-regions', { bridges: 3 }))
+    expect(new Set(degrees(buildLinks('full')))).toEqual(new Set([NODES - 1]))
+    expect(new Set(degrees(buildLinks('ring', { degree: 6 })))).toEqual(new Set([6]))
+    expect(new Set(degrees(buildLinks('random-regular', { degree: 6 })))).toEqual(new Set([6]))
+    expect(new Set(degrees(buildLinks('grid', { nodes: 100 }), 100))).toEqual(new Set([2, 3, 4]))
+    expect(degrees(buildLinks('small-world')).reduce((sum, degree) => sum + degree, 0)).toBe(4 * NODES)
+    const regions = degrees(buildLinks('two-regions', { bridges: 3 }))
     expect(regions.filter((degree, node) => degree > (node < 51 ? 50 : 49))).toHaveLength(6)
   })
 
   it('[EPI-8] scale-free has hubs, small-world has short paths', () => {
-    expect(Math.max(...degrees(linksOf('scale-free', { nodes: 1000 }), 1000))).toBeGreaterThan(40)
+    expect(Math.max(...degrees(buildLinks('scale-free', { nodes: 1000 }), 1000))).toBeGreaterThan(40)
     const farthest = (links: Links) => {
       const distance = new Map([[0, 0]])
       for (const [node, hops] of distance) {
-        for (const other of neighbours(links, node)) if (!distance.has(other)) distance.set(other, hops + 1)
+        for (const other of neighbors(links, node)) if (!distance.has(other)) distance.set(other, hops + 1)
       }
       return Math.max(...distance.values())
     }
-    const ring = farthest(linksOf('ring', { nodes: 1000 }))
+    const ring = farthest(buildLinks('ring', { nodes: 1000 }))
     expect(ring).toBe(250)
-    expect(farthest(linksOf('small-world', { nodes: 1000 }))).toBeLessThan(ring / 5)
+    expect(farthest(buildLinks('small-world', { nodes: 1000 }))).toBeLessThan(ring / 5)
   })
 })

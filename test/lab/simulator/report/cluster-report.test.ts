@@ -1,14 +1,14 @@
 import { describe, expect, it } from '@jest/globals'
 import type { TimelineEvent } from '../../../../src/lab/simulator/cluster/run/views.ts'
-import { groupEvents, eventGroupText } from '../../../../src/lab/simulator/report/cluster/timeline-text.ts'
-import { opinionsOf, truthOf } from '../../../../src/lab/simulator/report/cluster/opinions.ts'
+import { groupEvents, formatEventGroup } from '../../../../src/lab/simulator/report/cluster/timeline-text.ts'
+import { opinionSpans, truthSpans } from '../../../../src/lab/simulator/report/cluster/opinions.ts'
 
 type Row = readonly [atMs: number, observer: string, kind: TimelineEvent['kind'], subject: string]
 
-const eventsOf = (...rows: readonly Row[]): TimelineEvent[] =>
+const toEvents = (...rows: readonly Row[]): TimelineEvent[] =>
   rows.map(([atMs, observer, kind, subject]) => ({ atMs, observer, kind, subject }))
 
-const DEATH = eventsOf(
+const DEATH = toEvents(
   [100, 'world', 'kill', 'c'],
   [200, 'a', 'suspect', 'c'],
   [210, 'b', 'suspect', 'c'],
@@ -21,7 +21,7 @@ const DEATH = eventsOf(
 
 describe('the timeline of a cluster', () => {
   it('[SIMR-12] groups what several nodes notice about one node', () => {
-    expect(groupEvents(DEATH).map(eventGroupText)).toEqual([
+    expect(groupEvents(DEATH).map(formatEventGroup)).toEqual([
       '100ms: c is killed',
       '200ms: c is suspected by a and 1 more until 210ms',
       '300ms: c is declared dead by b and 1 more until 320ms',
@@ -31,14 +31,14 @@ describe('the timeline of a cluster', () => {
   })
 
   it('[SIMR-12] groups the joins that one node sees, and shows faults of the network', () => {
-    const events = eventsOf(
+    const events = toEvents(
       [5, 'a', 'join', 'b'],
       [6, 'a', 'join', 'c'],
       [7, 'world', 'partition', 'a|b,c'],
       [8, 'world', 'heal', 'a|b,c'],
       [9, 'world', 'cut', 'a>b'],
     )
-    expect(groupEvents(events).map(eventGroupText)).toEqual([
+    expect(groupEvents(events).map(formatEventGroup)).toEqual([
       '5ms: a sees 2 nodes join',
       '7ms: the network is partitioned: a|b,c',
       '8ms: healed: a|b,c',
@@ -47,7 +47,7 @@ describe('the timeline of a cluster', () => {
   })
 
   it('[SIMR-12] adds up what all others think of a node', () => {
-    expect(opinionsOf('c', DEATH, 500)).toEqual([
+    expect(opinionSpans('c', DEATH, 500)).toEqual([
       { fromMs: 200, toMs: 210, suspectedBy: 1, deadFor: 0 },
       { fromMs: 210, toMs: 300, suspectedBy: 2, deadFor: 0 },
       { fromMs: 300, toMs: 320, suspectedBy: 1, deadFor: 1 },
@@ -57,12 +57,12 @@ describe('the timeline of a cluster', () => {
   })
 
   it('[SIMR-12] forgets what a node thought that is gone itself', () => {
-    const events = eventsOf([10, 'a', 'suspect', 'c'], [20, 'world', 'kill', 'a'])
-    expect(opinionsOf('c', events, 100)).toEqual([{ fromMs: 10, toMs: 20, suspectedBy: 1, deadFor: 0 }])
+    const events = toEvents([10, 'a', 'suspect', 'c'], [20, 'world', 'kill', 'a'])
+    expect(opinionSpans('c', events, 100)).toEqual([{ fromMs: 10, toMs: 20, suspectedBy: 1, deadFor: 0 }])
   })
 
   it('[SIMR-12] sets beside it what the node did', () => {
-    expect(truthOf('c', DEATH, 0, 500)).toEqual([
+    expect(truthSpans('c', DEATH, 0, 500)).toEqual([
       { fromMs: 0, toMs: 100, state: 'runs' },
       { fromMs: 100, toMs: 400, state: 'gone' },
       { fromMs: 400, toMs: 500, state: 'runs' },

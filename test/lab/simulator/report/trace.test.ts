@@ -14,13 +14,13 @@ interface Line {
   readonly payloadLeftOut?: number
 }
 
-function traceOf(options: EpidemicOptions, writes?: readonly Write[]): Line[] {
+function runTrace(options: EpidemicOptions, writes?: readonly Write[]): Line[] {
   const lines: Line[] = []
   const epidemic: Epidemic = new Epidemic(options, {
-    message: (...sent) => lines.push(JSON.parse(traceLine(epidemic, contentOf, sent))),
+    message: (...sent) => lines.push(JSON.parse(traceLine(epidemic, getContent, sent))),
   })
   const states = writes && writtenStates(epidemic, writes, 'lww')
-  const contentOf = (broadcasts: readonly number[]) =>
+  const getContent = (broadcasts: readonly number[]) =>
     states?.contentOf(broadcasts) ?? plainContent(broadcasts)
   epidemic.advance(Infinity)
   return lines
@@ -28,13 +28,13 @@ function traceOf(options: EpidemicOptions, writes?: readonly Write[]): Line[] {
 
 describe('the payload of a trace', () => {
   it('[EPI-49] of a broadcast is the key of its own name', () => {
-    const lines = traceOf({})
+    const lines = runTrace({})
     expect(lines.length).toBeGreaterThan(9)
     for (const { messageId, payload } of lines) expect(payload).toEqual({ [messageId ?? '']: true })
   })
 
   it('[EPI-49] of a broadcast with a write is the write', () => {
-    const lines = traceOf({ messages: 2, origins: [0, 5] }, [
+    const lines = runTrace({ messages: 2, origins: [0, 5] }, [
       { key: 'x', value: 7 },
       { key: 'y', value: 'a' },
     ])
@@ -48,7 +48,7 @@ describe('the payload of a trace', () => {
   })
 
   it('[EPI-49] of a ping is what its sender has, and of an answer what the other one lacks', () => {
-    const lines = traceOf({ nodes: 2, fanout: 1, messages: 3, drop: 0, strategy: 'pull' })
+    const lines = runTrace({ nodes: 2, fanout: 1, messages: 3, drop: 0, strategy: 'pull' })
     const pings = lines.filter(({ type }) => type === 'ping')
     const all = { 'message-0': true, 'message-1': true, 'message-2': true }
     for (const { from, payload } of pings) expect(payload).toEqual(from === 'node-0' ? all : {})
@@ -61,7 +61,7 @@ describe('the payload of a trace', () => {
 
   it('[EPI-49] has a limited number of keys and says how many are left out', () => {
     const messages = MAX_PAYLOAD_KEYS + 10
-    const update = traceOf({ nodes: 2, fanout: 1, messages, drop: 0, strategy: 'pull' }).find(
+    const update = runTrace({ nodes: 2, fanout: 1, messages, drop: 0, strategy: 'pull' }).find(
       ({ type }) => type === 'update',
     )
     expect(Object.keys(update?.payload ?? {})).toHaveLength(MAX_PAYLOAD_KEYS)

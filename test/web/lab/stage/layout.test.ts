@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { Cells } from '../../../../web/lab/stage/cells.ts'
-import { DOWN, KNOWS } from '../../../../web/lab/stage/chronicle.ts'
+import { DOWN, INFORMED } from '../../../../web/lab/stage/run-history.ts'
 import { MAX_DRAWN_NODES, placeNodes, type Shape } from '../../../../web/lab/stage/layout.ts'
 import {
   collectLinks,
@@ -18,9 +18,9 @@ describe('the places of nodes', () => {
     '[SIMS-14] lie on the stage, each its own: %s of %i',
     (shape, count) => {
       const positions = placeNodes(count, shape)
-      const places = Array.from({ length: count }, (_, node) => placeOf(positions, node, 1, 1))
-      expect(places.filter(({ x, y }) => !(x >= 0 && x <= 1 && y >= 0 && y <= 1))).toEqual([])
-      expect(new Set(places.map(({ x, y }) => `${x} ${y}`)).size).toBe(count)
+      const points = Array.from({ length: count }, (_, node) => placeOf(positions, node, 1, 1))
+      expect(points.filter(({ x, y }) => !(x >= 0 && x <= 1 && y >= 0 && y <= 1))).toEqual([])
+      expect(new Set(points.map(({ x, y }) => `${x} ${y}`)).size).toBe(count)
     },
   )
 })
@@ -29,7 +29,7 @@ describe('cells', () => {
   it('[SIMS-14] say how many of their nodes know and how many are dead', () => {
     const count = MAX_DRAWN_NODES * 4
     const cells = new Cells(placeNodes(count, 'circle'))
-    const states = new Uint8Array(count).fill(KNOWS, 0, count / 2)
+    const states = new Uint8Array(count).fill(INFORMED, 0, count / 2)
     states.fill(DOWN, (count * 3) / 4)
     const all = [...cells.count(states)]
     expect(all[0]).toMatchObject({ column: expect.any(Number), know: 1, down: 0 })
@@ -40,7 +40,7 @@ describe('cells', () => {
 
 describe('links on the stage', () => {
   const square = placeNodes(4, 'rows')
-  const place = (node: number) => placeOf(square, node, 100, 100)
+  const locate = (node: number) => placeOf(square, node, 100, 100)
   const links: readonly Link[] = [
     [0, 1],
     [0, 2],
@@ -50,20 +50,20 @@ describe('links on the stage', () => {
   ]
 
   it('[SIMS-11] are crossed by a stroke that goes over them, and by no other', () => {
-    expect(crossedLinks(links, place, { x: 0, y: 50 }, { x: 40, y: 50 })).toEqual([[0, 2]])
-    expect(crossedLinks(links, place, { x: 0, y: 40 }, { x: 100, y: 40 })).toEqual([
+    expect(crossedLinks(links, locate, { x: 0, y: 50 }, { x: 40, y: 50 })).toEqual([[0, 2]])
+    expect(crossedLinks(links, locate, { x: 0, y: 40 }, { x: 100, y: 40 })).toEqual([
       [0, 2],
       [1, 3],
       [0, 3],
     ])
-    expect(crossedLinks(links, place, { x: 30, y: 0 }, { x: 60, y: 10 })).toEqual([])
+    expect(crossedLinks(links, locate, { x: 30, y: 0 }, { x: 60, y: 10 })).toEqual([])
   })
 
   it('[SIMS-11] and nodes are found by a point near them', () => {
-    expect(linkAt(links, place, { x: 50, y: 29 }, 9)).toEqual([0, 1])
-    expect(linkAt(links, place, { x: 38, y: 62 }, 9)).toBeUndefined()
-    expect(nodeAt(4, place, { x: 28, y: 30 }, 9)).toBe(0)
-    expect(nodeAt(4, place, { x: 50, y: 50 }, 9)).toBeUndefined()
+    expect(linkAt(links, locate, { x: 50, y: 29 }, 9)).toEqual([0, 1])
+    expect(linkAt(links, locate, { x: 38, y: 62 }, 9)).toBeUndefined()
+    expect(nodeAt(4, locate, { x: 28, y: 30 }, 9)).toBe(0)
+    expect(nodeAt(4, locate, { x: 50, y: 50 }, 9)).toBeUndefined()
   })
 
   it('[SIMS-14] are each there once, unless there are too many to be seen', () => {

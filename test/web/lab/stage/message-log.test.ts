@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import { MessageLog } from '../../../../web/lab/stage/message-log.ts'
 
 const MANY = 1_000
-const under = (log: MessageLog, atMs: number, limit = MANY) => [...log.underWay(atMs, limit)]
+const under = (log: MessageLog, atMs: number, limit = MANY) => [...log.inFlight(atMs, limit)]
 
 describe('the log of messages', () => {
   it('[SIMS-13] gives those under way at any moment, the latest first, with how far they are', () => {

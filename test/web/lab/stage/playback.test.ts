@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
 import type { EpidemicOptions } from '../../../../src/lab/simulator/epidemic/options.ts'
 import { runEpidemic } from '../../../../src/lab/simulator/epidemic/epidemic.ts'
-import { DOWN, IGNORANT, KNOWS } from '../../../../web/lab/stage/chronicle.ts'
-import { type Deed, Playback } from '../../../../web/lab/stage/playback.ts'
+import { DOWN, UNINFORMED, INFORMED } from '../../../../web/lab/stage/run-history.ts'
+import { type Action, Playback } from '../../../../web/lab/stage/playback.ts'
 
 const OPTIONS: EpidemicOptions = {
   nodes: 20,
@@ -12,12 +12,12 @@ const OPTIONS: EpidemicOptions = {
 }
 const LATE_MS = 100_000
 
-function allLinksOf(playback: Playback, node: number): Deed {
-  return { kind: 'cut', links: playback.linksOf(node) }
+function cutAllLinks(playback: Playback, node: number): Action {
+  return { kind: 'cut', links: playback.getLinks(node) }
 }
 
-function stateOf(playback: Playback, node: number): number | undefined {
-  playback.look()
+function getState(playback: Playback, node: number): number | undefined {
+  playback.updateStates()
   return playback.states[node]
 }
 
@@ -25,7 +25,7 @@ function stateOf(playback: Playback, node: number): number | undefined {
 function playToEnd(playback: Playback): void {
   for (let frame = 0; !playback.isAtEnd && frame < 10_000; frame++) {
     playback.show(playback.shownMs + 3.7)
-    playback.look()
+    playback.updateStates()
     playback.report()
   }
 }
@@ -46,39 +46,39 @@ describe('a run that is played', () => {
     const seen = new Map<number, readonly number[]>()
     for (let atMs = 0; !playback.isAtEnd; atMs += 10) {
       playback.show(atMs)
-      playback.look()
+      playback.updateStates()
       seen.set(playback.shownMs, [...playback.states])
     }
     for (const [atMs, states] of [...seen].toReversed()) {
       playback.show(atMs)
-      playback.look()
+      playback.updateStates()
       expect([...playback.states]).toEqual(states)
     }
     playback.show(0)
-    expect(playback.look()).toEqual({ know: 1, down: 0 })
+    expect(playback.updateStates()).toEqual({ know: 1, down: 0 })
   })
 
   it('[SIMS-13] shows the lives that a node has had', () => {
     const playback = new Playback({ ...OPTIONS, nodes: 5, drop: 0 })
-    playback.act({ kind: 'cut', links: playback.linksOf(1) })
+    playback.act({ kind: 'cut', links: playback.getLinks(1) })
     playback.show(200)
-    expect(stateOf(playback, 0)).toBe(KNOWS)
+    expect(getState(playback, 0)).toBe(INFORMED)
     playback.act({ kind: 'kill', nodes: [0] })
     playback.show(300)
     playback.act({ kind: 'revive', nodes: [0] })
     playback.show(300)
-    expect(stateOf(playback, 0)).toBe(IGNORANT)
+    expect(getState(playback, 0)).toBe(UNINFORMED)
     playback.show(600)
-    expect(stateOf(playback, 0)).toBe(KNOWS)
+    expect(getState(playback, 0)).toBe(INFORMED)
     for (const [atMs, state] of [
-      [100, KNOWS],
+      [100, INFORMED],
       [250, DOWN],
-      [301, IGNORANT],
-      [600, KNOWS],
+      [301, UNINFORMED],
+      [600, INFORMED],
     ] as const) {
       playback.show(atMs)
-      expect(stateOf(playback, 0)).toBe(state)
-      expect(playback.chronicle.stateAt(atMs, 0)).toBe(state)
+      expect(getState(playback, 0)).toBe(state)
+      expect(playback.runHistory.stateAt(atMs, 0)).toBe(state)
     }
   })
 
@@ -109,36 +109,36 @@ describe('a run that is played', () => {
 
   it('[SIMS-11] does not reach a node without links, and reaches it once they are healed', () => {
     const playback = new Playback(OPTIONS)
-    playback.act(allLinksOf(playback, 5))
+    playback.act(cutAllLinks(playback, 5))
     expect(playback.cutLinks().size).toBe(19)
     expect(playback.isCut([3, 5])).toBe(true)
     playback.show(5_000)
-    expect(playback.look().know).toBe(19)
-    expect(stateOf(playback, 5)).toBe(IGNORANT)
-    playback.act({ kind: 'mend', links: [...playback.cutLinks().values()] })
+    expect(playback.updateStates().know).toBe(19)
+    expect(getState(playback, 5)).toBe(UNINFORMED)
+    playback.act({ kind: 'heal', links: [...playback.cutLinks().values()] })
     expect(playback.cutLinks().size).toBe(0)
     playback.show(LATE_MS)
-    expect(stateOf(playback, 5)).toBe(KNOWS)
+    expect(getState(playback, 5)).toBe(INFORMED)
     expect(playback.report().converged).toBe(true)
   })
 
   it('[SIMS-11] keeps through a restart what was done before it began', () => {
     const first = new Playback(OPTIONS)
-    first.act(allLinksOf(first, 5))
+    first.act(cutAllLinks(first, 5))
     first.show(50)
     first.act({ kind: 'kill', nodes: [9] })
-    const second = new Playback(OPTIONS, first.startDeeds)
+    const second = new Playback(OPTIONS, first.initialActions)
     expect(second.cutLinks().size).toBe(19)
     second.show(1_000)
-    expect(second.look()).toEqual({ know: 19, down: 0 })
+    expect(second.updateStates()).toEqual({ know: 19, down: 0 })
   })
 
   it('[SIMS-14] of a large network keeps neither links nor messages', () => {
     const playback = new Playback({ nodes: 10_000, seed: 1 })
     playback.show(LATE_MS)
     expect(playback.links).toBeUndefined()
-    expect(playback.chronicle.messages).toBeUndefined()
-    expect(playback.chronicle.curve.length).toBeLessThan(1_000)
-    expect(playback.look().know).toBe(10_000)
+    expect(playback.runHistory.messages).toBeUndefined()
+    expect(playback.runHistory.curve.length).toBeLessThan(1_000)
+    expect(playback.updateStates().know).toBe(10_000)
   })
 })

@@ -1,24 +1,24 @@
 import type { History, Outcome } from '../history.ts'
-import { judge, problem, shortText } from './verdict.ts'
+import { toVerdict, problem, truncateForDisplay } from './verdict.ts'
 
 // Checks that apply to every workload.
 
 /** Operations that never succeed. */
-const EXCEPTED: readonly string[] = ['crash']
+const EXEMPT: readonly string[] = ['crash']
 
 /** Each kind of operation must succeed at least once. */
 export function checkStats(history: History) {
   const kinds = [...new Set(history.map(({ f }) => f))].sort()
   const byKind = kinds.map((kind) => {
-    const counts = countsOf(history.filter(({ f }) => f === kind))
-    return [kind, { valid: counts['ok-count'] > 0 || EXCEPTED.includes(kind), ...counts }] as const
+    const counts = countOutcomes(history.filter(({ f }) => f === kind))
+    return [kind, { valid: counts['ok-count'] > 0 || EXEMPT.includes(kind), ...counts }] as const
   })
   const problems = byKind.flatMap(([kind, { valid, count }]) =>
     valid ? [] : [`none of ${count} "${kind}" operations succeeded; ${commonError(history, kind)}`],
   )
   return {
-    ...judge(problems, history.length === 0 && 'there was no operation'),
-    ...countsOf(history),
+    ...toVerdict(problems, history.length === 0 && 'there was no operation'),
+    ...countOutcomes(history),
     'by-f': Object.fromEntries(byKind),
   }
 }
@@ -31,7 +31,7 @@ function commonError(history: History, kind: string): string {
   return `the most frequent reason, ${count} times: ${error}`
 }
 
-function countsOf(history: History) {
+function countOutcomes(history: History) {
   const count = (outcome: Outcome) => history.filter((operation) => operation.outcome === outcome).length
   return {
     count: history.length,
@@ -45,13 +45,13 @@ function countsOf(history: History) {
 export type Availability = 'total' | number
 
 export function checkAvailability(history: History, required: Availability | undefined) {
-  if (history.length === 0) return { ...judge([], 'there was no operation'), 'ok-fraction': null }
+  if (history.length === 0) return { ...toVerdict([], 'there was no operation'), 'ok-fraction': null }
   const okCount = history.filter(({ outcome }) => outcome === 'ok').length
   const fraction = okCount / history.length
   const minimum = required === 'total' ? 1 : (required ?? 0)
   const failed = `${history.length - okCount} of ${history.length} operations did not succeed`
   const needed = required === 'total' ? 'all of them must' : `a share of ${minimum} must`
-  return { ...judge(fraction < minimum ? [`${failed}; ${needed}`] : []), 'ok-fraction': fraction }
+  return { ...toVerdict(fraction < minimum ? [`${failed}; ${needed}`] : []), 'ok-fraction': fraction }
 }
 
 export type AgreementVerdict = ReturnType<typeof checkAgreement>
@@ -70,9 +70,11 @@ export function checkAgreement(states: ReadonlyMap<string, string | undefined>) 
   }
   const sorted = [...groups].toSorted(([, a], [, b]) => b.length - a.length)
   const shown = excerpts(sorted.slice(0, 2).map(([state]) => state))
-  const differing = shown.map((state, index) => `${sorted[index]?.[1].join(' ')}: ${shortText(state)}`)
+  const differing = shown.map(
+    (state, index) => `${sorted[index]?.[1].join(' ')}: ${truncateForDisplay(state)}`,
+  )
   return {
-    ...judge(
+    ...toVerdict(
       [
         ...(shown.length > 0 ? [`the nodes differ at the end: ${differing.join(' | ')}`] : []),
         ...problem('nodes that gave no answer at the end', silent),
@@ -95,7 +97,7 @@ function excerpts([a = '', b]: readonly string[]): string[] {
   return [a, b].map((state) => `${from > 0 ? '…' : ''}${state.slice(from, from + MAX_EXCERPT_LENGTH)}`)
 }
 
-const PROTOCOL_FAULTS = {
+const PROTOCOL_ERRORS = {
   'malformed-line': 'lines that are no message',
   'malformed-reply': 'answers of a wrong form',
   'unknown-destination': 'messages to a node that does not exist',
@@ -104,27 +106,27 @@ const PROTOCOL_FAULTS = {
   'unasked-answer': 'answers to a request that was never sent',
 } as const
 
-type ProtocolFault = keyof typeof PROTOCOL_FAULTS
+type ProtocolErrorKind = keyof typeof PROTOCOL_ERRORS
 
-const MAX_LISTED_FAULTS = 12
-const MAX_FAULT_LENGTH = 300
+const MAX_LISTED_ERRORS = 12
+const MAX_ERROR_LENGTH = 300
 
-export class ProtocolFaults {
-  readonly #counts = new Map<ProtocolFault, number>()
-  readonly #first: { readonly fault: ProtocolFault; readonly what: string }[] = []
+export class ProtocolErrors {
+  readonly #counts = new Map<ProtocolErrorKind, number>()
+  readonly #first: { readonly fault: ProtocolErrorKind; readonly what: string }[] = []
 
-  add(fault: ProtocolFault, what: string): void {
-    this.#counts.set(fault, (this.#counts.get(fault) ?? 0) + 1)
-    if (this.#first.length < MAX_LISTED_FAULTS)
-      this.#first.push({ fault, what: what.slice(0, MAX_FAULT_LENGTH) })
+  add(kind: ProtocolErrorKind, what: string): void {
+    this.#counts.set(kind, (this.#counts.get(kind) ?? 0) + 1)
+    if (this.#first.length < MAX_LISTED_ERRORS)
+      this.#first.push({ fault: kind, what: what.slice(0, MAX_ERROR_LENGTH) })
   }
 
   verdict() {
-    const problems = [...this.#counts].map(([fault, count]) => {
-      const example = this.#first.find((one) => one.fault === fault)
-      const first = example ? `; the first: ${shortText(example.what)}` : ''
-      return `${PROTOCOL_FAULTS[fault]} (${fault}): ${count}${first}`
+    const problems = [...this.#counts].map(([kind, count]) => {
+      const example = this.#first.find((one) => one.fault === kind)
+      const first = example ? `; the first: ${truncateForDisplay(example.what)}` : ''
+      return `${PROTOCOL_ERRORS[kind]} (${kind}): ${count}${first}`
     })
-    return { ...judge(problems), counts: Object.fromEntries(this.#counts), first: [...this.#first] }
+    return { ...toVerdict(problems), counts: Object.fromEntries(this.#counts), first: [...this.#first] }
   }
 }

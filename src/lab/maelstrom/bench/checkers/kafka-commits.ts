@@ -1,5 +1,5 @@
 import type { OffsetsByKey } from './kafka-history.ts'
-import { judge, problem } from './verdict.ts'
+import { toVerdict, problem } from './verdict.ts'
 
 /** A request `commit_offsets` or `list_committed_offsets`, with the offsets that were committed or listed. */
 export interface CommitEvent {
@@ -16,7 +16,7 @@ export interface CommitEvent {
 
 export type CommitsVerdict = ReturnType<typeof checkCommits>
 
-interface CommitFault {
+interface CommitAnomaly {
   readonly key: string
   readonly node: string
   readonly listed: number | null
@@ -38,11 +38,11 @@ export function checkCommits(events: readonly CommitEvent[]) {
   const backwards = findBackwards(listings, commits)
   const lost = listings.filter(({ final }) => final).flatMap((listing) => findLost(listing, commits))
   return {
-    ...judge(
+    ...toVerdict(
       [
-        ...problem('listed as committed, but never committed', invented.map(faultText)),
-        ...problem('committed offsets that went back', backwards.map(faultText)),
-        ...problem('committed offsets that were lost', lost.map(faultText)),
+        ...problem('listed as committed, but never committed', invented.map(formatCommitAnomaly)),
+        ...problem('committed offsets that went back', backwards.map(formatCommitAnomaly)),
+        ...problem('committed offsets that were lost', lost.map(formatCommitAnomaly)),
       ],
       (commits.length === 0 && 'no offset was committed') ||
         (listings.length === 0 && 'committed offsets were never listed'),
@@ -56,12 +56,12 @@ export function checkCommits(events: readonly CommitEvent[]) {
   }
 }
 
-function faultText({ key, node, listed, expected }: CommitFault): string {
+function formatCommitAnomaly({ key, node, listed, expected }: CommitAnomaly): string {
   const instead = expected === null ? '' : ` instead of ${expected}`
   return `${listed ?? 'none'}${instead} for key ${key} at ${node}`
 }
 
-function findInvented(listings: readonly CommitEvent[], commits: readonly CommitEvent[]): CommitFault[] {
+function findInvented(listings: readonly CommitEvent[], commits: readonly CommitEvent[]): CommitAnomaly[] {
   const firstBy = new Map<string, number>()
   for (const { offsets, invokedOrder } of commits) {
     for (const [key, offset] of Object.entries(offsets)) {
@@ -78,7 +78,7 @@ function findInvented(listings: readonly CommitEvent[], commits: readonly Commit
   )
 }
 
-function findBackwards(listings: readonly CommitEvent[], commits: readonly CommitEvent[]): CommitFault[] {
+function findBackwards(listings: readonly CommitEvent[], commits: readonly CommitEvent[]): CommitAnomaly[] {
   const highest = new Map<string, { readonly offset: number; readonly seenOrder: number }>()
   return listings.flatMap(({ process, node, offsets, invokedOrder: seenOrder }) =>
     Object.entries(offsets).flatMap(([key, listed]) => {
@@ -88,19 +88,19 @@ function findBackwards(listings: readonly CommitEvent[], commits: readonly Commi
         highest.set(name, { offset: listed, seenOrder })
         return []
       }
-      if (lastCommitOf(commits, key, listed) > before.seenOrder) return []
+      if (findLastCommit(commits, key, listed) > before.seenOrder) return []
       return [{ key, node, listed, expected: before.offset }]
     }),
   )
 }
 
-function findLost({ node, offsets }: CommitEvent, commits: readonly CommitEvent[]): CommitFault[] {
+function findLost({ node, offsets }: CommitEvent, commits: readonly CommitEvent[]): CommitAnomaly[] {
   const expected = new Map<string, number>()
   for (const commit of commits) {
     if (commit.completedOrder === undefined) continue
     for (const [key, offset] of Object.entries(commit.offsets)) {
       const listed = offsets[key] ?? -1
-      if (offset <= listed || commit.invokedOrder < lastCommitOf(commits, key, listed)) continue
+      if (offset <= listed || commit.invokedOrder < findLastCommit(commits, key, listed)) continue
       expected.set(key, Math.max(offset, expected.get(key) ?? -1))
     }
   }
@@ -108,7 +108,7 @@ function findLost({ node, offsets }: CommitEvent, commits: readonly CommitEvent[
 }
 
 /** When the last commit of exactly this offset completed. A slow consumer may commit less than others before it. */
-function lastCommitOf(commits: readonly CommitEvent[], key: string, offset: number): number {
+function findLastCommit(commits: readonly CommitEvent[], key: string, offset: number): number {
   return commits.reduce(
     (last, commit) =>
       commit.offsets[key] === offset ? Math.max(last, commit.completedOrder ?? Infinity) : last,

@@ -31,7 +31,7 @@ export interface Send extends SentMessage {
   readonly offset: number | undefined
 }
 
-export function sendsOf(operation: KafkaOperation): Send[] {
+export function extractSends(operation: KafkaOperation): Send[] {
   if (operation.f === 'send') return [{ ...operation.value, operation, offset: operation.result?.offset }]
   if (operation.f !== 'txn') return []
   return operation.value.map((sent, index) => ({
@@ -42,7 +42,7 @@ export function sendsOf(operation: KafkaOperation): Send[] {
 }
 
 /** What an ok operation polled, by key. */
-export function pollsOf(
+export function extractPolls(
   operation: KafkaOperation,
 ): readonly (readonly [key: string, pairs: readonly Pair[]])[] {
   if (operation.outcome !== 'ok' || (operation.f !== 'poll' && operation.f !== 'txn')) return []
@@ -53,9 +53,9 @@ export function pollsOf(
 export class KeyLog {
   readonly key: string
   readonly messagesAt = new Map<number, Map<string, Json>>()
-  readonly offsetsOf = new Map<string, Set<number>>()
+  readonly offsetsByMessage = new Map<string, Set<number>>()
   readonly sends: Send[] = []
-  readonly sendOf = new Map<string, Send>()
+  readonly sendByMessage = new Map<string, Send>()
   /** The completion of the first poll that returned the message. */
   readonly polledAt = new Map<string, { readonly order: number; readonly ms: number }>()
   highestPolled = -1
@@ -67,12 +67,12 @@ export class KeyLog {
 
   addSend(send: Send): void {
     this.sends.push(send)
-    this.sendOf.set(canonical(send.msg), send)
-    if (send.offset !== undefined) this.#place(send.offset, send.msg)
+    this.sendByMessage.set(canonical(send.msg), send)
+    if (send.offset !== undefined) this.#record(send.offset, send.msg)
   }
 
   addPolled([offset, message]: Pair, { completedOrder, completedMs }: KafkaOperation): void {
-    this.#place(offset, message)
+    this.#record(offset, message)
     this.highestPolled = Math.max(this.highestPolled, offset)
     const id = canonical(message)
     const before = this.polledAt.get(id)
@@ -80,10 +80,10 @@ export class KeyLog {
       this.polledAt.set(id, { order: completedOrder, ms: completedMs })
   }
 
-  #place(offset: number, message: Json): void {
+  #record(offset: number, message: Json): void {
     const id = canonical(message)
     this.messagesAt.set(offset, (this.messagesAt.get(offset) ?? new Map()).set(id, message))
-    this.offsetsOf.set(id, (this.offsetsOf.get(id) ?? new Set()).add(offset))
+    this.offsetsByMessage.set(id, (this.offsetsByMessage.get(id) ?? new Set()).add(offset))
   }
 
   /** How many messages a reader advances from one offset to the other. Offsets may have gaps. */
@@ -97,15 +97,15 @@ export class KeyLog {
 
 export function logsByKey(history: History<KafkaOperation>): Map<string, KeyLog> {
   const logs = new Map<string, KeyLog>()
-  const logOf = (key: string) => {
+  const getLog = (key: string) => {
     const log = logs.get(key) ?? new KeyLog(key)
     logs.set(key, log)
     return log
   }
   for (const operation of history) {
-    for (const send of sendsOf(operation)) logOf(send.key).addSend(send)
-    for (const [key, pairs] of pollsOf(operation)) {
-      const log = logOf(key)
+    for (const send of extractSends(operation)) getLog(send.key).addSend(send)
+    for (const [key, pairs] of extractPolls(operation)) {
+      const log = getLog(key)
       for (const pair of pairs) log.addPolled(pair, operation)
     }
   }

@@ -6,10 +6,10 @@ import {
   type KeyLog,
   logsByKey,
   type PollOperation,
-  pollsOf,
-  sendsOf,
+  extractPolls,
+  extractSends,
 } from './kafka-history.ts'
-import { groupAnomalies, judge, shortValue } from './verdict.ts'
+import { groupAnomalies, toVerdict, shortValue } from './verdict.ts'
 
 const ANOMALIES = {
   'inconsistent-offsets': 'different messages at one offset',
@@ -50,12 +50,12 @@ export function checkKafka(history: History<KafkaOperation>) {
     ...pollOrderAnomalies(history, logs),
     ...cycleAnomalies(history, logs),
   ]
-  const groups = groupAnomalies(anomalies, ANOMALIES, anomalyText, MAX_LISTED)
+  const groups = groupAnomalies(anomalies, ANOMALIES, formatAnomaly, MAX_LISTED)
   const types = groups.map(({ type }) => type)
   const polledCount = [...logs.values()].reduce((sum, { polledAt }) => sum + polledAt.size, 0)
   const infos = history.filter(({ f, outcome }) => outcome === 'info' && f !== 'crash')
   return {
-    ...judge(
+    ...toVerdict(
       groups.map(({ text }) => text),
       polledCount === 0 && 'no poll gave any message',
     ),
@@ -69,29 +69,35 @@ export function checkKafka(history: History<KafkaOperation>) {
   }
 }
 
-function anomalyText({ key, what }: KafkaAnomaly): string {
+function formatAnomaly({ key, what }: KafkaAnomaly): string {
   const fields = Object.entries(key === undefined ? what : { key, ...what })
   return fields.map(([name, value]) => `${name} ${shortValue(value)}`).join(', ')
 }
 
-function offsetAnomalies({ key, messagesAt, offsetsOf, sendOf }: KeyLog): KafkaAnomaly[] {
+function offsetAnomalies({ key, messagesAt, offsetsByMessage, sendByMessage }: KeyLog): KafkaAnomaly[] {
   const inconsistent = [...messagesAt].flatMap(([offset, messages]): KafkaAnomaly[] =>
     messages.size > 1
       ? [{ type: 'inconsistent-offsets', key, what: { offset, messages: [...messages.values()] } }]
       : [],
   )
-  const duplicate = [...offsetsOf].flatMap(([id, offsets]): KafkaAnomaly[] =>
+  const duplicate = [...offsetsByMessage].flatMap(([id, offsets]): KafkaAnomaly[] =>
     offsets.size > 1
-      ? [{ type: 'duplicate', key, what: { message: sendOf.get(id)?.msg ?? id, offsets: [...offsets] } }]
+      ? [
+          {
+            type: 'duplicate',
+            key,
+            what: { message: sendByMessage.get(id)?.msg ?? id, offsets: [...offsets] },
+          },
+        ]
       : [],
   )
   return [...inconsistent, ...duplicate]
 }
 
 /** Messages that polls returned although they were not sent, or not yet. */
-function polledAnomalies({ key, polledAt, sendOf }: KeyLog): KafkaAnomaly[] {
+function polledAnomalies({ key, polledAt, sendByMessage }: KeyLog): KafkaAnomaly[] {
   return [...polledAt].flatMap(([id, polled]): KafkaAnomaly[] => {
-    const send = sendOf.get(id)
+    const send = sendByMessage.get(id)
     if (!send) return [{ type: 'unsent', key, what: { message: id } }]
     const what = { message: send.msg, process: send.operation.process }
     if (send.operation.outcome === 'fail') return [{ type: 'G1a', key, what }]
@@ -113,7 +119,7 @@ function unpolledAnomalies({ key, sends, polledAt, highestPolled }: KeyLog): Kaf
 function sendOrderAnomalies(history: History<KafkaOperation>): KafkaAnomaly[] {
   const last = new Map<string, number>()
   return history.flatMap((operation) =>
-    sendsOf(operation).flatMap(({ key, msg, offset }): KafkaAnomaly[] => {
+    extractSends(operation).flatMap(({ key, msg, offset }): KafkaAnomaly[] => {
       if (offset === undefined) return []
       const { process } = operation
       const before = last.get(`${process} ${key}`)
@@ -135,7 +141,7 @@ function pollOrderAnomalies(
     if (operation.f === 'assign' && operation.outcome !== 'fail') positions.delete(process)
     const offsets = positions.get(process) ?? new Map<string, number>()
     positions.set(process, offsets)
-    return pollsOf(operation).flatMap(([key, pairs]) =>
+    return extractPolls(operation).flatMap(([key, pairs]) =>
       pairs.flatMap(([to], index): KafkaAnomaly[] => {
         const from = offsets.get(key)
         offsets.set(key, to)
@@ -161,9 +167,9 @@ function cycleAnomalies(history: History<KafkaOperation>, logs: ReadonlyMap<stri
   const addEdge = (from: KafkaOperation, to: KafkaOperation, kind: 'ww' | 'wr') =>
     graph.add(numbers.get(from) ?? 0, numbers.get(to) ?? 0, kind)
   for (const operation of history) {
-    for (const [key, pairs] of pollsOf(operation)) {
+    for (const [key, pairs] of extractPolls(operation)) {
       for (const [, message] of pairs) {
-        const send = logs.get(key)?.sendOf.get(canonical(message))
+        const send = logs.get(key)?.sendByMessage.get(canonical(message))
         if (send) addEdge(send.operation, operation, 'wr')
       }
     }
@@ -180,15 +186,15 @@ function cycleAnomalies(history: History<KafkaOperation>, logs: ReadonlyMap<stri
   const cycles = graph
     .cyclesThrough('wr', ['ww', 'wr'])
     .map((operations): KafkaAnomaly => ({ type: 'G1c', what: { operations } }))
-  return [...cycles, ...history.flatMap(ownReads)]
+  return [...cycles, ...history.flatMap(selfReadAnomalies)]
 }
 
 /** A transaction must not poll what it is about to send. */
-function ownReads(operation: KafkaOperation): KafkaAnomaly[] {
-  const own = new Set(sendsOf(operation).map(({ key, msg }) => `${key} ${canonical(msg)}`))
-  return pollsOf(operation).flatMap(([key, pairs]) =>
+function selfReadAnomalies(operation: KafkaOperation): KafkaAnomaly[] {
+  const sentMessages = new Set(extractSends(operation).map(({ key, msg }) => `${key} ${canonical(msg)}`))
+  return extractPolls(operation).flatMap(([key, pairs]) =>
     pairs.flatMap(([, message]): KafkaAnomaly[] =>
-      own.has(`${key} ${canonical(message)}`)
+      sentMessages.has(`${key} ${canonical(message)}`)
         ? [{ type: 'precommitted-read', key, what: { message, process: operation.process } }]
         : [],
     ),
@@ -212,9 +218,9 @@ function worstRealtimeLag(history: History<KafkaOperation>, logs: ReadonlyMap<st
 }
 
 function positionsAfter({ value, result }: PollOperation): [string, number][] {
-  return Object.entries(value).map(([key, asked]) => {
+  return Object.entries(value).map(([key, requested]) => {
     const last = result?.msgs[key]?.at(-1)
-    return [key, last ? last[0] + 1 : asked]
+    return [key, last ? last[0] + 1 : requested]
   })
 }
 

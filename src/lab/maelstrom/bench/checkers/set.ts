@@ -1,6 +1,6 @@
 import { canonical, type Json } from '../../../../base/exact-json.ts'
 import type { History, Operation } from '../history.ts'
-import { judge, problem, quantiles, shortText, shortValue } from './verdict.ts'
+import { toVerdict, problem, quantiles, truncateForDisplay, shortValue } from './verdict.ts'
 
 export type SetOperation =
   | Operation<'add' | 'broadcast', Json, null>
@@ -20,14 +20,14 @@ export function checkSet(history: History<SetOperation>) {
   const stale = stable.filter((element) => stableLatency(element) > 0)
   const values = (some: readonly ElementTimes[]) => some.slice(0, MAX_LISTED).map(({ value }) => value)
   return {
-    ...judge(
+    ...toVerdict(
       [
         ...problem(
           'lost',
           lost.map(({ value }) => shortValue(value)),
         ),
-        ...problem('more than once in one read', [...duplicated.keys()].map(shortText)),
-        ...problem('read, but never added', [...unexpected.keys()].map(shortText)),
+        ...problem('more than once in one read', [...duplicated.keys()].map(truncateForDisplay)),
+        ...problem('read, but never added', [...unexpected.keys()].map(truncateForDisplay)),
       ],
       stable.length === 0 && 'no read showed a value that was added',
     ),
@@ -39,7 +39,7 @@ export function checkSet(history: History<SetOperation>) {
     'never-read-count': neverRead.length,
     stale: values(stale),
     'stale-count': stale.length,
-    'worst-stale': worstOf(stale),
+    'worst-stale': findMostStale(stale),
     duplicated: Object.fromEntries([...duplicated].slice(0, MAX_LISTED)),
     'duplicated-count': duplicated.size,
     unexpected: [...unexpected.values()].slice(0, MAX_LISTED),
@@ -66,7 +66,7 @@ function lostLatency({ known, lastPresent }: ElementTimes): number {
   return known && lastPresent ? Math.max(0, Math.floor(lastPresent.atMs - known.atMs)) : 0
 }
 
-function worstOf(stale: readonly ElementTimes[]) {
+function findMostStale(stale: readonly ElementTimes[]) {
   const byLatency = stale.toSorted(
     (a, b) => stableLatency(b) - stableLatency(a) || canonical(a.value).localeCompare(canonical(b.value)),
   )
@@ -118,7 +118,7 @@ function readTimes(history: History<SetOperation>) {
       }
       element.shownBy = number
       element.lastPresent = invoked
-      element.known = earlierOf(element.known, completed)
+      element.known = earliest(element.known, completed)
     }
     for (const element of elements) {
       // Elements are in the order of their adds, so this read cannot miss any later one.
@@ -143,13 +143,13 @@ function addedElements(history: History<SetOperation>): Map<string, ElementTimes
       lastAbsent: undefined,
       shownBy: 0,
     }
-    element.known = earlierOf(element.known, known)
+    element.known = earliest(element.known, known)
     byKey.set(canonical(value), element)
   }
   return byKey
 }
 
-function earlierOf(a: Moment | undefined, b: Moment | undefined): Moment | undefined {
+function earliest(a: Moment | undefined, b: Moment | undefined): Moment | undefined {
   if (!a || !b) return a ?? b
   return b.order < a.order ? b : a
 }

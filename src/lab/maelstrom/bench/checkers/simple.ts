@@ -1,6 +1,6 @@
 import { canonical, type Json } from '../../../../base/exact-json.ts'
 import type { History, Operation } from '../history.ts'
-import { judge, problem, shortText, shortValue } from './verdict.ts'
+import { toVerdict, problem, truncateForDisplay, shortValue } from './verdict.ts'
 
 export type EchoOperation = Operation<'echo', Json, Json>
 
@@ -8,13 +8,13 @@ const MAX_LISTED_ECHOES = 8
 
 /** Each reply must carry the value of its request. */
 export function checkEcho(history: History<EchoOperation>) {
-  const answered = history.filter(({ outcome }) => outcome === 'ok')
-  const wrong = answered.filter(({ value, result }) => canonical(value) !== canonical(result))
+  const succeeded = history.filter(({ outcome }) => outcome === 'ok')
+  const wrong = succeeded.filter(({ value, result }) => canonical(value) !== canonical(result))
   const examples = wrong.map(({ value, result }) => `${shortValue(value)} became ${shortValue(result)}`)
   return {
-    ...judge(
+    ...toVerdict(
       problem('answers that differ from what was sent', examples),
-      answered.length === 0 && 'no echo was answered',
+      succeeded.length === 0 && 'no echo was answered',
     ),
     'wrong-count': wrong.length,
     wrong: wrong
@@ -35,9 +35,9 @@ export function checkUniqueIds(history: History<GenerateOperation>) {
   const counts = new Map<string, number>()
   for (const id of ids) counts.set(canonical(id), (counts.get(canonical(id)) ?? 0) + 1)
   const duplicated = [...counts].filter(([, count]) => count > 1)
-  const examples = duplicated.map(([id, count]) => `${shortText(id)} (${count} times)`)
+  const examples = duplicated.map(([id, count]) => `${truncateForDisplay(id)} (${count} times)`)
   return {
-    ...judge(
+    ...toVerdict(
       problem('ids that were given out more than once', examples),
       ids.length === 0 && 'no id was given out',
     ),
@@ -45,11 +45,11 @@ export function checkUniqueIds(history: History<GenerateOperation>) {
     'acknowledged-count': ids.length,
     'duplicated-count': duplicated.length,
     duplicated: Object.fromEntries(duplicated.slice(0, MAX_LISTED_IDS)),
-    range: rangeOf(ids),
+    range: findRange(ids),
   }
 }
 
-function rangeOf(ids: readonly Json[]): readonly [Json, Json] | null {
+function findRange(ids: readonly Json[]): readonly [Json, Json] | null {
   const [first, ...others] = ids
   if (first === undefined) return null
   let [lowest, highest] = [first, first]
@@ -83,11 +83,11 @@ export function checkCounter(history: History<CounterOperation>) {
       : [],
   )
   const errors = finals.filter(({ value }) => !sums.has(value))
-  const acceptable = rangesOf([...sums])
+  const acceptable = toRanges([...sums])
   const wrong = errors.map(({ node, value }) => `${value} at ${node}`)
   const right = acceptable.map(([from, to]) => (from === to ? String(from) : `${from} to ${to}`))
   return {
-    ...judge(
+    ...toVerdict(
       [
         ...problem('wrong sums in the last reads', wrong),
         ...(errors.length > 0 ? problem('right would be', right, ' or ') : []),
@@ -102,7 +102,7 @@ export function checkCounter(history: History<CounterOperation>) {
   }
 }
 
-function rangesOf(values: readonly number[]): [number, number][] {
+function toRanges(values: readonly number[]): [number, number][] {
   const ranges: [number, number][] = []
   for (const value of values.toSorted((a, b) => a - b)) {
     const last = ranges.at(-1)

@@ -52,7 +52,7 @@ export function version(key: number, value: Json): string {
 /** The writer of each version, and whether the value was the last one that it wrote to the key. */
 export type Writers = ReadonlyMap<string, { readonly txn: Txn; readonly isFinal: boolean }>
 
-export function writersOf(txns: readonly Txn[]): Writers {
+export function indexWriters(txns: readonly Txn[]): Writers {
   const entries = txns.flatMap((txn) =>
     txn.writes.map(({ key, value }) => {
       const isFinal = txn.externalWrites.some((last) => last.key === key && last.value === value)

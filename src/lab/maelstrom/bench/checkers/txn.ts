@@ -10,9 +10,9 @@ import {
   version,
   versionOrders,
   type Writers,
-  writersOf,
+  indexWriters,
 } from './txn-history.ts'
-import { groupAnomalies, judge, shortValue, type Verdict } from './verdict.ts'
+import { groupAnomalies, toVerdict, shortValue, type Verdict } from './verdict.ts'
 
 /** The names are those of Adya, as in the reference bench. */
 const ANOMALIES = {
@@ -63,12 +63,12 @@ export function checkTxn(history: History<TxnOperation>, model: ConsistencyModel
   const txns = history.map(readTxn)
   const okCount = txns.filter(({ operation }) => operation.outcome === 'ok').length
   const { found, edgeCount } = findAnomalies(txns, model)
-  const groups = groupAnomalies(found, ANOMALIES, anomalyText, MAX_LISTED)
+  const groups = groupAnomalies(found, ANOMALIES, formatAnomaly, MAX_LISTED)
   const forbiddenTypes: readonly AnomalyType[] = MODELS[model]
   const forbidden = groups.filter(({ type }) => forbiddenTypes.includes(type))
   const problems = forbidden.map(({ text }) => text)
   return {
-    ...judgeTxns(problems, okCount, edgeCount),
+    ...toTxnVerdict(problems, okCount, edgeCount),
     model,
     'txn-count': okCount,
     'edge-count': edgeCount,
@@ -80,15 +80,15 @@ export function checkTxn(history: History<TxnOperation>, model: ConsistencyModel
 }
 
 /** Many transactions of which none saw another are no database; a few are no test. */
-function judgeTxns(problems: readonly string[], okCount: number, edgeCount: number): Verdict {
+function toTxnVerdict(problems: readonly string[], okCount: number, edgeCount: number): Verdict {
   const unrelated = `none of ${okCount} transactions saw or replaced what another one wrote`
-  if (edgeCount > 0 || problems.length > 0) return judge(problems)
-  if (okCount === 0) return judge([], 'no transaction succeeded')
-  return okCount >= MIN_RELATED ? judge([unrelated]) : judge([], unrelated)
+  if (edgeCount > 0 || problems.length > 0) return toVerdict(problems)
+  if (okCount === 0) return toVerdict([], 'no transaction succeeded')
+  return okCount >= MIN_RELATED ? toVerdict([unrelated]) : toVerdict([], unrelated)
 }
 
 /** The first two transactions explain a cycle of any length. */
-function anomalyText({ txns }: TxnAnomaly): string {
+function formatAnomaly({ txns }: TxnAnomaly): string {
   const more = txns.length - 2
   const shown = txns.slice(0, 2).map(({ txn }) => shortValue(txn))
   return `${shown.join(' and ')}${more > 0 ? ` and ${more} more` : ''}`
@@ -98,7 +98,7 @@ const DATA: readonly EdgeKind[] = ['ww', 'wr', 'rw']
 
 function findAnomalies(txns: readonly Txn[], model: ConsistencyModel) {
   const possible = txns.filter(({ operation }) => operation.outcome !== 'fail')
-  const writers = writersOf(txns)
+  const writers = indexWriters(txns)
   const { steps, cyclicKeys } = versionOrders(possible)
   const graph = dataGraph(possible, steps, writers)
   const cycles = (type: AnomalyType, groups: readonly number[][]) =>

@@ -11,13 +11,13 @@ export interface Verdict {
 }
 
 /** Returns the worst of all parts, and `unknown` if there are none. */
-export function worst(parts: readonly Validity[]): Validity {
-  if (parts.includes(false)) return false
-  return parts.length === 0 || parts.includes('unknown') ? 'unknown' : true
+export function worst(results: readonly Validity[]): Validity {
+  if (results.includes(false)) return false
+  return results.length === 0 || results.includes('unknown') ? 'unknown' : true
 }
 
 /** Invalid if there are problems, else unknown if the checker misses data. */
-export function judge(problems: readonly string[], missing?: string | false): Verdict {
+export function toVerdict(problems: readonly string[], missing?: string | false): Verdict {
   if (problems.length > 0) return { valid: false, why: problems }
   return missing ? { valid: 'unknown', why: [missing] } : { valid: true, why: [] }
 }
@@ -40,11 +40,11 @@ export function problem(what: string, examples: readonly string[], separator = '
 }
 
 export function shortValue(value: Json | undefined): string {
-  return shortText(canonical(value))
+  return truncateForDisplay(canonical(value))
 }
 
 /** Replaces control characters, which a terminal would obey: any node may have written the text. */
-export function shortText(text: string): string {
+export function truncateForDisplay(text: string): string {
   const short = text.length > MAX_VALUE_LENGTH ? `${text.slice(0, MAX_VALUE_LENGTH)}…` : text
   return short.replaceAll(/\p{Cc}/gu, ' ')
 }
@@ -53,12 +53,12 @@ export function shortText(text: string): string {
 export function groupAnomalies<A extends { readonly type: T }, T extends string>(
   anomalies: readonly A[],
   names: Readonly<Record<T, string>>,
-  textOf: (anomaly: A) => string,
+  format: (anomaly: A) => string,
   maxListed: number,
 ) {
   return (Object.keys(names) as T[]).flatMap((type) => {
     const all = anomalies.filter((one) => one.type === type)
-    const [text] = problem(`${names[type]} (${type})`, all.map(textOf), '; ')
+    const [text] = problem(`${names[type]} (${type})`, all.map(format), '; ')
     return text === undefined ? [] : [{ type, text, count: all.length, first: all.slice(0, maxListed) }]
   })
 }

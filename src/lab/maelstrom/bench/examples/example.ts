@@ -7,8 +7,8 @@ export interface CheckedExample {
   readonly name: string
   readonly expected: Validity
   readonly found: Validity
-  readonly expectedFaults: readonly string[]
-  readonly foundFaults: readonly string[]
+  readonly expectedAnomalies: readonly string[]
+  readonly foundAnomalies: readonly string[]
   readonly why: readonly string[]
 }
 
@@ -16,34 +16,34 @@ export interface CheckedExample {
 export interface Example<T> {
   readonly name: string
   readonly expected: Validity
-  readonly faults: readonly string[]
+  readonly anomalies: readonly string[]
   readonly input: readonly T[]
 }
 
 /** `faults` are separated by spaces. */
-export function invalid<T>(name: string, faults: string, input: readonly T[]): Example<T> {
-  return { name, expected: false, faults: faults.split(' ').filter(Boolean), input }
+export function invalid<T>(name: string, anomalies: string, input: readonly T[]): Example<T> {
+  return { name, expected: false, anomalies: anomalies.split(' ').filter(Boolean), input }
 }
 
-export function valid<T>(name: string, input: readonly T[], faults = ''): Example<T> {
-  return { ...invalid(name, faults, input), expected: true }
+export function valid<T>(name: string, input: readonly T[], anomalies = ''): Example<T> {
+  return { ...invalid(name, anomalies, input), expected: true }
 }
 
 /** There is too little data for a verdict. */
-export function undecided<T>(name: string, input: readonly T[], faults = ''): Example<T> {
-  return { ...invalid(name, faults, input), expected: 'unknown' }
+export function undecided<T>(name: string, input: readonly T[], anomalies = ''): Example<T> {
+  return { ...invalid(name, anomalies, input), expected: 'unknown' }
 }
 
 export function runChecker<T, V extends Verdict>(
   checker: string,
   check: (input: readonly T[]) => V,
-  faultsOf: (verdict: V) => readonly string[],
+  listAnomalies: (verdict: V) => readonly string[],
   examples: readonly Example<T>[],
 ): CheckedExample[] {
-  return examples.map(({ name, expected, faults: expectedFaults, input }) => {
+  return examples.map(({ name, expected, anomalies: expectedAnomalies, input }) => {
     const verdict = check(input)
     const { valid: found, why } = verdict
-    return { checker, name, expected, found, expectedFaults, foundFaults: faultsOf(verdict), why }
+    return { checker, name, expected, found, expectedAnomalies, foundAnomalies: listAnomalies(verdict), why }
   })
 }
 
@@ -51,10 +51,10 @@ export function runChecker<T, V extends Verdict>(
 export function checkHistories<Op extends Operation, V extends Verdict>(
   checker: string,
   check: (history: History<Op>) => V,
-  faultsOf: (verdict: V) => readonly string[],
+  listAnomalies: (verdict: V) => readonly string[],
   examples: readonly Example<Op>[],
 ): CheckedExample[] {
-  return runChecker(checker, (operations) => check(historyOf(operations)), faultsOf, examples)
+  return runChecker(checker, (operations) => check(buildHistory(operations)), listAnomalies, examples)
 }
 
 export function nonZero(counts: Readonly<Record<string, number>>): string[] {
@@ -109,7 +109,7 @@ const STEP_MS = 10
 const OPERATION_MS = 5
 
 /** Makes a history of operations. Fills in missing times, and the order of all events. */
-export function historyOf<Op extends Operation>(operations: readonly Op[]): History<Op> {
+export function buildHistory<Op extends Operation>(operations: readonly Op[]): History<Op> {
   const timed = operations.map((one, index): Op => {
     const invokedMs = Number.isNaN(one.invokedMs) ? index * STEP_MS : one.invokedMs
     const completedMs = Number.isNaN(one.completedMs) ? invokedMs + OPERATION_MS : one.completedMs

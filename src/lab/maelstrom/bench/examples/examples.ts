@@ -9,17 +9,27 @@ export function checkExamples(): CheckedExample[] {
   return [...simpleExamples(), ...kafkaExamples(), ...txnExamples()]
 }
 
-export function isAsExpected({ expected, found, expectedFaults, foundFaults }: CheckedExample): boolean {
-  const [wanted, seen] = [expectedFaults, foundFaults].map((faults) => faults.toSorted().join(' '))
-  return expected === found && wanted === seen
+export function isAsExpected({
+  expected,
+  found,
+  expectedAnomalies,
+  foundAnomalies,
+}: CheckedExample): boolean {
+  const [expectedList, foundList] = [expectedAnomalies, foundAnomalies].map((anomalies) =>
+    anomalies.toSorted().join(' '),
+  )
+  return expected === found && expectedList === foundList
 }
 
 export function examplesTable(examples: readonly CheckedExample[]): string {
   const checkers = [...new Set(examples.map(({ checker }) => checker))]
   const blocks = checkers.map((checker) => {
-    const own = examples.filter((one) => one.checker === checker)
-    const failing = own.filter(({ expected }) => expected === false).length
-    return [`${checker}: ${own.length} histories, ${failing} of which must fail`, ...own.map(line)].join('\n')
+    const checkerExamples = examples.filter((one) => one.checker === checker)
+    const failing = checkerExamples.filter(({ expected }) => expected === false).length
+    return [
+      `${checker}: ${checkerExamples.length} histories, ${failing} of which must fail`,
+      ...checkerExamples.map(line),
+    ].join('\n')
   })
   const wrong = examples.filter((one) => !isAsExpected(one)).length
   const summary = wrong === 0 ? 'every checker says what it must' : `${wrong} verdicts are WRONG`
@@ -28,6 +38,6 @@ export function examplesTable(examples: readonly CheckedExample[]): string {
 
 function line(one: CheckedExample): string {
   const mark = isAsExpected(one) ? 'ok   ' : 'WRONG'
-  const details = one.why.length > 0 ? one.why.join('; ') : one.foundFaults.join(', ')
+  const details = one.why.length > 0 ? one.why.join('; ') : one.foundAnomalies.join(', ')
   return `  ${mark} ${one.name.padEnd(62)} ${validityWord(one.found)}${details && `: ${details}`}`
 }

@@ -145,10 +145,10 @@ const COMMITS: readonly Example<CommitEvent>[] = [
 ]
 
 export function kafkaExamples(): CheckedExample[] {
-  const faultsOf = ({ invented, backwards, lost }: CommitsVerdict) =>
+  const listAnomalies = ({ invented, backwards, lost }: CommitsVerdict) =>
     nonZero({ invented: invented.length, backwards: backwards.length, lost: lost.length })
   return [
     ...checkHistories('kafka', checkKafka, (verdict) => verdict['bad-error-types'], LOGS),
-    ...runChecker('kafka commits', checkCommits, faultsOf, COMMITS),
+    ...runChecker('kafka commits', checkCommits, listAnomalies, COMMITS),
   ]
 }

@@ -50,7 +50,7 @@ const IDS: readonly Example<GenerateOperation>[] = [
   undecided('nothing was acknowledged', [info('generate', null), info('generate', null)]),
 ]
 
-const availability = (asked: Availability) => (history: History) => checkAvailability(history, asked)
+const availability = (required: Availability) => (history: History) => checkAvailability(history, required)
 
 const HALF = [ok('read', null, 1), fail('read', null)]
 const TOTALS: readonly Example<Operation>[] = [
@@ -149,7 +149,7 @@ export function simpleExamples(): CheckedExample[] {
       (verdict) => Object.keys(verdict['by-f']).filter((f) => verdict['by-f'][f]?.valid === false),
       STATS,
     ),
-    ...checkHistories('set', checkSet, setFaults, SETS),
+    ...checkHistories('set', checkSet, listSetAnomalies, SETS),
     ...checkHistories(
       'counter',
       checkCounter,
@@ -159,7 +159,7 @@ export function simpleExamples(): CheckedExample[] {
   ]
 }
 
-function setFaults(verdict: SetVerdict): string[] {
+function listSetAnomalies(verdict: SetVerdict): string[] {
   return nonZero({
     lost: verdict['lost-count'],
     duplicated: verdict['duplicated-count'],

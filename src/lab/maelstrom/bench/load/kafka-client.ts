@@ -5,7 +5,7 @@ import { COMMIT_OK, type FailedReply, LIST_OK, POLL_OK, SEND_OK } from '../repli
 import { type Client, type Connection, failedCompletion, type Probe } from './load.ts'
 
 /** What all clients of a run have learned about the logs. */
-export interface KafkaKnowledge {
+export interface KafkaClientState {
   readonly commits: CommitEvent[]
   /** The highest offset of each key that was acknowledged, and that was polled. */
   readonly acknowledged: Map<string, number>
@@ -17,14 +17,14 @@ export interface KafkaKnowledge {
 type Done = (completion: Completion) => void
 
 /** A client that sends messages, and polls its assigned keys from its position in each. */
-export function kafkaClient(connection: Connection, knowledge: KafkaKnowledge): Client {
+export function kafkaClient(connection: Connection, shared: KafkaClientState): Client {
   let positions: OffsetsByKey = {}
   const send = ({ key, msg }: SentMessage, done: Done) => {
-    knowledge.keys.add(key)
+    shared.keys.add(key)
     connection.rpc({ type: 'send', key, msg }, SEND_OK, (reply) => {
       if (reply.kind !== 'ok') return done(failed(reply, 'send'))
       const offset = Number(reply.body['offset'])
-      raise(knowledge.acknowledged, { [key]: offset })
+      raise(shared.acknowledged, { [key]: offset })
       return done({ outcome: 'ok', result: { offset } })
     })
   }
@@ -35,10 +35,10 @@ export function kafkaClient(connection: Connection, knowledge: KafkaKnowledge): 
       const msgs = reply.body['msgs'] as PairsByKey
       const seen = highestOffsets(msgs)
       positions = { ...positions, ...nextOffsets(seen) }
-      raise(knowledge.polled, seen)
+      raise(shared.polled, seen)
       const success = { outcome: 'ok', value, result: { msgs } } as const
       if (Object.keys(seen).length === 0) return done(success)
-      return commit(connection, knowledge, seen, (failure) => {
+      return commit(connection, shared, seen, (failure) => {
         // A failed poll had no effect, so the next one has to return the same.
         if (failure?.outcome === 'fail') positions = value
         done(failure ?? success)
@@ -51,7 +51,7 @@ export function kafkaClient(connection: Connection, knowledge: KafkaKnowledge): 
       positions = Object.fromEntries(keys.map((key) => [key, 0]))
       return done({ outcome: 'ok', result: {} })
     }
-    return listCommitted(connection, knowledge, keys, false, (listed, failure) => {
+    return listCommitted(connection, shared, keys, false, (listed, failure) => {
       if (!listed) return done(failure ?? { outcome: 'info' })
       const committed = nextOffsets(listed)
       positions = Object.fromEntries(keys.map((key) => [key, positions[key] ?? committed[key] ?? 0]))
@@ -72,7 +72,7 @@ function failed(reply: FailedReply, f: string): Completion {
 
 function commit(
   { node, process, rpc }: Connection,
-  { commits, nextOrder }: KafkaKnowledge,
+  { commits, nextOrder }: KafkaClientState,
   offsets: OffsetsByKey,
   done: (failure: Completion | undefined) => void,
 ): void {
@@ -87,7 +87,7 @@ function commit(
 
 export function listCommitted(
   { node, process, rpc }: Connection,
-  { commits, nextOrder }: KafkaKnowledge,
+  { commits, nextOrder }: KafkaClientState,
   keys: readonly string[],
   final: boolean,
   done: (listed: OffsetsByKey | undefined, failure?: Completion) => void,
@@ -107,7 +107,7 @@ const MAX_POLLS = 10_000
 /** Polls all logs of one node from the beginning. */
 export function readAllLogs(
   { rpc }: Connection,
-  { keys }: KafkaKnowledge,
+  { keys }: KafkaClientState,
   done: (logs: PairsByKey | undefined) => void,
 ): void {
   const logs = new Map<string, Pair[]>()
@@ -127,7 +127,7 @@ export function readAllLogs(
 }
 
 /** Polls the keys of which it has not seen all acknowledged messages. */
-export function kafkaProbe({ acknowledged }: KafkaKnowledge): Probe {
+export function kafkaProbe({ acknowledged }: KafkaClientState): Probe {
   const positions = new Map<string, number>()
   return ({ rpc }, report, done) => {
     const behind = [...acknowledged].flatMap(([key, offset]): [string, number][] => {

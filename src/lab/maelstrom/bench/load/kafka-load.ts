@@ -6,7 +6,7 @@ import type { History } from '../history.ts'
 import {
   highestOffsets,
   kafkaClient,
-  type KafkaKnowledge,
+  type KafkaClientState,
   kafkaProbe,
   listCommitted,
   messageItem,
@@ -26,7 +26,7 @@ const UNPOLLED_ONE_IN = 3
 
 function kafkaLoad({ options, random, nowMs, nextOrder }: LoadContext): Load {
   const generator = new TxnGenerator({ ...options, maxTxnLength: 1 }, random)
-  const knowledge: KafkaKnowledge = {
+  const shared: KafkaClientState = {
     commits: [],
     acknowledged: new Map(),
     polled: new Map(),
@@ -37,24 +37,24 @@ function kafkaLoad({ options, random, nowMs, nextOrder }: LoadContext): Load {
     next() {
       const [f, key, value] = generator.next()[0] ?? ['r', 0, null]
       if (random.next() < ASSIGN_SHARE) {
-        const unpolled = integerBelow(random, UNPOLLED_ONE_IN) === 0 ? unpolledKeys(knowledge) : []
+        const unpolled = integerBelow(random, UNPOLLED_ONE_IN) === 0 ? unpolledKeys(shared) : []
         return { f: 'assign', value: [...new Set([String(key), ...unpolled])] }
       }
       return f === 'r' ? { f: 'poll', value: {} } : { f: 'send', value: { key: String(key), msg: value } }
     },
-    openClient: (connection) => kafkaClient(connection, knowledge),
-    finalGenerator: () => finalPolls(knowledge, nowMs),
+    openClient: (connection) => kafkaClient(connection, shared),
+    finalGenerator: () => finalPolls(shared, nowMs),
     crashEveryMs: CRASH_EVERY_MS,
     check: (history) => ({
       workload: checkKafka(history as History<KafkaOperation>),
-      commits: checkCommits(knowledge.commits),
+      commits: checkCommits(shared.commits),
     }),
     readState: (connection, done) =>
-      listCommitted(connection, knowledge, [...knowledge.keys], true, (committed) =>
-        readAllLogs(connection, knowledge, (logs) => done(committed && logs && stateText(committed, logs))),
+      listCommitted(connection, shared, [...shared.keys], true, (committed) =>
+        readAllLogs(connection, shared, (logs) => done(committed && logs && serializeState(committed, logs))),
       ),
-    createProbe: () => kafkaProbe(knowledge),
-    itemsOf: ({ f, value }) => {
+    createProbe: () => kafkaProbe(shared),
+    getItems: ({ f, value }) => {
       if (f !== 'send') return []
       const { key, msg } = value as SentMessage
       return [messageItem(key, msg)]
@@ -62,11 +62,11 @@ function kafkaLoad({ options, random, nowMs, nextOrder }: LoadContext): Load {
   }
 }
 
-function unpolledKeys({ acknowledged, polled }: KafkaKnowledge): string[] {
+function unpolledKeys({ acknowledged, polled }: KafkaClientState): string[] {
   return [...acknowledged].flatMap(([key, offset]) => (offset > (polled.get(key) ?? -1) ? [key] : []))
 }
 
-function stateText(committed: OffsetsByKey, logs: PairsByKey): string {
+function serializeState(committed: OffsetsByKey, logs: PairsByKey): string {
   const sorted = (byKey: Readonly<Record<string, unknown>>) =>
     Object.entries(byKey).toSorted(([a], [b]) => (a < b ? -1 : 1))
   return JSON.stringify({ committed: sorted(committed), log: sorted(logs) })
@@ -76,7 +76,7 @@ const POLL_EVERY_MS = 200
 const MAX_FINAL_MS = 10_000
 
 /** Lets a new client poll everything from the beginning, until it has seen all acknowledged messages. */
-function finalPolls({ acknowledged, keys }: KafkaKnowledge, nowMs: () => number): FinalGenerator {
+function finalPolls({ acknowledged, keys }: KafkaClientState, nowMs: () => number): FinalGenerator {
   const seen = new Map<string, number>()
   const endMs = nowMs() + MAX_FINAL_MS
   let step: 'crash' | 'assign' | 'poll' = 'crash'

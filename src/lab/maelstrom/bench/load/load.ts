@@ -33,7 +33,7 @@ export interface Load {
   readonly readState?: (connection: Connection, done: (state: string | undefined) => void) => void
   readonly createProbe?: () => Probe
   /** The items by which probes recognise the effect of an operation. */
-  readonly itemsOf?: (invocation: Invocation) => readonly string[]
+  readonly getItems?: (invocation: Invocation) => readonly string[]
 }
 
 export interface Connection {

@@ -14,7 +14,7 @@ import {
 } from './load.ts'
 
 /** The words in which broadcast and g-set differ. */
-interface Words {
+interface MessageNames {
   readonly add: string
   readonly element: string
   readonly addOk: ReplyShape
@@ -52,7 +52,10 @@ export const G_SET: LoadKind = {
 
 type ReadElements = (connection: Connection, done: (elements: readonly Json[] | undefined) => void) => void
 
-function setLoad({ random }: LoadContext, { add, element, addOk, readOk, elements, rules }: Words): Load {
+function setLoad(
+  { random }: LoadContext,
+  { add, element, addOk, readOk, elements, rules }: MessageNames,
+): Load {
   let next = 0
   const read: ReadElements = (connection, done) =>
     connection.rpc({ type: 'read' }, readOk, (reply) => {
@@ -70,7 +73,7 @@ function setLoad({ random }: LoadContext, { add, element, addOk, readOk, element
     check: (history) => ({ workload: checkSet(history as History<SetOperation>) }),
     readState: (connection, done) => read(connection, (list) => done(list?.map(canonical).sort().join(' '))),
     createProbe: () => createProbe(read),
-    itemsOf: ({ f, value }) => (f === add ? [String(value)] : []),
+    getItems: ({ f, value }) => (f === add ? [String(value)] : []),
   }
 }
 

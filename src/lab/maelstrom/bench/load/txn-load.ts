@@ -41,7 +41,7 @@ function txnLoad({ options, random }: LoadContext): Load {
         for (const [, key, value] of txn) if (value !== null) report(`${key} ${canonical(value)}`)
         done()
       }),
-    itemsOf: ({ value }) =>
+    getItems: ({ value }) =>
       (value as readonly MicroOperation[]).flatMap(([f, key, written]) =>
         f === 'w' ? [`${key} ${canonical(written)}`] : [],
       ),
@@ -50,15 +50,15 @@ function txnLoad({ options, random }: LoadContext): Load {
 
 /** The reply must have the same operations, with only the reads filled in. */
 function txnOk(txn: readonly MicroOperation[]): ReplyShape {
-  const isAnswer = (answer: unknown) =>
-    isList(answer) &&
-    answer.length === txn.length &&
+  const isValidResult = (result: unknown) =>
+    isList(result) &&
+    result.length === txn.length &&
     txn.every(([f, key, value], index) => {
-      const step = answer[index]
+      const step = result[index]
       if (!isList(step) || step.length !== 3 || step[0] !== f || step[1] !== key) return false
       return f === 'r' || canonical(step[2]) === canonical(value)
     })
-  return shape('txn_ok', { txn: isAnswer })
+  return shape('txn_ok', { txn: isValidResult })
 }
 
 interface ActiveKey {

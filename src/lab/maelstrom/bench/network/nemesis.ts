@@ -73,8 +73,11 @@ export function majoritiesRing(nodes: readonly string[]): Partition {
   const before = Math.floor((majority - 1) / 2)
   return new Map(
     nodes.map((node, at) => {
-      const heard = Array.from({ length: majority }, (_, step) => nodes[(at - before + step + count) % count])
-      return [node, new Set(nodes.filter((other) => !heard.includes(other)))]
+      const reachable = Array.from(
+        { length: majority },
+        (_, step) => nodes[(at - before + step + count) % count],
+      )
+      return [node, new Set(nodes.filter((other) => !reachable.includes(other)))]
     }),
   )
 }

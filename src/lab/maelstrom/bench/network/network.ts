@@ -67,7 +67,7 @@ export class Network {
     const id = ++this.#lastId
     this.#log('send', id, message)
     // Messages travel as text, so that later changes to the sender's objects have no effect.
-    const text = JSON.stringify(body)
+    const json = JSON.stringify(body)
     const withClient = isClient(src) || isClient(dest)
     const delayMs = withClient ? 0 : drawLatency(this.#options.latency, this.#random)
     const isLost = !withClient && this.#options.loss > 0 && this.#random.next() < this.#options.loss
@@ -79,7 +79,7 @@ export class Network {
       return () => {
         this.#log('recv', id, message)
         // The text was made of a body.
-        receive({ id, src, dest, body: parseRawJson(text) as Body })
+        receive({ id, src, dest, body: parseRawJson(json) as Body })
       }
     }
     const inbox = this.#inboxes.get(dest)

@@ -2,7 +2,7 @@ export const TOPOLOGIES = ['line', 'grid', 'tree', 'tree2', 'tree3', 'tree4', 't
 export type TopologyName = (typeof TOPOLOGIES)[number]
 
 /** Returns the neighbours of each node. Servers are told them and may ignore them. */
-export function topologyOf(name: TopologyName, nodes: readonly string[]): Record<string, string[]> {
+export function buildTopology(name: TopologyName, nodes: readonly string[]): Record<string, string[]> {
   const isChild = childRule(name, nodes.length)
   return Object.fromEntries(
     nodes.map((node, a) => [node, nodes.filter((_, b) => a !== b && (isChild(a, b) || isChild(b, a)))]),

@@ -2,7 +2,7 @@ import type { SetVerdict } from '../checkers/set.ts'
 import type { RunResult } from '../report/judge-run.ts'
 
 /** The figures of a run that have upper bounds: limits of a challenge, or our own targets. */
-const FIGURES = {
+const METRICS = {
   'msgs-per-op': {
     name: 'messages per operation',
     unit: 'msgs/op',
@@ -33,11 +33,11 @@ const FIGURES = {
   },
 } as const
 
-type FigureName = keyof typeof FIGURES
-export type Bounds = { readonly [name in FigureName]?: number }
+type MetricName = keyof typeof METRICS
+export type Bounds = { readonly [name in MetricName]?: number }
 
-function entriesOf(bounds: Bounds): Array<[FigureName, number]> {
-  const names = Object.keys(FIGURES) as FigureName[]
+function listBounds(bounds: Bounds): Array<[MetricName, number]> {
+  const names = Object.keys(METRICS) as MetricName[]
   return names.flatMap((name) => {
     const bound = bounds[name]
     return bound === undefined ? [] : [[name, bound]]
@@ -45,34 +45,38 @@ function entriesOf(bounds: Bounds): Array<[FigureName, number]> {
 }
 
 export function limitTexts(limits: Bounds): string[] {
-  return entriesOf(limits).map(([name, limit]) => `${FIGURES[name].name} < ${limit}`)
+  return listBounds(limits).map(([name, limit]) => `${METRICS[name].name} < ${limit}`)
 }
 
 /** As a title. */
-export function figureTitle(name: FigureName): string {
-  return FIGURES[name].name
+export function metricTitle(name: MetricName): string {
+  return METRICS[name].name
 }
 
 export function limitReports(limits: Bounds, result: RunResult) {
-  return entriesOf(limits).map(([name, limit]) => {
-    const found = FIGURES[name].of(result) ?? null
+  return listBounds(limits).map(([name, limit]) => {
+    const found = METRICS[name].of(result) ?? null
     return { name, limit, found, isKept: found !== null && found < limit }
   })
 }
 
 export function targetText(target: Bounds): string {
-  return entriesOf(target)
-    .map(([name, bound]) => `${bound} ${FIGURES[name].unit}`)
+  return listBounds(target)
+    .map(([name, bound]) => `${bound} ${METRICS[name].unit}`)
     .join(', ')
 }
 
 /** Returns the figures that exceed the target. Undefined if there is no target or a figure was not measured. */
 export function missedTargets(target: Bounds, result: RunResult): string[] | undefined {
-  const figures = entriesOf(target).map(([name, bound]) => ({ name, bound, found: FIGURES[name].of(result) }))
+  const figures = listBounds(target).map(([name, bound]) => ({
+    name,
+    bound,
+    found: METRICS[name].of(result),
+  }))
   if (figures.length === 0 || figures.some(({ found }) => typeof found !== 'number')) return undefined
   return figures.flatMap(({ name, bound, found }) => {
     const value = found ?? 0
-    return value <= bound ? [] : [`${Math.round(value * 1000) / 1000} ${FIGURES[name].unit}`]
+    return value <= bound ? [] : [`${Math.round(value * 1000) / 1000} ${METRICS[name].unit}`]
   })
 }
 

@@ -38,26 +38,26 @@ const TXN = { ...FOR_20_S, rate: 1000, availability: 'total' } as const
 const UNCOMMITTED = { ...TXN, consistencyModel: 'read-uncommitted' } as const
 
 export const PRESETS: readonly Preset[] = [
-  preset('1', 'echo', [answer('plain')], { ...nodes(1), timeLimitMs: 10 * SECOND_MS }),
+  preset('1', 'echo', [solution('plain')], { ...nodes(1), timeLimitMs: 10 * SECOND_MS }),
   preset(
     '2',
     'unique-ids',
-    [answer('hybrid-clock', { 'msgs-per-op': 0 })],
+    [solution('hybrid-clock', { 'msgs-per-op': 0 })],
     { ...nodes(3), timeLimitMs: 30 * SECOND_MS, rate: 1000, availability: 'total', partitions: true },
     { published: '0' },
   ),
-  preset('3a', 'broadcast', [answer('single')], { ...BROADCAST, ...nodes(1) }),
-  preset('3b', 'broadcast', [answer('all-to-all')], { ...BROADCAST, ...nodes(5) }),
-  preset('3c', 'broadcast', [answer('all-to-all')], { ...BROADCAST, ...nodes(5), partitions: true }),
+  preset('3a', 'broadcast', [solution('single')], { ...BROADCAST, ...nodes(1) }),
+  preset('3b', 'broadcast', [solution('all-to-all')], { ...BROADCAST, ...nodes(5) }),
+  preset('3c', 'broadcast', [solution('all-to-all')], { ...BROADCAST, ...nodes(5), partitions: true }),
   preset(
     '3d',
     'broadcast',
     [
-      answer('batched', { 'msgs-per-op': 0.95, 'median-latency': 380, 'max-latency': 595 }),
-      { ...answer('wide', { 'msgs-per-op': 0.95, 'median-latency': 380, 'max-latency': 595 }), held: true },
-      answer('auto'),
-      answer('all-to-all', { 'msgs-per-op': 12, 'median-latency': 90, 'max-latency': 115 }),
-      answer('tree', { 'msgs-per-op': 23 }),
+      solution('batched', { 'msgs-per-op': 0.95, 'median-latency': 380, 'max-latency': 595 }),
+      { ...solution('wide', { 'msgs-per-op': 0.95, 'median-latency': 380, 'max-latency': 595 }), held: true },
+      solution('auto'),
+      solution('all-to-all', { 'msgs-per-op': 12, 'median-latency': 90, 'max-latency': 115 }),
+      solution('tree', { 'msgs-per-op': 23 }),
     ],
     LARGE_BROADCAST,
     {
@@ -68,35 +68,35 @@ export const PRESETS: readonly Preset[] = [
   preset(
     '3e',
     'broadcast',
-    [answer('throughput', { 'msgs-per-op': 0.34, 'median-latency': 1000, 'max-latency': 1900 })],
+    [solution('throughput', { 'msgs-per-op': 0.34, 'median-latency': 1000, 'max-latency': 1900 })],
     LARGE_BROADCAST,
     {
       limits: { 'msgs-per-op': 20, 'median-latency': 1000, 'max-latency': 2000 },
       published: '1.92 (764/1087)',
     },
   ),
-  preset('g-set', 'g-set', [answer('batched')], THREE_PARTITIONED),
+  preset('g-set', 'g-set', [solution('batched')], THREE_PARTITIONED),
   preset(
     '4',
     'g-counter',
     [
-      answer('crdt', { 'msgs-per-op': 0.06 }),
-      { ...answer('crdt', { 'msgs-per-op': 0.06, 'max-behind': 1000 }), withoutPartitions: true },
-      answer('seq-kv'),
+      solution('crdt', { 'msgs-per-op': 0.06 }),
+      { ...solution('crdt', { 'msgs-per-op': 0.06, 'max-behind': 1000 }), withoutPartitions: true },
+      solution('seq-kv'),
     ],
     THREE_PARTITIONED,
   ),
   preset(
     'pn-counter',
     'pn-counter',
-    [answer('crdt', { 'msgs-per-op': 0.06 }), answer('seq-kv')],
+    [solution('crdt', { 'msgs-per-op': 0.06 }), solution('seq-kv')],
     THREE_PARTITIONED,
   ),
-  preset('5a', 'kafka', [answer('single')], { ...KAFKA, ...nodes(1, 2) }),
+  preset('5a', 'kafka', [solution('single')], { ...KAFKA, ...nodes(1, 2) }),
   preset(
     '5b',
     'kafka',
-    [answer('multi'), answer('efficient', { 'msgs-per-op': 1.37 })],
+    [solution('multi'), solution('efficient', { 'msgs-per-op': 1.37 })],
     { ...KAFKA, ...nodes(2, 2) },
     { published: '1.37' },
   ),
@@ -104,26 +104,26 @@ export const PRESETS: readonly Preset[] = [
     '5c',
     'kafka',
     [
-      answer('interleaved', { 'msgs-per-op': 0.04, 'max-visible': 150 }),
-      answer('interleaved-slow', { 'msgs-per-op': 0.01, 'max-visible': 600 }),
+      solution('interleaved', { 'msgs-per-op': 0.04, 'max-visible': 150 }),
+      solution('interleaved-slow', { 'msgs-per-op': 0.01, 'max-visible': 600 }),
     ],
     { ...KAFKA, ...nodes(2, 2) },
     { published: '1.37' },
   ),
-  preset('6a', 'txn-rw-register', [answer('read-committed')], { ...UNCOMMITTED, ...nodes(1, 2) }),
+  preset('6a', 'txn-rw-register', [solution('read-committed')], { ...UNCOMMITTED, ...nodes(1, 2) }),
   preset(
     '6b',
     'txn-rw-register',
     [
-      answer('read-uncommitted', { 'msgs-per-op': 0.025 }),
+      solution('read-uncommitted', { 'msgs-per-op': 0.025 }),
       {
-        ...answer('read-uncommitted', { 'msgs-per-op': 0.025, 'max-visible': 150 }),
+        ...solution('read-uncommitted', { 'msgs-per-op': 0.025, 'max-visible': 150 }),
         withoutPartitions: true,
       },
     ],
     { ...UNCOMMITTED, ...nodes(2, 2), partitions: true },
   ),
-  preset('6c', 'txn-rw-register', [answer('read-committed', { 'msgs-per-op': 0.025 })], {
+  preset('6c', 'txn-rw-register', [solution('read-committed', { 'msgs-per-op': 0.025 })], {
     ...TXN,
     ...nodes(2, 2),
     consistencyModel: 'read-committed',
@@ -134,14 +134,14 @@ export const PRESETS: readonly Preset[] = [
 function preset(
   name: string,
   workload: string,
-  answers: Preset['answers'],
+  solutions: Preset['answers'],
   options: Partial<RunOptions>,
   more: Partial<Pick<Preset, 'limits' | 'published'>> = {},
 ): Preset {
-  return { name, workload, answers, options, limits: {}, published: '', ...more }
+  return { name, workload, answers: solutions, options, limits: {}, published: '', ...more }
 }
 
-function answer(variant: string, target: Bounds = {}): PresetAnswer {
+function solution(variant: string, target: Bounds = {}): PresetAnswer {
   return { variant, target }
 }
 

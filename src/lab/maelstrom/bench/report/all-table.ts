@@ -28,7 +28,7 @@ const HEADINGS = [
 
 /** Times are median/max. `stale`: how late reads show a value of a set, or the age of a counter's reads. */
 export function allTable(rows: readonly AllRow[]): string {
-  const cells = [HEADINGS, ...rows.map(cellsOf)]
+  const cells = [HEADINGS, ...rows.map(formatCells)]
   const widths = HEADINGS.map((_, column) => Math.max(...cells.map((row) => row[column]?.length ?? 0)))
   const lines = cells.map((row) =>
     row
@@ -45,7 +45,7 @@ function reasonLines({ preset, answer, result }: AllRow): string[] {
   return reasonsOf(result).map((reason) => `${name}: ${validityWord(result.valid)}: ${reason}`)
 }
 
-function cellsOf({ preset, answer, result }: AllRow): string[] {
+function formatCells({ preset, answer, result }: AllRow): string[] {
   const note = `${answer.withoutPartitions ? ', no partitions' : ''}${answer.held ? ', held delivery' : ''}`
   const begin = [preset.name, preset.workload, `${answer.variant}${note}`]
   const target = targetText(answer.target) || '-'
@@ -59,21 +59,21 @@ function cellsOf({ preset, answer, result }: AllRow): string[] {
     medianAndMax(stableLatencies(result) ?? result['staleness-ms']),
     medianAndMax(result.visibility?.['accept-to-everywhere-ms'] ?? null),
     clientP99(result),
-    limitsText(preset.limits, result),
+    formatLimitStatus(preset.limits, result),
     target,
-    reachedText(missedTargets(answer.target, result)),
+    formatTargetStatus(missedTargets(answer.target, result)),
     published,
   ]
 }
 
-function limitsText(limits: Bounds, result: RunResult): string {
+function formatLimitStatus(limits: Bounds, result: RunResult): string {
   const reports = limitReports(limits, result)
   if (reports.length === 0) return '-'
-  const kept = reports.every(({ isKept }) => isKept) ? 'kept' : 'MISSED'
-  return `${reports.map(({ limit }) => `< ${limit}`).join(', ')}: ${kept}`
+  const status = reports.every(({ isKept }) => isKept) ? 'kept' : 'MISSED'
+  return `${reports.map(({ limit }) => `< ${limit}`).join(', ')}: ${status}`
 }
 
-function reachedText(misses: readonly string[] | undefined): string {
+function formatTargetStatus(misses: readonly string[] | undefined): string {
   if (!misses) return '-'
   return misses.length === 0 ? 'yes' : `NO: ${misses.join(', ')}`
 }

@@ -10,15 +10,15 @@ export interface FinishedRun {
   readonly logs: ReadonlyMap<string, readonly string[]>
 }
 
-export type RunResult = ReturnType<typeof judgeRun>
+export type RunResult = ReturnType<typeof evaluateRun>
 
-export function judgeRun(record: RunRecord) {
-  const { options, load, history, net, nemesis, faults, agreement, visibility } = record
+export function evaluateRun(record: RunRecord) {
+  const { options, load, history, net, nemesis, protocolErrors, agreement, visibility } = record
   const parts: Record<string, Verdict> = {
     ...load.check(history),
     stats: checkStats(history),
     availability: checkAvailability(history, options.availability),
-    protocol: faults.verdict(),
+    protocol: protocolErrors.verdict(),
     ...(agreement && { agreement }),
   }
   return {
@@ -28,7 +28,8 @@ export function judgeRun(record: RunRecord) {
     net,
     /** Of ok operations, by kind. */
     'client-latency-ms': clientLatencies(history),
-    visibility: visibility && load.itemsOf ? visibility.report(history, load.itemsOf, nemesis.events) : null,
+    visibility:
+      visibility && load.getItems ? visibility.report(history, load.getItems, nemesis.events) : null,
     /** Of a grow-only counter: the age of the additions that reads missed, at least. */
     'staleness-ms': options.workload === 'g-counter' ? counterStaleness(history) : null,
   }

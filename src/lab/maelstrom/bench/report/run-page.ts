@@ -1,7 +1,7 @@
 import type { LaneMessage, Lanes, Report, Section, Stat } from '../../../../base/report.ts'
 import type { Quantiles } from '../checkers/verdict.ts'
 import { isClient, type JournalEntry } from '../network/journal.ts'
-import { type Bounds, figureTitle, limitReports, stableLatencies } from '../presets/figures.ts'
+import { type Bounds, metricTitle, limitReports, stableLatencies } from '../presets/figures.ts'
 import type { RunRecord } from '../run/bench-run.ts'
 import type { FinishedRun, RunResult } from './judge-run.ts'
 import { figure, validityWord } from './run-text.ts'
@@ -15,10 +15,10 @@ export function runPage(title: string, { record, result }: FinishedRun, limits: 
   return {
     title,
     intro: `${result.options.nodeCount} nodes, ${result.options.rate} requests a second for ${result.options.timeLimitMs / 1000} s, seed ${result.options.seed}.`,
-    stats: statsOf(result, limits),
+    stats: buildStats(result, limits),
     sections: [
-      [checksOf(result), timesOf(result)],
-      ...messagesOf(record),
+      [checksSection(result), latencySection(result)],
+      ...messagesSection(record),
       {
         title: 'This run',
         parts: [{ kind: 'details', summary: 'Options', text: JSON.stringify(result.options, undefined, 2) }],
@@ -27,7 +27,7 @@ export function runPage(title: string, { record, result }: FinishedRun, limits: 
   }
 }
 
-function statsOf(result: RunResult, limits: Bounds): Stat[] {
+function buildStats(result: RunResult, limits: Bounds): Stat[] {
   const { valid, net } = result
   return [
     { name: 'Verdict', value: validityWord(valid), state: valid === true ? 'good' : 'bad' },
@@ -37,7 +37,7 @@ function statsOf(result: RunResult, limits: Bounds): Stat[] {
       note: `${figure(net.servers['msgs-per-op'])} per operation`,
     },
     ...limitReports(limits, result).map(({ name, limit, found, isKept }): Stat => ({
-      name: figureTitle(name),
+      name: metricTitle(name),
       value: figure(found),
       note: `limit of the challenge: ${limit}`,
       state: isKept ? 'good' : 'bad',
@@ -45,7 +45,7 @@ function statsOf(result: RunResult, limits: Bounds): Stat[] {
   ]
 }
 
-function checksOf({ parts }: RunResult): Section {
+function checksSection({ parts }: RunResult): Section {
   const rows = Object.entries(parts).map(([name, { valid, why }]) => [
     name,
     validityWord(valid),
@@ -67,7 +67,7 @@ function checksOf({ parts }: RunResult): Section {
 
 const POINTS = ['0.5', '0.95', '0.99', '1']
 
-function timesOf(result: RunResult): Section {
+function latencySection(result: RunResult): Section {
   const row = (name: string, times: Quantiles | null | undefined) =>
     times ? [[name, ...POINTS.map((point) => `${times[point] ?? 0} ms`)]] : []
   return {
@@ -91,15 +91,15 @@ function timesOf(result: RunResult): Section {
 }
 
 /** From the beginning of the load. First without the clients, whose messages are the most and tell the least. */
-function messagesOf({
+function messagesSection({
   journal,
   nemesis,
-  beganMs,
-}: Pick<RunRecord, 'journal' | 'nemesis' | 'beganMs'>): Section[] {
+  startedMs,
+}: Pick<RunRecord, 'journal' | 'nemesis' | 'startedMs'>): Section[] {
   const ends = new Map(
     journal.entries.filter(({ kind }) => kind !== 'send').map((entry) => [entry.id, entry]),
   )
-  const sent = journal.entries.filter(({ kind, atMs }) => kind === 'send' && atMs >= beganMs)
+  const sent = journal.entries.filter(({ kind, atMs }) => kind === 'send' && atMs >= startedMs)
   const between = sent.filter(({ src, dest }) => !isClient(src) && !isClient(dest))
   const section = (title: string, entries: readonly JournalEntry[]): Section => {
     const shown = entries.slice(0, MAX_MESSAGES)
@@ -111,8 +111,8 @@ function messagesOf({
       title,
       text: [`${which}, from the beginning of the load. Point at one to read what it was.`],
       parts: [
-        lanesOf(
-          shown.map((entry) => messageOf(entry, ends.get(entry.id))),
+        buildLanes(
+          shown.map((entry) => toLaneMessage(entry, ends.get(entry.id))),
           nemesis.events,
         ),
       ],
@@ -124,7 +124,7 @@ function messagesOf({
   ]
 }
 
-function lanesOf(messages: readonly LaneMessage[], faults: RunRecord['nemesis']['events']): Lanes {
+function buildLanes(messages: readonly LaneMessage[], faults: RunRecord['nemesis']['events']): Lanes {
   return {
     kind: 'lanes',
     names: [...new Set(messages.flatMap(({ from, to }) => [from, to]))].sort(byName),
@@ -137,15 +137,15 @@ function lanesOf(messages: readonly LaneMessage[], faults: RunRecord['nemesis'][
   }
 }
 
-function messageOf(entry: JournalEntry, end: JournalEntry | undefined): LaneMessage {
+function toLaneMessage(entry: JournalEntry, end: JournalEntry | undefined): LaneMessage {
   const { src, dest, type, atMs } = entry
   const isLost = end?.kind === 'lost'
   const until = end ? `${isLost ? 'lost' : 'arrives'} at ${end.atMs.toFixed(1)} ms` : 'under way at the end'
   return {
-    from: laneOf(src),
-    to: laneOf(dest),
-    sentMs: momentOf(entry),
-    endMs: momentOf(end ?? entry),
+    from: laneName(src),
+    to: laneName(dest),
+    sentMs: roundedTime(entry),
+    endMs: roundedTime(end ?? entry),
     tone: isLost ? 'red' : isClient(src) || isClient(dest) ? 'grey' : 'blue',
     isLost,
     what: `${type}: ${src} to ${dest}, sent at ${atMs.toFixed(1)} ms, ${until}`,
@@ -153,21 +153,21 @@ function messageOf(entry: JournalEntry, end: JournalEntry | undefined): LaneMess
 }
 
 /** There are many clients, and each is short-lived: they share a lane. */
-function laneOf(id: string): string {
+function laneName(id: string): string {
   return isClient(id) ? CLIENTS : id
 }
 
 /** Clocks that are added up differ in the last digits. What a reader cannot tell apart is one row. */
-function momentOf({ atMs }: JournalEntry): number {
+function roundedTime({ atMs }: JournalEntry): number {
   return Math.round(atMs * 100) / 100
 }
 
 /** Clients, then nodes by number, then services. */
 function byName(a: string, b: string): number {
-  return rankOf(a) - rankOf(b) || Number(a.slice(1)) - Number(b.slice(1)) || (a < b ? -1 : 1)
+  return laneRank(a) - laneRank(b) || Number(a.slice(1)) - Number(b.slice(1)) || (a < b ? -1 : 1)
 }
 
-function rankOf(id: string): number {
+function laneRank(id: string): number {
   if (id === CLIENTS) return 0
   return /^n\d+$/.test(id) ? 1 : 2
 }

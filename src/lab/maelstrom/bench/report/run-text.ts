@@ -9,10 +9,10 @@ export function runText(result: RunResult, limits: Bounds): string {
   const lines = [
     `verdict: ${validityWord(result.valid)}`,
     ...Object.entries(parts).flatMap(([name, part]) => partLines(name, part)),
-    `messages between servers per operation: ${figure(net.servers['msgs-per-op'])} (${trafficText(net)})`,
+    `messages between servers per operation: ${figure(net.servers['msgs-per-op'])} (${formatTraffic(net)})`,
     ...limitReports(limits, result).map(({ name, limit, found, isKept }) => {
-      const kept = isKept ? 'kept' : 'MISSED'
-      return `  limit of the challenge: ${limitTexts({ [name]: limit }).join('')}: ${kept} (${figure(found)})`
+      const status = isKept ? 'kept' : 'MISSED'
+      return `  limit of the challenge: ${limitTexts({ [name]: limit }).join('')}: ${status} (${figure(found)})`
     }),
     ...quantileLine('an accepted value was still missing from reads for', stableLatencies(result)),
     ...Object.entries(result['client-latency-ms']).flatMap(([f, times]) =>
@@ -51,7 +51,7 @@ function partLines(name: string, { valid, why }: Verdict): string[] {
 const SHOWN_TYPES = 8
 const MAX_TYPE_LENGTH = 40
 
-function trafficText(net: NetStats): string {
+function formatTraffic(net: NetStats): string {
   const types = Object.entries(net['servers-by-type'])
     .slice(0, SHOWN_TYPES)
     // Any node may have chosen the type, so it is escaped and cut.

@@ -18,8 +18,8 @@ export function storeRun(
 ): void {
   const { record, result, logs } = run
   mkdirSync(join(folder, NODE_LOGS), { recursive: true })
-  const whole = { ...result, limits: limitReports(limits, result) }
-  writeFileSync(join(folder, 'results.json'), `${JSON.stringify(whole, null, 2)}\n`)
+  const fullResult = { ...result, limits: limitReports(limits, result) }
+  writeFileSync(join(folder, 'results.json'), `${JSON.stringify(fullResult, null, 2)}\n`)
   writeLines(join(folder, 'history.jsonl'), record.history, maxBytes)
   writeLines(join(folder, 'messages.jsonl'), record.journal.entries, maxBytes)
   writeFileSync(join(folder, 'timeline.html'), pageTexts().report(runPage(title, run, limits)))

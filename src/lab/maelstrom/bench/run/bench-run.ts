@@ -1,6 +1,6 @@
 import { type RandomStream, seededStream } from '../../../../base/rng.ts'
 import type { Body, Envelope } from '../../protocol/messages.ts'
-import { checkAgreement, type AgreementVerdict, ProtocolFaults } from '../checkers/general.ts'
+import { checkAgreement, type AgreementVerdict, ProtocolErrors } from '../checkers/general.ts'
 import { attachClient } from '../client.ts'
 import type { BenchClock } from '../clock.ts'
 import { type History, Recorder } from '../history.ts'
@@ -8,7 +8,7 @@ import type { Connection, Load, LoadKind } from '../load/load.ts'
 import { Journal, type NetStats } from '../network/journal.ts'
 import { createNemesis, type Nemesis } from '../network/nemesis.ts'
 import { Network } from '../network/network.ts'
-import { topologyOf } from '../network/topologies.ts'
+import { buildTopology } from '../network/topologies.ts'
 import { INIT_OK, type Reply, type ReplyShape, TOPOLOGY_OK } from '../replies.ts'
 import { attachServices } from '../services.ts'
 import type { RunOptions } from './run-options.ts'
@@ -46,10 +46,10 @@ export interface RunRecord {
   readonly journal: Journal
   readonly net: NetStats
   readonly nemesis: Nemesis
-  readonly faults: ProtocolFaults
+  readonly protocolErrors: ProtocolErrors
   readonly agreement: AgreementVerdict | undefined
   readonly visibility: Visibility | undefined
-  readonly beganMs: number
+  readonly startedMs: number
 }
 
 export interface RunProgress {
@@ -79,13 +79,13 @@ export class BenchRun {
   readonly #recorder: Recorder
   readonly #load: Load
   readonly #nemesis: Nemesis
-  readonly #faults = new ProtocolFaults()
+  readonly #protocolErrors = new ProtocolErrors()
   readonly #visibility: Visibility | undefined
   #workers: readonly Worker[] = []
   #clientCount = 0
   #isOver = false
   #isProbing = false
-  #beganMs = Infinity
+  #startedMs = Infinity
   #phase = 'starting the nodes'
 
   constructor(
@@ -117,7 +117,7 @@ export class BenchRun {
   get progress(): RunProgress {
     const { finalGenerator, readState } = this.#load
     const afterLoadMs = (finalGenerator || readState ? QUIET_MS : 0) + (readState ? SETTLE_MS : 0)
-    const spentMs = Math.max(0, this.#clock.nowMs() - this.#beganMs)
+    const spentMs = Math.max(0, this.#clock.nowMs() - this.#startedMs)
     return { share: Math.min(1, spentMs / (this.#options.timeLimitMs + afterLoadMs)), phase: this.#phase }
   }
 
@@ -125,7 +125,7 @@ export class BenchRun {
     for (const id of this.#nodes) {
       const port: NodePort = {
         send: (message) => this.#route(id, message),
-        reportMalformedLine: (what) => this.#faults.add('malformed-line', `${id}: ${what}`),
+        reportMalformedLine: (what) => this.#protocolErrors.add('malformed-line', `${id}: ${what}`),
         fail: (why) => this.fail(why),
       }
       this.#network.attach(id, this.#runner.start(id, port))
@@ -143,13 +143,13 @@ export class BenchRun {
   }
 
   #route(id: string, message: Envelope): void {
-    if (message.src !== id) this.#faults.add('wrong-source', `${id} sent as ${message.src}`)
-    const fault = this.#network.send(message)
-    if (fault !== undefined) this.#faults.add('unknown-destination', fault)
+    if (message.src !== id) this.#protocolErrors.add('wrong-source', `${id} sent as ${message.src}`)
+    const errorKind = this.#network.send(message)
+    if (errorKind !== undefined) this.#protocolErrors.add('unknown-destination', errorKind)
   }
 
   #sendTopology(): void {
-    const topology = topologyOf(this.#options.topology, this.#nodes)
+    const topology = buildTopology(this.#options.topology, this.#nodes)
     this.#requestAll(
       () => ({ type: 'topology', topology }),
       TOPOLOGY_OK,
@@ -180,7 +180,7 @@ export class BenchRun {
 
   #startLoad(): void {
     const { concurrency, rate, timeLimitMs, partitions, seed } = this.#options
-    this.#beganMs = this.#clock.nowMs()
+    this.#startedMs = this.#clock.nowMs()
     this.#phase = 'clients at work'
     this.#workers = Array.from({ length: concurrency }, (_, index) => {
       const node = `n${index % this.#nodes.length}`
@@ -260,10 +260,10 @@ export class BenchRun {
       journal: this.#journal,
       net,
       nemesis: this.#nemesis,
-      faults: this.#faults,
+      protocolErrors: this.#protocolErrors,
       agreement,
       visibility: this.#visibility,
-      beganMs: this.#beganMs,
+      startedMs: this.#startedMs,
     }
     this.#end({ ok: true, record })
   }
@@ -275,7 +275,7 @@ export class BenchRun {
   }
 
   #attachClient() {
-    return attachClient(`c${this.#clientCount++}`, this.#network, this.#clock, this.#faults)
+    return attachClient(`c${this.#clientCount++}`, this.#network, this.#clock, this.#protocolErrors)
   }
 
   #end(end: RunEnd): void {

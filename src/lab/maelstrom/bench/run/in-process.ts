@@ -4,7 +4,7 @@ import { between, integerBelow, seededStream } from '../../../../base/rng.ts'
 import type { NodeProgram } from '../../node/node-port.ts'
 import { VirtualClock } from '../clock.ts'
 import type { LoadKind } from '../load/load.ts'
-import { type FinishedRun, judgeRun } from '../report/judge-run.ts'
+import { type FinishedRun, evaluateRun } from '../report/judge-run.ts'
 import { BenchRun, type NodeRunner, type RunEnd, RunError, type RunProgress } from './bench-run.ts'
 import type { RunOptions } from './run-options.ts'
 
@@ -32,7 +32,7 @@ export function runInProcess(
   }
   const end = ends[0]
   if (!end?.ok) throw end?.error ?? new RunError('the run has no end')
-  return { record: end.record, result: judgeRun(end.record), logs }
+  return { record: end.record, result: evaluateRun(end.record), logs }
 }
 
 /** The clocks of the nodes start at a random moment in this interval, so that runs begin at any point of a period. */

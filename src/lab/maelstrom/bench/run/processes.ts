@@ -9,11 +9,11 @@ import {
   type ParsedLine,
   parseLine,
   serializeLine,
-  typeFault,
+  validateType,
 } from '../../protocol/messages.ts'
 import { RealClock } from '../clock.ts'
 import type { LoadKind } from '../load/load.ts'
-import { type FinishedRun, judgeRun } from '../report/judge-run.ts'
+import { type FinishedRun, evaluateRun } from '../report/judge-run.ts'
 import { BenchRun, type NodePort, type NodeRunner, type RunEnd, type RunProgress } from './bench-run.ts'
 import type { RunOptions } from './run-options.ts'
 
@@ -59,7 +59,7 @@ export async function runProcesses(run: ProcessRun): Promise<FinishedRun> {
   })
   clock.stop()
   if (!end.ok) throw end.error
-  return { record: end.record, result: judgeRun(end.record), logs: new Map() }
+  return { record: end.record, result: evaluateRun(end.record), logs: new Map() }
 }
 
 /** The beginning of a longer line is reported as malformed. */
@@ -196,18 +196,18 @@ const MAX_DEPTH = 500
 /** Parses a line of any node. Bodies between servers are free-form beyond their type; receivers check the rest. */
 export function parseRoutedLine(line: string): ParsedLine {
   if (isTooDeep(line)) return { ok: false, reason: `nested more than ${MAX_DEPTH} deep` }
-  return parseLine(line, { parse: parseRawJson, bodyFault: typeFault })
+  return parseLine(line, { parse: parseRawJson, validateBody: validateType })
 }
 
 function isTooDeep(line: string): boolean {
   if (line.length <= MAX_DEPTH) return false
   let depth = 0
-  let isText = false
+  let inString = false
   for (let at = 0; at < line.length; at++) {
     const character = line[at]
-    if (isText && character === '\\') at += 1
-    else if (character === '"') isText = !isText
-    else if (isText) continue
+    if (inString && character === '\\') at += 1
+    else if (character === '"') inString = !inString
+    else if (inString) continue
     else if (character === '[' || character === '{') depth += 1
     else if (character === ']' || character === '}') depth -= 1
     if (depth > MAX_DEPTH) return true

@@ -18,12 +18,12 @@ export function trackVisibility(nodeCount: number, probeMs: number) {
   }
   const report = (
     history: History,
-    itemsOf: NonNullable<Load['itemsOf']>,
+    getItems: NonNullable<Load['getItems']>,
     faults: readonly NemesisEvent[],
   ) => {
     const accepted = history
       .filter(({ outcome, final }) => outcome === 'ok' && !final)
-      .flatMap((operation) => itemsOf(operation).map((item) => ({ item, atMs: operation.invokedMs })))
+      .flatMap((operation) => getItems(operation).map((item) => ({ item, atMs: operation.invokedMs })))
     const everywhere = accepted.flatMap(({ item, atMs }) => {
       const seen = seenBy.get(item)
       return seen && seen.nodes.size === nodeCount ? [{ atMs, lastMs: seen.lastMs }] : []

@@ -8,26 +8,26 @@ export function interleavedKafka(periodMs: number): NodeProgram {
     const logs = new Map<string, InterleavedLog>()
     /** Keys whose frontier was moved by a message of another node. */
     const moved = new Set<string>()
-    const logOf = (key: string) => {
+    const getLog = (key: string) => {
       const log = logs.get(key) ?? new InterleavedLog(nodes.length, nodes.indexOf(self))
       logs.set(key, log)
       return log
     }
     return {
       send: (key, message, call) => {
-        const offset = logOf(key).append(message)
+        const offset = getLog(key).append(message)
         replicator.publish(['m', key, offset, message] satisfies LogEntry)
         call.reply({ offset })
       },
       visibleMessages: (key) => logs.get(key)?.visible ?? [],
       receive: ([kind, key, offset, message], writer) => {
-        if (kind === 'f') return logOf(key).receiveFrontier(writer, offset)
-        logOf(key).receive(writer, offset, message)
+        if (kind === 'f') return getLog(key).receiveFrontier(writer, offset)
+        getLog(key).receive(writer, offset, message)
         moved.add(key)
         return replicator.flushNextPeriod()
       },
       gather: () => {
-        const entries = [...moved].map((key) => ['f', key, logOf(key).ownFrontier] as const)
+        const entries = [...moved].map((key) => ['f', key, getLog(key).localFrontier] as const)
         moved.clear()
         return entries
       },
@@ -62,13 +62,13 @@ export class InterleavedLog {
     return this.#visible
   }
 
-  get ownFrontier(): number {
+  get localFrontier(): number {
     return this.#frontiers[this.#self] ?? 0
   }
 
   /** Returns the next offset of this node, which the message gets. */
   append(message: unknown): number {
-    const offset = this.ownFrontier
+    const offset = this.localFrontier
     this.#add(this.#self, offset, message)
     this.#update()
     return offset
@@ -76,7 +76,7 @@ export class InterleavedLog {
 
   receive(writer: number, offset: number, message: unknown): void {
     this.#add(writer, offset, message)
-    this.#raise(this.#self, this.#nextOwn(offset))
+    this.#raise(this.#self, this.#nextLocalOffset(offset))
     this.#update()
   }
 
@@ -95,7 +95,7 @@ export class InterleavedLog {
   }
 
   /** The lowest offset of this node above `offset`. */
-  #nextOwn(offset: number): number {
+  #nextLocalOffset(offset: number): number {
     const rounds = Math.floor((offset - this.#self) / this.#writers) + 1
     return Math.max(0, rounds) * this.#writers + this.#self
   }

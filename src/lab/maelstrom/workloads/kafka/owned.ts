@@ -30,9 +30,9 @@ export const efficient = replicatedKafka(PERIOD_MS, (context, replicator) => {
       owner,
       { type: 'send', key, msg: message },
       { timeoutMs: OWNER_TIMEOUT_MS, attempts: OWNER_ATTEMPTS },
-      (answer) => {
-        if (answer.ok) call.reply({ offset: answer.body['offset'] })
-        else call.fail(ERROR_CODE.timeout, `${owner}, who owns ${key}: ${answer.text}`)
+      (result) => {
+        if (result.ok) call.reply({ offset: result.body['offset'] })
+        else call.fail(ERROR_CODE.timeout, `${owner}, who owns ${key}: ${result.text}`)
       },
     )
 

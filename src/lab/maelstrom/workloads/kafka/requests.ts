@@ -1,4 +1,12 @@
-import { type Call, command, type Handlers, isText, query, readIntegers, readList } from '../../node/call.ts'
+import {
+  type Call,
+  command,
+  type Handlers,
+  isString,
+  query,
+  readIntegers,
+  readList,
+} from '../../node/call.ts'
 
 export type Offsets = ReadonlyArray<readonly [key: string, offset: number]>
 export type Message = readonly [offset: number, message: unknown]
@@ -29,7 +37,7 @@ export function kafkaHandlers(node: KafkaNode): Handlers {
       (offsets, call) => node.commit(offsets, call),
     ),
     list_committed_offsets: query(
-      ({ keys }) => readList(keys, isText),
+      ({ keys }) => readList(keys, isString),
       (keys, call) => node.listCommitted(keys, call),
     ),
   }

@@ -51,14 +51,14 @@ class StoredLogs implements KafkaNode {
       this.#store.write(latestKey(key), offset)
       call.reply({ offset })
     }
-    this.#store.compareAndSet(messageKey(key, offset), null, stored, (answer) => {
-      if (answer.ok) return succeed()
-      if (answer.code === ERROR_CODE.preconditionFailed)
+    this.#store.compareAndSet(messageKey(key, offset), null, stored, (result) => {
+      if (result.ok) return succeed()
+      if (result.code === ERROR_CODE.preconditionFailed)
         return this.#insert(key, offset + 1, stored, attempts - 1, call)
       // The write may have happened all the same.
       return this.#store.read(messageKey(key, offset), ({ value }) => {
         if (isObject(value) && value['id'] === stored.id) succeed()
-        else call.fail(ERROR_CODE.timeout, answer.text)
+        else call.fail(ERROR_CODE.timeout, result.text)
       })
     })
   }
@@ -112,11 +112,11 @@ class StoredLogs implements KafkaNode {
     this.#store.read(committedKey(key), ({ value = null, error }) => {
       if (error !== undefined) return done(error)
       if (typeof value === 'number' && value >= offset) return done()
-      return this.#store.compareAndSet(committedKey(key), value, offset, (answer) => {
-        if (answer.ok) done()
-        else if (answer.code === ERROR_CODE.preconditionFailed)
+      return this.#store.compareAndSet(committedKey(key), value, offset, (result) => {
+        if (result.ok) done()
+        else if (result.code === ERROR_CODE.preconditionFailed)
           this.#raiseCommitted(key, offset, attempts - 1, done)
-        else done(answer.text)
+        else done(result.text)
       })
     })
   }

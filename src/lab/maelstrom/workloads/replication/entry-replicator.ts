@@ -38,12 +38,17 @@ export interface ReplicationOptions {
   /** The role of the hub rotates (default), or stays with the first node that answers. */
   readonly hub?: 'rotating' | 'first'
   /** How long a hub waits for more entries that arrive outside the rhythm of the periods. */
-  readonly holdMs?: number
+  readonly batchDelayMs?: number
   /** The interval of requests to a node that does not answer. After a partition, healing takes as long. */
   readonly retryMs?: number
 }
 
-const DEFAULT_OPTIONS = { onPublish: 'wait', hub: 'rotating', holdMs: 15, retryMs: DEFAULT_RETRY_MS } as const
+const DEFAULT_OPTIONS = {
+  onPublish: 'wait',
+  hub: 'rotating',
+  batchDelayMs: 15,
+  retryMs: DEFAULT_RETRY_MS,
+} as const
 
 export interface Subscriber {
   /** Gets every entry of the other nodes once, in the order of its writer, whose index among all nodes it gets too. */
@@ -94,7 +99,7 @@ export class EntryReplicator {
   #hubsLost = 0
   #hasReceivedBatch = false
   /** How much of this node's log was covered at the last two checks; the older one first. */
-  #ownCovered: readonly [number, number] = [0, 0]
+  #localCovered: readonly [number, number] = [0, 0]
 
   constructor(context: NodeContext, options: ReplicationOptions, subscriber: Subscriber) {
     const { host, nodes, self } = context
@@ -128,9 +133,9 @@ export class EntryReplicator {
       case 'direct-when-idle':
         return this.#isActive ? this.flushNextPeriod() : this.#batch.set(0)
       case 'direct':
-        return this.#batch.set(this.#options.holdMs)
+        return this.#batch.set(this.#options.batchDelayMs)
       case 'to-hub':
-        return this.#flush(this.#options.holdMs)
+        return this.#flush(this.#options.batchDelayMs)
       case 'wait':
         return this.flushNextPeriod()
     }
@@ -154,7 +159,7 @@ export class EntryReplicator {
   // Periods
 
   #check(period: number): void {
-    this.#ownCovered = [this.#ownCovered[1], this.#covered[this.#self] ?? 0]
+    this.#localCovered = [this.#localCovered[1], this.#covered[this.#self] ?? 0]
     const overdueMs = 2 * this.#hubDelay.ms + OVERDUE_MS - CHECK_AT * this.#options.periodMs
     this.#context.host.after(Math.max(0, overdueMs), () => this.#checkBatch(period))
     if (this.#options.onPublish === 'to-hub') this.#flushStuckEntries(period)
@@ -168,7 +173,7 @@ export class EntryReplicator {
     this.#checked = this.#logs.frontier
     if (isStuck) {
       this.#hubsLost += 1
-      this.#flush(this.#options.holdMs)
+      this.#flush(this.#options.batchDelayMs)
     } else if (period % PERIODS_TO_RETURN === 0) {
       this.#hubsLost = 0
     }
@@ -190,12 +195,12 @@ export class EntryReplicator {
 
   // Flushes
 
-  #flush(holdMs: number, period?: number): void {
+  #flush(delayMs: number, period?: number): void {
     this.#gather()
     const runs = this.#logs.runsSince(this.#covered)
     if (runs.length > 0) this.#isActive = true
-    const hub = this.#hubOf(period ?? this.#periods.current)
-    if (hub === this.#self) return this.#batch.set(holdMs)
+    const hub = this.#selectHub(period ?? this.#periods.current)
+    if (hub === this.#self) return this.#batch.set(delayMs)
     if (runs.length === 0) return
     if (period !== undefined) this.#flushed = { hub, period, end: this.#logs.frontier[this.#self] ?? 0 }
     this.#context.send(this.#context.nodes[hub] ?? '', { type: 'flush', period, runs, ...this.#absences() })
@@ -205,9 +210,9 @@ export class EntryReplicator {
     for (const entry of this.#subscriber.gather?.() ?? []) this.#logs.append(entry)
   }
 
-  #hubOf(period: number): number {
+  #selectHub(period: number): number {
     if (this.#options.hub === 'first') return this.#hubsLost % this.#context.nodes.length
-    return this.#hubs.hubOf(period)
+    return this.#hubs.hubForPeriod(period)
   }
 
   #absences(): { readonly absent?: readonly Absence[] } {
@@ -226,7 +231,7 @@ export class EntryReplicator {
     if (this.#batch.isSet || !this.#logs.isAheadOf(this.#covered)) return
     // The hub of this period waits for all flushes. Later ones wait for others that are late too.
     const waitMs = lateMs === undefined ? -1 : this.#hubDelay.remainingMs(lateMs)
-    this.#batch.set(waitMs >= 0 ? waitMs : this.#options.holdMs)
+    this.#batch.set(waitMs >= 0 ? waitMs : this.#options.batchDelayMs)
   }
 
   // Batches
@@ -246,7 +251,7 @@ export class EntryReplicator {
     this.#hubs.merge(absent, this.#periods.current)
     if (late !== undefined) this.#hubDelay.addReport(late)
     this.#coverUpTo(frontier)
-    this.#uncoverOwn(frontier[this.#self] ?? 0)
+    this.#uncoverLocal(frontier[this.#self] ?? 0)
     if (!this.#logs.isBehind(frontier)) return
     this.#context.host.after(GRACE_MS, () => {
       if (this.#logs.isBehind(frontier)) this.#repair.request(hub)
@@ -260,8 +265,8 @@ export class EntryReplicator {
   }
 
   /** A hub that lacks what was covered a period ago missed that batch, and so may others: the entries go out again. */
-  #uncoverOwn(knownByHub: number): void {
-    if (knownByHub >= this.#ownCovered[0]) return
+  #uncoverLocal(knownByHub: number): void {
+    if (knownByHub >= this.#localCovered[0]) return
     this.#covered[this.#self] = knownByHub
     if (this.#waitsForPeriod) this.flushNextPeriod()
   }
@@ -289,7 +294,7 @@ export class EntryReplicator {
   #onDelta(peer: string, { frontier, runs }: Delta): void {
     this.#applyLate(runs)
     if (frontier === undefined) return
-    this.#repair.receiveAnswer(peer)
+    this.#repair.receiveReply(peer)
     // The size of a message is limited, so there may be more.
     if (this.#logs.isBehind(frontier)) this.#repair.request(peer)
     const missing = this.#logs.runsSince(frontier)
@@ -306,7 +311,7 @@ export class EntryReplicator {
   /** Entries that arrive by repair are late already, so a hub gets them at once. */
   #applyLate(runs: ReadonlyArray<Run<unknown>>): void {
     if (!this.#apply(runs)) return
-    if (this.#options.onPublish === 'direct') this.#batch.set(this.#options.holdMs)
-    else this.#flush(this.#options.holdMs)
+    if (this.#options.onPublish === 'direct') this.#batch.set(this.#options.batchDelayMs)
+    else this.#flush(this.#options.batchDelayMs)
   }
 }

@@ -17,7 +17,7 @@ export class HubRotation {
   }
 
   /** If every node is absent, the rotation skips none. */
-  hubOf(period: number): number {
+  hubForPeriod(period: number): number {
     const nodes = this.#untilPeriods.length
     for (let step = 0; step < nodes; step++) {
       const node = (period + step) % nodes

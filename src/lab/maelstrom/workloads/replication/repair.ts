@@ -21,48 +21,48 @@ export class Repair {
   readonly #previous: string | undefined
   readonly #context: NodeContext
   readonly #retryMs: number
-  readonly #ask: (peer: string) => void
+  readonly #sendRequest: (peer: string) => void
   /** In the order in which they are asked. */
-  readonly #unanswered = new Set<string>()
+  readonly #pendingPeers = new Set<string>()
   #waitedMs = 0
   #isWaiting = false
   #confirmations = 0
 
-  constructor(context: NodeContext, retryMs: number, ask: (peer: string) => void) {
+  constructor(context: NodeContext, retryMs: number, sendRequest: (peer: string) => void) {
     const { nodes, self } = context
     const index = nodes.indexOf(self)
     this.#context = context
     this.#retryMs = retryMs
-    this.#ask = ask
+    this.#sendRequest = sendRequest
     this.next = nodes.length > 1 ? nodes[(index + 1) % nodes.length] : undefined
     this.#previous = nodes.length > 1 ? nodes.at(index - 1) : undefined
   }
 
-  /** Asks `peer` until `receiveAnswer`. */
+  /** Asks `peer` until `receiveReply`. */
   request(peer: string): void {
-    if (this.#unanswered.has(peer)) return
-    this.#unanswered.add(peer)
+    if (this.#pendingPeers.has(peer)) return
+    this.#pendingPeers.add(peer)
     this.#waitedMs = 0
-    this.#ask(peer)
+    this.#sendRequest(peer)
     this.#scheduleRetry()
   }
 
-  receiveAnswer(peer: string): void {
-    if (this.#unanswered.delete(peer)) this.#waitedMs = 0
+  receiveReply(peer: string): void {
+    if (this.#pendingPeers.delete(peer)) this.#waitedMs = 0
   }
 
   #scheduleRetry(): void {
-    if (this.#isWaiting || this.#unanswered.size === 0) return
+    if (this.#isWaiting || this.#pendingPeers.size === 0) return
     this.#isWaiting = true
     const waitMs = this.#waitedMs < LONG_SILENCE_MS ? this.#retryMs : SLOW_RETRY_MS
     this.#context.host.after(waitMs, () => {
       this.#isWaiting = false
       this.#waitedMs += waitMs
-      const [peer] = this.#unanswered
+      const [peer] = this.#pendingPeers
       if (peer !== undefined) {
-        this.#unanswered.delete(peer)
-        this.#unanswered.add(peer)
-        this.#ask(peer)
+        this.#pendingPeers.delete(peer)
+        this.#pendingPeers.add(peer)
+        this.#sendRequest(peer)
       }
       this.#scheduleRetry()
     })

@@ -41,12 +41,12 @@ export class ReplicatedLogs<T> {
 
   /** The entries after `frontier`, up to the bound of one message. */
   runsSince(frontier: Frontier): Array<Run<T>> {
-    let room = MAX_ENTRIES_PER_MESSAGE
+    let remaining = MAX_ENTRIES_PER_MESSAGE
     return this.#logs.flatMap((log, writer): Array<Run<T>> => {
       const start = frontier[writer] ?? 0
-      const end = Math.min(log.end, start + room)
+      const end = Math.min(log.end, start + remaining)
       if (start >= end) return []
-      room -= end - start
+      remaining -= end - start
       return [[writer, start, log.slice(start, end)]]
     })
   }

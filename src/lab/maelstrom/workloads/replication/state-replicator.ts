@@ -9,9 +9,9 @@ import { EarliestTimer, Periods } from './timing.ts'
 /** A small state that merges: receiving it twice, late or in another order changes nothing. */
 export interface MergeableState {
   /** Equal states have equal texts, at every node. */
-  readonly text: string
+  readonly serialized: string
   /** Returns false if this is no text of a state. */
-  merge(text: string): boolean
+  merge(serialized: string): boolean
 }
 
 /**
@@ -37,7 +37,7 @@ export class StateReplicator {
     const { host, nodes } = context
     this.#context = context
     this.#state = state
-    this.#shared = state.text
+    this.#shared = state.serialized
     this.#periods = new Periods(host, periodMs)
     this.#hubDelay = new HubDelay(periodMs / 2)
     this.#batch = new EarliestTimer(host, () => this.#sendBatch())
@@ -45,16 +45,16 @@ export class StateReplicator {
     this.handlers = {
       share: query(readMessage, (share, { src }) => this.#onShare(src, share)),
       batch: query(readMessage, (batch, { src }) => this.#onBatch(src, batch)),
-      compare: query(readMessage, ({ state: text }, { src }) => this.#onCompare(src, text)),
-      ask: query(readMessage, ({ state: text }, { src }) => {
-        if (this.#state.merge(text)) this.#send(src, 'compare')
+      compare: query(readMessage, ({ state: serialized }, { src }) => this.#onCompare(src, serialized)),
+      ask: query(readMessage, ({ state: serialized }, { src }) => {
+        if (this.#state.merge(serialized)) this.#send(src, 'compare')
       }),
     }
     if (nodes.length > 1) this.#periods.forEach((period) => this.#startPeriod(period))
   }
 
   #startPeriod(period: number): void {
-    if (this.#state.text !== this.#shared) this.#share(period)
+    if (this.#state.serialized !== this.#shared) this.#share(period)
     else if (this.#mustCompare) this.#compare()
   }
 
@@ -66,11 +66,12 @@ export class StateReplicator {
     else if (hub !== undefined) this.#send(hub, 'share', { period })
   }
 
-  #onShare(src: string, { state: text, period }: StateMessage): void {
-    if (!this.#state.merge(text)) return
+  #onShare(src: string, { state: serialized, period }: StateMessage): void {
+    if (!this.#state.merge(serialized)) return
     const sinceMs = period === undefined ? 0 : this.#periods.sinceMs(period)
     if (period !== undefined) this.#hubDelay.measure(sinceMs)
-    if (this.#state.text !== this.#shared) this.#batch.set(Math.max(0, this.#hubDelay.remainingMs(sinceMs)))
+    if (this.#state.serialized !== this.#shared)
+      this.#batch.set(Math.max(0, this.#hubDelay.remainingMs(sinceMs)))
     // All nodes should have this already: the sender missed the batch.
     else this.#send(src, 'batch')
   }
@@ -78,15 +79,15 @@ export class StateReplicator {
   #sendBatch(): void {
     const report = this.#hubDelay.takeReport()
     for (const peer of this.#context.peers) this.#send(peer, 'batch', report)
-    this.#shared = this.#state.text
+    this.#shared = this.#state.serialized
     this.#mustCompare = true
   }
 
-  #onBatch(src: string, { state: text, late }: StateMessage): void {
-    if (!this.#state.merge(text)) return
+  #onBatch(src: string, { state: serialized, late }: StateMessage): void {
+    if (!this.#state.merge(serialized)) return
     this.#receiveState(src)
     if (late !== undefined) this.#hubDelay.addReport(late)
-    this.#shared = text
+    this.#shared = serialized
     this.#mustCompare = true
   }
 
@@ -96,19 +97,19 @@ export class StateReplicator {
     if (this.#repair.next !== undefined) this.#send(this.#repair.next, 'compare')
   }
 
-  #onCompare(peer: string, text: string): void {
-    if (!this.#state.merge(text)) return
+  #onCompare(peer: string, serialized: string): void {
+    if (!this.#state.merge(serialized)) return
     this.#receiveState(peer)
-    if (this.#state.text !== text) this.#send(peer, 'batch')
+    if (this.#state.serialized !== serialized) this.#send(peer, 'batch')
   }
 
   #receiveState(peer: string): void {
-    this.#repair.receiveAnswer(peer)
+    this.#repair.receiveReply(peer)
     this.#repair.receiveConfirmation(peer)
   }
 
   #send(peer: string, type: string, more: Partial<StateMessage> = {}): void {
-    this.#context.send(peer, { type, state: this.#state.text, ...more })
+    this.#context.send(peer, { type, state: this.#state.serialized, ...more })
   }
 }
 

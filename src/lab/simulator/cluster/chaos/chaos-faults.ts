@@ -8,12 +8,12 @@ import type { ChaosPlan, ExtraFault } from './chaos-plan.ts'
 
 const MAX_STALL_MS = 4_000
 const MAX_DOWN_MS = 4_000
-const MAX_WALL_MS = 6_000
+const MAX_BLOCK_MS = 6_000
 const MAX_SLOW_MS = 6_000
 const MAX_SLOW_BY_MS = 400
 const LEAVING_MS = 500
 /** The share of stopped processes that never come back. */
-const GONE_SHARE = 0.2
+const PERMANENT_STOP_SHARE = 0.2
 
 export interface ChaosDeps {
   readonly world: ClusterWorld
@@ -33,10 +33,10 @@ export class ChaosFaults {
   readonly #world: ClusterWorld
   readonly #random: RandomStream
   readonly #counts: Tally
-  readonly #parts: ChaosDeps
+  readonly #deps: ChaosDeps
   readonly #pace: number
   readonly #undo = new Set<() => void>()
-  #rivals = 0
+  #duplicateNames = 0
   /** Entries that occur twice are twice as likely. */
   readonly #kinds: Array<() => void> = [
     () => this.#crash(),
@@ -46,24 +46,24 @@ export class ChaosFaults {
     () => this.#stall(),
     () => this.#stall(),
     () => this.#split(),
-    () => this.#wall(),
+    () => this.#blockLink(),
   ]
 
-  constructor(parts: ChaosDeps) {
-    this.#parts = parts
-    this.#world = parts.world
-    this.#random = parts.random
-    this.#counts = parts.counts
-    this.#pace = parts.plan.pace
+  constructor(deps: ChaosDeps) {
+    this.#deps = deps
+    this.#world = deps.world
+    this.#random = deps.random
+    this.#counts = deps.counts
+    this.#pace = deps.plan.pace
     const extras: Readonly<Record<ExtraFault, () => void>> = {
       'slow node': () => this.#slow(),
-      'restart without its generation': () => this.#forgetful(),
-      rival: () => this.#rival(),
+      'restart without its generation': () => this.#restartWithoutGeneration(),
+      rival: () => this.#startDuplicateName(),
     }
-    for (const kind of parts.plan.extras) this.#kinds.push(extras[kind])
+    for (const kind of deps.plan.extras) this.#kinds.push(extras[kind])
   }
 
-  breakSomething(): void {
+  injectRandomFault(): void {
     this.#kinds[integerBelow(this.#random, this.#kinds.length)]?.()
   }
 
@@ -81,7 +81,7 @@ export class ChaosFaults {
     if (!node?.isAlive) return
     this.#counts.add('crash')
     node.kill()
-    this.#comeBack(node)
+    this.#rejoin(node)
   }
 
   /** Restarts at once, before any detector notices. */
@@ -100,7 +100,7 @@ export class ChaosFaults {
     this.#world.scheduler.after(LEAVING_MS * this.#pace, () => {
       if (!node.isAlive) return
       node.kill()
-      this.#comeBack(node)
+      this.#rejoin(node)
     })
   }
 
@@ -122,22 +122,22 @@ export class ChaosFaults {
   }
 
   /** Restarts with an old generation, as after the loss of the data folder on a machine whose clock is behind. */
-  #forgetful(): void {
+  #restartWithoutGeneration(): void {
     const node = this.#pick()
-    const generation = node && this.#parts.generations.unusedBelow(node)
+    const generation = node && this.#deps.generations.unusedBelow(node)
     if (!node?.isAlive || generation === undefined) return
     this.#counts.add('restart without its generation')
-    this.#parts.onContested(node.name)
+    this.#deps.onContested(node.name)
     this.join(this.#world.start(node.name, node.address, { generation }))
   }
 
   /** Starts a process of the same name at another address. */
-  #rival(): void {
+  #startDuplicateName(): void {
     const node = this.#pick()
     if (!node || this.#world.nodes.indexOf(node) < SEED_NODES) return
     this.#counts.add('rival')
-    this.#parts.onContested(node.name)
-    this.join(this.#world.start(node.name, `rival-${this.#rivals++}:1`))
+    this.#deps.onContested(node.name)
+    this.join(this.#world.start(node.name, `rival-${this.#duplicateNames++}:1`))
   }
 
   /** Separates two groups in one direction or both. */
@@ -153,7 +153,7 @@ export class ChaosFaults {
   }
 
   /** Blocks one node's frames to one other. */
-  #wall(): void {
+  #blockLink(): void {
     const [from, to] = sample(this.#random, this.#world.nodes, 2)
     if (!from || !to) return
     this.#counts.add('wall')
@@ -163,14 +163,14 @@ export class ChaosFaults {
   #block(pairs: ReadonlyArray<readonly [string, string]>): void {
     const { links } = this.#world
     for (const [from, to] of pairs) links.block(from, to)
-    this.#undoAfter(between(this.#random, 0, MAX_WALL_MS), () => {
+    this.#undoAfter(between(this.#random, 0, MAX_BLOCK_MS), () => {
       for (const [from, to] of pairs) links.unblock(from, to)
     })
   }
 
-  #comeBack(node: SimNode): void {
+  #rejoin(node: SimNode): void {
     const isSeed = this.#world.nodes.indexOf(node) < SEED_NODES
-    if (!isSeed && this.#random.next() < GONE_SHARE) return
+    if (!isSeed && this.#random.next() < PERMANENT_STOP_SHARE) return
     this.#undoAfter(this.#random.next() * MAX_DOWN_MS, () => this.#startAgain(node))
   }
 

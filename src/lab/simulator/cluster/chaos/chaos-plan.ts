@@ -52,16 +52,16 @@ const SLOW_WRITES: Partial<EngineConfig> = {
 /** Small meshes with the preset `local`, without loss of data folders. */
 export function drawChaosPlan(seed: number): ChaosPlan {
   const random = seededStream(seed, 'plan')
-  const chance = (share: number) => random.next() < share
+  const withProbability = (share: number) => random.next() < share
   const plan = {
     seed,
     nodes: MIN_NODES + integerBelow(random, MAX_NODES - MIN_NODES + 1),
     faultsMs: between(random, 5_000, 15_000),
-    quietMs: chance(1 / 2) ? 3_000 : 0,
+    quietMs: withProbability(1 / 2) ? 3_000 : 0,
     links: drawLinks(random),
     frames: {
-      duplicateShare: chance(1 / 2) ? random.next() * 0.2 : 0,
-      corruptShare: chance(1 / 3) ? random.next() * 0.1 : 0,
+      duplicateShare: withProbability(1 / 2) ? random.next() * 0.2 : 0,
+      corruptShare: withProbability(1 / 3) ? random.next() * 0.1 : 0,
     },
     config: presetConfig('local', drawOverrides(random)),
     pace: 1,
@@ -70,8 +70,12 @@ export function drawChaosPlan(seed: number): ChaosPlan {
     faultPauseMs: between(random, 200, 3_000),
     workPauseMs: between(random, 20, 300),
   }
-  const reportsDown = chance(1 / 4)
-  return { ...plan, reportsDown, config: chance(1 / 4) ? { ...plan.config, ...SLOW_WRITES } : plan.config }
+  const reportsDown = withProbability(1 / 4)
+  return {
+    ...plan,
+    reportsDown,
+    config: withProbability(1 / 4) ? { ...plan.config, ...SLOW_WRITES } : plan.config,
+  }
 }
 
 function drawLinks(random: RandomStream): LinkQuality {
@@ -94,13 +98,13 @@ const MAX_LINK_PACE = 4
 const FEW_WAITING = 40
 
 /** Adds other presets, more nodes, drifting clocks and further faults. */
-export function drawWildPlan(seed: number): ChaosPlan {
+export function drawExtendedPlan(seed: number): ChaosPlan {
   const plan = drawChaosPlan(seed)
   const random = seededStream(seed, 'wild')
-  const chance = (share: number) => random.next() < share
+  const withProbability = (share: number) => random.next() < share
   const preset = drawPreset(random.next())
   const pace = TIMING_PRESETS[preset].probeIntervalMs / TIMING_PRESETS.local.probeIntervalMs
-  const isBig = chance(BIG_SHARE)
+  const isBig = withProbability(BIG_SHARE)
   return {
     ...plan,
     pace,
@@ -111,8 +115,8 @@ export function drawWildPlan(seed: number): ChaosPlan {
     workPauseMs: plan.workPauseMs * pace,
     links: slowed(plan.links, Math.min(pace, MAX_LINK_PACE)),
     config: paced(plan.config, preset, pace),
-    driftShare: chance(1 / 2) ? random.next() * MAX_DRIFT : 0,
-    extras: EXTRA_FAULTS.filter(() => chance(1 / 2)),
+    driftShare: withProbability(1 / 2) ? random.next() * MAX_DRIFT : 0,
+    extras: EXTRA_FAULTS.filter(() => withProbability(1 / 2)),
   }
 }
 
@@ -150,20 +154,20 @@ function paced(local: EngineConfig, preset: TimingPreset, pace: number): EngineC
 }
 
 function drawOverrides(random: RandomStream): Partial<EngineConfig> {
-  const chance = (share: number) => random.next() < share
+  const withProbability = (share: number) => random.next() < share
   return {
-    detector: chance(1 / 4) ? 'phi' : 'swim',
-    lifeguard: !chance(1 / 4),
-    order: chance(1 / 2) ? 'newest' : 'smallest-lag',
-    dedup: chance(1 / 2) ? 'window' : 'bloom',
+    detector: withProbability(1 / 4) ? 'phi' : 'swim',
+    lifeguard: !withProbability(1 / 4),
+    order: withProbability(1 / 2) ? 'newest' : 'smallest-lag',
+    dedup: withProbability(1 / 2) ? 'window' : 'bloom',
     fanout: 1 + integerBelow(random, 5),
     extraPeers: integerBelow(random, 3),
-    eagerBytes: chance(1 / 4) ? 64 : 4096,
+    eagerBytes: withProbability(1 / 4) ? 64 : 4096,
     state: {
       ...DEFAULT_STATE_OPTIONS,
       eventRetentionMs: RETENTION_MS,
       doubtMs: DOUBT_MS,
-      tombstoneGraceMs: chance(1 / 2)
+      tombstoneGraceMs: withProbability(1 / 2)
         ? between(random, 1_000, 5_000)
         : DEFAULT_STATE_OPTIONS.tombstoneGraceMs,
     },

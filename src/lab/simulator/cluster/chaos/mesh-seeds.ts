@@ -2,7 +2,7 @@ import { type CheckedSeed, checkSeed, failedSeeds, total } from '../../campaign.
 import { addCounts } from '../../world/trace.ts'
 import { type EngineSabotage, FRAME_FAULTS } from '../cluster-world.ts'
 import { CHAOS_FAULTS } from './chaos-faults.ts'
-import { drawWildPlan, EXTRA_FAULTS } from './chaos-plan.ts'
+import { drawExtendedPlan, EXTRA_FAULTS } from './chaos-plan.ts'
 import { type ChaosOptions, type ChaosReport, runChaos } from './run-chaos.ts'
 
 export interface MeshSeedOptions {
@@ -24,7 +24,7 @@ export const MESH_SEEDS_THAT_COVER = 100
 
 /** A mesh under random faults that follow from the seed. `show` gets every line of its trace. */
 export function runMeshSeed(seed: number, options: Omit<ChaosOptions, 'plan'> = {}): ChaosReport {
-  return runChaos(seed, { ...options, plan: drawWildPlan(seed) })
+  return runChaos(seed, { ...options, plan: drawExtendedPlan(seed) })
 }
 
 export function checkMeshSeed(

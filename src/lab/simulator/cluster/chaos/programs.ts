@@ -15,26 +15,26 @@ export class Programs {
   readonly #world: ClusterWorld
   readonly #random: RandomStream
   readonly #keys = new Map<SimNode, Map<string, string>>()
-  readonly #onActed: (node: SimNode) => void
+  readonly #onWrite: (node: SimNode) => void
   #count = 0
 
-  constructor(world: ClusterWorld, random: RandomStream, onActed: (node: SimNode) => void = () => {}) {
+  constructor(world: ClusterWorld, random: RandomStream, onWrite: (node: SimNode) => void = () => {}) {
     this.#world = world
     this.#random = random
-    this.#onActed = onActed
+    this.#onWrite = onWrite
   }
 
   /** The correct keys of a process, with the stamps at the start of their values. */
-  keysOf(node: SimNode): ReadonlyMap<string, string> {
+  getKeys(node: SimNode): ReadonlyMap<string, string> {
     return this.#keys.get(node) ?? new Map()
   }
 
-  doSomething(): void {
+  runRandomAction(): void {
     const { live } = this.#world
     const node = live[integerBelow(this.#random, live.length)]
     if (!node || node.isStalled) return
     this.#act(node)
-    this.#onActed(node)
+    this.#onWrite(node)
   }
 
   #act(node: SimNode): void {
@@ -61,17 +61,17 @@ export class Programs {
   /** Writes that the engine refuses for lack of room do not count. */
   #set(node: SimNode, key: string, extraBytes: number): void {
     const before = node.engine.status().overloads
-    const stamp = stampOf(node.generation, this.#count++)
+    const stamp = formatStamp(node.generation, this.#count++)
     const bytes = new Uint8Array(stamp.length + extraBytes)
     bytes.set(new TextEncoder().encode(stamp))
     node.command({ kind: 'set', key, type: 0, bytes })
-    if (node.engine.status().overloads === before) this.#mapOf(node).set(key, stamp)
+    if (node.engine.status().overloads === before) this.#getKeyMap(node).set(key, stamp)
   }
 
   #delete(node: SimNode, key: string): void {
     const before = node.engine.status().overloads
     node.command({ kind: 'delete', key })
-    if (node.engine.status().overloads === before) this.#mapOf(node).delete(key)
+    if (node.engine.status().overloads === before) this.#getKeyMap(node).delete(key)
   }
 
   #broadcast(node: SimNode): void {
@@ -80,7 +80,7 @@ export class Programs {
     node.command({ kind: 'broadcast', id: name, name, bytes: new Uint8Array(8) })
   }
 
-  #mapOf(node: SimNode): Map<string, string> {
+  #getKeyMap(node: SimNode): Map<string, string> {
     const known = this.#keys.get(node)
     if (known) return known
     const map = new Map<string, string>()
@@ -92,10 +92,10 @@ export class Programs {
 const DIGITS = 9
 
 /** Stamps of an owner grow with time, across its generations. */
-function stampOf(generation: number, count: number): string {
+function formatStamp(generation: number, count: number): string {
   return `${String(generation).padStart(DIGITS, '0')}.${String(count).padStart(DIGITS, '0')}`
 }
 
-export function stampIn(bytes: Uint8Array): string {
+export function parseStamp(bytes: Uint8Array): string {
   return String.fromCharCode(...bytes.subarray(0, 2 * DIGITS + 1))
 }

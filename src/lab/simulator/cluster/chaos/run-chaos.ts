@@ -1,6 +1,6 @@
 import { between, type RandomStream, seededStream } from '../../../../base/rng.ts'
 import { addCounts, Tally, Trace } from '../../world/trace.ts'
-import { ClusterWorld, type EngineSabotage, NO_DELAY, SOUND_FRAMES } from '../cluster-world.ts'
+import { ClusterWorld, type EngineSabotage, NO_DELAY, NO_FRAME_FAULTS } from '../cluster-world.ts'
 import { Supervisor, UsedGenerations } from '../supervisor.ts'
 import { isSettled } from '../checks.ts'
 import { ChaosFaults } from './chaos-faults.ts'
@@ -26,31 +26,31 @@ export type ChaosReport = ReturnType<typeof runChaos>
 export function runChaos(seed: number, options: ChaosOptions = {}) {
   const { plan = drawChaosPlan(seed), show, sabotage } = options
   const { config, links, nodes, reportsDown, pace, driftShare } = plan
-  const around = { maxFrames: MAX_FRAMES, reportsDown, driftShare, ...(sabotage && { sabotage }) }
-  const world = new ClusterWorld({ seed, nodes, config, links, ...around })
+  const worldOptions = { maxFrames: MAX_FRAMES, reportsDown, driftShare, ...(sabotage && { sabotage }) }
+  const world = new ClusterWorld({ seed, nodes, config, links, ...worldOptions })
   const trace = new Trace(() => world.nowMs, show)
   world.trace = trace
   const counts = new Tally()
   if (driftShare > 0) counts.add('clock drift', nodes)
-  const programs = new Programs(world, seededStream(seed, 'programs'), (node) => safety.acted(node))
+  const programs = new Programs(world, seededStream(seed, 'programs'), (node) => safety.recordWrite(node))
   const safety = new Safety(programs, plan)
-  const faults = breaking(world, plan, counts, safety)
+  const faults = createFaults(world, plan, counts, safety)
   world.onEvent((node, event, nowMs) => safety.see(node, event, nowMs))
   world.wire.faults = plan.frames
   for (const node of world.nodes) faults.join(node)
   world.play(plan.quietMs)
   const endMs = world.nowMs + plan.faultsMs
   const random = seededStream(seed, 'pace')
-  repeat(world, plan.faultPauseMs, endMs, random, () => faults.breakSomething())
-  repeat(world, plan.workPauseMs, endMs, random, () => programs.doSomething())
+  repeat(world, plan.faultPauseMs, endMs, random, () => faults.injectRandomFault())
+  repeat(world, plan.workPauseMs, endMs, random, () => programs.runRandomAction())
   world.play(plan.faultsMs)
 
-  world.wire.faults = SOUND_FRAMES
+  world.wire.faults = NO_FRAME_FAULTS
   world.links.quality = NO_DELAY
   faults.heal()
   const healedMs = world.nowMs
-  const isWhole = () => isSettled(world.live) && unsettled(world.live, programs).length === 0
-  world.playUntil(isWhole, SETTLE_LIMIT_MS * pace, STEP_MS * pace)
+  const hasConverged = () => isSettled(world.live) && unsettled(world.live, programs).length === 0
+  world.playUntil(hasConverged, SETTLE_LIMIT_MS * pace, STEP_MS * pace)
   return {
     seed,
     plan,
@@ -61,7 +61,7 @@ export function runChaos(seed: number, options: ChaosOptions = {}) {
     ],
     settledMs: world.nowMs - healedMs,
     virtualMs: world.nowMs,
-    faults: addCounts(counts.counts(), world.faultsMet.counts()),
+    faults: addCounts(counts.counts(), world.injectedFaults.counts()),
     broadcasts: programs.broadcasts.report().sent,
     frames: world.frames(),
     traceHash: trace.hash(),
@@ -70,7 +70,7 @@ export function runChaos(seed: number, options: ChaosOptions = {}) {
 }
 
 /** Creates the faults, and a supervisor for processes that the mesh refuses, if the plan can cause them. */
-function breaking(world: ClusterWorld, plan: ChaosPlan, counts: Tally, safety: Safety): ChaosFaults {
+function createFaults(world: ClusterWorld, plan: ChaosPlan, counts: Tally, safety: Safety): ChaosFaults {
   const generations = new UsedGenerations()
   for (const node of world.nodes) generations.add(node)
   world.onStart = (node) => generations.add(node)

@@ -3,7 +3,7 @@ import type { Violation } from '../../world/trace.ts'
 import { unsettledMembers } from '../checks.ts'
 import type { SimNode } from '../sim-node.ts'
 import type { ChaosPlan } from './chaos-plan.ts'
-import { LIMITED_BROADCAST, type Programs, stampIn } from './programs.ts'
+import { LIMITED_BROADCAST, type Programs, parseStamp } from './programs.ts'
 
 /** Invariants that must hold at every moment, whatever the faults. */
 export class Safety {
@@ -23,7 +23,7 @@ export class Safety {
   }
 
   /** To be called after a node's program has acted, when its queues are longest. */
-  acted(node: SimNode): void {
+  recordWrite(node: SimNode): void {
     const { waitingWrites } = node.engine.status()
     if (waitingWrites > this.#maxWaiting)
       this.#violated('no queue outgrows its bound', `${waitingWrites} changes wait at ${node.name}`)
@@ -35,7 +35,7 @@ export class Safety {
     switch (event.kind) {
       case 'entry':
         if (event.entry.kind !== 'value' || event.owner === node.name) return
-        return this.#value(node, `${event.owner} ${event.entry.key}`, stampIn(event.entry.bytes))
+        return this.#value(node, `${event.owner} ${event.entry.key}`, parseStamp(event.entry.bytes))
       case 'displaced':
         if (this.contested.has(node.name)) return
         return this.#violated('no member is displaced', `${node.name} by generation ${event.generation}`)
@@ -66,19 +66,19 @@ export class Safety {
 
 /** What is still wrong after healing: nodes must agree, and hold exactly the keys of their owners. */
 export function unsettled(live: readonly SimNode[], programs: Programs): Violation[] {
-  return [...unsettledMembers(live), ...live.flatMap((node) => keyFaults(node, live, programs))]
+  return [...unsettledMembers(live), ...live.flatMap((node) => keyViolations(node, live, programs))]
 }
 
-function keyFaults({ name, engine }: SimNode, live: readonly SimNode[], programs: Programs): Violation[] {
+function keyViolations({ name, engine }: SimNode, live: readonly SimNode[], programs: Programs): Violation[] {
   const rule = "everyone has the owners' keys"
   return live.flatMap((owner) => {
-    const held = new Map([...engine.entries(owner.name)].map(({ key, bytes }) => [key, stampIn(bytes)]))
-    const truth = programs.keysOf(owner)
-    const lacking = [...truth].filter(([key, stamp]) => held.get(key) !== stamp).map(([key]) => key)
-    const extra = [...held.keys()].filter((key) => !truth.has(key))
-    if (lacking.length + extra.length === 0) return []
+    const stored = new Map([...engine.entries(owner.name)].map(({ key, bytes }) => [key, parseStamp(bytes)]))
+    const truth = programs.getKeys(owner)
+    const missing = [...truth].filter(([key, stamp]) => stored.get(key) !== stamp).map(([key]) => key)
+    const extra = [...stored.keys()].filter((key) => !truth.has(key))
+    if (missing.length + extra.length === 0) return []
     return [
-      { rule, detail: `${name} of ${owner.name}: lacks ${lacking.join()}, has ${extra.join()} too many` },
+      { rule, detail: `${name} of ${owner.name}: lacks ${missing.join()}, has ${extra.join()} too many` },
     ]
   })
 }

@@ -5,23 +5,23 @@ import { type EngineConfig, presetConfig } from '../../../../mesh/engine/config.
 import type { MeshEvent } from '../../../../mesh/engine/port.ts'
 import { DEFAULT_STATE_OPTIONS } from '../../../../mesh/state/options.ts'
 import { type ClusterRunOptions, timingOf } from '../cluster-options.ts'
-import { ClusterWorld, SOUND_FRAMES } from '../cluster-world.ts'
+import { ClusterWorld, NO_FRAME_FAULTS } from '../cluster-world.ts'
 import { joinBySeeds, Supervisor, UsedGenerations } from '../supervisor.ts'
 import { drawClock, type SimNode } from '../sim-node.ts'
 import { isSettled, unsettledMembers } from '../checks.ts'
 import {
-  accuracyOf,
+  measureAccuracy,
   type AccuracySample,
   timelineEvent,
   type TimelineEvent,
   type TimelineKind,
   TimelineLog,
-  viewsOf,
+  collectViews,
 } from './views.ts'
 import { BroadcastWatch, DeathWatch, KeyWatch } from './watches.ts'
-import { type FrameText, frameText } from './frame-text.ts'
+import { type FrameDescription, describeFrame } from './describe-frame.ts'
 import { KeyPrograms } from './key-programs.ts'
-import { MistakeCount, TrafficCount } from './counts.ts'
+import { FalsePositiveCounter, TrafficCount } from './counts.ts'
 import { PartitionWatch } from './partition-watch.ts'
 import { ScheduledFaults } from './scheduled-faults.ts'
 
@@ -44,7 +44,7 @@ const SKEW_MS = 10_000
 export type ClusterReport = ReturnType<ClusterRun['report']>
 
 /** A frame as an observer sees it. */
-export interface TracedMessage extends FrameText {
+export interface TracedMessage extends FrameDescription {
   readonly atMs: number
   readonly messageId: number
   readonly from: string
@@ -87,7 +87,7 @@ class ClusterRun {
   readonly #trace: Trace
   readonly #timeline: TimelineLog
   readonly #faults: ScheduledFaults
-  readonly #mistakes: MistakeCount
+  readonly #falsePositives: FalsePositiveCounter
   readonly #keys: KeyPrograms
   readonly #partitions: PartitionWatch
   readonly #supervisor: Supervisor
@@ -107,7 +107,7 @@ class ClusterRun {
   constructor(options: ClusterRunOptions, observer: ClusterObserver) {
     this.#options = options
     this.#observer = observer
-    this.#config = configOf(options)
+    this.#config = toEngineConfig(options)
     this.#zeroMs = options.joinWithinMs + FORM_INTERVALS * this.#intervalMs
     const { seed, nodes, links, reportsDown, driftShare, merge, schedule } = options
     const world = new ClusterWorld({ seed, nodes, links, reportsDown, driftShare, config: this.#config })
@@ -132,9 +132,9 @@ class ClusterRun {
       join,
       note: (kind, subject) => this.#note(kind, subject),
       onKill: (node) => this.#deaths.died(node, world.live, this.#nowMs),
-      onPartition: (groups, sides) => this.#partitions.began(groups, sides, () => this.#nowMs),
+      onPartition: (groups, sides) => this.#partitions.start(groups, sides, () => this.#nowMs),
     })
-    this.#mistakes = new MistakeCount(world, this.#faults, this.#intervalMs)
+    this.#falsePositives = new FalsePositiveCounter(world, this.#faults, this.#intervalMs)
     this.#keys = new KeyPrograms(world, merge, this.#random('keys'), (node) => this.#skewMs(node))
     this.#partitions = new PartitionWatch(world, this.#keys, this.#intervalMs / CHECKS_PER_INTERVAL)
     world.onStart = (node) => this.#started(node)
@@ -172,7 +172,7 @@ class ClusterRun {
     const { duplicateShare, corruptShare } = wire.faults
     this.#partitions.endAll()
     const wasFaulty = lossShare + heldUpShare + duplicateShare + corruptShare > 0
-    wire.faults = SOUND_FRAMES
+    wire.faults = NO_FRAME_FAULTS
     links.quality = { ...links.quality, lossShare: 0, heldUpShare: 0 }
     if (this.#faults.heal() || wasFaulty) this.#note('heal', 'everything')
     const healedMs = this.#world.nowMs
@@ -197,7 +197,7 @@ class ClusterRun {
       durationMs,
       accuracy: this.#accuracy,
       deaths: this.#deaths.reports(),
-      mistakes: this.#mistakes.mistakes(),
+      mistakes: this.#falsePositives.mistakes(),
       traffic: this.#traffic.traffic(
         Array.from({ length: nodes }, (_, index) => nodeName(index)),
         durationMs,
@@ -206,13 +206,13 @@ class ClusterRun {
       partitions: this.#partitions.reports(),
       broadcasts: this.#broadcasts.report(),
       timeline: this.#timeline.timeline(),
-      faults: addCounts(this.#faults.counts.counts(), this.#world.faultsMet.counts()),
+      faults: addCounts(this.#faults.counts.counts(), this.#world.injectedFaults.counts()),
       /** Broken invariants, and what had not recovered in time after healing. */
       violations: this.#violations(live),
       /** From healing to full agreement. Absent if that took longer than `settleLimitMs`. */
       settledAfterMs: this.#settledAfterMs,
       settleLimitMs: this.#limitMs,
-      ...viewsOf(live),
+      ...collectViews(live),
       traceHash: this.#trace.hash(),
       traceLength: this.#trace.length,
     }
@@ -251,7 +251,7 @@ class ClusterRun {
     this.#keyWatch.see(node, event, nowMs)
     this.#broadcasts.see(node, event, nowMs)
     this.#deaths.see(node, event, nowMs)
-    this.#mistakes.see(node, event)
+    this.#falsePositives.see(node, event)
     this.#supervisor.see(node, event)
     if (event.kind === 'fault' && this.#options.frames.corruptShare === 0)
       this.#unreadable.push({ rule: 'sound frames are understood', detail: `${node.name}: ${event.reason}` })
@@ -271,7 +271,7 @@ class ClusterRun {
       to: this.#world.at(to)?.name ?? to,
       bytes: frame.length,
       dropped: !arrives,
-      ...frameText(frame),
+      ...describeFrame(frame),
     })
   }
 
@@ -296,15 +296,15 @@ class ClusterRun {
     for (let index = 0; index < count; index++) {
       this.#world.scheduler.after((index + random.next()) * gapMs, () => {
         const { live } = this.#world
-        const able = live.filter((node) => !node.isStalled)
-        const node = able[integerBelow(random, able.length)]
+        const runnable = live.filter((node) => !node.isStalled)
+        const node = runnable[integerBelow(random, runnable.length)]
         if (node) act(node, live)
       })
     }
   }
 
   #sample(): void {
-    this.#accuracy.push(accuracyOf(this.#world, this.#nowMs))
+    this.#accuracy.push(measureAccuracy(this.#world, this.#nowMs))
   }
 
   #isSettled(): boolean {
@@ -323,10 +323,10 @@ class ClusterRun {
   }
 
   #violations(live: readonly SimNode[]): Violation[] {
-    const unlike = this.#keys
+    const disagreeing = this.#keys
       .disagreeing(live)
       .map(({ name }) => ({ rule: 'all keys are the same everywhere', detail: `not at ${name}` }))
-    return [...this.#unreadable, ...this.#broadcasts.violations(), ...unsettledMembers(live), ...unlike]
+    return [...this.#unreadable, ...this.#broadcasts.violations(), ...unsettledMembers(live), ...disagreeing]
   }
 
   #skewMs({ address }: SimNode): number {
@@ -335,12 +335,12 @@ class ClusterRun {
   }
 }
 
-function configOf(options: ClusterRunOptions): EngineConfig {
+function toEngineConfig(options: ClusterRunOptions): EngineConfig {
   const { preset, detector, fanout, durationMs } = options
   const timing = timingOf(options)
   // Long enough to repair the first broadcast after the longest partition.
-  const wholeMs = durationMs + SETTLE_LIMIT_INTERVALS * timing.probeIntervalMs
+  const totalMs = durationMs + SETTLE_LIMIT_INTERVALS * timing.probeIntervalMs
   const { eventRetentionMs } = DEFAULT_STATE_OPTIONS
-  const state = { ...DEFAULT_STATE_OPTIONS, eventRetentionMs: Math.max(eventRetentionMs, wholeMs) }
+  const state = { ...DEFAULT_STATE_OPTIONS, eventRetentionMs: Math.max(eventRetentionMs, totalMs) }
   return presetConfig(preset, { timing, detector, fanout, state })
 }

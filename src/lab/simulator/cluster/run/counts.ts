@@ -9,7 +9,7 @@ import type { ScheduledFaults } from './scheduled-faults.ts'
 const GRACE_INTERVALS = 30
 
 /** Counts suspicions and deaths, and which of them were wrong. */
-export class MistakeCount {
+export class FalsePositiveCounter {
   readonly #world: ClusterWorld
   readonly #faults: ScheduledFaults
   readonly #graceMs: number

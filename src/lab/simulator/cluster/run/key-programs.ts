@@ -71,18 +71,20 @@ export class KeyPrograms {
     const value = `write ${this.#count++} by ${name}`
     switch (this.#merge) {
       case 'lww':
-        return keys.change(key, lwwJson, (held, stamp) =>
-          held ? held.write(stamp, value) : new LwwRegister(jsonCodec, stamp, value),
+        return keys.change(key, lwwJson, (current, stamp) =>
+          current ? current.write(stamp, value) : new LwwRegister(jsonCodec, stamp, value),
         )
       case 'max': {
         const drawn = integerBelow(this.#random, HIGHEST)
-        return keys.change(key, maximum, (held = 0) => Math.max(held, drawn))
+        return keys.change(key, maximum, (current = 0) => Math.max(current, drawn))
       }
       case 'vector':
-        return keys.change(key, mvJson, (held = MvRegister.empty(jsonCodec)) => held.write(name, value))
+        return keys.change(key, mvJson, (current = MvRegister.empty(jsonCodec)) => current.write(name, value))
       case 'crdt':
         // Each process has a count of its own, since a restarted one has lost the count before.
-        return keys.change(key, gCounter, (held = GCounter.empty) => held.increment(`${name}/${generation}`))
+        return keys.change(key, gCounter, (current = GCounter.empty) =>
+          current.increment(`${name}/${generation}`),
+        )
     }
   }
 
@@ -101,8 +103,8 @@ export class KeyPrograms {
 
   /** The processes whose values differ from those of the first. */
   disagreeing(live: readonly SimNode[]): SimNode[] {
-    const texts = live.map((node) => JSON.stringify([...this.valuesAt(node)]))
-    return live.filter((_, index) => texts[index] !== texts[0])
+    const serialized = live.map((node) => JSON.stringify([...this.valuesAt(node)]))
+    return live.filter((_, index) => serialized[index] !== serialized[0])
   }
 
   /** Timers of a dead process never fire, those of a stalled one when it continues. */

@@ -36,7 +36,7 @@ export class PartitionWatch {
   }
 
   /** Returns a function to call just before the partition ends. `nowMs` is the clock of the report. */
-  began(groups: readonly NodeSet[], sides: readonly string[], nowMs: () => number): () => void {
+  start(groups: readonly NodeSet[], sides: readonly string[], nowMs: () => number): () => void {
     const fromMs = nowMs()
     const end = () => {
       if (!this.#running.delete(end)) return

@@ -29,30 +29,30 @@ export interface FaultDeps {
 /** Injects the scheduled faults. `heal` ends those that are still active. */
 export class ScheduledFaults {
   readonly counts = new Tally()
-  readonly #parts: FaultDeps
+  readonly #deps: FaultDeps
   /** Present and past ones, to tell which deaths are no mistakes of the detector. */
   readonly #separations: Array<{ readonly separates: Separates; untilMs: number }> = []
   /** Those that stop frames now. */
-  readonly #walls = new Set<Separates>()
+  readonly #blocks = new Set<Separates>()
   readonly #paused = new Map<number, number>()
   readonly #slowed = new Set<number>()
   readonly #down = new Set<number>()
   readonly #indexOf = new Map<string, number>()
   #isHealed = false
 
-  constructor(parts: FaultDeps) {
-    this.#parts = parts
-    for (const [index, { address }] of parts.world.nodes.entries()) this.#indexOf.set(address, index)
+  constructor(deps: FaultDeps) {
+    this.#deps = deps
+    for (const [index, { address }] of deps.world.nodes.entries()) this.#indexOf.set(address, index)
   }
 
   /** Starts the schedule now. Faults at or after `endMs` are left out. */
   begin(endMs: number): void {
-    const { schedule, world, onPartition } = this.#parts
+    const { schedule, world, onPartition } = this.#deps
     for (const partition of schedule.partitions)
       this.#span(partition, endMs, () => {
         const sides = partition.groups.map(shownSet)
         const ends = onPartition(partition.groups, sides)
-        const heal = this.#wall('partition', sides.join('|'), partitionBetween(partition))
+        const heal = this.#block('partition', sides.join('|'), partitionBetween(partition))
         return () => {
           ends()
           heal()
@@ -61,7 +61,7 @@ export class ScheduledFaults {
     for (const cut of schedule.cuts) {
       const arrow = cut.bothWays ? '<>' : '>'
       const shown = `${shownSet(cut.from)}${arrow}${shownSet(cut.to)}`
-      this.#span(cut, endMs, () => this.#wall('cut', shown, cutBetween(cut)))
+      this.#span(cut, endMs, () => this.#block('cut', shown, cutBetween(cut)))
     }
     for (const { nodes, ...span } of schedule.pauses)
       this.#span(span, endMs, () => this.#each(nodes, (node) => this.#pause(node)))
@@ -78,23 +78,23 @@ export class ScheduledFaults {
         () => void this.#each(restart.nodes, (node) => this.#restart(node, restart)),
       )
     if (schedule.churn) this.#nextChurn(schedule.churn, world.nowMs, endMs)
-    world.links.cutOff = (from, to) => this.#isWalledOff(from, to)
+    world.links.cutOff = (from, to) => this.#isBlocked(from, to)
   }
 
   /** Ends all active faults. Returns whether there were any. */
   heal(): boolean {
-    const { world } = this.#parts
-    const wasWrong = this.#walls.size + this.#paused.size + this.#slowed.size + this.#down.size > 0
+    const { world } = this.#deps
+    const wasWrong = this.#blocks.size + this.#paused.size + this.#slowed.size + this.#down.size > 0
     this.#isHealed = true
     for (const one of this.#separations) one.untilMs = Math.min(one.untilMs, world.nowMs)
-    this.#walls.clear()
+    this.#blocks.clear()
     world.links.cutOff = undefined
     for (const [index, node] of world.nodes.entries()) {
       world.links.slow(node.address, 0)
       if (this.#paused.has(index) && node.isAlive) node.goOn()
     }
     this.#paused.clear()
-    for (const index of this.#down) this.#comeBack(index)
+    for (const index of this.#down) this.#rejoin(index)
     return wasWrong
   }
 
@@ -107,7 +107,7 @@ export class ScheduledFaults {
   }
 
   #moment(atMs: number, endMs: number, act: () => void): void {
-    const { scheduler } = this.#parts.world
+    const { scheduler } = this.#deps.world
     if (atMs >= endMs) return
     scheduler.after(atMs, () => {
       if (!this.#isHealed) act()
@@ -132,31 +132,31 @@ export class ScheduledFaults {
   #separate(separates: Separates): () => void {
     const separation = { separates, untilMs: Number.POSITIVE_INFINITY }
     this.#separations.push(separation)
-    return () => (separation.untilMs = this.#parts.world.nowMs)
+    return () => (separation.untilMs = this.#deps.world.nowMs)
   }
 
-  #wall(kind: 'partition' | 'cut', shown: string, separates: Separates): () => void {
+  #block(kind: 'partition' | 'cut', shown: string, separates: Separates): () => void {
     const end = this.#separate(separates)
-    this.#walls.add(separates)
+    this.#blocks.add(separates)
     this.#met(kind, shown)
     return () => {
       end()
-      this.#walls.delete(separates)
-      this.#parts.note('heal', shown)
+      this.#blocks.delete(separates)
+      this.#deps.note('heal', shown)
     }
   }
 
-  #isWalledOff(from: string, to: string): boolean {
-    if (this.#walls.size === 0) return false
+  #isBlocked(from: string, to: string): boolean {
+    if (this.#blocks.size === 0) return false
     const [one, other] = [this.#indexOf.get(from), this.#indexOf.get(to)]
     if (one === undefined || other === undefined) return false
-    for (const separates of this.#walls) if (separates(one, other)) return true
+    for (const separates of this.#blocks) if (separates(one, other)) return true
     return false
   }
 
   /** Overlapping pauses of a node end with the last one. */
   #pause(index: number): (() => void) | undefined {
-    const { world, note } = this.#parts
+    const { world, note } = this.#deps
     const node = world.node(index)
     if (!node.isAlive) return undefined
     this.#met('pause', node.name)
@@ -175,7 +175,7 @@ export class ScheduledFaults {
   }
 
   #slow(index: number, byMs: number): () => void {
-    const { world, note } = this.#parts
+    const { world, note } = this.#deps
     const { address, name } = world.node(index)
     this.#met('slow', name)
     world.links.slow(address, byMs)
@@ -188,7 +188,7 @@ export class ScheduledFaults {
   }
 
   #kill(index: number): void {
-    const { world, onKill } = this.#parts
+    const { world, onKill } = this.#deps
     const node = world.node(index)
     if (!node.isAlive) return
     this.#met('kill', node.name)
@@ -197,7 +197,7 @@ export class ScheduledFaults {
   }
 
   #leave(index: number): void {
-    const { world, leaveMs } = this.#parts
+    const { world, leaveMs } = this.#deps
     const node = world.node(index)
     if (!node.isAlive || node.isStalled) return
     this.#met('leave', node.name)
@@ -206,7 +206,7 @@ export class ScheduledFaults {
   }
 
   #restart(index: number, { state }: Pick<Restart, 'state'>): void {
-    const { world, generations, onKill } = this.#parts
+    const { world, generations, onKill } = this.#deps
     const before = world.node(index)
     if (before.isAlive) onKill(before)
     const old = state === 'lost' ? generations.unusedBelow(before) : undefined
@@ -215,44 +215,44 @@ export class ScheduledFaults {
   }
 
   #start(index: number, generation?: number): void {
-    const { world, join, note } = this.#parts
+    const { world, join, note } = this.#deps
     const { name, address } = world.node(index)
     this.#down.delete(index)
     note('start', name)
     join(world.start(name, address, generation === undefined ? {} : { generation }))
   }
 
-  #nextChurn(churn: Churn, beganMs: number, endMs: number): void {
-    const { world, random } = this.#parts
+  #nextChurn(churn: Churn, startedMs: number, endMs: number): void {
+    const { world, random } = this.#deps
     const { perSecond, fromMs, toMs } = churn
     const pauseMs = between(random, 0, 2_000 / perSecond)
-    const atMs = Math.max(fromMs, world.nowMs - beganMs) + pauseMs
+    const atMs = Math.max(fromMs, world.nowMs - startedMs) + pauseMs
     if (atMs >= Math.min(toMs, endMs)) return
-    this.#moment(beganMs + atMs - world.nowMs, Number.POSITIVE_INFINITY, () => {
+    this.#moment(startedMs + atMs - world.nowMs, Number.POSITIVE_INFINITY, () => {
       this.#churnOne()
-      this.#nextChurn(churn, beganMs, endMs)
+      this.#nextChurn(churn, startedMs, endMs)
     })
   }
 
   /** Never the first node, through which the others join. */
   #churnOne(): void {
-    const { world, random, intervalMs } = this.#parts
+    const { world, random, intervalMs } = this.#deps
     if (world.nodes.length < 2) return
     const index = 1 + integerBelow(random, world.nodes.length - 1)
     const downMs = between(random, SHORTEST_DOWN_INTERVALS, LONGEST_DOWN_INTERVALS) * intervalMs
     if (!world.node(index).isAlive) return
     this.#kill(index)
     this.#down.add(index)
-    this.#moment(downMs, Number.POSITIVE_INFINITY, () => this.#comeBack(index))
+    this.#moment(downMs, Number.POSITIVE_INFINITY, () => this.#rejoin(index))
   }
 
-  #comeBack(index: number): void {
-    if (this.#down.has(index) && !this.#parts.world.node(index).isAlive) this.#start(index)
+  #rejoin(index: number): void {
+    if (this.#down.has(index) && !this.#deps.world.node(index).isAlive) this.#start(index)
   }
 
   #met(kind: TimelineKind, subject: string): void {
     this.counts.add(kind)
-    this.#parts.note(kind, subject)
+    this.#deps.note(kind, subject)
   }
 }
 

@@ -4,9 +4,9 @@ import { contains, type Cut, type Partition } from '../../world/schedule.ts'
 export type Separates = (from: number, to: number) => boolean
 
 export function partitionBetween({ groups }: Partition): Separates {
-  const groupOf = (node: number) => groups.findIndex((group) => contains(group, node))
+  const findGroup = (node: number) => groups.findIndex((group) => contains(group, node))
   return (from, to) => {
-    const [one, other] = [groupOf(from), groupOf(to)]
+    const [one, other] = [findGroup(from), findGroup(to)]
     return one !== other && one !== -1 && other !== -1
   }
 }

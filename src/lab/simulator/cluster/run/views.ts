@@ -6,9 +6,9 @@ import type { SimNode } from '../sim-node.ts'
 const MAX_VIEW_ROWS = 10_000
 
 /** The member table of each node. Of many nodes only the first are included. */
-export function viewsOf(live: readonly SimNode[]) {
+export function collectViews(live: readonly SimNode[]) {
   const views = []
-  let room = MAX_VIEW_ROWS
+  let remaining = MAX_VIEW_ROWS
   for (const { name: observer, engine } of live) {
     const members = engine
       .members()
@@ -20,21 +20,21 @@ export function viewsOf(live: readonly SimNode[]) {
         incarnation,
       }))
       .toSorted((a, b) => (a.name < b.name ? -1 : 1))
-    room -= members.length
-    if (room < 0) break
+    remaining -= members.length
+    if (remaining < 0) break
     views.push({ observer, members })
   }
   return { views, viewsLeftOut: live.length - views.length }
 }
 
 /** How right the member tables of all live nodes are at one moment. */
-export type AccuracySample = ReturnType<typeof accuracyOf>
+export type AccuracySample = ReturnType<typeof measureAccuracy>
 
 /**
  * Compares what live nodes hold of each other with the truth. `missing`, `suspected` and `lingering` are pairs with a live
  * node held dead or unknown, a live node held suspect, and a gone node held live.
  */
-export function accuracyOf(world: ClusterWorld, atMs: number) {
+export function measureAccuracy(world: ClusterWorld, atMs: number) {
   const { live } = world
   const truth = new Map<string, SimNode>()
   for (const node of live) truth.set(node.name, node)
@@ -48,9 +48,9 @@ export function accuracyOf(world: ClusterWorld, atMs: number) {
     unseen.delete(observer.name)
     for (const { name, generation, status } of observer.engine.members()) {
       if (name === observer.name) continue
-      const isHeldLive = status === 'alive' || status === 'suspect'
+      const isConsideredLive = status === 'alive' || status === 'suspect'
       const isLive = truth.get(name)?.generation === generation
-      if (!isHeldLive) continue
+      if (!isConsideredLive) continue
       if (!isLive) {
         if (!truth.has(name)) sample.lingering += 1
         continue
@@ -97,17 +97,17 @@ const KINDS: Readonly<Partial<Record<MemberChange, TimelineKind>>> = {
 /** Events that nodes noticed and faults that were injected, in order and bounded. */
 export class TimelineLog {
   readonly #events: TimelineEvent[] = []
-  readonly #tell: (event: TimelineEvent) => void
+  readonly #notify: (event: TimelineEvent) => void
   #leftOut = 0
 
-  constructor(tell: (event: TimelineEvent) => void) {
-    this.#tell = tell
+  constructor(notify: (event: TimelineEvent) => void) {
+    this.#notify = notify
   }
 
   add(event: TimelineEvent): void {
     if (this.#events.length < MAX_TIMELINE) this.#events.push(event)
     else this.#leftOut += 1
-    this.#tell(event)
+    this.#notify(event)
   }
 
   timeline() {

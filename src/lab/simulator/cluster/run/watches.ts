@@ -21,8 +21,8 @@ interface Sent {
   readonly origin: SimNode
   readonly atMs: number
   /** Nodes that were connected with the origin then, and have to get it. */
-  readonly wanting: Set<SimNode>
-  readonly got: Set<SimNode>
+  readonly expected: Set<SimNode>
+  readonly received: Set<SimNode>
   lastMs: number
 }
 
@@ -34,7 +34,7 @@ export class BroadcastWatch {
   readonly #sent = new Map<string, Sent>()
   readonly #violations: Violation[] = []
   readonly #connections = new Connections()
-  #doubled = 0
+  #duplicateCount = 0
 
   send(origin: SimNode, live: readonly SimNode[], nowMs: number): void {
     const id = `${NAME}-${this.#sent.size}`
@@ -46,8 +46,8 @@ export class BroadcastWatch {
   add(id: string, origin: SimNode, live: readonly SimNode[], nowMs: number): void {
     const isConnected = (node: SimNode) =>
       (this.#connections.sinceMs(node, origin.name) ?? Number.POSITIVE_INFINITY) < nowMs
-    const wanting = new Set(live.filter(isConnected))
-    this.#sent.set(id, { origin, atMs: nowMs, wanting, got: new Set(), lastMs: nowMs })
+    const expected = new Set(live.filter(isConnected))
+    this.#sent.set(id, { origin, atMs: nowMs, expected, received: new Set(), lastMs: nowMs })
   }
 
   see(node: SimNode, event: MeshEvent, nowMs: number): void {
@@ -55,11 +55,11 @@ export class BroadcastWatch {
     if (event.kind !== 'broadcast') return
     const sent = this.#sent.get(event.name)
     if (!sent) return this.#violated('nothing is made up', `${event.name} at ${node.name}`)
-    if (sent.got.has(node)) {
-      this.#doubled += 1
+    if (sent.received.has(node)) {
+      this.#duplicateCount += 1
       this.#violated('no broadcast comes twice', `${event.name} at ${node.name}`)
     }
-    sent.got.add(node)
+    sent.received.add(node)
     sent.lastMs = nowMs
   }
 
@@ -69,9 +69,9 @@ export class BroadcastWatch {
 
   /** Broadcasts of surviving processes that are missing at surviving processes. */
   #missed(): Violation[] {
-    return [...this.#sent].flatMap(([id, { origin, wanting, got }]) =>
-      [...wanting]
-        .filter((node) => origin.isAlive && node.isAlive && !got.has(node))
+    return [...this.#sent].flatMap(([id, { origin, expected, received }]) =>
+      [...expected]
+        .filter((node) => origin.isAlive && node.isAlive && !received.has(node))
         .map((node) => ({ rule: 'no broadcast is lost', detail: `${id} of ${origin.name} at ${node.name}` })),
     )
   }
@@ -79,12 +79,12 @@ export class BroadcastWatch {
   /** Missing and repeated deliveries count as pairs of a broadcast and a node. */
   report() {
     const samples = [...this.#sent.values()]
-      .filter(({ got }) => got.size > 0)
+      .filter(({ received }) => received.size > 0)
       .map(({ atMs, lastMs }) => lastMs - atMs)
     return {
       sent: this.#sent.size,
       missed: this.#missed().length,
-      doubled: this.#doubled,
+      doubled: this.#duplicateCount,
       spread: spreadMs(samples),
     }
   }
@@ -100,7 +100,7 @@ interface KeyWrite {
   readonly version: number
   readonly atMs: number
   /** Nodes that were live then and have not seen this or a later write. */
-  readonly lacking: Set<SimNode>
+  readonly pending: Set<SimNode>
 }
 
 /** Measures how long each write takes to reach all nodes, as the writer's entry or a later one. */
@@ -111,16 +111,16 @@ export class KeyWatch {
   written(writer: SimNode, key: string, live: readonly SimNode[], nowMs: number): void {
     const version = writer.engine.get(writer.name, key)?.version
     if (version === undefined) return
-    const lacking = new Set(live.filter((node) => node !== writer))
-    if (lacking.size === 0) return
-    const at = placeOf(writer.name, key)
+    const pending = new Set(live.filter((node) => node !== writer))
+    if (pending.size === 0) return
+    const at = qualifiedKey(writer.name, key)
     const open = this.#open.get(at) ?? []
-    this.#open.set(at, [...open, { writer, key, version, atMs: nowMs, lacking }])
+    this.#open.set(at, [...open, { writer, key, version, atMs: nowMs, pending }])
   }
 
   see(node: SimNode, event: MeshEvent, nowMs: number): void {
     if (event.kind !== 'entry') return
-    const at = placeOf(event.owner, event.entry.key)
+    const at = qualifiedKey(event.owner, event.entry.key)
     const open = this.#open.get(at)
     if (!open) return
     const left = open.filter((write) => !this.#isDone(write, node, event.entry.version, nowMs))
@@ -133,16 +133,16 @@ export class KeyWatch {
     return spreadMs(this.#samples)
   }
 
-  #isDone({ version, atMs, lacking }: KeyWrite, node: SimNode, seen: number, nowMs: number): boolean {
-    if (seen >= version) lacking.delete(node)
-    for (const one of lacking) if (!one.isAlive) lacking.delete(one)
-    if (lacking.size > 0) return false
+  #isDone({ version, atMs, pending }: KeyWrite, node: SimNode, seen: number, nowMs: number): boolean {
+    if (seen >= version) pending.delete(node)
+    for (const one of pending) if (!one.isAlive) pending.delete(one)
+    if (pending.size > 0) return false
     this.#samples.push(nowMs - atMs)
     return true
   }
 }
 
-function placeOf(owner: string, key: string): string {
+function qualifiedKey(owner: string, key: string): string {
   return `${owner} ${key}`
 }
 
@@ -154,7 +154,7 @@ interface Death {
   readonly noticed: Map<SimNode, number>
   suspectedMs: number | undefined
   /** When a later process of this name started. */
-  backMs: number | undefined
+  restartedMs: number | undefined
 }
 
 export type DeathReport = ReturnType<DeathWatch['reports']>[number]
@@ -164,20 +164,20 @@ export class DeathWatch {
   #deaths: Death[] = []
   readonly #open = new Map<string, Death>()
   /** Nodes that hold a name dead. After a partition they may do so before it dies. */
-  readonly #believers = new Map<string, Set<SimNode>>()
+  readonly #seenAliveBy = new Map<string, Set<SimNode>>()
 
   /** `others` are the live nodes. */
   died(victim: SimNode, others: readonly SimNode[], nowMs: number): void {
     for (const { unaware } of this.#deaths) unaware.delete(victim)
-    const believers = this.#believers.get(victim.name)
-    const unaware = new Set(others.filter((node) => node !== victim && believers?.has(node) !== true))
+    const observers = this.#seenAliveBy.get(victim.name)
+    const unaware = new Set(others.filter((node) => node !== victim && observers?.has(node) !== true))
     const death = {
       victim,
       atMs: nowMs,
       unaware,
       noticed: new Map(),
       suspectedMs: undefined,
-      backMs: undefined,
+      restartedMs: undefined,
     }
     this.#deaths.push(death)
     this.#open.set(victim.name, death)
@@ -188,7 +188,7 @@ export class DeathWatch {
     const death = this.#open.get(name)
     if (!death) return
     this.#open.delete(name)
-    death.backMs = nowMs
+    death.restartedMs = nowMs
     if (death.atMs === nowMs) this.#deaths = this.#deaths.filter((other) => other !== death)
   }
 
@@ -202,23 +202,23 @@ export class DeathWatch {
   }
 
   #note(observer: SimNode, name: string, change: MemberChange): void {
-    const believers = this.#believers.get(name)
-    if (change === 'refuted' || change === 'restarted' || change === 'joined') believers?.delete(observer)
+    const observers = this.#seenAliveBy.get(name)
+    if (change === 'refuted' || change === 'restarted' || change === 'joined') observers?.delete(observer)
     if (change !== 'died') return
-    if (believers) believers.add(observer)
-    else this.#believers.set(name, new Set([observer]))
+    if (observers) observers.add(observer)
+    else this.#seenAliveBy.set(name, new Set([observer]))
   }
 
   /** Delays count from the death. `observers` were live all the time and did not hold the victim dead before. */
   reports() {
-    return this.#deaths.map(({ victim, atMs, suspectedMs, backMs, noticed, unaware }) => {
+    return this.#deaths.map(({ victim, atMs, suspectedMs, restartedMs, noticed, unaware }) => {
       const after = (ms: number | undefined) => (ms === undefined ? undefined : ms - atMs)
       const entries = [...noticed]
       const [first, last] = [entries[0], entries.at(-1)]
       return {
         node: victim.name,
         atMs,
-        backAfterMs: after(backMs),
+        backAfterMs: after(restartedMs),
         suspectedAfterMs: after(suspectedMs),
         firstAfterMs: after(first?.[1]),
         firstObserver: first?.[0].name,

@@ -25,7 +25,7 @@ function severalSizes(rows: readonly StrategyRow[]): boolean {
 }
 
 /** Rows without a value have no point. */
-function pointsOf<Row>(
+function toPoints<Row>(
   rows: readonly Row[],
   x: (row: Row) => number,
   y: (row: Row) => number | undefined,
@@ -53,7 +53,7 @@ function logAxis(name: string, values: readonly number[]): Axis {
   return { name, scale: logScale(Math.min(...values), Math.max(...values)), shown: compact }
 }
 
-function heightsOf(series: readonly Series[]): number[] {
+function yValues(series: readonly Series[]): number[] {
   return series.flatMap(({ points }) => points.map(([, y]) => y))
 }
 
@@ -64,18 +64,18 @@ function strategyCharts(rows: readonly StrategyRow[]): Section[] {
   )
   const drawn = (title: string, unit: string, value: (row: StrategyRow) => number): Section => {
     const series = DRAWN.map((strategy, index) => {
-      const own = rows.filter(
+      const strategyRows = rows.filter(
         (row) => row.strategy === strategy && row.preset === undefined && value(row) > 0,
       )
       return measured(
         strategy,
         TONES[index],
-        pointsOf(own, ({ nodes }) => nodes, value),
+        toPoints(strategyRows, ({ nodes }) => nodes, value),
       )
     })
     return {
       title,
-      parts: [{ kind: 'lines', title: `${title} by size`, x, y: logAxis(unit, heightsOf(series)), series }],
+      parts: [{ kind: 'lines', title: `${title} by size`, x, y: logAxis(unit, yValues(series)), series }],
     }
   }
   return [
@@ -85,7 +85,7 @@ function strategyCharts(rows: readonly StrategyRow[]): Section[] {
 }
 
 function duplicatesChart(rows: readonly RoundRow[]): Section {
-  const roundOf = ({ round }: RoundRow) => round
+  const getRound = ({ round }: RoundRow) => round
   const names = [...new Set(rows.map(({ strategy }) => strategy))]
   return {
     title: 'Waste',
@@ -93,14 +93,14 @@ function duplicatesChart(rows: readonly RoundRow[]): Section {
       {
         kind: 'lines',
         title: 'Share of what arrived that was known already',
-        x: linearAxis('round', rows.map(roundOf)),
+        x: linearAxis('round', rows.map(getRound)),
         y: { name: 'duplicates', scale: linearScale(0, 1), shown: (value) => percent(value) },
         series: names.map((name, index) => {
-          const own = rows.filter(({ strategy }) => strategy === name)
+          const strategyRows = rows.filter(({ strategy }) => strategy === name)
           return measured(
             name,
             TONES[index],
-            pointsOf(own, roundOf, ({ wasted }) => wasted),
+            toPoints(strategyRows, getRound, ({ wasted }) => wasted),
           )
         }),
       },
@@ -112,9 +112,9 @@ function duplicatesChart(rows: readonly RoundRow[]): Section {
 const DRAWN_FANOUTS = 20
 
 function fanoutsChart(rows: readonly FanoutRow[]): Section {
-  const fanoutOf = ({ fanout }: FanoutRow) => fanout
+  const getFanout = ({ fanout }: FanoutRow) => fanout
   const drawn = rows.filter(({ fanout }) => fanout <= DRAWN_FANOUTS)
-  const points = (value: (row: FanoutRow) => number | undefined) => pointsOf(drawn, fanoutOf, value)
+  const points = (value: (row: FanoutRow) => number | undefined) => toPoints(drawn, getFanout, value)
   const series = [
     predicted(
       'rule of thumb log_F N',
@@ -143,8 +143,8 @@ function fanoutsChart(rows: readonly FanoutRow[]): Section {
       {
         kind: 'lines',
         title: 'Rounds until all have it, by fanout',
-        x: linearAxis('fanout', drawn.map(fanoutOf)),
-        y: linearAxis('rounds', heightsOf(series)),
+        x: linearAxis('fanout', drawn.map(getFanout)),
+        y: linearAxis('rounds', yValues(series)),
         series,
       },
     ],
@@ -162,7 +162,7 @@ function sizeCharts({ rows, ...fits }: SizesReport): Section[] {
     const ends = [Math.min(...xs), Math.max(...xs)].map((x): Point => [x, fit.base + fit.slope * x])
     const found = measured('measured', 'blue', points)
     const series = [predicted('fitted line', 'purple', ends), found]
-    return { kind: 'lines', title, x: linearAxis(xName, xs), y: linearAxis('', heightsOf([found])), series }
+    return { kind: 'lines', title, x: linearAxis(xName, xs), y: linearAxis('', yValues([found])), series }
   }
   const rounds = rows.map((row): Point => [Math.log2(row.nodes), row.rounds?.mean ?? 0])
   const messages = rows.map((row): Point => [row.nodes * Math.log2(row.nodes), row.messages])
@@ -176,17 +176,17 @@ function sizeCharts({ rows, ...fits }: SizesReport): Section[] {
 }
 
 function detectionChart(rows: readonly DetectionRow[]): Section {
-  const sizeOf = ({ nodes }: DetectionRow) => nodes
+  const getSize = ({ nodes }: DetectionRow) => nodes
   const series = [
     measured(
       'heartbeats to all',
       'red',
-      pointsOf(rows, sizeOf, ({ heartbeats }) => heartbeats),
+      toPoints(rows, getSize, ({ heartbeats }) => heartbeats),
     ),
     measured(
       'SWIM, measured',
       'green',
-      pointsOf(rows, sizeOf, ({ swimMessages }) => swimMessages),
+      toPoints(rows, getSize, ({ swimMessages }) => swimMessages),
     ),
   ]
   return {
@@ -195,8 +195,8 @@ function detectionChart(rows: readonly DetectionRow[]): Section {
       {
         kind: 'lines',
         title: 'Messages a second and node',
-        x: linearAxis('nodes', rows.map(sizeOf)),
-        y: linearAxis('messages', heightsOf(series)),
+        x: linearAxis('nodes', rows.map(getSize)),
+        y: linearAxis('messages', yValues(series)),
         series,
       },
     ],

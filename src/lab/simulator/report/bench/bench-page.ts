@@ -3,23 +3,26 @@ import type { BenchReport } from '../../compare/run-bench.ts'
 import type { Report, Stat } from '../../../../base/report.ts'
 import { aboutSection, type Envelope } from '../envelope.ts'
 import { grouped, percent, short } from '../text.ts'
-import { benchTables, benchWords } from './bench-text.ts'
+import { benchTables, benchFindings } from './bench-text.ts'
 import { benchCharts } from './bench-charts.ts'
 
 /** The comparisons as a page: drawn, and in figures. */
 export function benchPage(report: BenchReport, envelope: Envelope): Report {
-  const words = benchWords(report)
+  const findings = benchFindings(report)
   return {
     title: 'Gossip strategies compared',
     intro:
       'Means over many seeds. Times and memory are those of one machine; everything else follows from the seeds.',
-    stats: statsOf(report),
+    stats: buildStats(report),
     sections: [
       benchCharts(report),
-      ...(words.length === 0
+      ...(findings.length === 0
         ? []
         : [
-            { title: 'In words', parts: [{ kind: 'list', items: words.map((text) => ({ text })) } as const] },
+            {
+              title: 'In words',
+              parts: [{ kind: 'list', items: findings.map((text) => ({ text })) } as const],
+            },
           ]),
       ...benchTables(report).map((table) => ({
         title: table.caption.split(/[:,]/)[0] ?? '',
@@ -30,7 +33,7 @@ export function benchPage(report: BenchReport, envelope: Envelope): Report {
   }
 }
 
-function statsOf({ connections, sizes, fanouts, failureDetection }: BenchReport): Stat[] {
+function buildStats({ connections, sizes, fanouts, failureDetection }: BenchReport): Stat[] {
   const usual = fanouts?.find(({ fanout }) => fanout === USUAL_FANOUT)
   const largest = failureDetection?.at(-1)
   const found = [

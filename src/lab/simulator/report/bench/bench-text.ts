@@ -4,11 +4,14 @@ import type { BenchReport, DetectionRow } from '../../compare/run-bench.ts'
 import type { FanoutRow, SizesReport } from '../../compare/scaling.ts'
 import type { RoundRow, StrategyRow } from '../../compare/strategies.ts'
 import type { Table } from '../../../../base/report.ts'
-import { compact, grouped, percent, short, tableText } from '../text.ts'
+import { compact, grouped, percent, short, formatTable } from '../text.ts'
 
 export function benchText(report: BenchReport): string {
-  const parts = [...benchTables(report).map(tableText), ...benchWords(report).map((line) => `${line}\n`)]
-  return parts.join('\n')
+  const sections = [
+    ...benchTables(report).map(formatTable),
+    ...benchFindings(report).map((line) => `${line}\n`),
+  ]
+  return sections.join('\n')
 }
 
 /** For the console and for the page. */
@@ -25,7 +28,7 @@ export function benchTables(report: BenchReport): Table[] {
 
 type Column<Row> = readonly [name: string, text: (row: Row) => string]
 
-function tableOf<Row>(caption: string, rows: readonly Row[], columns: readonly Column<Row>[]): Table {
+function buildTable<Row>(caption: string, rows: readonly Row[], columns: readonly Column<Row>[]): Table {
   return {
     kind: 'table',
     caption,
@@ -37,16 +40,16 @@ function tableOf<Row>(caption: string, rows: readonly Row[], columns: readonly C
 function strategiesTable(rows: readonly StrategyRow[]): Table {
   const caption =
     'Strategies: one broadcast, means over the seeds; time and memory of one run on this machine'
-  return tableOf(caption, rows, [
+  return buildTable(caption, rows, [
     ['Strategy', ({ strategy, preset }) => (preset === undefined ? strategy : `${strategy} (${preset})`)],
     ['Nodes', ({ nodes }) => grouped(nodes)],
     ['Fanout', ({ fanout }) => String(fanout)],
-    ['Converged', convergedText],
-    ['Rounds', roundsText],
+    ['Converged', formatConverged],
+    ['Rounds', formatRounds],
     ['Messages', ({ messages }) => grouped(messages)],
     ['Per node', ({ messages, nodes }) => short(messages / nodes, 1)],
     ['Wasted', ({ duplicateShare }) => percent(duplicateShare)],
-    ['Virtual', ({ convergenceMs }) => msText(convergenceMs?.mean)],
+    ['Virtual', ({ convergenceMs }) => formatMs(convergenceMs?.mean)],
     ['Wall', ({ wallMs }) => `${wallMs < 10 ? short(wallMs, 1) : grouped(wallMs)} ms`],
     ['Memory', ({ memoryBytes }) => `${compact(memoryBytes)}B`],
   ])
@@ -54,7 +57,7 @@ function strategiesTable(rows: readonly StrategyRow[]): Table {
 
 function duplicatesTable(rows: readonly RoundRow[], nodes: number): Table {
   const caption = `Wasted messages by round, ${nodes} nodes: the share of what arrived that was known already`
-  return tableOf(caption, rows, [
+  return buildTable(caption, rows, [
     ['Strategy', ({ strategy }) => strategy],
     ['Round', ({ round }) => String(round)],
     ['Nodes', ({ coverage }) => short(coverage, 1)],
@@ -74,61 +77,61 @@ function fanoutsTable(rows: readonly FanoutRow[], nodes: number): Table {
   const shown = rows.filter(
     ({ fanout }) => fanout <= ALL_UP_TO || SHOWN_FANOUTS.has(fanout) || fanout === last,
   )
-  return tableOf(caption, shown, [
+  return buildTable(caption, shown, [
     ['Fanout', ({ fanout }) => (fanout === BLOCKCHAIN_FANOUT ? `${fanout} (blockchain)` : String(fanout))],
     ['log_F N', ({ ruleOfThumb }) => String(ruleOfThumb ?? '-')],
     ['Theory', ({ predicted }) => short(predicted, 1)],
-    ['Textbook', ({ textbook }) => roundsText(textbook)],
+    ['Textbook', ({ textbook }) => formatRounds(textbook)],
     ['Messages', ({ textbook }) => grouped(textbook.messages)],
-    ['Our push', ({ push }) => roundsText(push)],
+    ['Our push', ({ push }) => formatRounds(push)],
     ['Messages', ({ push }) => grouped(push.messages)],
     ['Wasted', ({ push }) => percent(push.duplicateShare)],
-    ['Converged', ({ push }) => convergedText(push)],
+    ['Converged', ({ push }) => formatConverged(push)],
   ])
 }
 
 function sizesTable({ fanout, rows }: SizesReport): Table {
-  return tableOf(`Sizes: push, fanout ${fanout} (means over the seeds)`, rows, [
+  return buildTable(`Sizes: push, fanout ${fanout} (means over the seeds)`, rows, [
     ['Nodes', ({ nodes }) => grouped(nodes)],
     [`log${fanout} N`, ({ ruleOfThumb }) => short(ruleOfThumb ?? 0, 1)],
     ['Textbook to 99%', ({ textbook }) => textbook.roundsTo99?.toFixed(1) ?? 'never'],
-    ['to all', ({ textbook }) => roundsText(textbook)],
+    ['to all', ({ textbook }) => formatRounds(textbook)],
     ['Messages', ({ textbook }) => grouped(textbook.messages)],
-    ['Our push', roundsText],
+    ['Our push', formatRounds],
     ['Rounds/log2 N', ({ rounds, nodes }) => short((rounds?.mean ?? 0) / Math.log2(nodes))],
     ['Messages', ({ messages }) => grouped(messages)],
     ['Messages/(N log2 N)', ({ messages, nodes }) => short(messages / (nodes * Math.log2(nodes)))],
-    ['Converged', convergedText],
+    ['Converged', formatConverged],
   ])
 }
 
 function detectionTable(rows: readonly DetectionRow[]): Table {
   const caption = 'Failure detection: messages a second and node; and how long one death takes to be noticed'
-  return tableOf(caption, rows, [
+  return buildTable(caption, rows, [
     ['Nodes', ({ nodes }) => grouped(nodes)],
     ['Heartbeat to all', ({ heartbeats }) => grouped(heartbeats)],
     ['SWIM', ({ swimMessages }) => short(swimMessages)],
     ['SWIM bytes', ({ swimBytes }) => grouped(swimBytes)],
-    ['First to know', ({ firstAfterMs }) => msText(firstAfterMs)],
-    ['Last to know', ({ lastAfterMs }) => msText(lastAfterMs)],
+    ['First to know', ({ firstAfterMs }) => formatMs(firstAfterMs)],
+    ['Last to know', ({ lastAfterMs }) => formatMs(lastAfterMs)],
     ['False deaths', ({ falseDeaths }) => String(falseDeaths)],
   ])
 }
 
-function roundsText({ rounds }: ManyRuns): string {
+function formatRounds({ rounds }: ManyRuns): string {
   return rounds?.mean.toFixed(1) ?? 'never'
 }
 
-function convergedText({ converged, runs }: ManyRuns): string {
+function formatConverged({ converged, runs }: ManyRuns): string {
   return `${converged}/${runs}`
 }
 
-function msText(ms: number | undefined): string {
+function formatMs(ms: number | undefined): string {
   return ms === undefined ? 'never' : `${grouped(ms)} ms`
 }
 
 /** The results that are in no table. */
-export function benchWords({ connections, sizes, fanouts, nodes }: BenchReport): string[] {
+export function benchFindings({ connections, sizes, fanouts, nodes }: BenchReport): string[] {
   const lines: string[] = []
   if (connections) {
     const [all, mesh, used] = [connections.nodes, connections.fullMesh, connections.gossip].map((count) =>
@@ -140,7 +143,7 @@ export function benchWords({ connections, sizes, fanouts, nodes }: BenchReport):
   }
   const usual = fanouts?.find(({ fanout }) => fanout === USUAL_FANOUT)
   if (usual?.ruleOfThumb !== undefined) lines.push(messagesSaved(usual, usual.ruleOfThumb, nodes))
-  if (sizes && sizes.rows.length >= LEAST_POINTS) lines.push(...growth(sizes))
+  if (sizes && sizes.rows.length >= MIN_POINTS) lines.push(...growth(sizes))
   return lines
 }
 
@@ -152,7 +155,7 @@ function messagesSaved({ push, textbook }: FanoutRow, rounds: number, nodes: num
 }
 
 /** Two points always fit a line. */
-const LEAST_POINTS = 3
+const MIN_POINTS = 3
 /** The least r2 for which the growth is called by its name. */
 const GOOD_FIT = 0.95
 

@@ -14,7 +14,7 @@ import {
 import { linearScale, type Scale } from '../../../../base/scale.ts'
 import { aboutSection, type Envelope } from '../envelope.ts'
 import { compact, grouped, percent, short, timeAxis } from '../text.ts'
-import { clusterOutcome, heldText, wasBackSoon } from './cluster-text.ts'
+import { clusterOutcome, formatValues, restartedBeforeDetection } from './cluster-text.ts'
 import { membershipFlow } from './membership-flow.ts'
 import { membershipTimeline } from './membership-timeline.ts'
 
@@ -27,16 +27,16 @@ export function clusterPage(report: ClusterReport, envelope: Envelope): Report {
   return {
     title: `Cluster simulation: ${grouped(report.nodes)} nodes`,
     intro: `The real gossip engine in virtual time: ${report.detector} detector, ${report.preset} timing, seed ${report.seed}. Times count from when the mesh was formed.`,
-    stats: statsOf(report),
+    stats: buildStats(report),
     sections: [
-      ...violationsOf(report),
+      ...violationSections(report),
       membershipTimeline(report, time),
       [
         { title: 'Views', parts: [accuracyChart(report, time, hasRing ? CURSOR_ID : undefined)] },
         { title: 'Agreement', parts: [statesChart(report, time)] },
       ],
       { title: 'Traffic', parts: [trafficChart(report.traffic)] },
-      ...(hasRing ? [membershipFlow(report, { id: CURSOR_ID, ...endsOf(time) })] : []),
+      ...(hasRing ? [membershipFlow(report, { id: CURSOR_ID, ...scaleBounds(time) })] : []),
       ...(report.deaths.length === 0 ? [] : [deathsTable(report)]),
       ...report.partitions.map((partition) => partitionTable(partition, report.merge)),
       aboutSection(envelope),
@@ -50,21 +50,21 @@ function timeScale({ accuracy, timeline, durationMs }: ClusterReport): Scale {
   return linearScale(0, Math.max(durationMs, ...last))
 }
 
-function endsOf({ ticks }: Scale): { readonly fromMs: number; readonly toMs: number } {
+function scaleBounds({ ticks }: Scale): { readonly fromMs: number; readonly toMs: number } {
   return { fromMs: ticks[0] ?? 0, toMs: ticks.at(-1) ?? 1 }
 }
 
-function statsOf(report: ClusterReport): Stat[] {
+function buildStats(report: ClusterReport): Stat[] {
   const { traffic, mistakes, broadcasts, keys, deaths, violations, settledAfterMs } = report
-  const isWell = violations.length === 0 && settledAfterMs !== undefined
-  const missed = deaths.filter((death) => !wasBackSoon(death, report))
+  const isHealthy = violations.length === 0 && settledAfterMs !== undefined
+  const missed = deaths.filter((death) => !restartedBeforeDetection(death, report))
   const slowest = Math.max(...missed.map(({ lastAfterMs }) => lastAfterMs ?? Number.NaN))
   return [
     {
       name: 'Result',
-      value: isWell ? 'Converged' : 'Not converged',
+      value: isHealthy ? 'Converged' : 'Not converged',
       note: clusterOutcome(report),
-      state: isWell ? 'good' : 'bad',
+      state: isHealthy ? 'good' : 'bad',
     },
     {
       name: 'Deaths noticed',
@@ -100,7 +100,7 @@ function statsOf(report: ClusterReport): Stat[] {
   ]
 }
 
-function violationsOf({ violations }: ClusterReport): Section[] {
+function violationSections({ violations }: ClusterReport): Section[] {
   if (violations.length === 0) return []
   const items = violations.map(({ rule, detail }) => ({ name: rule, text: detail }))
   return [{ title: 'Violated', parts: [{ kind: 'list', items }] }]
@@ -124,12 +124,12 @@ function accuracyChart({ accuracy }: ClusterReport, scale: Scale, id: string | u
 }
 
 function statesChart({ accuracy }: ClusterReport, scale: Scale): LineChart {
-  const most = Math.max(1, ...accuracy.map(({ states }) => states))
+  const max = Math.max(1, ...accuracy.map(({ states }) => states))
   return {
     kind: 'lines',
     title: 'How many different states the nodes hold',
     x: timeAxis(scale),
-    y: { name: 'states', scale: linearScale(0, most, Math.min(most, 5)), shown: compact },
+    y: { name: 'states', scale: linearScale(0, max, Math.min(max, 5)), shown: compact },
     series: [
       {
         name: 'different states; 1 means that all agree',
@@ -164,16 +164,16 @@ function partitionTable({ sides, fromMs, toMs, keys }: PartitionReport, merge: M
         head: ['Key', ...sides, 'Merged'],
         rows: keys.map(({ key, held, merged }) => [
           key,
-          ...held.map(heldText),
-          merged === undefined ? 'not merged' : heldText([merged]),
+          ...held.map(formatValues),
+          merged === undefined ? 'not merged' : formatValues([merged]),
         ]),
       },
     ],
   }
 }
 
-function noticedText(death: DeathReport, report: ClusterReport): string {
-  if (wasBackSoon(death, report)) return 'back before noticed'
+function formatDetection(death: DeathReport, report: ClusterReport): string {
+  if (restartedBeforeDetection(death, report)) return 'back before noticed'
   return death.observers === 0 ? 'declared dead before' : `${death.noticedBy} of ${death.observers}`
 }
 
@@ -192,7 +192,7 @@ function deathsTable(report: ClusterReport): Section {
           after(death.suspectedAfterMs),
           `${after(death.firstAfterMs)}${death.firstObserver === undefined ? '' : ` (${death.firstObserver})`}`,
           `${after(death.lastAfterMs)}${death.lastObserver === undefined ? '' : ` (${death.lastObserver})`}`,
-          noticedText(death, report),
+          formatDetection(death, report),
         ]),
       },
     ],

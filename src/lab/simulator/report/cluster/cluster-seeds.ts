@@ -4,14 +4,16 @@ import type { Report } from '../../../../base/report.ts'
 import type { Envelope } from '../envelope.ts'
 import { seedsPage } from '../seeds-page.ts'
 import { csv, grouped, type Measure, summaryLines } from '../text.ts'
-import { wasBackSoon } from './cluster-text.ts'
+import { restartedBeforeDetection } from './cluster-text.ts'
 
 export type ClusterSeedRow = ReturnType<typeof clusterSeedRow>
 
 /** The result of one seed of many. */
 export function clusterSeedRow(report: ClusterReport) {
   const { seed, settledAfterMs, violations, mistakes, traffic, broadcasts, traceHash } = report
-  const deaths = report.deaths.filter((death) => death.observers > 0 && !wasBackSoon(death, report))
+  const deaths = report.deaths.filter(
+    (death) => death.observers > 0 && !restartedBeforeDetection(death, report),
+  )
   const isNoticed = deaths.length > 0 && deaths.every(({ noticedBy, observers }) => noticedBy === observers)
   return {
     seed,
@@ -34,7 +36,7 @@ export function clusterSeedsText(rows: readonly ClusterSeedRow[]): string {
   const failures = failed.map(
     ({ seed, violations }) => `Seed ${seed}: not converged, ${violations} violations`,
   )
-  return `${[...summaryLines(rows, failed.length, measuresOf(rows)), ...failures].join('\n')}\n`
+  return `${[...summaryLines(rows, failed.length, collectMeasures(rows)), ...failures].join('\n')}\n`
 }
 
 export function clusterSeedsPage(
@@ -48,13 +50,13 @@ export function clusterSeedsPage(
       intro: `The real gossip engine in virtual time: ${detector} detector, ${preset} timing, seeds ${rows[0]?.seed} to ${rows.at(-1)?.seed}.`,
       runs: rows.length,
       failed: rows.filter(({ ok }) => !ok).map(({ seed }) => seed),
-      measures: measuresOf(rows),
+      measures: collectMeasures(rows),
     },
     envelope,
   )
 }
 
-function measuresOf(rows: readonly ClusterSeedRow[]): Measure[] {
+function collectMeasures(rows: readonly ClusterSeedRow[]): Measure[] {
   const noticed = rows.flatMap(({ deathsNoticedAfterMs }) => deathsNoticedAfterMs ?? [])
   return [
     ...(noticed.length === 0 ? [] : [{ name: 'Death known everywhere', unit: 'ms', values: noticed }]),

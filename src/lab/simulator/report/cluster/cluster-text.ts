@@ -5,7 +5,7 @@ import type { PartitionReport } from '../../cluster/run/partition-watch.ts'
 import type { DeathReport, Spread } from '../../cluster/run/watches.ts'
 import { payloadFields } from '../envelope.ts'
 import { csv, percent, short } from '../text.ts'
-import { groupEvents, eventGroupText } from './timeline-text.ts'
+import { groupEvents, formatEventGroup } from './timeline-text.ts'
 
 /** The page and the JSON report have all events. */
 const MAX_EVENTS = 40
@@ -16,7 +16,7 @@ export function clusterText(
   options: ClusterRunOptions,
   showsMembers: boolean,
 ): string {
-  const parts = [
+  const sections = [
     header(report, options),
     happened(report.timeline),
     report.deaths.map((death) => deathLine(death, report)),
@@ -25,7 +25,7 @@ export function clusterText(
     statistics(report),
     outcome(report),
   ]
-  return `${parts
+  return `${sections
     .filter(({ length }) => length > 0)
     .map((lines) => lines.join('\n'))
     .join('\n\n')}\n`
@@ -60,7 +60,7 @@ function happened({ events, leftOut }: ClusterReport['timeline']): string[] {
   const all = groupEvents(events)
   const more = all.length - MAX_EVENTS
   return [
-    ...all.slice(0, MAX_EVENTS).map(eventGroupText),
+    ...all.slice(0, MAX_EVENTS).map(formatEventGroup),
     ...(more > 0 ? [`and ${more} more lines; --json has the events`] : []),
     ...(leftOut > 0 ? [`and ${leftOut} later events, which were only counted`] : []),
   ]
@@ -69,12 +69,13 @@ function happened({ events, leftOut }: ClusterReport['timeline']): string[] {
 function deathLine(death: DeathReport, report: ClusterReport): string {
   const { node, atMs, suspectedAfterMs, firstAfterMs, lastAfterMs, noticedBy, observers } = death
   const after = (ms: number | undefined) => (ms === undefined ? 'never' : `after ${short(ms, 0)}ms`)
-  const began = `${node} died at ${short(atMs, 0)}ms: `
-  if (wasBackSoon(death, report)) return `${began}it was started again before another node noticed`
-  if (observers === 0) return `${began}all other nodes had declared it dead before`
+  const prefix = `${node} died at ${short(atMs, 0)}ms: `
+  if (restartedBeforeDetection(death, report))
+    return `${prefix}it was started again before another node noticed`
+  if (observers === 0) return `${prefix}all other nodes had declared it dead before`
   if (noticedBy === 0)
-    return `${began}suspected ${after(suspectedAfterMs)}, declared dead by none of ${observers} nodes`
-  return `${began}suspected ${after(suspectedAfterMs)}, declared dead by the first node ${after(firstAfterMs)} and by the last ${after(lastAfterMs)}; dead at ${noticedBy} of ${observers} nodes`
+    return `${prefix}suspected ${after(suspectedAfterMs)}, declared dead by none of ${observers} nodes`
+  return `${prefix}suspected ${after(suspectedAfterMs)}, declared dead by the first node ${after(firstAfterMs)} and by the last ${after(lastAfterMs)}; dead at ${noticedBy} of ${observers} nodes`
 }
 
 function partitionLines({ sides, fromMs, toMs, keys }: PartitionReport, merge: MergeKind): string[] {
@@ -84,19 +85,19 @@ function partitionLines({ sides, fromMs, toMs, keys }: PartitionReport, merge: M
     `${head}. Keys that differed at its end, and their value after merging (${merge}):`,
     ...keys.map(
       ({ key, held, merged }) =>
-        `  ${key}: ${held.map(heldText).join(' | ')} -> ${merged === undefined ? 'not merged' : heldText([merged])}`,
+        `  ${key}: ${held.map(formatValues).join(' | ')} -> ${merged === undefined ? 'not merged' : formatValues([merged])}`,
     ),
   ]
 }
 
-export function heldText(values: ReadonlyArray<string | null>): string {
+export function formatValues(values: ReadonlyArray<string | null>): string {
   return values.length === 0 ? 'no live node' : values.map((value) => value ?? 'nothing').join(' or ')
 }
 
 function members({ views, viewsLeftOut }: ClusterReport): string[] {
   const lines = views.map(
-    ({ observer, members: held }) =>
-      `${observer} holds ${held.map(({ name, status }) => `${name} ${status}`).join(', ')}`,
+    ({ observer, members: byObserver }) =>
+      `${observer} holds ${byObserver.map(({ name, status }) => `${name} ${status}`).join(', ')}`,
   )
   return viewsLeftOut > 0 ? [...lines, `and what ${viewsLeftOut} more nodes hold`] : lines
 }
@@ -111,30 +112,30 @@ function statistics(report: ClusterReport): string[] {
     `Messages per second and node: ${short(traffic.framesPerSecondAndNode)} (${short(traffic.bytesPerSecondAndNode, 0)} bytes)`,
     `False deaths: ${mistakes.falseDeaths} of nodes in reach, ${mistakes.deathsOfTheUnreachable} of nodes out of reach (one per observer)`,
     `Suspicions: ${mistakes.suspicionsOfTheDead} of dead nodes, ${mistakes.suspicions} of live ones, ${mistakes.refutations} refuted (one per observer)`,
-    `Keys: ${keys.written} written, ${keys.agreed ? 'the same everywhere' : 'NOT the same everywhere'}${spreadWords(keys.spread)}`,
-    `Broadcasts: ${broadcasts.sent} sent, ${broadcasts.missed} missed, ${broadcasts.doubled} doubled${spreadWords(broadcasts.spread)}`,
+    `Keys: ${keys.written} written, ${keys.agreed ? 'the same everywhere' : 'NOT the same everywhere'}${formatSpread(keys.spread)}`,
+    `Broadcasts: ${broadcasts.sent} sent, ${broadcasts.missed} missed, ${broadcasts.doubled} doubled${formatSpread(broadcasts.spread)}`,
     `Trace: ${report.traceHash}`,
   ]
 }
 
-function spreadWords({ p50, max }: Partial<Spread>): string {
+function formatSpread({ p50, max }: Partial<Spread>): string {
   if (p50 === undefined || max === undefined) return ''
   return `, at all nodes within ${short(p50, 0)}ms (median), ${short(max, 0)}ms (worst)`
 }
 
 function outcome(report: ClusterReport): string[] {
   const { violations, settledAfterMs } = report
-  const isWell = violations.length === 0 && settledAfterMs !== undefined
+  const isHealthy = violations.length === 0 && settledAfterMs !== undefined
   const more = violations.length - MAX_VIOLATIONS
   return [
     ...violations.slice(0, MAX_VIOLATIONS).map(({ rule, detail }) => `VIOLATED ${rule}: ${detail}`),
     ...(more > 0 ? [`and ${more} more violations`] : []),
-    `${isWell ? 'CONVERGED' : 'NOT CONVERGED'}: ${clusterOutcome(report)}`,
+    `${isHealthy ? 'CONVERGED' : 'NOT CONVERGED'}: ${clusterOutcome(report)}`,
   ]
 }
 
 /** Whether the process restarted before any node could notice its death, which is no fault of the detector. */
-export function wasBackSoon(
+export function restartedBeforeDetection(
   { node, atMs, firstAfterMs, suspectedAfterMs }: DeathReport,
   { timeline }: ClusterReport,
 ): boolean {

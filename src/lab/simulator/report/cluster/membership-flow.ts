@@ -10,7 +10,7 @@ import {
   type StateLook,
   type Tone,
 } from '../../../../base/report.ts'
-import { EVENT_WORDS } from './timeline-text.ts'
+import { EVENT_LABELS } from './timeline-text.ts'
 
 const TONES: Readonly<Partial<Record<TimelineEvent['kind'], Tone>>> = {
   join: 'green',
@@ -47,11 +47,13 @@ export function membershipFlow(report: ClusterReport, cursor: NonNullable<Ring['
   const { nodes, timeline } = report
   const names = Array.from({ length: nodes }, (_, index) => nodeName(index))
   const numbers = new Map(names.map((name, index) => [name, index]))
-  const all = timeline.events.flatMap((event) => eventOf(event, numbers))
+  const all = timeline.events.flatMap((event) => toRingEvent(event, numbers))
   const shown = all.slice(0, MAX_RING_EVENTS)
   const leftOut = all.length - shown.length + timeline.leftOut
   const looks = Object.fromEntries(
-    shown.map(([, , , look]) => [look, lookOf(look)] as const).filter(([, look]) => look !== undefined),
+    shown
+      .map(([, , , style]) => [style, eventStyle(style)] as const)
+      .filter(([, style]) => style !== undefined),
   ) as Readonly<Record<string, EventLook>>
   return {
     title: 'Who noticed what',
@@ -74,14 +76,14 @@ export function membershipFlow(report: ClusterReport, cursor: NonNullable<Ring['
   }
 }
 
-function lookOf(kind: string): EventLook | undefined {
-  const words: Readonly<Record<string, string>> = EVENT_WORDS
+function eventStyle(kind: string): EventLook | undefined {
+  const labels: Readonly<Record<string, string>> = EVENT_LABELS
   const tones: Readonly<Record<string, Tone | undefined>> = TONES
-  const text = words[kind]
+  const text = labels[kind]
   return text === undefined ? undefined : { words: text, tone: tones[kind] ?? 'blue' }
 }
 
-function eventOf(
+function toRingEvent(
   { atMs, observer, kind, subject }: TimelineEvent,
   numbers: ReadonlyMap<string, number>,
 ): RingEvent[] {

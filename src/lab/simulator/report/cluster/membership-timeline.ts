@@ -3,10 +3,10 @@ import { nodeName } from '../../world/schedule.ts'
 import type { LegendEntry, Section, Span, TimelineRow, Tone } from '../../../../base/report.ts'
 import type { Scale } from '../../../../base/scale.ts'
 import { grouped, timeAxis } from '../text.ts'
-import { type OpinionSpan, opinionsOf, type TruthSpan, truthOf } from './opinions.ts'
+import { type OpinionSpan, opinionSpans, type TruthSpan, truthSpans } from './opinions.ts'
 
 /** Further nodes have no row. */
-const MOST_ROWS = 64
+const MAX_ROWS = 64
 
 const TRUTH_TONES: Readonly<Record<TruthSpan['state'], Tone | undefined>> = {
   runs: 'green',
@@ -26,11 +26,11 @@ const NETWORK_FAULTS = ['partition', 'cut', 'slow']
 
 /** What each node did, and below it what the others thought of it. */
 export function membershipTimeline(report: ClusterReport, scale: Scale): Section {
-  const rows = Array.from({ length: report.nodes }, (_, index) => rowOf(nodeName(index), report, scale))
+  const rows = Array.from({ length: report.nodes }, (_, index) => buildRow(nodeName(index), report, scale))
   const eventful = rows.filter(({ spans }) => spans.length > 1)
-  const chosen = rows.length <= MOST_ROWS ? rows : eventful.slice(0, MOST_ROWS)
+  const chosen = rows.length <= MAX_ROWS ? rows : eventful.slice(0, MAX_ROWS)
   const left = rows.length - chosen.length
-  const why = eventful.length > MOST_ROWS ? '' : ', to which nothing happened'
+  const why = eventful.length > MAX_ROWS ? '' : ', to which nothing happened'
   return {
     title: 'Membership',
     text: [
@@ -49,18 +49,20 @@ export function membershipTimeline(report: ClusterReport, scale: Scale): Section
   }
 }
 
-function rowOf(name: string, { timeline: { events } }: ClusterReport, { ticks }: Scale): TimelineRow {
+function buildRow(name: string, { timeline: { events } }: ClusterReport, { ticks }: Scale): TimelineRow {
   const [fromMs, endMs] = [ticks[0] ?? 0, ticks.at(-1) ?? 1]
-  const truth = truthOf(name, events, fromMs, endMs).flatMap(({ state, ...span }): Span[] => {
+  const truth = truthSpans(name, events, fromMs, endMs).flatMap(({ state, ...span }): Span[] => {
     const tone = TRUTH_TONES[state]
     return tone ? [{ ...span, tone, half: 'upper', what: `${name} ${state}` }] : []
   })
-  const opinions = merged(opinionsOf(name, events, endMs)).map(({ suspectedBy, deadFor, ...span }): Span => ({
-    ...span,
-    tone: deadFor > 0 ? 'red' : 'orange',
-    half: 'lower',
-    what: deadFor > 0 ? `${name}: dead for up to ${deadFor}` : `${name}: suspected by up to ${suspectedBy}`,
-  }))
+  const opinions = merged(opinionSpans(name, events, endMs)).map(
+    ({ suspectedBy, deadFor, ...span }): Span => ({
+      ...span,
+      tone: deadFor > 0 ? 'red' : 'orange',
+      half: 'lower',
+      what: deadFor > 0 ? `${name}: dead for up to ${deadFor}` : `${name}: suspected by up to ${suspectedBy}`,
+    }),
+  )
   return { name, spans: [...truth, ...opinions] }
 }
 
@@ -69,8 +71,8 @@ function merged(spans: readonly OpinionSpan[]): OpinionSpan[] {
   const all: OpinionSpan[] = []
   for (const span of spans) {
     const last = all.at(-1)
-    const goesOn = last?.toMs === span.fromMs && last.deadFor > 0 === span.deadFor > 0
-    if (!last || !goesOn) all.push(span)
+    const continues = last?.toMs === span.fromMs && last.deadFor > 0 === span.deadFor > 0
+    if (!last || !continues) all.push(span)
     else
       all[all.length - 1] = {
         fromMs: last.fromMs,

@@ -24,12 +24,16 @@ const OPINIONS: Readonly<Partial<Record<TimelineEvent['kind'], Opinion>>> = {
 const WORLD = 'world'
 
 /** Spans in which a node suspected this one or declared it dead. Between them all took it for alive. */
-export function opinionsOf(subject: string, events: readonly TimelineEvent[], endMs: number): OpinionSpan[] {
-  const held = new Map<string, Opinion>()
+export function opinionSpans(
+  subject: string,
+  events: readonly TimelineEvent[],
+  endMs: number,
+): OpinionSpan[] {
+  const byObserver = new Map<string, Opinion>()
   const spans: OpinionSpan[] = []
   let sinceMs = 0
   const close = (atMs: number) => {
-    const opinions = [...held.values()]
+    const opinions = [...byObserver.values()]
     const deadFor = opinions.filter((one) => one === 'dead').length
     if (opinions.length > 0 && atMs > sinceMs)
       spans.push({ fromMs: sinceMs, toMs: atMs, suspectedBy: opinions.length - deadFor, deadFor })
@@ -40,10 +44,10 @@ export function opinionsOf(subject: string, events: readonly TimelineEvent[], en
     const who = forgets ? event.subject : event.observer
     if (who === WORLD || (!forgets && event.subject !== subject)) continue
     const opinion = forgets ? undefined : OPINIONS[event.kind]
-    if (held.get(who) === opinion) continue
+    if (byObserver.get(who) === opinion) continue
     close(event.atMs)
-    if (opinion) held.set(who, opinion)
-    else held.delete(who)
+    if (opinion) byObserver.set(who, opinion)
+    else byObserver.delete(who)
   }
   close(endMs)
   return spans
@@ -58,7 +62,7 @@ const STATES: Readonly<Partial<Record<TimelineEvent['kind'], TruthSpan['state']>
 }
 
 /** From the beginning to the end without a gap. */
-export function truthOf(
+export function truthSpans(
   subject: string,
   events: readonly TimelineEvent[],
   fromMs: number,

@@ -10,20 +10,20 @@ const NOTICED: Readonly<Partial<Record<TimelineKind, string>>> = {
   forgotten: 'is forgotten',
 }
 
-export function eventGroupText({ fromMs, toMs, kind, subject, observers, subjects }: EventGroup): string {
+export function formatEventGroup({ fromMs, toMs, kind, subject, observers, subjects }: EventGroup): string {
   const at = `${short(fromMs, 0)}ms: `
   const [first, ...others] = observers
-  if (first === undefined) return `${at}${worldText(kind, subject)}`
+  if (first === undefined) return `${at}${formatWorldEvent(kind, subject)}`
   if (kind === 'join')
     return `${at}${first} sees ${subjects === 1 ? `${subject} join` : `${subjects} nodes join`}`
   const more = others.length === 0 ? '' : ` and ${others.length} more until ${short(toMs, 0)}ms`
-  return `${at}${subject} ${NOTICED[kind] ?? EVENT_WORDS[kind]} by ${first}${more}`
+  return `${at}${subject} ${NOTICED[kind] ?? EVENT_LABELS[kind]} by ${first}${more}`
 }
 
-function worldText(kind: TimelineKind, subject: string): string {
+function formatWorldEvent(kind: TimelineKind, subject: string): string {
   if (kind === 'partition') return `the network is partitioned: ${subject}`
   if (kind === 'cut') return `the link ${subject} is cut`
-  return kind === 'heal' ? `healed: ${subject}` : `${subject} ${EVENT_WORDS[kind]}`
+  return kind === 'heal' ? `healed: ${subject}` : `${subject} ${EVENT_LABELS[kind]}`
 }
 
 /** Events of one kind about one subject, seen by several observers: one line of text. */
@@ -73,7 +73,7 @@ function eventGroup(events: readonly TimelineEvent[]): EventGroup[] {
   ]
 }
 
-export const EVENT_WORDS: Readonly<Record<TimelineKind, string>> = {
+export const EVENT_LABELS: Readonly<Record<TimelineKind, string>> = {
   join: 'sees it join',
   suspect: 'suspects it',
   refute: 'hears its objection: alive',

@@ -6,7 +6,7 @@ import { broadcastCount } from './epidemic-report.ts'
 import type { Recording } from './recording.ts'
 
 /** Of more points the eye sees nothing. */
-const MOST_POINTS = 400
+const MAX_POINTS = 400
 
 /** The share of nodes that have the message, over time, and when theory expects the end. */
 export function coverageChart(
@@ -22,7 +22,7 @@ export function coverageChart(
       name:
         broadcastCount(report) > 1 ? 'nodes that have a message, on average' : 'nodes that have the message',
       tone: 'green',
-      points: pointsOf(report, recording),
+      points: coveragePoints(report, recording),
       isStepped: true,
     },
   ]
@@ -61,19 +61,19 @@ export function coverageEndMs(report: EpidemicReport, recording: Recording): num
   )
 }
 
-function pointsOf(report: EpidemicReport, recording: Recording): Point[] {
+function coveragePoints(report: EpidemicReport, recording: Recording): Point[] {
   const { nodes, live, coverageByRound, roundMs, broadcasts, leaves, joins } = report
   const at = recording.reachedAt
   const isSteady = broadcasts.length === 1 && leaves + joins === 0 && live === nodes
   if (!isSteady || at.length === 0) {
     const rounds = coverageByRound.map((reached, index): Point => [(index + 1) * roundMs, reached / nodes])
-    const begun = broadcasts.filter(({ startMs }) => startMs === 0).length / broadcasts.length
-    return thinned([[0, begun / nodes], ...rounds])
+    const startedShare = broadcasts.filter(({ startMs }) => startMs === 0).length / broadcasts.length
+    return downsample([[0, startedShare / nodes], ...rounds])
   }
-  return thinned(at.map((ms, index): Point => [ms, (index + 1) / nodes]))
+  return downsample(at.map((ms, index): Point => [ms, (index + 1) / nodes]))
 }
 
-function thinned(points: readonly Point[]): Point[] {
-  const every = Math.ceil(points.length / MOST_POINTS)
+function downsample(points: readonly Point[]): Point[] {
+  const every = Math.ceil(points.length / MAX_POINTS)
   return points.filter((_, index) => index % every === 0 || index === points.length - 1)
 }

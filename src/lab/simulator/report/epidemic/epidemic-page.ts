@@ -28,7 +28,7 @@ export function epidemicPage(report: EpidemicReport, recording: Recording, envel
   return {
     title: `Gossip simulation: ${report.strategy}, ${grouped(report.nodes)} nodes`,
     intro: `Fanout ${report.fanout}, ${describeLatency(report.latency)} latency, ${percent(report.drop, 2)} loss, ${report.topology} network, seed ${report.seed}.`,
-    stats: statsOf(report),
+    stats: buildStats(report),
     sections: [
       [
         {
@@ -50,10 +50,10 @@ export function epidemicPage(report: EpidemicReport, recording: Recording, envel
   }
 }
 
-function statsOf(report: EpidemicReport): Stat[] {
+function buildStats(report: EpidemicReport): Stat[] {
   const { converged, convergenceMs, predicted, totalMessages, nodes, droppedMessages } = report
   const rounds = roundsPerBroadcast(report)
-  const thumb = predicted?.ruleOfThumb ?? undefined
+  const estimate = predicted?.ruleOfThumb ?? undefined
   return [
     {
       name: 'Result',
@@ -66,29 +66,29 @@ function statsOf(report: EpidemicReport): Stat[] {
       name: broadcastCount(report) > 1 ? 'Rounds per message' : 'Rounds',
       value: rounds === null ? 'never' : short(rounds, 1),
       ...(predicted && {
-        note: `predicted ${short(predicted.rounds, 1)}${thumb === undefined ? '' : `, by the rule of thumb ${short(thumb, 1)}`}`,
+        note: `predicted ${short(predicted.rounds, 1)}${estimate === undefined ? '' : `, by the rule of thumb ${short(estimate, 1)}`}`,
       }),
     },
     { name: 'Messages', value: grouped(totalMessages), note: `${short(totalMessages / nodes, 1)} per node` },
-    { name: 'Dropped', value: grouped(droppedMessages), note: shareOf(droppedMessages, totalMessages) },
+    { name: 'Dropped', value: grouped(droppedMessages), note: formatShare(droppedMessages, totalMessages) },
     {
       name: 'Duplicates',
       value: grouped(report.duplicates),
-      note: shareOf(report.duplicates, totalMessages),
+      note: formatShare(report.duplicates, totalMessages),
     },
     { name: 'Average hops', value: report.averageHops.toFixed(1), note: `at most ${report.maxHops}` },
   ]
 }
 
-function shareOf(part: number, whole: number): string {
+function formatShare(part: number, whole: number): string {
   return `${percent(whole === 0 ? 0 : part / whole, 1)} of all`
 }
 
 /** Columns are no use when there are hundreds. */
-const MOST_COLUMNS = 60
+const MAX_COLUMNS = 60
 
 function messagesChart({ messagesByRound, duplicatesByRound }: EpidemicReport): ColumnChart {
-  const width = Math.max(1, Math.ceil(messagesByRound.length / MOST_COLUMNS))
+  const width = Math.max(1, Math.ceil(messagesByRound.length / MAX_COLUMNS))
   const starts = messagesByRound.map((_, index) => index).filter((index) => index % width === 0)
   const sum = (values: readonly number[], start: number) =>
     values.slice(start, start + width).reduce((total, value) => total + value, 0)

@@ -3,7 +3,7 @@ import type { Epidemic } from '../../epidemic/epidemic.ts'
 import type { EpidemicObserver } from '../../epidemic/observer.ts'
 import { DEFAULT_OPTIONS, type Latency } from '../../epidemic/options.ts'
 import { type EpidemicReport, messageName, type NodeContent, plainContent } from '../../epidemic/report.ts'
-import type { HeldStates } from '../../epidemic/written-values.ts'
+import type { FinalStates } from '../../epidemic/written-values.ts'
 import { nodeName } from '../../world/schedule.ts'
 import { payloadFields } from '../envelope.ts'
 import { csv, percent, short } from '../text.ts'
@@ -14,7 +14,7 @@ export function classicText(report: EpidemicReport): string {
 }
 
 /** The distinct states of the live nodes after writes. */
-export function statesText({ states, agree }: HeldStates): string {
+export function statesText({ states, agree }: FinalStates): string {
   const lines = states.map(({ state, nodes }) => `  ${nodes} nodes hold ${JSON.stringify(state)}`)
   return `${[`States: ${agree ? 'the same at all live nodes' : 'different'}`, ...lines].join('\n')}\n`
 }
@@ -93,8 +93,8 @@ function roundsCompared(report: EpidemicReport): string[] {
   const found = `measured: ${measured === null ? 'never' : `${short(measured, 1)}${mean}`}`
   if (!predicted) return [`Predicted rounds: none for this strategy; ${found}`]
   const { rounds: count, formula, ruleOfThumb } = predicted
-  const thumb = ruleOfThumb === null ? '' : `; rule of thumb log_F n: ${short(ruleOfThumb, 1)}`
-  return [`Predicted rounds: ${short(count, 1)} (${formula}${thumb}), ${found}`]
+  const estimate = ruleOfThumb === null ? '' : `; rule of thumb log_F n: ${short(ruleOfThumb, 1)}`
+  return [`Predicted rounds: ${short(count, 1)} (${formula}${estimate}), ${found}`]
 }
 
 /** Of longer runs, such as chains, only some rounds are shown. */
@@ -162,12 +162,14 @@ type Sent = Parameters<NonNullable<EpidemicObserver['message']>>
  */
 export function traceLine(
   epidemic: Epidemic,
-  contentOf: (broadcasts: readonly number[]) => NodeContent,
+  getContent: (broadcasts: readonly number[]) => NodeContent,
   [atMs, from, to, broadcast, type, hops, dropped, , carried]: Sent,
 ): string {
   const one = broadcast < 0 ? undefined : [broadcast]
   const isContent = type === 'update' || type === 'broadcast'
-  const payload = isContent ? contentOf(one ?? carried) : plainContent(one ?? epidemic.heldBy(from))
+  const payload = isContent
+    ? getContent(one ?? carried)
+    : plainContent(one ?? epidemic.broadcastsKnownTo(from))
   return `${JSON.stringify({
     timestamp: atMs,
     from: nodeName(from),

@@ -3,13 +3,13 @@ import { nodeName } from '../../world/schedule.ts'
 import type { EventLook, Ring, Section, StateLook } from '../../../../base/report.ts'
 import type { Recording } from './recording.ts'
 
-const LOOKS = {
+const EVENT_STYLES = {
   new: { words: 'brings the message', tone: 'blue', stays: true },
   again: { words: 'brings it again', tone: 'grey' },
   lost: { words: 'is lost', tone: 'red', isDashed: true },
 } as const satisfies Readonly<Record<string, EventLook>>
 
-const CHURN_LOOKS = {
+const CHURN_STYLES = {
   goes: { words: 'goes down', tone: 'red' },
   comes: { words: 'comes up', tone: 'green' },
 } as const satisfies Readonly<Record<string, EventLook>>
@@ -28,7 +28,7 @@ export function messageFlow(
 ): Section {
   const events = recording.events()
   const origin = broadcasts[0]?.origin ?? 0
-  const churns = events.some(([, , , look]) => look === 'goes' || look === 'comes')
+  const churns = events.some(([, , , style]) => style === 'goes' || style === 'comes')
   const { off, ...usual } = STATES
   const which = broadcasts.length > 1 ? ', of the first broadcast' : ''
   return {
@@ -41,7 +41,7 @@ export function messageFlow(
       {
         kind: 'ring',
         names: Array.from({ length: nodes }, (_, index) => nodeName(index)),
-        looks: churns ? { ...LOOKS, ...CHURN_LOOKS } : LOOKS,
+        looks: churns ? { ...EVENT_STYLES, ...CHURN_STYLES } : EVENT_STYLES,
         states: churns ? { ...usual, off } : usual,
         initial: Array.from({ length: nodes }, (_, index) => (index === origin ? 'has' : 'lacks')),
         counted: 'has',

@@ -40,9 +40,9 @@ export class Recording {
 
   /** In order of time; an arrival that brought news is not told twice. */
   events(): RingEvent[] {
-    const news = new Set(this.#events.filter(([, , , look]) => look === 'new').map(keyOf))
+    const firstDeliveries = new Set(this.#events.filter(([, , , style]) => style === 'new').map(eventKey))
     return this.#events
-      .filter((event) => event[3] !== 'again' || !news.has(keyOf(event)))
+      .filter((event) => event[3] !== 'again' || !firstDeliveries.has(eventKey(event)))
       .toSorted(([a], [b]) => a - b)
   }
 
@@ -55,6 +55,6 @@ export class Recording {
 }
 
 /** Which arrival: at whom, from whom, at which tick. */
-function keyOf([atMs, from, to]: RingEvent): string {
+function eventKey([atMs, from, to]: RingEvent): string {
   return `${atMs} ${from} ${to}`
 }

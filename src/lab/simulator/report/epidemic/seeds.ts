@@ -1,6 +1,6 @@
 import type { EpidemicOptions } from '../../epidemic/options.ts'
 import type { EpidemicReport } from '../../epidemic/report.ts'
-import { settingsOf } from '../../epidemic/settings.ts'
+import { resolveSettings } from '../../epidemic/settings.ts'
 import type { Report } from '../../../../base/report.ts'
 import type { Envelope } from '../envelope.ts'
 import { seedsPage } from '../seeds-page.ts'
@@ -28,7 +28,7 @@ export function seedRow(report: EpidemicReport): SeedRow {
 
 export function seedsText(rows: readonly SeedRow[]): string {
   const failed = failedSeeds(rows)
-  const lines = summaryLines(rows, failed.length, measuresOf(rows))
+  const lines = summaryLines(rows, failed.length, collectMeasures(rows))
   if (failed.length > 0) lines.push(`Not converged: ${namedSeeds(failed)}`)
   return `${lines.join('\n')}\n`
 }
@@ -38,14 +38,14 @@ export function epidemicSeedsPage(
   options: EpidemicOptions,
   envelope: Envelope,
 ): Report {
-  const { strategy, nodes, fanout, latency, drop, topology } = settingsOf(options)
+  const { strategy, nodes, fanout, latency, drop, topology } = resolveSettings(options)
   return seedsPage(
     {
       title: `Gossip simulation: ${strategy}, ${grouped(nodes)} nodes, ${grouped(rows.length)} runs`,
       intro: `Fanout ${fanout}, ${describeLatency(latency)} latency, ${percent(drop, 2)} loss, ${topology} network, seeds ${rows[0]?.seed} to ${rows.at(-1)?.seed}.`,
       runs: rows.length,
       failed: failedSeeds(rows),
-      measures: measuresOf(rows),
+      measures: collectMeasures(rows),
     },
     envelope,
   )
@@ -55,7 +55,7 @@ function failedSeeds(rows: readonly SeedRow[]): number[] {
   return rows.filter(({ converged }) => !converged).map(({ seed }) => seed)
 }
 
-function measuresOf(rows: readonly SeedRow[]): Measure[] {
+function collectMeasures(rows: readonly SeedRow[]): Measure[] {
   const values = (name: 'rounds' | 'convergenceMs' | 'totalMessages' | 'droppedMessages' | 'averageHops') =>
     rows.flatMap((row) => row[name] ?? [])
   return [

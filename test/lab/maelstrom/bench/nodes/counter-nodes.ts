@@ -1,21 +1,21 @@
 import { smallNode } from './small-node.ts'
 
-const TELL_EVERY_MS = 200
+const GOSSIP_EVERY_MS = 200
 
 /** Each node sends the others the sum of its own additions. `mistake` changes that sum. */
-export function counterNode(mistake: (own: number) => number = (own) => own) {
-  return smallNode((me) => {
+export function counterNode(distort: (local: number) => number = (local) => local) {
+  return smallNode((self) => {
     const sums = new Map<string, number>()
-    let isTelling = false
-    const tell = () => {
-      for (const peer of me.peers) me.tell(peer, { type: 'sum', sum: mistake(sums.get(me.id) ?? 0) })
-      me.host.after(TELL_EVERY_MS, tell)
+    let isGossiping = false
+    const send = () => {
+      for (const peer of self.peers) self.send(peer, { type: 'sum', sum: distort(sums.get(self.id) ?? 0) })
+      self.host.after(GOSSIP_EVERY_MS, send)
     }
     return {
       add: ({ delta }) => {
-        sums.set(me.id, (sums.get(me.id) ?? 0) + Number(delta))
-        if (!isTelling) tell()
-        isTelling = true
+        sums.set(self.id, (sums.get(self.id) ?? 0) + Number(delta))
+        if (!isGossiping) send()
+        isGossiping = true
         return { type: 'add_ok' }
       },
       read: () => ({ type: 'read_ok', value: [...sums.values()].reduce((a, b) => a + b, 0) }),

@@ -1,8 +1,8 @@
 import { smallNode } from './small-node.ts'
 
-export const uniqueIds = smallNode((me) => {
+export const uniqueIds = smallNode((self) => {
   let last = 0
-  return { generate: () => ({ type: 'generate_ok', id: `${me.id}-${++last}` }) }
+  return { generate: () => ({ type: 'generate_ok', id: `${self.id}-${++last}` }) }
 })
 
 /** Each node counts by itself, and ids do not contain its name. */
@@ -19,9 +19,9 @@ export const shouting = smallNode(() => ({
 
 export const silent = smallNode(() => ({}))
 
-export const crashing = smallNode((me) => ({
+export const crashing = smallNode((self) => ({
   echo: () => {
-    me.host.log('about to fall over')
+    self.host.log('about to fall over')
     throw new Error('the echo is gone')
   },
 }))

@@ -1,10 +1,10 @@
 import type { Body } from '../../../../../src/lab/maelstrom/protocol/messages.ts'
-import { type Handlers, type Me, smallNode } from './small-node.ts'
+import { type Handlers, type Self, smallNode } from './small-node.ts'
 
 export interface SetFaults {
   /** Drops these values after their acknowledgement. */
   readonly lose?: (value: number) => boolean
-  readonly answerTwice?: boolean
+  readonly replyTwice?: boolean
   readonly extraKey?: boolean
   readonly showTwice?: boolean
   readonly invent?: boolean
@@ -19,31 +19,32 @@ const RETRY_MS = 500
 
 /** Sends each value to all other nodes until they acknowledge it. */
 export function broadcastNode(faults: SetFaults = {}) {
-  return smallNode((me) => {
+  return smallNode((self) => {
     const values = new Set<number>()
     const pending = new Map<string, Set<number>>()
-    let isBeating = false
+    let isRetrying = false
     const push = (value: number) => {
-      for (const peer of me.peers) {
-        me.tell(peer, { type: 'value', value })
+      for (const peer of self.peers) {
+        self.send(peer, { type: 'value', value })
         if (!faults.forget) pending.set(peer, (pending.get(peer) ?? new Set<number>()).add(value))
       }
-      if (!isBeating) beat(me, pending)
-      isBeating = true
+      if (!isRetrying) retry(self, pending)
+      isRetrying = true
     }
-    return handlersOf(me, values, pending, push, faults)
+    return createHandlers(self, values, pending, push, faults)
   })
 }
 
-function beat(me: Me, pending: ReadonlyMap<string, ReadonlySet<number>>): void {
-  me.host.after(RETRY_MS, () => {
-    for (const [peer, values] of pending) for (const value of values) me.tell(peer, { type: 'value', value })
-    beat(me, pending)
+function retry(self: Self, pending: ReadonlyMap<string, ReadonlySet<number>>): void {
+  self.host.after(RETRY_MS, () => {
+    for (const [peer, values] of pending)
+      for (const value of values) self.send(peer, { type: 'value', value })
+    retry(self, pending)
   })
 }
 
-function handlersOf(
-  me: Me,
+function createHandlers(
+  self: Self,
   values: Set<number>,
   pending: Map<string, Set<number>>,
   push: (value: number) => void,
@@ -63,17 +64,17 @@ function handlersOf(
         values.add(value)
         push(value)
       }
-      const answer: Body = { type: 'broadcast_ok', ...(faults.extraKey && { note: 'thanks' }) }
-      if (faults.answerTwice && msgId !== undefined) me.tell(src, { ...answer, in_reply_to: msgId })
-      if (faults.strangers) me.tell('n99', { type: 'hello' })
-      if (faults.lateMs === undefined) return answer
-      me.host.after(faults.lateMs, () => me.tell(src, { ...answer, in_reply_to: Number(msgId) }))
+      const reply: Body = { type: 'broadcast_ok', ...(faults.extraKey && { note: 'thanks' }) }
+      if (faults.replyTwice && msgId !== undefined) self.send(src, { ...reply, in_reply_to: msgId })
+      if (faults.strangers) self.send('n99', { type: 'hello' })
+      if (faults.lateMs === undefined) return reply
+      self.host.after(faults.lateMs, () => self.send(src, { ...reply, in_reply_to: Number(msgId) }))
       return undefined
     },
     read: () => ({ type: 'read_ok', messages: shown() }),
     value: ({ value }, src) => {
       values.add(Number(value))
-      me.tell(src, { type: 'got', value })
+      self.send(src, { type: 'got', value })
       return undefined
     },
     got: ({ value }, src) => {

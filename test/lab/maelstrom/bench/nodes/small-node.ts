@@ -1,36 +1,36 @@
 import type { NodeHost, NodeProgram } from '../../../../../src/lab/maelstrom/node/node-port.ts'
 import type { Body } from '../../../../../src/lab/maelstrom/protocol/messages.ts'
 
-export interface Me {
+export interface Self {
   readonly host: NodeHost
   id: string
   peers: readonly string[]
   /** Sends without waiting for an answer. */
-  readonly tell: (dest: string, body: Body) => void
+  readonly send: (dest: string, body: Body) => void
 }
 
-type Answer = Body | undefined
-export type Handler = (body: Body, src: string) => Answer
-export type Handlers = (me: Me) => Readonly<Record<string, Handler>>
+type Reply = Body | undefined
+export type Handler = (body: Body, src: string) => Reply
+export type Handlers = (self: Self) => Readonly<Record<string, Handler>>
 
 /** Builds a small node, correct or faulty, for tests of the bench. */
 export function smallNode(handlers: Handlers): NodeProgram {
   return (host) => {
-    const me: Me = {
+    const self: Self = {
       host,
       id: '',
       peers: [],
-      tell: (dest, body) => host.send({ src: me.id, dest, body }),
+      send: (dest, body) => host.send({ src: self.id, dest, body }),
     }
-    const known = handlers(me)
+    const known = handlers(self)
     return {
       receive({ src, body }) {
         if (body.type === 'init') {
-          me.id = String(body['node_id'])
-          me.peers = (body['node_ids'] as string[]).filter((peer) => peer !== me.id)
+          self.id = String(body['node_id'])
+          self.peers = (body['node_ids'] as string[]).filter((peer) => peer !== self.id)
         }
-        const answer = body.type === 'init' ? { type: 'init_ok' } : known[body.type]?.(body, src)
-        if (answer && body.msg_id !== undefined) me.tell(src, { ...answer, in_reply_to: body.msg_id })
+        const reply = body.type === 'init' ? { type: 'init_ok' } : known[body.type]?.(body, src)
+        if (reply && body.msg_id !== undefined) self.send(src, { ...reply, in_reply_to: body.msg_id })
       },
     }
   }

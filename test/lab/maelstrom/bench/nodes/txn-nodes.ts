@@ -18,7 +18,7 @@ interface Version {
 
 /** Registers on every node. Nodes send each other their writes, and the highest stamp wins. */
 export function txnNode(faults: TxnFaults = {}) {
-  return smallNode((me) => {
+  return smallNode((self) => {
     const values = new Map<number, Version>()
     let clock = 0
     let count = 0
@@ -26,25 +26,25 @@ export function txnNode(faults: TxnFaults = {}) {
       const before = values.get(key)
       if (faults.byArrival || !before || version.stamp >= before.stamp) values.set(key, version)
     }
-    const tell = (writes: readonly [number, Version][]) => {
+    const send = (writes: readonly [number, Version][]) => {
       if (faults.silent || writes.length === 0) return
-      for (const peer of me.peers) me.tell(peer, { type: 'writes', writes, clock })
+      for (const peer of self.peers) self.send(peer, { type: 'writes', writes, clock })
     }
     return {
       txn: ({ txn }) => {
         count += 1
         clock += 1
         const writes = new Map<number, Version>()
-        const stamp = `${String(clock).padStart(9, '0')} ${me.id}`
+        const stamp = `${String(clock).padStart(9, '0')} ${self.id}`
         const done = (txn as Step[]).map(([f, key, value]): Step => {
           if (f === 'r') return [f, key, values.get(key)?.value ?? null]
           const version = { stamp, value: Number(value) }
           put(key, version)
           writes.set(key, version)
-          if (faults.stepwise) tell([[key, version]])
+          if (faults.stepwise) send([[key, version]])
           return [f, key, value]
         })
-        if (!faults.stepwise) tell([...writes])
+        if (!faults.stepwise) send([...writes])
         if (faults.dirtyAbort && count % 10 === 0) return { type: 'error', code: 30, text: 'conflict' }
         return { type: 'txn_ok', txn: done }
       },

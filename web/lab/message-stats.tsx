@@ -3,7 +3,7 @@ import { useEffect, useMemo } from 'preact/hooks'
 import { parametersOf } from '../../src/lab/simulator/serve/parameters.ts'
 import { grouped, percent, short } from '../../src/lab/simulator/report/text.ts'
 import type { MessageRun } from './message-run.ts'
-import { words } from './words.ts'
+import { strings } from './strings.ts'
 
 /** The report of many broadcasts is too long for the page. */
 const MAX_REPORT_CHARS = 100_000
@@ -11,17 +11,17 @@ const NONE = '-'
 const HASH_DIGITS = 16
 
 /** The figures of the whole run, as far as it has come, also while an earlier moment is shown. */
-export function MessageFigures({ run, hasApi }: { readonly run: MessageRun; readonly hasApi: boolean }) {
+export function MessageStats({ run, hasApi }: { readonly run: MessageRun; readonly hasApi: boolean }) {
   void run.frame.value
-  const { playback, census, report } = run
+  const { playback, counts, report } = run
   const { rounds, predicted, convergenceMs } = report
-  const text = useMemo(() => JSON.stringify(report), [report])
-  const hash = useHash(playback.isOver ? text : '')
-  const figures: Readonly<Record<keyof typeof words.figure, string>> = {
-    coverage: words.of(
-      grouped(census.know),
+  const json = useMemo(() => JSON.stringify(report), [report])
+  const hash = useHash(playback.isOver ? json : '')
+  const figures: Readonly<Record<keyof typeof strings.figure, string>> = {
+    coverage: strings.of(
+      grouped(counts.know),
       grouped(playback.nodes),
-      percent(census.know / playback.nodes, 1),
+      percent(counts.know / playback.nodes, 1),
     ),
     convergence: convergenceMs === null ? NONE : `${short(convergenceMs, 1)} ms`,
     rounds: rounds === null ? NONE : short(rounds, 1),
@@ -36,10 +36,10 @@ export function MessageFigures({ run, hasApi }: { readonly run: MessageRun; read
   const query = parametersOf(playback.options)
   return (
     <section class="panel">
-      <h2>{words.figures}</h2>
-      <p>{words.figuresOf(short(playback.frontMs, 1))}</p>
+      <h2>{strings.figures}</h2>
+      <p>{strings.figuresCaption(short(playback.frontMs, 1))}</p>
       <dl class="list">
-        {Object.entries(words.figure).map(([name, title]) => (
+        {Object.entries(strings.figure).map(([name, title]) => (
           <div key={name}>
             <dt>{title}</dt>
             <dd id={name}>{figures[name as keyof typeof figures]}</dd>
@@ -47,14 +47,14 @@ export function MessageFigures({ run, hasApi }: { readonly run: MessageRun; read
         ))}
       </dl>
       <details>
-        <summary>{words.report}</summary>
+        <summary>{strings.report}</summary>
         <pre class="wide" id="report" tabIndex={0}>
-          {text.length > MAX_REPORT_CHARS ? words.tooLong : text}
+          {json.length > MAX_REPORT_CHARS ? strings.tooLong : json}
         </pre>
       </details>
       {hasApi && (
         <p>
-          {words.byServer} <a href={`api/stats?${query}`}>/api/stats</a>,{' '}
+          {strings.byServer} <a href={`api/stats?${query}`}>/api/stats</a>,{' '}
           <a href={`api/topology?${query}`}>/api/topology</a>
         </p>
       )}
@@ -63,19 +63,19 @@ export function MessageFigures({ run, hasApi }: { readonly run: MessageRun; read
 }
 
 /** The `traceHash` that `gamemesh sim --json` gives for the same run. Browsers hash only on secure pages and this machine. */
-function useHash(text: string): string {
+function useHash(json: string): string {
   const hash = useSignal(NONE)
   useEffect(() => {
     hash.value = NONE
-    if (text === '' || !globalThis.crypto?.subtle) return undefined
+    if (json === '' || !globalThis.crypto?.subtle) return undefined
     let isCurrent = true
-    void crypto.subtle.digest('SHA-256', new TextEncoder().encode(text)).then((digest) => {
+    void crypto.subtle.digest('SHA-256', new TextEncoder().encode(json)).then((digest) => {
       const digits = [...new Uint8Array(digest)].map((byte) => byte.toString(16).padStart(2, '0')).join('')
       if (isCurrent) hash.value = digits.slice(0, HASH_DIGITS)
     })
     return () => {
       isCurrent = false
     }
-  }, [text])
+  }, [json])
   return hash.value
 }

@@ -18,6 +18,6 @@ export const LAND: readonly Dot[] = Array.from(atob(BITS)).flatMap((byte, index)
 )
 
 /** Where a place lies on the map, in columns and rows. */
-export function placeOf(latitude: number, longitude: number): Dot {
+export function project(latitude: number, longitude: number): Dot {
   return [(longitude + 180) / STEP - 0.5, (NORTH - latitude) / STEP]
 }

@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { useRef } from 'preact/hooks'
-import { words } from '../console/language.ts'
+import { strings } from '../console/language.ts'
 import { CopyButton } from './copy-button.tsx'
 
 /** Text to take along, such as a command. */
@@ -9,23 +9,23 @@ export function Copyable({ title, text }: { readonly title: string; readonly tex
   return (
     <section class="copyable">
       <h2>{title}</h2>
-      <CopyButton name={words.copy} done={words.copied} text={() => text} />
+      <CopyButton name={strings.copy} done={strings.copied} text={() => text} />
       <pre tabIndex={0}>{text}</pre>
     </section>
   )
 }
 
 interface ActionProps {
-  /** Runs after the click, or after the question has been answered with yes. */
+  /** Runs after the click, or after the user has confirmed. */
   readonly act: () => Promise<unknown>
-  readonly question?: string
+  readonly confirmation?: string
   readonly kind?: 'main' | 'danger'
-  readonly isOff?: boolean
+  readonly disabled?: boolean
   readonly children: ComponentChildren
 }
 
-/** A button for something that takes a moment. It asks first if there is a question, and shows a refusal. */
-export function Action({ act, question, kind, isOff, children }: ActionProps) {
+/** A button for something that takes a moment. It prompts first if `confirmation` is set, and shows any rejection. */
+export function Action({ act, confirmation, kind, disabled, children }: ActionProps) {
   const dialog = useRef<HTMLDialogElement>(null)
   const isBusy = useSignal(false)
   const rejection = useSignal('')
@@ -44,20 +44,20 @@ export function Action({ act, question, kind, isOff, children }: ActionProps) {
     <>
       <button
         class={kind}
-        disabled={isBusy.value || isOff}
-        onClick={() => (question === undefined ? void run() : dialog.current?.showModal())}
+        disabled={isBusy.value || disabled}
+        onClick={() => (confirmation === undefined ? void run() : dialog.current?.showModal())}
       >
         {children}
       </button>
       {rejection.value !== '' && <span class="bad">{rejection.value}</span>}
-      {question !== undefined && (
+      {confirmation !== undefined && (
         <dialog ref={dialog}>
-          <p>{question}</p>
+          <p>{confirmation}</p>
           <p class="buttons">
             <button class="main" onClick={() => void run()}>
-              {words.yes}
+              {strings.yes}
             </button>
-            <button onClick={() => dialog.current?.close()}>{words.no}</button>
+            <button onClick={() => dialog.current?.close()}>{strings.no}</button>
           </p>
         </dialog>
       )}

@@ -73,7 +73,7 @@ function Plot({ title, summary, x, y, legend, id, children }: PlotProps) {
 }
 
 export function LineChart({ title, x, y, series, id }: data.LineChart) {
-  const summaryOf = ({ name, points }: data.Series) => {
+  const summarize = ({ name, points }: data.Series) => {
     const [first, last] = [points[0], points.at(-1)]
     if (!first || !last) return `${name} has no values`
     return `${name} from ${y.shown(first[1])} at ${x.shown(first[0])} to ${y.shown(last[1])} at ${x.shown(last[0])}`
@@ -81,19 +81,19 @@ export function LineChart({ title, x, y, series, id }: data.LineChart) {
   return (
     <Plot
       title={title}
-      summary={`${title}: ${series.map(summaryOf).join('; ')}`}
+      summary={`${title}: ${series.map(summarize).join('; ')}`}
       x={x}
       y={y}
       id={id}
       legend={series.map(({ name, tone, look = 'line' }) => ({ name, tone, look }))}
     >
       {series.map(({ name, tone, look, points, isStepped, hasDots }) => {
-        const places = points.map(([atX, atY]) => [across(x.scale, atX), down(y.scale, atY)] as const)
-        const path = places.map(([left, top], index) => {
+        const coordinates = points.map(([atX, atY]) => [across(x.scale, atX), down(y.scale, atY)] as const)
+        const path = coordinates.map(([left, top], index) => {
           if (index === 0) return `M${left} ${top}`
           return isStepped ? `H${left}V${top}` : `L${left} ${top}`
         })
-        const dots = hasDots ? places.map(([left, top]) => `M${left} ${top}h0`) : []
+        const dots = hasDots ? coordinates.map(([left, top]) => `M${left} ${top}h0`) : []
         return (
           <g key={name} class={`tone-${tone}`}>
             <path class={look === 'dashes' ? 'curve dashed' : 'curve'} d={path.join('')} />
@@ -146,7 +146,7 @@ export function ColumnChart({ title, columns, xName, yName, shown, layers }: dat
 }
 
 export function BarList({ title, tone, shown, bars }: data.BarList) {
-  const most = Math.max(1, ...bars.map(({ value }) => value))
+  const max = Math.max(1, ...bars.map(({ value }) => value))
   return (
     <figure>
       <figcaption>{title}</figcaption>
@@ -154,7 +154,7 @@ export function BarList({ title, tone, shown, bars }: data.BarList) {
         {bars.map(({ name, value }) => (
           <>
             <span>{name}</span>
-            <i class={`tone-${tone}`} style={{ width: share(value / most) }} />
+            <i class={`tone-${tone}`} style={{ width: share(value / max) }} />
             <span>{shown(value)}</span>
           </>
         ))}

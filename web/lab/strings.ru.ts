@@ -1,10 +1,10 @@
-import type { Words } from './words.ts'
+import type { Strings } from './strings.ts'
 
 const rules = new Intl.PluralRules('ru')
 const links = (count: number) =>
   `${count} ${{ one: 'связь', few: 'связи' }[rules.select(count) as 'one' | 'few'] ?? 'связей'}`
 
-export const RUSSIAN: Words = {
+export const RUSSIAN: Strings = {
   locale: 'ru',
   title: 'Что будет, если …?',
   hint: 'Всё считается на этой странице, в виртуальном времени. Одно зерно всегда даёт один и тот же прогон, здесь и в командной строке.',
@@ -27,22 +27,22 @@ export const RUSSIAN: Words = {
   tools: 'Мышь',
   tool: {
     cut: ['Разрывать связи', 'Проведите по связям или щёлкните одну.'],
-    mend: ['Восстанавливать связи', 'Проведите по разорванным связям или щёлкните одну.'],
+    heal: ['Восстанавливать связи', 'Проведите по разорванным связям или щёлкните одну.'],
     kill: ['Останавливать и запускать', 'Щёлкните узел.'],
     start: ['Начать здесь', 'Щёлкните узел: начнётся новый прогон.'],
   },
   halve: 'Разделить пополам',
-  mendAll: 'Восстановить всё',
+  healAll: 'Восстановить всё',
   play: 'Пуск',
   pause: 'Пауза',
   step: 'Шаг',
   restart: 'Сначала',
   speed: 'Скорость',
-  speedOf: (ms) => (ms >= 1000 ? `${ms / 1000} с в секунду` : `${ms} мс в секунду`),
+  speedLabel: (ms) => (ms >= 1000 ? `${ms / 1000} с в секунду` : `${ms} мс в секунду`),
   time: 'Время',
   legend: {
     knows: 'знает',
-    ignorant: 'не знает',
+    uninformed: 'не знает',
     dead: 'остановлен',
     message: 'сообщение',
     lost: 'сообщение, которое потеряется',
@@ -57,7 +57,7 @@ export const RUSSIAN: Words = {
   converged: (ms, rounds) => `Узнали все: за ${ms} мс, раундов ${rounds}.`,
   notConverged: (reached, live) => `Узнали не все: ${reached} из ${live} работающих узлов.`,
   cut: (count) => `Разорвано: ${links(count)}.`,
-  mended: (count) => `Восстановлено: ${links(count)}.`,
+  healed: (count) => `Восстановлено: ${links(count)}.`,
   died: (node) => `Узел ${node} остановлен.`,
   revived: (node) => `Узел ${node} снова работает и ничего не знает.`,
   begins: (node) => `Первым узнаёт узел ${node}.`,
@@ -66,15 +66,15 @@ export const RUSSIAN: Words = {
   noNode: (node) => `Узла ${node} нет.`,
   nodeKnows: (node, sinceMs) => `Узел ${node} знает с ${sinceMs} мс.`,
   nodeDead: (node) => `Узел ${node} остановлен.`,
-  nodeIgnorant: (node) => `Узел ${node} ещё не знает.`,
+  nodeUninformed: (node) => `Узел ${node} ещё не знает.`,
   startHere: 'Начать здесь',
   killNode: 'Остановить',
   revive: 'Запустить',
   cutAll: 'Разорвать все его связи',
-  mendNode: 'Восстановить все его связи',
+  healNode: 'Восстановить все его связи',
   peer: 'Его связь с',
   cutLink: 'Разорвать связь',
-  mendLink: 'Восстановить связь',
+  healLink: 'Восстановить связь',
   everyNode: 'Все узлы в этот момент',
   first: (shown, all) => `Первые ${shown} из ${all}`,
   state: 'Состояние',
@@ -101,7 +101,7 @@ export const RUSSIAN: Words = {
     sigma: 'сигма',
   },
   figures: 'Показатели',
-  figuresOf: (ms) => `Прогон от 0 до ${ms} мс`,
+  figuresCaption: (ms) => `Прогон от 0 до ${ms} мс`,
   figure: {
     coverage: 'Знают в этот момент',
     convergence: 'Узнали все',

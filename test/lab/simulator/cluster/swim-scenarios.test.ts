@@ -6,7 +6,7 @@ import {
   readPauses,
   readStops,
 } from '../../../../src/lab/simulator/world/schedule.ts'
-import { run, storyOf, watched } from './watched-run.ts'
+import { run, eventKinds, watched } from './watched-run.ts'
 
 const kills = readStops('--kill', ['node-3@500ms'], 6)
 
@@ -17,22 +17,22 @@ describe('stories of the failure detector', () => {
     const suspicion = events.find(({ kind, subject }) => kind === 'suspect' && subject === 'node-3')
     const accuser = suspicion?.observer ?? ''
     const fromAccuser = messages.filter(({ atMs, from }) => from === accuser && atMs > 500)
-    const asked = fromAccuser.filter(
+    const pingRequests = fromAccuser.filter(
       ({ frame, summary }) => frame === 'ping-request' && summary.includes('node-3'),
     )
     const pinged = fromAccuser.find(({ frame, to }) => frame === 'ping' && to === 'node-3')
     const died = events.find(
       ({ kind, subject, observer }) => kind === 'dead' && subject === 'node-3' && observer === accuser,
     )
-    expect(asked.slice(0, indirectProbes).map(({ type }) => type)).toEqual(['ping', 'ping', 'ping'])
-    expect(new Set(asked.slice(0, indirectProbes).map(({ to }) => to)).size).toBe(indirectProbes)
-    const order = [pinged?.atMs, asked[0]?.atMs, suspicion?.atMs, died?.atMs].map(
+    expect(pingRequests.slice(0, indirectProbes).map(({ type }) => type)).toEqual(['ping', 'ping', 'ping'])
+    expect(new Set(pingRequests.slice(0, indirectProbes).map(({ to }) => to)).size).toBe(indirectProbes)
+    const order = [pinged?.atMs, pingRequests[0]?.atMs, suspicion?.atMs, died?.atMs].map(
       (atMs) => atMs ?? Number.NaN,
     )
     expect(order).toEqual(order.toSorted((a, b) => a - b))
-    const [pingMs = 0, askMs = 0, suspectMs = 0, deadMs = 0] = order
-    expect(askMs - pingMs).toBeGreaterThanOrEqual(TIMING_PRESETS.lan.minProbeTimeoutMs)
-    expect(suspectMs).toBeGreaterThan(askMs)
+    const [pingMs = 0, pingRequestMs = 0, suspectMs = 0, deadMs = 0] = order
+    expect(pingRequestMs - pingMs).toBeGreaterThanOrEqual(TIMING_PRESETS.lan.minProbeTimeoutMs)
+    expect(suspectMs).toBeGreaterThan(pingRequestMs)
     expect(deadMs).toBeGreaterThan(suspectMs)
   })
 
@@ -60,9 +60,9 @@ describe('stories of the failure detector', () => {
     const about = events.filter(({ subject, observer }) => subject === 'node-3' && observer !== 'world')
     expect(about.filter(({ kind }) => kind === 'dead')).toEqual([])
     expect(about.some(({ kind }) => kind === 'suspect')).toBe(true)
-    const back = about.filter(({ kind }) => kind === 'refute')
-    expect(back.length).toBeGreaterThan(0)
-    for (const { incarnation } of back) expect(incarnation).toBeGreaterThan(0)
+    const refutations = about.filter(({ kind }) => kind === 'refute')
+    expect(refutations.length).toBeGreaterThan(0)
+    for (const { incarnation } of refutations) expect(incarnation).toBeGreaterThan(0)
     expect(report.mistakes).toMatchObject({ falseDeaths: 0, deathsOfTheUnreachable: 0 })
     for (const { members } of report.views)
       expect(members.find(({ name }) => name === 'node-3')).toMatchObject({ status: 'alive' })
@@ -72,8 +72,8 @@ describe('stories of the failure detector', () => {
     const cuts = readCuts('--cut', ['node-1<>node-2@500ms-20s'], 6)
     for (const nodes of [3, 6]) {
       const { events } = watched({ nodes, durationMs: 20_000 }, { cuts })
-      expect(storyOf(events, 'node-2', 'node-1')).toEqual([])
-      expect(storyOf(events, 'node-1', 'node-2')).toEqual([])
+      expect(eventKinds(events, 'node-2', 'node-1')).toEqual([])
+      expect(eventKinds(events, 'node-1', 'node-2')).toEqual([])
     }
   })
 
@@ -92,7 +92,7 @@ describe('stories of the failure detector', () => {
     const { events, report } = watched({ durationMs: 8_000 }, { partitions })
     for (const observer of ['node-0', 'node-1', 'node-3', 'node-4', 'node-5'])
       expect(
-        storyOf(
+        eventKinds(
           events.filter(({ atMs }) => atMs > 0 && atMs < 8_000),
           'node-2',
           observer,
@@ -104,11 +104,11 @@ describe('stories of the failure detector', () => {
   })
 
   it('[CLU-15] a node reported as unreachable is suspected at once, without a probe', () => {
-    const [told, silent] = [true, false].map((reportsDown) =>
+    const [reported, silent] = [true, false].map((reportsDown) =>
       run({ preset: 'lan', reportsDown, durationMs: 20_000 }, { kills }),
     )
-    const after = (report: typeof told) => report?.deaths[0]?.suspectedAfterMs ?? Number.NaN
-    expect(after(told)).toBeLessThan(after(silent))
+    const after = (report: typeof reported) => report?.deaths[0]?.suspectedAfterMs ?? Number.NaN
+    expect(after(reported)).toBeLessThan(after(silent))
     const { messages, events } = watched({ preset: 'lan', reportsDown: true, durationMs: 20_000 }, { kills })
     const suspicion = events.find(({ kind, subject }) => kind === 'suspect' && subject === 'node-3')
     const sent = messages.find(({ atMs, to }) => to === 'node-3' && atMs > 500)

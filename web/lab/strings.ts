@@ -1,6 +1,6 @@
 import type { Latency } from '../../src/lab/simulator/epidemic/options.ts'
 import type { Tool } from './stage/pointer.ts'
-import { RUSSIAN } from './words.ru.ts'
+import { RUSSIAN } from './strings.ru.ts'
 
 const count = (links: number) => (links === 1 ? '1 link is' : `${links} links are`)
 
@@ -27,22 +27,22 @@ export const ENGLISH = {
   tools: 'The mouse',
   tool: {
     cut: ['Cut links', 'Drag across links, or click one.'],
-    mend: ['Heal links', 'Drag across cut links, or click one.'],
+    heal: ['Heal links', 'Drag across cut links, or click one.'],
     kill: ['Kill or revive', 'Click a node.'],
     start: ['Start here', 'Click a node: a new run begins.'],
   } satisfies Record<Tool, readonly [name: string, hint: string]>,
   halve: 'Cut it in two',
-  mendAll: 'Heal everything',
+  healAll: 'Heal everything',
   play: 'Play',
   pause: 'Pause',
   step: 'Step',
   restart: 'Restart',
   speed: 'Speed',
-  speedOf: (ms: number) => (ms >= 1000 ? `${ms / 1000} s per second` : `${ms} ms per second`),
+  speedLabel: (ms: number) => (ms >= 1000 ? `${ms / 1000} s per second` : `${ms} ms per second`),
   time: 'Time',
   legend: {
     knows: 'knows',
-    ignorant: 'does not know',
+    uninformed: 'does not know',
     dead: 'dead',
     message: 'message',
     lost: 'message that gets lost',
@@ -58,7 +58,7 @@ export const ENGLISH = {
   notConverged: (reached: number, live: number) =>
     `Not converged: ${reached} of ${live} live nodes ${reached === 1 ? 'knows' : 'know'}.`,
   cut: (links: number) => `${count(links)} cut.`,
-  mended: (links: number) => `${count(links)} healed.`,
+  healed: (links: number) => `${count(links)} healed.`,
   died: (node: number) => `Node ${node} is dead.`,
   revived: (node: number) => `Node ${node} is back and knows nothing.`,
   begins: (node: number) => `Node ${node} knows it first.`,
@@ -67,15 +67,15 @@ export const ENGLISH = {
   noNode: (node: number) => `There is no node ${node}.`,
   nodeKnows: (node: number, sinceMs: string) => `Node ${node} has known it since ${sinceMs} ms.`,
   nodeDead: (node: number) => `Node ${node} is dead.`,
-  nodeIgnorant: (node: number) => `Node ${node} does not know it yet.`,
+  nodeUninformed: (node: number) => `Node ${node} does not know it yet.`,
   startHere: 'Start here',
   killNode: 'Kill',
   revive: 'Revive',
   cutAll: 'Cut all its links',
-  mendNode: 'Heal all its links',
+  healNode: 'Heal all its links',
   peer: 'Its link to',
   cutLink: 'Cut the link',
-  mendLink: 'Heal the link',
+  healLink: 'Heal the link',
   everyNode: 'Every node at this moment',
   first: (shown: string, all: string) => `The first ${shown} of ${all}`,
   state: 'State',
@@ -102,7 +102,7 @@ export const ENGLISH = {
     sigma: 'sigma',
   },
   figures: 'Figures',
-  figuresOf: (ms: string) => `Of the run from 0 to ${ms} ms`,
+  figuresCaption: (ms: string) => `Of the run from 0 to ${ms} ms`,
   figure: {
     coverage: 'Know at the shown moment',
     convergence: 'Convergence',
@@ -121,6 +121,6 @@ export const ENGLISH = {
   back: 'gamemesh',
 }
 
-export type Words = typeof ENGLISH
+export type Strings = typeof ENGLISH
 
-export const words = navigator.language.startsWith('ru') ? RUSSIAN : ENGLISH
+export const strings = navigator.language.startsWith('ru') ? RUSSIAN : ENGLISH

@@ -1,8 +1,8 @@
-const COLOURS = 4
+const COLORS = 4
 
 /** The colour of a region: always the same while the regions are. */
-export function colourOf(region: string, regions: readonly string[]): string {
-  return `--region-${Math.max(0, regions.indexOf(region)) % COLOURS}`
+export function regionColor(region: string, regions: readonly string[]): string {
+  return `--region-${Math.max(0, regions.indexOf(region)) % COLORS}`
 }
 
 /** The value of a colour token now. It changes with the theme. */

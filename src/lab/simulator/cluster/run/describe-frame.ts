@@ -5,7 +5,7 @@ import { decodeContribution } from '../../../../mesh/shared/cell.ts'
 import type { DigestRow, Entry, MemberRow, Message, Piece } from '../../../../mesh/wire/messages.ts'
 
 /** What a frame says. */
-export interface FrameText {
+export interface FrameDescription {
   /** The message kinds of SWIM. `frame` has the engine's own type. */
   readonly type: 'ping' | 'ack' | 'update' | 'broadcast'
   readonly frame: string
@@ -26,25 +26,25 @@ type Row = Pick<MemberRow | DigestRow, 'name' | 'status' | 'incarnation'>
 const SHOWN_NAMES = 4
 const decoder = new TextDecoder()
 
-export function frameText(bytes: Uint8Array): FrameText {
+export function describeFrame(bytes: Uint8Array): FrameDescription {
   const decoded = decodeFrame(bytes)
   if (!decoded.ok)
     return { type: 'update', frame: 'unreadable', updates: [], payload: {}, summary: decoded.reason }
   const { message } = decoded
   return {
-    type: typeOf(message),
+    type: frameType(message),
     frame: message.type,
-    updates: newsIn(message).map(({ name, status, incarnation }) => ({
+    updates: extractUpdates(message).map(({ name, status, incarnation }) => ({
       node: name,
       state: status,
       incarnation,
     })),
-    payload: payloadOf(message),
-    summary: summaryOf(message),
+    payload: extractPayload(message),
+    summary: summarize(message),
   }
 }
 
-function typeOf(message: Message): FrameText['type'] {
+function frameType(message: Message): FrameDescription['type'] {
   switch (message.type) {
     case 'ping':
     case 'ping-request':
@@ -62,7 +62,7 @@ function typeOf(message: Message): FrameText['type'] {
 }
 
 /** Membership updates in the message, including the suspicion that a ping reports to its target. */
-function newsIn(message: Message): readonly Row[] {
+function extractUpdates(message: Message): readonly Row[] {
   switch (message.type) {
     case 'ping':
       return message.suspicion ? [message.suspicion] : []
@@ -81,24 +81,24 @@ function newsIn(message: Message): readonly Row[] {
 }
 
 /** The entries by owner and key, or a limited broadcast by name. */
-function payloadOf(message: Message): Readonly<Record<string, unknown>> {
+function extractPayload(message: Message): Readonly<Record<string, unknown>> {
   if (message.type === 'limited-event') return { [message.name]: decoder.decode(message.bytes) }
   if (message.type !== 'rumour' && message.type !== 'delta') return {}
   return Object.fromEntries(
     message.pieces.flatMap(({ owner, entries }) =>
-      entries.map((entry) => [`${owner}/${entry.key}`, valueOf(entry)]),
+      entries.map((entry) => [`${owner}/${entry.key}`, decodeValue(entry)]),
     ),
   )
 }
 
-function valueOf({ kind, type, bytes }: Entry): unknown {
+function decodeValue({ kind, type, bytes }: Entry): unknown {
   if (kind === 'tombstone') return null
   const valueType = BUILT_IN_TYPES.find(({ id }) => id === type)
   if (!valueType) return decoder.decode(bytes)
   return readableValue(decodeContribution(valueType, bytes)?.content?.value) ?? null
 }
 
-function summaryOf(message: Message): string {
+function summarize(message: Message): string {
   switch (message.type) {
     case 'ping':
       return `seq ${message.seq}${message.suspicion ? `, you are held ${message.suspicion.status}` : ''}`

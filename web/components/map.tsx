@@ -1,11 +1,11 @@
 import { useEffect, useRef } from 'preact/hooks'
-import { COLUMNS, type Dot, LAND, placeOf, ROWS } from './land.ts'
-import { colourOf, tokenValue } from './regions.ts'
+import { COLUMNS, type Dot, LAND, project, ROWS } from './land.ts'
+import { regionColor, tokenValue } from './regions.ts'
 
 export interface MapRegion {
   readonly region: string
   readonly label: string
-  readonly isDown: boolean
+  readonly isUnavailable: boolean
   readonly latitude?: number
   readonly longitude?: number
 }
@@ -32,7 +32,7 @@ const LAST_ROW = 47
 interface Flight {
   from: Dot
   to: Dot
-  beganMs: number
+  startedMs: number
 }
 
 /** The world with its regions. Each player is a dot, and each flight of a dot is one move of a session. */
@@ -44,8 +44,8 @@ export function WorldMap({ regions, players, label }: MapProps) {
     const element = canvas.current
     const context = element?.getContext('2d')
     if (!element || !context) return undefined
-    const seats = seatsOf(regions, players.slice(0, MAX_DOTS), seatDistance(element))
-    takeSeats(flights.current, seats)
+    const slots = assignSlots(regions, players.slice(0, MAX_DOTS), slotSpacing(element))
+    moveToSlots(flights.current, slots)
     let frame = 0
     draw.current = () => {
       cancelAnimationFrame(frame)
@@ -70,9 +70,9 @@ export function WorldMap({ regions, players, label }: MapProps) {
 }
 
 /** Regions without a place stand in rows, the first one in the south. */
-function centreOf(region: MapRegion, index: number): Dot {
+function regionCenter(region: MapRegion, index: number): Dot {
   const { latitude, longitude } = region
-  if (latitude !== undefined && longitude !== undefined) return placeOf(latitude, longitude)
+  if (latitude !== undefined && longitude !== undefined) return project(latitude, longitude)
   const across = index * 16
   const width = COLUMNS - 16
   return [8 + (across % width), LAST_ROW - 6 - 6 * Math.floor(across / width)]
@@ -80,47 +80,47 @@ function centreOf(region: MapRegion, index: number): Dot {
 
 const GOLDEN_ANGLE = Math.PI * (3 - Math.sqrt(5))
 /** In columns of the map; on small maps at least so many pixels. */
-const SEAT_DISTANCE = 0.95
-const SEAT_PIXELS = 5
+const SLOT_SPACING = 0.95
+const SLOT_PIXELS = 5
 
-function seatDistance({ clientWidth }: HTMLCanvasElement): number {
-  return Math.max(SEAT_DISTANCE, (SEAT_PIXELS * COLUMNS) / Math.max(1, clientWidth))
+function slotSpacing({ clientWidth }: HTMLCanvasElement): number {
+  return Math.max(SLOT_SPACING, (SLOT_PIXELS * COLUMNS) / Math.max(1, clientWidth))
 }
 
 /** The players of a region sit around its centre like the seeds of a sunflower. */
-function seatsOf(
+function assignSlots(
   regions: readonly MapRegion[],
   players: readonly MapPlayer[],
-  seatSize: number,
+  slotSize: number,
 ): Map<string, Dot> {
   const taken = new Map<string, number>()
-  const centres = new Map(regions.map((region, index) => [region.region, centreOf(region, index)]))
+  const centers = new Map(regions.map((region, index) => [region.region, regionCenter(region, index)]))
   return new Map(
     players.map(({ id, region }) => {
-      const seat = taken.get(region) ?? 0
-      taken.set(region, seat + 1)
-      const [column, row] = centres.get(region) ?? [COLUMNS / 2, LAST_ROW - 2]
-      const distance = seatSize * Math.sqrt(seat + 0.5)
-      const angle = seat * GOLDEN_ANGLE
+      const slot = taken.get(region) ?? 0
+      taken.set(region, slot + 1)
+      const [column, row] = centers.get(region) ?? [COLUMNS / 2, LAST_ROW - 2]
+      const distance = slotSize * Math.sqrt(slot + 0.5)
+      const angle = slot * GOLDEN_ANGLE
       return [id, [column + distance * Math.cos(angle), row + distance * Math.sin(angle)]]
     }),
   )
 }
 
-function takeSeats(flights: Map<string, Flight>, seats: ReadonlyMap<string, Dot>): void {
+function moveToSlots(flights: Map<string, Flight>, slots: ReadonlyMap<string, Dot>): void {
   const nowMs = performance.now()
-  const isCalm = matchMedia('(prefers-reduced-motion: reduce)').matches
-  for (const id of flights.keys()) if (!seats.has(id)) flights.delete(id)
-  for (const [id, to] of seats) {
+  const prefersReducedMotion = matchMedia('(prefers-reduced-motion: reduce)').matches
+  for (const id of flights.keys()) if (!slots.has(id)) flights.delete(id)
+  for (const [id, to] of slots) {
     const flight = flights.get(id)
     if (flight?.to[0] === to[0] && flight.to[1] === to[1]) continue
-    const from = flight && !isCalm ? positionOf(flight, nowMs) : to
-    flights.set(id, { from, to, beganMs: nowMs })
+    const from = flight && !prefersReducedMotion ? currentPosition(flight, nowMs) : to
+    flights.set(id, { from, to, startedMs: nowMs })
   }
 }
 
-function positionOf({ from, to, beganMs }: Flight, nowMs: number): Dot {
-  const share = Math.min(1, (nowMs - beganMs) / FLIGHT_MS)
+function currentPosition({ from, to, startedMs }: Flight, nowMs: number): Dot {
+  const share = Math.min(1, (nowMs - startedMs) / FLIGHT_MS)
   const eased = share * (2 - share)
   return [from[0] + (to[0] - from[0]) * eased, from[1] + (to[1] - from[1]) * eased]
 }
@@ -142,14 +142,14 @@ function drawMap(
   element.height = Math.round(height * density)
   context.setTransform(density, 0, 0, density, 0, 0)
   const at = ([column, row]: Dot): Dot => [(column + 0.5) * unit, (row - FIRST_ROW + 0.5) * unit]
-  const dot = (place: Dot, radius: number) => {
+  const dot = (point: Dot, radius: number) => {
     context.beginPath()
-    context.arc(...at(place), radius, 0, 2 * Math.PI)
+    context.arc(...at(point), radius, 0, 2 * Math.PI)
   }
   context.fillStyle = tokenValue('--land')
-  for (const place of LAND) {
-    if (place[1] < FIRST_ROW || place[1] >= Math.min(LAST_ROW, ROWS)) continue
-    dot(place, unit * 0.3)
+  for (const point of LAND) {
+    if (point[1] < FIRST_ROW || point[1] >= Math.min(LAST_ROW, ROWS)) continue
+    dot(point, unit * 0.3)
     context.fill()
   }
   const names = regions.map(({ region }) => region)
@@ -158,28 +158,28 @@ function drawMap(
   context.font = `600 ${Math.max(12, unit * 1.7)}px ${getComputedStyle(document.body).fontFamily}`
   context.textAlign = 'center'
   for (const [index, region] of regions.entries()) {
-    const centre = centreOf(region, index)
-    const seats = shown.filter((player) => player.region === region.region).length
-    const radius = unit * (1.6 + seatDistance(element) * Math.sqrt(seats))
-    context.strokeStyle = region.isDown ? bad : tokenValue(colourOf(region.region, names))
+    const center = regionCenter(region, index)
+    const slots = shown.filter((player) => player.region === region.region).length
+    const radius = unit * (1.6 + slotSpacing(element) * Math.sqrt(slots))
+    context.strokeStyle = region.isUnavailable ? bad : tokenValue(regionColor(region.region, names))
     context.lineWidth = 1.5
-    context.setLineDash(region.isDown ? [4, 4] : [])
-    dot(centre, radius)
+    context.setLineDash(region.isUnavailable ? [4, 4] : [])
+    dot(center, radius)
     context.stroke()
-    context.fillStyle = region.isDown ? bad : text
-    const [x, y] = at(centre)
+    context.fillStyle = region.isUnavailable ? bad : text
+    const [x, y] = at(center)
     context.fillText(region.label, x, y + radius + Math.max(14, unit * 2))
   }
   context.setLineDash([])
   const nowMs = performance.now()
   let isFlying = false
-  const colours = new Map(names.map((name) => [name, tokenValue(colourOf(name, names))]))
+  const colors = new Map(names.map((name) => [name, tokenValue(regionColor(name, names))]))
   for (const { id, began } of shown) {
     const flight = flights.get(id)
     if (!flight) continue
-    isFlying ||= nowMs - flight.beganMs < FLIGHT_MS
-    context.fillStyle = colours.get(began) ?? text
-    dot(positionOf(flight, nowMs), Math.max(1.8, unit * 0.42))
+    isFlying ||= nowMs - flight.startedMs < FLIGHT_MS
+    context.fillStyle = colors.get(began) ?? text
+    dot(currentPosition(flight, nowMs), Math.max(1.8, unit * 0.42))
     context.fill()
   }
   return isFlying

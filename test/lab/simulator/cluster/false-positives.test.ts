@@ -11,7 +11,7 @@ function row(name: string, changes: Partial<MemberRow> = {}): MemberRow {
 }
 
 /** Knows `a` as alive, and has heard at 10 ms that others declare it dead. */
-function told(): Membership {
+function createMembership(): Membership {
   const options = { timing: TIMING_PRESETS.local, lifeguard: true, random: seededStream(1, 'random') }
   const membership = new Membership(row('self'), options, 0)
   membership.applyClaim(row('a'), 0)
@@ -19,34 +19,34 @@ function told(): Membership {
   return membership
 }
 
-const statusOf = ({ table }: Membership) => table.get('a')?.row.status
+const getStatus = ({ table }: Membership) => table.get('a')?.row.status
 
 describe('a node that others declare dead', () => {
   it('[CLU-25] has one period to refute, however often the news is repeated', () => {
-    const membership = told()
-    expect(statusOf(membership)).toBe('suspect')
+    const membership = createMembership()
+    expect(getStatus(membership)).toBe('suspect')
     for (const nowMs of [11, 12, 50]) {
       expect(membership.applyClaim(row('a', { status: 'dead' }), nowMs)).toEqual([])
-      expect(statusOf(membership)).toBe('suspect')
+      expect(getStatus(membership)).toBe('suspect')
     }
-    const back = membership.applyClaim(row('a', { incarnation: 1 }), 60)
-    expect(back).toMatchObject([{ kind: 'changed', outcome: { kind: 'refuted' } }])
+    const refuted = membership.applyClaim(row('a', { incarnation: 1 }), 60)
+    expect(refuted).toMatchObject([{ kind: 'changed', outcome: { kind: 'refuted' } }])
   })
 
   it('[CLU-25] is dead after that period without a refutation', () => {
-    const membership = told()
+    const membership = createMembership()
     for (let nowMs = membership.nextWakeMs; nowMs < 3_000; nowMs = membership.nextWakeMs) {
       membership.expectWake(nowMs)
       membership.wake(nowMs)
     }
-    expect(statusOf(membership)).toBe('dead')
+    expect(getStatus(membership)).toBe('dead')
   })
 
   it('[CLU-25] is dead at once by a later incarnation or generation that others know to be dead', () => {
     for (const later of [{ incarnation: 1 }, { generation: 2 }]) {
-      const membership = told()
+      const membership = createMembership()
       membership.applyClaim(row('a', { status: 'dead', ...later }), 20)
-      expect(statusOf(membership)).toBe('dead')
+      expect(getStatus(membership)).toBe('dead')
     }
   })
 
