@@ -1,3 +1,6 @@
+import type { Express } from 'express'
+import { createApp } from '../../src/backend/app.ts'
+import { acceptSimSocket } from '../../src/lab/simulator/world/sim-http.ts'
 import { memoryPlayers } from '../support/memory-players.ts'
 import { PlayerTokens, sharedSecretKeys } from '../../src/backend/auth/player-tokens.ts'
 import type { MainConfig } from '../../src/backend/config/server-config.ts'
@@ -7,9 +10,8 @@ import { DEFAULT_RULES } from '../../src/backend/sessions/session.ts'
 import { MemorySessionData, MemorySessionStore } from '../support/memory-session-store.ts'
 import { createMetrics, measuredSessionStore } from '../../src/backend/telemetry/metrics.ts'
 import { clusterCredentials } from '../support/cluster-credentials.ts'
-import { manualRuntime } from '../support/manual-runtime.ts'
 import { noStoreEvents } from '../support/no-events.ts'
-import { type LogLine, recordingLog } from './api/fixture.ts'
+import { httpRuntime, type LogLine, recordingLog } from './api/fixture.ts'
 
 const CONFIG: MainConfig = {
   role: 'main',
@@ -31,6 +33,7 @@ const CONFIG: MainConfig = {
 }
 
 export interface MainServer extends ComposedServer {
+  readonly app: Express
   readonly state: { isStopping: boolean }
   readonly store: SessionStore
   readonly lines: LogLine[]
@@ -40,13 +43,13 @@ export interface MainServer extends ComposedServer {
 
 const unused = () => Promise.reject(new Error('this server was not started'))
 
-/** A main server as production composes it, on memory and virtual time, with no other server to reach. */
+/** A main server that is composed as in production, on the in-memory store and virtual time. It cannot reach other servers. */
 export function newMain(
   config: Partial<MainConfig> = {},
   playerSecret?: string,
-  parts: Partial<ComposeDeps> = {},
+  overrides: Partial<ComposeDeps> = {},
 ): MainServer {
-  const { runtime, advance } = manualRuntime()
+  const { runtime, advance } = httpRuntime()
   const playerTokens =
     playerSecret === undefined
       ? undefined
@@ -63,14 +66,16 @@ export function newMain(
     store: measuredSessionStore(store, runtime, metrics),
     players: memoryPlayers(),
     client: { send: () => Promise.reject(new Error('there is no other server')), close: async () => {} },
-    // Only a server that has been started uses them.
+    // These are used only after `start`.
     registry: { sign: unused, read: unused, put: unused },
     openMesh: unused,
     metrics,
+    acceptWebSocket: acceptSimSocket,
     proofs: clusterCredentials(),
     ...(playerTokens && { playerTokens }),
     isStopping: () => state.isStopping,
-    ...parts,
+    ...overrides,
   })
-  return { ...server, state, store, lines, nowMs: () => runtime.wallNowMs(), advance }
+  const app = createApp(server.appDeps)
+  return { ...server, app, state, store, lines, nowMs: () => runtime.wallNowMs(), advance }
 }

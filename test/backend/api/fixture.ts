@@ -1,20 +1,26 @@
-import type { LogFields, Logger } from '../../../src/base/logger-port.ts'
+import type { Express } from 'express'
+import request from 'supertest'
+import { type LogFields, type Logger, silentLogger } from '../../../src/base/logger-port.ts'
 import type { RequestContext } from '../../../src/base/request-context.ts'
 import type { Runtime } from '../../../src/base/runtime-port.ts'
-import { createApplication, type Application } from '../../../src/platform/http/application.ts'
-import type { RawRequest, RawResponse } from '../../../src/platform/http/messages.ts'
-import type { PlacementPort, RegionDirectory, SessionsPort } from '../../../src/backend/api/ports.ts'
+import type { AppDeps, PlacementPort, RegionDirectory, SessionsPort } from '../../../src/backend/api/deps.ts'
+import { createApp } from '../../../src/backend/app.ts'
+import { Access } from '../../../src/backend/auth/access.ts'
+import { PlayerRateLimiter } from '../../../src/backend/auth/player-rate-limiter.ts'
 import type { StartAnswer } from '../../../src/backend/regions/start-dispatcher.ts'
-import { serverRoutes, type ServerDeps } from '../../../src/backend/api/server-routes.ts'
 import type { MeshMember } from '../../../src/backend/regions/mesh-port.ts'
 import type { PlacedStartRequest } from '../../../src/backend/regions/ports.ts'
 import type { RegionInstance, RegionRegistration } from '../../../src/backend/regions/region.ts'
 import { SessionEndedError, SessionNotFoundError } from '../../../src/backend/sessions/errors.ts'
 import type { ActiveSession, EndedSession } from '../../../src/backend/sessions/session.ts'
 import { PlayerService } from '../../../src/backend/players/player-service.ts'
+import { acceptSimSocket } from '../../../src/lab/simulator/world/sim-http.ts'
+import { LoadShedder } from '../../../src/platform/http/middleware/load-shedding.ts'
+import { clusterCredentials } from '../../support/cluster-credentials.ts'
+import { type ManualRuntime, manualRuntime } from '../../support/manual-runtime.ts'
 import { memoryPlayers } from '../../support/memory-players.ts'
-import { pageRoutes } from '../../../src/platform/http/web-files.ts'
-import { manualRuntime } from '../../support/manual-runtime.ts'
+
+export const REQUEST_TIMEOUT_MS = 5_000
 
 export const SESSION_ID = '550e8400-e29b-41d4-a716-446655440000'
 export const EXPIRED_ID = '550e8400-e29b-41d4-a716-446655440001'
@@ -59,7 +65,7 @@ interface StartCall {
   readonly context: RequestContext
 }
 
-/** What the routes talk to: answers as told, and remembers what it was asked. */
+/** Fake services for the routers. They return fixed results and record their calls. */
 export class FakeDeps {
   readonly starts: StartCall[] = []
   readonly listQueries: unknown[] = []
@@ -121,19 +127,17 @@ export class FakeDeps {
   readonly regions: RegionDirectory = {
     register: (registration) => {
       this.registrations.push(registration)
-      return instanceOf(registration)
+      return toInstance(registration)
     },
-    list: () => this.registrations.map(instanceOf),
+    list: () => this.registrations.map(toInstance),
   }
 
   readonly explained: PlacedStartRequest[] = []
   readonly placement: PlacementPort = {
     explain: async (request) => {
       this.explained.push(request)
-      const [eu, us] = ['eu', 'us'].map((region) =>
-        instanceOf({ ...REGISTRATION, region, baseUrl: `http://${region}` }),
-      )
-      if (!eu || !us) throw new Error('there are two')
+      const eu = toInstance({ ...REGISTRATION, region: 'eu', baseUrl: 'http://eu' })
+      const us = toInstance({ ...REGISTRATION, region: 'us', baseUrl: 'http://us' })
       return {
         policy: 'balanced',
         ranked: [{ instance: eu, siblings: [eu], freeSlots: 1, score: 24.04, why: () => '24 ms measured' }],
@@ -142,10 +146,19 @@ export class FakeDeps {
     },
   }
 
-  serverDeps(runtime: Runtime, role: 'main' | 'regional' = 'main'): ServerDeps {
+  /** The dependencies of an open server that listens on loopback. A regional server is in the region `eu`. */
+  appDeps(runtime: Runtime, role: 'main' | 'regional' = 'main', log: Logger = silentLogger): AppDeps {
+    const region = role === 'main' ? 'main' : 'eu'
     return {
-      identity: { role, region: role === 'main' ? 'main' : 'eu', version: '0.0.0' },
       runtime,
+      log,
+      version: '0.0.0',
+      requestTimeoutMs: REQUEST_TIMEOUT_MS,
+      allowedHosts: [],
+      access: new Access({ proofs: clusterCredentials(), region, isLocal: true }),
+      rateLimiter: new PlayerRateLimiter(runtime),
+      loadShedder: new LoadShedder({ runtime, log, requestTimeoutMs: REQUEST_TIMEOUT_MS }),
+      acceptWebSocket: acceptSimSocket,
       starts: {
         start: (request, forwarded, context) => {
           const call = { request, forwarded, context }
@@ -157,7 +170,7 @@ export class FakeDeps {
       regionNames: { assertKnown: async () => {} },
       servers: {
         members: () => this.members,
-        drain: (region, isDrained) => this.drain(region, isDrained),
+        drain: (...args) => this.drain(...args),
       },
       players: new PlayerService(memoryPlayers(), runtime, () => {}),
       feeds: {
@@ -165,8 +178,8 @@ export class FakeDeps {
           throw new SessionNotFoundError('there are no feeds')
         },
       },
+      consoleFeeds: { admit: () => () => ({ message: () => {}, answered: () => {}, closed: () => {} }) },
       gameRegions: this.regions,
-      pages: pageRoutes(),
       readiness: { check: async () => this.checks },
       metrics: async () => ({ contentType: 'text/plain; version=0.0.4', text: 'up 1\n' }),
       ...(role === 'main' && { regions: this.regions, placement: this.placement }),
@@ -176,73 +189,65 @@ export class FakeDeps {
 
 const REGISTRATION = { instance: 'default', intervalMs: 30_000, draining: false, isProven: true }
 
-function instanceOf(registration: RegionRegistration): RegionInstance {
+function toInstance(registration: RegionRegistration): RegionInstance {
   return { ...registration, liveness: 'available', lastSeenAtMs: STARTED_AT_MS, countedAtMs: 0 }
 }
 
+/**
+ * Virtual time for tests that send real requests. The load shedder yields with `sleep(0)`, which here resolves without a call to
+ * `advance`. Otherwise no request could finish while the test awaits it.
+ */
+export function httpRuntime(): ManualRuntime {
+  const manual = manualRuntime()
+  const sleep: Runtime['sleep'] = async (ms, signal) => {
+    if (ms > 0) await manual.runtime.sleep(ms, signal)
+  }
+  return { ...manual, runtime: { ...manual.runtime, sleep } }
+}
+
 export interface Fixture {
-  readonly application: Application
-  readonly parts: FakeDeps
+  readonly app: Express
+  readonly fakes: FakeDeps
   readonly lines: LogLine[]
+  /** The measurements of finished requests. */
   readonly finished: Array<[route: string, method: string, status: number, seconds: number]>
   readonly runtime: Runtime
   readonly advance: (ms: number) => Promise<void>
 }
 
-export const REQUEST_TIMEOUT_MS = 5_000
-
-export function fixture(role: 'main' | 'regional' = 'main'): Fixture {
-  const { runtime, advance } = manualRuntime()
-  const parts = new FakeDeps()
+/** The real app with fake services, on virtual time. */
+export function fixture(role: 'main' | 'regional' = 'main', overrides: Partial<AppDeps> = {}): Fixture {
+  const { runtime, advance } = httpRuntime()
+  const fakes = new FakeDeps()
   const lines: LogLine[] = []
   const finished: Fixture['finished'] = []
-  const application = createApplication({
-    routes: serverRoutes(parts.serverDeps(runtime, role)),
-    runtime,
-    log: recordingLog(lines),
-    requestTimeoutMs: REQUEST_TIMEOUT_MS,
-    answersOptions: true,
+  const app = createApp({
+    ...fakes.appDeps(runtime, role, recordingLog(lines)),
     events: { requestFinished: (...event) => finished.push(event) },
+    ...overrides,
   })
-  return { application, parts, lines, finished, runtime, advance }
-}
-
-export interface Answer extends RawResponse {
-  readonly body: string
-  /** The parsed body of a JSON answer. */
-  readonly json: Record<string, unknown>
-}
-
-export async function send(
-  application: Application,
-  method: string,
-  target: string,
-  extras: Partial<RawRequest> & { body?: Uint8Array | string } = {},
-): Promise<Answer> {
-  const { body, ...rest } = extras
-  const bytes = typeof body === 'string' ? new TextEncoder().encode(body) : (body ?? new Uint8Array(0))
-  const response = await application.handle({
-    method,
-    target,
-    headers: {},
-    readBody: async () => bytes,
-    ...rest,
-  })
-  const isJson = response.headers['content-type']?.includes('json') === true
-  const text = String(response.body)
-  return { ...response, body: text, json: isJson ? (JSON.parse(text) as Record<string, unknown>) : {} }
+  return { app, fakes, lines, finished, runtime, advance }
 }
 
 export const JSON_HEADERS = { 'content-type': 'application/json' }
 
+export function bearer(token: string | undefined): Record<string, string> {
+  return token === undefined ? {} : { authorization: `Bearer ${token}` }
+}
+
+export function get(app: Express, path: string, headers: Record<string, string> = {}): request.Test {
+  return request(app).get(path).set(headers)
+}
+
+/** Sends `body` as JSON. */
 export function post(
-  application: Application,
-  target: string,
-  value: unknown,
+  app: Express,
+  path: string,
+  body: unknown,
   headers: Record<string, string> = {},
-): Promise<Answer> {
-  return send(application, 'POST', target, {
-    headers: { ...JSON_HEADERS, ...headers },
-    body: JSON.stringify(value),
-  })
+): request.Test {
+  return request(app)
+    .post(path)
+    .set({ ...JSON_HEADERS, ...headers })
+    .send(JSON.stringify(body))
 }
