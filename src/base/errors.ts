@@ -1,6 +1,9 @@
 /**
- * A failure with a cause outside this process. `code` is stable; `http/problems.ts` maps it to a status. `stateChanged` tells
- * whether a retry is safe: after 'no' nothing was written, after 'unknown' only a retry with the same idempotency key is.
+ * An expected failure, such as a timeout or an unreachable store, as opposed to a bug. `code` is stable, and
+ * the HTTP layer maps it to a status.
+ *
+ * If `stateChanged` is 'no', nothing was written and a retry is safe. If it is 'unknown', a retry is safe
+ * only with the same idempotency key.
  */
 export abstract class OperatingError extends Error {
   abstract readonly code: string
@@ -12,7 +15,7 @@ export abstract class OperatingError extends Error {
   }
 }
 
-/** The deadline passed, or the caller went away, before anything was decided. */
+/** The deadline passed, or the caller disconnected, before anything was written. */
 export class DeadlineExceededError extends OperatingError {
   readonly code = 'deadline_exceeded'
 }
@@ -21,7 +24,7 @@ export class OverloadedError extends OperatingError {
   readonly code = 'overloaded'
 }
 
-/** Recognises errors of other realms too, such as a worker's, like `Error.isError` of Node 24. */
+/** Like `Error.isError` in Node 24, this also recognizes errors from other realms, such as a worker. */
 export function isError(value: unknown): value is Error {
   return value instanceof Error || Object.prototype.toString.call(value) === '[object Error]'
 }
@@ -30,12 +33,12 @@ export function errorMessage(error: unknown): string {
   return isError(error) ? error.message : String(error)
 }
 
-/** A broken invariant: a bug in Gamemesh, which no client or network can cause. */
+/** An invariant was violated. This is always a bug in Gamemesh: no client or network failure can cause it. */
 export class InvariantError extends Error {
   override readonly name = 'InvariantError'
 }
 
-/** Active in production too: a process with a broken invariant must not continue writing. */
+/** Also runs in production, because a process that has violated an invariant must stop writing. */
 export function assert(condition: unknown, message: string): asserts condition {
   if (!condition) throw new InvariantError(message)
 }

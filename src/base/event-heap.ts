@@ -1,30 +1,30 @@
 interface TimedEvent {
   readonly atMs: number
-  /** Breaks ties: events of one moment fire in the order of scheduling. */
+  /** Events that are due at the same time fire in the order they were scheduled. */
   readonly order: number
   readonly fire: () => void
-  isCancelled: boolean
+  isCanceled: boolean
 }
 
-/** Scheduled events, the next one first: a binary heap by time and order. */
+/** A binary min-heap of scheduled events, ordered by due time. */
 export class EventHeap {
   readonly #heap: TimedEvent[] = []
   #order = 0
 
   /** Returns a function that cancels the event. */
   add(atMs: number, fire: () => void): () => void {
-    const event: TimedEvent = { atMs, order: this.#order++, fire, isCancelled: false }
+    const event: TimedEvent = { atMs, order: this.#order++, fire, isCanceled: false }
     this.#push(event)
     return () => {
-      event.isCancelled = true
+      event.isCanceled = true
     }
   }
 
-  /** Removes and returns the next event that is due until then and not cancelled. */
+  /** Removes and returns the next event that is due by `untilMs`, skipping canceled events. */
   take(untilMs = Number.POSITIVE_INFINITY): TimedEvent | undefined {
     for (let first = this.#heap[0]; first && first.atMs <= untilMs; first = this.#heap[0]) {
       this.#removeFirst()
-      if (!first.isCancelled) return first
+      if (!first.isCanceled) return first
     }
     return undefined
   }
@@ -33,33 +33,33 @@ export class EventHeap {
     const heap = this.#heap
     const last = heap.pop()
     if (!last || heap.length === 0) return
-    let at = 0
+    let index = 0
     for (;;) {
-      let childAt = 2 * at + 1
-      let child = heap[childAt]
-      const right = heap[childAt + 1]
+      let childIndex = 2 * index + 1
+      let child = heap[childIndex]
+      const right = heap[childIndex + 1]
       if (child && right && isBefore(right, child)) {
         child = right
-        childAt += 1
+        childIndex += 1
       }
       if (!child || !isBefore(child, last)) break
-      heap[at] = child
-      at = childAt
+      heap[index] = child
+      index = childIndex
     }
-    heap[at] = last
+    heap[index] = last
   }
 
   #push(event: TimedEvent): void {
     const heap = this.#heap
-    let at = heap.length
-    while (at > 0) {
-      const parentAt = (at - 1) >> 1
-      const parent = heap[parentAt]
+    let index = heap.length
+    while (index > 0) {
+      const parentIndex = (index - 1) >> 1
+      const parent = heap[parentIndex]
       if (!parent || !isBefore(event, parent)) break
-      heap[at] = parent
-      at = parentAt
+      heap[index] = parent
+      index = parentIndex
     }
-    heap[at] = event
+    heap[index] = event
   }
 }
 

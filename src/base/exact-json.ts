@@ -1,7 +1,9 @@
 /**
- * JSON without rounding. A JavaScript number keeps 16 digits; ids, scores and clocks have 19 and more. `JSON.parse` hands
- * the digits of each number to its reviver (ECMAScript 2026), and three readers differ in what they make of a large integer:
- * `parseJson` refuses it, `parseBigIntJson` returns a BigInt, `parseRawJson` keeps the digits.
+ * JSON parsers that never round integers. A JavaScript number is exact to about 16 digits, but 64-bit IDs,
+ * scores and timestamps need 19 or more.
+ *
+ * Three parsers read each number's source text in a reviver and handle large integers differently:
+ * `parseJson` rejects them, `parseBigIntJson` returns BigInts, and `parseRawJson` preserves their digits.
  */
 export type Json = null | boolean | number | string | readonly Json[] | JsonObject
 
@@ -9,7 +11,7 @@ export interface JsonObject {
   readonly [name: string]: Json
 }
 
-/** All its integers are BigInts. */
+/** A JSON value in which every integer is a BigInt. */
 export type BigIntJson =
   | null
   | boolean
@@ -19,99 +21,104 @@ export type BigIntJson =
   | readonly BigIntJson[]
   | { readonly [name: string]: BigIntJson }
 
-/** An integer held as its digits. `JSON.stringify` writes them unchanged. */
+/** An integer stored as a string of digits, which `JSON.stringify` outputs unchanged. */
 interface RawInteger {
   readonly rawJSON: string
 }
 
-type Revive = (name: string, value: unknown, context: { readonly source?: string }) => unknown
+type Reviver = (name: string, value: unknown, context: { readonly source?: string }) => unknown
 
-/** The types of the language do not have these yet. */
-const EXACT = JSON as unknown as {
-  parse(text: string, revive?: Revive): unknown
-  rawJSON(text: string): RawInteger
+/** TypeScript does not declare these ECMAScript 2026 APIs yet. */
+const MODERN_JSON = JSON as unknown as {
+  parse(json: string, reviver?: Reviver): unknown
+  rawJSON(json: string): RawInteger
   isRawJSON(value: unknown): value is RawInteger
 }
 
 const STRING_TOKEN = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?/g
 
 /**
- * `JSON.parse` for data whose keys are chosen by users. It works around a V8 bug (https://github.com/nodejs/node/issues/63785):
- * once any input has had the key `"\\"`, a key with an escape, such as `"\n"`, can be read as a backslash. String values are not
- * affected, so such keys are decoded as values, and placeholders stand in for them during the parse.
+ * `JSON.parse` for input with user-supplied keys.
+ *
+ * This works around a V8 bug (https://github.com/nodejs/node/issues/63785): after V8 has parsed the key
+ * `"\\"` once, it can misread another escaped key, such as `"\n"`, as a backslash. String values are not
+ * affected, so we decode escaped keys separately as values and replace them with placeholders while parsing.
  */
-export function parseWithEscapedKeys(text: string, revive?: Revive): unknown {
-  if (!text.includes('\\')) return EXACT.parse(text, revive)
-  // Rejects invalid JSON, on which the search for strings could take quadratic time.
-  JSON.parse(text)
+export function parseWithEscapedKeys(json: string, reviver?: Reviver): unknown {
+  if (!json.includes('\\')) return MODERN_JSON.parse(json, reviver)
+  // Reject invalid JSON first, because the regular expression could take quadratic time on it.
+  JSON.parse(json)
   const keys = new Map<string, string>()
-  const masked = text.replace(STRING_TOKEN, (token, quoted: string, colon?: string) => {
+  const masked = json.replace(STRING_TOKEN, (token, quoted: string, colon?: string) => {
     if (!colon || !quoted.includes('\\')) return token
-    // Text that was decoded from UTF-8 never contains a lone surrogate.
+    // The placeholder cannot collide with a real key: decoded UTF-8 never contains a lone surrogate.
     const placeholder = `\udc00${keys.size}`
     keys.set(placeholder, JSON.parse(quoted))
     return `"${placeholder}":`
   })
-  if (keys.size === 0) return EXACT.parse(text, revive)
-  return EXACT.parse(masked, (name, value, context) => {
-    if (!isObject(value)) return revive ? revive(name, value, context) : value
+  if (keys.size === 0) return MODERN_JSON.parse(json, reviver)
+  return MODERN_JSON.parse(masked, (name, value, context) => {
+    if (!isObject(value)) return reviver ? reviver(name, value, context) : value
     return Object.fromEntries(Object.entries(value).map(([key, field]) => [keys.get(key) ?? key, field]))
   })
 }
 
 const INTEGER = /^-?\d+$/
 
-/** An integer that a JavaScript number would round. */
+/** The input contains a number that JavaScript cannot represent exactly. */
 export class InexactNumberError extends Error {
   override readonly name = 'InexactNumberError'
 }
 
 const MAX_SHOWN_DIGITS = 40
 
-/** Throws `InexactNumberError` for an integer that a number cannot hold exactly, and `SyntaxError` for what is not JSON. */
-export function parseJson(text: string): Json {
-  return parseWithEscapedKeys(text, rejectInexact) as Json
+/**
+ * Throws `InexactNumberError` if an integer would be rounded, and `SyntaxError` if the input is not valid
+ * JSON.
+ */
+export function parseJson(json: string): Json {
+  return parseWithEscapedKeys(json, rejectInexact) as Json
 }
 
-function rejectInexact(
-  _name: string,
-  value: unknown,
-  { source = '' }: { readonly source?: string },
-): unknown {
+function rejectInexact(_key: string, value: unknown, { source = '' }: { readonly source?: string }): unknown {
   if (typeof value !== 'number' || Number.isSafeInteger(value)) return value
-  // Being exact as a double is not enough: 2^63 is written back as 9223372036854776000.
+  // The integer must also serialize to the same digits. For example, 2^63 is an exact double, but it
+  // serializes as 9223372036854776000.
   if (Number.isFinite(value) && (!INTEGER.test(source) || String(value) === source)) return value
   throw new InexactNumberError(
-    `${source.slice(0, MAX_SHOWN_DIGITS)} has more digits than a number keeps here: write it as a text, in quotes`,
+    `${source.slice(0, MAX_SHOWN_DIGITS)} cannot be represented exactly as a number; send it as a string`,
   )
 }
 
-/** Undefined if the text is not JSON. Large integers are rounded. */
-export function tryParseJson(text: string): unknown {
+/** Returns undefined if the input is not valid JSON. Large integers are rounded. */
+export function tryParseJson(json: string): unknown {
   try {
-    return JSON.parse(text)
+    return JSON.parse(json)
   } catch {
     return undefined
   }
 }
 
 /**
- * `JSON.stringify` switches to an exponent at 1e21, so every number that it writes can be read back. The limit exists because
- * the time to convert digits grows with their square.
+ * Converting digits to a BigInt takes quadratic time, so their number is limited. The limit admits every
+ * integer that `JSON.stringify` produces, because it switches to exponent notation at 1e21.
  */
 export const MAX_INTEGER_DIGITS = 21
 
-/** Returns undefined if the text is not JSON. An integer with too many digits is NaN, which the caller has to refuse. */
-export function parseBigIntJson(text: string): BigIntJson | undefined {
+/**
+ * Returns undefined if the input is not valid JSON. An integer with too many digits becomes NaN, which the
+ * caller must reject.
+ */
+export function parseBigIntJson(json: string): BigIntJson | undefined {
   try {
-    return parseWithEscapedKeys(text, toBigInt) as BigIntJson
+    return parseWithEscapedKeys(json, toBigInt) as BigIntJson
   } catch {
-    // Not JSON, or nested too deeply for the stack.
+    // The input is invalid, or is nested deeply enough to overflow the stack.
     return undefined
   }
 }
 
-function toBigInt(_name: string, value: unknown, { source = '' }: { readonly source?: string }): unknown {
+function toBigInt(_key: string, value: unknown, { source = '' }: { readonly source?: string }): unknown {
   if (typeof value !== 'number' || !INTEGER.test(source)) return value
   const digits = source.startsWith('-') ? source.length - 1 : source.length
   return digits > MAX_INTEGER_DIGITS ? Number.NaN : BigInt(source)
@@ -123,23 +130,28 @@ export function isBigIntObject(
   return isObject(value)
 }
 
-/** Every integer that is not safe has at least so many digits. */
-const MANY_DIGITS = /\d{16}/
+/** Unsafe integers have at least 16 digits. */
+const POSSIBLY_UNSAFE_INTEGER = /\d{16}/
 
-/** Keeps large integers as raw JSON, so that they are written again as they came. */
-export function parseRawJson(text: string): unknown {
-  return MANY_DIGITS.test(text) ? EXACT.parse(text, keepDigits) : JSON.parse(text)
+/** Parses large integers as raw JSON, so that they serialize back to the same digits. */
+export function parseRawJson(json: string): unknown {
+  return POSSIBLY_UNSAFE_INTEGER.test(json) ? MODERN_JSON.parse(json, preserveDigits) : JSON.parse(json)
 }
 
-function keepDigits(_name: string, value: unknown, { source = '' }: { readonly source?: string }): unknown {
+function preserveDigits(
+  _key: string,
+  value: unknown,
+  { source = '' }: { readonly source?: string },
+): unknown {
   const isRounded = typeof value === 'number' && !Number.isSafeInteger(value) && INTEGER.test(source)
-  return isRounded ? EXACT.rawJSON(source) : value
+  return isRounded ? MODERN_JSON.rawJSON(source) : value
 }
 
-/** Equal values have equal texts: the names of objects are sorted. */
+/** Serializes JSON with sorted keys, so that equal values produce equal strings. */
 export function canonical(value: Json | undefined): string {
   if (value === undefined) return ''
-  if (value === null || typeof value !== 'object' || EXACT.isRawJSON(value)) return JSON.stringify(value)
+  if (value === null || typeof value !== 'object' || MODERN_JSON.isRawJSON(value))
+    return JSON.stringify(value)
   if (isList(value)) return `[${value.map(canonical).join(',')}]`
   const members = Object.keys(value)
     .sort()
@@ -155,14 +167,14 @@ export function isObject(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-/** An integer that a number holds exactly. */
+/** Returns true for a safe integer. */
 export function isInteger(value: unknown): value is number {
   return Number.isSafeInteger(value)
 }
 
-/** An integer of any size. */
+/** Returns true for a safe integer, or for a larger one from `parseRawJson`. */
 export function isAnyInteger(value: unknown): boolean {
-  return isInteger(value) || EXACT.isRawJSON(value)
+  return isInteger(value) || MODERN_JSON.isRawJSON(value)
 }
 
 export function isDeeperThan(value: unknown, levels: number): boolean {

@@ -1,14 +1,17 @@
 import { errorMessage } from './errors.ts'
 import type { Logger } from './logger-port.ts'
 
-interface Opened {
+interface Resource {
   readonly name: string
   readonly close: () => Promise<void> | void
 }
 
-/** Closes the parts of a process in reverse order of opening. A failure to close one does not stop the rest. */
+/**
+ * Closes a process's resources in the reverse order of opening. If one fails to close, the rest are still
+ * closed.
+ */
 export class Lifecycle {
-  readonly #opened: Opened[] = []
+  readonly #opened: Resource[] = []
   readonly #log: Logger
   #closing: Promise<void> | undefined
 
@@ -16,7 +19,10 @@ export class Lifecycle {
     this.#log = log
   }
 
-  /** Registers an opened part. After closing has begun the part is closed at once: the process was stopped while starting. */
+  /**
+   * Registers an open resource. If shutdown began while the process was still starting, the resource is
+   * closed immediately.
+   */
   opened(name: string, close: () => Promise<void> | void): void {
     if (this.#closing) void this.#closeOne({ name, close })
     else this.#opened.push({ name, close })
@@ -31,11 +37,11 @@ export class Lifecycle {
     for (const opened of this.#opened.splice(0).toReversed()) await this.#closeOne(opened)
   }
 
-  async #closeOne({ name, close }: Opened): Promise<void> {
+  async #closeOne({ name, close }: Resource): Promise<void> {
     try {
       await close()
     } catch (error) {
-      this.#log.error('closing failed', { part: name, error: errorMessage(error) })
+      this.#log.error('failed to close a resource', { part: name, error: errorMessage(error) })
     }
   }
 }

@@ -1,10 +1,10 @@
 import { errorMessage, isError } from './errors.ts'
 
-/** From the most verbose to the least. */
+/** The levels, from most to least verbose. */
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const
 export type LogLevel = (typeof LOG_LEVELS)[number]
 
-/** Fields of one log line: flat, low-cardinality names, no secrets. */
+/** The structured fields of a log line. Use a fixed set of keys, and never include secrets. */
 export type LogFields = Readonly<Record<string, string | number | boolean | null | undefined>>
 
 export interface Logger {
@@ -23,7 +23,7 @@ export const silentLogger: Logger = {
   child: () => silentLogger,
 }
 
-/** Logs a bug that was caught at a boundary. */
+/** Logs an unexpected error that a top-level handler caught. */
 export function logUnexpected(log: Logger, error: unknown): void {
   log.error('unexpected error; the server keeps running', {
     error: errorMessage(error),
@@ -32,7 +32,7 @@ export function logUnexpected(log: Logger, error: unknown): void {
   })
 }
 
-/** Writes only errors, each with its stack if it has one: for commands that report on a terminal. */
+/** Creates a logger for CLI commands, which prints only errors and their stack traces. */
 export function errorLog(write: (line: string) => void): Logger {
   const log: Logger = {
     ...silentLogger,

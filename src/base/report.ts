@@ -1,11 +1,11 @@
 import type { Scale } from './scale.ts'
 
-/** A report as data. The pages in `web` draw it: as a file that needs nothing else, or in the Lab. */
+/** The content of a report. The code in `web` renders it as a standalone HTML file or in the Lab. */
 export interface Report {
   readonly title: string
   readonly intro: string
   readonly stats: readonly Stat[]
-  /** Those in an inner list stand side by side. */
+  /** Sections in a nested array are displayed side by side. */
   readonly sections: readonly (Section | readonly Section[])[]
 }
 
@@ -24,7 +24,7 @@ export interface Section {
 
 export type Part = LineChart | ColumnChart | BarList | Table | Timeline | Ring | Lanes | List | Details
 
-/** Colours that can be told apart, in light and in dark, and by most people who see fewer colours. */
+/** Colors that are distinguishable in both themes and with the most common kinds of color blindness. */
 export type Tone = 'blue' | 'orange' | 'green' | 'purple' | 'red' | 'grey'
 
 export interface Axis {
@@ -40,7 +40,7 @@ export interface Series {
   readonly tone: Tone
   readonly points: readonly Point[]
   readonly look?: 'line' | 'dashes'
-  /** The value stays until the next point, instead of moving there. */
+  /** Draws the series as steps instead of interpolating between points. */
   readonly isStepped?: boolean
   readonly hasDots?: boolean
 }
@@ -51,19 +51,19 @@ export interface LineChart {
   readonly x: Axis
   readonly y: Axis
   readonly series: readonly Series[]
-  /** For the ring that moves a line of the present through this chart. */
+  /** The ID that a ring's `cursor` uses to refer to this chart. */
   readonly id?: string | undefined
 }
 
 export interface ColumnChart {
   readonly kind: 'columns'
   readonly title: string
-  /** What the columns stand for, in order. */
+  /** The column labels, from left to right. */
   readonly columns: readonly string[]
   readonly xName: string
   readonly yName: string
   readonly shown: (value: number) => string
-  /** Side by side in each column. */
+  /** Each column shows one bar per layer, side by side. */
   readonly layers: readonly {
     readonly name: string
     readonly tone: Tone
@@ -71,7 +71,7 @@ export interface ColumnChart {
   }[]
 }
 
-/** For things with names rather than places on an axis. */
+/** A bar chart of named categories. */
 export interface BarList {
   readonly kind: 'bars'
   readonly title: string
@@ -84,9 +84,9 @@ export interface Table {
   readonly kind: 'table'
   readonly caption: string
   readonly head: readonly string[]
-  /** The first cell of a row is its name. */
+  /** The first cell of each row is its header. */
   readonly rows: readonly (readonly string[])[]
-  /** Cells are sentences rather than figures. */
+  /** True if the cells contain prose instead of numbers. */
   readonly isText?: boolean
 }
 
@@ -100,7 +100,7 @@ export interface Span {
   readonly fromMs: number
   readonly toMs: number
   readonly tone: Tone
-  /** Two things at a time: one in the upper half of the row, one in the lower. */
+  /** Draws the span in one half of the row, so that two spans can overlap in time. */
   readonly half?: 'upper' | 'lower'
   readonly what: string
 }
@@ -110,7 +110,7 @@ export interface TimelineRow {
   readonly spans: readonly Span[]
 }
 
-/** What there was at each time, a row for each of several things. */
+/** A chart with one row per subject, which shows how its state changed over time. */
 export interface Timeline {
   readonly kind: 'timeline'
   readonly summary: string
@@ -119,44 +119,47 @@ export interface Timeline {
   readonly rows: readonly TimelineRow[]
 }
 
-/** What an event on a ring looks like: a line between two nodes, if it is about two. */
+/** The style of an event on a ring. An event between two nodes is drawn as a line. */
 export interface EventLook {
   readonly words: string
   readonly tone: Tone
   readonly isDashed?: boolean
-  /** The line stays, faintly: all of them together are how it came about. */
+  /** Leaves a faint line after the event, so that the lines add up to the full path. */
   readonly stays?: boolean
 }
 
 export interface StateLook {
   readonly words: string
-  /** Absent: an empty circle. */
+  /** Without a tone, the node is drawn as an empty circle. */
   readonly tone?: Tone
   readonly isHollow?: boolean
 }
 
-/** Short, because there are many. Nodes are numbers; `from` is -1 if it happens to one node. `becomes`: the new state of `to`. */
+/**
+ * Events are tuples to keep the page small. `from` and `to` are node indexes, and `from` is -1 if the event
+ * involves only one node. The last element is the new state of `to`.
+ */
 export type RingEvent = readonly [atMs: number, from: number, to: number, look: string, becomes?: string]
 
-/** Nodes on a circle and what passes between them, with a slider that goes through it. */
+/** A circle of nodes and the messages between them, with a slider for moving through time. */
 export interface Ring {
   readonly kind: 'ring'
   readonly names: readonly string[]
   readonly looks: Readonly<Record<string, EventLook>>
   readonly states: Readonly<Record<string, StateLook>>
-  /** Of each node, at the beginning. */
+  /** The initial state of each node. */
   readonly initial: readonly string[]
-  /** Nodes in this state are counted beside each event. */
+  /** The number of nodes in this state is displayed next to each event. */
   readonly counted: string
-  /** In order of time. */
+  /** The events in chronological order. */
   readonly events: readonly RingEvent[]
-  /** The line of the present on a chart: its id, and the times at the two ends of that chart. */
+  /** Marks the slider's position on a line chart, given the chart's ID and time range. */
   readonly cursor?: { readonly id: string; readonly fromMs: number; readonly toMs: number }
 }
 
-/** More nodes than these on one circle are a knot. */
+/** A ring with more nodes is unreadable. */
 export const MAX_RING_NODES = 64
-/** Enough for every message of so many nodes, and a page stays small. */
+/** This fits all messages between `MAX_RING_NODES` nodes and still keeps the page small. */
 export const MAX_RING_EVENTS = 10_000
 
 export interface LaneMessage {
@@ -169,12 +172,12 @@ export interface LaneMessage {
   readonly what: string
 }
 
-/** Who sent what to whom: a lane for each of them, time from top to bottom. */
+/** A sequence diagram with one lane per participant. Time runs from top to bottom. */
 export interface Lanes {
   readonly kind: 'lanes'
   readonly names: readonly string[]
   readonly messages: readonly LaneMessage[]
-  /** Lines across all lanes. */
+  /** Horizontal lines that span all lanes. */
   readonly marks: readonly { readonly atMs: number; readonly tone: Tone; readonly what: string }[]
 }
 
@@ -183,7 +186,7 @@ export interface List {
   readonly items: readonly { readonly name?: string; readonly text: string }[]
 }
 
-/** Text that few readers need. */
+/** A block of text that is collapsed by default. */
 export interface Details {
   readonly kind: 'details'
   readonly summary: string

@@ -2,12 +2,12 @@ import type { Deadline } from './runtime-port.ts'
 import type { Logger } from './logger-port.ts'
 import type { TraceContext } from './tracer-port.ts'
 
-/** Accompanies one request through every part, and to the server that it is forwarded to. */
+/** Per-request state. It is passed to every layer, and to the next server if the request is forwarded. */
 export interface RequestContext {
   readonly requestId: string
   readonly deadline: Deadline
-  /** Adds the request id to each of its lines. */
+  /** A logger that adds the request ID to every line. */
   readonly log: Logger
-  /** The client's, forwarded unchanged unless this server traces the request. */
+  /** The client's trace context. It is forwarded unchanged unless this server traces the request. */
   readonly trace?: TraceContext
 }

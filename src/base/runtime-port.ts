@@ -3,39 +3,48 @@ import type { RandomStream } from './rng.ts'
 import type { Span } from './tracer-port.ts'
 
 /**
- * Time, chance and ids, as the code takes them from its surroundings. Servers get the system's
- * (`server/system-runtime.ts`); the simulator gets virtual ones (`simulator/world`), so that one seed gives one trace.
- * Code that a simulation runs touches no other clock, timer or random source.
+ * The source of time, randomness and IDs. Servers use the system's, and the simulator injects a virtual one
+ * so that a seed always produces the same run. Code that runs in a simulation must not use any other clock,
+ * timer or random source.
  */
 export interface Runtime {
-  /** Milliseconds since the epoch. Never goes back, but may jump ahead: not for measuring durations. */
+  /**
+   * Returns milliseconds since the Unix epoch. The value never decreases, but it can jump forward, so do not
+   * use it to measure durations.
+   */
   wallNowMs(): number
   /**
-   * How much of `wallNowMs` came from clock jumps that may have been wrong, in milliseconds. Expiry is judged by
-   * `wallNowMs` minus this doubt.
+   * Returns how far `wallNowMs` may be ahead of the true time after a clock jump. Expiry checks subtract this
+   * from `wallNowMs`, so that a jump never expires anything early.
    */
   clockDoubtMs(): number
-  /** Milliseconds since an arbitrary start. Never goes back: for deadlines and liveness. */
+  /** Returns milliseconds on a monotonic clock. Use it for deadlines and liveness checks. */
   monotonicNowMs(): number
   /**
-   * Resolves after `ms`, or at once when `signal` aborts. Never rejects. After 0 ms the events that were there already have been
-   * handled.
+   * Resolves after `ms`, or as soon as `signal` aborts. It never rejects. Sleeping for 0 ms lets pending
+   * events run first.
    */
   sleep(ms: number, signal?: AbortSignal): Promise<void>
-  /** A deadline `ms` from now. Call `dispose()` when the work is done, to release its timer. */
+  /** Creates a deadline `ms` from now. Call `dispose()` when the work is done to release its timer. */
   deadline(ms: number): Deadline
-  /** One independent stream per name: a new draw in one part does not shift the draws of another. */
+  /**
+   * Returns an independent random stream for each name, so that components do not affect each other's
+   * numbers.
+   */
   random(name: string): RandomStream
-  /** A random UUID (version 4). */
+  /** Returns a random (version 4) UUID. */
   newId(): string
   /**
-   * Reports a bug that was caught at a boundary: a message, a request or a timer. A server logs it and keeps running, unless it
-   * is an `InvariantError`. The simulator rethrows it, so that containment never hides a bug from a seed.
+   * Reports an unexpected error from a message, request or timer handler. A server logs the error and keeps
+   * running, unless it is an `InvariantError`. The simulator rethrows it, so that the run fails.
    */
   reportError(error: unknown): void
 }
 
-/** Runs a handler that nobody awaits. If it throws or rejects, calls `onError`, which may close a connection, and reports it. */
+/**
+ * Runs a handler whose result is not awaited. If the handler throws or rejects, this calls `onError` (for
+ * example, to close a connection) and reports the error.
+ */
 export function contain(
   runtime: Pick<Runtime, 'reportError'>,
   handler: () => unknown,
@@ -69,11 +78,12 @@ export function sleep(arm: Arm, ms: number, signal?: AbortSignal): Promise<void>
   })
 }
 
-const RETRY_AFTER_BUG_MS = 1_000
+const ERROR_RETRY_DELAY_MS = 1_000
 
 /**
- * Runs `task` repeatedly, `intervalMs(lastResult)` apart, until `signal` aborts. Runs never overlap. `task` handles the
- * failures that it expects; any other is reported, and the loop continues. The promise settles when the loop has ended.
+ * Runs `task` in a loop until `signal` aborts, waiting `intervalMs(result)` between runs. Runs never overlap.
+ * If `task` throws, the error is reported and the loop continues. The promise resolves when the loop has
+ * stopped.
  */
 export async function every<T>(
   runtime: Runtime,
@@ -82,7 +92,7 @@ export async function every<T>(
   intervalMs: (result: T) => number,
 ): Promise<void> {
   while (!signal.aborted) {
-    let delayMs = RETRY_AFTER_BUG_MS
+    let delayMs = ERROR_RETRY_DELAY_MS
     try {
       delayMs = intervalMs(await task())
     } catch (error) {
@@ -93,16 +103,19 @@ export async function every<T>(
 }
 
 /**
- * The moment by which an answer is due. It travels with a request through every wait, so that no part waits longer than
- * the caller does. It ends when the time is up or when the caller gives up (`cancel`).
+ * The time by which a request must complete. Every operation of the request receives the deadline, so that
+ * none waits longer than the caller does. It ends when it expires or when `cancel` is called.
  */
 export class Deadline {
   readonly atMs: number
-  /** Set for a traced request. The deadline is what reaches every store and server that the request waits for. */
+  /**
+   * The span of a traced request. It is stored here because every store and network call receives the
+   * deadline.
+   */
   span: Span | undefined
   readonly #nowMs: () => number
   readonly #disarm: () => void
-  #end: DeadlineExceededError | undefined
+  #endReason: DeadlineExceededError | undefined
   readonly #listeners: EndListener[] = []
   #controller: AbortController | undefined
 
@@ -110,23 +123,29 @@ export class Deadline {
     this.#nowMs = nowMs
     this.atMs = nowMs() + ms
     this.#disarm = arm(Math.max(0, ms), () =>
-      this.#finish(new DeadlineExceededError(`no answer within ${Math.round(ms)} ms`)),
+      this.#finish(new DeadlineExceededError(`no response within ${Math.round(ms)} ms`)),
     )
   }
 
-  /** Aborts at the end. Made only when it is asked for: `onEnd` costs a tenth. */
+  /**
+   * A signal that aborts when the deadline ends. It is created lazily because it costs ten times as much as
+   * `onEnd`.
+   */
   get signal(): AbortSignal {
     if (!this.#controller) {
       this.#controller = new AbortController()
-      if (this.#end) this.#controller.abort(this.#end)
+      if (this.#endReason) this.#controller.abort(this.#endReason)
     }
     return this.#controller.signal
   }
 
-  /** Calls back at the end, at once if that has passed. Returns a function that removes the listener. */
+  /**
+   * Calls `listener` when the deadline ends, or immediately if it already has. Returns a function that
+   * removes the listener.
+   */
   onEnd(listener: EndListener): () => void {
-    if (this.#end) {
-      listener(this.#end)
+    if (this.#endReason) {
+      listener(this.#endReason)
       return () => {}
     }
     this.#listeners.push(listener)
@@ -137,38 +156,41 @@ export class Deadline {
   }
 
   get expired(): boolean {
-    return this.#end !== undefined || this.remainingMs() <= 0
+    return this.#endReason !== undefined || this.remainingMs() <= 0
   }
 
   remainingMs(): number {
     return Math.max(0, this.atMs - this.#nowMs())
   }
 
-  /** Stops waiting because the caller has gone. What was already sent may still happen. */
+  /**
+   * Ends the deadline early because the caller disconnected. Writes that were already sent may still take
+   * effect.
+   */
   cancel(reason: string): void {
     this.dispose()
     this.#finish(new DeadlineExceededError(reason))
   }
 
-  throwIfExpired(what: string): void {
-    if (this.expired) throw new DeadlineExceededError(`the time for ${what} is up`)
+  throwIfExpired(operation: string): void {
+    if (this.expired) throw new DeadlineExceededError(`the deadline passed before ${operation}`)
   }
 
   dispose(): void {
     this.#disarm()
   }
 
-  #finish(end: DeadlineExceededError): void {
-    if (this.#end) return
-    this.#end = end
-    this.#controller?.abort(end)
-    for (const listener of this.#listeners.splice(0)) listener(end)
+  #finish(reason: DeadlineExceededError): void {
+    if (this.#endReason) return
+    this.#endReason = reason
+    this.#controller?.abort(reason)
+    for (const listener of this.#listeners.splice(0)) listener(reason)
   }
 }
 
 type EndListener = (reason: DeadlineExceededError) => void
 
-/** Gives `work` a deadline `ms` from now, and releases its timer afterwards. */
+/** Runs `work` with a deadline `ms` from now, and releases the timer afterward. */
 export async function withDeadline<T>(
   runtime: Runtime,
   ms: number,
@@ -182,22 +204,25 @@ export async function withDeadline<T>(
   }
 }
 
-/** Waits for `work` until `deadline`. The work itself goes on; its result is then dropped. */
-export function within<T>(deadline: Deadline, what: string, work: Promise<T>): Promise<T> {
+/**
+ * Rejects if `work` has not settled by the deadline. The work is not canceled, and a late result is
+ * discarded.
+ */
+export function within<T>(deadline: Deadline, operation: string, work: Promise<T>): Promise<T> {
   return new Promise<T>((resolve, reject) => {
-    const tooLong = (cause?: DeadlineExceededError) =>
-      reject(new DeadlineExceededError(`${what} took too long`, { cause }))
-    const forget = deadline.onEnd(tooLong)
+    const timeOut = (cause?: DeadlineExceededError) =>
+      reject(new DeadlineExceededError(`${operation} timed out`, { cause }))
+    const removeListener = deadline.onEnd(timeOut)
     work.then(
       (value) => {
-        forget()
+        removeListener()
         resolve(value)
       },
       (error: unknown) => {
-        forget()
+        removeListener()
         reject(error)
       },
     )
-    if (deadline.expired) tooLong()
+    if (deadline.expired) timeOut()
   })
 }

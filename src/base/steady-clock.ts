@@ -1,71 +1,76 @@
-/** A larger step of the wall clock is a jump. Time synchronisation makes smaller ones. */
-const JUMP_MS = 1_000
-/** How fast the doubt shrinks, as a share of elapsed time: a jump of an hour is forgotten within ten. */
-const FORGETTING = 0.1
+/**
+ * A wall clock change above this threshold counts as a jump. Routine time synchronization makes smaller
+ * changes.
+ */
+const JUMP_THRESHOLD_MS = 1_000
+/** How fast the uncertainty shrinks, as a fraction of elapsed time. A one-hour jump decays in ten hours. */
+const DECAY_RATE = 0.1
 
-interface Readings {
-  /** The wall clock, which can be set. */
+interface ClockSources {
+  /** The system's wall clock, which can jump. */
   readonly wallMs: () => number
-  /** Time since an arbitrary moment, which cannot be set. */
+  /** A monotonic clock. */
   readonly elapsedMs: () => number
   readonly onJump: (jumpMs: number) => void
 }
 
 /**
- * A wall clock that tolerates jumps. After a jump the clock may have been wrong before, or may be wrong now, so both
- * readings are kept. The later one is the time, which therefore never goes back; its distance to the earlier one is the
- * doubt. Timestamps use the later reading, expiry the earlier one, so that a jump expires nothing too soon. Both approach
- * the wall clock again slowly.
+ * A wall clock that tolerates jumps. After a jump, either the old time or the new time could be wrong, so the
+ * clock tracks both.
+ *
+ * Timestamps use the later time, so they never decrease. Expiry uses the earlier time, so a jump never
+ * expires anything early. The difference between the two is the uncertainty, and it shrinks as both converge
+ * on the system's wall clock.
  */
 export class SteadyClock {
-  readonly #readings: Readings
-  /** Offsets from the elapsed time: the last one of the wall clock, and those of the two readings. */
-  #seen: number
-  #latest: number
-  #earliest: number
+  readonly #sources: ClockSources
+  /** Offsets from the monotonic clock: the one last observed, and the upper and lower bounds. */
+  #lastOffset: number
+  #maxOffset: number
+  #minOffset: number
   #readAtMs: number
-  #givenMs = 0
+  #lastNowMs = 0
 
-  constructor(readings: Readings) {
-    this.#readings = readings
-    this.#readAtMs = readings.elapsedMs()
-    this.#seen = readings.wallMs() - this.#readAtMs
-    this.#latest = this.#seen
-    this.#earliest = this.#seen
+  constructor(sources: ClockSources) {
+    this.#sources = sources
+    this.#readAtMs = sources.elapsedMs()
+    this.#lastOffset = sources.wallMs() - this.#readAtMs
+    this.#maxOffset = this.#lastOffset
+    this.#minOffset = this.#lastOffset
   }
 
-  /** Whole milliseconds since the epoch; never less than before. */
+  /** Returns whole milliseconds since the Unix epoch. The value never decreases. */
   nowMs(): number {
     const elapsedMs = this.#read()
-    this.#givenMs = Math.max(this.#givenMs, Math.floor(elapsedMs + this.#latest))
-    return this.#givenMs
+    this.#lastNowMs = Math.max(this.#lastNowMs, Math.floor(elapsedMs + this.#maxOffset))
+    return this.#lastNowMs
   }
 
   doubtMs(): number {
     const elapsedMs = this.#read()
     return Math.max(
       0,
-      Math.ceil(Math.max(this.#givenMs, elapsedMs + this.#latest) - (elapsedMs + this.#earliest)),
+      Math.ceil(Math.max(this.#lastNowMs, elapsedMs + this.#maxOffset) - (elapsedMs + this.#minOffset)),
     )
   }
 
   #read(): number {
-    const elapsedMs = this.#readings.elapsedMs()
-    const offset = this.#readings.wallMs() - elapsedMs
-    const change = offset - this.#seen
-    const isJump = Math.abs(change) > JUMP_MS
-    // The time before the jump does not count towards forgetting it.
-    const forgotten = isJump ? 0 : (elapsedMs - this.#readAtMs) * FORGETTING
+    const elapsedMs = this.#sources.elapsedMs()
+    const offset = this.#sources.wallMs() - elapsedMs
+    const change = offset - this.#lastOffset
+    const isJump = Math.abs(change) > JUMP_THRESHOLD_MS
+    // Time that passed before a jump does not count toward its decay.
+    const decay = isJump ? 0 : (elapsedMs - this.#readAtMs) * DECAY_RATE
     this.#readAtMs = elapsedMs
-    this.#seen = offset
-    if (isJump) this.#readings.onJump(change)
+    this.#lastOffset = offset
+    if (isJump) this.#sources.onJump(change)
     else {
-      // The clock drifts a little, and both readings follow it.
-      this.#latest += change
-      this.#earliest += change
+      // Small changes are normal drift, so both bounds follow them.
+      this.#maxOffset += change
+      this.#minOffset += change
     }
-    this.#latest = Math.max(offset, this.#latest - forgotten)
-    this.#earliest = Math.min(offset, this.#earliest + forgotten)
+    this.#maxOffset = Math.max(offset, this.#maxOffset - decay)
+    this.#minOffset = Math.min(offset, this.#minOffset + decay)
     return elapsedMs
   }
 }

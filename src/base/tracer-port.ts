@@ -1,4 +1,4 @@
-/** W3C trace context, as requests to other servers carry it. */
+/** The W3C Trace Context headers that are sent to other servers. */
 export interface TraceContext {
   readonly traceparent: string
   readonly tracestate?: string
@@ -6,12 +6,12 @@ export interface TraceContext {
 
 export type SpanAttributes = Readonly<Record<string, string | number>>
 
-/** One measured step of a traced request. Most requests are not traced and have none. */
+/** A timed step of a traced request. Most requests are not traced and have no spans. */
 export interface Span {
   readonly traceId: string
-  /** Sent with a forwarded request, so that the other server continues the trace. */
+  /** The context to send with a forwarded request, so that the next server continues the trace. */
   readonly trace: TraceContext
-  /** Starts the span of a call to another system within this step. */
+  /** Starts a child span for a call to another system. */
   startCall(name: string, attributes?: SpanAttributes): Span
   end(attributes: SpanAttributes, hasFailed: boolean): void
 }

@@ -1,5 +1,6 @@
-// A server closes the socket when a message is invalid, so the client checks every argument at the call. The limits are copies
-// of the server's, because this package imports nothing. A property test keeps the two in sync.
+// The server closes the socket when it receives an invalid message, so the client validates arguments before
+// it sends them. The limits are copied from the server because this package has no dependencies. A property
+// test keeps them in sync.
 import { GamemeshError } from './errors.ts'
 
 const MAX_MESSAGE_BYTES = 16 * 1024
@@ -23,7 +24,7 @@ export function check(isValid: boolean, name: string, requirement: string): asse
 export function checkUrl(url: unknown): string {
   const parsed = parseUrl(url)
   check(
-    // Only `href` includes credentials, the query and the fragment.
+    // The two sides differ if the URL has credentials, a query or a fragment.
     !!parsed && /^https?:$/.test(parsed.protocol) && parsed.href === parsed.origin + parsed.pathname,
     'url',
     'start with http:// or https:// and have no credentials, query or fragment',
@@ -51,7 +52,7 @@ export function checkStart(userId: unknown, region: unknown): void {
   check(region === undefined || matches(region, REGION), 'region', 'be 1 to 32 characters: a-z, 0-9 or -')
 }
 
-/** Returns a copy, so that the caller cannot change the list after the check. */
+/** Returns a copy, so that the caller cannot change the list after it is validated. */
 export function checkPlayers(players: unknown): 'all' | string[] {
   if (players === 'all') return players
   check(
@@ -72,10 +73,10 @@ export function checkPlayers(players: unknown): 'all' | string[] {
 export function checkMetadata(metadata: unknown): object {
   const sizeLimit = `be at most ${MAX_METADATA_LENGTH} characters of JSON`
   let values = 0
-  const copy = (given: unknown, path: string, depth: number): unknown => {
+  const copy = (input: unknown, path: string, depth: number): unknown => {
     // Each value takes at least one character, so this stops early on a huge object graph.
     check(++values <= MAX_METADATA_LENGTH, 'metadata', sizeLimit)
-    const value = hasToJson(given) ? given.toJSON() : given
+    const value = hasToJson(input) ? input.toJSON() : input
     if (value === null || typeof value === 'boolean' || Number.isFinite(value)) return value
     if (typeof value === 'string') {
       check(!LONE_SURROGATE.test(value), path, 'not contain a lone surrogate')
@@ -128,7 +129,10 @@ function matches(value: unknown, pattern: RegExp): value is string {
   return typeof value === 'string' && pattern.test(value)
 }
 
-/** True for literals and class instances. False for arrays, maps, promises and other built-in objects. */
+/**
+ * Returns true for object literals and class instances, but not for arrays, maps, promises or other
+ * built-ins.
+ */
 function isObject(value: unknown): value is object {
   return Object.prototype.toString.call(value) === '[object Object]'
 }

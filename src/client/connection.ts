@@ -1,148 +1,166 @@
-import { pauseMs, type Servers } from './servers.ts'
+import { retryDelayMs, type Servers } from './servers.ts'
 
 const TICK_MS = 1_000
-/** Ticks without a message after which the server is asked for one. Ticks and not time: a device that slept heard nothing. */
-const ASK_AFTER_TICKS = 5
-/** Ticks without a message after which the connection counts as broken. */
-const BROKEN_AFTER_TICKS = 10
-const OPENS_WITHIN_MS = 4_000
-/** How long a token is kept at least. Also the time until the next try if there was no new one. */
-const TOKEN_INTERVAL_MS = 5_000
-/** At each tick. A client that had to leave the session's region tries to return about twice in a minute. */
-const RETURN_CHANCE = 1 / 30
+/**
+ * The client pings the server after this many ticks without a message. It counts ticks instead of elapsed
+ * time, so that time spent with the device asleep does not count.
+ */
+const PING_AFTER_TICKS = 5
+/** The client reconnects after this many ticks without a message. */
+const RECONNECT_AFTER_TICKS = 10
+const CONNECT_TIMEOUT_MS = 4_000
+/** The minimum time between token renewals, including retries after a failed one. */
+const MIN_RENEWAL_INTERVAL_MS = 5_000
+/**
+ * The probability, per tick, that a client connected elsewhere tries to return to the session's region. That
+ * is about twice a minute.
+ */
+const RETURN_PROBABILITY = 1 / 30
 
-/** The server refills a player's whole budget in this time. */
+/** The time the server takes to refill a player's rate limit budget. */
 const RATE_LIMIT_PAUSE_MS = 2_000
 
 /**
- * The client does not reconnect after these close codes: the session is over or unknown, a message was rejected, or a newer
- * socket replaced this one (4409). Reconnecting after 4409 would make the player's tabs evict each other forever.
+ * Close codes that stop the client: the session has ended or does not exist, a message was rejected, or a
+ * newer socket replaced this one (4409). If the client reconnected after 4409, a player's tabs would evict
+ * each other forever.
  */
 const FINAL_CODES = [1000, 1009, 4400, 4403, 4404, 4409]
 const RATE_LIMITED = 4429
 const UNAUTHORIZED = 4401
-/** The server stops. */
+/** The server is shutting down or full. */
 const RESTART = 1012
 
 const PING = { type: 'ping' }
 
-interface Events {
-  /** The servers, best first. */
+interface ConnectionHooks {
+  /** Returns the server URLs in order of preference. */
   urls(): readonly string[]
-  /** The path of the feed, with what is known. */
+  /** Returns the path of the live feed, including the last session version that the client has seen. */
   path(): string
   opened(): void
   message(text: string): void
   dropped(): void
-  /** No server was reached several times, or they refuse the handshake. Browsers do not tell which. */
+  /**
+   * Called after several failed attempts. Browsers do not reveal whether the server was unreachable or
+   * rejected the handshake.
+   */
   failing(): void
-  /** There will be no other connection. */
+  /** Called when the connection has closed and will not reconnect. */
   ended(code: number): void
 }
 
-/** A WebSocket that comes back: to the same server at once, then to each known one in turn. */
+/**
+ * A WebSocket that reconnects automatically. It retries the preferred server immediately, and then tries each
+ * known server in turn.
+ */
 export class Connection {
   readonly #servers: Servers
-  readonly #events: Events
-  readonly #ticks = setInterval(() => this.#tick(), TICK_MS)
+  readonly #hooks: ConnectionHooks
+  readonly #ticker = setInterval(() => this.#tick(), TICK_MS)
   #socket: WebSocket | undefined
-  /** Being opened, perhaps beside the present one, which it replaces with its first message. */
-  #next: WebSocket | undefined
-  /** Ends the attempt that is under way, or begins the next one. */
+  /** A socket that is still connecting. It replaces the current socket when its first message arrives. */
+  #pendingSocket: WebSocket | undefined
+  /** The timeout of the current connection attempt, or the delay before the next one. */
   #timer: ReturnType<typeof setTimeout> | undefined
   #attempt = 0
-  /** The connection has lasted until a tick. One that breaks earlier is not replaced without a pause. */
-  #isSteady = false
-  #silentTicks = 0
-  #renewsTokenAtMs = Infinity
-  #isRejected = false
+  /**
+   * True once the connection has survived a tick. If it drops sooner, the client backs off before
+   * reconnecting.
+   */
+  #isStable = false
+  #idleTicks = 0
+  #renewTokenAtMs = Infinity
+  #wasTokenRejected = false
 
-  constructor(servers: Servers, events: Events) {
+  constructor(servers: Servers, hooks: ConnectionHooks) {
     this.#servers = servers
-    this.#events = events
+    this.#hooks = hooks
     globalThis.addEventListener?.('online', this.#wake)
     globalThis.document?.addEventListener('visibilitychange', this.#wake)
     this.#open()
   }
 
-  /** Returns false, and does nothing, if there is no connection. */
+  /** Returns false without sending if there is no connection. */
   send(message: object): boolean {
     this.#socket?.send(JSON.stringify(message))
     return this.#socket !== undefined
   }
 
-  /** Goes on at another server, without a break. */
+  /** Switches to another server. The current socket stays open until the new one is ready. */
   moveTo(url: string): void {
-    // Sockets have their address in its normal form.
+    // `WebSocket.url` is normalized, so normalize this URL before comparing them.
     const { href } = new URL(`${socketUrl(url)}/game/`)
-    if (!this.#next && !this.#socket?.url.startsWith(href)) this.#open(url)
+    if (!this.#pendingSocket && !this.#socket?.url.startsWith(href)) this.#open(url)
   }
 
   close(): void {
-    clearInterval(this.#ticks)
+    clearInterval(this.#ticker)
     clearTimeout(this.#timer)
     globalThis.removeEventListener?.('online', this.#wake)
     globalThis.document?.removeEventListener('visibilitychange', this.#wake)
-    const sockets = [this.#socket, this.#next]
-    this.#socket = this.#next = undefined
+    const sockets = [this.#socket, this.#pendingSocket]
+    this.#socket = this.#pendingSocket = undefined
     for (const socket of sockets) socket?.close()
   }
 
   #open(to?: string): void {
-    const urls = this.#events.urls()
+    const urls = this.#hooks.urls()
     const url = to ?? urls[this.#attempt % urls.length] ?? ''
-    const socket = createSocket(socketUrl(url) + this.#events.path())
-    if (!socket) return this.#reopenAfter(pauseMs(this.#attempt++))
-    this.#next = socket
+    const socket = createSocket(socketUrl(url) + this.#hooks.path())
+    if (!socket) return this.#reopenAfter(retryDelayMs(this.#attempt++))
+    this.#pendingSocket = socket
     clearTimeout(this.#timer)
-    this.#timer = setTimeout(() => this.#lost(socket), OPENS_WITHIN_MS)
+    this.#timer = setTimeout(() => this.#handleClose(socket), CONNECT_TIMEOUT_MS)
     socket.addEventListener('open', () => {
       this.#sendToken(socket).then(
         () => socket.send(JSON.stringify(PING)),
-        () => this.#lost(socket),
+        () => this.#handleClose(socket),
       )
     })
     socket.addEventListener('message', ({ data }) => {
-      if (socket === this.#next) this.#replaceSocket(socket)
+      if (socket === this.#pendingSocket) this.#replaceSocket(socket)
       if (socket !== this.#socket) return
-      this.#silentTicks = 0
-      this.#events.message(data)
+      this.#idleTicks = 0
+      this.#hooks.message(data)
     })
-    socket.addEventListener('close', ({ code }) => this.#lost(socket, code))
+    socket.addEventListener('close', ({ code }) => this.#handleClose(socket, code))
   }
 
   #replaceSocket(socket: WebSocket): void {
     clearTimeout(this.#timer)
-    const before = this.#socket
+    const previous = this.#socket
     this.#socket = socket
-    this.#next = undefined
-    this.#isSteady = false
-    this.#isRejected = false
-    before?.close()
-    this.#events.opened()
+    this.#pendingSocket = undefined
+    this.#isStable = false
+    this.#wasTokenRejected = false
+    previous?.close()
+    this.#hooks.opened()
   }
 
-  /** Sockets that were replaced or closed here are no longer known, and change nothing. */
-  #lost(socket: WebSocket, code?: number): void {
+  /**
+   * Handles a closed or failed socket. Sockets that the client has already replaced or closed are ignored.
+   */
+  #handleClose(socket: WebSocket, code?: number): void {
     const wasOpen = socket === this.#socket
     if (wasOpen) this.#socket = undefined
-    else if (socket === this.#next) this.#next = undefined
+    else if (socket === this.#pendingSocket) this.#pendingSocket = undefined
     else return
     socket.close()
-    // A new token is tried once.
-    if (FINAL_CODES.includes(code ?? 0) || (code === UNAUTHORIZED && this.#isRejected)) {
+    // After a token is rejected, retry once with a fresh one.
+    if (FINAL_CODES.includes(code ?? 0) || (code === UNAUTHORIZED && this.#wasTokenRejected)) {
       this.close()
-      return this.#events.ended(code ?? 0)
+      return this.#hooks.ended(code ?? 0)
     }
-    this.#isRejected = code === UNAUTHORIZED
-    const wasSteady = wasOpen && this.#isSteady
-    // A server that is silent or stops is not asked first.
-    if (wasSteady) this.#attempt = code === undefined || code === RESTART ? 1 : 0
-    if (wasOpen) this.#events.dropped()
-    if (this.#socket || this.#next) return
-    const backoffMs = wasSteady ? 0 : pauseMs(this.#attempt++)
+    this.#wasTokenRejected = code === UNAUTHORIZED
+    const wasStable = wasOpen && this.#isStable
+    // If the server timed out or is shutting down, start with the next one.
+    if (wasStable) this.#attempt = code === undefined || code === RESTART ? 1 : 0
+    if (wasOpen) this.#hooks.dropped()
+    if (this.#socket || this.#pendingSocket) return
+    const backoffMs = wasStable ? 0 : retryDelayMs(this.#attempt++)
     this.#reopenAfter(backoffMs + (code === RATE_LIMITED ? RATE_LIMIT_PAUSE_MS : 0))
-    if (!wasOpen && this.#attempt % 8 === 4) this.#events.failing()
+    if (!wasOpen && this.#attempt % 8 === 4) this.#hooks.failing()
   }
 
   #reopenAfter(ms: number): void {
@@ -150,29 +168,32 @@ export class Connection {
     if (!this.#socket) this.#timer = setTimeout(() => this.#open(), ms)
   }
 
-  /** The network or the page is back. A connection that is still there has to prove it. */
+  /**
+   * Runs when the device comes online or the page's visibility changes. Pings the server, or reconnects
+   * immediately.
+   */
   readonly #wake = () => {
     this.#attempt = 0
-    this.#silentTicks = Math.max(this.#silentTicks, ASK_AFTER_TICKS)
+    this.#idleTicks = Math.max(this.#idleTicks, PING_AFTER_TICKS)
     if (this.#socket) this.send(PING)
-    else if (!this.#next) this.#open()
+    else if (!this.#pendingSocket) this.#open()
   }
 
   #tick(): void {
     if (!this.#socket) return
-    this.#isSteady = true
-    this.#silentTicks += 1
-    if (this.#silentTicks > BROKEN_AFTER_TICKS) return this.#lost(this.#socket)
-    if (this.#silentTicks > ASK_AFTER_TICKS) this.send(PING)
-    if (Date.now() > this.#renewsTokenAtMs) this.#sendToken(this.#socket).catch(() => {})
-    if (Math.random() < RETURN_CHANCE) this.moveTo(this.#events.urls()[0] ?? '')
+    this.#isStable = true
+    this.#idleTicks += 1
+    if (this.#idleTicks > RECONNECT_AFTER_TICKS) return this.#handleClose(this.#socket)
+    if (this.#idleTicks > PING_AFTER_TICKS) this.send(PING)
+    if (Date.now() > this.#renewTokenAtMs) this.#sendToken(this.#socket).catch(() => {})
+    if (Math.random() < RETURN_PROBABILITY) this.moveTo(this.#hooks.urls()[0] ?? '')
   }
 
   async #sendToken(socket: WebSocket): Promise<void> {
-    const againMs = Date.now() + TOKEN_INTERVAL_MS
-    this.#renewsTokenAtMs = againMs
+    const earliestRenewalMs = Date.now() + MIN_RENEWAL_INTERVAL_MS
+    this.#renewTokenAtMs = earliestRenewalMs
     const token = await this.#servers.token()
-    this.#renewsTokenAtMs = Math.max(againMs, endOf(token))
+    this.#renewTokenAtMs = Math.max(earliestRenewalMs, tokenExpiryMs(token))
     if (token !== undefined) socket.send(JSON.stringify({ type: 'token', token }))
   }
 }
@@ -190,8 +211,11 @@ function socketUrl(url: string): string {
   return url.replace(/^http/, 'ws')
 }
 
-/** The server accepts a token for another minute. */
-function endOf(token = ''): number {
+/**
+ * Returns the token's expiration time. Renewing at that time is safe because the server allows a one-minute
+ * grace period.
+ */
+function tokenExpiryMs(token = ''): number {
   try {
     const [, claims = ''] = token.split('.')
     return JSON.parse(atob(claims.replaceAll('-', '+').replaceAll('_', '/'))).exp * 1000 || Infinity

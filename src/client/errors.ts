@@ -1,8 +1,16 @@
-/** An argument is invalid, a server rejected the request, or no server responded in time. `code` is stable, so you can branch on it. */
+/**
+ * Thrown when an argument is invalid, the server rejects a request, or no server responds in time. The `code`
+ * property is stable, so you can branch on it.
+ */
 export class GamemeshError extends Error {
-  /** A code of the server, such as `active_session_exists`, or one of the client's own, which docs/client.md lists. */
+  /**
+   * A server error code, such as `active_session_exists`, or one of the client's codes: `invalid_argument`,
+   * `unsupported_runtime`, `unreachable` or `unexpected_answer`.
+   */
   readonly code: string
+  /** The HTTP status, if the error came from a server. */
   readonly status: number | undefined
+  /** The ID of the failed request, which you can search for in the server's logs. */
   readonly requestId: string | undefined
 
   constructor(code: string, message: string, status?: number, requestId?: string) {

@@ -9,23 +9,28 @@ export { GameSession, type Player, type SessionEvents } from './session.ts'
 export type { Region, TokenSource } from './servers.ts'
 
 export interface ConnectOptions {
-  /** The token of your login service, or a function that gets one. Needed if the servers have a PLAYER_KEY. */
+  /**
+   * The player's token from your login service, or a function that returns one. Required if the servers have
+   * `PLAYER_KEY` set. Pass a function so that the client can renew the token when it expires.
+   */
   readonly token?: TokenSource
+  /** Cancels the call when aborted. */
   readonly signal?: AbortSignal
 }
 
 export interface StartOptions {
-  /** The region to play in, if it has room. Otherwise the best one is chosen. */
+  /** The preferred region. If you omit it or the region is full, the server chooses one. */
   readonly region?: string
+  /** Cancels the call when aborted. */
   readonly signal?: AbortSignal
 }
 
-/** The servers take no more. */
+/** The server accepts latencies for at most this many regions. */
 const MAX_MEASURED_REGIONS = 32
 
-/** Finds the regions behind this address, and measures the way to each. */
+/** Connects to the Gamemesh cluster at `url` and measures the latency to each of its regions. */
 export async function connect(url: string, options: ConnectOptions = {}): Promise<Gamemesh> {
-  // Fails here rather than in `start`, which would leave a session behind.
+  // Check this now, because failing in `start` would leave an orphaned session on the server.
   if (typeof WebSocket === 'undefined')
     throw new GamemeshError(
       'unsupported_runtime',
@@ -40,7 +45,7 @@ export async function connect(url: string, options: ConnectOptions = {}): Promis
   return new Gamemesh(servers)
 }
 
-/** The servers of a game. */
+/** A client for a Gamemesh cluster. Create one with `connect()`. */
 export class Gamemesh {
   readonly #servers: Servers
 
@@ -48,42 +53,49 @@ export class Gamemesh {
     this.#servers = servers
   }
 
-  /** The nearest first. */
+  /** The available regions, sorted by latency from lowest to highest. */
   get regions(): readonly Region[] {
     return this.#servers.regions
   }
 
-  /** Starts a session of the player, or goes on with the one that this page or another server knows. */
+  /**
+   * Starts a session for a player and opens its live connection. After a page reload, this returns the same
+   * session. If the player has an active session elsewhere, the server's `ACTIVE_SESSION_POLICY` determines
+   * the result.
+   */
   async start(userId: string, options: StartOptions = {}): Promise<GameSession> {
     checkOptions(options)
     const { region, signal } = options
     checkStart(userId, region)
-    const measured = this.regions.flatMap((one) => (one.latencyMs ? [[one.region, one.latencyMs]] : []))
+    const measured = this.regions.flatMap((entry) =>
+      entry.latencyMs ? [[entry.region, entry.latencyMs]] : [],
+    )
     const body = {
       user_id: userId,
       region,
       latencies_ms: Object.fromEntries(measured.slice(0, MAX_MEASURED_REGIONS)),
     }
-    const memory = pageMemory()
-    const place = `gamemesh ${userId}`
-    // A reloaded page repeats its start, and gets its session back. So the key is kept before the answer is there.
+    const storage = getSessionStorage()
+    const storageKey = `gamemesh ${userId}`
+    // Save the idempotency key before sending the request, so that a reloaded page gets the same session
+    // back.
     const start = (key: string) => {
-      memory?.setItem(place, key)
+      storage?.setItem(storageKey, key)
       return this.#servers.request<SessionState>('POST', '/game/start', { body, key, signal })
     }
-    let state = await start(memory?.getItem(place) ?? newKey())
-    if (state.status !== 'active') state = await start(newKey())
+    let state = await start(storage?.getItem(storageKey) ?? newIdempotencyKey())
+    if (state.status !== 'active') state = await start(newIdempotencyKey())
     return new GameSession(this.#servers, state)
   }
 }
 
-/** Pages without HTTPS have no `randomUUID`. */
-function newKey(): string {
+/** `crypto.randomUUID` is not available on pages served over plain HTTP. */
+function newIdempotencyKey(): string {
   return crypto.getRandomValues(new Uint32Array(4)).join('-')
 }
 
-/** Absent outside browsers, and in frames that may not store anything. */
-function pageMemory(): Storage | undefined {
+/** Returns undefined outside a browser, and in frames that are not allowed to use storage. */
+function getSessionStorage(): Storage | undefined {
   try {
     return globalThis.document && globalThis.sessionStorage
   } catch {

@@ -1,15 +1,17 @@
 import { checkToken, INVALID_ARGUMENT } from './arguments.ts'
 import { GamemeshError } from './errors.ts'
 
-/** A region that takes sessions. */
+/** A region that accepts sessions. */
 export interface Region {
+  /** The region's name, such as `eu`. */
   readonly region: string
-  /** Where players reach it. Absent: through the address given to `connect`. */
+  /** The region's public URL. If it has none, the client uses the URL that you passed to `connect()`. */
   readonly url?: string
-  /** The round trip from here. Absent: not measured. */
+  /** The round-trip time from this client, in milliseconds. Omitted if it could not be measured. */
   readonly latencyMs?: number
 }
 
+/** A player's token, or a function that returns a valid one. The client calls it whenever it needs a token. */
 export type TokenSource = string | (() => string | Promise<string>)
 
 interface RequestOptions {
@@ -18,27 +20,27 @@ interface RequestOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-const ATTEMPT_MS = 5_000
-export const GIVE_UP_MS = 30_000
-const FIRST_PAUSE_MS = 100
-const LONGEST_PAUSE_MS = 5_000
-const PING_MS = 2_000
+const ATTEMPT_TIMEOUT_MS = 5_000
+export const RETRY_BUDGET_MS = 30_000
+const BASE_BACKOFF_MS = 100
+const MAX_BACKOFF_MS = 5_000
+const PING_TIMEOUT_MS = 2_000
 
-/** Exponential backoff with jitter, so that the players of a lost server do not come back in step. */
-export function pauseMs(attempt: number): number {
-  return Math.min(LONGEST_PAUSE_MS, FIRST_PAUSE_MS * 2 ** attempt) * (0.5 + Math.random() / 2)
+/** Uses exponential backoff with jitter, so that players do not all reconnect at once when a server fails. */
+export function retryDelayMs(attempt: number): number {
+  return Math.min(MAX_BACKOFF_MS, BASE_BACKOFF_MS * 2 ** attempt) * (0.5 + Math.random() / 2)
 }
 
-/** Rejects if the promise takes longer. */
-export function within<T>(ms: number, promise: Promise<T>): Promise<T> {
+/** Rejects if the promise does not settle within `ms`. */
+export function withTimeout<T>(ms: number, promise: Promise<T>): Promise<T> {
   let timer: ReturnType<typeof setTimeout>
-  const late = new Promise<never>((_resolve, reject) => {
-    timer = setTimeout(() => reject(new GamemeshError('unreachable', `no answer within ${ms} ms`)), ms)
+  const timeout = new Promise<never>((_resolve, reject) => {
+    timer = setTimeout(() => reject(new GamemeshError('unreachable', `No response within ${ms} ms.`)), ms)
   })
-  return Promise.race([promise, late]).finally(() => clearTimeout(timer))
+  return Promise.race([promise, timeout]).finally(() => clearTimeout(timer))
 }
 
-/** Ends early when the signal is aborted. */
+/** Resolves early if the signal aborts. */
 function sleep(ms: number, signal: AbortSignal | undefined): Promise<void> {
   return new Promise((resolve) => {
     const end = () => {
@@ -51,48 +53,50 @@ function sleep(ms: number, signal: AbortSignal | undefined): Promise<void> {
   })
 }
 
-/** The servers that this client knows. Any of them answers any request. */
+/** The servers that this client knows about. Any of them can handle any request. */
 export class Servers {
-  readonly #base: string
+  readonly #baseUrl: string
   readonly #token: TokenSource | undefined
   regions: readonly Region[] = []
 
-  constructor(base: string, token: TokenSource | undefined) {
-    this.#base = base
+  constructor(baseUrl: string, token: TokenSource | undefined) {
+    this.#baseUrl = baseUrl
     this.#token = token
   }
 
-  /** The given address first. */
+  /** All server URLs, starting with the one passed to `connect()`. */
   get urls(): string[] {
-    return [...new Set([this.#base, ...this.regions.flatMap(({ url }) => url ?? [])])]
+    return [...new Set([this.#baseUrl, ...this.regions.flatMap(({ url }) => url ?? [])])]
   }
 
   async token(): Promise<string | undefined> {
     return typeof this.#token === 'function' ? checkToken(await this.#token()) : this.#token
   }
 
-  /** Every request can be repeated, so one without an answer goes to the next server. */
+  /**
+   * Sends a request, and retries on the next server after a temporary failure. All requests are idempotent.
+   */
   async request<T>(method: string, path: string, options: RequestOptions = {}): Promise<T> {
     const { signal } = options
-    const endMs = Date.now() + GIVE_UP_MS
+    const endMs = Date.now() + RETRY_BUDGET_MS
     for (let attempt = 0; ; attempt++) {
-      const url = this.urls[attempt % this.urls.length] ?? this.#base
+      const url = this.urls[attempt % this.urls.length] ?? this.#baseUrl
       let failure: GamemeshError
       try {
-        return await this.#ask(url + path, method, options)
+        return await this.#send(url + path, method, options)
       } catch (error) {
         signal?.throwIfAborted()
         failure =
-          error instanceof GamemeshError ? error : new GamemeshError('unreachable', `${url} does not answer`)
+          error instanceof GamemeshError ? error : new GamemeshError('unreachable', `${url} did not respond.`)
       }
       const { code, status = 503 } = failure
       const isRetryable = code !== INVALID_ARGUMENT && (status >= 500 || status === 429)
       if (!isRetryable || Date.now() > endMs) throw failure
-      await sleep(pauseMs(attempt), signal)
+      await sleep(retryDelayMs(attempt), signal)
     }
   }
 
-  /** Learns which regions there are, and how far away each is. The nearest comes first. */
+  /** Fetches the list of regions, measures the latency to each, and sorts them by latency. */
   async measure(signal?: AbortSignal): Promise<void> {
     const { regions } = await this.request<{ regions: Region[] }>('GET', '/game/regions', { signal })
     const measured = await Promise.all(
@@ -104,9 +108,9 @@ export class Servers {
     this.regions = measured.sort((a, b) => (a.latencyMs ?? Infinity) - (b.latencyMs ?? Infinity) || 0)
   }
 
-  async #ask<T>(url: string, method: string, { body, key, signal }: RequestOptions): Promise<T> {
-    const token = await within(ATTEMPT_MS, this.token())
-    const timeout = AbortSignal.timeout(ATTEMPT_MS)
+  async #send<T>(url: string, method: string, { body, key, signal }: RequestOptions): Promise<T> {
+    const token = await withTimeout(ATTEMPT_TIMEOUT_MS, this.token())
+    const timeout = AbortSignal.timeout(ATTEMPT_TIMEOUT_MS)
     const response = await fetch(url, {
       method,
       headers: {
@@ -117,15 +121,15 @@ export class Servers {
       ...(body !== undefined && { body: JSON.stringify(body) }),
       signal: signal ? AbortSignal.any([signal, timeout]) : timeout,
     })
-    const answer = readJson(await response.text())
-    if (response.ok && answer) return answer
-    const { code = 'unexpected_answer', detail = `${url} is no Gamemesh server`, request_id } = answer ?? {}
+    const json = tryParseJson(await response.text())
+    if (response.ok && json) return json
+    const { code = 'unexpected_answer', detail = `${url} is not a Gamemesh server.`, request_id } = json ?? {}
     throw new GamemeshError(code, detail, response.status, request_id)
   }
 }
 
-/** Undefined for a page of something that is no server of the game. */
-function readJson(text: string) {
+/** Returns undefined if the body is not JSON, such as an error page from a proxy. */
+function tryParseJson(text: string) {
   try {
     return JSON.parse(text)
   } catch {
@@ -133,15 +137,15 @@ function readJson(text: string) {
   }
 }
 
-/** The second of two requests: the first one opens the connection. */
+/** Sends two requests and times the second, because the first includes connection setup. */
 async function roundTripMs(url: string): Promise<number | undefined> {
   try {
-    const ask = () => fetch(`${url}/game/regions`, { signal: AbortSignal.timeout(PING_MS) })
-    await (await ask()).text()
-    const beganMs = performance.now()
-    await (await ask()).text()
-    // Browsers round their clocks.
-    return Math.max(0.1, Math.round((performance.now() - beganMs) * 10) / 10)
+    const send = () => fetch(`${url}/game/regions`, { signal: AbortSignal.timeout(PING_TIMEOUT_MS) })
+    await (await send()).text()
+    const startMs = performance.now()
+    await (await send()).text()
+    // Browsers reduce timer precision, so the measured time can be 0.
+    return Math.max(0.1, Math.round((performance.now() - startMs) * 10) / 10)
   } catch {
     return undefined
   }

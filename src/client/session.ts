@@ -2,25 +2,37 @@ import { check, checkMetadata, checkPlayers } from './arguments.ts'
 import { Connection } from './connection.ts'
 import { GamemeshError } from './errors.ts'
 import { Outbox, type ScoreMessage, type WatchMessage } from './outbox.ts'
-import { GIVE_UP_MS, type Servers, within } from './servers.ts'
+import { RETRY_BUDGET_MS, type Servers, withTimeout } from './servers.ts'
 
-/** A player as the servers know it. Scores above 2^53 are rounded, as all numbers of JavaScript. */
+/** A player's score and metadata. Scores above 2^53 are rounded, like any JavaScript number. */
 export interface Player {
   readonly id: string
   readonly score: number
   readonly metadata?: Readonly<Record<string, unknown>>
 }
 
+/** The events that you can listen for with `GameSession.on()`, and their payloads. */
 export interface SessionEvents {
-  /** A watched player has a new score. At first the present ones come, one by one. */
+  /**
+   * A watched player's score changed. When you start watching, this also fires with each player's current
+   * score.
+   */
   player: Player
-  /** The session goes on in another region. `pausedMs`: how long this client had no connection because of it. */
+  /**
+   * The session moved to another region. `pausedMs` is how long this client was disconnected during the move.
+   */
   moved: { readonly from: string; readonly to: string; readonly pausedMs: number }
-  /** While it reconnects the game can go on: nothing that was sent is lost. */
+  /**
+   * The connection state changed. The game can keep running during a reconnect: the client sends the latest
+   * score afterward.
+   */
   state: { readonly now: 'live' | 'reconnecting' }
   /**
-   * This client has stopped. `exited`: by `exit()`, or because the player started elsewhere. The session itself is still active
-   * after `refused` (the server rejects the player's token) and `replaced` (the player opened too many newer connections).
+   * This client has stopped and will not reconnect.
+   *
+   * The session is over if `why` is `exited` (you called `exit()`, or the player started a session
+   * elsewhere), `expired` or `not_found`. It is still active if `why` is `refused` (the server rejected the
+   * player's token) or `replaced` (the player opened too many newer connections).
    */
   ended: { readonly why: 'exited' | 'expired' | 'not_found' | 'refused' | 'replaced' }
 }
@@ -47,19 +59,22 @@ interface Message {
   readonly superseded_by?: number
 }
 
-/** A session moves within this time after the loss of its region. */
-const MOVES_WITHIN_MS = 30_000
+/** A move that happens this soon after a reconnect is assumed to have caused the disconnect. */
+const MOVE_WINDOW_MS = 30_000
 
-const LOOK_WITHIN_MS = 5_000
+const CHECK_TIMEOUT_MS = 5_000
 
-/** By close code; docs/client.md has all of them. */
-const WHY_CLOSED: Readonly<Record<number, SessionEvents['ended']['why']>> = {
+/** Maps WebSocket close codes to `ended` reasons. See docs/client.md for all close codes. */
+const END_REASONS: Readonly<Record<number, SessionEvents['ended']['why']>> = {
   1000: 'exited',
   4404: 'not_found',
   4409: 'replaced',
 }
 
-/** A player's session, wherever it runs. */
+/**
+ * A player's live session. It reconnects automatically and follows the session when it moves to another
+ * region. Create one with `Gamemesh.start()`.
+ */
 export class GameSession {
   readonly id: string
   readonly userId: string
@@ -74,19 +89,19 @@ export class GameSession {
   }
   #state: SessionState
   #isLive = false
-  #isOver = false
+  #isStopped = false
   #watch: WatchMessage | undefined
-  /** The newest score, until it is stored. */
+  /** The latest score, kept until the server acknowledges it. */
   #score: ScoreMessage | undefined
   #write = 0
-  /** The newest metadata. Every score carries it until one of them is stored. */
+  /** The latest metadata. It is sent with every score until the server acknowledges one of them. */
   #metadata: { readonly value: object; readonly write: number } | undefined
-  #storedWrite = 0
-  /** Called when a score is stored, and at the end. */
-  #onNews: (() => void)[] = []
-  /** The last break of the connection. */
-  #droppedMs = 0
-  #backMs = 0
+  #savedWrite = 0
+  /** Pending `saved()` calls. They are woken when a score is acknowledged or the client stops. */
+  #saveWaiters: (() => void)[] = []
+  /** When the connection last dropped, and when it was restored. */
+  #disconnectedAtMs = 0
+  #reconnectedAtMs = 0
 
   constructor(servers: Servers, state: SessionState) {
     this.#servers = servers
@@ -94,26 +109,29 @@ export class GameSession {
     this.id = state.session_id
     this.userId = state.user_id
     this.#connection = new Connection(servers, {
-      urls: () => [...new Set([this.#urlOf(this.#state) ?? [], servers.urls].flat())],
+      urls: () => [...new Set([this.#regionUrl(this.#state) ?? [], servers.urls].flat())],
       path: () => `/game/sessions/${this.id}/live?after=${this.#state.version ?? 0}`,
       opened: () => this.#opened(),
       message: (text) => this.#receive(JSON.parse(text)),
       dropped: () => {
         this.#isLive = false
-        this.#droppedMs = Date.now()
+        this.#disconnectedAtMs = Date.now()
         this.#emit('state', { now: 'reconnecting' })
       },
-      failing: () => void this.#look(),
-      ended: (code) => this.#end(WHY_CLOSED[code] ?? 'refused'),
+      failing: () => void this.#checkSessionExists(),
+      ended: (code) => this.#end(END_REASONS[code] ?? 'refused'),
     })
   }
 
-  /** Where the session runs now. */
+  /** The region that currently hosts the session. */
   get region(): string {
     return this.#state.region
   }
 
-  /** Returns a function that removes the listener. Who listens to players gets all of them, unless `watch` names some. */
+  /**
+   * Adds an event listener and returns a function that removes it. A `player` listener receives all players
+   * unless you call `watch()` to select some.
+   */
   on<K extends keyof SessionEvents>(kind: K, listener: (event: SessionEvents[K]) => void): () => void {
     const kinds = Object.keys(this.#listeners)
     check(kinds.includes(kind), 'kind', `be one of ${kinds.join(', ')}`)
@@ -123,7 +141,10 @@ export class GameSession {
     return () => this.#listeners[kind].delete(listener)
   }
 
-  /** Selects the players whose scores arrive as events: up to 100 by ID, or all. Safe to call every frame. */
+  /**
+   * Selects the players to receive `player` events for: up to 100 user IDs, or `'all'`. You can call it every
+   * frame.
+   */
   watch(players: 'all' | readonly string[]): void {
     const message: WatchMessage = { type: 'watch', players: checkPlayers(players) }
     if (JSON.stringify(message) === JSON.stringify(this.#watch)) return
@@ -131,10 +152,13 @@ export class GameSession {
     this.#enqueue(message)
   }
 
-  /** Sets the player's score. Safe to call every frame and while reconnecting: only the newest score is sent. */
+  /**
+   * Sets the player's score and, optionally, metadata. You can call it every frame and while reconnecting,
+   * because only the latest score is sent.
+   */
   score(score: number, metadata?: object): void {
     check(Number.isSafeInteger(score), 'score', 'be a safe integer')
-    // Grows also from one page to the next, so that no server takes an old score for a new one.
+    // The sequence number is based on the clock, so that it keeps increasing across page reloads.
     const write = Math.max(Date.now(), this.#write + 1)
     if (metadata !== undefined) this.#metadata = { value: checkMetadata(metadata), write }
     this.#write = write
@@ -142,20 +166,24 @@ export class GameSession {
     this.#enqueue(this.#score)
   }
 
-  /** Waits until the score is stored that was set last. False if the session has ended before, or this client has left it. */
+  /**
+   * Waits until the latest score is saved. Resolves to false if the session ends or the client disconnects
+   * first.
+   */
   async saved(): Promise<boolean> {
     const write = this.#write
-    while (this.#storedWrite < write && !this.#isOver)
-      await new Promise<void>((resolve) => this.#onNews.push(resolve))
-    return this.#storedWrite >= write
+    while (this.#savedWrite < write && !this.#isStopped)
+      await new Promise<void>((resolve) => this.#saveWaiters.push(resolve))
+    return this.#savedWrite >= write
   }
 
   /**
-   * Ends the session, after its last score. Also works after `disconnect()` or an `ended` event. Rejects if no server confirms
-   * the exit, and the session may then still be active.
+   * Waits for the latest score to be saved, and then ends the session. You can also call it after
+   * `disconnect()` or an `ended` event. It rejects if no server confirms the exit, in which case the session
+   * may still be active.
    */
   async exit(): Promise<void> {
-    await within(GIVE_UP_MS, this.saved())
+    await withTimeout(RETRY_BUDGET_MS, this.saved())
     if (this.#state.status !== 'active') return
     const body = { session_id: this.id }
     const { status } = await this.#servers.request<ExitResponse>('POST', '/game/exit', { body })
@@ -163,18 +191,23 @@ export class GameSession {
     this.#end(status)
   }
 
-  /** Leaves the session as it is, for this client or another one to go on with. */
+  /**
+   * Closes the connection without ending the session, so that the player can resume it later or on another
+   * device.
+   */
   disconnect(): void {
-    if (this.#isOver) return
+    if (this.#isStopped) return
     this.#outbox.flush()
-    this.#isOver = true
+    this.#isStopped = true
     this.#connection.close()
-    this.#tellNews()
+    this.#wakeSaveWaiters()
   }
 
-  /** Ends the session, unless this client has left it: another one may be using it. */
+  /**
+   * Ends the session. It does nothing after a disconnect, because another client may be using the session.
+   */
   async [Symbol.asyncDispose](): Promise<void> {
-    if (!this.#isOver) await this.exit()
+    if (!this.#isStopped) await this.exit()
   }
 
   #opened(): void {
@@ -182,7 +215,7 @@ export class GameSession {
     this.#enqueue(this.#score)
     if (this.#isLive) return
     this.#isLive = true
-    this.#backMs = Date.now()
+    this.#reconnectedAtMs = Date.now()
     this.#emit('state', { now: 'live' })
   }
 
@@ -192,14 +225,17 @@ export class GameSession {
       for (const player of message.players ?? []) this.#emit('player', player)
     else if (message.superseded_by !== undefined) this.#resendAbove(message.superseded_by)
     else if (message.type === 'saved') {
-      this.#storedWrite = message.write ?? 0
-      if (this.#storedWrite === this.#write) this.#score = undefined
-      if (this.#metadata && this.#storedWrite >= this.#metadata.write) this.#metadata = undefined
-      this.#tellNews()
+      this.#savedWrite = message.write ?? 0
+      if (this.#savedWrite === this.#write) this.#score = undefined
+      if (this.#metadata && this.#savedWrite >= this.#metadata.write) this.#metadata = undefined
+      this.#wakeSaveWaiters()
     }
   }
 
-  /** Another device with a faster clock has written to this session, so the server ignored a score. */
+  /**
+   * Resends a score that the server ignored because a device whose clock is ahead wrote a higher sequence
+   * number.
+   */
   #resendAbove(write: number): void {
     if (!this.#score || this.#write >= write) return
     this.#write = write
@@ -208,48 +244,55 @@ export class GameSession {
 
   #update(state: SessionState): void {
     const { region: from, version = 0 } = this.#state
-    // A server that the connection has moved to may know less than the one before.
+    // After a reconnect, the new server may send an older version than the previous server did.
     if ((state.version ?? 0) <= version) return
     this.#state = state
     const { region: to, status } = state
     if (status !== 'active') return this.#end(status)
     if (to === from) return
-    const isCause = this.#droppedMs > 0 && Date.now() - this.#backMs < MOVES_WITHIN_MS
-    this.#emit('moved', { from, to, pausedMs: isCause ? this.#backMs - this.#droppedMs : 0 })
-    const url = this.#urlOf(state)
+    const causedDisconnect = this.#disconnectedAtMs > 0 && Date.now() - this.#reconnectedAtMs < MOVE_WINDOW_MS
+    this.#emit('moved', {
+      from,
+      to,
+      pausedMs: causedDisconnect ? this.#reconnectedAtMs - this.#disconnectedAtMs : 0,
+    })
+    const url = this.#regionUrl(state)
     if (url !== undefined) this.#connection.moveTo(url)
   }
 
-  #urlOf({ region, url }: SessionState): string | undefined {
-    return url ?? this.#servers.regions.find((one) => one.region === region)?.url
+  #regionUrl({ region, url }: SessionState): string | undefined {
+    return url ?? this.#servers.regions.find((entry) => entry.region === region)?.url
   }
 
-  /** Finds out whether the session is still there. */
-  async #look(): Promise<void> {
+  /** Checks over HTTP whether the session still exists, and stops the client if it does not. */
+  async #checkSessionExists(): Promise<void> {
     try {
-      const signal = AbortSignal.timeout(LOOK_WITHIN_MS)
+      const signal = AbortSignal.timeout(CHECK_TIMEOUT_MS)
       await this.#servers.request('GET', `/game/sessions/${this.id}`, { signal })
     } catch (error) {
-      // Not by status: a proxy without a server answers 404 too.
+      // Check the error code, not the status, because a proxy can also return 404.
       if (error instanceof GamemeshError && error.code === 'session_not_found') this.#end('not_found')
     }
   }
 
-  #tellNews(): void {
-    for (const tell of this.#onNews.splice(0)) tell()
+  #wakeSaveWaiters(): void {
+    for (const resolve of this.#saveWaiters.splice(0)) resolve()
   }
 
   #enqueue(message: ScoreMessage | WatchMessage | undefined): void {
-    if (message && !this.#isOver) this.#outbox.add(message)
+    if (message && !this.#isStopped) this.#outbox.add(message)
   }
 
   #end(why: SessionEvents['ended']['why']): void {
-    if (this.#isOver) return
+    if (this.#isStopped) return
     this.disconnect()
     this.#emit('ended', { why })
   }
 
-  /** Listeners run afterwards, each on its own: what they do or throw cannot disturb the client. */
+  /**
+   * Each listener runs in its own microtask, so that one that throws or calls the client cannot corrupt its
+   * state.
+   */
   #emit<K extends keyof SessionEvents>(kind: K, event: SessionEvents[K]): void {
     const listeners = this.#listeners[kind]
     for (const listener of listeners) queueMicrotask(() => listeners.has(listener) && listener(event))

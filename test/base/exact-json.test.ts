@@ -3,13 +3,13 @@ import * as fc from 'fast-check'
 import { parseBigIntJson, parseJson } from '../../src/base/exact-json.ts'
 import { jsonCodec } from '../../src/mesh/crdt/codecs.ts'
 
-const readers: [string, (text: string) => unknown][] = [
+const parsers: [string, (text: string) => unknown][] = [
   ['player metadata', parseBigIntJson],
   ['a mesh value over HTTP', parseJson],
   ['a mesh value from a peer', (text) => jsonCodec.decode(new TextEncoder().encode(text))],
 ]
 
-describe.each(readers)('the keys of %s', (_name, read) => {
+describe.each(parsers)('the keys of %s', (_name, read) => {
   it("[PLAYER-2] do not depend on another user's earlier input", () => {
     const hostile = JSON.parse(String.raw`{"first":"","\\":""}`)
     expect(read(String.raw`{"first":"","\n":""}`)).toEqual({ first: '', '\n': '' })
@@ -21,8 +21,8 @@ describe.each(readers)('the keys of %s', (_name, read) => {
     const key = fc.oneof(text, fc.constant('__proto__'))
     const value = fc.dictionary(key, fc.oneof(text, fc.array(fc.dictionary(key, text), { maxLength: 2 })))
     fc.assert(
-      fc.property(value, (given) => {
-        expect(JSON.stringify(read(JSON.stringify(given)))).toBe(JSON.stringify(given))
+      fc.property(value, (input) => {
+        expect(JSON.stringify(read(JSON.stringify(input)))).toBe(JSON.stringify(input))
       }),
       { numRuns: 500 },
     )

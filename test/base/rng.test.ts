@@ -22,13 +22,13 @@ describe('random streams', () => {
   })
 
   it('differ by seed and by name, also where seeds differ above 32 bits', () => {
-    const firsts = [
+    const firstValues = [
       draws(7, 'network', 1),
       draws(8, 'network', 1),
       draws(7, 'ids', 1),
       draws(7 + 2 ** 40, 'network', 1),
     ]
-    expect(new Set(firsts.flat()).size).toBe(4)
+    expect(new Set(firstValues.flat()).size).toBe(4)
   })
 
   it('are uniform enough: a tenth of the draws in each tenth', () => {
@@ -74,8 +74,8 @@ describe('random streams', () => {
 
   it('[EPI-2] meet shares of 0 and 1 exactly', () => {
     const random = new SeededRandom(4, 'share')
-    const isMet = (share: number) => random.next32() < thresholdFor(share)
-    expect(Array.from({ length: 1000 }, () => isMet(1))).not.toContain(false)
-    expect(Array.from({ length: 1000 }, () => isMet(0))).not.toContain(true)
+    const isBelowThreshold = (share: number) => random.next32() < thresholdFor(share)
+    expect(Array.from({ length: 1000 }, () => isBelowThreshold(1))).not.toContain(false)
+    expect(Array.from({ length: 1000 }, () => isBelowThreshold(0))).not.toContain(true)
   })
 })

@@ -13,7 +13,7 @@ describe('deadline', () => {
     await advance(600)
     expect(deadline.expired).toBe(true)
     expect(deadline.signal.reason).toBeInstanceOf(DeadlineExceededError)
-    expect(() => deadline.throwIfExpired('the start')).toThrow('the time for the start is up')
+    expect(() => deadline.throwIfExpired('the start')).toThrow('the deadline passed before the start')
   })
 
   it('expires at once when it is cancelled, with the reason', () => {
@@ -44,7 +44,7 @@ describe('waiting until a deadline', () => {
   it('stops waiting at the deadline', async () => {
     const { runtime, advance } = manualRuntime()
     const waiting = within(runtime.deadline(1_000), 'the store', new Promise(() => {}))
-    const outcome = expect(waiting).rejects.toThrow('the store took too long')
+    const outcome = expect(waiting).rejects.toThrow('the store timed out')
     await advance(1_000)
     await outcome
   })

@@ -16,18 +16,18 @@ function newClock() {
   return {
     clock,
     jumps,
-    pass: (ms: number) => void (elapsedMs += ms),
+    advance: (ms: number) => void (elapsedMs += ms),
     set: (byMs: number) => void (offsetMs += byMs),
     trueMs: () => elapsedMs + START_MS - 5_000,
-    certainMs: () => clock.nowMs() - clock.doubtMs(),
+    lowerBoundMs: () => clock.nowMs() - clock.doubtMs(),
   }
 }
 
 describe('a steady clock', () => {
   it('[SES-29] is the wall clock while that does not jump', () => {
-    const { clock, pass, jumps } = newClock()
+    const { clock, advance, jumps } = newClock()
     for (const ms of [0, 1, 999, 60_000]) {
-      pass(ms)
+      advance(ms)
       expect(clock.doubtMs()).toBe(0)
     }
     expect(clock.nowMs()).toBe(START_MS + 61_000)
@@ -35,62 +35,62 @@ describe('a steady clock', () => {
   })
 
   it('[SES-29] follows small steps both ways without doubt, and never goes back', () => {
-    const { clock, set, pass, jumps } = newClock()
+    const { clock, set, advance, jumps } = newClock()
     set(300)
     expect(clock.nowMs()).toBe(START_MS + 300)
     set(-500)
     expect(clock.nowMs()).toBe(START_MS + 300)
-    pass(10_000)
+    advance(10_000)
     expect(clock.nowMs()).toBe(START_MS + 9_800)
     expect(clock.doubtMs()).toBe(0)
     expect(jumps).toEqual([])
   })
 
   it.each([HOUR_MS, -HOUR_MS])('[SES-29] a jump by %d ms is a doubt of that size, and is told', (jumpMs) => {
-    const { clock, set, jumps, trueMs, certainMs } = newClock()
+    const { clock, set, jumps, trueMs, lowerBoundMs } = newClock()
     const beforeMs = clock.nowMs()
     set(jumpMs)
     expect(clock.nowMs()).toBe(Math.max(beforeMs, trueMs() + jumpMs))
     expect(clock.doubtMs()).toBe(HOUR_MS)
-    expect(certainMs()).toBe(Math.min(trueMs(), trueMs() + jumpMs))
+    expect(lowerBoundMs()).toBe(Math.min(trueMs(), trueMs() + jumpMs))
     expect(jumps).toEqual([jumpMs])
   })
 
   it.each([HOUR_MS, -HOUR_MS])(
     '[SES-29] after a jump by %d ms it is never ahead in doubt nor behind in certainty',
     (jumpMs) => {
-      const { clock, set, pass, trueMs, certainMs } = newClock()
+      const { clock, set, advance, trueMs, lowerBoundMs } = newClock()
       set(jumpMs)
       let lastMs = clock.nowMs()
       for (let minutes = 0; minutes < 120; minutes++) {
-        pass(60_000)
+        advance(60_000)
         const nowMs = clock.nowMs()
         expect(nowMs).toBeGreaterThanOrEqual(lastMs)
         expect(nowMs).toBeGreaterThanOrEqual(Math.min(trueMs(), trueMs() + jumpMs))
-        expect(certainMs()).toBeLessThanOrEqual(Math.max(trueMs(), trueMs() + jumpMs))
+        expect(lowerBoundMs()).toBeLessThanOrEqual(Math.max(trueMs(), trueMs() + jumpMs))
         lastMs = nowMs
       }
     },
   )
 
   it('[SES-29] after a jump back its time goes on, at nine tenths of the pace or more', () => {
-    const { clock, set, pass } = newClock()
-    const beganMs = clock.nowMs()
+    const { clock, set, advance } = newClock()
+    const startMs = clock.nowMs()
     set(-HOUR_MS)
     for (let seconds = 1; seconds <= 600; seconds++) {
-      pass(1_000)
-      const passedMs = clock.nowMs() - beganMs
+      advance(1_000)
+      const passedMs = clock.nowMs() - startMs
       expect(passedMs).toBeGreaterThanOrEqual(seconds * 900 - 1)
       expect(passedMs).toBeLessThanOrEqual(seconds * 1_000)
     }
   })
 
   it('[SES-29] doubt disappears after some hours without another jump', () => {
-    const { clock, set, pass, trueMs } = newClock()
+    const { clock, set, advance, trueMs } = newClock()
     set(HOUR_MS)
     clock.nowMs()
     for (let hours = 0; hours < 11; hours++) {
-      pass(HOUR_MS)
+      advance(HOUR_MS)
       clock.nowMs()
     }
     expect(clock.doubtMs()).toBe(0)
@@ -98,13 +98,13 @@ describe('a steady clock', () => {
   })
 
   it('[SES-29] a reversed jump leaves no wrong certainty', () => {
-    const { clock, set, pass, certainMs, trueMs } = newClock()
+    const { clock, set, advance, lowerBoundMs, trueMs } = newClock()
     set(HOUR_MS)
-    pass(1_000)
+    advance(1_000)
     clock.nowMs()
     set(-HOUR_MS)
-    pass(1_000)
+    advance(1_000)
     expect(clock.nowMs()).toBeGreaterThan(trueMs())
-    expect(certainMs()).toBeLessThanOrEqual(trueMs())
+    expect(lowerBoundMs()).toBeLessThanOrEqual(trueMs())
   })
 })

@@ -11,7 +11,7 @@ const AXE = readFileSync(new URL('../../node_modules/axe-core/axe.min.js', impor
 
 let browser: Browser
 let cluster: LocalCluster
-const complaints: string[] = []
+const browserErrors: string[] = []
 
 beforeAll(async () => {
   ;[browser, cluster] = await Promise.all([openBrowser(), startCluster()])
@@ -26,26 +26,26 @@ async function open(path = '', options: BrowserContextOptions = {}): Promise<Pag
   const context = await browser.newContext({ locale: 'en-US', ...options })
   const page = await context.newPage()
   page.on('console', (message) => {
-    if (message.type() === 'error') complaints.push(message.text())
+    if (message.type() === 'error') browserErrors.push(message.text())
   })
-  page.on('pageerror', (error) => complaints.push(String(error)))
+  page.on('pageerror', (error) => browserErrors.push(String(error)))
   await page.goto(`${cluster.url}/${path}`)
   await page.waitForSelector('main')
   return page
 }
 
 const headline = (page: Page) => page.locator('h1').first().textContent()
-const until = (page: Page, wanted: RegExp) =>
-  eventually(`the page says ${wanted}`, async () =>
-    wanted.test((await headline(page)) ?? '') ? true : undefined,
+const until = (page: Page, expected: RegExp) =>
+  eventually(`the page says ${expected}`, async () =>
+    expected.test((await headline(page)) ?? '') ? true : undefined,
   )
 
 /** Of these users, as another server tells it. */
-async function regionsOfActive(region: string): Promise<number> {
-  const answer = await fetch(
+async function countActiveSessions(region: string): Promise<number> {
+  const response = await fetch(
     `http://127.0.0.1:${cluster.port + 2}/game/sessions?region=${region}&status=active&limit=200`,
   )
-  return ((await answer.json()) as { sessions: unknown[] }).sessions.length
+  return ((await response.json()) as { sessions: unknown[] }).sessions.length
 }
 
 describe('the first page', () => {
@@ -57,20 +57,20 @@ describe('the first page', () => {
       await button.focus()
       await page.keyboard.press('Enter')
     }
-    await press(/Let 24 players in/)
-    await until(page, /^24 players play: \d+ in eu, \d+ in us\.$/)
+    await press(/Add 24 players/)
+    await until(page, /^24 players online: \d+ in eu, \d+ in us\.$/)
     const [, inEu = ''] = /(\d+) in eu/.exec((await headline(page)) ?? '') ?? []
-    expect(await regionsOfActive('eu')).toBe(Number(inEu))
+    expect(await countActiveSessions('eu')).toBe(Number(inEu))
     await press(/Kill eu/)
-    await until(page, new RegExp(`^eu is down\\. All ${inEu} of its players play on in us\\.$`))
-    expect(await regionsOfActive('us')).toBe(24)
-    expect(await regionsOfActive('eu')).toBe(0)
+    await until(page, new RegExp(`^eu is unavailable\\. All ${inEu} of its players moved to us\\.$`))
+    expect(await countActiveSessions('us')).toBe(24)
+    expect(await countActiveSessions('eu')).toBe(0)
     expect(await page.locator('.stats').textContent()).toContain('Sessions lost0')
-    await press(/Start eu again/)
-    await until(page, /^24 players play: 24 in us\.$/)
-    await press(/Send them home/)
+    await press(/Restart eu/)
+    await until(page, /^24 players online: 24 in us\.$/)
+    await press(/Remove players/)
     await until(page, /no players yet/)
-    expect(await regionsOfActive('us')).toBe(0)
+    expect(await countActiveSessions('us')).toBe(0)
     await page.close()
   })
 })
@@ -127,18 +127,18 @@ describe('the console at a region', () => {
     const page = await open()
     await page.goto(`http://127.0.0.1:${cluster.port + 1}/#mesh`)
     await until(page, /^All 3 servers agree/)
-    const pageOfMain = await open()
-    const thaw = cluster.freeze('main')
+    const mainPage = await open()
+    const resume = cluster.freeze('main')
     try {
       // A frozen server counts as dead soon.
-      await until(page, /^No answer from main|^All 2 servers agree/)
+      await until(page, /^No response from main|^All 2 servers agree/)
       await page.getByRole('cell', { name: 'dead' }).first().waitFor()
       await page.goto(`http://127.0.0.1:${cluster.port + 1}/#now`)
       await until(page, /session|region/)
       expect(await page.getByRole('alert').count()).toBe(0)
-      await pageOfMain.getByRole('alert').getByRole('link', { name: 'eu' }).waitFor()
+      await mainPage.getByRole('alert').getByRole('link', { name: 'eu' }).waitFor()
     } finally {
-      thaw()
+      resume()
     }
     await page.goto(`http://127.0.0.1:${cluster.port + 1}/#mesh`)
     await until(page, /^All 3 servers agree/)
@@ -178,7 +178,7 @@ describe('every page', () => {
     await page.waitForSelector('h1')
     await Promise.all(bodies)
     expect(bytes).toBeLessThan(50_000)
-    expect(complaints.filter((text) => !/WebSocket|ERR_CONNECTION/.test(text))).toEqual([])
+    expect(browserErrors.filter((text) => !/WebSocket|ERR_CONNECTION/.test(text))).toEqual([])
     await context.close()
   })
 })

@@ -33,30 +33,30 @@ afterAll(async () => {
   await nodes.stopAll()
 })
 
-interface Seen {
+interface Visit {
   readonly page: Page
   /** What the browser complained about: errors of scripts, and what the policy of the page forbids. */
-  readonly complaints: readonly string[]
+  readonly browserErrors: readonly string[]
   /** Where requests went. */
   readonly hosts: ReadonlySet<string>
 }
 
-async function visit(port: number, options: Parameters<Browser['newPage']>[0] = {}): Promise<Seen> {
+async function visit(port: number, options: Parameters<Browser['newPage']>[0] = {}): Promise<Visit> {
   const page = await browser.newPage(options)
-  const complaints: string[] = []
+  const browserErrors: string[] = []
   const hosts = new Set<string>()
-  page.on('console', (message) => message.type() === 'error' && complaints.push(message.text()))
-  page.on('pageerror', (error) => complaints.push(error.message))
+  page.on('console', (message) => message.type() === 'error' && browserErrors.push(message.text()))
+  page.on('pageerror', (error) => browserErrors.push(error.message))
   page.on('request', (request) => hosts.add(new URL(request.url()).host))
   await page.goto(`http://localhost:${port}/`)
-  return { page, complaints, hosts }
+  return { page, browserErrors, hosts }
 }
 
 const rows = (page: Page) => page.locator('#players tr').allInnerTexts()
 
 describe('the page of a gossiper', () => {
   it('[GSP-14] updates a score without leaving, and shows what others do meanwhile', async () => {
-    const { page, complaints, hosts } = await visit(open)
+    const { page, browserErrors, hosts } = await visit(open)
     await page.getByRole('textbox', { name: 'Player' }).fill('Zoë <b>')
     await page.getByRole('textbox', { name: 'Score' }).fill('9007199254740993')
     await page.getByRole('button', { name: 'Update' }).click()
@@ -69,7 +69,7 @@ describe('the page of a gossiper', () => {
       ['2', 'ann', '5'],
     ])
     expect(new URL(page.url()).pathname).toBe('/')
-    expect(complaints).toEqual([])
+    expect(browserErrors).toEqual([])
     expect([...hosts]).toEqual([`localhost:${open}`])
     await page.close()
   })
@@ -138,7 +138,7 @@ describe('a gossiper that others can reach', () => {
     const players = async () => Object.keys(JSON.parse(await (await fetch(`${node}/state`)).text()))
     await eventually('it serves', () => players().catch(() => undefined))
 
-    let answered = 0
+    let responses = 0
     const link = (player: string) => `${node}/update?score=1&playerId=${player}`
     const evil = createServer((_request, response) => {
       response.setHeader('content-type', 'text/html')
@@ -147,20 +147,20 @@ describe('a gossiper that others can reach', () => {
           <script>fetch('${link('script')}', { mode: 'no-cors', referrerPolicy: 'no-referrer' })</script>`)
     }).listen(0, '127.0.0.1')
     const page = await browser.newPage()
-    const count = (request: Request) => void (answered += request.url().startsWith(link('')) ? 1 : 0)
+    const count = (request: Request) => void (responses += request.url().startsWith(link('')) ? 1 : 0)
     // Answers that a page may not read count as failed.
     page.on('requestfinished', count).on('requestfailed', count)
     await page.goto(`http://127.0.0.1:${(evil.address() as AddressInfo).port}/`)
-    await eventually('the browser has sent them', () => answered === 4 || undefined)
+    await eventually('the browser has sent them', () => responses === 4 || undefined)
     expect(await players()).toEqual([])
 
     for (const javaScriptEnabled of [true, false]) {
       const context = await browser.newContext({ javaScriptEnabled })
-      const own = await context.newPage()
-      await own.goto(node)
-      await own.getByRole('textbox', { name: 'Player' }).fill(`own-${javaScriptEnabled}`)
-      await own.getByRole('textbox', { name: 'Score' }).fill('1')
-      await own.getByRole('button', { name: 'Update' }).click()
+      const sameOriginPage = await context.newPage()
+      await sameOriginPage.goto(node)
+      await sameOriginPage.getByRole('textbox', { name: 'Player' }).fill(`own-${javaScriptEnabled}`)
+      await sameOriginPage.getByRole('textbox', { name: 'Score' }).fill('1')
+      await sameOriginPage.getByRole('button', { name: 'Update' }).click()
       await eventually(
         'it counts',
         async () => (await players()).includes(`own-${javaScriptEnabled}`) || undefined,

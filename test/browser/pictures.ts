@@ -14,7 +14,7 @@ interface Viewer {
   readonly theme: (typeof THEMES)[number]
   readonly context: BrowserContext
   readonly page: Page
-  readonly shots: string[]
+  readonly screenshots: string[]
 }
 
 async function openViewers(browser: Browser, cluster: LocalCluster): Promise<Viewer[]> {
@@ -24,20 +24,20 @@ async function openViewers(browser: Browser, cluster: LocalCluster): Promise<Vie
       const page = await context.newPage()
       await page.goto(cluster.url)
       await page.waitForSelector('h1')
-      return { theme, context, page, shots: [] }
+      return { theme, context, page, screenshots: [] }
     }),
   )
 }
 
-async function shoot(viewers: readonly Viewer[]): Promise<void> {
+async function takeScreenshots(viewers: readonly Viewer[]): Promise<void> {
   await Promise.all(
-    viewers.map(async ({ page, shots }) => {
-      shots.push((await page.screenshot({ type: 'png' })).toString('base64'))
+    viewers.map(async ({ page, screenshots }) => {
+      screenshots.push((await page.screenshot({ type: 'png' })).toString('base64'))
     }),
   )
 }
 
-const say = (viewers: readonly Viewer[], text: RegExp) =>
+const waitForHeadline = (viewers: readonly Viewer[], text: RegExp) =>
   Promise.all(viewers.map(({ page }) => page.getByRole('heading', { name: text }).waitFor()))
 
 const browser = await openBrowser()
@@ -45,23 +45,23 @@ const cluster = await startCluster()
 const viewers = await openViewers(browser, cluster)
 const [first] = viewers
 if (!first) throw new Error('there are two')
-await first.page.getByRole('button', { name: /Let 24/ }).click()
-await say(viewers, /^24 players play/)
+await first.page.getByRole('button', { name: /Add 24/ }).click()
+await waitForHeadline(viewers, /^24 players online/)
 await first.page.waitForTimeout(4_000)
-await shoot(viewers)
-const there = await fetch(`${cluster.url}/game/sessions?region=eu&status=active&limit=1`)
-const { sessions } = (await there.json()) as { sessions: readonly { user_id: string }[] }
+await takeScreenshots(viewers)
+const response = await fetch(`${cluster.url}/game/sessions?region=eu&status=active&limit=1`)
+const { sessions } = (await response.json()) as { sessions: readonly { user_id: string }[] }
 await first.page.getByRole('button', { name: 'Kill eu' }).click()
-await say(viewers, /on the way/)
+await waitForHeadline(viewers, /reconnecting/)
 await first.page.waitForTimeout(FLIGHT_MS)
-await shoot(viewers)
-await say(viewers, /All \d+ of its players play on/)
+await takeScreenshots(viewers)
+await waitForHeadline(viewers, /All \d+ of its players moved/)
 await first.page.waitForTimeout(1_000)
-await shoot(viewers)
-for (const { theme, context, shots } of viewers) {
+await takeScreenshots(viewers)
+for (const { theme, context, screenshots } of viewers) {
   const strip = await context.newPage()
   await strip.setViewportSize({ width: 1_440, height: 300 })
-  const images = shots.map(
+  const images = screenshots.map(
     (data) => `<img src="data:image/png;base64,${data}" style="width:474px;border-radius:6px">`,
   )
   await strip.setContent(`<body style="margin:0;display:flex;gap:9px">${images.join('')}</body>`)

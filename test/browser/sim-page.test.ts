@@ -13,15 +13,15 @@ import { type SimulatorServer, serveSimulator } from '../../src/lab/simulator/se
 import { openBrowser } from './browser.ts'
 import {
   choose,
-  colourOf,
-  coverageOf,
-  nodePlace,
+  nodeColor,
+  readCoverage,
+  nodePosition,
   playToEnd,
-  reportOf,
+  readReport,
   setField,
-  statusOf,
-  STILL,
-  strokeAcrossLinks,
+  readStatus,
+  REDUCED_MOTION,
+  dragAcrossLinks,
   visitSimulator,
 } from './sim-visit.ts'
 
@@ -31,10 +31,10 @@ const PHONE = { width: 400, height: 800 }
 let server: SimulatorServer
 let browser: Browser
 let screenshots: string
-const faults: unknown[] = []
+const pageErrors: unknown[] = []
 
 beforeAll(async () => {
-  server = await serveSimulator({ host: '127.0.0.1', port: 0, onFault: (error) => faults.push(error) })
+  server = await serveSimulator({ host: '127.0.0.1', port: 0, onFault: (error) => pageErrors.push(error) })
   browser = await openBrowser()
   screenshots = await mkdtemp(join(tmpdir(), 'gamemesh-sim-page-'))
 })
@@ -42,16 +42,16 @@ beforeAll(async () => {
 afterAll(async () => {
   await browser.close()
   await server.close()
-  expect(faults).toEqual([])
+  expect(pageErrors).toEqual([])
 })
 
 describe('the live page', () => {
   it('[SIMS-9] plays a run until it has converged, without errors or requests to other hosts', async () => {
-    const { page, complaints, hosts } = await visitSimulator(browser, server.url, {})
+    const { page, browserErrors, hosts } = await visitSimulator(browser, server.url, {})
     await choose(page, 'Speed', '1000')
     await page.getByRole('status').getByText('Converged after').waitFor()
-    expect(await coverageOf(page)).toBe('40 of 40 (100%)')
-    expect(complaints).toEqual([])
+    expect(await readCoverage(page)).toBe('40 of 40 (100%)')
+    expect(browserErrors).toEqual([])
     expect([...hosts]).toEqual([new URL(server.url).host])
     await page.close()
   })
@@ -94,7 +94,7 @@ describe('the live page', () => {
       ...options,
     }
     const report = JSON.stringify(runEpidemic(same))
-    expect(await reportOf(page)).toBe(report)
+    expect(await readReport(page)).toBe(report)
     expect(await page.locator('#hash').innerText()).toBe(resultHash(runEpidemic(same)))
     const byServer = await fetch(new URL(`/api/stats?${parametersOf(same)}`, server.url))
     expect(await byServer.text()).toBe(`${report}\n`)
@@ -106,32 +106,32 @@ describe('the live page', () => {
   it('[SIMS-10] runs again with other settings', async () => {
     const { page } = await visitSimulator(browser, server.url)
     await setField(page, 'Nodes', '25')
-    expect(await coverageOf(page)).toBe('1 of 25 (4%)')
+    expect(await readCoverage(page)).toBe('1 of 25 (4%)')
     await playToEnd(page)
-    const usual = await reportOf(page)
+    const baseline = await readReport(page)
     await setField(page, 'Fanout', '6')
     await playToEnd(page)
-    const wide = await reportOf(page)
-    expect(wide).not.toBe(usual)
+    const wide = await readReport(page)
+    expect(wide).not.toBe(baseline)
     await setField(page, 'Loss', '1')
     await playToEnd(page)
-    expect(await statusOf(page)).toBe('Not converged: 1 of 25 live nodes knows.')
+    expect(await readStatus(page)).toBe('Not converged: 1 of 25 live nodes knows.')
     expect(await page.locator('#drop-text').innerText()).toBe('100 %')
     await page.close()
   })
 
   it('[SIMS-10] tells which setting cannot be, and keeps the run before', async () => {
-    const { page, complaints } = await visitSimulator(browser, server.url)
+    const { page, browserErrors } = await visitSimulator(browser, server.url)
     await setField(page, 'Fanout', '99')
     await page.getByRole('alert').getByText('fanout is 99').waitFor()
     expect(await page.getByLabel('Fanout').getAttribute('aria-invalid')).toBe('true')
     await setField(page, 'Nodes', '2000000')
     await page.getByRole('alert').getByText('nodes is 2000000; allowed: at most 1000000').waitFor()
-    expect(await coverageOf(page)).toBe('1 of 40 (2.5%)')
+    expect(await readCoverage(page)).toBe('1 of 40 (2.5%)')
     await setField(page, 'Nodes', '200')
-    expect(await coverageOf(page)).toBe('1 of 200 (0.5%)')
+    expect(await readCoverage(page)).toBe('1 of 200 (0.5%)')
     expect(await page.getByRole('alert').innerText()).toBe('')
-    expect(complaints).toEqual([])
+    expect(browserErrors).toEqual([])
     await page.close()
   })
 })
@@ -141,46 +141,46 @@ describe('the mouse on the stage', () => {
     const nodes = 8
     const { page } = await visitSimulator(browser, server.url)
     await setField(page, 'Nodes', String(nodes))
-    const ignorant = await colourOf(page, nodes, 5)
-    await strokeAcrossLinks(page, nodes, 5)
-    expect(await statusOf(page)).toBe('7 links are cut.')
+    const uninformedColor = await nodeColor(page, nodes, 5)
+    await dragAcrossLinks(page, nodes, 5)
+    expect(await readStatus(page)).toBe('7 links are cut.')
     await choose(page, 'Speed', '5000')
     await page.getByRole('button', { name: 'Play' }).click()
     await page.waitForFunction(
       () => Number.parseFloat(document.querySelector('#time-text')?.textContent ?? '') > 3000,
     )
     await page.getByRole('button', { name: 'Pause' }).click()
-    expect(await coverageOf(page)).toBe('7 of 8 (87.5%)')
-    expect(await colourOf(page, nodes, 5)).toBe(ignorant)
-    expect(await colourOf(page, nodes, 4)).not.toBe(ignorant)
+    expect(await readCoverage(page)).toBe('7 of 8 (87.5%)')
+    expect(await nodeColor(page, nodes, 5)).toBe(uninformedColor)
+    expect(await nodeColor(page, nodes, 4)).not.toBe(uninformedColor)
     await page.screenshot({ path: join(screenshots, 'cut-off.png') })
     await page.getByRole('radio', { name: 'Heal links' }).check()
-    await strokeAcrossLinks(page, nodes, 5)
-    expect(await statusOf(page)).toBe('7 links are healed.')
+    await dragAcrossLinks(page, nodes, 5)
+    expect(await readStatus(page)).toBe('7 links are healed.')
     await playToEnd(page)
-    expect(await statusOf(page)).toMatch(/^Converged after/)
-    expect(await colourOf(page, nodes, 5)).toBe(await colourOf(page, nodes, 4))
+    expect(await readStatus(page)).toMatch(/^Converged after/)
+    expect(await nodeColor(page, nodes, 5)).toBe(await nodeColor(page, nodes, 4))
     await page.close()
   })
 
   it('[SIMS-12] kills, revives, and lets a run begin elsewhere', async () => {
     const { page } = await visitSimulator(browser, server.url)
     const click = async (node: number) => {
-      const { x, y } = await nodePlace(page, 40, node)
+      const { x, y } = await nodePosition(page, 40, node)
       await page.mouse.click(x, y)
     }
     await page.getByRole('radio', { name: 'Kill or revive' }).check()
     await click(17)
-    expect(await statusOf(page)).toBe('Node 17 is dead.')
+    expect(await readStatus(page)).toBe('Node 17 is dead.')
     expect(await page.locator('#coverage-text').innerText()).toBe('At 0 ms 1 of 40 nodes knows, 1 dead.')
     await click(17)
-    expect(await statusOf(page)).toBe('Node 17 is back and knows nothing.')
+    expect(await readStatus(page)).toBe('Node 17 is back and knows nothing.')
     await click(3)
     await page.getByRole('radio', { name: 'Start here' }).check()
     await click(30)
     expect(await page.locator('#node-text').innerText()).toBe('Node 30 has known it since 0 ms.')
     await playToEnd(page)
-    expect(JSON.parse((await reportOf(page)) ?? '')).toMatchObject({
+    expect(JSON.parse((await readReport(page)) ?? '')).toMatchObject({
       broadcasts: [{ origin: 30 }],
       live: 39,
       reached: 39,
@@ -200,17 +200,17 @@ describe('the live page by keyboard', () => {
     await page.keyboard.press('ArrowUp')
     expect(await page.locator('#node-text').innerText()).toBe('Node 1 does not know it yet.')
     await press('Kill')
-    expect(await statusOf(page)).toBe('Node 1 is dead.')
+    expect(await readStatus(page)).toBe('Node 1 is dead.')
     await press('Revive')
     await press('Cut all its links')
-    expect(await statusOf(page)).toBe('39 links are cut.')
+    expect(await readStatus(page)).toBe('39 links are cut.')
     await page.getByLabel('Its link to').fill('2')
     await press('Heal the link')
-    expect(await statusOf(page)).toBe('1 link is healed.')
+    expect(await readStatus(page)).toBe('1 link is healed.')
     await press('Heal everything')
-    expect(await statusOf(page)).toBe('38 links are healed.')
+    expect(await readStatus(page)).toBe('38 links are healed.')
     await press('Cut it in two')
-    expect(await statusOf(page)).toBe('400 links are cut.')
+    expect(await readStatus(page)).toBe('400 links are cut.')
     await press('Step')
     await press('Step')
     await press('Restart')
@@ -238,27 +238,27 @@ describe('the live page by keyboard', () => {
     const later = (await states()).filter((state) => state === 'knows').length
     expect(later).toBeGreaterThan(1)
     expect(later).toBeLessThan(40)
-    expect(await coverageOf(page)).toContain(`${later} of 40`)
+    expect(await readCoverage(page)).toContain(`${later} of 40`)
     await page.keyboard.press('End')
-    expect(await coverageOf(page)).toBe('40 of 40 (100%)')
+    expect(await readCoverage(page)).toBe('40 of 40 (100%)')
     await page.close()
   })
 })
 
 describe('the look of the live page', () => {
   it('[SIMS-14] stays responsive with a hundred thousand nodes', async () => {
-    const { page, complaints } = await visitSimulator(browser, server.url)
+    const { page, browserErrors } = await visitSimulator(browser, server.url)
     await setField(page, 'Nodes', '100000')
-    expect(await statusOf(page)).toContain('Each square stands for many nodes')
+    expect(await readStatus(page)).toContain('Each square stands for many nodes')
     await page.getByRole('button', { name: 'Play' }).click()
     await page.getByRole('button', { name: 'Pause' }).click()
     await page.getByRole('button', { name: 'Kill' }).click()
-    expect(await statusOf(page)).toBe('Node 0 is dead.')
+    expect(await readStatus(page)).toBe('Node 0 is dead.')
     await page.getByRole('button', { name: 'Restart' }).click()
     await playToEnd(page)
-    expect(await coverageOf(page)).toBe('100,000 of 100,000 (100%)')
+    expect(await readCoverage(page)).toBe('100,000 of 100,000 (100%)')
     await page.screenshot({ path: join(screenshots, 'large.png'), fullPage: true })
-    expect(complaints).toEqual([])
+    expect(browserErrors).toEqual([])
     await page.close()
   })
 
@@ -266,7 +266,7 @@ describe('the look of the live page', () => {
     '[SIMS-15] is accessible and fits a phone, in %s colours',
     async (colorScheme) => {
       // The check is injected, which the page's own policy forbids.
-      const options = { ...STILL, viewport: PHONE, colorScheme, bypassCSP: true }
+      const options = { ...REDUCED_MOTION, viewport: PHONE, colorScheme, bypassCSP: true }
       const { page } = await visitSimulator(browser, server.url, options)
       await playToEnd(page)
       await setField(page, 'Fanout', '0')

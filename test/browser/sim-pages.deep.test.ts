@@ -8,12 +8,12 @@ import { openBrowser } from './browser.ts'
 import { freshFolder, gamemeshSim } from '../e2e/simulator/sim-commands.ts'
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
-const LOOKS = [
+const VIEWPORTS = [
   [1280, 'light'],
   [400, 'dark'],
 ] as const
 const folder = freshFolder()
-const pathOf = (name: string) => join(folder, `${name}.html`)
+const reportPath = (name: string) => join(folder, `${name}.html`)
 
 const PAGES: Readonly<Record<string, readonly string[]>> = {
   epidemic: ['--nodes', '20', '--kill', 'node-5@5ms'],
@@ -36,7 +36,7 @@ const PAGES: Readonly<Record<string, readonly string[]>> = {
 let browser: Browser
 
 beforeAll(async () => {
-  for (const [name, words] of Object.entries(PAGES)) gamemeshSim(...words, '--html', pathOf(name))
+  for (const [name, args] of Object.entries(PAGES)) gamemeshSim(...args, '--html', reportPath(name))
   browser = await openBrowser()
 })
 
@@ -46,30 +46,30 @@ afterAll(async () => {
 
 interface Visit {
   readonly page: Page
-  readonly complaints: readonly string[]
+  readonly browserErrors: readonly string[]
   /** Whatever was asked for besides the page itself. */
   readonly requests: readonly string[]
 }
 
 async function visit(name: string, options: Parameters<Browser['newPage']>[0] = {}): Promise<Visit> {
   const page = await browser.newPage(options)
-  const complaints: string[] = []
+  const browserErrors: string[] = []
   const requests: string[] = []
-  const url = pathToFileURL(pathOf(name)).href
-  page.on('console', (message) => message.type() === 'error' && complaints.push(message.text()))
-  page.on('pageerror', (error) => complaints.push(error.message))
+  const url = pathToFileURL(reportPath(name)).href
+  page.on('console', (message) => message.type() === 'error' && browserErrors.push(message.text()))
+  page.on('pageerror', (error) => browserErrors.push(error.message))
   page.on('request', (request) => {
     if (request.url() !== url && !request.url().startsWith('data:')) requests.push(request.url())
   })
   await page.goto(url)
-  return { page, complaints, requests }
+  return { page, browserErrors, requests }
 }
 
 describe('the page of a run', () => {
-  it.each(Object.keys(PAGES).flatMap((name) => LOOKS.map((look) => [name, ...look] as const)))(
+  it.each(Object.keys(PAGES).flatMap((name) => VIEWPORTS.map((viewport) => [name, ...viewport] as const)))(
     '[SIMR-8] %s at %d pixels, %s: fits, is accessible, and loads nothing from other hosts',
     async (name, width, colorScheme) => {
-      const { page, complaints, requests } = await visit(name, {
+      const { page, browserErrors, requests } = await visit(name, {
         viewport: { width, height: 900 },
         colorScheme,
       })
@@ -82,7 +82,7 @@ describe('the page of a run', () => {
         'axe.run().then(({ violations }) => violations.map(({ id, nodes }) => `${id}: ${nodes[0]?.html}`))',
       )
       expect(violations).toEqual([])
-      expect(complaints).toEqual([])
+      expect(browserErrors).toEqual([])
       expect(requests).toEqual([])
       await page.close()
     },
@@ -109,7 +109,7 @@ describe('the page of a run', () => {
   it('[SIMR-8] without JavaScript there is still everything but the replay', async () => {
     const context = await browser.newContext({ javaScriptEnabled: false })
     const page = await context.newPage()
-    await page.goto(pathToFileURL(pathOf('epidemic')).href)
+    await page.goto(pathToFileURL(reportPath('epidemic')).href)
     expect(await page.locator('.ring .lines path').count()).toBeGreaterThan(10)
     expect(await page.getByRole('slider').isVisible()).toBe(false)
     expect(await page.getByRole('row').count()).toBeGreaterThan(3)
@@ -128,15 +128,15 @@ describe('the page of a run', () => {
 
   it('[SIMR-8] is one file with nothing to fetch', () => {
     for (const name of Object.keys(PAGES)) {
-      const text = readFileSync(pathOf(name), 'utf8')
+      const text = readFileSync(reportPath(name), 'utf8')
       expect(text).not.toMatch(/(?:src|href)="(?!data:)|https?:\/\/(?!www\.w3\.org\/)|@import|url\(/)
       expect(text.length).toBeLessThan(1_000_000)
     }
   })
 
   it('[SIMR-4] has the same bytes for the same seed', () => {
-    const before = readFileSync(pathOf('cluster'), 'utf8')
-    gamemeshSim(...(PAGES['cluster'] ?? []), '--html', pathOf('again'))
-    expect(readFileSync(pathOf('again'), 'utf8')).toBe(before)
+    const before = readFileSync(reportPath('cluster'), 'utf8')
+    gamemeshSim(...(PAGES['cluster'] ?? []), '--html', reportPath('again'))
+    expect(readFileSync(reportPath('again'), 'utf8')).toBe(before)
   })
 })

@@ -6,7 +6,7 @@ import { placeOf } from '../../web/lab/stage/links.ts'
 export interface Visit {
   readonly page: Page
   /** What the browser complained about: errors of scripts, and what the policy of the page forbids. */
-  readonly complaints: readonly string[]
+  readonly browserErrors: readonly string[]
   /** Where requests went. */
   readonly hosts: ReadonlySet<string>
 }
@@ -14,22 +14,22 @@ export interface Visit {
 type PageOptions = NonNullable<Parameters<Browser['newPage']>[0]>
 
 /** Without motion nothing plays until it is told to: a test then decides when time passes. */
-export const STILL: PageOptions = { reducedMotion: 'reduce', viewport: { width: 1280, height: 900 } }
+export const REDUCED_MOTION: PageOptions = { reducedMotion: 'reduce', viewport: { width: 1280, height: 900 } }
 
 export async function visitSimulator(
   browser: Browser,
   url: string,
-  options: PageOptions = STILL,
+  options: PageOptions = REDUCED_MOTION,
 ): Promise<Visit> {
   const page = await browser.newPage(options)
-  const complaints: string[] = []
+  const browserErrors: string[] = []
   const hosts = new Set<string>()
-  page.on('console', (message) => message.type() === 'error' && complaints.push(message.text()))
-  page.on('pageerror', (error) => complaints.push(error.message))
+  page.on('console', (message) => message.type() === 'error' && browserErrors.push(message.text()))
+  page.on('pageerror', (error) => browserErrors.push(error.message))
   page.on('request', (request) => request.url().startsWith('http') && hosts.add(new URL(request.url()).host))
   await page.goto(url)
   await page.getByText('nodes know').waitFor()
-  return { page, complaints, hosts }
+  return { page, browserErrors, hosts }
 }
 
 export async function setField(page: Page, label: string, value: string): Promise<void> {
@@ -52,12 +52,12 @@ export async function playToEnd(page: Page): Promise<void> {
     .waitFor()
 }
 
-export const statusOf = (page: Page) => page.getByRole('status').innerText()
-export const coverageOf = (page: Page) => page.locator('#coverage').innerText()
-export const reportOf = (page: Page) => page.locator('#report').textContent()
+export const readStatus = (page: Page) => page.getByRole('status').innerText()
+export const readCoverage = (page: Page) => page.locator('#coverage').innerText()
+export const readReport = (page: Page) => page.locator('#report').textContent()
 
 /** Where a node of a full network lies on the stage, in the pixels of the window: a circle in the middle. */
-export async function nodePlace(page: Page, nodes: number, node: number): Promise<Point> {
+export async function nodePosition(page: Page, nodes: number, node: number): Promise<Point> {
   const stage = page.locator('#stage')
   await stage.scrollIntoViewIfNeeded()
   const box = await stage.boundingBox()
@@ -68,15 +68,15 @@ export async function nodePlace(page: Page, nodes: number, node: number): Promis
 }
 
 /** Draws the mouse across all links of a node, and of no other: between it and the middle, from neighbour to neighbour. */
-export async function strokeAcrossLinks(page: Page, nodes: number, node: number): Promise<void> {
-  const own = await nodePlace(page, nodes, node)
-  const before = await nodePlace(page, nodes, (node + nodes - 1) % nodes)
-  const after = await nodePlace(page, nodes, (node + 1) % nodes)
-  const from = { x: (own.x + before.x) / 2, y: (own.y + before.y) / 2 }
-  const to = { x: (own.x + after.x) / 2, y: (own.y + after.y) / 2 }
-  const beyond = (a: Point, b: Point) => ({ x: a.x + (a.x - b.x) * 0.15, y: a.y + (a.y - b.y) * 0.15 })
-  const start = beyond(from, to)
-  const end = beyond(to, from)
+export async function dragAcrossLinks(page: Page, nodes: number, node: number): Promise<void> {
+  const center = await nodePosition(page, nodes, node)
+  const before = await nodePosition(page, nodes, (node + nodes - 1) % nodes)
+  const after = await nodePosition(page, nodes, (node + 1) % nodes)
+  const from = { x: (center.x + before.x) / 2, y: (center.y + before.y) / 2 }
+  const to = { x: (center.x + after.x) / 2, y: (center.y + after.y) / 2 }
+  const extend = (a: Point, b: Point) => ({ x: a.x + (a.x - b.x) * 0.15, y: a.y + (a.y - b.y) * 0.15 })
+  const start = extend(from, to)
+  const end = extend(to, from)
   await page.mouse.move(start.x, start.y)
   await page.mouse.down()
   await page.mouse.move(end.x, end.y, { steps: 7 })
@@ -84,8 +84,8 @@ export async function strokeAcrossLinks(page: Page, nodes: number, node: number)
 }
 
 /** The colour of a node beside its number. */
-export async function colourOf(page: Page, nodes: number, node: number): Promise<string> {
-  const { x, y } = await nodePlace(page, nodes, node)
+export async function nodeColor(page: Page, nodes: number, node: number): Promise<string> {
+  const { x, y } = await nodePosition(page, nodes, node)
   return page.evaluate(
     ([atX, atY]) => {
       const canvas = document.querySelector('canvas')

@@ -21,12 +21,12 @@ describe('session rules', () => {
     await opens(reject)
     expect(await rulesNow()).toMatchObject({ before: reject, now: reject })
     await expect(opens({ ...reject, ttlMs: 60_000 })).rejects.toThrow(
-      'keeps sessions by ACTIVE_SESSION_POLICY=reject SESSION_TTL_SECONDS=90 and this server has ' +
+      'uses ACTIVE_SESSION_POLICY=reject SESSION_TTL_SECONDS=90, but this server is configured with ' +
         'ACTIVE_SESSION_POLICY=reject SESSION_TTL_SECONDS=60',
     )
     const now = { policy: 'replace', ttlMs: 90_000 } as const
     expect(await rulesNow({ policy: 'replace' })).toMatchObject({ before: reject, now })
-    await expect(opens(reject)).rejects.toThrow('keeps sessions by ACTIVE_SESSION_POLICY=replace')
+    await expect(opens(reject)).rejects.toThrow('uses ACTIVE_SESSION_POLICY=replace')
     await opens(now)
   })
 

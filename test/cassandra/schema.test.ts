@@ -88,7 +88,7 @@ describe('the schema', () => {
       { policy: 'resume', ttlMs: 60_000 },
     ] as const) {
       await expect(keyspace.open({ rules })).rejects.toThrow(
-        `keeps sessions by ACTIVE_SESSION_POLICY=resume SESSION_TTL_SECONDS=0 and this server has ${describeRules(rules)}`,
+        `uses ACTIVE_SESSION_POLICY=resume SESSION_TTL_SECONDS=0, but this server is configured with ${describeRules(rules)}`,
       )
     }
     await closed(keyspace.open())

@@ -31,7 +31,7 @@ function expectInvalid(error: unknown, name: string): void {
 }
 
 /** Returns the message that the call sends, or undefined if the client rejects the argument with this name. */
-function sentBy(name: string, call: (session: GameSession) => void): string | undefined {
+function captureSent(name: string, call: (session: GameSession) => void): string | undefined {
   const { session, socket } = connectedSession()
   let rejections = 0
   try {
@@ -90,7 +90,7 @@ describe('the client and the server agree on', () => {
   it('[CLIENT-10] metadata: the server accepts whatever the client sends', () => {
     fc.assert(
       fc.property(fc.oneof(anything, fc.record({ value: anything })), (metadata) => {
-        const sent = sentBy('metadata', (session) => session.score(1, metadata as object))
+        const sent = captureSent('metadata', (session) => session.score(1, metadata as object))
         if (sent === undefined) return
         expect(serverAccepts(sent)).toBe(true)
         const message = parseWithEscapedKeys(sent) as { metadata?: object }
@@ -103,7 +103,7 @@ describe('the client and the server agree on', () => {
   it('[CLIENT-10] metadata: the client sends whatever the server accepts', () => {
     fc.assert(
       fc.property(jsonMetadata, (metadata) => {
-        const sent = sentBy('metadata', (session) => session.score(1, metadata as object))
+        const sent = captureSent('metadata', (session) => session.score(1, metadata as object))
         expect(sent !== undefined).toBe(serverAccepts(JSON.stringify({ type: 'score', score: 1, metadata })))
       }),
       { numRuns: 1_000 },
@@ -113,7 +113,7 @@ describe('the client and the server agree on', () => {
   it('[CLIENT-10] scores', () => {
     fc.assert(
       fc.property(fc.oneof(fc.maxSafeInteger(), fc.double(), anything), (score) => {
-        const sent = sentBy('score', (session) => session.score(score as number))
+        const sent = captureSent('score', (session) => session.score(score as number))
         expect(sent !== undefined && serverAccepts(sent)).toBe(Number.isSafeInteger(score))
       }),
     )
@@ -122,7 +122,7 @@ describe('the client and the server agree on', () => {
   it('[CLIENT-10] watched players', () => {
     fc.assert(
       fc.property(fc.oneof(playerList, fc.constant('all'), anything), (players) => {
-        const sent = sentBy('players', (session) => session.watch(players as string[]))
+        const sent = captureSent('players', (session) => session.watch(players as string[]))
         if (sent !== undefined) expect(serverAccepts(sent)).toBe(true)
         else if (Array.isArray(players) && players.every((id) => typeof id === 'string'))
           expect(serverAccepts(JSON.stringify({ type: 'watch', players }))).toBe(false)
@@ -218,7 +218,7 @@ describe('a bad argument', () => {
     ['.self must not be circular', (session) => session.score(1, circular)],
     ['metadata must be at most 4096 characters', (session) => session.score(1, { huge })],
   ])('[CLIENT-10] says what is wrong: %s', (message, call) => {
-    expect(sentBy(message, call)).toBeUndefined()
+    expect(captureSent(message, call)).toBeUndefined()
   })
 
   it('[CLIENT-10] cannot be introduced by changing an object after the call', () => {

@@ -4,13 +4,13 @@ import { mock } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type ConnectOptions, connect, type GameSession } from '../../src/client/index.ts'
 import { eventually } from '../e2e/gamemesh-process.ts'
-import { type Message, StandIn } from './stand-in.ts'
+import { type Message, StubServer } from './stub-server.ts'
 
-let server: StandIn
+let server: StubServer
 let session: GameSession | undefined
 
 beforeEach(async () => {
-  server = await StandIn.open()
+  server = await StubServer.open()
 })
 
 afterEach(() => {
@@ -22,18 +22,18 @@ afterEach(() => {
 
 async function play(options: ConnectOptions = {}): Promise<string[]> {
   session = await (await connect(server.url, options)).start('ann')
-  const told: string[] = []
-  session.on('state', ({ now }) => told.push(now))
-  session.on('moved', ({ to }) => told.push(to))
-  session.on('ended', ({ why }) => told.push(why))
-  return told
+  const received: string[] = []
+  session.on('state', ({ now }) => received.push(now))
+  session.on('moved', ({ to }) => received.push(to))
+  session.on('ended', ({ why }) => received.push(why))
+  return received
 }
 
 const tokens = () => server.messages.filter(({ type }) => type === 'token').map(({ token }) => token)
-const feeds = (one: StandIn) => one.requests.filter((request) => request.startsWith('LIVE')).length
+const feeds = (one: StubServer) => one.requests.filter((request) => request.startsWith('LIVE')).length
 
 /** Nothing that the client reads is signed. */
-function tokenUntil(ms: number): string {
+function tokenExpiringIn(ms: number): string {
   return `header.${btoa(JSON.stringify({ exp: ms / 1000 }))}.signature`
 }
 
@@ -41,11 +41,11 @@ describe('a-token', () => {
   it('[CLIENT-5] that ends is renewed on the same connection, also if the login service fails at first', async () => {
     mock.timers.enable({ apis: ['setInterval'] })
     const now = jest.spyOn(Date, 'now')
-    const [first, second] = [tokenUntil(Date.now() + 60_000), tokenUntil(Date.now() + 3_600_000)]
+    const [first, second] = [tokenExpiringIn(Date.now() + 60_000), tokenExpiringIn(Date.now() + 3_600_000)]
     const token = jest.fn(async () => first)
-    const told = await play({ token })
+    const received = await play({ token })
     await eventually('the first token', () => tokens().length === 1 || undefined)
-    await eventually('the connection', () => told.includes('live') || undefined)
+    await eventually('the connection', () => received.includes('live') || undefined)
     const tick = (laterMs: number) => {
       now.mockReturnValue(Date.now() + laterMs)
       mock.timers.tick(1_000)
@@ -60,25 +60,25 @@ describe('a-token', () => {
     await eventually('the second token', () => tokens().length === 2 || undefined)
     tick(60_000)
     expect(tokens()).toEqual([first, second])
-    expect(told).toEqual(['live'])
+    expect(received).toEqual(['live'])
     now.mockRestore()
   })
 
   it('[CLIENT-5] that is refused is replaced once, then the game is told', async () => {
     server.onMessage = (socket) => socket.close(4401)
-    const told = await play({ token: 'refused' })
-    await eventually('the end', () => told.includes('refused') || undefined)
+    const received = await play({ token: 'refused' })
+    await eventually('the end', () => received.includes('refused') || undefined)
     expect(tokens()).toEqual(['refused', 'refused'])
   })
 
   it('[CLIENT-5] that cannot be had for a while ends nothing', async () => {
     const token = jest.fn(async () => 'a-token')
-    const told = await play({ token })
-    await eventually('the connection', () => told.includes('live') || undefined)
+    const received = await play({ token })
+    await eventually('the connection', () => received.includes('live') || undefined)
     token.mockRejectedValueOnce(new Error('down')).mockRejectedValueOnce(new Error('down'))
-    server.hangUp(4401)
-    await eventually('the new connection', () => told.length === 3 || undefined)
-    expect(told).toEqual(['live', 'reconnecting', 'live'])
+    server.closeSockets(4401)
+    await eventually('the new connection', () => received.length === 3 || undefined)
+    expect(received).toEqual(['live', 'reconnecting', 'live'])
   })
 })
 
@@ -94,11 +94,11 @@ describe('exit()', () => {
     async (code, why) => {
       const events = await play()
       await eventually('the connection', () => events.includes('live') || undefined)
-      server.hangUp(code)
+      server.closeSockets(code)
       await eventually('the next event', () => events[1])
-      server.answers[EXIT] = () => [401, { code: 'unauthorized', detail: 'the token has expired' }]
+      server.responses[EXIT] = () => [401, { code: 'unauthorized', detail: 'the token has expired' }]
       await expect(session?.exit()).rejects.toMatchObject({ code: 'unauthorized' })
-      server.answers[EXIT] = () => [200, { status: 'exited' }]
+      server.responses[EXIT] = () => [200, { status: 'exited' }]
       await session?.exit()
       await session?.exit()
       expect(server.requests.filter((request) => request === EXIT)).toHaveLength(2)
@@ -117,13 +117,13 @@ describe('exit()', () => {
 
 describe('a server that', () => {
   it('[CLIENT-2] stops is left for another one', async () => {
-    const other = await StandIn.open()
-    server.answers['GET /game/regions'] = () => [200, { regions: [{ region: 'eu', url: other.url }] }]
-    const told = await play()
-    await eventually('the connection', () => told.includes('live') || undefined)
+    const other = await StubServer.open()
+    server.responses['GET /game/regions'] = () => [200, { regions: [{ region: 'eu', url: other.url }] }]
+    const received = await play()
+    await eventually('the connection', () => received.includes('live') || undefined)
     expect([feeds(other), feeds(server)]).toEqual([1, 0])
-    other.hangUp(1012)
-    await eventually('the new connection', () => told.length === 3 || undefined)
+    other.closeSockets(1012)
+    await eventually('the new connection', () => received.length === 3 || undefined)
     expect([feeds(other), feeds(server)]).toEqual([1, 1])
     other.close()
   })
@@ -144,33 +144,33 @@ describe('a server that', () => {
       if (type === 'score') socket.close(code)
       else socket.send('{"type":"pong"}')
     }
-    const told = await play()
+    const received = await play()
     session?.score(1)
-    await eventually('the end', () => told.includes('refused') || undefined)
+    await eventually('the end', () => received.includes('refused') || undefined)
     expect(feeds(server)).toBe(1)
   })
 
   it('[CLIENT-7] is gone leaves no timer to a client that gives up', async () => {
     const timers = () => process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length
-    const told = await play()
-    await eventually('the connection', () => told.includes('live') || undefined)
+    const received = await play()
+    await eventually('the connection', () => received.includes('live') || undefined)
     server.rejectsSockets = true
-    server.hangUp(1011)
+    server.closeSockets(1011)
     await eventually('some attempts', () => feeds(server) > 3 || undefined)
     session?.disconnect()
     expect(timers()).toBe(0)
   })
 
   it('[CLIENT-3] is back gets the sessions of its region again', async () => {
-    const other = await StandIn.open()
+    const other = await StubServer.open()
     // Another form of the same address.
     const url = other.url.replace('127.0.0.1', '127.1')
-    server.answers['GET /game/regions'] = () => [200, { regions: [{ region: 'eu', url }] }]
+    server.responses['GET /game/regions'] = () => [200, { regions: [{ region: 'eu', url }] }]
     mock.timers.enable({ apis: ['setInterval'] })
-    const told = await play()
-    await eventually('the connection', () => told.includes('live') || undefined)
-    other.hangUp(1012)
-    await eventually('the new connection', () => told.length === 3 || undefined)
+    const received = await play()
+    await eventually('the connection', () => received.includes('live') || undefined)
+    other.closeSockets(1012)
+    await eventually('the new connection', () => received.length === 3 || undefined)
     jest.spyOn(Math, 'random').mockReturnValue(0)
     mock.timers.tick(1_000)
     await eventually('the return', () => feeds(other) === 2 || undefined)
@@ -178,52 +178,52 @@ describe('a server that', () => {
     mock.timers.tick(1_000)
     await sleep(100)
     expect([feeds(other), feeds(server)]).toEqual([2, 1])
-    expect(told).toEqual(['live', 'reconnecting', 'live'])
+    expect(received).toEqual(['live', 'reconnecting', 'live'])
     other.close()
   })
 
   it('[CLIENT-3] knows less than the one before does not turn a move back', async () => {
-    const told = await play()
-    await eventually('the connection', () => told.includes('live') || undefined)
+    const received = await play()
+    await eventually('the connection', () => received.includes('live') || undefined)
     const state = (version: number, region: string): Message => ({
       type: 'session',
       version,
       region,
       status: 'active',
     })
-    for (const message of [state(2, 'us'), state(1, 'eu'), state(3, 'asia')]) server.say(message)
-    await eventually('the last move', () => told.includes('asia') || undefined)
-    expect(told).toEqual(['live', 'us', 'asia'])
+    for (const message of [state(2, 'us'), state(1, 'eu'), state(3, 'asia')]) server.broadcast(message)
+    await eventually('the last move', () => received.includes('asia') || undefined)
+    expect(received).toEqual(['live', 'us', 'asia'])
   })
 
   it('[CLIENT-6] has lost the session tells so, though browsers hide why a WebSocket is refused', async () => {
-    server.answers['GET /game/sessions/a-session'] = () => [404, { code: 'session_not_found' }]
-    const told = await play()
-    await eventually('the connection', () => told.includes('live') || undefined)
+    server.responses['GET /game/sessions/a-session'] = () => [404, { code: 'session_not_found' }]
+    const received = await play()
+    await eventually('the connection', () => received.includes('live') || undefined)
     server.rejectsSockets = true
-    server.hangUp(1011)
-    await eventually('the end', () => told.includes('not_found') || undefined)
-    expect(told).toEqual(['live', 'reconnecting', 'not_found'])
+    server.closeSockets(1011)
+    await eventually('the end', () => received.includes('not_found') || undefined)
+    expect(received).toEqual(['live', 'reconnecting', 'not_found'])
   })
 
   it('[CLIENT-6] is away behind a proxy that answers 404 has not lost the session', async () => {
-    server.answers['GET /game/sessions/a-session'] = () => [404, 'default backend - 404']
-    const told = await play()
-    await eventually('the connection', () => told.includes('live') || undefined)
+    server.responses['GET /game/sessions/a-session'] = () => [404, 'default backend - 404']
+    const received = await play()
+    await eventually('the connection', () => received.includes('live') || undefined)
     server.rejectsSockets = true
-    server.hangUp(1011)
-    const look = 'GET /game/sessions/a-session'
-    await eventually('a look', () => server.requests.includes(look) || undefined)
+    server.closeSockets(1011)
+    const sessionRequest = 'GET /game/sessions/a-session'
+    await eventually('a look', () => server.requests.includes(sessionRequest) || undefined)
     server.rejectsSockets = false
-    await eventually('the new connection', () => told.length === 3 || undefined)
-    expect(told).toEqual(['live', 'reconnecting', 'live'])
+    await eventually('the new connection', () => received.length === 3 || undefined)
+    expect(received).toEqual(['live', 'reconnecting', 'live'])
   })
 
   it('[CLIENT-11] responds with 429 gets the request again', async () => {
-    const { answers } = server
-    server.answers = {
+    const { responses } = server
+    server.responses = {
       'GET /game/regions': () => {
-        server.answers = answers
+        server.responses = responses
         return [429, { code: 'rate_limited', detail: 'too many requests' }]
       },
     }
@@ -232,14 +232,14 @@ describe('a server that', () => {
   })
 
   it('[CLIENT-6] is overloaded is asked again; a page of something else is an error at once', async () => {
-    const regions = server.answers['GET /game/regions']
-    server.answers['GET /game/regions'] = () => {
-      if (regions) server.answers['GET /game/regions'] = regions
+    const regions = server.responses['GET /game/regions']
+    server.responses['GET /game/regions'] = () => {
+      if (regions) server.responses['GET /game/regions'] = regions
       return [503, { code: 'overloaded', detail: 'later' }]
     }
     await connect(server.url)
     expect(server.requests).toEqual(['GET /game/regions', 'GET /game/regions'])
-    server.answers['GET /game/regions'] = () => [200, '<!doctype html>']
+    server.responses['GET /game/regions'] = () => [200, '<!doctype html>']
     await expect(connect(server.url)).rejects.toMatchObject({ code: 'unexpected_answer', status: 200 })
     expect(server.requests.length).toBe(3)
   })

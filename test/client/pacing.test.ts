@@ -31,7 +31,7 @@ const sentMessages = () =>
   FakeSocket.all.flatMap(({ sent }) => sent).map(({ text, atMs }) => ({ ...JSON.parse(text), atMs }))
 
 /** What the server charges for a message. */
-function costOf(text: string): number {
+function messageCost(text: string): number {
   const { players = [] } = JSON.parse(text)
   return 1 + parsingCost(text.length) + readingCost(players === 'all' ? MAX_BEST_PLAYERS : players.length)
 }
@@ -57,7 +57,7 @@ it.each<[string, object | undefined, (frame: number) => 'all' | string[]]>([
   const limiter = new PlayerRateLimiter({ monotonicNowMs: () => nowMs })
   for (const { text, atMs } of socket.sent) {
     nowMs = atMs
-    expect(limiter.tryCharge('ann', 2 * costOf(text))).toBe(true)
+    expect(limiter.tryCharge('ann', 2 * messageCost(text))).toBe(true)
   }
   const scores = messages.filter(({ type }) => type === 'score')
   expect(scores.length).toBeGreaterThan(5)
@@ -130,7 +130,7 @@ it('[CLIENT-2] the client keeps trying when the runtime forbids a socket URL', (
 it('[CLIENT-11] a watch with long player IDs is paced by its size too', () => {
   const { session, socket } = connectedSession()
   run(10_000, (frame) => session.watch(names(100, frame).map((name) => name.padEnd(128, 'x'))))
-  const costs = socket.sent.map(({ text }) => costOf(text))
+  const costs = socket.sent.map(({ text }) => messageCost(text))
   expect(costs.length).toBeGreaterThan(3)
   // 20 units per second and a burst of 25; the last message is paid for later.
   expect(costs.slice(0, -1).reduce((sum, cost) => sum + cost)).toBeLessThanOrEqual(225)

@@ -44,9 +44,9 @@ clusterTablesContract('simulated', async () => {
       dc: 'dc1',
       life,
     })
-    const settled = async <T>(answer: Promise<T>) => {
+    const settled = async <T>(response: Promise<T>) => {
       await pause()
-      return answer
+      return response
     }
     const serverRegistry: ServerRegistry = {
       sign: (server, forMs) => settled(registry.sign(server, forMs)),

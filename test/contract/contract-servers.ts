@@ -25,7 +25,7 @@ export type OpenStores = (rules: SessionRules) => Promise<StoresUnderTest>
 const CALL_TIMEOUT_MS = 20_000
 const MAX_PAGES = 200
 
-type AtAnyTime<Q extends { nowMs: number }> = Omit<Q, 'nowMs'> & Partial<Pick<Q, 'nowMs'>>
+type WithoutTime<Q extends { nowMs: number }> = Omit<Q, 'nowMs'> & Partial<Pick<Q, 'nowMs'>>
 
 /** One server's store, each call with a deadline of its own. */
 export class Server {
@@ -51,27 +51,27 @@ export class Server {
     this.#call((deadline) => this.store.exit(id, nowMs, deadline, owner))
   keepAlive = (id: string, nowMs: number, owner?: string) =>
     this.#call((deadline) => this.store.keepAlive(id, nowMs, deadline, owner))
-  move = (id: string, to: string, given: Partial<MoveCommand> = {}) =>
-    this.#call((deadline) => this.store.move(id, { to, nowMs: this.#nowMs(), ...given }, deadline))
+  move = (id: string, to: string, overrides: Partial<MoveCommand> = {}) =>
+    this.#call((deadline) => this.store.move(id, { to, nowMs: this.#nowMs(), ...overrides }, deadline))
   listMoves = (id: string) => this.#call((deadline) => this.store.listMoves(id, deadline))
   find = (id: string, nowMs = this.#nowMs(), owner?: string) =>
     this.#call((deadline) => this.store.find(id, nowMs, deadline, owner))
-  listOfUser = (query: AtAnyTime<UserSessionsQuery>) =>
+  listOfUser = (query: WithoutTime<UserSessionsQuery>) =>
     this.#call((deadline) => this.store.listOfUser({ nowMs: this.#nowMs(), ...query }, deadline))
-  listActive = (query: AtAnyTime<ActiveSessionsQuery>) =>
+  listActive = (query: WithoutTime<ActiveSessionsQuery>) =>
     this.#call((deadline) => this.store.listActive({ nowMs: this.#nowMs(), ...query }, deadline))
   activeRegions = () => this.#call((deadline) => this.store.activeRegions(deadline))
   countActive = (region: string) => this.#call((deadline) => this.store.countActive(region, deadline))
   check = () => this.#call((deadline) => this.store.check(deadline))
 
-  sessionsOf(userId: string, nowMs?: number): Promise<Session[]> {
+  userSessions(userId: string, nowMs?: number): Promise<Session[]> {
     const at = nowMs === undefined ? {} : { nowMs }
-    return walk((after) => this.listOfUser({ userId, limit: 50, ...at, ...after }))
+    return readAllPages((after) => this.listOfUser({ userId, limit: 50, ...at, ...after }))
   }
 
-  activeIn(region: string, nowMs?: number): Promise<Session[]> {
+  activeSessions(region: string, nowMs?: number): Promise<Session[]> {
     const at = nowMs === undefined ? {} : { nowMs }
-    return walk((after) => this.listActive({ region, limit: 50, ...at, ...after }))
+    return readAllPages((after) => this.listActive({ region, limit: 50, ...at, ...after }))
   }
 
   /** Sweeps the whole region, by steps of this many sessions; gives how many have ended. */
@@ -94,7 +94,7 @@ export class Server {
 }
 
 /** Reads page after page; `between` runs before each page but the first. */
-export async function walk(
+export async function readAllPages(
   page: (after: { after?: ListPosition }) => Promise<SessionPage>,
   between: () => Promise<void> = async () => {},
 ): Promise<Session[]> {
@@ -118,14 +118,14 @@ export interface Servers {
   /** One more server; it is closed with the others. */
   readonly open: () => Promise<Server>
   /** A start of a user, in a region and at a time of its own, unless told otherwise. */
-  readonly command: (given?: Partial<StartCommand>) => StartCommand
+  readonly command: (overrides?: Partial<StartCommand>) => StartCommand
   readonly newRegion: () => string
   readonly newUser: () => string
   /**
-   * Waits until `read` gives what is `wanted`: lists and counts of a region may lag behind an acknowledged write. Gives
+   * Waits until `read` gives what is `expected`: lists and counts of a region may lag behind an acknowledged write. Gives
    * the last reading when that takes too long, for the assertion to show.
    */
-  readonly eventually: <T>(read: () => Promise<T>, wanted: (value: T) => boolean) => Promise<T>
+  readonly eventually: <T>(read: () => Promise<T>, expected: (value: T) => boolean) => Promise<T>
 }
 
 const LAG_LIMIT_MS = 10_000
@@ -155,19 +155,19 @@ export function useServers(openStores: OpenStores, rules: SessionRules = DEFAULT
       newRegion,
       first: await open(),
       second: await open(),
-      command: (given = {}) => ({
+      command: (overrides = {}) => ({
         sessionId: runtime.newId(),
         userId: newUser(),
         region: newRegion(),
         nowMs: Math.floor(runtime.wallNowMs()),
         idFrom: 'here',
         mayRepeat: false,
-        ...given,
+        ...overrides,
       }),
-      eventually: async (read, wanted) => {
+      eventually: async (read, expected) => {
         const endMs = runtime.monotonicNowMs() + LAG_LIMIT_MS
         let value = await read()
-        while (!wanted(value) && runtime.monotonicNowMs() < endMs) {
+        while (!expected(value) && runtime.monotonicNowMs() < endMs) {
           await runtime.sleep(LAG_POLL_MS)
           value = await read()
         }

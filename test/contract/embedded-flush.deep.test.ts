@@ -1,20 +1,20 @@
 import { describe, expect, it as always } from '@jest/globals'
-import { tooEarly } from './support/flush-order.ts'
-import { whyNoStrace } from './support/strace.ts'
-import { CARELESS_FLUSH_MS, seenElsewhereAfterMs, watchFlushes } from './support/watched-flushes.ts'
+import { prematureResponses } from './support/flush-order.ts'
+import { straceSkipReason } from './support/strace.ts'
+import { UNSAFE_FLUSH_MS, visibilityDelayMs, watchFlushes } from './support/watched-flushes.ts'
 
-const closed = await whyNoStrace()
+const closed = await straceSkipReason()
 if (closed !== undefined) console.warn(`careless servers were not tested: ${closed}`)
 const it = closed === undefined || process.env['CI'] ? always : always.skip
 
 describe('the flush check detects a server that does not wait for its disk', () => {
-  it.each([['never-flushes'], ['does-not-wait']])('[DSK-1] %s', async (careless) => {
+  it.each([['never-flushes'], ['does-not-wait']])('[DSK-1] %s', async (unsafe) => {
     expect(closed).toBeUndefined()
-    expect(tooEarly(await watchFlushes(careless))).not.toEqual([])
+    expect(prematureResponses(await watchFlushes(unsafe))).not.toEqual([])
   })
 
   it('[DSK-6] shows-early', async () => {
     expect(closed).toBeUndefined()
-    expect(await seenElsewhereAfterMs('shows-early')).toBeLessThan(CARELESS_FLUSH_MS)
+    expect(await visibilityDelayMs('shows-early')).toBeLessThan(UNSAFE_FLUSH_MS)
   })
 })

@@ -20,9 +20,9 @@ describe('embedded store, its data folder', () => {
   const runtime = systemRuntime()
   const deadlines: Deadline[] = []
   const deadline = () => {
-    const made = runtime.deadline(20_000)
-    deadlines.push(made)
-    return made
+    const created = runtime.deadline(20_000)
+    deadlines.push(created)
+    return created
   }
   let folder = ''
 
@@ -30,7 +30,7 @@ describe('embedded store, its data folder', () => {
     folder = await mkdtemp(join(tmpdir(), 'gamemesh-folder-'))
   })
   afterEach(async () => {
-    for (const made of deadlines.splice(0)) made.dispose()
+    for (const created of deadlines.splice(0)) created.dispose()
     await rm(folder, { recursive: true })
   })
 
@@ -150,9 +150,9 @@ describe('embedded store, its data folder', () => {
       [1, 'an older'],
     ] as const) {
       const header = { format, sessionPolicy: 'resume', sessionTtlMs: 0 }
-      const made = openRoot()
-      await made.put('gamemesh', header)
-      await made.close()
+      const created = openRoot()
+      await created.put('gamemesh', header)
+      await created.close()
 
       const changing = folderRules(folder, { policy: 'replace' }, silentLogger)
       const message = `${age} version of Gamemesh (format ${format}, this version knows 2): run that version`

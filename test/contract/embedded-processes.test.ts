@@ -15,7 +15,7 @@ import { backUpDataFolder } from '../../src/backend/storage/embedded/backup.ts'
 import { DATA_FILE } from '../../src/backend/storage/embedded/data-folder.ts'
 import { openEmbeddedSessionStore } from '../../src/backend/storage/embedded/embedded-session-store.ts'
 import { noStoreEvents } from '../support/no-events.ts'
-import { walk } from './contract-servers.ts'
+import { readAllPages } from './contract-servers.ts'
 
 const SERVER = join(import.meta.dirname, 'support', 'embedded-process.ts')
 /** A child and the lines that it prints. */
@@ -88,8 +88,8 @@ describe('embedded store, several processes', () => {
     const created = results.filter((result) => result.outcome === 'created')
     expect(new Set(created.map((result) => result.session.userId))).toEqual(new Set(users))
     expect(created).toHaveLength(users.length)
-    const sessionOf = new Map(created.map(({ session }) => [session.userId, session]))
-    for (const { session } of results) expect(session).toEqual(sessionOf.get(session.userId))
+    const sessionsByUser = new Map(created.map(({ session }) => [session.userId, session]))
+    for (const { session } of results) expect(session).toEqual(sessionsByUser.get(session.userId))
 
     await withStore(async (store) => {
       const deadline = runtime.deadline(20_000)
@@ -116,7 +116,7 @@ describe('embedded store, several processes', () => {
         })
       }
       // What was decided and not acknowledged may be there or not, but whole: lists and count agree.
-      const listed = await walk((after) =>
+      const listed = await readAllPages((after) =>
         store.listActive({ region: 'load', nowMs: runtime.wallNowMs(), limit: 1000, ...after }, deadline),
       )
       expect(await store.countActive('load', deadline)).toBe(listed.length)
@@ -129,7 +129,7 @@ describe('embedded store, several processes', () => {
 
   it.each(['never restarts', 'restarts'])(
     '[EMB-11] free pages are reused after a process is killed during a read and %s',
-    async (fate) => {
+    async (outcome) => {
       await withStore(async (store) => {
         const deadline = runtime.deadline(60_000)
         const bytesAfterSessions = async (count: number) => {
@@ -144,7 +144,7 @@ describe('embedded store, several processes', () => {
         const reader = launch('read', dataDir)
         await reader.printed(1)
         await reader.kill()
-        if (fate === 'restarts') await launch('race', dataDir).printed(1)
+        if (outcome === 'restarts') await launch('race', dataDir).printed(1)
         // A stale reader makes these sessions take more than 2 MB.
         expect((await bytesAfterSessions(50)) - before).toBeLessThan(500_000)
         deadline.dispose()
@@ -163,7 +163,7 @@ describe('embedded store, several processes', () => {
 
     await withStore(async (store) => {
       const deadline = runtime.deadline(20_000)
-      const listed = await walk((after) =>
+      const listed = await readAllPages((after) =>
         store.listActive({ region: 'load', nowMs: runtime.wallNowMs(), limit: 1000, ...after }, deadline),
       )
       expect(await store.countActive('load', deadline)).toBe(listed.length)

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from '@jest/globals'
 import type { Transport } from '../../src/mesh/transport/transport.ts'
-import { TestNode, frameOf } from './mesh-transport/test-node.ts'
+import { TestNode, encodeFrame } from './mesh-transport/test-node.ts'
 
 export interface TransportWorld {
   /** A transport of its own address, that does not listen yet. */
@@ -14,7 +14,7 @@ export interface QueueBounds {
   readonly maxQueuedBytes: number
 }
 
-const LARGEST_TEXT = 65_536 - 12
+const MAX_PAYLOAD_LENGTH = 65_536 - 12
 
 /** What every transport does. `open` gives a world of its own to each test. */
 export function describeTransport(name: string, open: () => TransportWorld): void {
@@ -23,9 +23,9 @@ export function describeTransport(name: string, open: () => TransportWorld): voi
     let world = open()
 
     const node = async (bounds?: QueueBounds) => {
-      const made = new TestNode(world.make(bounds))
-      nodes.push(made)
-      return made.listen()
+      const created = new TestNode(world.make(bounds))
+      nodes.push(created)
+      return created.listen()
     }
     const pair = async () => [await node(), await node()] as const
 
@@ -37,7 +37,7 @@ export function describeTransport(name: string, open: () => TransportWorld): voi
 
     it('[TRANS-1] delivers whole frames in order, with the advertised address of the sender', async () => {
       const [a, b] = await pair()
-      const texts = ['', 'x', 'y'.repeat(40_000), 'z'.repeat(LARGEST_TEXT), 'end']
+      const texts = ['', 'x', 'y'.repeat(40_000), 'z'.repeat(MAX_PAYLOAD_LENGTH), 'end']
       for (const text of texts) a.send(b, text)
       await b.until(() => b.received.length === texts.length)
       expect(b.texts).toEqual(texts)
@@ -48,26 +48,26 @@ export function describeTransport(name: string, open: () => TransportWorld): voi
       const [a, b] = await pair()
       b.onFrame = (from, text) => b.send(from, `re: ${text}`)
       for (let index = 0; index < 50; index++) a.send(b, `${index}`)
-      await a.got('re: 49')
+      await a.waitFor('re: 49')
       expect(a.texts).toEqual(Array.from({ length: 50 }, (_, index) => `re: ${index}`))
     })
 
     it('[TRANS-2] never delivers in the turn of the send', async () => {
       const [a, b] = await pair()
       a.send(b, 'one')
-      await b.got('one')
+      await b.waitFor('one')
       a.send(b, 'two', 'probe')
       expect(b.texts).toEqual(['one'])
-      await b.got('two')
+      await b.waitFor('two')
     })
 
     it('[TRANS-3] sends probes before queued bulk', async () => {
       const [a, b] = await pair()
       a.send(b, 'first')
-      await b.got('first')
+      await b.waitFor('first')
       for (const text of ['bulk 1', 'bulk 2']) a.send(b, text)
       for (const text of ['probe 1', 'probe 2']) a.send(b, text, 'probe')
-      await b.got('bulk 2')
+      await b.waitFor('bulk 2')
       expect(b.texts).toEqual(['first', 'probe 1', 'probe 2', 'bulk 1', 'bulk 2'])
     })
 
@@ -76,7 +76,7 @@ export function describeTransport(name: string, open: () => TransportWorld): voi
       const b = await node()
       for (const text of ['bulk 1', 'bulk 2']) a.send(b, text)
       for (const text of ['probe 1', 'probe 2']) a.send(b, text, 'probe')
-      await b.got('bulk 2')
+      await b.waitFor('bulk 2')
       expect(b.texts).toEqual(['probe 1', 'probe 2', 'bulk 2'])
       expect(a.transport.counts.dropped).toEqual({ queue_full: 1 })
     })
@@ -96,7 +96,7 @@ export function describeTransport(name: string, open: () => TransportWorld): voi
       a.send(unused, 'lost', 'probe')
       a.send(b, 'found')
       expect(a.unreachable).toEqual([])
-      await Promise.all([a.until(() => a.unreachable.includes(unused)), b.got('found')])
+      await Promise.all([a.until(() => a.unreachable.includes(unused)), b.waitFor('found')])
       expect(a.transport.counts.dropped).toEqual({ unreachable: 1 })
     })
 
@@ -111,9 +111,9 @@ export function describeTransport(name: string, open: () => TransportWorld): voi
 
     it('[TRANS-6] refuses a frame above the limit, and counts it', async () => {
       const [a, b] = await pair()
-      a.transport.send(b.address, frameOf('x'.repeat(LARGEST_TEXT + 1)), 'bulk')
+      a.transport.send(b.address, encodeFrame('x'.repeat(MAX_PAYLOAD_LENGTH + 1)), 'bulk')
       a.send(b, 'fits')
-      await b.got('fits')
+      await b.waitFor('fits')
       expect(b.texts).toEqual(['fits'])
       expect(a.transport.counts.dropped).toEqual({ too_large: 1 })
     })
@@ -121,23 +121,23 @@ export function describeTransport(name: string, open: () => TransportWorld): voi
     it('[TRANS-7] forgets a dropped peer, and reaches it again when there is something new', async () => {
       const [a, b] = await pair()
       a.send(b, 'before')
-      await b.got('before')
+      await b.waitFor('before')
       a.transport.drop(b.address, 'test')
       a.send(b, 'after')
-      await b.got('after')
+      await b.waitFor('after')
       b.send(a, 'back')
-      await a.got('back')
+      await a.waitFor('back')
     })
 
     it('[TRANS-8] does not call its handler after closing, and frames sent before still arrive', async () => {
       const [a, b] = await pair()
       a.send(b, 'hello')
-      await b.got('hello')
+      await b.waitFor('hello')
       a.send(b, 'last words')
       const closing = a.transport.close(5_000)
       a.send(b, 'too late')
       b.send(a, 'unheard')
-      await Promise.all([closing, a.transport.close(5_000), b.got('last words')])
+      await Promise.all([closing, a.transport.close(5_000), b.waitFor('last words')])
       expect(b.texts).toEqual(['hello', 'last words'])
       expect(a.received).toEqual([])
       expect(a.transport.counts.dropped['closed']).toBe(1)
@@ -158,7 +158,7 @@ export function describeTransport(name: string, open: () => TransportWorld): voi
     it('[TRANS-10] counts its traffic', async () => {
       const [a, b] = await pair()
       for (const text of ['1', '2', '3']) a.send(b, text)
-      await b.got('3')
+      await b.waitFor('3')
       expect(a.transport.counts).toMatchObject({ framesOut: 3, queuedFrames: 0, refused: {} })
       expect(b.transport.counts.framesIn).toBe(3)
       expect(b.transport.counts.bytesIn).toBeGreaterThanOrEqual(39)

@@ -96,10 +96,10 @@ export function playerStoreContract(name: string, open: () => Promise<PlayersUnd
     it('[PLAYER-5] the best players come in order also if a store keeps them all in one place', async () => {
       const top = 3_000_000n
       const ids = Array.from({ length: 1_000 }, (_, index) => `near ${index}`)
-      const together = ids.filter((id) => fnv1a(id) % CASSANDRA_SHARDS === 3).slice(0, 40)
-      await Promise.all(together.map((id, index) => put(0, id, top - BigInt(index))))
+      const concurrent = ids.filter((id) => fnv1a(id) % CASSANDRA_SHARDS === 3).slice(0, 40)
+      await Promise.all(concurrent.map((id, index) => put(0, id, top - BigInt(index))))
       expect(await best(1, 40)).toEqual(
-        together.map((id, index) => `${index + 1} ${id} ${top - BigInt(index)}`),
+        concurrent.map((id, index) => `${index + 1} ${id} ${top - BigInt(index)}`),
       )
     })
 

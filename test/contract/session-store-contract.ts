@@ -2,13 +2,13 @@ import { describe } from '@jest/globals'
 import { type OpenStores, useServers } from './contract-servers.ts'
 import { expiryRules } from './rules/expiry.ts'
 import { policyRules } from './rules/policies.ts'
-import { rejectionRules } from './rules/refusals.ts'
+import { rejectionRules } from './rules/rejections.ts'
 import { listRules } from './rules/lists.ts'
 import { moveRules } from './rules/moves.ts'
 import { ownerRules } from './rules/owners.ts'
 import { raceRules } from './rules/races.ts'
 import { startAndExitRules } from './rules/start-and-exit.ts'
-import { textRules } from './rules/texts.ts'
+import { stringRules } from './rules/strings.ts'
 
 export type { OpenStores, StoresUnderTest } from './contract-servers.ts'
 
@@ -25,7 +25,7 @@ export function sessionStoreContract(name: string, open: OpenStores): void {
     ownerRules(servers)
     listRules(servers)
     raceRules(servers)
-    textRules(servers)
+    stringRules(servers)
     rejectionRules(servers)
     policyRules(open)
     expiryRules(open)

@@ -24,9 +24,9 @@ export function tablePortContract(name: string, open: () => Promise<TablesUnderT
     })
     const tables: Tables = {
       call: (work) => under().call(work),
-      letPass: (ms) => under().letPass(ms),
+      advanceTime: (ms) => under().advanceTime(ms),
       newOperation: () => v4(),
-      newSession: (given = {}) => ({
+      newSession: (overrides = {}) => ({
         sessionId: v4(),
         userId: `user-${v4()}`,
         region: `r-${v4().slice(0, 23)}`,
@@ -34,7 +34,7 @@ export function tablePortContract(name: string, open: () => Promise<TablesUnderT
         status: 'active',
         epoch: 0,
         version: 1,
-        ...given,
+        ...overrides,
       }),
     }
     decisionRules(tables)

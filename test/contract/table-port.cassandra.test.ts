@@ -14,7 +14,7 @@ tablePortContract('Cassandra', async () => {
   const tables = new DriverTables(connection, keyspace.name, levelsOf(keyspace.options))
   return {
     call: (work) => work(tables),
-    letPass: (ms) => runtime.sleep(ms),
+    advanceTime: (ms) => runtime.sleep(ms),
     dispose: async () => {
       await tables.close()
       await keyspace.drop()

@@ -8,7 +8,7 @@ import { Tally } from '../../src/lab/simulator/world/trace.ts'
 import { tablePortContract } from './table-port-contract.ts'
 
 /** Longer than any statement takes without faults, and than the replicas lag behind. */
-const LONGEST_CALL_MS = 100
+const MAX_CALL_MS = 100
 
 tablePortContract('the simulated tables', async () => {
   const scheduler = new Scheduler()
@@ -23,14 +23,14 @@ tablePortContract('the simulated tables', async () => {
     crashes: new CrashPlan(new Tally()),
     faultsMet: new Tally(),
   })
-  const letPass = (ms: number) => scheduler.runUntil(scheduler.nowMs + ms)
+  const advanceTime = (ms: number) => scheduler.runUntil(scheduler.nowMs + ms)
   return {
     call: async (work) => {
       const working = work(tables)
-      await letPass(LONGEST_CALL_MS)
+      await advanceTime(MAX_CALL_MS)
       return working
     },
-    letPass,
+    advanceTime,
     dispose: async () => {},
   }
 })

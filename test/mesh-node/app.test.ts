@@ -134,7 +134,7 @@ describe('the routes of a node', () => {
     expect(await ask('PUT', '/keys/a', '9223372036854775808')).toMatchObject({ status: 400 })
     const refused = await ask('PUT', '/keys/a', '{"n":18014398509481985}')
     expect(refused.body).toMatchObject({
-      detail: '18014398509481985 has more digits than a number keeps here: write it as a text, in quotes',
+      detail: '18014398509481985 cannot be represented exactly as a number; send it as a string',
     })
   })
 

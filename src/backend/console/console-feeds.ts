@@ -12,20 +12,22 @@ import { EventLog } from './event-log.ts'
 import type { Cluster, ConsoleMessage, ConsoleRegion, DemoCommand, DemoEvent, DemoState } from './state.ts'
 
 export const MAX_CONSOLES = 50
-/** An open page gets at most four updates in a second. */
-const ROUND_MS = 250
+/** Each page receives at most four updates per second. */
+const TICK_MS = 250
 const VIEWS_INTERVAL_MS = 1_000
-/** A page that reads no faster leaves out what came in between. */
-const MAX_UNSENT_BYTES = 256 * 1024
-/** A page that has left so much unread for so long is cut off. */
-const STUCK_AFTER_MS = 60_000
-const TOKEN_WITHIN_MS = 5_000
-/** A page that hears nothing for longer takes the server for gone. */
-const LONGEST_SILENCE_MS = 5_000
+/** A page skips updates while its send buffer is larger than this. */
+const MAX_BUFFERED_BYTES = 256 * 1024
+/** A page is disconnected if its send buffer stays over the limit for this long. */
+const SLOW_PAGE_TIMEOUT_MS = 60_000
+const TOKEN_TIMEOUT_MS = 5_000
+/** An idle page is sent an empty message this often, so that it does not assume the server is down. */
+const KEEP_ALIVE_INTERVAL_MS = 5_000
 
 const pageMessage = z.object({ token: z.string().optional(), views: z.boolean().optional() })
 
-/** The supervisor of `gamemesh up`, which runs players and kills servers for the demonstration. */
+/**
+ * The connection to the `gamemesh up` supervisor, which runs the demo's players and kills servers on request.
+ */
 export interface Demo {
   readonly state: DemoState
   send(command: DemoCommand): void
@@ -36,39 +38,39 @@ export interface ConsoleDeps {
   readonly identity: { readonly role: 'main' | 'regional'; readonly region: string; readonly version: string }
   readonly servers: { list(): readonly RegionInstance[] }
   readonly members: () => readonly MeshMember[]
-  /** Asks all members what they think of each other. */
+  /** Queries every mesh member for its view of the membership. */
   readonly askViews: () => Promise<readonly MeshView[]>
-  /** Throws for a token that is no operator's. Absent in an open cluster. */
+  /** Authenticates a token, and throws if it is invalid. Omitted in an open cluster. */
   readonly identify?: (token: string) => Caller | Promise<Caller>
-  /** Absent unless the server runs under `gamemesh up`. */
+  /** Set only if the server runs under `gamemesh up`. */
   readonly demo?: Demo
   readonly runtime: Runtime
 }
 
 interface Page {
   readonly socket: ClientSocket
-  /** The last text of each kind, so that only changes are sent. */
+  /** The last message sent of each type, which is used to skip unchanged messages. */
   readonly sent: Map<ConsoleMessage['type'], string>
   caller: Caller
   seenEvents: number
-  toldAtMs: number
+  lastSentAtMs: number
   isAdmitted: boolean
   wantsViews: boolean
 }
 
-/** Keeps the pages of the console informed. Without any open page it only notes events. */
+/** Streams the cluster's state to open console pages. It records events even when no page is open. */
 export class ConsoleFeeds {
-  readonly #parts: ConsoleDeps
+  readonly #deps: ConsoleDeps
   readonly log: EventLog
   readonly #pages = new Set<Page>()
   readonly #stop = new AbortController()
   #loops: readonly Promise<void>[] = []
   #views: readonly MeshView[] = []
 
-  constructor(parts: ConsoleDeps) {
-    this.#parts = parts
-    this.log = new EventLog(parts.runtime)
-    parts.demo?.onEvent((event) => this.log.add(event))
+  constructor(deps: ConsoleDeps) {
+    this.#deps = deps
+    this.log = new EventLog(deps.runtime)
+    deps.demo?.onEvent((event) => this.log.add(event))
   }
 
   get size(): number {
@@ -76,18 +78,18 @@ export class ConsoleFeeds {
   }
 
   start(): void {
-    const { runtime } = this.#parts
+    const { runtime } = this.#deps
     this.#loops = [
       every(
         runtime,
         this.#stop.signal,
-        async () => this.#round(),
-        () => (this.size > 0 ? ROUND_MS : 4 * ROUND_MS),
+        async () => this.#tick(),
+        () => (this.size > 0 ? TICK_MS : 4 * TICK_MS),
       ),
       every(
         runtime,
         this.#stop.signal,
-        () => this.#lookAround(),
+        () => this.#refreshViews(),
         () => VIEWS_INTERVAL_MS,
       ),
     ]
@@ -96,49 +98,50 @@ export class ConsoleFeeds {
   async stop(): Promise<void> {
     this.#stop.abort()
     await Promise.all(this.#loops)
-    for (const { socket } of this.#pages) socket.close(1012, 'this server stops')
+    for (const { socket } of this.#pages) socket.close(1012, 'the server is shutting down')
   }
 
   admit(caller: Caller): AcceptSocket {
-    if (this.#stop.signal.aborted) throw new RequestRejectedError('shutting_down', 'ask another server')
+    if (this.#stop.signal.aborted)
+      throw new RequestRejectedError('shutting_down', 'Connect to another server.')
     if (this.#pages.size >= MAX_CONSOLES && !this.#closeUnauthenticated())
       throw new RequestRejectedError(
         'overloaded',
-        `${MAX_CONSOLES} pages of the console are open at this server`,
+        `This server has reached its limit of ${MAX_CONSOLES} open consoles. Close one and try again.`,
       )
     return (socket) => {
-      const isAdmitted = !this.#parts.identify || caller.kind !== 'anonymous'
+      const isAdmitted = !this.#deps.identify || caller.kind !== 'anonymous'
       const page: Page = {
         socket,
         sent: new Map(),
         caller,
         seenEvents: 0,
-        toldAtMs: 0,
+        lastSentAtMs: 0,
         isAdmitted,
         wantsViews: false,
       }
       this.#pages.add(page)
-      guardSocket(this.#parts.runtime, socket, () =>
+      guardSocket(this.#deps.runtime, socket, () =>
         isAdmitted ? this.#update(page, this.#cluster()) : this.#waitForToken(page),
       )
       return this.#listener(page)
     }
   }
 
-  /** Strangers must not take the places of operators: the first one without a token goes. */
+  /** Evicts the oldest unauthenticated page, so that anonymous connections cannot lock out operators. */
   #closeUnauthenticated(): boolean {
     const first = this.#pages.values().find(({ isAdmitted }) => !isAdmitted)
     if (!first) return false
     this.#pages.delete(first)
-    // Not as unauthorized: its token may be on its way.
-    first.socket.close(1012, 'this server is full: try again')
+    // Use a retryable close code, because the page's token may be in flight.
+    first.socket.close(1012, 'the server is full; try again later')
     return true
   }
 
   async #waitForToken(page: Page): Promise<void> {
-    await this.#parts.runtime.sleep(TOKEN_WITHIN_MS, this.#stop.signal)
+    await this.#deps.runtime.sleep(TOKEN_TIMEOUT_MS, this.#stop.signal)
     if (!page.isAdmitted && !this.#stop.signal.aborted)
-      page.socket.close(4401, 'the console needs the token of an operator')
+      page.socket.close(4401, 'the console requires an operator token')
   }
 
   #listener(page: Page): SocketListener {
@@ -154,82 +157,82 @@ export class ConsoleFeeds {
     if (!message)
       return page.socket.close(
         4400,
-        'the message must be a JSON object with a string token or a boolean views',
+        'the message must be a JSON object with "token" (a string) or "views" (a boolean)',
       )
     page.wantsViews = message.views ?? page.wantsViews
     if (message.token === undefined || page.isAdmitted) return
     const caller = await this.#identify(message.token)
-    if (caller?.kind !== 'operator') return page.socket.close(4401, 'the token is refused')
+    if (caller?.kind !== 'operator') return page.socket.close(4401, 'the token was rejected')
     page.caller = caller
     page.isAdmitted = true
     this.#update(page, this.#cluster())
   }
 
-  /** Undefined for a rejected token. */
+  /** Returns undefined if the token is rejected. */
   async #identify(token: string): Promise<Caller | undefined> {
     try {
-      return await this.#parts.identify?.(token)
+      return await this.#deps.identify?.(token)
     } catch (error) {
       if (problemCode(error) === 'internal') throw error
       return undefined
     }
   }
 
-  #round(): void {
-    this.log.compare(regionsOf(this.#parts.servers.list()))
+  #tick(): void {
+    this.log.recordChanges(summarizeRegions(this.#deps.servers.list()))
     if (this.#pages.size === 0) return
     const cluster = this.#cluster()
-    const wallMs = this.#parts.runtime.wallNowMs()
+    const wallMs = this.#deps.runtime.wallNowMs()
     for (const page of this.#pages) {
       if (hasTokenEnded(page.caller, wallMs)) {
         this.#pages.delete(page)
-        page.socket.close(4401, 'the token is revoked')
+        page.socket.close(4401, 'the token was revoked')
       } else if (page.isAdmitted)
-        guardSocket(this.#parts.runtime, page.socket, () => this.#update(page, cluster))
+        guardSocket(this.#deps.runtime, page.socket, () => this.#update(page, cluster))
     }
   }
 
-  async #lookAround(): Promise<void> {
+  async #refreshViews(): Promise<void> {
     if ([...this.#pages].some(({ isAdmitted, wantsViews }) => isAdmitted && wantsViews))
-      this.#views = await this.#parts.askViews()
+      this.#views = await this.#deps.askViews()
   }
 
   #update(page: Page, cluster: Cluster): void {
-    if (page.socket.unsentBytes > MAX_UNSENT_BYTES) {
-      if (this.#silentMs(page) > STUCK_AFTER_MS) page.socket.terminate()
+    if (page.socket.unsentBytes > MAX_BUFFERED_BYTES) {
+      if (this.#idleMs(page) > SLOW_PAGE_TIMEOUT_MS) page.socket.terminate()
       return
     }
     this.#send(page, { type: 'cluster', cluster })
-    const { demo } = this.#parts
+    const { demo } = this.#deps
     if (demo) this.#send(page, { type: 'demo', demo: demo.state })
     if (page.wantsViews) this.#send(page, { type: 'views', views: this.#views })
     const events = this.log.since(page.seenEvents)
     page.seenEvents = this.log.count
-    if (events.length > 0 || this.#silentMs(page) > LONGEST_SILENCE_MS)
-      this.#tell(page, JSON.stringify({ type: 'events', events } satisfies ConsoleMessage))
+    if (events.length > 0 || this.#idleMs(page) > KEEP_ALIVE_INTERVAL_MS)
+      this.#sendRaw(page, JSON.stringify({ type: 'events', events } satisfies ConsoleMessage))
   }
 
   #send(page: Page, message: ConsoleMessage): void {
     const text = JSON.stringify(message)
     if (page.sent.get(message.type) === text) return
     page.sent.set(message.type, text)
-    this.#tell(page, text)
+    this.#sendRaw(page, text)
   }
 
-  #silentMs(page: Page): number {
-    return this.#parts.runtime.monotonicNowMs() - page.toldAtMs
+  #idleMs(page: Page): number {
+    return this.#deps.runtime.monotonicNowMs() - page.lastSentAtMs
   }
 
-  #tell(page: Page, text: string): void {
-    page.toldAtMs = this.#parts.runtime.monotonicNowMs()
+  #sendRaw(page: Page, text: string): void {
+    page.lastSentAtMs = this.#deps.runtime.monotonicNowMs()
     page.socket.send(text)
   }
 
   #cluster(): Cluster {
-    const { identity, servers, members } = this.#parts
+    const { identity, servers, members } = this.#deps
     return {
       server: identity,
-      regions: regionsOf(servers.list()),
+      regions: summarizeRegions(servers.list()),
       servers: members().map(({ name, status, isSelf, facts }) => ({
         name,
         status,
@@ -241,25 +244,25 @@ export class ConsoleFeeds {
   }
 }
 
-export function regionsOf(servers: readonly RegionInstance[]): ConsoleRegion[] {
+export function summarizeRegions(servers: readonly RegionInstance[]): ConsoleRegion[] {
   const sessions = sessionsByServer(servers)
   const byRegion = Map.groupBy(servers, ({ region }) => region)
   return [...byRegion].map(([region, instances]) => {
     const available = instances.filter(({ liveness }) => liveness === 'available')
     const counted = instances.flatMap((instance) => sessions.get(instance) ?? [])
     const capacities = available.map(({ capacity }) => capacity)
-    const place = instances.find(({ location }) => location)?.location
+    const coordinates = instances.find(({ location }) => location)?.location
     return {
       region,
       status:
         available.length === 0 ? 'away' : available.every(({ draining }) => draining) ? 'draining' : 'up',
       instances: available.length,
-      ...(counted.length > 0 && { sessions: counted.reduce((sum, one) => sum + one, 0) }),
+      ...(counted.length > 0 && { sessions: counted.reduce((sum, value) => sum + value, 0) }),
       ...(capacities.length > 0 &&
         !capacities.includes(undefined) && {
-          capacity: capacities.reduce<number>((sum, one) => sum + (one ?? 0), 0),
+          capacity: capacities.reduce<number>((sum, value) => sum + (value ?? 0), 0),
         }),
-      ...place,
+      ...coordinates,
     }
   })
 }

@@ -2,16 +2,16 @@ import type { Runtime } from '../../base/runtime-port.ts'
 import type { ConsoleEvent, ConsoleRegion } from './state.ts'
 
 const MAX_EVENTS = 500
-/** Moves of one second are one event. */
-const MOVES_TOGETHER_MS = 1_000
+/** Moves within this window are combined into one event. */
+const MOVE_WINDOW_MS = 1_000
 
-type Untimed<E> = E extends { readonly atMs: number } ? Omit<E, 'atMs'> : never
+type WithoutTime<E> = E extends { readonly atMs: number } ? Omit<E, 'atMs'> : never
 
-/** The last events of the cluster, as this server has seen them. */
+/** The most recent cluster events that this server has observed. */
 export class EventLog {
   readonly #runtime: Runtime
   readonly #events: ConsoleEvent[] = []
-  /** How many events there have ever been. */
+  /** The total number of events, including those that have been dropped from the log. */
   #count = 0
   #statuses: ReadonlyMap<string, ConsoleRegion['status']> | undefined
   readonly #moves = new Map<string, { from: string; to: string; sessions: number }>()
@@ -25,13 +25,13 @@ export class EventLog {
     return this.#count
   }
 
-  add(event: Untimed<ConsoleEvent>): void {
+  add(event: WithoutTime<ConsoleEvent>): void {
     this.#events.push({ ...event, atMs: Math.floor(this.#runtime.wallNowMs()) })
     this.#count += 1
     if (this.#events.length > MAX_EVENTS) this.#events.shift()
   }
 
-  /** The events after the first `seen` ones. */
+  /** Returns the events that were added since `count` had the value `seen`. */
   since(seen: number): readonly ConsoleEvent[] {
     const missed = Math.min(this.#count - seen, this.#events.length)
     return missed === 0 ? [] : this.#events.slice(-missed)
@@ -44,17 +44,18 @@ export class EventLog {
     this.#moves.set(key, { from, to, sessions: before + sessions })
   }
 
-  /** Notes what has changed since the last call. */
-  compare(regions: readonly ConsoleRegion[]): void {
+  /** Records the region status changes and session moves since the last call. */
+  recordChanges(regions: readonly ConsoleRegion[]): void {
     const before = this.#statuses
     this.#statuses = new Map(regions.map(({ region, status }) => [region, status]))
-    if (before) for (const { region, status } of regions) this.#noteChange(region, before.get(region), status)
-    if (this.#runtime.monotonicNowMs() - this.#movesSinceMs < MOVES_TOGETHER_MS) return
+    if (before)
+      for (const { region, status } of regions) this.#recordStatusChange(region, before.get(region), status)
+    if (this.#runtime.monotonicNowMs() - this.#movesSinceMs < MOVE_WINDOW_MS) return
     for (const move of this.#moves.values()) this.add({ kind: 'moved', ...move })
     this.#moves.clear()
   }
 
-  #noteChange(
+  #recordStatusChange(
     region: string,
     before: ConsoleRegion['status'] | undefined,
     now: ConsoleRegion['status'],

@@ -1,12 +1,12 @@
 import type { MeshView } from '../regions/mesh-port.ts'
 
 /**
- * What a server tells the console in the browser, which is `web/console`. Each message is one whole part of the state. The browser
- * puts it into words.
+ * A message from the server to the browser console in `web/console`. Messages contain only data, which the
+ * browser formats in the user's language.
  */
 export type ConsoleMessage =
   | { readonly type: 'cluster'; readonly cluster: Cluster }
-  /** At first all that the server remembers, then new ones. */
+  /** The first message contains the whole event log. Later messages contain only new events. */
   | { readonly type: 'events'; readonly events: readonly ConsoleEvent[] }
   | { readonly type: 'demo'; readonly demo: DemoState }
   | { readonly type: 'views'; readonly views: readonly MeshView[] }
@@ -25,9 +25,9 @@ export interface ConsoleRegion {
   readonly region: string
   readonly status: 'up' | 'draining' | 'away'
   readonly instances: number
-  /** Absent until a server has counted them. */
+  /** The number of active sessions. Omitted until a server has counted them. */
   readonly sessions?: number
-  /** Absent: no limit. */
+  /** Omitted if the region has no capacity limit. */
   readonly capacity?: number
   readonly latitude?: number
   readonly longitude?: number
@@ -39,7 +39,7 @@ export interface ConsoleServer {
   readonly region?: string
   readonly status: 'alive' | 'suspect' | 'dead' | 'left'
   readonly isSelf: boolean
-  /** Where a browser opens its console. */
+  /** The URL of this server's console. */
   readonly url?: string
 }
 
@@ -60,21 +60,24 @@ export type DemoEvent =
       readonly longestPauseMs: number
     }
 
-/** The demonstration under `npm start`: real clients, which play in a process of their own. */
+/** The state of the demo that `npm start` runs. Its players are real clients in a separate process. */
 export interface DemoState {
-  /** Regions that were killed and are held down. */
+  /** Regions that were killed and have not been restarted. */
   readonly down: readonly string[]
   readonly players: readonly DemoPlayer[]
-  /** Since the players came: scores that were stored, and those without an answer for ten seconds. */
+  /**
+   * The number of scores saved since the players joined. `unanswered` counts those that were not acknowledged
+   * within ten seconds.
+   */
   readonly answers: number
   readonly unanswered: number
-  /** Sessions that another server no longer finds. */
+  /** The number of sessions that could not be found after a reconnect. */
   readonly lost: number
   readonly moved: number
   readonly longestPauseMs: number
-  /** One for each second, the last one last: the median and the longest answer time. */
+  /** The median and maximum response time for each second, oldest first. */
   readonly answerTimes: readonly AnswerTimes[]
-  /** The last region that was killed while it had players. */
+  /** The most recently killed region that had players. */
   readonly kill?: Kill
 }
 
@@ -82,7 +85,7 @@ export interface DemoPlayer {
   readonly id: string
   readonly userId: string
   readonly sessionId: string
-  /** The region in which the session began. */
+  /** The region where the session started. */
   readonly began: string
   readonly region: string
   readonly isLive: boolean
@@ -93,7 +96,7 @@ export type AnswerTimes = readonly [atMs: number, medianMs: number, longestMs: n
 export interface Kill {
   readonly region: string
   readonly atMs: number
-  /** The players that were there. */
+  /** The IDs of the players who were in the region when it was killed. */
   readonly players: readonly string[]
 }
 

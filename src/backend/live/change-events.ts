@@ -4,96 +4,96 @@ import type { Runtime } from '../../base/runtime-port.ts'
 import type { PlayerState } from '../players/player.ts'
 import { playerIn, storedText } from '../players/player-store.ts'
 import type { Session } from '../sessions/session.ts'
-import { Paced } from './paced.ts'
+import { Throttle } from './throttle.ts'
 
-/** Changes of this time travel together. */
-const BATCH_MS = 50
-/** Half of what a message of the mesh can carry. */
+/** Changes within this interval are sent as one batch. */
+const BATCH_INTERVAL_MS = 50
+/** Half the maximum size of a mesh message. */
 const MAX_BATCH_BYTES = 30_000
-/** More changes are dropped: feeds look at the store from time to time. */
-const MAX_WAITING = 10_000
-/** Pairs of regions between which sessions have moved. */
-const MAX_MOVES = 100
+/** Changes beyond this limit are dropped. Feeds pick them up the next time they poll the store. */
+const MAX_PENDING = 10_000
+/** The maximum number of (from, to) region pairs in one batch. */
+const MAX_MOVES_PER_BATCH = 100
 
-/** Receives the news of all servers. */
-export interface NewsReader {
-  /** The session has this version now, or a later one. */
+/** Receives change events from any server in the cluster. */
+export interface ChangeListener {
+  /** The session is now at `version` or later. */
   sessionChanged(sessionId: string, version: number): void
   playerChanged(id: string, state: PlayerState): void
   sessionsMoved(from: string, to: string, sessions: number): void
 }
 
-const batchOfNews = z.object({
+const changeBatch = z.object({
   sessions: z.array(z.tuple([z.string(), z.int()])),
-  /** By id, the text of `storedText`. */
+  /** Pairs of a player ID and the output of `serializePlayer`. */
   players: z.array(z.tuple([z.string(), z.string()])),
-  /** By the regions, how many sessions have moved. */
+  /** The source region, the destination region, and the number of sessions that moved. */
   moves: z.array(z.tuple([z.string(), z.string(), z.int().positive()])).default([]),
 })
 
 /**
- * Tells the other servers what has changed here, for the feeds of their clients. Everything in it may be lost: the store has the
- * truth, and feeds look there too.
+ * Broadcasts local changes to the other servers, so that they can update their clients. Delivery is best
+ * effort: the store is the source of truth, and feeds also poll it.
  */
 export class News {
-  readonly #send: (text: string, isForAll: boolean) => void
-  readonly #sending: Paced
+  readonly #send: (json: string, toAllServers: boolean) => void
+  readonly #throttle: Throttle
   readonly #sessions = new Map<string, number>()
   readonly #players = new Map<string, string>()
   readonly #moves = new Map<string, [from: string, to: string, sessions: number]>()
 
-  /** `send` broadcasts, to servers without readers too if `isForAll`. */
-  constructor(runtime: Runtime, send: (text: string, isForAll: boolean) => void) {
+  /** `send` broadcasts to the servers that have live feeds, or to every server if `toAllServers` is true. */
+  constructor(runtime: Runtime, send: (json: string, toAllServers: boolean) => void) {
     this.#send = send
-    this.#sending = new Paced(runtime, BATCH_MS, () => this.#sendBatch())
+    this.#throttle = new Throttle(runtime, BATCH_INTERVAL_MS, () => this.#sendBatch())
   }
 
   sessionChanged({ sessionId, version, status, lastMove }: Session): void {
     if (status === 'active' && lastMove) {
       const { from, to } = lastMove
-      const [, , before] = this.#moves.get(`${from} ${to}`) ?? [from, to, 0]
-      this.#moves.set(`${from} ${to}`, [from, to, before + 1])
+      const [, , count] = this.#moves.get(`${from} ${to}`) ?? [from, to, 0]
+      this.#moves.set(`${from} ${to}`, [from, to, count + 1])
     }
-    if (this.#sessions.size < MAX_WAITING) this.#sessions.set(sessionId, version)
-    this.#sending.soon()
+    if (this.#sessions.size < MAX_PENDING) this.#sessions.set(sessionId, version)
+    this.#throttle.schedule()
   }
 
   playerChanged(id: string, state: PlayerState): void {
-    if (this.#players.size < MAX_WAITING) this.#players.set(id, storedText({ state, writes: [] }))
-    this.#sending.soon()
+    if (this.#players.size < MAX_PENDING) this.#players.set(id, storedText({ state, writes: [] }))
+    this.#throttle.schedule()
   }
 
   #sendBatch(): void {
     let bytes = 0
-    const take = <V>(from: Map<string, V>, bytesOf: (value: V) => number) => {
+    const take = <V>(from: Map<string, V>, estimateBytes: (value: V) => number) => {
       const taken: [string, V][] = []
       for (const [id, value] of from) {
-        bytes += 2 * Buffer.byteLength(id) + bytesOf(value)
+        bytes += 2 * Buffer.byteLength(id) + estimateBytes(value)
         if (bytes > MAX_BATCH_BYTES) break
         from.delete(id)
         taken.push([id, value])
       }
       return taken
     }
-    const batch: z.infer<typeof batchOfNews> = {
+    const batch: z.infer<typeof changeBatch> = {
       sessions: take(this.#sessions, () => 20),
-      players: take(this.#players, (text) => 2 * Buffer.byteLength(text)),
-      moves: [...this.#moves.values()].slice(0, MAX_MOVES),
+      players: take(this.#players, (json) => 2 * Buffer.byteLength(json)),
+      moves: [...this.#moves.values()].slice(0, MAX_MOVES_PER_BATCH),
     }
     this.#moves.clear()
     this.#send(JSON.stringify(batch), batch.moves.length > 0)
-    if (this.#sessions.size > 0 || this.#players.size > 0) this.#sending.soon()
+    if (this.#sessions.size > 0 || this.#players.size > 0) this.#throttle.schedule()
   }
 }
 
-/** Passes the news of another server on. What is no news is ignored. */
-export function readNews(text: string, reader: NewsReader): void {
-  const { sessions = [], players = [], moves = [] } = batchOfNews.safeParse(tryParseJson(text)).data ?? {}
-  for (const [id, version] of sessions) reader.sessionChanged(id, version)
-  for (const [from, to, count] of moves) reader.sessionsMoved(from, to, count)
+/** Parses a batch from another server and passes its changes to `listener`. Malformed batches are ignored. */
+export function readNews(json: string, listener: ChangeListener): void {
+  const { sessions = [], players = [], moves = [] } = changeBatch.safeParse(tryParseJson(json)).data ?? {}
+  for (const [id, version] of sessions) listener.sessionChanged(id, version)
+  for (const [from, to, count] of moves) listener.sessionsMoved(from, to, count)
   for (const [id, stored] of players) {
-    // The metadata is copied into messages to clients, so it has to be valid JSON.
+    // The metadata is embedded in client messages without escaping, so it must be valid JSON.
     const player = tryParseJson(stored) === undefined ? undefined : playerIn(stored)
-    if (player) reader.playerChanged(id, player.state)
+    if (player) listener.playerChanged(id, player.state)
   }
 }

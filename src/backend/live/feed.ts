@@ -2,38 +2,41 @@ import type { Caller } from '../../platform/http/callers.ts'
 import type { ClientSocket } from '../../platform/http/sockets.ts'
 import { CLOSE, type PlayersMessage, playersMessages, type ScoreMessage } from './protocol.ts'
 
-/** Above it only the newest state of each thing waits for the client. */
-const MAX_UNSENT_BYTES = 64 * 1024
-/** A client that has read nothing for so long is cut off. */
-const SLOW_FOR_MS = 10_000
-const MAX_WAITING_PLAYERS = 1_000
+/**
+ * While the send buffer is larger than this, only the latest message of each type and for each player is
+ * queued.
+ */
+const MAX_BUFFERED_BYTES = 64 * 1024
+/** A client is disconnected if its send buffer stays over the limit for this long. */
+const SLOW_CLIENT_TIMEOUT_MS = 10_000
+const MAX_QUEUED_PLAYERS = 1_000
 const MAX_MESSAGES_PER_SECOND = 20
-/** A client that does not answer pings is gone: its line may be broken without a word. */
+/** Pings detect connections that have dropped without being closed. */
 const PING_INTERVAL_MS = 20_000
-const ANSWERS_WITHIN_MS = 10_000
+const PONG_TIMEOUT_MS = 10_000
 
-/** One client's connection, with bounds on what it sends and on what waits for it. */
+/** One client's live connection. It limits both incoming messages and the outgoing queue. */
 export class Feed {
   readonly sessionId: string
   readonly socket: ClientSocket
   caller: Caller
-  /** The player whose limits the feed counts against. Undefined before authentication, and for an operator. */
+  /** The player whose limits apply to this feed. It is undefined for operators and before authentication. */
   playerId: string | undefined
-  /** Settles when the client's token has been checked. Messages that came before wait for it. */
-  proof: Promise<void> | undefined
-  /** The version of the session that the client knows. */
+  /** Settles once the client's token has been verified. Messages that arrive in the meantime wait for it. */
+  authentication: Promise<void> | undefined
+  /** The latest session version that the client has seen. */
   sentVersion: number
   isOpen = true
-  heardAtMs: number
-  /** The client's score that is not stored yet. A newer one replaces it. */
+  lastReceivedAtMs: number
+  /** The score that is waiting to be written. A newer score replaces it. */
   score: ScoreMessage | undefined
   isStoring = false
   #pingedAtMs: number
-  #secondBeganMs = 0
+  #windowStartMs = 0
   #messages = 0
   #slowSinceMs: number | undefined
-  /** Waiting for a slow client: the newest text of each kind, and of each player. */
-  readonly #texts = new Map<string, string>()
+  /** The backlog for a slow client: the latest message of each type, and the latest state of each player. */
+  readonly #queuedMessages = new Map<string, string>()
   readonly #players = new Map<string, string>()
   #finish: (() => void) | undefined
 
@@ -42,32 +45,32 @@ export class Feed {
     this.sessionId = sessionId
     this.caller = caller
     this.sentVersion = knownVersion
-    this.heardAtMs = this.#pingedAtMs = nowMs
+    this.lastReceivedAtMs = this.#pingedAtMs = nowMs
   }
 
-  /** Counts a message of the client; false once it sends too many. */
-  hear(nowMs: number): boolean {
-    this.heardAtMs = nowMs
-    if (nowMs - this.#secondBeganMs >= 1_000) [this.#secondBeganMs, this.#messages] = [nowMs, 0]
+  /** Counts an incoming message. Returns false if the client has exceeded the per-second limit. */
+  countMessage(nowMs: number): boolean {
+    this.lastReceivedAtMs = nowMs
+    if (nowMs - this.#windowStartMs >= 1_000) [this.#windowStartMs, this.#messages] = [nowMs, 0]
     this.#messages += 1
     return this.#messages <= MAX_MESSAGES_PER_SECOND
   }
 
   send(kind: 'session' | 'saved' | 'pong', text: string): void {
     if (!this.isOpen) return
-    if (this.#isSlow) this.#texts.set(kind, text)
+    if (this.#isSlow) this.#queuedMessages.set(kind, text)
     else this.socket.send(text)
   }
 
   sendPlayers(messages: readonly PlayersMessage[]): void {
     for (const { players, text: message } of messages) {
       if (!this.isOpen) return
-      if (this.#isSlow) for (const [id, text] of players) this.#wait(id, text)
+      if (this.#isSlow) for (const [id, text] of players) this.#queuePlayer(id, text)
       else this.socket.send(message)
     }
   }
 
-  /** Closes once the client has been sent everything. */
+  /** Closes the feed after the backlog has been sent. */
   finish(code: number, reason: string): void {
     if (this.#isSlow) this.#finish = () => this.close(code, reason)
     else this.close(code, reason)
@@ -81,7 +84,7 @@ export class Feed {
 
   /** Called about once a second. */
   tick(nowMs: number): void {
-    if (nowMs - this.heardAtMs > PING_INTERVAL_MS + ANSWERS_WITHIN_MS) {
+    if (nowMs - this.lastReceivedAtMs > PING_INTERVAL_MS + PONG_TIMEOUT_MS) {
       this.isOpen = false
       return this.socket.terminate()
     }
@@ -89,28 +92,31 @@ export class Feed {
       this.#pingedAtMs = nowMs
       this.socket.ping()
     }
-    if (this.socket.unsentBytes <= MAX_UNSENT_BYTES) return this.#sendWaiting()
+    if (this.socket.unsentBytes <= MAX_BUFFERED_BYTES) return this.#flushBacklog()
     this.#slowSinceMs ??= nowMs
-    if (nowMs - this.#slowSinceMs >= SLOW_FOR_MS) this.close(CLOSE.slow, 'the client does not read')
+    if (nowMs - this.#slowSinceMs >= SLOW_CLIENT_TIMEOUT_MS)
+      this.close(CLOSE.slow, 'the client is reading too slowly')
   }
 
-  /** What waits goes first: newer texts must not overtake it. */
+  /** A client counts as slow until its backlog is empty, so that new messages cannot overtake queued ones. */
   get #isSlow(): boolean {
-    return this.#texts.size > 0 || this.#players.size > 0 || this.socket.unsentBytes > MAX_UNSENT_BYTES
+    return (
+      this.#queuedMessages.size > 0 || this.#players.size > 0 || this.socket.unsentBytes > MAX_BUFFERED_BYTES
+    )
   }
 
-  #wait(id: string, text: string): void {
+  #queuePlayer(id: string, text: string): void {
     this.#players.delete(id)
     this.#players.set(id, text)
     const [oldest] = this.#players.keys()
-    if (this.#players.size > MAX_WAITING_PLAYERS && oldest !== undefined) this.#players.delete(oldest)
+    if (this.#players.size > MAX_QUEUED_PLAYERS && oldest !== undefined) this.#players.delete(oldest)
   }
 
-  #sendWaiting(): void {
+  #flushBacklog(): void {
     this.#slowSinceMs = undefined
-    for (const text of this.#texts.values()) this.socket.send(text)
+    for (const text of this.#queuedMessages.values()) this.socket.send(text)
     const messages = playersMessages(this.#players)
-    this.#texts.clear()
+    this.#queuedMessages.clear()
     this.#players.clear()
     this.sendPlayers(messages)
     this.#finish?.()

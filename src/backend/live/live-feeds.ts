@@ -19,59 +19,59 @@ import { MAX_BEST_PLAYERS } from '../api/schemas/player.ts'
 import { guardSocket } from '../../platform/http/sockets.ts'
 import { Feed } from './feed.ts'
 import { FollowedSessions, type FollowedSessionsDeps, SECOND_POLL_MS } from './followed-sessions.ts'
-import type { NewsReader } from './change-events.ts'
+import type { ChangeListener } from './change-events.ts'
 import { MAX_SOCKETS_PER_PLAYER, PlayerSockets } from './player-sockets.ts'
 import {
   CLOSE,
   PONG_MESSAGE,
   readClientMessage,
-  readToken,
+  parseTokenMessage,
   savedMessage,
   type ScoreMessage,
-  updateIn,
+  toPlayerUpdate,
 } from './protocol.ts'
 import { WatchedPlayers } from './watched-players.ts'
 
 const MAX_FEEDS = 10_000
-const ROUND_MS = 1_000
+const TICK_MS = 1_000
 const CALL_TIMEOUT_MS = 5_000
 const PLAYERS_POLL_INTERVAL_MS = 10_000
-/** Of the players that are watched by name, at each look. */
-const MAX_PLAYERS_PER_LOOK = 1_000
-/** Many clients that come at once share one ranking. */
-const RANKING_INTERVAL_MS = 1_000
-const TOKEN_WITHIN_MS = 5_000
-const STOPPING_MS = 2_000
-const STOP_STEP_MS = 100
+/** Each poll reads at most this many of the players that are watched by ID. */
+const MAX_PLAYERS_PER_POLL = 1_000
+/** The leaderboard is read at most this often, so that clients that connect together share one read. */
+const LEADERBOARD_INTERVAL_MS = 1_000
+const TOKEN_TIMEOUT_MS = 5_000
+const DRAIN_DURATION_MS = 2_000
+const DRAIN_STEP_MS = 100
 
 export interface LiveFeedsDeps extends FollowedSessionsDeps {
   readonly store: Pick<SessionStore, 'find' | 'keepAlive' | 'move'>
   readonly players: Pick<PlayerService, 'write' | 'read' | 'best'>
   readonly rateLimiter: PlayerRateLimiter
-  /** Throws for a token that proves nothing. Absent in an open cluster: tokens are ignored. */
+  /** Authenticates a token, and throws if it is invalid. Omitted in an open cluster, which ignores tokens. */
   readonly identify?: (token: string) => Caller | Promise<Caller>
   readonly maxFeeds?: number
 }
 
-/** The WebSockets of clients: each follows one session, tells scores and watches players. */
-export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
-  readonly #parts: LiveFeedsDeps
+/** Manages client WebSockets, which stream session and player updates and accept scores. */
+export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
+  readonly #deps: LiveFeedsDeps
   readonly #feeds = new Set<Feed>()
   readonly #playerSockets = new PlayerSockets()
   readonly #sessions: FollowedSessions
   readonly #watched: WatchedPlayers
-  /** The next ranking, while its turn has not come. */
-  #ranking: ReturnType<Pick<PlayerService, 'write' | 'read' | 'best'>['best']> | undefined
-  #rankedAtMs = Number.NEGATIVE_INFINITY
-  #nextPlayer = 0
+  /** The scheduled leaderboard read, until it starts. */
+  #nextLeaderboard: ReturnType<PlayerService['best']> | undefined
+  #leaderboardReadAtMs = Number.NEGATIVE_INFINITY
+  #pollCursor = 0
   #pollPlayersAtMs = 0
   readonly #stop = new AbortController()
   #loops: readonly Promise<void>[] = []
 
-  constructor(parts: LiveFeedsDeps) {
-    this.#parts = parts
-    this.#sessions = new FollowedSessions(parts)
-    this.#watched = new WatchedPlayers(parts.runtime)
+  constructor(deps: LiveFeedsDeps) {
+    this.#deps = deps
+    this.#sessions = new FollowedSessions(deps)
+    this.#watched = new WatchedPlayers(deps.runtime)
   }
 
   get size(): number {
@@ -79,61 +79,62 @@ export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
   }
 
   start(): void {
-    const { runtime } = this.#parts
+    const { runtime } = this.#deps
     this.#loops = [
       every(
         runtime,
         this.#stop.signal,
-        async () => this.#round(),
-        () => ROUND_MS,
+        async () => this.#tick(),
+        () => TICK_MS,
       ),
       every(
         runtime,
         this.#stop.signal,
-        () => this.#lookAtPlayers(),
-        () => ROUND_MS,
+        () => this.#pollPlayers(),
+        () => TICK_MS,
       ),
     ]
   }
 
-  /** Sends the clients to other servers, a few at a time so that these are not overrun. */
+  /** Disconnects clients in small batches, so that their reconnects do not overload the other servers. */
   async stop(): Promise<void> {
     this.#stop.abort()
     await Promise.all(this.#loops)
-    const perStep = Math.ceil((this.#feeds.size * STOP_STEP_MS) / STOPPING_MS)
+    const perStep = Math.ceil((this.#feeds.size * DRAIN_STEP_MS) / DRAIN_DURATION_MS)
     while (this.#feeds.size > 0) {
       for (const feed of [...this.#feeds].slice(0, perStep)) {
-        this.#evict(feed, CLOSE.restart, 'this server stops: connect to another one')
+        this.#evict(feed, CLOSE.restart, 'the server is shutting down; connect to another server')
       }
-      if (this.#feeds.size > 0) await this.#parts.runtime.sleep(STOP_STEP_MS)
+      if (this.#feeds.size > 0) await this.#deps.runtime.sleep(DRAIN_STEP_MS)
     }
   }
 
-  /**
-   * Admits a client to the feed of a session. An anonymous one has to send its token first. `after` is the version that the client
-   * knows. Rejects if there is no such session.
-   */
+  /** Admits a client to a session's feed. `after` is the latest session version that the client has seen. */
   async admit(
     sessionId: string,
     after: number,
     caller: Caller,
     context: RequestContext,
   ): Promise<AcceptSocket> {
-    const { maxFeeds = MAX_FEEDS } = this.#parts
-    if (this.#stop.signal.aborted) throw new RequestRejectedError('shutting_down', 'ask another server')
+    const { maxFeeds = MAX_FEEDS } = this.#deps
+    if (this.#stop.signal.aborted)
+      throw new RequestRejectedError('shutting_down', 'Connect to another server.')
     if (this.#feeds.size >= maxFeeds && !this.#closeUnauthenticated())
-      throw new RequestRejectedError('overloaded', `this server has ${maxFeeds} live feeds: ask another one`)
-    const isKnown = !this.#needsToken(caller)
-    const found = isKnown ? await this.#find(sessionId, caller, context.deadline) : undefined
-    // The request pipeline has charged a player with a token. In an open cluster only the session identifies the player.
-    if (found && caller.kind === 'anonymous') this.#parts.rateLimiter.charge(found.userId, 1)
+      throw new RequestRejectedError(
+        'overloaded',
+        `All ${maxFeeds} live feeds are in use. Try another server.`,
+      )
+    const isAllowed = !this.#needsToken(caller)
+    const found = isAllowed ? await this.#find(sessionId, caller, context.deadline) : undefined
+    // In an open cluster only the session identifies the player, so the request has not been charged yet.
+    if (found && caller.kind === 'anonymous') this.#deps.rateLimiter.charge(found.userId, 1)
     return (socket) => {
-      const nowMs = this.#parts.runtime.monotonicNowMs()
+      const nowMs = this.#deps.runtime.monotonicNowMs()
       if (this.#feeds.size === 0) this.#pollPlayersAtMs = nowMs + SECOND_POLL_MS
       const feed = new Feed(socket, sessionId, caller, after, nowMs)
       this.#feeds.add(feed)
-      if (found) guardSocket(this.#parts.runtime, feed, () => this.#follow(feed, found))
-      else guardSocket(this.#parts.runtime, feed, () => this.#waitForToken(feed))
+      if (found) guardSocket(this.#deps.runtime, feed, () => this.#follow(feed, found))
+      else guardSocket(this.#deps.runtime, feed, () => this.#waitForToken(feed))
       return this.#listener(feed)
     }
   }
@@ -146,22 +147,22 @@ export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
     this.#watched.changed(id, state)
   }
 
-  /** This server has decided about the session. */
+  /** Notifies the session's feeds of a change that this server made. */
   sessionSeen(session: Session): void {
-    this.#sessions.seen(session)
+    this.#sessions.update(session)
   }
 
   async #find(sessionId: string, caller: Caller, deadline: Deadline): Promise<Session> {
-    const { store, runtime } = this.#parts
+    const { store, runtime } = this.#deps
     const session = await store.find(sessionId, runtime.wallNowMs(), deadline, ownerOf(caller))
-    if (!session) throw new RequestRejectedError('session_not_found', `there is no session ${sessionId}`)
+    if (!session) throw new RequestRejectedError('session_not_found', `Session ${sessionId} was not found.`)
     return session
   }
 
   async #waitForToken(feed: Feed): Promise<void> {
-    await this.#parts.runtime.sleep(TOKEN_WITHIN_MS, this.#stop.signal)
+    await this.#deps.runtime.sleep(TOKEN_TIMEOUT_MS, this.#stop.signal)
     if (this.#needsToken(feed.caller) && !this.#stop.signal.aborted)
-      feed.close(CLOSE.unauthorized, 'the first message has to be a token')
+      feed.close(CLOSE.unauthorized, 'the first message must be a token')
   }
 
   #follow(feed: Feed, session: Session): void {
@@ -175,44 +176,44 @@ export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
       )
   }
 
-  /** Frees the feed's slot at once, without waiting for the client to complete the closing handshake. */
+  /** Frees the feed's slot immediately, without waiting for the client to complete the closing handshake. */
   #evict(feed: Feed, code: number, reason: string): void {
     feed.close(code, reason)
-    this.#leave(feed)
+    this.#remove(feed)
   }
 
-  #leave(feed: Feed): void {
+  #remove(feed: Feed): void {
     feed.isOpen = false
     this.#feeds.delete(feed)
     this.#playerSockets.remove(feed)
-    this.#watched.leave(feed)
-    this.#sessions.leave(feed)
+    this.#watched.remove(feed)
+    this.#sessions.remove(feed)
   }
 
-  // --- messages of clients
+  // --- Client messages
 
   #listener(feed: Feed): SocketListener {
-    const { runtime } = this.#parts
+    const { runtime } = this.#deps
     return {
       message: (text) => this.#receive(feed, text),
       answered: () => {
-        feed.heardAtMs = runtime.monotonicNowMs()
+        feed.lastReceivedAtMs = runtime.monotonicNowMs()
       },
-      closed: () => this.#leave(feed),
+      closed: () => this.#remove(feed),
     }
   }
 
   #receive(feed: Feed, text: string): void | Promise<void> {
     if (!feed.isOpen) return
-    // A player has the rate limit instead, whose burst absorbs the messages that a network stall has delayed.
-    if (!feed.hear(this.#parts.runtime.monotonicNowMs()) && feed.playerId === undefined)
-      return feed.close(CLOSE.tooManyMessages, 'too many messages: at most 20 in a second')
+    // Players use the rate limiter instead, which allows the burst that follows a network stall.
+    if (!feed.countMessage(this.#deps.runtime.monotonicNowMs()) && feed.playerId === undefined)
+      return feed.close(CLOSE.tooManyMessages, 'too many messages; send at most 20 per second')
     if (!this.#needsToken(feed.caller)) return this.#handle(feed, text)
-    if (feed.proof) return feed.proof.then(() => this.#handle(feed, text))
-    const token = readToken(text)
-    if (token === undefined) return feed.close(CLOSE.unauthorized, 'the first message has to be a token')
-    feed.proof = this.#authenticate(feed, token)
-    return feed.proof
+    if (feed.authentication) return feed.authentication.then(() => this.#handle(feed, text))
+    const token = parseTokenMessage(text)
+    if (token === undefined) return feed.close(CLOSE.unauthorized, 'the first message must be a token')
+    feed.authentication = this.#authenticate(feed, token)
+    return feed.authentication
   }
 
   #handle(feed: Feed, text: string): void | Promise<void> {
@@ -229,50 +230,50 @@ export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
         return this.#watch(feed, message.players)
       default:
         if (feed.caller.kind === 'operator' && feed.caller.readOnly)
-          return feed.close(CLOSE.forbidden, 'this token can only read')
+          return feed.close(CLOSE.forbidden, 'a read-only token cannot write scores')
         feed.score = feed.score && !('metadata' in message) ? { ...feed.score, ...message } : message
         return this.#storeScore(feed)
     }
   }
 
-  /** Closes the feed, and returns false, if its player is over the rate limit. */
+  /** Charges the player's rate limit. If it is exceeded, closes the feed and returns false. */
   #charge(feed: Feed, units: number): boolean {
-    if (feed.playerId === undefined || this.#parts.rateLimiter.tryCharge(feed.playerId, units)) return true
+    if (feed.playerId === undefined || this.#deps.rateLimiter.tryCharge(feed.playerId, units)) return true
     feed.close(CLOSE.tooManyMessages, RATE_LIMIT_EXCEEDED)
     return false
   }
 
-  /** Strangers must not take the places of players: the first one without a token goes. */
+  /** Evicts the oldest unauthenticated feed, so that anonymous connections cannot lock out players. */
   #closeUnauthenticated(): boolean {
     const first = this.#feeds.values().find(({ caller }) => this.#needsToken(caller))
-    // Not as unauthorized: its token may be on its way.
-    if (first) this.#evict(first, CLOSE.restart, 'this server is full: connect to another one')
+    // Use a retryable close code, because the client's token may be in flight.
+    if (first) this.#evict(first, CLOSE.restart, 'the server is full; connect to another server')
     return first !== undefined
   }
 
   #needsToken(caller: Caller): boolean {
-    return this.#parts.identify !== undefined && caller.kind === 'anonymous'
+    return this.#deps.identify !== undefined && caller.kind === 'anonymous'
   }
 
   async #authenticate(feed: Feed, token: string): Promise<void> {
-    const { identify } = this.#parts
+    const { identify } = this.#deps
     if (!identify) return
     try {
       const caller = await identify(token)
       if (caller.kind !== 'player' && caller.kind !== 'operator')
-        throw new RequestRejectedError('unauthorized', 'the token is not one of a player')
+        throw new RequestRejectedError('unauthorized', 'A player or operator token is required.')
       const isNew = this.#needsToken(feed.caller)
-      if (isNew && caller.kind === 'player') this.#parts.rateLimiter.charge(caller.userId, 1)
-      const session = await this.#inTime((deadline) => this.#find(feed.sessionId, caller, deadline))
+      if (isNew && caller.kind === 'player') this.#deps.rateLimiter.charge(caller.userId, 1)
+      const session = await this.#withTimeout((deadline) => this.#find(feed.sessionId, caller, deadline))
       feed.caller = caller
       if (isNew && feed.isOpen) this.#follow(feed, session)
     } catch (error) {
       const code = problemCode(error)
       if (code === 'internal') throw error
-      if (code === 'session_not_found') feed.close(CLOSE.sessionNotFound, 'there is no such session')
-      else if (code === 'unauthorized') feed.close(CLOSE.unauthorized, 'the token is refused')
+      if (code === 'session_not_found') feed.close(CLOSE.sessionNotFound, 'session not found')
+      else if (code === 'unauthorized') feed.close(CLOSE.unauthorized, 'the token was rejected')
       else if (code === 'rate_limited') feed.close(CLOSE.tooManyMessages, RATE_LIMIT_EXCEEDED)
-      else feed.close(CLOSE.restart, 'the token could not be checked: try again')
+      else feed.close(CLOSE.restart, 'the token could not be verified; try again')
     }
   }
 
@@ -282,39 +283,39 @@ export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
     try {
       if (players === 'all') {
         const best = await this.#best()
-        this.#watched.show(
+        this.#watched.sendSnapshot(
           feed,
           best.map(({ id, state }) => [id, state]),
         )
       } else
-        this.#watched.show(
+        this.#watched.sendSnapshot(
           feed,
-          await this.#withContext((context) => this.#parts.players.read(players, context)),
+          await this.#withContext((context) => this.#deps.players.read(players, context)),
         )
     } catch (error) {
-      // The next poll brings them.
-      this.#logStoreFailure('the watched players could not be read', error)
+      // The next poll will send these players.
+      this.#logStoreFailure('failed to read watched players', error)
     }
   }
 
-  /** Read after the call: a client that has just come has missed the changes before it. */
-  #best(): ReturnType<Pick<PlayerService, 'write' | 'read' | 'best'>['best']> {
-    this.#ranking ??= this.#readRanking()
-    return this.#ranking
+  /** The read must start after this call, or it could miss changes made before the client subscribed. */
+  #best(): ReturnType<PlayerService['best']> {
+    this.#nextLeaderboard ??= this.#readLeaderboard()
+    return this.#nextLeaderboard
   }
 
-  async #readRanking(): ReturnType<Pick<PlayerService, 'write' | 'read' | 'best'>['best']> {
-    const { players, runtime } = this.#parts
-    const waitMs = Math.max(0, this.#rankedAtMs + RANKING_INTERVAL_MS - runtime.monotonicNowMs())
+  async #readLeaderboard(): ReturnType<PlayerService['best']> {
+    const { players, runtime } = this.#deps
+    const waitMs = Math.max(0, this.#leaderboardReadAtMs + LEADERBOARD_INTERVAL_MS - runtime.monotonicNowMs())
     await runtime.sleep(waitMs, this.#stop.signal)
-    this.#ranking = undefined
-    this.#rankedAtMs = runtime.monotonicNowMs()
+    this.#nextLeaderboard = undefined
+    this.#leaderboardReadAtMs = runtime.monotonicNowMs()
     return this.#withContext((context) => players.best(MAX_BEST_PLAYERS, context))
   }
 
-  /** One write at a time, so that the newest score is the last one. A failed write is repeated as long as the client is there. */
+  /** Writes one score at a time, so the latest is written last. Retries while the client is connected. */
   async #storeScore(feed: Feed): Promise<void> {
-    const userId = this.#sessions.activeUserOf(feed)
+    const userId = this.#sessions.activeUserId(feed)
     if (feed.isStoring || userId === undefined) return
     feed.isStoring = true
     while (feed.score) {
@@ -323,63 +324,63 @@ export class LiveFeeds implements Omit<NewsReader, 'sessionsMoved'> {
       const order = write === undefined ? {} : { order: { sessionId: feed.sessionId, number: write } }
       try {
         const { supersededBy } = await this.#withContext((context) =>
-          this.#parts.players.write(userId, { ...updateIn(message), ...order }, context),
+          this.#deps.players.write(userId, { ...toPlayerUpdate(message), ...order }, context),
         )
         if (feed.score === message) feed.score = undefined
         if (write !== undefined) feed.send('saved', savedMessage(write, supersededBy))
       } catch (error) {
-        this.#logStoreFailure('a score is not stored yet', error)
-        // The client sends it again, to another server.
+        this.#logStoreFailure('failed to save a score', error)
+        // The client will resend the score after it reconnects.
         if (!feed.isOpen || this.#stop.signal.aborted) break
-        await this.#parts.runtime.sleep(ROUND_MS, this.#stop.signal)
+        await this.#deps.runtime.sleep(TICK_MS, this.#stop.signal)
       }
     }
     feed.isStoring = false
   }
 
-  // --- what happens without the clients
+  // --- Background tasks
 
-  #round(): void {
-    const nowMs = this.#parts.runtime.monotonicNowMs()
-    const wallMs = this.#parts.runtime.wallNowMs()
+  #tick(): void {
+    const nowMs = this.#deps.runtime.monotonicNowMs()
+    const wallMs = this.#deps.runtime.wallNowMs()
     for (const feed of this.#feeds) {
       if (hasTokenEnded(feed.caller, wallMs))
-        feed.close(CLOSE.unauthorized, 'the token has ended: send a new one in time')
-      if (feed.isOpen) guardSocket(this.#parts.runtime, feed, () => feed.tick(nowMs))
+        feed.close(CLOSE.unauthorized, 'the token expired or was revoked; use a new one')
+      if (feed.isOpen) guardSocket(this.#deps.runtime, feed, () => feed.tick(nowMs))
     }
     this.#sessions.tick(nowMs)
   }
 
-  async #lookAtPlayers(): Promise<void> {
-    const nowMs = this.#parts.runtime.monotonicNowMs()
+  async #pollPlayers(): Promise<void> {
+    const nowMs = this.#deps.runtime.monotonicNowMs()
     if (!this.#watched.hasWatchers || nowMs < this.#pollPlayersAtMs) return
     this.#pollPlayersAtMs = nowMs + PLAYERS_POLL_INTERVAL_MS
     try {
       if (this.#watched.isAllWatched)
         for (const { id, state } of await this.#best()) this.#watched.changed(id, state)
-      const names = this.#watched.names
-      if (this.#nextPlayer >= names.length) this.#nextPlayer = 0
-      const some = names.slice(this.#nextPlayer, this.#nextPlayer + MAX_PLAYERS_PER_LOOK)
-      this.#nextPlayer += some.length
-      const states = await this.#withContext((context) => this.#parts.players.read(some, context))
+      const watchedIds = this.#watched.watchedIds
+      if (this.#pollCursor >= watchedIds.length) this.#pollCursor = 0
+      const batch = watchedIds.slice(this.#pollCursor, this.#pollCursor + MAX_PLAYERS_PER_POLL)
+      this.#pollCursor += batch.length
+      const states = await this.#withContext((context) => this.#deps.players.read(batch, context))
       for (const [id, state] of states) this.#watched.changed(id, state)
     } catch (error) {
-      this.#logStoreFailure('the watched players could not be read', error)
+      this.#logStoreFailure('failed to read watched players', error)
     }
   }
 
-  /** Rethrows a bug, which a retry would only hide. */
+  /** Logs a store failure. Unexpected errors are rethrown, because retrying would hide the bug. */
   #logStoreFailure(message: string, error: unknown): void {
     if (problemCode(error) === 'internal') throw error
-    this.#parts.log.debug(message, { error: errorMessage(error) })
+    this.#deps.log.debug(message, { error: errorMessage(error) })
   }
 
   #withContext<T>(work: (context: RequestContext) => Promise<T>): Promise<T> {
-    const { runtime, log } = this.#parts
-    return this.#inTime((deadline) => work({ requestId: runtime.newId(), deadline, log }))
+    const { runtime, log } = this.#deps
+    return this.#withTimeout((deadline) => work({ requestId: runtime.newId(), deadline, log }))
   }
 
-  #inTime<T>(work: (deadline: Deadline) => Promise<T>): Promise<T> {
-    return withDeadline(this.#parts.runtime, CALL_TIMEOUT_MS, work)
+  #withTimeout<T>(work: (deadline: Deadline) => Promise<T>): Promise<T> {
+    return withDeadline(this.#deps.runtime, CALL_TIMEOUT_MS, work)
   }
 }

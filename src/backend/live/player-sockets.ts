@@ -1,6 +1,8 @@
 import type { Feed } from './feed.ts'
 
-/** Enough for several devices and tabs, and for broken connections that the server has not noticed yet. */
+/**
+ * This allows for several devices and tabs, plus dropped connections that the server has not detected yet.
+ */
 export const MAX_SOCKETS_PER_PLAYER = 8
 
 /** The open feeds of each player on this server, oldest first. */

@@ -7,49 +7,54 @@ import { playerRequest } from '../api/schemas/player.ts'
 import { userId } from '../api/schemas/session.ts'
 
 /**
- * The messages of a live feed. What the server sends is always a whole present state, so a client needs no history: after a
- * break it gets what is true now. docs/client.md describes all of them.
+ * The live feed protocol, which is documented in docs/client.md. The server always sends complete state
+ * instead of deltas, so a client that reconnects does not need the messages it missed.
  */
 
-/** Why a server closes a feed. Codes from 4000 on are ours: 4000 plus the HTTP status that fits. */
+/** WebSocket close codes. Application codes are 4000 plus the matching HTTP status. */
 export const CLOSE = {
-  /** The session has ended, and the client knows it. */
+  /** The session has ended, and its final state has been sent. */
   ended: 1000,
-  /** The server is stopping or full. Any other one goes on with the feed. */
+  /** The server is shutting down or full. The client can reconnect to any other server. */
   restart: 1012,
-  /** The client does not read what it gets. */
+  /** The client is not reading its messages fast enough. */
   slow: 1013,
   invalid: 4400,
   unauthorized: 4401,
-  /** The token can only read. */
+  /** The token is read-only. */
   forbidden: 4403,
   sessionNotFound: 4404,
-  /** The player has opened too many newer sockets. A client that reconnects would evict one of those. */
+  /**
+   * The player has opened too many newer sockets. The client must not reconnect, or it would evict one of
+   * them.
+   */
   replaced: 4409,
   tooManyMessages: 4429,
 } as const
 
-/** Tokens of login services and a player's metadata fit. */
+/** This is large enough for a login service's token or a player's metadata. */
 export const MAX_MESSAGE_BYTES = 16 * 1024
 export const MAX_WATCHED_PLAYERS = 100
 
-const WRITE_NUMBER = `must be a whole number from 0 to ${Number.MAX_SAFE_INTEGER}`
+const WRITE_NUMBER_ERROR = `must be an integer from 0 to ${Number.MAX_SAFE_INTEGER}`
 
 const writeNumber = z
-  .bigint(WRITE_NUMBER)
-  .refine((value) => value >= 0n && value <= Number.MAX_SAFE_INTEGER, WRITE_NUMBER)
+  .bigint(WRITE_NUMBER_ERROR)
+  .refine((value) => value >= 0n && value <= Number.MAX_SAFE_INTEGER, WRITE_NUMBER_ERROR)
   .transform(Number)
 
-/** Authenticates the client, and renews its token before the last one expires. */
+/** Authenticates the client. The client sends it again with a new token before the current one expires. */
 const tokenMessage = z.object({ type: z.literal('token'), token: z.string('must be a string') })
 
 const clientMessage = z.discriminatedUnion(
   'type',
   [
     tokenMessage,
-    /** The player's own score. `write` grows from message to message and returns once the score is stored. */
+    /**
+     * Sets the player's score. `write` is a sequence number, which the server echoes once the score is saved.
+     */
     playerRequest.extend({ type: z.literal('score'), write: writeNumber.optional() }),
-    /** The players whose scores the client wants, in place of those before. */
+    /** Replaces the list of players that the client watches. */
     z.object({
       type: z.literal('watch'),
       players: z.union(
@@ -66,10 +71,10 @@ const clientMessage = z.discriminatedUnion(
 export type ClientMessage = z.infer<typeof clientMessage>
 export type ScoreMessage = Extract<ClientMessage, { type: 'score' }>
 
-/** RFC 6455 allows 123 bytes. Reasons never quote the client's input, so they are ASCII. */
+/** RFC 6455 limits a close reason to 123 bytes. Our reasons never quote client input, so they are ASCII. */
 const MAX_REASON_LENGTH = 123
 
-/** An invalid message comes with the reason for closing its socket. */
+/** Parses a client message. For an invalid message, it returns the reason to close the socket with. */
 export function readClientMessage(text: string): ClientMessage | { type: 'invalid'; reason: string } {
   const { data, error } = clientMessage.safeParse(parseBigIntJson(text))
   if (data) return data
@@ -79,16 +84,19 @@ export function readClientMessage(text: string): ClientMessage | { type: 'invali
   return { type: 'invalid', reason: reason.slice(0, MAX_REASON_LENGTH) }
 }
 
-/** Reads the first message of an unauthenticated client, without the far more expensive exact parsing of numbers. */
-export function readToken(text: string): string | undefined {
+/**
+ * Parses an unauthenticated client's first message. It skips exact integer parsing, which is much more
+ * expensive.
+ */
+export function parseTokenMessage(text: string): string | undefined {
   return tokenMessage.safeParse(tryParseJson(text)).data?.token
 }
 
-export function updateIn(message: ScoreMessage): PlayerUpdate {
+export function toPlayerUpdate(message: ScoreMessage): PlayerUpdate {
   return { score: message.score, metadata: 'metadata' in message ? { text: message.metadata } : 'keep' }
 }
 
-/** `url` is where players reach a server of the session's region. */
+/** `url` is the address that players use to reach the session's region. */
 export function sessionMessage(session: Session, url: string | undefined): string {
   return JSON.stringify({
     type: 'session',
@@ -103,19 +111,19 @@ export function sessionMessage(session: Session, url: string | undefined): strin
   })
 }
 
-/** Players by id, each as `GET /game/players/{id}` answers it. */
-export type PlayerTexts = ReadonlyMap<string, string>
+/** Maps player IDs to their JSON, in the format of `GET /game/players/{id}`. */
+export type SerializedPlayers = ReadonlyMap<string, string>
 
 export interface PlayersMessage {
-  readonly players: PlayerTexts
+  readonly players: SerializedPlayers
   readonly text: string
 }
 
-/** Ten thousand clients that do not read must not take much memory: so messages are small. */
-const MAX_PLAYERS_LENGTH = 16 * 1024
+/** Messages are kept small to limit memory use when thousands of clients stop reading. */
+const MAX_PLAYERS_MESSAGE_LENGTH = 16 * 1024
 
-/** As many messages as it takes. */
-export function playersMessages(players: PlayerTexts): PlayersMessage[] {
+/** Splits the players into as many messages as the size limit requires. */
+export function playersMessages(players: SerializedPlayers): PlayersMessage[] {
   const messages: PlayersMessage[] = []
   let batch = new Map<string, string>()
   let length = 0
@@ -125,7 +133,7 @@ export function playersMessages(players: PlayerTexts): PlayersMessage[] {
     length = 0
   }
   for (const [id, text] of players) {
-    if (batch.size > 0 && length + text.length > MAX_PLAYERS_LENGTH) finish()
+    if (batch.size > 0 && length + text.length > MAX_PLAYERS_MESSAGE_LENGTH) finish()
     batch.set(id, text)
     length += text.length
   }

@@ -2,26 +2,32 @@ import type { Runtime } from '../../base/runtime-port.ts'
 import type { PlayerState } from '../players/player.ts'
 import { playerJson } from '../api/schemas/player.ts'
 import type { Feed } from './feed.ts'
-import { Paced } from './paced.ts'
+import { Throttle } from './throttle.ts'
 import { playersMessages } from './protocol.ts'
 
-/** Changes of this time go out together. */
-const BATCH_MS = 50
+/** Changes within this interval are sent as one batch. */
+const BATCH_INTERVAL_MS = 50
 const MAX_PLAYERS_PER_MESSAGE = 100
-const MAX_REMEMBERED = 10_000
+const MAX_TRACKED_PLAYERS = 10_000
 
-/** Tells feeds of the players that they watch: each change once, and never an older state after a newer one. */
+/**
+ * Sends player updates to the feeds that watch them. Each change is broadcast once, and an older state never
+ * follows a newer one.
+ */
 export class WatchedPlayers {
   readonly #watchers = new Map<string, Set<Feed>>()
   readonly #watchingAll = new Set<Feed>()
-  readonly #namesOf = new Map<Feed, readonly string[]>()
-  /** The newest states that any watcher has got, latest last. `isForAll`: all have got them, or will with the next message. */
-  readonly #newest = new Map<string, { readonly timestamp: bigint; readonly isForAll: boolean }>()
+  readonly #idsByFeed = new Map<Feed, readonly string[]>()
+  /**
+   * The newest timestamp sent for each player, least recently updated first. `isBroadcast` is true if every
+   * watcher has received that state or will receive it in the next batch.
+   */
+  readonly #newest = new Map<string, { readonly timestamp: bigint; readonly isBroadcast: boolean }>()
   readonly #changed = new Map<string, string>()
-  readonly #flush: Paced
+  readonly #throttle: Throttle
 
   constructor(runtime: Runtime) {
-    this.#flush = new Paced(runtime, BATCH_MS, () => this.#tell())
+    this.#throttle = new Throttle(runtime, BATCH_INTERVAL_MS, () => this.#sendBatch())
   }
 
   get hasWatchers(): boolean {
@@ -32,76 +38,76 @@ export class WatchedPlayers {
     return this.#watchingAll.size > 0
   }
 
-  /** The players that are watched by name. */
-  get names(): readonly string[] {
+  /** The IDs of the players that are watched individually. */
+  get watchedIds(): readonly string[] {
     return [...this.#watchers.keys()]
   }
 
   watch(feed: Feed, players: 'all' | readonly string[]): void {
-    this.leave(feed)
+    this.remove(feed)
     if (players === 'all') return void this.#watchingAll.add(feed)
-    this.#namesOf.set(feed, players)
+    this.#idsByFeed.set(feed, players)
     for (const id of players) {
       const watchers = this.#watchers.get(id) ?? new Set()
       this.#watchers.set(id, watchers.add(feed))
     }
   }
 
-  leave(feed: Feed): void {
+  remove(feed: Feed): void {
     this.#watchingAll.delete(feed)
-    for (const id of this.#namesOf.get(feed) ?? []) {
+    for (const id of this.#idsByFeed.get(feed) ?? []) {
       const watchers = this.#watchers.get(id)
       watchers?.delete(feed)
       if (watchers?.size === 0) this.#watchers.delete(id)
     }
-    this.#namesOf.delete(feed)
+    this.#idsByFeed.delete(feed)
   }
 
-  /** Sends the present states to one feed that has begun to watch them. */
-  show(feed: Feed, players: Iterable<readonly [string, PlayerState]>): void {
-    const texts = new Map<string, string>()
+  /** Sends the players' current states to a feed that has just started watching them. */
+  sendSnapshot(feed: Feed, players: Iterable<readonly [string, PlayerState]>): void {
+    const serialized = new Map<string, string>()
     for (const [id, state] of players) {
       const { timestamp } = this.#newest.get(id) ?? { timestamp: -1n }
       if (timestamp > state.timestamp) continue
-      texts.set(id, playerJson(id, state))
-      // News of an earlier state may still come, or wait in `#changed`.
+      serialized.set(id, playerJson(id, state))
+      // An older state may be queued in `#changed` or arrive later. It must not be sent after this one.
       if (this.#changed.has(id)) this.changed(id, state)
-      else if (timestamp < state.timestamp) this.#note(id, state, false)
+      else if (timestamp < state.timestamp) this.#track(id, state, false)
     }
-    feed.sendPlayers(playersMessages(texts))
+    feed.sendPlayers(playersMessages(serialized))
   }
 
   changed(id: string, state: PlayerState): void {
     if (!this.#watchingAll.size && !this.#watchers.has(id)) return
-    const { timestamp, isForAll } = this.#newest.get(id) ?? { timestamp: -1n, isForAll: false }
-    if (timestamp > state.timestamp || (timestamp === state.timestamp && isForAll)) return
-    this.#note(id, state, true)
+    const { timestamp, isBroadcast } = this.#newest.get(id) ?? { timestamp: -1n, isBroadcast: false }
+    if (timestamp > state.timestamp || (timestamp === state.timestamp && isBroadcast)) return
+    this.#track(id, state, true)
     this.#changed.delete(id)
     this.#changed.set(id, playerJson(id, state))
-    this.#flush.soon()
+    this.#throttle.schedule()
   }
 
-  #note(id: string, { timestamp }: PlayerState, isForAll: boolean): void {
+  #track(id: string, { timestamp }: PlayerState, isBroadcast: boolean): void {
     this.#newest.delete(id)
-    this.#newest.set(id, { timestamp, isForAll })
+    this.#newest.set(id, { timestamp, isBroadcast })
     const [oldest] = this.#newest.keys()
-    if (this.#newest.size > MAX_REMEMBERED && oldest !== undefined) this.#newest.delete(oldest)
+    if (this.#newest.size > MAX_TRACKED_PLAYERS && oldest !== undefined) this.#newest.delete(oldest)
   }
 
-  #tell(): void {
+  #sendBatch(): void {
     const batch = new Map([...this.#changed].slice(0, MAX_PLAYERS_PER_MESSAGE))
     for (const id of batch.keys()) this.#changed.delete(id)
-    if (this.#changed.size > 0) this.#flush.soon()
+    if (this.#changed.size > 0) this.#throttle.schedule()
     if (this.#watchingAll.size > 0) {
       const messages = playersMessages(batch)
       for (const feed of this.#watchingAll) feed.sendPlayers(messages)
     }
     const byFeed = new Map<Feed, Map<string, string>>()
-    for (const [id, text] of batch)
+    for (const [id, json] of batch)
       for (const feed of this.#watchers.get(id) ?? []) {
-        const texts = byFeed.get(feed) ?? new Map<string, string>()
-        byFeed.set(feed, texts.set(id, text))
+        const serialized = byFeed.get(feed) ?? new Map<string, string>()
+        byFeed.set(feed, serialized.set(id, json))
       }
-    for (const [feed, texts] of byFeed) feed.sendPlayers(playersMessages(texts))
+    for (const [feed, serialized] of byFeed) feed.sendPlayers(playersMessages(serialized))
   }
 }

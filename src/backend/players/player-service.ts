@@ -4,7 +4,7 @@ import { nanosOfMs } from '../../mesh/crdt/hlc.ts'
 import type { PlayerState, Ranked } from './player.ts'
 import type { PlayerStore, PlayerWrite, WriteResult } from './player-store.ts'
 
-/** The players of a game, as one server writes and reads them. */
+/** Reads and writes players' scores and metadata. */
 export class PlayerService {
   readonly #store: PlayerStore
   readonly #runtime: Runtime

@@ -8,20 +8,23 @@ import type { Codec } from '../../mesh/crdt/codecs.ts'
 import { compareText, decodeWith, encodeWith } from '../../mesh/crdt/encoding.ts'
 import { MAX_NANOS, readNanos, writeNanos } from '../../mesh/crdt/hlc.ts'
 
-/** The state that one write gives a player. Never changed in place. */
+/** An immutable snapshot of a player's score and metadata. */
 export interface PlayerState {
   /** A signed 64-bit integer. */
   readonly score: bigint
-  /** Nanoseconds since 1970, from the writer's hybrid clock. */
+  /** Nanoseconds since the Unix epoch, from the writer's hybrid logical clock. */
   readonly timestamp: bigint
-  /** The canonical text of a JSON object; see `readMetadata`. */
+  /** A JSON object, serialized in canonical form by `readMetadata`. */
   readonly metadata?: string
 }
 
-/** What a write changes. */
+/** The changes that a write makes to a player. */
 export interface PlayerUpdate {
   readonly score: bigint
-  /** The canonical text, or undefined to remove it. */
+  /**
+   * 'keep' leaves the metadata unchanged. Otherwise, `text` is its new canonical JSON, or undefined to remove
+   * it.
+   */
   readonly metadata: 'keep' | { readonly text: string | undefined }
 }
 
@@ -32,27 +35,27 @@ export function isScore(score: bigint): boolean {
   return score >= MIN_SCORE && score <= MAX_SCORE
 }
 
-/** Whether a hybrid clock accepts the timestamp. */
+/** Returns true if the timestamp is within the range of the hybrid logical clock. */
 export function isTimestamp(nanos: bigint): boolean {
   return nanos >= 0n && nanos < MAX_NANOS
 }
 
-/** Orders writes by timestamp, then by score, then by metadata, so that every node picks the same one. */
+/** Orders writes by timestamp, then score, then metadata, so that every node picks the same winner. */
 export function compareStates(a: PlayerState, b: PlayerState): number {
   if (a.timestamp !== b.timestamp) return a.timestamp < b.timestamp ? -1 : 1
   if (a.score !== b.score) return a.score < b.score ? -1 : 1
   return compareText(a.metadata ?? '', b.metadata ?? '')
 }
 
-/** The last writer wins. */
+/** Merges two states. The last write wins. */
 export function laterState(a: PlayerState, b: PlayerState): PlayerState {
   return compareStates(a, b) >= 0 ? a : b
 }
 
-/** The fields as JSON without braces, since some forms of a player have more fields. */
+/** Serializes the state as JSON fields without the enclosing braces, so that callers can add more fields. */
 export function stateFields({ score, timestamp, metadata }: PlayerState): string {
-  const more = metadata === undefined ? '' : `,"metadata":${metadata}`
-  return `"score":${score},"timestamp":${timestamp}${more}`
+  const metadataField = metadata === undefined ? '' : `,"metadata":${metadata}`
+  return `"score":${score},"timestamp":${timestamp}${metadataField}`
 }
 
 const UTF8_BYTES_PER_UNIT = 3
@@ -78,26 +81,27 @@ export const playerCodec: Codec<PlayerState> = {
     }),
 }
 
-/** Other texts would break the JSON into which they are inserted. */
+/** Metadata is embedded in JSON output without escaping, so it must be valid, canonical JSON. */
 function isCanonical(text: string): boolean {
   if (text === '') return true
-  const read = readMetadata(parseBigIntJson(text) ?? null)
-  return read.ok && read.text === text
+  const result = readMetadata(parseBigIntJson(text) ?? null)
+  return result.ok && result.text === text
 }
 
-// --- ids
+// --- Player IDs
 
-/** In UTF-8. An id with its prefix is a key of the mesh, which has at most 256 bytes. */
+/** The limit in UTF-8 bytes. The ID plus a prefix must fit in a mesh key, which is limited to 256 bytes. */
 const MAX_PLAYER_ID_BYTES = 200
 
-// oxlint-disable-next-line no-control-regex -- control characters are what is looked for
-const CONTROL = /[\u0000-\u001f\u007f-\u009f]/
+// oxlint-disable-next-line no-control-regex -- this pattern is meant to match control characters
+const CONTROL_CHARACTER = /[\u0000-\u001f\u007f-\u009f]/
 
-/** Why an id is invalid, as a phrase after its name; undefined if it is valid. */
+/** Returns a validation message such as "must not be empty", or undefined if the ID is valid. */
 export function playerIdFault(id: string): string | undefined {
   if (id === '') return 'must not be empty'
-  if (!id.isWellFormed() || CONTROL.test(id)) return 'must be text without control characters'
-  return utf8Length(id) > MAX_PLAYER_ID_BYTES ? `has at most ${MAX_PLAYER_ID_BYTES} bytes` : undefined
+  if (!id.isWellFormed() || CONTROL_CHARACTER.test(id))
+    return 'must not contain control characters or lone surrogates'
+  return utf8Length(id) > MAX_PLAYER_ID_BYTES ? `must be at most ${MAX_PLAYER_ID_BYTES} bytes` : undefined
 }
 
 function utf8Length(text: string): number {
@@ -109,23 +113,23 @@ function utf8Length(text: string): number {
   return bytes
 }
 
-// --- metadata
+// --- Metadata
 
-/** UTF-16 units of the canonical text. */
+/** The maximum length of the canonical JSON, in UTF-16 code units. */
 export const MAX_METADATA_LENGTH = 4096
 export const MAX_METADATA_DEPTH = 8
 
-export type ReadMetadata =
+export type MetadataResult =
   | { readonly ok: true; readonly text: string | undefined }
   | { readonly ok: false; readonly detail: string }
 
 /**
- * Reads the application's data about a player, a JSON object. Its canonical text has sorted names and no white space, so
- * equal metadata are equal texts on every node. An empty object counts as no metadata.
+ * Validates a player's metadata and serializes it in canonical form, with sorted keys and no whitespace, so
+ * that equal objects produce the same string on every node. An empty object means no metadata.
  */
-export function readMetadata(value: BigIntJson): ReadMetadata {
+export function readMetadata(value: BigIntJson): MetadataResult {
   if (!isBigIntObject(value)) return { ok: false, detail: 'must be a JSON object' }
-  const text = canonical(value, 0)
+  const text = toCanonicalJson(value, 0)
   if (text === undefined) {
     return {
       ok: false,
@@ -133,50 +137,53 @@ export function readMetadata(value: BigIntJson): ReadMetadata {
     }
   }
   if (text.length > MAX_METADATA_LENGTH) {
-    return { ok: false, detail: `has ${text.length} characters; at most ${MAX_METADATA_LENGTH} are kept` }
+    return {
+      ok: false,
+      detail: `must be at most ${MAX_METADATA_LENGTH} characters of JSON, but is ${text.length}`,
+    }
   }
   return { ok: true, text: text === '{}' ? undefined : text }
 }
 
-function canonical(value: BigIntJson, depth: number): string | undefined {
+function toCanonicalJson(value: BigIntJson, depth: number): string | undefined {
   if (typeof value === 'bigint') return String(value)
   if (typeof value === 'number') return Number.isFinite(value) ? JSON.stringify(value) : undefined
   if (typeof value === 'string') return value.isWellFormed() ? JSON.stringify(value) : undefined
   if (value === null || typeof value === 'boolean') return String(value)
   if (depth >= MAX_METADATA_DEPTH) return undefined
   if (!isBigIntObject(value)) {
-    const items = value.map((item) => canonical(item, depth + 1))
+    const items = value.map((item) => toCanonicalJson(item, depth + 1))
     return items.includes(undefined) ? undefined : `[${items.join(',')}]`
   }
   const fields = Object.keys(value)
     .sort(compareText)
     .map((name) => {
-      const text = canonical(value[name] ?? null, depth + 1)
+      const text = toCanonicalJson(value[name] ?? null, depth + 1)
       return text === undefined || !name.isWellFormed() ? undefined : `${JSON.stringify(name)}:${text}`
     })
   return fields.includes(undefined) ? undefined : `{${fields.join(',')}}`
 }
 
-// --- ranking
+// --- Ranking
 
 export interface Ranked {
-  /** From 1. Equal scores share a rank, and the following ranks are skipped. */
+  /** Ranks start at 1. Tied players share a rank, and the next rank is skipped (1, 2, 2, 4). */
   readonly rank: number
   readonly id: string
   readonly state: PlayerState
 }
 
-/** The best `limit` players by score. Of equal scores the earlier one comes first. */
+/** Returns the top `limit` players by score. In a tie, the earlier write comes first. */
 export function leaderboard(players: Iterable<readonly [string, PlayerState]>, limit: number): Ranked[] {
-  const best = [...players].sort(([idA, a], [idB, b]) => {
+  const sorted = [...players].sort(([idA, a], [idB, b]) => {
     if (a.score !== b.score) return a.score > b.score ? -1 : 1
     if (a.timestamp !== b.timestamp) return a.timestamp < b.timestamp ? -1 : 1
     return compareText(idA, idB)
   })
   const ranked: Ranked[] = []
-  for (const [index, [id, state]] of best.slice(0, limit).entries()) {
-    const before = ranked.at(-1)
-    const rank = before?.state.score === state.score ? before.rank : index + 1
+  for (const [index, [id, state]] of sorted.slice(0, limit).entries()) {
+    const previous = ranked.at(-1)
+    const rank = previous?.state.score === state.score ? previous.rank : index + 1
     ranked.push({ rank, id, state })
   }
   return ranked

@@ -1,14 +1,14 @@
 import { every, type Runtime, withDeadline, within } from '../../base/runtime-port.ts'
 import type { SessionStore } from './ports.ts'
 
-const REFRESH_MS = 10_000
+const REFRESH_INTERVAL_MS = 10_000
 const COUNT_DEADLINE_MS = 5_000
-/** A heartbeat waits no longer for a new count. */
-const LATEST_WITHIN_MS = 1_000
-/** Lets the writes of a burst finish before they are counted, and limits the load that a full region puts on the store. */
+/** How long a heartbeat waits for a fresh count. */
+const LATEST_TIMEOUT_MS = 1_000
+/** This delay lets a burst of writes finish first. It also limits how often a full region is recounted. */
 const EXTRA_REFRESH_DELAY_MS = 1_000
 
-/** The number of active sessions of a region, refreshed periodically for metrics and placement. */
+/** Caches a region's active session count for metrics and placement, and refreshes it periodically. */
 export class ActiveCount {
   readonly #store: SessionStore
   readonly #runtime: Runtime
@@ -19,7 +19,7 @@ export class ActiveCount {
   #countedAtMs = 0
   #added = 0
   #baseline = { count: 0, added: 0 }
-  /** Sequence numbers order overlapping counts, because the wall clock can be set back. */
+  /** Overlapping counts are ordered by sequence number, because the wall clock can move backward. */
   #lastStarted = 0
   #lastApplied = 0
   #isRefreshPending = false
@@ -30,17 +30,20 @@ export class ActiveCount {
     this.#region = region
   }
 
-  /** Undefined if the last count failed, and before the first one. */
+  /** The current count. It is undefined before the first refresh and after a failed one. */
   get current(): number | undefined {
     return this.#count
   }
 
-  /** When the last successful count began, by the wall clock. */
+  /** The wall clock time at which the last successful refresh started. */
   get countedAtMs(): number {
     return this.#countedAtMs
   }
 
-  /** The last successful count, and the sessions that were created by this server or moved here since that count began. */
+  /**
+   * The last successful count, and the number of sessions that this server has created or moved here since
+   * that refresh started.
+   */
   get baseline(): { readonly count: number; readonly addedSince: number } {
     return { count: this.#baseline.count, addedSince: this.#added - this.#baseline.added }
   }
@@ -49,7 +52,7 @@ export class ActiveCount {
     this.#added += sessions
   }
 
-  /** Schedules an extra count, unless one is pending. Never rejects. */
+  /** Schedules an extra refresh unless one is already pending. It never rejects. */
   async refreshSoon(): Promise<void> {
     if (this.#isRefreshPending) return
     this.#isRefreshPending = true
@@ -63,7 +66,7 @@ export class ActiveCount {
       this.#runtime,
       this.#stop.signal,
       () => this.refresh(),
-      () => REFRESH_MS,
+      () => REFRESH_INTERVAL_MS,
     )
   }
 
@@ -72,14 +75,17 @@ export class ActiveCount {
     await this.#loop
   }
 
-  /** Counts anew; the last count if that takes long. Main adds its own starts to a count, and would miss those since an old one. */
+  /**
+   * Returns a fresh count, or the previous one if the refresh is slow. The main server adds the starts it
+   * places to each count it receives, so a stale count would miss earlier starts.
+   */
   async latest(): Promise<number | undefined> {
     try {
-      await withDeadline(this.#runtime, LATEST_WITHIN_MS, (deadline) =>
-        within(deadline, 'the count of active sessions', this.refresh()),
+      await withDeadline(this.#runtime, LATEST_TIMEOUT_MS, (deadline) =>
+        within(deadline, 'counting active sessions', this.refresh()),
       )
     } catch {
-      // The count goes on, for the next heartbeat.
+      // The refresh continues in the background, and the next heartbeat can use its result.
     }
     return this.#count
   }
@@ -88,20 +94,20 @@ export class ActiveCount {
     const startedAtMs = this.#runtime.wallNowMs()
     const added = this.#added
     const sequence = ++this.#lastStarted
-    // A heartbeat may have begun another count, which ended first.
-    const isLate = () => sequence < this.#lastApplied
+    // A heartbeat may have started a newer refresh that finished first.
+    const isStale = () => sequence < this.#lastApplied
     try {
       const count = await withDeadline(this.#runtime, COUNT_DEADLINE_MS, (deadline) =>
         this.#store.countActive(this.#region, deadline),
       )
-      if (isLate()) return
+      if (isStale()) return
       this.#lastApplied = sequence
       this.#baseline = { count, added }
       this.#count = count
       this.#countedAtMs = startedAtMs
     } catch {
-      // /ready and every request report an unreachable store.
-      if (!isLate()) this.#count = undefined
+      // There is no need to log this: /ready and failed requests already report an unreachable store.
+      if (!isStale()) this.#count = undefined
     }
   }
 }

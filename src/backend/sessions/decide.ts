@@ -9,27 +9,30 @@ import {
 } from './session.ts'
 
 /**
- * The decisions about sessions, as pure functions of what the store holds. A store loads the state, decides here, and
- * writes the result in one atomic step. `expiryNowMs` is the time by which expiry is judged: the time of the command minus
- * the clock doubt.
+ * The session state machine, as pure functions. A store loads the current state, calls one of these
+ * functions, and writes the result atomically. Expiry is checked against `expiryNowMs`, which is the
+ * command's time minus the clock uncertainty.
  */
 
-/** A start as a server receives it. */
+/** A request to start a session. */
 export interface StartRequest {
-  /** Names the session and makes the start repeatable: a retry carries the same id. */
+  /** The ID of the session to create. A retry sends the same ID, which makes the start idempotent. */
   readonly sessionId: string
   readonly userId: string
   /**
-   * 'elsewhere' when the id came with the request, 'here' when this server generated or derived it. The store checks that
-   * an id from elsewhere does not belong to another user's session.
+   * 'here' if this server generated or derived the ID, and 'elsewhere' if it came with the request. In that
+   * case, the store verifies that the ID does not belong to another user's session.
    */
   readonly idFrom: 'here' | 'elsewhere'
   /**
-   * True when the same start may have been tried before: it has an idempotency key, or another server was asked first. A
-   * start that is certainly new may be written without a read where no other session can conflict with it.
+   * True if this start may be a retry, because it has an idempotency key or was sent to another server first.
+   * If it is false and no other session can conflict, the store may write without reading first.
    */
   readonly mayRepeat: boolean
-  /** The region has no free slot: the start may return an existing session, and throws `RegionFullError` instead of creating one. */
+  /**
+   * True if the region is full. The start can still return an existing session, but it throws
+   * `RegionFullError` instead of creating one.
+   */
   readonly existingOnly?: boolean
 }
 
@@ -38,30 +41,30 @@ export interface StartCommand extends StartRequest {
   readonly nowMs: number
 }
 
-/** A session with the time of its last keep-alive, if there was one. */
+/** A session and the time of its last keep-alive, if any. */
 export interface Seen<S extends Session = Session> {
   readonly session: S
   readonly lastSeenMs?: number
 }
 
-/** What the store holds about the user at the moment of the decision. */
+/** The stored sessions that determine the outcome of a start. */
 export interface StartSituation {
-  /** The session with the command's own id. */
+  /** The session that has the ID in the command, if it already exists. */
   readonly own: Seen | undefined
-  /** The session in the user's slot. */
+  /** The user's current active session. */
   readonly active: Seen<ActiveSession> | undefined
 }
 
 type StartDecision =
-  /** `ends`: the session that leaves the slot in the same step. */
+  /** `ends` is the user's previous session, which ends in the same atomic write. */
   | { readonly kind: 'create'; readonly session: ActiveSession; readonly ends?: EndedSession }
   | { readonly kind: 'repeat'; readonly session: Session }
-  /** The start is a repeat and its session has expired: the session ends in this step. */
+  /** The start is a retry, but its session has expired and must be marked as ended. */
   | { readonly kind: 'expire'; readonly session: EndedSession }
   | { readonly kind: 'resume'; readonly session: ActiveSession }
   | { readonly kind: 'reject'; readonly session: ActiveSession }
 
-/** The outcome that the caller receives for each decision that returns a session. */
+/** Maps each successful start decision to the outcome that the caller sees. */
 export const START_OUTCOMES = {
   create: 'created',
   repeat: 'repeated',
@@ -69,14 +72,17 @@ export const START_OUTCOMES = {
   resume: 'resumed',
 } as const
 
-/** The own session comes before the slot: a retry never conflicts with its first attempt, even after the session's end. */
+/**
+ * Checks for a retry before applying the policy, so that a retry never conflicts with its first attempt, even
+ * if that session has already ended.
+ */
 export function decideStart(
   { own, active }: StartSituation,
   command: StartCommand,
   expiryNowMs: number,
   rules: SessionRules,
 ): StartDecision {
-  assert(isUserId(command.userId), 'a start carries a well-formed user id')
+  assert(isUserId(command.userId), 'a start must have a valid user ID')
   if (own) {
     const expired = expireIfDue(own, expiryNowMs, rules)
     return expired ? { kind: 'expire', session: expired } : { kind: 'repeat', session: own.session }
@@ -95,7 +101,7 @@ function newSession({ sessionId, userId, region, nowMs, existingOnly }: StartCom
   return { sessionId, userId, region, startedAtMs: nowMs, status: 'active', epoch: 0, version: 1 }
 }
 
-/** An exit is never earlier than the start, even if two servers' clocks disagree. */
+/** The exit time is never earlier than the start time, even if server clocks disagree. */
 function exitSession(session: ActiveSession, nowMs: number): EndedSession {
   return {
     ...session,
@@ -107,24 +113,26 @@ function exitSession(session: ActiveSession, nowMs: number): EndedSession {
 
 type ExitDecision =
   | { readonly kind: 'end'; readonly session: EndedSession }
-  /** The session had expired before the exit came. */
+  /** The session expired before the exit request arrived. */
   | { readonly kind: 'expire'; readonly session: EndedSession }
   | { readonly kind: 'repeat'; readonly session: EndedSession }
 
-/** The outcome that the caller receives for each decision. An expired session had ended before the exit. */
+/**
+ * Maps each exit decision to the outcome that the caller sees. An expired session counts as already ended.
+ */
 export const EXIT_OUTCOMES = { end: 'ended', expire: 'repeated', repeat: 'repeated' } as const
 
 export function decideExit(
-  seen: Seen,
+  tracked: Seen,
   nowMs: number,
   expiryNowMs: number,
   rules: SessionRules,
 ): ExitDecision {
-  if (!isActive(seen)) return { kind: 'repeat', session: asEnded(seen.session) }
-  const expired = expireIfDue(seen, expiryNowMs, rules)
+  if (!isActive(tracked)) return { kind: 'repeat', session: asEnded(tracked.session) }
+  const expired = expireIfDue(tracked, expiryNowMs, rules)
   return expired
     ? { kind: 'expire', session: expired }
-    : { kind: 'end', session: exitSession(seen.session, nowMs) }
+    : { kind: 'end', session: exitSession(tracked.session, nowMs) }
 }
 
 type KeepAliveDecision =
@@ -133,43 +141,43 @@ type KeepAliveDecision =
   | { readonly kind: 'ended'; readonly session: EndedSession }
 
 export function decideKeepAlive(
-  seen: Seen,
+  tracked: Seen,
   nowMs: number,
   expiryNowMs: number,
   rules: SessionRules,
 ): KeepAliveDecision {
-  if (!isActive(seen)) return { kind: 'ended', session: asEnded(seen.session) }
-  const expired = expireIfDue(seen, expiryNowMs, rules)
+  if (!isActive(tracked)) return { kind: 'ended', session: asEnded(tracked.session) }
+  const expired = expireIfDue(tracked, expiryNowMs, rules)
   if (expired) return { kind: 'expire', session: expired }
-  const { session, lastSeenMs = session.startedAtMs } = seen
+  const { session, lastSeenMs = session.startedAtMs } = tracked
   return { kind: 'alive', session, lastSeenMs: Math.max(lastSeenMs, nowMs) }
 }
 
 export interface MoveCommand {
-  /** The region to which the session moves. */
+  /** The destination region. */
   readonly to: string
-  /** The session moves only if it is in this region. */
+  /** If set, the session moves only if it is currently in this region. */
   readonly from?: string
   readonly nowMs: number
 }
 
 type MoveDecision =
   | { readonly kind: 'move'; readonly session: ActiveSession }
-  /** The session is there already, or has left the region `from`. */
+  /** The session is already in the destination region, or is no longer in the `from` region. */
   | { readonly kind: 'stay'; readonly session: ActiveSession }
   | { readonly kind: 'expire'; readonly session: EndedSession }
   | { readonly kind: 'ended'; readonly session: EndedSession }
 
 export function decideMove(
-  seen: Seen,
+  tracked: Seen,
   { to, from, nowMs }: MoveCommand,
   expiryNowMs: number,
   rules: SessionRules,
 ): MoveDecision {
-  if (!isActive(seen)) return { kind: 'ended', session: asEnded(seen.session) }
-  const expired = expireIfDue(seen, expiryNowMs, rules)
+  if (!isActive(tracked)) return { kind: 'ended', session: asEnded(tracked.session) }
+  const expired = expireIfDue(tracked, expiryNowMs, rules)
   if (expired) return { kind: 'expire', session: expired }
-  const { session } = seen
+  const { session } = tracked
   const { region, epoch, version, startedAtMs, lastMove } = session
   if (region === to || (from !== undefined && region !== from)) return { kind: 'stay', session }
   const atMs = Math.max(nowMs, lastMove?.atMs ?? startedAtMs)
@@ -177,32 +185,42 @@ export function decideMove(
   return { kind: 'move', session: { ...session, ...moved } }
 }
 
-/** The session, unless it belongs to another user than `owner`: to a player it does not exist then. */
-export function ownedBy(owner: string | undefined, seen: Seen | undefined): Seen | undefined {
-  return owner === undefined || seen?.session.userId === owner ? seen : undefined
+/**
+ * Returns undefined if `owner` is set and the session belongs to someone else, so that players cannot see
+ * each other's sessions.
+ */
+export function ownedBy(owner: string | undefined, tracked: Seen | undefined): Seen | undefined {
+  return owner === undefined || tracked?.session.userId === owner ? tracked : undefined
 }
 
-/** The moment at which the session expires without another keep-alive; `undefined` when sessions do not expire. */
-export function expiresAtMs(seen: Seen<ActiveSession>, rules: SessionRules): number | undefined {
+/** Returns when the session will expire without another keep-alive, or undefined if expiry is disabled. */
+export function expiresAtMs(tracked: Seen<ActiveSession>, rules: SessionRules): number | undefined {
   if (rules.ttlMs === 0) return undefined
-  const { session, lastSeenMs = 0 } = seen
+  const { session, lastSeenMs = 0 } = tracked
   return Math.max(session.startedAtMs, lastSeenMs) + rules.ttlMs
 }
 
-/** The ended session if it has expired by `expiryNowMs`. Its end is the moment of expiry, not the moment of this call. */
-export function expireIfDue(seen: Seen, expiryNowMs: number, rules: SessionRules): EndedSession | undefined {
-  if (!isActive(seen)) return undefined
-  const endMs = expiresAtMs(seen, rules)
+/**
+ * Returns the session marked as expired, or undefined if it is not due. Its end time is when the TTL ran out,
+ * not the time of this call.
+ */
+export function expireIfDue(
+  tracked: Seen,
+  expiryNowMs: number,
+  rules: SessionRules,
+): EndedSession | undefined {
+  if (!isActive(tracked)) return undefined
+  const endMs = expiresAtMs(tracked, rules)
   if (endMs === undefined || expiryNowMs < endMs) return undefined
-  const { session } = seen
+  const { session } = tracked
   return { ...session, status: 'expired', exitedAtMs: endMs, version: session.version + 1 }
 }
 
-export function isActive(seen: Seen): seen is Seen<ActiveSession> {
-  return seen.session.status === 'active'
+export function isActive(tracked: Seen): tracked is Seen<ActiveSession> {
+  return tracked.session.status === 'active'
 }
 
 function asEnded(session: Session): EndedSession {
-  assert(session.status !== 'active', 'a session that is not active has ended')
+  assert(session.status !== 'active', 'expected an ended session')
   return session
 }

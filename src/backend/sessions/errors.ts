@@ -1,43 +1,47 @@
 import { OperatingError } from '../../base/errors.ts'
 import { type ActiveSession, describeRules, type SessionRules } from './session.ts'
 
-/** The store cannot be reached, or refuses to work; nothing was written. */
+/** The store is unreachable or rejected the operation. Nothing was written. */
 export class StoreUnavailableError extends OperatingError {
   readonly code = 'store_unavailable'
 }
 
-/** A write was sent and its outcome is unknown. A retry with the same idempotency key tells it. */
+/**
+ * A write was sent but not acknowledged. A retry with the same idempotency key reveals whether it succeeded.
+ */
 export class OutcomeUnknownError extends OperatingError {
   readonly code = 'outcome_unknown'
   override readonly stateChanged = 'unknown'
 }
 
-/** The session id that came with a start belongs to another user's session. */
+/** The session ID in a start request belongs to another user's session. */
 export class SessionIdTakenError extends OperatingError {
   readonly code = 'session_id_taken'
 }
 
-/** The policy is `reject` and the user is in a session. */
+/** The user already has an active session, and the policy is `reject`. */
 export class ActiveSessionExistsError extends OperatingError {
   readonly code = 'active_session_exists'
   readonly session: ActiveSession
 
   constructor(session: ActiveSession) {
-    super(`the user is in session ${session.sessionId} in region ${session.region}; exit it first`)
+    super(
+      `The user already has an active session (${session.sessionId}) in region ${session.region}. Exit that session first.`,
+    )
     this.session = session
   }
 }
 
-/** The start needs a free slot in the region, and there is none. Nothing was written. */
+/** The region has no capacity for a new session. Nothing was written. */
 export class RegionFullError extends OperatingError {
   readonly code = 'region_full'
 
   constructor(region: string) {
-    super(`region ${region} is at capacity; send the start to the main server, or try again later`)
+    super(`Region ${region} is at capacity. Send the request to the main server, or try again later.`)
   }
 }
 
-/** A session that has ended cannot be kept alive. */
+/** The operation requires an active session, but the session has ended. */
 export class SessionEndedError extends OperatingError {
   readonly code = 'session_ended'
 }
@@ -46,11 +50,15 @@ export class SessionNotFoundError extends OperatingError {
   readonly code = 'session_not_found'
 }
 
-/** The stored data has other session rules than this server. `store` names the data. */
+/**
+ * This server's session rules differ from those saved in the store. `store` names the store in the message.
+ */
 export class DifferentRulesError extends Error {
   override readonly name = 'DifferentRulesError'
 
-  constructor(store: string, stored: SessionRules, own: SessionRules) {
-    super(`${store} keeps sessions by ${describeRules(stored)} and this server has ${describeRules(own)}`)
+  constructor(store: string, stored: SessionRules, configured: SessionRules) {
+    super(
+      `${store} uses ${describeRules(stored)}, but this server is configured with ${describeRules(configured)}`,
+    )
   }
 }

@@ -5,29 +5,32 @@ import { type Deadline, every, type Runtime, withDeadline } from '../../base/run
 import type { ExpiryQuery, ExpiryStep, ListPosition, SessionStore } from './ports.ts'
 import type { SessionRules } from './session.ts'
 
-/** Time between the expiry of a session and its sweep. Requests for the session end it sooner, and servers' clocks differ. */
+/**
+ * How long the sweep waits after a session expires, to allow for clock skew between servers. A request for
+ * the session ends it without this delay.
+ */
 export const SWEEP_GRACE_MS = 10_000
-/** Other regions get more time, because their own servers sweep them first. */
-const OTHERS_GRACE_MS = 20_000
-/** Every fourth round sweeps all regions, because the servers of a region may all be dead. */
-const ROUNDS_UNTIL_OTHERS = 4
-/** The pause between rounds, as a share of the session TTL. */
-const SHARE_OF_TTL = 1 / 4
-const SHORTEST_PAUSE_MS = 500
-const LONGEST_PAUSE_MS = 30_000
-const STEP_SIZE = 200
-const STEP_DEADLINE_MS = 5_000
+/** Other regions get a longer grace period, so that their own servers can sweep them first. */
+const REMOTE_GRACE_MS = 20_000
+/** Every fourth round also sweeps the other regions, in case one has no servers left. */
+const ROUNDS_PER_REMOTE_SWEEP = 4
+/** The interval between rounds, as a fraction of the session TTL. */
+const INTERVAL_TTL_FRACTION = 1 / 4
+const MIN_INTERVAL_MS = 500
+const MAX_INTERVAL_MS = 30_000
+const BATCH_SIZE = 200
+const BATCH_DEADLINE_MS = 5_000
 
 /**
- * Ends expired sessions that no request touches: in each round those of its own region, in some rounds those of all others.
- * Several servers may sweep one region, because the end of a session is decided once.
+ * Ends expired sessions in the background. Every round sweeps the local region, and some rounds also sweep
+ * the others. Concurrent sweeps are safe because the store ends each session only once.
  */
 export class ExpirySweep {
   readonly #store: SessionStore
   readonly #runtime: Runtime
   readonly #region: string
   readonly #ttlMs: number
-  readonly #pauseMs: number
+  readonly #intervalMs: number
   readonly #log: Logger
   readonly #random: RandomStream
   readonly #stop = new AbortController()
@@ -39,7 +42,10 @@ export class ExpirySweep {
     this.#runtime = runtime
     this.#region = region
     this.#ttlMs = rules.ttlMs
-    this.#pauseMs = Math.min(LONGEST_PAUSE_MS, Math.max(SHORTEST_PAUSE_MS, rules.ttlMs * SHARE_OF_TTL))
+    this.#intervalMs = Math.min(
+      MAX_INTERVAL_MS,
+      Math.max(MIN_INTERVAL_MS, rules.ttlMs * INTERVAL_TTL_FRACTION),
+    )
     this.#log = log
     this.#random = runtime.random('expiry-sweep')
   }
@@ -49,7 +55,7 @@ export class ExpirySweep {
       this.#runtime,
       this.#stop.signal,
       () => this.#sweep(),
-      () => between(this.#random, this.#pauseMs / 2, this.#pauseMs * 1.5),
+      () => between(this.#random, this.#intervalMs / 2, this.#intervalMs * 1.5),
     )
   }
 
@@ -61,40 +67,41 @@ export class ExpirySweep {
   async #sweep(): Promise<void> {
     this.#round += 1
     await this.#attempt(() => this.#sweepRegion(this.#region, SWEEP_GRACE_MS))
-    if (this.#round % ROUNDS_UNTIL_OTHERS === 0) await this.#attempt(() => this.#sweepOthers())
+    if (this.#round % ROUNDS_PER_REMOTE_SWEEP === 0) await this.#attempt(() => this.#sweepRemoteRegions())
   }
 
-  async #sweepOthers(): Promise<void> {
-    for (const region of await this.#within((deadline) => this.#store.activeRegions(deadline))) {
+  async #sweepRemoteRegions(): Promise<void> {
+    for (const region of await this.#withTimeout((deadline) => this.#store.activeRegions(deadline))) {
       if (this.#stop.signal.aborted) return
-      if (region !== this.#region) await this.#attempt(() => this.#sweepRegion(region, OTHERS_GRACE_MS))
+      if (region !== this.#region) await this.#attempt(() => this.#sweepRegion(region, REMOTE_GRACE_MS))
     }
   }
 
-  /** The store may fail for one region alone, which must not hold up the others. */
+  /** A store failure in one region must not block the sweep of the others. */
   async #attempt(work: () => Promise<void>): Promise<void> {
     try {
       await work()
     } catch (error) {
-      // /ready and every request report an unreachable store; the next round tries again.
-      this.#log.debug('the sweep for expired sessions was cut short', { error: errorMessage(error) })
+      // The debug level is enough: /ready and failed requests already report an unreachable store. The next
+      // round retries.
+      this.#log.debug('failed to sweep expired sessions', { error: errorMessage(error) })
     }
   }
 
   async #sweepRegion(region: string, graceMs: number): Promise<void> {
-    // Sessions that started later cannot have expired.
-    const youngestMs = this.#runtime.wallNowMs() - graceMs - this.#ttlMs
-    let after: ListPosition | undefined = { startedAtMs: Math.max(0, youngestMs + 1), sessionId: '' }
+    // Sessions that started after this time cannot have expired yet.
+    const cutoffMs = this.#runtime.wallNowMs() - graceMs - this.#ttlMs
+    let after: ListPosition | undefined = { startedAtMs: Math.max(0, cutoffMs + 1), sessionId: '' }
     let ended = 0
     do {
       const query: ExpiryQuery = {
         region,
         nowMs: this.#runtime.wallNowMs(),
         graceMs,
-        limit: STEP_SIZE,
+        limit: BATCH_SIZE,
         after,
       }
-      const { expired, next }: ExpiryStep = await this.#within((deadline) =>
+      const { expired, next }: ExpiryStep = await this.#withTimeout((deadline) =>
         this.#store.expireDue(query, deadline),
       )
       ended += expired
@@ -103,7 +110,7 @@ export class ExpirySweep {
     if (ended > 0) this.#log.info('sessions expired', { of_region: region, sessions: ended })
   }
 
-  #within<T>(work: (deadline: Deadline) => Promise<T>): Promise<T> {
-    return withDeadline(this.#runtime, STEP_DEADLINE_MS, work)
+  #withTimeout<T>(work: (deadline: Deadline) => Promise<T>): Promise<T> {
+    return withDeadline(this.#runtime, BATCH_DEADLINE_MS, work)
   }
 }

@@ -5,31 +5,36 @@ import type { ActiveSession, EndedSession, Move, Session, SessionStatus } from '
 export interface StartResult {
   readonly outcome: 'created' | 'repeated' | 'resumed'
   readonly session: Session
-  /** The session that held the user's slot before: it was replaced, or had expired. */
+  /** The user's previous session, if this start replaced it or found that it had expired. */
   readonly ended?: EndedSession
 }
 
 export interface ExitResult {
-  /** 'ended' when this call ended the session, 'repeated' when it had ended before, also by expiry. */
+  /** 'ended' if this call ended the session, or 'repeated' if it had already exited or expired. */
   readonly outcome: 'ended' | 'repeated'
   readonly session: EndedSession
 }
 
 export interface KeepAliveResult {
-  /** The current state; the session may have ended. */
+  /** The session's current state. It may have ended. */
   readonly session: Session
-  /** When the session expires without another keep-alive. Absent when sessions do not expire. */
+  /** When the session will expire without another keep-alive. Omitted if expiry is disabled. */
   readonly expiresAtMs?: number
 }
 
 export interface MoveResult {
-  /** False when the session had ended, was there already, or was not in the region `from`. */
+  /**
+   * False if the session had ended, was already in the destination region, or was not in the `from` region.
+   */
   readonly hasMoved: boolean
-  /** The current state. */
+  /** The session's current state. */
   readonly session: Session
 }
 
-/** A cursor in a list: the last session of the previous page. Sessions that start or end meanwhile do not shift it. */
+/**
+ * A pagination cursor that identifies the last session of the previous page. It stays valid when sessions
+ * start or end between requests.
+ */
 export interface ListPosition {
   readonly startedAtMs: number
   readonly sessionId: string
@@ -37,7 +42,7 @@ export interface ListPosition {
 
 export interface SessionPage {
   readonly sessions: readonly Session[]
-  /** Absent on the last page. A page may be short, or even empty, and not be the last. */
+  /** Omitted on the last page. Earlier pages can be short or even empty. */
   readonly next?: ListPosition
 }
 
@@ -56,11 +61,11 @@ export interface ActiveSessionsQuery {
   readonly after?: ListPosition
 }
 
-/** One step of a sweep through a region's active sessions. */
+/** A request for one batch of a sweep through a region's active sessions. */
 export interface ExpiryQuery {
   readonly region: string
   readonly nowMs: number
-  /** Sessions that expired more recently are skipped. */
+  /** Sessions that expired less than this long ago are skipped. */
   readonly graceMs: number
   readonly limit: number
   readonly after?: ListPosition
@@ -68,64 +73,69 @@ export interface ExpiryQuery {
 
 export interface ExpiryStep {
   readonly expired: number
-  /** Absent after the last step. */
+  /** Omitted after the last batch. */
   readonly next?: ListPosition
 }
 
 /**
- * Stores sessions. Every promise settles by the deadline: with a durable answer, or with an `OperatingError`. Every method
- * that reads an expired session ends it first. All stores pass `test/contract/session-store-contract.ts`.
+ * Stores sessions. Every method either returns a durable result or rejects with an `OperatingError` by the
+ * deadline. A method that reads an expired session ends it first.
+ *
+ * Every implementation must pass `test/contract/session-store-contract.ts`.
  */
 export interface SessionStore {
-  /** Creates, repeats or resumes by `decideStart`, atomically per user across all servers. Rejects when the policy says so. */
+  /**
+   * Starts a session with `decideStart`. The operation is atomic per user across all servers. It rejects if
+   * the policy forbids the start.
+   */
   start(command: StartCommand, deadline: Deadline): Promise<StartResult>
-  /** Ends the session, by `decideExit`; `undefined` when there is none with this id. */
+  /** Ends a session with `decideExit`. Returns undefined if the session does not exist. */
   exit(sessionId: string, nowMs: number, deadline: Deadline, owner?: string): Promise<ExitResult | undefined>
-  /** Extends the session, by `decideKeepAlive`; `undefined` when there is none with this id. */
+  /** Extends a session with `decideKeepAlive`. Returns undefined if the session does not exist. */
   keepAlive(
     sessionId: string,
     nowMs: number,
     deadline: Deadline,
     owner?: string,
   ): Promise<KeepAliveResult | undefined>
-  /** Moves the session to another region, by `decideMove`; `undefined` when there is none with this id. */
+  /** Moves a session to another region with `decideMove`. Returns undefined if the session does not exist. */
   move(sessionId: string, command: MoveCommand, deadline: Deadline): Promise<MoveResult | undefined>
   find(sessionId: string, nowMs: number, deadline: Deadline, owner?: string): Promise<Session | undefined>
-  /** The session's last moves, newest first, at most `MAX_MOVES_KEPT`. */
+  /** Returns up to `MAX_MOVES_KEPT` of the session's most recent moves, newest first. */
   listMoves(sessionId: string, deadline: Deadline): Promise<readonly Move[]>
-  /** The user's sessions, newest first; same start: by descending id. */
+  /** Lists a user's sessions, newest first. Ties are sorted by descending ID. */
   listOfUser(query: UserSessionsQuery, deadline: Deadline): Promise<SessionPage>
-  /** The region's active sessions, newest first; same start: by descending id. */
+  /** Lists a region's active sessions, newest first. Ties are sorted by descending ID. */
   listActive(
     query: ActiveSessionsQuery,
     deadline: Deadline,
   ): Promise<SessionPage & { sessions: readonly ActiveSession[] }>
-  /** How many sessions of the region are active. May lag behind by the writes now under way. */
+  /** Counts a region's active sessions. The count may not include writes that are in flight. */
   countActive(region: string, deadline: Deadline): Promise<number>
-  /** Regions with active sessions. May include one whose last session has just ended. */
+  /** Lists the regions that have active sessions. It may include a region whose last session just ended. */
   activeRegions(deadline: Deadline): Promise<readonly string[]>
   expireDue(query: ExpiryQuery, deadline: Deadline): Promise<ExpiryStep>
-  /** Rejects when the store could not serve a request now. */
+  /** A health check that rejects if the store cannot serve requests. */
   check(deadline: Deadline): Promise<void>
-  /** Finishes the writes of earlier decisions, then closes. */
+  /** Waits for pending writes, and then closes the store. */
   close(): Promise<void>
 }
 
-/** What this server knows about the regions around it. */
+/** This server's view of which regions are available. */
 export interface KnownRegions {
-  /** True only if the region certainly has no available server. */
+  /** Returns true only if the region is known to have no available server. */
   isGone(region: string): boolean
 }
 
 export interface SessionEvents {
   sessionStarted(outcome: StartResult['outcome']): void
   sessionExited(outcome: ExitResult['outcome'], session: Session): void
-  /** A start under `replace` ended the user's session. */
+  /** Called when a start under the `replace` policy ends the user's previous session. */
   sessionReplaced(ended: Session): void
   sessionMoved(session: Session): void
 }
 
-/** Events for metrics that a store reports itself. */
+/** Events that the store reports directly, for metrics. */
 export interface StoreEvents {
   sessionExpired(): void
 }

@@ -14,40 +14,40 @@ import type {
 } from './ports.ts'
 import type { EndedSession, Move, Session } from './session.ts'
 
-/** The session operations of one server, in its own region. */
+/** Runs session operations on this server. New sessions are created in the server's own region. */
 export class SessionService {
   readonly #store: SessionStore
   readonly #runtime: Runtime
   readonly #region: string
   readonly #events: SessionEvents
-  readonly #known: KnownRegions
+  readonly #knownRegions: KnownRegions
 
   constructor(
     store: SessionStore,
     runtime: Runtime,
     region: string,
     events: SessionEvents,
-    known: KnownRegions,
+    knownRegions: KnownRegions,
   ) {
     this.#store = store
     this.#runtime = runtime
     this.#region = region
     this.#events = events
-    this.#known = known
+    this.#knownRegions = knownRegions
   }
 
   async start(request: StartRequest, context: RequestContext): Promise<StartResult> {
     const { sessionId, userId, idFrom, mayRepeat, existingOnly = false } = request
     const nowMs = this.#runtime.wallNowMs()
     const command = { sessionId, userId, idFrom, mayRepeat, existingOnly, region: this.#region, nowMs }
-    const result = await this.#rescue(
+    const result = await this.#failOver(
       await this.#store.start(command, context.deadline),
       existingOnly,
       context,
     )
     this.#events.sessionStarted(result.outcome)
     if (result.ended?.status === 'exited') this.#events.sessionReplaced(result.ended)
-    context.log.debug('session start answered', {
+    context.log.debug('session start completed', {
       session_id: result.session.sessionId,
       outcome: result.outcome,
       of_region: result.session.region,
@@ -55,17 +55,20 @@ export class SessionService {
     return result
   }
 
-  /** Moves a session here if its region is gone: the player goes on with it. */
-  async #rescue(result: StartResult, isFull: boolean, context: RequestContext): Promise<StartResult> {
+  /**
+   * If a start returned a session in an unavailable region, moves it here so that the player can continue.
+   */
+  async #failOver(result: StartResult, isFull: boolean, context: RequestContext): Promise<StartResult> {
     const { sessionId, region: from, status } = result.session
-    if (status !== 'active' || from === this.#region || !this.#known.isGone(from)) return result
+    if (status !== 'active' || from === this.#region || !this.#knownRegions.isGone(from)) return result
     if (isFull) throw new RegionFullError(this.#region)
     const session = await this.#move(sessionId, { to: this.#region, from }, context)
-    // If the session has ended since, the start came before its end.
+    // If the session ended in the meantime, the original result is still valid because the start happened
+    // first.
     return session?.status === 'active' ? { ...result, session } : result
   }
 
-  /** Moves an active session to another region. Without effect if it is there. */
+  /** Moves an active session to another region. It does nothing if the session is already there. */
   async move(sessionId: string, to: string, context: RequestContext): Promise<Session> {
     const session = await this.#move(sessionId, { to }, context)
     if (!session) throw notFound(sessionId)
@@ -92,7 +95,7 @@ export class SessionService {
     return result?.session
   }
 
-  /** The last moves of the session, newest first. */
+  /** Returns the session's most recent moves, newest first. */
   listMoves(sessionId: string, context: RequestContext): Promise<readonly Move[]> {
     return this.#store.listMoves(sessionId, context.deadline)
   }
@@ -131,9 +134,10 @@ export class SessionService {
 }
 
 function throwIfEnded({ sessionId, status }: Session): void {
-  if (status !== 'active') throw new SessionEndedError(`session ${sessionId} has ended: it is ${status}`)
+  if (status !== 'active')
+    throw new SessionEndedError(`Session ${sessionId} has already ${status}. Start a new session.`)
 }
 
 function notFound(sessionId: string): SessionNotFoundError {
-  return new SessionNotFoundError(`there is no session ${sessionId}`)
+  return new SessionNotFoundError(`Session ${sessionId} was not found.`)
 }

@@ -4,24 +4,24 @@ import {
   ConsoleFeeds,
   type ConsoleDeps,
   MAX_CONSOLES,
-  regionsOf,
+  summarizeRegions,
 } from '../../../src/backend/console/console-feeds.ts'
 import type { RegionInstance } from '../../../src/backend/regions/region.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { regionServer } from '../../support/region-server.ts'
 import { Client } from '../live/feeds-fixture.ts'
 
-function consoleOf(parts: Partial<ConsoleDeps> = {}) {
+function createConsole(deps: Partial<ConsoleDeps> = {}) {
   const { runtime, advance } = manualRuntime()
   const servers: RegionInstance[] = [regionServer('eu', { activeSessions: 3 }), regionServer('us')]
-  let asked = 0
+  let viewQueries = 0
   const feeds = new ConsoleFeeds({
     identity: { role: 'main', region: 'main', version: '1' },
     servers: { list: () => servers },
     members: () => [],
-    askViews: async () => [{ name: `view ${++asked}`, members: {} }],
+    askViews: async () => [{ name: `view ${++viewQueries}`, members: {} }],
     runtime,
-    ...parts,
+    ...deps,
   })
   feeds.start()
   const open = async (caller: Caller = ANONYMOUS) => {
@@ -30,12 +30,12 @@ function consoleOf(parts: Partial<ConsoleDeps> = {}) {
     await advance(0)
     return page
   }
-  return { feeds, servers, advance, open, asked: () => asked }
+  return { feeds, servers, advance, open, viewQueries: () => viewQueries }
 }
 
 describe('the console', () => {
   it('[CON-1] gets the whole state at first, and then only what changes', async () => {
-    const { open, advance, servers } = consoleOf()
+    const { open, advance, servers } = createConsole()
     const page = await open()
     expect(page.take('cluster')).toHaveLength(1)
     await advance(5_000)
@@ -49,7 +49,7 @@ describe('the console', () => {
   })
 
   it('[CON-8] shows that it is alive when nothing changes', async () => {
-    const { open, advance } = consoleOf()
+    const { open, advance } = createConsole()
     const page = await open()
     page.take('cluster')
     await advance(11_000)
@@ -60,7 +60,7 @@ describe('the console', () => {
   })
 
   it('[CON-3] remembers what happened while no page was open, and tells each event once', async () => {
-    const { open, advance, servers, feeds } = consoleOf()
+    const { open, advance, servers, feeds } = createConsole()
     await advance(1_500)
     servers[0] = regionServer('eu', { liveness: 'unavailable' })
     await advance(1_500)
@@ -80,17 +80,19 @@ describe('the console', () => {
   })
 
   it('[CON-4] lets no stranger take the place of an operator', async () => {
-    const { open } = consoleOf({ identify: () => ({ kind: 'operator', name: 'ann', readOnly: true }) })
-    const strangers = await Promise.all(Array.from({ length: MAX_CONSOLES }, () => open()))
+    const { open } = createConsole({ identify: () => ({ kind: 'operator', name: 'ann', readOnly: true }) })
+    const unauthenticated = await Promise.all(Array.from({ length: MAX_CONSOLES }, () => open()))
     const operator = await open()
     operator.say({ token: 'operator' })
     // Not 4401, after which a page does not come back: its token may be on its way.
-    expect(strangers.flatMap(({ closed }) => closed ?? [])).toEqual([expect.objectContaining({ code: 1012 })])
+    expect(unauthenticated.flatMap(({ closed }) => closed ?? [])).toEqual([
+      expect.objectContaining({ code: 1012 }),
+    ])
     expect(operator.closed).toBeUndefined()
   })
 
   it('[CON-8] of a server that stops refuses no page whose token is on its way, and takes no more', async () => {
-    const { open, feeds } = consoleOf({
+    const { open, feeds } = createConsole({
       identify: () => ({ kind: 'operator', name: 'ann', readOnly: true }),
     })
     const page = await open()
@@ -100,7 +102,7 @@ describe('the console', () => {
   })
 
   it('[CON-1] cuts a page off that reads nothing for a minute: others need its place', async () => {
-    const { open, advance, feeds } = consoleOf()
+    const { open, advance, feeds } = createConsole()
     const [stuck, page] = [await open(), await open()]
     stuck.unsentBytes = 1_000_000
     await advance(50_000)
@@ -114,7 +116,7 @@ describe('the console', () => {
       token === 'operator'
         ? { kind: 'operator', name: 'ann', readOnly: true }
         : { kind: 'player', userId: 'bob', untilMs: Infinity }
-    const { open, advance } = consoleOf({ identify })
+    const { open, advance } = createConsole({ identify })
     const [silent, player, operator] = [await open(), await open(), await open()]
     player.say({ token: 'player' })
     operator.say({ token: 'operator' })
@@ -128,7 +130,7 @@ describe('the console', () => {
   it('[ACC-22] is closed when its token is revoked, whether that came in the header or later', async () => {
     let isRenewed = false
     const ann: Caller = { kind: 'operator', name: 'ann', readOnly: true, isRevoked: () => isRenewed }
-    const { open, advance } = consoleOf({ identify: () => ann })
+    const { open, advance } = createConsole({ identify: () => ann })
     const [byHeader, byMessage] = [await open(ann), await open()]
     byMessage.say({ token: 'of ann' })
     await advance(10_000)
@@ -139,25 +141,25 @@ describe('the console', () => {
   })
 
   it('[CON-1] asks the other servers for their views only while a page shows them', async () => {
-    const { open, advance, asked } = consoleOf()
+    const { open, advance, viewQueries } = createConsole()
     const page = await open()
     await advance(3_000)
-    expect(asked()).toBe(0)
+    expect(viewQueries()).toBe(0)
     page.say({ views: true })
     await advance(2_500)
     expect(page.take('views').length).toBeGreaterThan(1)
     page.say({ views: false })
     await advance(0)
-    const before = asked()
+    const before = viewQueries()
     await advance(3_000)
-    expect(asked()).toBeLessThanOrEqual(before + 1)
+    expect(viewQueries()).toBeLessThanOrEqual(before + 1)
   })
 })
 
 describe('a region in the console', () => {
   it('[CON-1] adds up its servers, and has no number that no server has told', () => {
     const one = { activeSessions: 10, capacity: 100 }
-    const regions = regionsOf([
+    const regions = summarizeRegions([
       regionServer('eu', { ...one, instance: 'a' }),
       regionServer('eu', { ...one, instance: 'b' }),
       regionServer('us', { draining: true }),

@@ -6,70 +6,83 @@ import { RUSSIAN } from '../../../src/backend/console/i18n/messages.ru.ts'
 import { ENGLISH } from '../../../src/backend/console/i18n/messages.ts'
 
 const server = (name: string) => ({ name, status: 'alive', isSelf: false }) as const
-const region = (name: string, more: Partial<Cluster['regions'][number]> = {}) =>
-  ({ region: name, status: 'up', instances: 1, sessions: 0, ...more }) as const
+const region = (name: string, overrides: Partial<Cluster['regions'][number]> = {}) =>
+  ({ region: name, status: 'up', instances: 1, sessions: 0, ...overrides }) as const
 const CLUSTER: Cluster = {
   server: { region: 'main', role: 'main', version: '1' },
   regions: [region('eu'), region('us')],
   servers: [server('main'), server('eu'), server('us')],
 }
-const player = (id: string, at: string, more: Partial<DemoPlayer> = {}): DemoPlayer => ({
+const player = (id: string, at: string, overrides: Partial<DemoPlayer> = {}): DemoPlayer => ({
   id,
   userId: id,
   sessionId: id,
   began: 'eu',
   region: at,
   isLive: true,
-  ...more,
+  ...overrides,
 })
-const say = (demo: DemoState | undefined, cluster = CLUSTER) => sayNow(cluster, demo, ENGLISH.now)
+const headline = (demo: DemoState | undefined, cluster = CLUSTER) => sayNow(cluster, demo, ENGLISH.now)
 
 describe('the first sentence of the console', () => {
   it('[CON-2] counts the players where they are', () => {
-    expect(say(NO_DEMO)).toBe('3 servers, no players yet.')
+    expect(headline(NO_DEMO)).toBe('3 servers, no players yet.')
     const players = [player('a', 'eu'), player('b', 'us'), player('c', 'us')]
-    expect(say({ ...NO_DEMO, players })).toBe('3 players play: 1 in eu, 2 in us.')
+    expect(headline({ ...NO_DEMO, players })).toBe('3 players online: 1 in eu, 2 in us.')
   })
 
   it('[CON-2] says that all play on only once all have arrived and are connected', () => {
     const kill = { region: 'eu', atMs: 1, players: ['a', 'b'] }
     const down = { ...NO_DEMO, down: ['eu'], kill }
-    const of = (...players: DemoPlayer[]) => say({ ...down, players: [...players, player('z', 'us')] })
-    expect(of(player('a', 'eu'), player('b', 'eu'))).toBe('eu is down. Its 2 players are on the way.')
-    expect(of(player('a', 'us'), player('b', 'eu'))).toBe(
-      'eu is down. 1 of its 2 players plays on in us, 1 is on the way.',
+    const headlineWith = (...players: DemoPlayer[]) =>
+      headline({ ...down, players: [...players, player('z', 'us')] })
+    expect(headlineWith(player('a', 'eu'), player('b', 'eu'))).toBe(
+      'eu is unavailable. Its 2 players are reconnecting.',
     )
-    expect(of(player('a', 'us'), player('b', 'us', { isLive: false }))).toContain('1 is on the way')
-    expect(of(player('a', 'us'), player('b', 'us'))).toBe('eu is down. All 2 of its players play on in us.')
+    expect(headlineWith(player('a', 'us'), player('b', 'eu'))).toBe(
+      'eu is unavailable. 1 of its 2 players moved to us, and 1 is reconnecting.',
+    )
+    expect(headlineWith(player('a', 'us'), player('b', 'us', { isLive: false }))).toContain(
+      '1 is reconnecting',
+    )
+    expect(headlineWith(player('a', 'us'), player('b', 'us'))).toBe(
+      'eu is unavailable. All 2 of its players moved to us.',
+    )
   })
 
   it('[CON-2] shows no player playing on in a region that is down too', () => {
     const kill = { region: 'us', atMs: 1, players: ['a'] }
     const demo = { ...NO_DEMO, down: ['eu', 'us'], kill, players: [player('a', 'eu')] }
-    expect(say(demo)).toBe('us is down. Its player is on the way.')
+    expect(headline(demo)).toBe('us is unavailable. Its player is reconnecting.')
   })
 
   it('[CON-2] does not speak of players who play on if there were none, or if they have gone home', () => {
     const kill = { region: 'eu', atMs: 1, players: [] as string[] }
-    expect(say({ ...NO_DEMO, down: ['eu'], kill })).toBe('eu is down. It had no players.')
-    expect(say({ ...NO_DEMO, down: ['eu'], kill: { ...kill, players: ['a'] } })).toBe('eu is down.')
-    expect(say({ ...NO_DEMO, down: ['us'], kill: { ...kill, players: ['a'] } })).toBe('us is down.')
+    expect(headline({ ...NO_DEMO, down: ['eu'], kill })).toBe('eu is unavailable. It had no players.')
+    expect(headline({ ...NO_DEMO, down: ['eu'], kill: { ...kill, players: ['a'] } })).toBe(
+      'eu is unavailable.',
+    )
+    expect(headline({ ...NO_DEMO, down: ['us'], kill: { ...kill, players: ['a'] } })).toBe(
+      'us is unavailable.',
+    )
   })
 
   it('[CON-2] tells of a real cluster what its regions say', () => {
-    expect(say(undefined, { ...CLUSTER, regions: [] })).toBe('No regional server has come yet.')
+    expect(headline(undefined, { ...CLUSTER, regions: [] })).toBe('No regional servers have joined yet.')
     const regions = [region('eu', { sessions: 1_200 }), region('us', { sessions: 1 })]
-    expect(say(undefined, { ...CLUSTER, regions })).toBe('1,201 sessions in 2 regions.')
+    expect(headline(undefined, { ...CLUSTER, regions })).toBe('1,201 sessions in 2 regions.')
     const away = [region('eu', { sessions: 30, status: 'away' }), region('us')]
-    expect(say(undefined, { ...CLUSTER, regions: away })).toBe('eu does not answer, with 30 sessions.')
+    expect(headline(undefined, { ...CLUSTER, regions: away })).toBe(
+      'eu is unavailable (30 sessions affected).',
+    )
   })
 
   it('[CON-1] gives no number of sessions that no server has counted', () => {
-    const { sessions: _, ...uncounted } = region('eu')
-    expect(say(undefined, { ...CLUSTER, regions: [uncounted] })).toBe('1 region.')
-    expect(say(undefined, { ...CLUSTER, regions: [{ ...uncounted, status: 'away' }, region('us')] })).toBe(
-      'eu does not answer.',
-    )
+    const { sessions: _, ...withoutCount } = region('eu')
+    expect(headline(undefined, { ...CLUSTER, regions: [withoutCount] })).toBe('1 region.')
+    expect(
+      headline(undefined, { ...CLUSTER, regions: [{ ...withoutCount, status: 'away' }, region('us')] }),
+    ).toBe('eu is unavailable.')
   })
 })
 
@@ -88,11 +101,11 @@ describe('the first sentence of the mesh', () => {
 
   it('[CON-2] says that all agree only if they do', () => {
     expect(mesh(view('a', all), view('b', all))).toBe(
-      'All 2 servers agree on who is there. The slowest answered after 3 ms.',
+      'All 2 servers agree on the membership. The slowest responded in 3 ms.',
     )
-    expect(mesh(view('a', without), view('b', all))).toBe('a sees b differently than others do.')
-    expect(mesh(view('a', all), { name: 'b', members: {} })).toBe('No answer from b.')
-    expect(mesh(view('a', { a: 'alive' }))).toBe('Only this server is there.')
+    expect(mesh(view('a', without), view('b', all))).toBe('a does not see b as healthy.')
+    expect(mesh(view('a', all), { name: 'b', members: {} })).toBe('No response from b.')
+    expect(mesh(view('a', { a: 'alive' }))).toBe('This is the only server in the mesh.')
   })
 })
 
@@ -110,15 +123,15 @@ describe('the words of the console', () => {
     { atMs: 0, kind: 'moved on', region: 'eu', players: 12, longestPauseMs: 360 },
   ]
 
-  it.each([ENGLISH, RUSSIAN])('[CON-5] have a sentence for every event: %#', (words) => {
-    const sentences = EVENTS.map((event) => words.event(event))
-    expect(new Set(sentences).size).toBe(EVENTS.length)
-    for (const sentence of sentences) expect(sentence).not.toMatch(/undefined|NaN|\[object/)
+  it.each([ENGLISH, RUSSIAN])('[CON-5] have a sentence for every event: %#', (messages) => {
+    const messagesByEvent = EVENTS.map((event) => messages.event(event))
+    expect(new Set(messagesByEvent).size).toBe(EVENTS.length)
+    for (const sentence of messagesByEvent) expect(sentence).not.toMatch(/undefined|NaN|\[object/)
   })
 
   it('[CON-5] count one player, and those of whom some have moved', () => {
     const movedOn = { atMs: 0, kind: 'moved on', region: 'eu', players: 1, longestPauseMs: 360 } as const
-    expect(ENGLISH.event(movedOn)).toBe('The player of eu plays on; the longest wait was 360 ms')
+    expect(ENGLISH.event(movedOn)).toBe('The player from eu reconnected; the longest interruption was 360 ms')
     expect(RUSSIAN.event(movedOn)).toMatch(/^Игрок из eu играет дальше/)
     expect(RUSSIAN.event({ atMs: 0, kind: 'went', players: 1 })).toBe('Ушёл 1 игрок')
     expect(RUSSIAN.now.playing(1, '1 в eu')).toBe('Играет 1 игрок: 1 в eu.')
@@ -128,13 +141,13 @@ describe('the words of the console', () => {
   })
 
   it('[CON-5] are Russian in Russian', () => {
-    const texts = (value: unknown): string[] =>
+    const collectStrings = (value: unknown): string[] =>
       typeof value === 'string'
         ? [value]
         : typeof value === 'object'
-          ? Object.values(value ?? {}).flatMap(texts)
+          ? Object.values(value ?? {}).flatMap(collectStrings)
           : []
-    const others = texts(RUSSIAN).filter((text) => !/[а-я]/i.test(text))
+    const others = collectStrings(RUSSIAN).filter((text) => !/[а-я]/i.test(text))
     expect(others).toEqual(['ru', '-', 'API'])
   })
 })

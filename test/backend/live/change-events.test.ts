@@ -7,27 +7,28 @@ import { activeSession } from '../api/fixture.ts'
 it('[LIVE-3] changes travel together, in messages that the mesh can carry', async () => {
   const { runtime, advance } = manualRuntime()
   const sent: string[] = []
-  const news = new News(runtime, (text) => sent.push(text))
-  news.sessionChanged(activeSession)
+  const publisher = new News(runtime, (text) => sent.push(text))
+  publisher.sessionChanged(activeSession)
   await advance(0)
   expect(sent).toHaveLength(1)
   const metadata = JSON.stringify({ text: '"'.repeat(2_000) })
-  for (let id = 0; id < 100; id++) news.playerChanged(`player ${id}`, { score: 7n, timestamp: 1n, metadata })
+  for (let id = 0; id < 100; id++)
+    publisher.playerChanged(`player ${id}`, { score: 7n, timestamp: 1n, metadata })
   await advance(49)
   expect(sent).toHaveLength(1)
   await advance(10_000)
-  const heard = { sessions: [] as unknown[], players: new Map<string, PlayerState>() }
+  const received = { sessions: [] as unknown[], players: new Map<string, PlayerState>() }
   for (const text of sent) {
     expect(Buffer.byteLength(text)).toBeLessThan(32_768)
     readNews(text, {
-      sessionChanged: (id, version) => heard.sessions.push([id, version]),
+      sessionChanged: (id, version) => received.sessions.push([id, version]),
       sessionsMoved: () => {},
-      playerChanged: (id, state) => heard.players.set(id, state),
+      playerChanged: (id, state) => received.players.set(id, state),
     })
   }
-  expect(heard.sessions).toEqual([[activeSession.sessionId, 1]])
-  expect(heard.players.size).toBe(100)
-  expect(heard.players.get('player 99')).toEqual({ score: 7n, timestamp: 1n, metadata })
+  expect(received.sessions).toEqual([[activeSession.sessionId, 1]])
+  expect(received.players.size).toBe(100)
+  expect(received.players.get('player 99')).toEqual({ score: 7n, timestamp: 1n, metadata })
 })
 
 it.each(['', '7', 'null', '{}', '{"sessions":[["x",1],["",null]],"players":[["a","{}"]]}', '{"sessions":7}'])(

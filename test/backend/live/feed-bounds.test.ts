@@ -1,24 +1,24 @@
 import { describe, expect, it } from '@jest/globals'
 import { playersMessages } from '../../../src/backend/live/protocol.ts'
-import { feedsOfServer, USER } from './feeds-fixture.ts'
+import { createFeeds, USER } from './feeds-fixture.ts'
 
 describe('the bounds of a live feed', () => {
   it('[LIVE-5] let no stranger take the place of a player', async () => {
     const identify = (userId: string) => ({ kind: 'player', userId, untilMs: Infinity }) as const
-    const { connect, feeds } = await feedsOfServer({ identify, maxFeeds: 5 })
+    const { connect, feeds } = await createFeeds({ identify, maxFeeds: 5 })
     const player = await connect()
     player.say({ type: 'token', token: USER })
-    const strangers = []
-    while (feeds.size < 5) strangers.push(await connect())
+    const unauthenticated = []
+    while (feeds.size < 5) unauthenticated.push(await connect())
     const late = await connect()
     expect(feeds.size).toBe(5)
     // Its token may be on its way, and is not refused.
-    expect(strangers[0]?.closed).toMatchObject({ code: 1012 })
+    expect(unauthenticated[0]?.closed).toMatchObject({ code: 1012 })
     expect([player.closed, late.closed]).toEqual([undefined, undefined])
   })
 
   it('[LIVE-5] let a token that can only read write no score', async () => {
-    const { connect } = await feedsOfServer()
+    const { connect } = await createFeeds()
     const caller = { kind: 'operator', name: 'ann', readOnly: true } as const
     const reader = await connect({ caller })
     reader.say({ type: 'watch', players: 'all' })
@@ -28,7 +28,7 @@ describe('the bounds of a live feed', () => {
   })
 
   it('[ACC-22] close it when the token of its operator is revoked', async () => {
-    const { connect, advance } = await feedsOfServer()
+    const { connect, advance } = await createFeeds()
     let isRenewed = false
     const caller = { kind: 'operator', name: 'ann', readOnly: false, isRevoked: () => isRenewed } as const
     const gameServer = await connect({ caller })
@@ -49,27 +49,27 @@ describe('the bounds of a live feed', () => {
   })
 
   it('[LIVE-6] close it when a client sends too much or nonsense', async () => {
-    const { connect } = await feedsOfServer()
+    const { connect } = await createFeeds()
     const caller = { kind: 'operator', name: 'ann', readOnly: true } as const
-    const [flood, nonsense] = [await connect({ caller }), await connect()]
+    const [flood, invalid] = [await connect({ caller }), await connect()]
     for (let sent = 0; sent < 20; sent++) flood.say({ type: 'ping' })
     expect(flood.closed).toBeUndefined()
     flood.say({ type: 'ping' })
     expect(flood.closed).toMatchObject({ code: 4429 })
-    nonsense.say({ type: 'score', score: 1.5 })
-    expect(nonsense.closed).toMatchObject({ code: 4400 })
+    invalid.say({ type: 'score', score: 1.5 })
+    expect(invalid.closed).toMatchObject({ code: 4400 })
   })
 
   it('[LIVE-6] cut off a client that answers no pings', async () => {
-    const { connect, advance } = await feedsOfServer()
+    const { connect, advance } = await createFeeds()
     const client = await connect()
-    client.answersPings = false
+    client.respondsToPings = false
     await advance(32_000)
     expect(client.closed).toBe('cut')
   })
 
   it('[LIVE-6] let only the newest state wait for a client that does not read', async () => {
-    const { connect, move, feeds, sessionId, advance } = await feedsOfServer()
+    const { connect, move, feeds, sessionId, advance } = await createFeeds()
     const client = await connect()
     client.take('session')
     client.unsentBytes = 100_000

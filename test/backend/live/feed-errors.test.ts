@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { feedsOfServer } from './feeds-fixture.ts'
+import { createFeeds } from './feeds-fixture.ts'
 
 const bug = () => {
   throw new TypeError('a bug')
@@ -9,7 +9,7 @@ describe('an invalid message', () => {
   it.each([
     [{ type: 'dance' }, 'the message must be a JSON object whose type is token, score, watch or ping'],
     [{ type: 'score', score: 1.5 }, 'score must be a whole number'],
-    [{ type: 'score', score: 1, write: -1 }, 'write must be a whole number from 0 to 9007199254740991'],
+    [{ type: 'score', score: 1, write: -1 }, 'write must be an integer from 0 to 9007199254740991'],
     [{ type: 'score', score: 1, metadata: [] }, 'metadata must be a JSON object'],
     [{ type: 'watch', players: ['ann', ''] }, 'players.1 must not be empty'],
     [
@@ -17,7 +17,7 @@ describe('an invalid message', () => {
       'players must be "all" or an array of user IDs',
     ],
   ])('[LIVE-6] closes the socket with the reason: %j', async (message, reason) => {
-    const client = await (await feedsOfServer()).connect()
+    const client = await (await createFeeds()).connect()
     client.say(message)
     expect(client.closed).toEqual({ code: 4400, reason })
   })
@@ -26,18 +26,18 @@ describe('an invalid message', () => {
 describe('a bug that affects one socket', () => {
   it('[BUG-2] closes that socket in a timer, and the others are still served', async () => {
     const reported: unknown[] = []
-    const { connect, advance, runtime } = await feedsOfServer()
+    const { connect, advance, runtime } = await createFeeds()
     runtime.reportError = (error) => reported.push(error)
     const [broken, silent] = [await connect(), await connect()]
     broken.ping = bug
-    silent.answersPings = false
+    silent.respondsToPings = false
     await advance(32_000)
     expect([broken.closed, silent.closed]).toMatchObject([{ code: 1011 }, 'cut'])
     expect(reported).toEqual([new TypeError('a bug')])
   })
 
   it('[BUG-2] closes that socket during a notification, and the others receive it', async () => {
-    const { connect, advance, runtime, move, feeds, sessionId } = await feedsOfServer()
+    const { connect, advance, runtime, move, feeds, sessionId } = await createFeeds()
     runtime.reportError = () => {}
     const [broken, healthy] = [await connect(), await connect()]
     broken.send = bug

@@ -20,7 +20,7 @@ export class Client implements ClientSocket {
   unsentBytes = 0
   readonly messages: Record<string, unknown>[] = []
   closed: { readonly code: number; readonly reason: string } | 'cut' | undefined
-  answersPings = true
+  respondsToPings = true
 
   send(text: string): void {
     this.messages.push(JSON.parse(text))
@@ -37,7 +37,7 @@ export class Client implements ClientSocket {
   }
 
   ping(): void {
-    if (this.answersPings) this.listener?.answered()
+    if (this.respondsToPings) this.listener?.answered()
   }
 
   say(message: object): void {
@@ -53,27 +53,27 @@ export class Client implements ClientSocket {
 }
 
 /** The feeds of one server, on memory and virtual time. */
-export async function feedsOfServer(parts: Partial<LiveFeedsDeps> = {}, rules: SessionRules = DEFAULT_RULES) {
+export async function createFeeds(deps: Partial<LiveFeedsDeps> = {}, rules: SessionRules = DEFAULT_RULES) {
   const { runtime, advance } = manualRuntime()
   const store = new MemorySessionStore(new MemorySessionData(), rules, runtime, noStoreEvents)
-  const gone = new Set<string>()
+  const unavailable = new Set<string>()
   const players = new PlayerService(memoryPlayers(), runtime, (id, state) => feeds.playerChanged(id, state))
   const feeds: LiveFeeds = new LiveFeeds({
     store,
     players,
     rateLimiter: new PlayerRateLimiter(runtime),
-    regions: { isGone: (region) => gone.has(region) },
+    regions: { isGone: (region) => unavailable.has(region) },
     placeFor: async () => 'us',
     urlOf: (region) => `http://${region}`,
     ttlMs: rules.ttlMs,
     events: { sessionMoved: () => {} },
     runtime,
     log: silentLogger,
-    ...parts,
+    ...deps,
   })
   feeds.start()
-  const inTime = <T>(work: Parameters<typeof withDeadline<T>>[2]) => withDeadline(runtime, 5_000, work)
-  const { session } = await inTime((deadline) =>
+  const withTimeout = <T>(work: Parameters<typeof withDeadline<T>>[2]) => withDeadline(runtime, 5_000, work)
+  const { session } = await withTimeout((deadline) =>
     store.start(
       {
         sessionId: runtime.newId(),
@@ -87,11 +87,11 @@ export async function feedsOfServer(parts: Partial<LiveFeedsDeps> = {}, rules: S
     ),
   )
   const { sessionId } = session
-  const connect = async (given: { after?: number; caller?: Caller; sessionId?: string } = {}) => {
-    const { after = 0, caller = ANONYMOUS } = given
+  const connect = async (args: { after?: number; caller?: Caller; sessionId?: string } = {}) => {
+    const { after = 0, caller = ANONYMOUS } = args
     const client = new Client()
-    const accept = await inTime((deadline) =>
-      feeds.admit(given.sessionId ?? sessionId, after, caller, {
+    const accept = await withTimeout((deadline) =>
+      feeds.admit(args.sessionId ?? sessionId, after, caller, {
         requestId: 'test',
         deadline,
         log: silentLogger,
@@ -102,8 +102,21 @@ export async function feedsOfServer(parts: Partial<LiveFeedsDeps> = {}, rules: S
     return client
   }
   const move = (to: string) =>
-    inTime((deadline) => store.move(sessionId, { to, nowMs: runtime.wallNowMs() }, deadline))
-  const exit = () => inTime((deadline) => store.exit(sessionId, runtime.wallNowMs(), deadline))
-  const find = () => inTime((deadline) => store.find(sessionId, runtime.wallNowMs(), deadline))
-  return { feeds, players, store, sessionId, gone, advance, connect, move, exit, find, runtime, inTime }
+    withTimeout((deadline) => store.move(sessionId, { to, nowMs: runtime.wallNowMs() }, deadline))
+  const exit = () => withTimeout((deadline) => store.exit(sessionId, runtime.wallNowMs(), deadline))
+  const find = () => withTimeout((deadline) => store.find(sessionId, runtime.wallNowMs(), deadline))
+  return {
+    feeds,
+    players,
+    store,
+    sessionId,
+    unavailable,
+    advance,
+    connect,
+    move,
+    exit,
+    find,
+    runtime,
+    withTimeout,
+  }
 }

@@ -6,7 +6,7 @@ import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
 import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { memoryPlayers } from '../../support/memory-players.ts'
-import { type Client, feedsOfServer, USER } from './feeds-fixture.ts'
+import { type Client, createFeeds, USER } from './feeds-fixture.ts'
 
 const regions = (client: Client) =>
   client.take('session').map(({ region, version }) => `${String(region)} ${String(version)}`)
@@ -18,7 +18,7 @@ const scores = (client: Client) =>
 
 describe('a live feed', () => {
   it('[LIVE-2] begins with the present state, and tells each newer one once', async () => {
-    const { connect, move, feeds, sessionId, advance } = await feedsOfServer()
+    const { connect, move, feeds, sessionId, advance } = await createFeeds()
     const client = await connect()
     expect(client.take('session')).toEqual([
       expect.objectContaining({ version: 1, session_id: sessionId, region: 'eu', url: 'http://eu' }),
@@ -31,7 +31,7 @@ describe('a live feed', () => {
   })
 
   it('[LIVE-2] never tells an older state after a newer one', async () => {
-    const { connect, move, feeds, find, advance } = await feedsOfServer()
+    const { connect, move, feeds, find, advance } = await createFeeds()
     const client = await connect()
     const before = await find()
     await move('us')
@@ -44,19 +44,19 @@ describe('a live feed', () => {
   })
 
   it('[LIVE-2] leaves out the version that a client knows, but believes none that does not exist yet', async () => {
-    const { connect } = await feedsOfServer()
+    const { connect } = await createFeeds()
     expect(regions(await connect({ after: 1 }))).toEqual([])
     expect(regions(await connect({ after: 99 }))).toEqual(['eu 1'])
   })
 
   it('[LIVE-2] gives a new client what others know, though its own look into the store was earlier', async () => {
     let isSlow = false
-    const { connect, move, feeds, find, store, advance } = await feedsOfServer()
+    const { connect, move, feeds, find, store, advance } = await createFeeds()
     const keepAlive = store.keepAlive.bind(store)
-    store.keepAlive = async (...given) => {
-      const kept = await keepAlive(...given)
+    store.keepAlive = async (...args) => {
+      const result = await keepAlive(...args)
       if (isSlow) await new Promise(() => {})
-      return kept
+      return result
     }
     const first = await connect()
     isSlow = true
@@ -72,7 +72,7 @@ describe('a live feed', () => {
   })
 
   it('[LIVE-3] finds a change whose news were lost', async () => {
-    const { connect, move, advance } = await feedsOfServer()
+    const { connect, move, advance } = await createFeeds()
     const client = await connect()
     await advance(5_000)
     regions(client)
@@ -83,7 +83,7 @@ describe('a live feed', () => {
 
   it('[LIVE-4] keeps its session alive, which expires without it', async () => {
     const rules = { ...DEFAULT_RULES, ttlMs: 6_000 }
-    const { connect, find, advance } = await feedsOfServer({}, rules)
+    const { connect, find, advance } = await createFeeds({}, rules)
     const client = await connect()
     await advance(60_000)
     expect((await find())?.status).toBe('active')
@@ -93,17 +93,17 @@ describe('a live feed', () => {
   })
 
   it('[LIVE-4] moves its session when the region is gone', async () => {
-    const { connect, gone, advance, find } = await feedsOfServer()
+    const { connect, unavailable, advance, find } = await createFeeds()
     const client = await connect()
     await advance(5_000)
-    gone.add('eu')
+    unavailable.add('eu')
     await advance(1_000)
     expect(regions(client)).toEqual(['eu 1', 'us 2'])
     expect((await find())?.lastMove).toMatchObject({ from: 'eu', to: 'us' })
   })
 
   it('[LIVE-9] ends with the session', async () => {
-    const { connect, exit, feeds, sessionId, advance } = await feedsOfServer()
+    const { connect, exit, feeds, sessionId, advance } = await createFeeds()
     const client = await connect()
     await exit()
     feeds.sessionChanged(sessionId, 2)
@@ -114,13 +114,13 @@ describe('a live feed', () => {
   })
 
   it('[LIVE-9] closes at once, and stores no score, if the client already knows that the session has ended', async () => {
-    const { connect, exit, advance, players, inTime } = await feedsOfServer()
+    const { connect, exit, advance, players, withTimeout } = await createFeeds()
     await exit()
     const client = await connect({ after: 2 })
     client.say({ type: 'score', score: 1, write: 1 })
     await advance(0)
     expect([client.messages, client.closed]).toMatchObject([[], { code: 1000 }])
-    const stored = await inTime((deadline) =>
+    const stored = await withTimeout((deadline) =>
       players.read([USER], { requestId: 'test', deadline, log: silentLogger }),
     )
     expect(stored.size).toBe(0)
@@ -129,7 +129,7 @@ describe('a live feed', () => {
   it("[LIVE-3] gets a change within 3 s if it was made before other servers knew about this server's first feed", async () => {
     const store = memoryPlayers()
     const players = new PlayerService(store, manualRuntime().runtime, () => {})
-    const { connect, move, advance } = await feedsOfServer({ players })
+    const { connect, move, advance } = await createFeeds({ players })
     await advance(20_500)
     const client = await connect()
     client.say({ type: 'watch', players: ['bob'] })
@@ -142,7 +142,7 @@ describe('a live feed', () => {
 
   it('[LIVE-9] of a server that stops closes within two seconds, not all at once', async () => {
     const caller = { kind: 'operator', name: 'ann', readOnly: true } as const
-    const { connect, feeds, advance } = await feedsOfServer()
+    const { connect, feeds, advance } = await createFeeds()
     const clients = await Promise.all(Array.from({ length: 40 }, () => connect({ caller })))
     const stopped = feeds.stop()
     await advance(500)
@@ -161,7 +161,7 @@ describe('a server that stops', () => {
   const identify = () => ({ kind: 'player', userId: USER, untilMs: Infinity }) as const
 
   it('[LIVE-9] does not blame the token of a client that has just come, and takes no more', async () => {
-    const { connect, feeds, advance } = await feedsOfServer({ identify })
+    const { connect, feeds, advance } = await createFeeds({ identify })
     const client = await connect()
     const stopped = feeds.stop()
     await expect(connect()).rejects.toMatchObject({ code: 'shutting_down' })
@@ -173,9 +173,9 @@ describe('a server that stops', () => {
 
 describe('players in a live feed', () => {
   it('[LIVE-7] come as they are now, and then with each change', async () => {
-    const { connect, players, inTime, advance } = await feedsOfServer()
+    const { connect, players, withTimeout, advance } = await createFeeds()
     const put = (id: string, score: bigint) =>
-      inTime((deadline) =>
+      withTimeout((deadline) =>
         players.write(id, { score, metadata: 'keep' }, { requestId: '', deadline, log: silentLogger }),
       )
     await put('bob', 1n)
@@ -199,9 +199,9 @@ describe('players in a live feed', () => {
   })
 
   it('[LIVE-7] come as they are now, also right after another client', async () => {
-    const { connect, players, inTime, advance } = await feedsOfServer()
+    const { connect, players, withTimeout, advance } = await createFeeds()
     const put = (id: string, score: bigint) =>
-      inTime((deadline) =>
+      withTimeout((deadline) =>
         players.write(id, { score, metadata: 'keep' }, { requestId: '', deadline, log: silentLogger }),
       )
     await put('bob', 1n)
@@ -217,9 +217,9 @@ describe('players in a live feed', () => {
   })
 
   it('[LIVE-7] never come as they were before, also when news are late', async () => {
-    const { connect, players, feeds, inTime, advance } = await feedsOfServer()
+    const { connect, players, feeds, withTimeout, advance } = await createFeeds()
     const context = { requestId: '', log: silentLogger }
-    await inTime((deadline) =>
+    await withTimeout((deadline) =>
       players.write('bob', { score: 2n, metadata: 'keep' }, { ...context, deadline }),
     )
     const client = await connect()
@@ -233,7 +233,7 @@ describe('players in a live feed', () => {
   it('[LIVE-8] a score is stored also if its client leaves while the one before is', async () => {
     const stored: bigint[] = []
     let finish = () => {}
-    const { connect, advance } = await feedsOfServer({
+    const { connect, advance } = await createFeeds({
       players: {
         read: async () => new Map(),
         best: async () => [],
@@ -254,7 +254,7 @@ describe('players in a live feed', () => {
 
   it('[LIVE-8] a score that fails is not repeated without a pause by a server that stops', async () => {
     let writes = 0
-    const { connect, feeds, advance } = await feedsOfServer({
+    const { connect, feeds, advance } = await createFeeds({
       players: {
         read: async () => new Map(),
         best: async () => [],
@@ -274,14 +274,14 @@ describe('players in a live feed', () => {
   })
 
   it('[LIVE-8] a score is answered once it is stored; while the store is away the newest one waits', async () => {
-    let isAway = true
+    let isUnavailable = true
     const stored: bigint[] = []
-    const { connect, advance } = await feedsOfServer({
+    const { connect, advance } = await createFeeds({
       players: {
         read: async () => new Map(),
         best: async () => [],
         async write(id, write) {
-          if (isAway) throw new StoreUnavailableError('away')
+          if (isUnavailable) throw new StoreUnavailableError('away')
           expect(id).toBe(USER)
           stored.push(write.score)
           return { score: write.score, timestamp: 1n }
@@ -292,7 +292,7 @@ describe('players in a live feed', () => {
     for (const score of [1, 2, 3]) client.say({ type: 'score', score, write: score })
     await advance(3_000)
     expect(client.take('saved')).toEqual([])
-    isAway = false
+    isUnavailable = false
     await advance(1_000)
     expect(client.take('saved')).toEqual([{ type: 'saved', write: 3 }])
     expect(stored).toEqual([3n])
@@ -307,7 +307,7 @@ describe('the token of a live feed', () => {
   }
 
   it('[LIVE-5] has to be the first message, within five seconds', async () => {
-    const { connect, advance } = await feedsOfServer({ identify })
+    const { connect, advance } = await createFeeds({ identify })
     const [silent, early, late] = [await connect(), await connect(), await connect()]
     expect([silent, early, late].flatMap(({ messages }) => messages)).toEqual([])
     early.say({ type: 'watch', players: 'all' })
@@ -321,7 +321,7 @@ describe('the token of a live feed', () => {
   })
 
   it('[LIVE-5] opens only the own session', async () => {
-    const { connect, advance } = await feedsOfServer({ identify })
+    const { connect, advance } = await createFeeds({ identify })
     const [bad, other] = [await connect(), await connect()]
     bad.say({ type: 'token', token: 'bad' })
     other.say({ type: 'token', token: 'bob' })
@@ -332,7 +332,7 @@ describe('the token of a live feed', () => {
 
   it('[LIVE-5] ends the feed with it, unless a new one has come', async () => {
     let untilMs = 0
-    const { connect, advance, runtime } = await feedsOfServer({
+    const { connect, advance, runtime } = await createFeeds({
       identify: (userId) => ({ kind: 'player', userId, untilMs }),
     })
     untilMs = runtime.wallNowMs() + 10_000

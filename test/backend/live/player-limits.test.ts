@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import { PlayerRateLimiter } from '../../../src/backend/auth/player-rate-limiter.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
-import { type Client, feedsOfServer, USER } from './feeds-fixture.ts'
+import { type Client, createFeeds, USER } from './feeds-fixture.ts'
 
 const OPERATOR = { kind: 'operator', name: 'game-server', readOnly: false } as const
 const identify = (userId: string) => ({ kind: 'player', userId, untilMs: Infinity }) as const
@@ -10,8 +10,8 @@ describe('the sockets of one player', () => {
   it.each([
     ['an open cluster', {}],
     ['a protected cluster', { identify }],
-  ])('[LIVE-12] are limited to eight in %s, and a newer one replaces the oldest', async (_kind, parts) => {
-    const { connect, feeds, advance } = await feedsOfServer(parts)
+  ])('[LIVE-12] are limited to eight in %s, and a newer one replaces the oldest', async (_kind, deps) => {
+    const { connect, feeds, advance } = await createFeeds(deps)
     const clients: Client[] = []
     for (let opened = 0; opened < 10; opened++) {
       const client = await connect()
@@ -25,7 +25,7 @@ describe('the sockets of one player', () => {
   })
 
   it('[LIVE-12] do not include closed sockets or those of operators', async () => {
-    const { connect } = await feedsOfServer()
+    const { connect } = await createFeeds()
     const first = await connect()
     const gameServers = await Promise.all(Array.from({ length: 10 }, () => connect({ caller: OPERATOR })))
     for (let opened = 0; opened < 10; opened++) (await connect()).terminate()
@@ -42,7 +42,7 @@ describe('the rate limit of one player', () => {
     ['watches of 100 players', { type: 'watch', players: ids }, 4],
     ['watches of all players', { type: 'watch', players: 'all' }, 4],
   ])('[HTTP-45] is shared by eight sockets that send %s', async (_kind, message, expected) => {
-    const { connect } = await feedsOfServer()
+    const { connect } = await createFeeds()
     const clients = await Promise.all(Array.from({ length: 8 }, () => connect()))
     const turns = Array.from({ length: 20 }, () => clients).flat()
     const accepted = turns.findIndex((client) => {
@@ -54,19 +54,19 @@ describe('the rate limit of one player', () => {
   })
 
   it('[HTTP-45] absorbs the messages that a network stall of five seconds has delayed', async () => {
-    const client = await (await feedsOfServer()).connect()
+    const client = await (await createFeeds()).connect()
     for (let write = 1; write <= 50; write++) client.say({ type: 'score', score: write, write })
     expect(client.closed).toBeUndefined()
   })
 
   it('[HTTP-45] covers handshakes in an open cluster', async () => {
-    const { connect } = await feedsOfServer()
+    const { connect } = await createFeeds()
     for (let opened = 0; opened < 100; opened++) await connect()
     await expect(connect()).rejects.toMatchObject({ code: 'rate_limited' })
   })
 
   it('[HTTP-45] covers a token in the first message', async () => {
-    const { connect, advance } = await feedsOfServer({ identify })
+    const { connect, advance } = await createFeeds({ identify })
     const clients = await Promise.all(Array.from({ length: 101 }, () => connect()))
     for (const client of clients) client.say({ type: 'token', token: USER })
     await advance(0)
@@ -75,7 +75,7 @@ describe('the rate limit of one player', () => {
   })
 
   it('[HTTP-45] does not apply to operators', async () => {
-    const { connect } = await feedsOfServer()
+    const { connect } = await createFeeds()
     const gameServer = await connect({ caller: OPERATOR })
     for (let sent = 0; sent < 20; sent++) gameServer.say({ type: 'watch', players: ids })
     expect(gameServer.closed).toBeUndefined()

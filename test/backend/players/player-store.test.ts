@@ -12,8 +12,8 @@ import {
 const SESSION = '550e8400-e29b-41d4-a716-446655440000'
 const NOW = 1_700_000_000_000_000_000n
 
-function write(score: bigint, more: Partial<PlayerWrite> = {}): PlayerWrite {
-  return { score, metadata: 'keep', ...more }
+function write(score: bigint, overrides: Partial<PlayerWrite> = {}): PlayerWrite {
+  return { score, metadata: 'keep', ...overrides }
 }
 
 describe('writing a player', () => {
@@ -67,8 +67,8 @@ describe('reading a player', () => {
 
   it('[PLAYER-2] returns any metadata that JSON.stringify can write, from a store and from the mesh', () => {
     fc.assert(
-      fc.property(fc.dictionary(key, value, { minKeys: 1 }), fc.boolean(), (given, isOrdered) => {
-        const json = JSON.stringify(given)
+      fc.property(fc.dictionary(key, value, { minKeys: 1 }), fc.boolean(), (input, isOrdered) => {
+        const json = JSON.stringify(input)
         const metadata = readMetadata(parseBigIntJson(json) ?? null)
         if (!metadata.ok) throw new Error(metadata.detail)
         const order = isOrdered ? { order: { sessionId: SESSION, number: 3 } } : {}

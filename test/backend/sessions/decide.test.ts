@@ -34,7 +34,7 @@ const active: ActiveSession = {
 const ended: EndedSession = { ...active, status: 'exited', exitedAtMs: 900, version: 2 }
 
 const expiryNowMs = 1_000
-const rulesOf = (policy: SessionPolicy, ttlMs = 0): SessionRules => ({ policy, ttlMs })
+const createRules = (policy: SessionPolicy, ttlMs = 0): SessionRules => ({ policy, ttlMs })
 const created: ActiveSession = {
   sessionId: 'new-id',
   userId: 'ann',
@@ -44,12 +44,12 @@ const created: ActiveSession = {
   epoch: 0,
   version: 1,
 }
-const start = (situation: Partial<StartSituation>, rules = rulesOf('resume')) =>
-  decideStart({ own: undefined, active: undefined, ...situation }, command, expiryNowMs, rules)
+const start = (state: Partial<StartSituation>, rules = createRules('resume')) =>
+  decideStart({ own: undefined, active: undefined, ...state }, command, expiryNowMs, rules)
 
 describe('the decision about a start', () => {
   it.each(SESSION_POLICIES)('creates a session where there is none, under %s', (policy) => {
-    expect(start({}, rulesOf(policy))).toEqual({ kind: 'create', session: created })
+    expect(start({}, createRules(policy))).toEqual({ kind: 'create', session: created })
   })
 
   it('[SES-2] resumes the active session instead of creating a second', () => {
@@ -57,14 +57,14 @@ describe('the decision about a start', () => {
   })
 
   it('[SES-22] refuses under reject, and names the active session', () => {
-    expect(start({ active: { session: active } }, rulesOf('reject'))).toEqual({
+    expect(start({ active: { session: active } }, createRules('reject'))).toEqual({
       kind: 'reject',
       session: active,
     })
   })
 
   it('[SES-23] takes the place of the active session under replace', () => {
-    expect(start({ active: { session: active } }, rulesOf('replace'))).toEqual({
+    expect(start({ active: { session: active } }, createRules('replace'))).toEqual({
       kind: 'create',
       session: created,
       ends: { ...active, status: 'exited', exitedAtMs: 1_000, version: 2 },
@@ -72,7 +72,7 @@ describe('the decision about a start', () => {
   })
 
   it('[SES-24] does not change the active session under allow', () => {
-    expect(start({ active: { session: active } }, rulesOf('allow'))).toEqual({
+    expect(start({ active: { session: active } }, createRules('allow'))).toEqual({
       kind: 'create',
       session: created,
     })
@@ -82,7 +82,7 @@ describe('the decision about a start', () => {
     '[SES-4] under %s a repeated start is answered before the slot is looked at, also after the end',
     (policy) => {
       for (const session of [ended, active]) {
-        expect(start({ own: { session }, active: { session: active } }, rulesOf(policy))).toEqual({
+        expect(start({ own: { session }, active: { session: active } }, createRules(policy))).toEqual({
           kind: 'repeat',
           session,
         })
@@ -93,7 +93,7 @@ describe('the decision about a start', () => {
   it.each(['resume', 'reject', 'replace'] as const)(
     '[SES-25] under %s a session whose time is over ends as expired and leaves its place',
     (policy) => {
-      expect(start({ active: { session: active, lastSeenMs: 600 } }, rulesOf(policy, 400))).toEqual({
+      expect(start({ active: { session: active, lastSeenMs: 600 } }, createRules(policy, 400))).toEqual({
         kind: 'create',
         session: created,
         ends: { ...active, status: 'expired', exitedAtMs: 1_000, version: 2 },
@@ -102,7 +102,7 @@ describe('the decision about a start', () => {
   )
 
   it('[SES-25] a repeated start of an expired session returns it as expired', () => {
-    expect(start({ own: { session: active } }, rulesOf('replace', 400))).toEqual({
+    expect(start({ own: { session: active } }, createRules('replace', 400))).toEqual({
       kind: 'expire',
       session: { ...active, status: 'expired', exitedAtMs: 900, version: 2 },
     })
@@ -110,7 +110,7 @@ describe('the decision about a start', () => {
 
   it('[SES-29] clock doubt counts in favour of a session', () => {
     const seen = { session: active, lastSeenMs: 600 }
-    const rules = rulesOf('resume', 400)
+    const rules = createRules('resume', 400)
     expect(decideStart({ own: undefined, active: seen }, command, 999, rules).kind).toBe('resume')
     expect(decideKeepAlive(seen, 5_000, 999, rules)).toMatchObject({ kind: 'alive', lastSeenMs: 5_000 })
     expect(decideExit(seen, 5_000, 999, rules)).toMatchObject({ kind: 'end', session: { exitedAtMs: 5_000 } })
@@ -118,7 +118,7 @@ describe('the decision about a start', () => {
 })
 
 describe('the decision about an exit', () => {
-  const rules = rulesOf('resume')
+  const rules = createRules('resume')
 
   it('ends an active session and raises its version', () => {
     expect(decideExit({ session: active }, 700, 700, rules)).toEqual({
@@ -128,7 +128,7 @@ describe('the decision about an exit', () => {
   })
 
   it('[SES-3] does not change an ended session', () => {
-    expect(decideExit({ session: ended }, 5_000, 5_000, rulesOf('resume', 10))).toEqual({
+    expect(decideExit({ session: ended }, 5_000, 5_000, createRules('resume', 10))).toEqual({
       kind: 'repeat',
       session: ended,
     })
@@ -139,7 +139,7 @@ describe('the decision about an exit', () => {
   })
 
   it('[SES-26] finds that a session had expired before', () => {
-    expect(decideExit({ session: active }, 5_000, 5_000, rulesOf('resume', 400))).toEqual({
+    expect(decideExit({ session: active }, 5_000, 5_000, createRules('resume', 400))).toEqual({
       kind: 'expire',
       session: { ...active, status: 'expired', exitedAtMs: 900, version: 2 },
     })
@@ -147,7 +147,7 @@ describe('the decision about an exit', () => {
 })
 
 describe('the decision about a keep-alive', () => {
-  const rules = rulesOf('resume', 400)
+  const rules = createRules('resume', 400)
 
   it('[SES-27] keeps the latest keep-alive', () => {
     const seen = { session: active, lastSeenMs: 850 }

@@ -11,12 +11,14 @@ const RULES: SessionRules = { policy: 'resume', ttlMs: TTL_MS }
 /** Long enough for several rounds, also those through the regions of others. */
 const LONG_AFTER_MS = 10 * TTL_MS
 
-function newSweep() {
+function createSweep() {
   const time = manualRuntime()
   const { runtime, advance } = time
   const data = new MemorySessionData()
-  const told: string[] = []
-  const store = new MemorySessionStore(data, RULES, runtime, { sessionExpired: () => told.push('expired') })
+  const recorded: string[] = []
+  const store = new MemorySessionStore(data, RULES, runtime, {
+    sessionExpired: () => recorded.push('expired'),
+  })
   const sweep = new ExpirySweep(store, runtime, 'eu', RULES, silentLogger)
   const start = async (region: string) => {
     const deadline = runtime.deadline(1_000)
@@ -29,12 +31,12 @@ function newSweep() {
   }
   /** As it is stored, without the look that would end it. */
   const stored = (sessionId: string) => data.find(sessionId)?.session
-  return { ...time, advance, store, sweep, start, stored, told }
+  return { ...time, advance, store, sweep, start, stored, recorded }
 }
 
 describe('the sweep for expired sessions', () => {
   it('[SES-28] ends expired sessions of its own region that no request touches, at their time of expiry', async () => {
-    const { sweep, start, stored, advance, told } = newSweep()
+    const { sweep, start, stored, advance, recorded } = createSweep()
     sweep.start()
     const id = await start('eu')
     const startedAtMs = stored(id)?.startedAtMs ?? 0
@@ -42,12 +44,12 @@ describe('the sweep for expired sessions', () => {
     expect(stored(id)).toMatchObject({ status: 'active' })
     await advance(TTL_MS)
     expect(stored(id)).toMatchObject({ status: 'expired', exitedAtMs: startedAtMs + TTL_MS })
-    expect(told).toEqual(['expired'])
+    expect(recorded).toEqual(['expired'])
     await sweep.stop()
   })
 
   it('[SES-28] ends those of regions whose servers are dead, too', async () => {
-    const { sweep, start, stored, advance } = newSweep()
+    const { sweep, start, stored, advance } = createSweep()
     sweep.start()
     const id = await start('us')
     await advance(LONG_AFTER_MS)
@@ -56,10 +58,10 @@ describe('the sweep for expired sessions', () => {
   })
 
   it('[SES-28] does not end sessions with keep-alives', async () => {
-    const { sweep, start, store, stored, advance, runtime } = newSweep()
+    const { sweep, start, store, stored, advance, runtime } = createSweep()
     sweep.start()
     const id = await start('eu')
-    for (let beats = 0; beats < 20; beats++) {
+    for (let keepAlives = 0; keepAlives < 20; keepAlives++) {
       await advance(TTL_MS / 2)
       const deadline = runtime.deadline(1_000)
       await store.keepAlive(id, runtime.wallNowMs(), deadline)
@@ -72,18 +74,18 @@ describe('the sweep for expired sessions', () => {
   it.each([3_600_000, -3_600_000])(
     '[SES-29] a clock set by %d ms ends no session that is kept alive',
     async (jumpMs) => {
-      const { sweep, start, store, stored, advance, setClock, runtime } = newSweep()
+      const { sweep, start, store, stored, advance, setClock, runtime } = createSweep()
       sweep.start()
       const id = await start('eu')
-      const beat = async () => {
+      const keepAlive = async () => {
         const deadline = runtime.deadline(1_000)
         await store.keepAlive(id, runtime.wallNowMs(), deadline)
         deadline.dispose()
       }
       for (const setBack of [jumpMs, -jumpMs]) {
-        for (let beats = 0; beats < 6; beats++) {
+        for (let keepAlives = 0; keepAlives < 6; keepAlives++) {
           await advance(TTL_MS / 2)
-          await beat()
+          await keepAlive()
         }
         setClock(setBack)
       }
@@ -94,7 +96,7 @@ describe('the sweep for expired sessions', () => {
   )
 
   it('[SES-28] ends those of a region while the sessions of others cannot be read', async () => {
-    const { sweep, start, store, stored, advance } = newSweep()
+    const { sweep, start, store, stored, advance } = createSweep()
     const expireDue = store.expireDue.bind(store)
     store.expireDue = (query, deadline) =>
       query.region === 'us'
@@ -110,7 +112,7 @@ describe('the sweep for expired sessions', () => {
   })
 
   it('[SES-28] continues after a store that did not answer, and stops with its server', async () => {
-    const { sweep, start, store, stored, advance } = newSweep()
+    const { sweep, start, store, stored, advance } = createSweep()
     const expireDue = store.expireDue.bind(store)
     store.expireDue = () => Promise.reject(new StoreUnavailableError('away'))
     sweep.start()

@@ -7,37 +7,37 @@ import { manualRuntime } from '../../support/manual-runtime.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
 import { requestContext } from '../../support/request-context.ts'
 
-function newService(
+function createService(
   region = 'eu',
   rules: SessionRules = DEFAULT_RULES,
   { data, runtime, advance } = { data: new MemorySessionData(), ...manualRuntime() },
 ) {
-  const gone = new Set<string>()
-  const told: string[] = []
+  const unavailable = new Set<string>()
+  const recorded: string[] = []
   const store = new MemorySessionStore(data, rules, runtime, noStoreEvents)
   const events = {
-    sessionStarted: (outcome: string) => told.push(`started: ${outcome}`),
-    sessionExited: (outcome: string) => told.push(`exited: ${outcome}`),
-    sessionReplaced: () => told.push('replaced'),
-    sessionMoved: () => told.push('moved'),
+    sessionStarted: (outcome: string) => recorded.push(`started: ${outcome}`),
+    sessionExited: (outcome: string) => recorded.push(`exited: ${outcome}`),
+    sessionReplaced: () => recorded.push('replaced'),
+    sessionMoved: () => recorded.push('moved'),
   }
-  const known = { isGone: (name: string) => gone.has(name) }
-  const service = new SessionService(store, runtime, region, events, known)
+  const knownRegions = { isGone: (name: string) => unavailable.has(name) }
+  const service = new SessionService(store, runtime, region, events, knownRegions)
   const context = () => requestContext(runtime)
   const start = (userId: string, sessionId = runtime.newId()) =>
     service.start({ userId, sessionId, idFrom: 'here', mayRepeat: false }, context())
-  return { service, start, context, advance, runtime, told, gone }
+  return { service, start, context, advance, runtime, recorded, unavailable }
 }
 
 /** Two servers in two regions, on the same data. */
 function newRegions(rules?: SessionRules) {
   const shared = { data: new MemorySessionData(), ...manualRuntime() }
-  return [newService('eu', rules, shared), newService('us', rules, shared)] as const
+  return [createService('eu', rules, shared), createService('us', rules, shared)] as const
 }
 
 describe('game service', () => {
   it('starts sessions in its own region, at the time of its clock', async () => {
-    const { start, runtime } = newService('us')
+    const { start, runtime } = createService('us')
     const { session } = await start('ann')
     expect(session).toMatchObject({
       userId: 'ann',
@@ -48,14 +48,14 @@ describe('game service', () => {
   })
 
   it('[SES-23] reports a replaced session to the metrics', async () => {
-    const { start, told } = newService('eu', { policy: 'replace', ttlMs: 0 })
+    const { start, recorded } = createService('eu', { policy: 'replace', ttlMs: 0 })
     await start('ann')
     await start('ann')
-    expect(told).toEqual(['started: created', 'started: created', 'replaced'])
+    expect(recorded).toEqual(['started: created', 'started: created', 'replaced'])
   })
 
   it('[SES-27] extends an active session, and rejects for an ended one', async () => {
-    const { service, start, context, advance } = newService('eu', { policy: 'resume', ttlMs: 10_000 })
+    const { service, start, context, advance } = createService('eu', { policy: 'resume', ttlMs: 10_000 })
     const { session } = await start('ann')
     await advance(9_000)
     const { expiresAtMs } = await service.keepAlive(session.sessionId, context())
@@ -68,7 +68,7 @@ describe('game service', () => {
   })
 
   it('starts a new session after an exit', async () => {
-    const { service, start, context, advance } = newService()
+    const { service, start, context, advance } = createService()
     const one = await start('ann')
     await advance(60_000)
     const exited = await service.exit(one.session.sessionId, context())
@@ -79,19 +79,19 @@ describe('game service', () => {
   })
 
   it('names an unknown session in its error', async () => {
-    const { service, context, runtime } = newService()
+    const { service, context, runtime } = createService()
     const id = runtime.newId()
     await expect(service.exit(id, context())).rejects.toThrow(SessionNotFoundError)
     await expect(service.find(id, context())).rejects.toThrow(id)
   })
 
   it('reports the outcome of each start and exit to the metrics', async () => {
-    const { service, start, context, told } = newService()
+    const { service, start, context, recorded } = createService()
     const { session } = await start('ann')
     await start('ann')
     await service.exit(session.sessionId, context())
     await service.exit(session.sessionId, context())
-    expect(told).toEqual(['started: created', 'started: resumed', 'exited: ended', 'exited: repeated'])
+    expect(recorded).toEqual(['started: created', 'started: resumed', 'exited: ended', 'exited: repeated'])
   })
 })
 
@@ -100,18 +100,18 @@ describe('a session whose region is gone', () => {
     const [eu, us] = newRegions()
     const { session } = await eu.start('ann')
     expect(await us.start('ann')).toEqual({ outcome: 'resumed', session })
-    us.gone.add('eu')
-    const rescued = await us.start('ann')
-    expect(rescued).toMatchObject({ outcome: 'resumed', session: { region: 'us', epoch: 1 } })
-    expect(await eu.service.find(session.sessionId, eu.context())).toEqual(rescued.session)
-    expect(await eu.start('ann')).toEqual(rescued)
-    expect(us.told).toEqual(['started: resumed', 'moved', 'started: resumed'])
+    us.unavailable.add('eu')
+    const failedOver = await us.start('ann')
+    expect(failedOver).toMatchObject({ outcome: 'resumed', session: { region: 'us', epoch: 1 } })
+    expect(await eu.service.find(session.sessionId, eu.context())).toEqual(failedOver.session)
+    expect(await eu.start('ann')).toEqual(failedOver)
+    expect(us.recorded).toEqual(['started: resumed', 'moved', 'started: resumed'])
   })
 
   it('[SES-4] moves with a retry of its start too, and not once it has ended', async () => {
     const [eu, us] = newRegions({ policy: 'replace', ttlMs: 0 })
     const { session } = await eu.start('ann')
-    us.gone.add('eu')
+    us.unavailable.add('eu')
     const retried = await us.start('ann', session.sessionId)
     expect(retried).toMatchObject({ outcome: 'repeated', session: { region: 'us', version: 2 } })
 

@@ -28,9 +28,9 @@ describe('the requests of the commands', () => {
     ['members', ['--ttl=1'], '--ttl: not a flag of "members", but of "broadcast"'],
     ['broadcast', ['n', '--ttl=x'], '--ttl: "x" is not a whole number'],
     ['meta', ['x'], '"x" is not key=value'],
-    ['set', ['k', '9007199254740993'], '9007199254740993 has more digits than a number keeps here'],
-    ['set', ['k', '{"n":1e999}'], '1e999 has more digits'],
-    ['meta', ['build=-9007199254740993'], '-9007199254740993 has more digits'],
+    ['set', ['k', '9007199254740993'], '9007199254740993 cannot be represented exactly as a number'],
+    ['set', ['k', '{"n":1e999}'], '1e999 cannot be represented exactly'],
+    ['meta', ['build=-9007199254740993'], '-9007199254740993 cannot be represented exactly'],
   ])('[CTL-13] %s %j is refused', (command, words, message) => {
     expect(() => build(command, ...words)).toThrow(message)
   })

@@ -4,7 +4,7 @@ import { pskLayer } from '../../../src/mesh/transport/tls.ts'
 import { RawClient } from './raw-client.ts'
 import { TcpNodes } from './tcp-nodes.ts'
 import { CLUSTER, unusedAddress } from './tcp-world.ts'
-import { frameOf, type TestNode } from './test-node.ts'
+import { encodeFrame, type TestNode } from './test-node.ts'
 
 const nodes = new TcpNodes()
 afterEach(() => nodes.close())
@@ -28,13 +28,13 @@ function trap() {
 }
 
 /** Links a second node to `node`, and returns a check that this same link still carries frames. */
-async function bystanderOf(node: TestNode, layer = plainLayer): Promise<() => Promise<void>> {
+async function connectBystander(node: TestNode, layer = plainLayer): Promise<() => Promise<void>> {
   const other = await nodes.open({ layer })
   other.send(node, 'before')
-  await node.got('before')
+  await node.waitFor('before')
   return async () => {
     other.send(node, 'after')
-    await node.got('after')
+    await node.waitFor('after')
     expect([other.unreachable, node.errors]).toEqual([[], [BUG]])
   }
 }
@@ -42,11 +42,11 @@ async function bystanderOf(node: TestNode, layer = plainLayer): Promise<() => Pr
 describe('an exception in the TCP transport', () => {
   it('[BUG-10] closes only the link whose frame caused it', async () => {
     const node = await nodes.open()
-    const expectUnaffected = await bystanderOf(node)
+    const expectUnaffected = await connectBystander(node)
     node.onFrame = (_from, text) => (text === 'poison' ? bug() : undefined)
     const client = await new RawClient(node.address).connected()
     client.greet()
-    client.write(Buffer.concat([frameOf('poison'), frameOf('next')]))
+    client.write(Buffer.concat([encodeFrame('poison'), encodeFrame('next')]))
     await client.closed
     await expectUnaffected()
     expect(node.texts).toEqual(['before', 'poison', 'after'])
@@ -59,7 +59,7 @@ describe('an exception in the TCP transport', () => {
       return true
     }
     const node = await nodes.open({ other: { take: check, plainFrom } })
-    const expectUnaffected = await bystanderOf(node)
+    const expectUnaffected = await connectBystander(node)
     arm()
     const client = await new RawClient(node.address).connected()
     client.write('GET / HTTP/1.1\r\n\r\n')
@@ -79,9 +79,9 @@ describe('an exception in the TCP transport', () => {
     }
     const layer = pskLayer({ cluster: CLUSTER, secret })
     const node = await nodes.open({ layer })
-    const expectUnaffected = await bystanderOf(node, layer)
+    const expectUnaffected = await connectBystander(node, layer)
     arm()
-    await (await nodes.open({ layer })).sendUntilHeard(node, 'retried')
+    await (await nodes.open({ layer })).sendUntilReceived(node, 'retried')
     await expectUnaffected()
   })
 
@@ -96,7 +96,7 @@ describe('an exception in the TCP transport', () => {
     }
     const [node, target] = [await nodes.open({ layer }), await nodes.open()]
     arm()
-    await node.sendUntilHeard(target, 'retried')
+    await node.sendUntilReceived(target, 'retried')
     expect([node.reasons[0], node.errors]).toEqual(['internal_error', [BUG]])
   })
 

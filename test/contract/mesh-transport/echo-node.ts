@@ -8,9 +8,9 @@ import type { EngineEffect, EngineInput, MeshEngine } from '../../../src/mesh/en
 import { EngineHost, systemTimers } from '../../../src/mesh/transport/host.ts'
 import { TcpTransport } from '../../../src/mesh/transport/tcp.ts'
 import { pskLayer } from '../../../src/mesh/transport/tls.ts'
-import { frameOf, textOf } from './test-node.ts'
+import { encodeFrame, decodeFrame } from './test-node.ts'
 
-interface Say {
+interface SendCommand {
   readonly kind: 'say'
   readonly to: string
   readonly text: string
@@ -18,23 +18,28 @@ interface Say {
 
 const TICK_MS = 20
 
-class EchoEngine implements MeshEngine<Say, string> {
+class EchoEngine implements MeshEngine<SendCommand, string> {
   #wakeAtMs = 0
   #ticks = 0
 
-  step(nowMs: number, input: EngineInput<Say>): Array<EngineEffect<string>> {
+  step(nowMs: number, input: EngineInput<SendCommand>): Array<EngineEffect<string>> {
     if (input.kind === 'wake') {
       this.#wakeAtMs = nowMs + TICK_MS
       return this.#ticks++ === 0 ? [{ kind: 'event', event: 'awake' }] : []
     }
     if (input.kind === 'unreachable') return [{ kind: 'event', event: `unreachable ${input.address}` }]
     if (input.kind === 'say') {
-      return [{ kind: 'send', to: input.to, bytes: frameOf(input.text), urgent: false }]
+      return [{ kind: 'send', to: input.to, bytes: encodeFrame(input.text), urgent: false }]
     }
-    const text = textOf(input.bytes)
-    const heard = { kind: 'event', event: `heard ${input.from} ${text}` } as const
-    const answer = { kind: 'send', to: input.from, bytes: frameOf(`re: ${text}`), urgent: true } as const
-    return text.startsWith('re: ') ? [heard] : [heard, answer]
+    const text = decodeFrame(input.bytes)
+    const received = { kind: 'event', event: `heard ${input.from} ${text}` } as const
+    const response = {
+      kind: 'send',
+      to: input.from,
+      bytes: encodeFrame(`re: ${text}`),
+      urgent: true,
+    } as const
+    return text.startsWith('re: ') ? [received] : [received, response]
   }
 
   nextWakeMs(): number {
@@ -50,7 +55,7 @@ const transport = new TcpTransport({
   layer: pskLayer({ cluster: 'echo', secret: 'a secret of three processes' }),
   random: seededStream(process.pid, 'back-off'),
 })
-const host = new EngineHost<Say, string>({
+const host = new EngineHost<SendCommand, string>({
   engine: new EchoEngine(),
   transport,
   timers: systemTimers,
@@ -63,8 +68,8 @@ console.log(`address ${transport.address}`)
 
 const lines = createInterface({ input: process.stdin })
 lines.on('line', (line) => {
-  const [command, to = '', ...words] = line.split(' ')
-  if (command === 'say') host.command({ kind: 'say', to, text: words.join(' ') })
+  const [command, to = '', ...args] = line.split(' ')
+  if (command === 'say') host.command({ kind: 'say', to, text: args.join(' ') })
   else lines.close()
 })
 // Also when the test that started this is gone.

@@ -2,9 +2,9 @@ import { createServer } from 'node:net'
 import { afterEach, describe, expect, it } from '@jest/globals'
 import { seededStream } from '../../../src/base/rng.ts'
 import { encodeHello } from '../../../src/mesh/transport/hello.ts'
-import { RawClient, STRANGER } from './raw-client.ts'
+import { RawClient, UNKNOWN_PEER } from './raw-client.ts'
 import { TcpNodes } from './tcp-nodes.ts'
-import { type TestNode, eventually, frameOf } from './test-node.ts'
+import { type TestNode, eventually, encodeFrame } from './test-node.ts'
 
 const nodes = new TcpNodes()
 const clients: RawClient[] = []
@@ -15,31 +15,31 @@ afterEach(async () => {
 })
 
 async function client(node: TestNode, localAddress?: string): Promise<RawClient> {
-  const made = new RawClient(node.address, localAddress)
-  clients.push(made)
-  return made.connected()
+  const created = new RawClient(node.address, localAddress)
+  clients.push(created)
+  return created.connected()
 }
 
 /** A peer that behaves is heard, and answered. */
-async function expectServed(node: TestNode, word = 'friend'): Promise<void> {
-  const friend = await nodes.open()
-  await friend.sendUntilHeard(node, word)
-  node.send(friend, 'welcome')
-  await friend.got('welcome')
+async function expectServed(node: TestNode, payload = 'friend'): Promise<void> {
+  const healthyPeer = await nodes.open()
+  await healthyPeer.sendUntilReceived(node, payload)
+  node.send(healthyPeer, 'welcome')
+  await healthyPeer.waitFor('welcome')
 }
 
-const LOCAL_STRANGERS = ['127.0.0.2', '127.0.0.3']
+const UNKNOWN_PEER_ADDRESSES = ['127.0.0.2', '127.0.0.3']
 
 describe('a TCP node with hostile peers', () => {
   it('[TRANS-12] closes a connection with no hello or an incomplete one', async () => {
     const node = await nodes.open({ limits: { helloTimeoutMs: 150 } })
     const silent = await client(node)
     const slow = await client(node)
-    const hello = encodeHello(STRANGER)
+    const hello = encodeHello(UNKNOWN_PEER)
     let at = 0
-    const dripping = setInterval(() => slow.write(hello.subarray(at, ++at)), 10)
+    const dripTimer = setInterval(() => slow.write(hello.subarray(at, ++at)), 10)
     await Promise.all([silent.closed, slow.closed])
-    clearInterval(dripping)
+    clearInterval(dripTimer)
     expect(at).toBeLessThan(hello.length)
     await eventually(() => node.transport.counts.refused['hello_timeout'] === 2)
     await expectServed(node)
@@ -47,16 +47,16 @@ describe('a TCP node with hostile peers', () => {
 
   it('[TRANS-13] closes on garbage, before and after the hello, with the reason', async () => {
     const node = await nodes.open()
-    const says: ReadonlyArray<readonly [reason: string, hello: boolean, bytes: Uint8Array | string]> = [
+    const cases: ReadonlyArray<readonly [reason: string, hello: boolean, bytes: Uint8Array | string]> = [
       ['bad_hello', false, 'GET / HTTP/1.1\r\n\r\n'],
       ['bad_hello', false, Uint8Array.of(0)],
-      ['bad_hello_address', false, encodeHello({ ...STRANGER, address: 'nowhere' })],
+      ['bad_hello_address', false, encodeHello({ ...UNKNOWN_PEER, address: 'nowhere' })],
       ['bad_magic', true, 'GX'],
       ['bad_magic', true, 'garbage'],
       // A frame of 16 MB, by its header.
       ['too_long', true, Uint8Array.of(71, 77, 1, 1, 0, 255, 255, 255, 0, 0, 0, 0)],
     ]
-    for (const [index, [reason, hello, bytes]] of says.entries()) {
+    for (const [index, [reason, hello, bytes]] of cases.entries()) {
       const hostile = await client(node)
       if (hello) hostile.greet({ instance: `i${index}` })
       hostile.write(bytes)
@@ -89,7 +89,7 @@ describe('a TCP node with hostile peers', () => {
     const node = await nodes.open({
       limits: { maxIncoming: 300, maxIncomingPerIp: 100, maxUnknownPerIp: 40, helloTimeoutMs: 60_000 },
     })
-    for (const ip of LOCAL_STRANGERS) {
+    for (const ip of UNKNOWN_PEER_ADDRESSES) {
       for (let batch = 0; batch < 2; batch++) {
         await Promise.all(Array.from({ length: 100 }, () => client(node, ip)))
       }
@@ -102,7 +102,7 @@ describe('a TCP node with hostile peers', () => {
 
   it('[TRANS-15] keeps links for others when one address introduces many', async () => {
     const node = await nodes.open({ limits: { maxIncomingPerIp: 30, maxUnknownPerIp: 10 } })
-    const [ip] = LOCAL_STRANGERS
+    const [ip] = UNKNOWN_PEER_ADDRESSES
     for (let index = 0; index < 60; index++) {
       const hostile = await client(node, ip)
       hostile.greet({ address: `10.0.0.1:${index + 1}`, instance: `i${index}` })
@@ -118,16 +118,16 @@ describe('a TCP node with hostile peers', () => {
     const node = await nodes.open({ limits })
     const hostile = await client(node)
     hostile.greet()
-    const began = performance.now()
+    const started = performance.now()
     // Frames of one chunk are all taken before the link rests, so the excess is less than a chunk.
-    const flood = Buffer.concat(Array.from({ length: 1_000 }, () => frameOf('x'.repeat(60))))
-    const pushing = setInterval(() => {
+    const flood = Buffer.concat(Array.from({ length: 1_000 }, () => encodeFrame('x'.repeat(60))))
+    const sendTimer = setInterval(() => {
       while (hostile.write(flood)) if (hostile.socket.destroyed) break
     }, 1)
     await eventually(() => node.transport.counts.framesIn > 1_200)
     await expectServed(node)
-    clearInterval(pushing)
-    const seconds = (performance.now() - began) / 1000
+    clearInterval(sendTimer)
+    const seconds = (performance.now() - started) / 1000
     const perChunk = 65_536 / 72
     expect(node.transport.counts.framesIn).toBeLessThan(100 + 1_000 * seconds + 2 * perChunk)
   })
@@ -136,15 +136,15 @@ describe('a TCP node with hostile peers', () => {
     const node = await nodes.open({ limits: { bytesInPerSecond: 200_000, bytesInBurst: 100_000 } })
     const hostile = await client(node)
     hostile.greet()
-    const began = performance.now()
-    const flood = frameOf('x'.repeat(60_000))
-    const pushing = setInterval(() => {
+    const started = performance.now()
+    const flood = encodeFrame('x'.repeat(60_000))
+    const sendTimer = setInterval(() => {
       while (hostile.write(flood)) if (hostile.socket.destroyed) break
     }, 1)
     await eventually(() => node.transport.counts.bytesIn > 250_000)
     await expectServed(node)
-    clearInterval(pushing)
-    const seconds = (performance.now() - began) / 1000
+    clearInterval(sendTimer)
+    const seconds = (performance.now() - started) / 1000
     expect(node.transport.counts.bytesIn).toBeLessThan(100_000 + 200_000 * seconds + 3 * 65_536)
   })
 
@@ -153,18 +153,18 @@ describe('a TCP node with hostile peers', () => {
     const hostile = await client(node)
     hostile.socket.pause()
     hostile.greet({ address: '10.0.0.7:7000' })
-    const friend = await nodes.open()
-    hostile.write(frameOf('I am here'))
-    await node.got('I am here')
+    const healthyPeer = await nodes.open()
+    hostile.write(encodeFrame('I am here'))
+    await node.waitFor('I am here')
     const bulk = 'x'.repeat(60_000)
     // More than the network takes by itself.
-    const pushing = setInterval(() => {
+    const sendTimer = setInterval(() => {
       for (let index = 0; index < 10; index++) node.send('10.0.0.7:7000', bulk)
     }, 1)
-    node.send(friend, 'not delayed')
-    await friend.got('not delayed')
+    node.send(healthyPeer, 'not delayed')
+    await healthyPeer.waitFor('not delayed')
     await node.until(() => node.unreachable.includes('10.0.0.7:7000'))
-    clearInterval(pushing)
+    clearInterval(sendTimer)
     expect(node.reasons[0]).toBe('write_stalled')
     expect(node.transport.counts.queuedFrames).toBeLessThanOrEqual(Math.floor(1_000_000 / 60_000))
     expect(node.transport.counts.dropped['queue_full']).toBeGreaterThan(0)
@@ -175,8 +175,8 @@ describe('a TCP node with hostile peers', () => {
     const slow = await client(node)
     slow.socket.pause()
     slow.greet({ address: '10.0.0.8:7000' })
-    slow.write(frameOf('I am here'))
-    await node.got('I am here')
+    slow.write(encodeFrame('I am here'))
+    await node.waitFor('I am here')
     const bulk = 'x'.repeat(60_000)
     // Fill what the network takes by itself; from then on frames wait in the queue.
     while (node.transport.counts.queuedFrames < 20) {
@@ -195,14 +195,14 @@ describe('a TCP node with hostile peers', () => {
   })
 
   it('[TRANS-25] gives up a peer that does not answer the hello', async () => {
-    const friend = await nodes.open()
+    const healthyPeer = await nodes.open()
     const node = await nodes.open({ limits: { helloTimeoutMs: 100 } })
     const silent = createServer(() => {}).listen(0, '127.0.0.1')
     await new Promise((resolve) => silent.once('listening', resolve))
     const bound = silent.address()
     const address = `127.0.0.1:${typeof bound === 'object' ? bound?.port : 0}`
     node.send(address, 'x')
-    await node.sendUntilHeard(friend, 'others are not delayed')
+    await node.sendUntilReceived(healthyPeer, 'others are not delayed')
     await node.until(() => node.unreachable.includes(address))
     expect(node.reasons[node.unreachable.indexOf(address)]).toBe('hello_timeout')
     silent.close()

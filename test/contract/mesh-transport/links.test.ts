@@ -8,9 +8,9 @@ import { eventually } from './test-node.ts'
 const nodes = new TcpNodes()
 afterEach(() => nodes.close())
 
-const linksOf = (...list: ReadonlyArray<{ transport: { counts: { links: number } } }>) =>
+const linkCounts = (...list: ReadonlyArray<{ transport: { counts: { links: number } } }>) =>
   list.map(({ transport }) => transport.counts.links)
-const portOf = (address: string) => Number(address.split(':')[1])
+const parsePort = (address: string) => Number(address.split(':')[1])
 
 describe('links between TCP nodes', () => {
   it('[TRANS-16] are one per peer, used in both directions, even if both dial at once', async () => {
@@ -18,10 +18,10 @@ describe('links between TCP nodes', () => {
     for (let round = 0; round < 20; round++) {
       a.send(b, `a${round}`)
       b.send(a, `b${round}`)
-      await Promise.all([b.got(`a${round}`), a.got(`b${round}`)])
-      await eventually(() => linksOf(a, b).join() === '1,1')
+      await Promise.all([b.waitFor(`a${round}`), a.waitFor(`b${round}`)])
+      await eventually(() => linkCounts(a, b).join() === '1,1')
       a.transport.drop(b.address, 'next round')
-      await eventually(() => linksOf(a, b).join() === '0,0')
+      await eventually(() => linkCounts(a, b).join() === '0,0')
     }
     expect([a.texts.length, b.texts.length]).toEqual([20, 20])
     expect([a.unreachable, b.unreachable, a.faults, b.faults]).toEqual([[], [], [], []])
@@ -31,26 +31,26 @@ describe('links between TCP nodes', () => {
     const mesh = await Promise.all(Array.from({ length: 10 }, () => nodes.open()))
     for (const from of mesh) for (const to of mesh) if (from !== to) from.send(to, 'x')
     await Promise.all(mesh.map((node) => node.until(() => node.received.length === 9)))
-    await eventually(() => linksOf(...mesh).every((links) => links === 9))
+    await eventually(() => linkCounts(...mesh).every((links) => links === 9))
   })
 
   it('[TRANS-17] carry the advertised address, whatever name was dialled', async () => {
     const [a, b] = [await nodes.open(), await nodes.open()]
-    const name = `localhost:${portOf(b.address)}`
+    const name = `localhost:${parsePort(b.address)}`
     a.send(name, 'by name')
-    await b.got('by name')
+    await b.waitFor('by name')
     b.send(a, 'back')
-    await a.got('back')
+    await a.waitFor('back')
     expect(a.received[0]?.from).toBe(b.address)
     a.send(name, 'by name again')
     a.send(b, 'by address')
-    await b.got('by name again', 'by address')
-    expect(linksOf(a, b)).toEqual([1, 1])
+    await b.waitFor('by name again', 'by address')
+    expect(linkCounts(a, b)).toEqual([1, 1])
   })
 
   it('[TRANS-17] are never made from a node to itself, under any name', async () => {
     const a = await nodes.open()
-    const name = `localhost:${portOf(a.address)}`
+    const name = `localhost:${parsePort(a.address)}`
     a.send(name, 'me?')
     await a.until(() => a.unreachable.includes(name))
     await eventually(() => a.transport.counts.links === 0)
@@ -68,7 +68,7 @@ describe('links between TCP nodes', () => {
     const b = await nodes.open({ listen: address })
     a.send(address, 'waits', 'probe')
     await a.until(() => a.reasons.includes('waits_for_retry'))
-    await b.got('waits')
+    await b.waitFor('waits')
     expect(b.texts).toEqual(['waits'])
   })
 
@@ -81,13 +81,13 @@ describe('links between TCP nodes', () => {
     await once(server, 'listening')
     const a = await nodes.open()
     const address = `127.0.0.1:${(server.address() as AddressInfo).port}`
-    const pushing = setInterval(() => a.send(address, 'x'), 1)
+    const sendTimer = setInterval(() => a.send(address, 'x'), 1)
     await eventually(() => times.length >= 4)
-    clearInterval(pushing)
+    clearInterval(sendTimer)
     server.close()
     const gaps = times.slice(1).map((time, index) => time - (times[index] ?? 0))
     // A timer is never early by more than its millisecond; how late it is says nothing.
-    for (const [index, least] of [100, 150, 300].entries()) expect(gaps[index]).toBeGreaterThan(least - 5)
+    for (const [index, minimum] of [100, 150, 300].entries()) expect(gaps[index]).toBeGreaterThan(minimum - 5)
   })
 
   it('[TRANS-8] do not prevent a node from closing when a peer is unreachable', async () => {
@@ -105,10 +105,10 @@ describe('links between TCP nodes', () => {
     const limits = { idleTimeoutMs: 50 }
     const [a, b] = [await nodes.open({ limits }), await nodes.open({ limits })]
     a.send(b, 'one')
-    await b.got('one')
-    await eventually(() => linksOf(a, b).join() === '0,0')
+    await b.waitFor('one')
+    await eventually(() => linkCounts(a, b).join() === '0,0')
     b.send(a, 'two')
-    await a.got('two')
+    await a.waitFor('two')
     expect([...a.unreachable, ...b.unreachable]).toEqual([])
   })
 
@@ -118,33 +118,33 @@ describe('links between TCP nodes', () => {
     const nat = await nodes.openBehindNat({ limits })
     nat.send(b, 'here I am')
     c.send(b, 'me too')
-    await b.got('here I am', 'me too')
-    await eventually(() => linksOf(b, c, nat).join() === '1,0,1')
+    await b.waitFor('here I am', 'me too')
+    await eventually(() => linkCounts(b, c, nat).join() === '1,0,1')
     b.send(nat.address, 'served')
-    await nat.got('served')
+    await nat.waitFor('served')
   })
 
   it('[TRANS-19] are reopened by the node that cannot be dialled', async () => {
     const b = await nodes.open()
     const nat = await nodes.openBehindNat()
     nat.send(b, 'one')
-    await b.got('one')
+    await b.waitFor('one')
     b.transport.drop(nat.address, 'test')
     // What is sent before the node has opened a link again is lost: others cannot dial it.
     await eventually(() => {
       b.send(nat.address, 'served again')
       return nat.texts.includes('served again')
     })
-    await eventually(() => linksOf(b, nat).join() === '1,1')
+    await eventually(() => linkCounts(b, nat).join() === '1,1')
   })
 
   it('[TRANS-19] are not dialled to a node that cannot be dialled', async () => {
     const b = await nodes.open()
     const nat = await nodes.openBehindNat()
     nat.send(b, 'one')
-    await b.got('one')
+    await b.waitFor('one')
     await nat.transport.close(500)
-    await eventually(() => linksOf(b).join() === '0')
+    await eventually(() => linkCounts(b).join() === '0')
     for (const text of ['two', 'three']) b.send(nat.address, text)
     await b.until(() => b.unreachable.length > 0)
     expect(b.reasons).toEqual(['not_dialable'])
@@ -155,14 +155,14 @@ describe('links between TCP nodes', () => {
     const a = await nodes.open()
     const first = await nodes.open()
     a.send(first, 'one')
-    await first.got('one')
+    await first.waitFor('one')
     const address = first.address
     await first.transport.close(500)
     const second = await nodes.open({ listen: address })
     second.send(a, 'I am new')
-    await a.got('I am new')
+    await a.waitFor('I am new')
     a.send(address, 'two')
-    await second.got('two')
+    await second.waitFor('two')
     expect(second.texts).toEqual(['two'])
   })
 
@@ -184,15 +184,15 @@ describe('links between TCP nodes', () => {
     const a = await nodes.open()
     const other = await nodes.open({ cluster: 'other' })
     const newer = await nodes.open({ versions: { oldest: 2, newest: 3 } })
-    const friend = await nodes.open()
+    const healthyPeer = await nodes.open()
     other.send(a, 'let me in')
     newer.send(a, 'and me')
     await a.until(() => a.faults.length === 2)
     await Promise.all([other, newer].map((node) => node.until(() => node.unreachable.length > 0)))
     expect(a.faults.toSorted()).toEqual(['no_common_version', 'other_cluster'])
     expect([other.reasons, newer.reasons]).toEqual([['other_cluster'], ['no_common_version']])
-    friend.send(a, 'hello')
-    await a.got('hello')
+    healthyPeer.send(a, 'hello')
+    await a.waitFor('hello')
     expect(a.texts).toEqual(['hello'])
     expect(a.transport.counts.refused).toEqual({ other_cluster: 1, no_common_version: 1 })
   })
@@ -202,10 +202,10 @@ describe('links between TCP nodes', () => {
     const handler = { onFrame() {}, onUnreachable() {}, onFault() {}, onError() {} }
     await expect(refused.listen(handler)).rejects.toThrow(/127\.0\.0\.1 does not fit -clusterNetwork=PRIVATE/)
     const local = await nodes.open({ networkType: 'LOCAL' })
-    const [dialled, far] = ['192.168.1.5:7000', await nodes.open({ advertise: '192.168.1.6:7000' })] as const
-    local.send(dialled, 'x')
+    const [dialed, far] = ['192.168.1.5:7000', await nodes.open({ advertise: '192.168.1.6:7000' })] as const
+    local.send(dialed, 'x')
     far.send(local, 'x')
-    await local.until(() => local.unreachable.includes(dialled) && local.faults.includes('wrong_network'))
+    await local.until(() => local.unreachable.includes(dialed) && local.faults.includes('wrong_network'))
     expect(local.reasons).toEqual(['wrong_network'])
     await refused.close(0)
   })
@@ -215,10 +215,10 @@ describe('links between TCP nodes', () => {
     const b = await nodes.open()
     expect(a.address).toBe('game.example.org:7000')
     a.send(b, 'who am I?')
-    await b.got('who am I?')
+    await b.waitFor('who am I?')
     expect(b.received[0]?.from).toBe('game.example.org:7000')
     b.send('game.example.org:7000', 'you')
-    await a.got('you')
+    await a.waitFor('you')
   })
 
   it('[NET-5] cannot listen on a port in use', async () => {

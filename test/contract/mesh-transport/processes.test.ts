@@ -18,25 +18,25 @@ class EchoProcess {
     if (!this.child.stdout) throw new Error('no output to read')
     createInterface({ input: this.child.stdout }).on('line', (line) => {
       this.lines.push(line)
-      for (const look of this.#waiting) look()
+      for (const check of this.#waiting) check()
     })
   }
 
   async started(): Promise<this> {
-    await this.told((line) => line.startsWith('address '))
+    await this.waitForLine((line) => line.startsWith('address '))
     this.address = this.lines.find((line) => line.startsWith('address '))?.slice('address '.length) ?? ''
     return this
   }
 
-  told(fits: (line: string) => boolean): Promise<void> {
+  waitForLine(matches: (line: string) => boolean): Promise<void> {
     return new Promise((resolve) => {
-      const look = () => {
-        if (!this.lines.some(fits)) return
-        this.#waiting.delete(look)
+      const check = () => {
+        if (!this.lines.some(matches)) return
+        this.#waiting.delete(check)
         resolve()
       }
-      this.#waiting.add(look)
-      look()
+      this.#waiting.add(check)
+      check()
     })
   }
 
@@ -69,10 +69,10 @@ describe('TCP nodes in separate processes', () => {
     b.say(c.address, 'two')
     c.say(a.address, 'three')
     await Promise.all([
-      a.told((line) => line === `heard ${b.address} re: one`),
-      b.told((line) => line === `heard ${c.address} re: two`),
-      c.told((line) => line === `heard ${a.address} re: three`),
-      a.told((line) => line === 'awake'),
+      a.waitForLine((line) => line === `heard ${b.address} re: one`),
+      b.waitForLine((line) => line === `heard ${c.address} re: two`),
+      c.waitForLine((line) => line === `heard ${a.address} re: three`),
+      a.waitForLine((line) => line === 'awake'),
     ])
 
     const { address } = c
@@ -80,22 +80,22 @@ describe('TCP nodes in separate processes', () => {
     await c.ended()
     a.say(address, 'are you there?')
     b.say(address, 'and for me?')
-    await Promise.all([a, b].map((node) => node.told((line) => line === `unreachable ${address}`)))
+    await Promise.all([a, b].map((node) => node.waitForLine((line) => line === `unreachable ${address}`)))
 
     const again = await start(address)
     again.say(a.address, 'back')
-    await again.told((line) => line === `heard ${a.address} re: back`)
+    await again.waitForLine((line) => line === `heard ${a.address} re: back`)
     a.say(address, 'welcome')
-    await again.told((line) => line === `heard ${a.address} welcome`)
+    await again.waitForLine((line) => line === `heard ${a.address} welcome`)
   })
 
   it('[TRANS-26] end by themselves when they are stopped', async () => {
     const [a, b] = await Promise.all([start(), start()])
     a.say(b.address, 'one')
-    await a.told((line) => line === `heard ${b.address} re: one`)
+    await a.waitForLine((line) => line === `heard ${b.address} re: one`)
     a.say(b.address, 'last words')
     a.child.stdin?.end('stop\n')
-    await b.told((line) => line === `heard ${a.address} last words`)
+    await b.waitForLine((line) => line === `heard ${a.address} last words`)
     expect(await a.ended()).toBe(0)
   })
 })

@@ -3,7 +3,7 @@ import { type Socket, connect } from 'node:net'
 import { type Hello, encodeHello } from '../../../src/mesh/transport/hello.ts'
 import { CLUSTER } from './tcp-world.ts'
 
-export const STRANGER: Hello = {
+export const UNKNOWN_PEER: Hello = {
   oldestVersion: 1,
   newestVersion: 1,
   cluster: CLUSTER,
@@ -36,6 +36,6 @@ export class RawClient {
   }
 
   greet(fields: Partial<Hello> = {}): void {
-    this.write(encodeHello({ ...STRANGER, ...fields }))
+    this.write(encodeHello({ ...UNKNOWN_PEER, ...fields }))
   }
 }

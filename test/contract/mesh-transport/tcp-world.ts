@@ -7,14 +7,14 @@ import { freePorts } from '../../support/ports.ts'
 export const CLUSTER = 'test'
 
 /** On a busy machine many connections at once take longer than a real node waits. */
-const PATIENT = { connectTimeoutMs: 60_000, helloTimeoutMs: 60_000 }
+const LONG_TIMEOUTS = { connectTimeoutMs: 60_000, helloTimeoutMs: 60_000 }
 
 export function tcpTransport({ limits, ...options }: Partial<TcpOptions> = {}): TcpTransport {
   return new TcpTransport({
     cluster: CLUSTER,
     listen: '127.0.0.1:0',
     random: seededStream(1, 'test'),
-    limits: { ...PATIENT, ...limits },
+    limits: { ...LONG_TIMEOUTS, ...limits },
     ...options,
   })
 }

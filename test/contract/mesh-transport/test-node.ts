@@ -32,8 +32,8 @@ export class TestNode {
   async listen(): Promise<this> {
     await this.transport.listen({
       onFrame: (from, frame) => {
-        this.received.push({ from, text: textOf(frame) })
-        this.onFrame(from, textOf(frame))
+        this.received.push({ from, text: decodeFrame(frame) })
+        this.onFrame(from, decodeFrame(frame))
         this.#changed()
       },
       onUnreachable: (address, reason) => {
@@ -55,11 +55,11 @@ export class TestNode {
   }
 
   send(to: TestNode | string, text: string, priority: Priority = 'bulk'): void {
-    this.transport.send(typeof to === 'string' ? to : to.address, frameOf(text), priority)
+    this.transport.send(typeof to === 'string' ? to : to.address, encodeFrame(text), priority)
   }
 
   /** Sends until it arrives. A pause of this process can outlast the short limits that a test sets. */
-  async sendUntilHeard(to: TestNode, text: string): Promise<void> {
+  async sendUntilReceived(to: TestNode, text: string): Promise<void> {
     let failures = this.unreachable.length
     this.send(to, text)
     await eventually(() => {
@@ -74,21 +74,21 @@ export class TestNode {
   /** Resolves when `done` holds; it is looked at whenever this node is told something. */
   until(done: () => boolean): Promise<void> {
     return new Promise((resolve) => {
-      const look = () => {
+      const check = () => {
         if (!done()) return
-        this.#waiting.delete(look)
+        this.#waiting.delete(check)
         resolve()
       }
-      this.#waiting.add(look)
-      look()
+      this.#waiting.add(check)
+      check()
     })
   }
 
   #changed(): void {
-    for (const look of this.#waiting) look()
+    for (const check of this.#waiting) check()
   }
 
-  got(...texts: string[]): Promise<void> {
+  waitFor(...texts: string[]): Promise<void> {
     return this.until(() => texts.every((text) => this.texts.includes(text)))
   }
 }
@@ -96,7 +96,7 @@ export class TestNode {
 const HEADER_BYTES = 12
 
 /** As the transport sees it: the right header, whose checksum is the engine's business. */
-export function frameOf(text: string): Uint8Array {
+export function encodeFrame(text: string): Uint8Array {
   const body = Buffer.from(text, 'latin1')
   const frame = Buffer.alloc(HEADER_BYTES + body.length)
   frame.write('GM', 'latin1')
@@ -106,13 +106,13 @@ export function frameOf(text: string): Uint8Array {
   return frame
 }
 
-export function textOf(frame: Uint8Array): string {
+export function decodeFrame(frame: Uint8Array): string {
   return Buffer.from(frame.subarray(HEADER_BYTES)).toString('latin1')
 }
 
-const LOOK_EVERY_MS = 5
+const POLL_INTERVAL_MS = 5
 
 /** For changes without an event: polls until `done` holds. The test's own deadline ends it. */
 export async function eventually(done: () => boolean): Promise<void> {
-  while (!done()) await new Promise((resolve) => setTimeout(resolve, LOOK_EVERY_MS))
+  while (!done()) await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS))
 }

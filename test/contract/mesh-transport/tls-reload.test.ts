@@ -32,16 +32,16 @@ describe('mutual TLS whose files change', () => {
     const node = await nodes.open({ layer })
     const old = await nodes.open({ layer: await mutualTlsLayer(certificateFiles('two')) })
     old.send(node, 'before')
-    await node.got('before')
+    await node.waitFor('before')
 
     writeFileSync(files.certFile, 'no certificate')
     expect(await layer.reload()).toMatchObject({
       ok: false,
       reason: expect.stringContaining('cert.pem cannot be used as certificate'),
     })
-    const alike = await nodes.open({ layer: await mutualTlsLayer(certificateFiles('two')) })
-    alike.send(node, 'still the old files')
-    await node.got('still the old files')
+    const sameAuthority = await nodes.open({ layer: await mutualTlsLayer(certificateFiles('two')) })
+    sameAuthority.send(node, 'still the old files')
+    await node.waitFor('still the old files')
 
     install(certificateFiles('foreign', 'other-authority'))
     expect(await layer.reload()).toEqual({ ok: true })
@@ -50,12 +50,12 @@ describe('mutual TLS whose files change', () => {
     })
     moved.send(node, 'new authority')
     old.send(node, 'open link')
-    await node.got('new authority', 'open link')
+    await node.waitFor('new authority', 'open link')
     const late = await nodes.open({ layer: await mutualTlsLayer(certificateFiles('two')) })
     late.send(node, 'old authority')
     await late.until(() => late.unreachable.length > 0)
     expect(late.reasons).toEqual(['foreign_certificate'])
     node.send(moved, 'dialled')
-    await moved.got('dialled')
+    await moved.waitFor('dialled')
   })
 })

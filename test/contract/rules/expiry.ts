@@ -29,7 +29,7 @@ export function expiryRules(open: OpenStores): void {
 
 function timeRules(servers: () => Servers): void {
   /** Each way to notice that a session is over, at any time after its end. */
-  const looks: Record<
+  const reads: Record<
     string,
     (servers: Servers, id: string, userId: string, nowMs: number) => Promise<unknown>
   > = {
@@ -39,19 +39,19 @@ function timeRules(servers: () => Servers): void {
     'a start': ({ second, command }, _id, userId, nowMs) => second.start(command({ userId, nowMs })),
     'a retry of its start': ({ second, command }, sessionId, userId, nowMs) =>
       second.start(command({ sessionId, userId, nowMs })),
-    "the user's list": ({ second }, _id, userId, nowMs) => second.sessionsOf(userId, nowMs),
+    "the user's list": ({ second }, _id, userId, nowMs) => second.userSessions(userId, nowMs),
   }
-  for (const [name, look] of Object.entries(looks)) {
+  for (const [name, read] of Object.entries(reads)) {
     it(`[SES-25] ${name} finds a session over, and it has ended when its time was up`, async () => {
       const { first, second, command } = servers()
       const { session } = await first.start(command())
       const endMs = session.startedAtMs + TTL_MS
-      await look(servers(), session.sessionId, session.userId, endMs + 2 * HOUR_MS)
+      await read(servers(), session.sessionId, session.userId, endMs + 2 * HOUR_MS)
       const expected = { ...session, status: 'expired', exitedAtMs: endMs, version: 2 }
       for (const server of [first, second]) {
         expect(await server.find(session.sessionId, endMs + 5 * HOUR_MS)).toEqual(expected)
       }
-      expect(await first.activeIn(session.region, endMs)).toEqual([])
+      expect(await first.activeSessions(session.region, endMs)).toEqual([])
     })
   }
 
@@ -64,7 +64,7 @@ function timeRules(servers: () => Servers): void {
       outcome: 'resumed',
       session,
     })
-    expect(await second.activeIn(session.region, nowMs)).toEqual([session])
+    expect(await second.activeSessions(session.region, nowMs)).toEqual([session])
   })
 
   it('[SES-26] an exit of an expired session returns that it expired, and when', async () => {
@@ -95,7 +95,7 @@ function timeRules(servers: () => Servers): void {
     )
     const created = results.filter(({ outcome }) => outcome === 'created')
     expect(created).toHaveLength(1)
-    const listed = await first.sessionsOf(session.userId, nowMs)
+    const listed = await first.userSessions(session.userId, nowMs)
     expect(listed.map(({ status }) => status)).toEqual(['active', 'expired'])
     for (const result of results) expect(result.session).toEqual(created[0]?.session)
   })
@@ -179,7 +179,7 @@ function sweepRules(servers: () => Servers): void {
     expect(await second.sweep(region, nowMs, { graceMs: 10_000, limit: 3 })).toBe(0)
     expect(await second.sweep(region, nowMs, { graceMs: 5_000, limit: 3 })).toBe(5)
     expect(await first.sweep(region, nowMs, { graceMs: 5_000, limit: 3 })).toBe(0)
-    const active = await first.activeIn(region, nowMs)
+    const active = await first.activeSessions(region, nowMs)
     expect(new Set(active)).toEqual(new Set([young, ...kept]))
     for (const { session } of old.slice(2)) {
       expect(await first.find(session.sessionId, nowMs)).toMatchObject({

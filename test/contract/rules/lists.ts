@@ -1,11 +1,11 @@
 import { describe, expect, it } from '@jest/globals'
 import type { ListPosition } from '../../../src/backend/sessions/ports.ts'
 import type { Session } from '../../../src/backend/sessions/session.ts'
-import { walk, type Servers } from '../contract-servers.ts'
+import { readAllPages, type Servers } from '../contract-servers.ts'
 
 const HOUR_MS = 3_600_000
 
-const idsOf = (sessions: readonly ListPosition[]) => sessions.map((session) => session.sessionId)
+const sessionIds = (sessions: readonly ListPosition[]) => sessions.map((session) => session.sessionId)
 
 /** Newest first; the same start: by descending id. */
 function inOrder<T extends ListPosition>(sessions: readonly T[]): T[] {
@@ -37,7 +37,7 @@ async function sessionsInOneRegion(servers: Servers, region: string, count: numb
   })
   const sessions = (await Promise.all(starts)).map((result) => result.session)
   await servers.eventually(
-    () => second.activeIn(region),
+    () => second.activeSessions(region),
     (listed) => listed.length === count,
   )
   return inOrder(sessions)
@@ -49,8 +49,8 @@ export function listRules(servers: () => Servers): void {
       const { first, second, newUser } = servers()
       const userId = newUser()
       const sessions = await sessionsOfOneUser(servers(), userId, 8)
-      expect(await first.sessionsOf(userId)).toEqual(sessions)
-      expect(await second.sessionsOf(userId)).toEqual(sessions)
+      expect(await first.userSessions(userId)).toEqual(sessions)
+      expect(await second.userSessions(userId)).toEqual(sessions)
     })
 
     it('[SES-15] can be listed by status', async () => {
@@ -59,7 +59,7 @@ export function listRules(servers: () => Servers): void {
       const sessions = await sessionsOfOneUser(servers(), userId, 7)
       for (const status of ['active', 'exited', 'expired'] as const) {
         for (const limit of [2, 100]) {
-          const listed = await walk((after) => first.listOfUser({ userId, status, limit, ...after }))
+          const listed = await readAllPages((after) => first.listOfUser({ userId, status, limit, ...after }))
           expect(listed).toEqual(sessions.filter((session) => session.status === status))
         }
       }
@@ -70,7 +70,7 @@ export function listRules(servers: () => Servers): void {
       const userId = newUser()
       const sessions = await sessionsOfOneUser(servers(), userId, 7)
       for (const limit of [1, 3, 7, 100]) {
-        const listed = await walk(async (after) => {
+        const listed = await readAllPages(async (after) => {
           const page = await first.listOfUser({ userId, limit, ...after })
           expect(page.sessions.length).toBeLessThanOrEqual(limit)
           return page
@@ -84,7 +84,7 @@ export function listRules(servers: () => Servers): void {
       const userId = newUser()
       const sessions = await sessionsOfOneUser(servers(), userId, 12)
       let active: Session | undefined = sessions.find((session) => session.status === 'active')
-      const listed = await walk(
+      const listed = await readAllPages(
         (after) => first.listOfUser({ userId, limit: 3, ...after }),
         async () => {
           if (!active) throw new Error('the user has an active session')
@@ -93,12 +93,12 @@ export function listRules(servers: () => Servers): void {
           active = (await second.start(start)).session
         },
       )
-      expect(idsOf(listed)).toEqual(idsOf(sessions))
+      expect(sessionIds(listed)).toEqual(sessionIds(sessions))
     })
 
     it('[SES-15] of an unknown user are none', async () => {
       const { first, newUser } = servers()
-      expect(await first.sessionsOf(newUser())).toEqual([])
+      expect(await first.userSessions(newUser())).toEqual([])
     })
   })
 
@@ -108,7 +108,7 @@ export function listRules(servers: () => Servers): void {
       const region = newRegion()
       const sessions = await sessionsInOneRegion(servers(), region, 20)
       for (const limit of [1, 6, 20, 100]) {
-        const listed = await walk(async (after) => {
+        const listed = await readAllPages(async (after) => {
           const page = await first.listActive({ region, limit, ...after })
           expect(page.sessions.length).toBeLessThanOrEqual(limit)
           return page
@@ -131,7 +131,7 @@ export function listRules(servers: () => Servers): void {
         )
         expect(count).toBe(kept.length)
         const listed = await eventually(
-          () => server.activeIn(region),
+          () => server.activeSessions(region),
           (value) => value.length === kept.length,
         )
         expect(listed).toEqual(kept)
@@ -162,25 +162,25 @@ export function listRules(servers: () => Servers): void {
       const sessions = await sessionsInOneRegion(servers(), region, 16)
       const stay = sessions.filter((_, index) => index % 3 !== 0)
       const leaving = sessions.filter((_, index) => index % 3 === 0)
-      const listed = await walk(
+      const listed = await readAllPages(
         (after) => first.listActive({ region, limit: 3, ...after }),
         async () => {
           // Alternately from both ends: some that were listed already, some that were not.
-          const gone = leaving.length % 2 === 0 ? leaving.shift() : leaving.pop()
-          if (gone) await second.exit(gone.sessionId, gone.startedAtMs + 1)
+          const removed = leaving.length % 2 === 0 ? leaving.shift() : leaving.pop()
+          if (removed) await second.exit(removed.sessionId, removed.startedAtMs + 1)
           await second.start(command({ region, nowMs: command().nowMs + HOUR_MS }))
         },
       )
-      const ids = idsOf(listed)
+      const ids = sessionIds(listed)
       expect(ids).toEqual([...new Set(ids)])
-      expect(ids.filter((id) => stay.some((session) => session.sessionId === id))).toEqual(idsOf(stay))
+      expect(ids.filter((id) => stay.some((session) => session.sessionId === id))).toEqual(sessionIds(stay))
     })
 
     it('[SES-16] of an unknown region are none', async () => {
       const { first, newRegion } = servers()
       const region = newRegion()
       expect(await first.countActive(region)).toBe(0)
-      expect(await first.activeIn(region)).toEqual([])
+      expect(await first.activeSessions(region)).toEqual([])
     })
   })
 }

@@ -42,7 +42,7 @@ async function expectActive(
   region: string,
   sessions: readonly (Session | undefined)[],
 ): Promise<void> {
-  const listed = () => second.activeIn(region)
+  const listed = () => second.activeSessions(region)
   expect(await eventually(listed, ({ length }) => length === sessions.length)).toEqual(sessions)
   const count = () => first.countActive(region)
   expect(await eventually(count, (found) => found === sessions.length)).toBe(sessions.length)
@@ -59,7 +59,7 @@ function singleMoves(servers: () => Servers): void {
     expect(await second.move(sessionId, to, { nowMs: atMs })).toEqual({ hasMoved: true, session: expected })
     for (const server of [first, second]) {
       expect(await server.find(sessionId)).toEqual(expected)
-      expect(await server.sessionsOf(userId)).toEqual([expected])
+      expect(await server.userSessions(userId)).toEqual([expected])
     }
     await expectActive(servers(), to, [expected])
     await expectActive(servers(), from, [])

@@ -6,9 +6,10 @@ import { settled, times } from './parallel.ts'
 
 const PARALLEL = 60
 
-const underPolicy = (open: OpenStores, policy: SessionPolicy) => useServers(open, { policy, ttlMs: 0 })
+const useServersWithPolicy = (open: OpenStores, policy: SessionPolicy) =>
+  useServers(open, { policy, ttlMs: 0 })
 
-const activeOf = (sessions: readonly Session[]) => sessions.filter(({ status }) => status === 'active')
+const filterActive = (sessions: readonly Session[]) => sessions.filter(({ status }) => status === 'active')
 
 export function policyRules(open: OpenStores): void {
   rejectRules(open)
@@ -18,7 +19,7 @@ export function policyRules(open: OpenStores): void {
 
 function rejectRules(open: OpenStores): void {
   describe('policy reject', () => {
-    const servers = underPolicy(open, 'reject')
+    const servers = useServersWithPolicy(open, 'reject')
 
     it('[SES-22] refuses a start of a user in a session, at any server, and names the session', async () => {
       const { first, second, command } = servers()
@@ -26,7 +27,7 @@ function rejectRules(open: OpenStores): void {
       const { failures } = await settled([second.start(command({ userId: session.userId }))])
       expect(failures).toEqual([expect.any(ActiveSessionExistsError)])
       expect(failures[0]).toMatchObject({ session })
-      expect(await first.sessionsOf(session.userId)).toEqual([session])
+      expect(await first.userSessions(session.userId)).toEqual([session])
     })
 
     it('[SES-22] lets the user start again after the exit', async () => {
@@ -57,14 +58,14 @@ function rejectRules(open: OpenStores): void {
       expect(values[0]).toMatchObject({ outcome: 'created' })
       expect(failures).toHaveLength(PARALLEL - 1)
       for (const failure of failures) expect(failure).toMatchObject({ session: values[0]?.session })
-      expect(await second.sessionsOf(userId)).toEqual([values[0]?.session])
+      expect(await second.userSessions(userId)).toEqual([values[0]?.session])
     })
   })
 }
 
 function replaceRules(open: OpenStores): void {
   describe('policy replace', () => {
-    const servers = underPolicy(open, 'replace')
+    const servers = useServersWithPolicy(open, 'replace')
 
     it('[SES-23] a start ends the session of the user and takes its place, in one step', async () => {
       const { first, second, command, newRegion } = servers()
@@ -76,18 +77,18 @@ function replaceRules(open: OpenStores): void {
         session: { sessionId: next.sessionId, region: next.region, status: 'active', version: 1 },
       })
       expect(ended).toEqual({ ...old, status: 'exited', exitedAtMs: next.nowMs, version: 2 })
-      expect(await first.sessionsOf(old.userId)).toEqual([session, ended])
+      expect(await first.userSessions(old.userId)).toEqual([session, ended])
       expect(await second.find(old.sessionId)).toEqual(ended)
-      expect(await first.activeIn(old.region)).toEqual([])
-      expect(await first.activeIn(next.region)).toEqual([session])
+      expect(await first.activeSessions(old.region)).toEqual([])
+      expect(await first.activeSessions(next.region)).toEqual([session])
     })
 
     it('[SES-3] an exit of a replaced session returns when it was replaced', async () => {
       const { first, second, command } = servers()
       const { session: old } = await first.start(command())
       const { ended } = await second.start(command({ userId: old.userId, nowMs: old.startedAtMs + 10 }))
-      const answer = await second.exit(old.sessionId, old.startedAtMs + 500)
-      expect(answer).toEqual({ outcome: 'repeated', session: ended })
+      const response = await second.exit(old.sessionId, old.startedAtMs + 500)
+      expect(response).toEqual({ outcome: 'repeated', session: ended })
     })
 
     it('[SES-4] a retry of the own start replaces nothing, also when it has itself been replaced', async () => {
@@ -103,7 +104,7 @@ function replaceRules(open: OpenStores): void {
         outcome: 'repeated',
         session: next.ended,
       })
-      expect(await first.sessionsOf(start.userId)).toEqual([next.session, next.ended])
+      expect(await first.userSessions(start.userId)).toEqual([next.session, next.ended])
     })
 
     it(`[SES-2] ${PARALLEL} parallel starts at two servers leave one session active and all others ended`, async () => {
@@ -113,9 +114,9 @@ function replaceRules(open: OpenStores): void {
         times(PARALLEL, (index) => (index % 2 === 0 ? first : second).start(command({ userId }))),
       )
       for (const { outcome } of results) expect(outcome).toBe('created')
-      const sessions = await second.sessionsOf(userId)
+      const sessions = await second.userSessions(userId)
       expect(sessions).toHaveLength(PARALLEL)
-      expect(activeOf(sessions)).toHaveLength(1)
+      expect(filterActive(sessions)).toHaveLength(1)
       const replaced = results.flatMap(({ ended }) => ended?.sessionId ?? [])
       expect(new Set(replaced).size).toBe(PARALLEL - 1)
     })
@@ -135,7 +136,7 @@ function replaceRules(open: OpenStores): void {
           const stored = await second.find(old.sessionId)
           expect(exited?.session).toEqual(stored)
           expect(started.ended ?? stored).toEqual(stored)
-          expect(await first.sessionsOf(old.userId)).toEqual([started.session, stored])
+          expect(await first.userSessions(old.userId)).toEqual([started.session, stored])
         }),
       )
     })
@@ -150,14 +151,14 @@ function replaceRules(open: OpenStores): void {
       const created = results.filter(({ outcome }) => outcome === 'created')
       expect(new Set(created.map(({ session }) => session.sessionId)).size).toBe(starts.length)
       expect(created).toHaveLength(starts.length)
-      expect(activeOf(await second.sessionsOf(userId))).toHaveLength(1)
+      expect(filterActive(await second.userSessions(userId))).toHaveLength(1)
     })
   })
 }
 
 function allowRules(open: OpenStores): void {
   describe('policy allow', () => {
-    const servers = underPolicy(open, 'allow')
+    const servers = useServersWithPolicy(open, 'allow')
 
     it('[SES-24] every start creates a session, whatever others the user has', async () => {
       const { first, second, command, newUser, newRegion } = servers()
@@ -169,8 +170,8 @@ function allowRules(open: OpenStores): void {
       )
       for (const { outcome } of results) expect(outcome).toBe('created')
       const ids = new Set(results.map(({ session }) => session.sessionId))
-      expect(new Set((await first.sessionsOf(userId)).map(({ sessionId }) => sessionId))).toEqual(ids)
-      expect(new Set((await second.activeIn(region)).map(({ sessionId }) => sessionId))).toEqual(ids)
+      expect(new Set((await first.userSessions(userId)).map(({ sessionId }) => sessionId))).toEqual(ids)
+      expect(new Set((await second.activeSessions(region)).map(({ sessionId }) => sessionId))).toEqual(ids)
     })
 
     it('[SES-24] an exit ends only its own session, once, however the session began', async () => {
@@ -213,7 +214,7 @@ function allowRules(open: OpenStores): void {
         mayRepeat: true,
       } as const
       expect(await second.start(again)).toEqual({ outcome: 'repeated', session })
-      expect(await second.sessionsOf(start.userId)).toEqual([session])
+      expect(await second.userSessions(start.userId)).toEqual([session])
     })
   })
 }

@@ -18,7 +18,7 @@ export function raceRules(servers: () => Servers): void {
       const session = created[0]?.session
       expect(results.filter((result) => result.outcome === 'resumed')).toHaveLength(PARALLEL - 1)
       for (const result of results) expect(result.session).toEqual(session)
-      expect(await second.sessionsOf(userId)).toEqual([session])
+      expect(await second.userSessions(userId)).toEqual([session])
     })
 
     it('[SES-2] starts of many users at two servers at once create one session for each', async () => {
@@ -85,7 +85,7 @@ export function raceRules(servers: () => Servers): void {
           expect(started.session.sessionId).toBe(
             started.outcome === 'created' ? next.sessionId : old.sessionId,
           )
-          expect(await first.sessionsOf(old.userId)).toEqual(expected)
+          expect(await first.userSessions(old.userId)).toEqual(expected)
         }),
       )
     })
@@ -104,9 +104,9 @@ export function raceRules(servers: () => Servers): void {
             const id = ids[integerBelow(random, ids.length)]
             const nowMs = command().nowMs + Math.floor(between(random, -5, 5))
             if (id !== undefined && random.next() < 0.4) {
-              const answer = await server.exit(id, nowMs)
+              const response = await server.exit(id, nowMs)
               const seen = exits.get(id) ?? new Set()
-              if (answer) exits.set(id, seen.add(answer.session.exitedAtMs))
+              if (response) exits.set(id, seen.add(response.session.exitedAtMs))
               return
             }
             const retried = id !== undefined && random.next() < 0.2 ? { sessionId: id } : {}
@@ -114,7 +114,7 @@ export function raceRules(servers: () => Servers): void {
             ids.push(session.sessionId)
           }
           for (let round = 0; round < 6; round++) await Promise.all(times(5, step))
-          const sessions = await first.sessionsOf(userId)
+          const sessions = await first.userSessions(userId)
           expect(sessions.filter((session) => session.status === 'active').length).toBeLessThanOrEqual(1)
           expect(new Set(sessions.map((session) => session.sessionId))).toEqual(new Set(ids))
           for (const session of sessions) {
@@ -124,7 +124,7 @@ export function raceRules(servers: () => Servers): void {
           }
         }),
       )
-      const active = (await Promise.all(users.map((userId) => first.sessionsOf(userId))))
+      const active = (await Promise.all(users.map((userId) => first.userSessions(userId))))
         .flat()
         .filter((session) => session.status === 'active')
       const count = await eventually(

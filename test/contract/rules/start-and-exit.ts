@@ -35,7 +35,7 @@ export function startAndExitRules(servers: () => Servers): void {
       const start = command()
       const { session } = await first.start(start)
       expect(await second.find(start.sessionId)).toEqual(session)
-      expect(await second.sessionsOf(start.userId)).toEqual([session])
+      expect(await second.userSessions(start.userId)).toEqual([session])
     })
 
     it('[SES-11] of a user with an active session resumes it, at any server and for any region', async () => {
@@ -47,7 +47,7 @@ export function startAndExitRules(servers: () => Servers): void {
         expect(await server.start(again)).toEqual({ outcome: 'resumed', session })
         expect(await server.find(again.sessionId)).toBeUndefined()
       }
-      expect(await first.sessionsOf(start.userId)).toEqual([session])
+      expect(await first.userSessions(start.userId)).toEqual([session])
     })
 
     it('[SES-4] repeated with its id returns the same session, whatever the region and time of the retry', async () => {
@@ -75,7 +75,7 @@ export function startAndExitRules(servers: () => Servers): void {
           session: ended?.session,
         })
       }
-      expect(await second.sessionsOf(start.userId)).toEqual([ended?.session])
+      expect(await second.userSessions(start.userId)).toEqual([ended?.session])
       expect(await first.start(command({ userId: start.userId }))).toMatchObject({ outcome: 'created' })
     })
 
@@ -122,7 +122,7 @@ export function startAndExitRules(servers: () => Servers): void {
       const intruder = command({ sessionId: owner.sessionId, idFrom: 'elsewhere' })
       await expect(second.start(intruder)).rejects.toBeInstanceOf(SessionIdTakenError)
       expect(await first.find(owner.sessionId)).toEqual(session)
-      expect(await second.sessionsOf(intruder.userId)).toEqual([])
+      expect(await second.userSessions(intruder.userId)).toEqual([])
 
       const ended = await first.exit(owner.sessionId, owner.nowMs + 1)
       await expect(first.start(intruder)).rejects.toBeInstanceOf(SessionIdTakenError)
@@ -146,8 +146,8 @@ export function startAndExitRules(servers: () => Servers): void {
         [first, -5000],
         [second, 0],
       ] as const) {
-        const answer = await server.exit(start.sessionId, start.nowMs + laterMs)
-        expect(answer).toEqual({ outcome: 'repeated', session: ended })
+        const response = await server.exit(start.sessionId, start.nowMs + laterMs)
+        expect(response).toEqual({ outcome: 'repeated', session: ended })
       }
       expect(await second.find(start.sessionId)).toEqual(ended)
     })
@@ -156,8 +156,8 @@ export function startAndExitRules(servers: () => Servers): void {
       const { first, second, command } = servers()
       const start = command()
       await first.start(start)
-      const answer = await second.exit(start.sessionId, start.nowMs - 3_600_000)
-      expect(answer).toMatchObject({ outcome: 'ended', session: { exitedAtMs: start.nowMs } })
+      const response = await second.exit(start.sessionId, start.nowMs - 3_600_000)
+      expect(response).toMatchObject({ outcome: 'ended', session: { exitedAtMs: start.nowMs } })
       expect(await first.find(start.sessionId)).toMatchObject({ exitedAtMs: start.nowMs })
     })
 

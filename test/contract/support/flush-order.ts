@@ -8,14 +8,14 @@ import type { SystemCall } from './strace.ts'
 
 export interface Exchange {
   readonly connection: string
-  readonly answer: string
-  readonly askedS: number
-  readonly answeredS: number
+  readonly response: string
+  readonly requestedS: number
+  readonly respondedS: number
 }
 
 interface FileCall {
   readonly kind: 'write' | 'flush'
-  readonly beganS: number
+  readonly startedS: number
   readonly endedS: number
   /** A write that returns only when it is on disk: its file was opened so. */
   readonly isDurable: boolean
@@ -41,32 +41,32 @@ export function exchanges(calls: readonly SystemCall[]): Exchange[] {
     const [, connection, text] = CONNECTION.exec(call.arguments) ?? []
     if (connection === undefined || text === undefined || call.result <= 0) continue
     if (READS.has(call.name) && text.startsWith('POST /game/')) open.set(connection, call.endedS)
-    const answer = /^HTTP\/1\.1 (2\d\d)/.exec(text)?.[1]
-    const askedS = open.get(connection)
-    if (READS.has(call.name) || answer === undefined || askedS === undefined) continue
+    const response = /^HTTP\/1\.1 (2\d\d)/.exec(text)?.[1]
+    const requestedS = open.get(connection)
+    if (READS.has(call.name) || response === undefined || requestedS === undefined) continue
     open.delete(connection)
-    found.push({ connection, answer, askedS, answeredS: call.beganS })
+    found.push({ connection, response, requestedS, respondedS: call.startedS })
   }
   return found
 }
 
 /** The exchanges whose answer left before what it says was on disk. */
-export function tooEarly(calls: readonly SystemCall[]): Exchange[] {
+export function prematureResponses(calls: readonly SystemCall[]): Exchange[] {
   const all = exchanges(calls)
   const file = fileCalls(calls)
   return all.filter((exchange) => {
-    const { askedS, answeredS } = exchange
-    const between = file.filter(({ beganS, endedS }) => beganS > askedS && endedS < answeredS)
+    const { requestedS, respondedS } = exchange
+    const between = file.filter(({ startedS, endedS }) => startedS > requestedS && endedS < respondedS)
     if (!hasCommit(between)) return true
     const isAlone = all.every(
-      (other) => other === exchange || other.answeredS < askedS || other.askedS > answeredS,
+      (other) => other === exchange || other.respondedS < requestedS || other.requestedS > respondedS,
     )
     // Without other requests, every write belongs to this one: none may be unfinished or unflushed.
     return (
       isAlone &&
       !allFlushed(
-        file.filter(({ beganS }) => beganS > askedS && beganS < answeredS),
-        answeredS,
+        file.filter(({ startedS }) => startedS > requestedS && startedS < respondedS),
+        respondedS,
       )
     )
   })
@@ -74,23 +74,23 @@ export function tooEarly(calls: readonly SystemCall[]): Exchange[] {
 
 function fileCalls(calls: readonly SystemCall[]): FileCall[] {
   const durable = new Set<string>()
-  return calls.flatMap(({ name, arguments: args, result, beganS, endedS }): FileCall[] => {
+  return calls.flatMap(({ name, arguments: args, result, startedS, endedS }): FileCall[] => {
     if (name === 'openat') {
       if (/data\.mdb"/.test(args) && /O_D?SYNC/.test(args)) durable.add(String(result))
       return []
     }
     const descriptor = DATA_FILE.exec(args)?.[1]
     if (descriptor === undefined || result < 0) return []
-    if (FLUSHES.has(name)) return [{ kind: 'flush', beganS, endedS, isDurable: true }]
+    if (FLUSHES.has(name)) return [{ kind: 'flush', startedS, endedS, isDurable: true }]
     if (!FILE_WRITES.has(name)) return []
-    return [{ kind: 'write', beganS, endedS, isDurable: durable.has(descriptor) }]
+    return [{ kind: 'write', startedS, endedS, isDurable: durable.has(descriptor) }]
   })
 }
 
 function hasCommit(calls: readonly FileCall[]): boolean {
   const pages = calls.find(({ kind }) => kind === 'write')
-  const flush = pages && calls.find(({ kind, beganS }) => kind === 'flush' && beganS > pages.endedS)
-  const meta = flush && calls.find(({ kind, beganS }) => kind === 'write' && beganS > flush.endedS)
+  const flush = pages && calls.find(({ kind, startedS }) => kind === 'flush' && startedS > pages.endedS)
+  const meta = flush && calls.find(({ kind, startedS }) => kind === 'write' && startedS > flush.endedS)
   return meta !== undefined && isFlushed(meta, calls)
 }
 
@@ -99,5 +99,5 @@ function allFlushed(calls: readonly FileCall[], byS: number): boolean {
 }
 
 function isFlushed(write: FileCall, calls: readonly FileCall[]): boolean {
-  return write.isDurable || calls.some(({ kind, beganS }) => kind === 'flush' && beganS > write.endedS)
+  return write.isDurable || calls.some(({ kind, startedS }) => kind === 'flush' && startedS > write.endedS)
 }

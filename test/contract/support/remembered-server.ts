@@ -6,7 +6,7 @@ import { Client } from '../../crash/client.ts'
 import { type Running, eventually, runGamemesh } from '../../e2e/gamemesh-process.ts'
 
 /** One server on a data folder, with clients that remember what they were told. */
-export class RememberedServer {
+export class RecordedServer {
   readonly dataDir: string
   readonly client: Client
   readonly #port: number
@@ -64,7 +64,7 @@ export class RememberedServer {
   }
 
   /** Everything is read, and none of what was answered is missing or different. */
-  async expectAllTrue(): Promise<void> {
+  async expectConsistentHistory(): Promise<void> {
     const { calls } = this.client
     const users = [...new Set(calls.map(({ userId }) => userId))]
     expect(checkHistory(calls, await look(this.client, users, calls))).toEqual([])
@@ -79,19 +79,19 @@ export class RememberedServer {
     }
   }
 
-  async goesOn(): Promise<void> {
+  async expectWritesResume(): Promise<void> {
     await eventually('writes go on', async () => (await this.start()) || undefined)
     expect(await this.readiness()).toBe(200)
     await this.starts(5)
     await this.retryAll()
-    await this.expectAllTrue()
+    await this.expectConsistentHistory()
   }
 
   /** Also after it was killed and started again. */
-  async keepsAll(): Promise<void> {
+  async expectSurvivesRestart(): Promise<void> {
     await this.kill()
     await this.serve()
     await this.retryAll()
-    await this.expectAllTrue()
+    await this.expectConsistentHistory()
   }
 }

@@ -52,7 +52,7 @@ export class SmallDisk {
 }
 
 /** Why there can be no small disk here; `undefined` when there can. */
-export async function whyNoSmallDisk(): Promise<string | undefined> {
+export async function smallDiskSkipReason(): Promise<string | undefined> {
   try {
     await (await SmallDisk.mount(64)).unmount()
     return undefined

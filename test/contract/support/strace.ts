@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 
 /** Why system calls cannot be watched here; `undefined` when they can. */
-export async function whyNoStrace(): Promise<string | undefined> {
+export async function straceSkipReason(): Promise<string | undefined> {
   try {
     await promisify(execFile)('strace', ['-f', '-o', '/dev/null', 'true'])
     return undefined
@@ -20,7 +20,7 @@ export interface SystemCall {
   readonly name: string
   readonly arguments: string
   readonly result: number
-  readonly beganS: number
+  readonly startedS: number
   readonly endedS: number
 }
 
@@ -56,7 +56,7 @@ export class Trace {
     const texts = await Promise.all(files.map((file) => readFile(join(this.#folder, file), 'utf8')))
     return texts
       .flatMap((text) => text.split('\n').flatMap(parseCall))
-      .toSorted((a, b) => a.beganS - b.beganS)
+      .toSorted((a, b) => a.startedS - b.startedS)
   }
 
   async close(): Promise<void> {
@@ -64,14 +64,17 @@ export class Trace {
   }
 }
 
-const CALL = /^(?<beganS>\d+\.\d+) (?<name>\w+)\((?<args>.*)\) += (?<result>-?\d+).* <(?<tookS>\d+\.\d+)>$/
+const CALL =
+  /^(?<startedS>\d+\.\d+) (?<name>\w+)\((?<args>.*)\) += (?<result>-?\d+).* <(?<durationS>\d+\.\d+)>$/
 
 function parseCall(line: string): SystemCall[] {
   const groups = CALL.exec(line)?.groups
   if (!groups) return []
-  const { beganS, name = '', args = '', result, tookS } = groups
-  const began = Number(beganS)
-  return [{ name, arguments: args, result: Number(result), beganS: began, endedS: began + Number(tookS) }]
+  const { startedS, name = '', args = '', result, durationS } = groups
+  const started = Number(startedS)
+  return [
+    { name, arguments: args, result: Number(result), startedS: started, endedS: started + Number(durationS) },
+  ]
 }
 
 /** Makes system calls of a running process fail, until the returned function is called. */
@@ -85,13 +88,13 @@ export async function failing(
   const tracer = spawn('strace', ['-f', '-p', String(pid), '-o', '/dev/null', ...where, ...what], {
     stdio: ['ignore', 'ignore', 'pipe'],
   })
-  let said = ''
+  let stderrOutput = ''
   await new Promise<void>((resolve, reject) => {
     tracer.stderr.setEncoding('utf8').on('data', (text: string) => {
-      said += text
-      if (said.includes(`Process ${pid} attached`)) resolve()
+      stderrOutput += text
+      if (stderrOutput.includes(`Process ${pid} attached`)) resolve()
     })
-    tracer.once('exit', () => reject(new Error(`strace cannot attach: ${said}`)))
+    tracer.once('exit', () => reject(new Error(`strace cannot attach: ${stderrOutput}`)))
   })
   return async () => {
     const ended = once(tracer, 'exit')

@@ -6,17 +6,17 @@ import { freePorts } from '../../support/ports.ts'
 import { FLUSH_CALLS, WATCHED_CALLS } from './flush-order.ts'
 import { Trace, type SystemCall } from './strace.ts'
 
-const CARELESS = new URL('./careless-lmdb.ts', import.meta.url).href
+const UNSAFE = new URL('./unsafe-lmdb.ts', import.meta.url).href
 /** Sessions that are started and ended one after another, then such that are all at once. */
-export const ALONE = 5
-export const TOGETHER = 20
+export const SEQUENTIAL_STARTS = 5
+export const CONCURRENT_STARTS = 20
 /** The flush of a start takes this long. No other server may show the session before. */
 export const VERY_SLOW_FLUSH_MS = 700
-const LOOKS_EVERY_MS = 10
+const POLL_INTERVAL_MS = 10
 const WATCHED_STARTS = 2
 const SLOW_FLUSH_MS = 50
 /** Far longer than a server takes for an answer on a busy machine, so that a careless one is ahead of the flush. */
-export const CARELESS_FLUSH_MS = 5_000
+export const UNSAFE_FLUSH_MS = 5_000
 
 async function withTrace<T>(use: (folder: string, trace: Trace) => Promise<T>): Promise<T> {
   const folder = await mkdtemp(join(tmpdir(), 'gamemesh-flush-'))
@@ -32,12 +32,12 @@ async function withTrace<T>(use: (folder: string, trace: Trace) => Promise<T>): 
 interface Server {
   readonly folder: string
   readonly port: number
-  /** In which way it does not wait for the disk: see `careless-lmdb.ts`. */
-  readonly careless: string | undefined
+  /** In which way it does not wait for the disk: see `unsafe-lmdb.ts`. */
+  readonly unsafe: string | undefined
   readonly under?: readonly string[]
 }
 
-function serve({ folder, port, careless, under = [] }: Server): Running {
+function serve({ folder, port, unsafe, under = [] }: Server): Running {
   return runGamemesh(['serve'], {
     folder,
     environment: {
@@ -46,10 +46,10 @@ function serve({ folder, port, careless, under = [] }: Server): Running {
       HOST: '127.0.0.1',
       PORT: String(port),
       REQUEST_TIMEOUT_SECONDS: '30',
-      ...(careless !== undefined && { CARELESS_LMDB: careless }),
+      ...(unsafe !== undefined && { UNSAFE_LMDB: unsafe }),
     },
     under,
-    nodeFlags: careless === undefined ? [] : ['--import', CARELESS],
+    nodeFlags: unsafe === undefined ? [] : ['--import', UNSAFE],
   })
 }
 
@@ -63,21 +63,22 @@ async function stop(servers: readonly Running[]): Promise<void> {
 }
 
 /** The system calls of a server while sessions are started and ended there. */
-export function watchFlushes(careless?: string): Promise<SystemCall[]> {
+export function watchFlushes(unsafe?: string): Promise<SystemCall[]> {
   return withTrace(async (folder, trace) => {
     const port = await freePorts(1)
     const url = `http://127.0.0.1:${port}`
-    const ms = careless === undefined ? SLOW_FLUSH_MS : CARELESS_FLUSH_MS / 10
+    const ms = unsafe === undefined ? SLOW_FLUSH_MS : UNSAFE_FLUSH_MS / 10
     const under = trace.command(WATCHED_CALLS, { calls: FLUSH_CALLS, ms })
-    const server = serve({ folder, port, careless, under })
+    const server = serve({ folder, port, unsafe, under })
     try {
       await ready(url)
-      const alone: string[] = []
-      for (let index = 0; index < ALONE; index++) alone.push(await start(url, `alone-${index}`))
-      for (const session of alone) await post(`${url}/game/exit`, { session_id: session })
-      const users = Array.from({ length: TOGETHER }, (_, index) => `together-${index}`)
-      const together = await Promise.all(users.map((user) => start(url, user)))
-      await Promise.all(together.map((session) => post(`${url}/game/exit`, { session_id: session })))
+      const sequential: string[] = []
+      for (let index = 0; index < SEQUENTIAL_STARTS; index++)
+        sequential.push(await start(url, `alone-${index}`))
+      for (const session of sequential) await post(`${url}/game/exit`, { session_id: session })
+      const users = Array.from({ length: CONCURRENT_STARTS }, (_, index) => `together-${index}`)
+      const concurrent = await Promise.all(users.map((user) => start(url, user)))
+      await Promise.all(concurrent.map((session) => post(`${url}/game/exit`, { session_id: session })))
     } finally {
       await stop([server])
     }
@@ -89,26 +90,26 @@ export function watchFlushes(careless?: string): Promise<SystemCall[]> {
  * Starts at a server with a slow disk, looked for at another one of the same folder: how long after its sending the first
  * was seen there, at the earliest.
  */
-export function seenElsewhereAfterMs(careless?: string): Promise<number> {
+export function visibilityDelayMs(unsafe?: string): Promise<number> {
   return withTrace(async (folder, trace) => {
     const port = await freePorts(2)
     const [slowUrl, fastUrl] = [`http://127.0.0.1:${port}`, `http://127.0.0.1:${port + 1}`]
-    const servers = [serve({ folder, port: port + 1, careless })]
+    const servers = [serve({ folder, port: port + 1, unsafe })]
     try {
       await ready(fastUrl)
-      const ms = careless === undefined ? VERY_SLOW_FLUSH_MS : CARELESS_FLUSH_MS
+      const ms = unsafe === undefined ? VERY_SLOW_FLUSH_MS : UNSAFE_FLUSH_MS
       const under = trace.command(FLUSH_CALLS, { calls: FLUSH_CALLS, ms })
-      servers.push(serve({ folder, port, careless, under }))
+      servers.push(serve({ folder, port, unsafe, under }))
       await ready(slowUrl)
-      const tookMs: number[] = []
+      const durationMs: number[] = []
       for (let index = 0; index < WATCHED_STARTS; index++) {
         const sentAtMs = performance.now()
         const started = start(slowUrl, `slow-${index}`)
         await seen(`${fastUrl}/game/sessions?user_id=slow-${index}`)
-        tookMs.push(performance.now() - sentAtMs)
+        durationMs.push(performance.now() - sentAtMs)
         await started
       }
-      return Math.min(...tookMs)
+      return Math.min(...durationMs)
     } finally {
       await stop(servers)
     }
@@ -119,7 +120,7 @@ async function seen(listUrl: string): Promise<void> {
   for (;;) {
     const { sessions } = (await (await fetch(listUrl)).json()) as { sessions: unknown[] }
     if (sessions.length > 0) return
-    await new Promise((resolve) => setTimeout(resolve, LOOKS_EVERY_MS))
+    await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS))
   }
 }
 
@@ -130,6 +131,6 @@ async function start(url: string, userId: string): Promise<string> {
 
 async function post(url: string, body: object): Promise<Record<string, unknown>> {
   const headers = { 'content-type': 'application/json' }
-  const answer = await fetch(url, { method: 'POST', headers, body: JSON.stringify(body) })
-  return (await answer.json()) as Record<string, unknown>
+  const response = await fetch(url, { method: 'POST', headers, body: JSON.stringify(body) })
+  return (await response.json()) as Record<string, unknown>
 }

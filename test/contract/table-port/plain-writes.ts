@@ -47,16 +47,16 @@ export function plainWriteRules({ call, newSession, newOperation }: Tables): voi
     it('[SIM-11] an unconditional insert is visible, holds no slot, and loses to every decision', async () => {
       const row = { session: newSession(), startedBy: newOperation() }
       const { userId, sessionId } = row.session
-      const bear = () =>
+      const insertSession = () =>
         call((tables) => tables.write([{ table: 'user_sessions', birth: row }], BIRTH_TIMESTAMP_US))
       const view = () => call((tables) => tables.readUserSessions(userId, [sessionId], 'serial'))
       const slot = { activeSessionId: undefined, lastSessionId: undefined }
-      await bear()
+      await insertSession()
       expect(await view()).toEqual({ slot, rows: [row] })
       const to = endedRow(row, newOperation())
       const end = { to, ifVersion: 1, slot: { kind: 'keep' } } as const
       expect(await call((tables) => tables.decide(end))).toEqual({ kind: 'applied' })
-      await bear()
+      await insertSession()
       expect(await view()).toEqual({ slot, rows: [to] })
     })
 
@@ -78,20 +78,20 @@ export function plainWriteRules({ call, newSession, newOperation }: Tables): voi
 
     it('[SIM-11] a scan of the whole authority returns each session once', async () => {
       const userId = `user-${newOperation()}`
-      const mine = Array.from({ length: 5 }, () => newSession({ userId }))
-      for (const session of mine) {
+      const userSessions = Array.from({ length: 5 }, () => newSession({ userId }))
+      for (const session of userSessions) {
         const birth = { session, startedBy: newOperation() }
         await call((tables) => tables.write([{ table: 'user_sessions', birth }], BIRTH_TIMESTAMP_US))
       }
-      const met: string[] = []
+      const visited: string[] = []
       let after: string | undefined
       do {
         const page = await call((tables) => tables.readAuthorityPage(2, after))
-        met.push(...page.rows.map(({ session }) => session.sessionId))
+        visited.push(...page.rows.map(({ session }) => session.sessionId))
         after = page.next
       } while (after !== undefined)
-      expect(new Set(met).size).toBe(met.length)
-      expect(met).toEqual(expect.arrayContaining(mine.map(({ sessionId }) => sessionId)))
+      expect(new Set(visited).size).toBe(visited.length)
+      expect(visited).toEqual(expect.arrayContaining(userSessions.map(({ sessionId }) => sessionId)))
     })
   })
 }

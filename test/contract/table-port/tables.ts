@@ -6,13 +6,13 @@ export interface TablesUnderTest {
   /** Carries out one call; virtual time has to be played meanwhile. */
   call<T>(work: (tables: TablePort) => Promise<T>): Promise<T>
   /** Lets so much time pass, for a row to go by itself. */
-  letPass(ms: number): Promise<void>
+  advanceTime(ms: number): Promise<void>
   dispose(): Promise<void>
 }
 
 /** What the rules need to talk to the tables. */
-export interface Tables extends Pick<TablesUnderTest, 'call' | 'letPass'> {
-  readonly newSession: (given?: Partial<ActiveSession>) => ActiveSession
+export interface Tables extends Pick<TablesUnderTest, 'call' | 'advanceTime'> {
+  readonly newSession: (overrides?: Partial<ActiveSession>) => ActiveSession
   readonly newOperation: () => string
 }
 

@@ -9,7 +9,7 @@ const USERS_PER_ROUND = 60
 const SEED_OF_ALL_HARMS = 7
 /** A busy machine delays answers, and a kill then comes too late. So it is tried with several seeds. */
 const SEEDS_OF_KILLS = [4, 5, 6, 7, 8, 9, 10, 11]
-const CARELESS = new URL('../../contract/support/careless-lmdb.ts', import.meta.url).href
+const UNSAFE = new URL('../../contract/support/unsafe-lmdb.ts', import.meta.url).href
 
 let servers: Servers
 
@@ -29,7 +29,7 @@ it('[CRS-1, CRS-2, CRS-4] servers on one embedded store are killed, frozen and c
 })
 
 it('[CRS-3] servers that answer before they have written are found out', async () => {
-  servers = await Servers.start({ NODE_OPTIONS: `--import ${CARELESS}`, CARELESS_LMDB: 'does-not-wait' })
+  servers = await Servers.start({ NODE_OPTIONS: `--import ${UNSAFE}`, UNSAFE_LMDB: 'does-not-wait' })
   for (const seed of SEEDS_OF_KILLS) {
     const [round] = await campaign(seed, 1, ['kill'])
     if (round && round.faults.length > 0) return

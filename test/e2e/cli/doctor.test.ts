@@ -26,7 +26,7 @@ it('[CLI-20] top shows the regions once behind a pipe, and says so if there is n
   const shown = await run(empty, 'top', cluster.url)
   expect(shown).toMatchObject({ status: 0, stderr: '' })
   expect(shown.stdout).toMatch(/^.*3 servers, no players yet\..*$/m)
-  expect(shown.stdout).toMatch(/^eu +up +0 +1$/m)
+  expect(shown.stdout).toMatch(/^eu +available +0 +1$/m)
   const failed = await run(empty, 'top', 'http://127.0.0.1:9')
   expect(failed).toMatchObject({ status: 1, stdout: '' })
   expect(failed.stderr.trim().split('\n')).toHaveLength(1)

@@ -1,7 +1,7 @@
 import { RUSSIAN } from './messages.ru.ts'
 import { ENGLISH, type Words } from './messages.ts'
 
-/** The words for a language such as `ru-RU`. */
+/** Returns the messages for a language tag such as `ru-RU`. The default is English. */
 export function wordsFor(language: string): Words {
   return language.startsWith('ru') ? RUSSIAN : ENGLISH
 }

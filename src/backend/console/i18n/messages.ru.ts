@@ -1,12 +1,12 @@
-import { duration, type Words } from './messages.ts'
+import { formatDuration, type Words } from './messages.ts'
 
 const rules = new Intl.PluralRules('ru')
-const form = (count: number, one: string, few: string, lots = few) =>
-  ({ one, few })[rules.select(count) as 'one' | 'few'] ?? lots
-const many = (count: number, one: string, few: string, lots: string) =>
-  `${count.toLocaleString('ru')} ${form(count, one, few, lots)}`
-const players = (count: number) => many(count, 'игрок', 'игрока', 'игроков')
-const sessions = (count: number) => many(count, 'сессия', 'сессии', 'сессий')
+const pluralForm = (count: number, one: string, few: string, many = few) =>
+  ({ one, few })[rules.select(count) as 'one' | 'few'] ?? many
+const pluralize = (count: number, one: string, few: string, many: string) =>
+  `${count.toLocaleString('ru')} ${pluralForm(count, one, few, many)}`
+const players = (count: number) => pluralize(count, 'игрок', 'игрока', 'игроков')
+const sessions = (count: number) => pluralize(count, 'сессия', 'сессии', 'сессий')
 
 export const RUSSIAN: Words = {
   locale: 'ru',
@@ -17,7 +17,7 @@ export const RUSSIAN: Words = {
     lost: (server) => `нет связи с ${server}`,
     refused: () => 'нужен токен',
   },
-  lost: (seconds) => `Этот сервер не отвечает. Данным ${many(seconds, 'секунда', 'секунды', 'секунд')}.`,
+  lost: (seconds) => `Этот сервер не отвечает. Данным ${pluralize(seconds, 'секунда', 'секунды', 'секунд')}.`,
   others: 'Другие серверы:',
   token: {
     title: 'Этот кластер защищён.',
@@ -25,11 +25,11 @@ export const RUSSIAN: Words = {
     use: 'Открыть консоль',
   },
   now: {
-    noPlayers: (servers) => `${many(servers, 'сервер', 'сервера', 'серверов')}, игроков пока нет.`,
+    noPlayers: (servers) => `${pluralize(servers, 'сервер', 'сервера', 'серверов')}, игроков пока нет.`,
     hint: 'Впустите игроков, затем остановите регион и смотрите, как они играют дальше.',
     mapHint:
       'Точка — игрок, цвет — регион, где он начал. Все серверы работают на этой машине; карта показывает, где они стояли бы.',
-    playing: (count, places) => `${form(count, 'Играет', 'Играют')} ${players(count)}: ${places}.`,
+    playing: (count, places) => `${pluralForm(count, 'Играет', 'Играют')} ${players(count)}: ${places}.`,
     inRegion: (count, region) => `${count} в ${region}`,
     down: (region) => `${region} не работает.`,
     downEmpty: (region) => `${region} не работает. Игроков там не было.`,
@@ -37,10 +37,10 @@ export const RUSSIAN: Words = {
       count === 1
         ? `${region} не работает. Его игрок играет дальше в ${to}.`
         : `${region} не работает. Все его игроки (${count}) играют дальше в ${to}.`,
-    downSome: (region, there, count, to, left) =>
-      there === 0
+    downSome: (region, moved, count, to, left) =>
+      moved === 0
         ? `${region} не работает. ${count === 1 ? 'Его игрок' : `Его игроки (${count})`} в пути.`
-        : `${region} не работает. ${there} из ${many(count, 'игрока', 'игроков', 'игроков')} ${form(there, 'играет', 'играют')} дальше в ${to}, ещё ${left} в пути.`,
+        : `${region} не работает. ${moved} из ${pluralize(count, 'игрока', 'игроков', 'игроков')} ${pluralForm(moved, 'играет', 'играют')} дальше в ${to}, ещё ${left} в пути.`,
     allUp: (count, regions) => `${count === undefined ? 'Р' : `${sessions(count)}, р`}егионов: ${regions}.`,
     away: (regions, count) =>
       `Не отвечает: ${regions}.${count === undefined ? '' : ` Там ${sessions(count)}.`}`,
@@ -86,11 +86,11 @@ export const RUSSIAN: Words = {
         return `Пришли игроки: ${places.join(', ')}`
       }
       case 'went':
-        return `${form(event.players, 'Ушёл', 'Ушли')} ${players(event.players)}`
+        return `${pluralForm(event.players, 'Ушёл', 'Ушли')} ${players(event.players)}`
       case 'killed':
         return `${event.region} остановлен, в нём было: ${players(event.players)}`
       default:
-        return `${event.players === 1 ? `Игрок из ${event.region} играет` : `Все игроки ${event.region} (${event.players}) играют`} дальше, дольше всего ждали ${duration(event.longestPauseMs, 'мс', 'с')}`
+        return `${event.players === 1 ? `Игрок из ${event.region} играет` : `Все игроки ${event.region} (${event.players}) играют`} дальше, дольше всего ждали ${formatDuration(event.longestPauseMs, 'мс', 'с')}`
     }
   },
   copy: 'Копировать',

@@ -1,6 +1,6 @@
 import type { ConsoleEvent, ConsoleRegion } from '../state.ts'
 
-/** All texts of the console. Another language is one more such object, chosen by the browser's language. */
+/** The console's UI strings. To add a language, implement this interface and add it to `messagesFor`. */
 export interface Words {
   readonly locale: string
   readonly views: {
@@ -23,8 +23,8 @@ export interface Words {
     readonly down: (region: string) => string
     readonly downEmpty: (region: string) => string
     readonly downAll: (region: string, players: number, to: string) => string
-    readonly downSome: (region: string, there: number, players: number, to: string, left: number) => string
-    /** Without a number of sessions until a server has told it. */
+    readonly downSome: (region: string, moved: number, players: number, to: string, left: number) => string
+    /** `sessions` is undefined until a server has reported a count. */
     readonly allUp: (sessions: number | undefined, regions: number) => string
     readonly away: (regions: string, sessions: number | undefined) => string
     readonly noRegions: string
@@ -86,7 +86,7 @@ export interface Words {
     readonly same: (servers: number, slowestMs: string) => string
     readonly differ: (server: string, other: string) => string
     readonly silent: (servers: string) => string
-    /** Until the first of them has answered. */
+    /** Shown until the first server responds. */
     readonly asking: string
     readonly hint: string
     readonly status: Readonly<Record<'alive' | 'suspect' | 'dead' | 'left' | 'unknown', string>>
@@ -97,10 +97,10 @@ export interface Words {
   readonly more: string
 }
 
-const many = (count: number, one: string, others = `${one}s`) =>
-  `${count.toLocaleString('en')} ${count === 1 ? one : others}`
+const pluralize = (count: number, noun: string) =>
+  `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`
 
-export function duration(ms: number, milliseconds: string, seconds: string): string {
+export function formatDuration(ms: number, milliseconds: string, seconds: string): string {
   return ms < 1_000 ? `${Math.round(ms)} ${milliseconds}` : `${(ms / 1_000).toFixed(1)} ${seconds}`
 }
 
@@ -109,131 +109,131 @@ export const ENGLISH: Words = {
   views: { now: 'Now', sessions: 'Sessions', regions: 'Regions', mesh: 'Mesh', lab: 'Lab' },
   link: {
     connecting: () => 'connecting',
-    live: (server) => `live from ${server}`,
-    lost: (server) => `no connection to ${server}`,
-    refused: () => 'token needed',
+    live: (server) => `connected to ${server}`,
+    lost: (server) => `disconnected from ${server}`,
+    refused: () => 'token required',
   },
-  lost: (seconds) => `This server does not answer. What you see is ${many(seconds, 'second')} old.`,
+  lost: (seconds) => `This server is not responding. The data shown is ${pluralize(seconds, 'second')} old.`,
   others: 'Other servers:',
   token: {
     title: 'This cluster is protected.',
-    hint: 'Paste the token that "gamemesh token NAME" prints. It stays in this tab.',
+    hint: 'Run "gamemesh token NAME" and paste the token here. It is stored only in this tab.',
     use: 'Open the console',
   },
   now: {
-    noPlayers: (servers) => `${many(servers, 'server')}, no players yet.`,
-    hint: 'Let some players in, then kill a region and watch them play on.',
+    noPlayers: (servers) => `${pluralize(servers, 'server')}, no players yet.`,
+    hint: 'Add some players, then kill a region and watch them keep playing.',
     mapHint:
-      'Each dot is a player, in the colour of the region where it began. All servers run on this machine; the map is where they would be.',
-    playing: (players, places) => `${many(players, 'player plays', 'players play')}: ${places}.`,
+      'Each dot is a player, colored by starting region. All servers run on this machine, so their locations are simulated.',
+    playing: (players, places) => `${pluralize(players, 'player')} online: ${places}.`,
     inRegion: (players, region) => `${players} in ${region}`,
-    down: (region) => `${region} is down.`,
-    downEmpty: (region) => `${region} is down. It had no players.`,
+    down: (region) => `${region} is unavailable.`,
+    downEmpty: (region) => `${region} is unavailable. It had no players.`,
     downAll: (region, players, to) =>
       players === 1
-        ? `${region} is down. Its player plays on in ${to}.`
-        : `${region} is down. All ${players} of its players play on in ${to}.`,
-    downSome: (region, there, players, to, left) =>
-      there === 0
-        ? `${region} is down. Its ${players === 1 ? 'player is' : `${players} players are`} on the way.`
-        : `${region} is down. ${there} of its ${players} players ${there === 1 ? 'plays' : 'play'} on in ${to}, ${left} ${left === 1 ? 'is' : 'are'} on the way.`,
+        ? `${region} is unavailable. Its player moved to ${to}.`
+        : `${region} is unavailable. All ${players} of its players moved to ${to}.`,
+    downSome: (region, moved, players, to, left) =>
+      moved === 0
+        ? `${region} is unavailable. Its ${players === 1 ? 'player is' : `${players} players are`} reconnecting.`
+        : `${region} is unavailable. ${moved} of its ${players} players moved to ${to}, and ${left} ${left === 1 ? 'is' : 'are'} reconnecting.`,
     allUp: (sessions, regions) =>
-      `${sessions === undefined ? '' : `${many(sessions, 'session')} in `}${many(regions, 'region')}.`,
+      `${sessions === undefined ? '' : `${pluralize(sessions, 'session')} in `}${pluralize(regions, 'region')}.`,
     away: (regions, sessions) =>
-      `${regions} ${regions.includes(',') ? 'do' : 'does'} not answer${sessions === undefined ? '' : `, with ${many(sessions, 'session')}`}.`,
-    noRegions: 'No regional server has come yet.',
-    letIn: (players) => `Let ${players} players in`,
-    sendHome: 'Send them home',
+      `${regions} ${regions.includes(',') ? 'are' : 'is'} unavailable${sessions === undefined ? '' : ` (${pluralize(sessions, 'session')} affected)`}.`,
+    noRegions: 'No regional servers have joined yet.',
+    letIn: (players) => `Add ${players} players`,
+    sendHome: 'Remove players',
     kill: (region) => `Kill ${region}`,
-    start: (region) => `Start ${region} again`,
+    start: (region) => `Restart ${region}`,
     stats: {
       lost: 'Sessions lost',
-      unanswered: 'Scores without an answer',
+      unanswered: 'Unacknowledged scores',
       of: (answers) => `of ${answers}`,
       moved: 'Moved to another region',
-      pause: 'Longest wait of a player',
-      answer: 'Answer time, median',
+      pause: 'Longest interruption',
+      answer: 'Median response time',
       sessions: 'Active sessions',
-      regions: 'Regions that answer',
+      regions: 'Available regions',
       servers: 'Servers in the mesh',
     },
-    happened: 'What happened',
-    nothingHappened: 'Nothing yet.',
-    byHand: 'By hand',
-    inGame: 'In a game',
-    longest: 'the longest',
-    answers: 'How long players wait for an answer',
+    happened: 'Events',
+    nothingHappened: 'No events yet.',
+    byHand: 'With curl',
+    inGame: 'In your game',
+    longest: 'Maximum response time',
+    answers: 'Player response times',
   },
   event(event) {
     switch (event.kind) {
       case 'away':
-        return `${event.region} went away`
+        return `${event.region} is unavailable`
       case 'back':
-        return `${event.region} serves again`
+        return `${event.region} is available again`
       case 'new':
-        return `${event.region} has come`
+        return `${event.region} joined`
       case 'drained':
-        return `${event.region} is being drained`
+        return `${event.region} is draining`
       case 'released':
-        return `${event.region} takes sessions again`
+        return `${event.region} is accepting sessions again`
       case 'moved':
-        return `${many(event.sessions, 'session')} moved from ${event.from} to ${event.to}`
+        return `${pluralize(event.sessions, 'session')} moved from ${event.from} to ${event.to}`
       case 'came': {
-        const places = Object.entries(event.players).map(([region, players]) => `${players} to ${region}`)
-        return `Players came: ${places.join(', ')}`
+        const places = Object.entries(event.players).map(([region, players]) => `${players} in ${region}`)
+        return `Players joined: ${places.join(', ')}`
       }
       case 'went':
-        return `${many(event.players, 'player')} went home`
+        return `${pluralize(event.players, 'player')} left`
       case 'killed':
-        return `${event.region} was killed with ${many(event.players, 'player')} in it`
+        return `${event.region} was killed with ${pluralize(event.players, 'player')} online`
       default:
-        return `${event.players === 1 ? `The player of ${event.region} plays` : `All ${event.players} players of ${event.region} play`} on; the longest wait was ${duration(event.longestPauseMs, 'ms', 's')}`
+        return `${event.players === 1 ? `The player from ${event.region}` : `All ${event.players} players from ${event.region}`} reconnected; the longest interruption was ${formatDuration(event.longestPauseMs, 'ms', 's')}`
     }
   },
   copy: 'Copy',
   copied: 'Copied',
-  status: { up: 'up', draining: 'draining', away: 'away' },
+  status: { up: 'available', draining: 'draining', away: 'unavailable' },
   sessions: {
     find: 'Find',
-    placeholder: 'user or session id',
-    none: 'No such session.',
+    placeholder: 'User or session ID',
+    none: 'No sessions found.',
     first:
-      'The newest active sessions of each region. Find a player by name to see where it is, and how it got there.',
-    columns: ['user', 'region', 'started', 'state'],
+      'These are the newest active sessions in each region. Search for a player to see their current region and move history.',
+    columns: ['User', 'Region', 'Started', 'Status'],
     state: { active: 'active', exited: 'ended', expired: 'expired' },
     started: (region) => `started in ${region}`,
     moved: (from, to) => `moved from ${from} to ${to}`,
     over: { exited: 'ended', expired: 'expired' },
     moveTo: 'Move to',
     end: 'End',
-    confirmEnd: (user) => `End the session of ${user}? The player is signed out.`,
+    confirmEnd: (user) => `End the session for ${user}? The player will be disconnected.`,
   },
   regions: {
-    columns: ['region', 'state', 'sessions', 'servers'],
-    noLimit: 'no limit',
-    where: (region, policy) => `The next player goes to ${region}, by the policy "${policy}".`,
-    nowhere: 'No region would take the next player.',
-    from: 'A player with',
-    wants: 'who wants',
+    columns: ['Region', 'Status', 'Sessions', 'Servers'],
+    noLimit: 'unlimited',
+    where: (region, policy) => `The next player goes to ${region} under the "${policy}" policy.`,
+    nowhere: 'No region can accept the next player.',
+    from: 'Player latency:',
+    wants: 'Preferred region:',
     any: 'any region',
-    why: 'why',
-    atMain: 'The main server tells where the next player goes, and drains regions:',
+    why: 'Reason',
+    atMain: 'To preview placement or drain a region, open the main server:',
     drain: (region) => `Drain ${region}`,
-    release: (region) => `Release ${region}`,
+    release: (region) => `Stop draining ${region}`,
     confirmDrain: (region) =>
-      `Drain ${region}? It takes no new players, and its sessions move to other regions.`,
+      `Drain ${region}? It will stop accepting players, and its sessions will move to other regions.`,
   },
   mesh: {
     same: (servers, slowestMs) =>
       servers === 1
-        ? 'Only this server is there.'
-        : `All ${servers} servers agree on who is there. The slowest answered after ${slowestMs} ms.`,
-    differ: (server, other) => `${server} sees ${other} differently than others do.`,
-    silent: (servers) => `No answer from ${servers}.`,
-    asking: 'Asking the servers what they see …',
-    hint: 'Rows judge, columns are judged.',
-    status: { alive: 'up', suspect: 'silent', dead: 'dead', left: 'left', unknown: '-' },
-    answered: 'answered after',
+        ? 'This is the only server in the mesh.'
+        : `All ${servers} servers agree on the membership. The slowest responded in ${slowestMs} ms.`,
+    differ: (server, other) => `${server} does not see ${other} as healthy.`,
+    silent: (servers) => `No response from ${servers}.`,
+    asking: 'Querying the servers…',
+    hint: "Each row is one server's view.",
+    status: { alive: 'healthy', suspect: 'suspect', dead: 'dead', left: 'left', unknown: '-' },
+    answered: 'Response time',
   },
   yes: 'Yes',
   no: 'Cancel',

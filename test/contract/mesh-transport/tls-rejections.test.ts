@@ -28,16 +28,16 @@ beforeAll(async () => {
 async function expectRejection(node: TestNode, layer: SocketLayer, reason: string): Promise<void> {
   await eventually(() => (node.transport.counts.refused[reason] ?? 0) > 0)
   expect(Object.keys(node.transport.counts.refused)).toEqual([reason])
-  const friend = await nodes.open({ layer })
-  friend.send(node, 'friend')
-  await node.got('friend')
+  const healthyPeer = await nodes.open({ layer })
+  healthyPeer.send(node, 'friend')
+  await node.waitFor('friend')
   expect(node.texts).toEqual(['friend'])
   expect(new Set(node.faults)).toEqual(new Set([reason]))
   // Nothing is left of the refused ones.
   await eventually(() => node.transport.counts.links === 1)
 }
 
-async function refusedDial(from: TestNode, to: TestNode): Promise<string> {
+async function rejectedDial(from: TestNode, to: TestNode): Promise<string> {
   from.send(to, 'let me in')
   await from.until(() => from.unreachable.includes(to.address))
   return from.reasons[0] ?? ''
@@ -56,7 +56,7 @@ describe('mutual TLS', () => {
 
   it('[TLS-1] refuses a certificate of another authority, at both ends', async () => {
     const node = await nodes.open({ layer: mutual })
-    expect(await refusedDial(await nodes.open({ layer: foreign }), node)).toBe('foreign_certificate')
+    expect(await rejectedDial(await nodes.open({ layer: foreign }), node)).toBe('foreign_certificate')
     const half = await nodes.open({
       layer: await mutualTlsLayer({ ...certificateFiles('foreign'), caFile: certificateFiles('one').caFile }),
     })
@@ -76,7 +76,7 @@ describe('mutual TLS', () => {
 
   it('[TLS-1] is not spoken to a plain node', async () => {
     const plain = await nodes.open()
-    expect(await refusedDial(await nodes.open({ layer: mutual }), plain)).toBe('not_tls')
+    expect(await rejectedDial(await nodes.open({ layer: mutual }), plain)).toBe('not_tls')
     await eventually(() => plain.transport.counts.refused['bad_hello'] === 1)
   })
 
@@ -96,7 +96,7 @@ describe('TLS with a shared secret', () => {
   it('[TLS-3] refuses another secret', async () => {
     const node = await nodes.open({ layer: psk })
     const layer = pskLayer({ cluster: CLUSTER, secret: 'not what the cluster knows' })
-    expect(await refusedDial(await nodes.open({ layer }), node)).toBe('wrong_secret')
+    expect(await rejectedDial(await nodes.open({ layer }), node)).toBe('wrong_secret')
     await expectRejection(node, psk, 'wrong_secret')
   })
 
@@ -106,14 +106,14 @@ describe('TLS with a shared secret', () => {
       cluster: 'other',
       layer: pskLayer({ cluster: 'other', secret: SECRET }),
     })
-    await refusedDial(other, node)
+    await rejectedDial(other, node)
     await expectRejection(node, psk, 'wrong_cluster')
   })
 
   it('[TLS-3] refuses plain text, and is not spoken to a plain node', async () => {
     const node = await nodes.open({ layer: psk })
     const plain = await nodes.open()
-    expect(await refusedDial(node, plain)).toBe('not_tls')
+    expect(await rejectedDial(node, plain)).toBe('not_tls')
     plain.send(node, 'let me in')
     await plain.until(() => plain.unreachable.length > 0)
     await expectRejection(node, psk, 'not_tls')
@@ -135,21 +135,21 @@ describe('TLS with a shared secret', () => {
     const [previous, renewed] = [randomBytes(32), randomBytes(32)]
     const secret = { proving: previous, accepted: [previous] }
     const node = await nodes.open({ layer: pskLayer({ cluster: CLUSTER, secret }) })
-    const knowing = (only: Uint8Array) =>
+    const layerWithSecret = (only: Uint8Array) =>
       nodes.open({ layer: pskLayer({ cluster: CLUSTER, secret: { proving: only, accepted: [only] } }) })
-    await refusedDial(await knowing(renewed), node)
+    await rejectedDial(await layerWithSecret(renewed), node)
 
     secret.accepted = [renewed, previous]
-    const [behind, ahead] = [await knowing(previous), await knowing(renewed)]
+    const [behind, ahead] = [await layerWithSecret(previous), await layerWithSecret(renewed)]
     behind.send(node, 'previous')
     ahead.send(node, 'renewed')
-    await node.got('previous', 'renewed')
+    await node.waitFor('previous', 'renewed')
 
     Object.assign(secret, { proving: renewed, accepted: [renewed] })
-    await refusedDial(await knowing(previous), node)
-    const dialled = await knowing(renewed)
-    node.send(dialled, 'proved with the renewed one')
-    await dialled.got('proved with the renewed one')
+    await rejectedDial(await layerWithSecret(previous), node)
+    const dialed = await layerWithSecret(renewed)
+    node.send(dialed, 'proved with the renewed one')
+    await dialed.waitFor('proved with the renewed one')
     expect(node.texts.toSorted()).toEqual(['previous', 'renewed'])
     expect(node.transport.counts.refused).not.toHaveProperty('wrong_cluster')
   })
@@ -211,8 +211,8 @@ describe('a TLS node', () => {
       client.write(randomBytes(300))
     }
     await Promise.all(clients.map(({ closed }) => closed))
-    const friend = await nodes.open({ layer: psk })
-    await friend.sendUntilHeard(node, 'friend')
+    const healthyPeer = await nodes.open({ layer: psk })
+    await healthyPeer.sendUntilReceived(node, 'friend')
     expect(node.texts).toEqual(['friend'])
   })
 })

@@ -34,11 +34,11 @@ const ENDINGS: readonly string[] = [
 ]
 
 /** Begins with `text` and is exactly as long as a user id may be; `filling` is one character. */
-function filledUp(text: string, filling: string): string {
+function padToLimit(text: string, filling: string): string {
   return text + filling.repeat(MAX_USER_ID_LENGTH - text.length)
 }
 
-export function textRules(servers: () => Servers): void {
+export function stringRules(servers: () => Servers): void {
   describe('texts', () => {
     it('[SES-17] every well-formed user id is stored exactly and is a user of its own', async () => {
       const { first, second, command, runtime } = servers()
@@ -46,9 +46,9 @@ export function textRules(servers: () => Servers): void {
       const users = [
         ...ENDINGS.map((ending) => tag + ending),
         ...ENDINGS.map((ending) => ending + tag),
-        filledUp(tag, '\u{1f600}'),
-        filledUp(tag, '\u4e16'),
-        filledUp(tag, '\u0000'),
+        padToLimit(tag, '\u{1f600}'),
+        padToLimit(tag, '\u4e16'),
+        padToLimit(tag, '\u0000'),
       ]
       const starts = users.map((userId) => command({ userId }))
       const results = await Promise.all(starts.map((start) => first.start(start)))
@@ -56,7 +56,7 @@ export function textRules(servers: () => Servers): void {
         const result = results[index]
         expect(result).toMatchObject({ outcome: 'created', session: { userId: start.userId } })
         expect(await second.find(start.sessionId)).toEqual(result?.session)
-        expect(await second.sessionsOf(start.userId)).toEqual([result?.session])
+        expect(await second.userSessions(start.userId)).toEqual([result?.session])
       }
       for (const start of starts) {
         const ended = await second.exit(start.sessionId, start.nowMs + 1)
@@ -83,9 +83,9 @@ export function textRules(servers: () => Servers): void {
       await first.start(replaced)
       for (const half of ['\ud83d', '\ude00', '\ude00\ud83d']) {
         const start = command({ userId: tag + half })
-        await expect(first.start(start)).rejects.toThrow('user id')
+        await expect(first.start(start)).rejects.toThrow(/user id/i)
         expect(await second.find(start.sessionId)).toBeUndefined()
-        expect(await second.sessionsOf(start.userId)).toEqual([])
+        expect(await second.userSessions(start.userId)).toEqual([])
       }
     })
 

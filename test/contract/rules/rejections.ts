@@ -10,7 +10,7 @@ import type { Servers } from '../contract-servers.ts'
 const GRACE_MS = 2000
 
 /** Every call of the port, with a start that would create and an exit that would end. */
-function everyCall(start: StartCommand, active: StartCommand) {
+function allStoreCalls(start: StartCommand, active: StartCommand) {
   return {
     start: (store: SessionStore, deadline: Deadline) => store.start(start, deadline),
     exit: (store: SessionStore, deadline: Deadline) => store.exit(active.sessionId, active.nowMs, deadline),
@@ -29,14 +29,18 @@ function everyCall(start: StartCommand, active: StartCommand) {
   }
 }
 
-const failureOf = (work: Promise<unknown>): Promise<unknown> =>
+const captureError = (work: Promise<unknown>): Promise<unknown> =>
   work.then(
     () => undefined,
     (error: unknown) => error,
   )
 
 /** The call may have succeeded or failed; after 'no' nothing may be there, now or later. */
-async function expectNothingAfterNo(servers: Servers, start: StartCommand, failure: unknown): Promise<void> {
+async function expectNoWriteOnFailure(
+  servers: Servers,
+  start: StartCommand,
+  failure: unknown,
+): Promise<void> {
   if (failure !== undefined) expect(failure).toBeInstanceOf(OperatingError)
   if (!(failure instanceof OperatingError) || failure.stateChanged !== 'no') {
     const { session } = await servers.second.start(start)
@@ -56,10 +60,10 @@ export function rejectionRules(servers: () => Servers): void {
         const active = command()
         const { session } = await first.start(active)
         const start = command()
-        for (const [name, call] of Object.entries(everyCall(start, active))) {
+        for (const [name, call] of Object.entries(allStoreCalls(start, active))) {
           const deadline = runtime.deadline(how === 'passed' ? 0 : 60_000)
           if (how === 'cancelled') deadline.cancel('the caller is gone')
-          const failure = await failureOf(call(first.store, deadline))
+          const failure = await captureError(call(first.store, deadline))
           deadline.dispose()
           expect({ name, failure }).toEqual({ name, failure: expect.any(OperatingError) })
           expect(failure).toMatchObject({ stateChanged: 'no' })
@@ -75,13 +79,13 @@ export function rejectionRules(servers: () => Servers): void {
       const attempts = Array.from({ length: 24 }, async (_, index) => {
         const start = command()
         const deadline = runtime.deadline(20_000)
-        const call = failureOf(first.store.start(start, deadline))
+        const call = captureError(first.store.start(start, deadline))
         if (index % 4 > 0) await runtime.sleep(index % 4)
         deadline.cancel('the caller is gone')
         return { start, failure: await call }
       })
       for (const { start, failure } of await Promise.all(attempts)) {
-        await expectNothingAfterNo(servers(), start, failure)
+        await expectNoWriteOnFailure(servers(), start, failure)
       }
     })
 
@@ -92,14 +96,14 @@ export function rejectionRules(servers: () => Servers): void {
         const ms = 1 + (index % 6)
         const deadline = runtime.deadline(ms)
         const grace = runtime.deadline(ms + GRACE_MS)
-        const failure = await failureOf(first.store.start(start, deadline))
+        const failure = await captureError(first.store.start(start, deadline))
         expect(grace.signal.aborted).toBe(false)
         grace.dispose()
         deadline.dispose()
         return { start, failure }
       })
       for (const { start, failure } of await Promise.all(attempts)) {
-        await expectNothingAfterNo(servers(), start, failure)
+        await expectNoWriteOnFailure(servers(), start, failure)
       }
     })
   })
@@ -116,12 +120,12 @@ export function rejectionRules(servers: () => Servers): void {
       const starts = Array.from({ length: 30 }, () => command())
       const results = starts.map(async (start) => ({
         start,
-        failure: await failureOf(closing.start(start)),
+        failure: await captureError(closing.start(start)),
       }))
       await closing.store.close()
       for (const { start, failure } of await Promise.all(results)) {
         if (failure === undefined) expect(await first.find(start.sessionId)).toBeDefined()
-        else await expectNothingAfterNo(servers(), start, failure)
+        else await expectNoWriteOnFailure(servers(), start, failure)
       }
     })
 
@@ -131,9 +135,9 @@ export function rejectionRules(servers: () => Servers): void {
       const active = command()
       await closed.start(active)
       await closed.store.close()
-      for (const call of Object.values(everyCall(command(), active))) {
+      for (const call of Object.values(allStoreCalls(command(), active))) {
         const deadline = runtime.deadline(20_000)
-        expect(await failureOf(call(closed.store, deadline))).toBeInstanceOf(StoreUnavailableError)
+        expect(await captureError(call(closed.store, deadline))).toBeInstanceOf(StoreUnavailableError)
         deadline.dispose()
       }
       await expect(closed.store.close()).resolves.toBeUndefined()

@@ -1,13 +1,13 @@
 /**
- * `node --import` this, and the product is without its wait for the disk, for the tests that must notice. CARELESS_LMDB
+ * `node --import` this, and the product is without its wait for the disk, for the tests that must notice. UNSAFE_LMDB
  * says in which way: 'never-flushes', or 'does-not-wait' for the end of a transaction.
  */
 import { registerHooks } from 'node:module'
 
-const CARELESS = 'careless:lmdb'
+const UNSAFE = 'unsafe:lmdb'
 /** Between the answers of a transaction and its commit, so that a kill of the server falls into that time. */
-const LATE_MS = 20
-const WAYS: Readonly<Record<string, string>> = {
+const COMMIT_DELAY_MS = 20
+const MODES: Readonly<Record<string, string>> = {
   'never-flushes': `
     export const open = (options) => lmdb.open({ ...options, noSync: true, overlappingSync: false })`,
   'shows-early': `
@@ -19,27 +19,26 @@ const WAYS: Readonly<Record<string, string>> = {
         const transact = root[name].bind(root)
         let last = Promise.resolve()
         root[name] = (work) => new Promise((resolve, reject) => {
-          const commitLate = () => new Promise((commit) => setTimeout(commit, ${LATE_MS}))
+          const commitLate = () => new Promise((commit) => setTimeout(commit, ${COMMIT_DELAY_MS}))
           last = last.then(() => transact(() => { work(); resolve(); return commitLate() })).catch(reject)
         })
       }
       return root
     }`,
 }
-const way = WAYS[process.env['CARELESS_LMDB'] ?? '']
-if (way === undefined) throw new Error(`CARELESS_LMDB is one of ${Object.keys(WAYS).join(', ')}`)
+const mode = MODES[process.env['UNSAFE_LMDB'] ?? '']
+if (mode === undefined) throw new Error(`UNSAFE_LMDB is one of ${Object.keys(MODES).join(', ')}`)
 
 registerHooks({
   resolve(specifier, context, nextResolve) {
-    if (specifier !== 'lmdb' || context.parentURL?.startsWith(CARELESS))
-      return nextResolve(specifier, context)
+    if (specifier !== 'lmdb' || context.parentURL?.startsWith(UNSAFE)) return nextResolve(specifier, context)
     const { url } = nextResolve(specifier, context)
-    return { url: `${CARELESS}?${encodeURIComponent(url)}`, format: 'module', shortCircuit: true }
+    return { url: `${UNSAFE}?${encodeURIComponent(url)}`, format: 'module', shortCircuit: true }
   },
   load(url, context, nextLoad) {
-    if (!url.startsWith(CARELESS)) return nextLoad(url, context)
-    const real = JSON.stringify(decodeURIComponent(url.slice(CARELESS.length + 1)))
-    const source = `import * as lmdb from ${real}\nexport * from ${real}\n${way}`
+    if (!url.startsWith(UNSAFE)) return nextLoad(url, context)
+    const real = JSON.stringify(decodeURIComponent(url.slice(UNSAFE.length + 1)))
+    const source = `import * as lmdb from ${real}\nexport * from ${real}\n${mode}`
     return { format: 'module', source, shortCircuit: true }
   },
 })

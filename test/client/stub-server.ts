@@ -6,13 +6,13 @@ import { type WebSocket, WebSocketServer } from 'ws'
 export type Message = Readonly<Record<string, unknown>>
 
 /** A server that does to a real client what a test wants. */
-export class StandIn {
+export class StubServer {
   /** Method and path of each request, those for WebSockets too. */
   readonly requests: string[] = []
   /** What clients have sent over WebSockets. */
   readonly messages: Message[] = []
   /** By method and path: status and body. */
-  answers: Record<string, () => readonly [status: number, body: unknown]> = {
+  responses: Record<string, () => readonly [status: number, body: unknown]> = {
     'GET /game/regions': () => [200, { regions: [] }],
     'POST /game/start': () => [
       201,
@@ -21,20 +21,20 @@ export class StandIn {
   }
   /** As for a session that does not exist, in an open cluster. */
   rejectsSockets = false
-  readonly #server = createServer((request, response) => this.#answer(request, response))
+  readonly #server = createServer((request, response) => this.#respond(request, response))
   readonly #sockets = new WebSocketServer({ noServer: true })
 
-  static async open(): Promise<StandIn> {
-    const standIn = new StandIn()
-    standIn.#server.on('upgrade', (request, socket, head) => {
-      standIn.requests.push(`LIVE ${request.url}`)
+  static async open(): Promise<StubServer> {
+    const stub = new StubServer()
+    stub.#server.on('upgrade', (request, socket, head) => {
+      stub.requests.push(`LIVE ${request.url}`)
       // A client that has gone resets its connection.
       socket.on('error', () => {})
-      if (standIn.rejectsSockets) socket.end('HTTP/1.1 404 Not Found\r\n\r\n')
-      else standIn.#sockets.handleUpgrade(request, socket, head, (accepted) => standIn.#listen(accepted))
+      if (stub.rejectsSockets) socket.end('HTTP/1.1 404 Not Found\r\n\r\n')
+      else stub.#sockets.handleUpgrade(request, socket, head, (accepted) => stub.#listen(accepted))
     })
-    await once(standIn.#server.listen(0, '127.0.0.1'), 'listening')
-    return standIn
+    await once(stub.#server.listen(0, '127.0.0.1'), 'listening')
+    return stub
   }
 
   get url(): string {
@@ -47,11 +47,11 @@ export class StandIn {
   }
 
   /** To all clients. */
-  say(message: Message): void {
+  broadcast(message: Message): void {
     for (const socket of this.#sockets.clients) socket.send(JSON.stringify(message))
   }
 
-  hangUp(code: number): void {
+  closeSockets(code: number): void {
     for (const socket of this.#sockets.clients) socket.close(code)
   }
 
@@ -69,10 +69,10 @@ export class StandIn {
     })
   }
 
-  #answer({ method, url }: IncomingMessage, response: ServerResponse): void {
+  #respond({ method, url }: IncomingMessage, response: ServerResponse): void {
     const request = `${method} ${url}`
     this.requests.push(request)
-    const [status, body] = this.answers[request]?.() ?? [
+    const [status, body] = this.responses[request]?.() ?? [
       404,
       { code: 'not_found', detail: 'nothing is here' },
     ]

@@ -1,0 +1,30 @@
+import { contain, type Runtime } from '../../base/runtime-port.ts'
+
+/**
+ * Runs a task on request, at most once per interval. If the last run was long enough ago, the task runs
+ * without delay.
+ */
+export class Throttle {
+  readonly #runtime: Runtime
+  readonly #intervalMs: number
+  readonly #task: () => void
+  #lastRunAtMs = Number.NEGATIVE_INFINITY
+  #isScheduled = false
+
+  constructor(runtime: Runtime, intervalMs: number, task: () => void) {
+    this.#runtime = runtime
+    this.#intervalMs = intervalMs
+    this.#task = task
+  }
+
+  schedule(): void {
+    if (this.#isScheduled) return
+    this.#isScheduled = true
+    const waitMs = Math.max(0, this.#lastRunAtMs + this.#intervalMs - this.#runtime.monotonicNowMs())
+    void this.#runtime.sleep(waitMs).then(() => {
+      this.#isScheduled = false
+      this.#lastRunAtMs = this.#runtime.monotonicNowMs()
+      contain(this.#runtime, this.#task)
+    })
+  }
+}
