@@ -1,8 +1,57 @@
-/** Node strips the types itself, so Jest needs no transform. */
-export default {
-  // Runs the test files in ordinary Node processes, which load each module once for all files.
-  runner: ['jest-light-runner', { runtime: 'child_process' }],
-  transform: {},
-  testMatch: ['<rootDir>/test/**/*.test.ts'],
-  setupFiles: ['<rootDir>/test/support/jest-globals.js'],
+import { availableParallelism } from 'node:os'
+import { execPinnedNode, isNodeTooOld } from './scripts/pinned-node.js'
+
+// npm and npx put the pinned Node on PATH, but an editor may start Jest on an older Node that cannot run TypeScript.
+if (isNodeTooOld()) await execPinnedNode([...process.execArgv, ...process.argv.slice(1)])
+
+const SUPPORT = '<rootDir>/test/support/jest'
+const DEEP = String.raw`\.deep\.test\.ts$`
+const NOT_DEEP = String.raw`(?<!\.deep)\.test\.ts$`
+
+/**
+ * The tests that need a service, as patterns relative to `test/`. A file belongs to the first project that matches it. Jest runs a
+ * project's `globalSetup` only if one of its files is selected.
+ */
+const PROJECTS = [
+  { name: 'own-node', pattern: 'cassandra/own-node/', setup: 'check-own-node.ts' },
+  { name: 'own-cluster', pattern: 'cassandra/own-cluster/', setup: 'check-own-cluster.ts' },
+  {
+    name: 'cassandra',
+    pattern: String.raw`(cassandra/|.*\.cassandra\.(deep\.)?test\.ts$)`,
+    setup: 'start-cassandra.ts',
+  },
+  { name: 'browser', pattern: 'browser/', setup: 'start-browser.ts' },
+  { name: 'node', pattern: '', setup: 'global-setup.ts' },
+]
+
+function createConfig(ignored) {
+  const testFolder = `^${import.meta.dirname.replaceAll('\\', '/').replaceAll(/[^\w/-]/g, String.raw`\$&`)}/test/`
+  return {
+    rootDir: import.meta.dirname,
+    // One more than the number of cores, because many tests spend time waiting for servers.
+    maxWorkers: availableParallelism() + 1,
+    globalTeardown: `${SUPPORT}/global-teardown.ts`,
+    testSequencer: `${SUPPORT}/sequencer.js`,
+    reporters: ['default', `${SUPPORT}/count-reporter.ts`, `${SUPPORT}/hang-reporter.ts`],
+    projects: PROJECTS.map(({ name, pattern, setup }, index) => ({
+      displayName: name,
+      rootDir: import.meta.dirname,
+      // Runs test files in ordinary Node processes, which strip types themselves and load each module only once.
+      runner: ['jest-light-runner', { runtime: 'child_process' }],
+      transform: {},
+      testRegex: String.raw`${testFolder}(?=${pattern}).*\.test\.ts$`,
+      testPathIgnorePatterns: [
+        ...ignored,
+        ...PROJECTS.slice(0, index).map((other) => testFolder + other.pattern),
+      ],
+      globalSetup: `${SUPPORT}/${setup}`,
+      setupFiles: [`${SUPPORT}/setup-worker.ts`],
+    })),
+  }
 }
+
+export const deepConfig = createConfig([NOT_DEEP])
+
+// Deep tests are slow, so they run only when the command line names one, as an editor does.
+const namesDeepTest = process.argv.some((arg) => /\.deep\\*\.test/.test(arg))
+export default createConfig(namesDeepTest ? [] : [DEEP])

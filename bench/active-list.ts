@@ -1,4 +1,4 @@
-// `npm run bench:active-list [-- <pairs> <pairs per second>]`: how fast a region's active sessions are listed and counted
+// `npm run bench -- active-list [<pairs> <pairs per second>]`: how fast a region's active sessions are listed and counted
 // on Cassandra after many sessions have come and gone. The rows of the list are written as a start and an exit write
 // them, without the decisions in front, because one node decides fewer than a thousand starts a second.
 import { silentLogger } from '../src/base/logger-port.ts'
@@ -25,7 +25,7 @@ const pairs = Number(process.argv[2] ?? 200_000)
 const pairsPerSecond = Number(process.argv[3] ?? 1_000)
 
 const outcome = await startCassandra({})
-if (!outcome.ok) throw new Error(outcome.closed.map(({ reason }) => reason).join('; '))
+if (!outcome.ok) throw new Error(outcome.failures.map(({ reason }) => reason).join('; '))
 const { cluster } = outcome
 process.env['CASSANDRA_TEST_HOSTS'] = cluster.hosts.join(',')
 const { testKeyspace } = await import('../test/cassandra/keyspaces.ts')

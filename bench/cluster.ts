@@ -1,4 +1,4 @@
-// `node bench/cluster.ts [--quick]`: how much faster than real time real engines run on virtual time, on one core, in an
+// `npm run bench -- cluster [--quick]`: how much faster than real time real engines run on virtual time, on one core, in an
 // idle mesh after it has formed. CPU time, the middle of several rounds; each line in a process of its own.
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'

@@ -6,7 +6,7 @@ import { median } from './statistics.ts'
 
 /**
  * What a run of the epidemic simulator costs: CPU time of the whole process (compiler and garbage collector included), and
- * its memory at the most. Each size has a process of its own. `node bench/epidemic.ts [rounds]`
+ * its memory at the most. Each size has a process of its own. `npm run bench -- epidemic [rounds]`
  */
 const SIZES = [
   { nodes: 10_000, rounds: 25, targetMs: 15 },

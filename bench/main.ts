@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { conditionsOf } from './conditions.ts'
-import { type BenchOptions, HELP, type PartName, readOptions } from './options.ts'
+import { type BenchOptions, HELP, type PartName, readOptions, STANDALONE } from './options.ts'
 import type { BenchContext, Part } from './part.ts'
 import { access } from './parts/access.ts'
 import { cassandraGrowth } from './parts/cassandra-growth.ts'
@@ -65,8 +65,15 @@ function today(): string {
   return new Date().toISOString().slice(0, 10)
 }
 
-// Ctrl-C ends the generators and servers, too; what then fails here still puts its keyspaces and folders away.
-process.once('SIGINT', () => console.error('stopping'))
-const options = readOptions(process.argv.slice(2))
-if (options === 'help') process.stdout.write(HELP)
-else await run(options)
+const standalone = STANDALONE.get(process.argv[2] ?? '')
+if (standalone) {
+  // Removing the name leaves the benchmark with only its own arguments.
+  process.argv.splice(2, 1)
+  await import(standalone)
+} else {
+  // Ctrl-C ends the generators and servers, too; what then fails here still puts its keyspaces and folders away.
+  process.once('SIGINT', () => console.error('stopping'))
+  const options = readOptions(process.argv.slice(2))
+  if (options === 'help') process.stdout.write(HELP)
+  else await run(options)
+}

@@ -35,7 +35,16 @@ const QUICK_SECONDS = 3
 const SIZES = '10000,100000,1000000'
 const QUICK_SIZES = '2000,20000'
 
+/** Benchmarks that have their own arguments and output, by name. */
+export const STANDALONE: ReadonlyMap<string, string> = new Map([
+  ['gossip', './gossip/main.ts'],
+  ['epidemic', './epidemic.ts'],
+  ['cluster', './cluster.ts'],
+  ['active-list', './active-list.ts'],
+])
+
 export const HELP = `npm run bench -- [options]
+npm run bench -- <${[...STANDALONE.keys()].join('|')}> [arguments]
 
   --only <parts>     of ${PART_NAMES.join(', ')}; separated by commas (default: ${USUAL.join(',')})
   --rounds <n>       rounds in which the contenders are measured in turn (default: ${ROUNDS})

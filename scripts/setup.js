@@ -5,28 +5,28 @@ import { spawnSync } from 'node:child_process'
 import { copyFileSync, mkdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import {
-  builtMark,
-  installedCopy,
+  buildStamp,
+  installedLockfile,
   isBuilt,
   isInstalled,
   isSetUp,
   lockfile,
   pinnedNode,
   root,
-} from './is-set-up.js'
+} from './setup-state.js'
 
-const guard = join(root, '.setup-running')
+const lockFolder = join(root, '.setup-running')
 /** The id of the process that has it. */
-const guardOwner = join(guard, 'pid')
+const lockOwnerFile = join(lockFolder, 'pid')
 
-const GUARD_POLL_MS = 200
-const GUARD_STALE_MS = 10 * 60_000
+const LOCK_POLL_MS = 200
+const LOCK_STALE_MS = 10 * 60_000
 
 /** `mkdir` is atomic: of two set-ups at once one installs and the other waits for it. */
-function takeGuard() {
+function tryLock() {
   try {
-    mkdirSync(guard)
-    writeFileSync(guardOwner, String(process.pid))
+    mkdirSync(lockFolder)
+    writeFileSync(lockOwnerFile, String(process.pid))
     return true
   } catch (error) {
     if (error.code !== 'EEXIST') throw error
@@ -35,10 +35,10 @@ function takeGuard() {
 }
 
 /** Also when its process was killed. */
-function guardIsStale() {
+function isLockStale() {
   try {
-    if (Date.now() - statSync(guard).mtimeMs > GUARD_STALE_MS) return true
-    process.kill(Number(readFileSync(guardOwner, 'utf8')), 0)
+    if (Date.now() - statSync(lockFolder).mtimeMs > LOCK_STALE_MS) return true
+    process.kill(Number(readFileSync(lockOwnerFile, 'utf8')), 0)
     return false
   } catch (error) {
     return error.code === 'ESRCH'
@@ -51,15 +51,15 @@ function sleep(ms) {
 
 function npmCommand() {
   const script = process.env.npm_execpath
-  if (script?.endsWith('.js')) return { file: process.execPath, leading: [script] }
-  return { file: process.platform === 'win32' ? 'npm.cmd' : 'npm', leading: [] }
+  if (script?.endsWith('.js')) return { file: process.execPath, leadingArgs: [script] }
+  return { file: process.platform === 'win32' ? 'npm.cmd' : 'npm', leadingArgs: [] }
 }
 
 function install() {
   process.stderr.write('gamemesh: installing dependencies (once)\n')
-  const { file, leading } = npmCommand()
+  const { file, leadingArgs } = npmCommand()
   const flags = ['ci', '--no-audit', '--no-fund', '--loglevel=error']
-  const result = spawnSync(file, [...leading, ...flags], {
+  const result = spawnSync(file, [...leadingArgs, ...flags], {
     cwd: root,
     stdio: ['ignore', 'inherit', 'inherit'],
     shell: file.endsWith('.cmd'),
@@ -70,39 +70,39 @@ function install() {
     process.exitCode = 1
     return false
   }
-  copyFileSync(lockfile, installedCopy)
+  copyFileSync(lockfile, installedLockfile)
   return true
 }
 
-function runNode(words) {
-  const result = spawnSync(pinnedNode, words, { cwd: root, stdio: ['ignore', 'inherit', 'inherit'] })
+function runNode(args) {
+  const result = spawnSync(pinnedNode, args, { cwd: root, stdio: ['ignore', 'inherit', 'inherit'] })
   if (result.error) throw result.error
   return result.status === 0
 }
 
 /** Types are checked elsewhere (`npm run typecheck`): here they are only taken out. */
 function build() {
-  const begunAt = new Date()
+  const startedAt = new Date()
   const compiler = join(root, 'node_modules', 'typescript', 'bin', 'tsc')
   const options = ['-p', 'tsconfig.build.json', '--noCheck', '--declaration', 'false', '--sourceMap', 'false']
-  const isDone = runNode([compiler, ...options]) && runNode([join(root, 'scripts', 'build-web.js')])
-  if (!isDone) {
+  const succeeded = runNode([compiler, ...options]) && runNode([join(root, 'scripts', 'build-web.js')])
+  if (!succeeded) {
     process.stderr.write('gamemesh: the sources could not be built; see the message above\n')
     process.exitCode = 1
     return
   }
   // A source that was changed meanwhile is newer than the mark.
-  writeFileSync(builtMark, '')
-  utimesSync(builtMark, begunAt, begunAt)
+  writeFileSync(buildStamp, '')
+  utimesSync(buildStamp, startedAt, startedAt)
 }
 
 function main() {
   if (isSetUp()) return
-  while (!takeGuard()) {
-    if (guardIsStale()) rmSync(guard, { recursive: true, force: true })
-    else sleep(GUARD_POLL_MS)
+  while (!tryLock()) {
+    if (isLockStale()) rmSync(lockFolder, { recursive: true, force: true })
+    else sleep(LOCK_POLL_MS)
   }
-  const release = () => rmSync(guard, { recursive: true, force: true })
+  const release = () => rmSync(lockFolder, { recursive: true, force: true })
   process.once('SIGINT', () => {
     release()
     process.exit(130)

@@ -20,7 +20,7 @@ export async function openCluster(): Promise<BenchCluster> {
   const outcome = await startCassandra({})
   if (!outcome.ok) {
     throw new Error(
-      `no Cassandra: ${outcome.closed.map(({ way, reason }) => `${way}: ${reason}`).join('; ')}`,
+      `no Cassandra: ${outcome.failures.map(({ provider, reason }) => `${provider}: ${reason}`).join('; ')}`,
     )
   }
   const { cluster } = outcome

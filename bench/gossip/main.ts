@@ -1,11 +1,11 @@
-// `npm run bench:gossip`: the mesh's figures on virtual time, by the real engine. One preset for all rows, printed with them.
+// `npm run bench -- gossip`: the mesh's figures on virtual time, by the real engine. One preset for all rows, printed with them.
 import { spawn } from 'node:child_process'
 import { availableParallelism } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { presetConfig } from '../../src/mesh/engine/config.ts'
 import { FULL, type Line, QUICK, jobs } from './rows.ts'
 
-const HELP = `npm run bench:gossip -- [--quick] [--only <words>]
+const HELP = `npm run bench -- gossip [--quick] [--only <words>]
 
   --quick        fewer seeds and shorter runs
   --only <word>  only jobs whose name begins so (update, bulk, idle, death, quiet, ...)

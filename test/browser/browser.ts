@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { type Browser, type BrowserServer, chromium } from 'playwright-core'
 
-/** Where the browser listens that `test/run.ts` has started for all test files. */
+/** Holds the address of the browser that Jest's global setup starts for all test files. */
 export const BROWSER_ENDPOINT = 'GAMEMESH_TEST_BROWSER'
 
 const SYSTEM_BROWSERS = [

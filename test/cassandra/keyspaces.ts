@@ -7,10 +7,10 @@ import type { SessionStore } from '../../src/backend/sessions/ports.ts'
 import { DEFAULT_RULES } from '../../src/backend/sessions/session.ts'
 import { openCassandraSessionStore } from '../../src/backend/storage/cassandra/open-session-store.ts'
 import type { CassandraOptions } from '../../src/backend/storage/cassandra/options.ts'
-import { CASSANDRA_IS_OURS } from '../support/cassandra/settings.ts'
+import { CASSANDRA_IS_DISPOSABLE } from '../support/cassandra/settings.ts'
 import { noStoreEvents } from '../support/no-events.ts'
 
-/** host:port of the test cluster; the test runner starts one, or takes the one that is named. */
+/** host:port of the test cluster; Jest's global setup starts one, or takes the one that is named. */
 export function testHosts(): string[] {
   const list = process.env['CASSANDRA_TEST_HOSTS']
   if (!list) {
@@ -62,7 +62,7 @@ export async function testKeyspace(): Promise<TestKeyspace> {
       return (await client.execute(text, [...params], { prepare: params.length > 0 })).rows
     },
     drop: async () => {
-      if (!process.env[CASSANDRA_IS_OURS]) await client.execute(`DROP KEYSPACE IF EXISTS ${name}`)
+      if (!process.env[CASSANDRA_IS_DISPOSABLE]) await client.execute(`DROP KEYSPACE IF EXISTS ${name}`)
       await client.shutdown()
     },
   }

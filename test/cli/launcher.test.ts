@@ -15,7 +15,7 @@ import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
 const LAUNCHER = fileURLToPath(new URL('../../bin/gamemesh.js', import.meta.url))
-const IS_SET_UP = fileURLToPath(new URL('../../scripts/is-set-up.js', import.meta.url))
+const SCRIPTS = fileURLToPath(new URL('../../scripts', import.meta.url))
 
 let root: string
 
@@ -31,7 +31,8 @@ beforeAll(() => {
   mkdirSync(join(root, 'bin'))
   copyFileSync(LAUNCHER, join(root, 'bin', 'gamemesh.js'))
   mkdirSync(join(root, 'scripts'))
-  copyFileSync(IS_SET_UP, join(root, 'scripts', 'is-set-up.js'))
+  for (const script of ['setup-state.js', 'pinned-node.js'])
+    copyFileSync(join(SCRIPTS, script), join(root, 'scripts', script))
   put('package.json', '{"type":"module"}')
   put('without-execve.cjs', 'process.execve = undefined')
 })

@@ -23,7 +23,7 @@ beforeEach(() => {
   for (const file of ['tsconfig.json', 'tsconfig.build.json', 'src/main.ts', 'web/page.tsx', 'dist/main.js'])
     put(file)
   for (const tool of ['node_modules/typescript/bin/tsc', 'scripts/build-web.js']) put(tool)
-  for (const script of ['setup.js', 'is-set-up.js'])
+  for (const script of ['setup.js', 'setup-state.js'])
     copyFileSync(join(SCRIPTS, script), join(root, 'scripts', script))
   mkdirSync(join(root, 'node_modules/node/bin'), { recursive: true })
   symlinkSync(process.execPath, join(root, 'node_modules/node/bin/node'))

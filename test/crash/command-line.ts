@@ -19,7 +19,7 @@ export interface Options {
 }
 
 export const USAGE =
-  'usage: node test/crash/main.ts [--store embedded|cassandra|both] [--rounds N | --minutes N] [--seed N]\n' +
+  'usage: npm run test:crash -- [--store embedded|cassandra|both] [--rounds N | --minutes N] [--seed N]\n' +
   `       [--harm ${HARMS.join(',')}] [--nodes N]`
 
 /** Throws with a message for the user. */

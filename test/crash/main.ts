@@ -1,5 +1,5 @@
 // `npm run test:crash [-- <options>]`: kills real servers in mid-load again and again, and shows what became of every
-// answer. The exit status is 1 when anything acknowledged was lost, changed or doubled. `npm run test:chaos` also freezes
+// answer. The exit status is 1 when anything acknowledged was lost, changed or doubled. `--harm kill,freeze,cut` also freezes
 // servers and nodes of Cassandra, and cuts them off.
 import { randomBytes } from 'node:crypto'
 import { startOwnCassandra } from '../support/cassandra/start.ts'
@@ -45,7 +45,7 @@ async function onCassandra(options: Options): Promise<RoundReport[]> {
     ...(harms.includes('cut') && { addressForDrivers: (node: number) => `127.0.1.${node + 1}` }),
   })
   if (!outcome.ok) {
-    const reasons = outcome.closed.map(({ way, reason }) => `${way}: ${reason}`)
+    const reasons = outcome.failures.map(({ provider, reason }) => `${provider}: ${reason}`)
     throw new Error(`there is no way to a Cassandra that may be killed: ${reasons.join('; ')}`)
   }
   const { cluster } = outcome

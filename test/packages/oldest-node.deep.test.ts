@@ -1,24 +1,40 @@
 import { execFile } from 'node:child_process'
+import { readdirSync } from 'node:fs'
+import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, it } from '@jest/globals'
-import { readProjectFile } from '../tidy/project-files.ts'
+import { readProjectFile, ROOT } from '../tidy/project-files.ts'
 
 const run = promisify(execFile)
 const MAX_OUTPUT_BYTES = 64 * 1024 * 1024
 
 const OLDEST_NODE = '22'
 
-const UNIT_TESTS = ['backend', 'base', 'cli', 'client', 'gossiper', 'mesh', 'mesh-node', 'platform'].map(
-  (folder) => `test/${folder}/`,
-)
+/** The folders of `test/` that mirror `src/`. */
+const UNIT_TESTS = readdirSync(join(ROOT, 'src'), { withFileTypes: true })
+  .filter((entry) => entry.isDirectory())
+  .map(({ name }) => `test/${name}/`)
 
-/** The versions between this one and the pinned one run the examples of all READMEs: `test/packages`. */
+/** The slow tests of the simulator, which run many seeds. */
+const CAMPAIGNS = [
+  'fleet/',
+  'cluster/(chaos|figures|found-by-seeds|planted-engine)\\.',
+  'epidemic/(any-options|classic|convergence|dedup|faults|messages|strategies|theory)\\.',
+].map((pattern) => `test/lab/simulator/${pattern}`)
+
+/** `packages.deep.test.ts` covers the versions between this one and the pinned one. */
 it(`the unit tests pass on Node ${OLDEST_NODE}`, async () => {
-  const args = ['--yes', `--package=node@${OLDEST_NODE}`, '--', 'node', 'test/run.ts', ...UNIT_TESTS]
-  const { stdout } = await run('npx', args, { maxBuffer: MAX_OUTPUT_BYTES }).catch(
+  const selection = `(?!${CAMPAIGNS.join('|')})(${UNIT_TESTS.join('|')})`
+  const node = ['--yes', `--package=node@${OLDEST_NODE}`, '--', 'node']
+  const npx = (...args: string[]) =>
+    run('npx', [...node, ...args], { cwd: ROOT, maxBuffer: MAX_OUTPUT_BYTES })
+  // On a Node that is too old, jest.config.js would switch to the pinned one.
+  const { stdout: tooOld } = await npx('--print', "require('./scripts/pinned-node.js').isNodeTooOld()")
+  expect(tooOld).toContain('false')
+  const { stdout } = await npx('node_modules/jest/bin/jest.js', selection).catch(
     (error: { stdout: string; stderr: string }) => ({ stdout: `${error.stderr}\n${error.stdout}` }),
   )
-  expect(stdout).toMatch(/^\d+ passed, 0 failed\s*$/m)
+  expect(stdout).toMatch(/^[1-9]\d* passed, 0 failed\s*$/m)
 })
 
 it('it is the oldest that package.json admits', () => {

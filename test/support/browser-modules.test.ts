@@ -10,19 +10,19 @@ afterEach(async () => {
   for (const folder of folders.splice(0)) await rm(folder, { recursive: true })
 })
 
-async function folderWith(files: Readonly<Record<string, string>>): Promise<string> {
+async function createFolder(files: Readonly<Record<string, string>>): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'gamemesh-modules-'))
   folders.push(folder)
-  for (const [path, text] of Object.entries(files)) {
+  for (const [path, source] of Object.entries(files)) {
     await mkdir(dirname(join(folder, path)), { recursive: true })
-    await writeFile(join(folder, path), text)
+    await writeFile(join(folder, path), source)
   }
   return folder
 }
 
 describe('the modules of the page', () => {
   it('are the entry and what it imports, in every form, and nothing else', async () => {
-    const folder = await folderWith({
+    const folder = await createFolder({
       'page/main.ts': [
         `import { a } from './a.ts'`,
         `import {`,
@@ -57,7 +57,7 @@ describe('the modules of the page', () => {
   })
 
   it('that have been built are handed on without their source map', async () => {
-    const folder = await folderWith({
+    const folder = await createFolder({
       'main.js': `import { a } from "./a.js";\n//# sourceMappingURL=main.js.map\n`,
       'a.js': `export const a = 1;\n`,
     })
@@ -71,8 +71,8 @@ describe('the modules of the page', () => {
   it.each([
     [`import { readFileSync } from 'node:fs'`, 'main.ts imports node:fs, which no browser has'],
     [`import '../outside.ts'`, 'main.ts imports ../outside.ts, which is outside the sources'],
-  ])('do not begin with %s', async (text, fault) => {
-    const folder = await folderWith({ 'main.ts': text })
-    await expect(collectModules(folder, 'main.ts')).rejects.toThrow(fault)
+  ])('do not begin with %s', async (source, error) => {
+    const folder = await createFolder({ 'main.ts': source })
+    await expect(collectModules(folder, 'main.ts')).rejects.toThrow(error)
   })
 })

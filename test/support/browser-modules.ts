@@ -21,24 +21,24 @@ const SOURCE_MAP = /^\/\/# sourceMappingURL=.*$/m
  */
 export async function collectModules(root: string, entry: string): Promise<ReadonlyMap<string, string>> {
   const modules = new Map<string, string>()
-  const waiting = [entry]
-  for (let path = waiting.pop(); path !== undefined; path = waiting.pop()) {
+  const pending = [entry]
+  for (let path = pending.pop(); path !== undefined; path = pending.pop()) {
     if (modules.has(path)) continue
     assert(modules.size < MAX_MODULES, `the page imports more than ${MAX_MODULES} modules`)
     const code = toJavaScript(path, await readFile(join(root, path), 'utf8'))
     modules.set(path, code)
-    waiting.push(...importsOf(path, code))
+    pending.push(...findImports(path, code))
   }
   return modules
 }
 
-function toJavaScript(path: string, text: string): string {
-  return path.endsWith('.ts') ? stripTypeScriptTypes(text) : text.replace(SOURCE_MAP, '')
+function toJavaScript(path: string, source: string): string {
+  return path.endsWith('.ts') ? stripTypeScriptTypes(source) : source.replace(SOURCE_MAP, '')
 }
 
 /** Of code without types, in which type-only imports are gone. */
-function importsOf(path: string, code: string): string[] {
-  const specifiers = IMPORTS.flatMap((form) => [...code.matchAll(form)]).map(
+function findImports(path: string, code: string): string[] {
+  const specifiers = IMPORTS.flatMap((pattern) => [...code.matchAll(pattern)]).map(
     ({ groups }) => groups?.['specifier'] ?? '',
   )
   return specifiers.map((specifier) => {

@@ -66,7 +66,7 @@ export class MemorySessionStore implements SessionStore {
     if (own && own.session.userId !== command.userId) {
       throw new SessionIdTakenError(`session ${command.sessionId} belongs to another user`)
     }
-    const active = this.#data.activeOf(command.userId)
+    const active = this.#data.findActive(command.userId)
     const decision = decideStart({ own, active }, command, this.#expiryNowMs(command.nowMs), this.#rules)
     if (decision.kind === 'reject') throw new ActiveSessionExistsError(decision.session)
     const { kind, session } = decision
@@ -124,7 +124,7 @@ export class MemorySessionStore implements SessionStore {
 
   async listMoves(sessionId: string, deadline: Deadline): Promise<readonly Move[]> {
     this.#ensureReady('the list of moves', deadline)
-    return this.#data.movesOf(sessionId)
+    return this.#data.findMoves(sessionId)
   }
 
   async find(
@@ -139,9 +139,9 @@ export class MemorySessionStore implements SessionStore {
 
   async listOfUser(query: UserSessionsQuery, deadline: Deadline): Promise<SessionPage> {
     this.#ensureReady('the list', deadline)
-    const all = this.#data.ofUser(query.userId)
+    const all = this.#data.byUser(query.userId)
     const sessions = all.map((session) => this.#currentState(session.sessionId, query.nowMs) ?? session)
-    return pageOf(
+    return toPage(
       query.status ? sessions.filter((session) => session.status === query.status) : sessions,
       query,
     )
@@ -152,9 +152,9 @@ export class MemorySessionStore implements SessionStore {
     deadline: Deadline,
   ): Promise<SessionPage & { sessions: readonly ActiveSession[] }> {
     this.#ensureReady('the list', deadline)
-    const listed = this.#data.activeIn(query.region)
+    const listed = this.#data.activeByRegion(query.region)
     const sessions = listed.map((session) => this.#currentState(session.sessionId, query.nowMs))
-    return pageOf(
+    return toPage(
       sessions.filter((session) => session?.status === 'active'),
       query,
     )
@@ -172,7 +172,7 @@ export class MemorySessionStore implements SessionStore {
 
   async expireDue(query: ExpiryQuery, deadline: Deadline): Promise<ExpiryStep> {
     this.#ensureReady('the sweep', deadline)
-    const page = pageOf(this.#data.activeIn(query.region), query)
+    const page = toPage(this.#data.activeByRegion(query.region), query)
     const ended = page.sessions.filter(
       ({ sessionId }) => this.#currentState(sessionId, query.nowMs - query.graceMs)?.status === 'expired',
     )
@@ -204,13 +204,13 @@ export class MemorySessionStore implements SessionStore {
     return nowMs - this.#runtime.clockDoubtMs()
   }
 
-  #ensureReady(what: string, deadline: Deadline): void {
+  #ensureReady(operation: string, deadline: Deadline): void {
     if (this.#closed) throw new StoreUnavailableError('the session store is closed')
-    deadline.throwIfExpired(what)
+    deadline.throwIfExpired(operation)
   }
 }
 
-function pageOf<T extends Session>(
+function toPage<T extends Session>(
   sessions: readonly T[],
   { after, limit }: { after?: ListPosition; limit: number },
 ): { sessions: readonly T[]; next?: ListPosition } {
@@ -224,9 +224,9 @@ function pageOf<T extends Session>(
 /** The data of a memory store. The stores of several servers share it when they are given the same object. */
 export class MemorySessionData {
   readonly #sessions = new Map<string, Session>()
-  readonly #ofUser = new Map<string, Set<string>>()
+  readonly #byUser = new Map<string, Set<string>>()
   readonly #slots = new Map<string, string>()
-  readonly #activeIn = new Map<string, Set<string>>()
+  readonly #activeByRegion = new Map<string, Set<string>>()
   readonly #lastSeenMs = new Map<string, number>()
   readonly #moves = new Map<string, readonly Move[]>()
 
@@ -236,7 +236,7 @@ export class MemorySessionData {
   }
 
   /** The session in the user's slot. */
-  activeOf(userId: string): Seen<ActiveSession> | undefined {
+  findActive(userId: string): Seen<ActiveSession> | undefined {
     const seen = this.find(this.#slots.get(userId) ?? '')
     return seen && isActive(seen) ? seen : undefined
   }
@@ -247,21 +247,21 @@ export class MemorySessionData {
 
   create(session: ActiveSession, takesSlot: boolean): void {
     this.#sessions.set(session.sessionId, session)
-    add(this.#ofUser, session.userId, session.sessionId)
+    add(this.#byUser, session.userId, session.sessionId)
     if (takesSlot) this.#slots.set(session.userId, session.sessionId)
-    add(this.#activeIn, session.region, session.sessionId)
+    add(this.#activeByRegion, session.region, session.sessionId)
   }
 
   move(session: ActiveSession): void {
     const { sessionId, region, lastMove } = session
     if (!lastMove) throw new Error('a session that moves knows where from')
     this.#sessions.set(sessionId, session)
-    this.#activeIn.get(lastMove.from)?.delete(sessionId)
-    add(this.#activeIn, region, sessionId)
-    this.#moves.set(sessionId, [lastMove, ...this.movesOf(sessionId)].slice(0, MAX_MOVES_KEPT))
+    this.#activeByRegion.get(lastMove.from)?.delete(sessionId)
+    add(this.#activeByRegion, region, sessionId)
+    this.#moves.set(sessionId, [lastMove, ...this.findMoves(sessionId)].slice(0, MAX_MOVES_KEPT))
   }
 
-  movesOf(sessionId: string): readonly Move[] {
+  findMoves(sessionId: string): readonly Move[] {
     return this.#moves.get(sessionId) ?? []
   }
 
@@ -269,23 +269,23 @@ export class MemorySessionData {
     this.#sessions.set(session.sessionId, session)
     this.#lastSeenMs.delete(session.sessionId)
     if (this.#slots.get(session.userId) === session.sessionId) this.#slots.delete(session.userId)
-    this.#activeIn.get(session.region)?.delete(session.sessionId)
+    this.#activeByRegion.get(session.region)?.delete(session.sessionId)
   }
 
-  ofUser(userId: string): Session[] {
-    return this.#newestFirst(this.#ofUser.get(userId))
+  byUser(userId: string): Session[] {
+    return this.#newestFirst(this.#byUser.get(userId))
   }
 
-  activeIn(region: string): Session[] {
-    return this.#newestFirst(this.#activeIn.get(region))
+  activeByRegion(region: string): Session[] {
+    return this.#newestFirst(this.#activeByRegion.get(region))
   }
 
   activeRegions(): string[] {
-    return [...this.#activeIn].filter(([, ids]) => ids.size > 0).map(([region]) => region)
+    return [...this.#activeByRegion].filter(([, ids]) => ids.size > 0).map(([region]) => region)
   }
 
   countActive(region: string): number {
-    return this.#activeIn.get(region)?.size ?? 0
+    return this.#activeByRegion.get(region)?.size ?? 0
   }
 
   #seen<S extends Session>(session: S): Seen<S> {

@@ -8,15 +8,15 @@ export interface RecordingLogger {
 
 export function recordingLogger(): RecordingLogger {
   const lines: string[] = []
-  const withFields = (always: LogFields): Logger => {
+  const withFields = (boundFields: LogFields): Logger => {
     const write = (level: string) => (message: string, fields?: LogFields) =>
-      void lines.push(JSON.stringify({ level, ...always, ...fields, message }))
+      void lines.push(JSON.stringify({ level, ...boundFields, ...fields, message }))
     return {
       debug: write('debug'),
       info: write('info'),
       warn: write('warn'),
       error: write('error'),
-      child: (fields) => withFields({ ...always, ...fields }),
+      child: (fields) => withFields({ ...boundFields, ...fields }),
     }
   }
   return { log: withFields({}), lines }

@@ -1,7 +1,7 @@
 import type { RegionInstance } from '../../src/backend/regions/region.ts'
 
 /** A regional server that has just registered. */
-export function regionServer(region: string, more: Partial<RegionInstance> = {}): RegionInstance {
+export function regionServer(region: string, overrides: Partial<RegionInstance> = {}): RegionInstance {
   return {
     region,
     instance: 'default',
@@ -12,6 +12,6 @@ export function regionServer(region: string, more: Partial<RegionInstance> = {})
     liveness: 'available',
     lastSeenAtMs: 0,
     countedAtMs: 0,
-    ...more,
+    ...overrides,
   }
 }

@@ -36,13 +36,13 @@ interface Area {
   readonly rank: number
 }
 
-export function areaOf(path: string): Area | undefined {
+export function findArea(path: string): Area | undefined {
   const matches = AREAS.filter(([prefix]) => path.startsWith(prefix))
   const [name, rank] = matches.toSorted(([a], [b]) => b.length - a.length)[0] ?? []
   return name === undefined || rank === undefined ? undefined : { name, rank }
 }
 
-export function directionFaults(imports: readonly Import[]): string[] {
+export function directionViolations(imports: readonly Import[]): string[] {
   return imports.flatMap(({ from, to, internal }) => {
     if (!internal) return []
     const violation = check(from, to)
@@ -51,8 +51,8 @@ export function directionFaults(imports: readonly Import[]): string[] {
 }
 
 function check(from: string, to: string): string | undefined {
-  const source = areaOf(from)
-  const target = areaOf(to)
+  const source = findArea(from)
+  const target = findArea(to)
   if (!source || !target) return `${source ? to : from} is in no area; list it in test/tidy/areas.ts`
   if (source.name === target.name || target.rank < source.rank) return undefined
   return source.rank === target.rank

@@ -6,7 +6,7 @@ interface PackageFile {
   readonly devDependencies: Readonly<Record<string, string>>
 }
 
-function withoutReason(names: readonly string[], decisions: string): string[] {
+function findUndocumented(names: readonly string[], decisions: string): string[] {
   return names.filter((name) => !decisions.includes(`\`${name}\``))
 }
 
@@ -16,17 +16,17 @@ describe('dependencies', () => {
 
   it('each have their reason in docs/decisions', () => {
     const decisions = [...readProject('docs/decisions/*dependencies*.md').values()].join('\n')
-    expect(withoutReason(Object.keys(all), decisions)).toEqual([])
+    expect(findUndocumented(Object.keys(all), decisions)).toEqual([])
   })
 
   it('have exact versions', () => {
-    const loose = Object.entries(all).filter(([, version]) => !/^\d+\.\d+\.\d+$/.test(version))
-    expect(loose).toEqual([])
+    const unpinned = Object.entries(all).filter(([, version]) => !/^\d+\.\d+\.\d+$/.test(version))
+    expect(unpinned).toEqual([])
   })
 
   it('without a reason are found', () => {
     expect(
-      withoutReason(['undici', 'uuid'], 'We use `undici` because …; uuid is named without a mark.'),
+      findUndocumented(['undici', 'uuid'], 'We use `undici` because …; uuid is named without a mark.'),
     ).toEqual(['uuid'])
   })
 })

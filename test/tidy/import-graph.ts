@@ -11,7 +11,7 @@ export interface Import {
 }
 
 /** Type-only imports count too: a type is knowledge, and knowledge has the same direction as code. */
-const FORMS = [
+const IMPORT_PATTERNS = [
   /\b(?:import|export)\b(?<clause>[^"';]*?)\bfrom\s*"(?<index>\d+)"/g,
   /\bimport\s*"(?<index>\d+)"/g,
   /\bimport\s*\(\s*"(?<index>\d+)"/g,
@@ -20,14 +20,14 @@ const FORMS = [
   /\bnew\s+URL\s*\(\s*"(?<index>\d+)"\s*,\s*import\.meta\.url/g,
 ]
 
-export function importsOf(path: string, text: string): Import[] {
-  const { code, strings } = readSource(text)
-  return FORMS.flatMap((form) => [...code.matchAll(form)]).map((match) => {
+export function findImports(path: string, source: string): Import[] {
+  const { code, strings } = readSource(source)
+  return IMPORT_PATTERNS.flatMap((pattern) => [...code.matchAll(pattern)]).map((match) => {
     const specifier = strings[Number(match.groups?.['index'])] ?? ''
     const internal = specifier.startsWith('.')
     return {
       from: path,
-      to: internal ? resolveImport(path, specifier) : packageOf(specifier),
+      to: internal ? resolveImport(path, specifier) : packageName(specifier),
       internal,
       clause: match.groups?.['clause'] ?? '',
     }
@@ -35,13 +35,13 @@ export function importsOf(path: string, text: string): Import[] {
 }
 
 export function allImports(sources: Sources): Import[] {
-  return [...sources].flatMap(([path, text]) => importsOf(path, text))
+  return [...sources].flatMap(([path, source]) => findImports(path, source))
 }
 
-function packageOf(specifier: string): string {
+function packageName(specifier: string): string {
   if (specifier.startsWith('node:')) return specifier
-  const parts = specifier.split('/')
-  return specifier.startsWith('@') ? parts.slice(0, 2).join('/') : (parts[0] ?? specifier)
+  const segments = specifier.split('/')
+  return specifier.startsWith('@') ? segments.slice(0, 2).join('/') : (segments[0] ?? specifier)
 }
 
 /** One cycle for each import that closes one, as the list of files on the way round. */
@@ -52,14 +52,14 @@ export function cycles(imports: readonly Import[]): string[][] {
   }
   const found: string[][] = []
   const done = new Set<string>()
-  const visit = (path: string, trail: readonly string[]): void => {
-    const start = trail.indexOf(path)
+  const visit = (path: string, ancestors: readonly string[]): void => {
+    const start = ancestors.indexOf(path)
     if (start !== -1) {
-      found.push([...trail.slice(start), path])
+      found.push([...ancestors.slice(start), path])
       return
     }
     if (done.has(path)) return
-    for (const next of targets.get(path) ?? []) visit(next, [...trail, path])
+    for (const next of targets.get(path) ?? []) visit(next, [...ancestors, path])
     done.add(path)
   }
   for (const path of targets.keys()) visit(path, [])

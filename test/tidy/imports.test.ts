@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
-import { directionFaults } from './areas.ts'
-import { allImports, cycles, importsOf, orphans } from './import-graph.ts'
-import { packageFaults } from './packages.ts'
+import { directionViolations } from './areas.ts'
+import { allImports, cycles, findImports, orphans } from './import-graph.ts'
+import { packageViolations } from './packages.ts'
 import { readProject } from './project-files.ts'
 
 /** What something outside `src` starts: the packages, and the store that unit tests run on. */
@@ -33,7 +33,7 @@ describe('the sources', () => {
   })
 
   it('import their own area or a lower one', () => {
-    expect(directionFaults(imports)).toEqual([])
+    expect(directionViolations(imports)).toEqual([])
   })
 
   it('have no import cycle, types included', () => {
@@ -45,11 +45,11 @@ describe('the sources', () => {
   })
 
   it('import each package in its own place only', () => {
-    expect(packageFaults(imports)).toEqual([])
+    expect(packageViolations(imports)).toEqual([])
   })
 })
 
-const from = (path: string, text: string) => importsOf(path, text)
+const from = (path: string, text: string) => findImports(path, text)
 
 describe('the reader of imports', () => {
   it('finds every form of import', () => {
@@ -104,7 +104,7 @@ describe('the check of the direction', () => {
     ['src/lab/simulator/a.ts', '../maelstrom/b.ts', 'these areas must stay independent'],
     ['src/oddity/a.ts', '../base/b.ts', 'src/oddity/a.ts is in no area; list it in test/tidy/areas.ts'],
   ])('%s must not import %s', (path, specifier, reason) => {
-    expect(directionFaults(from(path, `import type { X } from '${specifier}'`))).toEqual([
+    expect(directionViolations(from(path, `import type { X } from '${specifier}'`))).toEqual([
       expect.stringContaining(`: ${reason}`),
     ])
   })
@@ -117,7 +117,7 @@ describe('the check of the direction', () => {
     ['src/lab/simulator/a.ts', '../../backend/b.ts'],
     ['src/cli/main.ts', './cli/b.ts'],
   ])('%s may import %s', (path, specifier) => {
-    expect(directionFaults(from(path, `import { x } from '${specifier}'`))).toEqual([])
+    expect(directionViolations(from(path, `import { x } from '${specifier}'`))).toEqual([])
   })
 })
 
@@ -171,7 +171,7 @@ describe('the check of packages', () => {
     ['src/backend/sessions/ids.ts', `import { hash } from 'node:crypto'`],
     ['src/platform/http/router.ts', `import lodash from 'lodash'`],
   ])('refuses in %s: %s', (path, text) => {
-    expect(packageFaults(from(path, text))).toHaveLength(1)
+    expect(packageViolations(from(path, text))).toHaveLength(1)
   })
 
   it.each([
@@ -180,6 +180,6 @@ describe('the check of packages', () => {
     ['src/platform/system-runtime.ts', `import { v4 } from 'uuid'`],
     ['src/backend/storage/embedded/open.ts', `import { open } from 'lmdb'\nimport { join } from 'node:path'`],
   ])('allows in %s: %s', (path, text) => {
-    expect(packageFaults(from(path, text))).toEqual([])
+    expect(packageViolations(from(path, text))).toEqual([])
   })
 })

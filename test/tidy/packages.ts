@@ -4,7 +4,7 @@ import type { Import } from './import-graph.ts'
  * Where each package may be imported: one place, so that replacing it is one change. A type-only import counts.
  * Packages that are not named here may be imported nowhere.
  */
-const PLACES: Readonly<Record<string, RegExp>> = {
+const ALLOWED_IMPORTERS: Readonly<Record<string, RegExp>> = {
   express:
     /^src\/(platform\/http\/|backend\/(api\/|app\.ts|index\.ts)|gossiper\/|mesh-node\/|lab\/simulator\/serve\/)/,
   cors: /^src\/backend\/api\//,
@@ -32,21 +32,21 @@ const WITHOUT_NODE = /^src\/(base|client|backend\/(sessions|players|regions)|mes
 
 /** The UUID versions that use randomness or the clock. The simulator supplies its own random bytes. */
 const RANDOM_UUID = /\b(v1|v4|v6|v7)\b|\*/
-const MAY_DRAW_UUIDS = /^src\/(platform|lab\/simulator)\//
+const MAY_GENERATE_UUIDS = /^src\/(platform|lab\/simulator)\//
 
-export function packageFaults(imports: readonly Import[]): string[] {
+export function packageViolations(imports: readonly Import[]): string[] {
   return imports.flatMap((entry) => {
-    const fault = entry.internal ? undefined : judge(entry)
-    return fault === undefined ? [] : [`${entry.from} imports ${entry.to}: ${fault}`]
+    const violation = entry.internal ? undefined : checkImport(entry)
+    return violation === undefined ? [] : [`${entry.from} imports ${entry.to}: ${violation}`]
   })
 }
 
-function judge({ from, to, clause }: Import): string | undefined {
+function checkImport({ from, to, clause }: Import): string | undefined {
   if (to.startsWith('node:')) return WITHOUT_NODE.test(from) ? 'no Node modules here' : undefined
-  const place = PLACES[to]
-  if (!place) return 'no place is listed for this package in test/tidy/packages.ts'
-  if (!place.test(from)) return `it may be imported only in ${place.source}`
-  if (to === 'uuid' && RANDOM_UUID.test(clause) && !MAY_DRAW_UUIDS.test(from)) {
+  const allowed = ALLOWED_IMPORTERS[to]
+  if (!allowed) return 'no place is listed for this package in test/tidy/packages.ts'
+  if (!allowed.test(from)) return `it may be imported only in ${allowed.source}`
+  if (to === 'uuid' && RANDOM_UUID.test(clause) && !MAY_GENERATE_UUIDS.test(from)) {
     return 'ids are drawn through the Runtime port'
   }
   return undefined

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { readProject } from './project-files.ts'
-import { environmentFaults, mustBePure, purityFaults } from './purity.ts'
+import { environmentViolations, mustBePure, purityViolations } from './purity.ts'
 import { readSource } from './source-text.ts'
 
 const ENVIRONMENT_READER = 'src/platform/config/env.ts'
@@ -8,7 +8,7 @@ const sources = readProject('src/**/*.ts')
 
 describe('what a simulation runs', () => {
   it('takes time, chance, ids and the network only through ports', () => {
-    expect(purityFaults(sources)).toEqual([])
+    expect(purityViolations(sources)).toEqual([])
   })
 
   it('is most of the code', () => {
@@ -19,19 +19,19 @@ describe('what a simulation runs', () => {
 
 describe('the environment', () => {
   it('is read in one file', () => {
-    expect(environmentFaults(sources, ENVIRONMENT_READER)).toEqual([])
+    expect(environmentViolations(sources, ENVIRONMENT_READER)).toEqual([])
   })
 
   it.each([`const { HOME } = process.env`, `import { env } from 'node:process'`])(
     'is found to be read by %s',
     (text) => {
-      expect(environmentFaults(new Map([['src/backend/x.ts', text]]), ENVIRONMENT_READER)).toHaveLength(1)
-      expect(environmentFaults(new Map([[ENVIRONMENT_READER, text]]), ENVIRONMENT_READER)).toEqual([])
+      expect(environmentViolations(new Map([['src/backend/x.ts', text]]), ENVIRONMENT_READER)).toHaveLength(1)
+      expect(environmentViolations(new Map([[ENVIRONMENT_READER, text]]), ENVIRONMENT_READER)).toEqual([])
     },
   )
 })
 
-const faultsOf = (text: string) => purityFaults(new Map([['src/backend/sessions/x.ts', text]]))
+const findViolations = (text: string) => purityViolations(new Map([['src/backend/sessions/x.ts', text]]))
 
 describe('the check for purity', () => {
   it.each([
@@ -69,7 +69,7 @@ describe('the check for purity', () => {
     `import express from 'express'`,
     `import type { Client } from 'cassandra-driver'`,
   ])('finds: %s', (text) => {
-    expect(faultsOf(text)).not.toEqual([])
+    expect(findViolations(text)).not.toEqual([])
   })
 
   it.each([
@@ -90,7 +90,7 @@ describe('the check for purity', () => {
     `import { createHash } from 'node:crypto'`,
     'const id = v4({ random: bytes })',
   ])('passes: %s', (text) => {
-    expect(faultsOf(text)).toEqual([])
+    expect(findViolations(text)).toEqual([])
   })
 
   it.each([

@@ -1,4 +1,4 @@
-import { importsOf } from './import-graph.ts'
+import { findImports } from './import-graph.ts'
 import type { Sources } from './project-files.ts'
 import { readSource } from './source-text.ts'
 
@@ -30,7 +30,7 @@ const DRIVER = 'cassandra-driver'
 /** The Cassandra store is pure wherever it does not touch the driver: its decisions are simulated too. */
 export function mustBePure(path: string, text: string): boolean {
   if (path.startsWith('src/backend/storage/cassandra/'))
-    return importsOf(path, text).every(({ to }) => to !== DRIVER)
+    return findImports(path, text).every(({ to }) => to !== DRIVER)
   return PURE.some((area) => area.test(path)) && !EDGES.some((edge) => edge.test(path))
 }
 
@@ -39,7 +39,7 @@ function globalName(name: string, end = String.raw`\b`): RegExp {
   return new RegExp(String.raw`(?<![.\w$])(?:(?:globalThis|global|self)\s*\??\.\s*)?${name}${end}`)
 }
 
-const FORBIDDEN_CODE: ReadonlyArray<readonly [what: string, pattern: RegExp]> = [
+const FORBIDDEN_CODE: ReadonlyArray<readonly [description: string, pattern: RegExp]> = [
   ['Date.now', globalName(String.raw`Date\s*\??\.\s*now`)],
   ['new Date() without argument', /\bnew\s+Date\s*(?:\(\s*\)|(?=[^\s(\w])|$)/],
   ['Date() as a function', /(?<![.\w$]|\bnew\s+)Date\s*\(/],
@@ -59,7 +59,7 @@ const FORBIDDEN_CODE: ReadonlyArray<readonly [what: string, pattern: RegExp]> = 
 ]
 
 /** Hashing is the same everywhere; everything else that `node:crypto` offers draws at random or may. */
-const HARMLESS_CRYPTO =
+const DETERMINISTIC_CRYPTO =
   /^\s*(?:type\s*)?\{\s*(?:\s*(?:createHash|createHmac|createPublicKey|hash|timingSafeEqual)\s*,?)*\s*\}\s*$/
 
 /** The simulator uses `process.nextTick` to let promises settle. */
@@ -72,27 +72,27 @@ const TYPE_ONLY = /^\s*type\s/
 const FORBIDDEN_MODULES =
   /^(?:undici|cassandra-driver|lmdb|node:(?:timers|perf_hooks|process|http|https|http2|net|tls|dgram|dns|fs|child_process|worker_threads|cluster|os)(?:\/.*)?)$/
 
-export function purityFaults(sources: Sources): string[] {
-  return [...sources].flatMap(([path, text]) => (mustBePure(path, text) ? faultsIn(path, text) : []))
+export function purityViolations(sources: Sources): string[] {
+  return [...sources].flatMap(([path, text]) => (mustBePure(path, text) ? findViolations(path, text) : []))
 }
 
-function faultsIn(path: string, text: string): string[] {
+function findViolations(path: string, text: string): string[] {
   const { code } = readSource(text)
-  const names = FORBIDDEN_CODE.filter(([, pattern]) => pattern.test(code)).map(([what]) => what)
-  const modules = importsOf(path, text)
+  const names = FORBIDDEN_CODE.filter(([, pattern]) => pattern.test(code)).map(([description]) => description)
+  const modules = findImports(path, text)
     .filter(({ clause }) => !TYPE_ONLY.test(clause))
     .filter(({ to, clause }) =>
-      to === 'node:crypto' ? !HARMLESS_CRYPTO.test(clause) : FORBIDDEN_MODULES.test(to),
+      to === 'node:crypto' ? !DETERMINISTIC_CRYPTO.test(clause) : FORBIDDEN_MODULES.test(to),
     )
     .map(({ to }) => to)
-  const excepted = EXCEPTIONS[path] ?? []
+  const exempt = EXCEPTIONS[path] ?? []
   return [...names, ...modules]
-    .filter((what) => !excepted.includes(what))
-    .map((what) => `${path} uses ${what}`)
+    .filter((description) => !exempt.includes(description))
+    .map((description) => `${path} uses ${description}`)
 }
 
 /** The environment is read in one file: everything else gets typed configuration. */
-export function environmentFaults(sources: Sources, allowed: string): string[] {
+export function environmentViolations(sources: Sources, allowed: string): string[] {
   return [...sources]
     .filter(([path, text]) => path !== allowed && readsEnvironment(path, text))
     .map(([path]) => `${path} reads process.env; only ${allowed} may`)
@@ -100,5 +100,5 @@ export function environmentFaults(sources: Sources, allowed: string): string[] {
 
 function readsEnvironment(path: string, text: string): boolean {
   if (/\bprocess\s*\??\.\s*env\b/.test(readSource(text).code)) return true
-  return importsOf(path, text).some(({ to }) => to === 'node:process' || to === 'process')
+  return findImports(path, text).some(({ to }) => to === 'node:process' || to === 'process')
 }

@@ -1,20 +1,33 @@
 import { expect, it } from '@jest/globals'
-import { readProjectFile } from './project-files.ts'
+import { readProject, readProjectFile } from './project-files.ts'
 
-const SET_UP = 'node scripts/setup.js'
+const MAX_SCRIPTS = 20
+/** Not `node scripts/setup.js`: the shell would remember that `node`, and not find the pinned one that setup installs. */
+const SETUP = 'npm run -s setup'
 
-it('[CLI-18] every npm script installs and builds first what a fresh clone lacks', () => {
-  const { scripts }: { scripts: Readonly<Record<string, string>> } = JSON.parse(
-    readProjectFile('package.json'),
+const { scripts }: { scripts: Readonly<Record<string, string>> } = JSON.parse(readProjectFile('package.json'))
+
+it(`there are at most ${MAX_SCRIPTS} npm scripts, including hooks`, () => {
+  expect(Object.keys(scripts).length).toBeLessThanOrEqual(MAX_SCRIPTS)
+})
+
+it('[CLI-18] every npm script first installs and builds what a fresh clone lacks', () => {
+  const runsSetup = (name: string): boolean => {
+    const command = scripts[`pre${name}`] ?? scripts[name] ?? ''
+    const [, delegate] = /^npm run (\S+)/.exec(command) ?? []
+    return name === 'setup' || command.startsWith(SETUP) || (delegate !== undefined && runsSetup(delegate))
+  }
+  expect(Object.keys(scripts).filter((name) => !runsSetup(name))).toEqual([])
+})
+
+it('documents and sources mention only npm scripts that exist', () => {
+  const files = readProject(
+    '{*.md,Dockerfile,.ci/*,{bench,docs,examples,packages,scripts,src,test,web}/**/*.{md,js,ts,tsx}}',
   )
-  const isFirst = (name: string) => name.startsWith('pre') && scripts[name.slice('pre'.length)] !== undefined
-  const without = Object.entries(scripts).filter(
-    ([name, command]) =>
-      command !== SET_UP &&
-      scripts[`pre${name}`] !== SET_UP &&
-      !isFirst(name) &&
-      // The launcher sets up by itself, and so does each script that another one runs.
-      !/^(?:node bin\/gamemesh\.js|npm run) /.test(command),
+  const unknown = [...files].flatMap(([path, content]) =>
+    [...content.matchAll(/npm run (?:-s )?([a-z]+(?:[:-][a-z]+)*)/g)]
+      .filter(([, name = '']) => !(name in scripts))
+      .map(([command]) => `${path}: ${command}`),
   )
-  expect(without).toEqual([])
+  expect(unknown).toEqual([])
 })

@@ -11,10 +11,10 @@ export interface SourceText {
 const BEFORE_REGEX =
   /(?:^|[(,=:[!&|?{};+\-*%<>~^]|\b(?:return|typeof|case|in|of|do|else|void|await|yield|throw|new))\s*$/
 
-export function readSource(text: string): SourceText {
+export function readSource(source: string): SourceText {
   const strings: string[] = []
   let code = ''
-  let at = 0
+  let position = 0
   /** Depth of open braces at each open `${`, so that its own closing brace is found. */
   const templates: number[] = []
   let depth = 0
@@ -23,86 +23,91 @@ export function readSource(text: string): SourceText {
     code += `"${strings.length}"`
     strings.push(literal)
   }
-  /** Reads a template's text from `at` up to its end or its next `${`. */
+  /** Reads a template's text from `position` up to its end or its next `${`. */
   const readTemplate = () => {
-    const end = endOfTemplatePart(text, at)
-    keep(text.slice(at, end))
-    if (text[end] === '`' || end >= text.length) {
-      at = end + 1
+    const end = findTemplatePartEnd(source, position)
+    keep(source.slice(position, end))
+    if (source[end] === '`' || end >= source.length) {
+      position = end + 1
       return
     }
     code += '+('
     templates.push(depth)
     depth += 1
-    at = end + 2
+    position = end + 2
   }
 
-  while (at < text.length) {
-    const char = text.charAt(at)
-    const two = text.slice(at, at + 2)
-    if (two === '//') at = endOf(text, '\n', at, 0)
-    else if (two === '/*') {
-      const end = endOf(text, '*/', at + 2, 2)
-      code += ` ${text.slice(at, end).replaceAll(/[^\n]/g, '')}`
-      at = end
+  while (position < source.length) {
+    const char = source.charAt(position)
+    const nextTwo = source.slice(position, position + 2)
+    if (nextTwo === '//') position = findEnd(source, '\n', position, 0)
+    else if (nextTwo === '/*') {
+      const end = findEnd(source, '*/', position + 2, 2)
+      code += ` ${source.slice(position, end).replaceAll(/[^\n]/g, '')}`
+      position = end
     } else if (char === "'" || char === '"') {
-      const end = endOfQuoted(text, at)
-      keep(text.slice(at + 1, end))
-      at = end + 1
+      const end = findStringEnd(source, position)
+      keep(source.slice(position + 1, end))
+      position = end + 1
     } else if (char === '`') {
-      at += 1
+      position += 1
       readTemplate()
     } else if (char === '}' && templates.at(-1) === depth - 1) {
       templates.pop()
       depth -= 1
       code += ')+'
-      at += 1
+      position += 1
       readTemplate()
     } else if (char === '/' && BEFORE_REGEX.test(code.slice(-20))) {
-      const end = endOfRegex(text, at)
-      keep(text.slice(at, end))
-      at = end
+      const end = findRegexEnd(source, position)
+      keep(source.slice(position, end))
+      position = end
     } else {
       if (char === '{') depth += 1
       if (char === '}') depth -= 1
       code += char
-      at += 1
+      position += 1
     }
   }
   return { code, strings }
 }
 
-function endOf(text: string, mark: string, from: number, length: number): number {
-  const found = text.indexOf(mark, from)
-  return found === -1 ? text.length : found + length
+function findEnd(source: string, delimiter: string, from: number, length: number): number {
+  const found = source.indexOf(delimiter, from)
+  return found === -1 ? source.length : found + length
 }
 
-function endOfQuoted(text: string, start: number): number {
-  const quote = text[start]
-  let at = start + 1
-  while (at < text.length && text[at] !== quote && text[at] !== '\n') at += text[at] === '\\' ? 2 : 1
-  return at
+function findStringEnd(source: string, start: number): number {
+  const quote = source[start]
+  let position = start + 1
+  while (position < source.length && source[position] !== quote && source[position] !== '\n')
+    position += source[position] === '\\' ? 2 : 1
+  return position
 }
 
-function endOfTemplatePart(text: string, start: number): number {
-  let at = start
-  while (at < text.length && text[at] !== '`' && text.slice(at, at + 2) !== '${')
-    at += text[at] === '\\' ? 2 : 1
-  return at
+function findTemplatePartEnd(source: string, start: number): number {
+  let position = start
+  while (
+    position < source.length &&
+    source[position] !== '`' &&
+    source.slice(position, position + 2) !== '${'
+  )
+    position += source[position] === '\\' ? 2 : 1
+  return position
 }
 
-function endOfRegex(text: string, start: number): number {
-  let at = start + 1
+function findRegexEnd(source: string, start: number): number {
+  let position = start + 1
   let inClass = false
-  while (at < text.length && text[at] !== '\n') {
-    const char = text[at]
-    if (char === '\\') at += 1
+  while (position < source.length && source[position] !== '\n') {
+    const char = source[position]
+    if (char === '\\') position += 1
     else if (char === '[') inClass = true
     else if (char === ']') inClass = false
     else if (char === '/' && !inClass) break
-    at += 1
+    position += 1
   }
-  at += 1
-  while (/[a-z]/.test(text[at] ?? '')) at += 1
-  return at
+  position += 1
+  while (/[a-z]/.test(source[position] ?? '')) position += 1
+  return position
 }

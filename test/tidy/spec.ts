@@ -2,39 +2,39 @@ import type { Sources } from './project-files.ts'
 import { readSource } from './source-text.ts'
 
 /** `[SES-1]` or `[SES-1, SES-4]` at any place of a test's title; ids of other worlds (RFC-9457) stand without brackets. */
-const QUOTE = /\[((?:[A-Z]+-\d+)(?:,\s*[A-Z]+-\d+)*)\]/g
+const RULE_REFERENCE = /\[((?:[A-Z]+-\d+)(?:,\s*[A-Z]+-\d+)*)\]/g
 /** A rule's line: `- **SES-1** …`. */
 const RULE = /^- \*\*([A-Z]+-\d+)\*\*/gm
 
-export function rulesIn(spec: string): string[] {
+export function parseRuleIds(spec: string): string[] {
   return [...spec.matchAll(RULE)].map((match) => match[1] ?? '')
 }
 
 /** The ids that titles quote: titles are string literals, and no other string carries such brackets. */
-export function quotedRules(tests: Sources): Map<string, string> {
-  const quoted = new Map<string, string>()
-  for (const [path, text] of tests) {
-    for (const literal of readSource(text).strings) {
-      for (const [, ids = ''] of literal.matchAll(QUOTE)) {
-        for (const id of ids.split(/,\s*/)) quoted.set(id, path)
+export function findReferencedRules(tests: Sources): Map<string, string> {
+  const referenced = new Map<string, string>()
+  for (const [path, source] of tests) {
+    for (const literal of readSource(source).strings) {
+      for (const [, ids = ''] of literal.matchAll(RULE_REFERENCE)) {
+        for (const id of ids.split(/,\s*/)) referenced.set(id, path)
       }
     }
   }
-  return quoted
+  return referenced
 }
 
-export interface SpecFaults {
-  readonly repeated: string[]
+export interface SpecErrors {
+  readonly duplicates: string[]
   readonly untested: string[]
   readonly unknown: string[]
 }
 
-export function specFaults(spec: string, tests: Sources): SpecFaults {
-  const rules = rulesIn(spec)
-  const quoted = quotedRules(tests)
+export function findSpecErrors(spec: string, tests: Sources): SpecErrors {
+  const rules = parseRuleIds(spec)
+  const referenced = findReferencedRules(tests)
   return {
-    repeated: rules.filter((id, index) => rules.indexOf(id) !== index),
-    untested: rules.filter((id) => !quoted.has(id)),
-    unknown: [...quoted].filter(([id]) => !rules.includes(id)).map(([id, path]) => `${id} in ${path}`),
+    duplicates: rules.filter((id, index) => rules.indexOf(id) !== index),
+    untested: rules.filter((id) => !referenced.has(id)),
+    unknown: [...referenced].filter(([id]) => !rules.includes(id)).map(([id, path]) => `${id} in ${path}`),
   }
 }

@@ -3,7 +3,7 @@ import { type RoundReport, runCampaign } from '../../crash/campaign.ts'
 import { type Harm, HARMS, Servers } from '../../crash/servers.ts'
 import { tableHead, tableRow } from '../../crash/table.ts'
 
-/** Short ones; `npm run test:crash` and `npm run test:chaos` run more rounds, and also harm Cassandra. */
+/** Short ones; `npm run test:crash` runs more rounds, and also harms Cassandra. */
 const USERS_PER_ROUND = 60
 /** Within two rounds it kills one server, freezes another and cuts off main. */
 const SEED_OF_ALL_HARMS = 7

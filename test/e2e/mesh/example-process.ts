@@ -13,8 +13,8 @@ export class ExampleProcess {
   readonly #looks = new Set<() => void>()
 
   constructor(example: string, ...words: string[]) {
-    const script = fileURLToPath(new URL(`examples/${example}/main.ts`, ROOT))
-    this.#child = spawn(process.execPath, ['--import', USE_SOURCES, script, ...words], {
+    const script = fileURLToPath(new URL('scripts/example.ts', ROOT))
+    this.#child = spawn(process.execPath, ['--import', USE_SOURCES, script, example, ...words], {
       stdio: ['pipe', 'pipe', 'inherit'],
     })
     if (!this.#child.stdout) throw new Error('no output to read')

@@ -28,7 +28,7 @@ export interface ClusterRequest {
   /** One node (the default), or several on neighbouring loopback addresses. */
   readonly nodes?: number
   /** Where each node stands; by default all in data centre `main`, one rack each. */
-  readonly placeOf?: (node: number) => NodePlace
+  readonly placeOf?: (node: number) => NodeLocation
   /** Where drivers are to find each node, if that is not its own address. */
   readonly addressForDrivers?: (node: number) => string
   /** Settings of `cassandra.yaml` besides those that every test cluster has. */
@@ -36,8 +36,8 @@ export interface ClusterRequest {
   /** Where a data folder may be made; by default where the system keeps temporary files. */
   readonly folder?: string
   /**
-   * Started by the runner for all files (the default), or by one file for itself. Then the nodes belong to the process
-   * group of Jest and end with it.
+   * True if one test file starts the cluster for itself. Its nodes then stay in Jest's process group. By default, a cluster is
+   * shared by all files.
    */
   readonly servesOne?: boolean
   /** By default true of those that serve all files. Schemas are then made with a third of the work. */
@@ -47,21 +47,21 @@ export interface ClusterRequest {
   readonly signal?: AbortSignal
 }
 
-export interface NodePlace {
+export interface NodeLocation {
   readonly dataCenter: string
   readonly rack: string
 }
 
-/** Why one way to a Cassandra is closed on this machine. */
-export interface ClosedWay {
-  readonly way: string
+/** Why a provider (Docker, Java or an external cluster) cannot supply Cassandra on this machine. */
+export interface ProviderFailure {
+  readonly provider: string
   readonly reason: string
 }
 
-/** Thrown by a way that cannot be taken here; the next one is tried. */
-export class WayClosedError extends Error {}
+/** Thrown by a provider that is unavailable on this machine. The next provider is then tried. */
+export class ProviderUnavailableError extends Error {}
 
-export function reasonOf(error: unknown): string {
+export function failureReason(error: unknown): string {
   const message = error instanceof Error ? error.message : String(error)
   return message.trim() || 'no reason given'
 }

@@ -1,4 +1,9 @@
-import { type CassandraCluster, type ClusterRequest, WayClosedError, reasonOf } from './cluster.ts'
+import {
+  type CassandraCluster,
+  type ClusterRequest,
+  ProviderUnavailableError,
+  failureReason,
+} from './cluster.ts'
 import { CASSANDRA_IMAGE, HEAP, IMAGE_SETTINGS, settingsAsJvmFlags } from './settings.ts'
 
 const NATIVE_PORT = 9042
@@ -9,12 +14,12 @@ const START_TIMEOUT_MS = 240_000
  * addresses only inside Docker's network, which the tests are not always part of.
  */
 export async function checkDocker(request: ClusterRequest): Promise<void> {
-  if ((request.nodes ?? 1) !== 1) throw new WayClosedError('starts one node only')
+  if ((request.nodes ?? 1) !== 1) throw new ProviderUnavailableError('starts one node only')
   const { getContainerRuntimeClient } = await import('testcontainers')
   try {
     await getContainerRuntimeClient()
   } catch (error) {
-    throw new WayClosedError(`no daemon answers (${reasonOf(error)})`, { cause: error })
+    throw new ProviderUnavailableError(`no daemon answers (${failureReason(error)})`, { cause: error })
   }
 }
 

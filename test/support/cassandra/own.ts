@@ -1,13 +1,13 @@
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { CassandraCluster, ClusterRequest } from './cluster.ts'
-import { takeLock } from './java/lock.ts'
+import { acquireLock } from './java/lock.ts'
 import { startOwnCassandra } from './start.ts'
 
-/** Names the folder that the runner removes at the end, whatever happens to the tests. */
+/** Names the temporary folder that Jest's global teardown removes. */
 export const TEST_FOLDER = 'GAMEMESH_TEST_FOLDER'
 
-/** Of tests that run without the runner. */
+/** Holds the lock when the caller does not run under Jest. */
 const SHARED_FOLDER = join(import.meta.dirname, '../../../node_modules/.cache/gamemesh')
 
 /**
@@ -18,15 +18,15 @@ export async function ownCassandra(request: ClusterRequest): Promise<CassandraCl
   const folder = process.env[TEST_FOLDER]
   const lockFolder = folder ?? SHARED_FOLDER
   await mkdir(lockFolder, { recursive: true })
-  const hasTurns = (request.nodes ?? 1) > 1
-  const release = hasTurns
-    ? await takeLock(join(lockFolder, 'own-cassandra.lock'), request.signal)
+  const needsLock = (request.nodes ?? 1) > 1
+  const release = needsLock
+    ? await acquireLock(join(lockFolder, 'own-cassandra.lock'), request.signal)
     : async () => {}
   try {
     const outcome = await startOwnCassandra({ ...request, servesOne: true, ...(folder ? { folder } : {}) })
     if (!outcome.ok) {
-      const reasons = outcome.closed.map(({ way, reason }) => `${way}: ${reason}`)
-      throw new Error(`there is no way to a Cassandra of this test's own: ${reasons.join('; ')}`)
+      const reasons = outcome.failures.map(({ provider, reason }) => `${provider}: ${reason}`)
+      throw new Error(`Cannot start a Cassandra for this test: ${reasons.join('; ')}`)
     }
     const { cluster } = outcome
     return {

@@ -1,4 +1,4 @@
-/** By line: the release whose jars the Java way runs, and that of its agent. The Docker way runs the line's newest image. */
+/** By line: the release whose jars the Java provider runs, and that of its agent. The Docker provider runs the line's newest image. */
 const RELEASES: Readonly<Record<string, { readonly cassandra: string; readonly jamm: string }>> = {
   '4.1': { cassandra: '4.1.10', jamm: '0.3.2' },
   '5.0': { cassandra: '5.0.9', jamm: '0.4.0' },
@@ -36,5 +36,5 @@ export function settingsAsJvmFlags(settings: Readonly<Record<string, string>>): 
   ]
 }
 
-/** Set when the runner has started the Cassandra of the tests, and will delete all of its data. */
-export const CASSANDRA_IS_OURS = 'GAMEMESH_TEST_CASSANDRA_IS_OURS'
+/** Set when Jest's global setup started Cassandra, in which case the teardown deletes all of its data. */
+export const CASSANDRA_IS_DISPOSABLE = 'GAMEMESH_TEST_CASSANDRA_IS_DISPOSABLE'

@@ -1,75 +1,78 @@
-import type { CassandraCluster, ClosedWay, ClusterRequest } from './cluster.ts'
-import { reasonOf } from './cluster.ts'
+import type { CassandraCluster, ProviderFailure, ClusterRequest } from './cluster.ts'
+import { failureReason } from './cluster.ts'
 import { checkDocker, startInDocker } from './docker.ts'
-import { givenCluster } from './given.ts'
+import { externalCluster } from './external.ts'
 import { checkJava, startWithJava } from './java/cluster.ts'
 
 export type StartOutcome =
   | { readonly ok: true; readonly cluster: CassandraCluster }
-  | { readonly ok: false; readonly closed: readonly ClosedWay[] }
+  | { readonly ok: false; readonly failures: readonly ProviderFailure[] }
 
-interface Way {
+interface Provider {
   readonly name: string
-  /** Rejects when the way cannot be taken here; costs little, because nothing is started. */
+  /** Rejects if the provider is unavailable on this machine. It starts no node. */
   readonly check: (request: ClusterRequest) => Promise<unknown>
-  readonly open: (request: ClusterRequest) => Promise<CassandraCluster>
+  readonly start: (request: ClusterRequest) => Promise<CassandraCluster>
 }
 
-const WAYS: readonly Way[] = [
-  { name: 'Docker', check: checkDocker, open: startInDocker },
-  { name: 'Java 17 + Maven', check: checkJava, open: startWithJava },
+const PROVIDERS: readonly Provider[] = [
+  { name: 'Docker', check: checkDocker, start: startInDocker },
+  { name: 'Java 17 + Maven', check: checkJava, start: startWithJava },
 ]
 
-const GIVEN_HOSTS = 'CASSANDRA_TEST_HOSTS'
+const EXTERNAL_HOSTS = 'CASSANDRA_TEST_HOSTS'
 
 /**
  * Provides a real Cassandra: the one that `CASSANDRA_TEST_HOSTS` names, else one of our own. A given but unreachable
  * cluster is an answer, not a reason to start another one.
  */
 export async function startCassandra(request: ClusterRequest = {}): Promise<StartOutcome> {
-  const hosts = process.env[GIVEN_HOSTS]
+  const hosts = process.env[EXTERNAL_HOSTS]
   if (!hosts) return startOwnCassandra(request)
   try {
-    return { ok: true, cluster: await givenCluster(hosts) }
+    return { ok: true, cluster: await externalCluster(hosts) }
   } catch (error) {
-    return { ok: false, closed: [{ way: `${GIVEN_HOSTS}=${hosts}`, reason: reasonOf(error) }] }
+    return { ok: false, failures: [{ provider: `${EXTERNAL_HOSTS}=${hosts}`, reason: failureReason(error) }] }
   }
 }
 
 /** A cluster that is started for the caller alone: one in Docker, else one on Java 17 from Maven Central's jars. */
 export async function startOwnCassandra(request: ClusterRequest): Promise<StartOutcome> {
-  const { taken, closed } = await firstOpenWay(request, (way) => way.open(request))
-  return taken ? { ok: true, cluster: taken } : { ok: false, closed }
+  const { result, failures } = await tryProviders(request, (provider) => provider.start(request))
+  return result ? { ok: true, cluster: result } : { ok: false, failures }
 }
 
 /** Why `startOwnCassandra` cannot do this here; nothing when it can. */
-export async function whyNoOwnCassandra(request: ClusterRequest): Promise<readonly ClosedWay[]> {
-  const { taken, closed } = await firstOpenWay(request, async (way) => {
-    await way.check(request)
-    return way
+export async function checkOwnCassandra(request: ClusterRequest): Promise<readonly ProviderFailure[]> {
+  const { result, failures } = await tryProviders(request, async (provider) => {
+    await provider.check(request)
+    return provider
   })
-  return taken ? [] : closed
+  return result ? [] : failures
 }
 
-interface Taken<T> {
-  readonly taken?: T
-  readonly closed: readonly ClosedWay[]
+interface ProviderResult<T> {
+  readonly result?: T
+  readonly failures: readonly ProviderFailure[]
 }
 
-async function firstOpenWay<T>(request: ClusterRequest, take: (way: Way) => Promise<T>): Promise<Taken<T>> {
-  const closed = [givenIsClosed()]
-  for (const way of WAYS) {
+async function tryProviders<T>(
+  request: ClusterRequest,
+  attempt: (provider: Provider) => Promise<T>,
+): Promise<ProviderResult<T>> {
+  const failures = [externalClusterFailure()]
+  for (const provider of PROVIDERS) {
     try {
-      return { taken: await take(way), closed }
+      return { result: await attempt(provider), failures }
     } catch (error) {
       request.signal?.throwIfAborted()
-      closed.push({ way: way.name, reason: reasonOf(error) })
+      failures.push({ provider: provider.name, reason: failureReason(error) })
     }
   }
-  return { closed }
+  return { failures }
 }
 
-function givenIsClosed(): ClosedWay {
-  const reason = process.env[GIVEN_HOSTS] ? 'is never reconfigured or stopped' : 'not set'
-  return { way: GIVEN_HOSTS, reason }
+function externalClusterFailure(): ProviderFailure {
+  const reason = process.env[EXTERNAL_HOSTS] ? 'is never reconfigured or stopped' : 'not set'
+  return { provider: EXTERNAL_HOSTS, reason }
 }

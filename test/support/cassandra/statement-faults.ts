@@ -5,7 +5,7 @@ import type { Connection } from '../../../src/backend/storage/cassandra/connect.
 const { consistencies, responseErrorCodes } = cassandra.types
 /** Newer than the driver's list: Cassandra says itself that it does not know how a conditional write ended. */
 const CAS_WRITE_UNKNOWN = 0x1700
-const LONGEST_DELAY_MS = 300
+const MAX_DELAY_MS = 300
 
 /** How a statement fails: what the driver says of it, and whether it is carried out. */
 interface Fault {
@@ -141,7 +141,7 @@ export class StatementFaults {
   }
 
   #sendLater(send: Send): void {
-    const delayMs = between(this.#random, 0, LONGEST_DELAY_MS)
+    const delayMs = between(this.#random, 0, MAX_DELAY_MS)
     const late = new Promise((resolve) => setTimeout(resolve, delayMs)).then(send)
     this.#late.add(late)
     late.then(

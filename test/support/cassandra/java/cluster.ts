@@ -6,19 +6,19 @@ import { CASSANDRA_VERSION } from '../settings.ts'
 import { findJava17 } from './find.ts'
 import { cassandraJars } from './jars.ts'
 import { cassandraArguments } from './jvm-flags.ts'
-import { filesIn, writeNodeConfig } from './node-config.ts'
+import { nodeFiles, writeNodeConfig } from './node-config.ts'
 import { NodeProcess } from './node-process.ts'
-import { administratorsShell } from './nodetool.ts'
+import { createAdminShell } from './nodetool.ts'
 import { type ClusterAddresses, freeAddresses } from './ports.ts'
 
-interface JavaWay {
+interface JavaRuntime {
   readonly java: string
   readonly jars: string
   readonly addresses: ClusterAddresses
 }
 
 /** Fetches what is needed, so that nothing but the nodes has to start later. */
-export async function checkJava(request: ClusterRequest): Promise<JavaWay> {
+export async function checkJava(request: ClusterRequest): Promise<JavaRuntime> {
   const javaHome = await findJava17()
   const jars = await cassandraJars(javaHome, request.signal)
   return { java: join(javaHome, 'bin', 'java'), jars, addresses: await freeAddresses(request.nodes ?? 1) }
@@ -26,7 +26,7 @@ export async function checkJava(request: ClusterRequest): Promise<JavaWay> {
 
 /** Cassandra on the machine's own Java, in a data folder that lives as long as the cluster. */
 export async function startWithJava(request: ClusterRequest): Promise<CassandraCluster> {
-  const way = await checkJava(request)
+  const runtime = await checkJava(request)
   const folder = await mkdtemp(join(request.folder ?? tmpdir(), 'gamemesh-cassandra-'))
   const nodes: NodeProcess[] = []
   const stop = async () => {
@@ -34,8 +34,8 @@ export async function startWithJava(request: ClusterRequest): Promise<CassandraC
     await rm(folder, { recursive: true, force: true })
   }
   try {
-    for (const index of way.addresses.hosts.keys()) {
-      const node = await configuredNode(way, folder, index, request)
+    for (const index of runtime.addresses.hosts.keys()) {
+      const node = await configureNode(runtime, folder, index, request)
       nodes.push(node)
       await node.spawn()
     }
@@ -44,30 +44,30 @@ export async function startWithJava(request: ClusterRequest): Promise<CassandraC
     await stop()
     throw error
   }
-  const { java, jars, addresses } = way
-  const data = filesIn(join(folder, 'node1')).data
+  const { java, jars, addresses } = runtime
+  const data = nodeFiles(join(folder, 'node1')).data
   return {
     hosts: nodes.map((node) => node.host),
     nodes,
-    ...(request.nodetool && { shell: await administratorsShell(java, jars, addresses.jmxPort, data) }),
+    ...(request.nodetool && { shell: await createAdminShell(java, jars, addresses.jmxPort, data) }),
     way: `Java 17, Cassandra ${CASSANDRA_VERSION}`,
     stop,
   }
 }
 
-async function configuredNode(
-  { java, jars, addresses }: JavaWay,
+async function configureNode(
+  { java, jars, addresses }: JavaRuntime,
   folder: string,
   index: number,
   request: ClusterRequest,
 ): Promise<NodeProcess> {
-  const files = filesIn(join(folder, `node${index + 1}`))
+  const files = nodeFiles(join(folder, `node${index + 1}`))
   const { servesOne = false } = request
   await writeNodeConfig(files, index, addresses, request)
   return new NodeProcess({
     command: [java, ...cassandraArguments(jars, files, addresses.jmxPort, request)],
     output: files.output,
     native: { host: addresses.hosts[index] ?? '', port: addresses.nativePort },
-    ownGroup: !servesOne,
+    detached: !servesOne,
   })
 }

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process'
 import { access, mkdir, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
-import { WayClosedError, reasonOf } from '../cluster.ts'
+import { ProviderUnavailableError, failureReason } from '../cluster.ts'
 import { CASSANDRA_VERSION } from '../settings.ts'
 import { withLock } from './lock.ts'
 
@@ -59,10 +59,14 @@ async function maven(args: string[], cwd: string, javaHome: string, signal?: Abo
   try {
     await run('mvn', args, { cwd, env, timeout: DOWNLOAD_TIMEOUT_MS, ...(signal && { signal }) })
   } catch (error) {
-    if (isMissing(error)) throw new WayClosedError('no Maven: "mvn" is not on PATH', { cause: error })
-    throw new WayClosedError(`Maven could not fetch Cassandra ${CASSANDRA_VERSION}: ${tellingLine(error)}`, {
-      cause: error,
-    })
+    if (isMissing(error))
+      throw new ProviderUnavailableError('no Maven: "mvn" is not on PATH', { cause: error })
+    throw new ProviderUnavailableError(
+      `Maven could not fetch Cassandra ${CASSANDRA_VERSION}: ${firstErrorLine(error)}`,
+      {
+        cause: error,
+      },
+    )
   }
 }
 
@@ -71,9 +75,9 @@ function isMissing(error: unknown): boolean {
 }
 
 /** Maven writes its reason to standard output, first line first, many lines of advice after it. */
-function tellingLine(error: unknown): string {
+function firstErrorLine(error: unknown): string {
   const output = error instanceof Error && 'stdout' in error ? String(error.stdout) : ''
-  return output.split('\n').find((line) => line.startsWith('[ERROR]')) ?? reasonOf(error)
+  return output.split('\n').find((line) => line.startsWith('[ERROR]')) ?? failureReason(error)
 }
 
 async function exists(path: string): Promise<boolean> {

@@ -76,7 +76,7 @@ const QUICK_START = [
 ]
 
 /** Code is compiled quickly rather than well: a node of tests does not live long enough for more to pay. */
-const SHORT_LIFE = ['-XX:TieredStopAtLevel=1']
+const FAST_JIT = ['-XX:TieredStopAtLevel=1']
 /** For a node that is never killed: a change of the schema need not be on disk, and takes a third of the time. */
 const NEVER_KILLED = ['-Dcassandra.unsafesystem=true']
 
@@ -87,7 +87,7 @@ export function cassandraArguments(
   { servesOne = false, neverKilled = !servesOne, nodetool = false }: ClusterRequest,
 ): string[] {
   return [
-    ...SHORT_LIFE,
+    ...FAST_JIT,
     ...(neverKilled ? NEVER_KILLED : []),
     `-javaagent:${join(jars, AGENT_JAR)}`,
     ...MEMORY,

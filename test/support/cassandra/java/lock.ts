@@ -5,7 +5,7 @@ const POLL_MS = 200
 
 /** Runs `work` while no other process on this machine does. */
 export async function withLock(path: string, signal: AbortSignal | undefined, work: () => Promise<void>) {
-  const release = await takeLock(path, signal)
+  const release = await acquireLock(path, signal)
   try {
     await work()
   } finally {
@@ -14,15 +14,15 @@ export async function withLock(path: string, signal: AbortSignal | undefined, wo
 }
 
 /** Waits until no other process of this machine holds the lock. One whose holder has died is taken over. */
-export async function takeLock(path: string, signal?: AbortSignal): Promise<() => Promise<void>> {
-  while (!(await take(path))) {
-    if (await holderIsDead(path)) await rm(path, { force: true })
+export async function acquireLock(path: string, signal?: AbortSignal): Promise<() => Promise<void>> {
+  while (!(await tryLock(path))) {
+    if (await isLockStale(path)) await rm(path, { force: true })
     else await sleep(POLL_MS, undefined, signal && { signal })
   }
   return () => rm(path, { force: true })
 }
 
-async function take(path: string): Promise<boolean> {
+async function tryLock(path: string): Promise<boolean> {
   try {
     await writeFile(path, String(process.pid), { flag: 'wx' })
     return true
@@ -32,7 +32,7 @@ async function take(path: string): Promise<boolean> {
   }
 }
 
-async function holderIsDead(path: string): Promise<boolean> {
+async function isLockStale(path: string): Promise<boolean> {
   const pid = Number(await readFile(path, 'utf8').catch(() => ''))
   // An empty file: its holder is between creating and writing it, or has just released it.
   if (!pid) return false

@@ -1,6 +1,6 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { ClusterRequest, NodePlace } from '../cluster.ts'
+import type { ClusterRequest, NodeLocation } from '../cluster.ts'
 import { COMMON_SETTINGS } from '../settings.ts'
 import type { ClusterAddresses } from './ports.ts'
 
@@ -14,7 +14,7 @@ export interface NodeFiles {
   readonly data: string
 }
 
-export function filesIn(folder: string): NodeFiles {
+export function nodeFiles(folder: string): NodeFiles {
   return {
     folder,
     yaml: join(folder, 'cassandra.yaml'),
@@ -67,7 +67,7 @@ const TOKEN_SPACE = 2n ** 64n
 const FIRST_TOKEN = -(2n ** 63n)
 
 /** One evenly spaced token per node: no streaming and no waiting when several nodes start at once. */
-function tokenOf(node: number, nodes: number): bigint {
+function initialToken(node: number, nodes: number): bigint {
   return FIRST_TOKEN + (TOKEN_SPACE * BigInt(node)) / BigInt(nodes)
 }
 
@@ -80,7 +80,7 @@ function cassandraYaml(
   const settings = {
     cluster_name: 'gamemesh-tests',
     num_tokens: 1,
-    initial_token: `'${tokenOf(node, addresses.hosts.length)}'`,
+    initial_token: `'${initialToken(node, addresses.hosts.length)}'`,
     auto_bootstrap: false,
     listen_address: host,
     rpc_address: host,
@@ -102,7 +102,7 @@ function cassandraYaml(
   ].join('\n')
 }
 
-const defaultPlace = (node: number): NodePlace => ({ dataCenter: 'main', rack: `r${node + 1}` })
+const defaultLocation = (node: number): NodeLocation => ({ dataCenter: 'main', rack: `r${node + 1}` })
 
 export async function writeNodeConfig(
   files: NodeFiles,
@@ -113,8 +113,8 @@ export async function writeNodeConfig(
   await mkdir(files.logs, { recursive: true })
   await mkdir(files.data, { recursive: true })
   await writeFile(files.yaml, cassandraYaml(node, addresses, request))
-  const { placeOf = defaultPlace } = request
-  const place = placeOf(node)
-  await writeFile(files.rackdc, `dc=${place.dataCenter}\nrack=${place.rack}\n`)
+  const { placeOf = defaultLocation } = request
+  const location = placeOf(node)
+  await writeFile(files.rackdc, `dc=${location.dataCenter}\nrack=${location.rack}\n`)
   await writeFile(files.logback, LOGBACK)
 }

@@ -4,7 +4,7 @@ import { open, readFile } from 'node:fs/promises'
 import { connect } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { type ClusterNode, WayClosedError } from '../cluster.ts'
+import { type ClusterNode, ProviderUnavailableError } from '../cluster.ts'
 
 const POLL_MS = 100
 const READY_TIMEOUT_MS = 600_000
@@ -16,8 +16,8 @@ export interface NodeLaunch {
   readonly output: string
   /** Where the node takes drivers' connections once it is ready. */
   readonly native: { readonly host: string; readonly port: number }
-  /** Ctrl-C at the terminal then reaches only the runner, which stops the tests first. */
-  readonly ownGroup: boolean
+  /** Puts the node in a separate process group, so that Ctrl-C reaches only its owner, which then stops it. */
+  readonly detached: boolean
 }
 
 /** One Cassandra process; it is stopped through its own handle, so no other process is. */
@@ -40,11 +40,11 @@ export class NodeProcess implements ClusterNode {
   }
 
   async spawn(): Promise<void> {
-    const [program = '', ...args] = [...(await wrapper()), ...this.#launch.command]
+    const [program = '', ...args] = [...(await setprivPrefix()), ...this.#launch.command]
     const output = await open(this.#launch.output, 'a')
     try {
       const stdio: StdioOptions = ['ignore', output.fd, output.fd]
-      const child = spawn(program, args, { stdio, detached: this.#launch.ownGroup })
+      const child = spawn(program, args, { stdio, detached: this.#launch.detached })
       this.#child = child
       await once(child, 'spawn')
     } finally {
@@ -53,24 +53,24 @@ export class NodeProcess implements ClusterNode {
   }
 
   async ready(signal?: AbortSignal): Promise<void> {
-    const giveUpAt = Date.now() + READY_TIMEOUT_MS
-    while (!(await accepts(this.#launch.native))) {
-      if (this.#hasEnded)
-        throw new WayClosedError(`Cassandra ended while starting:\n${await this.#logTail()}`)
-      if (Date.now() > giveUpAt) {
-        throw new WayClosedError(`Cassandra was not ready in time:\n${await this.#logTail()}`)
+    const deadlineMs = Date.now() + READY_TIMEOUT_MS
+    while (!(await acceptsConnections(this.#launch.native))) {
+      if (this.#hasExited)
+        throw new ProviderUnavailableError(`Cassandra ended while starting:\n${await this.#logTail()}`)
+      if (Date.now() > deadlineMs) {
+        throw new ProviderUnavailableError(`Cassandra was not ready in time:\n${await this.#logTail()}`)
       }
       await sleep(POLL_MS, undefined, signal && { signal })
     }
   }
 
-  get #hasEnded(): boolean {
+  get #hasExited(): boolean {
     return this.#child?.exitCode !== null || this.#child.signalCode !== null
   }
 
   async kill(): Promise<void> {
     const child = this.#child
-    if (!child || this.#hasEnded) return
+    if (!child || this.#hasExited) return
     const exited = once(child, 'exit')
     child.kill('SIGKILL')
     await exited
@@ -94,19 +94,19 @@ export class NodeProcess implements ClusterNode {
  * On Linux, `setpriv` ties the node's life to ours, even if we are killed. It also takes from root the right to lock
  * memory: with it Cassandra would pin its whole heap.
  */
-async function wrapper(): Promise<string[]> {
+async function setprivPrefix(): Promise<string[]> {
   if (process.platform !== 'linux') return []
-  const words = ['setpriv', '--pdeathsig', 'KILL']
-  if (process.getuid?.() === 0) words.push('--bounding-set=-ipc_lock', '--inh-caps=-ipc_lock')
+  const args = ['setpriv', '--pdeathsig', 'KILL']
+  if (process.getuid?.() === 0) args.push('--bounding-set=-ipc_lock', '--inh-caps=-ipc_lock')
   try {
-    await promisify(execFile)('setpriv', [...words.slice(1), 'true'])
-    return words
+    await promisify(execFile)('setpriv', [...args.slice(1), 'true'])
+    return args
   } catch {
     return []
   }
 }
 
-async function accepts(address: NodeLaunch['native']): Promise<boolean> {
+async function acceptsConnections(address: NodeLaunch['native']): Promise<boolean> {
   const socket = connect(address)
   try {
     await once(socket, 'connect')

@@ -7,10 +7,10 @@ import { MODULE_ACCESS } from './jvm-flags.ts'
 const run = promisify(execFile)
 
 /** Where packages and images of Cassandra keep its data. */
-const USUAL_FOLDER = '/var/lib/cassandra'
+const DEFAULT_DATA_FOLDER = '/var/lib/cassandra'
 
 /** A shell in which `nodetool` talks to the node with this port, and the usual folder of data is that of this node. */
-export async function administratorsShell(
+export async function createAdminShell(
   java: string,
   jars: string,
   jmxPort: number,
@@ -31,7 +31,7 @@ export async function administratorsShell(
   await writeFile(join(bin, 'nodetool'), `#!/bin/sh\n${command}\n`, { mode: 0o755 })
   const environment = { ...process.env, PATH: `${bin}:${process.env['PATH']}` }
   return async (script) => {
-    const { stdout } = await run('sh', ['-ec', script.replaceAll(USUAL_FOLDER, dataFolder)], {
+    const { stdout } = await run('sh', ['-ec', script.replaceAll(DEFAULT_DATA_FOLDER, dataFolder)], {
       env: environment,
     })
     return stdout

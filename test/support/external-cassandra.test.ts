@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { type Server, createServer } from 'node:net'
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
-import { givenCluster } from './cassandra/given.ts'
+import { externalCluster } from './cassandra/external.ts'
 
 let server: Server
 let address: string
@@ -23,17 +23,17 @@ afterEach(async () => {
 
 describe('CASSANDRA_TEST_HOSTS', () => {
   it('is taken when one of its hosts answers', async () => {
-    const cluster = await givenCluster(`localhost:1, ${address}`)
+    const cluster = await externalCluster(`localhost:1, ${address}`)
     expect(cluster.hosts).toEqual(['localhost:1', address])
   })
 
   it('is refused, naming each host, when none answers', async () => {
     server.close()
     await once(server, 'close')
-    await expect(givenCluster(address)).rejects.toThrow(`no host answers (${address}: `)
+    await expect(externalCluster(address)).rejects.toThrow(`no host answers (${address}: `)
   })
 
   it('is refused when it names no host', async () => {
-    await expect(givenCluster(' , ')).rejects.toThrow('the list is empty')
+    await expect(externalCluster(' , ')).rejects.toThrow('the list is empty')
   })
 })

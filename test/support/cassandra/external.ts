@@ -1,12 +1,12 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
-import { type CassandraCluster, WayClosedError, reasonOf } from './cluster.ts'
+import { type CassandraCluster, ProviderUnavailableError, failureReason } from './cluster.ts'
 
 const CONNECT_TIMEOUT_MS = 5_000
 const DEFAULT_PORT = 9042
 
 /** A cluster that was started elsewhere. One answering host is enough: the driver finds the others. */
-export async function givenCluster(list: string): Promise<CassandraCluster> {
+export async function externalCluster(list: string): Promise<CassandraCluster> {
   const hosts = list
     .split(',')
     .map((host) => host.trim())
@@ -17,10 +17,10 @@ export async function givenCluster(list: string): Promise<CassandraCluster> {
       await probe(host)
       return { hosts, nodes: [], way: 'given by CASSANDRA_TEST_HOSTS', stop: async () => {} }
     } catch (error) {
-      failures.push(`${host}: ${reasonOf(error)}`)
+      failures.push(`${host}: ${failureReason(error)}`)
     }
   }
-  throw new WayClosedError(`no host answers (${failures.join('; ') || 'the list is empty'})`)
+  throw new ProviderUnavailableError(`no host answers (${failures.join('; ') || 'the list is empty'})`)
 }
 
 async function probe(host: string): Promise<void> {

@@ -6,8 +6,8 @@ import { fileURLToPath } from 'node:url'
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)))
 export const lockfile = join(root, 'package-lock.json')
-export const installedCopy = join(root, 'node_modules', '.gamemesh-lock.json')
-export const builtMark = join(root, 'dist', '.built')
+export const installedLockfile = join(root, 'node_modules', '.gamemesh-lock.json')
+export const buildStamp = join(root, 'dist', '.built')
 
 /** Comes with the dependencies. */
 export const pinnedNode = join(
@@ -26,16 +26,16 @@ export function isSetUp() {
 }
 
 export function isInstalled() {
-  return existsSync(installedCopy) && readFileSync(installedCopy).equals(readFileSync(lockfile))
+  return existsSync(installedLockfile) && readFileSync(installedLockfile).equals(readFileSync(lockfile))
 }
 
 /** A removed source changes the time of its folder. Editors keep links to nothing beside the files that they change. */
 export function isBuilt() {
-  if (!existsSync(builtMark)) return false
-  const builtAtMs = statSync(builtMark).mtimeMs
+  if (!existsSync(buildStamp)) return false
+  const builtAtMs = statSync(buildStamp).mtimeMs
   const inputs = sources.flatMap((folder) => readdirSync(folder, { recursive: true, withFileTypes: true }))
   const paths = inputs.map((entry) => join(entry.parentPath, entry.name))
   const configurations = ['tsconfig.json', 'tsconfig.build.json'].map((name) => join(root, name))
-  const changedAtMs = (path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0
-  return [...sources, ...paths, ...configurations].every((path) => changedAtMs(path) < builtAtMs)
+  const modifiedAtMs = (path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0
+  return [...sources, ...paths, ...configurations].every((path) => modifiedAtMs(path) < builtAtMs)
 }

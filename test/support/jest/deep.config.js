@@ -1,0 +1,1 @@
+export { deepConfig as default } from '../../../jest.config.js'

@@ -1,0 +1,19 @@
+import { spawnSync } from 'node:child_process'
+
+/** Kills every process that this one started, directly or indirectly. Synchronous, so that it works in an `exit` listener. */
+export function killDescendants(): void {
+  const ps = spawnSync('ps', ['-A', '-o', 'pid=', '-o', 'ppid='], { encoding: 'utf8' })
+  if (ps.error) return
+  const children = Map.groupBy(ps.stdout.matchAll(/(\d+) +(\d+)/g), ([, , parent]) => Number(parent))
+  const killChildren = (parent: number) => {
+    for (const [, pid] of children.get(parent) ?? []) {
+      try {
+        process.kill(Number(pid), 'SIGKILL')
+      } catch {
+        // The process has already exited.
+      }
+      killChildren(Number(pid))
+    }
+  }
+  killChildren(process.pid)
+}

@@ -1,0 +1,25 @@
+import { registerHooks } from 'node:module'
+import { fileURLToPath } from 'node:url'
+import { killDescendants } from './kill-descendants.ts'
+import { isSkipped } from './skipped-projects.ts'
+
+const GLOBALS = ['afterAll', 'afterEach', 'beforeAll', 'beforeEach', 'describe', 'expect', 'it', 'jest']
+const GLOBALS_MODULE = `data:text/javascript,export const { ${GLOBALS.join(', ')} } = globalThis`
+const SKIPPED_TEST = "it.skip('needs a service that is unavailable', () => {})"
+
+registerHooks({
+  // Tests import `@jest/globals` for its types, but only Jest's default runner can load that package.
+  resolve: (specifier, context, next) =>
+    specifier === '@jest/globals' ? { url: GLOBALS_MODULE, shortCircuit: true } : next(specifier, context),
+  // Jest has already selected the files by the time `globalSetup` finds that a service is unavailable.
+  load: (url, context, next) =>
+    /^file:.*\.test\.ts\b/.test(url) && isSkipped(fileURLToPath(url))
+      ? { format: 'module', source: SKIPPED_TEST, shortCircuit: true }
+      : next(url, context),
+})
+
+// Jest disconnects when the run ends or Jest is killed. Processes that a failed test left behind must not outlive the worker.
+process.once('disconnect', () => {
+  killDescendants()
+  process.exit()
+})
