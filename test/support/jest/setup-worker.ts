@@ -23,3 +23,5 @@ process.once('disconnect', () => {
   killDescendants()
   process.exit()
 })
+// With `--runInBand` this is Jest's main process, which that listener would keep alive if it has an IPC channel.
+if (!process.env['TINYPOOL_WORKER_ID']) process.channel?.unref()
