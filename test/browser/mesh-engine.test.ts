@@ -9,7 +9,7 @@ import { collectModules } from '../support/browser-modules.ts'
 import { openBrowser } from './browser.ts'
 
 const SOURCES = fileURLToPath(new URL('../../src/', import.meta.url))
-const ENTRY = 'simulator/cluster/run/cluster-run.ts'
+const ENTRY = 'lab/simulator/cluster/run/cluster-run.ts'
 const EMPTY_PAGE = '<!doctype html><title>empty</title>'
 
 let browser: Browser

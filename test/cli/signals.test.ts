@@ -3,6 +3,8 @@ import { onStopSignals } from '../../src/cli/signals.ts'
 
 describe('stop signals', () => {
   it('[CLI-6] the copies of one Ctrl-C count once; a later one hurries', () => {
+    const countListeners = () => [process.listenerCount('SIGINT'), process.listenerCount('SIGTERM')]
+    const before = countListeners()
     let nowMs = 0
     const calls: string[] = []
     const stopListening = onStopSignals(
@@ -19,6 +21,6 @@ describe('stop signals', () => {
     process.emit('SIGINT')
     expect(calls).toEqual(['first', 'again'])
     stopListening()
-    expect([process.listenerCount('SIGINT'), process.listenerCount('SIGTERM')]).toEqual([0, 0])
+    expect(countListeners()).toEqual(before)
   })
 })
