@@ -1,9 +1,10 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import type { Spec } from 'envalid'
 import { flagName } from '../src/cli/flags.ts'
 import { gossiperSettings } from '../src/gossiper/config.ts'
 import { nodeSettings } from '../src/mesh-node/config.ts'
 import type { Settings } from '../src/platform/config/settings.ts'
-import { type Variable, type VariableName, variables } from '../src/backend/config/variables.ts'
+import { type VariableName, variableGroups } from '../src/backend/config/variables.ts'
 import { RUSSIAN } from './config-docs.ru.ts'
 
 // `npm run docs:config` writes `.env.example` and the tables of settings in the documentation.
@@ -18,8 +19,8 @@ export const PAGES: ReadonlyArray<readonly [file: string, table: () => string]> 
   ['docs/gossiper.md', () => settingsTable(gossiperSettings)],
 ]
 
-const SCOPES: Readonly<Record<Variable['scope'], Bilingual>> = {
-  every: { en: 'every server', ru: 'все серверы' },
+const SCOPES: Readonly<Record<keyof typeof variableGroups, Bilingual>> = {
+  common: { en: 'every server', ru: 'все серверы' },
   main: { en: 'main', ru: 'главный' },
   regional: { en: 'regional', ru: 'региональный' },
   embedded: { en: 'embedded', ru: 'embedded' },
@@ -33,14 +34,30 @@ const HEADINGS: readonly Bilingual[] = [
   { en: 'Meaning', ru: 'Значение' },
 ]
 
+/** Reads the documentation out of the envalid specs. */
+function describeVariables() {
+  const scopes = Object.keys(variableGroups) as Array<keyof typeof variableGroups>
+  return scopes.flatMap((scope) =>
+    Object.entries<Spec<unknown>>(variableGroups[scope]).map(([name, spec]) => {
+      const [about = '', whenUnset] = (spec.desc ?? '').split(' Default: ')
+      return { name: name as VariableName, scope, about, whenUnset, defaultValue: formatDefault(spec) }
+    }),
+  )
+}
+
+/** A spec holds its default already parsed. If that is an object, `example` gives the string that produces it. */
+function formatDefault({ default: value, example }: Spec<unknown>): string | undefined {
+  if (Array.isArray(value)) return value.join(',')
+  if (typeof value === 'object') return example
+  return typeof value === 'string' ? value : JSON.stringify(value)
+}
+
 /** The table of variables in the documentation. */
 export function configurationTable(language: Language): string {
-  const names = Object.keys(variables) as VariableName[]
-  const rows = names.map((name) => {
-    const variable: Variable = variables[name]
-    const { about, whenUnset = '—' } = language === 'en' ? variable : RUSSIAN[name]
-    const shownDefault = variable.default === undefined ? whenUnset : `\`${variable.default}\``
-    return [`\`${name}\``, SCOPES[variable.scope][language], shownDefault, about]
+  const rows = describeVariables().map(({ name, scope, defaultValue, ...english }) => {
+    const { about, whenUnset = '—' } = language === 'en' ? english : RUSSIAN[name]
+    const shownDefault = defaultValue === undefined ? whenUnset : `\`${defaultValue}\``
+    return [`\`${name}\``, SCOPES[scope][language], shownDefault, about]
   })
   return table([HEADINGS.map((heading) => heading[language]), ...rows])
 }
@@ -59,17 +76,16 @@ function table([head = [], ...rows]: ReadonlyArray<readonly string[]>): string {
   return [head, head.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n')
 }
 
-const ENV_EXAMPLE_HEAD = `# Configuration of one Gamemesh server. Copy this file to .env and take the "#" from the lines that you change: what
-# stands here are the defaults. A variable that is set in the environment wins over this file.
+const ENV_EXAMPLE_HEAD = `# Configuration for one Gamemesh server. Copy this file to .env and uncomment the lines that you want to change.
+# The values shown are the defaults. Environment variables take precedence over this file.
 `
 
 /** The text of `.env.example`. */
 export function envExample(): string {
-  const entries = Object.entries<Variable>(variables).map(([name, variable]) => {
-    const { scope, about, default: usual = '', whenUnset } = variable
-    const servers = scope === 'every' ? '' : ` (${SCOPES[scope].en})`
+  const entries = describeVariables().map(({ name, scope, about, whenUnset, defaultValue = '' }) => {
+    const servers = scope === 'common' ? '' : ` (${SCOPES[scope].en})`
     const unset = whenUnset ? `# Default: ${withoutMarkup(whenUnset)}\n` : ''
-    return `# ${withoutMarkup(about)}${servers}\n${unset}#${name}=${usual}\n`
+    return `# ${withoutMarkup(about)}${servers}\n${unset}#${name}=${defaultValue}\n`
   })
   return [ENV_EXAMPLE_HEAD, ...entries].join('\n')
 }

@@ -8,8 +8,8 @@ import { ClusterSecret, type ClusterValues, isProtected, setProtected } from './
 import { ClusterProtectedError } from './regions/errors.ts'
 import type { RegionClient } from './regions/ports.ts'
 import type { ComposeDeps } from './context.ts'
-import type { PlayerKey } from '../platform/config/parsers.ts'
-import type { Secrets, ServerConfig } from './config/server-config.ts'
+import type { PlayerKey } from './config/parsers.ts'
+import type { ServerConfig } from './config/server-config.ts'
 
 const SECRET_BYTES = 32
 const MAX_KEY_SET_BYTES = 256 * 1024
@@ -29,9 +29,9 @@ export function drawSecret(): string {
 /** Opens what proves callers: the cluster's secret, and the keys of players' tokens if there are any. */
 export async function openAccess(
   config: ServerConfig,
-  { playerKey, regionToken }: Secrets,
   { values, client, runtime, log, lifecycle }: AccessSurroundings,
 ): Promise<Pick<ComposeDeps, 'proofs' | 'playerTokens' | 'isLocked'> & { readonly secret: ClusterSecret }> {
+  const { playerKey, regionToken } = config.getSecrets()
   if (playerKey) await setProtected(values, true)
   else if (await isProtected(values))
     throw new ClusterProtectedError('this cluster is protected, and PLAYER_KEY is not set')

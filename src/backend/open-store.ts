@@ -4,14 +4,13 @@ import type { HasPlayerStore } from './players/player-store.ts'
 import type { HasClusterValues } from './regions/cluster-secret.ts'
 import type { HasServerRegistry } from './regions/server-registry.ts'
 import type { SessionStore, StoreEvents } from './sessions/ports.ts'
-import { cassandraOptions, type Secrets, type ServerConfig } from './config/server-config.ts'
+import { cassandraOptions, type ServerConfig } from './config/server-config.ts'
 
 export type OpenedStore = SessionStore & HasClusterValues & HasServerRegistry & HasPlayerStore
 
 /** Opens the configured store. Loads only that store's library. */
 export async function openStore(
   config: ServerConfig,
-  secrets: Secrets,
   runtime: Runtime,
   events: StoreEvents,
   log: Logger,
@@ -22,5 +21,5 @@ export async function openStore(
     return openEmbeddedSessionStore({ dataDir: storage.dataDir, rules }, runtime, events, log)
   }
   const { openCassandraSessionStore } = await import('./storage/cassandra/open-session-store.ts')
-  return openCassandraSessionStore(cassandraOptions(storage, config, secrets), runtime, events, log)
+  return openCassandraSessionStore(cassandraOptions(storage, config), runtime, events, log)
 }

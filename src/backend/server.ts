@@ -1,7 +1,7 @@
 import { Lifecycle } from '../base/lifecycle.ts'
 import type { Logger } from '../base/logger-port.ts'
 import type { Environment } from '../platform/config/env.ts'
-import type { Secrets, ServerConfig } from './config/server-config.ts'
+import type { ServerConfig } from './config/server-config.ts'
 import { acceptWebSocket } from './live/web-sockets.ts'
 import { UndiciRegionClient } from './forwarding/undici-region-client.ts'
 import { createLog } from '../platform/log.ts'
@@ -31,13 +31,9 @@ const STALLED_CLIENT_MS = 10_000
 
 /**
  * Runs the server until SIGTERM or SIGINT; resolves with the exit code. A failed start rejects and leaves nothing open.
- * `tracing` holds the variables of OpenTelemetry, if traces are sent.
  */
-export async function runServer(
-  config: ServerConfig,
-  secrets: Secrets,
-  tracing?: Environment,
-): Promise<number> {
+export async function runServer(config: ServerConfig): Promise<number> {
+  const { tracing } = config.getSecrets()
   const stop = awaitStopRequest()
   const { logger: log, flush } = createLog(config.logLevel, {
     role: config.role,
@@ -47,7 +43,7 @@ export async function runServer(
   const lifecycle = new Lifecycle(log)
   try {
     const tracer = tracing && (await openTracer(config, tracing, lifecycle, log))
-    const started = openServer(config, secrets, stop, lifecycle, log, tracer)
+    const started = openServer(config, stop, lifecycle, log, tracer)
     // A stop does not wait for a store that is still connecting.
     await Promise.race([started, stop.signal])
     log.info('stopping', { signal: await stop.signal })
@@ -70,7 +66,6 @@ export async function runServer(
 /** Opens in the order of need; `lifecycle` closes in the reverse order. */
 async function openServer(
   config: ServerConfig,
-  secrets: Secrets,
   stop: StopRequest,
   lifecycle: Lifecycle,
   log: Logger,
@@ -78,7 +73,7 @@ async function openServer(
 ): Promise<void> {
   const runtime = systemRuntime({ log, onClockJump: (jumpMs) => logClockJump(jumpMs, log) })
   const metrics = createMetrics(config.region)
-  const opened = await openStore(config, secrets, runtime, metrics, log)
+  const opened = await openStore(config, runtime, metrics, log)
   lifecycle.opened('session store', () => opened.close())
   // The stop request came while the store was opening.
   if (stop.requested) return
@@ -87,7 +82,7 @@ async function openServer(
   const client = new UndiciRegionClient()
   lifecycle.opened('connections to other servers', () => client.close())
 
-  const { secret, ...access } = await openAccess(config, secrets, {
+  const { secret, ...access } = await openAccess(config, {
     values: opened.clusterValues,
     client,
     runtime,

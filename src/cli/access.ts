@@ -3,13 +3,8 @@ import { ClusterCredentials, RegionToken } from '../backend/auth/cluster-credent
 import { signPlayerToken } from '../backend/auth/player-tokens.ts'
 import { ClusterSecret, type ClusterValues, renewSecret } from '../backend/regions/cluster-secret.ts'
 import { readEnvironment } from '../platform/config/env.ts'
-import { regionName } from '../platform/config/parsers.ts'
-import {
-  cassandraOptions,
-  loadServerConfig,
-  type Secrets,
-  type ServerConfig,
-} from '../backend/config/server-config.ts'
+import { regionName } from '../backend/config/parsers.ts'
+import { cassandraOptions, tryLoadConfig, type ServerConfig } from '../backend/config/server-config.ts'
 import { drawSecret } from '../backend/open-access.ts'
 import { systemRuntime } from '../platform/system-runtime.ts'
 import { type Command, runCommand, UsageError } from './flags.ts'
@@ -66,7 +61,7 @@ export function token(args: readonly string[]): Promise<number> {
       throw new UsageError('--region: takes neither NAME nor --read nor --player')
     if (player && (words.length !== 1 || read))
       throw new UsageError('--player: takes one NAME, and no --read')
-    if (player) return withServerConfig(async (config, secrets) => playerToken(name, config, secrets))
+    if (player) return withServerConfig(async (config) => playerToken(name, config))
     if (region === undefined && (words.length !== 1 || !OPERATOR_NAME.test(name)))
       throw new UsageError('NAME says whose token it is: 1 to 64 letters, digits, "_" and "-"')
     return withStoredValues(async (values) => {
@@ -79,7 +74,8 @@ export function token(args: readonly string[]): Promise<number> {
   })
 }
 
-function playerToken(userId: string, { playerAudience }: ServerConfig, { playerKey }: Secrets): string {
+function playerToken(userId: string, { playerAudience, getSecrets }: ServerConfig): string {
+  const { playerKey } = getSecrets()
   const [key] = playerKey?.kind === 'secrets' ? playerKey.secrets : []
   if (key === undefined)
     throw new UsageError(
@@ -90,26 +86,23 @@ function playerToken(userId: string, { playerAudience }: ServerConfig, { playerK
 
 /** Prints what `use` makes of the shared values of the store that the environment names. */
 function withStoredValues(use: (values: ClusterValues) => Promise<string>): Promise<number> {
-  return withServerConfig((config, secrets) => useClusterValues(config, secrets, use))
+  return withServerConfig((config) => useClusterValues(config, use))
 }
 
 /** Prints what `use` makes of the configuration in the environment. */
-export async function withServerConfig(
-  use: (config: ServerConfig, secrets: Secrets) => Promise<string>,
-): Promise<number> {
+export async function withServerConfig(use: (config: ServerConfig) => Promise<string>): Promise<number> {
   const { environment, badLines } = readEnvironment()
-  const loaded = loadServerConfig(environment)
+  const loaded = tryLoadConfig(environment)
   if (!loaded.ok || badLines.length > 0) {
     reportProblems(loaded.ok ? [] : loaded.problems, badLines)
     return EXIT_WRONG_INPUT
   }
-  process.stdout.write(`${await use(loaded.config, loaded.secrets)}\n`)
+  process.stdout.write(`${await use(loaded.config)}\n`)
   return EXIT_OK
 }
 
 export async function useClusterValues<T>(
   config: ServerConfig,
-  secrets: Secrets,
   use: (values: ClusterValues) => Promise<T>,
 ): Promise<T> {
   const { storage } = config
@@ -118,5 +111,5 @@ export async function useClusterValues<T>(
     return withFolderValues(storage.dataDir, silentLogger, use)
   }
   const { withCassandraValues } = await import('../backend/storage/cassandra/open-session-store.ts')
-  return withCassandraValues(cassandraOptions(storage, config, secrets), systemRuntime(), silentLogger, use)
+  return withCassandraValues(cassandraOptions(storage, config), systemRuntime(), silentLogger, use)
 }

@@ -1,7 +1,7 @@
 import { silentLogger } from '../base/logger-port.ts'
 import { readEnvironment, valueOr } from '../platform/config/env.ts'
 import { text } from '../platform/config/parsers.ts'
-import { variables } from '../backend/config/variables.ts'
+import { DEFAULT_DATA_DIR } from '../backend/config/variables.ts'
 import { type Command, runCommand } from './flags.ts'
 import { EXIT_OK, EXIT_WRONG_INPUT, reportProblems } from './terminal.ts'
 
@@ -28,7 +28,7 @@ export function backup(args: readonly string[]): Promise<number> {
       reportProblems([], badLines)
       return EXIT_WRONG_INPUT
     }
-    const dataDir = flags.dataDir ?? valueOr(environment, 'DATA_DIR', variables.DATA_DIR.default)
+    const dataDir = flags.dataDir ?? valueOr(environment, 'DATA_DIR', DEFAULT_DATA_DIR)
     const { backUpDataFolder } = await import('../backend/storage/embedded/backup.ts')
     const bytes = await backUpDataFolder(dataDir, folder, silentLogger)
     process.stdout.write(`copied ${dataDir} to ${folder}: ${(bytes / 1e6).toFixed(2)} MB\n`)

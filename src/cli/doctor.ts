@@ -6,12 +6,7 @@ import { withDeadline } from '../base/runtime-port.ts'
 import { parseAddress } from '../mesh/transport/addresses.ts'
 import type { SignedServer } from '../backend/regions/server-registry.ts'
 import { readEnvironment } from '../platform/config/env.ts'
-import {
-  cassandraOptions,
-  loadServerConfig,
-  type Secrets,
-  type ServerConfig,
-} from '../backend/config/server-config.ts'
+import { cassandraOptions, tryLoadConfig, type ServerConfig } from '../backend/config/server-config.ts'
 import { openStore, type OpenedStore } from '../backend/open-store.ts'
 import { systemRuntime } from '../platform/system-runtime.ts'
 import { version } from '../platform/version.ts'
@@ -50,7 +45,7 @@ const NO_SERVER: Finding = {
 export function doctor(args: readonly string[]): Promise<number> {
   return runCommand(DOCTOR, args, async () => {
     const { environment, badLines } = readEnvironment()
-    const loaded = loadServerConfig(describedEnvironment(environment))
+    const loaded = tryLoadConfig(describedEnvironment(environment))
     if (!loaded.ok || badLines.length > 0) {
       reportProblems(loaded.ok ? [] : loaded.problems, badLines)
       return EXIT_WRONG_INPUT
@@ -71,12 +66,12 @@ export function doctor(args: readonly string[]): Promise<number> {
       return EXIT_FAILED
     }
     const store = await tryStore(() =>
-      openStore(loaded.config, loaded.secrets, systemRuntime(), { sessionExpired() {} }, silentLogger),
+      openStore(loaded.config, systemRuntime(), { sessionExpired() {} }, silentLogger),
     )
     if (typeof store === 'string') show({ what: 'the store cannot be used', remedy: store })
     else {
       try {
-        for await (const finding of examine(store, loaded.config, loaded.secrets)) show(finding)
+        for await (const finding of examine(store, loaded.config)) show(finding)
       } finally {
         await store.close()
       }
@@ -94,14 +89,14 @@ async function tryStore(open: () => Promise<OpenedStore>): Promise<OpenedStore |
   }
 }
 
-async function* examine(store: OpenedStore, config: ServerConfig, secrets: Secrets): AsyncGenerator<Finding> {
+async function* examine(store: OpenedStore, config: ServerConfig): AsyncGenerator<Finding> {
   const { storage } = config
   const name = storage.kind === 'embedded' ? storage.dataDir : `Cassandra, keyspace ${storage.keyspace}`
   await withDeadline(systemRuntime(), STORE_MS, (deadline) => store.check(deadline))
   yield { what: `the store answers, and its schema is current (${name})` }
   if (storage.kind === 'cassandra') {
     const { readDurability } = await import('../backend/storage/cassandra/durability.ts')
-    const durability = await readDurability(cassandraOptions(storage, config, secrets), systemRuntime())
+    const durability = await readDurability(cassandraOptions(storage, config), systemRuntime())
     yield* examineDurability(durability, storage.username)
   }
   const { servers, drainedRegions } = await store.serverRegistry.read()

@@ -1,8 +1,8 @@
 import { systemRuntime } from '../platform/system-runtime.ts'
 import { silentLogger } from '../base/logger-port.ts'
 import { type Environment, isSet } from '../platform/config/env.ts'
-import { type Variable, variables } from '../backend/config/variables.ts'
-import { cassandraOptions, type Secrets, type ServerConfig } from '../backend/config/server-config.ts'
+import { SECRET_VARIABLES, variableGroups } from '../backend/config/variables.ts'
+import { cassandraOptions, type ServerConfig } from '../backend/config/server-config.ts'
 import { describeRules, sameRules, type SessionRules } from '../backend/sessions/session.ts'
 import { isProtected, setProtected } from '../backend/regions/cluster-secret.ts'
 import { useClusterValues, withServerConfig } from './access.ts'
@@ -24,10 +24,10 @@ const RULES = {
 
 export function rules(args: readonly string[]): Promise<number> {
   return runCommand(RULES, args, ({ flags: { apply, open, regionTable } }) =>
-    withServerConfig(async (config, secrets) => {
-      if (regionTable) await changeRegionTable(config, secrets, regionTable)
-      const stored = await storedRules(config, secrets, apply ? config.rules : {})
-      const needsToken = await useClusterValues(config, secrets, async (values) => {
+    withServerConfig(async (config) => {
+      if (regionTable) await changeRegionTable(config, regionTable)
+      const stored = await storedRules(config, apply ? config.rules : {})
+      const needsToken = await useClusterValues(config, async (values) => {
         if (open) await setProtected(values, false)
         return isProtected(values)
       })
@@ -51,31 +51,22 @@ interface StoredRules {
   readonly regionTable?: boolean
 }
 
-async function storedRules(
-  config: ServerConfig,
-  secrets: Secrets,
-  change: Partial<SessionRules>,
-): Promise<StoredRules> {
+async function storedRules(config: ServerConfig, change: Partial<SessionRules>): Promise<StoredRules> {
   const { storage } = config
   if (storage.kind === 'embedded') {
     const { folderRules } = await import('../backend/storage/embedded/data-folder.ts')
     return folderRules(storage.dataDir, change, silentLogger)
   }
   const { cassandraRules } = await import('../backend/storage/cassandra/open-session-store.ts')
-  return cassandraRules(cassandraOptions(storage, config, secrets), change, systemRuntime(), silentLogger)
+  return cassandraRules(cassandraOptions(storage, config), change, systemRuntime(), silentLogger)
 }
 
-async function changeRegionTable(config: ServerConfig, secrets: Secrets, change: 'on' | 'off') {
+async function changeRegionTable(config: ServerConfig, change: 'on' | 'off') {
   const { storage } = config
   if (storage.kind === 'embedded') throw new UsageError('--region-table: only Cassandra has this table')
   const { cassandraRegionTable } = await import('../backend/storage/cassandra/open-session-store.ts')
   if (change === 'on') tell('filling sessions_by_region_and_user; this takes half a minute or more')
-  await cassandraRegionTable(
-    cassandraOptions(storage, config, secrets),
-    change,
-    systemRuntime(),
-    silentLogger,
-  )
+  await cassandraRegionTable(cassandraOptions(storage, config), change, systemRuntime(), silentLogger)
 }
 
 function reportLines({ before, now }: StoredRules, wanted: SessionRules, apply: boolean): string[] {
@@ -98,9 +89,9 @@ export function rulesCommand(
   change: 'apply' | 'open',
 ): string {
   const { storage } = config
-  const assignments = Object.entries<Variable>(variables)
-    .filter(([name, { scope, secret }]) => scope === storage.kind && !secret && isSet(environment, name))
-    .map(([name]) => `${name}=${shellWord(environment[name]?.trim() ?? '')}`)
+  const assignments = Object.keys(variableGroups[storage.kind])
+    .filter((name) => !SECRET_VARIABLES.has(name) && isSet(environment, name))
+    .map((name) => `${name}=${shellWord(environment[name]?.trim() ?? '')}`)
   return [
     `STORAGE=${storage.kind}`,
     ...assignments,

@@ -1,11 +1,6 @@
 import { errorMessage } from '../base/errors.ts'
-import {
-  type Environment,
-  type ReadEnvironment,
-  readEnvironment,
-  tracingVariables,
-} from '../platform/config/env.ts'
-import { loadServerConfig, type ServerConfig } from '../backend/config/server-config.ts'
+import { type Environment, type ReadEnvironment, readEnvironment } from '../platform/config/env.ts'
+import { tryLoadConfig, type ServerConfig } from '../backend/config/server-config.ts'
 import { unreadableFiles } from '../backend/config/relations.ts'
 import { listenProblem } from '../platform/listen-problem.ts'
 import { ClusterProtectedError } from '../backend/regions/errors.ts'
@@ -54,7 +49,7 @@ export function serve(args: readonly string[]): Promise<number> {
 }
 
 async function runOneServer({ environment, badLines }: ReadEnvironment): Promise<number> {
-  const loaded = loadServerConfig(environment)
+  const loaded = tryLoadConfig(environment)
   const unreadable = unreadableFiles(environment)
   if (!loaded.ok || unreadable.length > 0 || badLines.length > 0) {
     reportProblems([...(loaded.ok ? [] : loaded.problems), ...unreadable], badLines)
@@ -63,7 +58,7 @@ async function runOneServer({ environment, badLines }: ReadEnvironment): Promise
   // Loaded late, so that a wrong configuration is reported before the drivers and the web framework are read from disk.
   const { runServer } = await import('../backend/server.ts')
   try {
-    return await runServer(loaded.config, loaded.secrets, tracingVariables(environment))
+    return await runServer(loaded.config)
   } catch (error) {
     const problem = listenProblem(error, loaded.config, { host: 'HOST', port: 'PORT' })
     tell(problem ?? `${errorMessage(error)}${remedyOf(error, environment, loaded.config)}`)

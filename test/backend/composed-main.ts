@@ -14,6 +14,7 @@ import { noStoreEvents } from '../support/no-events.ts'
 import { httpRuntime, type LogLine, recordingLog } from './api/fixture.ts'
 
 const CONFIG: MainConfig = {
+  getSecrets: () => ({}),
   role: 'main',
   region: 'main',
   instance: 'default',

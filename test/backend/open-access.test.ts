@@ -7,7 +7,7 @@ import { createSigner } from 'fast-jwt'
 import { Lifecycle } from '../../src/base/lifecycle.ts'
 import { UndiciRegionClient } from '../../src/backend/forwarding/undici-region-client.ts'
 import { setProtected } from '../../src/backend/regions/cluster-secret.ts'
-import { loadServerConfig } from '../../src/backend/config/server-config.ts'
+import { tryLoadConfig } from '../../src/backend/config/server-config.ts'
 import { openAccess } from '../../src/backend/open-access.ts'
 import { systemRuntime } from '../../src/platform/system-runtime.ts'
 import { manualRuntime } from '../support/manual-runtime.ts'
@@ -28,7 +28,7 @@ async function checkWith(behave: RequestListener) {
   const service = createServer(behave).listen(0, '127.0.0.1')
   await once(service, 'listening')
   const address = `http://127.0.0.1:${(service.address() as AddressInfo).port}/keys`
-  const loaded = loadServerConfig({ PLAYER_KEY: address, PLAYER_AUDIENCE: 'game' })
+  const loaded = tryLoadConfig({ PLAYER_KEY: address, PLAYER_AUDIENCE: 'game' })
   if (!loaded.ok) throw new Error(JSON.stringify(loaded.problems))
   const lines: LogLine[] = []
   const log = recordingLog(lines)
@@ -36,7 +36,7 @@ async function checkWith(behave: RequestListener) {
   const client = new UndiciRegionClient()
   try {
     const surroundings = { values: new MemoryValues(), client, runtime: systemRuntime(), log, lifecycle }
-    const { playerTokens } = await openAccess(loaded.config, loaded.secrets, surroundings)
+    const { playerTokens } = await openAccess(loaded.config, surroundings)
     return {
       result: await Promise.resolve(playerTokens?.check(token)).catch((error: unknown) => error),
       warnings: lines.filter(({ level }) => level === 'warn'),
@@ -73,7 +73,7 @@ describe('a login service', () => {
 
 /** What a server without PLAYER_KEY opens, on virtual time. */
 async function openWithoutKey() {
-  const loaded = loadServerConfig({})
+  const loaded = tryLoadConfig({})
   if (!loaded.ok) throw new Error(JSON.stringify(loaded.problems))
   const { runtime, advance } = manualRuntime()
   const values = new MemoryValues()
@@ -81,7 +81,7 @@ async function openWithoutKey() {
   const log = recordingLog(lines)
   const client = { send: () => Promise.reject(new Error('there is no other server')), close: async () => {} }
   const surroundings = { values, client, runtime, log, lifecycle: new Lifecycle(log) }
-  return { access: await openAccess(loaded.config, loaded.secrets, surroundings), values, lines, advance }
+  return { access: await openAccess(loaded.config, surroundings), values, lines, advance }
 }
 
 describe('a server without PLAYER_KEY', () => {

@@ -1,4 +1,4 @@
-import { type ServerConfig, loadServerConfig } from '../../src/backend/config/server-config.ts'
+import { type ServerConfig, tryLoadConfig } from '../../src/backend/config/server-config.ts'
 import { variables } from '../../src/backend/config/variables.ts'
 
 type Environment = Readonly<Record<string, string>>
@@ -11,14 +11,14 @@ export const PLAYER_KEY = 'the-secret-of-a-login-service-for-tests'
 
 /** The configuration that a server has with this environment. */
 export function parseConfig(environment: Environment): ServerConfig {
-  const loaded = loadServerConfig(environment)
+  const loaded = tryLoadConfig(environment)
   if (!loaded.ok) throw new Error(JSON.stringify(loaded.problems))
   return loaded.config
 }
 
 /** The variables that keep a server with this environment from starting. */
 export function wrongVariables(environment: Environment): string[] {
-  const loaded = loadServerConfig(environment)
+  const loaded = tryLoadConfig(environment)
   return loaded.ok ? [] : loaded.problems.map(({ where }) => where)
 }
 

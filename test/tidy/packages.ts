@@ -10,7 +10,7 @@ const ALLOWED_IMPORTERS: Readonly<Record<string, RegExp>> = {
   cors: /^src\/backend\/api\//,
   'express-static-gzip': /^src\/platform\/http\//,
   'swagger-ui-dist': /^src\/backend\/(api\/|app\.ts)/,
-  envalid: /^src\/platform\/config\//,
+  envalid: /^src\/backend\/config\//,
   'cassandra-driver': /^src\/backend\/storage\/cassandra\//,
   lmdb: /^src\/backend\/storage\/embedded\//,
   'fast-jwt': /^src\/backend\/auth\//,

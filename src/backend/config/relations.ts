@@ -3,51 +3,50 @@ import { errorMessage } from '../../base/errors.ts'
 import { MAIN_REGION } from '../regions/region.ts'
 import { type Environment, isSet } from '../../platform/config/env.ts'
 import type { SettingProblem } from '../../platform/config/settings.ts'
-import type { Values, VariableName } from './variables.ts'
+import type { CleanEnv, VariableName } from './variables.ts'
 
 /** IS_MAIN decides. Without it, a server with a main server to report to is a regional one. */
-export function isMain(values: Partial<Values>): boolean {
-  return values.IS_MAIN ?? values.MAIN_SERVER_URL === undefined
+export function isMain(env: Partial<CleanEnv>): boolean {
+  return env.IS_MAIN ?? env.MAIN_SERVER_URL === undefined
 }
 
-/** What is wrong between variables. `bad` has the variables whose own values are wrong; these are undefined in `values`. */
-export function relationProblems(values: Partial<Values>, bad: ReadonlySet<string>): SettingProblem[] {
+/** What is wrong between variables. `bad` has the variables whose own env are wrong; these are undefined in `env`. */
+export function relationProblems(env: Partial<CleanEnv>, bad: ReadonlySet<string>): SettingProblem[] {
   const problems: SettingProblem[] = []
   const report = (where: VariableName, message: string) => {
     if (!bad.has(where)) problems.push({ where, message })
   }
-  const roleIsKnown = !bad.has('IS_MAIN') && (values.IS_MAIN !== undefined || !bad.has('MAIN_SERVER_URL'))
-  if (roleIsKnown && !isMain(values)) {
-    if (values.REGION === undefined)
+  const roleIsKnown = !bad.has('IS_MAIN') && (env.IS_MAIN !== undefined || !bad.has('MAIN_SERVER_URL'))
+  if (roleIsKnown && !isMain(env)) {
+    if (env.REGION === undefined)
       report('REGION', 'is required on a regional server; name its region, e.g. REGION=eu')
-    if (values.REGION === MAIN_REGION)
+    if (env.REGION === MAIN_REGION)
       report('REGION', `"${MAIN_REGION}" is kept for the main server; name the region, or set IS_MAIN=true`)
-    if (values.MAIN_SERVER_URL === undefined)
+    if (env.MAIN_SERVER_URL === undefined)
       report(
         'MAIN_SERVER_URL',
         'is required when IS_MAIN=false; set the address of main, e.g. http://localhost:8080',
       )
   }
-  if (values.AUTH === 'required' && values.PLAYER_KEY === undefined)
+  if (env.AUTH === 'required' && env.PLAYER_KEY === undefined)
     report(
       'PLAYER_KEY',
       'is required when AUTH=required; set the secret of your login service, or the address of its public keys',
     )
-  if (values.PLAYER_KEY?.kind === 'address' && values.PLAYER_AUDIENCE === undefined)
+  if (env.PLAYER_KEY?.kind === 'address' && env.PLAYER_AUDIENCE === undefined)
     report(
       'PLAYER_AUDIENCE',
       "is required when PLAYER_KEY is an address; set the audience (aud) of your players' tokens",
     )
   for (const [one, other] of PAIRS) {
-    if (values[one] === undefined && values[other] !== undefined)
-      report(one, `is required when ${other} is set`)
+    if (env[one] === undefined && env[other] !== undefined) report(one, `is required when ${other} is set`)
   }
   // Refused, because the user who wrote it believes that the connection is encrypted.
   for (const detail of TLS_DETAILS) {
-    if (values.CASSANDRA_TLS === false && values[detail] !== undefined)
+    if (env.CASSANDRA_TLS === false && env[detail] !== undefined)
       report(detail, 'has no effect without CASSANDRA_TLS=true; set that, or remove this')
   }
-  if (isSerialInOneOfSeveralCentres(values))
+  if (isSerialInOneOfSeveralCentres(env))
     report(
       'CASSANDRA_SERIAL_CONSISTENCY',
       'LOCAL_SERIAL with CASSANDRA_REPLICATION over several data centres gives users two active sessions; ' +
@@ -67,11 +66,11 @@ const TLS_FILES = ['CASSANDRA_TLS_CA_FILE', 'CASSANDRA_TLS_CERT_FILE', 'CASSANDR
 const TLS_DETAILS = [...TLS_FILES, 'CASSANDRA_TLS_SERVER_NAME'] as const
 
 /** The store checks a keyspace that exists by the same rule; this is for one that it would create. */
-function isSerialInOneOfSeveralCentres(values: Partial<Values>): boolean {
-  const dataCentres = Object.keys(values.CASSANDRA_REPLICATION ?? {}).filter((option) => option !== 'class')
+function isSerialInOneOfSeveralCentres(env: Partial<CleanEnv>): boolean {
+  const dataCentres = Object.keys(env.CASSANDRA_REPLICATION ?? {}).filter((option) => option !== 'class')
   return (
-    values.CASSANDRA_SERIAL_CONSISTENCY === 'LOCAL_SERIAL' &&
-    values.CASSANDRA_SERIAL_SINGLE_DC === false &&
+    env.CASSANDRA_SERIAL_CONSISTENCY === 'LOCAL_SERIAL' &&
+    env.CASSANDRA_SERIAL_SINGLE_DC === false &&
     dataCentres.length > 1
   )
 }

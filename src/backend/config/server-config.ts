@@ -1,13 +1,14 @@
+import { cleanEnv } from 'envalid'
 import { assert } from '../../base/errors.ts'
+import { type Environment, tracingVariables } from '../../platform/config/env.ts'
+import type { SettingProblem } from '../../platform/config/settings.ts'
 import { MAIN_REGION } from '../regions/region.ts'
 import type { CassandraOptions, TlsOptions } from '../storage/cassandra/options.ts'
-import type { Environment } from '../../platform/config/env.ts'
-import type { PlayerKey } from '../../platform/config/parsers.ts'
+import type { PlayerKey } from './parsers.ts'
 import { isMain, relationProblems } from './relations.ts'
-import { type SettingProblem, environmentTexts, readSettings } from '../../platform/config/settings.ts'
-import { type Values, variables } from './variables.ts'
+import { type CleanEnv, SECRET_VARIABLES, variables } from './variables.ts'
 
-/** The configuration of one server. It holds no secret, so it may be shown. */
+/** The configuration of one server. It is safe to log, because secrets are available only through `getSecrets()`. */
 export type ServerConfig = MainConfig | RegionalConfig
 
 export interface MainConfig extends EveryServerConfig {
@@ -20,7 +21,9 @@ export interface RegionalConfig extends EveryServerConfig {
   readonly mainServerUrl: string
 }
 
-type EveryServerConfig = Readonly<ReturnType<typeof everyServer>>
+interface EveryServerConfig extends Readonly<ReturnType<typeof everyServer>> {
+  readonly getSecrets: () => Secrets
+}
 
 export interface CassandraConfig extends Omit<CassandraOptions, 'rules' | 'password' | 'connectTimeoutMs'> {
   readonly kind: 'cassandra'
@@ -30,26 +33,60 @@ export interface Secrets {
   readonly cassandraPassword?: string
   readonly playerKey?: PlayerKey
   readonly regionToken?: string
+  /** The `OTEL_` variables, which can include the collector's API key. Absent when tracing is off. */
+  readonly tracing?: Environment
 }
 
-export type LoadedConfig =
-  | { readonly ok: true; readonly config: ServerConfig; readonly secrets: Secrets }
+/** Lists every invalid environment variable. The message never contains a secret. */
+export class ConfigError extends Error {
+  override readonly name = 'ConfigError'
+  readonly problems: readonly SettingProblem[]
+
+  constructor(problems: readonly SettingProblem[]) {
+    const lines = problems.map(({ where, message }) => `  ${where}: ${message}`)
+    super(['Invalid environment variables:', ...lines].join('\n'))
+    this.problems = problems
+  }
+}
+
+/**
+ * Builds the server configuration from an object such as `process.env`. It has no side effects and reads no files.
+ *
+ * @throws {ConfigError} if any variable is invalid.
+ */
+export function loadConfig(environment: Environment): ServerConfig {
+  const result = tryLoadConfig(environment)
+  if (!result.ok) throw new ConfigError(result.problems)
+  return result.config
+}
+
+export type ConfigResult =
+  | { readonly ok: true; readonly config: ServerConfig }
   | { readonly ok: false; readonly problems: readonly SettingProblem[] }
 
-/** Variables -> configuration and secrets, or everything that is wrong with them at once. Touches no file. */
-export function loadServerConfig(environment: Environment): LoadedConfig {
-  const { values, problems } = readSettings(variables, environmentTexts(variables, environment))
-  const all = [...problems, ...relationProblems(values, new Set(problems.map(({ where }) => where)))]
-  if (all.length > 0) return { ok: false, problems: inOrderOfVariables(all) }
-  return {
-    ok: true,
-    config: serverConfig(values),
-    secrets: withoutUnset({
-      cassandraPassword: values.CASSANDRA_PASSWORD,
-      playerKey: values.PLAYER_KEY,
-      regionToken: values.REGION_TOKEN,
-    }),
-  }
+/** Like `loadConfig`, but returns the problems so that a command can report them along with its own. */
+export function tryLoadConfig(environment: Environment): ConfigResult {
+  const problems: SettingProblem[] = []
+  const cleaned = cleanEnv(trimValues(environment), variables, {
+    // The default reporter would print the errors and exit the process.
+    reporter: ({ errors }) => {
+      for (const [where, { message }] of Object.entries(errors)) problems.push({ where, message })
+    },
+  })
+  // envalid returns a proxy that throws when an invalid variable is read. In a copy, that variable is undefined.
+  const env: CleanEnv = { ...cleaned }
+  problems.push(...relationProblems(env, new Set(problems.map(({ where }) => where))))
+  if (problems.length > 0) return { ok: false, problems: inOrderOfVariables(problems) }
+  return { ok: true, config: serverConfig(env, tracingVariables(environment)) }
+}
+
+function trimValues(environment: Environment): Environment {
+  return Object.fromEntries(
+    Object.keys(variables).map((name) => [
+      name,
+      SECRET_VARIABLES.has(name) ? environment[name] : environment[name]?.trim(),
+    ]),
+  )
 }
 
 export function inOrderOfVariables(problems: readonly SettingProblem[]): SettingProblem[] {
@@ -57,66 +94,69 @@ export function inOrderOfVariables(problems: readonly SettingProblem[]): Setting
   return problems.toSorted((a, b) => names.indexOf(a.where) - names.indexOf(b.where))
 }
 
-function serverConfig(values: Values): ServerConfig {
-  const common = everyServer(values)
-  if (isMain(values)) return { ...common, role: 'main' }
-  const { MAIN_SERVER_URL: mainServerUrl } = values
+function serverConfig(env: CleanEnv, tracing: Environment | undefined): ServerConfig {
+  const secrets: Secrets = withoutUnset({
+    cassandraPassword: env.CASSANDRA_PASSWORD,
+    playerKey: env.PLAYER_KEY,
+    regionToken: env.REGION_TOKEN,
+    tracing,
+  })
+  const common = { ...everyServer(env), getSecrets: () => secrets }
+  if (isMain(env)) return { ...common, role: 'main' }
+  const { MAIN_SERVER_URL: mainServerUrl } = env
   assert(mainServerUrl !== undefined, 'the relations let no regional server pass without MAIN_SERVER_URL')
   return { ...common, role: 'regional', mainServerUrl }
 }
 
-function everyServer(values: Values) {
+function everyServer(env: CleanEnv) {
   return {
-    region: values.REGION ?? MAIN_REGION,
-    instance: values.INSTANCE_ID,
-    host: values.HOST,
-    port: values.PORT,
+    region: env.REGION ?? MAIN_REGION,
+    instance: env.INSTANCE_ID,
+    host: env.HOST,
+    port: env.PORT,
     /** Names with a dot by which the server is called. */
     allowedHosts: [
-      ...(values.ALLOWED_HOSTS ?? []),
-      ...[values.PUBLIC_URL, values.PLAYER_URL].flatMap((url) => (url ? new URL(url).hostname : [])),
+      ...(env.ALLOWED_HOSTS ?? []),
+      ...[env.PUBLIC_URL, env.PLAYER_URL].flatMap((url) => (url ? new URL(url).hostname : [])),
     ],
     ...withoutUnset({
       /** Absent: the server finds out how main reaches it. */
-      publicUrl: values.PUBLIC_URL,
+      publicUrl: env.PUBLIC_URL,
       /** Absent: no limit. */
-      capacity: values.REGION_CAPACITY,
-      location: values.REGION_LOCATION,
-      playerUrl: values.PLAYER_URL,
+      capacity: env.REGION_CAPACITY,
+      location: env.REGION_LOCATION,
+      playerUrl: env.PLAYER_URL,
       /** Absent: the mesh listens on any free port. */
-      meshAddress: values.MESH_ADDRESS,
-      playerAudience: values.PLAYER_AUDIENCE,
+      meshAddress: env.MESH_ADDRESS,
+      playerAudience: env.PLAYER_AUDIENCE,
     }),
-    registerIntervalMs: values.REGISTER_INTERVAL_SECONDS,
-    failoverAfterMs: values.FAILOVER_AFTER_SECONDS,
-    movesPerSecond: values.MOVES_PER_SECOND,
-    requestTimeoutMs: values.REQUEST_TIMEOUT_SECONDS ?? values.CASSANDRA_TIMEOUT_SECONDS,
-    shutdownTimeoutMs: values.SHUTDOWN_TIMEOUT_SECONDS,
-    storage:
-      values.STORAGE === 'embedded'
-        ? { kind: values.STORAGE, dataDir: values.DATA_DIR }
-        : cassandraConfig(values),
-    rules: { policy: values.ACTIVE_SESSION_POLICY, ttlMs: values.SESSION_TTL_SECONDS },
-    placementPolicy: values.PLACEMENT_POLICY,
-    mainAcceptsSessions: values.MAIN_ACCEPTS_SESSIONS,
-    logLevel: values.LOG_LEVEL,
+    registerIntervalMs: toMs(env.REGISTER_INTERVAL_SECONDS),
+    failoverAfterMs: toMs(env.FAILOVER_AFTER_SECONDS),
+    movesPerSecond: env.MOVES_PER_SECOND,
+    requestTimeoutMs: toMs(env.REQUEST_TIMEOUT_SECONDS ?? env.CASSANDRA_TIMEOUT_SECONDS),
+    shutdownTimeoutMs: toMs(env.SHUTDOWN_TIMEOUT_SECONDS),
+    storage: env.STORAGE === 'embedded' ? { kind: env.STORAGE, dataDir: env.DATA_DIR } : cassandraConfig(env),
+    rules: { policy: env.ACTIVE_SESSION_POLICY, ttlMs: toMs(env.SESSION_TTL_SECONDS) },
+    placementPolicy: env.PLACEMENT_POLICY,
+    mainAcceptsSessions: env.MAIN_ACCEPTS_SESSIONS,
+    logLevel: env.LOG_LEVEL,
   }
 }
 
-function cassandraConfig(values: Values): CassandraConfig {
+function cassandraConfig(env: CleanEnv): CassandraConfig {
   return {
     kind: 'cassandra',
-    contactPoints: values.CASSANDRA_HOSTS,
-    keyspace: values.CASSANDRA_KEYSPACE,
-    consistency: values.CASSANDRA_CONSISTENCY,
-    serialConsistency: values.CASSANDRA_SERIAL_CONSISTENCY,
-    serialSingleDc: values.CASSANDRA_SERIAL_SINGLE_DC,
-    timeoutMs: values.CASSANDRA_TIMEOUT_SECONDS,
-    replication: values.CASSANDRA_REPLICATION,
+    contactPoints: env.CASSANDRA_HOSTS,
+    keyspace: env.CASSANDRA_KEYSPACE,
+    consistency: env.CASSANDRA_CONSISTENCY,
+    serialConsistency: env.CASSANDRA_SERIAL_CONSISTENCY,
+    serialSingleDc: env.CASSANDRA_SERIAL_SINGLE_DC,
+    timeoutMs: toMs(env.CASSANDRA_TIMEOUT_SECONDS),
+    replication: env.CASSANDRA_REPLICATION,
     ...withoutUnset({
-      username: values.CASSANDRA_USERNAME,
-      localDataCenter: values.CASSANDRA_LOCAL_DC,
-      tls: values.CASSANDRA_TLS ? tls(values) : undefined,
+      username: env.CASSANDRA_USERNAME,
+      localDataCenter: env.CASSANDRA_LOCAL_DC,
+      tls: env.CASSANDRA_TLS ? tls(env) : undefined,
     }),
   }
 }
@@ -124,19 +164,23 @@ function cassandraConfig(values: Values): CassandraConfig {
 /** With what the store needs besides: the rules of sessions and the password. */
 export function cassandraOptions(
   storage: CassandraConfig,
-  { rules }: Pick<ServerConfig, 'rules'>,
-  { cassandraPassword: password }: Secrets,
+  { rules, getSecrets }: ServerConfig,
 ): CassandraOptions {
+  const password = getSecrets().cassandraPassword
   return { ...storage, rules, ...(password !== undefined && { password }) }
 }
 
-function tls(values: Values): TlsOptions {
+function tls(env: CleanEnv): TlsOptions {
   return withoutUnset({
-    caFile: values.CASSANDRA_TLS_CA_FILE,
-    certFile: values.CASSANDRA_TLS_CERT_FILE,
-    keyFile: values.CASSANDRA_TLS_KEY_FILE,
-    serverName: values.CASSANDRA_TLS_SERVER_NAME,
+    caFile: env.CASSANDRA_TLS_CA_FILE,
+    certFile: env.CASSANDRA_TLS_CERT_FILE,
+    keyFile: env.CASSANDRA_TLS_KEY_FILE,
+    serverName: env.CASSANDRA_TLS_SERVER_NAME,
   })
+}
+
+function toMs(seconds: number): number {
+  return Math.round(seconds * 1000)
 }
 
 type Present<T> = { readonly [K in keyof T]?: Exclude<T[K], undefined> }

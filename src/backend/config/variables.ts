@@ -1,312 +1,231 @@
+import { type CleanedEnv, str } from 'envalid'
 import { LOG_LEVELS } from '../../base/logger-port.ts'
 import { PLACEMENT_POLICY_NAMES } from '../regions/placement/policies.ts'
-import { contactPoints, keyspace, replication } from './cassandra-values.ts'
 import { DEFAULT_INSTANCE, MAX_CAPACITY } from '../regions/region.ts'
-import {
-  MAX_PORT,
-  host,
-  hosts,
-  instanceId,
-  location,
-  oneOf,
-  peerAddress,
-  playerKey,
-  regionName,
-  regionToken,
-  seconds,
-  serverUrl,
-  text,
-  trueOrFalse,
-  whole,
-} from '../../platform/config/parsers.ts'
 import { SESSION_POLICIES } from '../sessions/session.ts'
 import { CONSISTENCIES } from '../storage/cassandra/options.ts'
-import type { Setting, SettingValues } from '../../platform/config/settings.ts'
+import {
+  bool,
+  contactPoints,
+  host,
+  hostAndPort,
+  hosts,
+  instanceId,
+  integer,
+  keyspace,
+  location,
+  oneOf,
+  playerKey,
+  port,
+  regionName,
+  regionToken,
+  replication,
+  seconds,
+  url,
+} from './validators.ts'
 
-const STORAGES = ['cassandra', 'embedded'] as const
-const SHORTEST_TIME_S = 0.1
-const LONGEST_INTERVAL_S = 3600
-const LONGEST_TIMEOUT_S = 300
-const SHORTEST_TTL_S = 1
-const SHORTEST_FAILOVER_S = 1
-const LONGEST_FAILOVER_S = 7 * 24 * 3600
-const MAX_MOVES_PER_SECOND = 10_000
-const LONGEST_TTL_S = 30 * 24 * 3600
+// These envalid specs also generate `.env.example` and the tables in `docs/configuration*.md`: see
+// `scripts/config-docs.ts`. If an optional variable has a fallback, end its `desc` with "Default: ...".
 
-/** A variable of the environment. `scripts/config-docs.ru.ts` has `about` and `whenUnset` in Russian. */
-export interface Variable extends Setting {
-  /** The servers that read it. */
-  readonly scope: 'every' | 'main' | 'regional' | 'embedded' | 'cassandra'
-  /** What happens without the variable, if there is no default value. */
-  readonly whenUnset?: string
+export const DEFAULT_DATA_DIR = './data'
+
+const HOUR_SECONDS = 3600
+const DAY_SECONDS = 24 * HOUR_SECONDS
+
+const timeout = seconds({ min: 0.1, max: 300 })
+const heartbeatInterval = seconds({ min: 0.1, max: HOUR_SECONDS })
+const failoverDelay = seconds({ min: 1, max: 7 * DAY_SECONDS, allowZero: true })
+const sessionTtl = seconds({ min: 1, max: 30 * DAY_SECONDS, allowZero: true })
+const capacity = integer({ min: 1, max: MAX_CAPACITY })
+const moveRate = integer({ min: 1, max: 10_000 })
+
+const STORED_WITH_DATA =
+  'This setting is stored with the data. A server with a different value exits and prints the command that changes the stored one.'
+
+const common = {
+  HOST: host({ default: '0.0.0.0', desc: 'Address to listen on.' }),
+  PORT: port({ default: 8080, desc: 'Port to listen on. Use 0 for any free port.' }),
+  ALLOWED_HOSTS: hosts({
+    default: undefined,
+    desc: 'Comma-separated domain names that this server accepts in the Host header, such as `game.example,main.default.svc`. Other names get a 421 response. IP addresses, names without a dot, and the hosts in PUBLIC_URL and PLAYER_URL are always allowed.',
+  }),
+  REGION: regionName({
+    default: undefined,
+    desc: "Name of this server's region: 1 to 32 characters from `a-z`, `0-9` and `-`. The name `main` is reserved for the main server. Default: `main` on the main server; required on a regional server",
+  }),
+  IS_MAIN: bool({
+    default: undefined,
+    desc: 'Whether this is the main server: `true` or `false`. Default: `true` unless MAIN_SERVER_URL is set',
+  }),
+  INSTANCE_ID: instanceId({
+    default: DEFAULT_INSTANCE,
+    desc: 'Identifies this server when its region has more than one.',
+  }),
+  MESH_ADDRESS: hostAndPort({
+    default: undefined,
+    desc: "Address (`host:port`) where other servers reach this one over the mesh, which they use to detect failures quickly. Set it only if there is a firewall or NAT between servers. Default: HOST or this machine's first address, with any free port",
+  }),
+  FAILOVER_AFTER_SECONDS: failoverDelay({
+    default: 300,
+    desc: 'How long a region must be unavailable before its sessions move to other regions. With 0, a session moves only when its player starts again.',
+  }),
+  MOVES_PER_SECOND: moveRate({
+    default: 100,
+    desc: 'Maximum number of sessions per second that this server moves out of draining or unavailable regions.',
+  }),
+  REQUEST_TIMEOUT_SECONDS: timeout({
+    default: undefined,
+    desc: 'Time limit for handling a request, including forwarding. Default: CASSANDRA_TIMEOUT_SECONDS',
+  }),
+  SHUTDOWN_TIMEOUT_SECONDS: timeout({
+    default: 10,
+    desc: 'How long the server waits for in-flight requests after SIGTERM or Ctrl-C.',
+  }),
+  PLAYER_KEY: playerKey({
+    default: undefined,
+    desc: "Key that verifies player tokens (JWT): either your login service's HS256 secret (use `new,old` during a rotation) or the `https://` URL of its public keys (JWKS). Setting it turns on authentication for the whole cluster. Default: no authentication",
+  }),
+  PLAYER_AUDIENCE: str({
+    default: undefined,
+    desc: 'Audience (`aud`) that player tokens must have. Required if PLAYER_KEY is a URL.',
+  }),
+  AUTH: oneOf(['required'])({
+    default: undefined,
+    desc: 'If set to `required`, the server does not start without PLAYER_KEY. Use it in production so that a typo cannot turn off authentication.',
+  }),
+  ACTIVE_SESSION_POLICY: oneOf(SESSION_POLICIES)({
+    default: 'resume',
+    desc: `What happens when a user with an active session starts another: \`resume\` returns the existing session, \`reject\` responds with 409, \`replace\` ends the existing session, and \`allow\` keeps both. ${STORED_WITH_DATA}`,
+  }),
+  SESSION_TTL_SECONDS: sessionTtl({
+    default: 0,
+    desc: `How long a session lasts without a heartbeat from the player. With 0, sessions never expire. ${STORED_WITH_DATA}`,
+  }),
+  LOG_LEVEL: oneOf(LOG_LEVELS)({
+    default: 'info',
+    desc: 'Minimum log level: `debug`, `info`, `warn` or `error`.',
+  }),
+  STORAGE: oneOf(['cassandra', 'embedded'])({
+    default: 'cassandra',
+    desc: 'Where sessions are stored: `cassandra`, or `embedded` (LMDB files, for servers on a single machine).',
+  }),
 }
 
-/**
- * Every variable that a server reads, in the order of the documentation. Validation, `.env.example` and the tables of
- * `docs/configuration*.md` are made from this table (`npm run docs:config` writes them).
- */
-export const variables = {
-  HOST: { scope: 'every', parse: host, default: '0.0.0.0', about: 'Address to listen on' },
-  PORT: {
-    scope: 'every',
-    parse: whole(0, MAX_PORT),
-    default: '8080',
-    about: 'Port to listen on (0: any free one)',
-  },
-  ALLOWED_HOSTS: {
-    scope: 'every',
-    parse: hosts,
-    about:
-      'Names with a dot by which this server is called, separated by commas: `game.example,main.default.svc`; requests for other names are refused (421). Addresses, names without a dot and the hosts of PUBLIC_URL and PLAYER_URL always work',
-  },
-  REGION: {
-    scope: 'every',
-    parse: regionName,
-    whenUnset: '`main` on main; required on a regional server',
-    about: "Name of this server's region: 1-32 of `a-z`, `0-9`, `-`; `main` is kept for main",
-  },
-  IS_MAIN: {
-    scope: 'every',
-    parse: trueOrFalse,
-    whenUnset: '`true` when MAIN_SERVER_URL is unset, else `false`',
-    about: 'Whether this is the main server: `true` or `false`',
-  },
-  INSTANCE_ID: {
-    scope: 'every',
-    parse: instanceId,
-    default: DEFAULT_INSTANCE,
-    about: 'Tells several servers of one region apart',
-  },
-  PLACEMENT_POLICY: {
-    scope: 'main',
-    parse: oneOf(PLACEMENT_POLICY_NAMES),
+const main = {
+  PLACEMENT_POLICY: oneOf(PLACEMENT_POLICY_NAMES)({
     default: 'first',
-    about:
-      'Where a start goes whose preferred region is absent or unavailable: `first` available region by name, `round-robin`, the nearest by `latency` or `geo`, the emptiest by `load`, that of the last session by `history`, or `balanced`, which weighs all of these',
-  },
-  MAIN_ACCEPTS_SESSIONS: {
-    scope: 'main',
-    parse: trueOrFalse,
-    default: 'true',
-    about: 'Whether main runs a session itself when no region can take it',
-  },
-  MAIN_SERVER_URL: {
-    scope: 'regional',
-    parse: serverUrl,
-    whenUnset: 'none; required on a regional server',
-    about: 'Address of the main server',
-  },
-  PUBLIC_URL: {
-    scope: 'regional',
-    parse: serverUrl,
-    whenUnset:
-      'that of HOST if it is a single address, else `http://localhost:PORT` when main is on this machine, else the address that reaches main',
-    about: 'Address under which main reaches this server',
-  },
-  PLAYER_URL: {
-    scope: 'regional',
-    parse: serverUrl,
-    whenUnset: 'players reach the region through main only',
-    about: 'Address under which players reach this server, such as `https://eu.game.example`',
-  },
-  REGISTER_INTERVAL_SECONDS: {
-    scope: 'regional',
-    parse: seconds(SHORTEST_TIME_S, LONGEST_INTERVAL_S),
-    default: '30',
-    about: 'Time between two registrations (heartbeats); three missed ones make the region unavailable',
-  },
-  REGION_CAPACITY: {
-    scope: 'regional',
-    parse: whole(1, MAX_CAPACITY),
-    whenUnset: 'no limit',
-    about:
-      'Active sessions that this server takes. The capacities of a region add up; once they are used up, main places sessions elsewhere',
-  },
-  REGION_LOCATION: {
-    scope: 'regional',
-    parse: location,
-    whenUnset: 'unknown',
-    about:
-      'Where the region is, as latitude and longitude: `50.1,8.7`. The policies `latency`, `geo` and `balanced` use it',
-  },
-  MESH_ADDRESS: {
-    scope: 'every',
-    parse: peerAddress,
-    whenUnset: 'HOST, or the first address of this machine, and any free port',
-    about:
-      'Address (`host:port`) at which the other servers reach this one in the mesh, by which they notice failures at once; needed only if a firewall or NAT lies between them',
-  },
-  FAILOVER_AFTER_SECONDS: {
-    scope: 'every',
-    parse: seconds(SHORTEST_FAILOVER_S, LONGEST_FAILOVER_S, true),
-    default: '300',
-    about:
-      'When all servers of a region have been away for so long, its sessions move to other regions; 0: only when their players start again',
-  },
-  MOVES_PER_SECOND: {
-    scope: 'every',
-    parse: whole(1, MAX_MOVES_PER_SECOND),
-    default: '100',
-    about: 'Sessions that this server moves out of drained and failed regions in a second, at most',
-  },
-  REQUEST_TIMEOUT_SECONDS: {
-    scope: 'every',
-    parse: seconds(SHORTEST_TIME_S, LONGEST_TIMEOUT_S),
-    whenUnset: 'CASSANDRA_TIMEOUT_SECONDS',
-    about: 'Time within which every request is answered, forwarding included',
-  },
-  SHUTDOWN_TIMEOUT_SECONDS: {
-    scope: 'every',
-    parse: seconds(SHORTEST_TIME_S, LONGEST_TIMEOUT_S),
-    default: '10',
-    about: 'Time that a stop (SIGTERM, Ctrl-C) may take to finish what is under way',
-  },
-  PLAYER_KEY: {
-    scope: 'every',
-    parse: playerKey,
-    secret: true,
-    whenUnset: 'the server is open to everyone who reaches it',
-    about:
-      "How players' tokens (JWT) are checked: the secret that your login service signs them with (HS256; `new,old` while you change it), or the `https://` address of its public keys (JWKS). Protects the whole cluster",
-  },
-  REGION_TOKEN: {
-    scope: 'regional',
-    parse: regionToken,
-    secret: true,
-    whenUnset: 'the server shares its store with main',
-    about:
-      'Needed by a region with a store of its own: the text that `gamemesh token --region NAME` prints at main',
-  },
-  PLAYER_AUDIENCE: {
-    scope: 'every',
-    parse: text,
-    about: "Audience (`aud`) that players' tokens must have; required if PLAYER_KEY is an address",
-  },
-  AUTH: {
-    scope: 'every',
-    parse: oneOf(['required']),
-    about:
-      '`required`: the server does not start without PLAYER_KEY. Set it in production, against typing errors',
-  },
-  ACTIVE_SESSION_POLICY: {
-    scope: 'every',
-    parse: oneOf(SESSION_POLICIES),
-    default: 'resume',
-    about:
-      'A start of a user who has an active session: `resume` gives that session, `reject` refuses (409), `replace` ends the old one, `allow` lets users have several; kept with the data; a server with other rules does not start and prints the command that changes them',
-  },
-  SESSION_TTL_SECONDS: {
-    scope: 'every',
-    parse: seconds(SHORTEST_TTL_S, LONGEST_TTL_S, true),
-    default: '0',
-    about:
-      'Time without a heartbeat of the player after which a session expires; 0: sessions end only by an exit; kept with the data; a server with other rules does not start and prints the command that changes them',
-  },
-  LOG_LEVEL: {
-    scope: 'every',
-    parse: oneOf(LOG_LEVELS),
-    default: 'info',
-    about: 'Least severe log lines that are written: `debug`, `info`, `warn` or `error`',
-  },
-  STORAGE: {
-    scope: 'every',
-    parse: oneOf(STORAGES),
-    default: 'cassandra',
-    about: 'Where sessions are kept: `cassandra`, or `embedded` (LMDB files, for the servers of one machine)',
-  },
-  DATA_DIR: {
-    scope: 'embedded',
-    parse: text,
-    default: './data',
-    about: 'Folder of the embedded store; the servers of one machine share it',
-  },
-  CASSANDRA_HOSTS: {
-    scope: 'cassandra',
-    parse: contactPoints,
-    default: 'localhost:9042',
-    about: 'Hosts to connect to first, separated by commas; port 9042 may be left out',
-  },
-  CASSANDRA_KEYSPACE: {
-    scope: 'cassandra',
-    parse: keyspace,
-    default: 'game_backend',
-    about: 'Keyspace; created with its tables when it does not exist',
-  },
-  CASSANDRA_USERNAME: { scope: 'cassandra', parse: text, about: 'User name, if Cassandra asks for one' },
-  CASSANDRA_PASSWORD: {
-    scope: 'cassandra',
-    parse: text,
-    secret: true,
-    about: 'Password of that user; never logged',
-  },
-  CASSANDRA_CONSISTENCY: {
-    scope: 'cassandra',
-    parse: oneOf(CONSISTENCIES),
-    default: 'QUORUM',
-    about: `Consistency of reads and writes: ${CONSISTENCIES.join(', ')}. Below \`LOCAL_QUORUM\` it counts for look-ups by session id only; everything else then uses \`LOCAL_QUORUM\` or more, so that no answered session is lost`,
-  },
-  CASSANDRA_TIMEOUT_SECONDS: {
-    scope: 'cassandra',
-    parse: seconds(SHORTEST_TIME_S, LONGEST_TIMEOUT_S),
-    default: '5',
-    about: 'Time that one query may take',
-  },
-  CASSANDRA_LOCAL_DC: {
-    scope: 'cassandra',
-    parse: text,
-    whenUnset: 'that of the first host that answers',
-    about: 'Data centre that is asked first',
-  },
-  CASSANDRA_REPLICATION: {
-    scope: 'cassandra',
-    parse: replication,
-    default: 'SimpleStrategy:1',
-    about:
-      'Replication of a keyspace that is created: `SimpleStrategy:3`, `NetworkTopologyStrategy:eu=3,us=3` or the CQL map',
-  },
-  CASSANDRA_SERIAL_CONSISTENCY: {
-    scope: 'cassandra',
-    parse: oneOf(['SERIAL', 'LOCAL_SERIAL']),
-    default: 'SERIAL',
-    about:
-      'Consistency of conditional writes: `SERIAL`, or `LOCAL_SERIAL` when the keyspace is in one data centre only',
-  },
-  CASSANDRA_SERIAL_SINGLE_DC: {
-    scope: 'cassandra',
-    parse: trueOrFalse,
-    default: 'false',
-    about:
-      '`true` allows `LOCAL_SERIAL` with several data centres: you vouch that servers write through one only, else users get two active sessions',
-  },
-  CASSANDRA_TLS: {
-    scope: 'cassandra',
-    parse: trueOrFalse,
-    default: 'false',
-    about: "Connect by TLS; the hosts' certificates are verified",
-  },
-  CASSANDRA_TLS_CA_FILE: {
-    scope: 'cassandra',
-    parse: text,
-    whenUnset: "Node's own certificate authorities",
-    about: "PEM file of the authorities that signed the hosts' certificates",
-  },
-  CASSANDRA_TLS_CERT_FILE: {
-    scope: 'cassandra',
-    parse: text,
-    about: "PEM file of this server's certificate, if Cassandra asks for one",
-  },
-  CASSANDRA_TLS_KEY_FILE: {
-    scope: 'cassandra',
-    parse: text,
-    about: 'PEM file of the key of that certificate',
-  },
-  CASSANDRA_TLS_SERVER_NAME: {
-    scope: 'cassandra',
-    parse: host,
-    whenUnset: 'the host that is connected to',
-    about: "Name that the hosts' certificates must hold",
-  },
-} satisfies Readonly<Record<string, Variable>>
+    desc: "How to choose a region when the player has no preferred region or it is unavailable: `first` (by name), `round-robin`, `latency` or `geo` (nearest), `load` (least loaded), `history` (region of the player's last session), or `balanced` (weighs latency, load and history).",
+  }),
+  MAIN_ACCEPTS_SESSIONS: bool({
+    default: true,
+    desc: 'Whether the main server hosts a session itself when no region can accept it.',
+  }),
+}
 
-export type Values = SettingValues<typeof variables>
+const regional = {
+  MAIN_SERVER_URL: url({
+    default: undefined,
+    desc: 'URL of the main server. Default: none; required on a regional server',
+  }),
+  PUBLIC_URL: url({
+    default: undefined,
+    desc: 'URL where the main server reaches this server. Default: HOST if it is a specific address, `http://localhost:PORT` if the main server is on this machine, and otherwise the local address used to connect to the main server',
+  }),
+  PLAYER_URL: url({
+    default: undefined,
+    desc: 'URL where players reach this server, such as `https://eu.game.example`. Default: players connect through the main server',
+  }),
+  REGISTER_INTERVAL_SECONDS: heartbeatInterval({
+    default: 30,
+    desc: 'Interval between heartbeats to the main server. A server that misses three is marked unavailable.',
+  }),
+  REGION_CAPACITY: capacity({
+    default: undefined,
+    desc: "Number of active sessions that this server adds to its region's capacity. When the region is full, the main server places sessions elsewhere. Default: no limit",
+  }),
+  REGION_LOCATION: location({
+    default: undefined,
+    desc: 'Latitude and longitude of the region, such as `50.1,8.7`. Used by the `latency`, `geo` and `balanced` policies. Default: unknown',
+  }),
+  REGION_TOKEN: regionToken({
+    default: undefined,
+    desc: "Credentials for a region that has its own store. To get them, run `gamemesh token --region NAME` on the main server. Default: not needed if the region shares the main server's store",
+  }),
+}
+
+const embedded = {
+  DATA_DIR: str({
+    default: DEFAULT_DATA_DIR,
+    desc: 'Directory of the embedded store, shared by all servers on the machine.',
+  }),
+}
+
+const cassandra = {
+  CASSANDRA_HOSTS: contactPoints({
+    default: ['localhost:9042'],
+    desc: 'Comma-separated contact points. The port defaults to 9042.',
+  }),
+  CASSANDRA_KEYSPACE: keyspace({
+    default: 'game_backend',
+    desc: 'Keyspace name. The server creates the keyspace and its tables if they do not exist.',
+  }),
+  CASSANDRA_USERNAME: str({ default: undefined, desc: 'Username, if Cassandra requires authentication.' }),
+  CASSANDRA_PASSWORD: str({
+    default: undefined,
+    desc: 'Password for CASSANDRA_USERNAME. It is never logged.',
+  }),
+  CASSANDRA_CONSISTENCY: oneOf(CONSISTENCIES)({
+    default: 'QUORUM',
+    desc: `Consistency level for reads and writes: ${CONSISTENCIES.join(', ')}. Levels below \`LOCAL_QUORUM\` apply only to lookups by session ID. All other queries use at least \`LOCAL_QUORUM\`, so that an acknowledged session is never lost.`,
+  }),
+  CASSANDRA_TIMEOUT_SECONDS: timeout({ default: 5, desc: 'Time limit for one query.' }),
+  CASSANDRA_LOCAL_DC: str({
+    default: undefined,
+    desc: 'Data center to query first. Default: the data center of the first host that responds',
+  }),
+  CASSANDRA_REPLICATION: replication({
+    default: { class: 'SimpleStrategy', replication_factor: 1 },
+    example: 'SimpleStrategy:1',
+    desc: 'Replication for a new keyspace: `SimpleStrategy:3`, `NetworkTopologyStrategy:eu=3,us=3` or a CQL map.',
+  }),
+  CASSANDRA_SERIAL_CONSISTENCY: oneOf(['SERIAL', 'LOCAL_SERIAL'])({
+    default: 'SERIAL',
+    desc: 'Consistency level for conditional writes: `SERIAL`, or `LOCAL_SERIAL` if the keyspace is in a single data center.',
+  }),
+  CASSANDRA_SERIAL_SINGLE_DC: bool({
+    default: false,
+    desc: 'Allows `LOCAL_SERIAL` with multiple data centers. Set it to `true` only if all servers write through the same data center; otherwise a user can end up with two active sessions.',
+  }),
+  CASSANDRA_TLS: bool({ default: false, desc: 'Whether to connect over TLS and verify host certificates.' }),
+  CASSANDRA_TLS_CA_FILE: str({
+    default: undefined,
+    desc: "PEM file with the certificate authorities that signed the host certificates. Default: Node's built-in certificate authorities",
+  }),
+  CASSANDRA_TLS_CERT_FILE: str({
+    default: undefined,
+    desc: 'PEM file with the client certificate, if Cassandra requires one.',
+  }),
+  CASSANDRA_TLS_KEY_FILE: str({
+    default: undefined,
+    desc: 'PEM file with the private key of the client certificate.',
+  }),
+  CASSANDRA_TLS_SERVER_NAME: host({
+    default: undefined,
+    desc: 'Name that host certificates must match. Default: the host being connected to',
+  }),
+}
+
+/** The variables, grouped by the role or store that they apply to. */
+export const variableGroups = { common, main, regional, embedded, cassandra }
+
+export const variables = { ...common, ...main, ...regional, ...embedded, ...cassandra }
+
 export type VariableName = keyof typeof variables
+export type CleanEnv = Pick<CleanedEnv<typeof variables>, VariableName>
+
+/** These values are never printed, and whitespace around them is significant. */
+export const SECRET_VARIABLES: ReadonlySet<string> = new Set<VariableName>([
+  'PLAYER_KEY',
+  'REGION_TOKEN',
+  'CASSANDRA_PASSWORD',
+])

@@ -1,6 +1,6 @@
 import { errorMessage } from '../../base/errors.ts'
 import { isSet, type ReadEnvironment, readEnvironment } from '../../platform/config/env.ts'
-import { inOrderOfVariables, loadServerConfig } from '../../backend/config/server-config.ts'
+import { inOrderOfVariables, tryLoadConfig } from '../../backend/config/server-config.ts'
 import { version } from '../../platform/version.ts'
 import { text, whole } from '../../platform/config/parsers.ts'
 import { type Command, runCommand } from '../flags.ts'
@@ -58,7 +58,7 @@ export async function runLocalServers(
   const badPort = portProblems(environment, options)
   // With the default port instead of a bad one, so that what else is wrong is listed too.
   const local = localServers(badPort.length > 0 ? { ...environment, PORT: '' } : environment, options)
-  const loaded = local.servers.map((server) => loadServerConfig(server.environment))
+  const loaded = local.servers.map((server) => tryLoadConfig(server.environment))
   const wrong = loaded.find((result) => !result.ok)
   if (wrong || badPort.length > 0 || badLines.length > 0) {
     const problems = [...badPort, ...blameHost(wrong?.problems ?? [], local.host)]

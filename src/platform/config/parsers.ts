@@ -1,17 +1,12 @@
 import { isIP } from 'node:net'
 import { InexactNumberError, type Json, parseJson } from '../../base/exact-json.ts'
-import { REGION_TOKEN } from '../../backend/auth/cluster-credentials.ts'
 import { parseAddress } from '../../mesh/transport/addresses.ts'
 import { isName } from '../../mesh/wire/text.ts'
-import { type Location, parseLocation } from '../../backend/regions/location.ts'
-import { isRegionName } from '../../backend/regions/region.ts'
 
 /** Turns the text of a setting into its value. Throws an `Error` that says what is allowed. */
 export type Parser<T> = (text: string) => T
 
 export const MAX_PORT = 65_535
-const MAX_INSTANCE_LENGTH = 64
-const INSTANCE_ID = /^[A-Za-z0-9._-]+$/
 const MAX_HOST_NAME_LENGTH = 253
 const HOST_LABEL = /^(?!-)[A-Za-z0-9_-]{1,63}(?<!-)$/
 
@@ -68,38 +63,12 @@ export const host: Parser<string> = (value) => {
   throw new Error(`${quoted(value)} is not a host name or an IP address (IPv6 without brackets)`)
 }
 
-const MAX_HOSTS = 64
-
-export const hosts: Parser<readonly string[]> = (value) => {
-  const names = value.split(',').map((name) => host(name.trim()))
-  if (names.length <= MAX_HOSTS) return names
-  throw new Error(`${names.length} host names are too many; ${MAX_HOSTS} at most`)
-}
-
 /** No top-level domain is a number, so a name that ends in one is an IPv4 address with a mistake in it. */
 function isHostName(value: string): boolean {
   const labels = value.replace(/\.$/, '').split('.')
   const endsInNumber = /^\d+$/.test(labels.at(-1) ?? '')
   return (
     value.length <= MAX_HOST_NAME_LENGTH && !endsInNumber && labels.every((label) => HOST_LABEL.test(label))
-  )
-}
-
-export const regionName: Parser<string> = (value) => {
-  if (isRegionName(value)) return value
-  throw new Error(`${quoted(value)} is not a region name: 1 to 32 of a-z, 0-9 and "-"`)
-}
-
-export const location: Parser<Location> = (value) => {
-  const place = parseLocation(value)
-  if (place) return place
-  throw new Error(`${quoted(value)} is not a latitude and a longitude in degrees, such as 50.1,8.7`)
-}
-
-export const instanceId: Parser<string> = (value) => {
-  if (INSTANCE_ID.test(value) && value.length <= MAX_INSTANCE_LENGTH) return value
-  throw new Error(
-    `${quoted(value)} is not an instance id: 1 to ${MAX_INSTANCE_LENGTH} of A-Z, a-z, 0-9, ".", "_" and "-"`,
   )
 }
 
@@ -115,37 +84,6 @@ export const serverUrl: Parser<string> = (value) => {
     throw new Error(`${quoted(value)} must not have a query ("?") or a fragment ("#")`)
   }
   return (url.origin + url.pathname).replace(/\/+$/, '')
-}
-
-export const regionToken: Parser<string> = (value) => {
-  if (REGION_TOKEN.test(value)) return value
-  throw new Error('is not a text that `gamemesh token --region NAME` has printed')
-}
-
-/** HS256 needs a key as long as its hash (RFC 7518, 3.2). */
-const MIN_SECRET_LENGTH = 32
-
-export type PlayerKey =
-  | { readonly kind: 'secrets'; readonly secrets: readonly string[] }
-  | { readonly kind: 'address'; readonly address: string }
-
-/** Also a mistyped one: as a secret, it would let everyone who knows it sign tokens. */
-const ADDRESS_OF_KEYS = /^https?:|:\/\/|\/\.well-known\//i
-
-/** The value is secret, so no message shows it. */
-export const playerKey: Parser<PlayerKey> = (value) => {
-  if (ADDRESS_OF_KEYS.test(value)) {
-    const url = URL.parse(value)
-    if (url?.protocol === 'https:' || (url?.protocol === 'http:' && isLoopback(url.hostname)))
-      return { kind: 'address', address: url.href }
-    throw new Error('the address of public keys must begin with https://')
-  }
-  const secrets = value.split(',')
-  if (secrets.length <= 2 && secrets.every((secret) => secret.length >= MIN_SECRET_LENGTH))
-    return { kind: 'secrets', secrets }
-  throw new Error(
-    `must be a secret of at least ${MIN_SECRET_LENGTH} characters, two of them with a comma between, or an https:// address`,
-  )
 }
 
 const LOOPBACK = /^(localhost|(::ffff:)?127\.\d+\.\d+\.\d+|::1|\[::1\])$/

@@ -19,8 +19,6 @@ export interface Setting {
   readonly optional?: true
   /** Other names for the same, such as earlier ones. */
   readonly aliases?: readonly string[]
-  /** Spaces around the text are part of it, and no document or message shows it. */
-  readonly secret?: true
 }
 
 export type Settings = Readonly<Record<string, Setting>>
@@ -85,14 +83,14 @@ export function readSettings<S extends Settings>(settings: S, texts: SettingText
 export function environmentTexts(
   settings: Settings,
   environment: Environment,
-  variableOf: (name: string) => string = (name) => name,
+  variableOf: (name: string) => string,
 ): SettingTexts {
   const texts = new Map<string, readonly SettingText[]>()
-  for (const [name, { aliases = [], secret }] of Object.entries(settings)) {
+  for (const [name, { aliases = [] }] of Object.entries(settings)) {
     const where = [name, ...aliases].map(variableOf).find((variable) => isSet(environment, variable))
     if (where === undefined) continue
     const value = environment[where] ?? ''
-    texts.set(name, [{ text: secret ? value : value.trim(), where }])
+    texts.set(name, [{ text: value.trim(), where }])
   }
   return texts
 }

@@ -42,7 +42,7 @@ describe('documents made from the table of variables ("npm run docs:config" writ
   })
 
   it('[CFG-14] each variable is described in both languages', () => {
-    for (const { about } of Object.values(variables)) expect(about).toMatch(/^[\x20-\x7e]+$/)
+    for (const { desc } of Object.values(variables)) expect(desc).toMatch(/^[\x20-\x7e]+$/)
     for (const { about } of Object.values(RUSSIAN)) expect(about).toMatch(/[а-я]/)
   })
 

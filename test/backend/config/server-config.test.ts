@@ -1,11 +1,12 @@
+import { execFile } from 'node:child_process'
+import { inspect, promisify } from 'node:util'
 import { describe, expect, it } from '@jest/globals'
-import { loadServerConfig } from '../../../src/backend/config/server-config.ts'
+import { ConfigError, loadConfig, tryLoadConfig } from '../../../src/backend/config/server-config.ts'
 import { cassandraOf, loaded, problemsOf } from './support.ts'
 
 describe('configuration of a server', () => {
   it('[CFG-1] an empty environment describes a main server on Cassandra with the documented defaults', () => {
     expect(loaded({})).toEqual({
-      ok: true,
       secrets: {},
       config: {
         role: 'main',
@@ -136,25 +137,57 @@ describe('configuration of a server', () => {
     expect(Object.keys(problems)).toEqual([
       'PORT',
       'REGION',
-      'MAIN_SERVER_URL',
-      'REGISTER_INTERVAL_SECONDS',
       'LOG_LEVEL',
       'STORAGE',
+      'MAIN_SERVER_URL',
+      'REGISTER_INTERVAL_SECONDS',
       'CASSANDRA_PASSWORD',
     ])
     expect(problems['PORT']).toBe('"abc" is not a whole number from 0 to 65535')
   })
 
+  it('[CFG-16] loadConfig throws one error that lists every problem', () => {
+    const load = () => loadConfig({ PORT: 'abc', AUTH: 'required', CASSANDRA_TLS: 'maybe' })
+    expect(load).toThrow(ConfigError)
+    expect(load).toThrow(
+      /^Invalid environment variables:\n  PORT: .+\n  PLAYER_KEY: .+\n  CASSANDRA_TLS: .+$/,
+    )
+  })
+
+  it('[CFG-16] loadConfig ignores process.env, prints nothing and does not exit', async () => {
+    const module = new URL('../../../src/backend/config/server-config.ts', import.meta.url)
+    const script = `
+      const { loadConfig } = await import(${JSON.stringify(module)})
+      try { loadConfig({ PORT: 'abc' }) } catch {}
+      console.log(loadConfig({}).host)`
+    const output = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', script], {
+      env: { HOST: '127.0.0.1' },
+    })
+    expect(output).toEqual({ stdout: '0.0.0.0\n', stderr: '' })
+  })
+
   it('[CFG-3] a variable is reported once, by what is wrong with it itself', () => {
-    const result = loadServerConfig({ IS_MAIN: 'false', REGION: 'EU', MAIN_SERVER_URL: 'main:8080' })
+    const result = tryLoadConfig({ IS_MAIN: 'false', REGION: 'EU', MAIN_SERVER_URL: 'main:8080' })
     expect(result.ok ? [] : result.problems.map(({ where }) => where)).toEqual(['REGION', 'MAIN_SERVER_URL'])
   })
 
   it('[CFG-4] the password is in the secrets only, and no message repeats a secret', () => {
-    const { config } = loaded({ CASSANDRA_USERNAME: 'app', CASSANDRA_PASSWORD: 'hush-hush' })
+    const tracing = {
+      OTEL_EXPORTER_OTLP_ENDPOINT: 'http://collector',
+      OTEL_EXPORTER_OTLP_HEADERS: 'key=hush-hush',
+    }
+    const config = loadConfig({
+      CASSANDRA_USERNAME: 'app',
+      CASSANDRA_PASSWORD: 'hush-hush',
+      PLAYER_KEY: 'hush-hush'.repeat(4),
+      ...tracing,
+    })
     expect(JSON.stringify(config)).not.toContain('hush-hush')
+    expect(inspect(config, { depth: null, showHidden: true })).not.toContain('hush-hush')
+    expect({ ...config, port: 0 }.getSecrets()).toMatchObject({ cassandraPassword: 'hush-hush', tracing })
     const messages = JSON.stringify([
       problemsOf({ CASSANDRA_PASSWORD: 'hush-hush' }),
+      problemsOf({ PLAYER_KEY: 'hush-hush', REGION_TOKEN: 'hush-hush' }),
       problemsOf({ CASSANDRA_HOSTS: 'app:hush-hush@db' }),
       problemsOf({ MAIN_SERVER_URL: 'http://app:hush-hush@main' }),
       problemsOf({ PUBLIC_URL: 'ftp://app:hush-hush@main' }),

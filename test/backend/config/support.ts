@@ -1,12 +1,11 @@
 import type { Environment } from '../../../src/platform/config/env.ts'
-import { loadServerConfig } from '../../../src/backend/config/server-config.ts'
-import type { CassandraConfig, Secrets, ServerConfig } from '../../../src/backend/config/server-config.ts'
+import { loadConfig, tryLoadConfig } from '../../../src/backend/config/server-config.ts'
+import type { CassandraConfig } from '../../../src/backend/config/server-config.ts'
 
-/** The configuration of an environment that must be right. */
-export function loaded(environment: Environment): { config: ServerConfig; secrets: Secrets } {
-  const result = loadServerConfig(environment)
-  if (!result.ok) throw new Error(`refused: ${JSON.stringify(result.problems)}`)
-  return result
+/** Loads a valid environment as plain data that tests can compare. */
+export function loaded(environment: Environment) {
+  const { getSecrets, ...config } = loadConfig(environment)
+  return { config, secrets: getSecrets() }
 }
 
 export function cassandraOf(environment: Environment): CassandraConfig {
@@ -17,6 +16,6 @@ export function cassandraOf(environment: Environment): CassandraConfig {
 
 /** What is wrong with an environment: variable -> message. */
 export function problemsOf(environment: Environment): Record<string, string> {
-  const result = loadServerConfig(environment)
+  const result = tryLoadConfig(environment)
   return result.ok ? {} : Object.fromEntries(result.problems.map(({ where, message }) => [where, message]))
 }

@@ -2,13 +2,13 @@ import { describe, expect, it } from '@jest/globals'
 import { resolve } from 'node:path'
 import { localServers, portProblems, blameHost } from '../../../src/cli/up/local-servers.ts'
 import { welcome } from '../../../src/cli/up/up.ts'
-import { loadServerConfig } from '../../../src/backend/config/server-config.ts'
+import { tryLoadConfig } from '../../../src/backend/config/server-config.ts'
 
 function loadConfigs(environment: Record<string, string>, choices = {}) {
   return localServers(environment, choices).servers.map((server) => {
-    const result = loadServerConfig(server.environment)
+    const result = tryLoadConfig(server.environment)
     if (!result.ok) throw new Error(JSON.stringify(result.problems))
-    return result.config
+    return { ...result.config, getSecrets: undefined }
   })
 }
 
@@ -45,7 +45,7 @@ describe('the servers of "gamemesh up"', () => {
     '[CLI-9] what is wrong with HOST=%s is told of HOST alone',
     (host) => {
       const [main] = localServers({ HOST: host, LOG_LEVEL: 'loud' }, {}).servers
-      const result = loadServerConfig(main?.environment ?? {})
+      const result = tryLoadConfig(main?.environment ?? {})
       const notices = blameHost(result.ok ? [] : result.problems, host)
       expect(notices.map(({ where }) => where)).toEqual(['HOST', 'LOG_LEVEL'])
       expect(notices[0]?.message).toContain(`"${host}"`)

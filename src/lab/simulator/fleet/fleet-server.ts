@@ -285,6 +285,7 @@ const COMMON_CONFIG = {
   movesPerSecond: 50,
   mainAcceptsSessions: true,
   logLevel: 'debug',
+  getSecrets: () => ({}),
 } as const satisfies Partial<ServerConfig>
 
 const noMetrics: Metrics = {

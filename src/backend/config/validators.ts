@@ -1,0 +1,38 @@
+import { makeExactValidator } from 'envalid'
+import * as common from '../../platform/config/parsers.ts'
+import * as cassandra from './cassandra-parsers.ts'
+import * as backend from './parsers.ts'
+
+// These replace envalid's built-in validators, which don't fit: `num` reads "5m" as 5, `port` rejects 0, `bool` is
+// case-sensitive, and `url` accepts "localhost:8080".
+export const bool = makeExactValidator(common.trueOrFalse)
+export const host = makeExactValidator(common.host)
+export const port = makeExactValidator(common.whole(0, common.MAX_PORT))
+export const url = makeExactValidator(common.serverUrl)
+
+interface Range {
+  readonly min: number
+  readonly max: number
+}
+
+export const integer = ({ min, max }: Range) => makeExactValidator(common.whole(min, max))
+
+export function seconds({ min, max, allowZero }: Range & { readonly allowZero?: boolean }) {
+  const parseToMs = common.seconds(min, max, allowZero)
+  return makeExactValidator((value) => parseToMs(value) / 1000)
+}
+
+/** Like envalid's `choices`, but case-insensitive. */
+export const oneOf = <const Name extends string>(names: readonly Name[]) =>
+  makeExactValidator(common.oneOf(names))
+
+export const hostAndPort = makeExactValidator(common.peerAddress)
+export const hosts = makeExactValidator(backend.hosts)
+export const instanceId = makeExactValidator(backend.instanceId)
+export const location = makeExactValidator(backend.location)
+export const playerKey = makeExactValidator(backend.playerKey)
+export const regionName = makeExactValidator(backend.regionName)
+export const regionToken = makeExactValidator(backend.regionToken)
+export const contactPoints = makeExactValidator(cassandra.contactPoints)
+export const keyspace = makeExactValidator(cassandra.keyspace)
+export const replication = makeExactValidator(cassandra.replication)
