@@ -30,5 +30,6 @@ EXPOSE 8080
 HEALTHCHECK --interval=5s --timeout=5s --start-period=60s --retries=3 \
   CMD ["node", "-e", "fetch('http://127.0.0.1:' + (process.env.PORT || 8080) + '/health').then((answer) => process.exit(answer.ok ? 0 : 1), () => process.exit(1))"]
 # Exec form: the server itself is process 1 and gets SIGTERM.
-ENTRYPOINT ["node", "dist/cli/main.js"]
+# The V8 flags are explained in src/cli/v8-flags.ts.
+ENTRYPOINT ["node", "--no-allocation-site-pretenuring", "--memory-reducer-delay-ms=300000", "--gc-memory-reducer-start-delay-ms=300000", "dist/cli/main.js"]
 CMD ["serve"]

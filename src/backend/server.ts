@@ -12,7 +12,6 @@ import { CONSOLE_PATH } from './api/console.ts'
 import { LIVE_FEED } from './api/live.ts'
 import { createApp } from './app.ts'
 import { type HttpServer, listen } from '../platform/http/listen.ts'
-import { collectStartupGarbage, tuneGarbageCollector } from './heap.ts'
 import { openStore } from './open-store.ts'
 import { openAccess } from './open-access.ts'
 import { meshAddresses, openMeshNode } from './mesh-node.ts'
@@ -114,9 +113,6 @@ async function openServer(
     isStopping: () => stop.requested,
   }
   const composed = compose(parts, httpPort)
-  tuneGarbageCollector()
-  // Before the first request, because it blocks the process.
-  collectStartupGarbage()
   server = await listen(createApp(composed.appDeps), {
     host: config.host,
     port: config.port,

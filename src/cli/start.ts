@@ -10,6 +10,7 @@ import { rulesCommand } from './rules.ts'
 import { EXIT_FAILED, EXIT_WRONG_INPUT, SHELL_COMMAND, reportProblems, tell } from './terminal.ts'
 import { oneServerVariables } from './up/local-servers.ts'
 import { UP, runLocalServers } from './up/up.ts'
+import { setMissingV8Flags } from './v8-flags.ts'
 
 const START = {
   ...UP,
@@ -55,6 +56,7 @@ async function runOneServer({ environment, badLines }: ReadEnvironment): Promise
     reportProblems([...(loaded.ok ? [] : loaded.problems), ...unreadable], badLines)
     return EXIT_WRONG_INPUT
   }
+  setMissingV8Flags()
   // Loaded late, so that a wrong configuration is reported before the drivers and the web framework are read from disk.
   const { runServer } = await import('../backend/server.ts')
   try {

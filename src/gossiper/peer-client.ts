@@ -1,7 +1,6 @@
-import type { ClientRequest, IncomingMessage } from 'node:http'
+import { Agent, type ClientRequest, type IncomingMessage, request as httpRequest } from 'node:http'
 import { Agent as TlsAgent, request as httpsRequest } from 'node:https'
 import type { TlsIdentity } from '../platform/http/listen.ts'
-import { Agent, request as httpRequest } from '../platform/http/node-http.ts'
 
 /** A full state of the largest board with short ids fits. */
 export const MAX_GOSSIP_BYTES = 16 * 1024 * 1024

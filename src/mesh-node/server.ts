@@ -1,11 +1,10 @@
-import type { RequestListener, Server, ServerResponse } from 'node:http'
+import { createServer, type RequestListener, type Server, type ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { ConnectionLimit } from '../platform/http/connection-limit.ts'
 import { hasBody } from '../platform/http/headers.ts'
 import { type HttpServer, listen } from '../platform/http/listen.ts'
 import { prepareRequest } from '../platform/http/prepare-request.ts'
 import type { MetricsSource } from '../platform/http/metrics-router.ts'
-import { createServer } from '../platform/http/node-http.ts'
 import {
   createMeshApp,
   createMetricsApp,

@@ -1,7 +1,7 @@
 import { constants, fstatSync, openSync, write } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { type DestinationStream, type Logger as PinoLogger, pino } from 'pino'
+import { type DestinationStream, type Logger as PinoLogger, pino, stdTimeFunctions } from 'pino'
 import type { LogFields, LogLevel, Logger } from '../base/logger-port.ts'
 
 const STDOUT = 1
@@ -107,23 +107,11 @@ function createPino(level: LogLevel, always: LogFields, out: DestinationStream):
       level,
       base: always,
       messageKey: 'message',
-      timestamp: timeField(),
+      timestamp: stdTimeFunctions.isoTime,
       formatters: { level: (label) => ({ level: label }) },
     },
     out,
   )
-}
-
-/** Under load several lines share a millisecond, and with it the text. */
-function timeField(): () => string {
-  let writtenMs = Number.NaN
-  let text = ''
-  return () => {
-    const nowMs = Date.now()
-    if (nowMs !== writtenMs) text = `,"time":"${new Date(nowMs).toISOString()}"`
-    writtenMs = nowMs
-    return text
-  }
 }
 
 function wrap(to: PinoLogger): Logger {

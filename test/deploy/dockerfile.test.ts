@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from '@jest/globals'
+import { SERVER_V8_FLAGS } from '../../src/cli/v8-flags.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8')
@@ -49,7 +50,7 @@ describe('the Dockerfile', () => {
 
   it('starts the server in exec form, so that signals reach it', () => {
     const entry: string[] = JSON.parse(one(runtime, 'ENTRYPOINT'))
-    expect(entry).toEqual(['node', 'dist/cli/main.js'])
+    expect(entry).toEqual(['node', ...SERVER_V8_FLAGS, 'dist/cli/main.js'])
     expect(JSON.parse(one(runtime, 'CMD'))).toEqual(['serve'])
     expect(existsSync(join(ROOT, 'src/cli/main.ts'))).toBe(true)
   })

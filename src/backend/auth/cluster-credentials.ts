@@ -25,16 +25,11 @@ export interface AuthenticatedClaim {
 
 const CREDENTIAL = /^(register|forward|operator|reader)-([A-Za-z0-9_-]{1,64})\.([\w-]{43})$/
 export const REGION_TOKEN = /^register-([a-z0-9-]{1,32})\.[\w-]{43},forward-\1\.[\w-]{43}$/
-/** A cluster uses two proofs per region and some operators'. Beyond this number they are computed again. */
-const MAX_REMEMBERED = 2_000
-const MAX_SECRETS = 2
 
 export type Credentials = Pick<ClusterCredentials, 'prove' | 'claimOf'>
 
 export class ClusterCredentials {
   readonly #secrets: CredentialSecrets
-  /** By secret and claim: a comparison costs less than an HMAC. */
-  readonly #macs = new Map<Uint8Array, Map<string, Buffer>>()
 
   constructor(secrets: CredentialSecrets) {
     this.#secrets = secrets
@@ -42,7 +37,7 @@ export class ClusterCredentials {
 
   prove(role: AuthenticatedRole, name: string): string {
     const claim = `${role}-${name}`
-    return `${claim}.${this.#mac(this.#secrets.proving, claim).toString('base64url')}`
+    return `${claim}.${hmac(this.#secrets.proving, claim).toString('base64url')}`
   }
 
   /** What the token proves; undefined if nothing. */
@@ -52,26 +47,14 @@ export class ClusterCredentials {
     const given = Buffer.from(mac, 'base64url')
     const excluded = role === 'operator' || role === 'reader' ? this.#secrets.serversOnly : undefined
     const isProven = this.#secrets.accepted.some(
-      (secret) => secret !== excluded && timingSafeEqual(this.#mac(secret, `${role}-${name}`), given),
+      (secret) => secret !== excluded && timingSafeEqual(hmac(secret, `${role}-${name}`), given),
     )
     return isProven ? { role, name } : undefined
   }
+}
 
-  #mac(secret: Uint8Array, claim: string): Buffer {
-    let macs = this.#macs.get(secret)
-    if (!macs) {
-      const [oldest] = this.#macs.keys()
-      if (this.#macs.size >= MAX_SECRETS && oldest) this.#macs.delete(oldest)
-      this.#macs.set(secret, (macs = new Map()))
-    }
-    let mac = macs.get(claim)
-    if (!mac) {
-      mac = createHmac('sha256', secret).update(claim).digest()
-      if (macs.size >= MAX_REMEMBERED) macs.clear()
-      macs.set(claim, mac)
-    }
-    return mac
-  }
+function hmac(secret: Uint8Array, claim: string): Buffer {
+  return createHmac('sha256', secret).update(claim).digest()
 }
 
 function isRole(text: string | undefined): text is AuthenticatedRole {

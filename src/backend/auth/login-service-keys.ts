@@ -4,8 +4,7 @@ import { errorMessage } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
-import type { TokenCheck } from './hs256.ts'
-import { type PlayerKeys, tokenCheck } from './player-tokens.ts'
+import { createTokenVerifier, type PlayerKeys, type TokenVerifier } from './player-tokens.ts'
 
 /** Fetched again after this time, in the background. */
 const FRESH_MS = 60_000
@@ -27,7 +26,7 @@ export interface LoginServiceDeps {
 
 interface LoginKey {
   readonly id: string | undefined
-  readonly check: TokenCheck
+  readonly verify: TokenVerifier
 }
 
 /** The public keys that the login service publishes as a JSON Web Key Set (RFC 7517). */
@@ -42,7 +41,7 @@ export class LoginServiceKeys implements PlayerKeys {
     this.#parts = parts
   }
 
-  checksFor(token: string): readonly TokenCheck[] | Promise<readonly TokenCheck[]> {
+  verifiersFor(token: string): readonly TokenVerifier[] | Promise<readonly TokenVerifier[]> {
     const id = keyIdOf(token)
     const ageMs = this.#parts.runtime.monotonicNowMs() - this.#refreshedAtMs
     const known = this.#fitting(id)
@@ -55,15 +54,15 @@ export class LoginServiceKeys implements PlayerKeys {
   }
 
   /** Without keys no token can be checked. A client whose token is refused gives its session up. */
-  #certainlyFitting(id: string | undefined): readonly TokenCheck[] {
+  #certainlyFitting(id: string | undefined): readonly TokenVerifier[] {
     if (!this.#keys) throw new RequestRejectedError('login_unavailable', 'no token can be checked yet')
     return this.#fitting(id)
   }
 
-  #fitting(id: string | undefined): readonly TokenCheck[] {
+  #fitting(id: string | undefined): readonly TokenVerifier[] {
     const keys = this.#keys ?? []
     const fitting = id === undefined ? keys : keys.filter((key) => key.id === id)
-    return fitting.length > MAX_TRIED ? [] : fitting.map(({ check }) => check)
+    return fitting.length > MAX_TRIED ? [] : fitting.map(({ verify }) => verify)
   }
 
   /** Never rejects: with a failed fetch the keys stay as they were. */
@@ -104,13 +103,19 @@ const keySet = z.object({ keys: z.array(z.unknown()) })
 /** Keys of kinds that are not supported, private or shared ones, and those for encryption are left out. */
 function readKeySet(text: string, audience: string | undefined): LoginKey[] {
   const { keys } = keySet.parse(JSON.parse(text))
-  return keys.slice(0, MAX_KEYS).flatMap((given) => {
+  const keyCount = Math.min(keys.length, MAX_KEYS)
+  return keys.slice(0, keyCount).flatMap((given) => {
     const key = webKey.safeParse(given).data
     if (!key || key.kty === 'oct' || (key['use'] ?? 'sig') !== 'sig') return []
     const { kid } = key
     try {
       const pem = createPublicKey({ key, format: 'jwk' }).export({ type: 'spki', format: 'pem' })
-      return [{ id: typeof kid === 'string' ? kid : undefined, check: tokenCheck(pem, audience) }]
+      return [
+        {
+          id: typeof kid === 'string' ? kid : undefined,
+          verify: createTokenVerifier(pem, { audience, keyCount }),
+        },
+      ]
     } catch {
       return []
     }

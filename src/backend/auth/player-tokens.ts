@@ -1,37 +1,31 @@
 import { type Algorithm, createSigner, createVerifier, TokenError } from 'fast-jwt'
 import { newUserId } from '../api/schemas/session.ts'
-import { MAX_TOKEN_LENGTH, type TokenCheck, withFastPath } from './hs256.ts'
 
-/** The keys of the studio's login service. */
+/** Verifies a token's signature and audience against one key and returns its claims. Throws if either is invalid. */
+export type TokenVerifier = (token: string) => unknown
+
+/** The signing keys of the studio's login service. */
 export interface PlayerKeys {
-  /** The checks to try for a token; empty when no key fits. A promise while the keys are being fetched. */
-  checksFor(token: string): readonly TokenCheck[] | Promise<readonly TokenCheck[]>
+  /** Returns a verifier for each key that may have signed the token, or a promise if the keys must be fetched first. */
+  verifiersFor(token: string): readonly TokenVerifier[] | Promise<readonly TokenVerifier[]>
 }
 
 export type TokenResult =
   | { readonly ok: true; readonly userId: string; readonly untilMs: number }
-  /** Why the token is refused, in words for its sender. */
+  /** `reason` is sent to the client. */
   | { readonly ok: false; readonly reason: string }
 
-/** Clocks of the login service and of this server may differ by so much. */
-const LEEWAY_MS = 60_000
-/** A checked token is not checked again for this time. */
-const REMEMBERED_MS = 60_000
-/** Of each of the two generations of remembered tokens. */
-const MAX_REMEMBERED = 5_000
+/** Typical tokens are 1,000 to 2,000 characters long. */
+export const MAX_TOKEN_LENGTH = 8_192
+/** The size of fast-jwt's cache, summed over all keys. */
+export const MAX_CACHED_TOKENS = 10_000
+/** Allowed clock skew between the login service and this server. */
+const CLOCK_TOLERANCE_MS = 60_000
 
-interface Remembered {
-  readonly result: TokenResult
-  readonly untilMs: number
-}
-
-/** Authenticates players by the JSON Web Tokens of the studio's login service. */
+/** Authenticates players with JSON Web Tokens issued by the studio's login service. */
 export class PlayerTokens {
   readonly #keys: PlayerKeys
   readonly #nowMs: () => number
-  /** The newer and the older generation: dropping the older one whole costs less than dropping single tokens. */
-  #recent = new Map<string, Remembered>()
-  #older = new Map<string, Remembered>()
 
   constructor(keys: PlayerKeys, wallNowMs: () => number) {
     this.#keys = keys
@@ -39,82 +33,75 @@ export class PlayerTokens {
   }
 
   check(token: string): TokenResult | Promise<TokenResult> {
-    const remembered = this.#recent.get(token) ?? this.#promote(token)
-    if (remembered && this.#nowMs() < remembered.untilMs) return remembered.result
-    if (token.length > MAX_TOKEN_LENGTH) return refused(`it has more than ${MAX_TOKEN_LENGTH} characters`)
-    const checks = this.#keys.checksFor(token)
-    return checks instanceof Promise
-      ? checks.then((fetched) => this.#checkWith(fetched, token))
-      : this.#checkWith(checks, token)
+    if (token.length > MAX_TOKEN_LENGTH) return rejected(`it is longer than ${MAX_TOKEN_LENGTH} characters`)
+    const verifiers = this.#keys.verifiersFor(token)
+    return verifiers instanceof Promise
+      ? verifiers.then((fetched) => this.#verify(token, fetched))
+      : this.#verify(token, verifiers)
   }
 
-  #checkWith(checks: readonly TokenCheck[], token: string): TokenResult {
-    let reason = 'no key of the login service fits it'
-    for (const check of checks) {
+  #verify(token: string, verifiers: readonly TokenVerifier[]): TokenResult {
+    let reason = "it does not match any of the login service's keys"
+    for (const verify of verifiers) {
       try {
-        return this.#judge(check(token), token)
+        return this.#checkClaims(verify(token))
       } catch (error) {
-        reason = error instanceof TokenError ? (REASONS[error.code] ?? 'it is malformed') : 'it is malformed'
+        reason = (error instanceof TokenError && REJECTION_REASONS[error.code]) || 'it is malformed'
       }
     }
-    return refused(reason)
+    return rejected(reason)
   }
 
-  #judge(claims: unknown, token: string): TokenResult {
+  /** Runs on every request, including cache hits, so a cached token still expires on time. */
+  #checkClaims(claims: unknown): TokenResult {
     const { exp, nbf, sub } = claims as { exp?: unknown; nbf?: unknown; sub?: unknown }
     const nowMs = this.#nowMs()
-    if (typeof exp !== 'number') return refused('it has no expiry (exp)')
-    const endMs = exp * 1000 + LEEWAY_MS
-    if (endMs <= nowMs) return refused('it has expired')
-    if (nbf !== undefined && !(typeof nbf === 'number' && nbf * 1000 - LEEWAY_MS <= nowMs))
-      return refused('it is not valid yet')
+    if (typeof exp !== 'number') return rejected('it has no expiration time (exp)')
+    const untilMs = exp * 1000 + CLOCK_TOLERANCE_MS
+    if (untilMs <= nowMs) return rejected('it has expired')
+    if (nbf !== undefined && !(typeof nbf === 'number' && nbf * 1000 - CLOCK_TOLERANCE_MS <= nowMs))
+      return rejected('it is not valid yet')
     const userId = newUserId.safeParse(sub)
-    if (!userId.success) return refused('its subject (sub) is no user_id')
-    const result = { ok: true, userId: userId.data, untilMs: endMs } as const
-    this.#remember(token, { result, untilMs: Math.min(endMs, nowMs + REMEMBERED_MS) })
-    return result
-  }
-
-  /** A token in use moves to the newer generation, so that those of new players do not evict it. */
-  #promote(token: string): Remembered | undefined {
-    const remembered = this.#older.get(token)
-    if (remembered) this.#remember(token, remembered)
-    return remembered
-  }
-
-  #remember(token: string, remembered: Remembered): void {
-    if (this.#recent.size >= MAX_REMEMBERED) {
-      this.#older = this.#recent
-      this.#recent = new Map()
-    }
-    this.#recent.set(token, remembered)
+    if (!userId.success) return rejected('its subject (sub) is not a valid user_id')
+    return { ok: true, userId: userId.data, untilMs }
   }
 }
 
-function refused(reason: string): TokenResult {
+function rejected(reason: string): TokenResult {
   return { ok: false, reason }
 }
 
-const REASONS: Readonly<Record<string, string>> = {
-  FAST_JWT_INVALID_SIGNATURE: 'its signature is wrong',
+const REJECTION_REASONS: Readonly<Record<string, string>> = {
+  FAST_JWT_INVALID_SIGNATURE: 'its signature is invalid',
   FAST_JWT_MISSING_SIGNATURE: 'it is not signed',
-  FAST_JWT_INVALID_ALGORITHM: 'it is signed by another algorithm than the key',
-  FAST_JWT_INVALID_CLAIM_VALUE: 'it is for another audience (aud)',
-  FAST_JWT_MISSING_REQUIRED_CLAIM: 'it lacks the audience (aud)',
+  FAST_JWT_INVALID_ALGORITHM: 'its algorithm does not match the key',
+  FAST_JWT_INVALID_CLAIM_VALUE: 'it has the wrong audience (aud)',
+  FAST_JWT_MISSING_REQUIRED_CLAIM: 'it has no audience (aud)',
 }
 
-/** Secrets that the login service signs with by HS256. Two of them while one is being replaced. */
+/** Verifies tokens with the login service's HS256 secrets. There are two during a key rotation. */
 export function sharedSecretKeys(secrets: readonly string[], audience: string | undefined): PlayerKeys {
-  const checks = secrets.map((secret) =>
-    withFastPath(tokenCheck(secret, audience, ['HS256']), secret, audience),
-  )
-  return { checksFor: () => checks }
+  const options: VerifierOptions = { audience, keyCount: secrets.length, algorithms: ['HS256'] }
+  const verifiers = secrets.map((secret) => createTokenVerifier(secret, options))
+  return { verifiersFor: () => verifiers }
 }
 
-/** The algorithm belongs to the key, never to the token. Expiry is judged by `PlayerTokens`, whose clock may be virtual. */
-export function tokenCheck(key: string, audience: string | undefined, algorithms?: Algorithm[]): TokenCheck {
+interface VerifierOptions {
+  readonly audience: string | undefined
+  /** The number of keys in use. Each key's cache gets an equal share of `MAX_CACHED_TOKENS`. */
+  readonly keyCount: number
+  /** By default, fast-jwt derives the allowed algorithms from the key. It never trusts the token's header. */
+  readonly algorithms?: Algorithm[]
+}
+
+export function createTokenVerifier(
+  key: string,
+  { audience, keyCount, algorithms }: VerifierOptions,
+): TokenVerifier {
   return createVerifier({
     key,
+    cache: Math.floor(MAX_CACHED_TOKENS / keyCount),
+    // `PlayerTokens` checks `exp` and `nbf` itself, because simulations give it a virtual clock.
     ignoreExpiration: true,
     ignoreNotBefore: true,
     ...(algorithms && { algorithms }),
@@ -122,10 +109,10 @@ export function tokenCheck(key: string, audience: string | undefined, algorithms
   })
 }
 
-const TRIAL_MS = 3_600_000
+const TEST_TOKEN_TTL_MS = 3_600_000
 
-/** A token as login services issue them, to try a protected cluster without one. */
+/** Signs a player token, so that developers can try a protected cluster without a login service. */
 export function signPlayerToken(key: string, userId: string, audience?: string): string {
   const claims = { sub: userId, ...(audience !== undefined && { aud: audience }) }
-  return createSigner({ key, algorithm: 'HS256', expiresIn: TRIAL_MS })(claims)
+  return createSigner({ key, algorithm: 'HS256', expiresIn: TEST_TOKEN_TTL_MS })(claims)
 }

@@ -1,13 +1,9 @@
-import { createRequire } from 'node:module'
 import { StringDecoder } from 'node:string_decoder'
-import type { Agent, Dispatcher } from 'undici'
+import { Agent, type Dispatcher } from 'undici'
 import { errorMessage, isError } from '../../base/errors.ts'
 import { RegionUnreachableError } from '../regions/errors.ts'
 import type { IncomingAnswer, OutgoingRequest, RegionClient } from '../regions/ports.ts'
 import { ADDRESS_REFUSED, allowedLookup, type Resolve } from './forbidden-addresses.ts'
-
-/** The package as a whole would also load its fetch, caches and WebSockets: 4 MB in an idle server. */
-const PooledAgent: typeof Agent = createRequire(import.meta.url)('undici/lib/dispatcher/agent.js')
 
 /** Connections to one server. Requests beyond them wait, inside their own deadlines. */
 const CONNECTIONS_PER_SERVER = 128
@@ -24,7 +20,7 @@ export class UndiciRegionClient implements RegionClient {
 
   /** Names are resolved by the system unless a test does it. */
   constructor(resolve?: Resolve) {
-    this.#agent = new PooledAgent({
+    this.#agent = new Agent({
       connections: CONNECTIONS_PER_SERVER,
       maxOrigins: MAX_SERVERS,
       pipelining: 1,

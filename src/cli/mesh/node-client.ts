@@ -1,10 +1,9 @@
-import type { ClientRequest, IncomingMessage } from 'node:http'
+import { type ClientRequest, type IncomingMessage, request } from 'node:http'
 import type { Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { parseAddress } from '../../mesh/transport/addresses.ts'
 import { HelloReader } from '../../mesh/transport/hello.ts'
 import { dial, discard, type SocketLayer } from '../../mesh/transport/socket-layer.ts'
-import { request } from '../../platform/http/node-http.ts'
 import { SHELL_COMMAND, printable } from '../terminal.ts'
 
 const CONNECT_TIMEOUT_MS = 3_000

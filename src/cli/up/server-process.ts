@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { DemoCommand } from '../../backend/console/state.ts'
 import type { FromSupervisor } from '../../backend/supervisor-link.ts'
 import type { Environment } from '../../platform/config/env.ts'
+import { SERVER_V8_FLAGS } from '../v8-flags.ts'
 import { LineSplitter } from './server-output.ts'
 
 export interface ServerProcess {
@@ -26,7 +27,7 @@ export function launchServer(
   onLine: (line: string) => void,
   onCommand: (command: DemoCommand) => void = () => {},
 ): ServerProcess {
-  const child = spawn(process.execPath, [script, ...words], {
+  const child = spawn(process.execPath, [...SERVER_V8_FLAGS, script, ...words], {
     env: { ...environment },
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     detached: true,

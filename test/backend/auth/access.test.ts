@@ -80,10 +80,10 @@ describe('tokens of players', () => {
 
   it.each([
     ['has expired', () => token({ exp: nowSeconds() - 61 })],
-    ['no expiry', () => token({ exp: undefined })],
+    ['no expiration time', () => token({ exp: undefined })],
     ['not valid yet', () => token({ nbf: nowSeconds() + 61 })],
-    ['no user_id', () => token({ sub: '' })],
-    ['no user_id', () => token({ sub: 7 })],
+    ['not a valid user_id', () => token({ sub: '' })],
+    ['not a valid user_id', () => token({ sub: 7 })],
     ['signature', () => token({}, 'another-secret-0123456789-0123456')],
     [
       'signature',
@@ -100,26 +100,6 @@ describe('tokens of players', () => {
     expect(tokens('game').check(token({ aud: 'game' }))).toMatchObject({ ok: true })
     expect(tokens('game').check(token({ aud: 'shop' }))).toMatchObject({ ok: false })
     expect(tokens('game').check(token({}))).toMatchObject({ ok: false })
-  })
-
-  it('[ACC-5] a token in use is checked once a minute, while new ones evict unused ones', () => {
-    let nowMs = 0
-    const checked: string[] = []
-    const check = (sub: string) => {
-      checked.push(sub)
-      return { sub, exp: 3_600 }
-    }
-    const players = new PlayerTokens({ checksFor: () => [check] }, () => nowMs)
-    const checksOf = (text: string) => {
-      void players.check(text)
-      return checked.filter((each) => each === text).length
-    }
-    for (; nowMs < 60_000; nowMs += 5) {
-      if (nowMs % 5_000 === 0) expect(checksOf('ann')).toBe(1)
-      void players.check(`new-${nowMs}`)
-    }
-    expect(checksOf('new-5')).toBe(2)
-    expect(checksOf('ann')).toBe(2)
   })
 
   it('[ACC-5] end with their expiry, also when they were checked before', async () => {
@@ -165,6 +145,17 @@ describe('keys of a login service', () => {
     await advance(61_000)
     expect(tokens.check(sign('k1'))).toMatchObject({ ok: true })
     expect(fetches()).toBe(2)
+  })
+
+  it('[ACC-5] a cached token is rejected once its key has been withdrawn', async () => {
+    let kid = 'k1'
+    const { tokens, sign, advance } = service(async () => JSON.stringify({ keys: [{ ...jwk, kid }] }))
+    const token = sign('k1')
+    expect(await tokens.check(token)).toMatchObject({ ok: true })
+    kid = 'k2'
+    await advance(61_000)
+    await tokens.check(sign('k2'))
+    expect(await tokens.check(token)).toMatchObject({ ok: false })
   })
 
   it('[ACC-6] unknown ones are asked for at most every ten seconds', async () => {

@@ -1,9 +1,10 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, it } from '@jest/globals'
+import { SERVER_V8_FLAGS } from '../../../src/cli/v8-flags.ts'
 
-const HEAP = new URL('../../../src/backend/heap.ts', import.meta.url)
-const TUNE = `(await import(${JSON.stringify(HEAP)})).tuneGarbageCollector()`
+const MODULE = new URL('../../../src/cli/v8-flags.ts', import.meta.url)
+const SET_FLAGS = `(await import(${JSON.stringify(MODULE)})).setMissingV8Flags()`
 /** Keeps all objects of one allocation site, then prints where its optimised code puts the next one. */
 const ALLOCATE = `
   const allocate = () => ({ listeners: [] });
@@ -16,7 +17,7 @@ const ALLOCATE = `
   %OptimizeFunctionOnNextCall(allocate);
   console.log(%InYoungGeneration(allocate()) ? 'young' : 'old')`
 
-function runNode(script: string) {
+function runNode(script: string, extraFlags: readonly string[] = []) {
   // V8 pretenures only once the young generation has grown.
   const flags = [
     '--allow-natives-syntax',
@@ -26,15 +27,21 @@ function runNode(script: string) {
     '--max-semi-space-size=64',
     '--input-type=module',
   ]
-  return promisify(execFile)(process.execPath, [...flags, '--eval', script], { env: {} })
+  return promisify(execFile)(process.execPath, [...flags, ...extraFlags, '--eval', script], { env: {} })
 }
 
 // V8 reports an unknown flag on standard error, and goes on without it.
 it('[OPS-6] the pinned Node knows the flags that delay the memory reducer', async () => {
-  expect(await runNode(TUNE)).toMatchObject({ stderr: '' })
+  expect(await runNode(SET_FLAGS)).toMatchObject({ stderr: '' })
 })
 
 it('[OPS-7] new objects are young, although earlier ones of their allocation site have survived', async () => {
   expect(await runNode(ALLOCATE)).toMatchObject({ stdout: 'old\n' })
-  expect(await runNode(`${TUNE};${ALLOCATE}`)).toMatchObject({ stdout: 'young\n' })
+  expect(await runNode(`${SET_FLAGS};${ALLOCATE}`)).toMatchObject({ stdout: 'young\n' })
+  expect(await runNode(ALLOCATE, SERVER_V8_FLAGS)).toMatchObject({ stdout: 'young\n' })
+})
+
+it("[OPS-7] a flag on Node's command line takes precedence", async () => {
+  const output = await runNode(`${SET_FLAGS};${ALLOCATE}`, ['--allocation-site-pretenuring'])
+  expect(output).toMatchObject({ stdout: 'old\n' })
 })

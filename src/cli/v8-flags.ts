@@ -1,0 +1,30 @@
+import { setFlagsFromString } from 'node:v8'
+
+/** Longer than the typical lull between two bursts of players. V8's defaults are 8 and 30 seconds. */
+const MEMORY_REDUCER_DELAY_MS = 300_000
+
+/** Older versions may not recognize the delay flags, and Node exits if its command line has an unknown flag. */
+const supportsDelayFlags = Number.parseInt(process.versions.node, 10) >= 26
+
+/** The V8 flags for a server process. `gamemesh up` and the Dockerfile pass them on Node's command line. */
+export const SERVER_V8_FLAGS: readonly string[] = [
+  // Sockets and requests share allocation sites in Node. If V8 pretenures one, finished requests survive minor GCs.
+  '--no-allocation-site-pretenuring',
+  // The memory reducer discards optimized code when it shrinks an idle heap, which slows down the next burst.
+  ...(supportsDelayFlags
+    ? [
+        `--memory-reducer-delay-ms=${MEMORY_REDUCER_DELAY_MS}`,
+        `--gc-memory-reducer-start-delay-ms=${MEMORY_REDUCER_DELAY_MS}`,
+      ]
+    : []),
+]
+
+/** Sets the flags that are not on Node's command line, as when a user runs `gamemesh serve` directly. */
+export function setMissingV8Flags(): void {
+  const present = new Set(process.execArgv.map(flagName))
+  for (const flag of SERVER_V8_FLAGS) if (!present.has(flagName(flag))) setFlagsFromString(flag)
+}
+
+function flagName(flag: string): string {
+  return flag.replace(/^--(no-)?|=.*$/g, '')
+}
