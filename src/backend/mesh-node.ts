@@ -12,15 +12,15 @@ import { serverFactsIn } from './regions/server-registry.ts'
 import type { ServerConfig } from './config/server-config.ts'
 
 const CLUSTER = 'gamemesh-servers'
-/** How long a server that stops tells the others that it leaves. */
+/** How long a stopping server spends announcing that it is leaving. */
 const LEAVE_MS = 300
-/** Less than the time between two attempts. */
+/** Must be shorter than the interval between join attempts. */
 const JOIN_TIMEOUT_MS = 4_000
-/** The key of a server's facts in the metadata of its node. */
-const FACTS = 'server'
-/** The name of all broadcasts. */
-const NEWS = 'news'
-const VIEWS = 'views'
+/** The node metadata key that holds the `ServerFacts`. */
+const FACTS_KEY = 'server'
+/** The event name for all broadcasts. It is part of the wire format. */
+const BROADCAST_NAME = 'news'
+const VIEWS_QUERY = 'views'
 const VIEWS_TIMEOUT_MS = 1_000
 
 const STATUSES: readonly unknown[] = ['alive', 'suspect', 'dead', 'left']
@@ -31,38 +31,41 @@ interface Addresses {
   readonly advertise: string
 }
 
-/** The mesh has a port of its own, any free one: the book tells the others where it is. */
+/** The mesh listens on its own port, by default any free one. Other servers look it up in the server registry. */
 export function meshAddresses({ host, storage, meshAddress }: ServerConfig): Addresses {
   if (meshAddress !== undefined) {
     const { port } = parseAddress(meshAddress)
     return { listen: formatAddress({ host, port }), advertise: meshAddress }
   }
-  // The servers of an embedded store are on one machine, whose other addresses may change.
-  const ownHost = storage.kind === 'embedded' && WILDCARDS.includes(host) ? '127.0.0.1' : host
-  const listen = formatAddress({ host: ownHost, port: 0 })
+  // Servers that share an embedded store run on one machine, so they use loopback, which never changes.
+  const listenHost = storage.kind === 'embedded' && WILDCARDS.includes(host) ? '127.0.0.1' : host
+  const listen = formatAddress({ host: listenHost, port: 0 })
   return { listen, advertise: advertisedAddress(listen, undefined) ?? listen }
 }
 
 export interface MeshNodeDeps {
   readonly addresses: Addresses
-  /** Of this process's HTTP server. */
+  /** The port of this process's HTTP server. */
   readonly httpPort: number
   readonly secret?: NodeOptions['secret']
   readonly events: MeshEvents
   readonly log: Logger
-  /** What the simulator replaces. */
+  /** The clock, randomness and transport, which the simulator overrides. */
   readonly around: Partial<Surroundings>
 }
 
-/** Opens the node of this server, which is a mesh of one until it joins others. */
-export async function openMeshNode(parts: MeshNodeDeps): Promise<Mesh> {
-  const { addresses, httpPort, secret, events, log, around } = parts
-  const place = formatAddress({ host: parseAddress(addresses.advertise).host, port: httpPort })
+/** Opens this server's mesh node. It is the only member until `join` is called. */
+export async function openMeshNode(deps: MeshNodeDeps): Promise<Mesh> {
+  const { addresses, httpPort, secret, events, log, around } = deps
+  const httpAddress = formatAddress({ host: parseAddress(addresses.advertise).host, port: httpPort })
   let isOpen = true
   const node = await createNode(
     {
-      // The same after a restart, so that the old life is replaced at once.
-      name: place.length > MAX_NAME_LENGTH ? createHash('sha256').update(place).digest('hex') : place,
+      // The name is stable across restarts, so the new process immediately replaces the old one in the member list.
+      name:
+        httpAddress.length > MAX_NAME_LENGTH
+          ? createHash('sha256').update(httpAddress).digest('hex')
+          : httpAddress,
       cluster: CLUSTER,
       preset: 'lan',
       ...addresses,
@@ -75,41 +78,45 @@ export async function openMeshNode(parts: MeshNodeDeps): Promise<Mesh> {
         }
         if (event.kind === 'round') events.answered()
         if (event.kind === 'broadcast') return events.told(event.payload.text)
-        // The member's end was reported when it came.
+        // The member was already reported when it failed or left.
         if (event.kind === 'forget') return undefined
-        if ('member' in event) events.changed(memberOf(event.member))
+        if ('member' in event) events.changed(toMeshMember(event.member))
         else logEvent(event, log)
       },
       onError: (error) => logUnexpected(log, error),
     },
     around,
   )
-  node.answer(VIEWS, () => Object.fromEntries(node.members().map(({ name, status }) => [name, status])))
+  node.answer(VIEWS_QUERY, () => Object.fromEntries(node.members().map(({ name, status }) => [name, status])))
   return {
     name: node.name,
     address: node.address,
-    origin: `http://${place}`,
-    members: () => node.members().map(memberOf),
+    origin: `http://${httpAddress}`,
+    members: () => node.members().map(toMeshMember),
     describe: (facts) => {
-      if (isOpen) node.describe({ [FACTS]: JSON.stringify(facts) })
+      if (isOpen) node.describe({ [FACTS_KEY]: JSON.stringify(facts) })
     },
     async askViews() {
       if (!isOpen) return []
       const views = new Map<string, MeshView>()
       for (const { name: member, status } of node.members())
         if (status !== 'left') views.set(member, { name: member, members: {} })
-      const askedMs = performance.now()
-      for await (const answer of node.query(VIEWS, undefined, { timeoutMs: VIEWS_TIMEOUT_MS })) {
-        const members = answer.payload.json
-        if (!answer.ok || !isMemberStatuses(members)) continue
-        views.set(answer.from, { name: answer.from, answeredMs: performance.now() - askedMs, members })
+      const startedAtMs = performance.now()
+      for await (const response of node.query(VIEWS_QUERY, undefined, { timeoutMs: VIEWS_TIMEOUT_MS })) {
+        const members = response.payload.json
+        if (!response.ok || !isMemberStatuses(members)) continue
+        views.set(response.from, {
+          name: response.from,
+          answeredMs: performance.now() - startedAtMs,
+          members,
+        })
       }
       return [...views.values()]
     },
     broadcast(text) {
       if (!isOpen) return
-      node.broadcast(NEWS, new TextEncoder().encode(text)).catch((error: unknown) => {
-        log.debug('news were not sent', { error: errorMessage(error) })
+      node.broadcast(BROADCAST_NAME, new TextEncoder().encode(text)).catch((error: unknown) => {
+        log.debug('failed to broadcast change events', { error: errorMessage(error) })
       })
     },
     async join(seeds) {
@@ -126,23 +133,26 @@ function isMemberStatuses(value: unknown): value is MeshView['members'] {
   return isObject(value) && Object.values(value).every((status) => STATUSES.includes(status))
 }
 
-function memberOf({ name, address, status, isSelf, metadata }: MemberInfo): MeshMember {
-  const facts = serverFactsIn(metadata[FACTS])
+function toMeshMember({ name, address, status, isSelf, metadata }: MemberInfo): MeshMember {
+  const facts = serverFactsIn(metadata[FACTS_KEY])
   return { name, address, status, isSelf, ...(facts && { facts }) }
 }
 
 function logEvent(event: Exclude<NodeEvent, { readonly member: MemberInfo }>, log: Logger): void {
   switch (event.kind) {
     case 'fault':
-      return log.debug('the mesh refused a connection or frame', { peer: event.from, reason: event.reason })
+      return log.debug('the mesh rejected a connection or frame', { peer: event.from, reason: event.reason })
     case 'join-refused':
-      return log.debug('a server refused this one in the mesh', { peer: event.address, code: event.code })
+      return log.debug("a peer rejected this server's request to join the mesh", {
+        peer: event.address,
+        code: event.code,
+      })
     case 'displaced':
-      return log.error('another server has the name of this one in the mesh', {
+      return log.error('another server in the mesh has the same name as this one', {
         address: event.address,
-        remedy: 'set MESH_ADDRESS on both to addresses that differ',
+        remedy: 'set a different MESH_ADDRESS on each server',
       })
     case 'overload':
-      if (event.begins) log.warn('overload of the mesh', { what: event.what, detail: event.detail })
+      if (event.begins) log.warn('the mesh is overloaded', { what: event.what, detail: event.detail })
   }
 }

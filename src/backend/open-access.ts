@@ -14,7 +14,7 @@ import type { ServerConfig } from './config/server-config.ts'
 const SECRET_BYTES = 32
 const MAX_KEY_SET_BYTES = 256 * 1024
 
-export interface AccessSurroundings {
+export interface OpenAccessDeps {
   readonly values: ClusterValues
   readonly client: RegionClient
   readonly runtime: Runtime
@@ -26,30 +26,30 @@ export function drawSecret(): string {
   return randomBytes(SECRET_BYTES).toString('base64url')
 }
 
-/** Opens what proves callers: the cluster's secret, and the keys of players' tokens if there are any. */
+/** Sets up authentication: loads the cluster secret and, if PLAYER_KEY is set, the keys for player tokens. */
 export async function openAccess(
   config: ServerConfig,
-  { values, client, runtime, log, lifecycle }: AccessSurroundings,
+  { values, client, runtime, log, lifecycle }: OpenAccessDeps,
 ): Promise<Pick<ComposeDeps, 'proofs' | 'playerTokens' | 'isLocked'> & { readonly secret: ClusterSecret }> {
   const { playerKey, regionToken } = config.getSecrets()
   if (playerKey) await setProtected(values, true)
   else if (await isProtected(values))
-    throw new ClusterProtectedError('this cluster is protected, and PLAYER_KEY is not set')
+    throw new ClusterProtectedError('this cluster is protected, but PLAYER_KEY is not set')
   const secret = await ClusterSecret.open(values, drawSecret(), runtime, log)
   await secret.joinRenewal()
   secret.start()
-  lifecycle.opened('the secret of the cluster', () => secret.stop())
-  const own = new ClusterCredentials(secret)
-  const proofs = regionToken === undefined ? own : new RegionToken(regionToken).extend(own)
+  lifecycle.opened('cluster secret', () => secret.stop())
+  const local = new ClusterCredentials(secret)
+  const proofs = regionToken === undefined ? local : new RegionToken(regionToken).extend(local)
   if (playerKey)
     return { proofs, secret, playerTokens: await openPlayerTokens(playerKey, config, client, runtime, log) }
-  log.warn('everyone who reaches this server may start and end sessions', {
-    remedy: 'set PLAYER_KEY before others can reach it: docs/access.md',
+  log.warn('authentication is off: anyone who can reach this server can start and end sessions', {
+    remedy: 'set PLAYER_KEY before you expose this server; see docs/access.md',
   })
   return { proofs, secret, isLocked: () => secret.isProtected }
 }
 
-/** Loads the library for tokens only when it is needed: an open server does without its memory. */
+/** Imports the JWT library lazily, because a server without PLAYER_KEY does not need it. */
 async function openPlayerTokens(
   key: PlayerKey,
   { playerAudience: audience }: ServerConfig,
@@ -69,7 +69,7 @@ async function openPlayerTokens(
       signal,
       maxAnswerBytes: MAX_KEY_SET_BYTES,
     })
-    if (status !== 200) throw new Error(`it answered ${status}`)
+    if (status !== 200) throw new Error(`the login service responded with status ${status}`)
     return body
   }
   return new Tokens(new LoginServiceKeys({ address: key.address, audience, load, runtime, log }), now)

@@ -8,7 +8,7 @@ import { cassandraOptions, type ServerConfig } from './config/server-config.ts'
 
 export type OpenedStore = SessionStore & HasClusterValues & HasServerRegistry & HasPlayerStore
 
-/** Opens the configured store. Loads only that store's library. */
+/** Opens the configured store, importing only that store's driver. */
 export async function openStore(
   config: ServerConfig,
   runtime: Runtime,

@@ -8,43 +8,44 @@ interface PublicUrlOptions {
   /** PUBLIC_URL, if it is set. */
   readonly configured: string | undefined
   readonly mainServerUrl: string
-  /** HOST: where this server listens. */
+  /** The HOST that this server listens on. */
   readonly host: string
-  /** The port of this server. Read late, because port 0 becomes a real one when the server listens. */
+  /** A function, because with PORT=0 the actual port is not known until the server is listening. */
   readonly port: () => number
 }
 
-/** As HOST it stands for all addresses of the machine. */
-const EVERY_ADDRESS = /^[0.:]+$/
+/** Matches wildcard addresses such as 0.0.0.0 and `::`. */
+const WILDCARD_ADDRESS = /^[0.:]+$/
 
 /**
- * Finds the address under which main reaches this server: the only one on which it listens, if HOST names one. Otherwise
- * localhost on main's own machine, and elsewhere the local address of a connection to main. Rejects while main is unreachable;
- * a later call tries again.
+ * Returns a function that finds the URL where the main server can reach this one. In order of preference, it uses
+ * PUBLIC_URL, HOST if that is a specific address, localhost if the main server is on this machine, or the local
+ * address of a connection to the main server. The function rejects if that connection fails, and the next call
+ * retries.
  */
 export function publicUrlFinder(options: PublicUrlOptions): () => Promise<string> {
   const { configured, mainServerUrl, host, port } = options
   let found = configured
   return async () => {
-    found ??= isOneAddress(host)
+    found ??= isSpecificAddress(host)
       ? `http://${formatAddress({ host, port: port() })}`
       : await findPublicUrl(new URL(mainServerUrl), port())
     return found
   }
 }
 
-function isOneAddress(host: string): boolean {
-  return isIP(host) !== 0 && !EVERY_ADDRESS.test(host) && !isLoopback(host)
+function isSpecificAddress(host: string): boolean {
+  return isIP(host) !== 0 && !WILDCARD_ADDRESS.test(host) && !isLoopback(host)
 }
 
 async function findPublicUrl(main: URL, port: number): Promise<string> {
   if (isLoopback(main.hostname)) return `http://localhost:${port}`
-  const address = await addressTowards(main)
+  const address = await findLocalAddress(main)
   if (isLoopback(address)) return `http://localhost:${port}`
   return `http://${formatAddress({ host: address, port })}`
 }
 
-function addressTowards(main: URL): Promise<string> {
+function findLocalAddress(main: URL): Promise<string> {
   const port = Number(main.port) || (main.protocol === 'https:' ? 443 : 80)
   return new Promise((resolve, reject) => {
     const socket = connect({ host: main.hostname.replace(/^\[|\]$/g, ''), port, timeout: CONNECT_TIMEOUT_MS })
@@ -52,9 +53,9 @@ function addressTowards(main: URL): Promise<string> {
       const { localAddress } = socket
       socket.destroy()
       if (localAddress) resolve(localAddress)
-      else reject(new Error(`no local address on the connection to ${main.origin}`))
+      else reject(new Error(`the connection to ${main.origin} has no local address`))
     })
-    socket.once('timeout', () => socket.destroy(new Error(`${main.origin} does not answer`)))
+    socket.once('timeout', () => socket.destroy(new Error(`timed out connecting to ${main.origin}`)))
     socket.once('error', reject)
   })
 }

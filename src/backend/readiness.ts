@@ -4,8 +4,10 @@ import type { Deadline, Runtime } from '../base/runtime-port.ts'
 import type { Readiness } from './api/deps.ts'
 import type { SessionStore } from './sessions/ports.ts'
 
-/** A check whose caller leaves sooner says nothing about the store. Probes of Kubernetes wait for at least a second. */
-const LEAST_PATIENCE_MS = 500
+/**
+ * A check that is canceled sooner than this says nothing about the store. Kubernetes probes wait at least one second.
+ */
+const MIN_CHECK_DURATION_MS = 500
 
 interface ReadinessDeps {
   readonly store: Pick<SessionStore, 'check'>
@@ -15,13 +17,13 @@ interface ReadinessDeps {
 }
 
 /**
- * Ready: the store can serve a request now, and the server was not asked to stop. A main server also needs to know the
- * regions, else it would run their sessions itself. Each change is logged once with its reason. The answer does not have the
- * reason, because it is public and the reason names hosts.
+ * A server is ready when its store responds and it is not shutting down. A main server must also have discovered the
+ * regions, or it would host their sessions itself. Store errors can contain hostnames, so they are logged (once per
+ * outage) but left out of the public response.
  */
 export function readiness(
   { store, isStopping, runtime, log }: ReadinessDeps,
-  isLooking: () => boolean,
+  isDiscovering: () => boolean,
 ): Readiness {
   let lastFailure: string | undefined
   const checkStore = async (deadline: Deadline) => {
@@ -34,18 +36,19 @@ export function readiness(
   }
   const logChange = (failure: string | undefined) => {
     if (failure !== undefined && lastFailure === undefined)
-      log.warn('not ready: the store', { error: failure })
-    if (failure === undefined && lastFailure !== undefined) log.info('ready again: the store')
+      log.warn('not ready: the store is unavailable', { error: failure })
+    if (failure === undefined && lastFailure !== undefined) log.info('ready again: the store has recovered')
     lastFailure = failure
   }
   return {
     async check(deadline) {
-      const beganMs = runtime.monotonicNowMs()
+      const startedAtMs = runtime.monotonicNowMs()
       const failure = await checkStore(deadline)
-      const isGivenUpEarly = deadline.expired && runtime.monotonicNowMs() - beganMs < LEAST_PATIENCE_MS
-      if (!isGivenUpEarly) logChange(failure)
+      const wasCanceledEarly =
+        deadline.expired && runtime.monotonicNowMs() - startedAtMs < MIN_CHECK_DURATION_MS
+      if (!wasCanceledEarly) logChange(failure)
       return {
-        server: isStopping() ? 'is stopping' : isLooking() ? 'looks for the other servers' : 'ok',
+        server: isStopping() ? 'is stopping' : isDiscovering() ? 'looks for the other servers' : 'ok',
         store: failure === undefined ? 'ok' : 'does not answer',
       }
     },

@@ -15,22 +15,25 @@ export const NO_DEMO: DemoState = {
   answerTimes: [],
 }
 
-/** The demonstration as main sees it: commands go to the supervisor, which sends its state. */
+/**
+ * Connects the main server to the demo that `gamemesh up` runs. The server sends commands over IPC, and the supervisor
+ * sends back the demo's state and events.
+ */
 export function linkToSupervisor(): Demo | undefined {
   if (!isSupervised() || !process.send) return undefined
   let state = NO_DEMO
-  let tell: (event: DemoEvent) => void = () => {}
+  let notify: (event: DemoEvent) => void = () => {}
   process.on('message', (message: FromSupervisor) => {
     if ('demo' in message) state = message.demo
-    else tell(message.event)
+    else notify(message.event)
   })
-  // Waiting for messages must not keep the process alive.
+  // The IPC channel must not keep the process alive.
   process.channel?.unref()
   return {
     get state() {
       return state
     },
     send: (command: DemoCommand) => void process.send?.(command),
-    onEvent: (listener) => (tell = listener),
+    onEvent: (listener) => (notify = listener),
   }
 }

@@ -20,7 +20,7 @@ const MAX_FANOUT = 64
 const MAX_PEERS = 1_000
 const TOKEN = /^[\x21-\x7e]{1,1024}$/
 
-/** As in Go, ":8080" is port 8080 of all interfaces. */
+/** As in Go, ":8080" means port 8080 on all interfaces. */
 const listenAddress: Parser<{ readonly host: string; readonly port: number }> = (value) =>
   /^:\d{1,5}$/.test(value) ? { ...parseAddress(`localhost${value}`), host: '' } : parseAddress(value)
 
@@ -30,14 +30,14 @@ export const gossiperSettings = {
     form: 'HOST:PORT',
     parse: listenAddress,
     default: 'localhost:8081',
-    about: 'where to serve HTTP; ":8080" is all interfaces',
+    about: 'HTTP listen address; ":8080" means all interfaces',
   },
   peers: {
     form: 'LIST',
     parse: peerAddresses(MAX_PEERS),
     optional: true,
     shownDefault: 'none',
-    about: 'other nodes, as host:port, with commas between',
+    about: 'comma-separated host:port addresses of other nodes',
   },
   gossipInterval: {
     form: 'TIME',
@@ -45,19 +45,16 @@ export const gossiperSettings = {
     default: '2s',
     about: 'how often to gossip, such as 500ms',
   },
-  fanout: { ...count('with how many random peers each time', 1, MAX_FANOUT), default: '1' },
-  delta: { about: 'send only what has changed; all nodes of a cluster must have it' },
+  fanout: { ...count('number of random peers to contact in each round', 1, MAX_FANOUT), default: '1' },
+  delta: { about: 'send only changes; must be set on every node in the cluster' },
   advertise: {
     form: 'HOST:PORT',
     parse: peerAddress,
-    shownDefault: 'that of --addr',
-    about: 'with --delta: the address that peers use',
+    shownDefault: 'same as --addr',
+    about: 'address where peers reach this node; used with --delta',
   },
   conflicts: {
-    ...choice('the last writer wins, or concurrent writes stay side by side; the same on all nodes', [
-      'lww',
-      'siblings',
-    ]),
+    ...choice('how to resolve concurrent writes (must match on all nodes)', ['lww', 'siblings']),
     default: 'lww',
   },
   maxDrift: {
@@ -70,50 +67,51 @@ export const gossiperSettings = {
     form: 'DIR',
     parse: text,
     shownDefault: 'in memory only',
-    about: 'keep the players in this folder, one process per folder',
+    about: 'directory for player data; each process needs its own',
   },
-  tlsCert: { ...file('with --tls-key: serve and speak HTTPS'), shownDefault: 'HTTP' },
-  tlsKey: file('the key of that certificate'),
-  tlsCa: file('accept gossip only from peers with a certificate of this authority'),
-  token: { form: 'TOKEN', parse: text, about: 'ask every client for this token' },
-  tokenFile: file('the same, from a file'),
+  tlsCert: { ...file('TLS certificate; with --tls-key, enables HTTPS'), shownDefault: 'HTTP' },
+  tlsKey: file('private key for --tls-cert'),
+  tlsCa: file('accept gossip only from peers with a certificate signed by this CA'),
+  token: { form: 'TOKEN', parse: text, about: 'require this token from every client' },
+  tokenFile: file('read the token from this file'),
   hosts: {
     form: 'LIST',
     parse: list,
     optional: true,
-    shownDefault: "localhost and the node's own",
-    about: 'further host names of an open node on localhost, for example behind a local proxy',
+    shownDefault: "localhost and the node's address",
+    about:
+      'additional hostnames to accept when listening on localhost without a token, such as behind a local proxy',
   },
-  logLevel: { ...choice('least severe lines that are written', LOG_LEVELS), default: 'info' },
+  logLevel: { ...choice('minimum log level', LOG_LEVELS), default: 'info' },
 } satisfies Settings
 
 type Values = SettingValues<typeof gossiperSettings>
 
 export type GossiperConfig = Readonly<ReturnType<typeof gossiperConfig>>
 
-/** Throws an error that names the settings that do not go together. */
+/** Throws if settings conflict with each other. */
 export function gossiperConfig(values: Values) {
   const { id, fanout, delta, conflicts, logLevel, dataDir, advertise } = values
   const { host, port } = values.addr
   if (delta && advertise === undefined && ['', '0.0.0.0', '::'].includes(host))
     throw new Error(
-      '--delta on all interfaces needs --advertise=host:port, the address by which peers reach this node',
+      '--delta on all interfaces needs --advertise=host:port, the address where peers reach this node',
     )
-  const own = new Set([formatAddress({ host, port }), advertise])
+  const selfAddresses = new Set([formatAddress({ host, port }), advertise])
   const tls = tlsFiles(values)
-  const token = tokenOf(values)
+  const token = readToken(values)
   return {
     id,
-    /** Empty: all interfaces. */
+    /** An empty string means all interfaces. */
     host,
     port,
-    peers: [...new Set(values.peers)].filter((peer) => !own.has(peer)),
+    peers: [...new Set(values.peers)].filter((peer) => !selfAddresses.has(peer)),
     intervalMs: values.gossipInterval,
     fanout,
     delta,
     conflicts,
     maxDriftMs: values.maxDrift,
-    /** Further names by which a node is called that only this machine can reach. */
+    /** Additional hostnames that a node accepts when it listens on loopback. */
     hostNames: values.hosts ?? [],
     logLevel,
     ...(advertise !== undefined && { advertise }),
@@ -130,20 +128,20 @@ function tlsFiles({ tlsCert: certFile, tlsKey: keyFile, tlsCa: caFile }: Values)
   return { certFile, keyFile, ...(caFile !== undefined && { caFile }) }
 }
 
-function tokenOf({ token, tokenFile }: Values): string | undefined {
+function readToken({ token, tokenFile }: Values): string | undefined {
   if (token !== undefined && tokenFile !== undefined)
-    throw new Error('give --token or --token-file, not both')
+    throw new Error('use either --token or --token-file, not both')
   const found = tokenFile === undefined ? token : readFileSync(tokenFile, 'utf8').trim()
   if (found === undefined || TOKEN.test(found)) return found
-  throw new Error('the token has 1 to 1024 visible ASCII characters')
+  throw new Error('the token must be 1 to 1024 printable ASCII characters')
 }
 
-/** What strangers on the network could do, and the flags that prevent it. */
+/** Returns a warning if the node is exposed to the network without authentication or encryption. */
 export function exposureOf(config: GossiperConfig): string | undefined {
   if (isLoopback(config.host)) return undefined
   if (config.token === undefined)
-    return 'everyone who can reach this node can read and change scores; use --token-file, with --tls-cert and --tls-key'
+    return 'anyone who can reach this node can read and change scores; use --token-file with --tls-cert and --tls-key'
   if (config.tls === undefined)
-    return 'the token travels unencrypted, and who reads it can change scores; use --tls-cert and --tls-key'
+    return 'the token is sent unencrypted, so anyone who intercepts it can change scores; use --tls-cert and --tls-key'
   return undefined
 }

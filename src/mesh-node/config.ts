@@ -31,60 +31,66 @@ import {
 const MAX_ROUTES = 64
 const MAX_FANOUT = 64
 
-/** How a node, or a program that talks to one, proves that it belongs to the cluster. */
+/** The settings that a node or a client uses to authenticate with the cluster. */
 export const securitySettings = {
   cluster: {
     form: 'NAME',
     parse: name,
     default: 'gamemesh',
-    about: 'only nodes of the same cluster connect',
+    about: 'cluster name; only nodes with the same cluster name can connect',
   },
   secretFile: {
-    ...file('the shared secret of the cluster; connections are encrypted (TLS-PSK)'),
+    ...file('file with the shared cluster secret; enables encryption (TLS-PSK)'),
     shownDefault: 'none',
   },
   tlsKey: {
-    ...file('the key of a certificate, instead of a secret (mutual TLS); SIGHUP reloads the files'),
+    ...file('private key for mutual TLS, as an alternative to a shared secret; SIGHUP reloads the files'),
     aliases: ['tlsKeyFile'],
     shownDefault: 'none',
   },
-  tlsCert: { ...file('the certificate of that key'), aliases: ['tlsCertFile'] },
-  tlsCa: { ...file('the authority that signed the certificates of the cluster'), aliases: ['tlsCaFile'] },
+  tlsCert: { ...file('certificate for mutual TLS'), aliases: ['tlsCertFile'] },
+  tlsCa: { ...file("CA that signed the cluster's certificates"), aliases: ['tlsCaFile'] },
 } satisfies Settings
 
 /**
- * Every setting of a node, under its name as a flag and in a file. In the environment it is GAMEMESH_ and the name in
- * capitals: `GAMEMESH_NODE_ADDR`. `npm run docs:config` writes the table of docs/mesh.md.
+ * The settings of a mesh node, by their name in flags and configuration files. The matching environment variable is
+ * the name in upper snake case with a prefix, such as `GAMEMESH_NODE_ADDR`. `scripts/config-docs.ts` generates the
+ * table in docs/mesh.md from them.
  */
 export const nodeSettings = {
-  name: { form: 'NAME', parse: name, shownDefault: 'needed', about: 'no two live nodes have the same' },
-  nodeAddr: { form: 'HOST:PORT', parse: address, shownDefault: 'needed', about: 'where to listen' },
+  name: {
+    form: 'NAME',
+    parse: name,
+    shownDefault: 'required',
+    about: 'node name; must be unique among running nodes',
+  },
+  nodeAddr: { form: 'HOST:PORT', parse: address, shownDefault: 'required', about: 'address to listen on' },
   mode: {
     form: 'seed|node',
     parse: oneOf(['seed', 'node']),
     default: 'node',
-    about: 'seed: starts as a mesh of its own; node: retries until one of the routes answers',
+    about: '"seed" starts a new mesh; "node" retries until one of the routes responds',
   },
   routes: {
     form: 'HOST:PORT,…',
     parse: peerAddresses(MAX_ROUTES),
-    shownDefault: 'needed by "node"',
-    about: 'nodes to join; the own address may be among them',
+    shownDefault: 'required in "node" mode',
+    about: "nodes to join; the list can include this node's address",
   },
-  clusterNetwork: { ...choice('the addresses that the cluster uses', NETWORK_TYPES), default: 'LOCAL' },
+  clusterNetwork: { ...choice('type of network that the cluster runs on', NETWORK_TYPES), default: 'LOCAL' },
   advertise: {
     form: 'HOST:PORT',
     parse: peerAddress,
-    shownDefault: 'that of --node-addr',
-    about: 'the address at which others reach the node',
+    shownDefault: 'same as --node-addr',
+    about: 'address where other nodes reach this one',
   },
-  behindNat: { about: 'others cannot dial the node and use the connections that it opens' },
+  behindNat: { about: 'this node cannot accept connections, so peers reuse the ones that it opens' },
   ...securitySettings,
   dataDir: {
     form: 'DIR',
     parse: text,
-    shownDefault: 'none; the clock is used',
-    about: 'folder for the number of the last start',
+    shownDefault: 'none; uses the clock instead',
+    about: 'directory that stores the restart counter',
   },
   metricsAddr: {
     form: 'HOST:PORT',
@@ -93,20 +99,20 @@ export const nodeSettings = {
     about: 'an extra address that serves only /metrics',
   },
   preset: {
-    ...choice('the pace, a probe every 100 ms, 1 s or 5 s', ['local', 'lan', 'wan']),
-    shownDefault: 'local for LOCAL, else lan',
+    ...choice('timing preset (probes every 100 ms, 1 s or 5 s)', ['local', 'lan', 'wan']),
+    shownDefault: 'local on a LOCAL network, otherwise lan',
   },
-  gossipInterval: { ...count('milliseconds between probes', 10, 60_000), shownDefault: "the preset's" },
-  fanout: { ...count('to how many others a node forwards each update', 1, MAX_FANOUT), shownDefault: '4' },
+  gossipInterval: { ...count('milliseconds between probes', 10, 60_000), shownDefault: 'set by the preset' },
+  fanout: { ...count('number of peers each update is forwarded to', 1, MAX_FANOUT), shownDefault: '4' },
   detector: { ...choice('the failure detector', ['swim', 'phi']), default: 'swim' },
   meta: {
     form: 'KEY=VALUE',
     parse: keyAndJson,
     many: true,
     shownDefault: 'none',
-    about: 'metadata of the node; the value is JSON or text; may be repeated',
+    about: 'node metadata; the value is JSON or a string; can be repeated',
   },
-  openReads: { about: 'every caller that reaches the port can read, without secret or certificate' },
+  openReads: { about: 'allow reads without a secret or certificate' },
 } satisfies Settings
 
 type Values = SettingValues<typeof nodeSettings>
@@ -115,7 +121,7 @@ export interface NodeConfig extends Omit<Values, 'meta'> {
   readonly name: string
   readonly nodeAddr: string
   readonly preset: NonNullable<Values['preset']>
-  /** The nodes to join, without this node's own address. */
+  /** The nodes to join, excluding this node's own address. */
   readonly routes: readonly string[]
   readonly metadata: Readonly<Record<string, Json>>
 }
@@ -124,24 +130,29 @@ export type LoadedNodeConfig =
   | { readonly ok: true; readonly config: NodeConfig }
   | { readonly ok: false; readonly problems: readonly SettingProblem[] }
 
-const NO_TEXTS: SettingTexts = new Map()
-const variableOf = (setting: string) => `GAMEMESH_${setting.replace(/[A-Z]/g, '_$&').toUpperCase()}`
+const NO_SETTINGS: SettingTexts = new Map()
+const toVariableName = (setting: string) => `GAMEMESH_${setting.replace(/[A-Z]/g, '_$&').toUpperCase()}`
 
-/** Reads the configuration, or everything that is wrong with it. Flags override the environment, and that the file. */
+/** Returns the configuration or all of its problems. Flags override environment variables, which override the file. */
 export function loadNodeConfig(
-  given: ReadTexts,
+  fromFlags: ReadTexts,
   environment: Environment,
-  readText: (path: string) => string = (path) => readFileSync(path, 'utf8'),
+  readFile: (path: string) => string = (path) => readFileSync(path, 'utf8'),
 ): LoadedNodeConfig {
-  const path = given.texts.get('config')?.at(-1)?.text ?? environment[variableOf('config')]?.trim()
-  const fromFile = path ? readSettingsFile(nodeSettings, path, readText) : { texts: NO_TEXTS, problems: [] }
-  const variables = environmentTexts(nodeSettings, environment, variableOf)
+  const path = fromFlags.texts.get('config')?.at(-1)?.text ?? environment[toVariableName('config')]?.trim()
+  const fromFile = path
+    ? readSettingsFile(nodeSettings, path, readFile)
+    : { texts: NO_SETTINGS, problems: [] }
+  const variables = environmentTexts(nodeSettings, environment, toVariableName)
   const { values, problems } = readSettings(
     nodeSettings,
-    new Map([...fromFile.texts, ...variables, ...given.texts]),
+    new Map([...fromFile.texts, ...variables, ...fromFlags.texts]),
   )
-  const own = [...fromFile.problems, ...given.problems, ...problems]
-  const all = [...own, ...missingOrConflicting(values, new Set(own.map(({ setting }) => setting)))]
+  const parseProblems = [...fromFile.problems, ...fromFlags.problems, ...problems]
+  const all = [
+    ...parseProblems,
+    ...checkCrossSettingRules(values, new Set(parseProblems.map(({ setting }) => setting))),
+  ]
   const { meta, ...others } = values
   const { name: self, nodeAddr, advertise, routes = [], clusterNetwork } = others
   if (all.length > 0 || self === undefined || nodeAddr === undefined) return { ok: false, problems: all }
@@ -160,56 +171,57 @@ export function loadNodeConfig(
 
 const TLS_FILES = ['tlsKey', 'tlsCert', 'tlsCa'] as const
 
-/** What is wrong between settings. `bad` has those whose own values are wrong. */
-function missingOrConflicting(values: Values, bad: ReadonlySet<string | undefined>): SettingProblem[] {
+/** Checks for missing and conflicting settings. Those in `invalid` have already been reported. */
+function checkCrossSettingRules(values: Values, invalid: ReadonlySet<string | undefined>): SettingProblem[] {
   const problems: SettingProblem[] = []
   const report = (where: string, message: string) => problems.push({ where, message })
-  const has = (setting: keyof Values) => values[setting] !== undefined || bad.has(setting)
-  if (!has('name')) report('-name', 'is missing: every node needs a name of its own')
+  const has = (setting: keyof Values) => values[setting] !== undefined || invalid.has(setting)
+  if (!has('name')) report('-name', 'is missing: every node needs a unique name')
   if (!has('nodeAddr'))
-    report('-nodeAddr', 'is missing: say where to listen, such as -nodeAddr=localhost:7101')
-  if (values.mode !== 'seed' && !bad.has('mode') && !values.routes?.length && !bad.has('routes'))
-    report('-routes', 'is missing: name a seed to join, or start this one with -mode=seed')
-  const missing = TLS_FILES.filter((one) => !has(one))
+    report('-nodeAddr', 'is missing: set the listen address, such as -nodeAddr=localhost:7101')
+  if (values.mode !== 'seed' && !invalid.has('mode') && !values.routes?.length && !invalid.has('routes'))
+    report('-routes', 'is missing: list a seed to join, or start this node with -mode=seed')
+  const missing = TLS_FILES.filter((setting) => !has(setting))
   if (missing.length === TLS_FILES.length) return problems
-  for (const one of missing) report(`-${one}`, `is missing: certificates need all of ${TLS_FILES.join(', ')}`)
+  for (const setting of missing)
+    report(`-${setting}`, `is missing: mutual TLS requires all of ${TLS_FILES.join(', ')}`)
   if (has('secretFile'))
-    report('-secretFile', 'a node proves itself by a secret or by certificates, not by both')
+    report('-secretFile', 'cannot be combined with TLS certificates; use one or the other')
   return problems
 }
 
-/** A blank line, a comment, or `key = value`; a comment may follow a value after a space. */
+/** Matches a blank line, a comment or `key = value`. A trailing comment must be preceded by whitespace. */
 const LINE =
   /^\s*(?:(?<key>[A-Za-z][\w-]*)\s*=\s*(?:"(?<quoted>[^"]*)"|(?<bare>[^"\s#](?:[^#]|(?<!\s)#)*?)?)\s*)?(?:(?<!\S)#.*)?$/
 
-function readSettingsFile(settings: Settings, path: string, readText: (path: string) => string): ReadTexts {
+function readSettingsFile(settings: Settings, path: string, readFile: (path: string) => string): ReadTexts {
   const texts = new Map<string, SettingText[]>()
   const problems: SettingProblem[] = []
-  for (const [index, line] of linesOf(path, readText, problems).entries()) {
+  for (const [index, line] of readLines(path, readFile, problems).entries()) {
     const where = `${path}:${index + 1}`
     const found = LINE.exec(line)?.groups
     const key = found?.['key']
     const setting = key === undefined ? undefined : settingNamed(settings, key)
-    const written = (found?.['quoted'] ?? found?.['bare'] ?? '').trim()
-    const before = texts.get(setting ?? '') ?? []
+    const input = (found?.['quoted'] ?? found?.['bare'] ?? '').trim()
+    const previous = texts.get(setting ?? '') ?? []
     if (!found) {
       problems.push({ where, message: `${quoted(line.trim())} is neither "key = value" nor a comment` })
     } else if (key !== undefined && setting === undefined) {
       const known = Object.keys(settings).join(', ')
-      problems.push({ where, message: `${quoted(key)} is no setting; there are ${known}` })
-    } else if (setting !== undefined && before[0] && !settings[setting]?.many) {
-      const first = before[0].where.slice(path.length + 1)
-      problems.push({ setting, where, message: `${setting} stands in line ${first} already` })
-    } else if (setting !== undefined && written === '') {
+      problems.push({ where, message: `${quoted(key)} is not a known setting; valid settings are ${known}` })
+    } else if (setting !== undefined && previous[0] && !settings[setting]?.many) {
+      const first = previous[0].where.slice(path.length + 1)
+      problems.push({ setting, where, message: `${setting} is already set on line ${first}` })
+    } else if (setting !== undefined && input === '') {
       problems.push({ setting, where, message: `${setting} has no value` })
-    } else if (setting !== undefined) texts.set(setting, [...before, { text: written, where }])
+    } else if (setting !== undefined) texts.set(setting, [...previous, { text: input, where }])
   }
   return { texts, problems }
 }
 
-function linesOf(path: string, readText: (path: string) => string, problems: SettingProblem[]): string[] {
+function readLines(path: string, readFile: (path: string) => string, problems: SettingProblem[]): string[] {
   try {
-    return readText(path)
+    return readFile(path)
       .replace(/^\uFEFF/, '')
       .split(/\r?\n/)
   } catch (error) {

@@ -5,81 +5,81 @@ import { type DestinationStream, type Logger as PinoLogger, pino, stdTimeFunctio
 import type { LogFields, LogLevel, Logger } from '../base/logger-port.ts'
 
 const STDOUT = 1
-/** Lines are collected for this long and written together, under load hundreds at once. */
-const COLLECT_MS = 20
-const MOST_COLLECTED_CHARACTERS = 64 * 1024
-/** Further lines are dropped until the reader has caught up. */
-const MOST_WAITING_CHARACTERS = 16 * 1024 * 1024
-const FULL_PIPE_WAIT_MS = 20
-/** A stalled reader must not keep the process from ending. */
-const LONGEST_FLUSH_MS = 1_000
+/** Lines are buffered for this long and then written in one batch. */
+const FLUSH_INTERVAL_MS = 20
+const FLUSH_THRESHOLD_LENGTH = 64 * 1024
+/** When the buffer is this full, new lines are dropped until the reader catches up. */
+const MAX_BUFFER_LENGTH = 16 * 1024 * 1024
+const FULL_PIPE_RETRY_MS = 20
+/** A stalled reader must not prevent the process from exiting. */
+const FLUSH_TIMEOUT_MS = 1_000
 
 export interface Log {
   readonly logger: Logger
-  /** Writes the buffered lines and ends the log. Call it last. */
+  /** Writes the buffered lines and closes the log. Call it last. */
   readonly flush: () => Promise<void>
 }
 
-/** JSON lines on standard output, written asynchronously so that a slow terminal delays no request. */
-export function createLog(level: LogLevel, always: LogFields): Log {
-  let ended = false
+/** Logs JSON lines to stdout. Writes are asynchronous, so a slow terminal does not delay requests. */
+export function createLog(level: LogLevel, baseFields: LogFields): Log {
+  let isClosed = false
   const lines = new LineBuffer()
-  // Later lines of libraries are dropped.
-  const open = { write: (line: string) => void (ended || lines.add(line)) }
+  // Libraries can still log after the final flush. Those lines are dropped.
+  const destination = { write: (line: string) => void (isClosed || lines.add(line)) }
   return {
-    logger: wrap(createPino(level, always, open)),
+    logger: wrap(createPino(level, baseFields, destination)),
     flush: async () => {
-      ended = true
-      await Promise.race([lines.flush(), sleep(LONGEST_FLUSH_MS, undefined, { ref: false })])
-      lines.giveUp()
+      isClosed = true
+      await Promise.race([lines.flush(), sleep(FLUSH_TIMEOUT_MS, undefined, { ref: false })])
+      lines.abort()
     },
   }
 }
 
-/** Buffers lines. Lines that cannot be written are dropped: a full disk or a closed pipe must not stop the server. */
+/** Drops lines that cannot be written, because a full disk or a closed pipe must not stop the server. */
 class LineBuffer {
-  readonly #output = standardOutput()
-  #text = ''
+  readonly #output = openStdout()
+  #buffer = ''
   #timer: NodeJS.Timeout | undefined
   #writing: Promise<void> | undefined
-  #hasGivenUp = false
+  #isAborted = false
 
   add(line: string): void {
-    if (this.#text.length + line.length > MOST_WAITING_CHARACTERS) return
-    this.#text += line
-    if (this.#text.length >= MOST_COLLECTED_CHARACTERS) void this.flush()
-    else this.#timer ??= setTimeout(() => void this.flush(), COLLECT_MS)
+    if (this.#buffer.length + line.length > MAX_BUFFER_LENGTH) return
+    this.#buffer += line
+    if (this.#buffer.length >= FLUSH_THRESHOLD_LENGTH) void this.flush()
+    else this.#timer ??= setTimeout(() => void this.flush(), FLUSH_INTERVAL_MS)
   }
 
   /** Resolves when everything is written or dropped. */
   flush(): Promise<void> {
     clearTimeout(this.#timer)
     this.#timer = undefined
-    if (this.#text !== '') this.#writing ??= this.#writeAll()
+    if (this.#buffer !== '') this.#writing ??= this.#writeAll()
     return this.#writing ?? Promise.resolve()
   }
 
-  /** Drops the buffered lines. */
-  giveUp(): void {
-    this.#text = ''
-    this.#hasGivenUp = true
+  /** Drops the buffered lines and stops writing. */
+  abort(): void {
+    this.#buffer = ''
+    this.#isAborted = true
   }
 
   async #writeAll(): Promise<void> {
-    while (this.#text !== '') {
-      let rest: Uint8Array = Buffer.from(this.#text)
-      this.#text = ''
-      while (rest.length > 0 && !this.#hasGivenUp) rest = rest.subarray(await writeSome(this.#output, rest))
+    while (this.#buffer !== '') {
+      let rest: Uint8Array = Buffer.from(this.#buffer)
+      this.#buffer = ''
+      while (rest.length > 0 && !this.#isAborted) rest = rest.subarray(await writeSome(this.#output, rest))
     }
     this.#writing = undefined
   }
 }
 
 /**
- * Opens a pipe again without blocking, which only Linux supports. A write to a full pipe then fails with EAGAIN; otherwise it
- * would block a thread that Node waits for at exit. Other programs that write to the pipe keep their flags.
+ * If stdout is a pipe, reopens it in non-blocking mode (Linux only). Writing to a full pipe then fails with EAGAIN
+ * instead of blocking a thread that Node waits for at exit. Other processes that share the pipe are not affected.
  */
-function standardOutput(): number {
+function openStdout(): number {
   try {
     if (!fstatSync(STDOUT).isFIFO()) return STDOUT
     return openSync(`/proc/self/fd/${STDOUT}`, constants.O_WRONLY | constants.O_NONBLOCK)
@@ -96,30 +96,30 @@ async function writeSome(output: number, bytes: Uint8Array): Promise<number> {
     return (await writeBytes(output, bytes)).bytesWritten
   } catch (error) {
     if (!(error instanceof Error && 'code' in error && error.code === 'EAGAIN')) return bytes.length
-    await sleep(FULL_PIPE_WAIT_MS)
+    await sleep(FULL_PIPE_RETRY_MS)
     return 0
   }
 }
 
-function createPino(level: LogLevel, always: LogFields, out: DestinationStream): PinoLogger {
+function createPino(level: LogLevel, baseFields: LogFields, destination: DestinationStream): PinoLogger {
   return pino(
     {
       level,
-      base: always,
+      base: baseFields,
       messageKey: 'message',
       timestamp: stdTimeFunctions.isoTime,
       formatters: { level: (label) => ({ level: label }) },
     },
-    out,
+    destination,
   )
 }
 
-function wrap(to: PinoLogger): Logger {
+function wrap(logger: PinoLogger): Logger {
   return {
-    debug: (message, fields) => to.debug(fields, message),
-    info: (message, fields) => to.info(fields, message),
-    warn: (message, fields) => to.warn(fields, message),
-    error: (message, fields) => to.error(fields, message),
-    child: (fields) => wrap(to.child(fields)),
+    debug: (message, fields) => logger.debug(fields, message),
+    info: (message, fields) => logger.info(fields, message),
+    warn: (message, fields) => logger.warn(fields, message),
+    error: (message, fields) => logger.error(fields, message),
+    child: (fields) => wrap(logger.child(fields)),
   }
 }

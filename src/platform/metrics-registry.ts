@@ -2,15 +2,21 @@ import { Counter, Gauge, Histogram, Registry, collectDefaultMetrics } from 'prom
 
 export const LATENCY_BUCKETS_SECONDS = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5]
 
-/** Each sample wakes the process: the usual 10 ms take a third of what an idle server takes. The delays shown are at least as long. */
+/**
+ * Each sample wakes the process, and the default of 10 ms accounts for a third of an idle server's CPU time. Reported
+ * event loop delays are never shorter than this interval.
+ */
 const EVENT_LOOP_SAMPLE_MS = 50
 
 type ValuesByLabel = Iterable<readonly [value: string, amount: number]>
 
-/** Defines the Prometheus metrics of one process. Their names begin with `prefix`; every sample has the labels `always`. */
-export function createRegistry(prefix: string, always: Readonly<Record<string, string>>) {
+/**
+ * Creates the Prometheus registry for a process. Metric names start with `prefix`, and every sample has
+ * `defaultLabels`.
+ */
+export function createRegistry(prefix: string, defaultLabels: Readonly<Record<string, string>>) {
   const registry = new Registry()
-  registry.setDefaultLabels(always)
+  registry.setDefaultLabels(defaultLabels)
   collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: EVENT_LOOP_SAMPLE_MS })
   const common = (name: string, help: string) => ({ name: `${prefix}${name}`, help, registers: [registry] })
   return {
@@ -22,21 +28,21 @@ export function createRegistry(prefix: string, always: Readonly<Record<string, s
       buckets: number[],
       ...labelNames: Label[]
     ) => new Histogram({ ...common(name, help), buckets, labelNames }),
-    /** A value that is read at each scrape. */
+    /** Registers a gauge whose value is read on each scrape. */
     gauge: (name: string, help: string, value: () => number) => {
       const gauge: Gauge = new Gauge({ ...common(name, help), collect: () => gauge.set(value()) })
     },
-    /** Several values that are read at each scrape, told apart by one label. */
+    /** Registers a gauge with one label, whose values are read on each scrape. */
     gauges: (name: string, help: string, label: string, values: () => ValuesByLabel) =>
-      readByLabel(Gauge, common(name, help), label, values),
-    /** The same for counts that something else keeps. */
+      registerLabeledMetric(Gauge, common(name, help), label, values),
+    /** Like `gauges`, but for counters that are maintained elsewhere. */
     counters: (name: string, help: string, label: string, values: () => ValuesByLabel) =>
-      readByLabel(Counter, common(name, help), label, values),
+      registerLabeledMetric(Counter, common(name, help), label, values),
     text: async () => ({ contentType: registry.contentType, text: await registry.metrics() }),
   }
 }
 
-function readByLabel(
+function registerLabeledMetric(
   kind: typeof Counter<string> | typeof Gauge<string>,
   common: { readonly name: string; readonly help: string; readonly registers: Registry[] },
   label: string,

@@ -8,7 +8,7 @@ export interface StopRequest {
   release(): void
 }
 
-/** Waits for a signal to stop. Further signals are ignored, because stopping has a time limit. */
+/** Listens for SIGTERM and SIGINT. Repeated signals are ignored, because shutdown has its own timeout. */
 export function awaitStopRequest(): StopRequest {
   let requested = false
   let resolveSignal: (name: string) => void = () => {}

@@ -7,36 +7,40 @@ import { Deadline, type Runtime, sleep } from '../base/runtime-port.ts'
 import { type RandomStream, seededStream } from '../base/rng.ts'
 import { SteadyClock } from '../base/steady-clock.ts'
 
-/** Node's longest timer delay. A longer one would fire at once. */
-const LONGEST_TIMER_MS = 2 ** 31 - 1
+/** The maximum delay for `setTimeout`. Node fires longer timers immediately. */
+const MAX_TIMER_MS = 2 ** 31 - 1
 
-function arm(ms: number, fire: () => void): () => void {
+function setTimer(ms: number, fire: () => void): () => void {
   if (ms === 0) {
-    const turn = setImmediate(fire)
-    return () => clearImmediate(turn)
+    const immediate = setImmediate(fire)
+    return () => clearImmediate(immediate)
   }
-  const timer = setTimeout(fire, Math.min(ms, LONGEST_TIMER_MS))
+  const timer = setTimeout(fire, Math.min(ms, MAX_TIMER_MS))
   return () => clearTimeout(timer)
 }
 
 interface SystemRuntimeOptions {
-  /** Receives the errors of `reportError`. Without it they are rethrown, which suits commands and tests. */
+  /** Logs errors passed to `reportError`. Without a logger they are rethrown, which is what commands and tests need. */
   readonly log?: Logger
   readonly onClockJump?: (jumpMs: number) => void
 }
 
-/** The runtime of a real server: the machine's clocks, timers and entropy. */
+/** The production runtime, backed by the system clock, real timers and a random seed. */
 export function systemRuntime({ log, onClockJump = () => {} }: SystemRuntimeOptions = {}): Runtime {
   const seed = randomBytes(6).readUIntBE(0, 6)
   const streams = new Map<string, RandomStream>()
   const monotonicNowMs = () => performance.now()
-  const clock = new SteadyClock({ wallMs: () => Date.now(), elapsedMs: elapsedTime(), onJump: onClockJump })
+  const clock = new SteadyClock({
+    wallMs: () => Date.now(),
+    elapsedMs: createElapsedClock(),
+    onJump: onClockJump,
+  })
   return {
     wallNowMs: () => clock.nowMs(),
     clockDoubtMs: () => clock.doubtMs(),
     monotonicNowMs,
-    sleep: (ms, signal) => sleep(arm, ms, signal),
-    deadline: (ms) => new Deadline(monotonicNowMs, ms, arm),
+    sleep: (ms, signal) => sleep(setTimer, ms, signal),
+    deadline: (ms) => new Deadline(monotonicNowMs, ms, setTimer),
     random(name) {
       let stream = streams.get(name)
       if (!stream) {
@@ -45,7 +49,7 @@ export function systemRuntime({ log, onClockJump = () => {} }: SystemRuntimeOpti
       }
       return stream
     },
-    newId: relatedIds(),
+    newId: createIdGenerator(),
     reportError(error) {
       if (!log || error instanceof InvariantError) throw error
       logUnexpected(log, error)
@@ -53,25 +57,25 @@ export function systemRuntime({ log, onClockJump = () => {} }: SystemRuntimeOpti
   }
 }
 
-/** A shorter difference between the clocks is no sleep of the machine. */
-const ASLEEP_MS = 1_000
+/** Smaller gaps between the clocks are treated as noise rather than a system suspend. */
+const MIN_SUSPEND_MS = 1_000
 
 /**
- * Elapsed time that includes sleep of the machine, during which the timers' clock stands still. `uptime` knows about sleep
- * but is slow, so it is read only when the wall clock has gone ahead of the timers' clock.
+ * Returns a clock that keeps counting while the machine is suspended, unlike `performance.now()`. `uptime()` includes
+ * suspended time but is slow, so it is read only after the wall clock jumps ahead.
  */
-function elapsedTime(): () => number {
+function createElapsedClock(): () => number {
   const startOffsetMs = uptime() * 1000 - performance.now()
-  let aheadMs = Date.now() - performance.now()
-  let asleepMs = 0
+  let lastWallOffsetMs = Date.now() - performance.now()
+  let suspendedMs = 0
   return () => {
     const awakeMs = performance.now()
-    const nowAheadMs = Date.now() - awakeMs
-    if (nowAheadMs - aheadMs > ASLEEP_MS) {
-      asleepMs = Math.max(asleepMs, Math.floor(uptime() * 1000 - awakeMs - startOffsetMs))
+    const wallOffsetMs = Date.now() - awakeMs
+    if (wallOffsetMs - lastWallOffsetMs > MIN_SUSPEND_MS) {
+      suspendedMs = Math.max(suspendedMs, Math.floor(uptime() * 1000 - awakeMs - startOffsetMs))
     }
-    aheadMs = nowAheadMs
-    return awakeMs + (asleepMs > ASLEEP_MS ? asleepMs : 0)
+    lastWallOffsetMs = wallOffsetMs
+    return awakeMs + (suspendedMs > MIN_SUSPEND_MS ? suspendedMs : 0)
   }
 }
 
@@ -79,19 +83,19 @@ const IDS_PER_PREFIX = 128
 const PREFIX_LENGTH = 8
 
 /**
- * Generates random UUIDs (version 4) in groups that share their first 32 random bits; the other 90 tell them apart. A store
- * that sorts its rows by id then changes a few pages for many new rows, instead of one page for each.
+ * Generates version 4 UUIDs in groups that share their first 32 bits. The other 90 random bits keep them unique. A
+ * store that sorts rows by ID then writes a few pages per batch of new rows instead of one page per row.
  */
-export function relatedIds(): () => string {
+export function createIdGenerator(): () => string {
   let prefix = ''
-  let left = 0
+  let remaining = 0
   return () => {
     const id = v4()
-    if (left === 0) {
+    if (remaining === 0) {
       prefix = id.slice(0, PREFIX_LENGTH)
-      left = IDS_PER_PREFIX
+      remaining = IDS_PER_PREFIX
     }
-    left -= 1
+    remaining -= 1
     return prefix + id.slice(PREFIX_LENGTH)
   }
 }

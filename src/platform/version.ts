@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 
-/** The version in `package.json`, which lies two folders up from `src/cli` and from `dist/cli` alike. */
+/** Reads the version from `package.json`, which is two levels up from both `src/platform` and `dist/platform`. */
 export function version(): string {
   const manifest: unknown = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8'))
   const found =

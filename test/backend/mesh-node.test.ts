@@ -6,7 +6,7 @@ import { type Transport, Traffic, type TransportHandler } from '../../src/mesh/t
 import { encodeFrame } from '../../src/mesh/wire/frame.ts'
 import { openMeshNode } from '../../src/backend/mesh-node.ts'
 
-const AN_HOUR_MS = 3_600_000
+const HOUR_MS = 3_600_000
 const ADDRESS = '10.0.0.1:1'
 const PEER = { name: 'peer', address: '10.0.0.2:1', generation: 1, incarnation: 0, status: 'alive' } as const
 
@@ -65,7 +65,7 @@ describe('the mesh node of a server', () => {
     })
     const join = { type: 'join', cluster: 'gamemesh-servers', oldestVersion: 1, newestVersion: 1 } as const
     handler?.onFrame(PEER.address, encodeFrame({ ...join, row: PEER, asked: '' }, 1))
-    clock.play(AN_HOUR_MS + 60_000)
+    clock.play(HOUR_MS + 60_000)
     expect(changes).toEqual(['alive', 'suspect', 'dead'])
   })
 

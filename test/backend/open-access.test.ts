@@ -24,8 +24,8 @@ const token = createSigner({ key, algorithm: 'ES256', kid: 'k1', expiresIn: 3_60
 const KEY_SET = JSON.stringify({ keys: [{ ...publicKey.export({ format: 'jwk' }), kid: 'k1' }] })
 
 /** Checks a token against a login service that behaves like this. */
-async function checkWith(behave: RequestListener) {
-  const service = createServer(behave).listen(0, '127.0.0.1')
+async function checkWith(handler: RequestListener) {
+  const service = createServer(handler).listen(0, '127.0.0.1')
   await once(service, 'listening')
   const address = `http://127.0.0.1:${(service.address() as AddressInfo).port}/keys`
   const loaded = tryLoadConfig({ PLAYER_KEY: address, PLAYER_AUDIENCE: 'game' })
@@ -35,8 +35,8 @@ async function checkWith(behave: RequestListener) {
   const lifecycle = new Lifecycle(log)
   const client = new UndiciRegionClient()
   try {
-    const surroundings = { values: new MemoryValues(), client, runtime: systemRuntime(), log, lifecycle }
-    const { playerTokens } = await openAccess(loaded.config, surroundings)
+    const deps = { values: new MemoryValues(), client, runtime: systemRuntime(), log, lifecycle }
+    const { playerTokens } = await openAccess(loaded.config, deps)
     return {
       result: await Promise.resolve(playerTokens?.check(token)).catch((error: unknown) => error),
       warnings: lines.filter(({ level }) => level === 'warn'),
@@ -64,8 +64,8 @@ describe('a login service', () => {
         response.writeHead(url === '/moved' ? 200 : 302, { location: '/moved' }).end(KEY_SET),
     ],
     ['sends its keys in too long an answer', (_request, response) => response.end(KEY_SET.padEnd(1_000_000))],
-  ])('[ACC-7] that %s makes players try again, and one line says why', async (_what, behave) => {
-    const { result, warnings } = await checkWith(behave)
+  ])('[ACC-7] that %s makes players try again, and one line says why', async (_what, handler) => {
+    const { result, warnings } = await checkWith(handler)
     expect(result).toMatchObject({ code: 'login_unavailable' })
     expect(warnings).toHaveLength(1)
   })
@@ -80,8 +80,8 @@ async function openWithoutKey() {
   const lines: LogLine[] = []
   const log = recordingLog(lines)
   const client = { send: () => Promise.reject(new Error('there is no other server')), close: async () => {} }
-  const surroundings = { values, client, runtime, log, lifecycle: new Lifecycle(log) }
-  return { access: await openAccess(loaded.config, surroundings), values, lines, advance }
+  const deps = { values, client, runtime, log, lifecycle: new Lifecycle(log) }
+  return { access: await openAccess(loaded.config, deps), values, lines, advance }
 }
 
 describe('a server without PLAYER_KEY', () => {
@@ -91,7 +91,7 @@ describe('a server without PLAYER_KEY', () => {
     expect(lines).toEqual([
       {
         level: 'warn',
-        message: expect.stringContaining('everyone who reaches this server'),
+        message: expect.stringContaining('anyone who can reach this server'),
         remedy: expect.stringContaining('set PLAYER_KEY'),
       },
     ])

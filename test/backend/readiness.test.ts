@@ -6,21 +6,22 @@ import { newMain } from './composed-main.ts'
 
 function newServer() {
   const { application, state, store, lines, advance } = newMain()
-  const trouble: { reason?: Error | undefined } = {}
+  const failure: { reason?: Error | undefined } = {}
   const check = store.check.bind(store)
   store.check = async (deadline) => {
-    if (trouble.reason) throw trouble.reason
+    if (failure.reason) throw failure.reason
     await check(deadline)
   }
-  const told = () => lines.map(({ message }) => message).filter((message) => message.includes('ready'))
+  const loggedMessages = () =>
+    lines.map(({ message }) => message).filter((message) => message.includes('ready'))
   const ready = (extras: Partial<RawRequest> = {}) => send(application, 'GET', '/ready', extras)
-  return { state, store, advance, trouble, lines, told, ready }
+  return { state, store, advance, failure, lines, loggedMessages, ready }
 }
 
 describe('readiness', () => {
   it('[HTTP-29] a server is ready while its store can serve', async () => {
-    const answer = await newServer().ready()
-    expect([answer.status, answer.json]).toEqual([
+    const response = await newServer().ready()
+    expect([response.status, response.json]).toEqual([
       200,
       { status: 'ready', checks: { server: 'ok', store: 'ok' } },
     ])
@@ -29,8 +30,8 @@ describe('readiness', () => {
   it('[HTTP-29] a server that was asked to stop is not ready', async () => {
     const { state, ready } = newServer()
     state.isStopping = true
-    const answer = await ready()
-    expect([answer.status, answer.headers['retry-after'], answer.json]).toEqual([
+    const response = await ready()
+    expect([response.status, response.headers['retry-after'], response.json]).toEqual([
       503,
       '1',
       { status: 'unready', checks: { server: 'is stopping', store: 'ok' } },
@@ -39,35 +40,38 @@ describe('readiness', () => {
 
   it.each([
     [499, []],
-    [1_000, ['not ready: the store']],
+    [1_000, ['not ready: the store is unavailable']],
   ])('[HTTP-29] a probe that gives up on the store after %d ms causes the lines %j', async (ms, expected) => {
-    const { store, advance, ready, told } = newServer()
+    const { store, advance, ready, loggedMessages } = newServer()
     store.check = (deadline) => new Promise((_resolve, reject) => deadline.onEnd(reject))
     const leave: (() => void)[] = []
-    const answer = ready({ onClientGone: (gone) => void leave.push(gone) })
+    const response = ready({ onClientGone: (gone) => void leave.push(gone) })
     await advance(0)
     await advance(ms)
     leave[0]?.()
-    await answer
-    expect(told()).toEqual(expected)
+    await response
+    expect(loggedMessages()).toEqual(expected)
   })
 
   it('[HTTP-29] a server whose store cannot serve is not ready; the log has the reason, once for each change', async () => {
-    const { trouble, ready, told, lines } = newServer()
-    trouble.reason = new StoreUnavailableError('db-7.internal refuses the connection')
+    const { failure, ready, loggedMessages, lines } = newServer()
+    failure.reason = new StoreUnavailableError('db-7.internal refuses the connection')
     for (let time = 0; time < 3; time++) {
-      const answer = await ready()
-      expect([answer.status, answer.json['checks']]).toEqual([
+      const response = await ready()
+      expect([response.status, response.json['checks']]).toEqual([
         503,
         { server: 'ok', store: 'does not answer' },
       ])
-      expect(answer.body).not.toContain('db-7')
+      expect(response.body).not.toContain('db-7')
     }
-    expect(told()).toEqual(['not ready: the store'])
+    expect(loggedMessages()).toEqual(['not ready: the store is unavailable'])
     expect(lines.find(({ message }) => message.startsWith('not ready'))?.['error']).toContain('db-7.internal')
-    trouble.reason = undefined
+    failure.reason = undefined
     expect((await ready()).status).toBe(200)
     expect((await ready()).status).toBe(200)
-    expect(told()).toEqual(['not ready: the store', 'ready again: the store'])
+    expect(loggedMessages()).toEqual([
+      'not ready: the store is unavailable',
+      'ready again: the store has recovered',
+    ])
   })
 })

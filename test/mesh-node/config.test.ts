@@ -94,7 +94,7 @@ describe('the flags of a node', () => {
       'unexpected argument: stray',
       '-nodeAddr: "8081" is no address; write host:port, or [host]:port for IPv6',
       '-mode: "boss" is not one of seed, node',
-      '-routes: "a:0" has no port: no node can be reached at port 0',
+      '-routes: "a:0" has port 0; use the port that the node listens on',
       '-fanout: "none" is not a whole number from 1 to 64',
     ])
   })
@@ -103,12 +103,12 @@ describe('the flags of a node', () => {
     expect(problems([])).toEqual([
       expect.stringMatching(/^-name: is missing/),
       expect.stringMatching(/^-nodeAddr: is missing/),
-      expect.stringMatching(/^-routes: is missing: name a seed to join/),
+      expect.stringMatching(/^-routes: is missing: list a seed to join/),
     ])
     expect(problems([...SEED, '-tlsKeyFile=k', '-secretFile=s'])).toEqual([
       expect.stringMatching(/^-tlsCert: is missing/),
       expect.stringMatching(/^-tlsCa: is missing/),
-      expect.stringMatching(/^-secretFile: .* not by both$/),
+      expect.stringMatching(/^-secretFile: .* use one or the other$/),
     ])
   })
 })
@@ -150,8 +150,10 @@ describe('the file of a node', () => {
     ]
     expect(problems(['-config', 'node.conf'], {}, file.join('\n'))).toEqual([
       'node.conf:2: "mode seed" is neither "key = value" nor a comment',
-      expect.stringMatching(/^node\.conf:3: "colour" is no setting; there are name, nodeAddr, /),
-      'node.conf:4: name stands in line 1 already',
+      expect.stringMatching(
+        /^node\.conf:3: "colour" is not a known setting; valid settings are name, nodeAddr, /,
+      ),
+      'node.conf:4: name is already set on line 1',
       'node.conf:5: nodeAddr has no value',
       expect.stringMatching(/^node\.conf:7: .* is neither/),
       'node.conf:6: "0" is not a whole number from 1 to 64',
@@ -219,7 +221,7 @@ describe('the file of a node', () => {
       metadata: { zone: 'us', ready: true },
     })
     expect(problems([...SEED, '--config=node.conf'], {}, 'open-reads = maybe\nmeta = zone')).toEqual([
-      'node.conf:2: "zone" is not key=value',
+      'node.conf:2: "zone" is not in key=value format',
       'node.conf:1: "maybe" is neither true nor false',
     ])
   })

@@ -8,8 +8,8 @@ describe('the start of the live page', () => {
   it('[SIMS-1] that finds its address taken says what to do', async () => {
     const first = await serveSimulator({ host: '127.0.0.1', port: 0, onFault })
     const address = { host: '127.0.0.1', port: Number(new URL(first.url).port) }
-    const fault: unknown = await serveSimulator({ ...address, onFault }).catch((error: unknown) => error)
-    expect(listenProblem(fault, address, { host: '--host', port: '--port' })).toBe(
+    const failure: unknown = await serveSimulator({ ...address, onFault }).catch((error: unknown) => error)
+    expect(listenProblem(failure, address, { host: '--host', port: '--port' })).toBe(
       `127.0.0.1:${address.port} is in use by another program: stop it, or choose another --port`,
     )
     await first.close()

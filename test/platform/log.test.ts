@@ -19,7 +19,7 @@ function run(script: string, stdout: 'pipe' | number = 'pipe') {
   })
 }
 
-function linesOf(script: string): Record<string, unknown>[] {
+function parseLines(script: string): Record<string, unknown>[] {
   const { stdout, stderr, status } = run(script)
   expect([status, stderr]).toEqual([0, ''])
   return stdout
@@ -30,7 +30,7 @@ function linesOf(script: string): Record<string, unknown>[] {
 
 describe('the log', () => {
   it('[TEL-3] writes JSON lines with time, level, message and the fields of the server and the request', () => {
-    const [line] = linesOf(`
+    const [line] = parseLines(`
       const { logger, flush } = createLog('info', { region: 'eu' })
       logger.child({ request_id: 'r1' }).warn('slow', { ms: 7 })
       await flush()`)
@@ -45,7 +45,7 @@ describe('the log', () => {
   })
 
   it('[TEL-3] omits lines below its level', () => {
-    const lines = linesOf(`
+    const lines = parseLines(`
       const { logger, flush } = createLog('warn', {})
       logger.info('one'); logger.warn('two'); logger.error('three')
       await flush()`)
@@ -53,7 +53,7 @@ describe('the log', () => {
   })
 
   it('[TEL-3] drops lines after its end', () => {
-    const lines = linesOf(`
+    const lines = parseLines(`
       const { logger, flush } = createLog('info', {})
       logger.info('last words')
       await flush()

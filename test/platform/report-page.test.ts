@@ -52,7 +52,7 @@ const PARTS: readonly Part[] = [
   { kind: 'details', summary: EVIL, text: EVIL },
 ]
 
-function pageOf(...parts: readonly Part[]): string {
+function renderPage(...parts: readonly Part[]): string {
   const report: Report = {
     title: EVIL,
     intro: EVIL,
@@ -66,7 +66,7 @@ describe('the page of a report', () => {
   it.each(PARTS.map((part) => [part.kind, part] as const))(
     '[SIMR-8] escapes all text of %s',
     (_kind, part) => {
-      const page = pageOf(part)
+      const page = renderPage(part)
       expect(page).toContain('alert(')
       expect(page).not.toContain(`<script>alert`)
     },
@@ -74,9 +74,9 @@ describe('the page of a report', () => {
 
   it('[SIMR-8] allows no script but its own', () => {
     const ring = PARTS.filter(({ kind }) => kind === 'ring')
-    expect(pageOf(...ring)).toMatch(/content="default-src 'none';[^"]* script-src 'sha256-[\w+/]{43}=';/)
-    expect(pageOf()).toContain(`script-src 'none'`)
-    expect(pageOf()).not.toContain('<script')
+    expect(renderPage(...ring)).toMatch(/content="default-src 'none';[^"]* script-src 'sha256-[\w+/]{43}=';/)
+    expect(renderPage()).toContain(`script-src 'none'`)
+    expect(renderPage()).not.toContain('<script')
   })
 
   it('[SIMR-15] draws a line through its points, whatever the room', () => {
@@ -85,7 +85,7 @@ describe('the page of a report', () => {
       [0, 0],
       [5, 10],
     ] as const
-    const page = pageOf({
+    const page = renderPage({
       kind: 'lines',
       title: 't',
       x: axis,

@@ -5,7 +5,7 @@ import { ExpirySweep } from '../../src/backend/sessions/expiry-sweep.ts'
 import { expiresAtMs } from '../../src/backend/sessions/decide.ts'
 import { SessionService } from '../../src/backend/sessions/session-service.ts'
 import { isSessionId, type Session, type SessionRules } from '../../src/backend/sessions/session.ts'
-import { relatedIds, systemRuntime } from '../../src/platform/system-runtime.ts'
+import { createIdGenerator, systemRuntime } from '../../src/platform/system-runtime.ts'
 import { MemorySessionData, MemorySessionStore } from '../support/memory-session-store.ts'
 import { noneGone, noSessionEvents, noStoreEvents } from '../support/no-events.ts'
 import { requestContext } from '../support/request-context.ts'
@@ -14,21 +14,21 @@ import { requestContext } from '../support/request-context.ts'
 
 const HOUR_MS = 3_600_000
 /** Longer than this whole file takes, and much shorter than a jump. */
-const A_WHILE_MS = 10 * 60_000
+const SHORT_WAIT_MS = 10 * 60_000
 /** The two clocks of a machine count milliseconds from different moments, and one of them is corrected all the time. */
-const CLOCKS_DIFFER_MS = 100
+const CLOCK_TOLERANCE_MS = 100
 
-const machinesNow = Date.now
+const realNow = Date.now
 function setClock(byMs: number): void {
-  Date.now = () => machinesNow() + byMs
+  Date.now = () => realNow() + byMs
 }
 const deadlines: Deadline[] = []
 afterEach(() => {
-  Date.now = machinesNow
+  Date.now = realNow
   for (const deadline of deadlines.splice(0)) deadline.dispose()
 })
 
-const RULES: SessionRules = { policy: 'allow', ttlMs: A_WHILE_MS }
+const RULES: SessionRules = { policy: 'allow', ttlMs: SHORT_WAIT_MS }
 
 function newServer() {
   const jumps: number[] = []
@@ -72,21 +72,21 @@ describe.each([HOUR_MS, -HOUR_MS])('a machine whose clock is set by %d ms', (jum
     }
     expect(jumps.map((ms) => Math.round(ms / HOUR_MS))).toEqual([jumpMs / HOUR_MS])
     const certainMs = lastMs - runtime.clockDoubtMs()
-    expect(certainMs).toBeLessThanOrEqual(machinesNow() + Math.min(0, jumpMs) + CLOCKS_DIFFER_MS)
-    expect(lastMs).toBeGreaterThanOrEqual(Math.max(0, jumpMs) + machinesNow() - A_WHILE_MS)
+    expect(certainMs).toBeLessThanOrEqual(realNow() + Math.min(0, jumpMs) + CLOCK_TOLERANCE_MS)
+    expect(lastMs).toBeGreaterThanOrEqual(Math.max(0, jumpMs) + realNow() - SHORT_WAIT_MS)
   })
 
   it('[SES-29] keeps its deadlines and its waits', async () => {
     const { runtime } = newServer()
-    const deadline = runtime.deadline(A_WHILE_MS)
-    const beganMs = runtime.monotonicNowMs()
+    const deadline = runtime.deadline(SHORT_WAIT_MS)
+    const startedAtMs = runtime.monotonicNowMs()
     setClock(jumpMs)
     await runtime.sleep(1)
     expect(deadline.expired).toBe(false)
     expect(deadline.remainingMs()).toBeGreaterThan(0)
-    expect(deadline.remainingMs()).toBeLessThanOrEqual(A_WHILE_MS)
-    expect(runtime.monotonicNowMs() - beganMs).toBeGreaterThanOrEqual(0)
-    expect(runtime.monotonicNowMs() - beganMs).toBeLessThan(A_WHILE_MS)
+    expect(deadline.remainingMs()).toBeLessThanOrEqual(SHORT_WAIT_MS)
+    expect(runtime.monotonicNowMs() - startedAtMs).toBeGreaterThanOrEqual(0)
+    expect(runtime.monotonicNowMs() - startedAtMs).toBeLessThan(SHORT_WAIT_MS)
     deadline.dispose()
   })
 
@@ -132,7 +132,7 @@ const VERSION_4 = /^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a
 
 describe('ids that a server generates', () => {
   it('[SES-30] are version 4 UUIDs, all distinct, and consecutive ones share a prefix', () => {
-    const newId = relatedIds()
+    const newId = createIdGenerator()
     const ids = Array.from({ length: 20_000 }, newId)
     expect(ids.filter((id) => !VERSION_4.test(id))).toEqual([])
     expect(new Set(ids).size).toBe(ids.length)
@@ -143,6 +143,6 @@ describe('ids that a server generates', () => {
   })
 
   it('[SES-30] of two servers have different prefixes', () => {
-    expect(relatedIds()().slice(0, 8)).not.toBe(relatedIds()().slice(0, 8))
+    expect(createIdGenerator()().slice(0, 8)).not.toBe(createIdGenerator()().slice(0, 8))
   })
 })

@@ -1,21 +1,24 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
 
 /**
- * Servers and operators prove themselves by a text derived from the cluster's secret: `ROLE-NAME.MAC`, sent as a Bearer
- * token. The secret never travels, and a proof is worth nothing for another role or name. Proofs do not expire, because
- * clocks may be wrong; a renewed secret ends them.
+ * Servers and operators authenticate with a bearer token of the form `ROLE-NAME.MAC`, where the MAC is derived from
+ * the cluster secret. The secret itself is never sent, and a credential is valid for only one role and name.
+ * Credentials do not expire, because clocks can be wrong. Rotating the secret revokes them.
  */
 
 export interface CredentialSecrets {
-  /** The secret to make proofs with. */
+  /** The secret that signs new credentials. */
   readonly proving: Uint8Array
-  /** The secrets whose proofs count: two for a while after a renewal. */
+  /** The secrets that are accepted for verification. There are two for a while after a rotation. */
   readonly accepted: readonly Uint8Array[]
-  /** One of `accepted` that does not count for operators' tokens. */
+  /** A secret in `accepted` that is valid for servers but not for operator tokens. */
   readonly serversOnly?: Uint8Array | undefined
 }
 
-/** `register` may register the region NAME, `forward` may forward starts to it. `operator` and `reader` are people. */
+/**
+ * `register` allows registering the named region, and `forward` allows forwarding starts to it. `operator` and
+ * `reader` are roles for people.
+ */
 export type AuthenticatedRole = 'register' | 'forward' | 'operator' | 'reader'
 
 export interface AuthenticatedClaim {
@@ -40,16 +43,16 @@ export class ClusterCredentials {
     return `${claim}.${hmac(this.#secrets.proving, claim).toString('base64url')}`
   }
 
-  /** What the token proves; undefined if nothing. */
+  /** Returns the role and name in the token, or undefined if the token is invalid. */
   claimOf(token: string): AuthenticatedClaim | undefined {
     const [, role, name = '', mac = ''] = CREDENTIAL.exec(token) ?? []
     if (!isRole(role)) return undefined
-    const given = Buffer.from(mac, 'base64url')
+    const actual = Buffer.from(mac, 'base64url')
     const excluded = role === 'operator' || role === 'reader' ? this.#secrets.serversOnly : undefined
-    const isProven = this.#secrets.accepted.some(
-      (secret) => secret !== excluded && timingSafeEqual(hmac(secret, `${role}-${name}`), given),
+    const isValid = this.#secrets.accepted.some(
+      (secret) => secret !== excluded && timingSafeEqual(hmac(secret, `${role}-${name}`), actual),
     )
-    return isProven ? { role, name } : undefined
+    return isValid ? { role, name } : undefined
   }
 }
 
@@ -57,20 +60,21 @@ function hmac(secret: Uint8Array, claim: string): Buffer {
   return createHmac('sha256', secret).update(claim).digest()
 }
 
-function isRole(text: string | undefined): text is AuthenticatedRole {
-  return text === 'register' || text === 'forward' || text === 'operator' || text === 'reader'
+function isRole(value: string | undefined): value is AuthenticatedRole {
+  return value === 'register' || value === 'forward' || value === 'operator' || value === 'reader'
 }
 
 /**
- * What a region without access to the cluster's store needs: its proof for main, and main's proof for it. `gamemesh token
- * --region` prints the text.
+ * The credentials for a region that cannot read the cluster secret because it has its own store. The token has two
+ * parts: one that the region sends to the main server, and one that it expects from the main server. `gamemesh token
+ * --region` prints it.
  */
 export class RegionToken {
   readonly #register: string
   readonly #forward: string
 
-  constructor(text: string) {
-    const [register = '', forward = ''] = text.split(',')
+  constructor(token: string) {
+    const [register = '', forward = ''] = token.split(',')
     this.#register = register
     this.#forward = forward
   }
@@ -79,14 +83,14 @@ export class RegionToken {
     return [proofs.prove('register', region), proofs.prove('forward', region)].join(',')
   }
 
-  /** Adds the token to the proofs of the region's own store. */
-  extend(own: Credentials): Credentials {
+  /** Combines this token with the credentials derived from the region's own store. */
+  extend(local: Credentials): Credentials {
     return {
-      prove: (role, name) => (role === 'register' ? this.#register : own.prove(role, name)),
+      prove: (role, name) => (role === 'register' ? this.#register : local.prove(role, name)),
       claimOf: (token) =>
         isEqual(token, this.#forward)
-          ? { role: 'forward', name: regionOf(this.#forward) }
-          : own.claimOf(token),
+          ? { role: 'forward', name: parseRegion(this.#forward) }
+          : local.claimOf(token),
     }
   }
 }
@@ -96,6 +100,6 @@ function isEqual(a: string, b: string): boolean {
   return first.length === second.length && timingSafeEqual(first, second)
 }
 
-function regionOf(forwardCredential: string): string {
+function parseRegion(forwardCredential: string): string {
   return CREDENTIAL.exec(forwardCredential)?.[2] ?? ''
 }

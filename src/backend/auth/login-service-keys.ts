@@ -6,19 +6,19 @@ import type { Runtime } from '../../base/runtime-port.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
 import { createTokenVerifier, type PlayerKeys, type TokenVerifier } from './player-tokens.ts'
 
-/** Fetched again after this time, in the background. */
-const FRESH_MS = 60_000
-/** A token with an unknown key id starts a fetch at most this often: strangers can send as many as they like. */
-const LEAST_PAUSE_MS = 10_000
+/** Keys older than this are refreshed in the background. */
+const REFRESH_INTERVAL_MS = 60_000
+/** Limits how often an unknown key ID triggers a fetch, because anyone can send such tokens. */
+const MIN_FETCH_INTERVAL_MS = 10_000
 const FETCH_TIMEOUT_MS = 3_000
 const MAX_KEYS = 100
-/** A token without a key id is tried with all keys, if they are not more. */
-const MAX_TRIED = 4
+/** A token without a key ID is tried against every key, but only if there are at most this many. */
+const MAX_CANDIDATE_KEYS = 4
 
 export interface LoginServiceDeps {
   readonly address: string
   readonly audience: string | undefined
-  /** Resolves with the body of a 200; bounded in size, and without following redirects. */
+  /** Resolves with the body of a 200 response. It must limit the body size and must not follow redirects. */
   readonly load: (address: string, signal: AbortSignal) => Promise<string>
   readonly runtime: Runtime
   readonly log: Logger
@@ -31,64 +31,68 @@ interface LoginKey {
 
 /** The public keys that the login service publishes as a JSON Web Key Set (RFC 7517). */
 export class LoginServiceKeys implements PlayerKeys {
-  readonly #parts: LoginServiceDeps
+  readonly #deps: LoginServiceDeps
   #keys: readonly LoginKey[] | undefined
   #refreshedAtMs = Number.NEGATIVE_INFINITY
   #refreshing: Promise<void> | undefined
   #hasFailed = false
 
-  constructor(parts: LoginServiceDeps) {
-    this.#parts = parts
+  constructor(deps: LoginServiceDeps) {
+    this.#deps = deps
   }
 
   verifiersFor(token: string): readonly TokenVerifier[] | Promise<readonly TokenVerifier[]> {
-    const id = keyIdOf(token)
-    const ageMs = this.#parts.runtime.monotonicNowMs() - this.#refreshedAtMs
-    const known = this.#fitting(id)
+    const id = readKeyId(token)
+    const ageMs = this.#deps.runtime.monotonicNowMs() - this.#refreshedAtMs
+    const known = this.#matching(id)
     if (known.length > 0) {
-      if (ageMs > FRESH_MS) void this.#refresh()
+      if (ageMs > REFRESH_INTERVAL_MS) void this.#refresh()
       return known
     }
-    if (ageMs < LEAST_PAUSE_MS && !this.#refreshing) return this.#certainlyFitting(id)
-    return this.#refresh().then(() => this.#certainlyFitting(id))
+    if (ageMs < MIN_FETCH_INTERVAL_MS && !this.#refreshing) return this.#matchingOrThrow(id)
+    return this.#refresh().then(() => this.#matchingOrThrow(id))
   }
 
-  /** Without keys no token can be checked. A client whose token is refused gives its session up. */
-  #certainlyFitting(id: string | undefined): readonly TokenVerifier[] {
-    if (!this.#keys) throw new RequestRejectedError('login_unavailable', 'no token can be checked yet')
-    return this.#fitting(id)
+  /** Responds with 503 until the keys have loaded, because a 401 would make the client abandon its session. */
+  #matchingOrThrow(id: string | undefined): readonly TokenVerifier[] {
+    if (!this.#keys)
+      throw new RequestRejectedError(
+        'login_unavailable',
+        'the server cannot verify tokens yet; try again shortly',
+      )
+    return this.#matching(id)
   }
 
-  #fitting(id: string | undefined): readonly TokenVerifier[] {
+  #matching(id: string | undefined): readonly TokenVerifier[] {
     const keys = this.#keys ?? []
-    const fitting = id === undefined ? keys : keys.filter((key) => key.id === id)
-    return fitting.length > MAX_TRIED ? [] : fitting.map(({ verify }) => verify)
+    const matching = id === undefined ? keys : keys.filter((key) => key.id === id)
+    return matching.length > MAX_CANDIDATE_KEYS ? [] : matching.map(({ verify }) => verify)
   }
 
-  /** Never rejects: with a failed fetch the keys stay as they were. */
+  /** Never rejects. If the fetch fails, the previous keys stay in use. */
   #refresh(): Promise<void> {
     this.#refreshing ??= this.#load().finally(() => {
-      this.#refreshedAtMs = this.#parts.runtime.monotonicNowMs()
+      this.#refreshedAtMs = this.#deps.runtime.monotonicNowMs()
       this.#refreshing = undefined
     })
     return this.#refreshing
   }
 
   async #load(): Promise<void> {
-    const { address, audience, load, runtime, log } = this.#parts
+    const { address, audience, load, runtime, log } = this.#deps
     const deadline = runtime.deadline(FETCH_TIMEOUT_MS)
     try {
-      const keys = readKeySet(await load(address, deadline.signal), audience)
-      if (keys.length === 0) throw new Error('it has no public key for signatures')
+      const keys = parseKeySet(await load(address, deadline.signal), audience)
+      if (keys.length === 0) throw new Error('the key set contains no public signing key')
       this.#keys = keys
-      if (this.#hasFailed) log.info('the keys of the login service can be read again', { address })
+      if (this.#hasFailed) log.info("the login service's keys are available again", { address })
       this.#hasFailed = false
     } catch (error) {
       if (!this.#hasFailed)
-        log.warn('the keys of the login service cannot be read; the last ones stay in use', {
+        log.warn("failed to fetch the login service's keys; any previously fetched keys stay in use", {
           address,
           error: errorMessage(error),
-          remedy: 'PLAYER_KEY must be the https address of its JSON Web Key Set',
+          remedy: "check that PLAYER_KEY is the HTTPS URL of the login service's JSON Web Key Set",
         })
       this.#hasFailed = true
     } finally {
@@ -97,15 +101,15 @@ export class LoginServiceKeys implements PlayerKeys {
   }
 }
 
-const webKey = z.looseObject({ kty: z.string() })
-const keySet = z.object({ keys: z.array(z.unknown()) })
+const jwkSchema = z.looseObject({ kty: z.string() })
+const jwksSchema = z.object({ keys: z.array(z.unknown()) })
 
-/** Keys of kinds that are not supported, private or shared ones, and those for encryption are left out. */
-function readKeySet(text: string, audience: string | undefined): LoginKey[] {
-  const { keys } = keySet.parse(JSON.parse(text))
+/** Skips symmetric keys, encryption keys and unsupported key types. */
+function parseKeySet(json: string, audience: string | undefined): LoginKey[] {
+  const { keys } = jwksSchema.parse(JSON.parse(json))
   const keyCount = Math.min(keys.length, MAX_KEYS)
-  return keys.slice(0, keyCount).flatMap((given) => {
-    const key = webKey.safeParse(given).data
+  return keys.slice(0, keyCount).flatMap((entry) => {
+    const key = jwkSchema.safeParse(entry).data
     if (!key || key.kty === 'oct' || (key['use'] ?? 'sig') !== 'sig') return []
     const { kid } = key
     try {
@@ -122,7 +126,7 @@ function readKeySet(text: string, audience: string | undefined): LoginKey[] {
   })
 }
 
-function keyIdOf(token: string): string | undefined {
+function readKeyId(token: string): string | undefined {
   try {
     const header: unknown = JSON.parse(Buffer.from(token.split('.', 1)[0] ?? '', 'base64url').toString())
     return typeof header === 'object' && header !== null && 'kid' in header && typeof header.kid === 'string'

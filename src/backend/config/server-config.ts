@@ -5,23 +5,23 @@ import type { SettingProblem } from '../../platform/config/settings.ts'
 import { MAIN_REGION } from '../regions/region.ts'
 import type { CassandraOptions, TlsOptions } from '../storage/cassandra/options.ts'
 import type { PlayerKey } from './parsers.ts'
-import { isMain, relationProblems } from './relations.ts'
+import { isMain, checkCrossVariableRules } from './relations.ts'
 import { type CleanEnv, SECRET_VARIABLES, variables } from './variables.ts'
 
 /** The configuration of one server. It is safe to log, because secrets are available only through `getSecrets()`. */
 export type ServerConfig = MainConfig | RegionalConfig
 
-export interface MainConfig extends EveryServerConfig {
+export interface MainConfig extends CommonConfig {
   readonly role: 'main'
   readonly mainServerUrl?: never
 }
 
-export interface RegionalConfig extends EveryServerConfig {
+export interface RegionalConfig extends CommonConfig {
   readonly role: 'regional'
   readonly mainServerUrl: string
 }
 
-interface EveryServerConfig extends Readonly<ReturnType<typeof everyServer>> {
+interface CommonConfig extends Readonly<ReturnType<typeof commonConfig>> {
   readonly getSecrets: () => Secrets
 }
 
@@ -75,7 +75,7 @@ export function tryLoadConfig(environment: Environment): ConfigResult {
   })
   // envalid returns a proxy that throws when an invalid variable is read. In a copy, that variable is undefined.
   const env: CleanEnv = { ...cleaned }
-  problems.push(...relationProblems(env, new Set(problems.map(({ where }) => where))))
+  problems.push(...checkCrossVariableRules(env, new Set(problems.map(({ where }) => where))))
   if (problems.length > 0) return { ok: false, problems: inOrderOfVariables(problems) }
   return { ok: true, config: serverConfig(env, tracingVariables(environment)) }
 }
@@ -95,38 +95,38 @@ export function inOrderOfVariables(problems: readonly SettingProblem[]): Setting
 }
 
 function serverConfig(env: CleanEnv, tracing: Environment | undefined): ServerConfig {
-  const secrets: Secrets = withoutUnset({
+  const secrets: Secrets = omitUndefined({
     cassandraPassword: env.CASSANDRA_PASSWORD,
     playerKey: env.PLAYER_KEY,
     regionToken: env.REGION_TOKEN,
     tracing,
   })
-  const common = { ...everyServer(env), getSecrets: () => secrets }
+  const common = { ...commonConfig(env), getSecrets: () => secrets }
   if (isMain(env)) return { ...common, role: 'main' }
   const { MAIN_SERVER_URL: mainServerUrl } = env
-  assert(mainServerUrl !== undefined, 'the relations let no regional server pass without MAIN_SERVER_URL')
+  assert(mainServerUrl !== undefined, 'validation guarantees that a regional server has MAIN_SERVER_URL')
   return { ...common, role: 'regional', mainServerUrl }
 }
 
-function everyServer(env: CleanEnv) {
+function commonConfig(env: CleanEnv) {
   return {
     region: env.REGION ?? MAIN_REGION,
     instance: env.INSTANCE_ID,
     host: env.HOST,
     port: env.PORT,
-    /** Names with a dot by which the server is called. */
+    /** Domain names that are accepted in the Host header. */
     allowedHosts: [
       ...(env.ALLOWED_HOSTS ?? []),
       ...[env.PUBLIC_URL, env.PLAYER_URL].flatMap((url) => (url ? new URL(url).hostname : [])),
     ],
-    ...withoutUnset({
-      /** Absent: the server finds out how main reaches it. */
+    ...omitUndefined({
+      /** If absent, the server detects its own URL. */
       publicUrl: env.PUBLIC_URL,
-      /** Absent: no limit. */
+      /** If absent, there is no limit. */
       capacity: env.REGION_CAPACITY,
       location: env.REGION_LOCATION,
       playerUrl: env.PLAYER_URL,
-      /** Absent: the mesh listens on any free port. */
+      /** If absent, the mesh listens on any free port. */
       meshAddress: env.MESH_ADDRESS,
       playerAudience: env.PLAYER_AUDIENCE,
     }),
@@ -153,7 +153,7 @@ function cassandraConfig(env: CleanEnv): CassandraConfig {
     serialSingleDc: env.CASSANDRA_SERIAL_SINGLE_DC,
     timeoutMs: toMs(env.CASSANDRA_TIMEOUT_SECONDS),
     replication: env.CASSANDRA_REPLICATION,
-    ...withoutUnset({
+    ...omitUndefined({
       username: env.CASSANDRA_USERNAME,
       localDataCenter: env.CASSANDRA_LOCAL_DC,
       tls: env.CASSANDRA_TLS ? tls(env) : undefined,
@@ -161,7 +161,7 @@ function cassandraConfig(env: CleanEnv): CassandraConfig {
   }
 }
 
-/** With what the store needs besides: the rules of sessions and the password. */
+/** Adds the session rules and the password to the Cassandra settings. */
 export function cassandraOptions(
   storage: CassandraConfig,
   { rules, getSecrets }: ServerConfig,
@@ -171,7 +171,7 @@ export function cassandraOptions(
 }
 
 function tls(env: CleanEnv): TlsOptions {
-  return withoutUnset({
+  return omitUndefined({
     caFile: env.CASSANDRA_TLS_CA_FILE,
     certFile: env.CASSANDRA_TLS_CERT_FILE,
     keyFile: env.CASSANDRA_TLS_KEY_FILE,
@@ -185,6 +185,6 @@ function toMs(seconds: number): number {
 
 type Present<T> = { readonly [K in keyof T]?: Exclude<T[K], undefined> }
 
-function withoutUnset<T extends object>(fields: T): Present<T> {
+function omitUndefined<T extends object>(fields: T): Present<T> {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as Present<T>
 }

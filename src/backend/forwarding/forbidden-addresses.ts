@@ -4,14 +4,15 @@ import { isIP, type LookupFunction } from 'node:net'
 import { networkFault, ranges } from '../../mesh/transport/addresses.ts'
 
 /**
- * Main sends requests to addresses that regional servers register. These are refused: link-local ones and those where cloud
- * providers serve credentials, and all that name no single machine. Private and loopback addresses are where regions run.
+ * The main server sends requests to URLs that regional servers register. To prevent server-side request forgery, it
+ * blocks link-local addresses, cloud metadata services and non-unicast addresses. Private and loopback addresses are
+ * allowed, because regions run there.
  */
-const REFUSED = ranges(
+const FORBIDDEN_RANGES = ranges(
   ['0.0.0.0', 8],
   ['169.254.0.0', 16],
   ['fe80::', 10],
-  // Metadata services with other addresses: Alibaba Cloud, Azure, Oracle Cloud, AWS, Google Cloud.
+  // Metadata services outside the link-local range: Alibaba Cloud, Azure, Oracle Cloud, AWS and Google Cloud.
   ['100.100.100.200', 32],
   ['168.63.129.16', 32],
   ['192.0.0.192', 32],
@@ -25,36 +26,44 @@ const REFUSED = ranges(
   ['::', 128],
 )
 
-/** `host` is an address, an IPv6 one with or without brackets. Names are judged by `allowedLookup`. */
+/**
+ * Checks an IP address. IPv6 brackets are optional. Hostnames always pass here and are checked later by
+ * `allowedLookup`.
+ */
 export function isRejectedAddress(host: string): boolean {
   const address = host.replace(/^\[|\]$|%.*$/g, '')
   const family = isIP(address)
-  return family !== 0 && REFUSED.check(address, family === 6 ? 'ipv6' : 'ipv4')
+  return family !== 0 && FORBIDDEN_RANGES.check(address, family === 6 ? 'ipv6' : 'ipv4')
 }
 
-/** Names of private networks: those without a dot, and those under the domains that are reserved for them or for Kubernetes. */
+/**
+ * Matches private hostnames: names without a dot, and names under domains reserved for private networks or Kubernetes.
+ */
 const PRIVATE_NAME = /^[^.]+\.?$|\.(?:localhost|local|internal|svc)\.?$/i
 
-/** Whether requests to the host may pass through the internet. */
+/** Whether requests to the host may travel over the public internet. */
 export function isPublicHost(host: string): boolean {
   const address = host.replace(/^\[|\]$/g, '')
   return isIP(address) === 0 ? !PRIVATE_NAME.test(address) : networkFault('PUBLIC', address) === undefined
 }
 
-/** Code of the error when a name has only refused addresses. */
-export const ADDRESS_REFUSED = 'ADDRESS_REFUSED'
+/** The error code for a hostname that resolves only to forbidden addresses. */
+export const FORBIDDEN_ADDRESS = 'FORBIDDEN_ADDRESS'
 
 export type Resolve = (name: string) => Promise<LookupAddress[]>
 
-const resolveBySystem: Resolve = (name) => lookup(name, { all: true })
+const systemResolve: Resolve = (name) => lookup(name, { all: true })
 
-/** Looks names up for each connection, so that one that points elsewhere since its registration gets no request. */
-export function allowedLookup(resolve = resolveBySystem): LookupFunction {
+/**
+ * Filters DNS results on every connection, so that a hostname cannot be pointed at a forbidden address after it is
+ * registered.
+ */
+export function allowedLookup(resolve = systemResolve): LookupFunction {
   const find = async (name: string) => {
     const allowed = (await resolve(name)).filter(({ address }) => !isRejectedAddress(address))
     if (allowed.length > 0) return allowed
-    const rejection = new Error(`${name} is at an address to which no requests are sent`)
-    throw Object.assign(rejection, { code: ADDRESS_REFUSED })
+    const rejection = new Error(`${name} resolves only to forbidden addresses`)
+    throw Object.assign(rejection, { code: FORBIDDEN_ADDRESS })
   }
   return (name, { all }, callback) => {
     find(name).then(

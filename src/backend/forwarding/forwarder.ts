@@ -28,15 +28,15 @@ import type {
 import type { RegionInstance } from '../regions/region.ts'
 import type { StartSender } from './start-sender.ts'
 
-/** Sends a start to a regional server and checks the answer. */
+/** Forwards a session start to a regional server and validates the response. */
 export class Forwarder implements RegionGateway {
   readonly #sender: StartSender
-  readonly #ownRegion: string
+  readonly #localRegion: string
   readonly #proofs: Pick<ClusterCredentials, 'prove'>
 
-  constructor(sender: StartSender, ownRegion: string, proofs: Pick<ClusterCredentials, 'prove'>) {
+  constructor(sender: StartSender, localRegion: string, proofs: Pick<ClusterCredentials, 'prove'>) {
     this.#sender = sender
-    this.#ownRegion = ownRegion
+    this.#localRegion = localRegion
     this.#proofs = proofs
   }
 
@@ -64,31 +64,31 @@ export class Forwarder implements RegionGateway {
     context: RequestContext,
   ): Promise<ForwardResult> {
     try {
-      const answer = await this.#sender.send(target, this.#sharedHeaders(target), {
-        headers: headersOf(request, context),
+      const response = await this.#sender.send(target, this.#sharedHeaders(target), {
+        headers: buildStartHeaders(request, context),
         body: JSON.stringify({ user_id: request.userId, region: request.preferredRegion }),
         deadline: context.deadline,
       })
-      return checkAnswer(answer, request)
+      return checkResponse(response, request)
     } catch (error) {
       const reason = error instanceof DeadlineExceededError ? 'timeout' : 'unreachable'
-      // A caller who left says nothing about the region.
+      // A client that disconnects early does not count against the region's health.
       const countsAsFailure = reason === 'unreachable' || context.deadline.remainingMs() <= 0
       const mayHaveHappened = !(error instanceof RegionUnreachableError) || error.stateChanged === 'unknown'
       return { kind: 'failed', reason, detail: errorMessage(error), countsAsFailure, mayHaveHappened }
     }
   }
 
-  /** Of all starts to this server. */
+  /** Returns the headers that are the same for every start sent to this server. */
   #sharedHeaders({ region, isProven }: RegionInstance): Record<string, string> {
-    const headers: Record<string, string> = { [FORWARDED_HEADER]: this.#ownRegion }
-    // An address that anyone can register gets no proof.
+    const headers: Record<string, string> = { [FORWARDED_HEADER]: this.#localRegion }
+    // Never send credentials to a server that registered without authenticating: anyone could have chosen its URL.
     if (isProven) headers['authorization'] = `Bearer ${this.#proofs.prove('forward', region)}`
     return headers
   }
 }
 
-function headersOf(request: StartAttempt, { deadline, requestId, trace }: RequestContext) {
+function buildStartHeaders(request: StartAttempt, { deadline, requestId, trace }: RequestContext) {
   const headers: Record<string, string> = { [REQUEST_ID_HEADER]: requestId }
   if (request.idempotencyKey === undefined) headers[SESSION_ID_HEADER] = request.sessionId
   else headers[IDEMPOTENCY_KEY_HEADER] = request.idempotencyKey
@@ -102,61 +102,74 @@ function headersOf(request: StartAttempt, { deadline, requestId, trace }: Reques
 const MAX_LOGGED_LENGTH = 300
 
 /**
- * Main passes on a session of the right user, or a refusal that another region would repeat. Anything else is a failure, so
- * that a broken region, or another server at its address, cannot decide what main answers.
+ * The main server relays only two kinds of response: a session for the right user, or a rejection that any other
+ * region would also return. Everything else is a failure, so that a broken or impersonated region cannot control what
+ * the client receives.
  */
-function checkAnswer(answer: IncomingAnswer, request: PlacedStartRequest): ForwardResult {
-  switch (answer.status) {
+function checkResponse(response: IncomingAnswer, request: PlacedStartRequest): ForwardResult {
+  switch (response.status) {
     case 200:
     case 201:
-      return checkSession(answer, answer.status, request)
+      return checkSession(response, response.status, request)
     case 400:
     case 409:
-      return checkRejection(answer, answer.status)
+      return checkRejection(response, response.status)
     case 429:
-      return failure(problemCodeOf(answer) === 'region_full' ? 'region_full' : 'full', 'answered 429', {
-        countsAsFailure: false,
-        mayHaveHappened: false,
-      })
+      return failure(
+        readProblemCode(response) === 'region_full' ? 'region_full' : 'full',
+        'responded with 429',
+        {
+          countsAsFailure: false,
+          mayHaveHappened: false,
+        },
+      )
     default:
-      if (problemCodeOf(answer) === 'overloaded')
+      if (readProblemCode(response) === 'overloaded')
         return failure('full', 'is overloaded', { countsAsFailure: false, mayHaveHappened: false })
-      // Below 500 the start was not run; above, the region's store may be in doubt.
-      return failure('refused', `answered ${answer.status}: ${answer.body.slice(0, MAX_LOGGED_LENGTH)}`, {
-        mayHaveHappened: answer.status >= 500,
-      })
+      // A status below 500 means that the start did not run. After a 5xx, the session may or may not have been stored.
+      return failure(
+        'refused',
+        `responded with ${response.status}: ${response.body.slice(0, MAX_LOGGED_LENGTH)}`,
+        {
+          mayHaveHappened: response.status >= 500,
+        },
+      )
   }
 }
 
-function problemCodeOf({ body }: IncomingAnswer): string | undefined {
+function readProblemCode({ body }: IncomingAnswer): string | undefined {
   return problemDocument.safeParse(tryParseJson(body)).data?.code
 }
 
-function checkSession(answer: IncomingAnswer, status: 200 | 201, request: PlacedStartRequest): ForwardResult {
-  if (!hasType(answer, JSON_TYPE)) return failure('invalid_answer', 'the answer is not JSON')
-  const session = startAnswer.safeParse(tryParseJson(answer.body))
-  if (!session.success) return failure('invalid_answer', 'the answer is not a session')
+function checkSession(
+  response: IncomingAnswer,
+  status: 200 | 201,
+  request: PlacedStartRequest,
+): ForwardResult {
+  if (!hasContentType(response, JSON_TYPE)) return failure('invalid_answer', 'the response is not JSON')
+  const session = startAnswer.safeParse(tryParseJson(response.body))
+  if (!session.success) return failure('invalid_answer', 'the response is not a session')
   if (session.data.user_id !== request.userId)
-    return failure('invalid_answer', "the session is another user's")
+    return failure('invalid_answer', 'the session belongs to a different user')
   if (status === 201 && session.data.session_id !== request.sessionId) {
-    return failure('invalid_answer', 'the session was created under another id')
+    return failure('invalid_answer', 'the session was created with a different ID')
   }
   return {
     kind: 'answered',
-    answer: { status, body: session.data, contentType: JSON_TYPE, ...retry(answer) },
+    answer: { status, body: session.data, contentType: JSON_TYPE, ...readRetryAfter(response) },
   }
 }
 
-function checkRejection(answer: IncomingAnswer, status: 400 | 409): ForwardResult {
-  if (!hasType(answer, PROBLEM_TYPE))
-    return failure('invalid_answer', 'the refusal is not a problem document')
-  const problem = problemDocument.safeParse(tryParseJson(answer.body))
+function checkRejection(response: IncomingAnswer, status: 400 | 409): ForwardResult {
+  if (!hasContentType(response, PROBLEM_TYPE))
+    return failure('invalid_answer', 'the error response is not a problem document')
+  const problem = problemDocument.safeParse(tryParseJson(response.body))
   if (!problem.success || problem.data.status !== status) {
-    return failure('invalid_answer', 'the refusal is not a valid problem document')
+    return failure('invalid_answer', 'the error response is not a valid problem document')
   }
   return {
     kind: 'answered',
-    answer: { status, body: problem.data, contentType: PROBLEM_TYPE, ...retry(answer) },
+    answer: { status, body: problem.data, contentType: PROBLEM_TYPE, ...readRetryAfter(response) },
   }
 }
 
@@ -168,14 +181,14 @@ function failure(
   return { kind: 'failed', reason, detail, countsAsFailure, mayHaveHappened }
 }
 
-function hasType({ headers }: IncomingAnswer, type: string): boolean {
-  const given = headers['content-type']
-  return given === type || given?.split(';')[0]?.trim().toLowerCase() === type
+function hasContentType({ headers }: IncomingAnswer, type: string): boolean {
+  const actual = headers['content-type']
+  return actual === type || actual?.split(';')[0]?.trim().toLowerCase() === type
 }
 
 const RETRY_AFTER = /^\d{1,6}$/
 
-function retry({ headers }: IncomingAnswer): { retryAfter?: string } {
+function readRetryAfter({ headers }: IncomingAnswer): { retryAfter?: string } {
   const retryAfter = headers['retry-after']
   return retryAfter !== undefined && RETRY_AFTER.test(retryAfter) ? { retryAfter } : {}
 }

@@ -7,19 +7,21 @@ import { REQUEST_ID_HEADER } from '../../platform/http/headers.ts'
 import type { RegionClient } from '../regions/ports.ts'
 import type { RegionRegistration } from '../regions/region.ts'
 
-/** Heartbeats of many servers spread out instead of arriving together. */
-const JITTER_SHARE = 0.1
-/** After a failure the next try comes this soon, then later and later, but never later than a heartbeat would. */
+/** Jitter keeps the heartbeats of different servers from arriving at the same time. */
+const JITTER_RATIO = 0.1
+/** Retries back off exponentially from this delay, up to the heartbeat interval. */
 const FIRST_RETRY_MS = 500
-/** A heartbeat that takes longer has failed. */
-const ANSWER_TIMEOUT_MS = 5_000
-/** A server that stops waits no longer for main, which may be stopping too. */
-const LAST_ANSWER_MS = 1_000
-const MAX_ANSWER_BYTES = 16 * 1024
+const HEARTBEAT_TIMEOUT_MS = 5_000
+/** The final heartbeat has a short timeout, because the main server may be shutting down too. */
+const FINAL_HEARTBEAT_TIMEOUT_MS = 1_000
+const MAX_RESPONSE_BYTES = 16 * 1024
 
 export interface HeartbeatDeps {
   readonly mainServerUrl: string
-  /** What this server says about itself now. May fail while main is out of reach: the address is found by reaching it. */
+  /**
+   * Returns this server's current registration. It can reject while the main server is unreachable, because detecting
+   * the public URL requires a connection to it.
+   */
   readonly describe: () => Promise<RegionRegistration>
   readonly client: RegionClient
   readonly proofs: Pick<ClusterCredentials, 'prove'>
@@ -27,60 +29,63 @@ export interface HeartbeatDeps {
   readonly log: Logger
 }
 
-/** Keeps this server registered at main. Main may come and go: the region serves on, and registers when main is back. */
+/**
+ * Keeps this server registered with the main server. If the main server goes down, this one keeps serving and
+ * registers again later.
+ */
 export class Heartbeat {
-  readonly #parts: HeartbeatDeps
+  readonly #deps: HeartbeatDeps
   readonly #random: RandomStream
   readonly #stop = new AbortController()
   #loop: Promise<void> | undefined
-  #failuresInARow = 0
-  #everSucceeded = false
+  #consecutiveFailures = 0
+  #hasRegistered = false
 
-  constructor(parts: HeartbeatDeps) {
-    this.#parts = parts
-    this.#random = parts.runtime.random('heartbeat')
+  constructor(deps: HeartbeatDeps) {
+    this.#deps = deps
+    this.#random = deps.runtime.random('heartbeat')
   }
 
   start(): void {
     this.#loop = every(
-      this.#parts.runtime,
+      this.#deps.runtime,
       this.#stop.signal,
-      () => this.#beat({}, ANSWER_TIMEOUT_MS),
-      (intervalMs) => jittered(this.#random, this.#waitMs(intervalMs), JITTER_SHARE),
+      () => this.#sendHeartbeat({}, HEARTBEAT_TIMEOUT_MS),
+      (intervalMs) => jittered(this.#random, this.#nextDelayMs(intervalMs), JITTER_RATIO),
     )
   }
 
-  /** Ends the loop, then tells main once that this server takes no more sessions. */
+  /** Stops the heartbeats and notifies the main server that this server is draining. */
   async stop(): Promise<void> {
     this.#stop.abort()
     await this.#loop
-    if (this.#everSucceeded) await this.#beat({ draining: true }, LAST_ANSWER_MS)
+    if (this.#hasRegistered) await this.#sendHeartbeat({ draining: true }, FINAL_HEARTBEAT_TIMEOUT_MS)
   }
 
-  #waitMs(intervalMs: number): number {
-    if (this.#failuresInARow === 0) return intervalMs
-    return Math.min(intervalMs, FIRST_RETRY_MS * 2 ** Math.min(this.#failuresInARow - 1, 16))
+  #nextDelayMs(intervalMs: number): number {
+    if (this.#consecutiveFailures === 0) return intervalMs
+    return Math.min(intervalMs, FIRST_RETRY_MS * 2 ** Math.min(this.#consecutiveFailures - 1, 16))
   }
 
-  /** Answers the interval that the server keeps; failures are counted and logged here. */
-  async #beat(change: { draining?: boolean }, answerWithinMs: number): Promise<number> {
-    let intervalMs = ANSWER_TIMEOUT_MS
+  /** Sends one heartbeat and returns the heartbeat interval. Failures are logged, not thrown. */
+  async #sendHeartbeat(change: { draining?: boolean }, timeoutMs: number): Promise<number> {
+    let intervalMs = HEARTBEAT_TIMEOUT_MS
     try {
-      const registration = { ...(await this.#parts.describe()), ...change }
+      const registration = { ...(await this.#deps.describe()), ...change }
       intervalMs = registration.intervalMs
-      await this.#register(registration, answerWithinMs)
-      this.#succeeded(registration)
+      await this.#register(registration, timeoutMs)
+      this.#onSuccess(registration)
     } catch (error) {
-      this.#failed(error)
+      this.#onFailure(error)
     }
     return intervalMs
   }
 
-  async #register(registration: RegionRegistration, answerWithinMs: number): Promise<void> {
-    const { client, runtime, mainServerUrl, proofs } = this.#parts
-    const deadline = runtime.deadline(answerWithinMs)
+  async #register(registration: RegionRegistration, timeoutMs: number): Promise<void> {
+    const { client, runtime, mainServerUrl, proofs } = this.#deps
+    const deadline = runtime.deadline(timeoutMs)
     try {
-      const answer = await client.send({
+      const response = await client.send({
         method: 'POST',
         url: `${mainServerUrl}/api/regions/register`,
         headers: {
@@ -90,31 +95,35 @@ export class Heartbeat {
         },
         body: JSON.stringify(toWire(registration)),
         signal: deadline.signal,
-        maxAnswerBytes: MAX_ANSWER_BYTES,
+        maxAnswerBytes: MAX_RESPONSE_BYTES,
       })
-      if (answer.status !== 200)
-        throw new Error(`main answered ${answer.status}: ${answer.body.slice(0, 300)}`)
+      if (response.status !== 200)
+        throw new Error(`the main server responded with ${response.status}: ${response.body.slice(0, 300)}`)
     } finally {
       deadline.dispose()
     }
   }
 
-  #succeeded({ baseUrl }: RegionRegistration): void {
-    if (!this.#everSucceeded || this.#failuresInARow > 0) {
-      this.#parts.log.info('registered at main', { main: this.#parts.mainServerUrl, base_url: baseUrl })
+  #onSuccess({ baseUrl }: RegionRegistration): void {
+    if (!this.#hasRegistered || this.#consecutiveFailures > 0) {
+      this.#deps.log.info('registered with the main server', {
+        main: this.#deps.mainServerUrl,
+        base_url: baseUrl,
+      })
     }
-    this.#everSucceeded = true
-    this.#failuresInARow = 0
+    this.#hasRegistered = true
+    this.#consecutiveFailures = 0
   }
 
-  /** The first failure of a row is a warning; the rest would only fill the log. */
-  #failed(error: unknown): void {
-    this.#failuresInARow += 1
-    const { log, mainServerUrl } = this.#parts
+  /** Only the first of consecutive failures is a warning, so that an outage does not flood the log. */
+  #onFailure(error: unknown): void {
+    this.#consecutiveFailures += 1
+    const { log, mainServerUrl } = this.#deps
     const fields = { main: mainServerUrl, error: errorMessage(error) }
-    if (this.#stop.signal.aborted) return log.debug('main could not be told that this server leaves', fields)
-    const message = 'not registered at main; this server serves on and tries again'
-    if (this.#failuresInARow === 1) log.warn(message, fields)
+    if (this.#stop.signal.aborted)
+      return log.debug('failed to notify the main server of the shutdown', fields)
+    const message = 'failed to register with the main server; still serving and will retry'
+    if (this.#consecutiveFailures === 1) log.warn(message, fields)
     else log.debug(message, fields)
   }
 }

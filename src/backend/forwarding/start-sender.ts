@@ -11,15 +11,18 @@ import {
   START_BATCH_PATH,
 } from '../api/schemas/start-batch.ts'
 
-/** The answer to a start has some 300 bytes. */
-const MAX_ANSWER_BYTES = 16 * 1024
-/** Batches to one server that are not answered in full yet. Further starts wait for one to end, inside their own deadlines. */
-const MAX_BATCHES = 64
-/** Starts that wait for a batch to one server; further ones fail at once. */
-const MAX_WAITING = 10_000
+/** A typical start response is about 300 bytes. */
+const MAX_RESPONSE_BYTES = 16 * 1024
+/**
+ * The limit on in-flight batches per server. Additional starts are queued until a batch finishes or their deadline
+ * passes.
+ */
+const MAX_IN_FLIGHT_BATCHES = 64
+/** The limit on queued starts per server. Additional starts fail immediately. */
+const MAX_QUEUED_STARTS = 10_000
 
 export interface OutgoingStart {
-  /** Of this start alone. The remaining time is added when it leaves. */
+  /** Headers specific to this start. The deadline header is added at send time. */
   readonly headers: Readonly<Record<string, string>>
   readonly body: string
   readonly deadline: Deadline
@@ -28,62 +31,70 @@ export interface OutgoingStart {
 type Headers = Readonly<Record<string, string>>
 
 /**
- * Sends starts to regional servers. Those that arrive here while other events are handled leave in one request, if the server
- * takes that: a request of its own would cost each of them more than all the rest.
+ * Sends session starts to regional servers. If a server supports batching, starts from the same event loop iteration
+ * share one request, because HTTP overhead is most of the cost of forwarding.
  */
 export class StartSender {
   readonly #client: RegionClient
   readonly #runtime: Runtime
-  readonly #queues = new Map<string, Queue>()
+  readonly #queues = new Map<string, BatchQueue>()
 
   constructor(client: RegionClient, runtime: Runtime) {
     this.#client = client
     this.#runtime = runtime
   }
 
-  /** `shared`: headers that all starts to this server have. Rejects like `RegionClient.send`. */
-  send(target: RegionInstance, shared: Headers, start: OutgoingStart): Promise<IncomingAnswer> {
+  /**
+   * `sharedHeaders` must be the same for every start to this server. Rejects with the same errors as
+   * `RegionClient.send`.
+   */
+  send(target: RegionInstance, sharedHeaders: Headers, start: OutgoingStart): Promise<IncomingAnswer> {
     const { baseUrl, startsPerBatch = 1 } = target
-    if (startsPerBatch <= 1) return sendAlone(this.#client, baseUrl, shared, start)
+    if (startsPerBatch <= 1) return sendUnbatched(this.#client, baseUrl, sharedHeaders, start)
     let queue = this.#queues.get(baseUrl)
     if (!queue) {
-      queue = new Queue(baseUrl, this.#client, this.#runtime, () => this.#queues.delete(baseUrl))
+      queue = new BatchQueue(baseUrl, this.#client, this.#runtime, () => this.#queues.delete(baseUrl))
       this.#queues.set(baseUrl, queue)
     }
-    return queue.add(start, shared, Math.min(startsPerBatch, MAX_BATCH_STARTS))
+    return queue.add(start, sharedHeaders, Math.min(startsPerBatch, MAX_BATCH_STARTS))
   }
 }
 
-function sendAlone(
+function sendUnbatched(
   client: RegionClient,
   baseUrl: string,
-  shared: Headers,
+  sharedHeaders: Headers,
   { headers, body, deadline }: OutgoingStart,
 ): Promise<IncomingAnswer> {
   return client.send({
     method: 'POST',
     url: `${baseUrl}/game/start`,
-    headers: { 'content-type': JSON_TYPE, ...shared, ...headers, [DEADLINE_HEADER]: msLeft(deadline) },
+    headers: {
+      'content-type': JSON_TYPE,
+      ...sharedHeaders,
+      ...headers,
+      [DEADLINE_HEADER]: formatRemainingMs(deadline),
+    },
     body,
     signal: deadline.signal,
-    maxAnswerBytes: MAX_ANSWER_BYTES,
+    maxAnswerBytes: MAX_RESPONSE_BYTES,
   })
 }
 
-function msLeft(deadline: Deadline): string {
+function formatRemainingMs(deadline: Deadline): string {
   return String(Math.ceil(deadline.remainingMs()))
 }
 
-/** The starts for one server. */
-class Queue {
+/** Queues and batches the starts for one server. */
+class BatchQueue {
   readonly #baseUrl: string
   readonly #client: RegionClient
   readonly #runtime: Runtime
   readonly #onIdle: () => void
-  #waiting: PendingStart[] = []
-  #batches = 0
-  #isCollecting = false
-  #shared: Headers = {}
+  #queued: PendingStart[] = []
+  #inFlightBatches = 0
+  #isFlushScheduled = false
+  #sharedHeaders: Headers = {}
   #limit = MAX_BATCH_STARTS
 
   constructor(baseUrl: string, client: RegionClient, runtime: Runtime, onIdle: () => void) {
@@ -93,32 +104,32 @@ class Queue {
     this.#onIdle = onIdle
   }
 
-  add(start: OutgoingStart, shared: Headers, limit: number): Promise<IncomingAnswer> {
-    this.#shared = shared
+  add(start: OutgoingStart, sharedHeaders: Headers, limit: number): Promise<IncomingAnswer> {
+    this.#sharedHeaders = sharedHeaders
     this.#limit = limit
     return new Promise((resolve, reject) => {
-      if (this.#waiting.length === MAX_WAITING) {
-        const why = `${MAX_WAITING} starts wait for ${this.#baseUrl} already`
-        return reject(new RegionUnreachableError(why, { stateChanged: 'no' }))
+      if (this.#queued.length === MAX_QUEUED_STARTS) {
+        const message = `the queue for ${this.#baseUrl} is full (${MAX_QUEUED_STARTS} starts)`
+        return reject(new RegionUnreachableError(message, { stateChanged: 'no' }))
       }
-      this.#waiting.push(new PendingStart(start, resolve, reject))
-      if (!this.#isCollecting) contain(this.#runtime, () => this.#collect())
+      this.#queued.push(new PendingStart(start, resolve, reject))
+      if (!this.#isFlushScheduled) contain(this.#runtime, () => this.#scheduleFlush())
     })
   }
 
-  async #collect(): Promise<void> {
-    this.#isCollecting = true
+  async #scheduleFlush(): Promise<void> {
+    this.#isFlushScheduled = true
     await this.#runtime.sleep(0)
-    this.#isCollecting = false
-    this.#sendWaiting()
+    this.#isFlushScheduled = false
+    this.#flush()
   }
 
-  #sendWaiting(): void {
-    while (this.#waiting.length > 0 && this.#batches < MAX_BATCHES) {
+  #flush(): void {
+    while (this.#queued.length > 0 && this.#inFlightBatches < MAX_IN_FLIGHT_BATCHES) {
       const { starts, body } = this.#nextBatch()
       if (starts.length > 0) contain(this.#runtime, () => this.#send(starts, body))
     }
-    if (this.#batches === 0 && !this.#isCollecting) this.#onIdle()
+    if (this.#inFlightBatches === 0 && !this.#isFlushScheduled) this.#onIdle()
   }
 
   #nextBatch(): { starts: PendingStart[]; body: string } {
@@ -126,9 +137,9 @@ class Queue {
     let body = ''
     let bytes = 0
     let taken = 0
-    for (const pending of this.#waiting) {
+    for (const pending of this.#queued) {
       if (!pending.isSettled) {
-        const text = pending.toText()
+        const text = pending.serialize()
         bytes += Buffer.byteLength(text)
         if (starts.length === this.#limit || (starts.length > 0 && bytes > MAX_BATCH_BYTES)) break
         starts.push(pending)
@@ -136,78 +147,85 @@ class Queue {
       }
       taken += 1
     }
-    this.#waiting = this.#waiting.slice(taken)
+    this.#queued = this.#queued.slice(taken)
     return { starts, body }
   }
 
   async #send(starts: readonly PendingStart[], body: string): Promise<void> {
-    this.#batches += 1
+    this.#inFlightBatches += 1
     const deadline = this.#runtime.deadline(Math.max(...starts.map((pending) => pending.remainingMs)))
-    // V8 puts a function literal that is assigned to a property into the old generation, where it would keep the batch alive.
-    const cancelIfUnwanted = () => {
+    // Do not inline this function. V8 allocates a function literal that is assigned to a property in the old
+    // generation, where it would keep the batch alive.
+    const cancelIfAllSettled = () => {
       if (starts.every(({ isSettled }) => isSettled))
-        deadline.cancel('nothing waits for the answers of the batch')
+        deadline.cancel('every start in the batch was canceled or has finished')
     }
-    for (const pending of starts) pending.onGivenUp = cancelIfUnwanted
-    const answers = new BatchAnswers((index, answer) => starts[index]?.resolve(answer))
+    for (const pending of starts) pending.onCanceled = cancelIfAllSettled
+    const responses = new BatchAnswers((index, response) => starts[index]?.resolve(response))
     try {
-      const answer = await this.#client.send({
+      const response = await this.#client.send({
         method: 'POST',
         url: `${this.#baseUrl}${START_BATCH_PATH}`,
-        headers: { ...this.#shared, 'content-type': LINES_TYPE },
+        headers: { ...this.#sharedHeaders, 'content-type': LINES_TYPE },
         body,
         signal: deadline.signal,
-        maxAnswerBytes: starts.length * MAX_ANSWER_BYTES,
-        onText: (text) => answers.add(text),
+        maxAnswerBytes: starts.length * MAX_RESPONSE_BYTES,
+        onText: (text) => responses.add(text),
       })
-      this.#settleRest(starts, answer)
+      this.#settleRemaining(starts, response)
     } catch (error) {
       for (const pending of starts) pending.reject(error)
     } finally {
       deadline.dispose()
-      this.#batches -= 1
-      this.#sendWaiting()
+      this.#inFlightBatches -= 1
+      this.#flush()
     }
   }
 
-  /** Settles the starts of a batch that got no answer of their own. */
-  #settleRest(starts: readonly PendingStart[], answer: IncomingAnswer): void {
+  /** Settles the starts that the batch response did not include. */
+  #settleRemaining(starts: readonly PendingStart[], response: IncomingAnswer): void {
     for (const pending of starts) {
       if (pending.isSettled) continue
-      if (answer.status === 200)
-        pending.reject(new RegionUnreachableError(`${this.#baseUrl} did not answer this start of a batch`))
-      // A gateway may say so although the server has run the starts.
-      else if (answer.status >= 500) pending.resolve(answer)
-      // The server is of an earlier version by now, or refuses main. It has run none of them.
+      if (response.status === 200)
+        pending.reject(
+          new RegionUnreachableError(`the batch response from ${this.#baseUrl} omitted this start`),
+        )
+      // A proxy can return a 5xx after the server has run the starts, so they are not resent.
+      else if (response.status >= 500) pending.resolve(response)
+      // The server rejected the whole batch, for example after a downgrade, so it is safe to send each start
+      // individually.
       else
-        sendAlone(this.#client, this.#baseUrl, this.#shared, pending.start).then(
-          (own) => pending.resolve(own),
+        sendUnbatched(this.#client, this.#baseUrl, this.#sharedHeaders, pending.start).then(
+          (retried) => pending.resolve(retried),
           (error: unknown) => pending.reject(error),
         )
     }
   }
 }
 
-/** A start of which the answer is awaited. The first event settles it: its answer, its deadline, or the end of its batch. */
+/**
+ * A start that is waiting for its response. It settles once: when the response arrives, its deadline passes or its
+ * batch ends.
+ */
 class PendingStart {
   readonly start: OutgoingStart
-  onGivenUp: (() => void) | undefined
+  onCanceled: (() => void) | undefined
   isSettled = false
-  readonly #resolve: (answer: IncomingAnswer) => void
+  readonly #resolve: (response: IncomingAnswer) => void
   readonly #reject: (reason: unknown) => void
-  readonly #forget: (() => void) | undefined
+  readonly #unsubscribe: (() => void) | undefined
 
   constructor(
     start: OutgoingStart,
-    resolve: (answer: IncomingAnswer) => void,
+    resolve: (response: IncomingAnswer) => void,
     reject: (reason: unknown) => void,
   ) {
     this.start = start
     this.#resolve = resolve
     this.#reject = reject
-    this.#forget = start.deadline.onEnd((reason) => {
+    this.#unsubscribe = start.deadline.onEnd((reason) => {
       this.reject(reason)
-      this.onGivenUp?.()
+      this.onCanceled?.()
     })
   }
 
@@ -215,15 +233,15 @@ class PendingStart {
     return this.start.deadline.remainingMs()
   }
 
-  toText(): string {
+  serialize(): string {
     const { headers, body, deadline } = this.start
-    return `${JSON.stringify({ ...headers, [DEADLINE_HEADER]: msLeft(deadline) })}\n${body}\n`
+    return `${JSON.stringify({ ...headers, [DEADLINE_HEADER]: formatRemainingMs(deadline) })}\n${body}\n`
   }
 
-  resolve(answer: IncomingAnswer): void {
+  resolve(response: IncomingAnswer): void {
     if (this.isSettled) return
     this.#settle()
-    this.#resolve(answer)
+    this.#resolve(response)
   }
 
   reject(reason: unknown): void {
@@ -234,6 +252,6 @@ class PendingStart {
 
   #settle(): void {
     this.isSettled = true
-    this.#forget?.()
+    this.#unsubscribe?.()
   }
 }

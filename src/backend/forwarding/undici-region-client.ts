@@ -3,22 +3,24 @@ import { Agent, type Dispatcher } from 'undici'
 import { errorMessage, isError } from '../../base/errors.ts'
 import { RegionUnreachableError } from '../regions/errors.ts'
 import type { IncomingAnswer, OutgoingRequest, RegionClient } from '../regions/ports.ts'
-import { ADDRESS_REFUSED, allowedLookup, type Resolve } from './forbidden-addresses.ts'
+import { FORBIDDEN_ADDRESS, allowedLookup, type Resolve } from './forbidden-addresses.ts'
 
-/** Connections to one server. Requests beyond them wait, inside their own deadlines. */
+/** Additional requests wait for a free connection until their deadline. */
 const CONNECTIONS_PER_SERVER = 128
-/** Servers whose idle connections stay open. */
+/** The maximum number of connection pools. There is one per server. */
 const MAX_SERVERS = 1_024
 const CONNECT_TIMEOUT_MS = 2_000
-/** Shorter than the servers' own keep-alive time, so that a connection is not used while its server closes it. */
+/** Shorter than the servers' keep-alive timeout, so that a connection is never reused just as the server closes it. */
 const KEEP_ALIVE_MS = 4_000
 const MAX_HEADER_BYTES = 16 * 1024
 
-/** The network between servers: kept-alive HTTP connections, one pool per server. It follows no redirect. */
+/**
+ * The HTTP client for server-to-server requests. It keeps a connection pool per server and does not follow redirects.
+ */
 export class UndiciRegionClient implements RegionClient {
   readonly #agent: Agent
 
-  /** Names are resolved by the system unless a test does it. */
+  /** Tests pass `resolve` to replace the system DNS resolver. */
   constructor(resolve?: Resolve) {
     this.#agent = new Agent({
       connections: CONNECTIONS_PER_SERVER,
@@ -28,7 +30,7 @@ export class UndiciRegionClient implements RegionClient {
       keepAliveTimeout: KEEP_ALIVE_MS,
       keepAliveMaxTimeout: KEEP_ALIVE_MS,
       maxHeaderSize: MAX_HEADER_BYTES,
-      // The deadline's signal bounds the whole exchange.
+      // The abort signal already limits the whole request.
       headersTimeout: 0,
       bodyTimeout: 0,
     })
@@ -39,7 +41,7 @@ export class UndiciRegionClient implements RegionClient {
       return await this.#exchange(request)
     } catch (error) {
       if (request.signal.aborted) throw request.signal.reason
-      throw new RegionUnreachableError(`${request.method} ${request.url} failed: ${causeOf(error)}`, {
+      throw new RegionUnreachableError(`${request.method} ${request.url} failed: ${describeError(error)}`, {
         cause: error,
         stateChanged: wasNeverConnected(error) ? 'no' : 'unknown',
       })
@@ -49,10 +51,13 @@ export class UndiciRegionClient implements RegionClient {
   #exchange(request: OutgoingRequest): Promise<IncomingAnswer> {
     const { method, url, headers, body = null, signal } = request
     signal.throwIfAborted()
-    const pathAt = url.indexOf('/', url.indexOf('://') + '://'.length)
-    const target = { origin: url.slice(0, pathAt), path: url.slice(pathAt) }
+    const pathIndex = url.indexOf('/', url.indexOf('://') + '://'.length)
+    const target = { origin: url.slice(0, pathIndex), path: url.slice(pathIndex) }
     return new Promise((resolve, reject) => {
-      this.#agent.dispatch({ ...target, method, headers, body }, new AnswerReader(request, resolve, reject))
+      this.#agent.dispatch(
+        { ...target, method, headers, body },
+        new ResponseHandler(request, resolve, reject),
+      )
     })
   }
 
@@ -62,15 +67,15 @@ export class UndiciRegionClient implements RegionClient {
 }
 
 /**
- * Takes one answer as undici reads it: a start has it small and whole, so that the stream which undici's `request` makes of
- * it would cost more than the answer.
+ * Collects one response from undici, enforcing the size limit. It rejects as soon as the signal aborts, even if the
+ * request is still waiting for a connection.
  */
-class AnswerReader implements Dispatcher.DispatchHandler {
+class ResponseHandler implements Dispatcher.DispatchHandler {
   readonly #signal: AbortSignal
   readonly #maxBytes: number
   readonly #onText: ((text: string) => void) | undefined
   readonly #decoder = new StringDecoder('utf8')
-  readonly #resolve: (answer: IncomingAnswer) => void
+  readonly #resolve: (response: IncomingAnswer) => void
   readonly #reject: (reason: unknown) => void
   readonly #chunks: Buffer[] = []
   #controller: Dispatcher.DispatchController | undefined
@@ -80,7 +85,7 @@ class AnswerReader implements Dispatcher.DispatchHandler {
 
   constructor(
     { maxAnswerBytes, onText, signal }: OutgoingRequest,
-    resolve: (answer: IncomingAnswer) => void,
+    resolve: (response: IncomingAnswer) => void,
     reject: (reason: unknown) => void,
   ) {
     this.#maxBytes = maxAnswerBytes
@@ -88,11 +93,11 @@ class AnswerReader implements Dispatcher.DispatchHandler {
     this.#resolve = resolve
     this.#reject = reject
     this.#signal = signal
-    signal.addEventListener('abort', this.#giveUp)
+    signal.addEventListener('abort', this.#abort)
   }
 
-  /** Closes the connection: what else came on it would be taken for the next request's answer. */
-  readonly #giveUp = (): void => {
+  /** Aborting closes the connection, so a late response cannot be mistaken for the response to the next request. */
+  readonly #abort = (): void => {
     const { reason } = this.#signal
     this.#controller?.abort(asError(reason))
     this.#reject(reason)
@@ -100,11 +105,15 @@ class AnswerReader implements Dispatcher.DispatchHandler {
 
   onRequestStart(controller: Dispatcher.DispatchController): void {
     this.#controller = controller
-    // The request waited for a connection longer than its caller did.
+    // The caller gave up while the request was waiting for a connection.
     if (this.#signal.aborted) controller.abort(asError(this.#signal.reason))
   }
 
-  onResponseStart(_controller: Dispatcher.DispatchController, status: number, headers: AnswerHeaders): void {
+  onResponseStart(
+    _controller: Dispatcher.DispatchController,
+    status: number,
+    headers: ResponseHeaders,
+  ): void {
     this.#status = status
     this.#headers = flatten(headers)
   }
@@ -112,31 +121,31 @@ class AnswerReader implements Dispatcher.DispatchHandler {
   onResponseData(controller: Dispatcher.DispatchController, chunk: Buffer): void {
     this.#length += chunk.byteLength
     if (this.#length > this.#maxBytes)
-      controller.abort(new Error(`the answer is longer than ${this.#maxBytes} bytes`))
+      controller.abort(new Error(`the response is larger than ${this.#maxBytes} bytes`))
     else if (this.#onText && this.#status === 200) this.#onText(this.#decoder.write(chunk))
     else this.#chunks.push(chunk)
   }
 
   onResponseEnd(): void {
-    this.#signal.removeEventListener('abort', this.#giveUp)
+    this.#signal.removeEventListener('abort', this.#abort)
     const body = Buffer.concat(this.#chunks).toString('utf8')
     this.#resolve({ status: this.#status, headers: this.#headers, body })
   }
 
   onResponseError(_controller: Dispatcher.DispatchController, error: Error): void {
-    this.#signal.removeEventListener('abort', this.#giveUp)
+    this.#signal.removeEventListener('abort', this.#abort)
     this.#reject(error)
   }
 }
 
-type AnswerHeaders = Readonly<Record<string, string | string[] | undefined>>
+type ResponseHeaders = Readonly<Record<string, string | string[] | undefined>>
 
 function asError(reason: unknown): Error {
   return isError(reason) ? reason : new Error(errorMessage(reason))
 }
 
-/** A repeated header counts with its first value. */
-function flatten(headers: AnswerHeaders): Record<string, string> {
+/** Keeps only the first value of a repeated header. */
+function flatten(headers: ResponseHeaders): Record<string, string> {
   const flat: Record<string, string> = {}
   for (const [name, value] of Object.entries(headers)) {
     const first = Array.isArray(value) ? value[0] : value
@@ -145,24 +154,24 @@ function flatten(headers: AnswerHeaders): Record<string, string> {
   return flat
 }
 
-/** Codes of errors that end a request before any of it is sent. */
-const NOT_CONNECTED: ReadonlySet<unknown> = new Set([
+/** These error codes guarantee that no part of the request was sent. */
+const CONNECT_ERROR_CODES: ReadonlySet<unknown> = new Set([
   'ECONNREFUSED',
   'EHOSTUNREACH',
   'ENETUNREACH',
   'ENOTFOUND',
   'EAI_AGAIN',
   'UND_ERR_CONNECT_TIMEOUT',
-  ADDRESS_REFUSED,
+  FORBIDDEN_ADDRESS,
 ])
 
 function wasNeverConnected(error: unknown): boolean {
   if (error instanceof AggregateError) return error.errors.every(wasNeverConnected)
-  return isError(error) && 'code' in error && NOT_CONNECTED.has(error.code)
+  return isError(error) && 'code' in error && CONNECT_ERROR_CODES.has(error.code)
 }
 
-/** An AggregateError ("tried ::1 and 127.0.0.1") has an empty message of its own. */
-function causeOf(error: unknown): string {
+/** When Node tries several addresses, it throws an AggregateError whose own message is empty. */
+function describeError(error: unknown): string {
   if (error instanceof AggregateError) return error.errors.map(errorMessage).join('; ')
   return errorMessage(error)
 }

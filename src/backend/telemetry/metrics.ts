@@ -10,16 +10,19 @@ const BUCKETS_SECONDS = [...LATENCY_BUCKETS_SECONDS, 10]
 
 type StoreOutcome = 'ok' | 'unavailable' | 'unknown' | 'refused'
 
-/** The Prometheus metrics of a game server. Labels have few values: route templates, region names, fixed words; never an id. */
+/**
+ * The server's Prometheus metrics. Labels must have low cardinality: route templates, region names or constants, never
+ * IDs.
+ */
 export interface Metrics extends SessionEvents, StoreEvents, RegionEvents {
   requestFinished(route: string, method: string, status: number, seconds: number): void
   storeAnswered(operation: string, outcome: StoreOutcome, seconds: number): void
-  /** Adds metrics that are read at each scrape. Call it once per process. */
-  observe(observed: Observed): void
+  /** Registers the gauges that are read on each scrape. Call it only once. */
+  observe(sources: GaugeSources): void
   text(): Promise<{ contentType: string; text: string }>
 }
 
-interface Observed {
+interface GaugeSources {
   /** Undefined if the last count failed. */
   readonly activeSessions: () => number | undefined
   readonly liveFeeds: () => number
@@ -32,9 +35,9 @@ interface Observed {
 export function createMetrics(region: string): Metrics {
   const registry = createRegistry('gamemesh_', { server_region: region })
   const { counter, histogram, gauge, gauges } = registry
-  const requestTimes = histogram(
+  const requestDuration = histogram(
     'http_request_duration_seconds',
-    'Time from the last byte of a request to its answer, by route; its _count is the number of requests.',
+    'Time from receiving a complete request to sending the response, by route.',
     BUCKETS_SECONDS,
     'route',
     'method',
@@ -42,42 +45,42 @@ export function createMetrics(region: string): Metrics {
   )
   const starts = counter(
     'session_starts_total',
-    'Starts that this server decided itself, by outcome; gamemesh_forwarded_starts_total has the others.',
+    'Session starts handled by this server, by outcome. See also gamemesh_forwarded_starts_total.',
     'outcome',
   )
   const exits = counter(
     'session_exits_total',
-    'Exits answered by this server; "repeated" had ended before.',
+    'Session exits handled by this server, by outcome. "repeated" means that the session had already ended.',
     'outcome',
   )
   const replaced = counter(
     'session_replacements_total',
-    'Sessions that a start of the same user ended, under the policy "replace".',
+    'Sessions ended by a new start from the same user, under the "replace" policy.',
   )
   const moved = counter('session_moves_total', 'Sessions that this server moved to another region.')
-  const expired = counter('session_expiries_total', 'Sessions that this server found to be over and ended.')
+  const expired = counter('session_expiries_total', 'Expired sessions that this server ended.')
   const forwards = counter(
     'forwarded_starts_total',
-    'Attempts to have a region run a start, by result.',
+    'Attempts to forward a session start to a region, by result.',
     'to_region',
     'result',
   )
   const breakers = counter(
     'breaker_changes_total',
-    "Changes of the circuit breakers of regions' servers, by the state they changed to.",
+    'Circuit breaker transitions for regional servers, by new state.',
     'to_region',
     'state',
   )
-  const storeTimes = histogram(
+  const storeDuration = histogram(
     'store_duration_seconds',
-    'Time the session store took, by operation and outcome.',
+    'Duration of store operations, by operation and outcome.',
     BUCKETS_SECONDS,
     'operation',
     'outcome',
   )
   return {
     requestFinished: (route, method, status, seconds) =>
-      requestTimes.observe({ route, method, status }, seconds),
+      requestDuration.observe({ route, method, status }, seconds),
     sessionStarted: (outcome) => starts.inc({ outcome }),
     sessionExited: (outcome) => exits.inc({ outcome }),
     sessionReplaced: () => replaced.inc(),
@@ -85,18 +88,18 @@ export function createMetrics(region: string): Metrics {
     sessionExpired: () => expired.inc(),
     startForwarded: (toRegion, result) => forwards.inc({ to_region: toRegion, result }),
     breakerChanged: (toRegion, state) => breakers.inc({ to_region: toRegion, state }),
-    storeAnswered: (operation, outcome, seconds) => storeTimes.observe({ operation, outcome }, seconds),
+    storeAnswered: (operation, outcome, seconds) => storeDuration.observe({ operation, outcome }, seconds),
     observe({ activeSessions, liveFeeds, regionsAlive, breakersOpen }) {
-      gauge('live_feeds', 'WebSockets by which clients of this server follow their session.', liveFeeds)
+      gauge('live_feeds', 'Open WebSockets that stream session updates from this server.', liveFeeds)
       gauge(
         'active_sessions',
-        "Active sessions of this server's region; NaN while the store has not said.",
+        "Active sessions in this server's region, or NaN if the count is unavailable.",
         () => activeSessions() ?? Number.NaN,
       )
       if (breakersOpen)
         gauges(
           'breakers_open',
-          'Servers that main leaves alone for now because they did not answer, by region.',
+          'Regional servers whose circuit breaker is open, by region.',
           'to_region',
           breakersOpen,
         )
@@ -107,13 +110,13 @@ export function createMetrics(region: string): Metrics {
   }
 }
 
-type Measured = <T>(operation: string, deadline: Deadline, work: () => Promise<T>) => Promise<T>
+type Measure = <T>(operation: string, deadline: Deadline, work: () => Promise<T>) => Promise<T>
 
-/** Reports the duration and outcome of each operation of a store, also to the trace of the request. */
-function measuring(runtime: Runtime, metrics: Metrics): Measured {
+/** Records the duration and outcome of each store operation in the metrics and in the request trace. */
+function createMeasure(runtime: Runtime, metrics: Metrics): Measure {
   return async (operation, deadline, work) => {
     const span = deadline.span?.startCall(`store ${operation}`)
-    const beganMs = runtime.monotonicNowMs()
+    const startedAtMs = runtime.monotonicNowMs()
     let outcome: StoreOutcome = 'ok'
     try {
       return await work()
@@ -121,45 +124,45 @@ function measuring(runtime: Runtime, metrics: Metrics): Measured {
       outcome = classify(error)
       throw error
     } finally {
-      metrics.storeAnswered(operation, outcome, (runtime.monotonicNowMs() - beganMs) / 1000)
+      metrics.storeAnswered(operation, outcome, (runtime.monotonicNowMs() - startedAtMs) / 1000)
       span?.end({ 'gamemesh.outcome': outcome }, outcome === 'unavailable' || outcome === 'unknown')
     }
   }
 }
 
 export function measuredPlayerStore(store: PlayerStore, runtime: Runtime, metrics: Metrics): PlayerStore {
-  const measured = measuring(runtime, metrics)
+  const measure = createMeasure(runtime, metrics)
   return {
     write: (id, write, nowNanos, deadline) =>
-      measured('write_player', deadline, () => store.write(id, write, nowNanos, deadline)),
-    read: (ids, deadline) => measured('read_players', deadline, () => store.read(ids, deadline)),
-    best: (limit, deadline) => measured('best_players', deadline, () => store.best(limit, deadline)),
+      measure('write_player', deadline, () => store.write(id, write, nowNanos, deadline)),
+    read: (ids, deadline) => measure('read_players', deadline, () => store.read(ids, deadline)),
+    best: (limit, deadline) => measure('best_players', deadline, () => store.best(limit, deadline)),
   }
 }
 
 export function measuredSessionStore(store: SessionStore, runtime: Runtime, metrics: Metrics): SessionStore {
-  const measured = measuring(runtime, metrics)
+  const measure = createMeasure(runtime, metrics)
   return {
-    start: (command, deadline) => measured('start', deadline, () => store.start(command, deadline)),
+    start: (command, deadline) => measure('start', deadline, () => store.start(command, deadline)),
     exit: (sessionId, nowMs, deadline, owner) =>
-      measured('exit', deadline, () => store.exit(sessionId, nowMs, deadline, owner)),
+      measure('exit', deadline, () => store.exit(sessionId, nowMs, deadline, owner)),
     keepAlive: (sessionId, nowMs, deadline, owner) =>
-      measured('keep_alive', deadline, () => store.keepAlive(sessionId, nowMs, deadline, owner)),
+      measure('keep_alive', deadline, () => store.keepAlive(sessionId, nowMs, deadline, owner)),
     move: (sessionId, command, deadline) =>
-      measured('move', deadline, () => store.move(sessionId, command, deadline)),
+      measure('move', deadline, () => store.move(sessionId, command, deadline)),
     listMoves: (sessionId, deadline) =>
-      measured('list_moves', deadline, () => store.listMoves(sessionId, deadline)),
+      measure('list_moves', deadline, () => store.listMoves(sessionId, deadline)),
     find: (sessionId, nowMs, deadline, owner) =>
-      measured('find', deadline, () => store.find(sessionId, nowMs, deadline, owner)),
+      measure('find', deadline, () => store.find(sessionId, nowMs, deadline, owner)),
     listOfUser: (query, deadline) =>
-      measured('list_of_user', deadline, () => store.listOfUser(query, deadline)),
+      measure('list_of_user', deadline, () => store.listOfUser(query, deadline)),
     listActive: (query, deadline) =>
-      measured('list_active', deadline, () => store.listActive(query, deadline)),
+      measure('list_active', deadline, () => store.listActive(query, deadline)),
     countActive: (region, deadline) =>
-      measured('count_active', deadline, () => store.countActive(region, deadline)),
-    activeRegions: (deadline) => measured('active_regions', deadline, () => store.activeRegions(deadline)),
-    expireDue: (query, deadline) => measured('expire_over', deadline, () => store.expireDue(query, deadline)),
-    check: (deadline) => measured('check', deadline, () => store.check(deadline)),
+      measure('count_active', deadline, () => store.countActive(region, deadline)),
+    activeRegions: (deadline) => measure('active_regions', deadline, () => store.activeRegions(deadline)),
+    expireDue: (query, deadline) => measure('expire_over', deadline, () => store.expireDue(query, deadline)),
+    check: (deadline) => measure('check', deadline, () => store.check(deadline)),
     close: () => store.close(),
   }
 }

@@ -17,25 +17,25 @@ import { AlwaysOnSampler, StackContextManager } from '@opentelemetry/sdk-trace'
 import type { Logger } from '../../base/logger-port.ts'
 import type { Span, SpanAttributes, TraceContext } from '../../base/tracer-port.ts'
 import type { RequestTracer } from '../../platform/http/middleware/request-context.ts'
-import { type Environment, shareWithLibraries } from '../../platform/config/env.ts'
+import { type Environment, copyToProcessEnv } from '../../platform/config/env.ts'
 import type { ServerConfig } from '../config/server-config.ts'
 import { version } from '../../platform/version.ts'
 import { traceSampler } from './trace-sampler.ts'
 
-/** A stopping server waits so long for the collector to take the last spans. */
-const LONGEST_FLUSH_MS = 1_000
-/** The SDK writes errors as JSON, with their stack. */
-const MESSAGE = /"message":"([^"]+)"/
+/** How long shutdown waits for the collector to accept the remaining spans. */
+const FLUSH_TIMEOUT_MS = 1_000
+/** Extracts the message from an SDK error, which arrives as JSON with a stack trace. */
+const SDK_ERROR_MESSAGE = /"message":"([^"]+)"/
 
 export interface Tracing {
   readonly tracer: RequestTracer
-  /** Sends the last spans. Never rejects. */
+  /** Flushes the remaining spans. Never rejects. */
   readonly close: () => Promise<void>
 }
 
 /**
- * Sends traces by the OpenTelemetry SDK. The sampler decides before the SDK is asked, because spans that are made and thrown
- * away cost nearly as much as those that are sent.
+ * Exports traces with the OpenTelemetry SDK. Sampling happens before the SDK is called, because creating and
+ * discarding a span costs almost as much as exporting it.
  */
 export function openTracing(
   { region, instance, role }: ServerConfig,
@@ -43,7 +43,7 @@ export function openTracing(
   log: Logger,
 ): Tracing {
   sendDiagnosticsTo(log)
-  shareWithLibraries(variables)
+  copyToProcessEnv(variables)
   const sdk = new NodeSDK({
     resource: defaultResource().merge(
       resourceFromAttributes({
@@ -54,30 +54,30 @@ export function openTracing(
         'gamemesh.role': role,
       }),
     ),
-    // The default detectors would send the command line and the names of the user and the machine.
+    // The default detectors would export the command line, username and hostname.
     resourceDetectors: [envDetector],
     sampler: new AlwaysOnSampler(),
-    // The default one, AsyncLocalStorage, makes every promise of the process slower before Node 24.
+    // The default context manager uses AsyncLocalStorage, which slows down every promise before Node 24.
     contextManager: new StackContextManager(),
     metricReaders: [],
     logRecordProcessors: [],
   })
   sdk.start()
   const tracer = trace.getTracer('gamemesh', version())
-  const isChosen = traceSampler(variables, log)
+  const shouldSample = traceSampler(variables, log)
   return {
     tracer: {
       start: (route, parent, isTracedByMain) =>
-        isChosen(isTracedByMain) ? startRequest(tracer, route, parent) : undefined,
+        shouldSample(isTracedByMain) ? startRequest(tracer, route, parent) : undefined,
     },
     async close() {
       const flushed = sdk.shutdown().catch(() => {})
-      await Promise.race([flushed, sleep(LONGEST_FLUSH_MS, undefined, { ref: false })])
+      await Promise.race([flushed, sleep(FLUSH_TIMEOUT_MS, undefined, { ref: false })])
     },
   }
 }
 
-/** Undefined if the SDK is switched off by its variables. */
+/** Returns undefined if the SDK is disabled through its environment variables. */
 function startRequest(
   tracer: Tracer,
   { method, path }: { readonly method: string; readonly path: string },
@@ -123,14 +123,17 @@ class TracedSpan implements Span {
   }
 }
 
-/** Logs the first error and the first warning. Further ones come every few seconds while a collector is away. */
+/**
+ * Logs the SDK's first error and first warning. Later ones go to the debug log, because they repeat every few seconds
+ * while the collector is down.
+ */
 function sendDiagnosticsTo(log: Logger): void {
   const logFirst = () => {
     let hasLogged = false
-    return (text: string) => {
-      log[hasLogged ? 'debug' : 'warn']('traces are not sent as they should; requests are served as usual', {
-        error: MESSAGE.exec(text)?.[1] ?? text,
-        remedy: 'check the OTEL_ variables, and that the collector runs',
+    return (message: string) => {
+      log[hasLogged ? 'debug' : 'warn']('failed to export traces; requests are not affected', {
+        error: SDK_ERROR_MESSAGE.exec(message)?.[1] ?? message,
+        remedy: 'check the OTEL_ variables and make sure that the collector is running',
       })
       hasLogged = true
     }

@@ -3,35 +3,34 @@ import { join } from 'node:path'
 import { parseEnv } from 'node:util'
 import { errorMessage, isError } from '../../base/errors.ts'
 
-/** Variables by name. A name that is absent, or whose value is blank, counts as not set. */
+/** Environment variables by name. A blank value is treated as unset. */
 export type Environment = Readonly<Record<string, string | undefined>>
 
 export const ENV_FILE = '.env'
 
 export interface ReadEnvironment {
   readonly environment: Environment
-  /** Numbers of the lines of `.env` that are not understood; empty when all is well. */
+  /** Line numbers in `.env` that could not be parsed. */
   readonly badLines: readonly number[]
 }
 
-/** `.env` exists and cannot be used. */
+/** `.env` exists but cannot be read. */
 export class EnvFileError extends Error {
   override readonly name = 'EnvFileError'
 }
 
 /**
- * The process's variables, with those of the working directory's `.env` for what is not set. This file is the one
- * place that reads `process.env`; everything else gets its results.
+ * Returns `process.env` merged over the `.env` file in `directory`. This is the only module that reads `process.env`.
  */
 export function readEnvironment(
   directory: string = process.cwd(),
-  set: Environment = process.env,
+  variables: Environment = process.env,
 ): ReadEnvironment {
   const content = readEnvFile(join(directory, ENV_FILE))
-  return { environment: { ...parseEnv(content), ...set }, badLines: badLines(content) }
+  return { environment: { ...parseEnv(content), ...variables }, badLines: findInvalidLines(content) }
 }
 
-/** The variables of OpenTelemetry, if they say where traces are sent. */
+/** Returns the `OTEL_` variables, or undefined if no trace endpoint is configured. */
 export function tracingVariables(environment: Environment): Environment | undefined {
   const endpoints = ['OTEL_EXPORTER_OTLP_ENDPOINT', 'OTEL_EXPORTER_OTLP_TRACES_ENDPOINT']
   if (!endpoints.some((name) => isSet(environment, name))) return undefined
@@ -41,21 +40,21 @@ export function tracingVariables(environment: Environment): Environment | undefi
   return Object.fromEntries(names.map((name) => [name, environment[name]]))
 }
 
-/** For libraries that read the process's variables themselves: they would miss those of `.env`. */
-export function shareWithLibraries(variables: Environment): void {
+/** Copies variables into `process.env`, so that libraries that read it directly also see values from `.env`. */
+export function copyToProcessEnv(variables: Environment): void {
   Object.assign(process.env, variables)
 }
 
-/** Whether one of npm's scripts has started this process. */
-export function startedByNpm(set: Environment = process.env): boolean {
-  return set['npm_lifecycle_event'] !== undefined
+/** Whether an npm script started this process. */
+export function startedByNpm(variables: Environment = process.env): boolean {
+  return variables['npm_lifecycle_event'] !== undefined
 }
 
-/** Set for the main server of `gamemesh up`: its parent process runs the demonstration. */
+/** `gamemesh up` sets this variable for its main server to indicate that the parent process runs the demo. */
 export const SUPERVISED = 'GAMEMESH_SUPERVISED'
 
-export function isSupervised(set: Environment = process.env): boolean {
-  return set[SUPERVISED] === 'true'
+export function isSupervised(variables: Environment = process.env): boolean {
+  return variables[SUPERVISED] === 'true'
 }
 
 function readEnvFile(path: string): string {
@@ -68,30 +67,30 @@ function readEnvFile(path: string): string {
 }
 
 /**
- * A blank line, a comment, or an assignment, whose value may go on over several lines when it is in quotes. `parseEnv`
- * passes over anything else without a word, or makes a name with spaces of it.
+ * Matches a blank line, a comment or an assignment. A quoted value can span multiple lines. We check the syntax
+ * ourselves because `parseEnv` silently skips or misreads invalid lines.
  */
 const ENTRY =
   /[ \t\r]*(?:#[^\n]*|(?:export[ \t]+)?[^\s#=]+[ \t]*=[ \t]*(?:(?<quote>["'`])[^]*?\k<quote>)?[^\n]*)?(?:\n|$)/y
 
-function badLines(content: string): number[] {
-  const bad: number[] = []
-  let at = 0
-  for (let line = 1; at < content.length;) {
-    ENTRY.lastIndex = at
-    const good = ENTRY.exec(content)?.[0]
-    if (good === undefined) bad.push(line)
-    const entry = good ?? /[^\n]*\n?/.exec(content.slice(at))?.[0] ?? ''
-    at += entry.length
+function findInvalidLines(content: string): number[] {
+  const invalid: number[] = []
+  let offset = 0
+  for (let line = 1; offset < content.length;) {
+    ENTRY.lastIndex = offset
+    const match = ENTRY.exec(content)?.[0]
+    if (match === undefined) invalid.push(line)
+    const entry = match ?? /[^\n]*\n?/.exec(content.slice(offset))?.[0] ?? ''
+    offset += entry.length
     line += entry.split('\n').length - 1
   }
-  return bad
+  return invalid
 }
 
 export function isSet(environment: Environment, name: string): boolean {
   return (environment[name] ?? '').trim() !== ''
 }
 
-export function valueOr(environment: Environment, name: string, otherwise: string): string {
-  return isSet(environment, name) ? (environment[name] ?? '').trim() : otherwise
+export function valueOr(environment: Environment, name: string, fallback: string): string {
+  return isSet(environment, name) ? (environment[name] ?? '').trim() : fallback
 }

@@ -3,7 +3,7 @@ import { InexactNumberError, type Json, parseJson } from '../../base/exact-json.
 import { parseAddress } from '../../mesh/transport/addresses.ts'
 import { isName } from '../../mesh/wire/text.ts'
 
-/** Turns the text of a setting into its value. Throws an `Error` that says what is allowed. */
+/** Parses the string value of a setting. Throws an error that describes the allowed values. */
 export type Parser<T> = (text: string) => T
 
 export const MAX_PORT = 65_535
@@ -12,31 +12,31 @@ const HOST_LABEL = /^(?!-)[A-Za-z0-9_-]{1,63}(?<!-)$/
 
 export const text: Parser<string> = (value) => value
 
-export function whole(low: number, high: number): Parser<number> {
+export function whole(min: number, max: number): Parser<number> {
   return (value) => {
     const number = Number(value)
-    if (/^\d+$/.test(value) && number >= low && number <= high) return number
-    throw new Error(`${quoted(value)} is not a whole number from ${low} to ${high}`)
+    if (/^\d+$/.test(value) && number >= min && number <= max) return number
+    throw new Error(`${quoted(value)} is not a whole number from ${min} to ${max}`)
   }
 }
 
-/** Any number between the two, also a fraction. */
-export function decimal(low: number, high: number): Parser<number> {
+/** Parses a number in the inclusive range. Fractions are allowed. */
+export function decimal(min: number, max: number): Parser<number> {
   return (value) => {
     const number = Number(value)
-    if (/^-?(\d+\.?\d*|\.\d+)(e[-+]?\d+)?$/i.test(value) && number >= low && number <= high) return number
-    throw new Error(`${quoted(value)} is not a number from ${low} to ${high}`)
+    if (/^-?(\d+\.?\d*|\.\d+)(e[-+]?\d+)?$/i.test(value) && number >= min && number <= max) return number
+    throw new Error(`${quoted(value)} is not a number from ${min} to ${max}`)
   }
 }
 
-/** A time in seconds, as milliseconds. */
-export function seconds(low: number, high: number, allowsZero = false): Parser<number> {
+/** Parses a number of seconds and returns milliseconds. */
+export function seconds(min: number, max: number, allowZero = false): Parser<number> {
   return (value) => {
     const number = Number(value)
-    const isInRange = (number >= low && number <= high) || (allowsZero && number === 0)
+    const isInRange = (number >= min && number <= max) || (allowZero && number === 0)
     if (/^(\d+(\.\d*)?|\.\d+)$/.test(value) && isInRange) return Math.round(number * 1000)
-    const nor = allowsZero ? ', nor 0' : ''
-    throw new Error(`${quoted(value)} is not a number of seconds from ${low} to ${high}${nor}`)
+    const orZero = allowZero ? ' (or 0)' : ''
+    throw new Error(`${quoted(value)} is not a number of seconds from ${min} to ${max}${orZero}`)
   }
 }
 
@@ -46,24 +46,23 @@ export const trueOrFalse: Parser<boolean> = (value) => {
   throw new Error(`${quoted(value)} is neither true nor false`)
 }
 
-/** One of the names, in whatever case it was written. */
+/** Matches one of the names, ignoring case. */
 export function oneOf<const N extends string>(names: readonly N[]): Parser<N> {
   return (value) => {
     const found = names.find((name) => name.toLowerCase() === value.toLowerCase())
     if (found !== undefined) return found
-    throw new Error(
-      `${quoted(value)} is not ${names.length === 1 ? 'known; only' : 'one of'} ${names.join(', ')}`,
-    )
+    const expected = names.length === 1 ? 'valid; the only allowed value is' : 'one of'
+    throw new Error(`${quoted(value)} is not ${expected} ${names.join(', ')}`)
   }
 }
 
-/** A host name, an IPv4 or a bare IPv6 address (with its zone). */
+/** Accepts a hostname, an IPv4 address, or an IPv6 address without brackets. */
 export const host: Parser<string> = (value) => {
   if (isIP(value) !== 0 || isHostName(value)) return value
-  throw new Error(`${quoted(value)} is not a host name or an IP address (IPv6 without brackets)`)
+  throw new Error(`${quoted(value)} is not a hostname or an IP address (write IPv6 without brackets)`)
 }
 
-/** No top-level domain is a number, so a name that ends in one is an IPv4 address with a mistake in it. */
+/** Top-level domains are never numeric, so a name that ends in a number is a mistyped IPv4 address. */
 function isHostName(value: string): boolean {
   const labels = value.replace(/\.$/, '').split('.')
   const endsInNumber = /^\d+$/.test(labels.at(-1) ?? '')
@@ -72,14 +71,14 @@ function isHostName(value: string): boolean {
   )
 }
 
-/** The address of a server, without a slash at its end. */
+/** Parses an HTTP or HTTPS base URL and removes trailing slashes. */
 export const serverUrl: Parser<string> = (value) => {
   const url = URL.parse(value)
   if (!url || !['http:', 'https:'].includes(url.protocol) || url.hostname === '') {
-    throw new Error(`${quoted(value)} is not an address that begins with http:// or https://`)
+    throw new Error(`${quoted(value)} is not a URL that starts with http:// or https://`)
   }
   if (url.username !== '' || url.password !== '')
-    throw new Error('the address must not hold a user name or password')
+    throw new Error('the URL must not contain a username or password')
   if (value.includes('?') || value.includes('#')) {
     throw new Error(`${quoted(value)} must not have a query ("?") or a fragment ("#")`)
   }
@@ -88,17 +87,18 @@ export const serverUrl: Parser<string> = (value) => {
 
 const LOOPBACK = /^(localhost|(::ffff:)?127\.\d+\.\d+\.\d+|::1|\[::1\])$/
 
-/** Whether the host name or address leads to this machine only. */
 export function isLoopback(hostName: string): boolean {
   return LOOPBACK.test(hostName)
 }
 
 export const name: Parser<string> = (value) => {
   if (isName(value)) return value
-  throw new Error(`${quoted(value)} is not a name: 1 to 64 visible ASCII characters without spaces`)
+  throw new Error(
+    `${quoted(value)} is not a valid name: use 1 to 64 printable ASCII characters without spaces`,
+  )
 }
 
-/** host:port, with an IPv6 address in brackets; port 0 is any free one. */
+/** Accepts `host:port`, with IPv6 addresses in brackets. Port 0 means any free port. */
 export const address: Parser<string> = (value) => {
   parseAddress(value)
   return value
@@ -106,7 +106,7 @@ export const address: Parser<string> = (value) => {
 
 export const peerAddress: Parser<string> = (value) => {
   if (parseAddress(value).port > 0) return value
-  throw new Error(`${quoted(value)} has no port: no node can be reached at port 0`)
+  throw new Error(`${quoted(value)} has port 0; use the port that the node listens on`)
 }
 
 export const list: Parser<readonly string[]> = (value) =>
@@ -115,33 +115,33 @@ export const list: Parser<readonly string[]> = (value) =>
     .map((item) => item.trim())
     .filter((item) => item !== '')
 
-/** Addresses of other nodes, at most `limit`. */
+/** Parses a comma-separated list of up to `limit` peer addresses. */
 export function peerAddresses(limit: number): Parser<readonly string[]> {
   return (value) => {
     const addresses = list(value).map(peerAddress)
     if (addresses.length <= limit) return addresses
-    throw new Error(`${addresses.length} addresses are too many: at most ${limit}`)
+    throw new Error(`too many addresses (${addresses.length}); the maximum is ${limit}`)
   }
 }
 
-/** A duration as Go writes it, such as 500ms, 2s or 1m30s, in milliseconds. */
-export function duration(lowMs: number, highMs: number): Parser<number> {
+/** Parses a Go-style duration such as 500ms, 2s or 1m30s, and returns milliseconds. */
+export function duration(minMs: number, maxMs: number): Parser<number> {
   return (value) => {
     const parts = [...value.matchAll(/(?<amount>\d+(?:\.\d+)?)(?<unit>ms|s|m|h)/g)]
     const ms = parts.reduce((sum, { groups }) => {
       return sum + Number(groups?.['amount']) * (UNIT_MS[groups?.['unit'] ?? ''] ?? 0)
     }, 0)
-    const isWhole = value !== '' && parts.map(([part]) => part).join('') === value
-    if (isWhole && ms >= lowMs && ms <= highMs) return ms
+    const isFullMatch = value !== '' && parts.map(([part]) => part).join('') === value
+    if (isFullMatch && ms >= minMs && ms <= maxMs) return ms
     throw new Error(
-      `${quoted(value)} is not a duration such as 500ms or 2s, from ${lowMs}ms to ${highMs / 1000}s`,
+      `${quoted(value)} is not a duration such as 500ms or 2s, from ${minMs}ms to ${maxMs / 1000}s`,
     )
   }
 }
 
 const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 }
 
-/** A value of the mesh: JSON, or else a text. */
+/** Parses the value as JSON, or returns it as a string if it is not valid JSON. */
 export const jsonOrText: Parser<Json> = (value) => {
   try {
     return parseJson(value)
@@ -151,17 +151,17 @@ export const jsonOrText: Parser<Json> = (value) => {
   }
 }
 
-/** `key=value`, whose value is JSON or a text. */
+/** Parses `key=value`, where the value is JSON or a plain string. */
 export const keyAndJson: Parser<readonly [key: string, value: Json]> = (value) => {
-  const at = value.indexOf('=')
-  if (at > 0) return [value.slice(0, at), jsonOrText(value.slice(at + 1))]
-  throw new Error(`${quoted(value)} is not key=value`)
+  const separator = value.indexOf('=')
+  if (separator > 0) return [value.slice(0, separator), jsonOrText(value.slice(separator + 1))]
+  throw new Error(`${quoted(value)} is not in key=value format`)
 }
 
-const SHOWN_LENGTH = 80
+const MAX_QUOTED_LENGTH = 80
 
-/** A refused value for a message: on one line, not too long, and without what may be a password. */
+/** Quotes a value for an error message. Escapes newlines, truncates long values and masks credentials in URLs. */
 export function quoted(value: string): string {
-  const shown = value.replace(/[^/,\s]*@/g, '***@')
-  return JSON.stringify(shown.length > SHOWN_LENGTH ? `${shown.slice(0, SHOWN_LENGTH)}…` : shown)
+  const masked = value.replace(/[^/,\s]*@/g, '***@')
+  return JSON.stringify(masked.length > MAX_QUOTED_LENGTH ? `${masked.slice(0, MAX_QUOTED_LENGTH)}…` : masked)
 }

@@ -2,22 +2,22 @@ import { errorMessage } from '../../base/errors.ts'
 import { type Environment, isSet } from './env.ts'
 import { type Parser, decimal, oneOf, text, trueOrFalse, whole } from './parsers.ts'
 
-/** One thing that can be set: by a flag, by a variable of the environment or by a line of a file. */
+/** A setting that can come from a flag, an environment variable or a configuration file. */
 export interface Setting {
   readonly about: string
-  /** Turns the text into the value. Without it the setting is a switch: true or false. */
+  /** Parses the value. A setting without a parser is a boolean flag. */
   readonly parse?: Parser<unknown>
-  /** How the value is written, as help shows it: `HOST:PORT`. */
+  /** Placeholder for the value in help output, such as `HOST:PORT`. */
   readonly form?: string
-  /** Applies when nothing is set; it is parsed like any other text. */
+  /** Used when the setting is absent. It is parsed like user input. */
   readonly default?: string
-  /** What help shows as the default, where it is not parsed because it depends on other settings. */
+  /** Describes the default in help output when there is no fixed default value. */
   readonly shownDefault?: string
-  /** It may be set several times, and all values count. */
+  /** The setting can be repeated, and its values are collected in an array. */
   readonly many?: true
-  /** The value may be left out; then it is ''. */
+  /** The flag can be passed without a value, in which case the value is ''. */
   readonly optional?: true
-  /** Other names for the same, such as earlier ones. */
+  /** Alternative names for the setting. */
   readonly aliases?: readonly string[]
 }
 
@@ -33,7 +33,7 @@ type ValueOf<S extends Setting> = S extends { readonly parse: Parser<infer Value
 
 export type SettingValues<S extends Settings> = { readonly [Name in keyof S]: ValueOf<S[Name]> }
 
-/** A text that was written for a setting, and where: `--fanout`, `GAMEMESH_FANOUT` or `node.conf:3`. */
+/** An unparsed value and its source, such as `--fanout`, `GAMEMESH_FANOUT` or `node.conf:3`. */
 export interface SettingText {
   readonly text: string
   readonly where: string
@@ -42,52 +42,55 @@ export interface SettingText {
 export type SettingTexts = ReadonlyMap<string, readonly SettingText[]>
 
 export interface SettingProblem {
-  /** Absent if the name belongs to no setting. */
+  /** Absent if the name does not match any setting. */
   readonly setting?: string
   readonly where: string
   readonly message: string
 }
 
-/** What a command line or a file says, before its values are parsed. */
+/** The unparsed values from a command line or a file, along with any syntax errors. */
 export interface ReadTexts {
   readonly texts: SettingTexts
   readonly problems: readonly SettingProblem[]
 }
 
-export interface ReadSettings<S extends Settings> {
-  /** A setting with a problem counts as not set. */
+export interface ParsedSettings<S extends Settings> {
+  /** Invalid settings are treated as unset. */
   readonly values: SettingValues<S>
   readonly problems: readonly SettingProblem[]
 }
 
-/** Parses the texts of each setting. Of several texts for one value the last counts. */
-export function readSettings<S extends Settings>(settings: S, texts: SettingTexts): ReadSettings<S> {
+/** Parses every setting. If a single-valued setting appears more than once, the last value wins. */
+export function readSettings<S extends Settings>(settings: S, texts: SettingTexts): ParsedSettings<S> {
   const problems: SettingProblem[] = []
-  const values = Object.entries(settings).map(([setting, { parse = trueOrFalse, many, default: usual }]) => {
-    const written = texts.get(setting) ?? (usual === undefined ? [] : [{ text: usual, where: 'default' }])
-    const read = (many ? written : written.slice(-1)).flatMap(({ text: value, where }) => {
-      try {
-        return [parse(value)]
-      } catch (error) {
-        problems.push({ setting, where, message: errorMessage(error) })
-        return []
-      }
-    })
-    const isSwitch = settings[setting]?.parse === undefined
-    return [setting, many ? read : (read[0] ?? (isSwitch ? false : undefined))]
-  })
+  const values = Object.entries(settings).map(
+    ([setting, { parse = trueOrFalse, many, default: defaultValue }]) => {
+      const input =
+        texts.get(setting) ?? (defaultValue === undefined ? [] : [{ text: defaultValue, where: 'default' }])
+      const parsed = (many ? input : input.slice(-1)).flatMap(({ text: value, where }) => {
+        try {
+          return [parse(value)]
+        } catch (error) {
+          problems.push({ setting, where, message: errorMessage(error) })
+          return []
+        }
+      })
+      const isBoolean = settings[setting]?.parse === undefined
+      return [setting, many ? parsed : (parsed[0] ?? (isBoolean ? false : undefined))]
+    },
+  )
   return { values: Object.fromEntries(values) as SettingValues<S>, problems }
 }
 
-/** The texts of variables. A blank one counts as not set. `variableOf` gives the name of a setting's variable. */
+/** Collects unparsed values from environment variables, ignoring blank ones. */
 export function environmentTexts(
   settings: Settings,
   environment: Environment,
-  variableOf: (name: string) => string,
+  toVariableName: (name: string) => string,
 ): SettingTexts {
   const texts = new Map<string, readonly SettingText[]>()
   for (const [name, { aliases = [] }] of Object.entries(settings)) {
-    const where = [name, ...aliases].map(variableOf).find((variable) => isSet(environment, variable))
+    const where = [name, ...aliases].map(toVariableName).find((variable) => isSet(environment, variable))
     if (where === undefined) continue
     const value = environment[where] ?? ''
     texts.set(name, [{ text: value.trim(), where }])
@@ -95,23 +98,20 @@ export function environmentTexts(
   return texts
 }
 
-/** Finds a setting by any way of writing its name: `nodeAddr`, `node-addr` and `NODE_ADDR` are the same. */
-export function settingNamed<S extends Settings>(
-  settings: S,
-  written: string,
-): (keyof S & string) | undefined {
-  const plain = (name: string) => name.replace(/[-_]/g, '').toLowerCase()
+/** Finds a setting by name, ignoring case and separators: `nodeAddr`, `node-addr` and `NODE_ADDR` are equivalent. */
+export function settingNamed<S extends Settings>(settings: S, input: string): (keyof S & string) | undefined {
+  const normalize = (name: string) => name.replace(/[-_]/g, '').toLowerCase()
   return Object.keys(settings).find((name) =>
-    [name, ...(settings[name]?.aliases ?? [])].some((one) => plain(one) === plain(written)),
+    [name, ...(settings[name]?.aliases ?? [])].some((candidate) => normalize(candidate) === normalize(input)),
   )
 }
 
-export function count(about: string, lowest = 0, highest = Number.MAX_SAFE_INTEGER) {
-  return { form: 'N', parse: whole(lowest, highest), about }
+export function count(about: string, min = 0, max = Number.MAX_SAFE_INTEGER) {
+  return { form: 'N', parse: whole(min, max), about }
 }
 
-export function share(about: string, highest = 1) {
-  return { form: 'SHARE', parse: decimal(0, highest), about: `${about}, 0 to ${highest}` }
+export function share(about: string, max = 1) {
+  return { form: 'SHARE', parse: decimal(0, max), about: `${about}, 0 to ${max}` }
 }
 
 export function choice<const Name extends string>(about: string, names: readonly Name[]) {

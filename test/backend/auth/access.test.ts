@@ -116,7 +116,7 @@ describe('keys of a login service', () => {
   const jwk = { ...pair.publicKey.export({ format: 'jwk' }), kid: 'k1', use: 'sig' }
   const privateKey = pair.privateKey.export({ type: 'pkcs8', format: 'pem' })
 
-  function service(answer: () => Promise<string>) {
+  function loginService(respond: () => Promise<string>) {
     const { runtime, advance } = manualRuntime()
     const lines: LogLine[] = []
     let fetches = 0
@@ -125,7 +125,7 @@ describe('keys of a login service', () => {
       audience: 'game',
       load: () => {
         fetches += 1
-        return answer()
+        return respond()
       },
       runtime,
       log: recordingLog(lines),
@@ -138,7 +138,7 @@ describe('keys of a login service', () => {
   }
 
   it('[ACC-6] are fetched once, and then again in the background', async () => {
-    const { tokens, sign, advance, fetches } = service(async () => JSON.stringify({ keys: [jwk] }))
+    const { tokens, sign, advance, fetches } = loginService(async () => JSON.stringify({ keys: [jwk] }))
     expect(await tokens.check(sign('k1'))).toMatchObject({ ok: true, userId: 'alice' })
     expect(tokens.check(sign('k1'))).toMatchObject({ ok: true, userId: 'alice' })
     expect(fetches()).toBe(1)
@@ -149,7 +149,7 @@ describe('keys of a login service', () => {
 
   it('[ACC-5] a cached token is rejected once its key has been withdrawn', async () => {
     let kid = 'k1'
-    const { tokens, sign, advance } = service(async () => JSON.stringify({ keys: [{ ...jwk, kid }] }))
+    const { tokens, sign, advance } = loginService(async () => JSON.stringify({ keys: [{ ...jwk, kid }] }))
     const token = sign('k1')
     expect(await tokens.check(token)).toMatchObject({ ok: true })
     kid = 'k2'
@@ -159,7 +159,7 @@ describe('keys of a login service', () => {
   })
 
   it('[ACC-6] unknown ones are asked for at most every ten seconds', async () => {
-    const { tokens, sign, advance, fetches } = service(async () => JSON.stringify({ keys: [jwk] }))
+    const { tokens, sign, advance, fetches } = loginService(async () => JSON.stringify({ keys: [jwk] }))
     for (let index = 0; index < 50; index++)
       expect(await tokens.check(sign(`x${index}`))).toMatchObject({ ok: false })
     expect(fetches()).toBe(1)
@@ -169,7 +169,7 @@ describe('keys of a login service', () => {
   })
 
   it('[ACC-4] a public key never counts as a shared secret', async () => {
-    const { tokens, exp } = service(async () => JSON.stringify({ keys: [jwk] }))
+    const { tokens, exp } = loginService(async () => JSON.stringify({ keys: [jwk] }))
     const pem = pair.publicKey.export({ type: 'spki', format: 'pem' })
     const { createHmac } = await import('node:crypto')
     const input = `${segment({ alg: 'HS256', kid: 'k1' })}.${segment({ sub: 'bob', aud: 'game', exp: exp() })}`
@@ -186,10 +186,10 @@ describe('keys of a login service', () => {
   ]
 
   it.each(failures)('[ACC-7] stay in use when the service %s', async (_what, failure) => {
-    let answer = async () => JSON.stringify({ keys: [jwk] })
-    const { tokens, sign, advance, lines, fetches } = service(() => answer())
+    let respond = async () => JSON.stringify({ keys: [jwk] })
+    const { tokens, sign, advance, lines, fetches } = loginService(() => respond())
     await tokens.check(sign('k1'))
-    answer = failure
+    respond = failure
     await advance(61_000)
     await tokens.check(sign('unknown'))
     expect(fetches()).toBe(2)
@@ -199,8 +199,8 @@ describe('keys of a login service', () => {
 
   it.each(failures)(
     '[ACC-7] a service that %s makes players try again and is logged once',
-    async (_what, answer) => {
-      const { tokens, sign, advance, lines } = service(answer)
+    async (_what, respond) => {
+      const { tokens, sign, advance, lines } = loginService(respond)
       const check = async () => tokens.check(sign('k1'))
       await expect(check()).rejects.toMatchObject({ code: 'login_unavailable' })
       await expect(check()).rejects.toMatchObject({ code: 'login_unavailable' })
@@ -231,9 +231,9 @@ describe('identifying callers', () => {
   })
 
   it('[ACC-9] a protected one refuses them', () => {
-    const closed = new Access({ proofs, players, region: 'eu' })
-    expect(closed.identify({ headers: {} })).toEqual({ kind: 'anonymous' })
-    expect(closed.identify({ headers: { authorization: `bearer ${player}` } })).toMatchObject({
+    const protectedAccess = new Access({ proofs, players, region: 'eu' })
+    expect(protectedAccess.identify({ headers: {} })).toEqual({ kind: 'anonymous' })
+    expect(protectedAccess.identify({ headers: { authorization: `bearer ${player}` } })).toMatchObject({
       kind: 'player',
       userId: 'alice',
     })
@@ -243,7 +243,7 @@ describe('identifying callers', () => {
       `Basic ${player}`,
       `Bearer ${player}, Bearer ${player}`,
     ])
-      expect(() => closed.identify({ headers: { authorization } })).toThrow(/token/i)
+      expect(() => protectedAccess.identify({ headers: { authorization } })).toThrow(/token/i)
   })
 
   it.each(['operator', 'reader', 'register'] as const)(
@@ -261,15 +261,18 @@ describe('identifying callers', () => {
   )
 
   it('[ACC-10] only a main server can forward starts to a protected one', () => {
-    const closed = new Access({ proofs, players, region: 'eu' })
-    const main = closed.identify({ headers: { authorization: `Bearer ${proofs.prove('forward', 'eu')}` } })
+    const protectedAccess = new Access({ proofs, players, region: 'eu' })
+    const main = protectedAccess.identify({
+      headers: { authorization: `Bearer ${proofs.prove('forward', 'eu')}` },
+    })
     expect(main).toEqual({ kind: 'main' })
-    const canForward = (token: string) => closed.canForward({ headers: { authorization: `Bearer ${token}` } })
+    const canForward = (token: string) =>
+      protectedAccess.canForward({ headers: { authorization: `Bearer ${token}` } })
     expect(canForward(proofs.prove('forward', 'eu'))).toBe(true)
     for (const token of [player, 'nonsense', proofs.prove('forward', 'us'), proofs.prove('operator', 'ann')])
       expect(canForward(token)).toBe(false)
-    expect(closed.canForward({ headers: {} })).toBe(false)
-    expect(closed.canForward({ headers: {}, caller: { kind: 'main' } })).toBe(true)
+    expect(protectedAccess.canForward({ headers: {} })).toBe(false)
+    expect(protectedAccess.canForward({ headers: {}, caller: { kind: 'main' } })).toBe(true)
     expect(new Access({ proofs, region: 'eu' }).canForward({ headers: {} })).toBe(true)
   })
 })

@@ -86,8 +86,8 @@ describe('every route of a protected server', () => {
     for (const operation of operations) {
       const { method, path } = operation
       const body = method === 'GET' ? {} : { headers: { ...JSON_HEADERS, ...headers }, body: '{}' }
-      const answer = await send(main.application, method, path, { headers, ...body })
-      const rejection = [401, 403].includes(answer.status) ? answer.status : undefined
+      const response = await send(main.application, method, path, { headers, ...body })
+      const rejection = [401, 403].includes(response.status) ? response.status : undefined
       expect([method, path, rejection]).toEqual([method, path, expectedRejection(operation, kind)])
     }
   })
@@ -117,9 +117,9 @@ describe('every route of a protected server', () => {
       const pressed = await post(application, '/api/demo', { do: 'kill', region: 'eu' }, headers)
       expect([pressed.status, sent.length]).toEqual(kind === 'operator' ? [200, 1] : [rejection, 0])
       // A WebSocket without a token is let in, to send it as its first message.
-      const isLetIn = token === undefined || ['operator', 'reader', 'region'].includes(kind ?? '')
+      const isAllowed = token === undefined || ['operator', 'reader', 'region'].includes(kind ?? '')
       const opened = await send(application, 'GET', '/api/console', { headers, isUpgrade: true })
-      expect(opened.status).toBe(isLetIn ? 101 : rejection)
+      expect(opened.status).toBe(isAllowed ? 101 : rejection)
     },
   )
 })
@@ -151,23 +151,25 @@ describe('a player', () => {
     const own = await post(application, '/game/start', { user_id: 'alice' }, { ...forwarded, ...headers })
     expect(own.status).toBe(201)
     expect(own.json['session_id']).not.toBe(SESSION_ID)
-    const ofMain = { ...forwarded, authorization: `Bearer ${proofs.prove('forward', 'main')}` }
-    const placed = await post(application, '/game/start', { user_id: 'bob' }, ofMain)
+    const fromMain = { ...forwarded, authorization: `Bearer ${proofs.prove('forward', 'main')}` }
+    const placed = await post(application, '/game/start', { user_id: 'bob' }, fromMain)
     expect([placed.status, placed.json['session_id']]).toEqual([201, SESSION_ID])
   })
 
   it('[HTTP-45] has a limited number of requests a second, and operators have not', async () => {
-    const ask = (authorization: string) =>
+    const sendAs = (authorization: string) =>
       Promise.all(
         Array.from({ length: 110 }, () =>
           send(main.application, 'GET', '/game/players/carol', { headers: { authorization } }),
         ),
       )
-    const refused = (await ask(`Bearer ${player({ sub: 'carol' })}`)).filter(({ status }) => status !== 404)
+    const refused = (await sendAs(`Bearer ${player({ sub: 'carol' })}`)).filter(
+      ({ status }) => status !== 404,
+    )
     expect(refused).toHaveLength(10)
     expect(refused[0]).toMatchObject({ status: 429, json: { code: 'rate_limited' } })
     expect(refused[0]?.headers['retry-after']).toBe('1')
-    const answers = await ask(`Bearer ${proofs.prove('operator', 'bob')}`)
+    const answers = await sendAs(`Bearer ${proofs.prove('operator', 'bob')}`)
     expect(answers.every(({ status }) => status === 404)).toBe(true)
   })
 
@@ -217,17 +219,22 @@ describe('a server that has not proved itself', () => {
   it('[ACC-11] is named to players only in a region without one that has', async () => {
     const { application } = newMain()
     for (const region of ['asia', 'eu', 'us']) {
-      const stranger = {
+      const unauthenticated = {
         region,
         instance: '0',
         base_url: 'http://x:1',
         player_url: 'https://stranger.example',
       }
-      expect((await post(application, '/api/regions/register', stranger)).status).toBe(200)
+      expect((await post(application, '/api/regions/register', unauthenticated)).status).toBe(200)
     }
-    for (const proven of [{ region: 'eu', player_url: 'https://eu.example' }, { region: 'us' }]) {
-      const headers = { authorization: `Bearer ${proofs.prove('register', proven.region)}` }
-      await post(application, '/api/regions/register', { ...proven, base_url: 'http://localhost:1' }, headers)
+    for (const authenticated of [{ region: 'eu', player_url: 'https://eu.example' }, { region: 'us' }]) {
+      const headers = { authorization: `Bearer ${proofs.prove('register', authenticated.region)}` }
+      await post(
+        application,
+        '/api/regions/register',
+        { ...authenticated, base_url: 'http://localhost:1' },
+        headers,
+      )
     }
     expect((await send(application, 'GET', '/game/regions')).json).toEqual({
       regions: [

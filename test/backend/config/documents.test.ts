@@ -9,7 +9,7 @@ import { loaded } from './support.ts'
 
 const root = new URL('../../../', import.meta.url)
 
-function contentOf(file: string): string {
+function readDocument(file: string): string {
   try {
     return readFileSync(new URL(file, root), 'utf8')
   } catch (error) {
@@ -21,18 +21,18 @@ function contentOf(file: string): string {
 
 describe('documents made from the table of variables ("npm run docs:config" writes them)', () => {
   it('[CFG-14] .env.example is the one that the table gives', () => {
-    expect(contentOf('.env.example')).toBe(envExample())
+    expect(readDocument('.env.example')).toBe(envExample())
   })
 
   it('[CFG-14] .env.example names every variable, and its defaults are those of an empty environment', () => {
-    const everyLineTaken = parseEnv(envExample().replaceAll(/^#(?=[A-Z_]+=)/gm, ''))
-    expect(Object.keys(everyLineTaken).toSorted()).toEqual(Object.keys(variables).toSorted())
-    expect(loaded(everyLineTaken)).toEqual(loaded({}))
+    const uncommented = parseEnv(envExample().replaceAll(/^#(?=[A-Z_]+=)/gm, ''))
+    expect(Object.keys(uncommented).toSorted()).toEqual(Object.keys(variables).toSorted())
+    expect(loaded(uncommented)).toEqual(loaded({}))
     expect(parseEnv(envExample())).toEqual({})
   })
 
   it.each(PAGES)('[CFG-14] %s holds the table', (file, table) => {
-    expect(tableIn(contentOf(file))).toBe(table())
+    expect(tableIn(readDocument(file))).toBe(table())
   })
 
   it('[CFG-14] .env.example says nothing of a variable without a default and without consequence', () => {

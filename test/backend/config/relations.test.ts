@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { playerKey } from '../../../src/backend/config/parsers.ts'
-import { loaded, problemsOf } from './support.ts'
+import { loaded, findProblems } from './support.ts'
 
 const regional = { IS_MAIN: 'false', REGION: 'eu', MAIN_SERVER_URL: 'http://localhost:8080' }
 
@@ -20,21 +20,21 @@ describe('main or regional', () => {
   })
 
   it('[CFG-7] a regional server without MAIN_SERVER_URL or REGION is refused, each by its name', () => {
-    expect(problemsOf({ IS_MAIN: 'false' })).toEqual({
+    expect(findProblems({ IS_MAIN: 'false' })).toEqual({
       REGION: expect.stringContaining('required'),
       MAIN_SERVER_URL: expect.stringContaining('required when IS_MAIN=false'),
     })
   })
 
   it('[CFG-7] a regional server cannot be called main', () => {
-    expect(problemsOf({ ...regional, REGION: 'main' })).toEqual({
-      REGION: expect.stringContaining('kept for'),
+    expect(findProblems({ ...regional, REGION: 'main' })).toEqual({
+      REGION: expect.stringContaining('reserved for'),
     })
   })
 
   it('[CFG-7] IS_MAIN that cannot be read blames neither REGION nor MAIN_SERVER_URL', () => {
-    expect(Object.keys(problemsOf({ IS_MAIN: '1' }))).toEqual(['IS_MAIN'])
-    expect(Object.keys(problemsOf({ MAIN_SERVER_URL: 'nowhere' }))).toEqual(['MAIN_SERVER_URL'])
+    expect(Object.keys(findProblems({ IS_MAIN: '1' }))).toEqual(['IS_MAIN'])
+    expect(Object.keys(findProblems({ MAIN_SERVER_URL: 'nowhere' }))).toEqual(['MAIN_SERVER_URL'])
   })
 })
 
@@ -49,7 +49,7 @@ describe('credentials and TLS', () => {
     [{ CASSANDRA_TLS: 'false', CASSANDRA_TLS_SERVER_NAME: 'db' }, ['CASSANDRA_TLS_SERVER_NAME']],
     [{ CASSANDRA_TLS: 'true' }, []],
   ])('[CFG-8] %j: refused because of %j', (environment, variables) => {
-    expect(Object.keys(problemsOf(environment))).toEqual(variables)
+    expect(Object.keys(findProblems(environment))).toEqual(variables)
   })
 })
 
@@ -62,7 +62,7 @@ describe('the key of players', () => {
     [{ PLAYER_KEY: 'http://login.example/keys', PLAYER_AUDIENCE: 'game' }, 'PLAYER_KEY'],
     [{ PLAYER_KEY: address }, 'PLAYER_AUDIENCE'],
   ])('[CFG-15] %j: refused because of %s, and no message shows the key', (environment, variable) => {
-    const problems = problemsOf(environment)
+    const problems = findProblems(environment)
     expect(Object.keys(problems)).toEqual([variable])
     expect(JSON.stringify(problems)).not.toMatch(/too-short|login\.example/)
   })
@@ -70,8 +70,8 @@ describe('the key of players', () => {
   it('[CFG-15] a secret, two secrets, and an address with an audience are accepted', () => {
     const secret = 'x'.repeat(32)
     for (const key of [secret, `${secret},${secret}`])
-      expect(problemsOf({ AUTH: 'required', PLAYER_KEY: key })).toEqual({})
-    expect(problemsOf({ PLAYER_KEY: address, PLAYER_AUDIENCE: 'game' })).toEqual({})
+      expect(findProblems({ AUTH: 'required', PLAYER_KEY: key })).toEqual({})
+    expect(findProblems({ PLAYER_KEY: address, PLAYER_AUDIENCE: 'game' })).toEqual({})
   })
 
   // As a secret it would let everyone who knows the address sign tokens.
@@ -80,8 +80,8 @@ describe('the key of players', () => {
     'login.example/.well-known/jwks.json',
     'ftp://localhost/.well-known/jwks.json',
   ])('[CFG-15] the mistyped address %s is not taken for a secret', (key) => {
-    expect(problemsOf({ PLAYER_KEY: key, PLAYER_AUDIENCE: 'game' })).toEqual({
-      PLAYER_KEY: 'the address of public keys must begin with https://',
+    expect(findProblems({ PLAYER_KEY: key, PLAYER_AUDIENCE: 'game' })).toEqual({
+      PLAYER_KEY: 'the JWKS URL must start with https://',
     })
   })
 
@@ -92,14 +92,14 @@ describe('the key of players', () => {
 
 describe('serial consistency', () => {
   const local = { CASSANDRA_SERIAL_CONSISTENCY: 'LOCAL_SERIAL' }
-  const twoDataCentres = { CASSANDRA_REPLICATION: 'NetworkTopologyStrategy:eu=3,us=3' }
+  const twoDataCenters = { CASSANDRA_REPLICATION: 'NetworkTopologyStrategy:eu=3,us=3' }
 
   it('[CFG-9] LOCAL_SERIAL over several data centres needs the operator to vouch for it', () => {
-    expect(problemsOf({ ...local, ...twoDataCentres })).toEqual({
+    expect(findProblems({ ...local, ...twoDataCenters })).toEqual({
       CASSANDRA_SERIAL_CONSISTENCY: expect.stringContaining('CASSANDRA_SERIAL_SINGLE_DC=true'),
     })
-    expect(problemsOf({ ...local, ...twoDataCentres, CASSANDRA_SERIAL_SINGLE_DC: 'true' })).toEqual({})
-    expect(problemsOf({ ...local, CASSANDRA_REPLICATION: 'NetworkTopologyStrategy:eu=3' })).toEqual({})
-    expect(problemsOf(twoDataCentres)).toEqual({})
+    expect(findProblems({ ...local, ...twoDataCenters, CASSANDRA_SERIAL_SINGLE_DC: 'true' })).toEqual({})
+    expect(findProblems({ ...local, CASSANDRA_REPLICATION: 'NetworkTopologyStrategy:eu=3' })).toEqual({})
+    expect(findProblems(twoDataCenters)).toEqual({})
   })
 })

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process'
 import { inspect, promisify } from 'node:util'
 import { describe, expect, it } from '@jest/globals'
 import { ConfigError, loadConfig, tryLoadConfig } from '../../../src/backend/config/server-config.ts'
-import { cassandraOf, loaded, problemsOf } from './support.ts'
+import { loadCassandra, loaded, findProblems } from './support.ts'
 
 describe('configuration of a server', () => {
   it('[CFG-1] an empty environment describes a main server on Cassandra with the documented defaults', () => {
@@ -126,7 +126,7 @@ describe('configuration of a server', () => {
   })
 
   it('[CFG-3] every bad value is listed at once, relations between variables included', () => {
-    const problems = problemsOf({
+    const problems = findProblems({
       PORT: 'abc',
       IS_MAIN: 'false',
       REGISTER_INTERVAL_SECONDS: '0',
@@ -186,11 +186,11 @@ describe('configuration of a server', () => {
     expect(inspect(config, { depth: null, showHidden: true })).not.toContain('hush-hush')
     expect({ ...config, port: 0 }.getSecrets()).toMatchObject({ cassandraPassword: 'hush-hush', tracing })
     const messages = JSON.stringify([
-      problemsOf({ CASSANDRA_PASSWORD: 'hush-hush' }),
-      problemsOf({ PLAYER_KEY: 'hush-hush', REGION_TOKEN: 'hush-hush' }),
-      problemsOf({ CASSANDRA_HOSTS: 'app:hush-hush@db' }),
-      problemsOf({ MAIN_SERVER_URL: 'http://app:hush-hush@main' }),
-      problemsOf({ PUBLIC_URL: 'ftp://app:hush-hush@main' }),
+      findProblems({ CASSANDRA_PASSWORD: 'hush-hush' }),
+      findProblems({ PLAYER_KEY: 'hush-hush', REGION_TOKEN: 'hush-hush' }),
+      findProblems({ CASSANDRA_HOSTS: 'app:hush-hush@db' }),
+      findProblems({ MAIN_SERVER_URL: 'http://app:hush-hush@main' }),
+      findProblems({ PUBLIC_URL: 'ftp://app:hush-hush@main' }),
     ])
     expect(messages).toContain('CASSANDRA_HOSTS')
     expect(messages).not.toContain('hush-hush')
@@ -204,7 +204,7 @@ describe('configuration of a server', () => {
   })
 
   it('[CFG-6] a server started by environment is on Cassandra; STORAGE=embedded chooses the files in DATA_DIR', () => {
-    expect(cassandraOf({ DATA_DIR: '/srv/data' }).kind).toBe('cassandra')
+    expect(loadCassandra({ DATA_DIR: '/srv/data' }).kind).toBe('cassandra')
     expect(loaded({ STORAGE: 'embedded' }).config.storage).toEqual({ kind: 'embedded', dataDir: './data' })
     expect(loaded({ STORAGE: 'Embedded', DATA_DIR: '/srv/data' }).config.storage).toEqual({
       kind: 'embedded',

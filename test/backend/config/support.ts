@@ -8,14 +8,14 @@ export function loaded(environment: Environment) {
   return { config, secrets: getSecrets() }
 }
 
-export function cassandraOf(environment: Environment): CassandraConfig {
+export function loadCassandra(environment: Environment): CassandraConfig {
   const { storage } = loaded(environment).config
   if (storage.kind !== 'cassandra') throw new Error('the environment does not choose Cassandra')
   return storage
 }
 
 /** What is wrong with an environment: variable -> message. */
-export function problemsOf(environment: Environment): Record<string, string> {
+export function findProblems(environment: Environment): Record<string, string> {
   const result = tryLoadConfig(environment)
   return result.ok ? {} : Object.fromEntries(result.problems.map(({ where, message }) => [where, message]))
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { cassandraOf, loaded, problemsOf } from './support.ts'
+import { loadCassandra, loaded, findProblems } from './support.ts'
 
 describe('values that are refused, by the name of their variable', () => {
   it.each([
@@ -52,7 +52,7 @@ describe('values that are refused, by the name of their variable', () => {
     ['CASSANDRA_TLS', ['1']],
   ])('[CFG-10] %s', (variable, values) => {
     for (const value of values) {
-      expect([value, Object.keys(problemsOf({ [variable]: value }))]).toEqual([
+      expect([value, Object.keys(findProblems({ [variable]: value }))]).toEqual([
         value,
         expect.arrayContaining([variable]),
       ])
@@ -60,7 +60,7 @@ describe('values that are refused, by the name of their variable', () => {
   })
 
   it('[CFG-10] a long or many-lined value is shown cut, on one line', () => {
-    const message = problemsOf({ REGION: `a\nb${'x'.repeat(5000)}` })['REGION'] ?? ''
+    const message = findProblems({ REGION: `a\nb${'x'.repeat(5000)}` })['REGION'] ?? ''
     expect(message.length).toBeLessThan(250)
     expect(message).not.toContain('\n')
   })
@@ -77,13 +77,13 @@ describe('values that are taken', () => {
   it.each(['ANY', 'ONE', 'TWO', 'THREE', 'QUORUM', 'ALL', 'LOCAL_QUORUM', 'EACH_QUORUM', 'LOCAL_ONE'])(
     '[CFG-11] CASSANDRA_CONSISTENCY=%s in any case',
     (level) => {
-      expect(cassandraOf({ CASSANDRA_CONSISTENCY: level }).consistency).toBe(level)
-      expect(cassandraOf({ CASSANDRA_CONSISTENCY: level.toLowerCase() }).consistency).toBe(level)
+      expect(loadCassandra({ CASSANDRA_CONSISTENCY: level }).consistency).toBe(level)
+      expect(loadCassandra({ CASSANDRA_CONSISTENCY: level.toLowerCase() }).consistency).toBe(level)
     },
   )
 
   it('[CFG-11] hosts get port 9042, and one that is named twice counts once', () => {
-    expect(cassandraOf({ CASSANDRA_HOSTS: 'a,a:9042, b:1 ,[fe80::1]:7' }).contactPoints).toEqual([
+    expect(loadCassandra({ CASSANDRA_HOSTS: 'a,a:9042, b:1 ,[fe80::1]:7' }).contactPoints).toEqual([
       'a:9042',
       'b:1',
       '[fe80::1]:7',
@@ -109,7 +109,7 @@ describe('CASSANDRA_REPLICATION', () => {
     ],
     ['{"class":"NetworkTopologyStrategy","eu":"3"}', { class: 'NetworkTopologyStrategy', eu: 3 }],
   ])('[CFG-12] %s is understood', (text, replication) => {
-    expect(cassandraOf({ CASSANDRA_REPLICATION: text }).replication).toEqual(replication)
+    expect(loadCassandra({ CASSANDRA_REPLICATION: text }).replication).toEqual(replication)
   })
 
   it.each([
@@ -127,6 +127,6 @@ describe('CASSANDRA_REPLICATION', () => {
     '[]',
     '{"class":"SimpleStrategy"}',
   ])('[CFG-12] %s is refused', (text) => {
-    expect(Object.keys(problemsOf({ CASSANDRA_REPLICATION: text }))).toEqual(['CASSANDRA_REPLICATION'])
+    expect(Object.keys(findProblems({ CASSANDRA_REPLICATION: text }))).toEqual(['CASSANDRA_REPLICATION'])
   })
 })

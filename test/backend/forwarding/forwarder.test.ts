@@ -153,7 +153,7 @@ describe('forwarding a start', () => {
   it.each([302, 404, 421, 500, 502, 503])('[FWD-8] takes status %d as a failure', async (status) => {
     const { result } = await forward(json(status, problem))
     expect(result).toMatchObject({ kind: 'failed', reason: 'refused', countsAsFailure: true })
-    expect(result).toHaveProperty('detail', `answered ${status}: ${JSON.stringify(problem)}`)
+    expect(result).toHaveProperty('detail', `responded with ${status}: ${JSON.stringify(problem)}`)
   })
 
   it.each([

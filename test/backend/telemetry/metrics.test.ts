@@ -64,8 +64,8 @@ describe('metrics', () => {
 describe('metrics of a main server', () => {
   it('[TEL-7] do not name regions that anyone can have registered', async () => {
     const { application } = newMain()
-    const proven = { authorization: `Bearer ${clusterCredentials().prove('register', 'eu')}` }
-    await post(application, '/api/regions/register', { region: 'eu', base_url: 'http://eu' }, proven)
+    const authenticated = { authorization: `Bearer ${clusterCredentials().prove('register', 'eu')}` }
+    await post(application, '/api/regions/register', { region: 'eu', base_url: 'http://eu' }, authenticated)
     await post(application, '/api/regions/register', { region: 'invented', base_url: 'http://eu' })
     for (let start = 0; start < FAILURES_UNTIL_OPEN; start++)
       await post(application, '/game/start', { user_id: `u${start}`, region: 'invented' })

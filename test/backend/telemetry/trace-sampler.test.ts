@@ -3,13 +3,13 @@ import { traceSampler } from '../../../src/backend/telemetry/trace-sampler.ts'
 import { type LogLine, recordingLog } from '../api/fixture.ts'
 
 /** Of 1,000 evenly spread draws, how many requests are traced: those that main does not trace, and those that it does. */
-function tracedOf(sampler: string | undefined, argument?: string) {
+function countTraced(sampler: string | undefined, argument?: string) {
   const lines: LogLine[] = []
   let draw = 0
   const variables = { OTEL_TRACES_SAMPLER: sampler, OTEL_TRACES_SAMPLER_ARG: argument }
-  const isChosen = traceSampler(variables, recordingLog(lines), () => (draw++ % 1_000) / 1_000)
+  const shouldSample = traceSampler(variables, recordingLog(lines), () => (draw++ % 1_000) / 1_000)
   const count = (isTracedByMain: boolean) =>
-    Array.from({ length: 1_000 }, () => isChosen(isTracedByMain)).filter(Boolean).length
+    Array.from({ length: 1_000 }, () => shouldSample(isTracedByMain)).filter(Boolean).length
   return { traced: [count(false), count(true)], warnings: lines.length }
 }
 
@@ -24,7 +24,7 @@ describe('the choice of requests to trace', () => {
     ['parentbased_always_off', undefined, [0, 1_000]],
     ['always_off', undefined, [0, 0]],
   ])('[TRC-3] sampler %s with %s', (sampler, argument, traced) => {
-    expect(tracedOf(sampler, argument)).toEqual({ traced, warnings: 0 })
+    expect(countTraced(sampler, argument)).toEqual({ traced, warnings: 0 })
   })
 
   it.each([
@@ -32,6 +32,6 @@ describe('the choice of requests to trace', () => {
     ['traceidratio', '5'],
     ['traceidratio', 'half'],
   ])('[TRC-3] falls back to the default with a warning: %s, %s', (sampler, argument) => {
-    expect(tracedOf(sampler, argument)).toEqual({ traced: [10, 1_000], warnings: 1 })
+    expect(countTraced(sampler, argument)).toEqual({ traced: [10, 1_000], warnings: 1 })
   })
 })

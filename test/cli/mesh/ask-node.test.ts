@@ -27,7 +27,7 @@ describe('the requests of the commands', () => {
     ['members', ['x'], 'unexpected argument: x'],
     ['members', ['--ttl=1'], '--ttl: not a flag of "members", but of "broadcast"'],
     ['broadcast', ['n', '--ttl=x'], '--ttl: "x" is not a whole number'],
-    ['meta', ['x'], '"x" is not key=value'],
+    ['meta', ['x'], '"x" is not in key=value format'],
     ['set', ['k', '9007199254740993'], '9007199254740993 cannot be represented exactly as a number'],
     ['set', ['k', '{"n":1e999}'], '1e999 cannot be represented exactly'],
     ['meta', ['build=-9007199254740993'], '-9007199254740993 cannot be represented exactly'],

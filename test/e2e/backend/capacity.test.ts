@@ -43,7 +43,9 @@ beforeAll(async () => {
   await eventually(
     'both regions register',
     () =>
-      servers.slice(1).every((server) => server.written().stdout.includes('registered at main')) || undefined,
+      servers
+        .slice(1)
+        .every((server) => server.written().stdout.includes('registered with the main server')) || undefined,
   )
 })
 

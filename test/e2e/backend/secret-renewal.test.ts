@@ -87,7 +87,7 @@ it('[ACC-24] a server that starts right after a renewal accepts the first start 
   try {
     await eventually(
       'asia registers',
-      () => asia.written().stdout.includes('registered at main') || undefined,
+      () => asia.written().stdout.includes('registered with the main server') || undefined,
     )
     expect(await startIn('asia', 'ann')).toBeUndefined()
     expect(await operatorToken()).not.toBe(tokenBefore)

@@ -41,7 +41,7 @@ describe('gamemesh serve with a wrong configuration', () => {
       'gamemesh: PORT: "abc" is not a whole number from 0 to 65535',
       expect.stringMatching(/^gamemesh: REGION: is required/),
       expect.stringMatching(/^gamemesh: MAIN_SERVER_URL: is required/),
-      expect.stringMatching(/^gamemesh: CASSANDRA_KEYSPACE: "a;drop" is not a keyspace name/),
+      expect.stringMatching(/^gamemesh: CASSANDRA_KEYSPACE: "a;drop" is not a valid keyspace name/),
       expect.stringMatching(/^gamemesh: CASSANDRA_TLS_CA_FILE: .*missing\.pem/),
     ])
     expect([status, stdout]).toEqual([2, ''])
@@ -54,7 +54,7 @@ describe('gamemesh serve with a wrong configuration', () => {
       status: 2,
       stdout: '',
       stderr:
-        'gamemesh: PLAYER_KEY: is required when AUTH=required; set the secret of your login service, or the address of its public keys\n',
+        "gamemesh: PLAYER_KEY: is required when AUTH=required; set it to your login service's secret or JWKS URL\n",
     })
   })
 

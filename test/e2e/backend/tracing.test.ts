@@ -128,7 +128,7 @@ describe('tracing', () => {
     const sent = await eventually('the export has begun', () => hangingReceiver.exports[0])
     expect(sent.headers['content-type']).toBe('application/x-protobuf')
     expect(sent.body.includes('POST /game/start')).toBe(true)
-    const warnings = () => server.written().stdout.match(/"traces are not sent[^\n]*/g) ?? []
+    const warnings = () => server.written().stdout.match(/"failed to export traces[^\n]*/g) ?? []
     await eventually('the failure is logged', () => warnings()[0])
     await start(2)
     await start(2)
