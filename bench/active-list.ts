@@ -51,9 +51,9 @@ async function comeAndGo(index: number): Promise<void> {
   const facts = { sessionId: runtime.newId(), userId: `goes-${index}`, region: REGION, epoch: 0 }
   const startedAtMs = runtime.wallNowMs()
   const session: ActiveSession = { ...facts, startedAtMs, status: 'active', version: 1 }
-  await tables.write([await list.rowOf(session)], derivedTimestampUs(session))
+  await tables.write([await list.buildWrite(session)], derivedTimestampUs(session))
   const ended: EndedSession = { ...facts, startedAtMs, status: 'exited', exitedAtMs: startedAtMs, version: 2 }
-  await tables.write([await list.rowOf(ended)], derivedTimestampUs(ended))
+  await tables.write([await list.buildWrite(ended)], derivedTimestampUs(ended))
 }
 
 async function storm(): Promise<number> {

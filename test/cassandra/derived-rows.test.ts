@@ -20,22 +20,23 @@ describe('derived rows', () => {
     await keyspace.drop()
   })
 
-  const startWith = (given: StartCommand) => inTime(DEADLINE_MS, (deadline) => store.start(given, deadline))
+  const startWith = (overrides: StartCommand) =>
+    inTime(DEADLINE_MS, (deadline) => store.start(overrides, deadline))
   const exit = (id: string, nowMs: number) =>
     inTime(DEADLINE_MS, (deadline) => store.exit(id, nowMs, deadline))
   const find = (id: string) =>
     inTime(DEADLINE_MS, (deadline) => store.find(id, runtime.wallNowMs(), deadline))
-  const command = (given: { userId?: string } = {}) => ({
+  const command = (overrides: { userId?: string } = {}) => ({
     sessionId: runtime.newId(),
     userId: `user-${runtime.newId()}`,
     region: 'eu',
     nowMs: Math.floor(runtime.wallNowMs()),
     idFrom: 'here' as const,
     mayRepeat: false,
-    ...given,
+    ...overrides,
   })
-  const start = async (given: { userId?: string } = {}) => {
-    const { session } = await startWith(command(given))
+  const start = async (overrides: { userId?: string } = {}) => {
+    const { session } = await startWith(command(overrides))
     return session
   }
   const publicRow = async (id: string) =>

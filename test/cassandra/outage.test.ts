@@ -15,7 +15,7 @@ const STATEMENT_TIMEOUT_MS = 3_600_000
 const OUTAGES = 2
 
 /** Stands between the store and Cassandra: `cut` closes everything, `freeze` only stops the bytes. */
-class Wire {
+class TcpProxy {
   readonly #target: URL
   readonly #sockets = new Set<Socket>()
   #server: Server | undefined
@@ -75,18 +75,18 @@ class Wire {
 
 describe('while Cassandra is unavailable', () => {
   let keyspace: TestKeyspace
-  let wire: Wire
+  let proxy: TcpProxy
   let store: SessionStore
 
   beforeAll(async () => {
     keyspace = await testKeyspace()
-    wire = new Wire(testHosts()[0] ?? '')
-    await wire.open()
-    store = await keyspace.open({ contactPoints: [wire.address], timeoutMs: STATEMENT_TIMEOUT_MS })
+    proxy = new TcpProxy(testHosts()[0] ?? '')
+    await proxy.open()
+    store = await keyspace.open({ contactPoints: [proxy.address], timeoutMs: STATEMENT_TIMEOUT_MS })
   })
   afterAll(async () => {
     await store.close()
-    await wire.cut()
+    await proxy.cut()
     await keyspace.drop()
   })
 
@@ -114,25 +114,25 @@ describe('while Cassandra is unavailable', () => {
   it('[CAS-8] every call fails by its deadline, and the store works again without a restart', async () => {
     await start()
     for (let outage = 1; outage <= OUTAGES; outage++) {
-      await wire.cut()
+      await proxy.cut()
       const calls = [
         inTime(SHORT_MS, (deadline) => store.start(command(), deadline)),
         inTime(SHORT_MS, (deadline) => store.find(runtime.newId(), runtime.wallNowMs(), deadline)),
         inTime(SHORT_MS, (deadline) => store.check(deadline)),
       ]
       await Promise.all(calls.map((call) => expect(call).rejects.toBeInstanceOf(StoreUnavailableError)))
-      await wire.open()
+      await proxy.open()
       expect(await startsAgain()).toMatchObject({ outcome: 'created' })
     }
     await inTime(LONG_MS, (deadline) => store.check(deadline))
   })
 
   it('[CAS-8] a call to a Cassandra that does not answer ends at the deadline', async () => {
-    wire.freeze()
+    proxy.freeze()
     await expect(inTime(SHORT_MS, (deadline) => store.start(command(), deadline))).rejects.toMatchObject({
       name: expect.stringMatching(/StoreUnavailableError|OutcomeUnknownError/),
     })
-    wire.thaw()
+    proxy.thaw()
     expect(await startsAgain()).toMatchObject({ outcome: 'created' })
   })
 })

@@ -25,7 +25,7 @@ describe('sessions_by_region_and_user', () => {
       const command = { sessionId: runtime.newId(), userId, region: REGION, nowMs } as const
       return (await store.start({ ...command, idFrom: 'here', mayRepeat: false }, deadline)).session
     })
-  const rowsOf = async (userId: string) => {
+  const readRows = async (userId: string) => {
     const query = 'SELECT * FROM KS.sessions_by_region_and_user WHERE region = ? AND user_id = ?'
     const rows = await keyspace.cql(query, [REGION, userId])
     return rows.map((row) => [row['session_id'], row['status']])
@@ -39,13 +39,13 @@ describe('sessions_by_region_and_user', () => {
     const [first, second] = [await start(store, 'ann'), await start(store, 'bob')]
     await inTime(DEADLINE_MS, (deadline) => store.exit(second.sessionId, second.startedAtMs + 1, deadline))
     await store.close()
-    expect([await isOn(), await rowsOf('ann'), await rowsOf('bob')]).toEqual([false, [], []])
+    expect([await isOn(), await readRows('ann'), await readRows('bob')]).toEqual([false, [], []])
     await cassandraRegionTable(keyspace.options, 'on', atOnce, silentLogger)
     const later = await keyspace.open()
     const third = await start(later, 'cid')
     await later.close()
     expect(await isOn()).toBe(true)
-    expect(await Promise.all(USERS.map(rowsOf))).toEqual([
+    expect(await Promise.all(USERS.map(readRows))).toEqual([
       [[first.sessionId, 'active']],
       [[second.sessionId, 'exited']],
       [[third.sessionId, 'active']],
@@ -58,7 +58,7 @@ describe('sessions_by_region_and_user', () => {
     const before = await keyspace.open()
     const { sessionId } = await start(before, 'ann')
     await before.close()
-    expect([await isOn(), await rowsOf('ann')]).toEqual([true, [[sessionId, 'active']]])
+    expect([await isOn(), await readRows('ann')]).toEqual([true, [[sessionId, 'active']]])
     await cassandraRegionTable(keyspace.options, 'off', atOnce, silentLogger)
     expect(await isOn()).toBe(false)
   })

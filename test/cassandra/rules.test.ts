@@ -43,10 +43,10 @@ describe('session rules', () => {
   })
 
   it('[CAS-4] of servers that start together with different ones are those of one of them', async () => {
-    const rivals = [DEFAULT_RULES, reject]
-    const results = await Promise.allSettled(rivals.map(opens))
+    const competingRules = [DEFAULT_RULES, reject]
+    const results = await Promise.allSettled(competingRules.map(opens))
     const stored = (await rulesNow()).now
-    const wanted = rivals.map((rules) =>
+    const wanted = competingRules.map((rules) =>
       rules.policy === stored.policy && rules.ttlMs === stored.ttlMs ? 'fulfilled' : 'rejected',
     )
     expect(results.map(({ status }) => status)).toEqual(wanted)

@@ -19,7 +19,7 @@ describe('the schema', () => {
   })
   afterAll(() => keyspace.drop())
 
-  const columnsOf = async (table: string) => {
+  const readColumns = async (table: string) => {
     const rows = await keyspace.cql(
       'SELECT column_name, type, kind, position, clustering_order FROM system_schema.columns ' +
         'WHERE keyspace_name = ? AND table_name = ?',
@@ -54,7 +54,7 @@ describe('the schema', () => {
   })
 
   it('[CAS-3] has the table sessions with its five public columns, looked up by session_id', async () => {
-    expect(await columnsOf('sessions')).toMatchObject({
+    expect(await readColumns('sessions')).toMatchObject({
       session_id: ['text', 'partition_key', 'none'],
       user_id: ['text', 'regular', 'none'],
       region: ['text', 'regular', 'none'],
@@ -73,7 +73,7 @@ describe('the schema', () => {
   })
 
   it('[CAS-3] has the production table, keyed by region and user, newest id first', async () => {
-    expect(await columnsOf('sessions_by_region_and_user')).toMatchObject({
+    expect(await readColumns('sessions_by_region_and_user')).toMatchObject({
       region: ['text', 'partition_key', 'none'],
       user_id: ['text', 'partition_key', 'none'],
       session_id: ['text', 'clustering', 'desc'],
@@ -96,14 +96,14 @@ describe('the schema', () => {
 
   it('[CAS-5] is not created under a name that is not an identifier', async () => {
     for (const name of ['x; DROP KEYSPACE y', "x'", '1x', '', 'x'.repeat(49), 'x-y', '"x"']) {
-      await expect(keyspace.open({ keyspace: name })).rejects.toThrow('is not a keyspace name')
+      await expect(keyspace.open({ keyspace: name })).rejects.toThrow('is not a valid keyspace name')
     }
   })
 
   it('[CAS-5] is not created with a replication that contains CQL', async () => {
     const replication = { class: "SimpleStrategy'}; DROP KEYSPACE x; --", replication_factor: 1 }
     await expect(keyspace.open({ keyspace: `${keyspace.name}_r`, replication })).rejects.toThrow(
-      'cannot be part of a replication',
+      'is not a valid replication option',
     )
   })
 })
@@ -133,7 +133,7 @@ describe('replication', () => {
   it('[CAS-2] that Cassandra refuses is named', async () => {
     const replication = { class: 'NetworkTopologyStrategy', nowhere: 1 }
     const opening = keyspace.open({ keyspace: `${keyspace.name}_n`, replication })
-    await expect(opening).rejects.toThrow('correct CASSANDRA_REPLICATION')
+    await expect(opening).rejects.toThrow('check CASSANDRA_REPLICATION')
   })
 })
 
@@ -153,7 +153,7 @@ describe('connecting', () => {
       silentLogger,
     )
     await expect(opening).rejects.toThrow(
-      /^Cassandra cannot be reached at 127.0.0.1:1, \[::1\]:2 within 1.5 s \(.*127.0.0.1:1: .*ECONNREFUSED/,
+      /^could not connect to Cassandra at 127.0.0.1:1, \[::1\]:2 within 1.5 s \(.*127.0.0.1:1: .*ECONNREFUSED/,
     )
   })
 
@@ -162,7 +162,7 @@ describe('connecting', () => {
     try {
       const [local] = await keyspace.cql('SELECT data_center FROM system.local')
       await expect(keyspace.open({ localDataCenter: 'atlantis' })).rejects.toThrow(
-        `Cassandra has no data centre "atlantis", it has "${local?.['data_center']}"`,
+        `Cassandra has no data center "atlantis" (found "${local?.['data_center']}")`,
       )
       await closed(keyspace.open({ localDataCenter: local?.['data_center'] }))
     } finally {
@@ -174,7 +174,7 @@ describe('connecting', () => {
     const keyspace = await testKeyspace()
     try {
       await expect(keyspace.open({ tls: { caFile: '/nowhere/ca.pem' } })).rejects.toThrow(
-        'the TLS file /nowhere/ca.pem cannot be read',
+        'cannot read the TLS file /nowhere/ca.pem',
       )
     } finally {
       await keyspace.drop()

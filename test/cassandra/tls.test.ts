@@ -9,7 +9,7 @@ import { inTime, testHosts, testKeyspace, type TestKeyspace } from './keyspaces.
 const file = (name: string) => fileURLToPath(new URL(`tls/${name}`, import.meta.url))
 
 /** Takes TLS off in front of the test cluster. */
-async function tlsFront(target: URL, open: Set<Socket>): Promise<Server> {
+async function tlsProxy(target: URL, open: Set<Socket>): Promise<Server> {
   const [key, cert] = [readFileSync(file('key.pem')), readFileSync(file('cert.pem'))]
   const server = createServer({ key, cert }, (near) => {
     const far = connect({ host: target.hostname, port: Number(target.port) })
@@ -37,7 +37,7 @@ describe('TLS to Cassandra', () => {
 
   beforeAll(async () => {
     keyspace = await testKeyspace()
-    server = await tlsFront(new URL(`tcp://${testHosts()[0]}`), sockets)
+    server = await tlsProxy(new URL(`tcp://${testHosts()[0]}`), sockets)
     contactPoints = [`127.0.0.1:${(server.address() as AddressInfo).port}`]
   })
   afterAll(async () => {
@@ -55,13 +55,13 @@ describe('TLS to Cassandra', () => {
   it('[CAS-7] refuses a certificate of another authority, and names the reason', async () => {
     for (const tls of [{ caFile: file('other-ca.pem') }, {}]) {
       const opening = keyspace.open({ contactPoints, tls, connectTimeoutMs: 1_000 })
-      await expect(opening).rejects.toThrow(/^Cassandra cannot be reached at .* \(.*certificate/)
+      await expect(opening).rejects.toThrow(/^could not connect to Cassandra at .* \(.*certificate/)
     }
   })
 
   it('[CAS-7] refuses a certificate that was issued for another name', async () => {
     const tls = { caFile: file('cert.pem'), serverName: 'cassandra.example' }
     const opening = keyspace.open({ contactPoints, tls, connectTimeoutMs: 1_000 })
-    await expect(opening).rejects.toThrow(/^Cassandra cannot be reached at .* \(.*cassandra\.example/)
+    await expect(opening).rejects.toThrow(/^could not connect to Cassandra at .* \(.*cassandra\.example/)
   })
 })

@@ -155,7 +155,7 @@ describe('embedded store, its data folder', () => {
       await created.close()
 
       const changing = folderRules(folder, { policy: 'replace' }, silentLogger)
-      const message = `${age} version of Gamemesh (format ${format}, this version knows 2): run that version`
+      const message = `${age} version of Gamemesh (format ${format}, expected 2); run that version`
       expect(await rejection(openStore())).toContain(message)
       expect(await rejection(changing)).toContain(message)
       const left = openRoot()
@@ -206,8 +206,6 @@ describe('embedded store, its data folder', () => {
     )
     await store.close()
     await truncate(join(folder, 'data.mdb'), 100_000)
-    expect(await rejection(openStore())).toMatch(
-      /pages are missing at the end\. Restore the folder from a backup/,
-    )
+    expect(await rejection(openStore())).toMatch(/pages are missing\)\. Restore the folder from a backup/)
   })
 })

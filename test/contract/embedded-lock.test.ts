@@ -84,7 +84,7 @@ describe('a data folder whose write lock another process holds', () => {
     await hold()
     const inVain = givenUp((deadline) => store.check(deadline))
     await expect(inVain).rejects.toMatchObject({ code: 'store_unavailable' })
-    await expect(givenUp((deadline) => store.check(deadline))).rejects.toThrow(/not taken a write/)
+    await expect(givenUp((deadline) => store.check(deadline))).rejects.toThrow(/not accepted a write/)
     await letGo()
     await within(LONG_MS, (deadline) => store.check(deadline))
   })

@@ -2,14 +2,14 @@ import { type RandomStream, between, integerBelow, seededStream } from '../../sr
 import { look, settle } from './aftermath.ts'
 import { checkHistory } from './checker.ts'
 import { Client } from './client.ts'
-import type { Fault } from './history.ts'
+import type { Violation } from './history.ts'
 import { Players } from './players.ts'
 import { SERVER_NAMES } from './server-names.ts'
 import type { Harm, Servers, Victim } from './servers.ts'
 
 /** Part of the rounds harm two servers, the second while the first is down. */
-const SECOND_VICTIM_SHARE = 0.3
-const LONGEST_HARM_MS = 400
+const SECOND_VICTIM_RATE = 0.3
+const MAX_HARM_MS = 400
 
 export interface Campaign {
   readonly seed: number
@@ -21,7 +21,7 @@ export interface Campaign {
   /** What happens to servers; by default they are killed. */
   readonly harms?: readonly Harm[]
   /** How long it lasts at most. */
-  readonly longestHarmMs?: number
+  readonly maxHarmMs?: number
   /** One of them is harmed too in every other round: what keeps the sessions. */
   readonly stores?: readonly Victim[]
   /** Told at the end of each round. */
@@ -36,7 +36,7 @@ export interface RoundReport {
   /** Why calls got no answer, once for each. */
   readonly unanswered: readonly string[]
   /** Those that no earlier round has told. */
-  readonly faults: readonly Fault[]
+  readonly faults: readonly Violation[]
 }
 
 /** Plays, harms servers in mid-play, heals them and judges everything that was ever answered; round after round. */
@@ -45,7 +45,7 @@ export async function runCampaign(campaign: Campaign): Promise<RoundReport[]> {
   const random = seededStream(seed, 'kills')
   const client = new Client(servers.urlOf)
   const players = new Players(client, seededStream(seed, 'players'))
-  const told = new Set<string>()
+  const reported = new Set<string>()
   const reports: RoundReport[] = []
   for (let round = 1; round <= rounds && performance.now() < endsAtMs; round++) {
     players.join(usersPerRound)
@@ -57,8 +57,8 @@ export async function runCampaign(campaign: Campaign): Promise<RoundReport[]> {
     const calls = client.calls.slice(firstCall)
     const found = await look(client, players.users, calls)
     const faults = checkHistory(client.calls, found).filter(({ what, userId }) => {
-      const isNew = !told.has(`${userId} ${what}`)
-      told.add(`${userId} ${what}`)
+      const isNew = !reported.has(`${userId} ${what}`)
+      reported.add(`${userId} ${what}`)
       return isNew
     })
     const unanswered = calls.flatMap(({ outcome }) => (outcome.kind === 'unanswered' ? [outcome.reason] : []))
@@ -80,23 +80,23 @@ function chooseVictims(campaign: Campaign, round: number, random: RandomStream):
   const { servers, harms = ['kill'], stores = [] } = campaign
   const first = integerBelow(random, SERVER_NAMES.length)
   const second = (first + 1 + integerBelow(random, SERVER_NAMES.length - 1)) % SERVER_NAMES.length
-  const chosen = random.next() < SECOND_VICTIM_SHARE ? [first, second] : [first]
+  const chosen = random.next() < SECOND_VICTIM_RATE ? [first, second] : [first]
   const victims = SERVER_NAMES.filter((_, index) => chosen.includes(index)).map((name) =>
-    servers.victim(name, oneOf(random, harms) ?? 'kill'),
+    servers.victim(name, pickRandom(random, harms) ?? 'kill'),
   )
-  const store = round % 2 === 0 ? oneOf(random, stores) : undefined
+  const store = round % 2 === 0 ? pickRandom(random, stores) : undefined
   if (store) victims.splice(integerBelow(random, victims.length + 1), 0, store)
   return victims
 }
 
-function oneOf<T>(random: RandomStream, choices: readonly T[]): T | undefined {
+function pickRandom<T>(random: RandomStream, choices: readonly T[]): T | undefined {
   return choices.length > 1 ? choices[integerBelow(random, choices.length)] : choices[0]
 }
 
 async function playAndHarm(
   players: Players,
   victims: readonly Victim[],
-  { servers, longestHarmMs = LONGEST_HARM_MS }: Campaign,
+  { servers, maxHarmMs = MAX_HARM_MS }: Campaign,
   random: RandomStream,
 ): Promise<void> {
   const over = new AbortController()
@@ -106,11 +106,11 @@ async function playAndHarm(
       await pause(between(random, 300, 900))
       await victim.harm()
     }
-    await pause(between(random, 50, longestHarmMs))
-    for (const victim of victims) await victim.back()
+    await pause(between(random, 50, maxHarmMs))
+    for (const victim of victims) await victim.recover()
     // Only now, because a server that starts waits for its store, and until it can see the others.
     players.areSlow = true
-    await servers.back(SERVER_NAMES)
+    await servers.recover(SERVER_NAMES)
     players.areSlow = false
     await pause(between(random, 100, 300))
   } finally {

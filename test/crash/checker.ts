@@ -1,4 +1,4 @@
-import type { Call, Fault, FaultKind, Found, ShownSession } from './history.ts'
+import type { Call, Violation, ViolationKind, Found, ReportedSession } from './history.ts'
 import { UserHistory } from './user-history.ts'
 
 /**
@@ -6,31 +6,31 @@ import { UserHistory } from './user-history.ts'
  * kept, and holds only what follows for certain: calls that overlapped may have happened in either order, and one
  * without an answer may have happened or not.
  */
-export function checkHistory(calls: readonly Call[], found: Found): Fault[] {
+export function checkHistory(calls: readonly Call[], found: Found): Violation[] {
   const byUser = Map.groupBy(calls, ({ userId }) => userId)
-  return [...byUser].flatMap(([userId, ofUser]) => {
-    const history = new UserHistory(userId, ofUser, found)
+  return [...byUser].flatMap(([userId, userCalls]) => {
+    const history = new UserHistory(userId, userCalls, found)
     return RULES.flatMap((rule) => [...rule(history)].map(([kind, what]) => ({ kind, userId, what })))
   })
 }
 
-type Findings = Iterable<readonly [FaultKind, string]>
+type Findings = Iterable<readonly [ViolationKind, string]>
 type Rule = (history: UserHistory) => Findings
 
 const RULES: readonly Rule[] = [
-  answersAreProper,
-  startsAreKept,
-  exitsAreKept,
-  endsWereAskedFor,
-  oneIsActive,
+  responsesAreValid,
+  startsAreDurable,
+  exitsAreDurable,
+  endsWereRequested,
+  atMostOneActive,
   sessionsHaveAStart,
-  creationsAreSingle,
-  successionIsPossible,
+  createdAtMostOnce,
+  sessionOrderIsValid,
   keysAreBound,
   endsAreFinal,
 ]
 
-function* answersAreProper({ starts, exits, userId, acknowledgedExits }: UserHistory): Findings {
+function* responsesAreValid({ starts, exits, userId, acknowledgedExits }: UserHistory): Findings {
   for (const { outcome, server } of [...starts, ...exits]) {
     if (outcome.kind === 'wrong') yield ['wrong', `${server} answered ${outcome.what}`]
     if (outcome.kind === 'answered' && 'session' in outcome && outcome.session.userId !== userId)
@@ -41,15 +41,15 @@ function* answersAreProper({ starts, exits, userId, acknowledgedExits }: UserHis
   }
 }
 
-function* startsAreKept(history: UserHistory): Findings {
-  const told = new Map<string, ShownSession>()
+function* startsAreDurable(history: UserHistory): Findings {
+  const acknowledged = new Map<string, ReportedSession>()
   for (const { outcome } of history.answered) {
     const { session } = outcome
-    const first = told.get(session.sessionId) ?? session
-    told.set(session.sessionId, first)
+    const first = acknowledged.get(session.sessionId) ?? session
+    acknowledged.set(session.sessionId, first)
     yield* differences(history, first, session, 'a later start says')
   }
-  for (const session of told.values()) {
+  for (const session of acknowledged.values()) {
     for (const found of history.found(session.sessionId)) {
       if (found) yield* differences(history, session, found, 'afterwards there is')
       else yield ['lost', `session ${session.sessionId} was answered and is not there`]
@@ -59,29 +59,32 @@ function* startsAreKept(history: UserHistory): Findings {
 
 function* differences(
   history: UserHistory,
-  told: ShownSession,
-  other: ShownSession,
+  acknowledged: ReportedSession,
+  other: ReportedSession,
   where: string,
 ): Findings {
   for (const field of ['sessionId', 'userId', 'region', 'startedAt'] as const) {
-    if (told[field] === other[field]) continue
+    if (acknowledged[field] === other[field]) continue
     // A start brings the session of a region that has failed to another one.
-    if (field === 'region' && history.hasMoved(told.sessionId)) continue
-    yield ['changed', `${field} of ${told.sessionId}: answered ${told[field]}, ${where} ${other[field]}`]
+    if (field === 'region' && history.hasMoved(acknowledged.sessionId)) continue
+    yield [
+      'changed',
+      `${field} of ${acknowledged.sessionId}: answered ${acknowledged[field]}, ${where} ${other[field]}`,
+    ]
   }
 }
 
-function* exitsAreKept(history: UserHistory): Findings {
-  const told = new Map<string, string>()
+function* exitsAreDurable(history: UserHistory): Findings {
+  const acknowledged = new Map<string, string>()
   for (const { sessionId, outcome } of history.exits) {
     if (outcome.kind === 'unknown') yield ['lost', `session ${sessionId} was answered, and its exit says 404`]
     if (outcome.kind !== 'answered') continue
-    const first = told.get(sessionId) ?? outcome.exitedAt
-    told.set(sessionId, first)
+    const first = acknowledged.get(sessionId) ?? outcome.exitedAt
+    acknowledged.set(sessionId, first)
     if (first !== outcome.exitedAt)
       yield ['changed', `exited_at of ${sessionId}: answered ${first} and ${outcome.exitedAt}`]
   }
-  for (const [sessionId, exitedAt] of told) {
+  for (const [sessionId, exitedAt] of acknowledged) {
     for (const found of history.found(sessionId)) {
       if (!found) yield ['lost', `session ${sessionId} was ended and is not there`]
       else if (found.status === 'active') yield ['lost', `the end of ${sessionId}: it is active again`]
@@ -92,54 +95,57 @@ function* exitsAreKept(history: UserHistory): Findings {
 }
 
 /** Only its user ends a session here: none is old enough to expire. */
-function* endsWereAskedFor(history: UserHistory): Findings {
+function* endsWereRequested(history: UserHistory): Findings {
   for (const { sessionId, status } of history.listed) {
     if (status === 'expired') yield ['changed', `session ${sessionId} has expired`]
-    else if (status !== 'active' && history.exitBeganMs(sessionId) === Infinity)
+    else if (status !== 'active' && history.exitStartedMs(sessionId) === Infinity)
       yield ['changed', `session ${sessionId} has ended without a request`]
   }
 }
 
-function* oneIsActive({ listed }: UserHistory): Findings {
+function* atMostOneActive({ listed }: UserHistory): Findings {
   const active = listed.filter(({ status }) => status === 'active')
-  if (active.length > 1) yield ['doubled', `${active.length} active: ${idsOf(active)}`]
+  if (active.length > 1) yield ['doubled', `${active.length} active: ${sessionIds(active)}`]
   if (new Set(listed.map(({ sessionId }) => sessionId)).size < listed.length)
-    yield ['doubled', `listed twice, among ${idsOf(listed)}`]
+    yield ['doubled', `listed twice, among ${sessionIds(listed)}`]
 }
 
 /** A start makes at most one session; so sessions that no answer has shown need a start without an answer each. */
 function* sessionsHaveAStart({ answered, listed, starts }: UserHistory): Findings {
-  const shown = new Set(answered.map(({ outcome }) => outcome.session.sessionId))
-  const unshown = listed.filter(({ sessionId }) => !shown.has(sessionId))
+  const reportedIds = new Set(answered.map(({ outcome }) => outcome.session.sessionId))
+  const unreported = listed.filter(({ sessionId }) => !reportedIds.has(sessionId))
   const unanswered = starts.filter(({ outcome }) => outcome.kind === 'unanswered')
-  if (unshown.length > unanswered.length)
-    yield ['doubled', `${unshown.length} sessions from ${unanswered.length} starts: ${idsOf(unshown)}`]
+  if (unreported.length > unanswered.length)
+    yield [
+      'doubled',
+      `${unreported.length} sessions from ${unanswered.length} starts: ${sessionIds(unreported)}`,
+    ]
 }
 
 /** 201 says that this very call made the session. Of two made, one must have ended before the other could begin. */
-function* creationsAreSingle(history: UserHistory): Findings {
+function* createdAtMostOnce(history: UserHistory): Findings {
   const created = history.answered.filter(({ outcome }) => outcome.created)
   for (const [index, one] of created.entries()) {
     for (const other of created.slice(index + 1)) {
       const [a, b] = [one.outcome.session.sessionId, other.outcome.session.sessionId]
       if (a === b) yield ['doubled', `two starts were told that they made ${a}`]
-      else if (history.exitBeganMs(a) > other.endedMs && history.exitBeganMs(b) > one.endedMs)
+      else if (history.exitStartedMs(a) > other.endedMs && history.exitStartedMs(b) > one.endedMs)
         yield ['doubled', `${a} and ${b} were made, neither after the end of the other`]
     }
   }
 }
 
 /** A start that came after the answer of another gives the same session, unless that one may have ended by then. */
-function* successionIsPossible(history: UserHistory): Findings {
+function* sessionOrderIsValid(history: UserHistory): Findings {
   for (const later of history.answered) {
     const { sessionId } = later.outcome.session
     // A key gives its own session at any time.
-    if (later.key !== undefined && history.mayHaveMade(later.key, sessionId, later.beganMs)) continue
+    if (later.key !== undefined && history.mayHaveCreated(later.key, sessionId, later.startedMs)) continue
     for (const earlier of history.answered) {
-      if (earlier.endedMs >= later.beganMs) continue
+      if (earlier.endedMs >= later.startedMs) continue
       const before = earlier.outcome.session
       if (before.sessionId === sessionId || before.status !== 'active') continue
-      if (history.exitBeganMs(before.sessionId) > later.endedMs)
+      if (history.exitStartedMs(before.sessionId) > later.endedMs)
         yield ['doubled', `${sessionId} was answered although ${before.sessionId} had not ended`]
     }
   }
@@ -147,29 +153,29 @@ function* successionIsPossible(history: UserHistory): Findings {
 
 /** A key that has made a session gives that session ever after. */
 function* keysAreBound({ answered }: UserHistory): Findings {
-  for (const made of answered) {
-    if (!made.outcome.created || made.key === undefined) continue
+  for (const creation of answered) {
+    if (!creation.outcome.created || creation.key === undefined) continue
     for (const later of answered) {
-      if (later.key !== made.key || later.beganMs <= made.endedMs) continue
-      const [first, second] = [made.outcome.session.sessionId, later.outcome.session.sessionId]
-      if (first !== second) yield ['changed', `the key ${made.key} made ${first} and then gave ${second}`]
+      if (later.key !== creation.key || later.startedMs <= creation.endedMs) continue
+      const [first, second] = [creation.outcome.session.sessionId, later.outcome.session.sessionId]
+      if (first !== second) yield ['changed', `the key ${creation.key} made ${first} and then gave ${second}`]
     }
   }
 }
 
 /** Once ended, a session is never shown as active; and as ended only when an exit may have come before. */
 function* endsAreFinal(history: UserHistory): Findings {
-  for (const { outcome, beganMs, endedMs, key } of history.answered) {
+  for (const { outcome, startedMs, endedMs, key } of history.answered) {
     const { sessionId, status } = outcome.session
-    if (status === 'active' && history.exitAcknowledgedMs(sessionId) < beganMs)
+    if (status === 'active' && history.exitAcknowledgedMs(sessionId) < startedMs)
       yield ['changed', `session ${sessionId} had ended and was answered as active`]
-    if (status !== 'active' && history.exitBeganMs(sessionId) > endedMs)
+    if (status !== 'active' && history.exitStartedMs(sessionId) > endedMs)
       yield ['changed', `session ${sessionId} was answered as ${status} before any request ended it`]
     if (status !== 'active' && outcome.created)
       yield ['wrong', `a start ${key ?? 'without a key'} made ${sessionId}, which is ${status}`]
   }
 }
 
-function idsOf(sessions: readonly ShownSession[]): string {
+function sessionIds(sessions: readonly ReportedSession[]): string {
   return sessions.map(({ sessionId }) => sessionId).join(', ')
 }

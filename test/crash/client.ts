@@ -1,17 +1,17 @@
-import type { Call, ExitOutcome, ShownSession, StartOutcome } from './history.ts'
+import type { Call, ExitOutcome, ReportedSession, StartOutcome } from './history.ts'
 
 /** Well above what a server takes for any answer: a longer wait is for a connection that never ends. */
 const CLIENT_TIMEOUT_MS = 15_000
 const PAGE_SIZE = 200
 const MAX_PAGES = 100
 
-export interface StartWish {
+export interface StartRequest {
   readonly userId: string
   readonly key?: string
   readonly region?: string
 }
 
-type Reply =
+type HttpResponse =
   | { readonly status: number; readonly body: Readonly<Record<string, unknown>> }
   | { readonly status: 'none'; readonly reason: string }
 
@@ -26,8 +26,8 @@ export class Client {
     this.#timeoutMs = timeoutMs
   }
 
-  async start(server: string, { userId, key, region }: StartWish): Promise<StartOutcome> {
-    const beganMs = performance.now()
+  async start(server: string, { userId, key, region }: StartRequest): Promise<StartOutcome> {
+    const startedMs = performance.now()
     const body = { user_id: userId, ...(region !== undefined && { region }) }
     const reply = await this.#send(server, '/game/start', body, key)
     const outcome = startOutcome(reply)
@@ -36,7 +36,7 @@ export class Client {
       kind: 'start',
       userId,
       server,
-      beganMs,
+      startedMs,
       endedMs,
       outcome,
       ...(key !== undefined && { key }),
@@ -45,22 +45,30 @@ export class Client {
   }
 
   async exit(server: string, userId: string, sessionId: string): Promise<ExitOutcome> {
-    const beganMs = performance.now()
+    const startedMs = performance.now()
     const outcome = exitOutcome(await this.#send(server, '/game/exit', { session_id: sessionId }))
-    this.calls.push({ kind: 'exit', userId, sessionId, server, beganMs, endedMs: performance.now(), outcome })
+    this.calls.push({
+      kind: 'exit',
+      userId,
+      sessionId,
+      server,
+      startedMs,
+      endedMs: performance.now(),
+      outcome,
+    })
     return outcome
   }
 
-  async lookUp(server: string, sessionId: string): Promise<ShownSession | undefined> {
+  async lookUp(server: string, sessionId: string): Promise<ReportedSession | undefined> {
     const reply = await this.#send(server, `/game/sessions/${sessionId}`)
     if (reply.status === 404) return undefined
     if (reply.status !== 200)
-      throw new Error(`${server} does not show session ${sessionId}: ${textOf(reply)}`)
-    return shown(reply.body)
+      throw new Error(`${server} does not show session ${sessionId}: ${describeResponse(reply)}`)
+    return parseSession(reply.body)
   }
 
-  async list(server: string, userId: string): Promise<ShownSession[]> {
-    const sessions: ShownSession[] = []
+  async list(server: string, userId: string): Promise<ReportedSession[]> {
+    const sessions: ReportedSession[] = []
     let cursor: string | undefined
     for (let page = 0; page < MAX_PAGES; page++) {
       const query = new URLSearchParams({
@@ -69,8 +77,9 @@ export class Client {
         ...(cursor && { cursor }),
       })
       const reply = await this.#send(server, `/game/sessions?${query.toString()}`)
-      if (reply.status !== 200) throw new Error(`${server} does not list ${userId}: ${textOf(reply)}`)
-      sessions.push(...(reply.body['sessions'] as Record<string, unknown>[]).map(shown))
+      if (reply.status !== 200)
+        throw new Error(`${server} does not list ${userId}: ${describeResponse(reply)}`)
+      sessions.push(...(reply.body['sessions'] as Record<string, unknown>[]).map(parseSession))
       const next = reply.body['next_cursor']
       if (typeof next !== 'string') return sessions
       cursor = next
@@ -78,7 +87,7 @@ export class Client {
     throw new Error(`the list of ${userId} does not end within ${MAX_PAGES} pages`)
   }
 
-  async #send(server: string, path: string, body?: object, key?: string): Promise<Reply> {
+  async #send(server: string, path: string, body?: object, key?: string): Promise<HttpResponse> {
     try {
       const response = await fetch(`${this.#urlOf(server)}${path}`, {
         ...(body && { method: 'POST', body: JSON.stringify(body) }),
@@ -87,55 +96,59 @@ export class Client {
       })
       return { status: response.status, body: (await response.json()) as Record<string, unknown> }
     } catch (error) {
-      return { status: 'none', reason: reasonOf(error) }
+      return { status: 'none', reason: describeError(error) }
     }
   }
 }
 
 /** `fetch` hides why a connection failed. */
-function reasonOf(error: unknown): string {
+function describeError(error: unknown): string {
   if (!(error instanceof Error)) return String(error)
   const { cause } = error
   return cause instanceof Error && 'code' in cause ? String(cause.code) : error.name
 }
 
-function startOutcome(reply: Reply): StartOutcome {
+function startOutcome(reply: HttpResponse): StartOutcome {
   if (reply.status === 200 || reply.status === 201)
-    return { kind: 'answered', created: reply.status === 201, session: shown(reply.body) }
-  return withoutAnswer(reply)
+    return { kind: 'answered', created: reply.status === 201, session: parseSession(reply.body) }
+  return toFailedOutcome(reply)
 }
 
-function exitOutcome(reply: Reply): ExitOutcome {
+function exitOutcome(reply: HttpResponse): ExitOutcome {
   if (reply.status === 404) return { kind: 'unknown' }
-  if (reply.status !== 200) return withoutAnswer(reply)
-  return { kind: 'answered', userId: text(reply.body, 'user_id'), exitedAt: text(reply.body, 'exited_at') }
+  if (reply.status !== 200) return toFailedOutcome(reply)
+  return {
+    kind: 'answered',
+    userId: stringField(reply.body, 'user_id'),
+    exitedAt: stringField(reply.body, 'exited_at'),
+  }
 }
 
 /** An open connection that never answers is a fault: every server bounds the time of every answer. */
-function withoutAnswer(reply: Reply): StartOutcome & ExitOutcome {
-  if (reply.status === 503) return { kind: 'unanswered', reason: text(reply.body, 'code') }
+function toFailedOutcome(reply: HttpResponse): StartOutcome & ExitOutcome {
+  if (reply.status === 503) return { kind: 'unanswered', reason: stringField(reply.body, 'code') }
   if (reply.status === 'none' && reply.reason !== 'TimeoutError')
     return { kind: 'unanswered', reason: reply.reason }
-  return { kind: 'wrong', what: textOf(reply) }
+  return { kind: 'wrong', what: describeResponse(reply) }
 }
 
-function shown(body: Readonly<Record<string, unknown>>): ShownSession {
+function parseSession(body: Readonly<Record<string, unknown>>): ReportedSession {
   const exitedAt = body['exited_at']
   return {
-    sessionId: text(body, 'session_id'),
-    userId: text(body, 'user_id'),
-    region: text(body, 'region'),
-    startedAt: text(body, 'started_at'),
-    status: text(body, 'status'),
+    sessionId: stringField(body, 'session_id'),
+    userId: stringField(body, 'user_id'),
+    region: stringField(body, 'region'),
+    startedAt: stringField(body, 'started_at'),
+    status: stringField(body, 'status'),
     ...(typeof exitedAt === 'string' && { exitedAt }),
     ...(body['epoch'] !== undefined && { hasMoved: true }),
   }
 }
 
-function text(body: Readonly<Record<string, unknown>>, field: string): string {
+function stringField(body: Readonly<Record<string, unknown>>, field: string): string {
   return String(body[field])
 }
 
-function textOf(reply: Reply): string {
+function describeResponse(reply: HttpResponse): string {
   return reply.status === 'none' ? reply.reason : `${reply.status} ${JSON.stringify(reply.body)}`
 }

@@ -9,7 +9,7 @@ const MAX_SEED = 2 ** 48
 
 export interface Options {
   readonly stores: readonly Store[]
-  readonly roundsOf: (store: Store) => number
+  readonly roundsFor: (store: Store) => number
   readonly seed: number
   readonly harms: readonly Harm[]
   /** Of Cassandra. */
@@ -23,9 +23,9 @@ export const USAGE =
   `       [--harm ${HARMS.join(',')}] [--nodes N]`
 
 /** Throws with a message for the user. */
-export function readCommandLine(words: readonly string[], randomSeed: () => number): Options {
+export function readCommandLine(args: readonly string[], randomSeed: () => number): Options {
   const { values } = parseArgs({
-    args: [...words],
+    args: [...args],
     options: {
       store: { type: 'string', default: 'both' },
       rounds: { type: 'string' },
@@ -42,21 +42,21 @@ export function readCommandLine(words: readonly string[], randomSeed: () => numb
     if (!harm) throw new Error(`--harm is a list of ${HARMS.join(', ')}, not ${values.harm}`)
     return harm
   })
-  const minutes = values.minutes === undefined ? undefined : whole('--minutes', values.minutes, 1)
-  const rounds = values.rounds === undefined ? undefined : whole('--rounds', values.rounds, 1)
+  const minutes = values.minutes === undefined ? undefined : parseInteger('--minutes', values.minutes, 1)
+  const rounds = values.rounds === undefined ? undefined : parseInteger('--rounds', values.rounds, 1)
   return {
     stores,
-    roundsOf: (store) => rounds ?? (minutes === undefined ? DEFAULT_ROUNDS[store] : Infinity),
+    roundsFor: (store) => rounds ?? (minutes === undefined ? DEFAULT_ROUNDS[store] : Infinity),
     harms,
-    nodes: whole('--nodes', values.nodes, 1),
+    nodes: parseInteger('--nodes', values.nodes, 1),
     minutes,
-    seed: values.seed === undefined ? randomSeed() : whole('--seed', values.seed, 0),
+    seed: values.seed === undefined ? randomSeed() : parseInteger('--seed', values.seed, 0),
   }
 }
 
-function whole(name: string, text: string, least: number): number {
+function parseInteger(name: string, text: string, min: number): number {
   const value = Number(text)
-  if (!/^\d+$/.test(text) || value < least || value >= MAX_SEED)
-    throw new Error(`${name} is a whole number from ${least}, not ${text}`)
+  if (!/^\d+$/.test(text) || value < min || value >= MAX_SEED)
+    throw new Error(`${name} is a whole number from ${min}, not ${text}`)
   return value
 }

@@ -12,13 +12,13 @@ import { tableHead, tableRow, totals } from './table.ts'
 
 const SEED_BYTES = 4
 /** Longer than a request may take (4 s): what was under way is then over. */
-const LONGEST_HARM_MS = 6_000
+const MAX_HARM_MS = 6_000
 const USERS_PER_ROUND: Readonly<Record<Store, number>> = { embedded: 120, cassandra: 40 }
 
-async function main(words: readonly string[]): Promise<number> {
+async function main(args: readonly string[]): Promise<number> {
   let options: Options
   try {
-    options = readCommandLine(words, () => randomBytes(SEED_BYTES).readUInt32BE())
+    options = readCommandLine(args, () => randomBytes(SEED_BYTES).readUInt32BE())
   } catch (error) {
     console.error(`${error instanceof Error ? error.message : String(error)}\n${USAGE}`)
     return 2
@@ -65,7 +65,7 @@ async function onCassandra(options: Options): Promise<RoundReport[]> {
     )
     if (cluster.nodes.length === 0) console.log(`${cluster.way}: its node cannot be killed, only servers are`)
     const stores = cluster.nodes.flatMap((node, index) =>
-      harms.map((harm) => victimOf(node, `cassandra ${index + 1}`, harm, proxies[index]?.proxy)),
+      harms.map((harm) => toVictim(node, `cassandra ${index + 1}`, harm, proxies[index]?.proxy)),
     )
     return await campaign('cassandra', options, servers, stores)
   } finally {
@@ -86,11 +86,11 @@ async function openProxies({ hosts }: CassandraCluster): Promise<{ address: stri
   )
 }
 
-function victimOf(node: ClusterNode, name: string, harm: Harm, proxy: Proxy | undefined): Victim {
+function toVictim(node: ClusterNode, name: string, harm: Harm, proxy: Proxy | undefined): Victim {
   const victims: Readonly<Record<Harm, Victim>> = {
-    kill: { name, harm: () => node.kill(), back: () => node.start() },
-    freeze: { name: `${name} frozen`, harm: () => node.pause(), back: () => node.resume() },
-    cut: { name: `${name} cut off`, harm: () => proxy?.cut(), back: () => proxy?.heal() },
+    kill: { name, harm: () => node.kill(), recover: () => node.start() },
+    freeze: { name: `${name} frozen`, harm: () => node.pause(), recover: () => node.resume() },
+    cut: { name: `${name} cut off`, harm: () => proxy?.cut(), recover: () => proxy?.heal() },
   }
   return victims[harm]
 }
@@ -102,7 +102,7 @@ async function campaign(
   stores: readonly Victim[] = [],
 ): Promise<RoundReport[]> {
   const { seed, harms, minutes } = options
-  const rounds = options.roundsOf(name)
+  const rounds = options.roundsFor(name)
   const length = rounds === Infinity ? `${minutes} minutes` : `${rounds} rounds`
   console.log(`\n${name} store, ${length}, seed ${seed}\n${tableHead()}`)
   try {
@@ -113,7 +113,7 @@ async function campaign(
       usersPerRound: USERS_PER_ROUND[name],
       servers,
       harms,
-      ...(harms.length > 1 && { longestHarmMs: LONGEST_HARM_MS }),
+      ...(harms.length > 1 && { maxHarmMs: MAX_HARM_MS }),
       stores,
       onRound: (report) => console.log(tableRow(report)),
     })

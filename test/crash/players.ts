@@ -74,7 +74,7 @@ export class Players {
     const draw = this.#random.next()
     const session = this.#latest(player.sessions)
     if (draw < EXIT_SHARE && session !== undefined) return this.#exit(player, session)
-    const usedKey = this.#oneOf(player.keys)
+    const usedKey = this.#pickRandom(player.keys)
     if (draw > EXIT_SHARE + START_SHARE && usedKey !== undefined) return this.#start(player, usedKey)
     if (this.#random.next() >= KEYED_SHARE) return this.#start(player)
     const key = `key-${player.keys.length}`
@@ -83,7 +83,7 @@ export class Players {
   }
 
   async #start(player: Player, key?: string): Promise<boolean> {
-    const region = this.#oneOf(this.#places.regions)
+    const region = this.#pickRandom(this.#places.regions)
     const outcome = await this.#client.start(this.#server(), {
       userId: player.userId,
       ...(key !== undefined && { key }),
@@ -109,14 +109,14 @@ export class Players {
 
   /** Mostly the last one, which may be active; sometimes one that has ended, whose exit must repeat itself. */
   #latest(sessions: readonly string[]): string | undefined {
-    return this.#random.next() < 0.8 ? sessions.at(-1) : this.#oneOf(sessions)
+    return this.#random.next() < 0.8 ? sessions.at(-1) : this.#pickRandom(sessions)
   }
 
   #server(): ServerName {
-    return this.#oneOf(this.#places.servers) ?? 'main'
+    return this.#pickRandom(this.#places.servers) ?? 'main'
   }
 
-  #oneOf<T>(choices: readonly T[]): T | undefined {
+  #pickRandom<T>(choices: readonly T[]): T | undefined {
     return choices[integerBelow(this.#random, choices.length)]
   }
 }

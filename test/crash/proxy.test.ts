@@ -24,11 +24,11 @@ async function echo(socket: Socket, text: string): Promise<string> {
 }
 
 it('[CRS-4] a server that is cut off hears nothing, on old and new connections, and everything when it is back', async () => {
-  let heard = ''
+  let received = ''
   const server = createServer((socket) => {
     open.push(socket)
     socket.on('data', (data) => {
-      heard += data.toString()
+      received += data.toString()
       socket.write(data)
     })
   }).listen(0, host)
@@ -46,7 +46,7 @@ it('[CRS-4] a server that is cut off hears nothing, on old and new connections, 
   // Passed on, both would have been heard before this.
   const direct = client(port)
   for (const text of ['d', 'e', 'f']) await echo(direct, text)
-  expect(heard).toBe('adef')
+  expect(received).toBe('adef')
   proxy.heal()
   expect(await Promise.all(answers)).toEqual(['b', 'c'])
 })

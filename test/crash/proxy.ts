@@ -42,11 +42,11 @@ export class Proxy {
 
   #join(client: Socket): void {
     const server = connect({ ...this.#to, allowHalfOpen: true })
-    this.#passOn(client, server)
-    this.#passOn(server, client)
+    this.#forward(client, server)
+    this.#forward(server, client)
   }
 
-  #passOn(from: Socket, to: Socket): void {
+  #forward(from: Socket, to: Socket): void {
     this.#sockets.add(from)
     if (this.#isCut) from.pause()
     from.on('data', (chunk) => to.write(chunk))

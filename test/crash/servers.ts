@@ -17,7 +17,7 @@ export interface Victim {
   readonly name: string
   harm(): Promise<void> | void
   /** Resolves when it serves again. */
-  back(): Promise<void> | void
+  recover(): Promise<void> | void
 }
 
 /** Real servers, each a process of its own, that can be killed and started again. */
@@ -44,7 +44,7 @@ export class Servers {
     const servers = new Servers(folder, { ...embedded, ...environment }, firstPort)
     try {
       if (canBeCut) for (const name of SERVER_NAMES) await servers.#openProxy(name)
-      await servers.back(SERVER_NAMES)
+      await servers.recover(SERVER_NAMES)
       return servers
     } catch (error) {
       await servers.close()
@@ -74,13 +74,13 @@ export class Servers {
     const proxy = this.#proxies.get(name)
     const victims: Readonly<Record<Harm, Victim>> = {
       // Started again with all others that are down.
-      kill: { name, harm: () => this.kill(name), back: () => {} },
+      kill: { name, harm: () => this.kill(name), recover: () => {} },
       freeze: {
         name: `${name} frozen`,
         harm: () => this.signal(name, 'SIGSTOP'),
-        back: () => this.signal(name, 'SIGCONT'),
+        recover: () => this.signal(name, 'SIGCONT'),
       },
-      cut: { name: `${name} cut off`, harm: () => proxy?.cut(), back: () => proxy?.heal() },
+      cut: { name: `${name} cut off`, harm: () => proxy?.cut(), recover: () => proxy?.heal() },
     }
     return victims[harm]
   }
@@ -97,7 +97,7 @@ export class Servers {
   }
 
   /** Starts those of them that do not run; resolves when every server is ready and main knows all regions. */
-  async back(names: readonly ServerName[]): Promise<void> {
+  async recover(names: readonly ServerName[]): Promise<void> {
     await Promise.all(names.filter((name) => !this.#running.has(name)).map((name) => this.#launch(name)))
     await Promise.all(SERVER_NAMES.map((name) => this.#ready(name)))
     await eventually('main knows all regions', () => this.#allRegistered())
@@ -105,7 +105,7 @@ export class Servers {
 
   /** An operator's token of this cluster. */
   async operatorToken(): Promise<string> {
-    const options = { folder: this.#folder, environment: this.#environmentOf('main') }
+    const options = { folder: this.#folder, environment: this.#buildEnvironment('main') }
     const { stdout, stderr } = await runGamemesh(['token', 'tests'], options).finished
     if (stdout === '') throw new Error(`no token: ${stderr}`)
     return stdout.trim()
@@ -122,7 +122,10 @@ export class Servers {
   async #launch(name: ServerName): Promise<void> {
     let ending = ''
     for (let launches = 0; launches < LAUNCHES && !this.#isClosed; launches++) {
-      const server = runGamemesh(['serve'], { folder: this.#folder, environment: this.#environmentOf(name) })
+      const server = runGamemesh(['serve'], {
+        folder: this.#folder,
+        environment: this.#buildEnvironment(name),
+      })
       this.#running.set(name, server)
       const ended = server.finished.then(({ stderr, stdout }) => `${stderr}${stdout}`)
       const outcome = await Promise.race([ended, this.#ready(name)])
@@ -147,7 +150,7 @@ export class Servers {
     return REGIONAL_NAMES.every((name) => available.some(({ region }) => region === name)) || undefined
   }
 
-  #environmentOf(name: ServerName): Record<string, string> {
+  #buildEnvironment(name: ServerName): Record<string, string> {
     return {
       HOST: '127.0.0.1',
       PORT: String(this.#portOf(name)),

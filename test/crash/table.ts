@@ -1,16 +1,16 @@
-import { FAULT_KINDS, type FaultKind } from './history.ts'
+import { VIOLATION_KINDS, type ViolationKind } from './history.ts'
 import type { RoundReport } from './campaign.ts'
 
 const HARMED_WIDTH = 40
 const NUMBER_WIDTH = 14
 
 export function tableHead(): string {
-  return row('round', 'harmed', ['acknowledged', 'unanswered', ...FAULT_KINDS])
+  return row('round', 'harmed', ['acknowledged', 'unanswered', ...VIOLATION_KINDS])
 }
 
 /** The round's line, and one for each fault below it. */
 export function tableRow({ round, harmed, acknowledged, unanswered, faults }: RoundReport): string {
-  const counts = FAULT_KINDS.map((kind) => faults.filter((fault) => fault.kind === kind).length)
+  const counts = VIOLATION_KINDS.map((kind) => faults.filter((violation) => violation.kind === kind).length)
   const line = row(
     String(round),
     harmed.join(' + '),
@@ -23,12 +23,12 @@ export function tableRow({ round, harmed, acknowledged, unanswered, faults }: Ro
 export function totals(reports: readonly RoundReport[]): string {
   const sum = (of: (report: RoundReport) => number) =>
     reports.reduce((total, report) => total + of(report), 0)
-  const faultsOf = (kind: FaultKind) =>
-    sum(({ faults }) => faults.filter((fault) => fault.kind === kind).length)
+  const describeViolations = (kind: ViolationKind) =>
+    sum(({ faults }) => faults.filter((violation) => violation.kind === kind).length)
   const counts = [
     sum(({ acknowledged }) => acknowledged),
     sum(({ unanswered }) => unanswered.length),
-    ...FAULT_KINDS.map(faultsOf),
+    ...VIOLATION_KINDS.map(describeViolations),
   ]
   const reasons = Map.groupBy(
     reports.flatMap(({ unanswered }) => unanswered),

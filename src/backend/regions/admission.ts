@@ -5,11 +5,11 @@ import { OutcomeUnknownError, RegionFullError } from '../sessions/errors.ts'
 import type { SessionService } from '../sessions/session-service.ts'
 import type { StartResult } from '../sessions/ports.ts'
 import type { RegionInstance } from './region.ts'
-import { capacityOf, takesSessions } from './region-load.ts'
+import { totalCapacity, acceptsSessions } from './region-load.ts'
 
 interface AdmissionDeps {
   readonly region: string
-  /** Of this server. Absent: no limit. */
+  /** This server's session limit, or undefined if it has none. */
   readonly capacity: number | undefined
   readonly sessions: Pick<SessionService, 'start'>
   readonly activeCount: ActiveCount
@@ -17,9 +17,12 @@ interface AdmissionDeps {
 }
 
 /**
- * Enforces REGION_CAPACITY on a regional server, which sees the starts of every main and of clients that bypass main. The
- * decision needs no store access: each count of the region gives the server a share of the free slots, and every start
- * in flight, and every session that was created or moved here since then, uses one.
+ * Enforces REGION_CAPACITY on a regional server. The limit is enforced here because only the regional server
+ * sees the starts from every main server and from clients that connect directly.
+ *
+ * Admission does not query the store. Each time the region's sessions are counted, this server gets a share
+ * of the free slots. Each start in flight uses one slot, and so does each session created or moved here since
+ * that count.
  */
 export class Admission {
   readonly #deps: AdmissionDeps
@@ -37,7 +40,7 @@ export class Admission {
   async start(request: StartRequest, isForwarded: boolean, context: RequestContext): Promise<StartResult> {
     const { region, sessions, activeCount } = this.#deps
     if (!this.#hasFreeSlot()) {
-      // Main tries another server, which also finds the session if the user has one.
+      // Main tries another server, which also finds the user's existing session if there is one.
       if (isForwarded) throw new RegionFullError(region)
       return sessions.start({ ...request, existingOnly: true }, context)
     }
@@ -54,7 +57,10 @@ export class Admission {
     }
   }
 
-  /** Takes a slot for a session that is about to move here. The next count corrects it if the move fails or is counted again. */
+  /**
+   * Reserves a slot for a session that is about to move here. If the move fails or is counted twice, the next
+   * count corrects the error.
+   */
   tryReserve(): boolean {
     const hasFreeSlot = this.#hasFreeSlot()
     if (hasFreeSlot) this.#deps.activeCount.noteAdded()
@@ -66,7 +72,7 @@ export class Admission {
     const { count, addedSince } = activeCount.baseline
     const slots = this.#shareOfFreeSlots(count)
     const used = addedSince + this.#inFlight
-    // Only a count reveals the slots that exits have freed, so request one before the known slots run out.
+    // Slots freed by exits only show up in a new count, so request one before the known slots run out.
     if (used >= slots / 2) void activeCount.refreshSoon()
     return used < slots
   }
@@ -74,12 +80,12 @@ export class Admission {
   #shareOfFreeSlots(activeSessions: number): number {
     const { region, capacity, servers } = this.#deps
     if (capacity === undefined) return Infinity
-    const ofRegion = servers
+    const regionServers = servers
       .list()
-      .filter((one) => one.region === region && one.isProven && takesSessions(one))
-    const listed = capacityOf(ofRegion)
+      .filter((server) => server.region === region && server.isProven && acceptsSessions(server))
+    const listed = totalCapacity(regionServers)
     if (listed === undefined) return Infinity
-    // The list lacks this server until it has joined the mesh.
+    // This server is missing from the list until it has joined the mesh.
     const total = Math.max(listed, capacity)
     return Math.ceil(((total - activeSessions) * capacity) / total)
   }

@@ -1,11 +1,11 @@
 import type { Runtime } from '../../base/runtime-port.ts'
 import type { RegionEvents } from './ports.ts'
 import { MAX_KNOWN_SERVERS } from './known-servers.ts'
-import { keyOf, type RegionInstance, regionLabel } from './region.ts'
+import { serverKey, type RegionInstance, regionLabel } from './region.ts'
 
 /**
- * The circuit breakers of main, one per regional server: a dead server does not stop requests to the others of its region. One
- * that comes back at another address starts with a closed breaker.
+ * Keeps one circuit breaker per regional server, so that a failed server does not block requests to the rest
+ * of its region. A server that restarts at a new address gets a new, closed breaker.
  */
 export class Breakers {
   readonly #breakers = new Map<string, Breaker>()
@@ -17,13 +17,13 @@ export class Breakers {
     this.#events = events
   }
 
-  tryPass(target: RegionInstance): boolean {
-    return this.#update(target, (breaker) => breaker.tryPass(this.#runtime.monotonicNowMs()))
+  tryAcquire(target: RegionInstance): boolean {
+    return this.#update(target, (breaker) => breaker.tryAcquire(this.#runtime.monotonicNowMs()))
   }
 
-  /** Whether `tryPass` would let a request pass now. Changes nothing. */
-  wouldPass(target: RegionInstance): boolean {
-    return this.#breakers.get(keyOf(target))?.wouldPass(this.#runtime.monotonicNowMs()) ?? true
+  /** Returns what `tryAcquire` would return, without changing the breaker's state. */
+  canAcquire(target: RegionInstance): boolean {
+    return this.#breakers.get(serverKey(target))?.canAcquire(this.#runtime.monotonicNowMs()) ?? true
   }
 
   succeeded(target: RegionInstance): void {
@@ -34,11 +34,11 @@ export class Breakers {
     this.#update(target, (breaker) => breaker.failed(this.#runtime.monotonicNowMs()))
   }
 
-  /** How many of these servers have a breaker that is not closed, by region. Includes regions with 0. */
+  /** Counts the open and half-open breakers of these servers by region. Regions with none are reported as 0. */
   openByRegion(servers: readonly RegionInstance[]): ReadonlyMap<string, number> {
     const open = new Map<string, number>()
     for (const server of servers) {
-      const isOpen = (this.#breakers.get(keyOf(server))?.state ?? 'closed') !== 'closed'
+      const isOpen = (this.#breakers.get(serverKey(server))?.state ?? 'closed') !== 'closed'
       const region = regionLabel(server)
       open.set(region, (open.get(region) ?? 0) + (isOpen ? 1 : 0))
     }
@@ -46,15 +46,15 @@ export class Breakers {
   }
 
   #update<T>(target: RegionInstance, change: (breaker: Breaker) => T): T {
-    const breaker = this.#breakerOf(target)
+    const breaker = this.#getOrCreateBreaker(target)
     const before = breaker.state
     const result = change(breaker)
     if (breaker.state !== before) this.#events.breakerChanged(regionLabel(target), breaker.state)
     return result
   }
 
-  #breakerOf(target: RegionInstance): Breaker {
-    const key = keyOf(target)
+  #getOrCreateBreaker(target: RegionInstance): Breaker {
+    const key = serverKey(target)
     const known = this.#breakers.get(key)
     if (known) return known
     const breaker = new Breaker()
@@ -65,50 +65,53 @@ export class Breakers {
   }
 }
 
-/** This many failures in a row open the breaker. */
+/** The number of consecutive failures that opens a breaker. */
 export const FAILURES_UNTIL_OPEN = 5
-/** The first wait of an open breaker before one request may try again. Each further failure doubles it. */
-export const FIRST_REST_MS = 1_000
-export const LONGEST_REST_MS = 30_000
+/** How long an open breaker waits before it allows a trial request. Each failed trial doubles the wait. */
+export const INITIAL_COOLDOWN_MS = 1_000
+export const MAX_COOLDOWN_MS = 30_000
 
-/** A circuit breaker. Half-open: one request passes, and its result decides. A function of time that owns no timer. */
+/**
+ * A circuit breaker. While it is half-open, one trial request decides whether it closes or opens again. The
+ * caller passes in the time, so the breaker needs no timer.
+ */
 export class Breaker {
   #state: 'closed' | 'open' | 'half-open' = 'closed'
   #failures = 0
-  #restMs = FIRST_REST_MS
-  #restUntilMs = 0
+  #cooldownMs = INITIAL_COOLDOWN_MS
+  #cooldownEndsAtMs = 0
 
   get state(): 'closed' | 'open' | 'half-open' {
     return this.#state
   }
 
-  wouldPass(nowMs: number): boolean {
-    return this.#state === 'closed' || nowMs >= this.#restUntilMs
+  canAcquire(nowMs: number): boolean {
+    return this.#state === 'closed' || nowMs >= this.#cooldownEndsAtMs
   }
 
-  /** Whether a request may pass now. In half-open state the answer is `true` once, for the request that tries. */
-  tryPass(nowMs: number): boolean {
-    if (!this.wouldPass(nowMs)) return false
+  /** Returns whether a request may be sent. After a cooldown, only the first caller gets `true`. */
+  tryAcquire(nowMs: number): boolean {
+    if (!this.canAcquire(nowMs)) return false
     if (this.#state === 'closed') return true
     this.#state = 'half-open'
-    // If this request never reports its result, the next one may try after another rest.
-    this.#restUntilMs = nowMs + this.#restMs
+    // If this trial never reports a result, another one is allowed after the next cooldown.
+    this.#cooldownEndsAtMs = nowMs + this.#cooldownMs
     return true
   }
 
   succeeded(): void {
     this.#state = 'closed'
     this.#failures = 0
-    this.#restMs = FIRST_REST_MS
+    this.#cooldownMs = INITIAL_COOLDOWN_MS
   }
 
   failed(nowMs: number): void {
     this.#failures += 1
     if (this.#state === 'closed' && this.#failures < FAILURES_UNTIL_OPEN) return
-    // A request that was in flight when the breaker opened says nothing new.
+    // Ignore failures of requests that were already in flight when the breaker opened.
     if (this.#state === 'open') return
-    if (this.#state === 'half-open') this.#restMs = Math.min(this.#restMs * 2, LONGEST_REST_MS)
+    if (this.#state === 'half-open') this.#cooldownMs = Math.min(this.#cooldownMs * 2, MAX_COOLDOWN_MS)
     this.#state = 'open'
-    this.#restUntilMs = nowMs + this.#restMs
+    this.#cooldownEndsAtMs = nowMs + this.#cooldownMs
   }
 }

@@ -1,11 +1,11 @@
 import { OperatingError } from '../../base/errors.ts'
 
-/** No region can take the session, and main runs none itself. */
+/** No region can accept the session, and the main server does not run sessions itself. */
 export class NoRegionError extends OperatingError {
   readonly code = 'no_region'
 }
 
-/** A move or drain names a region that this cluster does not have. */
+/** A move or drain request names a region that does not exist in this cluster. */
 export class RegionNotFoundError extends OperatingError {
   readonly code = 'region_not_found'
   readonly knownRegions: readonly string[]
@@ -16,7 +16,10 @@ export class RegionNotFoundError extends OperatingError {
   }
 }
 
-/** Main refuses a registration: the name is main's own, the server is another's, or the registry is full. */
+/**
+ * The main server rejected a registration because the region name is reserved, an authenticated server
+ * already uses the instance name, or the registry is full.
+ */
 export class RegistrationRejectedError extends OperatingError {
   readonly code: 'region_name_reserved' | 'registry_full' | 'forbidden'
 
@@ -26,10 +29,10 @@ export class RegistrationRejectedError extends OperatingError {
   }
 }
 
-/** No connection to another server, or it closed before the answer was complete. */
+/** The connection to another server failed, or it closed before the response was complete. */
 export class RegionUnreachableError extends OperatingError {
   readonly code = 'region_unreachable'
-  /** 'no' when there was no connection, so the request was not sent. */
+  /** 'no' if the connection was never established, which means that the request was not sent. */
   override readonly stateChanged: 'no' | 'unknown'
 
   constructor(message: string, options?: { cause?: unknown; stateChanged?: 'no' | 'unknown' }) {
@@ -38,7 +41,7 @@ export class RegionUnreachableError extends OperatingError {
   }
 }
 
-/** The cluster is protected, and this server has no PLAYER_KEY. */
+/** The cluster requires player authentication, but this server has no PLAYER_KEY. */
 export class ClusterProtectedError extends Error {
   override readonly name = 'ClusterProtectedError'
 }

@@ -10,17 +10,26 @@ import { RecentStarts } from './placement/recent-starts.ts'
 import type { ServerFacts } from './server-registry.ts'
 
 const ROUND_MS = 1_000
-/** How often the store is asked which regions have sessions. A region fails for minutes before its sessions move. */
-const LOOK_MS = 10_000
-const STEP_SIZE = 200
-const MOVES_AT_ONCE = 32
-/** For one page of the list, or one move. Longer than a request may take: no caller waits, and a slow store must not stop the work. */
-const STEP_DEADLINE_MS = 15_000
+/**
+ * How often to query the store for regions that have sessions. This can be infrequent, because failover
+ * normally starts minutes into an outage.
+ */
+const POLL_INTERVAL_MS = 10_000
+const PAGE_SIZE = 200
+const MOVE_CONCURRENCY = 32
+/**
+ * The timeout for reading one page or moving one session. It is longer than the request timeout because no
+ * client is waiting, and a slow store must not stall the evacuation.
+ */
+const STORE_TIMEOUT_MS = 15_000
 
 interface EvacuationDeps {
   readonly store: Pick<SessionStore, 'activeRegions' | 'listActive' | 'countActive' | 'move'>
-  readonly regions: Pick<GoneRegions, 'drained' | 'watch' | 'outageMs' | 'isMine' | 'takingServers'>
-  /** 0: the sessions of failed regions stay. */
+  readonly regions: Pick<
+    GoneRegions,
+    'drained' | 'watch' | 'outageMs' | 'isAssignedHere' | 'availableServers'
+  >
+  /** How long a region must be unavailable before its sessions are moved. 0 disables failover. */
   readonly failoverAfterMs: number
   readonly movesPerSecond: number
   readonly events: Pick<SessionEvents, 'sessionMoved'>
@@ -28,38 +37,43 @@ interface EvacuationDeps {
   readonly log: Logger
 }
 
-/** How far a region is emptied. */
+/** The progress of one region's evacuation. */
 interface Progress {
   moved: number
-  /** Where the next step begins: sessions that cannot be moved now do not hold up the others. */
+  /** The cursor of the next page, so that sessions that fail to move do not block the ones behind them. */
   after?: ListPosition | undefined
   isStuck?: boolean
 }
 
 /**
- * Moves the sessions of drained and failed regions to others. A region's list of active sessions is the work that is left:
- * after a crash another server goes on with it. Each region falls to one server, and if two of them take it, each session
- * still moves once.
+ * Moves sessions out of draining and unavailable regions.
+ *
+ * The region's list of active sessions serves as the work queue, so another server can take over after a
+ * crash. Each region is assigned to one server. If two servers evacuate the same region anyway, each session
+ * still moves only once.
  */
 export class Evacuation {
-  readonly #parts: EvacuationDeps
+  readonly #deps: EvacuationDeps
   readonly #stop = new AbortController()
-  /** Spreads the sessions that move between two counts of the regions. */
+  /** Tracks the moves since the last count, so that they do not all go to the same region. */
   readonly #starts = new RecentStarts()
-  readonly #underWay = new Map<string, Progress>()
-  /** Counts of the regions with a capacity. Those in the registry are seconds old, and would miss the latest moves. */
+  readonly #progressByRegion = new Map<string, Progress>()
+  /**
+   * Session counts for regions that have a capacity. The counts in the registry are several seconds old and
+   * would miss the latest moves.
+   */
   readonly #counts = new Map<string, { activeSessions: number; countedAtMs: number }>()
   #countedAtMs = Number.NEGATIVE_INFINITY
   #loop: Promise<void> | undefined
-  #withSessions: readonly string[] = []
-  #lookedAtMs = Number.NEGATIVE_INFINITY
+  #regionsWithSessions: readonly string[] = []
+  #polledAtMs = Number.NEGATIVE_INFINITY
 
-  constructor(parts: EvacuationDeps) {
-    this.#parts = parts
+  constructor(deps: EvacuationDeps) {
+    this.#deps = deps
   }
 
   start(): void {
-    const { runtime } = this.#parts
+    const { runtime } = this.#deps
     const round = async () => {
       const endMs = runtime.monotonicNowMs() + ROUND_MS
       await this.#round()
@@ -76,76 +90,77 @@ export class Evacuation {
   }
 
   async #round(): Promise<void> {
-    const regions = await this.#regionsToEmpty()
-    for (const region of this.#underWay.keys()) if (!regions.includes(region)) this.#underWay.delete(region)
-    let left = this.#parts.movesPerSecond
+    const regions = await this.#regionsToEvacuate()
+    for (const region of this.#progressByRegion.keys())
+      if (!regions.includes(region)) this.#progressByRegion.delete(region)
+    let remaining = this.#deps.movesPerSecond
     for (const [index, region] of regions.entries()) {
-      const share = Math.ceil(left / (regions.length - index))
-      left -= await this.#orElse(0, () => this.#empty(region, share))
+      const share = Math.ceil(remaining / (regions.length - index))
+      remaining -= await this.#withFallback(0, () => this.#evacuate(region, share))
     }
   }
 
-  /** The store may fail for one region alone, which must not hold up the others. */
-  async #orElse<T>(other: T, work: () => Promise<T>): Promise<T> {
+  /** Returns `fallback` if `work` fails, so that a store error in one region does not block the others. */
+  async #withFallback<T>(fallback: T, work: () => Promise<T>): Promise<T> {
     try {
       return await work()
     } catch (error) {
-      // /ready and every request report an unreachable store; the next round goes on.
-      this.#parts.log.debug('a round of moves was cut short', { error: errorMessage(error) })
-      return other
+      // The next round retries. An unreachable store is already reported by /ready and by failing requests.
+      this.#deps.log.debug('evacuation round failed; retrying', { error: errorMessage(error) })
+      return fallback
     }
   }
 
-  async #regionsToEmpty(): Promise<string[]> {
-    const { store, regions, failoverAfterMs, runtime } = this.#parts
+  async #regionsToEvacuate(): Promise<string[]> {
+    const { store, regions, failoverAfterMs, runtime } = this.#deps
     const nowMs = runtime.monotonicNowMs()
-    if (failoverAfterMs > 0 && nowMs - this.#lookedAtMs >= LOOK_MS) {
-      this.#lookedAtMs = nowMs
-      this.#withSessions = await this.#orElse(this.#withSessions, () =>
-        this.#inTime((deadline) => store.activeRegions(deadline)),
+    if (failoverAfterMs > 0 && nowMs - this.#polledAtMs >= POLL_INTERVAL_MS) {
+      this.#polledAtMs = nowMs
+      this.#regionsWithSessions = await this.#withFallback(this.#regionsWithSessions, () =>
+        this.#withTimeout((deadline) => store.activeRegions(deadline)),
       )
-      regions.watch(this.#withSessions.filter((region) => region !== UNKNOWN_REGION))
+      regions.watch(this.#regionsWithSessions.filter((region) => region !== UNKNOWN_REGION))
     }
-    const failed = this.#withSessions.filter((region) => regions.outageMs(region) >= failoverAfterMs)
-    return [...new Set([...regions.drained, ...failed])].filter((region) => regions.isMine(region))
+    const failed = this.#regionsWithSessions.filter((region) => regions.outageMs(region) >= failoverAfterMs)
+    return [...new Set([...regions.drained, ...failed])].filter((region) => regions.isAssignedHere(region))
   }
 
-  /** Returns how many sessions it has tried to move. */
-  async #empty(region: string, limit: number): Promise<number> {
-    const { store, runtime, log } = this.#parts
-    const progress = this.#underWay.get(region) ?? { moved: 0 }
-    this.#underWay.set(region, progress)
-    let tried = 0
-    while (tried < limit && !this.#stop.signal.aborted) {
+  /** Returns the number of sessions that it tried to move. */
+  async #evacuate(region: string, limit: number): Promise<number> {
+    const { store, runtime, log } = this.#deps
+    const progress = this.#progressByRegion.get(region) ?? { moved: 0 }
+    this.#progressByRegion.set(region, progress)
+    let attempted = 0
+    while (attempted < limit && !this.#stop.signal.aborted) {
       const { after } = progress
-      const page = { limit: Math.min(STEP_SIZE, limit - tried), ...(after && { after }) }
+      const page = { limit: Math.min(PAGE_SIZE, limit - attempted), ...(after && { after }) }
       const query = { region, nowMs: runtime.wallNowMs(), ...page }
-      const { sessions, next } = await this.#inTime((deadline) => store.listActive(query, deadline))
+      const { sessions, next } = await this.#withTimeout((deadline) => store.listActive(query, deadline))
       if (sessions.length > 0) await this.#countTargets()
-      if (sessions.length > 0 && !this.#target(region)) {
+      if (sessions.length > 0 && !this.#pickTarget(region)) {
         this.#warnOnce(region, progress)
         break
       }
       progress.after = next
       progress.moved += await this.#moveAll(sessions)
-      tried += sessions.length
+      attempted += sessions.length
       if (next) continue
       if (!after && sessions.length === 0 && progress.moved > 0) {
-        log.info('all sessions of the region have moved', { of_region: region, sessions: progress.moved })
+        log.info('region evacuation complete', { of_region: region, sessions: progress.moved })
         progress.moved = 0
       }
       break
     }
-    return tried
+    return attempted
   }
 
-  /** Runs between batches of moves, so each move is either in the count or in `#starts`. */
+  /** Runs between batches of moves, so that each move is included either in the count or in `#starts`. */
   async #countTargets(): Promise<void> {
-    const { store, regions, runtime } = this.#parts
-    if (runtime.monotonicNowMs() - this.#countedAtMs < LOOK_MS) return
-    const limited = regions.takingServers().filter(({ facts }) => facts.isProven && facts.capacity)
+    const { store, regions, runtime } = this.#deps
+    if (runtime.monotonicNowMs() - this.#countedAtMs < POLL_INTERVAL_MS) return
+    const limited = regions.availableServers().filter(({ facts }) => facts.isProven && facts.capacity)
     const count = async (region: string) => {
-      const activeSessions = await this.#inTime((deadline) => store.countActive(region, deadline))
+      const activeSessions = await this.#withTimeout((deadline) => store.countActive(region, deadline))
       this.#counts.set(region, { activeSessions, countedAtMs: runtime.wallNowMs() })
     }
     await Promise.allSettled([...new Set(limited.map(({ facts }) => facts.region))].map(count))
@@ -155,46 +170,52 @@ export class Evacuation {
   #warnOnce(region: string, progress: Progress): void {
     if (progress.isStuck) return
     progress.isStuck = true
-    this.#parts.log.warn('the sessions of a region have to leave it, and no other region takes them', {
+    this.#deps.log.warn('cannot evacuate a region because no other region accepts sessions', {
       of_region: region,
-      remedy: 'start a server in another region, or release a drained one',
+      remedy: 'start a server in another region, or release a drained region',
     })
   }
 
   async #moveAll(sessions: readonly Session[]): Promise<number> {
-    const left = sessions.values()
+    const remaining = sessions.values()
     let moved = 0
     const moveNext = async () => {
-      for (const session of left) {
+      for (const session of remaining) {
         if (this.#stop.signal.aborted) return
         if (await this.#move(session)) moved += 1
       }
     }
-    await Promise.all(Array.from({ length: MOVES_AT_ONCE }, moveNext))
+    await Promise.all(Array.from({ length: MOVE_CONCURRENCY }, moveNext))
     return moved
   }
 
   async #move({ sessionId, region: from }: Session): Promise<boolean> {
-    const { store, events, runtime, log } = this.#parts
-    const best = this.#target(from)
+    const { store, events, runtime, log } = this.#deps
+    const best = this.#pickTarget(from)
     if (!best) return false
-    const takeBack = this.#starts.add(best.instance, best.siblings)
+    const undo = this.#starts.add(best.instance, best.siblings)
     const command = { from, to: best.instance.region, nowMs: runtime.wallNowMs() }
     try {
-      const result = await this.#inTime((deadline) => store.move(sessionId, command, deadline))
+      const result = await this.#withTimeout((deadline) => store.move(sessionId, command, deadline))
       if (result?.hasMoved) {
         events.sessionMoved(result.session)
         return true
       }
     } catch (error) {
-      log.debug('a session stays for now', { session_id: sessionId, error: errorMessage(error) })
+      log.debug('failed to move a session; retrying later', {
+        session_id: sessionId,
+        error: errorMessage(error),
+      })
     }
-    takeBack()
+    undo()
     return false
   }
 
-  /** The emptiest region. Unlike a start, a move does not contact its target, so unauthenticated servers rank even below main. */
-  #target(from: string): RankedServer | undefined {
+  /**
+   * Picks the least loaded region. Unlike a start, a move does not contact the target server, so
+   * unauthenticated servers rank below the main server.
+   */
+  #pickTarget(from: string): RankedServer | undefined {
     return (
       this.#place(from, ({ role, isProven }) => role === 'regional' && isProven) ??
       this.#place(from, ({ role }) => role === 'main') ??
@@ -203,8 +224,8 @@ export class Evacuation {
   }
 
   #place(from: string, isCandidate: (facts: ServerFacts) => boolean): RankedServer | undefined {
-    const servers = this.#parts.regions
-      .takingServers()
+    const servers = this.#deps.regions
+      .availableServers()
       .filter(({ facts }) => isCandidate(facts) && facts.region !== from)
       .map(({ facts }) => ({
         ...facts,
@@ -217,7 +238,7 @@ export class Evacuation {
     return ranked.find(({ freeSlots }) => freeSlots > 0)
   }
 
-  #inTime<T>(work: (deadline: Deadline) => Promise<T>): Promise<T> {
-    return withDeadline(this.#parts.runtime, STEP_DEADLINE_MS, work)
+  #withTimeout<T>(work: (deadline: Deadline) => Promise<T>): Promise<T> {
+    return withDeadline(this.#deps.runtime, STORE_TIMEOUT_MS, work)
   }
 }

@@ -1,93 +1,99 @@
 import type { Runtime } from '../../base/runtime-port.ts'
 import { RegistrationRejectedError } from './errors.ts'
-import { keyOf, type RegionInstance, type RegionRegistration } from './region.ts'
+import { serverKey, type RegionInstance, type RegionRegistration } from './region.ts'
 import type { ServerFacts, SignedServer } from './server-registry.ts'
 
-/** Bounds the memory that a flood of registrations can take. */
+/** Limits the memory that a flood of registrations can use. */
 export const MAX_KNOWN_SERVERS = 1000
-/** Without a heartbeat for this many of its own intervals a server gets no new sessions. */
-export const MISSED_UNTIL_UNAVAILABLE = 3
-/** After this many missed heartbeats it is removed. */
-const MISSED_UNTIL_GONE = 10
-/** A count arrives at most so much later than a newer one. */
-const LATEST_COUNT_MS = 30_000
-/** A server that starts registers at main and joins the mesh at the same time. */
-const JOINS_WITHIN_MS = 1_000
+/** A server that misses this many heartbeats becomes unavailable and gets no new sessions. */
+export const UNAVAILABLE_AFTER_MISSED_HEARTBEATS = 3
+/** A server that misses this many heartbeats is removed from the list. */
+const REMOVE_AFTER_MISSED_HEARTBEATS = 10
+/** The longest time by which a session count can arrive out of order. */
+const MAX_COUNT_DELAY_MS = 30_000
+/** How long a new server gets to join the mesh after it registers with main. It starts both at once. */
+const MESH_JOIN_GRACE_MS = 1_000
 
 interface Entry {
   readonly facts: ServerFacts
-  /** The name of its node in the mesh, if it has or had one. */
+  /** The server's node name in the mesh, if it has ever been a member. */
   readonly node?: string
   /**
-   * A member of the mesh lives until the mesh says otherwise. A registered server lives while its heartbeats come. One that
-   * the mesh has lost needs a later heartbeat to live again.
+   * A 'member' is available until the mesh reports otherwise. A 'registered' server is available while its
+   * heartbeats arrive. A 'lost' server was declared dead by the mesh, and is unavailable until it sends
+   * another heartbeat or rejoins.
    */
   readonly state: 'member' | 'registered' | 'lost'
-  readonly heardAtMs: number
-  readonly heardAtWallMs: number
-  /** When its count of sessions was new. */
+  readonly seenAtMs: number
+  readonly seenAtWallMs: number
+  /** When the current session count was first received, on the monotonic clock. */
   readonly countedAtMs: number
 }
 
 /**
- * The servers of the cluster, as this server knows them from heartbeats, the mesh and the book. In memory only: after a
- * restart these refill it. Liveness is computed at each read, on the monotonic clock: it needs no timer, and a jump of the
- * wall clock does not change it.
+ * This server's in-memory view of the cluster, built from heartbeats, the mesh and the registry. The same
+ * sources rebuild it after a restart.
+ *
+ * Availability is computed on each read from the monotonic clock, so it needs no timer and is not affected by
+ * changes to the wall clock.
  */
 export class KnownServers {
   readonly #runtime: Runtime
   readonly #reservedRegions: readonly string[]
   readonly #entries = new Map<string, Entry>()
-  /** The keys in their order, until another one comes. */
-  #order: readonly string[] | undefined
-  /** Registered here since `takeRegistered` returned them, and when that was. */
+  /** The sorted keys, cached until an entry is added or removed. */
+  #sortedKeys: readonly string[] | undefined
+  /** The registrations that `takeRegistered` has not returned yet, with the time each one arrived. */
   readonly #registered = new Map<string, number>()
-  /** The regions that an operator has drained: none of their servers takes new sessions. */
+  /** The regions that an operator has drained. Their servers get no new sessions. */
   drainedRegions: readonly string[] = []
 
-  /** No regional server can have one of the reserved regions. */
+  /** Regional servers may not register under a name in `reservedRegions`. */
   constructor(runtime: Runtime, reservedRegions: readonly string[] = []) {
     this.#runtime = runtime
     this.#reservedRegions = reservedRegions
   }
 
-  /** Registrations and heartbeats are the same message. Each replaces the instance's previous one. */
+  /** Handles both registrations and heartbeats, which are the same message. Each replaces the previous one. */
   register(registration: RegionRegistration): RegionInstance {
     const facts: ServerFacts = { ...registration, role: 'regional' }
     const entry = this.#replace(facts)
-    const key = keyOf(facts)
-    if (!this.#registered.has(key)) this.#registered.set(key, entry.heardAtMs)
-    return this.#describe(entry)
+    const key = serverKey(facts)
+    if (!this.#registered.has(key)) this.#registered.set(key, entry.seenAtMs)
+    return this.#toInstance(entry)
   }
 
-  /** Those that have registered here and are no members of the mesh, each once: other mains do not know them. */
+  /**
+   * Removes and returns the pending registrations of servers that are not mesh members. Other main servers
+   * can learn about these servers only through the registry.
+   */
   takeRegistered(limit: number): { readonly facts: ServerFacts; readonly atMs: number }[] {
     const taken: { readonly facts: ServerFacts; readonly atMs: number }[] = []
     for (const [key, atMs] of this.#registered) {
-      if (taken.length === limit || this.#runtime.monotonicNowMs() - atMs < JOINS_WITHIN_MS) break
+      if (taken.length === limit || this.#runtime.monotonicNowMs() - atMs < MESH_JOIN_GRACE_MS) break
       this.#registered.delete(key)
       const entry = this.#entries.get(key)
-      if (entry?.state === 'registered') taken.push({ facts: entry.facts, atMs: entry.heardAtWallMs })
+      if (entry?.state === 'registered') taken.push({ facts: entry.facts, atMs: entry.seenAtWallMs })
     }
     return taken
   }
 
-  /** A server has registered at another main, at this time by its clock. */
-  registeredElsewhere(facts: ServerFacts, atMs: number): void {
-    const known = this.#entries.get(keyOf(facts))
-    // This may be news from before the mesh lost it. If it lives, it registers again.
-    if (known?.state === 'lost' && atMs <= known.heardAtWallMs) return
+  /** Records a server that registered with another main server. `atMs` is on that main server's clock. */
+  addRemoteRegistration(facts: ServerFacts, atMs: number): void {
+    const known = this.#entries.get(serverKey(facts))
+    // The registration may be older than the failure. If the server is still running, it will register again.
+    if (known?.state === 'lost' && atMs <= known.seenAtWallMs) return
     try {
       this.#replace(facts)
     } catch (error) {
-      // That main knows too little to refuse it, or has more room.
+      // The other main server may have free space, or may not know about the conflict. Ignore the entry here.
       if (!(error instanceof RegistrationRejectedError)) throw error
     }
   }
 
-  /** A node of the mesh lives and says this about its server. */
-  heard(node: string, facts: ServerFacts): void {
-    const key = keyOf(facts)
+  /** Records the facts advertised by a live mesh member. */
+  updateMember(node: string, facts: ServerFacts): void {
+    const key = serverKey(facts)
     for (const [otherKey, other] of this.#entries) {
       if (otherKey === key) continue
       const hasMoved = isSameInstance(other.facts, facts) && !this.#isAvailable(other)
@@ -96,38 +102,41 @@ export class KnownServers {
     if (this.#entries.has(key) || this.#makeRoom()) this.#put(facts, 'member', node)
   }
 
-  /** The mesh has lost this node: its server gets no more sessions until it registers again. */
-  lost(node: string): void {
-    const entry = this.#ofNode(node)
+  /** Records that the mesh declared a node dead. Its server gets no sessions until it registers again. */
+  markLost(node: string): void {
+    const entry = this.#findByNode(node)
     if (entry?.state === 'member') this.#put(entry.facts, 'lost', node)
   }
 
-  /** The node has left the mesh: its server is stopping. */
-  left(node: string): void {
-    const entry = this.#ofNode(node)
+  /** Records that a node left the mesh, which means that its server is shutting down. */
+  markLeft(node: string): void {
+    const entry = this.#findByNode(node)
     if (entry?.state === 'member') this.#put({ ...entry.facts, draining: true }, 'registered', node)
   }
 
-  /** This server is no longer in the mesh: only heartbeats count from now on. */
-  meshEnded(): void {
+  /** Called when this server's own mesh node stops. From then on, availability depends only on heartbeats. */
+  markMeshStopped(): void {
     for (const { facts, state, node } of this.#entries.values())
       if (state === 'member') this.#put(facts, 'registered', node)
   }
 
-  /** The regional servers by region, instance and address: the same order on every server. */
+  /**
+   * Lists the regional servers sorted by region, instance and address, so that every server sees the same
+   * order.
+   */
   list(): RegionInstance[] {
-    this.#forgetGone()
-    this.#order ??= [...this.#entries.keys()].sort()
+    this.#removeExpired()
+    this.#sortedKeys ??= [...this.#entries.keys()].sort()
     const instances: RegionInstance[] = []
-    for (const key of this.#order) {
+    for (const key of this.#sortedKeys) {
       const entry = this.#entries.get(key)
       if (entry?.facts.role === 'regional' && !this.#reservedRegions.includes(entry.facts.region))
-        instances.push(this.#describe(entry))
+        instances.push(this.#toInstance(entry))
     }
     return instances
   }
 
-  /** Main servers count too: they run sessions in their own region. */
+  /** Returns whether the region has an available server. Main servers count too, because they run sessions. */
   hasAvailable(region: string, mustBeAuthenticated: boolean): boolean {
     return this.#entries.values().some((entry) => {
       const { facts } = entry
@@ -136,9 +145,9 @@ export class KnownServers {
     })
   }
 
-  /** Whether this server knew the one that has signed the book, and it takes no sessions any more. */
-  hasLost({ name, facts, registered }: SignedServer): boolean {
-    const entry = registered ? this.#entries.get(keyOf(facts)) : this.#ofNode(name)
+  /** Returns whether the lease holder is known to be draining or unavailable. Unknown servers return false. */
+  isKnownUnavailable({ name, facts, registered }: SignedServer): boolean {
+    const entry = registered ? this.#entries.get(serverKey(facts)) : this.#findByNode(name)
     return entry !== undefined && (entry.facts.draining || !this.#isAvailable(entry))
   }
 
@@ -147,46 +156,46 @@ export class KnownServers {
     if (this.#reservedRegions.includes(region)) {
       throw new RegistrationRejectedError(
         'region_name_reserved',
-        `the region name "${region}" belongs to the main server; give the regional server another REGION`,
+        `the region name "${region}" is reserved for the main server; set a different REGION on the regional server`,
       )
     }
-    this.#forgetGone()
+    this.#removeExpired()
     const before = [...this.#entries].filter(([, known]) => isSameInstance(known.facts, facts))
-    if (!isProven && before.some(([, known]) => this.#isHeld(known))) {
+    if (!isProven && before.some(([, known]) => this.#isAuthenticatedAndRunning(known))) {
       throw new RegistrationRejectedError(
         'forbidden',
-        `the server "${instance}" of "${region}" has proved itself: register with a token of \`gamemesh token\`, or as another instance`,
+        `an authenticated server is already registered as "${instance}" in region "${region}"; use a token from \`gamemesh token\` or a different instance name`,
       )
     }
-    const key = keyOf(facts)
-    // Nodes of the mesh are kept apart by their addresses: several servers of a region may have one instance name.
+    const key = serverKey(facts)
+    // Mesh members are identified by address, because several servers in a region may share an instance name.
     const replaced = before.filter(([other, { state }]) => other !== key && state !== 'member')
     for (const [other] of replaced) this.#remove(other)
     const known = this.#entries.get(key)
     if (!known && !this.#makeRoom()) {
       throw new RegistrationRejectedError(
         'registry_full',
-        `the registry holds its limit of ${MAX_KNOWN_SERVERS} instances; entries that stop sending heartbeats make room`,
+        `the registry is full (${MAX_KNOWN_SERVERS} servers); stop unused servers and retry after their entries expire`,
       )
     }
     return this.#put(facts, known?.state === 'member' ? 'member' : 'registered', known?.node)
   }
 
-  #put(told: ServerFacts, state: Entry['state'], node: string | undefined): Entry {
-    const key = keyOf(told)
+  #put(reported: ServerFacts, state: Entry['state'], node: string | undefined): Entry {
+    const key = serverKey(reported)
     const known = this.#entries.get(key)
-    const facts = known ? withNewestCount(told, known.facts) : told
+    const facts = known ? withNewestCount(reported, known.facts) : reported
     const nowMs = this.#runtime.monotonicNowMs()
     const isRepeated = facts.countedAt !== undefined && facts.countedAt === known?.facts.countedAt
     const entry: Entry = {
       facts,
       state,
       ...(node !== undefined && { node }),
-      heardAtMs: nowMs,
-      heardAtWallMs: this.#runtime.wallNowMs(),
+      seenAtMs: nowMs,
+      seenAtWallMs: this.#runtime.wallNowMs(),
       countedAtMs: isRepeated && known ? known.countedAtMs : nowMs,
     }
-    if (!known) this.#order = undefined
+    if (!known) this.#sortedKeys = undefined
     this.#entries.set(key, entry)
     return entry
   }
@@ -194,58 +203,66 @@ export class KnownServers {
   #remove(key: string): void {
     this.#entries.delete(key)
     this.#registered.delete(key)
-    this.#order = undefined
+    this.#sortedKeys = undefined
   }
 
-  #ofNode(node: string): Entry | undefined {
+  #findByNode(node: string): Entry | undefined {
     return this.#entries.values().find((entry) => entry.node === node)
   }
 
-  /** A server that has proved itself and is running cannot be replaced by one that has not. */
-  #isHeld(entry: Entry): boolean {
+  /** An unauthenticated registration cannot replace an authenticated server that is still running. */
+  #isAuthenticatedAndRunning(entry: Entry): boolean {
     return entry.facts.isProven && !entry.facts.draining && this.#isAvailable(entry)
   }
 
-  /** Anyone can register servers in an open cluster, so the one that has been silent longest makes room. */
+  /**
+   * Anyone can register in an open cluster, so a full list evicts the unauthenticated server that was seen
+   * least recently. Returns false if there is none.
+   */
   #makeRoom(): boolean {
     if (this.#entries.size < MAX_KNOWN_SERVERS) return true
-    const unproven = [...this.#entries].filter(([, { facts }]) => !facts.isProven)
-    const [oldest] = unproven.sort(([, a], [, b]) => a.heardAtMs - b.heardAtMs)
+    const unauthenticated = [...this.#entries].filter(([, { facts }]) => !facts.isProven)
+    const [oldest] = unauthenticated.sort(([, a], [, b]) => a.seenAtMs - b.seenAtMs)
     if (!oldest) return false
     this.#remove(oldest[0])
     return true
   }
 
-  #isAvailable({ state, heardAtMs, facts }: Entry): boolean {
+  #isAvailable({ state, seenAtMs, facts }: Entry): boolean {
     if (state !== 'registered') return state === 'member'
-    return this.#runtime.monotonicNowMs() - heardAtMs < MISSED_UNTIL_UNAVAILABLE * facts.intervalMs
+    return this.#runtime.monotonicNowMs() - seenAtMs < UNAVAILABLE_AFTER_MISSED_HEARTBEATS * facts.intervalMs
   }
 
-  #describe(entry: Entry): RegionInstance {
+  #toInstance(entry: Entry): RegionInstance {
     const { region, draining } = entry.facts
     return {
       ...entry.facts,
       draining: draining || this.drainedRegions.includes(region),
       liveness: this.#isAvailable(entry) ? 'available' : 'unavailable',
-      lastSeenAtMs: entry.state === 'member' ? this.#runtime.wallNowMs() : entry.heardAtWallMs,
+      lastSeenAtMs: entry.state === 'member' ? this.#runtime.wallNowMs() : entry.seenAtWallMs,
       countedAtMs: entry.countedAtMs,
     }
   }
 
-  #forgetGone(): void {
+  #removeExpired(): void {
     const nowMs = this.#runtime.monotonicNowMs()
-    for (const [key, { state, heardAtMs, facts }] of this.#entries) {
-      if (state !== 'member' && nowMs - heardAtMs >= MISSED_UNTIL_GONE * facts.intervalMs) this.#remove(key)
+    for (const [key, { state, seenAtMs, facts }] of this.#entries) {
+      if (state !== 'member' && nowMs - seenAtMs >= REMOVE_AFTER_MISSED_HEARTBEATS * facts.intervalMs)
+        this.#remove(key)
     }
   }
 }
 
-/** Heartbeats and the mesh overtake each other. A clock that was set back does not make a count late for ever. */
-function withNewestCount(told: ServerFacts, known: ServerFacts): ServerFacts {
-  const lateMs = (known.countedAt ?? 0) - (told.countedAt ?? Infinity)
-  if (lateMs <= 0 || lateMs > LATEST_COUNT_MS || known.activeSessions === undefined) return told
+/**
+ * Keeps the newer of two session counts, because heartbeats and mesh updates can arrive out of order. If the
+ * reported timestamp is more than `MAX_COUNT_DELAY_MS` older, the sender's clock must have been set back, so
+ * the reported count is used.
+ */
+function withNewestCount(reported: ServerFacts, known: ServerFacts): ServerFacts {
+  const lateMs = (known.countedAt ?? 0) - (reported.countedAt ?? Infinity)
+  if (lateMs <= 0 || lateMs > MAX_COUNT_DELAY_MS || known.activeSessions === undefined) return reported
   const { activeSessions, countedAt = 0 } = known
-  return { ...told, activeSessions, countedAt }
+  return { ...reported, activeSessions, countedAt }
 }
 
 function isSameInstance(a: ServerFacts, b: ServerFacts): boolean {

@@ -1,52 +1,55 @@
 import type { ServerFacts } from './server-registry.ts'
 
-/** A server in the mesh, as this server sees it. */
+/** This server's view of one server in the mesh. */
 export interface MeshMember {
   readonly name: string
-  /** Where its node listens. */
+  /** The address of the member's mesh node. */
   readonly address: string
-  /** A suspect does not answer at the moment. */
+  /** A 'suspect' member has stopped responding but has not been declared dead yet. */
   readonly status: 'alive' | 'suspect' | 'dead' | 'left'
   readonly isSelf: boolean
-  /** Absent until they have arrived. */
+  /** The member's facts, once they have reached this server. */
   readonly facts?: ServerFacts
 }
 
-/** The members as one of them sees them. */
+/** One member's view of the mesh membership. */
 export interface MeshView {
   readonly name: string
-  /** How long its answer took. Absent: it has not answered. */
+  /** The member's response time. Absent if it did not respond. */
   readonly answeredMs?: number
   readonly members: Readonly<Record<string, MeshMember['status']>>
 }
 
-/** The node of this server in the mesh of all servers of its store. Everything in the mesh may be late or lost. */
+/**
+ * This server's node in the mesh, which connects all servers that share a store. Any mesh message can be
+ * delayed or lost.
+ */
 export interface Mesh {
   readonly name: string
   readonly address: string
-  /** Where other machines reach the HTTP server of this process, unless another address is configured. */
+  /** The default URL at which other machines reach this process's HTTP server. */
   readonly origin: string
   members(): readonly MeshMember[]
-  /** Tells all members what this server says about itself. */
+  /** Publishes this server's facts to all members. */
   describe(facts: ServerFacts): void
-  /** Asks all members, this one included, which members they see. */
+  /** Queries every member, including this one, for its view of the membership. */
   askViews(): Promise<readonly MeshView[]>
-  /** Sends a text to all members. */
-  broadcast(text: string): void
-  /** Resolves when one of these nodes has accepted this one. Rejects with the reasons if none has. */
+  /** Sends a message to all members. */
+  broadcast(message: string): void
+  /** Resolves as soon as one of these nodes accepts this node. Otherwise rejects with each node's error. */
   join(addresses: readonly string[]): Promise<void>
-  /** Tells the others first that this server leaves. */
+  /** Notifies the other members that this server is leaving, and then closes the node. */
   close(): Promise<void>
 }
 
 export interface MeshEvents {
-  /** A member has come, gone or changed. */
+  /** A member joined, left or changed. */
   changed(member: MeshMember): void
-  /** Some member has answered a ping. In a mesh with others that happens about once a second. */
+  /** A member responded to a probe. This happens about once a second when the mesh has other members. */
   answered(): void
-  /** A member has sent this text to all. */
-  told(text: string): void
-  /** The node had to stop. What it has said before is no longer true. */
+  /** A member broadcast this message. */
+  told(message: string): void
+  /** The node stopped unexpectedly. The membership that it reported is no longer valid. */
   ended(reason: string): void
 }
 

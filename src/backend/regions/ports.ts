@@ -3,24 +3,27 @@ import type { StartRequest } from '../sessions/decide.ts'
 import type { Location } from './location.ts'
 import type { RegionInstance } from './region.ts'
 
-/** A start as it reaches main, with what the player says about the regions. */
+/** A start request with the player's placement hints, as the main server receives it. */
 export interface PlacedStartRequest extends StartRequest {
   readonly preferredRegion?: string
-  /** By region, as the player's device has measured them. */
+  /** The latency to each region, as measured by the player's device. */
   readonly latenciesMs?: ReadonlyMap<string, number>
-  /** Of the player. */
+  /** The player's location. */
   readonly location?: Location
-  /** Forwarded, so that the region derives the same session id from it. */
+  /** Main forwards this key so that the regional server derives the same session ID from it. */
   readonly idempotencyKey?: string
 }
 
-/** The same start, as it is forwarded to one server. */
+/** One attempt to forward a start request to a regional server. */
 export interface StartAttempt extends PlacedStartRequest {
-  /** How many servers were asked before; any of them may have carried it out. */
+  /** The number of servers already tried. Any of them may have created the session. */
   readonly earlierAttempts: number
 }
 
-/** A region's answer that main relays unchanged: a session, or a refusal that another region would repeat. */
+/**
+ * A regional server's response that main relays unchanged. It is either a session or a rejection that every
+ * other region would also return.
+ */
 export interface RegionAnswer {
   readonly status: 200 | 201 | 400 | 409
   readonly body: unknown
@@ -31,8 +34,8 @@ export interface RegionAnswer {
 export type ForwardResult =
   | { readonly kind: 'answered'; readonly answer: RegionAnswer }
   /**
-   * `countsAsFailure` is false when the region works but has no room: its breaker stays as it is. `mayHaveHappened` is
-   * true when the region may have made the session all the same.
+   * `countsAsFailure` is false if the region is healthy but full, which leaves its circuit breaker unchanged.
+   * `mayHaveSucceeded` is true if the region may have created the session despite the failure.
    */
   | {
       readonly kind: 'failed'
@@ -42,7 +45,7 @@ export type ForwardResult =
       readonly mayHaveHappened: boolean
     }
 
-/** `full`: the server is overloaded. `region_full`: its region is at capacity. */
+/** `full` means that the server is overloaded. `region_full` means that its region is at capacity. */
 export type ForwardFailure =
   | 'unreachable'
   | 'timeout'
@@ -52,39 +55,39 @@ export type ForwardFailure =
   | 'region_full'
   | 'stopped'
 
-/** Sends one start to one regional server. Never rejects. */
+/** Forwards a start request to a regional server. Failures are returned, never thrown. */
 export interface RegionGateway {
   forwardStart(target: RegionInstance, request: StartAttempt, context: RequestContext): Promise<ForwardResult>
 }
 
-/** `region` is a `regionLabel`. */
+/** In these events, `region` is the metric label returned by `regionLabel`. */
 export interface RegionEvents {
   startForwarded(region: string, outcome: 'answered' | ForwardFailure): void
   breakerChanged(region: string, state: 'closed' | 'open' | 'half-open'): void
 }
 
-/** One request to another Gamemesh server, as bytes in and bytes out. */
+/** A raw HTTP request to another Gamemesh server. */
 export interface OutgoingRequest {
   readonly method: 'GET' | 'POST' | 'DELETE'
   readonly url: string
   readonly headers: Readonly<Record<string, string>>
   readonly body?: string
-  /** Aborts when the answer is no longer wanted. */
+  /** Aborts the request when the caller no longer needs the response. */
   readonly signal: AbortSignal
-  /** An answer longer than this is cut off and counts as invalid. */
+  /** A longer response is cut off and treated as invalid. */
   readonly maxAnswerBytes: number
-  /** Gets the body of an answer with status 200 piece by piece, as it arrives. The answer's own `body` is then empty. */
-  readonly onText?: (text: string) => void
+  /** Receives the body of a 200 response in chunks as it arrives. The response's `body` is then empty. */
+  readonly onText?: (chunk: string) => void
 }
 
 export interface IncomingAnswer {
   readonly status: number
-  /** Lower-case names. */
+  /** Header names are lowercase. */
   readonly headers: Readonly<Record<string, string>>
   readonly body: string
 }
 
-/** The network between servers. Rejects with `RegionUnreachableError` or the signal's reason. */
+/** The HTTP client for calls between servers. Rejects with `RegionUnreachableError` or the abort reason. */
 export interface RegionClient {
   send(request: OutgoingRequest): Promise<IncomingAnswer>
   close(): Promise<void>

@@ -1,15 +1,19 @@
 import type { RegionInstance } from './region.ts'
 
 /**
- * How full regions are. Sessions belong to a region, not to one of its servers: any of them answers for each. So the
- * capacities of a region's servers add up, and each server carries a part of its sessions.
+ * Computes the load of regions. A session belongs to a region, and any server in that region can serve it. A
+ * region's capacity is therefore the sum of its servers' capacities, and each server has a share of its
+ * sessions.
  */
 
-/** The servers of each region. Those that have not proved themselves stand apart, so that their figures change no others. */
+/**
+ * Groups servers by region. Unauthenticated servers form a separate group, so that the numbers they report
+ * cannot affect the authenticated ones.
+ */
 export function serversByRegion(instances: readonly RegionInstance[]): RegionInstance[][] {
   const groups = new Map<string, RegionInstance[]>()
   for (const instance of instances) {
-    const name = groupOf(instance)
+    const name = groupKey(instance)
     const group = groups.get(name)
     if (group) group.push(instance)
     else groups.set(name, [instance])
@@ -17,24 +21,27 @@ export function serversByRegion(instances: readonly RegionInstance[]): RegionIns
   return [...groups.values()]
 }
 
-/** A name for the servers that stand together. No region name has a space. */
-export function groupOf({ region, isProven }: RegionInstance): string {
+/**
+ * Returns the key of a server's group. Region names contain no spaces, so the suffix cannot cause a
+ * collision.
+ */
+export function groupKey({ region, isProven }: RegionInstance): string {
   return isProven ? region : `${region} unproven`
 }
 
-/** The server with the newest count of its region. If none has sent one, its `activeSessions` is absent. */
+/** Returns the server with the newest session count. Its `activeSessions` is absent if no server has sent one. */
 export function newestCount(servers: readonly RegionInstance[]): RegionInstance | undefined {
   if (servers.length === 1) return servers[0]
   const counted = servers.filter(({ activeSessions }) => activeSessions !== undefined)
   const [first, ...others] = counted.length > 0 ? counted : servers
   return others.reduce(
-    (newest, one) => (newest && newest.countedAtMs >= one.countedAtMs ? newest : one),
+    (newest, server) => (newest && newest.countedAtMs >= server.countedAtMs ? newest : server),
     first,
   )
 }
 
-/** The sessions that the servers take together; `undefined` when one of them has no limit. */
-export function capacityOf(servers: readonly RegionInstance[]): number | undefined {
+/** Returns the servers' combined capacity, or undefined if any of them is unlimited. */
+export function totalCapacity(servers: readonly RegionInstance[]): number | undefined {
   let sum = 0
   for (const { capacity } of servers) {
     if (capacity === undefined) return undefined
@@ -43,37 +50,40 @@ export function capacityOf(servers: readonly RegionInstance[]): number | undefin
   return sum
 }
 
-/** The part of its region's sessions that a server carries, from 0 to 1. Equal parts, if not all have a capacity. */
-export function partOf({ capacity }: RegionInstance, servers: readonly RegionInstance[]): number {
-  const all = capacityOf(servers)
-  return all && capacity !== undefined ? capacity / all : 1 / servers.length
+/**
+ * Returns a server's share of its region's sessions, from 0 to 1. Shares are equal if any server is
+ * unlimited.
+ */
+export function capacityShare({ capacity }: RegionInstance, servers: readonly RegionInstance[]): number {
+  const total = totalCapacity(servers)
+  return total && capacity !== undefined ? capacity / total : 1 / servers.length
 }
 
-export function takesSessions({ liveness, draining }: RegionInstance): boolean {
+export function acceptsSessions({ liveness, draining }: RegionInstance): boolean {
   return liveness === 'available' && !draining
 }
 
 /**
- * The active sessions of each server, in whole numbers that add up to those of its region. Servers that take no sessions
- * carry none, unless all of the region's are such.
+ * Divides each region's active sessions among its servers, in whole numbers that add up to the region's
+ * total. Draining and unavailable servers get none, unless the region has no other servers.
  */
 export function sessionsByServer(
   instances: readonly RegionInstance[],
 ): ReadonlyMap<RegionInstance, number | undefined> {
-  return new Map(serversByRegion(instances).flatMap(sessionsOfRegion))
+  return new Map(serversByRegion(instances).flatMap(divideSessions))
 }
 
-function sessionsOfRegion(servers: readonly RegionInstance[]): [RegionInstance, number | undefined][] {
+function divideSessions(servers: readonly RegionInstance[]): [RegionInstance, number | undefined][] {
   const activeSessions = newestCount(servers)?.activeSessions
   if (activeSessions === undefined) return servers.map((server) => [server, undefined])
-  const taking = servers.filter(takesSessions)
-  const carrying = taking.length > 0 ? taking : servers
-  let partSoFar = 0
-  let sessionsSoFar = 0
+  const available = servers.filter(acceptsSessions)
+  const serving = available.length > 0 ? available : servers
+  let cumulativeShare = 0
+  let cumulativeSessions = 0
   return servers.map((server) => {
-    if (carrying.includes(server)) partSoFar += partOf(server, carrying)
-    const sessions = Math.round(partSoFar * activeSessions) - sessionsSoFar
-    sessionsSoFar += sessions
+    if (serving.includes(server)) cumulativeShare += capacityShare(server, serving)
+    const sessions = Math.round(cumulativeShare * activeSessions) - cumulativeSessions
+    cumulativeSessions += sessions
     return [server, sessions]
   })
 }

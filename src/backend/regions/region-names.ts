@@ -12,7 +12,10 @@ interface RegionNamesDeps {
   readonly store: Pick<SessionStore, 'activeRegions'>
 }
 
-/** Validates the region names that operators send. A region is known while it has a server or active sessions, or is drained. */
+/**
+ * Validates the region names that operators send. A region is known if it has a server, has active sessions
+ * or is drained.
+ */
 export class RegionNames {
   readonly #deps: RegionNamesDeps
 
@@ -20,7 +23,10 @@ export class RegionNames {
     this.#deps = deps
   }
 
-  /** Rejects with `RegionNotFoundError`, but only after reading the store: this server may not have seen a new region yet. */
+  /**
+   * Rejects with `RegionNotFoundError` for an unknown region. It checks the store before rejecting, because
+   * this server may not have seen a new region yet.
+   */
   async assertKnown(region: string, deadline: Deadline): Promise<void> {
     const { ownRegion, servers } = this.#deps
     const inMemory = [ownRegion, ...servers.list().map((server) => server.region)]
@@ -34,10 +40,10 @@ export class RegionNames {
     const content = registry.read().catch((cause: unknown) => {
       throw new StoreUnavailableError('the server registry could not be read', { cause })
     })
-    const [{ servers, drainedRegions }, withSessions] = await Promise.all([
+    const [{ servers, drainedRegions }, regionsWithSessions] = await Promise.all([
       within(deadline, 'reading the server registry', content),
       store.activeRegions(deadline),
     ])
-    return [...servers.map(({ facts }) => facts.region), ...drainedRegions, ...withSessions]
+    return [...servers.map(({ facts }) => facts.region), ...drainedRegions, ...regionsWithSessions]
   }
 }

@@ -2,64 +2,67 @@ import type { Location } from './location.ts'
 
 const REGION_NAME = /^[a-z0-9-]{1,32}$/
 
-/** The region of a main server that has no REGION of its own. No regional server may use it. */
+/** The default region of a main server. Regional servers may not use this name. */
 export const MAIN_REGION = 'main'
 
 export const MAX_CAPACITY = 1_000_000_000
 
-export function isRegionName(text: string): boolean {
-  return REGION_NAME.test(text)
+export function isRegionName(name: string): boolean {
+  return REGION_NAME.test(name)
 }
 
-/** What a regional server reports about itself with each heartbeat. */
+/** The status that a regional server reports in each heartbeat. */
 export interface RegionRegistration {
   readonly region: string
-  /** Tells several servers of one region apart. */
+  /** Distinguishes the servers within a region. */
   readonly instance: string
   readonly baseUrl: string
-  /** The interval of its heartbeats: liveness is judged by it. */
+  /** The server's heartbeat interval, which determines when it is considered unavailable. */
   readonly intervalMs: number
-  /** The most active sessions it takes. Absent: no limit. */
+  /** The maximum number of active sessions. Absent if there is no limit. */
   readonly capacity?: number
-  /** Of the whole region: its servers run them together. */
+  /** The number of active sessions in the whole region, not only on this server. */
   readonly activeSessions?: number
-  /** When it counted them, by its own clock: tells a new count from one that is repeated or late. */
+  /** When `activeSessions` was counted, on the sender's clock. Used to detect repeated and late counts. */
   readonly countedAt?: number
-  /** Takes no new sessions. */
+  /** A draining server accepts no new sessions. */
   readonly draining: boolean
   readonly location?: Location
-  /** Where players reach the server. */
+  /** The URL at which players reach the server. */
   readonly playerUrl?: string
-  /** The most starts that it takes in one request. Absent: it takes them one by one. */
+  /** The maximum number of starts per forwarded request. Absent if the server does not support batching. */
   readonly startsPerBatch?: number
-  /** The server belongs to the cluster: it has proved that it knows the secret, or an operator registered it. */
+  /** Whether the server is authenticated, either by the cluster secret or by an operator who registered it. */
   readonly isProven: boolean
 }
 
 /**
- * The region as metrics name it. Anyone can register a region in an open cluster, and each name in a metric takes memory until
- * the server ends.
+ * Returns the region's metric label. Unauthenticated regions share one label, because anyone can register a
+ * region in an open cluster and each distinct label uses memory until the process exits.
  */
 export function regionLabel({ region, isProven }: RegionRegistration): string {
   return isProven ? region : 'other'
 }
 
 /**
- * Tells servers apart: several of a region may have one instance name. A space sorts before every character of a region name, so
- * keys sort by region first.
+ * Returns a unique key for a server. It includes the URL because servers in a region may share an instance
+ * name. Keys sort by region first, since a space sorts before every character allowed in a region name.
  */
-export function keyOf({ region, instance, baseUrl }: RegionRegistration): string {
+export function serverKey({ region, instance, baseUrl }: RegionRegistration): string {
   return `${region} ${instance} ${baseUrl}`
 }
 
-/** The instance of a registration that names none. */
+/** The instance name used when a registration does not specify one. */
 export const DEFAULT_INSTANCE = 'default'
 
-/** One registered server of a region, as main sees it now. */
+/** A registered regional server, as the main server currently sees it. */
 export interface RegionInstance extends RegionRegistration {
   readonly liveness: 'available' | 'unavailable'
-  /** Wall clock, for people to read. Liveness is judged on the monotonic clock. */
+  /**
+   * When the server was last seen, on the wall clock. It is for display only and does not affect
+   * availability.
+   */
   readonly lastSeenAtMs: number
-  /** When main heard `activeSessions`, on the monotonic clock: later starts are not in it. */
+  /** When main received `activeSessions`, on the monotonic clock. The count does not include later starts. */
   readonly countedAtMs: number
 }

@@ -3,9 +3,9 @@ import type { Logger } from '../../base/logger-port.ts'
 import { every, type Runtime, withDeadline, within } from '../../base/runtime-port.ts'
 import { parseAddress } from '../../mesh/transport/addresses.ts'
 import type { GoneRegions } from './unavailable-regions.ts'
-import { type KnownServers, MISSED_UNTIL_UNAVAILABLE } from './known-servers.ts'
+import { type KnownServers, UNAVAILABLE_AFTER_MISSED_HEARTBEATS } from './known-servers.ts'
 import type { Mesh, MeshMember, MeshView, OpenMesh } from './mesh-port.ts'
-import { keyOf } from './region.ts'
+import { serverKey } from './region.ts'
 import {
   type RegistryContent,
   rowOfDrain,
@@ -14,85 +14,102 @@ import {
   type SignedServer,
 } from './server-registry.ts'
 
-/** How often a server renews its lease and reads the registry. A server that is alone in the mesh detects a crash within four intervals. */
+/**
+ * How often a server renews its lease and reads the registry. A server that is alone in the mesh detects
+ * another server's crash within four intervals.
+ */
 const REGISTRY_INTERVAL_MS = 2_000
-/** Other main servers see a heartbeat only when they read the registry, and those of the previous version read it this often. */
+/**
+ * The minimum heartbeat interval written to the registry. Other main servers see a heartbeat only when they
+ * read the registry, and the previous version of Gamemesh reads it this often.
+ */
 const MIN_SHARED_INTERVAL_MS = 5_000
-/** A server is in the book for so long after its last signature. */
-const SIGNED_FOR_MS = 20_000
-/** A server that stops leaves the book soon: this is the shortest time that all stores know. */
-const LAST_SIGNATURE_MS = 1_000
+/** How long a lease stays in the registry after its last renewal. */
+const LEASE_TTL_MS = 20_000
+/** The TTL of the last lease, written on shutdown. It is the shortest TTL that all stores support. */
+const FINAL_LEASE_TTL_MS = 1_000
 const REGISTRY_TIMEOUT_MS = 4_000
-/** How often the facts of this server are compared with what the others know, and new registrations go to the book. */
-const NEWS_INTERVAL_MS = 500
-/** A change of the number of sessions by less than this share is not told at once. */
-const SMALL_CHANGE = 0.01
-/** But by then: main servers add their own starts to a count, and would miss those that have ended. */
-const COUNT_COUNTS_MS = 30_000
-/** Anyone can register servers in an open cluster. The others wait for the next time. */
-const MAX_SIGNED_FOR_AT_ONCE = 20
-/** With so many registrations in the book, servers that have not proved themselves stay known to one main alone. */
+/** How often to advertise changes to this server's facts and write new registrations to the registry. */
+const ADVERTISE_INTERVAL_MS = 500
+/** The session count is advertised immediately only if it changes by more than this fraction. */
+const MIN_COUNT_CHANGE = 0.01
+/**
+ * A new count is advertised at least this often. Main servers add their forwarded starts to the last count,
+ * so they need a new one to account for sessions that have ended.
+ */
+const MAX_COUNT_AGE_MS = 30_000
+/** Limits the registry writes per round, because anyone can register in an open cluster. */
+const MAX_REGISTRATIONS_PER_ROUND = 20
+/** Once the registry holds this many registrations, new unauthenticated ones are not added to it. */
 const MAX_UNAUTHENTICATED_IN_REGISTRY = 200
-/** A server that finds no other within this time serves on without them. */
-const FOUND_WITHIN_MS = 2_000
-const MAX_DIALLED = 16
-/** Longer than an attempt to join takes. */
+/** How long a new server waits to discover the others before it serves requests without them. */
+const DISCOVERY_TIMEOUT_MS = 2_000
+const MAX_JOIN_ADDRESSES = 16
+/** The minimum time between join attempts. It is longer than one attempt can take. */
 const JOIN_INTERVAL_MS = 5_000
-/** Servers that have crashed are still in the book for a while, so only this many rounds in a row without an answer tell something. */
-const ROUNDS_UNTIL_WARNING = 6
+/**
+ * The number of consecutive failed joins before a warning. Occasional failures are normal, because a crashed
+ * server stays in the registry until its lease expires.
+ */
+const FAILED_JOINS_BEFORE_WARNING = 6
 
 export interface ServerFinderDeps {
   readonly registry: ServerRegistry
   readonly openMesh: OpenMesh
   readonly servers: KnownServers
   readonly gone: GoneRegions
-  /** What this server says about itself now. `origin` is its address unless another one is known. */
+  /** Returns this server's current facts. `origin` is the URL to use if no other is known. */
   readonly describe: (origin: string) => ServerFacts
-  /** Another server has told this. */
-  readonly heardNews: (text: string) => void
+  /** Called with each message that another server broadcasts. */
+  readonly heardNews: (message: string) => void
   readonly runtime: Runtime
   readonly log: Logger
 }
 
 /**
- * Servers of one store find each other: each signs the book, reads it, and joins the mesh of those that are in it. The mesh
- * then tells who is there. Without store or mesh the server goes on with what it knows and with heartbeats.
+ * Discovers the other servers that share the store. Each server renews its lease in the registry, reads the
+ * other leases and joins those servers in the mesh, which then tracks membership.
+ *
+ * If the store or the mesh fails, the server continues with its last known state and with heartbeats.
  */
 export class ServerFinder {
-  readonly #parts: ServerFinderDeps
+  readonly #deps: ServerFinderDeps
   readonly #stop = new AbortController()
   #loops: readonly Promise<void>[] = []
   #mesh: Mesh | undefined
-  /** What the others know about this server. */
-  #told: ServerFacts | undefined
-  /** Registrations at main servers that are in the book, and when they were made. */
+  /** The facts that this server last advertised. */
+  #advertised: ServerFacts | undefined
+  /** The registrations that are in the registry, with the time of each one's last heartbeat. */
   #registered = new Map<string, number>()
-  #looksUntilMs = 0
-  /** Readings of the book so far, and the last one of which the result is known. */
-  #readings = 0
-  #latestReading = 0
-  /** Who was in the book when it was last read. */
-  #signed: readonly SignedServer[] | undefined
+  #discoveryEndsAtMs = 0
+  /** Sequence numbers of the last registry read that started and the last one whose result was applied. */
+  #lastStartedRead = 0
+  #lastAppliedRead = 0
+  /** The leases from the last registry read. */
+  #leases: readonly SignedServer[] | undefined
   #hasFailed = false
-  #roundsAlone = 0
+  #failedJoins = 0
   #nextJoinAtMs = 0
-  readonly #newsReaders = new Set<string>()
+  readonly #peersWithSubscribers = new Set<string>()
   /** When this server last drained or released a region. */
   #drainedAt: number | undefined
-  /** The same of the others by name, each by its own clock. */
-  readonly #drainedAtOthers = new Map<string, number>()
+  /** The last `drainedAt` seen from each peer, on that peer's clock. */
+  readonly #peerDrainedAt = new Map<string, number>()
 
-  constructor(parts: ServerFinderDeps) {
-    this.#parts = parts
+  constructor(deps: ServerFinderDeps) {
+    this.#deps = deps
   }
 
-  /** For a short time after the start: until the servers in the mesh have said what they are, if the book has any others. */
+  /**
+   * True for a short time after startup, until this server has received the facts of the other servers or has
+   * found none in the registry.
+   */
   get isLooking(): boolean {
-    if (this.#parts.runtime.monotonicNowMs() >= this.#looksUntilMs) return false
-    if (!this.#signed) return true
+    if (this.#deps.runtime.monotonicNowMs() >= this.#discoveryEndsAtMs) return false
+    if (!this.#leases) return true
     const others = this.members().filter(({ isSelf }) => !isSelf)
     if (others.length > 0) return others.some(({ status, facts }) => status === 'alive' && !facts)
-    return this.#signed.some(
+    return this.#leases.some(
       ({ name, meshAddress }) => meshAddress !== undefined && name !== this.#mesh?.name,
     )
   }
@@ -106,69 +123,72 @@ export class ServerFinder {
   }
 
   start(): void {
-    const { runtime } = this.#parts
-    this.#looksUntilMs = runtime.monotonicNowMs() + FOUND_WITHIN_MS
+    const { runtime } = this.#deps
+    this.#discoveryEndsAtMs = runtime.monotonicNowMs() + DISCOVERY_TIMEOUT_MS
     const repeat = (task: () => Promise<void>, intervalMs: number) =>
       every(runtime, this.#stop.signal, task, () => intervalMs)
     this.#loops = [
-      repeat(() => this.#useRegistry(), REGISTRY_INTERVAL_MS),
+      repeat(() => this.#syncRegistry(), REGISTRY_INTERVAL_MS),
       repeat(() => this.#saveRegionRows(), REGISTRY_INTERVAL_MS),
-      repeat(() => this.#tellChanges(), NEWS_INTERVAL_MS),
+      repeat(() => this.#advertiseChanges(), ADVERTISE_INTERVAL_MS),
     ]
   }
 
-  /** The others learn that this server leaves. */
+  /** Leaves the mesh and shortens the lease, so that the other servers notice the shutdown quickly. */
   async stop(): Promise<void> {
     this.#stop.abort()
     await Promise.all(this.#loops)
     const mesh = this.#mesh
     if (!mesh) return
-    const { registry } = this.#parts
-    const signed = this.#inTime(LAST_SIGNATURE_MS, registry.sign(this.#signature(mesh), LAST_SIGNATURE_MS))
-    await Promise.all([mesh.close(), signed.catch(() => {})])
+    const { registry } = this.#deps
+    const renewal = this.#withTimeout(
+      FINAL_LEASE_TTL_MS,
+      registry.sign(this.#buildLease(mesh), FINAL_LEASE_TTL_MS),
+    )
+    await Promise.all([mesh.close(), renewal.catch(() => {})])
   }
 
-  /** Tells the other servers: all of them, or none if none wants news. */
-  tellNews(text: string, isForAll: boolean): void {
-    if (isForAll || this.#newsReaders.size > 0) this.#mesh?.broadcast(text)
+  /** Broadcasts a message to all servers. Unless `force` is set, it is dropped if no server has subscribers. */
+  tellNews(message: string, force: boolean): void {
+    if (force || this.#peersWithSubscribers.size > 0) this.#mesh?.broadcast(message)
   }
 
-  /** A drained region takes no new sessions until it is released. All servers learn of it at once. */
+  /** Drains or releases a region and notifies all servers. A drained region gets no new sessions. */
   async drain(region: string, isDrained: boolean): Promise<void> {
-    const { registry, runtime } = this.#parts
-    await this.#inTime(REGISTRY_TIMEOUT_MS, registry.put(rowOfDrain(region, isDrained)))
+    const { registry, runtime } = this.#deps
+    await this.#withTimeout(REGISTRY_TIMEOUT_MS, registry.put(rowOfDrain(region, isDrained)))
     this.#drainedAt = runtime.wallNowMs()
-    if (this.#mesh) this.#tell(this.#mesh)
+    if (this.#mesh) this.#advertise(this.#mesh)
     await this.readRegistry()
   }
 
-  /** Reads the book now, because its content has changed. */
+  /** Reads the registry immediately, without waiting for the next poll. */
   async readRegistry(): Promise<void> {
-    const { registry, gone } = this.#parts
+    const { registry, gone } = this.#deps
     const mesh = this.#mesh
     if (!mesh) return
-    const reading = ++this.#readings
-    const content = await this.#inTime(REGISTRY_TIMEOUT_MS, registry.read())
-    // A later one may have ended first.
-    if (reading < this.#latestReading) return
-    this.#latestReading = reading
-    this.#signed = content.servers
-    gone.noteReading(content, mesh.name)
-    this.#hearRegistrations(content, mesh)
+    const readNumber = ++this.#lastStartedRead
+    const content = await this.#withTimeout(REGISTRY_TIMEOUT_MS, registry.read())
+    // Discard the result if a later read has already finished.
+    if (readNumber < this.#lastAppliedRead) return
+    this.#lastAppliedRead = readNumber
+    this.#leases = content.servers
+    gone.recordSnapshot(content, mesh.name)
+    this.#importRegistrations(content, mesh)
     this.#join(content, mesh)
   }
 
-  async #useRegistry(): Promise<void> {
-    const { registry, log } = this.#parts
+  async #syncRegistry(): Promise<void> {
+    const { registry, log } = this.#deps
     try {
       this.#mesh ??= await this.#openMesh()
-      await this.#inTime(REGISTRY_TIMEOUT_MS, registry.sign(this.#signature(this.#mesh), SIGNED_FOR_MS))
+      await this.#withTimeout(REGISTRY_TIMEOUT_MS, registry.sign(this.#buildLease(this.#mesh), LEASE_TTL_MS))
       await this.readRegistry()
       this.#hasFailed = false
     } catch (error) {
       if (this.#stop.signal.aborted) return
       const fields = { error: errorMessage(error) }
-      const message = 'this server cannot look for the others; it goes on with heartbeats and tries again'
+      const message = 'server discovery failed; relying on heartbeats until a retry succeeds'
       log[this.#hasFailed ? 'debug' : 'warn'](message, fields)
       this.#hasFailed = true
     }
@@ -176,86 +196,89 @@ export class ServerFinder {
 
   /** Runs in its own loop, so that a slow conditional write cannot delay the renewal of the lease. */
   async #saveRegionRows(): Promise<void> {
-    const { registry, gone, log } = this.#parts
+    const { registry, gone, log } = this.#deps
     try {
-      await this.#inTime(REGISTRY_TIMEOUT_MS, Promise.all(gone.unsavedRows().map((row) => registry.put(row))))
+      await this.#withTimeout(
+        REGISTRY_TIMEOUT_MS,
+        Promise.all(gone.unsavedRows().map((row) => registry.put(row))),
+      )
     } catch (error) {
-      log.debug('the failover state was not saved; retrying', { error: errorMessage(error) })
+      log.debug('failed to save the failover state; retrying', { error: errorMessage(error) })
     }
   }
 
   async #openMesh(): Promise<Mesh> {
-    const { openMesh, servers, gone, log } = this.#parts
+    const { openMesh, servers, gone, log } = this.#deps
     const mesh = await openMesh({
       changed: (member) => this.#memberChanged(member),
-      answered: () => gone.noteAnswer(),
-      told: (text) => this.#parts.heardNews(text),
+      answered: () => gone.recordMeshResponse(),
+      told: (message) => this.#deps.heardNews(message),
       ended: (reason) => {
-        servers.meshEnded()
-        log.error('this server is no longer in the mesh: restart it to join again', { reason })
+        servers.markMeshStopped()
+        log.error('this server is no longer in the mesh; restart it to rejoin', { reason })
       },
     })
-    log.info('in the mesh', { name: mesh.name, address: mesh.address })
-    this.#tell(mesh)
+    log.info('mesh node started', { name: mesh.name, address: mesh.address })
+    this.#advertise(mesh)
     return mesh
   }
 
   #memberChanged({ name, address, status, isSelf, facts }: MeshMember): void {
     if (isSelf) return
-    if (facts?.hasFeeds && (status === 'alive' || status === 'suspect')) this.#newsReaders.add(name)
-    else this.#newsReaders.delete(name)
-    const { servers, log } = this.#parts
+    if (facts?.hasFeeds && (status === 'alive' || status === 'suspect')) this.#peersWithSubscribers.add(name)
+    else this.#peersWithSubscribers.delete(name)
+    const { servers, log } = this.#deps
     const fields = { server: name, region: facts?.region }
-    if (status === 'dead' || status === 'left') this.#drainedAtOthers.delete(name)
+    if (status === 'dead' || status === 'left') this.#peerDrainedAt.delete(name)
     if (status === 'dead') {
-      log.warn('the mesh has lost a server', fields)
-      return servers.lost(name)
+      log.warn('a server in the mesh stopped responding', fields)
+      return servers.markLost(name)
     }
     if (status === 'left') {
-      log.info('a server has left the mesh', fields)
-      return servers.left(name)
+      log.info('a server left the mesh', fields)
+      return servers.markLeft(name)
     }
     if (!facts) return
-    servers.heard(name, this.#reachable(facts, parseAddress(address).host))
+    servers.updateMember(name, this.#withReachableUrl(facts, parseAddress(address).host))
     const { drainedAt } = facts
-    if (drainedAt === undefined || drainedAt === this.#drainedAtOthers.get(name)) return
-    this.#drainedAtOthers.set(name, drainedAt)
+    if (drainedAt === undefined || drainedAt === this.#peerDrainedAt.get(name)) return
+    this.#peerDrainedAt.set(name, drainedAt)
     this.readRegistry().catch(() => {
-      // The next regular reading comes soon.
+      // The next poll reads the registry again.
     })
   }
 
-  #describe(mesh: Mesh): ServerFacts {
-    const facts = this.#parts.describe(mesh.origin)
+  #currentFacts(mesh: Mesh): ServerFacts {
+    const facts = this.#deps.describe(mesh.origin)
     return this.#drainedAt === undefined ? facts : { ...facts, drainedAt: this.#drainedAt }
   }
 
-  #signature(mesh: Mesh): SignedServer {
+  #buildLease(mesh: Mesh): SignedServer {
     const { name, address: meshAddress } = mesh
-    return { name, facts: this.#describe(mesh), meshAddress, renewedAt: this.#parts.runtime.wallNowMs() }
+    return { name, facts: this.#currentFacts(mesh), meshAddress, renewedAt: this.#deps.runtime.wallNowMs() }
   }
 
-  async #tellChanges(): Promise<void> {
+  async #advertiseChanges(): Promise<void> {
     const mesh = this.#mesh
     if (!mesh) return
-    this.#tell(mesh)
-    await this.#signForRegistered(mesh)
+    this.#advertise(mesh)
+    await this.#shareRegistrations(mesh)
   }
 
-  #tell(mesh: Mesh): void {
-    const facts = this.#describe(mesh)
-    if (this.#told && !isWorthTelling(this.#told, facts)) return
-    this.#told = facts
+  #advertise(mesh: Mesh): void {
+    const facts = this.#currentFacts(mesh)
+    if (this.#advertised && !hasSignificantChange(this.#advertised, facts)) return
+    this.#advertised = facts
     mesh.describe(facts)
-    this.#parts.servers.heard(mesh.name, facts)
+    this.#deps.servers.updateMember(mesh.name, facts)
   }
 
-  /** Servers that are no nodes register at one main. The others learn of them by the book. */
-  async #signForRegistered(mesh: Mesh): Promise<void> {
-    const { servers, registry, log } = this.#parts
+  /** Writes leases for registered servers that are not mesh members, so that other main servers see them. */
+  async #shareRegistrations(mesh: Mesh): Promise<void> {
+    const { servers, registry, log } = this.#deps
     const { host: at } = parseAddress(mesh.address)
-    for (const { facts: told, atMs } of servers.takeRegistered(MAX_SIGNED_FOR_AT_ONCE)) {
-      const facts = { ...told, intervalMs: Math.max(told.intervalMs, MIN_SHARED_INTERVAL_MS) }
+    for (const { facts: registration, atMs } of servers.takeRegistered(MAX_REGISTRATIONS_PER_ROUND)) {
+      const facts = { ...registration, intervalMs: Math.max(registration.intervalMs, MIN_SHARED_INTERVAL_MS) }
       const name = `${facts.region}/${facts.instance}`
       if (
         !facts.isProven &&
@@ -263,21 +286,23 @@ export class ServerFinder {
         this.#registered.size >= MAX_UNAUTHENTICATED_IN_REGISTRY
       )
         continue
-      const forMs = MISSED_UNTIL_UNAVAILABLE * facts.intervalMs
+      const ttlMs = UNAVAILABLE_AFTER_MISSED_HEARTBEATS * facts.intervalMs
       try {
-        await this.#inTime(
+        await this.#withTimeout(
           REGISTRY_TIMEOUT_MS,
-          registry.sign({ name, facts, registered: { at, atMs } }, forMs),
+          registry.sign({ name, facts, registered: { at, atMs } }, ttlMs),
         )
         this.#registered.set(name, atMs)
       } catch (error) {
-        // Its next heartbeat comes soon.
-        log.debug('a registration did not reach the other main servers', { error: errorMessage(error) })
+        // The write is retried after the server's next heartbeat.
+        log.debug('failed to share a registration with the other main servers', {
+          error: errorMessage(error),
+        })
       }
     }
   }
 
-  #hearRegistrations({ servers }: RegistryContent, mesh: Mesh): void {
+  #importRegistrations({ servers }: RegistryContent, mesh: Mesh): void {
     const before = this.#registered
     const now = new Map<string, number>()
     for (const { name, facts, registered } of servers) {
@@ -285,27 +310,27 @@ export class ServerFinder {
       now.set(name, registered.atMs)
       if (
         before.get(name) === registered.atMs ||
-        mesh.members().some((member) => isLiveNodeOf(member, facts))
+        mesh.members().some((member) => isLiveMemberFor(member, facts))
       )
         continue
-      this.#parts.servers.registeredElsewhere(this.#reachable(facts, registered.at), registered.atMs)
+      this.#deps.servers.addRemoteRegistration(this.#withReachableUrl(facts, registered.at), registered.atMs)
     }
     this.#registered = now
   }
 
-  /** Joins those that the mesh does not know. It finds lost members again by itself. */
+  /** Joins the servers that the mesh does not know yet. The mesh reconnects to lost members by itself. */
   #join({ servers }: RegistryContent, mesh: Mesh): void {
     const known = new Set(mesh.members().map(({ address }) => address))
     const addresses = servers
       .flatMap(({ meshAddress }) => meshAddress ?? [])
       .filter((address) => !known.has(address))
-      .slice(0, MAX_DIALLED)
-    const nowMs = this.#parts.runtime.monotonicNowMs()
+      .slice(0, MAX_JOIN_ADDRESSES)
+    const nowMs = this.#deps.runtime.monotonicNowMs()
     if (addresses.length === 0 || nowMs < this.#nextJoinAtMs) return
     this.#nextJoinAtMs = nowMs + JOIN_INTERVAL_MS
     mesh.join(addresses).then(
       () => {
-        this.#roundsAlone = 0
+        this.#failedJoins = 0
       },
       (error: unknown) => this.#joinFailed(mesh, errorMessage(error)),
     )
@@ -313,41 +338,47 @@ export class ServerFinder {
 
   #joinFailed(mesh: Mesh, reason: string): void {
     const isAlone = mesh.members().every(({ isSelf, status }) => isSelf || status !== 'alive')
-    this.#roundsAlone = isAlone ? this.#roundsAlone + 1 : 0
-    if (this.#roundsAlone !== ROUNDS_UNTIL_WARNING) return
-    this.#parts.log.warn('no other server can be reached in the mesh; this one goes on with heartbeats', {
+    this.#failedJoins = isAlone ? this.#failedJoins + 1 : 0
+    if (this.#failedJoins !== FAILED_JOINS_BEFORE_WARNING) return
+    this.#deps.log.warn('cannot reach any other server in the mesh; relying on heartbeats', {
       reason,
-      remedy: `let the other servers reach ${mesh.address}; behind a firewall set MESH_ADDRESS to a fixed address`,
+      remedy: `make sure that the other servers can reach ${mesh.address}; behind a firewall, set MESH_ADDRESS to a fixed address`,
     })
   }
 
-  /** On another machine "localhost" is that machine. */
-  #reachable(facts: ServerFacts, host: string): ServerFacts {
-    const own = this.#mesh && parseAddress(this.#mesh.address).host
-    if (own === undefined || own === host || isLoopback(own)) return facts
+  /** Replaces a loopback address in a remote server's URL with `host`, so that it works from here. */
+  #withReachableUrl(facts: ServerFacts, host: string): ServerFacts {
+    const localHost = this.#mesh && parseAddress(this.#mesh.address).host
+    if (localHost === undefined || localHost === host || isLoopback(localHost)) return facts
     const url = new URL(facts.baseUrl)
     if (!isLoopback(url.hostname)) return facts
     url.hostname = host.includes(':') ? `[${host}]` : host
     return { ...facts, baseUrl: url.href.replace(/\/+$/, '') }
   }
 
-  #inTime<T>(ms: number, work: Promise<T>): Promise<T> {
-    return withDeadline(this.#parts.runtime, ms, (deadline) => within(deadline, 'the book of servers', work))
+  #withTimeout<T>(ms: number, work: Promise<T>): Promise<T> {
+    return withDeadline(this.#deps.runtime, ms, (deadline) =>
+      within(deadline, 'the server registry request', work),
+    )
   }
 }
 
-function isWorthTelling(told: ServerFacts, now: ServerFacts): boolean {
-  const { activeSessions: before = 0, countedAt: toldAt = 0, ...restBefore } = told
-  const { activeSessions = 0, countedAt = 0, ...rest } = now
+function hasSignificantChange(advertised: ServerFacts, now: ServerFacts): boolean {
+  const { activeSessions: before = 0, countedAt: previousCountedAt = 0, ...previousFields } = advertised
+  const { activeSessions = 0, countedAt = 0, ...currentFields } = now
   return (
-    Math.abs(activeSessions - before) > before * SMALL_CHANGE ||
-    countedAt - toldAt >= COUNT_COUNTS_MS ||
-    JSON.stringify(rest) !== JSON.stringify(restBefore)
+    Math.abs(activeSessions - before) > before * MIN_COUNT_CHANGE ||
+    countedAt - previousCountedAt >= MAX_COUNT_AGE_MS ||
+    JSON.stringify(currentFields) !== JSON.stringify(previousFields)
   )
 }
 
-function isLiveNodeOf({ status, facts }: MeshMember, server: ServerFacts): boolean {
-  return (status === 'alive' || status === 'suspect') && facts !== undefined && keyOf(facts) === keyOf(server)
+function isLiveMemberFor({ status, facts }: MeshMember, server: ServerFacts): boolean {
+  return (
+    (status === 'alive' || status === 'suspect') &&
+    facts !== undefined &&
+    serverKey(facts) === serverKey(server)
+  )
 }
 
 function isLoopback(host: string): boolean {

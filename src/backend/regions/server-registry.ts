@@ -1,52 +1,70 @@
 import { isInteger, isObject, tryParseJson } from '../../base/exact-json.ts'
-import { isOnEarth, type Location } from './location.ts'
+import { isValidLocation, type Location } from './location.ts'
 import { isRegionName, MAX_CAPACITY, type RegionRegistration } from './region.ts'
 
-/** What a server says about itself, in the book and in the mesh. */
+/**
+ * The facts that a server publishes about itself in the registry and the mesh. The object is serialized as
+ * is, so its keys must not be renamed.
+ */
 export interface ServerFacts extends RegionRegistration {
   readonly role: 'main' | 'regional'
-  /** Clients follow sessions at this server, so it wants news. */
+  /**
+   * Whether clients of this server subscribe to session updates. If so, it needs change events from its
+   * peers.
+   */
   readonly hasFeeds?: boolean
-  /** When it last drained or released a region. A new time is news: the others read the book at once. */
+  /**
+   * When the server last drained or released a region. A change makes its peers read the registry
+   * immediately.
+   */
   readonly drainedAt?: number
 }
 
-/** A server in the book. */
+/** A server's entry in the registry. Every field except `name` is stored as JSON and must not be renamed. */
 export interface SignedServer {
-  /** That of its node in the mesh. */
+  /** The server's node name in the mesh. */
   readonly name: string
   readonly facts: ServerFacts
-  /** Where its node listens. Absent for a server that is no node. */
+  /** The address of the server's mesh node. Absent if the server is not a mesh member. */
   readonly meshAddress?: string
-  /** Changes with every renewal of the lease; never compared with a clock. Absent for registrations and earlier versions. */
+  /**
+   * The time of the last renewal. It is only checked for changes, never compared with a clock. Leases from
+   * earlier versions do not have it, nor do those that main writes for a registered server.
+   */
   readonly renewedAt?: number
-  /** Main signs for a server that is no node: on which host, and when the server has registered there. */
+  /**
+   * Present if main wrote this lease for a server that is not a mesh member. `at` is the main server's host,
+   * and `atMs` is the time of the last heartbeat.
+   */
   readonly registered?: { readonly at: string; readonly atMs: number }
 }
 
 export interface RegistryContent {
   readonly servers: readonly SignedServer[]
-  /** The regions that an operator has drained, by name. */
+  /** The names of the regions that an operator has drained. */
   readonly drainedRegions: readonly string[]
   /** The regions that have ever had an authenticated server. */
   readonly authenticatedRegions: readonly string[]
-  /** By region: how long servers have observed it without a lease. A duration, so that no clocks are compared. */
+  /** How long each region has been observed without a lease. Storing a duration avoids comparing clocks. */
   readonly outagesMs: ReadonlyMap<string, number>
 }
 
-/** The list of live servers in the store. Servers that share a store find each other by it. */
+/** The list of live servers, kept in the store. Servers that share a store use it to discover each other. */
 export interface ServerRegistry {
-  /** Says that the server is alive. Its row disappears after `forMs`, unless it is signed again. */
-  sign(server: SignedServer, forMs: number): Promise<void>
+  /** Creates or renews a server's lease, which expires after `ttlMs`. */
+  sign(server: SignedServer, ttlMs: number): Promise<void>
   read(): Promise<RegistryContent>
-  /** Writes a row that never expires. The last write wins, whatever the clocks of the writers say. */
+  /** Writes a row that never expires. The last write wins, regardless of the writers' clocks. */
   put(row: RegistryRow): Promise<void>
 }
 
-/** The book as a protected server reads it. Registrations from the time when the cluster was open can stay in it for hours. */
+/**
+ * Hides unauthenticated registrations from a protected server. They can stay in the registry for hours after
+ * an open cluster becomes protected.
+ */
 export function withoutUnauthenticated(registry: ServerRegistry): ServerRegistry {
   return {
-    sign: (server, forMs) => registry.sign(server, forMs),
+    sign: (server, ttlMs) => registry.sign(server, ttlMs),
     put: (row) => registry.put(row),
     async read() {
       const content = await registry.read()
@@ -58,20 +76,22 @@ export function withoutUnauthenticated(registry: ServerRegistry): ServerRegistry
   }
 }
 
-/** What an opened store has besides its sessions. */
 export interface HasServerRegistry {
   readonly serverRegistry: ServerRegistry
 }
 
-/** Prefixes of the rows that describe a region. Their entries are not objects, so every version skips them when it lists servers. */
+/**
+ * Name prefixes for rows that describe a region. Their entries are not JSON objects, so every version skips
+ * them when it lists servers.
+ */
 const DRAINED = 'drained '
 const AUTHENTICATED = 'authenticated '
 const OUTAGE = 'outage '
-/** The entry of a drained region. One that was released stays, with another text. */
+/** The values of a flag row. Releasing a region sets its drain row to `no` instead of deleting it. */
 const YES = 'yes'
 const NO = 'no'
 
-/** One row of the table in which stores keep the book. */
+/** A registry row as the stores save it. */
 export interface RegistryRow {
   readonly name: string
   readonly entry: string
@@ -93,7 +113,7 @@ export function rowOfOutage(region: string, outageMs: number): RegistryRow {
   return { name: OUTAGE + region, entry: String(outageMs) }
 }
 
-/** Rows that a later version wrote in another form are left out. */
+/** Skips rows in an unknown format, which a newer version may have written. */
 export function contentOf(rows: readonly RegistryRow[]): RegistryContent {
   const sorted = rows.toSorted((a, b) => (a.name < b.name ? -1 : 1))
   const byRegion = (prefix: string) =>
@@ -103,25 +123,28 @@ export function contentOf(rows: readonly RegistryRow[]): RegistryContent {
   const flagged = (prefix: string) =>
     byRegion(prefix).flatMap(({ region, entry }) => (entry === YES ? region : []))
   return {
-    servers: sorted.flatMap(serverIn),
+    servers: sorted.flatMap(parseLeaseRow),
     drainedRegions: flagged(DRAINED),
     authenticatedRegions: flagged(AUTHENTICATED),
     outagesMs: new Map(byRegion(OUTAGE).map(({ region, entry }) => [region, Number(entry) || 0])),
   }
 }
 
-function serverIn({ name, entry }: RegistryRow): SignedServer[] {
+function parseLeaseRow({ name, entry }: RegistryRow): SignedServer[] {
   const server = tryParseJson(entry)
   return isServerEntry(server) ? [{ ...server, name }] : []
 }
 
-/** The facts of another server, from their JSON. Undefined if a later version writes them in another form. */
-export function serverFactsIn(text: unknown): ServerFacts | undefined {
-  const facts = typeof text === 'string' ? tryParseJson(text) : undefined
+/**
+ * Parses another server's facts from JSON. Returns undefined for an unknown format, such as a newer
+ * version's.
+ */
+export function serverFactsIn(json: unknown): ServerFacts | undefined {
+  const facts = typeof json === 'string' ? tryParseJson(json) : undefined
   return isServerFacts(facts) ? facts : undefined
 }
 
-/** A check for every field, so that a new field cannot be added without one. Unknown fields are allowed. */
+/** Builds a type guard. The compiler requires a check for every field of `T`. Unknown fields are allowed. */
 function shape<T>(checks: Record<keyof T, (value: unknown) => boolean>) {
   const fields = Object.entries<(value: unknown) => boolean>(checks)
   return (value: unknown): value is T =>
@@ -135,9 +158,9 @@ const isBoolean = (value: unknown) => typeof value === 'boolean'
 const isUrl = (value: unknown) => isString(value) && URL.canParse(value)
 const isCount = (value: unknown) => isInteger(value) && value >= 0 && value <= MAX_CAPACITY
 const hasCoordinates = shape<Location>({ latitude: Number.isFinite, longitude: Number.isFinite })
-/** It is copied into responses as a whole, so it can have no other fields. */
+/** A location is copied into responses as is, so it must not have extra fields. */
 const isLocation = (value: unknown) =>
-  hasCoordinates(value) && isOnEarth(value) && Object.keys(value).length === 2
+  hasCoordinates(value) && isValidLocation(value) && Object.keys(value).length === 2
 
 const isServerFacts = shape<ServerFacts>({
   role: (role) => role === 'main' || role === 'regional',

@@ -18,14 +18,14 @@ import type {
 } from './ports.ts'
 import { regionLabel } from './region.ts'
 
-/** One start is forwarded to at most this many servers before main runs it itself. */
+/** The maximum number of regional servers to try before main runs the session itself. */
 const MAX_FORWARD_ATTEMPTS = 5
 
 const AT_CAPACITY = 'no region has a free slot: add servers, or raise REGION_CAPACITY; see GET /api/regions'
 
 export type StartAnswer =
   | { readonly kind: 'session'; readonly result: StartResult }
-  /** A regional server's answer, to be relayed unchanged. */
+  /** A regional server's response, which main relays unchanged. */
   | { readonly kind: 'relayed'; readonly answer: RegionAnswer }
 
 interface StartDispatcherDeps {
@@ -35,25 +35,27 @@ interface StartDispatcherDeps {
   readonly events: RegionEvents
   readonly runtime: Runtime
   readonly local: SessionService
-  /** Whether main runs the sessions that no region takes (MAIN_ACCEPTS_SESSIONS). */
+  /** Whether main runs the sessions that no region accepts (MAIN_ACCEPTS_SESSIONS). */
   readonly acceptsSessions: boolean
 }
 
 /**
- * Routes a start on main: asks the regional servers in placement order. Every attempt carries the same session id, so a
- * retry after a lost answer finds the session instead of making a second one. A region's valid answer is final, even a
- * refusal: another region would refuse too.
+ * Forwards a start request from the main server to the regional servers, in placement order.
+ *
+ * Every attempt uses the same session ID, so a retry after a lost response finds the session instead of
+ * creating a second one. Any valid response is final, including a rejection, because every other region would
+ * reject the request too.
  */
 export class StartDispatcher {
-  readonly #parts: StartDispatcherDeps
+  readonly #deps: StartDispatcherDeps
 
-  constructor(parts: StartDispatcherDeps) {
-    this.#parts = parts
+  constructor(deps: StartDispatcherDeps) {
+    this.#deps = deps
   }
 
   /**
-   * A forwarded start is never forwarded again, because a region registered with main's own address would cause a loop. It
-   * runs here if this server accepts sessions.
+   * A start that was already forwarded is never forwarded again, because a region registered with main's own
+   * address would cause a loop. It runs here if this server accepts sessions.
    */
   start(request: PlacedStartRequest, forwarded: boolean, context: RequestContext): Promise<StartAnswer> {
     if (!forwarded) return this.#place(request, context)
@@ -61,14 +63,14 @@ export class StartDispatcher {
   }
 
   async #runForwarded(request: PlacedStartRequest, context: RequestContext): Promise<StartAnswer> {
-    const { local, acceptsSessions } = this.#parts
+    const { local, acceptsSessions } = this.#deps
     if (acceptsSessions) return { kind: 'session', result: await local.start(request, context) }
-    throw new NoRegionError('a forwarded start arrived, and this server accepts no sessions')
+    throw new NoRegionError('this server does not accept sessions, so it cannot run a forwarded start')
   }
 
   async #place(request: PlacedStartRequest, context: RequestContext): Promise<StartAnswer> {
-    const { placer, breakers, local, acceptsSessions } = this.#parts
-    const lastRegion = await placer.lastRegionOf(request.userId, context)
+    const { placer, breakers, local, acceptsSessions } = this.#deps
+    const lastRegion = await placer.findLastRegion(request.userId, context)
     const { ranked, hasFullRegion } = placer.place(request, lastRegion)
     const fullRegions: string[] = []
     let attempts = 0
@@ -76,31 +78,31 @@ export class StartDispatcher {
     for (const target of ranked) {
       if (attempts === MAX_FORWARD_ATTEMPTS || context.deadline.expired) break
       const { region, isProven } = target.instance
-      if (fullRegions.includes(region) || !breakers.tryPass(target.instance)) continue
+      if (fullRegions.includes(region) || !breakers.tryAcquire(target.instance)) continue
       const attempt = { ...request, earlierAttempts: attempts }
-      const takeBack = placer.sent(target)
+      const undo = placer.recordStart(target)
       const result = await this.#forward(target, attempt, context)
-      if (result.kind === 'failed' || result.answer.status !== 201) takeBack()
+      if (result.kind === 'failed' || result.answer.status !== 201) undo()
       if (result.kind === 'answered') return { kind: 'relayed', answer: result.answer }
-      // Full regions do not use up the attempts, or a start could miss a region that has room.
+      // A full region does not count as an attempt. Otherwise the start might never reach a region with room.
       if (result.reason === 'region_full' && isProven) fullRegions.push(region)
       else attempts += 1
       mayHaveHappened ||= result.mayHaveHappened
     }
     try {
       context.deadline.throwIfExpired('placing the session')
-      // A user who already has a session needs no slot, so full regions must not keep the user from resuming it.
+      // Resuming a session needs no slot, so it must work even when all regions are full.
       if (acceptsSessions || hasFullRegion || fullRegions.length > 0) {
         const mayRepeat = request.mayRepeat || attempts > 0
         const start = { ...request, mayRepeat, existingOnly: !acceptsSessions }
         return { kind: 'session', result: await local.start(start, context) }
       }
       throw new NoRegionError(
-        `no region can take the session: ${ranked.length} available, ${attempts} asked; see GET /api/regions`,
+        `no region can accept the session (servers available: ${ranked.length}, tried: ${attempts}); see GET /api/regions`,
       )
     } catch (cause) {
       const error = cause instanceof RegionFullError ? new NoRegionError(AT_CAPACITY, { cause }) : cause
-      throw mayHaveHappened && claimsNoChange(error) ? outcomeUnknown(error) : error
+      throw mayHaveHappened && impliesNoWrite(error) ? outcomeUnknown(error) : error
     }
   }
 
@@ -109,17 +111,17 @@ export class StartDispatcher {
     request: StartAttempt,
     context: RequestContext,
   ): Promise<ForwardResult> {
-    const { gateway, breakers, events, runtime } = this.#parts
-    // An attempt gets at most half of the remaining time, which leaves time for another.
-    const half = runtime.deadline(context.deadline.remainingMs() / 2)
-    half.span = context.deadline.span
-    const forget = context.deadline.onEnd(() => half.cancel('the client went away'))
+    const { gateway, breakers, events, runtime } = this.#deps
+    // Each attempt gets at most half of the remaining time, which leaves time for another attempt.
+    const attemptDeadline = runtime.deadline(context.deadline.remainingMs() / 2)
+    attemptDeadline.span = context.deadline.span
+    const unsubscribe = context.deadline.onEnd(() => attemptDeadline.cancel('the client disconnected'))
     let result: ForwardResult
     try {
-      result = await gateway.forwardStart(target, request, { ...context, deadline: half })
+      result = await gateway.forwardStart(target, request, { ...context, deadline: attemptDeadline })
     } finally {
-      forget()
-      half.dispose()
+      unsubscribe()
+      attemptDeadline.dispose()
     }
     const { region, instance } = target
     if (result.kind === 'answered') {
@@ -135,7 +137,7 @@ export class StartDispatcher {
     }
     if (result.countsAsFailure) breakers.failed(target)
     events.startForwarded(regionLabel(target), result.reason)
-    const isExpected = result.reason === 'region_full' || hasCallerLeft(context)
+    const isExpected = result.reason === 'region_full' || isCanceledByClient(context)
     context.log[isExpected ? 'debug' : 'warn']('forwarding failed', {
       to_region: region,
       to_instance: instance,
@@ -146,13 +148,16 @@ export class StartDispatcher {
   }
 }
 
-/** A deadline cancelled before its time: the failed forward says nothing about the region. */
-function hasCallerLeft({ deadline }: RequestContext): boolean {
+/** A deadline that ends early was canceled by the client, so the failure is not the region's fault. */
+function isCanceledByClient({ deadline }: RequestContext): boolean {
   return deadline.expired && deadline.remainingMs() > 0
 }
 
-/** Errors that claim that nothing was written. Refusals by the rules are not among them: they judge the stored state. */
-function claimsNoChange(error: unknown): boolean {
+/**
+ * Returns whether the error tells the client that nothing was written. Rejections by the session rules do not
+ * qualify, because they are based on the stored state.
+ */
+function impliesNoWrite(error: unknown): boolean {
   return (
     error instanceof NoRegionError ||
     error instanceof StoreUnavailableError ||
@@ -161,7 +166,9 @@ function claimsNoChange(error: unknown): boolean {
   )
 }
 
-/** Main itself wrote nothing, but a region whose answer was lost may have. */
+/** Main wrote nothing, but a region whose response was lost may have created the session. */
 function outcomeUnknown(cause: unknown): OutcomeUnknownError {
-  return new OutcomeUnknownError('a region was asked and may have created the session', { cause })
+  return new OutcomeUnknownError('the start was forwarded to a region, which may have created the session', {
+    cause,
+  })
 }

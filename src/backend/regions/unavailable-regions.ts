@@ -1,7 +1,7 @@
 import { fnv1a } from '../../base/rng.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import type { KnownServers } from './known-servers.ts'
-import { keyOf } from './region.ts'
+import { serverKey } from './region.ts'
 import {
   type RegistryContent,
   type RegistryRow,
@@ -10,35 +10,41 @@ import {
   type SignedServer,
 } from './server-registry.ts'
 
-/** How long a registry read stays valid, which allows a few later reads to fail. */
-const READING_COUNTS_MS = 15_000
-/** Without an answer for so long this server may be cut off. The mesh needs longer to call a member dead. */
-const ANSWERS_WITHIN_MS = 2_000
+/** How long a registry snapshot stays valid. This is long enough to tolerate a few failed reads. */
+const SNAPSHOT_TTL_MS = 15_000
 /**
- * A lease is stale when this server has renewed its own this many times since the other one last changed. Counting renewals
- * instead of seconds keeps a slow store, or a pause of this process, from making healthy servers look dead.
+ * Without a mesh response for this long, this server may be partitioned from the others. This is shorter than
+ * the time that the mesh needs to declare a member dead.
  */
-const RENEWALS_UNTIL_STALE = 3
+const MESH_SILENCE_MS = 2_000
+/**
+ * Another server's lease is stale once it stays unchanged while this server renews its own lease this many
+ * times. Counting renewals instead of seconds means that a slow store or a pause in this process cannot make
+ * healthy servers look dead.
+ */
+const STALE_AFTER_RENEWALS = 3
 
-interface Reading {
+interface Snapshot {
   readonly content: RegistryContent
-  readonly own: SignedServer
+  readonly localLease: SignedServer
   readonly atMs: number
-  /** By server: how often this server has renewed its lease since that one did. */
+  /** For each server, the number of times that this server has renewed its lease since that server last did. */
   readonly missedRenewals: ReadonlyMap<string, number>
 }
 
 /**
- * Which regions have no server that takes sessions. A server that has just started, or is cut off, sees no others either: so only
- * a server whose own signature is in the book judges others.
+ * Determines which regions are draining or unavailable, and how long each outage has lasted.
+ *
+ * A server that has just started or has lost the store cannot see other servers either. To avoid false
+ * alarms, a server reports outages only while it can read its own lease in the registry.
  */
 export class GoneRegions {
   readonly #servers: KnownServers
   readonly #runtime: Runtime
-  #reading: Reading | undefined
-  #answeredAtMs = Number.NEGATIVE_INFINITY
+  #snapshot: Snapshot | undefined
+  #meshResponseAtMs = Number.NEGATIVE_INFINITY
   #watched: readonly string[] = []
-  /** When the outage of each watched region began, on this server's monotonic clock. */
+  /** When each watched region's outage started, on this server's monotonic clock. */
   #outageStartsMs = new Map<string, number>()
 
   constructor(servers: KnownServers, runtime: Runtime) {
@@ -46,62 +52,65 @@ export class GoneRegions {
     this.#runtime = runtime
   }
 
-  noteReading(content: RegistryContent, ownName: string): void {
+  recordSnapshot(content: RegistryContent, localName: string): void {
     this.#servers.drainedRegions = content.drainedRegions
-    const previous = this.#lastReading()
-    const own = content.servers.find(({ name }) => name === ownName)
-    this.#reading = own && {
+    const previous = this.#freshSnapshot()
+    const localLease = content.servers.find(({ name }) => name === localName)
+    this.#snapshot = localLease && {
       content,
-      own,
+      localLease,
       atMs: this.#runtime.monotonicNowMs(),
-      missedRenewals: countMissedRenewals(previous, content, own),
+      missedRenewals: countMissedRenewals(previous, content, localLease),
     }
-    // A gap in the reads may be an outage of the store, during which no region could renew a lease.
+    // A gap between reads may mean that the store was down, in which case no region could renew its lease.
     if (!previous) this.#outageStartsMs.clear()
     this.#updateOutages()
   }
 
-  /** A server in the mesh has answered this one. */
-  noteAnswer(): void {
-    this.#answeredAtMs = this.#runtime.monotonicNowMs()
+  /** Records that a mesh member responded to this server. */
+  recordMeshResponse(): void {
+    this.#meshResponseAtMs = this.#runtime.monotonicNowMs()
   }
 
-  /** Whether the region is drained or has no server that takes sessions. */
+  /** Returns whether the region is draining or unavailable. */
   isGone(region: string): boolean {
-    const reading = this.#lastReading()
-    if (!reading) return false
+    const snapshot = this.#freshSnapshot()
+    if (!snapshot) return false
     if (this.drained.includes(region)) return true
-    const { content } = reading
-    const leases = leasesOf(content, region)
-    // Without responses, the mesh can take tens of seconds to declare a member dead, and heartbeats take longer still.
-    if (!this.#isInTouch() && leases.length > 0 && leases.every((server) => this.#isStale(server)))
+    const { content } = snapshot
+    const leases = regionLeases(content, region)
+    // An isolated server can take tens of seconds to declare a member dead, so rely on stale leases instead.
+    if (!this.#isMeshResponsive() && leases.length > 0 && leases.every((server) => this.#isStale(server)))
       return true
     if (this.#servers.hasAvailable(region, isAuthenticated(content, region))) return false
-    return leases.every((server) => this.#isDown(server))
+    return leases.every((server) => this.#isServerUnavailable(server))
   }
 
-  /** Sets the regions whose outages are timed. */
+  /** Sets the regions whose outages are tracked. */
   watch(regions: readonly string[]): void {
     this.#watched = regions
     this.#updateOutages()
   }
 
-  /** How long a watched region has had no lease, up to the last read. Only time that some server has observed counts. */
+  /**
+   * Returns how long a watched region has had no lease, as of the last read. Only time that some server has
+   * observed counts.
+   */
   outageMs(region: string): number {
-    const reading = this.#lastReading()
+    const snapshot = this.#freshSnapshot()
     const startMs = this.#outageStartsMs.get(region)
-    return reading && startMs !== undefined ? reading.atMs - startMs : 0
+    return snapshot && startMs !== undefined ? snapshot.atMs - startMs : 0
   }
 
-  /** What this server has to store so that failover survives restarts. Empty while all regions are healthy. */
+  /** Returns the rows that this server must write so that failover survives restarts. Usually there are none. */
   unsavedRows(): RegistryRow[] {
-    const reading = this.#lastReading()
-    if (!reading) return []
-    const { content, own } = reading
+    const snapshot = this.#freshSnapshot()
+    if (!snapshot) return []
+    const { content, localLease } = snapshot
     const regions = new Set([...content.servers.map(({ facts }) => facts.region), ...this.#watched])
     const rows: RegistryRow[] = []
     for (const region of regions) {
-      if (region !== own.facts.region && !this.isMine(region)) continue
+      if (region !== localLease.facts.region && !this.isAssignedHere(region)) continue
       if (isAuthenticated(content, region) && !content.authenticatedRegions.includes(region))
         rows.push(rowOfAuthenticated(region))
       const storedMs = content.outagesMs.get(region) ?? 0
@@ -117,30 +126,33 @@ export class GoneRegions {
     return this.#servers.drainedRegions
   }
 
-  /** The servers that take sessions and reach the store. */
-  takingServers(): SignedServer[] {
-    const content = this.#lastReading()?.content
+  /** Returns the servers that accept sessions and can reach the store. */
+  availableServers(): SignedServer[] {
+    const content = this.#freshSnapshot()?.content
     if (!content) return []
     return this.#runningServers().filter(
       (server) => !this.drained.includes(server.facts.region) && countsForRegion(content, server),
     )
   }
 
-  /** Whether the sessions of the region are for this server to move. Servers that read the same book agree on one. */
-  isMine(region: string): boolean {
-    let [adopter, highest] = ['', -1]
+  /**
+   * Returns whether this server is responsible for evacuating the region. It uses rendezvous hashing, so all
+   * servers that read the same registry choose the same server.
+   */
+  isAssignedHere(region: string): boolean {
+    let [assignee, highest] = ['', -1]
     for (const { name, meshAddress } of this.#runningServers()) {
-      // Only the servers that are nodes of the mesh move sessions.
+      // Only mesh members move sessions.
       const rank = meshAddress === undefined ? -1 : fnv1a(`${region} ${name}`)
-      if (rank > highest) [adopter, highest] = [name, rank]
+      if (rank > highest) [assignee, highest] = [name, rank]
     }
-    return adopter === this.#reading?.own.name
+    return assignee === this.#snapshot?.localLease.name
   }
 
   #updateOutages(): void {
-    const reading = this.#lastReading()
-    if (!reading) return
-    const { content, atMs } = reading
+    const snapshot = this.#freshSnapshot()
+    if (!snapshot) return
+    const { content, atMs } = snapshot
     const startsMs = new Map<string, number>()
     for (const region of this.#watched) {
       if (hasRunningServer(content, region)) continue
@@ -151,61 +163,62 @@ export class GoneRegions {
   }
 
   #runningServers(): SignedServer[] {
-    const signed = this.#lastReading()?.content.servers ?? []
-    return signed.filter((server) => !server.facts.draining && !this.#isDown(server))
+    const leases = this.#freshSnapshot()?.content.servers ?? []
+    return leases.filter((server) => !server.facts.draining && !this.#isServerUnavailable(server))
   }
 
   /**
-   * The mesh detects a crash first, but a server that gets no responses may be the one that is cut off. The lease tells the two
-   * cases apart: a server on the other side of a partition keeps renewing it.
+   * The mesh detects a crash first, but if this server gets no mesh responses, it may be the one that is
+   * isolated. The lease distinguishes the two cases, because a server on the other side of a partition keeps
+   * renewing it.
    */
-  #isDown(server: SignedServer): boolean {
-    const isLossCredible = this.#isInTouch() || server.registered !== undefined
-    return (isLossCredible && this.#servers.hasLost(server)) || this.#isStale(server)
+  #isServerUnavailable(server: SignedServer): boolean {
+    const canTrustFailure = this.#isMeshResponsive() || server.registered !== undefined
+    return (canTrustFailure && this.#servers.isKnownUnavailable(server)) || this.#isStale(server)
   }
 
-  /** A server that registered before it joined the mesh has a second row, which is stale when its own lease is. */
+  /** A server that registered before it joined the mesh has two rows. Both are stale when its own lease is. */
   #isStale({ facts }: SignedServer): boolean {
-    return (this.#reading?.missedRenewals.get(keyOf(facts)) ?? 0) >= RENEWALS_UNTIL_STALE
+    return (this.#snapshot?.missedRenewals.get(serverKey(facts)) ?? 0) >= STALE_AFTER_RENEWALS
   }
 
-  #isInTouch(): boolean {
-    return this.#runtime.monotonicNowMs() - this.#answeredAtMs < ANSWERS_WITHIN_MS
+  #isMeshResponsive(): boolean {
+    return this.#runtime.monotonicNowMs() - this.#meshResponseAtMs < MESH_SILENCE_MS
   }
 
-  #lastReading(): Reading | undefined {
-    const reading = this.#reading
-    return reading && this.#runtime.monotonicNowMs() - reading.atMs < READING_COUNTS_MS ? reading : undefined
+  #freshSnapshot(): Snapshot | undefined {
+    const snapshot = this.#snapshot
+    return snapshot && this.#runtime.monotonicNowMs() - snapshot.atMs < SNAPSHOT_TTL_MS ? snapshot : undefined
   }
 }
 
 /** Leases without `renewedAt` never become stale; they only expire. */
 function countMissedRenewals(
-  previous: Reading | undefined,
+  previous: Snapshot | undefined,
   { servers }: RegistryContent,
-  own: SignedServer,
+  localLease: SignedServer,
 ): Map<string, number> {
   const missed = new Map<string, number>()
   if (!previous) return missed
   const before = new Map(previous.content.servers.map(({ name, renewedAt }) => [name, renewedAt]))
-  const ownRenewals = own.renewedAt === previous.own.renewedAt ? 0 : 1
+  const localRenewals = localLease.renewedAt === previous.localLease.renewedAt ? 0 : 1
   for (const { name, facts, renewedAt } of servers) {
-    const key = keyOf(facts)
+    const key = serverKey(facts)
     if (renewedAt !== undefined && renewedAt === before.get(name))
-      missed.set(key, (previous.missedRenewals.get(key) ?? 0) + ownRenewals)
+      missed.set(key, (previous.missedRenewals.get(key) ?? 0) + localRenewals)
   }
   // A registration can outlive the server's own lease. It stays stale until the next heartbeat.
   const heartbeats = new Map(previous.content.servers.map(({ name, registered }) => [name, registered?.atMs]))
   for (const { name, facts, registered } of servers) {
-    const key = keyOf(facts)
-    const wasStale = (previous.missedRenewals.get(key) ?? 0) >= RENEWALS_UNTIL_STALE
+    const key = serverKey(facts)
+    const wasStale = (previous.missedRenewals.get(key) ?? 0) >= STALE_AFTER_RENEWALS
     if (wasStale && registered && registered.atMs === heartbeats.get(name))
-      missed.set(key, RENEWALS_UNTIL_STALE)
+      missed.set(key, STALE_AFTER_RENEWALS)
   }
-  // Two leases share a key when a server comes back on another host. The one that is renewed counts.
+  // Two leases share a key when a server restarts on another host. The renewed lease takes precedence.
   for (const { name, facts, renewedAt, registered } of servers)
     if (!registered && (renewedAt === undefined || renewedAt !== before.get(name)))
-      missed.delete(keyOf(facts))
+      missed.delete(serverKey(facts))
   return missed
 }
 
@@ -217,19 +230,22 @@ function isAuthenticated({ servers, authenticatedRegions }: RegistryContent, reg
   )
 }
 
-/** Anyone can register a server in an open cluster, so such a server cannot keep an authenticated region alive. */
+/**
+ * Anyone can register in an open cluster, so an unauthenticated server cannot keep an authenticated region
+ * available.
+ */
 function countsForRegion(content: RegistryContent, { facts }: SignedServer): boolean {
   return facts.isProven || !isAuthenticated(content, facts.region)
 }
 
-/** The last heartbeat of a server that has shut down stays in the registry for three intervals, and does not count. */
+/** Ignores the last heartbeat of a server that has shut down, which stays in the registry for three intervals. */
 function hasRunningServer(content: RegistryContent, region: string): boolean {
-  return leasesOf(content, region).some(
+  return regionLeases(content, region).some(
     ({ facts, registered }) => !(registered && facts.isProven && facts.draining),
   )
 }
 
-function leasesOf(content: RegistryContent, region: string): SignedServer[] {
+function regionLeases(content: RegistryContent, region: string): SignedServer[] {
   return content.servers.filter(
     (server) => server.facts.region === region && countsForRegion(content, server),
   )

@@ -3,8 +3,8 @@ import {
   Breaker,
   Breakers,
   FAILURES_UNTIL_OPEN,
-  FIRST_REST_MS,
-  LONGEST_REST_MS,
+  INITIAL_COOLDOWN_MS,
+  MAX_COOLDOWN_MS,
 } from '../../../src/backend/regions/breakers.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { regionServer } from '../../support/region-server.ts'
@@ -19,10 +19,10 @@ describe('breaker', () => {
   it('[BRK-1] opens after five failures in a row, not before', () => {
     const breaker = new Breaker()
     for (let count = 1; count < FAILURES_UNTIL_OPEN; count++) breaker.failed(0)
-    expect(breaker.tryPass(0)).toBe(true)
+    expect(breaker.tryAcquire(0)).toBe(true)
     breaker.failed(0)
     expect(breaker.state).toBe('open')
-    expect(breaker.tryPass(FIRST_REST_MS - 1)).toBe(false)
+    expect(breaker.tryAcquire(INITIAL_COOLDOWN_MS - 1)).toBe(false)
   })
 
   it('[BRK-1] counts only failures in a row', () => {
@@ -36,25 +36,25 @@ describe('breaker', () => {
 
   it('[BRK-2] lets one request pass after a rest, and closes when it succeeds', () => {
     const breaker = openBreaker()
-    expect(breaker.tryPass(FIRST_REST_MS)).toBe(true)
-    expect(breaker.tryPass(FIRST_REST_MS)).toBe(false)
+    expect(breaker.tryAcquire(INITIAL_COOLDOWN_MS)).toBe(true)
+    expect(breaker.tryAcquire(INITIAL_COOLDOWN_MS)).toBe(false)
     breaker.succeeded()
     expect(breaker.state).toBe('closed')
-    expect(breaker.tryPass(FIRST_REST_MS)).toBe(true)
+    expect(breaker.tryAcquire(INITIAL_COOLDOWN_MS)).toBe(true)
   })
 
   it('[BRK-2] rests twice as long after each failed try, up to a bound', () => {
     const breaker = openBreaker()
     let nowMs = 0
-    let restMs = FIRST_REST_MS
+    let cooldownMs = INITIAL_COOLDOWN_MS
     for (let tries = 0; tries < 10; tries++) {
-      expect(breaker.tryPass(nowMs + restMs - 1)).toBe(false)
-      nowMs += restMs
-      expect(breaker.tryPass(nowMs)).toBe(true)
+      expect(breaker.tryAcquire(nowMs + cooldownMs - 1)).toBe(false)
+      nowMs += cooldownMs
+      expect(breaker.tryAcquire(nowMs)).toBe(true)
       breaker.failed(nowMs)
-      restMs = Math.min(2 * restMs, LONGEST_REST_MS)
+      cooldownMs = Math.min(2 * cooldownMs, MAX_COOLDOWN_MS)
     }
-    expect(restMs).toBe(LONGEST_REST_MS)
+    expect(cooldownMs).toBe(MAX_COOLDOWN_MS)
   })
 })
 
@@ -66,9 +66,9 @@ describe('the breakers of main', () => {
       startForwarded: () => {},
       breakerChanged: () => {},
     })
-    const [gone, alive] = [server('a'), server('b')]
-    for (let count = 0; count < FAILURES_UNTIL_OPEN; count++) breakers.failed(gone)
-    expect([...breakers.openByRegion([gone, alive])]).toEqual([['eu', 1]])
+    const [failing, alive] = [server('a'), server('b')]
+    for (let count = 0; count < FAILURES_UNTIL_OPEN; count++) breakers.failed(failing)
+    expect([...breakers.openByRegion([failing, alive])]).toEqual([['eu', 1]])
     expect([...breakers.openByRegion([alive])]).toEqual([['eu', 0]])
   })
 })

@@ -5,17 +5,17 @@ import { ClusterSecret, renewSecret, setProtected } from '../../../src/backend/r
 import { MemoryValues } from '../../support/memory-values.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 
-const drawn = (text: string) => Buffer.from(text.padEnd(32, '.')).toString('base64url')
+const generated = (text: string) => Buffer.from(text.padEnd(32, '.')).toString('base64url')
 
 async function twoServers() {
   const values = new MemoryValues()
   const { runtime, advance } = manualRuntime()
   const open = async (secret: string) => {
-    const opened = await ClusterSecret.open(values, drawn(secret), runtime, silentLogger)
-    return { secret: opened, proofs: new ClusterCredentials(opened) }
+    const opened = await ClusterSecret.open(values, generated(secret), runtime, silentLogger)
+    return { secret: opened, credentials: new ClusterCredentials(opened) }
   }
   const renew = (secret: string, skewMs = 0) =>
-    renewSecret(values, drawn(secret), runtime.wallNowMs() + skewMs)
+    renewSecret(values, generated(secret), runtime.wallNowMs() + skewMs)
   const startServer = async () => {
     const server = await open('unused')
     await server.secret.joinRenewal()
@@ -28,24 +28,27 @@ async function twoServers() {
 describe('the secret of a cluster', () => {
   it('[ACC-12] is that of the first server', async () => {
     const { main, eu } = await twoServers()
-    expect(eu.proofs.claimOf(main.proofs.prove('forward', 'eu'))).toEqual({ role: 'forward', name: 'eu' })
+    expect(eu.credentials.claimOf(main.credentials.prove('forward', 'eu'))).toEqual({
+      role: 'forward',
+      name: 'eu',
+    })
   })
 
   it('[ACC-12] can be renewed while servers notice it at different times', async () => {
     const { renew, advance, main, eu } = await twoServers()
-    const old = main.proofs.prove('operator', 'alice')
+    const old = main.credentials.prove('operator', 'alice')
     main.secret.start()
     await advance(1_000)
     eu.secret.start()
     await renew('three')
     for (let second = 0; second < 59; second++) {
       await advance(1_000)
-      expect(eu.proofs.claimOf(main.proofs.prove('forward', 'eu'))).toBeDefined()
-      expect(main.proofs.claimOf(eu.proofs.prove('register', 'eu'))).toBeDefined()
+      expect(eu.credentials.claimOf(main.credentials.prove('forward', 'eu'))).toBeDefined()
+      expect(main.credentials.claimOf(eu.credentials.prove('register', 'eu'))).toBeDefined()
     }
     await advance(5_000)
-    expect(main.proofs.claimOf(old)).toBeUndefined()
-    expect(eu.proofs.claimOf(main.proofs.prove('forward', 'eu'))).toBeDefined()
+    expect(main.credentials.claimOf(old)).toBeUndefined()
+    expect(eu.credentials.claimOf(main.credentials.prove('forward', 'eu'))).toBeDefined()
   })
 
   it('[ACC-13] tells running servers that the cluster is protected', async () => {
@@ -71,8 +74,8 @@ describe('a server that starts after a renewal', () => {
       await advance(delayMs)
       const eu = await startServer()
       for (let second = 0; second < 70; second++) {
-        expect(eu.proofs.claimOf(main.proofs.prove('forward', 'eu'))).toBeDefined()
-        expect(main.proofs.claimOf(eu.proofs.prove('register', 'eu'))).toBeDefined()
+        expect(eu.credentials.claimOf(main.credentials.prove('forward', 'eu'))).toBeDefined()
+        expect(main.credentials.claimOf(eu.credentials.prove('register', 'eu'))).toBeDefined()
         await advance(1_000)
       }
     },
@@ -82,7 +85,7 @@ describe('a server that starts after a renewal', () => {
     '[ACC-24] rejects old tokens a minute after the renewal, whenever it starts (clock skew %i ms)',
     async (skewMs) => {
       const { advance, renew, startServer, main } = await twoServers()
-      const old = main.proofs.prove('operator', 'alice')
+      const old = main.credentials.prove('operator', 'alice')
       await renew('three', skewMs)
       const servers = []
       for (let count = 0; count < 12; count++) {
@@ -90,33 +93,33 @@ describe('a server that starts after a renewal', () => {
         await advance(5_000)
       }
       servers.push(await startServer())
-      for (const { proofs } of servers) expect(proofs.claimOf(old)).toBeUndefined()
+      for (const { credentials } of servers) expect(credentials.claimOf(old)).toBeUndefined()
     },
   )
 
   it('[ACC-24] rejects old tokens later, even if its clock shows the time of the renewal', async () => {
     const { advance, renew, startServer, main } = await twoServers()
-    const old = main.proofs.prove('operator', 'alice')
+    const old = main.credentials.prove('operator', 'alice')
     main.secret.start()
     await advance(1)
     await renew('three', 120_000)
     await advance(120_000)
-    expect((await startServer()).proofs.claimOf(old)).toBeUndefined()
+    expect((await startServer()).credentials.claimOf(old)).toBeUndefined()
   })
 
   it('[ACC-24] rejects tokens from before the last two renewals at once', async () => {
     const { renew, startServer, main } = await twoServers()
-    const old = main.proofs.prove('operator', 'alice')
+    const old = main.credentials.prove('operator', 'alice')
     await renew('three')
     await renew('four')
-    expect((await startServer()).proofs.claimOf(old)).toBeUndefined()
+    expect((await startServer()).credentials.claimOf(old)).toBeUndefined()
   })
 
   it('[ACC-24] ignores the record of an earlier renewal if an older version renewed the secret since', async () => {
     const { values, renew, startServer, main } = await twoServers()
-    const old = main.proofs.prove('operator', 'alice')
+    const old = main.credentials.prove('operator', 'alice')
     await renew('three')
-    await values.replace('secret', drawn('three'), drawn('four'))
-    expect((await startServer()).proofs.claimOf(old)).toBeUndefined()
+    await values.replace('secret', generated('three'), generated('four'))
+    expect((await startServer()).credentials.claimOf(old)).toBeUndefined()
   })
 })

@@ -14,15 +14,16 @@ const PER_SECOND = 10
 type Server = Awaited<ReturnType<typeof fleet>>['main']
 
 /** Four servers that move sessions, and asia, which starts later. */
-async function movingFleet(sessions: Readonly<Record<string, number>>, failoverAfterMs = FAILOVER_MS) {
+async function createFleet(sessions: Readonly<Record<string, number>>, failoverAfterMs = FAILOVER_MS) {
   const { world, main, other, eu, us } = await fleet()
   const data = new MemorySessionData()
   const moved: string[] = []
   /** Regions whose lists cannot be read. */
   const unreadable = new Set<string>()
-  const storeOf = ({ runtime }: Server) => new MemorySessionStore(data, DEFAULT_RULES, runtime, noStoreEvents)
+  const createStore = ({ runtime }: Server) =>
+    new MemorySessionStore(data, DEFAULT_RULES, runtime, noStoreEvents)
   const moving = (server: Server) => {
-    const store = storeOf(server)
+    const store = createStore(server)
     const evacuation = new Evacuation({
       store: {
         async activeRegions(deadline) {
@@ -51,7 +52,7 @@ async function movingFleet(sessions: Readonly<Record<string, number>>, failoverA
   }
   for (const server of [main, other, eu, us]) moving(server)
   const { runtime } = main
-  const store = storeOf(main)
+  const store = createStore(main)
   const begin = async (region: string) => {
     const start = {
       sessionId: runtime.newId(),
@@ -83,7 +84,7 @@ async function movingFleet(sessions: Readonly<Record<string, number>>, failoverA
     }
   }
   /** Registers a server without a token, with the longest interval. */
-  const registerStranger = (region: string) =>
+  const registerUnauthenticated = (region: string) =>
     running.get('main')?.servers.register({
       ...us.registration('http://stranger:1'),
       region,
@@ -93,7 +94,7 @@ async function movingFleet(sessions: Readonly<Record<string, number>>, failoverA
     })
   return {
     restartAll,
-    registerStranger,
+    registerUnauthenticated,
     world,
     main,
     other,
@@ -109,14 +110,14 @@ async function movingFleet(sessions: Readonly<Record<string, number>>, failoverA
 
 describe('a drained region', () => {
   it('[DRAIN-1] [DRAIN-4] ends empty: each of its sessions moves once, at the set rate, and the regions stay even', async () => {
-    const { world, main, counts, moved, moving } = await movingFleet({ eu: 100, us: 10 })
+    const { world, main, counts, moved, moving } = await createFleet({ eu: 100, us: 10 })
     moving(world.start('asia'))
     await world.play(6_000)
     void main.finder.drain('eu', true)
     await world.play(5_000)
-    const halfWay = (await counts())['eu']
-    expect(halfWay).toBeGreaterThanOrEqual(100 - 5 * PER_SECOND)
-    expect(halfWay).toBeLessThanOrEqual(100 - 4 * PER_SECOND)
+    const halfway = (await counts())['eu']
+    expect(halfway).toBeGreaterThanOrEqual(100 - 5 * PER_SECOND)
+    expect(halfway).toBeLessThanOrEqual(100 - 4 * PER_SECOND)
     await world.play(7_000)
     expect(await counts()).toEqual({ eu: 0, us: 60, asia: 50, main: 0 })
     expect(new Set(moved).size).toBe(100)
@@ -124,7 +125,7 @@ describe('a drained region', () => {
   })
 
   it('[DRAIN-1] [DRAIN-5] gets no new sessions until it is released; those that it gets directly move on', async () => {
-    const { world, main, other, begin, counts } = await movingFleet({})
+    const { world, main, other, begin, counts } = await createFleet({})
     void main.finder.drain('eu', true)
     await world.play(1_000)
     expect(other.servers.list()).toMatchObject([
@@ -143,7 +144,7 @@ describe('a drained region', () => {
   })
 
   it('[DRAIN-5] is released at once at all servers, also after a drain by one whose clock is ahead', async () => {
-    const { world, main, other } = await movingFleet({})
+    const { world, main, other } = await createFleet({})
     const ahead = world.start('main3', 60_000)
     await world.play(1_000)
     void ahead.finder.drain('eu', true)
@@ -155,7 +156,7 @@ describe('a drained region', () => {
   })
 
   it('[DRAIN-1] is emptied into the region of a main server when no other is left', async () => {
-    const { world, main, counts } = await movingFleet({ eu: 5, us: 5 })
+    const { world, main, counts } = await createFleet({ eu: 5, us: 5 })
     void main.finder.drain('eu', true)
     void main.finder.drain('us', true)
     await world.play(10_000)
@@ -163,7 +164,7 @@ describe('a drained region', () => {
   })
 
   it('[DRAIN-4] is emptied while the sessions of another one cannot be read', async () => {
-    const { world, main, other, eu, us, unreadable, counts } = await movingFleet({ eu: 5, us: 5 })
+    const { world, main, other, eu, us, unreadable, counts } = await createFleet({ eu: 5, us: 5 })
     for (const { life } of [other, eu, us]) life.kill()
     await world.play(30_000)
     unreadable.add('eu')
@@ -174,7 +175,7 @@ describe('a drained region', () => {
   })
 
   it('[PLC-17] fills another region only up to its capacity, and main takes the rest', async () => {
-    const { world, main, counts, moving } = await movingFleet({ eu: 150, asia: 5 })
+    const { world, main, counts, moving } = await createFleet({ eu: 150, asia: 5 })
     moving(world.start('asia', 0, { capacity: 30 }))
     await world.play(6_000)
     void main.finder.drain('us', true)
@@ -184,13 +185,13 @@ describe('a drained region', () => {
   })
 
   it('[DRAIN-3] is emptied by another server when the one that did it dies', async () => {
-    const { world, main, other, eu, us, counts, moved } = await movingFleet({ eu: 60 })
+    const { world, main, other, eu, us, counts, moved } = await createFleet({ eu: 60 })
     void main.finder.drain('eu', true)
     await world.play(2_000)
     const all = [main, other, eu, us]
-    const [adopter, ...others] = all.filter(({ gone }) => gone.isMine('eu'))
+    const [assignee, ...others] = all.filter(({ gone }) => gone.isAssignedHere('eu'))
     expect(others).toEqual([])
-    adopter?.life.kill()
+    assignee?.life.kill()
     await world.play(12_000)
     expect(await counts()).toMatchObject({ eu: 0 })
     expect(moved).toHaveLength(60)
@@ -199,7 +200,7 @@ describe('a drained region', () => {
 
 describe('a region whose servers have died', () => {
   it('[DRAIN-2] keeps its sessions for the set time, then they move', async () => {
-    const { world, us, counts } = await movingFleet({ us: 30, unknown: 1 })
+    const { world, us, counts } = await createFleet({ us: 30, unknown: 1 })
     us.life.kill()
     await world.play(FAILOVER_MS)
     expect(await counts()).toMatchObject({ us: 30 })
@@ -208,14 +209,14 @@ describe('a region whose servers have died', () => {
   })
 
   it('[DRAIN-2] keeps them for ever if the time is 0', async () => {
-    const { world, us, counts } = await movingFleet({ us: 1 }, 0)
+    const { world, us, counts } = await createFleet({ us: 1 }, 0)
     us.life.kill()
     await world.play(10 * FAILOVER_MS)
     expect(await counts()).toMatchObject({ us: 1 })
   })
 
   it('[DRAIN-6] fails over although no running server has ever seen it', async () => {
-    const { world, counts } = await movingFleet({ asia: 5 })
+    const { world, counts } = await createFleet({ asia: 5 })
     await world.play(FAILOVER_MS)
     expect(await counts()).toMatchObject({ asia: 5 })
     await world.play(20_000)
@@ -223,7 +224,7 @@ describe('a region whose servers have died', () => {
   })
 
   it('[DRAIN-6] fails over when all other servers restart more often than the failover delay', async () => {
-    const { world, us, restartAll, counts } = await movingFleet({ us: 5 })
+    const { world, us, restartAll, counts } = await createFleet({ us: 5 })
     us.life.kill()
     for (let restart = 0; restart < 7; restart++) {
       await world.play(15_000)
@@ -234,7 +235,7 @@ describe('a region whose servers have died', () => {
   })
 
   it('[DRAIN-6] keeps its sessions when it is the last to start after the whole cluster was down', async () => {
-    const { world, us, restartAll, counts } = await movingFleet({ us: 5 })
+    const { world, us, restartAll, counts } = await createFleet({ us: 5 })
     us.life.kill()
     await restartAll(10 * FAILOVER_MS)
     await world.play(FAILOVER_MS - 5_000)
@@ -244,7 +245,7 @@ describe('a region whose servers have died', () => {
   })
 
   it('[DRAIN-6] gets the full delay again after it has recovered', async () => {
-    const { world, us, counts } = await movingFleet({ us: 5 })
+    const { world, us, counts } = await createFleet({ us: 5 })
     us.life.kill()
     await world.play(FAILOVER_MS)
     const recovered = world.start('us')
@@ -255,36 +256,36 @@ describe('a region whose servers have died', () => {
   })
 
   it('[DRAIN-7] fails over despite unauthenticated registrations under its name, also after a restart', async () => {
-    const { world, us, restartAll, registerStranger, counts } = await movingFleet({ us: 5 })
-    registerStranger('us')
+    const { world, us, restartAll, registerUnauthenticated, counts } = await createFleet({ us: 5 })
+    registerUnauthenticated('us')
     us.life.kill()
     await world.play(30_000)
     await restartAll(0)
     for (let step = 0; step < 7; step++) {
-      registerStranger('us')
+      registerUnauthenticated('us')
       await world.play(10_000)
     }
     expect(await counts()).toMatchObject({ us: 0, eu: 5 })
   })
 
   it('[DRAIN-7] fails over to main rather than to an unauthenticated server', async () => {
-    const { world, eu, us, registerStranger, counts } = await movingFleet({ us: 5 })
-    registerStranger('asia')
+    const { world, eu, us, registerUnauthenticated, counts } = await createFleet({ us: 5 })
+    registerUnauthenticated('asia')
     for (const { life } of [eu, us]) life.kill()
     await world.play(2 * FAILOVER_MS)
     expect(await counts()).toEqual({ eu: 0, us: 0, asia: 0, main: 5 })
   })
 
   it('[DRAIN-7] a region that has only ever had unauthenticated servers keeps its sessions while they are registered', async () => {
-    const { world, other, registerStranger, counts } = await movingFleet({ asia: 5 })
-    registerStranger('asia')
+    const { world, other, registerUnauthenticated, counts } = await createFleet({ asia: 5 })
+    registerUnauthenticated('asia')
     await world.play(3 * FAILOVER_MS)
     expect(other.gone.isGone('asia')).toBe(false)
     expect(await counts()).toMatchObject({ asia: 5 })
   })
 
   it('[DRAIN-2] a region that is cut off from the others and signs the book keeps its sessions', async () => {
-    const { world, counts } = await movingFleet({ us: 5, eu: 5, main: 5 })
+    const { world, counts } = await createFleet({ us: 5, eu: 5, main: 5 })
     world.cut('us', ['main', 'main2', 'eu'])
     await world.play(5 * FAILOVER_MS)
     expect(await counts()).toMatchObject({ us: 5, eu: 5, main: 5 })

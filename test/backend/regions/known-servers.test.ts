@@ -7,7 +7,7 @@ import { manualRuntime } from '../../support/manual-runtime.ts'
 
 const INTERVAL_MS = 30_000
 
-function registration(region: string, more: Partial<RegionRegistration> = {}): RegionRegistration {
+function registration(region: string, overrides: Partial<RegionRegistration> = {}): RegionRegistration {
   return {
     region,
     instance: 'default',
@@ -15,13 +15,13 @@ function registration(region: string, more: Partial<RegionRegistration> = {}): R
     intervalMs: INTERVAL_MS,
     draining: false,
     isProven: true,
-    ...more,
+    ...overrides,
   }
 }
 
 /** What the node of a regional server says in the mesh. */
-function facts(region: string, more: Partial<RegionRegistration> = {}): ServerFacts {
-  return { ...registration(region, more), role: 'regional' }
+function facts(region: string, overrides: Partial<RegionRegistration> = {}): ServerFacts {
+  return { ...registration(region, overrides), role: 'regional' }
 }
 
 function newServers() {
@@ -87,7 +87,7 @@ describe('known servers', () => {
   it('[REG-4] holds a bounded number of instances, and still renews those it holds', () => {
     const { servers } = newServers()
     for (let count = 0; count < MAX_KNOWN_SERVERS; count++) servers.register(registration(`r${count}`))
-    expect(() => servers.register(registration('one-more'))).toThrow(/limit of 1000/)
+    expect(() => servers.register(registration('one-more'))).toThrow(/full \(1000 servers\)/)
     expect(servers.register(registration('r7')).region).toBe('r7')
   })
 
@@ -104,20 +104,20 @@ describe('known servers', () => {
 
   it('[ACC-11] keeps a running server that has proved itself from being replaced by one that has not', async () => {
     const { servers, advance } = newServers()
-    const stranger = registration('eu', { baseUrl: 'http://stranger', isProven: false })
+    const unauthenticated = registration('eu', { baseUrl: 'http://stranger', isProven: false })
     servers.register(registration('eu'))
-    expect(() => servers.register(stranger)).toThrow(RegistrationRejectedError)
+    expect(() => servers.register(unauthenticated)).toThrow(RegistrationRejectedError)
     await advance(3 * INTERVAL_MS)
-    servers.register(stranger)
+    servers.register(unauthenticated)
     servers.register(registration('eu', { draining: true }))
-    servers.register(stranger)
+    servers.register(unauthenticated)
     expect(servers.list()[0]?.baseUrl).toBe('http://stranger')
   })
 
   it('[ACC-11] gives the place of a server that has not proved itself to a new one when it is full', () => {
     const { servers } = newServers()
-    const stranger = (index: number) => registration(`r${index}`, { isProven: false })
-    for (let index = 0; index < MAX_KNOWN_SERVERS; index++) servers.register(stranger(index))
+    const unauthenticated = (index: number) => registration(`r${index}`, { isProven: false })
+    for (let index = 0; index < MAX_KNOWN_SERVERS; index++) servers.register(unauthenticated(index))
     servers.register(registration('eu'))
     const regions = servers.list().map(({ region }) => region)
     expect(regions).toHaveLength(MAX_KNOWN_SERVERS)
@@ -127,58 +127,58 @@ describe('known servers', () => {
 
   it('[REG-5] takes a member of the mesh as available until the mesh has lost it, whatever its heartbeats', async () => {
     const { servers, advance } = newServers()
-    servers.heard('eu:1', facts('eu'))
+    servers.updateMember('eu:1', facts('eu'))
     await advance(20 * INTERVAL_MS)
     expect(servers.list()[0]?.liveness).toBe('available')
-    servers.lost('eu:1')
+    servers.markLost('eu:1')
     expect(servers.list()[0]?.liveness).toBe('unavailable')
   })
 
   it('[REG-5] a heartbeat after the loss makes the server available again, and so does the mesh', () => {
     const { servers } = newServers()
-    servers.heard('eu:1', facts('eu'))
-    servers.lost('eu:1')
+    servers.updateMember('eu:1', facts('eu'))
+    servers.markLost('eu:1')
     servers.register(registration('eu'))
     expect(servers.list()).toMatchObject([{ region: 'eu', liveness: 'available' }])
-    servers.heard('eu:1', facts('eu'))
-    servers.lost('eu:1')
-    servers.heard('eu:1', facts('eu', { activeSessions: 3 }))
+    servers.updateMember('eu:1', facts('eu'))
+    servers.markLost('eu:1')
+    servers.updateMember('eu:1', facts('eu', { activeSessions: 3 }))
     expect(servers.list()).toMatchObject([{ liveness: 'available', activeSessions: 3 }])
   })
 
   it('[REG-5] a heartbeat from before the loss, heard later from another main, changes nothing', async () => {
     const { servers, advance } = newServers()
-    servers.heard('node', facts('eu'))
+    servers.updateMember('node', facts('eu'))
     const [before] = servers.list()
     await advance(1_000)
-    servers.lost('node')
-    servers.registeredElsewhere(facts('eu'), before?.lastSeenAtMs ?? 0)
+    servers.markLost('node')
+    servers.addRemoteRegistration(facts('eu'), before?.lastSeenAtMs ?? 0)
     expect(servers.hasAvailable('eu', false)).toBe(false)
     await advance(1_000)
     const [lost] = servers.list()
-    servers.registeredElsewhere(facts('eu'), (lost?.lastSeenAtMs ?? 0) + 1)
+    servers.addRemoteRegistration(facts('eu'), (lost?.lastSeenAtMs ?? 0) + 1)
     expect(servers.hasAvailable('eu', false)).toBe(true)
   })
 
   it('[REG-5] a server that leaves the mesh is draining', () => {
     const { servers } = newServers()
-    servers.heard('eu:1', facts('eu'))
-    servers.left('eu:1')
+    servers.updateMember('eu:1', facts('eu'))
+    servers.markLeft('eu:1')
     expect(servers.list()).toMatchObject([{ liveness: 'available', draining: true }])
   })
 
   it('[REG-5] goes by heartbeats alone once this server is no longer in the mesh', async () => {
     const { servers, advance } = newServers()
-    servers.heard('eu:1', facts('eu'))
-    servers.meshEnded()
+    servers.updateMember('eu:1', facts('eu'))
+    servers.markMeshStopped()
     await advance(3 * INTERVAL_MS)
     expect(servers.list()[0]?.liveness).toBe('unavailable')
   })
 
   it('[REG-6] keeps members of the mesh apart although they have one instance name', () => {
     const { servers } = newServers()
-    servers.heard('a:1', facts('eu', { baseUrl: 'http://a:1' }))
-    servers.heard('b:1', facts('eu', { baseUrl: 'http://b:1' }))
+    servers.updateMember('a:1', facts('eu', { baseUrl: 'http://a:1' }))
+    servers.updateMember('b:1', facts('eu', { baseUrl: 'http://b:1' }))
     servers.register(registration('eu', { baseUrl: 'http://a:1', activeSessions: 5 }))
     expect(servers.list()).toMatchObject([
       { baseUrl: 'http://a:1', activeSessions: 5 },
@@ -188,39 +188,39 @@ describe('known servers', () => {
 
   it('[REG-6] a server that comes back at another address replaces its earlier life', () => {
     const { servers } = newServers()
-    servers.heard('a:1', facts('eu', { baseUrl: 'http://a:1' }))
-    servers.lost('a:1')
-    servers.heard('b:1', facts('eu', { baseUrl: 'http://b:1' }))
+    servers.updateMember('a:1', facts('eu', { baseUrl: 'http://a:1' }))
+    servers.markLost('a:1')
+    servers.updateMember('b:1', facts('eu', { baseUrl: 'http://b:1' }))
     expect(servers.list().map(({ baseUrl }) => baseUrl)).toEqual(['http://b:1'])
-    servers.heard('b:1', facts('eu', { baseUrl: 'http://b.example' }))
+    servers.updateMember('b:1', facts('eu', { baseUrl: 'http://b.example' }))
     expect(servers.list().map(({ baseUrl }) => baseUrl)).toEqual(['http://b.example'])
   })
 
   it('[ACC-11] a word that proves nothing never changes a member of the mesh', () => {
     const { servers } = newServers()
-    servers.heard('eu:1', facts('eu'))
-    const stranger = registration('eu', { isProven: false, capacity: 0 })
-    expect(() => servers.register(stranger)).toThrow(RegistrationRejectedError)
-    servers.registeredElsewhere({ ...stranger, role: 'regional' }, 0)
+    servers.updateMember('eu:1', facts('eu'))
+    const unauthenticated = registration('eu', { isProven: false, capacity: 0 })
+    expect(() => servers.register(unauthenticated)).toThrow(RegistrationRejectedError)
+    servers.addRemoteRegistration({ ...unauthenticated, role: 'regional' }, 0)
     expect(servers.list()[0]).not.toHaveProperty('capacity')
   })
 
   it('[REG-7] a count that comes late replaces no newer one, unless the clock of the server was set back', () => {
     const { servers } = newServers()
-    const tell = (activeSessions: number, countedAt: number) => {
-      servers.heard('a', facts('eu', { activeSessions, countedAt }))
+    const report = (activeSessions: number, countedAt: number) => {
+      servers.updateMember('a', facts('eu', { activeSessions, countedAt }))
       return servers.list()[0]?.activeSessions
     }
-    expect(tell(40, 1_000_000)).toBe(40)
+    expect(report(40, 1_000_000)).toBe(40)
     servers.register(registration('eu', { activeSessions: 38, countedAt: 999_000 }))
     expect(servers.list()[0]?.activeSessions).toBe(40)
-    expect(tell(41, 1_001_000)).toBe(41)
-    expect(tell(10, 500_000)).toBe(10)
+    expect(report(41, 1_001_000)).toBe(41)
+    expect(report(10, 500_000)).toBe(10)
   })
 
   it('does not list main servers as regions', () => {
     const { servers } = newServers()
-    servers.heard('main:1', { ...facts('main'), role: 'main' })
+    servers.updateMember('main:1', { ...facts('main'), role: 'main' })
     expect(servers.list()).toEqual([])
   })
 })

@@ -12,7 +12,7 @@ import { regionServer as server } from '../../support/region-server.ts'
 
 const euAndUs = [server('eu'), server('us')]
 
-function placed(
+function rank(
   policy: PlacementPolicyName,
   servers: readonly RegionInstance[],
   request: Partial<PlacementRequest> = {},
@@ -21,12 +21,12 @@ function placed(
   return place(servers, PLACEMENT_POLICIES[policy], { turn: 0, ...request }, starts)
 }
 
-function regions(...given: Parameters<typeof placed>): string[] {
-  return placed(...given).ranked.map(({ instance }) => instance.region)
+function regions(...args: Parameters<typeof rank>): string[] {
+  return rank(...args).ranked.map(({ instance }) => instance.region)
 }
 
-function reasons(...given: Parameters<typeof placed>): string[] {
-  return placed(...given).ranked.map(({ instance, why }) => `${instance.region}: ${why()}`)
+function reasons(...args: Parameters<typeof rank>): string[] {
+  return rank(...args).ranked.map(({ instance, why }) => `${instance.region}: ${why()}`)
 }
 
 /** Where a number of starts go, one after the other. */
@@ -34,7 +34,7 @@ function burst(policy: PlacementPolicyName, servers: readonly RegionInstance[], 
   const recent = new RecentStarts()
   const counts: Record<string, number> = {}
   for (let turn = 0; turn < starts; turn++) {
-    const [first] = placed(policy, servers, { turn }, recent).ranked
+    const [first] = rank(policy, servers, { turn }, recent).ranked
     if (!first) throw new Error('no server takes the start')
     recent.add(first.instance, first.siblings)
     const name = `${first.instance.region} ${first.instance.instance}`
@@ -56,30 +56,30 @@ describe('every policy', () => {
   it.each(policies)(
     '[ACC-11] %s: takes servers that have not proved themselves last, unless their region is preferred',
     (policy) => {
-      const stranger = server('asia', { isProven: false, activeSessions: 0 })
+      const unauthenticated = server('asia', { isProven: false, activeSessions: 0 })
       const impostor = server('eu', { instance: 'a', baseUrl: 'http://impostor', isProven: false })
-      const all = [stranger, impostor, ...euAndUs]
+      const all = [unauthenticated, impostor, ...euAndUs]
       for (const turn of [0, 1, 2])
         expect(regions(policy, all, { turn }).slice(0, 2).toSorted()).toEqual(['eu', 'us'])
       expect(regions(policy, all, { preferredRegion: 'asia' })[0]).toBe('asia')
-      const [first] = placed(policy, all, { preferredRegion: 'eu' }).ranked
+      const [first] = rank(policy, all, { preferredRegion: 'eu' }).ranked
       expect(first?.instance.baseUrl).toBe('http://eu')
     },
   )
 
   it('[ACC-11] the figures of servers that have not proved themselves change no other score', () => {
-    const liar = server('eu', {
+    const misreporting = server('eu', {
       instance: 'a',
       isProven: false,
       activeSessions: 1_000_000,
       countedAtMs: 9,
     })
     const busy = [server('eu', { activeSessions: 8 }), server('us', { activeSessions: 2 })]
-    expect(reasons('load', [liar, ...busy]).slice(0, 2)).toEqual(reasons('load', busy))
+    expect(reasons('load', [misreporting, ...busy]).slice(0, 2)).toEqual(reasons('load', busy))
   })
 
   it('[PLC-4] excludes servers that miss heartbeats, drain or are full, and says why', () => {
-    const { ranked, excluded } = placed('first', [
+    const { ranked, excluded } = rank('first', [
       server('a', { liveness: 'unavailable' }),
       server('b', { draining: true }),
       server('c', { capacity: 10, activeSessions: 10 }),
@@ -95,8 +95,8 @@ describe('every policy', () => {
 
   it('[PLC-5] explains every score', () => {
     expect(reasons('first', euAndUs, { preferredRegion: 'us' })).toEqual([
-      'us: the preferred region',
-      'eu: by name',
+      'us: preferred region',
+      'eu: alphabetical order',
     ])
   })
 })
@@ -135,19 +135,22 @@ describe('policies that add up a cost in milliseconds', () => {
       ['asia', 24],
     ])
     expect(reasons('latency', servers, { latenciesMs, location: BERLIN })).toEqual([
-      'asia: 24 ms measured',
-      'eu: 95 ms measured',
-      'us: 110 ms for 6732 km',
+      'asia: latency: 24 ms (measured)',
+      'eu: latency: 95 ms (measured)',
+      'us: latency: 110 ms (estimated from 6732 km)',
     ])
     expect(reasons('latency', servers, { location: BERLIN })).toEqual([
-      'eu: 26 ms for 422 km',
-      'asia: 68 ms as the mean of the others: its distance is unknown',
-      'us: 110 ms for 6732 km',
+      'eu: latency: 26 ms (estimated from 422 km)',
+      'asia: latency: 68 ms (average of the other regions)',
+      'us: latency: 110 ms (estimated from 6732 km)',
     ])
   })
 
   it('[PLC-7] latency without any distance leaves the order to the names', () => {
-    expect(reasons('latency', euAndUs, { location: BERLIN })).toEqual(['eu: by name', 'us: by name'])
+    expect(reasons('latency', euAndUs, { location: BERLIN })).toEqual([
+      'eu: alphabetical order',
+      'us: alphabetical order',
+    ])
   })
 
   it('[PLC-8] geo looks at the map alone', () => {
@@ -162,13 +165,13 @@ describe('policies that add up a cost in milliseconds', () => {
       server('eu', { capacity: 1000, activeSessions: 380 }),
     ]
     expect(reasons('load', servers)).toEqual([
-      'eu: 12 ms for being 38 % full',
-      'asia: 20 ms for being 50 % full',
+      'eu: load penalty: +12 ms (38% full)',
+      'asia: load penalty: +20 ms (50% full)',
     ])
     const unlimited = [server('eu', { activeSessions: 40 }), server('us', { activeSessions: 10 })]
     expect(reasons('load', unlimited)).toEqual([
-      'us: 3 ms for 10 active against 40 in the fullest region',
-      'eu: 20 ms for 40 active against 40 in the fullest region',
+      'us: load penalty: +3 ms (10 active, 40 in the busiest region)',
+      'eu: load penalty: +20 ms (40 active, 40 in the busiest region)',
     ])
   })
 
@@ -195,9 +198,9 @@ describe('policies that add up a cost in milliseconds', () => {
 
   it("[PLC-10] history takes the region of the user's last session, then by name", () => {
     expect(reasons('history', [server('asia'), ...euAndUs], { lastRegion: 'us' })).toEqual([
-      'us: 15 ms less: last played here',
-      'asia: by name',
-      'eu: by name',
+      'us: affinity bonus: -15 ms (last played here)',
+      'asia: alphabetical order',
+      'eu: alphabetical order',
     ])
   })
 
@@ -212,10 +215,10 @@ describe('policies that add up a cost in milliseconds', () => {
     ])
     const request = { latenciesMs, lastRegion: 'eu' }
     expect(reasons('balanced', servers, request)).toEqual([
-      'eu: 24 ms measured, 12 ms for being 38 % full, 15 ms less: last played here',
-      'us: 22 ms measured, 0 ms for being 0 % full',
+      'eu: latency: 24 ms (measured), load penalty: +12 ms (38% full), affinity bonus: -15 ms (last played here)',
+      'us: latency: 22 ms (measured), load penalty: +0 ms (0% full)',
     ])
-    const [eu, us] = placed('balanced', servers, request).ranked
+    const [eu, us] = rank('balanced', servers, request).ranked
     expect(eu?.score).toBeCloseTo(24 + (20 * 0.38) / 0.62 - 15)
     expect(us?.score).toBe(22)
   })
@@ -241,7 +244,7 @@ describe('the servers of one region', () => {
   it('[PLC-6] do not make up for the turns that they missed', () => {
     const recent = new RecentStarts()
     const next = (...servers: RegionInstance[]) => {
-      const [first] = placed('first', servers, {}, recent).ranked
+      const [first] = rank('first', servers, {}, recent).ranked
       if (first) recent.add(first.instance, first.siblings)
       return first?.instance.instance
     }
@@ -256,20 +259,22 @@ describe('the servers of one region', () => {
       eu('a', { capacity: 10, activeSessions, countedAtMs: 2 }),
       eu('b', { capacity: 30, activeSessions: 100, countedAtMs: 1 }),
     ]
-    expect(placed('first', servers(39)).ranked).toHaveLength(2)
-    expect(placed('first', servers(40)).excluded.map(({ why }) => why)).toEqual([
+    expect(rank('first', servers(39)).ranked).toHaveLength(2)
+    expect(rank('first', servers(40)).excluded.map(({ why }) => why)).toEqual([
       'full: 40 of 40 sessions in the region',
       'full: 40 of 40 sessions in the region',
     ])
   })
 
   it('[PLC-13] are shown with parts that add up to the sessions of the region', () => {
-    const shown = (...servers: RegionInstance[]) => [...sessionsByServer(servers).values()]
+    const sessionCounts = (...servers: RegionInstance[]) => [...sessionsByServer(servers).values()]
     const count = { activeSessions: 40 }
-    expect(shown(eu('a', count), eu('b', count), eu('c', count))).toEqual([13, 14, 13])
-    expect(shown(eu('a', { capacity: 10, ...count }), eu('b', { capacity: 30 }))).toEqual([10, 30])
-    expect(shown(eu('a', { ...count, liveness: 'unavailable' }), eu('b'))).toEqual([0, 40])
-    expect(shown(eu('a', { ...count, draining: true }), eu('b', { draining: true }))).toEqual([20, 20])
-    expect(shown(eu('a'), server('us', count))).toEqual([undefined, 40])
+    expect(sessionCounts(eu('a', count), eu('b', count), eu('c', count))).toEqual([13, 14, 13])
+    expect(sessionCounts(eu('a', { capacity: 10, ...count }), eu('b', { capacity: 30 }))).toEqual([10, 30])
+    expect(sessionCounts(eu('a', { ...count, liveness: 'unavailable' }), eu('b'))).toEqual([0, 40])
+    expect(sessionCounts(eu('a', { ...count, draining: true }), eu('b', { draining: true }))).toEqual([
+      20, 20,
+    ])
+    expect(sessionCounts(eu('a'), server('us', count))).toEqual([undefined, 40])
   })
 })

@@ -11,12 +11,12 @@ const facts: ServerFacts = {
   isProven: true,
 }
 
-const serversIn = (entry: object) => contentOf([{ name: 'eu', entry: JSON.stringify(entry) }]).servers
+const parseServers = (entry: object) => contentOf([{ name: 'eu', entry: JSON.stringify(entry) }]).servers
 
 it('[BOOK-20] accepts facts with fields that a later version has added', () => {
   const later = { ...facts, added: [1] }
   expect(serverFactsIn(JSON.stringify(later))).toEqual(later)
-  expect(serversIn({ facts: later, added: 1 })).toHaveLength(1)
+  expect(parseServers({ facts: later, added: 1 })).toHaveLength(1)
 })
 
 it.each([
@@ -29,10 +29,10 @@ it.each([
   { playerUrl: 7 },
 ])('[BOOK-20] ignores a server whose facts have %j', (invalid) => {
   expect(serverFactsIn(JSON.stringify({ ...facts, ...invalid }))).toBeUndefined()
-  expect(serversIn({ facts: { ...facts, ...invalid } })).toEqual([])
+  expect(parseServers({ facts: { ...facts, ...invalid } })).toEqual([])
 })
 
 it.each([{ meshAddress: 7 }, { registered: { at: 7, atMs: 1 } }])(
   '[BOOK-20] ignores a registry row with %j',
-  (invalid) => expect(serversIn({ facts, ...invalid })).toEqual([]),
+  (invalid) => expect(parseServers({ facts, ...invalid })).toEqual([]),
 )

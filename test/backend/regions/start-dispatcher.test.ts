@@ -17,7 +17,7 @@ import { manualRuntime } from '../../support/manual-runtime.ts'
 import { noneGone, noSessionEvents, noStoreEvents } from '../../support/no-events.ts'
 import { requestContext } from '../../support/request-context.ts'
 
-type Answer = (request: PlacedStartRequest, context: RequestContext) => Promise<ForwardResult>
+type Responder = (request: PlacedStartRequest, context: RequestContext) => Promise<ForwardResult>
 
 const created: ForwardResult = {
   kind: 'answered',
@@ -43,12 +43,12 @@ interface Options {
   readonly policy?: PlacementPolicyName
 }
 
-function newRouter(
-  regions: Record<string, Answer>,
+function createDispatcher(
+  regions: Record<string, Responder>,
   { acceptsSessions = true, policy = 'first' }: Options = {},
 ) {
   const { runtime, advance } = manualRuntime()
-  const asked: { region: string; sessionId: string; earlierAttempts: number; remainingMs: number }[] = []
+  const requests: { region: string; sessionId: string; earlierAttempts: number; remainingMs: number }[] = []
   const events = {
     startForwarded: () => {},
     breakerChanged: () => {},
@@ -66,13 +66,19 @@ function newRouter(
     })
   }
   const breakers = new Breakers(runtime, events)
-  const games = new SessionService(store, runtime, 'main', { ...noSessionEvents, ...events }, noneGone)
-  const placer = new Placer({ regions: registry, policy, sessions: games, breakers, runtime })
-  const router = new StartDispatcher({
+  const sessionService = new SessionService(
+    store,
+    runtime,
+    'main',
+    { ...noSessionEvents, ...events },
+    noneGone,
+  )
+  const placer = new Placer({ regions: registry, policy, sessions: sessionService, breakers, runtime })
+  const dispatcher = new StartDispatcher({
     placer,
     gateway: {
       async forwardStart(target, request, context) {
-        asked.push({
+        requests.push({
           region: target.region,
           sessionId: request.sessionId,
           earlierAttempts: request.earlierAttempts,
@@ -84,22 +90,22 @@ function newRouter(
     breakers,
     events,
     runtime,
-    local: games,
+    local: sessionService,
     acceptsSessions,
   })
   const request = () =>
     ({ userId: 'ann', sessionId: runtime.newId(), idFrom: 'here', mayRepeat: false }) as const
-  const start = (context = requestContext(runtime)) => router.start(request(), false, context)
+  const start = (context = requestContext(runtime)) => dispatcher.start(request(), false, context)
   const explain = () => placer.explain(request(), requestContext(runtime))
-  const regionsAsked = () => asked.map(({ region }) => region)
-  return { start, explain, asked, runtime, advance, store, regionsAsked }
+  const requestedRegions = () => requests.map(({ region }) => region)
+  return { start, explain, requests, runtime, advance, store, requestedRegions }
 }
 
 describe('routing of starts', () => {
   it("[FWD-1] relays the first region's valid answer and asks no other region", async () => {
-    const { start, regionsAsked } = newRouter({ eu: async () => created, us: async () => created })
+    const { start, requestedRegions } = createDispatcher({ eu: async () => created, us: async () => created })
     expect(await start()).toMatchObject({ kind: 'relayed', answer: { status: 201 } })
-    expect(regionsAsked()).toEqual(['eu'])
+    expect(requestedRegions()).toEqual(['eu'])
   })
 
   it('[FWD-1] relays a refusal too: another region would repeat it', async () => {
@@ -107,20 +113,26 @@ describe('routing of starts', () => {
       kind: 'answered',
       answer: { status: 409, body: {}, contentType: 'application/problem+json' },
     }
-    const { start, regionsAsked } = newRouter({ eu: async () => rejection, us: async () => created })
+    const { start, requestedRegions } = createDispatcher({
+      eu: async () => rejection,
+      us: async () => created,
+    })
     expect(await start()).toMatchObject({ answer: { status: 409 } })
-    expect(regionsAsked()).toEqual(['eu'])
+    expect(requestedRegions()).toEqual(['eu'])
   })
 
   it('[FWD-2] asks the next region after a failure, with the same session id', async () => {
-    const { start, asked, regionsAsked } = newRouter({ eu: async () => unreachable, us: async () => created })
+    const { start, requests, requestedRegions } = createDispatcher({
+      eu: async () => unreachable,
+      us: async () => created,
+    })
     expect(await start()).toMatchObject({ kind: 'relayed' })
-    expect(regionsAsked()).toEqual(['eu', 'us'])
-    expect(new Set(asked.map(({ sessionId }) => sessionId)).size).toBe(1)
+    expect(requestedRegions()).toEqual(['eu', 'us'])
+    expect(new Set(requests.map(({ sessionId }) => sessionId)).size).toBe(1)
   })
 
   it('[FWD-3] runs the session on main when no region takes it', async () => {
-    const { start } = newRouter({ eu: async () => unreachable })
+    const { start } = createDispatcher({ eu: async () => unreachable })
     expect(await start()).toMatchObject({
       kind: 'session',
       result: { outcome: 'created', session: { region: 'main' } },
@@ -128,12 +140,12 @@ describe('routing of starts', () => {
   })
 
   it('[FWD-3] answers no_region when main accepts no sessions', async () => {
-    const { start } = newRouter({ eu: async () => unreachable }, { acceptsSessions: false })
+    const { start } = createDispatcher({ eu: async () => unreachable }, { acceptsSessions: false })
     await expect(start()).rejects.toThrow(NoRegionError)
   })
 
   it('[FWD-4] gives an attempt at most half of the remaining time', async () => {
-    const hang: Answer = async (_request, { deadline }) => {
+    const hang: Responder = async (_request, { deadline }) => {
       await new Promise<void>((resolve) => {
         deadline.signal.addEventListener('abort', () => resolve(), { once: true })
       })
@@ -145,20 +157,24 @@ describe('routing of starts', () => {
         mayHaveHappened: true,
       }
     }
-    const { start, asked, runtime, advance } = newRouter({ a: hang, b: hang, c: async () => created })
+    const { start, requests, runtime, advance } = createDispatcher({
+      a: hang,
+      b: hang,
+      c: async () => created,
+    })
     const answer = start(requestContext(runtime, 8_000))
     await advance(8_000)
     expect(await answer).toMatchObject({ kind: 'relayed' })
-    expect(asked.map(({ remainingMs }) => remainingMs)).toEqual([4_000, 2_000, 1_000])
+    expect(requests.map(({ remainingMs }) => remainingMs)).toEqual([4_000, 2_000, 1_000])
   })
 
   it('[FWD-25] when the time is up after a lost answer, the outcome is unknown', async () => {
-    const lost: Answer = async (_request, { deadline }) => {
+    const lost: Responder = async (_request, { deadline }) => {
       // The event loop was busy, so the answer comes after the deadline of the whole start.
       await runtime.sleep(3 * deadline.remainingMs())
       return { ...unreachable, reason: 'timeout', mayHaveHappened: true }
     }
-    const { start, runtime, advance } = newRouter({ eu: lost })
+    const { start, runtime, advance } = createDispatcher({ eu: lost })
     const answer = start(requestContext(runtime, 1_000))
     const rejection = expect(answer).rejects.toThrow(OutcomeUnknownError)
     await advance(2_000)
@@ -166,59 +182,62 @@ describe('routing of starts', () => {
   })
 
   it('[FWD-5] skips a server whose breaker is open, until its rest is over', async () => {
-    const { start, asked, regionsAsked, advance } = newRouter({
+    const { start, requests, requestedRegions, advance } = createDispatcher({
       eu: async () => unreachable,
       us: async () => created,
     })
     for (let count = 0; count < FAILURES_UNTIL_OPEN; count++) await start()
-    asked.length = 0
+    requests.length = 0
     await start()
-    expect(regionsAsked()).toEqual(['us'])
+    expect(requestedRegions()).toEqual(['us'])
     await advance(1_000)
     await start()
-    expect(regionsAsked()).toEqual(['us', 'eu', 'us'])
+    expect(requestedRegions()).toEqual(['us', 'eu', 'us'])
   })
 
   it('[FWD-5] does not count a full server as a failure', async () => {
-    const { start, asked, regionsAsked } = newRouter({ eu: async () => busy, us: async () => created })
+    const { start, requests, requestedRegions } = createDispatcher({
+      eu: async () => busy,
+      us: async () => created,
+    })
     for (let count = 0; count < 2 * FAILURES_UNTIL_OPEN; count++) await start()
-    asked.length = 0
+    requests.length = 0
     await start()
-    expect(regionsAsked()).toEqual(['eu', 'us'])
+    expect(requestedRegions()).toEqual(['eu', 'us'])
   })
 
   it('[PLC-15] reaches a region with free slots behind any number of full ones, as a first attempt', async () => {
-    const full: Answer = async () => ({ ...busy, reason: 'region_full' })
+    const full: Responder = async () => ({ ...busy, reason: 'region_full' })
     const regions = Object.fromEntries(['a', 'b', 'c', 'd', 'e', 'f'].map((name) => [name, full]))
-    const { start, asked } = newRouter({ ...regions, us: async () => created })
+    const { start, requests } = createDispatcher({ ...regions, us: async () => created })
     expect(await start()).toMatchObject({ kind: 'relayed' })
-    expect(asked.at(-1)).toMatchObject({ region: 'us', earlierAttempts: 0 })
+    expect(requests.at(-1)).toMatchObject({ region: 'us', earlierAttempts: 0 })
   })
 
   it('[FWD-6] gives up when the caller has gone', async () => {
-    const { start, runtime, regionsAsked } = newRouter({
+    const { start, runtime, requestedRegions } = createDispatcher({
       eu: async () => unreachable,
       us: async () => created,
     })
     const context = requestContext(runtime)
     context.deadline.cancel('the client went away')
     await expect(start(context)).rejects.toThrow(DeadlineExceededError)
-    expect(regionsAsked()).toEqual([])
+    expect(requestedRegions()).toEqual([])
   })
 
   it('[HTTP-18] warns of a failed forward, and not of one that its caller cancelled', async () => {
     const warnings: string[] = []
     const log = { ...silentLogger, warn: (message: string) => void warnings.push(message) }
-    const failing: Answer = async () => unreachable
-    const brokenOff: Answer = async (_request, { deadline }) => {
+    const failing: Responder = async () => unreachable
+    const aborted: Responder = async (_request, { deadline }) => {
       await new Promise((resolve) => deadline.signal.addEventListener('abort', resolve))
       return { ...busy, reason: 'timeout' }
     }
-    const { start, runtime } = newRouter({ eu: failing })
+    const { start, runtime } = createDispatcher({ eu: failing })
     await start({ ...requestContext(runtime), log })
     expect(warnings).toEqual(['forwarding failed'])
 
-    const left = newRouter({ eu: brokenOff })
+    const left = createDispatcher({ eu: aborted })
     const context = { ...requestContext(left.runtime), log }
     const answer = left.start(context)
     context.deadline.cancel('the client went away')
@@ -228,43 +247,43 @@ describe('routing of starts', () => {
 
   it('[PLC-9] in a burst each start sees those before it, and failed ones do not count', async () => {
     const regions = { asia: async () => created, eu: async () => created, us: async () => created }
-    const { start, regionsAsked } = newRouter(regions, { policy: 'load' })
+    const { start, requestedRegions } = createDispatcher(regions, { policy: 'load' })
     await Promise.all(Array.from({ length: 30 }, () => start()))
     for (const region of Object.keys(regions))
-      expect(regionsAsked().filter((asked) => asked === region)).toHaveLength(10)
+      expect(requestedRegions().filter((requests) => requests === region)).toHaveLength(10)
 
-    const full = newRouter({ eu: async () => busy, us: async () => created }, { policy: 'load' })
+    const full = createDispatcher({ eu: async () => busy, us: async () => created }, { policy: 'load' })
     for (let count = 0; count < 3; count++) await full.start()
-    expect(full.regionsAsked()).toEqual(['eu', 'us', 'eu', 'us', 'eu', 'us'])
+    expect(full.requestedRegions()).toEqual(['eu', 'us', 'eu', 'us', 'eu', 'us'])
   })
 
   it("[PLC-10] history asks the region of the user's last session first", async () => {
-    const { start, store, runtime, regionsAsked } = newRouter(
+    const { start, store, runtime, requestedRegions } = createDispatcher(
       { eu: async () => created, us: async () => created },
       { policy: 'history' },
     )
     const last = { userId: 'ann', sessionId: runtime.newId(), region: 'us', nowMs: runtime.wallNowMs() }
     await store.start({ ...last, idFrom: 'here', mayRepeat: false }, runtime.deadline(1_000))
     await start()
-    expect(regionsAsked()).toEqual(['us'])
+    expect(requestedRegions()).toEqual(['us'])
   })
 
   it('[PLC-10] a store that is slow or fails delays a start by 50 ms at most, and only if the policy asks', async () => {
     const regions = { eu: async () => created }
-    const slow = newRouter(regions, { policy: 'balanced' })
+    const slow = createDispatcher(regions, { policy: 'balanced' })
     slow.store.listOfUser = () => new Promise(() => {})
-    const began = slow.runtime.monotonicNowMs()
+    const startedMs = slow.runtime.monotonicNowMs()
     const answer = slow.start()
     await slow.advance(50)
     expect(await answer).toMatchObject({ kind: 'relayed' })
-    expect(slow.asked).toMatchObject([{ remainingMs: (5_000 - 50) / 2 }])
-    expect(slow.runtime.monotonicNowMs() - began).toBe(50)
+    expect(slow.requests).toMatchObject([{ remainingMs: (5_000 - 50) / 2 }])
+    expect(slow.runtime.monotonicNowMs() - startedMs).toBe(50)
 
-    const failing = newRouter(regions, { policy: 'balanced' })
+    const failing = createDispatcher(regions, { policy: 'balanced' })
     failing.store.listOfUser = () => Promise.reject(new Error('the store is away'))
     expect(await failing.start()).toMatchObject({ kind: 'relayed' })
 
-    const indifferent = newRouter(regions, { policy: 'latency' })
+    const indifferent = createDispatcher(regions, { policy: 'latency' })
     indifferent.store.listOfUser = () => {
       throw new Error('nobody needs this')
     }
@@ -275,16 +294,16 @@ describe('routing of starts', () => {
     '[PLC-14] %s: an explanation is what happens next, and changes nothing',
     async (policy) => {
       const regions = { asia: async () => unreachable, eu: async () => created, us: async () => created }
-      const { start, explain, asked, regionsAsked } = newRouter(regions, { policy })
+      const { start, explain, requests, requestedRegions } = createDispatcher(regions, { policy })
       for (let turn = 0; turn < 4 * FAILURES_UNTIL_OPEN; turn++) {
-        asked.length = 0
+        requests.length = 0
         const [explained] = [await explain(), await explain()]
         await start()
         const servers = explained.ranked.map(({ instance }) => instance.region)
-        expect(regionsAsked()).toEqual(servers.slice(0, regionsAsked().length))
+        expect(requestedRegions()).toEqual(servers.slice(0, requestedRegions().length))
       }
       expect((await explain()).excluded).toMatchObject([
-        { instance: { region: 'asia' }, why: expect.stringContaining('did not answer') },
+        { instance: { region: 'asia' }, why: expect.stringContaining('circuit breaker is open') },
       ])
     },
   )

@@ -1,7 +1,7 @@
 import type { OperatingError } from '../../../src/base/errors.ts'
 import type { Session } from '../../../src/backend/sessions/session.ts'
 
-export type Answer =
+export type CallResult =
   | {
       readonly kind: 'session'
       readonly session: Session
@@ -16,24 +16,24 @@ export interface Entry {
   readonly call: 'start' | 'exit' | 'find' | 'keepAlive' | 'list'
   readonly userId: string
   readonly sessionId: string
-  readonly answer: Answer
+  readonly result: CallResult
 }
 
 /** How a user's sessions stand in the end. */
-export interface Ending {
+export interface FinalState {
   readonly sessions: ReadonlyMap<string, Session>
   /** Of the policies that allow one only. */
-  readonly isAlone: boolean
+  readonly isSingleSession: boolean
 }
 
 /** What was answered and turned out to be untrue, one line for each; none when every answer held. */
-export function lies(history: readonly Entry[], { sessions, isAlone }: Ending): string[] {
+export function violations(history: readonly Entry[], { sessions, isSingleSession }: FinalState): string[] {
   const found: string[] = []
   const created = new Map<string, number>()
   for (const entry of history) {
-    const { answer } = entry
-    if (answer.kind !== 'session') continue
-    const { session, expiresAtMs, outcome } = answer
+    const { result } = entry
+    if (result.kind !== 'session') continue
+    const { session, expiresAtMs, outcome } = result
     const name = `${entry.call} of ${entry.sessionId}`
     if (outcome === 'created') created.set(session.sessionId, (created.get(session.sessionId) ?? 0) + 1)
     const now = sessions.get(session.sessionId)
@@ -46,21 +46,21 @@ export function lies(history: readonly Entry[], { sessions, isAlone }: Ending): 
   for (const [id, times] of created) if (times > 1) found.push(`${id} was created ${times} times`)
   found.push(...nothingStored(history, sessions))
   const active = [...sessions.values()].filter(({ status }) => status === 'active')
-  if (isAlone && active.length > 1) {
+  if (isSingleSession && active.length > 1) {
     found.push(`active at once: ${active.map(({ sessionId }) => sessionId).join(', ')}`)
   }
   return found
 }
 
-function differences(answered: Session, now: Session): string[] {
+function differences(returned: Session, now: Session): string[] {
   const facts = ['userId', 'region', 'startedAtMs'] as const
-  const changed = facts.filter((fact) => answered[fact] !== now[fact])
-  const found = changed.map((fact) => `${fact} was ${answered[fact]} and is ${now[fact]}`)
-  if (answered.status === 'active') return found
+  const changed = facts.filter((fact) => returned[fact] !== now[fact])
+  const found = changed.map((fact) => `${fact} was ${returned[fact]} and is ${now[fact]}`)
+  if (returned.status === 'active') return found
   if (now.status === 'active') return [...found, 'it had ended and is active']
-  if (answered.exitedAtMs !== now.exitedAtMs || answered.status !== now.status) {
+  if (returned.exitedAtMs !== now.exitedAtMs || returned.status !== now.status) {
     found.push(
-      `it had ${answered.status} at ${answered.exitedAtMs} and has ${now.status} at ${now.exitedAtMs}`,
+      `it had ${returned.status} at ${returned.exitedAtMs} and has ${now.status} at ${now.exitedAtMs}`,
     )
   }
   return found
@@ -70,17 +70,17 @@ function differences(answered: Session, now: Session): string[] {
 function nothingStored(history: readonly Entry[], sessions: ReadonlyMap<string, Session>): string[] {
   const starts = history.filter(({ call }) => call === 'start')
   const ids = new Set(starts.map(({ sessionId }) => sessionId))
-  const toldOf = (id: string) =>
+  const reported = (id: string) =>
     starts
       .filter(({ sessionId }) => sessionId === id)
-      .map(({ answer }) => (answer.kind === 'failed' ? String(answer.error) : answer.kind))
+      .map(({ result }) => (result.kind === 'failed' ? String(result.error) : result.kind))
       .join('; ')
-  const storedNothing = ({ answer }: Entry) => {
-    if (answer.kind === 'failed') return answer.error.stateChanged === 'no'
-    return answer.kind === 'session' && answer.outcome === 'resumed'
+  const storedNothing = ({ result }: Entry) => {
+    if (result.kind === 'failed') return result.error.stateChanged === 'no'
+    return result.kind === 'session' && result.outcome === 'resumed'
   }
   return [...ids]
     .filter((id) => starts.filter(({ sessionId }) => sessionId === id).every(storedNothing))
     .filter((id) => sessions.has(id))
-    .map((id) => `a start of ${id} was told to have stored nothing (${toldOf(id)}), and it is there`)
+    .map((id) => `a start of ${id} was told to have stored nothing (${reported(id)}), and it is there`)
 }

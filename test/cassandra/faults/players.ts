@@ -4,7 +4,7 @@ import type { Deadline, Runtime } from '../../../src/base/runtime-port.ts'
 import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
 import type { Session } from '../../../src/backend/sessions/session.ts'
 import { inTime } from '../keyspaces.ts'
-import type { Answer, Entry } from './history.ts'
+import type { CallResult, Entry } from './history.ts'
 
 const PLAYERS = 3
 /** How far the players' clock goes on with each call. */
@@ -16,24 +16,24 @@ export interface GameUnderFaults {
   readonly random: RandomStream
   readonly userId: string
   readonly regions: readonly string[]
-  readonly beganMs: number
+  readonly startedMs: number
   /** How long calls may take, by chance. */
   readonly deadlinesMs: readonly number[]
 }
 
 /**
- * Several players in one user's name, at several servers at once, for as long as `goesOn` says; what they were told stands
+ * Several players in one user's name, at several servers at once, for as long as `shouldContinue` says; what they were told stands
  * in `history`.
  */
 export async function play(
   game: GameUnderFaults,
   history: Entry[],
-  goesOn: (calls: number) => boolean,
+  shouldContinue: (calls: number) => boolean,
 ): Promise<void> {
   const ids: string[] = []
-  let nowMs = game.beganMs
+  let nowMs = game.startedMs
   const player = async () => {
-    for (let calls = 0; goesOn(calls); calls++) {
+    for (let calls = 0; shouldContinue(calls); calls++) {
       nowMs += STEP_MS
       history.push(await oneCall(game, ids, nowMs))
     }
@@ -48,13 +48,14 @@ async function oneCall(game: GameUnderFaults, ids: string[], nowMs: number): Pro
   const known = choose(ids)
   const roll = random.next()
   if (!store) throw new Error('the game has stores')
-  const entry = (call: Entry['call'], sessionId: string, answer: Answer): Entry => ({
+  const entry = (call: Entry['call'], sessionId: string, result: CallResult): Entry => ({
     call,
     userId,
     sessionId,
-    answer,
+    result,
   })
-  const ask = (work: (deadline: Deadline) => Promise<Answer>) => answered(choose(deadlinesMs) ?? 0, work)
+  const send = (work: (deadline: Deadline) => Promise<CallResult>) =>
+    toCallResult(choose(deadlinesMs) ?? 0, work)
 
   if (known === undefined || roll < 0.45) {
     const isRetry = known !== undefined && roll < 0.15
@@ -68,40 +69,43 @@ async function oneCall(game: GameUnderFaults, ids: string[], nowMs: number): Pro
       idFrom: 'here' as const,
       mayRepeat: isRetry || roll < 0.3,
     }
-    const answer = await ask(async (deadline) => {
+    const result = await send(async (deadline) => {
       const { session, outcome } = await store.start(command, deadline)
       return { kind: 'session', session, outcome }
     })
     // A start is tried again only once its first try has been answered or given up.
     if (!isRetry) ids.push(sessionId)
-    return entry('start', sessionId, answer)
+    return entry('start', sessionId, result)
   }
   if (roll < 0.65) {
     return entry(
       'exit',
       known,
-      await ask(async (deadline) => of((await store.exit(known, nowMs, deadline))?.session)),
+      await send(async (deadline) => of((await store.exit(known, nowMs, deadline))?.session)),
     )
   }
   if (roll < 0.8) {
-    return entry('find', known, await ask(async (deadline) => of(await store.find(known, nowMs, deadline))))
+    return entry('find', known, await send(async (deadline) => of(await store.find(known, nowMs, deadline))))
   }
   return entry(
     'keepAlive',
     known,
-    await ask(async (deadline) => {
+    await send(async (deadline) => {
       const result = await store.keepAlive(known, nowMs, deadline)
       return result ? { kind: 'session', ...result } : { kind: 'none' }
     }),
   )
 }
 
-function of(session: Session | undefined): Answer {
+function of(session: Session | undefined): CallResult {
   return session ? { kind: 'session', session } : { kind: 'none' }
 }
 
 /** Failures that say what they mean are answers; any other is a fault of the store. */
-async function answered(ms: number, work: (deadline: Deadline) => Promise<Answer>): Promise<Answer> {
+async function toCallResult(
+  ms: number,
+  work: (deadline: Deadline) => Promise<CallResult>,
+): Promise<CallResult> {
   try {
     return await inTime(ms, work)
   } catch (error) {

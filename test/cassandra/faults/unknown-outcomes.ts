@@ -9,15 +9,15 @@ import { SessionRepository } from '../../../src/backend/storage/cassandra/sessio
 import { StatementFaults } from '../../support/cassandra/statement-faults.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
 import { inTime, runtime, testKeyspace, type TestKeyspace } from '../keyspaces.ts'
-import { expectTruth } from './ending.ts'
+import { expectConsistentHistory } from './final-state.ts'
 import type { Entry } from './history.ts'
 import { play } from './players.ts'
 
-const FAULTY_SHARE = 0.2
+const FAULT_RATE = 0.2
 const TTL_MS = 15_000
 const DEADLINE_MS = 20_000
-const AT_ONCE = 10
-const CALLS_OF_A_PLAYER = 12
+const CONCURRENCY = 10
+const CALLS_PER_PLAYER = 12
 /** The short ones end in the middle of a call. */
 const DEADLINES_MS = [80, 500, 5_000, 5_000]
 const REGIONS = ['eu', 'us']
@@ -25,7 +25,7 @@ const REGIONS = ['eu', 'us']
 /** Plays `seeds` users under each policy while a share of the statements ends badly; returns counts that the tests fill. */
 export function unknownOutcomes(seeds: number) {
   const counts = new Map<string, number>()
-  const told = { entries: 0, failures: 0 }
+  const totals = { entries: 0, failures: 0 }
   let keyspace: TestKeyspace
 
   beforeAll(async () => {
@@ -45,21 +45,21 @@ export function unknownOutcomes(seeds: number) {
     }
 
     it(`[CAS-36] every answer holds, and a retry tells what an unknown outcome was: ${seeds} seeds`, async () => {
-      const faults = [1, 2].map((index) => new StatementFaults(seededStream(index, 'faults'), FAULTY_SHARE))
+      const faults = [1, 2].map((index) => new StatementFaults(seededStream(index, 'faults'), FAULT_RATE))
       const stores = await Promise.all(faults.map(server))
       const users = Array.from({ length: seeds }, (_, index) => `${policy}-${index + 1}`)
       const histories = new Map<string, Entry[]>()
       try {
-        for (let at = 0; at < users.length; at += AT_ONCE) {
+        for (let at = 0; at < users.length; at += CONCURRENCY) {
           await Promise.all(
-            users.slice(at, at + AT_ONCE).map(async (userId) => {
+            users.slice(at, at + CONCURRENCY).map(async (userId) => {
               const random = seededStream(at, userId)
-              const beganMs = Math.floor(runtime.wallNowMs())
+              const startedMs = Math.floor(runtime.wallNowMs())
               const history: Entry[] = []
               histories.set(userId, history)
               const deadlinesMs = DEADLINES_MS
-              const game = { stores, runtime, random, userId, regions: REGIONS, beganMs, deadlinesMs }
-              await play(game, history, (calls) => calls < CALLS_OF_A_PLAYER)
+              const game = { stores, runtime, random, userId, regions: REGIONS, startedMs, deadlinesMs }
+              await play(game, history, (calls) => calls < CALLS_PER_PLAYER)
             }),
           )
         }
@@ -73,9 +73,9 @@ export function unknownOutcomes(seeds: number) {
       const after = await server(new StatementFaults(seededStream(3, 'none'), 0))
       try {
         for (const [userId, history] of histories) {
-          told.entries += history.length
-          told.failures += history.filter(({ answer }) => answer.kind === 'failed').length
-          const sessions = await expectTruth(after, userId, history, policy !== 'allow')
+          totals.entries += history.length
+          totals.failures += history.filter(({ result }) => result.kind === 'failed').length
+          const sessions = await expectConsistentHistory(after, userId, history, policy !== 'allow')
           await expectDerivedRows(after, userId, sessions)
         }
       } finally {
@@ -114,5 +114,5 @@ export function unknownOutcomes(seeds: number) {
     }
   })
 
-  return { faults: counts, told }
+  return { faults: counts, totals }
 }

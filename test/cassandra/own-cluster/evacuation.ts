@@ -5,26 +5,26 @@ import type { SignedServer } from '../../../src/backend/regions/server-registry.
 import type { ListPosition, SessionStore } from '../../../src/backend/sessions/ports.ts'
 import { inTime, runtime } from '../keyspaces.ts'
 import { DEADLINE_MS, exit, find, start, until } from './play.ts'
-import { nodeIn, open } from './three-data-centres.ts'
+import { nodeIn, open } from './three-data-centers.ts'
 
 const SESSIONS = 300
 const EXITS = 30
 const PER_SECOND = 50
-const AT_ONCE = 20
-const LOOKS = 20
+const CONCURRENCY = 20
+const READ_ATTEMPTS = 20
 
 /** Regions of this test alone: it counts their sessions. */
 const [FROM, ...TO] = ['north', 'south', 'west'] as const
 const ALL = [FROM, ...TO]
 
-export function emptiesARegion(): void {
+export function evacuationTests(): void {
   it('[DRAIN-1] [DRAIN-3] two servers empty a region while players exit and a Cassandra node dies: each session moves once', async () => {
     const us = nodeIn('us')
     const stores = [await open({ localDataCenter: 'main' }), await open({ localDataCenter: 'eu' })]
     const [store, other] = stores
     if (!store || !other) throw new Error('there are two')
     const moves: string[] = []
-    const evacuations = stores.map((each) => emptying(each, moves))
+    const evacuations = stores.map((each) => createEvacuation(each, moves))
     try {
       const started = await all(
         Array.from({ length: SESSIONS }, () => 0),
@@ -53,7 +53,11 @@ export function emptiesARegion(): void {
       // Rows that could not be written while the node died, or not on all replicas, are mended by looks.
       const counts = () => all(ALL, (region) => count(store, region))
       const expected = ALL.map((region) => active.filter((each) => each?.region === region).length)
-      for (let looks = 0; looks < LOOKS && String(await counts()) !== String(expected); looks++) {
+      for (
+        let attempts = 0;
+        attempts < READ_ATTEMPTS && String(await counts()) !== String(expected);
+        attempts++
+      ) {
         await all(started, ({ sessionId }) => find(other, sessionId))
         await all(ALL, (region) => readList(other, region))
         await runtime.sleep(1_000)
@@ -67,7 +71,7 @@ export function emptiesARegion(): void {
 }
 
 /** Both servers think that the region is theirs to empty. */
-function emptying(store: SessionStore, moves: string[]): Evacuation {
+function createEvacuation(store: SessionStore, moves: string[]): Evacuation {
   return new Evacuation({
     store: {
       activeRegions: (deadline) => store.activeRegions(deadline),
@@ -83,8 +87,8 @@ function emptying(store: SessionStore, moves: string[]): Evacuation {
       drained: [FROM],
       watch: () => {},
       outageMs: () => 0,
-      isMine: () => true,
-      takingServers: () => TO.map(serverIn),
+      isAssignedHere: () => true,
+      availableServers: () => TO.map(regionServer),
     },
     failoverAfterMs: 0,
     movesPerSecond: PER_SECOND,
@@ -94,7 +98,7 @@ function emptying(store: SessionStore, moves: string[]): Evacuation {
   })
 }
 
-function serverIn(region: string): SignedServer {
+function regionServer(region: string): SignedServer {
   const facts = {
     role: 'regional',
     region,
@@ -122,7 +126,7 @@ async function all<Item, Result>(
   work: (item: Item) => Promise<Result>,
 ): Promise<Result[]> {
   const results: Result[] = []
-  for (let at = 0; at < items.length; at += AT_ONCE)
-    results.push(...(await Promise.all(items.slice(at, at + AT_ONCE).map(work))))
+  for (let at = 0; at < items.length; at += CONCURRENCY)
+    results.push(...(await Promise.all(items.slice(at, at + CONCURRENCY).map(work))))
   return results
 }

@@ -7,7 +7,7 @@ import { inTime, runtime } from '../keyspaces.ts'
 /** What a server gives a request that may take a statement's time (5 s) twice. */
 export const DEADLINE_MS = 10_000
 /** For stores of tests with nodes that do not answer: these are given up soon. */
-export const PATIENCE = { timeoutMs: 1_500, connectTimeoutMs: 60_000 }
+export const FAULT_TIMEOUTS = { timeoutMs: 1_500, connectTimeoutMs: 60_000 }
 const EVENTUALLY_MS = 60_000
 const POLL_MS = 50
 const PLAYERS = 8
@@ -40,9 +40,9 @@ export function exit(
   return inTime(DEADLINE_MS, (deadline) => store.exit(sessionId, startedAtMs + 1, deadline))
 }
 
-export async function until(what: string, isSo: () => Promise<boolean> | boolean): Promise<void> {
+export async function until(what: string, condition: () => Promise<boolean> | boolean): Promise<void> {
   const endMs = performance.now() + EVENTUALLY_MS
-  while (!(await isSo())) {
+  while (!(await condition())) {
     if (performance.now() > endMs) throw new Error(`${what}: not within ${EVENTUALLY_MS} ms`)
     await runtime.sleep(POLL_MS)
   }
@@ -51,11 +51,11 @@ export async function until(what: string, isSo: () => Promise<boolean> | boolean
 /** Players who start sessions, look at them and end every other one, until they are told to stop or a call fails. */
 export class Play {
   /** Every session that a call has shown, as it was shown last. */
-  readonly answered = new Map<string, Session>()
+  readonly succeeded = new Map<string, Session>()
   readonly #store: SessionStore
   readonly #players: Promise<unknown>
   #isOver = false
-  #answers = 0
+  #responses = 0
 
   constructor(store: SessionStore) {
     this.#store = store
@@ -66,9 +66,9 @@ export class Play {
     })
   }
 
-  async goesOn(answers: number): Promise<void> {
-    const wanted = this.#answers + answers
-    await until(`${answers} more answers`, () => this.#isOver || this.#answers >= wanted)
+  async waitForResponses(responses: number): Promise<void> {
+    const wanted = this.#responses + responses
+    await until(`${responses} more answers`, () => this.#isOver || this.#responses >= wanted)
     if (this.#isOver) await this.#players
   }
 
@@ -91,17 +91,17 @@ export class Play {
 
   async #playOnce(exits: boolean): Promise<void> {
     const { session } = await this.#counted(start(this.#store))
-    this.answered.set(session.sessionId, session)
+    this.succeeded.set(session.sessionId, session)
     expect(await this.#counted(find(this.#store, session.sessionId))).toEqual(session)
     if (!exits) return
     const ended = await this.#counted(exit(this.#store, session))
     expect(ended).toMatchObject({ outcome: 'ended' })
-    if (ended) this.answered.set(session.sessionId, ended.session)
+    if (ended) this.succeeded.set(session.sessionId, ended.session)
   }
 
   async #counted<T>(call: Promise<T>): Promise<T> {
-    const answer = await call
-    this.#answers += 1
-    return answer
+    const response = await call
+    this.#responses += 1
+    return response
   }
 }

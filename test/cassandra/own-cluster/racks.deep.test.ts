@@ -6,17 +6,17 @@ import { readDurability } from '../../../src/backend/storage/cassandra/durabilit
 import { openCassandraSessionStore } from '../../../src/backend/storage/cassandra/open-session-store.ts'
 import { ownCassandra } from '../../support/cassandra/own.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
-import { Crowd } from '../faults/crowd.ts'
+import { Workload } from '../faults/workload.ts'
 import { runtime } from '../keyspaces.ts'
 import { operator } from '../operator.ts'
-import { PATIENCE } from './play.ts'
+import { FAULT_TIMEOUTS } from './play.ts'
 
-const ANSWERS = 100
+const MIN_RESPONSES = 100
 
 it('[CAS-37] one of three racks that dies and another that stands still stop no game, lose nothing and change nothing', async () => {
   const cluster = await ownCassandra({ nodes: 3 })
   const options = {
-    ...PATIENCE,
+    ...FAULT_TIMEOUTS,
     contactPoints: cluster.hosts,
     keyspace: 'game',
     localDataCenter: 'main',
@@ -31,30 +31,30 @@ it('[CAS-37] one of three racks that dies and another that stands still stop no 
     stores.push(store)
     return store
   }
-  let crowd: Crowd | undefined
+  let workload: Workload | undefined
   try {
     await (await operator(cluster.hosts)).shutdown()
     const [, second, third] = cluster.nodes
     if (!second || !third) throw new Error('the nodes of an own cluster can be killed')
-    crowd = new Crowd([await open(), await open()], 'crowd')
+    workload = new Workload([await open(), await open()], 'crowd')
     const nodes = cluster.hosts.map((node) => ({ node, sync: 'group' }))
     expect(await readDurability(options, runtime)).toEqual({
       replicas: 3,
       nodes: expect.arrayContaining(nodes),
     })
-    await crowd.goesOn(ANSWERS)
+    await workload.waitForResponses(MIN_RESPONSES)
     await third.kill()
-    await crowd.goesOn(ANSWERS)
+    await workload.waitForResponses(MIN_RESPONSES)
     await third.start()
-    await crowd.goesOn(ANSWERS)
+    await workload.waitForResponses(MIN_RESPONSES)
     second.pause()
-    await crowd.goesOn(ANSWERS)
+    await workload.waitForResponses(MIN_RESPONSES)
     second.resume()
-    await crowd.goesOn(ANSWERS)
-    await crowd.end()
-    await crowd.expectTruth(await open())
+    await workload.waitForResponses(MIN_RESPONSES)
+    await workload.end()
+    await workload.expectConsistentHistory(await open())
   } finally {
-    await crowd?.end().catch(() => {})
+    await workload?.end().catch(() => {})
     for (const store of stores) await store.close()
     await cluster.stop()
   }

@@ -62,7 +62,7 @@ function start(store: SessionStore, userId: string) {
 }
 
 /** As a server that starts on this store has them. */
-async function credentialsOf({ clusterValues }: HasClusterValues): Promise<ClusterCredentials> {
+async function readCredentials({ clusterValues }: HasClusterValues): Promise<ClusterCredentials> {
   return new ClusterCredentials(await ClusterSecret.open(clusterValues, drawSecret(), runtime, silentLogger))
 }
 
@@ -70,7 +70,7 @@ it('[OPS-5] the documented commands back up the sessions and scores in Cassandra
   const { shell } = cluster
   if (!shell) throw new Error('this Cassandra has no shell')
   const { kept, token } = await withStore('game_backend', async (store) => {
-    const proof = (await credentialsOf(store)).prove('operator', 'ann')
+    const serverCredential = (await readCredentials(store)).prove('operator', 'ann')
     const { session } = await start(store, 'user123')
     const { session: ended } = await start(store, 'user789')
     await inTime(DEADLINE_MS, (deadline) => store.exit(ended.sessionId, runtime.wallNowMs(), deadline))
@@ -79,8 +79,8 @@ it('[OPS-5] the documented commands back up the sessions and scores in Cassandra
     await inTime(DEADLINE_MS, (deadline) => store.players.write('user123', score, now, deadline))
     await shell(documented('nodetool snapshot'))
     await start(store, 'user456')
-    expect((await credentialsOf(store)).claimOf(proof)).toBeDefined()
-    return { kept: session, token: proof }
+    expect((await readCredentials(store)).claimOf(serverCredential)).toBeDefined()
+    return { kept: session, token: serverCredential }
   })
 
   expect(documented('game_restored ./bin')).toBe(
@@ -90,7 +90,7 @@ it('[OPS-5] the documented commands back up the sessions and scores in Cassandra
   await shell(documented('nodetool import'))
 
   await withStore('game_restored', async (store) => {
-    expect((await credentialsOf(store)).claimOf(token)).toBeUndefined()
+    expect((await readCredentials(store)).claimOf(token)).toBeUndefined()
     expect(await start(store, 'user123')).toEqual({ outcome: 'resumed', session: kept })
     expect((await start(store, 'user456')).outcome).toBe('created')
     expect((await start(store, 'user789')).outcome).toBe('created')

@@ -47,7 +47,7 @@ let cluster: CassandraCluster
 let admin: cassandra.Client
 let names = 0
 /** All that a test's stores and servers have logged, thrown and printed. */
-const said: (readonly string[])[] = []
+const outputs: (readonly string[])[] = []
 
 beforeAll(async () => {
   cluster = await ownCassandra({ settings: { ...PROTECTED, ...PERIODIC_COMMIT_LOG }, neverKilled: true })
@@ -62,7 +62,7 @@ afterAll(async () => {
 })
 
 afterEach(() => {
-  const text = said.splice(0).flat().join('\n')
+  const text = outputs.splice(0).flat().join('\n')
   expect(text).not.toBe('')
   expect(text).not.toContain(SECRET)
   expect(text).not.toContain(WRONG_SECRET)
@@ -82,7 +82,7 @@ function newKeyspace(): string {
 
 async function open(credentials: Credentials, keyspace = newKeyspace()): Promise<SessionStore> {
   const { log, lines } = recordingLogger()
-  said.push(lines)
+  outputs.push(lines)
   const options: CassandraOptions = {
     ...credentials,
     contactPoints: cluster.hosts,
@@ -95,7 +95,7 @@ async function open(credentials: Credentials, keyspace = newKeyspace()): Promise
   try {
     return await openCassandraSessionStore(options, runtime, noStoreEvents, log)
   } catch (error) {
-    said.push([inspect(error, { depth: Infinity, showHidden: true })])
+    outputs.push([inspect(error, { depth: Infinity, showHidden: true })])
     throw error
   }
 }
@@ -153,7 +153,7 @@ describe('a Cassandra that asks for credentials', () => {
   ])('[CAS-27] with %s a start fails at once, naming user and variables', async (_, credentials) => {
     const message = await rejectionOf(open(credentials))
     expect(message).toContain(`the credentials of user "${credentials.username}"`)
-    expect(message).toContain('correct CASSANDRA_USERNAME and CASSANDRA_PASSWORD')
+    expect(message).toContain('check CASSANDRA_USERNAME and CASSANDRA_PASSWORD')
     expect(message).not.toContain('\n')
   })
 })
@@ -166,7 +166,7 @@ describe('a user without rights', () => {
     const first = await rejectionOf(open(guest, keyspace))
     expect(first).toMatch(
       new RegExp(
-        `^the Cassandra user "guest" lacks rights for keyspace ${keyspace} \\(.*CREATE.*\\); create it`,
+        `^the Cassandra user "guest" lacks permissions on keyspace ${keyspace} \\(.*CREATE.*\\); create the keyspace`,
       ),
     )
     expect(first).not.toContain('\n')
@@ -175,7 +175,7 @@ describe('a user without rights', () => {
       `CREATE KEYSPACE ${keyspace} WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}`,
     )
     const second = await rejectionOf(open(guest, keyspace))
-    expect(second).toMatch(/\); grant CREATE, ALTER, SELECT and MODIFY on it$/)
+    expect(second).toMatch(/\); grant CREATE, ALTER, SELECT and MODIFY on the keyspace$/)
     for (const right of ['CREATE', 'ALTER', 'SELECT', 'MODIFY']) {
       await admin.execute(`GRANT ${right} ON KEYSPACE ${keyspace} TO guest`)
     }
@@ -219,9 +219,9 @@ describe('commands on a Cassandra that asks for credentials', () => {
     } finally {
       server.signal('SIGTERM')
       const { stdout, stderr } = await server.finished
-      said.push([stdout, stderr])
+      outputs.push([stdout, stderr])
     }
-    expect(said.flat().join('')).toContain('cassandra driver')
+    expect(outputs.flat().join('')).toContain('cassandra driver')
     expect(await server.finished).toMatchObject({ status: 0, stderr: '' })
   })
 
@@ -229,7 +229,7 @@ describe('commands on a Cassandra that asks for credentials', () => {
     const [port, keyspace] = [await freePorts(1), newKeyspace()]
     const doctor = async () => {
       const { stdout, stderr, status } = await run('doctor', port, SECRET, keyspace).finished
-      said.push([stdout, stderr])
+      outputs.push([stdout, stderr])
       return { stdout, status }
     }
     const server = run('serve', port, SECRET, keyspace)
@@ -255,7 +255,7 @@ describe('commands on a Cassandra that asks for credentials', () => {
   it('[CAS-27] with none or wrong ones is one line and status 1', async () => {
     for (const password of [undefined, WRONG_SECRET]) {
       const { status, stdout, stderr } = await run('serve', 0, password).finished
-      said.push([stdout, stderr])
+      outputs.push([stdout, stderr])
       expect(stderr.trim().split('\n')).toEqual([
         expect.stringMatching(/^gamemesh: Cassandra at .* CASSANDRA_USERNAME and CASSANDRA_PASSWORD$/),
       ])

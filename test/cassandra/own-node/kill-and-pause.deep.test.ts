@@ -5,11 +5,11 @@ import { openCassandraSessionStore } from '../../../src/backend/storage/cassandr
 import type { CassandraCluster } from '../../support/cassandra/cluster.ts'
 import { ownCassandra } from '../../support/cassandra/own.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
-import { Crowd } from '../faults/crowd.ts'
+import { Workload } from '../faults/workload.ts'
 import { runtime } from '../keyspaces.ts'
 import { operator } from '../operator.ts'
 
-const ANSWERS = 200
+const MIN_RESPONSES = 200
 const PAUSE_MS = 3_000
 
 let cluster: CassandraCluster
@@ -40,24 +40,24 @@ it('[CAS-37] a killed node and a paused one lose and change no acknowledged writ
   const [node] = cluster.nodes
   if (!node) throw new Error('the node of an own Cassandra can be killed')
   const stores = [await open(), await open()]
-  const crowd = new Crowd(stores, 'node')
+  const workload = new Workload(stores, 'node')
   try {
-    await crowd.goesOn(ANSWERS)
+    await workload.waitForResponses(MIN_RESPONSES)
     await node.kill()
     await node.start()
-    await crowd.goesOn(ANSWERS)
+    await workload.waitForResponses(MIN_RESPONSES)
     node.pause()
     await runtime.sleep(PAUSE_MS)
     node.resume()
-    await crowd.goesOn(ANSWERS)
-    const { failed } = await crowd.end()
+    await workload.waitForResponses(MIN_RESPONSES)
+    const { failed } = await workload.end()
     expect(failed).toBeGreaterThan(0)
     const after = await open()
-    await crowd.expectTruth(after)
+    await workload.expectConsistentHistory(after)
     await after.close()
   } finally {
     node.resume()
-    await crowd.end().catch(() => {})
+    await workload.end().catch(() => {})
     for (const store of stores) await store.close()
   }
 })

@@ -45,7 +45,7 @@ export function decisionRules({ call, newSession, newOperation }: Tables): void 
       const { sessionId, userId } = row.session
       const slot = { activeSessionId: sessionId, lastSessionId: sessionId }
       const other = newRow({ userId })
-      expect(await take(other)).toEqual({ kind: 'refused', slot })
+      expect(await take(other)).toEqual({ kind: 'rejected', slot })
       expect(await viewOf(other.session, sessionId)).toEqual({ slot, rows: [row] })
     })
 
@@ -57,7 +57,7 @@ export function decisionRules({ call, newSession, newOperation }: Tables): void 
       const to = { ...row, session: moved, endedBy: newOperation() }
       const move = { to, ifVersion: 1, slot: { kind: 'keep' } } as const
       expect(await call((tables) => tables.decide(move))).toEqual({ kind: 'applied' })
-      expect(await call((tables) => tables.decide(move))).toMatchObject({ kind: 'refused' })
+      expect(await call((tables) => tables.decide(move))).toMatchObject({ kind: 'rejected' })
       const { sessionId } = session
       const slot = { activeSessionId: sessionId, lastSessionId: sessionId }
       expect(await viewOf(session)).toEqual({ slot, rows: [to] })
@@ -68,7 +68,7 @@ export function decisionRules({ call, newSession, newOperation }: Tables): void 
       const { sessionId, userId } = row.session
       const seen = { activeSessionId: sessionId, lastSessionId: sessionId }
       const again = { ...row, startedBy: newOperation() }
-      expect((await take(again, seen)).kind).toBe('refused')
+      expect((await take(again, seen)).kind).toBe('rejected')
       expect((await call((tables) => tables.readUserSessions(userId, [sessionId], 'serial'))).rows).toEqual([
         row,
       ])
@@ -91,10 +91,10 @@ export function decisionRules({ call, newSession, newOperation }: Tables): void 
       const to = endedRow(row, newOperation())
       const end = (ifVersion: number, kind: 'free' | 'keep') =>
         call((tables) => tables.decide({ to, ifVersion, slot: { kind } }))
-      expect((await end(2, 'free')).kind).toBe('refused')
-      expect(await end(2, 'keep')).toEqual({ kind: 'refused' })
+      expect((await end(2, 'free')).kind).toBe('rejected')
+      expect(await end(2, 'keep')).toEqual({ kind: 'rejected' })
       expect((await end(1, 'free')).kind).toBe('applied')
-      expect((await end(1, 'free')).kind).toBe('refused')
+      expect((await end(1, 'free')).kind).toBe('rejected')
     })
 
     it('[SIM-10] a start that was decided before the last one ended is refused', async () => {
@@ -102,7 +102,7 @@ export function decisionRules({ call, newSession, newOperation }: Tables): void 
       await call((tables) =>
         tables.decide({ to: endedRow(row, newOperation()), ifVersion: 1, slot: { kind: 'free' } }),
       )
-      expect((await take(newRow({ userId: row.session.userId }))).kind).toBe('refused')
+      expect((await take(newRow({ userId: row.session.userId }))).kind).toBe('rejected')
     })
 
     it('[SIM-10] a start ends the holder of the slot in the same step', async () => {
@@ -127,7 +127,7 @@ export function decisionRules({ call, newSession, newOperation }: Tables): void 
       const next = newRow({ userId })
       const ends = endedRow({ ...row, session: { ...row.session, version: 2 } }, newOperation())
       const decision = { to: next, ends, slot: { kind: 'take' as const, seen } }
-      expect((await call((tables) => tables.decide(decision))).kind).toBe('refused')
+      expect((await call((tables) => tables.decide(decision))).kind).toBe('rejected')
       expect(await viewOf(next.session, sessionId)).toEqual({ slot: seen, rows: [row] })
     })
 
@@ -139,20 +139,20 @@ export function decisionRules({ call, newSession, newOperation }: Tables): void 
       expect((await viewOf(row.session)).rows).toEqual([marked])
       const end = (to: AuthorityRow) =>
         call((tables) => tables.decide({ to, ifVersion: 1, slot: { kind: 'free' } }))
-      expect((await end(endedRow(row, newOperation()))).kind).toBe('refused')
+      expect((await end(endedRow(row, newOperation()))).kind).toBe('rejected')
       expect((await end(endedRow(marked, newOperation()))).kind).toBe('applied')
     })
 
     it('[SIM-10] only an existing active session can be marked', async () => {
       const unknown = newRow()
       const mark = (row: AuthorityRow) => call((tables) => tables.markKept(row, newOperation()))
-      expect((await mark(unknown)).kind).toBe('refused')
+      expect((await mark(unknown)).kind).toBe('rejected')
       expect((await viewOf(unknown.session)).rows).toEqual([])
       const row = await started()
       const to = endedRow(row, newOperation())
       await call((tables) => tables.decide({ to, ifVersion: 1, slot: { kind: 'free' } }))
-      expect((await mark(row)).kind).toBe('refused')
-      expect((await mark(to)).kind).toBe('refused')
+      expect((await mark(row)).kind).toBe('rejected')
+      expect((await mark(to)).kind).toBe('rejected')
     })
   })
 }

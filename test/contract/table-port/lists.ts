@@ -34,7 +34,9 @@ export function listRules({ call, newSession }: Tables): void {
       const list = (limit: number) => call((tables) => tables.readMoves(sessionId, limit))
       expect(await list(10)).toEqual(moves.toReversed())
       expect(await list(1)).toEqual([moves[2]])
-      await call((tables) => tables.write([{ table: 'session_moves', gone: { sessionId, epoch: 1 } }], 101))
+      await call((tables) =>
+        tables.write([{ table: 'session_moves', deleted: { sessionId, epoch: 1 } }], 101),
+      )
       expect(await list(10)).toEqual([moves[2], moves[1]])
     })
 
@@ -50,10 +52,10 @@ export function listRules({ call, newSession }: Tables): void {
       expect(await page(10)).toEqual(expected)
       expect(await page(3)).toEqual(expected.slice(0, 3))
       expect(await page(3, expected[2])).toEqual(expected.slice(3))
-      const [gone] = expected
-      if (!gone) throw new Error('the list is empty')
+      const [deleted] = expected
+      if (!deleted) throw new Error('the list is empty')
       const takeOut = (timestampUs: number) =>
-        call((tables) => tables.write([{ table: 'sessions_by_user', userId, gone }], timestampUs))
+        call((tables) => tables.write([{ table: 'sessions_by_user', userId, deleted }], timestampUs))
       await takeOut(99)
       expect(await page(10)).toEqual(expected)
       await takeOut(101)
@@ -76,9 +78,9 @@ export function listRules({ call, newSession }: Tables): void {
         sessions.map(({ userId }) => userId).toSorted(),
       )
       expect(positions(await page(2, expected[0]))).toEqual(expected.slice(1, 3))
-      const [gone] = expected
-      if (!gone) throw new Error('the list is empty')
-      await call((tables) => tables.write([{ table: 'active_sessions', bucket, gone }], 101))
+      const [deleted] = expected
+      if (!deleted) throw new Error('the list is empty')
+      await call((tables) => tables.write([{ table: 'active_sessions', bucket, deleted }], 101))
       expect(await call((tables) => tables.countActive(bucket))).toBe(3)
       expect(await call((tables) => tables.countActive({ ...bucket, shard: 4 }))).toBe(0)
       // The row as it was before comes late.
@@ -89,7 +91,7 @@ export function listRules({ call, newSession }: Tables): void {
     it('[SIM-11] of an entry that is written and removed with one timestamp the removal stays', async () => {
       const session = newSession()
       const bucket: Bucket = { region: session.region, hour: 7, shard: 3 }
-      await call((tables) => tables.write([{ table: 'active_sessions', bucket, gone: session }], 100))
+      await call((tables) => tables.write([{ table: 'active_sessions', bucket, deleted: session }], 100))
       await call((tables) => tables.write([{ table: 'active_sessions', bucket, session }], 100))
       expect(await call((tables) => tables.countActive(bucket))).toBe(0)
     })

@@ -94,7 +94,7 @@ it('[FWD-26] a region is stopped, let go and killed while main forwards to it: a
       await callsEnd(USERS)
       await servers.kill('eu')
       await callsEnd(USERS)
-      await servers.back(['eu'])
+      await servers.recover(['eu'])
     }
   })
   expect({ seed: SEED, found }).toEqual({ seed: SEED, found: [] })

@@ -105,7 +105,7 @@ describe('gamemesh backup', () => {
     const { server } = await serve()
     expect((await backup('copy', '--data-dir', 'data')).status).toBe(0)
     const again = await backup('copy')
-    expect([again.status, again.stderr]).toEqual([1, expect.stringContaining('copy exists already')])
+    expect([again.status, again.stderr]).toEqual([1, expect.stringContaining('copy already exists')])
     server.signal('SIGTERM')
   })
 })

@@ -72,7 +72,7 @@ describe('the simulated tables', () => {
     ['not sent', 'not-sent', false],
     ['unknown, not applied', 'unknown', false],
     ['unknown, applied', 'unknown', true],
-    ['applied, told as refused', 'refused', true],
+    ['applied, told as refused', 'rejected', true],
   ])('[SIM-16] a decision that is %s', async (fault, kind, isThere) => {
     const { tables, told, holder } = world(fault)
     expect(await told(tables.decide(START))).toEqual([expect.objectContaining({ kind })])

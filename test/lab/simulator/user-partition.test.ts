@@ -22,7 +22,7 @@ describe('the partition of a user', () => {
     expect(user.decide(asked(start('a')), QUORUM, 1, nowhere)).toEqual({ kind: 'applied' })
     expect(user.slot(PLAIN, 1)).toEqual(EMPTY_SLOT)
     const slot = { activeSessionId: 'a', lastSessionId: 'a' }
-    expect(user.decide(asked(start('b')), QUORUM, 2, everywhere)).toEqual({ kind: 'refused', slot })
+    expect(user.decide(asked(start('b')), QUORUM, 2, everywhere)).toEqual({ kind: 'rejected', slot })
   })
 
   it('[SIM-16] shows a commit that is on no replica to serial reads, and then to a quorum', () => {
@@ -38,7 +38,7 @@ describe('the partition of a user', () => {
     const user = new UserPartition('user')
     user.hang(asked(start('a')), QUORUM, 1, true)
     expect(user.slot(ALL_REPLICAS, 1)).toEqual(EMPTY_SLOT)
-    expect(user.decide(asked(start('b')), QUORUM, 2, everywhere).kind).toBe('refused')
+    expect(user.decide(asked(start('b')), QUORUM, 2, everywhere).kind).toBe('rejected')
     expect(user.slot(QUORUM, 2).activeSessionId).toBe('a')
   })
 

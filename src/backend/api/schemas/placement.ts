@@ -14,7 +14,7 @@ export const explanation = z
           score: z.number().meta({
             description: 'Lower is better. Milliseconds, with `round-robin` the turns until it is next.',
           }),
-          why: z.string().meta({ example: '24 ms measured, 12 ms for being 38 % full' }),
+          why: z.string().meta({ example: 'latency: 24 ms (measured), load penalty: +12 ms (38% full)' }),
         }),
       )
       .meta({ description: 'The servers in the order in which main would ask them.' }),

@@ -1,101 +1,112 @@
 import { distanceKm } from '../location.ts'
 import type { Candidate, PlacementPolicy, PlacementRequest, Score } from './place.ts'
 
-/** Policies that add up what a region costs the player, in milliseconds. */
+/** Placement policies that score each region by its total cost to the player, in milliseconds. */
 
-/** One part of the cost. Its reason follows the number: "24 ms measured". */
-type Term = (candidates: readonly Candidate[], request: PlacementRequest) => readonly Cost[]
+/** Computes one component of the cost for every candidate. */
+type CostTerm = (candidates: readonly Candidate[], request: PlacementRequest) => readonly Cost[]
 
 interface Cost {
   readonly ms: number
-  /** Absent: the term says nothing about the region. */
-  readonly reason?: string | (() => string)
+  /** Describes the cost in a placement explanation. Absent if the term does not apply to the region. */
+  readonly reason?: () => string
 }
 
-export function byCost(...terms: readonly Term[]): PlacementPolicy {
+export function byCost(...terms: readonly CostTerm[]): PlacementPolicy {
   return {
-    usesLastRegion: terms.includes(habit),
+    usesLastRegion: terms.includes(affinity),
     score(candidates, request) {
       const costs = terms.map((term) => term(candidates, request))
       return candidates.map((_, index): Score => {
-        const own = costs.map((ofTerm) => ofTerm[index] ?? NOTHING)
-        return { value: own.reduce((sum, { ms }) => sum + ms, 0), why: () => describe(own) }
+        const candidateCosts = costs.map((termCosts) => termCosts[index] ?? NO_COST)
+        return {
+          value: candidateCosts.reduce((sum, { ms }) => sum + ms, 0),
+          why: () => describe(candidateCosts),
+        }
       })
     },
   }
 }
 
-const NOTHING: Cost = { ms: 0 }
+const NO_COST: Cost = { ms: 0 }
 
 function describe(costs: readonly Cost[]): string | undefined {
-  const parts = costs.flatMap(({ ms, reason }) => {
-    if (reason === undefined) return []
-    const text = typeof reason === 'string' ? reason : reason()
-    return [`${Math.round(Math.abs(ms))} ms ${ms < 0 ? 'less: ' : ''}${text}`]
-  })
-  return parts.join(', ') || undefined
+  return costs.flatMap(({ reason }) => reason?.() ?? []).join(', ') || undefined
 }
 
-/** What a network adds to the way of the light: last mile, detours, devices. */
-const NEAREST_MS = 20
-/** There and back through fibre, which is longer than the straight line. */
+/** The fixed part of the estimated latency, which covers the last mile and network equipment. */
+const BASE_LATENCY_MS = 20
+/** The distance per millisecond of round-trip time, allowing for fiber routes that are not straight lines. */
 const KM_PER_MS = 75
 
-/** The latency that the player has measured, else the one that the map suggests. */
-export const distance: Term = (candidates, request) =>
-  withMeans(
+/** Uses the latency that the player measured, or else an estimate based on distance. */
+export const latency: CostTerm = (candidates, request) =>
+  fillWithAverage(
     candidates.map((candidate) => {
       const ms = request.latenciesMs?.get(candidate.region)
-      return ms === undefined ? onMap(candidate, request) : { ms, reason: 'measured' }
+      return ms === undefined ? estimateLatency(candidate, request) : latencyCost(ms, () => 'measured')
     }),
   )
 
-export const mapDistance: Term = (candidates, request) =>
-  withMeans(candidates.map((candidate) => onMap(candidate, request)))
+export const geoLatency: CostTerm = (candidates, request) =>
+  fillWithAverage(candidates.map((candidate) => estimateLatency(candidate, request)))
 
-function onMap({ location: to }: Candidate, { location: from }: PlacementRequest): Cost | undefined {
+function estimateLatency(
+  { location: to }: Candidate,
+  { location: from }: PlacementRequest,
+): Cost | undefined {
   if (!from || !to) return undefined
   const km = distanceKm(from, to)
-  return { ms: NEAREST_MS + km / KM_PER_MS, reason: () => `for ${Math.round(km)} km` }
+  return latencyCost(BASE_LATENCY_MS + km / KM_PER_MS, () => `estimated from ${Math.round(km)} km`)
 }
 
-/** A region at an unknown distance is neither favoured nor avoided: it gets the mean of the others. */
-function withMeans(costs: ReadonlyArray<Cost | undefined>): Cost[] {
+function latencyCost(ms: number, source: () => string): Cost {
+  return { ms, reason: () => `latency: ${Math.round(ms)} ms (${source()})` }
+}
+
+/** Gives regions with unknown latency the average of the others, so that they are neither favored nor avoided. */
+function fillWithAverage(costs: ReadonlyArray<Cost | undefined>): Cost[] {
   const known = costs.filter((cost) => cost !== undefined)
   if (known.length === costs.length) return known
   const sum = known.reduce((total, { ms }) => total + ms, 0)
-  const mean = known.length === 0 ? NOTHING : { ms: sum / known.length, reason: MEAN }
-  return costs.map((cost) => cost ?? mean)
+  const average =
+    known.length === 0 ? NO_COST : latencyCost(sum / known.length, () => 'average of the other regions')
+  return costs.map((cost) => cost ?? average)
 }
-const MEAN = 'as the mean of the others: its distance is unknown'
 
-const HALF_FULL_MS = 20
-/** Bounds the cost of a region that is full or more: at about two seconds. */
-const FULLEST = 0.99
+const HALF_FULL_PENALTY_MS = 20
+/** Caps the load penalty of a full region at about two seconds. */
+const MAX_UTILIZATION = 0.99
 
-/** Grows slowly until a region is half full, and then faster and faster. */
-export const crowd: Term = (candidates) => {
-  const most = Math.max(...candidates.map(({ activeSessions }) => activeSessions))
+/** A penalty that grows slowly until the region is half full, and steeply after that. */
+export const load: CostTerm = (candidates) => {
+  const busiest = Math.max(...candidates.map(({ activeSessions }) => activeSessions))
   return candidates.map(({ activeSessions, capacity }) => {
     if (capacity === undefined) {
-      // Without a limit only the others can tell whether this is much.
-      const ms = most === 0 ? 0 : crowdMs(activeSessions / most / 2)
-      return { ms, reason: () => `for ${activeSessions} active against ${most} in the fullest region` }
+      // Without a capacity, load is relative: the busiest region counts as half full.
+      const utilization = busiest === 0 ? 0 : activeSessions / busiest / 2
+      return loadCost(utilization, () => `${activeSessions} active, ${busiest} in the busiest region`)
     }
-    const full = activeSessions / capacity
-    return { ms: crowdMs(full), reason: () => `for being ${Math.round(100 * full)} % full` }
+    const utilization = activeSessions / capacity
+    return loadCost(utilization, () => `${Math.round(100 * utilization)}% full`)
   })
 }
 
-function crowdMs(full: number): number {
-  const bounded = Math.min(full, FULLEST)
-  return (HALF_FULL_MS * bounded) / (1 - bounded)
+function loadCost(utilization: number, detail: () => string): Cost {
+  const bounded = Math.min(utilization, MAX_UTILIZATION)
+  const ms = (HALF_FULL_PENALTY_MS * bounded) / (1 - bounded)
+  return { ms, reason: () => `load penalty: +${Math.round(ms)} ms (${detail()})` }
 }
 
-const HABIT_MS = 15
+const AFFINITY_BONUS_MS = 15
 
-/** Another region has to be better by this much than the one where the user played last. */
-export const habit: Term = (candidates, { lastRegion }) =>
+/** Favors the region of the user's last session. Another region must be better by `AFFINITY_BONUS_MS` to win. */
+export const affinity: CostTerm = (candidates, { lastRegion }) =>
   candidates.map(({ region }) =>
-    region === lastRegion ? { ms: -HABIT_MS, reason: 'last played here' } : NOTHING,
+    region === lastRegion
+      ? {
+          ms: -AFFINITY_BONUS_MS,
+          reason: () => `affinity bonus: -${AFFINITY_BONUS_MS} ms (last played here)`,
+        }
+      : NO_COST,
   )

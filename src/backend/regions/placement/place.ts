@@ -2,95 +2,101 @@ import { assert } from '../../../base/errors.ts'
 import type { Location } from '../location.ts'
 import type { PlacedStartRequest } from '../ports.ts'
 import type { RegionInstance } from '../region.ts'
-import { capacityOf, newestCount, serversByRegion } from '../region-load.ts'
+import { totalCapacity, newestCount, serversByRegion } from '../region-load.ts'
 
-/** Chooses the servers that may run a start: filter, score, order. Equal servers, starts so far and requests give equal placements. */
+/**
+ * Ranks the servers that can run a new session. Placement is deterministic: the same inputs always produce
+ * the same ranking.
+ */
 
-/** What a policy can know of a start. */
+/** The details of a start request that are available to a policy. */
 export interface PlacementRequest extends Pick<
   PlacedStartRequest,
   'preferredRegion' | 'latenciesMs' | 'location'
 > {
-  /** Where the user's last session ran. */
+  /** The region of the user's last session. */
   readonly lastRegion?: string | undefined
-  /** Counts the placements of this main server. */
+  /** The number of placements that this main server has made, used for round robin. */
   readonly turn: number
 }
 
-/** A region that can take the session. */
+/** A region that can accept the session. */
 export interface Candidate {
   readonly region: string
   readonly isProven: boolean
-  /** In the order in which they are asked. */
+  /** The region's servers, in the order in which they are tried. */
   readonly servers: readonly RegionInstance[]
   readonly location: Location | undefined
-  /** With the starts that main has sent since the last count. */
+  /** The last session count, plus the starts that main has forwarded since then. */
   readonly activeSessions: number
-  /** Absent: no limit. */
+  /** The region's session limit, or undefined if it has none. */
   readonly capacity: number | undefined
 }
 
 export interface Score {
-  /** Lower is better: milliseconds, or turns to wait. */
+  /** Lower is better. The value is in milliseconds, except for round robin, where it is the queue position. */
   readonly value: number
-  /** Called only when someone reads it. */
+  /** Builds the explanation on demand. */
   readonly why: () => string | undefined
 }
 
 export interface PlacementPolicy {
   readonly usesLastRegion?: boolean
-  /** One score for each candidate. There is at least one, and they always come in the same order. */
+  /** Returns one score per candidate. The list is never empty, and its order is stable between calls. */
   readonly score: (candidates: readonly Candidate[], request: PlacementRequest) => readonly Score[]
 }
 
 export interface RankedServer {
   readonly instance: RegionInstance
-  /** The servers among which the region shares its starts. */
+  /** All servers that share the region's starts, including this one. */
   readonly siblings: readonly RegionInstance[]
-  /** In the region, after the starts since its last count. */
+  /** The region's free slots, minus the starts forwarded since its last count. */
   readonly freeSlots: number
   readonly score: number
   readonly why: () => string
 }
 
 export interface Placement {
-  /** Best first: the order in which they are asked. */
+  /** The servers in the order in which they are tried, best first. */
   readonly ranked: readonly RankedServer[]
   readonly excluded: readonly { readonly instance: RegionInstance; readonly why: string }[]
-  /** Some region is excluded because it is at capacity. */
+  /** Whether any region was excluded because it is at capacity. */
   readonly hasFullRegion: boolean
 }
 
-/** What main has sent to the regions so far. */
-interface StartsSoFar {
+/** The starts that main has already forwarded to each region. */
+interface StartTracker {
   since(server: RegionInstance, countedAtMs: number): number
-  turnOf(server: RegionInstance): number
+  nextTurn(server: RegionInstance): number
 }
 
 export function place(
   instances: readonly RegionInstance[],
   policy: PlacementPolicy,
   request: PlacementRequest,
-  starts: StartsSoFar,
+  starts: StartTracker,
 ): Placement {
   const excluded: { instance: RegionInstance; why: string }[] = []
-  const taking: RegionInstance[] = []
+  const eligible: RegionInstance[] = []
   for (const instance of instances) {
-    const why = whyExcluded(instance)
-    if (why === undefined) taking.push(instance)
+    const why = exclusionReason(instance)
+    if (why === undefined) eligible.push(instance)
     else excluded.push({ instance, why })
   }
   const candidates: Candidate[] = []
-  const regions = serversByRegion(taking)
+  const regions = serversByRegion(eligible)
   for (const servers of regions) {
-    const why = whyFull(servers)
-    if (why === undefined) candidates.push(candidateOf(servers, starts))
+    const why = capacityExclusionReason(servers)
+    if (why === undefined) candidates.push(toCandidate(servers, starts))
     else for (const instance of servers) excluded.push({ instance, why })
   }
-  // Scored apart, so that the figures of servers that have not proved themselves change no other score.
-  const proven = candidates.filter(({ isProven }) => isProven)
-  const others = candidates.filter(({ isProven }) => !isProven)
-  const scored = [...scoresOf(proven, policy, request), ...scoresOf(others, policy, request)]
+  // Score the two groups separately, so that numbers from unauthenticated servers cannot affect other scores.
+  const authenticated = candidates.filter(({ isProven }) => isProven)
+  const unauthenticated = candidates.filter(({ isProven }) => !isProven)
+  const scored = [
+    ...scoreCandidates(authenticated, policy, request),
+    ...scoreCandidates(unauthenticated, policy, request),
+  ]
   const ranked: RankedServer[] = []
   for (const { candidate, score } of scored.sort(bestFirst)) {
     const why = () => explain(candidate, request, score.why())
@@ -107,7 +113,7 @@ interface Scored {
   readonly tier: number
 }
 
-function scoresOf(
+function scoreCandidates(
   candidates: readonly Candidate[],
   policy: PlacementPolicy,
   request: PlacementRequest,
@@ -116,55 +122,58 @@ function scoresOf(
   const scores = policy.score(candidates, request)
   return candidates.map((candidate, index) => {
     const score = scores[index]
-    assert(score, 'a policy scores each candidate')
-    return { candidate, score, tier: tierOf(candidate, request) }
+    assert(score, 'a policy must score every candidate')
+    return { candidate, score, tier: priorityTier(candidate, request) }
   })
 }
 
-function whyExcluded({ liveness, draining, capacity }: RegionInstance): string | undefined {
+function exclusionReason({ liveness, draining, capacity }: RegionInstance): string | undefined {
   if (liveness !== 'available') return 'missed heartbeats'
   if (draining) return 'draining'
-  return capacity === 0 ? 'takes no sessions: its capacity is 0' : undefined
+  return capacity === 0 ? 'capacity is 0' : undefined
 }
 
-function whyFull(servers: readonly RegionInstance[]): string | undefined {
+function capacityExclusionReason(servers: readonly RegionInstance[]): string | undefined {
   const activeSessions = newestCount(servers)?.activeSessions ?? 0
-  const capacity = capacityOf(servers) ?? Infinity
+  const capacity = totalCapacity(servers) ?? Infinity
   return activeSessions < capacity
     ? undefined
     : `full: ${activeSessions} of ${capacity} sessions in the region`
 }
 
-function candidateOf(servers: readonly RegionInstance[], starts: StartsSoFar): Candidate {
+function toCandidate(servers: readonly RegionInstance[], starts: StartTracker): Candidate {
   const [first] = servers
-  assert(first, 'a region has servers')
+  assert(first, 'a region must have at least one server')
   const { activeSessions = 0, countedAtMs } = newestCount(servers) ?? first
   return {
     region: first.region,
     isProven: first.isProven,
-    servers: inTurn(servers, starts),
+    servers: sortByTurn(servers, starts),
     location: servers.find(({ location }) => location)?.location,
     activeSessions: activeSessions + starts.since(first, countedAtMs),
-    capacity: capacityOf(servers),
+    capacity: totalCapacity(servers),
   }
 }
 
-function inTurn(servers: readonly RegionInstance[], starts: StartsSoFar): readonly RegionInstance[] {
+function sortByTurn(servers: readonly RegionInstance[], starts: StartTracker): readonly RegionInstance[] {
   if (servers.length === 1) return servers
   return servers
-    .map((server) => ({ server, turn: starts.turnOf(server) }))
-    .sort((a, b) => a.turn - b.turn || compareText(a.server.instance, b.server.instance))
+    .map((server) => ({ server, turn: starts.nextTurn(server) }))
+    .sort((a, b) => a.turn - b.turn || compareStrings(a.server.instance, b.server.instance))
     .map(({ server }) => server)
 }
 
-/** A server that has not proved itself comes last unless its region is preferred: in an open cluster anyone can register. */
-function tierOf({ region, isProven }: Candidate, { preferredRegion }: PlacementRequest): number {
+/**
+ * Anyone can register in an open cluster, so unauthenticated servers rank last unless the player prefers
+ * their region.
+ */
+function priorityTier({ region, isProven }: Candidate, { preferredRegion }: PlacementRequest): number {
   return (region === preferredRegion ? 0 : 2) + (isProven ? 0 : 1)
 }
 
 function bestFirst(a: Scored, b: Scored): number {
   return (
-    a.tier - b.tier || a.score.value - b.score.value || compareText(a.candidate.region, b.candidate.region)
+    a.tier - b.tier || a.score.value - b.score.value || compareStrings(a.candidate.region, b.candidate.region)
   )
 }
 
@@ -174,14 +183,14 @@ function explain(
   why: string | undefined,
 ): string {
   const reasons = [
-    region === preferredRegion && 'the preferred region',
+    region === preferredRegion && 'preferred region',
     why,
-    !isProven && 'after all servers that have proved themselves',
+    !isProven && 'unauthenticated, so ranked after authenticated servers',
   ].filter(Boolean)
-  return reasons.join(', ') || 'by name'
+  return reasons.join(', ') || 'alphabetical order'
 }
 
-function compareText(a: string, b: string): number {
+function compareStrings(a: string, b: string): number {
   if (a === b) return 0
   return a < b ? -1 : 1
 }

@@ -9,16 +9,17 @@ import { type Placement, place, type RankedServer } from './place.ts'
 import { PLACEMENT_POLICIES, type PlacementPolicyName } from './policies.ts'
 import { RecentStarts } from './recent-starts.ts'
 
-/** A start waits no longer for the region of the user's last session. */
-const LOOK_UP_MS = 50
+/** How long a start waits for the lookup of the user's last region. */
+const LOOKUP_TIMEOUT_MS = 50
 
-const RESTING = 'did not answer the last starts; main tries it again within half a minute'
+const BREAKER_OPEN_REASON =
+  'circuit breaker is open after repeated failures; main will retry within 30 seconds'
 
 interface PlacerDeps {
   readonly regions: { list(): readonly RegionInstance[] }
   readonly policy: PlacementPolicyName
   readonly sessions: Pick<SessionService, 'listOfUser'>
-  readonly breakers: Pick<Breakers, 'wouldPass'>
+  readonly breakers: Pick<Breakers, 'canAcquire'>
   readonly runtime: Runtime
 }
 
@@ -26,65 +27,68 @@ export interface Explanation extends Pick<Placement, 'ranked' | 'excluded'> {
   readonly policy: PlacementPolicyName
 }
 
-/** The placements of one main server: gives the policy what it looks at, and remembers what was sent where. */
+/** Places sessions for one main server. It collects the policy's inputs and tracks where starts were sent. */
 export class Placer {
-  readonly #parts: PlacerDeps
+  readonly #deps: PlacerDeps
   readonly #starts = new RecentStarts()
   #turn = 0
 
-  constructor(parts: PlacerDeps) {
-    this.#parts = parts
+  constructor(deps: PlacerDeps) {
+    this.#deps = deps
   }
 
-  /** Where the user's last session ran, if the policy asks for that and the store answers in time. */
-  async lastRegionOf(userId: string, context: RequestContext): Promise<string | undefined> {
-    const { policy, sessions, runtime } = this.#parts
+  /** Returns the region of the user's last session, if the policy uses it and the store responds in time. */
+  async findLastRegion(userId: string, context: RequestContext): Promise<string | undefined> {
+    const { policy, sessions, runtime } = this.#deps
     if (!PLACEMENT_POLICIES[policy].usesLastRegion) return undefined
     try {
-      // The store has the time of the request: a call that is only too late for this is no failure of the store.
-      const lookUp = sessions.listOfUser({ userId, limit: 1 }, context)
-      const page = await withDeadline(runtime, LOOK_UP_MS, (deadline) =>
-        within(deadline, 'the look-up of the last region', lookUp),
+      // The store gets the full request deadline, so that missing this short timeout is not a store failure.
+      const lookup = sessions.listOfUser({ userId, limit: 1 }, context)
+      const page = await withDeadline(runtime, LOOKUP_TIMEOUT_MS, (deadline) =>
+        within(deadline, 'the last region lookup', lookup),
       )
       return page.sessions[0]?.region
     } catch (error) {
-      context.log.debug('placed without the last region', { error: errorMessage(error) })
+      context.log.debug('last region lookup failed; placing without affinity', { error: errorMessage(error) })
       return undefined
     }
   }
 
-  /** Synchronous, as is everything until `sent`: in a burst each start sees those before it. */
+  /**
+   * Ranks the servers for a start. Callers must not await between this call and `recordStart`, so that
+   * concurrent starts see each other's load.
+   */
   place(request: PlacedStartRequest, lastRegion: string | undefined): Placement {
     const placement = this.#place(request, lastRegion)
     this.#turn += 1
     return placement
   }
 
-  /** What would happen to the start now. Sends nothing. */
+  /** Returns the placement that the request would get now, without starting a session. */
   async explain(request: PlacedStartRequest, context: RequestContext): Promise<Explanation> {
-    const { policy } = this.#parts
-    const lastRegion = await this.lastRegionOf(request.userId, context)
+    const { policy } = this.#deps
+    const lastRegion = await this.findLastRegion(request.userId, context)
     const { ranked, excluded } = this.#place(request, lastRegion)
-    const resting = ranked.filter(({ instance }) => !this.isReachable(instance))
+    const blocked = ranked.filter(({ instance }) => !this.isReachable(instance))
     return {
       policy,
-      ranked: ranked.filter((server) => !resting.includes(server)),
-      excluded: [...excluded, ...resting.map(({ instance }) => ({ instance, why: RESTING }))],
+      ranked: ranked.filter((server) => !blocked.includes(server)),
+      excluded: [...excluded, ...blocked.map(({ instance }) => ({ instance, why: BREAKER_OPEN_REASON }))],
     }
   }
 
-  /** False while the server's circuit breaker is open. */
+  /** Returns false while the server's circuit breaker is open. */
   isReachable(instance: RankedServer['instance']): boolean {
-    return this.#parts.breakers.wouldPass(instance)
+    return this.#deps.breakers.canAcquire(instance)
   }
 
-  /** Counts a start that is sent to the server. Call the returned function if no session began there. */
-  sent({ instance, siblings }: RankedServer): () => void {
+  /** Records a start forwarded to the server. Call the returned function to undo it if no session was created. */
+  recordStart({ instance, siblings }: RankedServer): () => void {
     return this.#starts.add(instance, siblings)
   }
 
   #place(start: PlacedStartRequest, lastRegion: string | undefined): Placement {
-    const { regions, policy } = this.#parts
+    const { regions, policy } = this.#deps
     const request = { ...start, lastRegion, turn: this.#turn }
     return place(regions.list(), PLACEMENT_POLICIES[policy], request, this.#starts)
   }

@@ -1,4 +1,4 @@
-import { byCost, crowd, distance, habit, mapDistance } from './cost.ts'
+import { byCost, load, latency, affinity, geoLatency } from './cost.ts'
 import type { Candidate, PlacementPolicy, PlacementRequest, Score } from './place.ts'
 
 /** The values of PLACEMENT_POLICY. */
@@ -14,20 +14,23 @@ export const PLACEMENT_POLICY_NAMES = [
 export type PlacementPolicyName = (typeof PLACEMENT_POLICY_NAMES)[number]
 
 export const PLACEMENT_POLICIES: Readonly<Record<PlacementPolicyName, PlacementPolicy>> = {
-  // Equal scores leave the order to the names: the same choice on every main.
+  // All scores are equal, so regions are ordered by name and every main server makes the same choice.
   first: byCost(),
-  'round-robin': { score: inTurn },
-  latency: byCost(distance),
-  geo: byCost(mapDistance),
-  load: byCost(crowd),
-  history: byCost(habit),
-  balanced: byCost(distance, crowd, habit),
+  'round-robin': { score: roundRobin },
+  latency: byCost(latency),
+  geo: byCost(geoLatency),
+  load: byCost(load),
+  history: byCost(affinity),
+  balanced: byCost(latency, load, affinity),
 }
 
-function inTurn(candidates: readonly Candidate[], { turn }: PlacementRequest): Score[] {
+function roundRobin(candidates: readonly Candidate[], { turn }: PlacementRequest): Score[] {
   const next = turn % candidates.length
   return candidates.map((_, index) => {
     const wait = (index - next + candidates.length) % candidates.length
-    return { value: wait, why: () => (wait === 0 ? "this region's turn" : `its turn comes in ${wait}`) }
+    return {
+      value: wait,
+      why: () => (wait === 0 ? 'next in the rotation' : `position ${wait + 1} in the rotation`),
+    }
   })
 }

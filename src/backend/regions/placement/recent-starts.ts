@@ -1,45 +1,54 @@
 import { MAX_KNOWN_SERVERS } from '../known-servers.ts'
-import { keyOf, type RegionInstance } from '../region.ts'
-import { groupOf, partOf } from '../region-load.ts'
+import { serverKey, type RegionInstance } from '../region.ts'
+import { groupKey, capacityShare } from '../region-load.ts'
 
 interface RegionStarts {
   countedAtMs: number
-  /** Starts since that count. A new object for each count, so that a start taken back later changes no newer one. */
+  /**
+   * The starts since the last count. Each count gets a new object, so that undoing an older start does not
+   * change the current total.
+   */
   recent: { starts: number }
-  /** The time of the region's turns grows with each start: by more for a server that carries a smaller part. */
-  now: number
+  /**
+   * Virtual time for weighted round robin. After each start, a server's next turn moves back by the inverse
+   * of its share of the region's capacity.
+   */
+  virtualTime: number
   readonly nextTurns: Map<string, number>
 }
 
 /**
- * The starts that this main has sent to the regions since they were counted. Without them all starts between two counts would
- * go to the region that was emptiest at the first one.
+ * Tracks the starts that this main server has forwarded to each region since the region's last session count.
+ * Without it, all starts between two counts would go to the same region.
  */
 export class RecentStarts {
   readonly #regions = new Map<string, RegionStarts>()
 
-  /** The starts that are not in the region's count yet. */
+  /** Returns the number of starts that the region's count does not include yet. */
   since(server: RegionInstance, countedAtMs: number): number {
-    const region = this.#regionOf(server)
+    const region = this.#getOrCreateRegion(server)
     if (countedAtMs > region.countedAtMs) {
       region.countedAtMs = countedAtMs
       region.recent = { starts: 0 }
-      for (const [key, turn] of region.nextTurns) if (turn <= region.now) region.nextTurns.delete(key)
+      for (const [key, turn] of region.nextTurns) if (turn <= region.virtualTime) region.nextTurns.delete(key)
     }
     return region.recent.starts
   }
 
-  /** The server of a region with the lowest turn is next. One that was away does not make up for the turns that it missed. */
-  turnOf(server: RegionInstance): number {
-    const { now, nextTurns } = this.#regionOf(server)
-    return Math.max(now, nextTurns.get(keyOf(server)) ?? 0)
+  /**
+   * Within a region, the server with the lowest turn goes next. A server that was unavailable does not catch
+   * up on the turns that it missed.
+   */
+  nextTurn(server: RegionInstance): number {
+    const { virtualTime, nextTurns } = this.#getOrCreateRegion(server)
+    return Math.max(virtualTime, nextTurns.get(serverKey(server)) ?? 0)
   }
 
-  /** Counts a start that is sent to one of the region's `servers`. The returned function takes it back. */
+  /** Records a start forwarded to `server`, one of the region's `servers`. The returned function undoes it. */
   add(server: RegionInstance, servers: readonly RegionInstance[]): () => void {
-    const region = this.#regionOf(server)
-    region.now = this.turnOf(server)
-    region.nextTurns.set(keyOf(server), region.now + 1 / partOf(server, servers))
+    const region = this.#getOrCreateRegion(server)
+    region.virtualTime = this.nextTurn(server)
+    region.nextTurns.set(serverKey(server), region.virtualTime + 1 / capacityShare(server, servers))
     const { recent } = region
     recent.starts += 1
     return () => {
@@ -47,11 +56,11 @@ export class RecentStarts {
     }
   }
 
-  #regionOf(server: RegionInstance): RegionStarts {
-    const key = groupOf(server)
+  #getOrCreateRegion(server: RegionInstance): RegionStarts {
+    const key = groupKey(server)
     const known = this.#regions.get(key)
     if (known) return known
-    const starts = { countedAtMs: -Infinity, recent: { starts: 0 }, now: 0, nextTurns: new Map() }
+    const starts = { countedAtMs: -Infinity, recent: { starts: 0 }, virtualTime: 0, nextTurns: new Map() }
     this.#regions.set(key, starts)
     const [oldest = ''] = this.#regions.keys()
     if (this.#regions.size > MAX_KNOWN_SERVERS) this.#regions.delete(oldest)

@@ -8,38 +8,42 @@ import { boundedMap, type Call } from './call.ts'
 import type { ActiveEntry, Bucket, PlainWrite, TablePort } from './table-port.ts'
 
 const HOUR_MS = 3_600_000
-/** Never changes: the partition of every stored row depends on it. */
+/** The shard count must never change, because it determines the partition of every stored row. */
 const SHARDS = 16
-const STATEMENTS_AT_ONCE = 64
-/** Hours after the first are read together, because old hours have few sessions each. */
-const HOURS_AT_ONCE = 4
-/** An hour may leave the index only when no server can start sessions in it, whatever its clock. */
-const SETTLED_HOURS = 2
-/** A younger index entry may belong to a session whose row is not written yet. */
+const READ_CONCURRENCY = 64
+/** Older hours have few active sessions, so they are read several at a time. */
+const HOURS_PER_READ = 4
+/**
+ * An hour must be this old before it is removed from the index, so that even a server with a skewed clock can
+ * no longer start sessions in it.
+ */
+const MIN_REMOVAL_AGE_HOURS = 2
+/** Index entries newer than this are kept, because the session's row may not have been written yet. */
 const INDEX_GRACE_MS = 120_000
-const MAX_REMEMBERED_HOURS = 1_000
+const MAX_CACHED_HOURS = 1_000
 
 export function bucketOf(session: { sessionId: string; region: string; startedAtMs: number }): Bucket {
   return {
     region: session.region,
-    hour: hourOf(session.startedAtMs),
+    hour: toHour(session.startedAtMs),
     shard: fnv1a(session.sessionId) % SHARDS,
   }
 }
 
-function hourOf(atMs: number): number {
+function toHour(atMs: number): number {
   return Math.floor(atMs / HOUR_MS)
 }
 
 /**
- * The active sessions of each region, in buckets by the hour of their start and by shard, with an index of the hours that
- * have sessions. Ended sessions are deleted from their bucket, empty hours from the index.
+ * Lists the active sessions of each region. Sessions are partitioned into buckets by start hour and shard,
+ * and an index lists the hours that have sessions. Ended sessions are deleted from their bucket, and empty
+ * hours are deleted from the index.
  */
 export class ActiveList {
   readonly #tables: TablePort
   readonly #runtime: Runtime
   readonly #log: Logger
-  /** Hours that this server has added to the index; each needs it once. */
+  /** The hours that this server has already added to the index. */
   readonly #indexed = new Set<string>()
 
   constructor(tables: TablePort, runtime: Runtime, log: Logger) {
@@ -48,37 +52,40 @@ export class ActiveList {
     this.#log = log
   }
 
-  /** The write that brings the list to this version of the session. The hour is added to the index first. */
-  async rowOf(session: Session): Promise<PlainWrite> {
+  /**
+   * Returns the write that adds the session to the list or removes it. An active session's hour is indexed
+   * first.
+   */
+  async buildWrite(session: Session): Promise<PlainWrite> {
     const bucket = bucketOf(session)
-    if (session.status !== 'active') return { table: 'active_sessions', bucket, gone: session }
+    if (session.status !== 'active') return { table: 'active_sessions', bucket, deleted: session }
     await this.#indexHour(bucket.region, bucket.hour)
     return { table: 'active_sessions', bucket, session }
   }
 
-  /** Up to `limit` entries, newest first. May include sessions that have just ended. */
+  /** Returns up to `limit` entries, newest first. They may include sessions that have just ended. */
   async page(
     region: string,
     limit: number,
     after: ListPosition | undefined,
     call: Call,
   ): Promise<ActiveEntry[]> {
-    const beganMs = this.#runtime.wallNowMs()
+    const startedMs = this.#runtime.wallNowMs()
     const hours = await this.#hours(region, after, call)
     const found: ActiveEntry[] = []
     for (let at = 0; at < hours.length && found.length < limit;) {
-      const some = hours.slice(at, at === 0 ? 1 : at + HOURS_AT_ONCE)
-      const buckets = bucketsOf(region, some)
-      const pages = await boundedMap(buckets, STATEMENTS_AT_ONCE, (bucket) =>
+      const hourGroup = hours.slice(at, at === 0 ? 1 : at + HOURS_PER_READ)
+      const buckets = bucketsForHours(region, hourGroup)
+      const pages = await boundedMap(buckets, READ_CONCURRENCY, (bucket) =>
         call.read(() => this.#tables.readActivePage(bucket, limit, after)),
       )
       found.push(...pages.flat().sort(newestFirst))
       const inUse = new Set(buckets.filter((_, index) => pages[index]?.length).map(({ hour }) => hour))
-      for (const hour of some) {
-        const isWhole = !after || hour < hourOf(after.startedAtMs)
-        if (isWhole && !inUse.has(hour)) this.#removeHour(region, hour, beganMs)
+      for (const hour of hourGroup) {
+        const isFullyRead = !after || hour < toHour(after.startedAtMs)
+        if (isFullyRead && !inUse.has(hour)) this.#removeHour(region, hour, startedMs)
       }
-      at += some.length
+      at += hourGroup.length
     }
     return found.slice(0, limit)
   }
@@ -88,54 +95,61 @@ export class ActiveList {
   }
 
   async count(region: string, call: Call): Promise<number> {
-    const beganMs = this.#runtime.wallNowMs()
+    const startedMs = this.#runtime.wallNowMs()
     const hours = await this.#hours(region, undefined, call)
     const members = new Map(hours.map((hour) => [hour, 0]))
-    await boundedMap(bucketsOf(region, hours), STATEMENTS_AT_ONCE, async (bucket) => {
+    await boundedMap(bucketsForHours(region, hours), READ_CONCURRENCY, async (bucket) => {
       const count = await call.read(() => this.#tables.countActive(bucket))
       members.set(bucket.hour, (members.get(bucket.hour) ?? 0) + count)
     })
     let total = 0
     for (const [hour, count] of members) {
       total += count
-      if (count === 0) this.#removeHour(region, hour, beganMs)
+      if (count === 0) this.#removeHour(region, hour, startedMs)
     }
     return total
   }
 
   async #hours(region: string, after: ListPosition | undefined, call: Call): Promise<number[]> {
     const hours = await call.read(() => this.#tables.readHours(region))
-    return hours.filter((hour) => !after || hour <= hourOf(after.startedAtMs))
+    return hours.filter((hour) => !after || hour <= toHour(after.startedAtMs))
   }
 
-  /** Adds the hour to the index. This comes before the row, which readers would not find otherwise. */
+  /**
+   * Adds the hour to the index. This must happen before the row is written, or readers would not find the
+   * row.
+   */
   async #indexHour(region: string, hour: number): Promise<void> {
     const key = `${hour} ${region}`
     const nowMs = this.#runtime.wallNowMs()
-    const isOpen = hour >= hourOf(nowMs) - 1
+    const isOpen = hour >= toHour(nowMs) - 1
     if (isOpen && this.#indexed.has(key)) return
     const entry = { table: 'active_session_hours', region, hour, present: true } as const
-    await this.#tables.write([entry], microseconds(nowMs))
+    await this.#tables.write([entry], toMicroseconds(nowMs))
     if (!isOpen) return
-    if (this.#indexed.size >= MAX_REMEMBERED_HOURS) this.#indexed.clear()
+    if (this.#indexed.size >= MAX_CACHED_HOURS) this.#indexed.clear()
     this.#indexed.add(key)
   }
 
-  /** Deletes the hour from the index, with a timestamp from before the hour was found empty: a later entry stays. */
+  /** The delete is backdated, so that it cannot remove an index entry that another server writes concurrently. */
   #removeHour(region: string, hour: number, foundEmptyMs: number): void {
-    if (hour >= hourOf(foundEmptyMs) - SETTLED_HOURS) return
-    const gone = { table: 'active_session_hours', region, hour, present: false } as const
-    this.#tables.write([gone], microseconds(foundEmptyMs - INDEX_GRACE_MS)).catch((error: unknown) => {
-      this.#log.debug('an empty hour stays in the index', { region, hour, error: errorMessage(error) })
+    if (hour >= toHour(foundEmptyMs) - MIN_REMOVAL_AGE_HOURS) return
+    const removal = { table: 'active_session_hours', region, hour, present: false } as const
+    this.#tables.write([removal], toMicroseconds(foundEmptyMs - INDEX_GRACE_MS)).catch((error: unknown) => {
+      this.#log.debug('failed to remove an empty hour from the index', {
+        region,
+        hour,
+        error: errorMessage(error),
+      })
     })
   }
 }
 
-function microseconds(ms: number): number {
+function toMicroseconds(ms: number): number {
   return Math.floor(ms) * 1_000
 }
 
-function bucketsOf(region: string, hours: readonly number[]): Bucket[] {
+function bucketsForHours(region: string, hours: readonly number[]): Bucket[] {
   return hours.flatMap((hour) => Array.from({ length: SHARDS }, (_, shard) => ({ region, hour, shard })))
 }
 

@@ -4,27 +4,27 @@ import type { Deadline, Runtime } from '../../../base/runtime-port.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '../../sessions/errors.ts'
 import type { DecisionOutcome } from './table-port.ts'
 
-const FIRST_PAUSE_MS = 10
-const LONGEST_PAUSE_MS = 500
-/** How often a failed statement is tried while no decision is at stake. */
-const ATTEMPTS = 3
+const INITIAL_BACKOFF_MS = 10
+const MAX_BACKOFF_MS = 500
+/** The maximum number of attempts for a statement, except while resolving a write with an unknown outcome. */
+const MAX_ATTEMPTS = 3
 
-/** Exponential backoff with jitter, so that rivals for one user do not retry in step. */
-export function pauseMs(random: RandomStream, attempt: number): number {
-  const longest = Math.min(LONGEST_PAUSE_MS, FIRST_PAUSE_MS * 2 ** attempt)
-  return between(random, longest / 2, longest)
+/** Exponential backoff with jitter, so that competing writes for the same user do not retry in lockstep. */
+export function backoffMs(random: RandomStream, attempt: number): number {
+  const maxMs = Math.min(MAX_BACKOFF_MS, INITIAL_BACKOFF_MS * 2 ** attempt)
+  return between(random, maxMs / 2, maxMs)
 }
 
 /**
- * One call of the store: its deadline, its retries, and whether it has sent a write whose outcome is unknown. From then on
- * every failure is reported as an unknown outcome.
+ * Holds the deadline and retry state of one store operation. Once the operation has sent a write that may
+ * have been applied, any timeout or outage is reported as an unknown outcome.
  */
 export class Call {
   readonly deadline: Deadline
   readonly #runtime: Runtime
   readonly #random: RandomStream
-  #atStake = false
-  #asked = false
+  #mayHaveWritten = false
+  #hasQueried = false
   #failures = 0
 
   constructor(deadline: Deadline, runtime: Runtime) {
@@ -33,7 +33,7 @@ export class Call {
     this.#random = runtime.random('cassandra-retry')
   }
 
-  /** Reads. Retries until the deadline when a decision is at stake, else a few times. */
+  /** Retries a failed read a few times, or until the deadline if this call may already have written something. */
   async read<T>(statement: () => Promise<T>): Promise<T> {
     for (let attempt = 0; ; attempt++) {
       this.#beforeStatement()
@@ -41,69 +41,73 @@ export class Call {
         return await statement()
       } catch (error) {
         if (!(error instanceof StoreUnavailableError)) throw error
-        if (!this.#atStake && attempt + 1 >= ATTEMPTS) throw error
+        if (!this.#mayHaveWritten && attempt + 1 >= MAX_ATTEMPTS) throw error
       }
-      await this.#pause(attempt)
+      await this.#backOff(attempt)
     }
   }
 
-  /** Sends an idempotent write. Retries a few times. */
+  /** Sends an idempotent write and retries it a few times. */
   async write(statement: () => Promise<void>): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       this.#beforeStatement()
-      this.#atStake = true
+      this.#mayHaveWritten = true
       try {
         return await statement()
       } catch (error) {
-        if (!(error instanceof StoreUnavailableError) || attempt >= ATTEMPTS) throw error
+        if (!(error instanceof StoreUnavailableError) || attempt >= MAX_ATTEMPTS) throw error
       }
-      await this.#pause(attempt)
+      await this.#backOff(attempt)
     }
   }
 
-  /** Sends a decision once. Without an answer it pauses, so that the caller can read the state and try again. */
+  /**
+   * Sends a conditional write once. If it gets no result, it backs off before returning, so that the caller
+   * can read the state and try again.
+   */
   async decide(send: () => Promise<DecisionOutcome>): Promise<DecisionOutcome> {
     this.#beforeStatement()
-    const before = this.#atStake
-    this.#atStake = true
+    const before = this.#mayHaveWritten
+    this.#mayHaveWritten = true
     const outcome = await send()
-    // A refused decision may have been applied too: its own first copy may have caused the refusal.
-    if (outcome.kind === 'not-sent') this.#atStake = before
-    if (outcome.kind === 'not-sent' && !before && this.#failures + 1 >= ATTEMPTS) {
-      throw new StoreUnavailableError(`Cassandra cannot take the write: ${outcome.reason}`)
+    // Even a rejected write may have been applied, because an earlier copy of it may have caused the
+    // rejection.
+    if (outcome.kind === 'not-sent') this.#mayHaveWritten = before
+    if (outcome.kind === 'not-sent' && !before && this.#failures + 1 >= MAX_ATTEMPTS) {
+      throw new StoreUnavailableError(`Cassandra cannot accept the write: ${outcome.reason}`)
     }
-    if (outcome.kind === 'not-sent' || outcome.kind === 'unknown') await this.#pause(this.#failures++)
+    if (outcome.kind === 'not-sent' || outcome.kind === 'unknown') await this.#backOff(this.#failures++)
     return outcome
   }
 
-  /** The error for the caller. It says whether something may have been written. */
-  explain(error: unknown): unknown {
+  /** Converts a timeout or outage into an error that tells the caller whether anything may have been written. */
+  translateError(error: unknown): unknown {
     if (!(error instanceof OperatingError)) return error
-    const isUnanswered = error instanceof DeadlineExceededError || error instanceof StoreUnavailableError
-    if (!isUnanswered) return error
-    if (this.#atStake) {
+    const isUnavailable = error instanceof DeadlineExceededError || error instanceof StoreUnavailableError
+    if (!isUnavailable) return error
+    if (this.#mayHaveWritten) {
       return new OutcomeUnknownError(
-        'the write was sent and its outcome is unknown; repeat the same request to learn it',
+        'the write was sent, but its outcome is unknown; retry the same request to get the result',
         { cause: error },
       )
     }
-    if (error instanceof StoreUnavailableError || !this.#asked) return error
-    return new StoreUnavailableError(`Cassandra did not answer in time: ${errorMessage(error)}`, {
+    if (error instanceof StoreUnavailableError || !this.#hasQueried) return error
+    return new StoreUnavailableError(`Cassandra did not respond in time: ${errorMessage(error)}`, {
       cause: error,
     })
   }
 
   #beforeStatement(): void {
-    this.deadline.throwIfExpired('asking Cassandra')
-    this.#asked = true
+    this.deadline.throwIfExpired('querying Cassandra')
+    this.#hasQueried = true
   }
 
-  async #pause(attempt: number): Promise<void> {
-    await this.#runtime.sleep(pauseMs(this.#random, attempt), this.deadline.signal)
+  async #backOff(attempt: number): Promise<void> {
+    await this.#runtime.sleep(backoffMs(this.#random, attempt), this.deadline.signal)
   }
 }
 
-/** `work` for each item, at most `limit` at a time. The results are in the order of the items. */
+/** Maps `items` with at most `limit` calls in flight. The results keep the order of the items. */
 export async function boundedMap<T, R>(
   items: readonly T[],
   limit: number,

@@ -1,14 +1,14 @@
 import type cassandra from 'cassandra-driver'
 import type { ClusterValues } from '../../regions/cluster-secret.ts'
-import type { Levels } from './levels.ts'
+import type { ConsistencyLevels } from './levels.ts'
 
-/** Values by name in one table. A conditional write decides between servers that replace one at the same time. */
-export class StoredValues implements ClusterValues {
+/** A key-value table in Cassandra. Concurrent updates are resolved with a conditional write. */
+export class CassandraClusterValues implements ClusterValues {
   readonly #client: cassandra.Client
   readonly #table: string
-  readonly #levels: Levels
+  readonly #levels: ConsistencyLevels
 
-  constructor(client: cassandra.Client, table: string, levels: Levels) {
+  constructor(client: cassandra.Client, table: string, levels: ConsistencyLevels) {
     this.#client = client
     this.#table = table
     this.#levels = levels
@@ -28,7 +28,7 @@ export class StoredValues implements ClusterValues {
     expected: string | undefined,
     value: string | undefined,
   ): Promise<string | undefined> {
-    // Null stands for no value, so that one statement serves all cases: a row without the column is a row with null.
+    // Null means no value. Cassandra treats a missing row as null, so one statement covers all cases.
     const query = `UPDATE ${this.#table} SET value = ? WHERE name = ? IF value = ?`
     const { write: consistency, serial: serialConsistency } = this.#levels
     const result = await this.#client.execute(query, [value ?? null, name, expected ?? null], {

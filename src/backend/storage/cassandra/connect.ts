@@ -4,7 +4,7 @@ import { DeadlineExceededError, errorMessage } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
 import { between } from '../../../base/rng.ts'
 import { type Deadline, type Runtime, within } from '../../../base/runtime-port.ts'
-import { hostReasons, innerErrors, reasonOf } from './driver-errors.ts'
+import { hostReasons, innerErrors, describeError } from './driver-errors.ts'
 import { LocalFirstPolicy } from './load-balancing.ts'
 import {
   type CassandraOptions,
@@ -17,10 +17,10 @@ import {
 const { errors, policies, types } = cassandra
 
 const RETRY_MS = 500
-/** A slower contact point does not determine the local data centre. */
-const FIRST_ANSWER_MS = 2_000
-const FIRST_RECONNECT_MS = 250
-const LONGEST_RECONNECT_MS = 5_000
+/** A contact point that takes longer than this to respond is skipped when detecting the local data center. */
+const DATA_CENTER_PROBE_TIMEOUT_MS = 2_000
+const INITIAL_RECONNECT_MS = 250
+const MAX_RECONNECT_MS = 5_000
 const LOGGED_EVENTS = ['log', 'hostDown', 'hostUp'] as const
 const CONNECTIONS = { [types.distance.local]: 2, [types.distance.remote]: 1 }
 
@@ -29,37 +29,40 @@ export interface Connection {
   close(): Promise<void>
 }
 
-/** Retries until Cassandra answers or the connect timeout is over. Errors that a retry cannot solve reject at once. */
+/**
+ * Retries until Cassandra responds or the connect timeout expires. Rejects immediately if a retry cannot
+ * help.
+ */
 export async function connect(options: CassandraOptions, runtime: Runtime, log: Logger): Promise<Connection> {
   const timeoutMs = options.connectTimeoutMs ?? DEFAULT_CONNECT_TIMEOUT_MS
   const sslOptions = options.tls && tlsOptions(options.tls)
   const deadline = runtime.deadline(timeoutMs)
   const random = runtime.random('cassandra-connect')
-  const where = options.contactPoints.join(', ')
-  let reason = 'no answer'
+  const hostList = options.contactPoints.join(', ')
+  let reason = 'no response'
   try {
     for (let attempt = 0; !deadline.expired; attempt++) {
       const localDataCenter =
-        options.localDataCenter ?? (await dataCenterOfFirst(options, sslOptions, runtime, log))
+        options.localDataCenter ?? (await detectDataCenter(options, sslOptions, runtime, log))
       const policy = new LocalFirstPolicy(localDataCenter, () => runtime.monotonicNowMs())
       const opened = await open(options, sslOptions, policy, deadline, log)
       if ('connection' in opened) return opened.connection
       reason = opened.reason ?? reason
-      if (attempt === 0) log.info('waiting for Cassandra', { hosts: where, reason })
+      if (attempt === 0) log.info('waiting for Cassandra', { hosts: hostList, reason })
       await runtime.sleep(between(random, RETRY_MS / 2, RETRY_MS), deadline.signal)
     }
   } finally {
     deadline.dispose()
   }
   throw new CassandraStartError(
-    `Cassandra cannot be reached at ${where} within ${timeoutMs / 1000} s (${reason}); ` +
+    `could not connect to Cassandra at ${hostList} within ${timeoutMs / 1000} s (${reason}); ` +
       (options.tls
-        ? 'start it, or correct CASSANDRA_HOSTS or CASSANDRA_TLS'
-        : 'start it or correct CASSANDRA_HOSTS'),
+        ? 'start Cassandra, or check CASSANDRA_HOSTS and CASSANDRA_TLS'
+        : 'start Cassandra or check CASSANDRA_HOSTS'),
   )
 }
 
-type Opened = { readonly connection: Connection } | { readonly reason: string | undefined }
+type ConnectResult = { readonly connection: Connection } | { readonly reason: string | undefined }
 
 async function open(
   options: CassandraOptions,
@@ -67,43 +70,43 @@ async function open(
   policy: LocalFirstPolicy,
   deadline: Deadline,
   log: Logger,
-): Promise<Opened> {
+): Promise<ConnectResult> {
   const client = newClient(options, sslOptions, policy, log)
   const connecting = client.connect()
   try {
     await within(deadline, 'connecting', connecting)
     checkDataCenter(client, policy)
     const close = async () => {
-      // Making a plan updates the policy's list of replaced hosts.
+      // Requesting a query plan refreshes the policy's list of replaced hosts.
       policy.newQueryPlan('', undefined, () => {})
       policy.shutDownReplaced()
       await client.shutdown()
-      silence(client)
+      removeLogListeners(client)
     }
     return { connection: { client, close } }
   } catch (error) {
-    abandon(client, connecting)
+    discardClient(client, connecting)
     if (error instanceof CassandraStartError) throw error
     if (error instanceof DeadlineExceededError) return { reason: undefined }
-    throwIfRejected(error, options)
+    throwIfAuthFailed(error, options)
     return { reason: connectReason(error, options) }
   }
 }
 
 /**
- * The data centre of the first contact point in the list that answers; `undefined` when none does. The driver tries them in
- * random order, so each gets a client of its own.
+ * Returns the data center of the first listed contact point that responds, or undefined if none does. Each
+ * contact point gets its own client, because the driver would try them in random order.
  */
-async function dataCenterOfFirst(
+async function detectDataCenter(
   options: CassandraOptions,
   sslOptions: cassandra.ClientOptions['sslOptions'],
   runtime: Runtime,
   log: Logger,
 ): Promise<string | undefined> {
-  // The policy uses the data centre of a single contact point.
+  // With a single contact point, the load balancing policy detects the data center itself.
   if (options.contactPoints.length === 1) return undefined
-  const deadline = runtime.deadline(FIRST_ANSWER_MS)
-  const dataCenterOf = async (contactPoint: string) => {
+  const deadline = runtime.deadline(DATA_CENTER_PROBE_TIMEOUT_MS)
+  const probeDataCenter = async (contactPoint: string) => {
     const policy = new LocalFirstPolicy(undefined, () => runtime.monotonicNowMs())
     const client = newClient({ ...options, contactPoints: [contactPoint] }, sslOptions, policy, log)
     const connecting = client.connect()
@@ -111,21 +114,21 @@ async function dataCenterOfFirst(
       await within(deadline, 'connecting', connecting)
       return policy.localDataCenter
     } catch {
-      // The connection that follows reports the reason.
+      // The real connection attempt that follows reports the error.
       return undefined
     } finally {
-      abandon(client, connecting)
+      discardClient(client, connecting)
     }
   }
   try {
-    const answers = options.contactPoints.map(dataCenterOf)
-    for (const answer of answers) {
-      const dataCenter = await answer
+    const probes = options.contactPoints.map(probeDataCenter)
+    for (const probe of probes) {
+      const dataCenter = await probe
       if (dataCenter !== undefined) return dataCenter
     }
     return undefined
   } finally {
-    deadline.cancel('it is known which contact point is the first')
+    deadline.cancel('data center detection has finished')
   }
 }
 
@@ -141,7 +144,7 @@ function newClient(
     contactPoints: [...options.contactPoints],
     protocolOptions: {
       port: Number(/:(\d+)$/.exec(options.contactPoints[0] ?? '')?.[1] ?? 9042),
-      // `Schema` waits for agreement itself, and polls more often than the driver.
+      // `Schema` waits for schema agreement itself, and polls more often than the driver does.
       maxSchemaAgreementWaitSeconds: 0,
     },
     ...(sslOptions ? { sslOptions } : {}),
@@ -151,8 +154,8 @@ function newClient(
     policies: {
       loadBalancing: policy,
       reconnection: new policies.reconnection.ExponentialReconnectionPolicy(
-        FIRST_RECONNECT_MS,
-        LONGEST_RECONNECT_MS,
+        INITIAL_RECONNECT_MS,
+        MAX_RECONNECT_MS,
         false,
       ),
     },
@@ -164,7 +167,7 @@ function newClient(
   })
   guardControlConnection(client, log)
   client.on('log', (level: string, source: string, message: string) => {
-    // Two lines for each statement.
+    // The verbose level logs two lines per statement.
     if (level === 'verbose') return
     log.debug('cassandra driver', { driver_level: level, source, detail: message })
   })
@@ -173,84 +176,88 @@ function newClient(
   return client
 }
 
-/** The driver's sockets close after its shutdown has resolved, when the log may have ended. */
-function silence(client: cassandra.Client): void {
+/** The driver closes its sockets after `shutdown` resolves, and the logger may be closed by then. */
+function removeLogListeners(client: cassandra.Client): void {
   for (const event of LOGGED_EVENTS) client.removeAllListeners(event)
 }
 
-/** Shuts the client down once it has connected: the driver ignores a shutdown before that, and would stay connected. */
-function abandon(client: cassandra.Client, connecting: Promise<void>): void {
-  silence(client)
+/**
+ * Shuts the client down after the connection attempt ends. The driver ignores an earlier shutdown and would
+ * stay connected.
+ */
+function discardClient(client: cassandra.Client, connecting: Promise<void>): void {
+  removeLogListeners(client)
   const shutDown = () => client.shutdown()
   connecting.then(shutDown, shutDown).catch(() => {})
 }
 
 function checkDataCenter(client: cassandra.Client, policy: LocalFirstPolicy): void {
   const known = [...new Set(client.hosts.values().map((host) => host.datacenter))].filter(Boolean).sort()
-  // The next attempt may find some.
-  if (known.length === 0) throw new Error('it is still starting and does not report its data centres yet')
-  const wanted = policy.localDataCenter
-  if (wanted !== undefined && known.includes(wanted)) return
+  // A plain `Error` makes `connect` retry.
+  if (known.length === 0)
+    throw new Error('Cassandra is still starting and has not reported its data centers yet')
+  const expected = policy.localDataCenter
+  if (expected !== undefined && known.includes(expected)) return
   throw new CassandraStartError(
-    `Cassandra has no data centre "${wanted}", it has ${known.map((name) => `"${name}"`).join(', ')}; ` +
-      'correct CASSANDRA_LOCAL_DC',
+    `Cassandra has no data center "${expected}" (found ${known.map((name) => `"${name}"`).join(', ')}); ` +
+      'check CASSANDRA_LOCAL_DC',
   )
 }
 
-function throwIfRejected(error: unknown, { username }: CassandraOptions): void {
+function throwIfAuthFailed(error: unknown, { username }: CassandraOptions): void {
   const inner = error instanceof errors.NoHostAvailableError ? innerErrors(error) : []
-  const rejection = inner.find(([, each]) => each instanceof errors.AuthenticationError)
+  const rejection = inner.find(([, hostError]) => hostError instanceof errors.AuthenticationError)
   if (!rejection) return
-  const [host, why] = rejection
-  const who =
-    username === undefined ? 'a server without credentials' : `the credentials of user "${username}"`
+  const [host, authError] = rejection
+  const user =
+    username === undefined ? 'a connection without credentials' : `the credentials of user "${username}"`
   throw new CassandraStartError(
-    `Cassandra at ${host} refuses ${who} (${errorMessage(why)}); ` +
-      'correct CASSANDRA_USERNAME and CASSANDRA_PASSWORD',
+    `Cassandra at ${host} rejected ${user} (${errorMessage(authError)}); ` +
+      'check CASSANDRA_USERNAME and CASSANDRA_PASSWORD',
   )
 }
 
 function connectReason(error: unknown, options: CassandraOptions): string {
-  if (!(error instanceof errors.NoHostAvailableError)) return reasonOf(error)
+  if (!(error instanceof errors.NoHostAvailableError)) return describeError(error)
   const reasons = hostReasons(error)
-  return reasons.length > 0 ? reasons.join('; ') : `${options.contactPoints.join(', ')}: no such name`
+  return reasons.length > 0 ? reasons.join('; ') : `${options.contactPoints.join(', ')}: host not found`
 }
 
-/** The driver verifies certificates only with `rejectUnauthorized`. */
+/** The driver verifies certificates only if `rejectUnauthorized` is set. */
 function tlsOptions(tls: TlsOptions): NonNullable<cassandra.ClientOptions['sslOptions']> {
   return {
     rejectUnauthorized: true,
-    ...(tls.caFile === undefined ? {} : { ca: [fileText(tls.caFile)] }),
-    ...(tls.certFile === undefined ? {} : { cert: fileText(tls.certFile) }),
-    ...(tls.keyFile === undefined ? {} : { key: fileText(tls.keyFile) }),
+    ...(tls.caFile === undefined ? {} : { ca: [readTlsFile(tls.caFile)] }),
+    ...(tls.certFile === undefined ? {} : { cert: readTlsFile(tls.certFile) }),
+    ...(tls.keyFile === undefined ? {} : { key: readTlsFile(tls.keyFile) }),
     ...(tls.serverName === undefined ? {} : { servername: tls.serverName }),
   }
 }
 
-function fileText(path: string): string {
+function readTlsFile(path: string): string {
   try {
     return readFileSync(path, 'utf8')
   } catch (error) {
-    throw new CassandraStartError(`the TLS file ${path} cannot be read: ${errorMessage(error)}`)
+    throw new CassandraStartError(`cannot read the TLS file ${path}: ${errorMessage(error)}`)
   }
 }
 
-/** A part of the driver that its typings leave out. */
+/** A driver internal that is missing from its type definitions. */
 interface ControlConnection {
   _refresh(hosts?: unknown): Promise<void>
 }
 
 /**
- * The driver may refresh its control connection twice at once. The second refresh closes the connection of the first, whose
- * promise then rejects without a handler and would end the process (`_refresh` in the driver's control-connection.js). The
- * second refresh continues, so the failure of the first is only logged.
+ * Works around a driver bug. The driver can refresh its control connection twice concurrently (`_refresh` in
+ * control-connection.js). The second refresh closes the first one's connection, and the resulting unhandled
+ * rejection would crash the process. The second refresh still completes, so it is enough to log the error.
  */
 export function guardControlConnection(client: cassandra.Client, log: Logger): void {
   const control = (client as cassandra.Client & { controlConnection: ControlConnection }).controlConnection
   const refresh = control._refresh.bind(control)
   control._refresh = (hosts) =>
     refresh(hosts).catch((error: unknown) =>
-      log.debug('a renewal of the control connection was overtaken by another', {
+      log.debug('a control connection refresh was superseded by another', {
         error: errorMessage(error),
       }),
     )

@@ -13,7 +13,7 @@ import {
   type SlotChange,
 } from './table-port.ts'
 
-/** The statements of the driver binding: their texts, the parameters of writes, and the conversion of rows. */
+/** The CQL statements that `DriverTables` runs, with their parameter binding and row parsing. */
 
 type Cql = ReturnType<typeof statements>
 
@@ -22,17 +22,17 @@ export interface Statement {
   readonly params: unknown[]
 }
 
-/** The texts. The keyspace's name has been checked; nothing else is inserted into a text. */
+/** The keyspace name is the only value interpolated into these statements, and `keyspaceName` validates it. */
 export function statements(keyspace: string) {
   const authority = `${keyspace}.user_sessions`
   const active = `${keyspace}.active_sessions`
   const hours = `${keyspace}.active_session_hours`
   const bucket = 'region = ? AND hour = ? AND shard = ?'
   const byUser = `SELECT started_at, session_id FROM ${keyspace}.sessions_by_user WHERE user_id = ?`
-  const activeOf = `SELECT started_at, session_id, user_id FROM ${active} WHERE ${bucket}`
+  const activeInBucket = `SELECT started_at, session_id, user_id FROM ${active} WHERE ${bucket}`
   const before = 'AND (started_at, session_id) < (?, ?)'
   return {
-    // DISTINCT shows the static columns of a partition without rows, too.
+    // DISTINCT returns the static columns even if the partition has no rows.
     readSlot: `SELECT DISTINCT user_id, active_session_id, last_session_id FROM ${authority} WHERE user_id = ?`,
     readUserSessions:
       'SELECT active_session_id, last_session_id, session_id, region, started_at, status, exited_at, epoch, ' +
@@ -48,7 +48,7 @@ export function statements(keyspace: string) {
     markKept:
       `UPDATE ${authority} SET kept_by = ? WHERE user_id = ? AND session_id = ? ` +
       "IF version = ? AND status = 'active'",
-    putBirth:
+    insertUnconditionally:
       `INSERT INTO ${authority} (user_id, session_id, region, started_at, status, epoch, version, started_by) ` +
       'VALUES (?, ?, ?, ?, ?, ?, ?, ?) USING TIMESTAMP ?',
     readAuthority:
@@ -92,8 +92,8 @@ export function statements(keyspace: string) {
 
     userPage: `${byUser} LIMIT ?`,
     userPageAfter: `${byUser} ${before} LIMIT ?`,
-    activePage: `${activeOf} LIMIT ?`,
-    activePageAfter: `${activeOf} ${before} LIMIT ?`,
+    activePage: `${activeInBucket} LIMIT ?`,
+    activePageAfter: `${activeInBucket} ${before} LIMIT ?`,
     countActive: `SELECT COUNT(*) AS members FROM ${active} WHERE ${bucket}`,
     putActive:
       `INSERT INTO ${active} (region, hour, shard, started_at, session_id, user_id) VALUES (?, ?, ?, ?, ?, ?) ` +
@@ -106,7 +106,7 @@ export function statements(keyspace: string) {
   }
 }
 
-/** The statements of one conditional batch. */
+/** Returns the statements of one conditional batch. */
 export function decisionStatements(cql: Cql, decision: Decision): Statement[] {
   const { to, ifVersion, ends, slot } = decision
   const row = ifVersion === undefined ? insertStatement(cql, to) : updateStatement(cql, to, ifVersion)
@@ -123,15 +123,15 @@ export function markKeptStatement(cql: Cql, { session }: AuthorityRow, keptBy: s
 function insertStatement(cql: Cql, { session, startedBy }: AuthorityRow): Statement {
   const { userId, sessionId, region, status, epoch } = session
   const startedAt = new Date(session.startedAtMs)
-  const decided = [status, endOf(session), epoch, BigInt(session.version), startedBy]
+  const decided = [status, exitedAtParam(session), epoch, BigInt(session.version), startedBy]
   return { query: cql.insertDecided, params: [userId, sessionId, region, startedAt, ...decided] }
 }
 
 function updateStatement(cql: Cql, { session, endedBy, keptBy }: AuthorityRow, ifVersion: number): Statement {
   const { userId, sessionId, region, status, epoch, lastMove } = session
-  const changed = [region, status, endOf(session), epoch, BigInt(session.version), endedBy]
+  const changed = [region, status, exitedAtParam(session), epoch, BigInt(session.version), endedBy]
   const move = [lastMove?.from, lastMove && new Date(lastMove.atMs)]
-  // In a condition null means "not set"; undefined would leave the condition out.
+  // In a condition, null means "not set". Passing undefined would leave the parameter unbound.
   const params = [...changed, ...move, userId, sessionId, BigInt(ifVersion), keptBy ?? null]
   return { query: cql.updateDecided, params }
 }
@@ -154,14 +154,15 @@ export function plainWriteStatement(cql: Cql, row: PlainWrite, timestampUs: numb
   const at = BigInt(timestampUs)
   switch (row.table) {
     case 'user_sessions':
-      return birthStatement(cql, row.birth)
+      return unconditionalInsertStatement(cql, row.birth)
     case 'session_keep_alives': {
       const { sessionId, seenAtMs, keptForSeconds } = row
       const params = [sessionId, new Date(seenAtMs), BigInt(seenAtMs * 1_000), keptForSeconds]
       return { query: cql.putKeepAlive, params }
     }
     case 'session_moves': {
-      if ('gone' in row) return { query: cql.removeMove, params: [at, row.gone.sessionId, row.gone.epoch] }
+      if ('deleted' in row)
+        return { query: cql.removeMove, params: [at, row.deleted.sessionId, row.deleted.epoch] }
       const { sessionId, epoch, lastMove } = row.session
       const { from, to, atMs } = lastMove
       return { query: cql.putMove, params: [sessionId, epoch, from, to, new Date(atMs), at] }
@@ -173,8 +174,8 @@ export function plainWriteStatement(cql: Cql, row: PlainWrite, timestampUs: numb
     }
     case 'active_sessions': {
       const key = [row.bucket.region, row.bucket.hour, row.bucket.shard]
-      if ('gone' in row) {
-        const { startedAtMs, sessionId } = row.gone
+      if ('deleted' in row) {
+        const { startedAtMs, sessionId } = row.deleted
         return { query: cql.removeActive, params: [at, ...key, new Date(startedAtMs), sessionId] }
       }
       const { startedAtMs, sessionId, userId } = row.session
@@ -185,11 +186,14 @@ export function plainWriteStatement(cql: Cql, row: PlainWrite, timestampUs: numb
   }
 }
 
-function birthStatement(cql: Cql, { session, startedBy }: AuthorityRow): Statement {
+function unconditionalInsertStatement(cql: Cql, { session, startedBy }: AuthorityRow): Statement {
   const { userId, sessionId, region, startedAtMs, status, epoch, version } = session
-  assert(status === 'active', 'a session is born active')
-  const facts = [region, new Date(startedAtMs), status, epoch, BigInt(version), startedBy]
-  return { query: cql.putBirth, params: [userId, sessionId, ...facts, BigInt(BIRTH_TIMESTAMP_US)] }
+  assert(status === 'active', 'a new session must be active')
+  const fields = [region, new Date(startedAtMs), status, epoch, BigInt(version), startedBy]
+  return {
+    query: cql.insertUnconditionally,
+    params: [userId, sessionId, ...fields, BigInt(BIRTH_TIMESTAMP_US)],
+  }
 }
 
 type SessionWrite = Extract<
@@ -198,19 +202,22 @@ type SessionWrite = Extract<
 >
 
 function sessionStatement(cql: Cql, row: SessionWrite, at: bigint): Statement {
-  if ('gone' in row) {
-    const { sessionId } = row.gone
+  if ('deleted' in row) {
+    const { sessionId } = row.deleted
     if (row.table === 'sessions_by_user') {
-      const params = [at, row.userId, new Date(row.gone.startedAtMs), sessionId]
+      const params = [at, row.userId, new Date(row.deleted.startedAtMs), sessionId]
       return { query: cql.removeByUser, params }
     }
-    return { query: cql.removeByRegionAndUser, params: [at, row.gone.region, row.gone.userId, sessionId] }
+    return {
+      query: cql.removeByRegionAndUser,
+      params: [at, row.deleted.region, row.deleted.userId, sessionId],
+    }
   }
   const { session, table } = row
   const { sessionId, userId, region, status, epoch } = session
   const startedAt = new Date(session.startedAtMs)
   const version = BigInt(session.version)
-  const end = endOf(session)
+  const end = exitedAtParam(session)
   switch (table) {
     case 'sessions':
       return {
@@ -227,115 +234,126 @@ function sessionStatement(cql: Cql, row: SessionWrite, at: bigint): Statement {
   }
 }
 
-/** Undefined leaves the column unset; null would write a tombstone. */
-function endOf(session: Session): Date | undefined {
+/** Returns undefined for an active session to leave the column unset. Null would write a tombstone. */
+function exitedAtParam(session: Session): Date | undefined {
   return session.status === 'active' ? undefined : new Date(session.exitedAtMs)
 }
 
 type Row = cassandra.types.Row
 
-/** A column that is null is absent. */
-export function text(row: Row, column: string): string | undefined {
+/** Returns undefined for a null column. */
+export function stringColumn(row: Row, column: string): string | undefined {
   const value: unknown = row[column]
   return typeof value === 'string' ? value : undefined
 }
 
-function number(row: Row, column: string): number | undefined {
+function numberColumn(row: Row, column: string): number | undefined {
   const value: unknown = row[column]
   return typeof value === 'number' || typeof value === 'bigint' ? Number(value) : undefined
 }
 
-export function dateOf(row: Row, column: string): number | undefined {
+export function timestampColumn(row: Row, column: string): number | undefined {
   const value: unknown = row[column]
   return value instanceof Date ? value.getTime() : undefined
 }
 
-export function slotOf(row: Row): Slot {
-  return { activeSessionId: text(row, 'active_session_id'), lastSessionId: text(row, 'last_session_id') }
+export function parseSlot(row: Row): Slot {
+  return {
+    activeSessionId: stringColumn(row, 'active_session_id'),
+    lastSessionId: stringColumn(row, 'last_session_id'),
+  }
 }
 
-export function authorityRowOf(row: Row, userId: string): AuthorityRow {
-  const startedBy = text(row, 'started_by')
-  const endedBy = text(row, 'ended_by')
-  const keptBy = text(row, 'kept_by')
+export function parseAuthorityRow(row: Row, userId: string): AuthorityRow {
+  const startedBy = stringColumn(row, 'started_by')
+  const endedBy = stringColumn(row, 'ended_by')
+  const keptBy = stringColumn(row, 'kept_by')
   return {
-    session: sessionOf(row, userId),
+    session: parseSession(row, userId),
     ...(startedBy === undefined ? {} : { startedBy }),
     ...(endedBy === undefined ? {} : { endedBy }),
     ...(keptBy === undefined ? {} : { keptBy }),
   }
 }
 
-function sessionOf(row: Row, userId: string): Session {
-  const sessionId = text(row, 'session_id')
-  const region = text(row, 'region')
-  const startedAtMs = dateOf(row, 'started_at')
+function parseSession(row: Row, userId: string): Session {
+  const sessionId = stringColumn(row, 'session_id')
+  const region = stringColumn(row, 'region')
+  const startedAtMs = timestampColumn(row, 'started_at')
   const status = SESSION_STATUSES.find((known) => known === row['status'])
-  const version = number(row, 'version')
+  const version = numberColumn(row, 'version')
   assert(
     sessionId !== undefined && region !== undefined && startedAtMs !== undefined && status && version,
-    `the row of session ${sessionId} in user_sessions is not whole`,
+    `the row of session ${sessionId} in user_sessions is incomplete`,
   )
-  const from = text(row, 'moved_from')
-  const facts = {
+  const from = stringColumn(row, 'moved_from')
+  const fields = {
     sessionId,
     userId,
     region,
     startedAtMs,
-    epoch: number(row, 'epoch') ?? 0,
+    epoch: numberColumn(row, 'epoch') ?? 0,
     version,
     ...(from !== undefined && {
-      lastMove: { from, to: region, atMs: dateOf(row, 'moved_at') ?? startedAtMs },
+      lastMove: { from, to: region, atMs: timestampColumn(row, 'moved_at') ?? startedAtMs },
     }),
   }
-  if (status === 'active') return { ...facts, status }
-  return { ...facts, status, exitedAtMs: dateOf(row, 'exited_at') ?? startedAtMs }
+  if (status === 'active') return { ...fields, status }
+  return { ...fields, status, exitedAtMs: timestampColumn(row, 'exited_at') ?? startedAtMs }
 }
 
-/** `undefined` for a row without a user, which is no session. */
-export function publicRowOf(row: Row, sessionId: string): PublicRow | undefined {
-  const userId = text(row, 'user_id')
+/** Returns undefined for a row that has no user ID, because such a row is not a session. */
+export function parsePublicRow(row: Row, sessionId: string): PublicRow | undefined {
+  const userId = stringColumn(row, 'user_id')
   if (userId === undefined) return undefined
   return {
     sessionId,
     userId,
-    region: text(row, 'region'),
-    startedAtMs: dateOf(row, 'started_at'),
-    status: text(row, 'status'),
-    exitedAtMs: dateOf(row, 'exited_at'),
-    version: number(row, 'version'),
-    writtenAtUs: Math.max(...['w1', 'w2', 'w3', 'w4'].map((column) => number(row, column) ?? 0)),
+    region: stringColumn(row, 'region'),
+    startedAtMs: timestampColumn(row, 'started_at'),
+    status: stringColumn(row, 'status'),
+    exitedAtMs: timestampColumn(row, 'exited_at'),
+    version: numberColumn(row, 'version'),
+    writtenAtUs: Math.max(...['w1', 'w2', 'w3', 'w4'].map((column) => numberColumn(row, column) ?? 0)),
   }
 }
 
-export function moveOf(row: Row): Move {
-  const [from = '', to = ''] = [text(row, 'moved_from'), text(row, 'moved_to')]
-  return { from, to, atMs: dateOf(row, 'moved_at') ?? 0 }
+export function parseMove(row: Row): Move {
+  const [from = '', to = ''] = [stringColumn(row, 'moved_from'), stringColumn(row, 'moved_to')]
+  return { from, to, atMs: timestampColumn(row, 'moved_at') ?? 0 }
 }
 
-export function positionOf(row: Row): ListPosition {
-  return { startedAtMs: dateOf(row, 'started_at') ?? 0, sessionId: text(row, 'session_id') ?? '' }
+export function parsePosition(row: Row): ListPosition {
+  return {
+    startedAtMs: timestampColumn(row, 'started_at') ?? 0,
+    sessionId: stringColumn(row, 'session_id') ?? '',
+  }
 }
 
-export function activeEntryOf(row: Row): ActiveEntry {
-  return { ...positionOf(row), userId: text(row, 'user_id') ?? '' }
+export function parseActiveEntry(row: Row): ActiveEntry {
+  return { ...parsePosition(row), userId: stringColumn(row, 'user_id') ?? '' }
 }
 
-export function countOf(row: Row | undefined, column: string): number {
-  return (row && number(row, column)) ?? 0
+export function countColumn(row: Row | undefined, column: string): number {
+  return (row && numberColumn(row, column)) ?? 0
 }
 
-/** Rows of several users, without incomplete ones, such as a partition that has a slot and no session. */
-export function authorityRowsOf(rows: readonly Row[]): AuthorityRow[] {
+/** Parses rows from a table scan. Skips incomplete rows, such as a partition with a slot but no session. */
+export function parseAuthorityRows(rows: readonly Row[]): AuthorityRow[] {
   return rows.flatMap((row) => {
-    const userId = text(row, 'user_id')
-    return userId === undefined || !isComplete(row) ? [] : [authorityRowOf(row, userId)]
+    const userId = stringColumn(row, 'user_id')
+    return userId === undefined || !isComplete(row) ? [] : [parseAuthorityRow(row, userId)]
   })
 }
 
-/** A quorum may show the update of a row before its insert. */
+/** A row can be incomplete, because a quorum read may see an update before it sees the original insert. */
 export function isComplete(row: Row): boolean {
-  const hasText = text(row, 'session_id') !== undefined && text(row, 'region') !== undefined
+  const hasKeys = stringColumn(row, 'session_id') !== undefined && stringColumn(row, 'region') !== undefined
   const isKnown = SESSION_STATUSES.some((known) => known === row['status'])
-  return hasText && isKnown && dateOf(row, 'started_at') !== undefined && Boolean(number(row, 'version'))
+  return (
+    hasKeys &&
+    isKnown &&
+    timestampColumn(row, 'started_at') !== undefined &&
+    Boolean(numberColumn(row, 'version'))
+  )
 }

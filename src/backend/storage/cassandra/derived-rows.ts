@@ -5,36 +5,40 @@ import type { Runtime } from '../../../base/runtime-port.ts'
 import { StoreUnavailableError } from '../../sessions/errors.ts'
 import { MAX_MOVES_KEPT, type Session } from '../../sessions/session.ts'
 import { type ActiveList, bucketOf } from './active-list.ts'
-import { type Call, pauseMs } from './call.ts'
+import { type Call, backoffMs } from './call.ts'
 import type { PlainWrite, TablePort } from './table-port.ts'
 
-/** How often one derived write is tried. After that the next read of the session repairs it. */
-const WRITE_ATTEMPTS = 6
+/** The maximum number of attempts for a derived write. After that, the next read of the session repairs it. */
+const MAX_WRITE_ATTEMPTS = 6
 
-const MICROSECONDS = 1_000
+const MICROSECONDS_PER_MS = 1_000
 
-/** Orders the versions of one session's derived rows without a clock: the latest version stays, whichever server writes it. */
+/**
+ * Derives the write timestamp from the session's version instead of the clock, so that the latest version
+ * wins no matter which server writes it.
+ */
 export function derivedTimestampUs(session: Session): number {
-  return session.startedAtMs * MICROSECONDS + session.version
+  return session.startedAtMs * MICROSECONDS_PER_MS + session.version
 }
 
 /**
- * The rows that follow from a decision. The row of `sessions` is written last, so its version proves that all other rows
- * of that version exist. A reader that finds it behind writes them all.
+ * Writes the rows that are derived from the authority table. The `sessions` row is written last, so its
+ * version guarantees that all other rows of that version exist. A reader that finds the `sessions` row stale
+ * rewrites all of them.
  */
 export class DerivedRows {
   readonly #tables: TablePort
   readonly #active: ActiveList
-  readonly #regionTable: { readonly isWritten: boolean }
+  readonly #regionTable: { readonly isEnabled: boolean }
   readonly #runtime: Runtime
   readonly #random: RandomStream
   readonly #log: Logger
-  readonly #underWay = new Map<string, Promise<void>>()
+  readonly #inFlight = new Map<string, Promise<void>>()
 
   constructor(
     tables: TablePort,
     active: ActiveList,
-    regionTable: { readonly isWritten: boolean },
+    regionTable: { readonly isEnabled: boolean },
     runtime: Runtime,
     log: Logger,
   ) {
@@ -46,54 +50,63 @@ export class DerivedRows {
     this.#log = log
   }
 
-  /** Resolves when all rows are written. Continues even if the caller has gone. */
+  /** Resolves when all rows are written. The writes continue even if the caller's deadline expires. */
   write(session: Session): Promise<void> {
     const key = `${session.version} ${session.sessionId}`
-    const begun = this.#underWay.get(key)
-    if (begun) return begun
-    const writing = this.#writeAll(session).finally(() => this.#underWay.delete(key))
-    this.#underWay.set(key, writing)
+    const pending = this.#inFlight.get(key)
+    if (pending) return pending
+    const writing = this.#writeAll(session).finally(() => this.#inFlight.delete(key))
+    this.#inFlight.set(key, writing)
     return writing
   }
 
-  /** Makes sure that rows which another call had to write exist. Reads at QUORUM: a failed write may be on one replica only. */
+  /**
+   * Writes the derived rows unless another call already has. It checks at QUORUM, because a failed write may
+   * have reached only one replica.
+   */
   async ensure(session: Session, call: Call): Promise<void> {
     const row = await call.read(() => this.#tables.readPublicRow(session.sessionId, 'quorum'))
     if (row?.version === undefined || row.version < session.version) await this.write(session)
   }
 
-  /** Like `write`, in the background. */
+  /** Rewrites the derived rows in the background. */
   repair(session: Session): void {
-    this.#log.debug('derived rows are behind; writing them again', {
+    this.#log.debug('rewriting stale derived rows', {
       session_id: session.sessionId,
       version: session.version,
     })
     this.write(session).catch(() => {})
   }
 
-  /** Resolves when no write is in progress. */
+  /** Resolves when no writes are in flight. */
   async idle(): Promise<void> {
-    while (this.#underWay.size > 0) await Promise.allSettled(this.#underWay.values())
+    while (this.#inFlight.size > 0) await Promise.allSettled(this.#inFlight.values())
   }
 
   async #writeAll(session: Session): Promise<void> {
     const timestampUs = derivedTimestampUs(session)
-    await this.#persist(async () => {
-      const rows: PlainWrite[] = [{ table: 'sessions_by_user', session }, await this.#active.rowOf(session)]
-      if (this.#regionTable.isWritten) rows.push({ table: 'sessions_by_region_and_user', session })
-      rows.push(...rowsOfMove(session))
+    await this.#writeWithRetry(async () => {
+      const rows: PlainWrite[] = [
+        { table: 'sessions_by_user', session },
+        await this.#active.buildWrite(session),
+      ]
+      if (this.#regionTable.isEnabled) rows.push({ table: 'sessions_by_region_and_user', session })
+      rows.push(...moveWrites(session))
       await this.#tables.write(rows, timestampUs)
     }, session)
-    await this.#persist(() => this.#tables.write([{ table: 'sessions', session }], timestampUs), session)
+    await this.#writeWithRetry(
+      () => this.#tables.write([{ table: 'sessions', session }], timestampUs),
+      session,
+    )
   }
 
-  async #persist(write: () => Promise<void>, session: Session): Promise<void> {
+  async #writeWithRetry(write: () => Promise<void>, session: Session): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       try {
         return await write()
       } catch (error) {
-        if (!(error instanceof StoreUnavailableError) || attempt >= WRITE_ATTEMPTS) {
-          this.#log.warn('derived rows stay behind until the session is looked at', {
+        if (!(error instanceof StoreUnavailableError) || attempt >= MAX_WRITE_ATTEMPTS) {
+          this.#log.warn('failed to write derived rows; the next read of the session will repair them', {
             session_id: session.sessionId,
             version: session.version,
             error: errorMessage(error),
@@ -101,21 +114,26 @@ export class DerivedRows {
           throw error
         }
       }
-      await this.#runtime.sleep(pauseMs(this.#random, attempt))
+      await this.#runtime.sleep(backoffMs(this.#random, attempt))
     }
   }
 }
 
-/** What the last move has changed besides: its entry in the history, and the rows in the region before, which go. */
-function rowsOfMove(session: Session): PlainWrite[] {
+/**
+ * Returns the writes for the session's last move. They add it to the history, drop the oldest entry if the
+ * history is full, and delete the session's rows in the previous region.
+ */
+function moveWrites(session: Session): PlainWrite[] {
   const { sessionId, userId, startedAtMs, epoch, lastMove } = session
   if (!lastMove) return []
   const { from: region } = lastMove
   const rows: PlainWrite[] = [
     { table: 'session_moves', session: { ...session, lastMove } },
-    { table: 'sessions_by_region_and_user', gone: { region, userId, sessionId } },
-    { table: 'active_sessions', bucket: bucketOf({ sessionId, region, startedAtMs }), gone: session },
+    { table: 'sessions_by_region_and_user', deleted: { region, userId, sessionId } },
+    { table: 'active_sessions', bucket: bucketOf({ sessionId, region, startedAtMs }), deleted: session },
   ]
-  const tooOld = epoch - MAX_MOVES_KEPT
-  return tooOld < 1 ? rows : [...rows, { table: 'session_moves', gone: { sessionId, epoch: tooOld } }]
+  const evictedEpoch = epoch - MAX_MOVES_KEPT
+  return evictedEpoch < 1
+    ? rows
+    : [...rows, { table: 'session_moves', deleted: { sessionId, epoch: evictedEpoch } }]
 }

@@ -6,24 +6,24 @@ import type { DecisionOutcome } from './table-port.ts'
 const { errors, types } = cassandra
 const SERIAL_LEVELS: readonly unknown[] = [types.consistencies.serial, types.consistencies.localSerial]
 
-/** The reason on one line, without the statement that the driver's errors carry. */
-export function reasonOf(error: unknown): string {
+/** Returns a one-line description of the error, without the statement that driver errors include. */
+export function describeError(error: unknown): string {
   if (error instanceof errors.NoHostAvailableError) {
     const reasons = hostReasons(error)
-    return reasons.length === 0 ? 'no host can be asked' : reasons.join('; ')
+    return reasons.length === 0 ? 'no host is available' : reasons.join('; ')
   }
   return errorMessage(error)
 }
 
-/** `host: reason` for each host that was tried. */
+/** Returns `host: reason` for each host that was tried. */
 export function hostReasons(error: cassandra.errors.NoHostAvailableError): string[] {
   return innerErrors(error).map(
-    ([host, inner]) => `${host}: ${inner ? plainMessage(inner) : 'no connection'}`,
+    ([host, inner]) => `${host}: ${inner ? readableMessage(inner) : 'no connection'}`,
   )
 }
 
-/** OpenSSL has the readable reason in a field of its own. */
-function plainMessage(error: unknown): string {
+/** OpenSSL errors have a more readable message in their `reason` field. */
+function readableMessage(error: unknown): string {
   const reason: unknown = isError(error) && 'reason' in error ? error.reason : undefined
   return typeof reason === 'string' ? `TLS: ${reason}` : errorMessage(error)
 }
@@ -37,16 +37,22 @@ export function responseCode(error: unknown): number | undefined {
   return error instanceof errors.ResponseError ? error.code : undefined
 }
 
-export function asUnavailable(error: unknown): StoreUnavailableError {
-  return new StoreUnavailableError(`Cassandra cannot serve the request: ${reasonOf(error)}`, { cause: error })
+export function toUnavailableError(error: unknown): StoreUnavailableError {
+  return new StoreUnavailableError(`Cassandra cannot serve the request: ${describeError(error)}`, {
+    cause: error,
+  })
 }
 
 /**
- * The outcome of a failed conditional batch. It is sent to one host at most, so `NoHostAvailableError` means that no host
- * received it. Cassandra detects too few replicas for the serial level before the proposal, for the ordinary level after it.
+ * Determines whether a failed conditional batch may have been applied. The batch is sent to at most one host,
+ * so `NoHostAvailableError` means that no host received it.
+ *
+ * Cassandra checks for enough replicas at the serial consistency level before the Paxos proposal, but at the
+ * regular level only after it. So only the first kind of "unavailable" error guarantees that nothing was
+ * written.
  */
-export function failedDecision(error: unknown): DecisionOutcome {
-  const reason = reasonOf(error)
+export function classifyWriteFailure(error: unknown): DecisionOutcome {
+  const reason = describeError(error)
   if (error instanceof errors.NoHostAvailableError) return { kind: 'not-sent', reason }
   if (responseCode(error) === types.responseErrorCodes.unavailableException) {
     const level: unknown = Reflect.get(Object(error), 'consistencies')

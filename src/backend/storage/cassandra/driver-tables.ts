@@ -2,26 +2,26 @@ import cassandra from 'cassandra-driver'
 import type { ListPosition } from '../../sessions/ports.ts'
 import type { Move } from '../../sessions/session.ts'
 import type { Connection } from './connect.ts'
-import { asUnavailable, failedDecision } from './driver-errors.ts'
-import { JointWrites } from './joint-writes.ts'
-import type { Levels } from './levels.ts'
+import { toUnavailableError, classifyWriteFailure } from './driver-errors.ts'
+import { WriteBatcher } from './write-batcher.ts'
+import type { ConsistencyLevels } from './levels.ts'
 import {
-  activeEntryOf,
-  authorityRowOf,
-  authorityRowsOf,
-  countOf,
-  dateOf,
+  parseActiveEntry,
+  parseAuthorityRow,
+  parseAuthorityRows,
+  countColumn,
+  timestampColumn,
   decisionStatements,
   isComplete,
   markKeptStatement,
-  moveOf,
+  parseMove,
   plainWriteStatement,
-  positionOf,
-  publicRowOf,
-  slotOf,
+  parsePosition,
+  parsePublicRow,
+  parseSlot,
   type Statement,
   statements,
-  text,
+  stringColumn,
 } from './cql.ts'
 import {
   type ActiveEntry,
@@ -42,34 +42,37 @@ import {
 
 const { policies } = cassandra
 
-/** More than any page has, so that the driver never splits a page. */
+/** The driver's page size. It exceeds every page that we request, so the driver never splits one. */
 const FETCH_SIZE = 5_000
 
 const NO_RETRIES = new policies.retry.FallthroughRetryPolicy()
 
-/** The table port on real Cassandra. All statements are prepared, and the driver retries idempotent ones. */
+/**
+ * Implements `TablePort` with the Cassandra driver. All statements are prepared, and the driver retries only
+ * the idempotent ones.
+ */
 export class DriverTables implements TablePort {
   readonly #client: cassandra.Client
   readonly #connection: Connection
-  readonly #levels: Levels
+  readonly #levels: ConsistencyLevels
   readonly #cql: ReturnType<typeof statements>
-  readonly #turn = new Turn()
-  readonly #writes: JointWrites
-  readonly #writesForAll: JointWrites
+  readonly #turn = new EventLoopTurn()
+  readonly #writes: WriteBatcher
+  readonly #globalWrites: WriteBatcher
 
-  constructor(connection: Connection, keyspace: string, levels: Levels) {
+  constructor(connection: Connection, keyspace: string, levels: ConsistencyLevels) {
     this.#client = connection.client
     this.#connection = connection
     this.#levels = levels
     this.#cql = statements(keyspace)
-    const { write, writeForAll } = levels
-    this.#writes = this.#jointWrites(write)
-    this.#writesForAll = write === writeForAll ? this.#writes : this.#jointWrites(writeForAll)
+    const { write, globalWrite } = levels
+    this.#writes = this.#createBatcher(write)
+    this.#globalWrites = write === globalWrite ? this.#writes : this.#createBatcher(globalWrite)
   }
 
   async readSlot(userId: string, level: ReadLevel): Promise<Slot> {
     const [row] = await this.#read(this.#cql.readSlot, [userId], this.#levels.read(level))
-    return row ? slotOf(row) : EMPTY_SLOT
+    return row ? parseSlot(row) : EMPTY_SLOT
   }
 
   async readUserSessions(userId: string, sessionIds: readonly string[], level: ReadLevel): Promise<UserView> {
@@ -77,7 +80,10 @@ export class DriverTables implements TablePort {
     const rows = await this.#read(this.#cql.readUserSessions, params, this.#levels.read(level))
     const [first] = rows
     if (!first) return { rows: [] }
-    return { slot: slotOf(first), rows: rows.filter(isComplete).map((row) => authorityRowOf(row, userId)) }
+    return {
+      slot: parseSlot(first),
+      rows: rows.filter(isComplete).map((row) => parseAuthorityRow(row, userId)),
+    }
   }
 
   async decide(decision: Decision): Promise<DecisionOutcome> {
@@ -94,15 +100,15 @@ export class DriverTables implements TablePort {
   async readPublicRow(sessionId: string, level: ReadLevel): Promise<PublicRow | undefined> {
     const consistency = level === 'plain' ? this.#levels.lookup : this.#levels.read(level)
     const [row] = await this.#read(this.#cql.readPublicRow, [sessionId], consistency)
-    return row && publicRowOf(row, sessionId)
+    return row && parsePublicRow(row, sessionId)
   }
 
   async write(rows: readonly PlainWrite[], timestampUs: number): Promise<void> {
     const written = rows.map((row) => plainWriteStatement(this.#cql, row, timestampUs))
-    await (rows.some(isForAll) ? this.#writesForAll : this.#writes).write(written)
+    await (rows.some(needsGlobalWrite) ? this.#globalWrites : this.#writes).write(written)
   }
 
-  #jointWrites(consistency: cassandra.types.consistencies): JointWrites {
+  #createBatcher(consistency: cassandra.types.consistencies): WriteBatcher {
     const options = { prepare: true, consistency, isIdempotent: true }
     const send = async (rows: readonly Statement[]) => {
       const [first, second] = rows
@@ -110,48 +116,50 @@ export class DriverTables implements TablePort {
         if (first && !second) await this.#client.execute(first.query, first.params, options)
         else await this.#client.batch([...rows], { ...options, logged: false })
       } catch (error) {
-        throw asUnavailable(error)
+        throw toUnavailableError(error)
       }
     }
-    return new JointWrites(send, () => this.#turn.end())
+    return new WriteBatcher(send, () => this.#turn.end())
   }
 
   async readKeepAlives(sessionIds: readonly string[], level: ReadLevel): Promise<Map<string, number>> {
     const rows = await this.#read(this.#cql.readKeepAlives, [[...sessionIds]], this.#levels.read(level))
-    return new Map(rows.map((row) => [text(row, 'session_id') ?? '', dateOf(row, 'seen_at') ?? 0]))
+    return new Map(
+      rows.map((row) => [stringColumn(row, 'session_id') ?? '', timestampColumn(row, 'seen_at') ?? 0]),
+    )
   }
 
   async readMoves(sessionId: string, limit: number): Promise<Move[]> {
     const rows = await this.#read(this.#cql.readMoves, [sessionId, limit], this.#levels.read('plain'))
-    return rows.map(moveOf)
+    return rows.map(parseMove)
   }
 
   async readUserPage(userId: string, limit: number, after?: ListPosition): Promise<ListPosition[]> {
     const { userPage, userPageAfter } = this.#cql
     const rows = await this.#page(userPage, userPageAfter, [userId], limit, after)
-    return rows.map(positionOf)
+    return rows.map(parsePosition)
   }
 
   async readActivePage(bucket: Bucket, limit: number, after?: ListPosition): Promise<ActiveEntry[]> {
     const { activePage, activePageAfter } = this.#cql
     const key = [bucket.region, bucket.hour, bucket.shard]
     const rows = await this.#page(activePage, activePageAfter, key, limit, after)
-    return rows.map(activeEntryOf)
+    return rows.map(parseActiveEntry)
   }
 
   async countActive({ region, hour, shard }: Bucket): Promise<number> {
     const [row] = await this.#read(this.#cql.countActive, [region, hour, shard], this.#levels.read('plain'))
-    return countOf(row, 'members')
+    return countColumn(row, 'members')
   }
 
   async readHours(region: string): Promise<number[]> {
     const rows = await this.#read(this.#cql.readHours, [region], this.#levels.read('plain'))
-    return rows.map((row) => countOf(row, 'hour'))
+    return rows.map((row) => countColumn(row, 'hour'))
   }
 
   async readRegions(): Promise<string[]> {
     const rows = await this.#read(this.#cql.readRegions, [], this.#levels.read('plain'))
-    return rows.map((row) => text(row, 'region') ?? '')
+    return rows.map((row) => stringColumn(row, 'region') ?? '')
   }
 
   async readAuthorityPage(limit: number, after?: RangePosition): Promise<AuthorityPage> {
@@ -163,9 +171,9 @@ export class DriverTables implements TablePort {
         fetchSize: limit,
         ...(after === undefined ? {} : { pageState: after }),
       })
-      return { rows: authorityRowsOf(rows), ...(pageState ? { next: pageState } : {}) }
+      return { rows: parseAuthorityRows(rows), ...(pageState ? { next: pageState } : {}) }
     } catch (error) {
-      throw asUnavailable(error)
+      throw toUnavailableError(error)
     }
   }
 
@@ -182,16 +190,16 @@ export class DriverTables implements TablePort {
         prepare: true,
         consistency: this.#levels.write,
         serialConsistency: this.#levels.serial,
-        // A repeated conditional write could be refused because of its own first copy.
+        // If the driver retried a conditional write, the first attempt could cause the retry to be rejected.
         isIdempotent: false,
         retry: NO_RETRIES,
       })
       if (result.wasApplied()) return { kind: 'applied' }
       const row = result.first()
-      // Columns of the slot come back only if they were part of the condition.
-      return 'last_session_id' in row ? { kind: 'refused', slot: slotOf(row) } : { kind: 'refused' }
+      // Cassandra returns the slot's columns only if they were part of the condition.
+      return 'last_session_id' in row ? { kind: 'rejected', slot: parseSlot(row) } : { kind: 'rejected' }
     } catch (error) {
-      return failedDecision(error)
+      return classifyWriteFailure(error)
     }
   }
 
@@ -229,13 +237,13 @@ export class DriverTables implements TablePort {
         fetchSize: FETCH_SIZE,
       })
     } catch (error) {
-      throw asUnavailable(error)
+      throw toUnavailableError(error)
     }
   }
 }
 
-/** Statements wait for the end of the turn of the event loop, and then go to Cassandra in one write instead of many. */
-class Turn {
+/** Delays statements until the end of the current event loop turn, so that they share one socket write. */
+class EventLoopTurn {
   #end: Promise<void> | undefined
 
   end(): Promise<void> {
@@ -249,7 +257,7 @@ class Turn {
   }
 }
 
-/** Rows that other data centres read at QUORUM, see `Levels`. */
-function isForAll({ table }: PlainWrite): boolean {
+/** Returns whether other data centers must see the row when they read at QUORUM. See `ConsistencyLevels`. */
+function needsGlobalWrite({ table }: PlainWrite): boolean {
   return table === 'user_sessions' || table === 'session_keep_alives' || table === 'sessions'
 }

@@ -2,20 +2,20 @@ import type cassandra from 'cassandra-driver'
 import { silentLogger } from '../../../base/logger-port.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
 import { connect } from './connect.ts'
-import { reasonOf } from './driver-errors.ts'
+import { describeError } from './driver-errors.ts'
 import { levelsOf } from './levels.ts'
 import type { CassandraOptions } from './options.ts'
 import { Schema } from './schema.ts'
 
-/** A node's `commitlog_sync` setting, or the reason why it cannot be read. */
+/** A node's `commitlog_sync` setting, or the error that prevented reading it. */
 export type CommitLogMode = { readonly node: string } & (
   | { readonly sync: string }
   | { readonly error: string }
 )
 
-/** What decides whether an acknowledged write survives a power cut. */
+/** The settings that determine whether an acknowledged write survives a power failure. */
 export interface Durability {
-  /** In all data centers together. */
+  /** The total number of replicas across all data centers. */
   readonly replicas: number
   readonly nodes: readonly CommitLogMode[]
 }
@@ -35,13 +35,13 @@ export async function readDurability(options: CassandraOptions, runtime: Runtime
   }
 }
 
-/** A virtual table describes only the node that serves the query. */
+/** Queries a specific host, because a virtual table describes only the node that serves the query. */
 async function readCommitLogMode(client: cassandra.Client, host: cassandra.Host): Promise<CommitLogMode> {
   const query = "SELECT value FROM system_views.settings WHERE name = 'commitlog_sync'"
   try {
     const { rows } = await client.execute(query, [], { host })
     return { node: host.address, sync: String(rows[0]?.['value']) }
   } catch (error) {
-    return { node: host.address, error: reasonOf(error) }
+    return { node: host.address, error: describeError(error) }
   }
 }

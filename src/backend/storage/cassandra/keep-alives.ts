@@ -5,19 +5,27 @@ import type { ActiveSession, Session, SessionRules } from '../../sessions/sessio
 import { boundedMap, type Call } from './call.ts'
 import type { AuthorityRow, TablePort } from './table-port.ts'
 
-/** The most that the clocks of two servers may differ. */
-const LONGEST_SKEW_MS = 10_000
-/** The rows outlast their sessions by this, so that the end of a session that was never swept can still be computed. */
-const SHORTEST_KEPT_S = 24 * 3_600
-const MICROSECONDS = 1_000
+/** The maximum clock skew allowed between two servers. */
+const MAX_CLOCK_SKEW_MS = 10_000
+/**
+ * The minimum TTL of a keep-alive row. The row must outlive its session, so that the session's end time can
+ * still be computed if the sweep is late.
+ */
+const MIN_ROW_TTL_SECONDS = 24 * 3_600
+const MICROSECONDS_PER_MS = 1_000
 const KEYS_PER_READ = 100
-const READS_AT_ONCE = 4
+const READ_CONCURRENCY = 4
 
 /**
- * Keep-alives of players. Each is a plain row, which an expiry reads at QUORUM before it decides. A keep-alive that comes
- * after that read would be missed. So one that is not written well before the session's expiry also marks the session in
- * the authority, and an expiry that was decided without it fails there. Only the start and the last mark tell when that
- * expiry would be: a later keep-alive may be unmarked, and an expiry in progress may not have seen it.
+ * Stores players' keep-alives. A keep-alive is normally an unconditional write, and a server reads it at
+ * QUORUM before expiring the session.
+ *
+ * A keep-alive written after that read would be missed. So a keep-alive that arrives close to the expiry time
+ * also sets a marker (`kept_by`) in the authority table with a conditional write. An expiry is conditional on
+ * that marker, so it fails if it missed the keep-alive.
+ *
+ * "Close to the expiry time" is measured from the session's start or its last marker. Later keep-alives
+ * without a marker do not count, because an expiry in progress may not have seen them.
  */
 export class KeepAlives {
   readonly #tables: TablePort
@@ -30,12 +38,15 @@ export class KeepAlives {
     this.#runtime = runtime
   }
 
-  /** How long before its expiry a session needs a mark as well. */
+  /** The length of the window before a session's expiry in which a keep-alive must also set the marker. */
   get marginMs(): number {
-    return Math.min(LONGEST_SKEW_MS, this.#rules.ttlMs / 2)
+    return Math.min(MAX_CLOCK_SKEW_MS, this.#rules.ttlMs / 2)
   }
 
-  /** The session with its last keep-alive, which is read only if the session has expired at `atMs` without it. */
+  /**
+   * Returns the session with its last keep-alive. The keep-alive is read only if the session would otherwise
+   * be expired at `atMs`.
+   */
   async lastSeen(session: Session, atMs: number, call: Call): Promise<Seen> {
     if (!this.#needsKeepAlive(session, atMs)) return { session }
     const [seen = { session }] = await this.lastSeenAll([session], atMs, call)
@@ -43,20 +54,22 @@ export class KeepAlives {
   }
 
   /**
-   * In the order of the sessions. Keep-alives are read at QUORUM and written so that this read finds them (`Levels`),
-   * whichever data centre acknowledged them.
+   * Like `lastSeen` for several sessions, preserving their order. The QUORUM read sees every acknowledged
+   * keep-alive from any data center (see `ConsistencyLevels`).
    */
   async lastSeenAll(sessions: readonly Session[], atMs: number, call: Call): Promise<Seen[]> {
-    const ids = sessions.filter((each) => this.#needsKeepAlive(each, atMs)).map((each) => each.sessionId)
+    const ids = sessions
+      .filter((session) => this.#needsKeepAlive(session, atMs))
+      .map((session) => session.sessionId)
     if (ids.length === 0) return sessions.map((session) => ({ session }))
-    const parts = Array.from({ length: Math.ceil(ids.length / KEYS_PER_READ) }, (_, part) =>
-      ids.slice(part * KEYS_PER_READ, (part + 1) * KEYS_PER_READ),
+    const chunks = Array.from({ length: Math.ceil(ids.length / KEYS_PER_READ) }, (_, chunk) =>
+      ids.slice(chunk * KEYS_PER_READ, (chunk + 1) * KEYS_PER_READ),
     )
-    const read = await boundedMap(parts, READS_AT_ONCE, (part) =>
-      call.read(() => this.#tables.readKeepAlives(part, 'quorum')),
+    const read = await boundedMap(chunks, READ_CONCURRENCY, (chunk) =>
+      call.read(() => this.#tables.readKeepAlives(chunk, 'quorum')),
     )
     return sessions.map((session) => {
-      const lastSeenMs = read.find((some) => some.has(session.sessionId))?.get(session.sessionId)
+      const lastSeenMs = read.find((page) => page.has(session.sessionId))?.get(session.sessionId)
       return lastSeenMs === undefined ? { session } : { session, lastSeenMs }
     })
   }
@@ -65,30 +78,33 @@ export class KeepAlives {
     return expireIfDue({ session }, atMs, this.#rules) !== undefined
   }
 
-  /** Writes a keep-alive. False: the session has ended. `nowMs` was the time at `beganMs` of the monotonic clock. */
+  /**
+   * Writes a keep-alive and returns false if the session has ended. `now` holds the same instant on the wall
+   * clock (`nowMs`) and on the monotonic clock (`startedMs`).
+   */
   async record(
     row: AuthorityRow,
     session: ActiveSession,
     seenAtMs: number,
-    now: { readonly nowMs: number; readonly beganMs: number },
+    now: { readonly nowMs: number; readonly startedMs: number },
     call: Call,
   ): Promise<boolean> {
     const { sessionId } = session
-    const keptForSeconds = Math.max(SHORTEST_KEPT_S, Math.ceil((2 * this.#rules.ttlMs) / 1000))
+    const keptForSeconds = Math.max(MIN_ROW_TTL_SECONDS, Math.ceil((2 * this.#rules.ttlMs) / 1000))
     const keepAlive = { table: 'session_keep_alives', sessionId, seenAtMs, keptForSeconds } as const
-    await call.write(() => this.#tables.write([keepAlive], seenAtMs * MICROSECONDS))
-    const writtenMs = now.nowMs + this.#runtime.monotonicNowMs() - now.beganMs
+    await call.write(() => this.#tables.write([keepAlive], seenAtMs * MICROSECONDS_PER_MS))
+    const writtenMs = now.nowMs + this.#runtime.monotonicNowMs() - now.startedMs
     const endMs = expiresAtMs(lastConfirmedKeepAlive(row, session), this.#rules) ?? Infinity
     if (writtenMs < endMs - this.marginMs) return true
-    // A mark is unique, and says up to when no expiry can miss a keep-alive.
+    // The marker is a unique ID plus the time of the latest keep-alive that no expiry can miss.
     return this.#mark(row, `${this.#runtime.newId()}@${seenAtMs}`, call)
   }
 
-  /** Makes every expiry fail that was decided on an earlier state. False: the session has ended. */
+  /** Sets the marker, which fails any expiry based on an earlier read. Returns false if the session has ended. */
   async #mark(row: AuthorityRow, keptBy: string, call: Call): Promise<boolean> {
     const { userId, sessionId } = row.session
     for (let current: AuthorityRow | undefined = row; ;) {
-      assert(current, 'a session in the authority is never deleted')
+      assert(current, 'a session must never be deleted from user_sessions')
       if (current.session.status !== 'active') return false
       if (current.keptBy === keptBy) return true
       const marked: AuthorityRow = current

@@ -2,24 +2,25 @@ import cassandra from 'cassandra-driver'
 
 const { policies, types } = cassandra
 
-const QUIET_MS = 30_000
+const STABLE_HOSTS_MS = 30_000
 
 const NO_REPLICAS: Set<string> = new Set()
 
-/** The driver's typings lack that null means success. */
+/** The driver expects null on success, but its type definitions require an `Error`. */
 const NO_ERROR = null as unknown as Error
 
 /**
- * Prefers the row's replicas in the local data centre, then its other hosts, then remote hosts. The driver's default policy
- * never leaves the data centre, so its failure would stop everything. The driver's token-aware policy keeps using hosts that
- * have been replaced (see `#currentHosts`).
+ * Tries the row's replicas in the local data center first, then the other local hosts, then remote hosts.
+ *
+ * The driver's built-in policies do not fit. The default policy never fails over to another data center, and
+ * the token-aware policy keeps using hosts that have been replaced (see `#currentHosts`).
  */
 export class LocalFirstPolicy extends policies.loadBalancing.LoadBalancingPolicy {
   #client: cassandra.Client | undefined
   #hosts: cassandra.HostMap | undefined
   #localDataCenter: string | undefined
   #turn = 0
-  #plannedFrom: readonly cassandra.Host[] = []
+  #lastHosts: readonly cassandra.Host[] = []
   readonly #replaced: cassandra.Host[] = []
   #changedAtMs = 0
   readonly #nowMs: () => number
@@ -37,7 +38,7 @@ export class LocalFirstPolicy extends policies.loadBalancing.LoadBalancingPolicy
   override init(client: cassandra.Client, hosts: cassandra.HostMap, done: cassandra.EmptyCallback): void {
     this.#client = client
     this.#hosts = hosts
-    // At this moment the driver knows only the contact point that answered.
+    // At this point, the driver knows only the contact point that responded.
     this.#localDataCenter ??= hosts.values()[0]?.datacenter
     done(NO_ERROR)
   }
@@ -52,23 +53,23 @@ export class LocalFirstPolicy extends policies.loadBalancing.LoadBalancingPolicy
     done: (error: Error, plan: Iterator<cassandra.Host>) => void,
   ): void {
     const hosts = this.#currentHosts()
-    // With one node the search for replicas would only cost a hash.
+    // With a single node, there is no need to hash the key to find replicas.
     if (hosts.length === 1) return done(NO_ERROR, hosts.values())
     const replicas = this.#replicas(options, keyspace)
-    const [near, far]: [cassandra.Host[], cassandra.Host[]] = [[], []]
+    const [local, remote]: [cassandra.Host[], cassandra.Host[]] = [[], []]
     for (const host of hosts) {
-      if (host.datacenter === this.#localDataCenter) near.push(host)
-      else far.push(host)
+      if (host.datacenter === this.#localDataCenter) local.push(host)
+      else remote.push(host)
     }
     const turn = this.#turn++
-    const holds = (host: cassandra.Host) => replicas.has(host.address)
+    const isReplica = (host: cassandra.Host) => replicas.has(host.address)
     const plan = [
-      ...rotated(near.filter(holds), turn),
-      ...rotated(
-        near.filter((host) => !holds(host)),
+      ...rotate(local.filter(isReplica), turn),
+      ...rotate(
+        local.filter((host) => !isReplica(host)),
         turn,
       ),
-      ...rotated(far, turn),
+      ...rotate(remote, turn),
     ]
     done(NO_ERROR, plan.values())
   }
@@ -81,23 +82,25 @@ export class LocalFirstPolicy extends policies.loadBalancing.LoadBalancingPolicy
   }
 
   /**
-   * When no host can be reached, the driver starts again from the contact points and silently replaces its host objects. The
-   * pools of the old ones keep reconnecting for ever and stay in its token map, so they are shut down here. This waits until
-   * the hosts have not changed for a while: the driver's control connection may still use an old pool, and losing it would
-   * start this again.
+   * When no host is reachable, the driver reconnects through the contact points and silently replaces its
+   * host objects. The old hosts stay in its token map and their pools reconnect forever, so this method shuts
+   * them down.
+   *
+   * It waits until the host list has been stable for a while. The control connection may still use an old
+   * pool, and closing that pool would trigger another replacement.
    */
   #currentHosts(): readonly cassandra.Host[] {
     const hosts = this.#hosts?.values() ?? []
     const nowMs = this.#nowMs()
-    // The driver gives the same array until a host changes.
-    if (hosts !== this.#plannedFrom) {
+    // The driver returns the same array until a host changes.
+    if (hosts !== this.#lastHosts) {
       const present = new Map(hosts.map((host) => [host.address, host]))
-      const replaced = this.#plannedFrom.filter((host) => (present.get(host.address) ?? host) !== host)
+      const replaced = this.#lastHosts.filter((host) => (present.get(host.address) ?? host) !== host)
       this.#replaced.push(...replaced)
       this.#changedAtMs = nowMs
-      this.#plannedFrom = hosts
+      this.#lastHosts = hosts
     }
-    if (this.#replaced.length > 0 && nowMs - this.#changedAtMs > QUIET_MS) this.shutDownReplaced()
+    if (this.#replaced.length > 0 && nowMs - this.#changedAtMs > STABLE_HOSTS_MS) this.shutDownReplaced()
     return hosts
   }
 
@@ -110,12 +113,12 @@ export class LocalFirstPolicy extends policies.loadBalancing.LoadBalancingPolicy
   }
 }
 
-function rotated<T>(items: readonly T[], by: number): T[] {
+function rotate<T>(items: readonly T[], by: number): T[] {
   const at = items.length === 0 ? 0 : by % items.length
   return [...items.slice(at), ...items.slice(0, at)]
 }
 
-/** The driver's typings leave this method out. */
+/** `shutdown` is missing from the driver's type definitions. */
 function shutDown(host: cassandra.Host & { shutdown?(waitForPending: boolean): Promise<void> }): void {
   host.shutdown?.(false).catch(() => {})
 }

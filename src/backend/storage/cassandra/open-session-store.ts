@@ -6,20 +6,23 @@ import { DEFAULT_RULES, sameRules, type SessionRules } from '../../sessions/sess
 import type { ClusterValues, HasClusterValues } from '../../regions/cluster-secret.ts'
 import type { HasPlayerStore } from '../../players/player-store.ts'
 import type { HasServerRegistry } from '../../regions/server-registry.ts'
-import { StoredValues } from './cluster-values.ts'
+import { CassandraClusterValues } from './cluster-values.ts'
 import { connect, type Connection } from './connect.ts'
 import { DriverTables } from './driver-tables.ts'
-import { checkSerialLevel, holdersOf, levelsOf } from './levels.ts'
+import { checkSerialLevel, replicaDataCenters, levelsOf } from './levels.ts'
 import { type CassandraOptions, keyspaceName } from './options.ts'
-import { isRegionTableOn, RegionTable, switchRegionTableOff, switchRegionTableOn } from './region-table.ts'
+import { isRegionTableEnabled, RegionTable, disableRegionTable, enableRegionTable } from './region-table.ts'
 import { SLOW_SWEEP } from './repair.ts'
 import { Schema } from './schema.ts'
 import { CassandraPlayerStore } from './player-store.ts'
 import { CassandraServerRegistry } from './server-registry.ts'
 import { SessionRepository } from './session-repository.ts'
-import { checkRules, readRules, settleRules, writeRules } from './rules.ts'
+import { checkRules, readRules, initRules, writeRules } from './rules.ts'
 
-/** Connects, brings the schema up and opens the sessions in it. Rejects with a `CassandraStartError` that says what to do. */
+/**
+ * Connects to Cassandra, migrates the schema and opens the session store. Rejects with a
+ * `CassandraStartError` that explains how to fix the problem.
+ */
 export async function openCassandraSessionStore(
   options: CassandraOptions,
   runtime: Runtime,
@@ -34,9 +37,9 @@ export async function openCassandraSessionStore(
   const { settings, clusterValues } = sharedValues(client, options)
   try {
     const schema = new Schema(client, options, levels, runtime, log)
-    await schema.prepare(async () => checkRules(keyspace, await settleRules(settings, rules), rules))
+    await schema.prepare(async () => checkRules(keyspace, await initRules(settings, rules), rules))
     const known = client.hosts.values().map((host) => host.datacenter)
-    checkSerialLevel(options, holdersOf((await schema.replication()) ?? {}, known))
+    checkSerialLevel(options, replicaDataCenters((await schema.replication()) ?? {}, known))
   } catch (error) {
     await connection.close()
     throw error
@@ -61,14 +64,17 @@ export async function openCassandraSessionStore(
   })
 }
 
-/** The secret has a table of its own, so that reports can get SELECT on the others without seeing it. */
+/**
+ * The cluster secret has its own table, so that reporting tools can be granted SELECT on all the other
+ * tables.
+ */
 function sharedValues(client: cassandra.Client, options: CassandraOptions) {
-  const valuesOf = (table: string) =>
-    new StoredValues(client, `${keyspaceName(options)}.${table}`, levelsOf(options))
-  return { settings: valuesOf('settings'), clusterValues: valuesOf('cluster_values') }
+  const openTable = (table: string) =>
+    new CassandraClusterValues(client, `${keyspaceName(options)}.${table}`, levelsOf(options))
+  return { settings: openTable('settings'), clusterValues: openTable('cluster_values') }
 }
 
-/** Reads the keyspace's session rules and applies `change` to them. Running servers detect a change and refuse starts. */
+/** Applies `change` to the keyspace's session rules. Running servers detect the change and reject new starts. */
 export function cassandraRules(
   options: CassandraOptions,
   change: Partial<SessionRules>,
@@ -84,11 +90,14 @@ export function cassandraRules(
     const before = found && { ...DEFAULT_RULES, ...found }
     const now = { ...DEFAULT_RULES, ...before, ...change }
     if (!before || !sameRules(before, now)) await writeRules(settings, now)
-    return { before, now, regionTable: await isRegionTableOn(settings) }
+    return { before, now, regionTable: await isRegionTableEnabled(settings) }
   })
 }
 
-/** Lets servers write `sessions_by_region_and_user`, or not. Switched on, it has all sessions when this resolves. */
+/**
+ * Enables or disables writes to `sessions_by_region_and_user`. Enabling resolves after the table is
+ * backfilled.
+ */
 export function cassandraRegionTable(
   options: CassandraOptions,
   change: 'on' | 'off',
@@ -96,13 +105,13 @@ export function cassandraRegionTable(
   log: Logger,
 ): Promise<void> {
   return withKeyspace(options, runtime, log, async ({ settings }, connection) => {
-    if (change === 'off') return switchRegionTableOff(settings)
+    if (change === 'off') return disableRegionTable(settings)
     const tables = new DriverTables(connection, keyspaceName(options), levelsOf(options))
-    return switchRegionTableOn(settings, tables, runtime)
+    return enableRegionTable(settings, tables, runtime)
   })
 }
 
-/** Runs `use` with the shared values of the keyspace, without opening its sessions. */
+/** Calls `use` with the keyspace's cluster values, without opening the session store. */
 export function withCassandraValues<T>(
   options: CassandraOptions,
   runtime: Runtime,

@@ -1,7 +1,7 @@
 import { assert } from '../../../base/errors.ts'
 import type { SessionRules } from '../../sessions/session.ts'
 
-/** Levels of plain reads and writes, by the names that the driver and cqlsh use. */
+/** The consistency levels for unconditional reads and writes, named as in the driver and cqlsh. */
 export const CONSISTENCIES = [
   'ANY',
   'ONE',
@@ -19,30 +19,30 @@ export interface TlsOptions {
   readonly caFile?: string
   readonly certFile?: string
   readonly keyFile?: string
-  /** The name that the nodes' certificates carry, when they do not carry the nodes' addresses. */
+  /** The host name to verify, for certificates that do not list the nodes' addresses. */
   readonly serverName?: string
 }
 
 export interface CassandraOptions {
-  /** host:port each, IPv6 in brackets. */
+  /** Each entry is `host:port`, with IPv6 addresses in brackets. */
   readonly contactPoints: readonly string[]
   readonly keyspace: string
   readonly username?: string
   readonly password?: string
   readonly consistency: Consistency
   readonly serialConsistency: 'SERIAL' | 'LOCAL_SERIAL'
-  /** The operator guarantees that only one data centre takes part in conditional writes. */
+  /** Set if the operator guarantees that only one data center makes conditional writes. */
   readonly serialSingleDc?: boolean
-  /** How long one statement may take. */
+  /** The timeout for one statement. */
   readonly timeoutMs?: number
-  /** How long the start waits for Cassandra. */
+  /** How long to wait for Cassandra at startup. */
   readonly connectTimeoutMs?: number
-  /** Absent: that of the first contact point that answers. */
+  /** The preferred data center. It defaults to that of the first contact point that responds. */
   readonly localDataCenter?: string
-  /** Used when the keyspace is created; an existing keyspace keeps what it has. */
+  /** The replication settings for a new keyspace. An existing keyspace keeps its own settings. */
   readonly replication?: Readonly<Record<string, string | number>>
   readonly tls?: TlsOptions
-  /** Kept with the schema: all servers of a keyspace have the same. */
+  /** The rules are stored in the keyspace, and all of its servers must use the same ones. */
   readonly rules: SessionRules
 }
 
@@ -52,16 +52,19 @@ export const DEFAULT_REPLICATION = { class: 'SimpleStrategy', replication_factor
 
 const KEYSPACE = /^[a-zA-Z][a-zA-Z0-9_]{0,47}$/
 
-/** The name as CQL and Cassandra's own tables have it. Identifiers cannot be bound, so any other text is refused. */
+/**
+ * Returns the name in lowercase, as Cassandra stores it. The name is validated because CQL identifiers cannot
+ * be bound as parameters.
+ */
 export function keyspaceName(options: CassandraOptions): string {
   assert(
     KEYSPACE.test(options.keyspace),
-    `${JSON.stringify(options.keyspace)} is not a keyspace name: a letter, then at most 47 letters, digits or "_"`,
+    `${JSON.stringify(options.keyspace)} is not a valid keyspace name; use a letter followed by up to 47 letters, digits or underscores`,
   )
   return options.keyspace.toLowerCase()
 }
 
-/** The server cannot start on this Cassandra. The message says why and what to change; a retry does not help. */
+/** The server cannot start with this Cassandra configuration. The message explains what to change. */
 export class CassandraStartError extends Error {
   override readonly name = 'CassandraStartError'
 }

@@ -14,26 +14,27 @@ import {
   storedText,
 } from '../../players/player-store.ts'
 import { boundedMap, Call } from './call.ts'
-import { asUnavailable } from './driver-errors.ts'
-import type { Levels } from './levels.ts'
+import { toUnavailableError } from './driver-errors.ts'
+import type { ConsistencyLevels } from './levels.ts'
 import { UserQueue } from './user-queue.ts'
 
-/** Never changes: the partition of every stored row depends on it. */
+/** The shard count must never change, because it determines the partition of every stored row. */
 const SHARDS = 16
 const SHARD_NUMBERS = Array.from({ length: SHARDS }, (_, shard) => shard)
-/** Read in addition to the wanted players: some entries are out of date. */
-const SPARE_ENTRIES = 20
-/** So many times the mean of a shard are read first. */
-const FEW_TIMES_MEAN = 3
+/** The number of extra ranking entries to read, because some entries may be stale. */
+const EXTRA_ENTRIES = 20
+/** The first read of a shard fetches this many times more entries than an average shard contributes. */
+const OVERFETCH_FACTOR = 3
 /**
- * How often the ranking is read again, each time twice as much of it, because too many entries were out of date. Those that a
- * later write has replaced are removed each time. Those of a write that was broken off stay, because it may still take effect.
+ * The maximum number of times to read the ranking. If too many entries are stale, the next round reads twice
+ * as many. Each round deletes the entries that a later write has replaced. Entries from an interrupted write
+ * are kept, because that write may still take effect.
  */
 const MAX_ROUNDS = 10
 const PLAYERS_PER_READ = 25
-const READS_AT_ONCE = 8
+const READ_CONCURRENCY = 8
 
-/** A row of the ranking. It is current if the player has this score of this time. */
+/** A row of `players_by_score`. It is current if its score and timestamp match the player's row. */
 interface Entry {
   readonly id: string
   readonly score: bigint
@@ -43,23 +44,24 @@ interface Entry {
 interface PlayerStoreDeps {
   readonly client: cassandra.Client
   readonly keyspace: string
-  readonly levels: Levels
+  readonly levels: ConsistencyLevels
   readonly runtime: Runtime
   readonly log: Logger
 }
 
 /**
- * Players in two tables: `players` decides, `players_by_score` is the ranking. A new entry is written before the player and the
- * old one removed afterwards, so that the ranking never lacks a player; readers check what they find.
+ * Stores players in two tables: `players` is the source of truth, and `players_by_score` is the ranking. A
+ * write adds the new ranking entry, updates the player and then deletes the old entry, so a player is never
+ * missing from the ranking. Readers check each entry against `players`.
  */
 export class CassandraPlayerStore implements PlayerStore {
-  readonly #parts: PlayerStoreDeps
+  readonly #deps: PlayerStoreDeps
   readonly #cql: ReturnType<typeof statements>
   readonly #queue = new UserQueue()
 
-  constructor(parts: PlayerStoreDeps) {
-    this.#parts = parts
-    this.#cql = statements(parts.keyspace)
+  constructor(deps: PlayerStoreDeps) {
+    this.#deps = deps
+    this.#cql = statements(deps.keyspace)
   }
 
   write(id: string, write: PlayerWrite, nowNanos: bigint, deadline: Deadline): Promise<WriteResult> {
@@ -68,29 +70,29 @@ export class CassandraPlayerStore implements PlayerStore {
       const player = decideWrite(known, write, nowNanos)
       if (player === known) return writeResult(player, write)
       const { state } = player
-      await call.write(() => this.#insert(this.#cql.putEntry, entryOf(id, state), state))
+      await call.write(() => this.#insert(this.#cql.putEntry, rankingParams(id, state), state))
       await call.write(() => this.#insert(this.#cql.putPlayer, [id, storedText(player)], state))
       if (known) void this.#remove({ id, score: known.state.score, at: known.state.timestamp })
       return state
     }
-    return this.#answer('saving the score', deadline, (call) => this.#queue.run(id, () => decide(call)))
+    return this.#runCall('saving the score', deadline, (call) => this.#queue.run(id, () => decide(call)))
   }
 
   read(ids: readonly string[], deadline: Deadline): Promise<Map<string, PlayerState>> {
-    return this.#answer('reading the players', deadline, (call) => this.#states(ids, call))
+    return this.#runCall('reading the players', deadline, (call) => this.#states(ids, call))
   }
 
   best(limit: number, deadline: Deadline): Promise<Ranked[]> {
-    return this.#answer('reading the ranking', deadline, (call) => this.#ranked(limit, call))
+    return this.#runCall('reading the ranking', deadline, (call) => this.#ranked(limit, call))
   }
 
-  /** Answers by the deadline. A write that has begun goes on. */
-  async #answer<T>(what: string, deadline: Deadline, work: (call: Call) => Promise<T>): Promise<T> {
-    const call = new Call(deadline, this.#parts.runtime)
+  /** Runs `work` and rejects if the deadline expires first. A write that has already started continues. */
+  async #runCall<T>(what: string, deadline: Deadline, work: (call: Call) => Promise<T>): Promise<T> {
+    const call = new Call(deadline, this.#deps.runtime)
     try {
       return await within(deadline, what, work(call))
     } catch (error) {
-      throw call.explain(error)
+      throw call.translateError(error)
     }
   }
 
@@ -98,20 +100,20 @@ export class CassandraPlayerStore implements PlayerStore {
     const chunks = []
     for (let at = 0; at < ids.length; at += PLAYERS_PER_READ)
       chunks.push(ids.slice(at, at + PLAYERS_PER_READ))
-    const found = await boundedMap(chunks, READS_AT_ONCE, (some) => call.read(() => this.#stored(some)))
+    const found = await boundedMap(chunks, READ_CONCURRENCY, (chunk) => call.read(() => this.#stored(chunk)))
     return new Map(found.flatMap((players) => [...players].map(([id, { state }]) => [id, state])))
   }
 
   async #ranked(limit: number, call: Call): Promise<Ranked[]> {
-    for (let round = 1, wanted = limit + SPARE_ENTRIES; ; round++, wanted *= 2) {
-      const entries = await this.#bestEntries(wanted, call)
+    for (let round = 1, fetchSize = limit + EXTRA_ENTRIES; ; round++, fetchSize *= 2) {
+      const entries = await this.#bestEntries(fetchSize, call)
       const states = await this.#states([...new Set(entries.map(({ id }) => id))], call)
       const current = entries.filter(({ id, score, at }) => {
         const state = states.get(id)
         return state?.timestamp === at && state.score === score
       })
-      const isEnough = current.length >= limit || entries.length < wanted || round === MAX_ROUNDS
-      // The player of a newer entry is being written.
+      const isEnough = current.length >= limit || entries.length < fetchSize || round === MAX_ROUNDS
+      // Keep entries that are newer than the player's row, because that write may still be in flight.
       const outdated = entries.filter(({ id, at }) => (states.get(id)?.timestamp ?? 0n) > at)
       const removed = outdated.map((entry) => this.#remove(entry))
       if (!isEnough) await Promise.all(removed)
@@ -136,20 +138,23 @@ export class CassandraPlayerStore implements PlayerStore {
     )
   }
 
-  /** The best players are spread over the shards, so that a few of each are nearly always enough. */
+  /**
+   * Reads a few entries from each shard, which is nearly always enough because hashing spreads the top
+   * players evenly. A shard that may hold more of them is read again in full.
+   */
   async #bestEntries(limit: number, call: Call): Promise<Entry[]> {
-    const few = Math.ceil((FEW_TIMES_MEAN * limit) / SHARDS)
+    const perShard = Math.ceil((OVERFETCH_FACTOR * limit) / SHARDS)
     const read = (shard: number, count: number) => call.read(() => this.#entries(shard, count))
-    const pages = await Promise.all(SHARD_NUMBERS.map((shard) => read(shard, few)))
+    const pages = await Promise.all(SHARD_NUMBERS.map((shard) => read(shard, perShard)))
     const last = pages.flat().sort(bestFirst)[limit - 1]
-    const whole = await Promise.all(
+    const fullPages = await Promise.all(
       pages.map(async (page, shard) => {
-        const end = page[few - 1]
+        const end = page[perShard - 1]
         const mayHaveMore = end !== undefined && (last === undefined || bestFirst(end, last) < 0)
         return mayHaveMore ? read(shard, limit) : page
       }),
     )
-    return whole.flat().sort(bestFirst).slice(0, limit)
+    return fullPages.flat().sort(bestFirst).slice(0, limit)
   }
 
   async #entries(shard: number, limit: number): Promise<Entry[]> {
@@ -161,38 +166,41 @@ export class CassandraPlayerStore implements PlayerStore {
     }))
   }
 
-  /** Never rejects: an entry that stays is removed when it is read again. */
+  /** Never rejects. If the delete fails, the next read that finds the entry tries again. */
   async #remove({ id, score, at }: Entry): Promise<void> {
     try {
-      const params = [at / NANOS_PER_MICROSECOND, ...entryOf(id, { score, timestamp: at })]
+      const params = [at / NANOS_PER_MICROSECOND, ...rankingParams(id, { score, timestamp: at })]
       await this.#execute(this.#cql.removeEntry, params)
     } catch (error) {
-      this.#parts.log.debug('an old entry stays in the ranking', { error: errorMessage(error) })
+      this.#deps.log.debug('failed to remove a stale ranking entry', { error: errorMessage(error) })
     }
   }
 
   async #select(query: string, params: unknown[]): Promise<cassandra.types.Row[]> {
     try {
-      const { client, levels } = this.#parts
+      const { client, levels } = this.#deps
       const options = { prepare: true, consistency: levels.read('quorum'), isIdempotent: true }
       return (await client.execute(query, params, options)).rows
     } catch (error) {
-      throw asUnavailable(error)
+      throw toUnavailableError(error)
     }
   }
 
-  /** Of two writes to one player the one with the later timestamp stays, whatever their order. */
+  /**
+   * Uses the player's timestamp as the write timestamp, so that the newer state wins regardless of arrival
+   * order.
+   */
   async #insert(query: string, params: unknown[], { timestamp }: PlayerState): Promise<void> {
     await this.#execute(query, [...params, timestamp / NANOS_PER_MICROSECOND])
   }
 
   async #execute(query: string, params: unknown[]): Promise<void> {
     try {
-      const { client, levels } = this.#parts
-      const options = { prepare: true, consistency: levels.writeForAll, isIdempotent: true }
+      const { client, levels } = this.#deps
+      const options = { prepare: true, consistency: levels.globalWrite, isIdempotent: true }
       await client.execute(query, params, options)
     } catch (error) {
-      throw asUnavailable(error)
+      throw toUnavailableError(error)
     }
   }
 }
@@ -210,7 +218,7 @@ function statements(keyspace: string) {
   }
 }
 
-function entryOf(id: string, { score, timestamp }: PlayerState): unknown[] {
+function rankingParams(id: string, { score, timestamp }: PlayerState): unknown[] {
   return [fnv1a(id) % SHARDS, score, timestamp, id]
 }
 

@@ -7,16 +7,16 @@ import { derivedTimestampUs } from './derived-rows.ts'
 import type { RangePosition, TablePort } from './table-port.ts'
 
 /**
- * `sessions_by_region_and_user` is there for other programs; no server reads it. So the keyspace has a setting that says
- * whether servers write it. Keyspaces without the setting are from before it, and theirs is written. The table always exists,
- * because older servers write it.
+ * The setting that controls whether servers write `sessions_by_region_and_user`. Only external programs read
+ * that table. Writes are enabled if the setting is absent, as it is in older keyspaces. The table always
+ * exists, because older servers always write it.
  */
 const SETTING = 'region_table'
 const OFF = 'off'
 
-const CHECK_MS = 10_000
-/** A server that could not read the setting for so long writes the table. */
-const BELIEVED_MS = 30_000
+const POLL_INTERVAL_MS = 10_000
+/** How long an "off" setting is cached. A server that cannot refresh it in time resumes writing the table. */
+const CACHE_TTL_MS = 30_000
 
 export class RegionTable {
   readonly #settings: ClusterValues
@@ -30,7 +30,7 @@ export class RegionTable {
     this.#log = log
   }
 
-  get isWritten(): boolean {
+  get isEnabled(): boolean {
     return this.#runtime.monotonicNowMs() >= this.#offUntilMs
   }
 
@@ -39,48 +39,48 @@ export class RegionTable {
       this.#runtime,
       signal,
       () => this.check(),
-      () => CHECK_MS,
+      () => POLL_INTERVAL_MS,
     )
   }
 
-  /** Never rejects. */
+  /** Reloads the setting. Never rejects. */
   async check(): Promise<void> {
-    const beganMs = this.#runtime.monotonicNowMs()
+    const startedMs = this.#runtime.monotonicNowMs()
     try {
       const isOff = (await this.#settings.read(SETTING)) === OFF
-      this.#offUntilMs = isOff ? beganMs + BELIEVED_MS : beganMs
+      this.#offUntilMs = isOff ? startedMs + CACHE_TTL_MS : startedMs
     } catch (error) {
-      this.#log.debug('the setting of the region table cannot be read now', { error: errorMessage(error) })
+      this.#log.debug('failed to read the region table setting', { error: errorMessage(error) })
     }
   }
 }
 
-export async function switchRegionTableOff(settings: ClusterValues): Promise<void> {
+export async function disableRegionTable(settings: ClusterValues): Promise<void> {
   await settings.replace(SETTING, undefined, OFF)
 }
 
-export async function isRegionTableOn(settings: ClusterValues): Promise<boolean> {
+export async function isRegionTableEnabled(settings: ClusterValues): Promise<boolean> {
   return (await settings.read(SETTING)) !== OFF
 }
 
 const PAGE_SIZE = 1_000
-const WRITES_AT_ONCE = 64
+const WRITE_CONCURRENCY = 64
 const PAGE_DEADLINE_MS = 60_000
 
-/** Resolves when the table has all sessions, and every running server adds the next ones. Can be repeated. */
-export async function switchRegionTableOn(
+/** Enables writes, waits until every running server has noticed, and then backfills the table. Safe to retry. */
+export async function enableRegionTable(
   settings: ClusterValues,
   tables: TablePort,
   runtime: Runtime,
 ): Promise<void> {
   await settings.replace(SETTING, OFF, undefined)
-  await runtime.sleep(BELIEVED_MS)
+  await runtime.sleep(CACHE_TTL_MS)
   let after: RangePosition | undefined
   do {
     after = await withDeadline(runtime, PAGE_DEADLINE_MS, async (deadline) => {
       const call = new Call(deadline, runtime)
       const { rows, next } = await call.read(() => tables.readAuthorityPage(PAGE_SIZE, after))
-      await boundedMap(rows, WRITES_AT_ONCE, ({ session }) => {
+      await boundedMap(rows, WRITE_CONCURRENCY, ({ session }) => {
         const row = { table: 'sessions_by_region_and_user', session } as const
         return call.write(() => tables.write([row], derivedTimestampUs(session)))
       })

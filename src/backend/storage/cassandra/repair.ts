@@ -9,24 +9,24 @@ import { type DerivedRows, derivedTimestampUs } from './derived-rows.ts'
 import type { AuthorityRow, PlainWrite, PublicRow, RangePosition, TablePort } from './table-port.ts'
 import type { UserAuthority } from './user-authority.ts'
 
-/** How long one repair may take. After that the next read begins it again. */
+/** The timeout for one repair. If it expires, the next read of the session starts the repair again. */
 const REPAIR_DEADLINE_MS = 10_000
-/** More repairs at once are left to the next read. */
+/** The maximum number of concurrent repairs. Additional repairs are skipped until the next read. */
 const MAX_REPAIRS = 100
 
-/** A list entry that contradicts the authority. Without a region: in the user's list. */
-interface Stray {
+/** A list entry that contradicts the authority table. If `region` is absent, it is in the user's list. */
+interface StrayEntry {
   readonly userId: string
   readonly sessionId: string
   readonly startedAtMs: number
   readonly region?: string
 }
 
-export function isBehind(row: PublicRow, session: Session): boolean {
+export function isStale(row: PublicRow, session: Session): boolean {
   return row.version === undefined || row.version < session.version
 }
 
-/** Whether the row differs from the authority in anything. */
+/** Returns whether the row differs from the session in the authority table. */
 export function conflicts(row: PublicRow, session: Session): boolean {
   const exitedAtMs = session.status === 'active' ? undefined : session.exitedAtMs
   return (
@@ -46,84 +46,88 @@ interface RepairDeps {
   readonly log: Logger
 }
 
-/** Repairs derived rows in the background. A start that was tried at two servers may have left rows that do not count. */
+/**
+ * Repairs derived rows in the background. Rows can be missing after a crash, and a start that was attempted
+ * on two servers can leave rows from the losing attempt.
+ */
 export class Repair {
-  readonly #parts: RepairDeps
-  readonly #underWay = new Map<string, Promise<void>>()
+  readonly #deps: RepairDeps
+  readonly #inFlight = new Map<string, Promise<void>>()
 
-  constructor(parts: RepairDeps) {
-    this.#parts = parts
+  constructor(deps: RepairDeps) {
+    this.#deps = deps
   }
 
-  /** Repairs a row of `sessions` that is missing, behind, or contradicts the authority. */
+  /** Repairs a `sessions` row that is missing, stale or inconsistent with the authority table. */
   publicRow({ userId, sessionId }: Pick<PublicRow, 'userId' | 'sessionId'>): Promise<void> {
     return this.#once(sessionId, async (call) => {
-      const known = await this.#parts.authority.confirm(userId, sessionId, call)
+      const known = await this.#deps.authority.confirm(userId, sessionId, call)
       if (!known) return
       const { session } = known
-      const present = await call.read(() => this.#parts.tables.readPublicRow(sessionId, 'quorum'))
-      if (!present) return this.#parts.derived.write(session)
-      // A row of a lower version has a later timestamp if its start began later: a write would not override it.
-      const canBeOverridden = present.writtenAtUs < derivedTimestampUs(session)
-      if (canBeOverridden && isBehind(present, session)) return this.#parts.derived.write(session)
+      const present = await call.read(() => this.#deps.tables.readPublicRow(sessionId, 'quorum'))
+      if (!present) return this.#deps.derived.write(session)
+      // A row from a later start attempt has a higher timestamp, so a normal write would not replace it.
+      const canOverwrite = present.writtenAtUs < derivedTimestampUs(session)
+      if (canOverwrite && isStale(present, session)) return this.#deps.derived.write(session)
       if (present.userId !== userId || !conflicts(present, session)) return
-      const raised = await this.#parts.authority.raiseVersionAbove(present, known, call)
-      if (raised) await this.#parts.derived.write(raised)
+      const raised = await this.#deps.authority.raiseVersionAbove(present, known, call)
+      if (raised) await this.#deps.derived.write(raised)
       const { region, startedAtMs } = present
       if (region === undefined || startedAtMs === undefined) return
       await this.#remove({ userId, sessionId, region, startedAtMs }, session)
     })
   }
 
-  stray(stray: Stray): Promise<void> {
-    return this.#once(`${stray.startedAtMs} ${stray.sessionId}`, async (call) => {
-      const known = await this.#parts.authority.confirm(stray.userId, stray.sessionId, call)
-      if (known) await this.#remove(stray, known.session)
+  strayEntry(entry: StrayEntry): Promise<void> {
+    return this.#once(`${entry.startedAtMs} ${entry.sessionId}`, async (call) => {
+      const known = await this.#deps.authority.confirm(entry.userId, entry.sessionId, call)
+      if (known) await this.#remove(entry, known.session)
     })
   }
 
-  /** Resolves when no repair is in progress. */
+  /** Resolves when no repairs are in flight. */
   async idle(): Promise<void> {
-    while (this.#underWay.size > 0) await Promise.allSettled(this.#underWay.values())
+    while (this.#inFlight.size > 0) await Promise.allSettled(this.#inFlight.values())
   }
 
-  async #remove(stray: Stray, session: Session): Promise<void> {
-    const { userId, sessionId, startedAtMs, region } = stray
-    const isElsewhere = region !== undefined && region !== session.region
-    const isAnotherStart = startedAtMs !== session.startedAtMs
+  async #remove(entry: StrayEntry, session: Session): Promise<void> {
+    const { userId, sessionId, startedAtMs, region } = entry
+    const isOtherRegion = region !== undefined && region !== session.region
+    const isOtherAttempt = startedAtMs !== session.startedAtMs
     const rows: PlainWrite[] = []
-    if (isAnotherStart) rows.push({ table: 'sessions_by_user', userId, gone: { startedAtMs, sessionId } })
-    if (isElsewhere) {
-      rows.push({ table: 'sessions_by_region_and_user', gone: { region, userId, sessionId } })
+    if (isOtherAttempt) rows.push({ table: 'sessions_by_user', userId, deleted: { startedAtMs, sessionId } })
+    if (isOtherRegion) {
+      rows.push({ table: 'sessions_by_region_and_user', deleted: { region, userId, sessionId } })
     }
-    if (region !== undefined && (isElsewhere || isAnotherStart)) {
+    if (region !== undefined && (isOtherRegion || isOtherAttempt)) {
       const bucket = bucketOf({ sessionId, region, startedAtMs })
-      rows.push({ table: 'active_sessions', bucket, gone: { startedAtMs, sessionId } })
+      rows.push({ table: 'active_sessions', bucket, deleted: { startedAtMs, sessionId } })
     }
     if (rows.length === 0) return
-    this.#parts.log.debug('removing rows of a start that did not count', { session_id: sessionId })
-    // Another start has left rows of version 1 only. A later timestamp would hide rows that the session gets by a move.
-    const latest = isAnotherStart ? { ...session, startedAtMs, version: 2 } : session
-    await this.#parts.tables.write(rows, derivedTimestampUs(latest))
+    this.#deps.log.debug('removing rows left by a duplicate start attempt', { session_id: sessionId })
+    // A losing attempt writes only version 1, so version 2's timestamp is enough to delete its rows. A higher
+    // timestamp would also hide the rows of a future move.
+    const latest = isOtherAttempt ? { ...session, startedAtMs, version: 2 } : session
+    await this.#deps.tables.write(rows, derivedTimestampUs(latest))
   }
 
   #once(key: string, work: (call: Call) => Promise<void>): Promise<void> {
-    const begun = this.#underWay.get(key)
-    if (begun) return begun
-    if (this.#underWay.size >= MAX_REPAIRS) return Promise.resolve()
-    const repairing = this.#run(work).finally(() => this.#underWay.delete(key))
-    this.#underWay.set(key, repairing)
+    const pending = this.#inFlight.get(key)
+    if (pending) return pending
+    if (this.#inFlight.size >= MAX_REPAIRS) return Promise.resolve()
+    const repairing = this.#run(work).finally(() => this.#inFlight.delete(key))
+    this.#inFlight.set(key, repairing)
     return repairing
   }
 
   async #run(work: (call: Call) => Promise<void>): Promise<void> {
     try {
-      await withDeadline(this.#parts.runtime, REPAIR_DEADLINE_MS, (deadline) =>
-        work(new Call(deadline, this.#parts.runtime)),
+      await withDeadline(this.#deps.runtime, REPAIR_DEADLINE_MS, (deadline) =>
+        work(new Call(deadline, this.#deps.runtime)),
       )
     } catch (error) {
       const isExpected = error instanceof OperatingError
-      this.#parts.log[isExpected ? 'debug' : 'error']('a repair is left to the next look', {
+      this.#deps.log[isExpected ? 'debug' : 'error']('repair failed; the next read will retry it', {
         error: errorMessage(error),
       })
     }
@@ -133,13 +137,13 @@ export class Repair {
 export interface SweepPace {
   readonly pageSize: number
   readonly atOnce: number
-  /** Between two pages. */
+  /** The delay between pages. */
   readonly pauseMs: number
-  /** Between two passes, and at most before the first. */
+  /** The delay between full passes. The first pass starts after a random fraction of it. */
   readonly restMs: number
 }
 
-/** At most 100 sessions a second: a million in three hours. */
+/** Checks at most 100 sessions per second, or about one million in three hours. */
 export const SLOW_SWEEP: SweepPace = { pageSize: 100, atOnce: 8, pauseMs: 1_000, restMs: 3_600_000 }
 
 const PAGE_DEADLINE_MS = 60_000
@@ -152,35 +156,38 @@ interface SweepDeps {
   readonly log: Logger
 }
 
-/** Checks the whole authority, slowly and repeatedly: repairs the incomplete writes of crashed servers without a request. */
+/**
+ * Scans the whole authority table slowly and repeatedly. This repairs incomplete writes from crashed servers
+ * even if no request ever reads the session.
+ */
 export class RepairSweep {
-  readonly #parts: SweepDeps
+  readonly #deps: SweepDeps
 
-  constructor(parts: SweepDeps) {
-    this.#parts = parts
+  constructor(deps: SweepDeps) {
+    this.#deps = deps
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const { restMs, pauseMs } = this.#parts.pace
-    const random = this.#parts.runtime.random('cassandra-sweep')
-    // Servers that start together do not sweep in step.
-    await this.#parts.runtime.sleep(between(random, 0, restMs), signal)
+    const { restMs, pauseMs } = this.#deps.pace
+    const random = this.#deps.runtime.random('cassandra-sweep')
+    // Wait a random time, so that servers that start together do not sweep in lockstep.
+    await this.#deps.runtime.sleep(between(random, 0, restMs), signal)
     let after: RangePosition | undefined
     while (!signal.aborted) {
       const page = await this.#page(after)
       after = page.next
-      await this.#parts.runtime.sleep(page.isLast ? restMs : pauseMs, signal)
+      await this.#deps.runtime.sleep(page.isLast ? restMs : pauseMs, signal)
     }
   }
 
-  /** The position of the next page. A page that could not be read is tried again. */
+  /** Checks one page and returns the next cursor. If the read fails, it returns the same cursor for a retry. */
   async #page(after: RangePosition | undefined) {
-    const { pageSize, atOnce } = this.#parts.pace
+    const { pageSize, atOnce } = this.#deps.pace
     try {
-      return await withDeadline(this.#parts.runtime, PAGE_DEADLINE_MS, async (deadline) => {
-        const read = new Call(deadline, this.#parts.runtime)
-        const { rows, next } = await read.read(() => this.#parts.tables.readAuthorityPage(pageSize, after))
-        await boundedMap(rows, atOnce, (row) => this.#checkRow(row, new Call(deadline, this.#parts.runtime)))
+      return await withDeadline(this.#deps.runtime, PAGE_DEADLINE_MS, async (deadline) => {
+        const read = new Call(deadline, this.#deps.runtime)
+        const { rows, next } = await read.read(() => this.#deps.tables.readAuthorityPage(pageSize, after))
+        await boundedMap(rows, atOnce, (row) => this.#checkRow(row, new Call(deadline, this.#deps.runtime)))
         return { next, isLast: next === undefined }
       })
     } catch (error) {
@@ -191,7 +198,7 @@ export class RepairSweep {
 
   async #checkRow(row: AuthorityRow, call: Call): Promise<void> {
     try {
-      await this.#parts.check(row, call)
+      await this.#deps.check(row, call)
     } catch (error) {
       this.#logFailure(error)
     }
@@ -199,7 +206,7 @@ export class RepairSweep {
 
   #logFailure(error: unknown): void {
     const isExpected = error instanceof OperatingError
-    this.#parts.log[isExpected ? 'debug' : 'error']('the repair sweep passed over a session', {
+    this.#deps.log[isExpected ? 'debug' : 'error']('the repair sweep skipped a session after an error', {
       error: errorMessage(error),
     })
   }

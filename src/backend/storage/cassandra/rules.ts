@@ -17,21 +17,22 @@ const POLICY = 'session_policy'
 const TTL = 'session_ttl_ms'
 
 /**
- * Stores `rules` in the keyspace's settings if there are none, and returns the stored ones. Of servers that start together
- * with different rules only the one that stored the policy stores the TTL too, so the rules are never mixed.
+ * Stores `rules` if the keyspace has none yet, and returns the stored rules. If servers with different rules
+ * start at the same time, only those that match the stored policy write the TTL, so the rules are never
+ * mixed.
  */
-export async function settleRules(settings: ClusterValues, rules: SessionRules): Promise<SessionRules> {
-  const policy = knownPolicy(await settings.replace(POLICY, undefined, rules.policy))
+export async function initRules(settings: ClusterValues, rules: SessionRules): Promise<SessionRules> {
+  const policy = parsePolicy(await settings.replace(POLICY, undefined, rules.policy))
   if (policy !== rules.policy) return { ...DEFAULT_RULES, ...(await readRules(settings)), policy }
   return { policy, ttlMs: Number(await settings.replace(TTL, undefined, String(rules.ttlMs))) }
 }
 
-/** `undefined`: the keyspace has no rules yet. */
+/** Returns undefined if the keyspace has no rules yet. */
 export async function readRules(settings: ClusterValues): Promise<Partial<SessionRules> | undefined> {
   const [policy, ttl] = await Promise.all([settings.read(POLICY), settings.read(TTL)])
   if (policy === undefined && ttl === undefined) return undefined
   return {
-    ...(policy !== undefined && { policy: knownPolicy(policy) }),
+    ...(policy !== undefined && { policy: parsePolicy(policy) }),
     ...(ttl !== undefined && { ttlMs: Number(ttl) }),
   }
 }
@@ -46,26 +47,26 @@ async function write(settings: ClusterValues, name: string, value: string): Prom
   while (stored !== value) stored = await settings.replace(name, stored, value)
 }
 
-function knownPolicy(stored: string | undefined): SessionPolicy {
+function parsePolicy(stored: string | undefined): SessionPolicy {
   const policy = SESSION_POLICIES.find((known) => known === stored)
   if (policy) return policy
   throw new CassandraStartError(
-    `the keyspace keeps sessions by the policy "${stored}", which this version does not know; use a newer one`,
+    `the keyspace uses the session policy "${stored}", which this version does not support; upgrade Gamemesh`,
   )
 }
 
-export function checkRules(keyspace: string, stored: SessionRules, own: SessionRules): void {
-  if (sameRules(stored, own)) return
-  throw new DifferentRulesError(`keyspace ${keyspace}`, stored, own)
+export function checkRules(keyspace: string, stored: SessionRules, configured: SessionRules): void {
+  if (sameRules(stored, configured)) return
+  throw new DifferentRulesError(`keyspace ${keyspace}`, stored, configured)
 }
 
-/** A change of the rules is noticed within this time. */
+/** How often a running server checks whether the stored rules have changed. */
 export const RULES_CHECK_MS = 10_000
 
 export type ReadRules = () => Promise<SessionRules | undefined>
 
-/** Detects a change of the stored rules while the server runs. The server then refuses starts and keep-alives. */
-export class RulesWatch {
+/** Detects changes to the stored rules. After a change, the server rejects starts, keep-alives and moves. */
+export class RulesWatcher {
   readonly #rules: SessionRules
   readonly #read: ReadRules
   readonly #runtime: Runtime
@@ -92,8 +93,8 @@ export class RulesWatch {
   throwIfChanged(): void {
     if (!this.#changedTo) return
     throw new StoreUnavailableError(
-      `the session rules were changed to ${describeRules(this.#changedTo)} and this server has ` +
-        `${describeRules(this.#rules)}: restart it with the same`,
+      `the session rules were changed to ${describeRules(this.#changedTo)}, but this server uses ` +
+        `${describeRules(this.#rules)}; restart it with the new rules`,
     )
   }
 
@@ -103,12 +104,15 @@ export class RulesWatch {
       const found = await this.#read()
       if (!found || sameRules(found, this.#rules)) return
       this.#changedTo = found
-      this.#log.error('the session rules were changed under this server; it serves no more starts', {
-        stored: describeRules(found),
-        own: describeRules(this.#rules),
-      })
+      this.#log.error(
+        'the stored session rules have changed; this server rejects starts until it is restarted with the new rules',
+        {
+          stored: describeRules(found),
+          own: describeRules(this.#rules),
+        },
+      )
     } catch (error) {
-      this.#log.debug('the session rules cannot be read now', { error: errorMessage(error) })
+      this.#log.debug('failed to read the session rules', { error: errorMessage(error) })
     }
   }
 }

@@ -4,32 +4,36 @@ import type { Logger } from '../../../base/logger-port.ts'
 import { between } from '../../../base/rng.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
 import { DifferentRulesError } from '../../sessions/errors.ts'
-import { StoredValues } from './cluster-values.ts'
-import { reasonOf, responseCode } from './driver-errors.ts'
-import type { Levels } from './levels.ts'
+import { CassandraClusterValues } from './cluster-values.ts'
+import { describeError, responseCode } from './driver-errors.ts'
+import type { ConsistencyLevels } from './levels.ts'
 import { type CassandraOptions, CassandraStartError, DEFAULT_REPLICATION, keyspaceName } from './options.ts'
-import { switchRegionTableOff } from './region-table.ts'
+import { disableRegionTable } from './region-table.ts'
 
 const { types } = cassandra
 const { unauthorized, configError, syntaxError } = types.responseErrorCodes
 
 /**
- * The migrations of the schema, in order. A released step never changes; a change is a new step. Each statement can be
- * repeated, because several servers may start at once and any of them may crash in between. All of it runs on Cassandra 4.1.
+ * One schema migration. Never edit a released step; add a new one instead. Every statement must be
+ * idempotent, because several servers may migrate at once and any of them may crash midway. All statements
+ * must work on Cassandra 4.1.
  */
 interface SchemaStep {
   readonly step: number
+  /** Stored in `schema_steps`. */
   readonly name: string
   statements(keyspace: string): readonly string[]
 }
 
 /**
- * Ended sessions and old scores leave tombstones, which slow down every reader until compaction removes them. So tombstones may go after
- * seconds, memtables are flushed every ten seconds, and two files are enough to compact: those of 200,000 starts and exits
- * are gone within half a minute. A deletion that a replica missed can come back; the list checks every entry against the
- * authority and deletes such entries again.
+ * Options for tables with frequent deletes. Ended sessions and old scores leave tombstones, which slow down
+ * reads until compaction removes them. With these options, the tombstones of 200,000 starts and exits are
+ * purged within 30 seconds.
+ *
+ * The short grace period means that a deleted row can reappear if a replica missed the delete. That is safe,
+ * because readers check every entry against its source table and delete it again.
  */
-const QUEUE_LIKE =
+const FAST_TOMBSTONE_PURGE =
   "gc_grace_seconds = 10 AND memtable_flush_period_in_ms = 10000 AND compaction = {'class': " +
   "'SizeTieredCompactionStrategy', 'min_threshold': 2, 'tombstone_threshold': 0.1, " +
   "'tombstone_compaction_interval': 10, 'unchecked_tombstone_compaction': true}"
@@ -41,7 +45,8 @@ const SCHEMA_STEPS: readonly SchemaStep[] = [
     statements: (keyspace) => [
       `CREATE TABLE IF NOT EXISTS ${keyspace}.sessions (session_id text PRIMARY KEY, user_id text, region text, ` +
         'started_at timestamp, status text, exited_at timestamp, epoch int, version bigint)',
-      // For other programs. A storage-attached index would not be cheaper, see docs/decisions/0012-cassandra-store.md.
+      // This index is for external programs. A storage-attached index would not be cheaper (see
+      // docs/decisions/0012-cassandra-store.md).
       `CREATE INDEX IF NOT EXISTS ON ${keyspace}.sessions (user_id)`,
       `CREATE TABLE IF NOT EXISTS ${keyspace}.sessions_by_region_and_user (region text, user_id text, ` +
         'session_id text, started_at timestamp, status text, exited_at timestamp, version bigint, ' +
@@ -68,7 +73,7 @@ const SCHEMA_STEPS: readonly SchemaStep[] = [
       `CREATE TABLE IF NOT EXISTS ${keyspace}.active_sessions (region text, hour int, shard int, ` +
         'started_at timestamp, session_id text, user_id text, ' +
         'PRIMARY KEY ((region, hour, shard), started_at, session_id)) ' +
-        `WITH CLUSTERING ORDER BY (started_at DESC, session_id DESC) AND ${QUEUE_LIKE}`,
+        `WITH CLUSTERING ORDER BY (started_at DESC, session_id DESC) AND ${FAST_TOMBSTONE_PURGE}`,
       `CREATE TABLE IF NOT EXISTS ${keyspace}.active_session_hours (region text, hour int, ` +
         'PRIMARY KEY (region, hour)) WITH CLUSTERING ORDER BY (hour DESC)',
     ],
@@ -91,7 +96,8 @@ const SCHEMA_STEPS: readonly SchemaStep[] = [
   {
     step: 6,
     name: 'the book of servers',
-    // No row is ever deleted, so tombstones, which expired rows leave, may go early.
+    // This table is the server registry. Its rows expire but are never deleted, so a short grace period is
+    // safe.
     statements: (keyspace) => [
       `CREATE TABLE IF NOT EXISTS ${keyspace}.servers (book text, name text, entry text, ` +
         'PRIMARY KEY (book, name)) WITH gc_grace_seconds = 3600',
@@ -114,36 +120,35 @@ const SCHEMA_STEPS: readonly SchemaStep[] = [
       `CREATE TABLE IF NOT EXISTS ${keyspace}.players (player_id text PRIMARY KEY, state text)`,
       `CREATE TABLE IF NOT EXISTS ${keyspace}.players_by_score (shard int, score bigint, at bigint, ` +
         'player_id text, PRIMARY KEY (shard, score, at, player_id)) ' +
-        `WITH CLUSTERING ORDER BY (score DESC, at ASC, player_id ASC) AND ${QUEUE_LIKE}`,
+        `WITH CLUSTERING ORDER BY (score DESC, at ASC, player_id ASC) AND ${FAST_TOMBSTONE_PURGE}`,
     ],
   },
 ]
 
-/** Tables for the finished steps and for the settings that all servers share. */
-function bookkeepingTables(keyspace: string): readonly string[] {
+/** The tables that record completed migrations and the settings that all servers share. */
+function metadataTables(keyspace: string): readonly string[] {
   return [
     `CREATE TABLE IF NOT EXISTS ${keyspace}.schema_steps (step int PRIMARY KEY, name text, done_at timestamp)`,
     `CREATE TABLE IF NOT EXISTS ${keyspace}.settings (name text PRIMARY KEY, value text)`,
   ]
 }
 
-/** The server does not start if preparing the schema takes longer. */
+/** Startup fails if the migration takes longer than this. */
 export const SCHEMA_TIMEOUT_MS = 60_000
-/** Schema changes take longer than ordinary statements. */
+/** The timeout for a schema change, which takes longer than an ordinary statement. */
 const CHANGE_TIMEOUT_MS = 20_000
 const RETRY_MS = 500
 const AGREEMENT_POLL_MS = 100
-/** Cassandra grants nothing on a keyspace that does not exist. */
-const RIGHTS_ON_IT = 'grant CREATE, ALTER, SELECT and MODIFY on it'
+const GRANT_HINT = 'grant CREATE, ALTER, SELECT and MODIFY on the keyspace'
 
 /**
- * Migrates the schema to this version. Servers that start together may all do it: every statement can be repeated, all go to
- * one node, which runs them one after another, and a failed one is retried.
+ * Migrates the schema to the current version. Several servers can migrate at once: every statement is
+ * idempotent, all servers send their statements to the same node, and failed statements are retried.
  */
 export class Schema {
   readonly #client: cassandra.Client
   readonly #options: CassandraOptions
-  readonly #levels: Levels
+  readonly #levels: ConsistencyLevels
   readonly #runtime: Runtime
   readonly #log: Logger
   readonly #keyspace: string
@@ -151,7 +156,7 @@ export class Schema {
   constructor(
     client: cassandra.Client,
     options: CassandraOptions,
-    levels: Levels,
+    levels: ConsistencyLevels,
     runtime: Runtime,
     log: Logger,
   ) {
@@ -163,23 +168,23 @@ export class Schema {
     this.#keyspace = keyspaceName(options)
   }
 
-  /** `afterwards` runs when the tables exist, and is retried like the migration. */
-  async prepare(afterwards: () => Promise<void> = async () => {}): Promise<void> {
+  /** Runs the migrations and then `afterMigration`. A failure in either one retries both. */
+  async prepare(afterMigration: () => Promise<void> = async () => {}): Promise<void> {
     const deadline = this.#runtime.deadline(SCHEMA_TIMEOUT_MS)
     const random = this.#runtime.random('cassandra-schema')
     try {
       for (;;) {
         try {
           await this.#migrate()
-          return await afterwards()
+          return await afterMigration()
         } catch (error) {
-          this.#throwIfFinal(error)
-          this.#log.info('trying to prepare the Cassandra schema again', { reason: reasonOf(error) })
+          this.#throwIfFatal(error)
+          this.#log.info('retrying the Cassandra schema migration', { reason: describeError(error) })
           await this.#runtime.sleep(between(random, RETRY_MS / 2, RETRY_MS), deadline.signal)
           if (!deadline.expired) continue
           throw new CassandraStartError(
-            `the schema in keyspace ${this.#keyspace} could not be prepared within ` +
-              `${SCHEMA_TIMEOUT_MS / 1000} s (${reasonOf(error)}); see Cassandra's log`,
+            `the schema in keyspace ${this.#keyspace} could not be migrated within ` +
+              `${SCHEMA_TIMEOUT_MS / 1000} s (${describeError(error)}); check the Cassandra log`,
             { cause: error },
           )
         }
@@ -189,7 +194,10 @@ export class Schema {
     }
   }
 
-  /** The keyspace's replication, as Cassandra has it: `{ class, …factors }`. */
+  /**
+   * Returns the keyspace's replication settings as `{ class, ...factors }`, or undefined if it does not
+   * exist.
+   */
   async replication(): Promise<Record<string, string> | undefined> {
     const query = 'SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = ?'
     const { rows } = await this.#client.execute(query, [this.#keyspace], { prepare: true })
@@ -199,10 +207,10 @@ export class Schema {
 
   async #migrate(): Promise<void> {
     if (!(await this.replication())) await this.#createKeyspace()
-    const done = await this.#doneSteps()
+    const done = await this.#completedSteps()
     if (done.size === 0) {
-      const settings = new StoredValues(this.#client, `${this.#keyspace}.settings`, this.#levels)
-      await switchRegionTableOff(settings)
+      const settings = new CassandraClusterValues(this.#client, `${this.#keyspace}.settings`, this.#levels)
+      await disableRegionTable(settings)
     }
     for (const schemaStep of SCHEMA_STEPS) {
       const { step, name } = schemaStep
@@ -213,7 +221,7 @@ export class Schema {
         [step, name],
         { prepare: true, consistency: this.#levels.write },
       )
-      this.#log.info('schema step done', { step, name, keyspace: this.#keyspace })
+      this.#log.info('schema migration applied', { step, name, keyspace: this.#keyspace })
     }
   }
 
@@ -224,20 +232,23 @@ export class Schema {
     } catch (error) {
       const code = responseCode(error)
       if (code === unauthorized) {
-        throw this.#lacksRights(error, `create it and ${RIGHTS_ON_IT}, or grant CREATE on all keyspaces`)
+        throw this.#permissionError(
+          error,
+          `create the keyspace and ${GRANT_HINT}, or grant CREATE on all keyspaces`,
+        )
       }
       if (code !== configError) throw error
       throw new CassandraStartError(
-        `Cassandra refuses the replication ${replication}: ${errorMessage(error)}; correct CASSANDRA_REPLICATION`,
+        `Cassandra rejected the replication settings ${replication}: ${errorMessage(error)}; check CASSANDRA_REPLICATION`,
         { cause: error },
       )
     }
     this.#log.info('keyspace created', { keyspace: this.#keyspace, replication })
   }
 
-  async #doneSteps(): Promise<Set<number>> {
-    for (const statement of bookkeepingTables(this.#keyspace)) await this.#change(statement)
-    // By key, because Cassandra retries a slow replica for such reads, and not for scans.
+  async #completedSteps(): Promise<Set<number>> {
+    for (const statement of metadataTables(this.#keyspace)) await this.#change(statement)
+    // Select by key, because Cassandra uses speculative retry for key lookups but not for scans.
     const { rows } = await this.#client.execute(
       `SELECT step FROM ${this.#keyspace}.schema_steps WHERE step IN ?`,
       [SCHEMA_STEPS.map(({ step }) => step)],
@@ -246,57 +257,60 @@ export class Schema {
     return new Set(rows.map((row): number => row['step']))
   }
 
-  /** Resolves when all nodes agree on the changed schema. */
+  /** Runs a schema change and resolves when all nodes agree on the new schema. */
   async #change(statement: string): Promise<void> {
     const [host] = this.#client.hosts
       .values()
-      .filter((each) => each.isUp())
+      .filter((candidate) => candidate.isUp())
       .sort((a, b) => (a.address < b.address ? -1 : 1))
     await this.#client.execute(statement, [], {
       readTimeout: CHANGE_TIMEOUT_MS,
       ...(host ? { host } : {}),
     })
     const endMs = this.#runtime.monotonicNowMs() + CHANGE_TIMEOUT_MS
-    while (!(await agreement(this.#client).checkSchemaAgreement())) {
-      if (this.#runtime.monotonicNowMs() > endMs) throw new Error('the nodes do not agree on the schema')
+    while (!(await schemaMetadata(this.#client).checkSchemaAgreement())) {
+      if (this.#runtime.monotonicNowMs() > endMs) throw new Error('timed out waiting for schema agreement')
       await this.#runtime.sleep(AGREEMENT_POLL_MS)
     }
   }
 
-  #throwIfFinal(error: unknown): void {
+  #throwIfFatal(error: unknown): void {
     if (error instanceof CassandraStartError || error instanceof DifferentRulesError) throw error
     const code = responseCode(error)
-    if (code === unauthorized) throw this.#lacksRights(error, RIGHTS_ON_IT)
+    if (code === unauthorized) throw this.#permissionError(error, GRANT_HINT)
     if (code === syntaxError) {
-      throw new CassandraStartError(`Cassandra does not know a statement: ${errorMessage(error)}`, {
-        cause: error,
-      })
+      throw new CassandraStartError(
+        `Cassandra rejected a schema statement (${errorMessage(error)}); use Cassandra 4.1 or later`,
+        {
+          cause: error,
+        },
+      )
     }
   }
 
-  #lacksRights(error: unknown, remedy: string): CassandraStartError {
-    const who = this.#options.username ?? 'anonymous'
+  #permissionError(error: unknown, remedy: string): CassandraStartError {
+    const user = this.#options.username ?? 'anonymous'
     return new CassandraStartError(
-      `the Cassandra user "${who}" lacks rights for keyspace ${this.#keyspace} (${errorMessage(error)}); ${remedy}`,
+      `the Cassandra user "${user}" lacks permissions on keyspace ${this.#keyspace} (${errorMessage(error)}); ${remedy}`,
       { cause: error },
     )
   }
 }
 
-/** The driver's typings leave this method out. */
-function agreement(client: cassandra.Client): { checkSchemaAgreement(): Promise<boolean> } {
+/** `checkSchemaAgreement` is missing from the driver's type definitions. */
+function schemaMetadata(client: cassandra.Client): { checkSchemaAgreement(): Promise<boolean> } {
   return client.metadata as cassandra.metadata.Metadata & { checkSchemaAgreement(): Promise<boolean> }
 }
 
 const REPLICATION_OPTION = /^[A-Za-z0-9][A-Za-z0-9_.-]*$/
 
-/** A CQL map literal. Its parts cannot be bound, so characters that could end a text are refused. */
+/** Builds a CQL map literal. Its keys and values cannot be bound, so they are validated to prevent injection. */
 function replicationCql(replication: Readonly<Record<string, string | number>>): string {
   const entries = Object.entries(replication).map(([name, value]) => {
     for (const part of [name, String(value)]) {
       if (REPLICATION_OPTION.test(part)) continue
       throw new CassandraStartError(
-        `${JSON.stringify(part)} cannot be part of a replication; correct CASSANDRA_REPLICATION`,
+        `${JSON.stringify(part)} is not a valid replication option; check CASSANDRA_REPLICATION`,
       )
     }
     return typeof value === 'number' ? `'${name}': ${value}` : `'${name}': '${value}'`

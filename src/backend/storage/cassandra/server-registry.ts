@@ -7,50 +7,52 @@ import {
   type ServerRegistry,
   type SignedServer,
 } from '../../regions/server-registry.ts'
-import { text } from './cql.ts'
-import type { Levels } from './levels.ts'
+import { stringColumn } from './cql.ts'
+import type { ConsistencyLevels } from './levels.ts'
 
-/** All rows are in one partition, so that one statement reads them. */
-const BOOK = 'servers'
+/** The value of the `book` column, which is the partition key. One partition lets one query read all rows. */
+const PARTITION = 'servers'
 
-/** The book as a table. Rows of servers end by their TTL, so no clocks are compared. */
+/** The server registry in Cassandra. Leases expire by TTL, so servers never compare their clocks. */
 export class CassandraServerRegistry implements ServerRegistry {
   readonly #client: cassandra.Client
   readonly #table: string
-  readonly #levels: Levels
+  readonly #levels: ConsistencyLevels
 
-  constructor(client: cassandra.Client, keyspace: string, levels: Levels) {
+  constructor(client: cassandra.Client, keyspace: string, levels: ConsistencyLevels) {
     this.#client = client
     this.#table = `${keyspace}.servers`
     this.#levels = levels
   }
 
-  async sign(server: SignedServer, forMs: number): Promise<void> {
+  async sign(server: SignedServer, ttlMs: number): Promise<void> {
     const { name, entry } = rowOfServer(server)
     const query = `INSERT INTO ${this.#table} (book, name, entry) VALUES (?, ?, ?) USING TTL ?`
-    await this.#client.execute(query, [BOOK, name, entry, Math.ceil(forMs / 1000)], {
+    await this.#client.execute(query, [PARTITION, name, entry, Math.ceil(ttlMs / 1000)], {
       prepare: true,
-      consistency: this.#levels.writeForAll,
+      consistency: this.#levels.globalWrite,
       isIdempotent: true,
     })
   }
 
   async read(): Promise<RegistryContent> {
     const query = `SELECT name, entry FROM ${this.#table} WHERE book = ?`
-    const { rows } = await this.#client.execute(query, [BOOK], {
+    const { rows } = await this.#client.execute(query, [PARTITION], {
       prepare: true,
       consistency: this.#levels.read('quorum'),
       isIdempotent: true,
     })
-    return contentOf(rows.map((row) => ({ name: text(row, 'name') ?? '', entry: text(row, 'entry') ?? '' })))
+    return contentOf(
+      rows.map((row) => ({ name: stringColumn(row, 'name') ?? '', entry: stringColumn(row, 'entry') ?? '' })),
+    )
   }
 
-  /** Conditional, because then the order of the writes counts and not the clocks of their writers. */
+  /** Uses a conditional write, so that the last write wins regardless of the writers' clocks. */
   async put({ name, entry }: RegistryRow): Promise<void> {
     const query = `UPDATE ${this.#table} SET entry = ? WHERE book = ? AND name = ? IF entry != ?`
-    await this.#client.execute(query, [entry, BOOK, name, entry], {
+    await this.#client.execute(query, [entry, PARTITION, name, entry], {
       prepare: true,
-      consistency: this.#levels.writeForAll,
+      consistency: this.#levels.globalWrite,
       serialConsistency: this.#levels.serial,
       isIdempotent: true,
     })

@@ -43,19 +43,19 @@ import { Call } from './call.ts'
 import { DerivedRows } from './derived-rows.ts'
 import { KeepAlives } from './keep-alives.ts'
 import type { RegionTable } from './region-table.ts'
-import { isBehind, Repair, RepairSweep, type SweepPace } from './repair.ts'
-import { type ReadRules, RulesWatch } from './rules.ts'
-import { Settlement } from './settlement.ts'
+import { isStale, Repair, RepairSweep, type SweepPace } from './repair.ts'
+import { type ReadRules, RulesWatcher } from './rules.ts'
+import { SessionResolver } from './session-resolver.ts'
 import { type AuthorityRow, BIRTH_TIMESTAMP_US, type PublicRow, type TablePort } from './table-port.ts'
 import { UserAuthority } from './user-authority.ts'
 import { UserQueue } from './user-queue.ts'
 
-/** How long closing waits for unfinished calls and writes. */
+/** How long `close` waits for calls and writes that are in flight. */
 const CLOSE_WAIT_MS = 10_000
-/** No session id is longer. Cassandra refuses keys over 64 KiB. */
+/** Longer IDs cannot exist and are not looked up, because Cassandra rejects keys over 64 KiB. */
 const MAX_SESSION_ID_LENGTH = 256
-/** Nothing is ever written under this id. */
-const CHECKED_USER_ID = ' readiness check'
+/** The readiness check reads this user ID, which is never written. */
+const READINESS_USER_ID = ' readiness check'
 
 export interface RepositoryDeps {
   readonly tables: TablePort
@@ -63,17 +63,20 @@ export interface RepositoryDeps {
   readonly runtime: Runtime
   readonly events: StoreEvents
   readonly log: Logger
-  /** Reads the keyspace's current rules. Absent: they cannot change. */
+  /** Reads the keyspace's current rules. If absent, the rules are assumed never to change. */
   readonly readRules?: ReadRules
-  /** Absent: `sessions_by_region_and_user` is written. */
+  /** Controls whether `sessions_by_region_and_user` is written. By default, it always is. */
   readonly regionTable?: RegionTable
-  /** Absent: only sessions that requests read are repaired. */
+  /** Enables the background repair sweep. Without it, sessions are repaired only when a request reads them. */
   readonly sweep?: SweepPace
 }
 
 /**
- * Sessions in Cassandra. The authority (one partition per user) decides; `sessions` and the lists are derived from it. This
- * class has the order of the steps: what is read first, and what must be written before the answer.
+ * The session store for Cassandra. The authority table, `user_sessions`, is the source of truth and has one
+ * partition per user. `sessions` and the lists are derived from it.
+ *
+ * This class defines the order of each operation's steps: what it reads first, and what it must write before
+ * it returns.
  */
 export class SessionRepository implements SessionStore {
   readonly #tables: TablePort
@@ -84,12 +87,12 @@ export class SessionRepository implements SessionStore {
   readonly #active: ActiveList
   readonly #derived: DerivedRows
   readonly #repair: Repair
-  readonly #settlement: Settlement
-  readonly #watch: RulesWatch | undefined
+  readonly #resolver: SessionResolver
+  readonly #rulesWatcher: RulesWatcher | undefined
   readonly #regionTable: RegionTable | undefined
   readonly #sweep: RepairSweep | undefined
   readonly #queue = new UserQueue()
-  readonly #underWay = new Set<Promise<unknown>>()
+  readonly #inFlight = new Set<Promise<unknown>>()
   readonly #stop = new AbortController()
   #loops: Promise<unknown> = Promise.resolve()
   #closing: Promise<void> | undefined
@@ -101,10 +104,10 @@ export class SessionRepository implements SessionStore {
     this.#keepAlives = new KeepAlives(tables, rules, runtime)
     this.#authority = new UserAuthority(tables, this.#keepAlives, rules, runtime)
     this.#active = new ActiveList(tables, runtime, log)
-    this.#derived = new DerivedRows(tables, this.#active, regionTable ?? { isWritten: true }, runtime, log)
+    this.#derived = new DerivedRows(tables, this.#active, regionTable ?? { isEnabled: true }, runtime, log)
     const authority = this.#authority
     this.#repair = new Repair({ tables, authority, derived: this.#derived, runtime, log })
-    this.#settlement = new Settlement({
+    this.#resolver = new SessionResolver({
       tables,
       rules,
       keepAlives: this.#keepAlives,
@@ -114,28 +117,29 @@ export class SessionRepository implements SessionStore {
       events,
     })
     this.#regionTable = regionTable
-    this.#watch = readRules && new RulesWatch(rules, readRules, runtime, log)
+    this.#rulesWatcher = readRules && new RulesWatcher(rules, readRules, runtime, log)
     const check = (row: AuthorityRow, call: Call) =>
-      this.#settlement.check(row, this.#expiryNowMs(runtime.wallNowMs()), call)
+      this.#resolver.check(row, this.#expiryNowMs(runtime.wallNowMs()), call)
     this.#sweep = sweep && new RepairSweep({ tables, check, pace: sweep, runtime, log })
   }
 
-  /** Starts the background work, which ends when the store is closed. */
+  /** Starts the background tasks, which run until the store is closed. */
   run(): void {
     const { signal } = this.#stop
     this.#loops = Promise.all([
-      this.#watch?.run(signal),
+      this.#rulesWatcher?.run(signal),
       this.#regionTable?.run(signal),
       this.#sweep?.run(signal),
     ])
   }
 
   start(command: StartCommand, deadline: Deadline): Promise<StartResult> {
-    return this.#answer('starting the session', deadline, async (call) => {
-      assert(isUserId(command.userId), 'a start carries a well-formed user id')
-      this.#watch?.throwIfChanged()
+    return this.#runCall('starting the session', deadline, async (call) => {
+      assert(isUserId(command.userId), 'a start must have a valid user ID')
+      this.#rulesWatcher?.throwIfChanged()
       const expiryNowMs = this.#expiryNowMs(command.nowMs)
-      const isKnown = command.idFrom === 'elsewhere' && (await this.#isOwn(command, expiryNowMs, call))
+      const isKnown =
+        command.idFrom === 'elsewhere' && (await this.#sessionExists(command, expiryNowMs, call))
       const mayRepeat = command.mayRepeat || isKnown
       if (this.#rules.policy === 'allow' && !mayRepeat) {
         return this.#insertUnconditionally(command, expiryNowMs, call)
@@ -144,11 +148,11 @@ export class SessionRepository implements SessionStore {
         this.#authority.start(command, expiryNowMs, call),
       )
       const { result, decided } = await starting.catch(async (error: unknown) => {
-        // The caller may want to end the session that the refusal names, so it must be found.
+        // The client may try to end the conflicting session, so make sure that a lookup by ID finds it.
         if (error instanceof ActiveSessionExistsError) await this.#derived.ensure(error.session, call)
         throw error
       })
-      await this.#settlement.publish(decided)
+      await this.#resolver.publish(decided)
       if (decided.length === 0) await this.#derived.ensure(result.session, call)
       return result
     })
@@ -160,7 +164,7 @@ export class SessionRepository implements SessionStore {
     deadline: Deadline,
     owner?: string,
   ): Promise<ExitResult | undefined> {
-    return this.#answer('ending the session', deadline, async (call) => {
+    return this.#runCall('ending the session', deadline, async (call) => {
       const row = await this.#publicRow(sessionId, owner, call)
       if (!row) return undefined
       const expiryNowMs = this.#expiryNowMs(nowMs)
@@ -168,12 +172,12 @@ export class SessionRepository implements SessionStore {
         const decision = decideExit(seen, nowMs, expiryNowMs, this.#rules)
         return decision.kind === 'repeat' ? undefined : decision.session
       }
-      const { session, isMine } = await this.#queue.run(row.userId, () =>
-        this.#settlement.settle(row, expiryNowMs, end, call),
+      const { session, didChange } = await this.#queue.run(row.userId, () =>
+        this.#resolver.resolve(row, expiryNowMs, end, call),
       )
-      assert(session.status !== 'active', 'an exit leaves no session active')
-      if (!isMine && isBehind(row, session)) await this.#derived.ensure(session, call)
-      return { outcome: isMine && session.status === 'exited' ? 'ended' : 'repeated', session }
+      assert(session.status !== 'active', 'a session must not be active after an exit')
+      if (!didChange && isStale(row, session)) await this.#derived.ensure(session, call)
+      return { outcome: didChange && session.status === 'exited' ? 'ended' : 'repeated', session }
     })
   }
 
@@ -183,64 +187,64 @@ export class SessionRepository implements SessionStore {
     deadline: Deadline,
     owner?: string,
   ): Promise<KeepAliveResult | undefined> {
-    return this.#answer('keeping the session alive', deadline, async (call) => {
-      this.#watch?.throwIfChanged()
-      const beganMs = this.#runtime.monotonicNowMs()
+    return this.#runCall('keeping the session alive', deadline, async (call) => {
+      this.#rulesWatcher?.throwIfChanged()
+      const startedMs = this.#runtime.monotonicNowMs()
       const row = await this.#publicRow(sessionId, owner, call)
       if (!row) return undefined
       const expiryNowMs = this.#expiryNowMs(nowMs)
-      const knownByMs = nowMs + this.#keepAlives.marginMs
+      const checkExpiryAtMs = nowMs + this.#keepAlives.marginMs
       const end = (seen: Seen) => expireIfDue(seen, expiryNowMs, this.#rules)
-      const settled = await this.#settlement.settle(row, knownByMs, end, call)
-      const decision = decideKeepAlive(settled.seen, nowMs, expiryNowMs, this.#rules)
+      const resolved = await this.#resolver.resolve(row, checkExpiryAtMs, end, call)
+      const decision = decideKeepAlive(resolved.seen, nowMs, expiryNowMs, this.#rules)
       const { session } = decision
       const endMs = decision.kind === 'alive' ? expiresAtMs(decision, this.#rules) : undefined
       if (decision.kind !== 'alive' || endMs === undefined) return { session }
       const { lastSeenMs, session: active } = decision
-      const now = { nowMs, beganMs }
-      const isAlive = await this.#keepAlives.record(settled.row, active, lastSeenMs, now, call)
+      const now = { nowMs, startedMs }
+      const isAlive = await this.#keepAlives.record(resolved.row, active, lastSeenMs, now, call)
       if (isAlive) return { session, expiresAtMs: endMs }
-      return { session: await this.#settlement.currentState(row, expiryNowMs, call) }
+      return { session: await this.#resolver.currentState(row, expiryNowMs, call) }
     })
   }
 
   move(sessionId: string, command: MoveCommand, deadline: Deadline): Promise<MoveResult | undefined> {
-    return this.#answer('moving the session', deadline, async (call) => {
-      this.#watch?.throwIfChanged()
+    return this.#runCall('moving the session', deadline, async (call) => {
+      this.#rulesWatcher?.throwIfChanged()
       const row = await this.#publicRow(sessionId, undefined, call)
       if (!row) return undefined
       const expiryNowMs = this.#expiryNowMs(command.nowMs)
       const move = async (seen: Seen) => {
         const { kind, session } = decideMove(seen, command, expiryNowMs, this.#rules)
-        // The session names only the last region that it left, so the rows of the last move must be complete.
+        // A session records only its last move, so finish that move's derived rows before moving it again.
         if (kind === 'move' && seen.session.lastMove) await this.#derived.ensure(seen.session, call)
         return kind === 'move' || kind === 'expire' ? session : undefined
       }
-      const { session, isMine } = await this.#queue.run(row.userId, () =>
-        this.#settlement.settle(row, expiryNowMs, move, call, true),
+      const { session, didChange } = await this.#queue.run(row.userId, () =>
+        this.#resolver.resolve(row, expiryNowMs, move, call, true),
       )
-      if (!isMine && isBehind(row, session)) await this.#derived.ensure(session, call)
-      return { hasMoved: isMine && session.status === 'active', session }
+      if (!didChange && isStale(row, session)) await this.#derived.ensure(session, call)
+      return { hasMoved: didChange && session.status === 'active', session }
     })
   }
 
   listMoves(sessionId: string, deadline: Deadline): Promise<readonly Move[]> {
-    return this.#answer('listing the moves of the session', deadline, (call) =>
+    return this.#runCall('listing the moves of the session', deadline, (call) =>
       call.read(() => this.#tables.readMoves(sessionId, MAX_MOVES_KEPT)),
     )
   }
 
   find(sessionId: string, nowMs: number, deadline: Deadline, owner?: string): Promise<Session | undefined> {
-    return this.#answer('looking the session up', deadline, async (call) => {
+    return this.#runCall('looking up the session', deadline, async (call) => {
       const row = await this.#publicRow(sessionId, owner, call)
-      return row && (await this.#settlement.currentState(row, this.#expiryNowMs(nowMs), call))
+      return row && (await this.#resolver.currentState(row, this.#expiryNowMs(nowMs), call))
     })
   }
 
   listOfUser(query: UserSessionsQuery, deadline: Deadline): Promise<SessionPage> {
-    return this.#answer("listing the user's sessions", deadline, async (call) => {
+    return this.#runCall("listing the user's sessions", deadline, async (call) => {
       if (!isUserId(query.userId)) return { sessions: [] }
-      return this.#settlement.listOfUser(query, this.#expiryNowMs(query.nowMs), call)
+      return this.#resolver.listOfUser(query, this.#expiryNowMs(query.nowMs), call)
     })
   }
 
@@ -248,11 +252,11 @@ export class SessionRepository implements SessionStore {
     query: ActiveSessionsQuery,
     deadline: Deadline,
   ): Promise<SessionPage & { sessions: readonly ActiveSession[] }> {
-    return this.#answer('listing the active sessions', deadline, async (call) => {
+    return this.#runCall('listing the active sessions', deadline, async (call) => {
       const { region, limit, after } = query
       const entries = await this.#active.page(region, limit + 1, after, call)
       const listed = entries.slice(0, limit)
-      const sessions = await this.#settlement.checkListed(
+      const sessions = await this.#resolver.resolveListed(
         region,
         listed,
         this.#expiryNowMs(query.nowMs),
@@ -266,19 +270,19 @@ export class SessionRepository implements SessionStore {
   }
 
   countActive(region: string, deadline: Deadline): Promise<number> {
-    return this.#answer('counting the active sessions', deadline, (call) => this.#active.count(region, call))
+    return this.#runCall('counting the active sessions', deadline, (call) => this.#active.count(region, call))
   }
 
   activeRegions(deadline: Deadline): Promise<readonly string[]> {
-    return this.#answer('listing the regions', deadline, (call) => this.#active.regions(call))
+    return this.#runCall('listing the regions', deadline, (call) => this.#active.regions(call))
   }
 
   expireDue(query: ExpiryQuery, deadline: Deadline): Promise<ExpiryStep> {
-    return this.#answer('ending expired sessions', deadline, async (call) => {
+    return this.#runCall('ending expired sessions', deadline, async (call) => {
       const { region, nowMs, graceMs, limit, after } = query
       const expiryNowMs = this.#expiryNowMs(nowMs) - graceMs
       const entries = await this.#active.page(region, limit, after, call)
-      const sessions = await this.#settlement.checkListed(region, entries, expiryNowMs, call)
+      const sessions = await this.#resolver.resolveListed(region, entries, expiryNowMs, call)
       const count = sessions.filter((session) => session.status === 'expired').length
       const last = entries.at(-1)
       if (entries.length < limit || !last) return { expired: count }
@@ -287,9 +291,9 @@ export class SessionRepository implements SessionStore {
   }
 
   check(deadline: Deadline): Promise<void> {
-    return this.#answer('checking Cassandra', deadline, async (call) => {
-      this.#watch?.throwIfChanged()
-      await call.read(() => this.#tables.readSlot(CHECKED_USER_ID, 'serial'))
+    return this.#runCall('checking Cassandra', deadline, async (call) => {
+      this.#rulesWatcher?.throwIfChanged()
+      await call.read(() => this.#tables.readSlot(READINESS_USER_ID, 'serial'))
     })
   }
 
@@ -300,27 +304,27 @@ export class SessionRepository implements SessionStore {
 
   async #close(): Promise<void> {
     this.#stop.abort()
-    const finished = Promise.allSettled([this.#loops, ...this.#underWay])
+    const finished = Promise.allSettled([this.#loops, ...this.#inFlight])
       .then(() => this.#repair.idle())
       .then(() => this.#derived.idle())
-    const bound = new AbortController()
-    await Promise.race([finished, this.#runtime.sleep(CLOSE_WAIT_MS, bound.signal)])
-    bound.abort()
+    const timeout = new AbortController()
+    await Promise.race([finished, this.#runtime.sleep(CLOSE_WAIT_MS, timeout.signal)])
+    timeout.abort()
     await this.#tables.close()
   }
 
-  /** Runs `work` and answers by the deadline. The work itself continues until its decisions are written. */
-  async #answer<T>(what: string, deadline: Deadline, work: (call: Call) => Promise<T>): Promise<T> {
+  /** Runs `work` and rejects if the deadline expires first. Writes that have already started still complete. */
+  async #runCall<T>(what: string, deadline: Deadline, work: (call: Call) => Promise<T>): Promise<T> {
     if (this.#closing) throw new StoreUnavailableError('the session store is closed')
     const call = new Call(deadline, this.#runtime)
     const working = work(call)
-    this.#underWay.add(working)
-    const forget = () => this.#underWay.delete(working)
-    working.then(forget, forget)
+    this.#inFlight.add(working)
+    const untrack = () => this.#inFlight.delete(working)
+    working.then(untrack, untrack)
     try {
       return await within(deadline, what, working)
     } catch (error) {
-      throw call.explain(error)
+      throw call.translateError(error)
     }
   }
 
@@ -329,12 +333,12 @@ export class SessionRepository implements SessionStore {
   }
 
   /**
-   * A new start without any possible conflict, so nothing is read first. If the same start is tried at another server too,
-   * the conditional write made there wins, whatever the order of arrival.
+   * Inserts a session that cannot conflict with any other, without reading first. If the same start is also
+   * attempted on another server, that server's conditional write wins regardless of arrival order.
    */
   async #insertUnconditionally(command: StartCommand, expiryNowMs: number, call: Call): Promise<StartResult> {
     const decision = decideStart({ own: undefined, active: undefined }, command, expiryNowMs, this.#rules)
-    assert(decision.kind === 'create', 'a start without a conflict creates')
+    assert(decision.kind === 'create', 'a start without a conflict must create a session')
     const { session } = decision
     const birth = { session, startedBy: this.#runtime.newId() }
     await call.write(() => this.#tables.write([{ table: 'user_sessions', birth }], BIRTH_TIMESTAMP_US))
@@ -342,21 +346,21 @@ export class SessionRepository implements SessionStore {
     return { outcome: 'created', session }
   }
 
-  /** Whether a session with the received id exists. Rejects if it belongs to another user. */
-  async #isOwn(command: StartCommand, expiryNowMs: number, call: Call): Promise<boolean> {
+  /** Returns whether a session with the command's ID already exists. Rejects if it belongs to another user. */
+  async #sessionExists(command: StartCommand, expiryNowMs: number, call: Call): Promise<boolean> {
     const row = await call.read(() => this.#tables.readPublicRow(command.sessionId, 'plain'))
     if (!row) return false
     if (row.userId !== command.userId) {
-      throw new SessionIdTakenError(`session ${command.sessionId} belongs to another user; generate a new id`)
+      throw new SessionIdTakenError(`session ${command.sessionId} belongs to another user; generate a new ID`)
     }
-    await this.#settlement.currentState(row, expiryNowMs, call)
+    await this.#resolver.currentState(row, expiryNowMs, call)
     return true
   }
 
-  /** The session's row, unless it belongs to another user than `owner`. */
+  /** Returns the `sessions` row. If `owner` is given, another user's session is treated as missing. */
   async #publicRow(sessionId: string, owner: string | undefined, call: Call): Promise<PublicRow | undefined> {
-    const isPossible = sessionId.length > 0 && sessionId.length <= MAX_SESSION_ID_LENGTH
-    if (!isPossible || !sessionId.isWellFormed()) return undefined
+    const hasValidLength = sessionId.length > 0 && sessionId.length <= MAX_SESSION_ID_LENGTH
+    if (!hasValidLength || !sessionId.isWellFormed()) return undefined
     const read = (level: 'plain' | 'quorum') => call.read(() => this.#tables.readPublicRow(sessionId, level))
     const row = (await read('plain')) ?? (await read('quorum'))
     return owner === undefined || row?.userId === owner ? row : undefined

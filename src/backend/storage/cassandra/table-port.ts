@@ -2,60 +2,60 @@ import type { ListPosition } from '../../sessions/ports.ts'
 import type { ActiveSession, Move, Session } from '../../sessions/session.ts'
 
 /**
- * The statements that the session repository sends to Cassandra. The driver binding implements them, and so do the tables of
- * the simulator, so every possible outcome of a statement is part of a type.
+ * The statements that the session repository sends to Cassandra. Both `DriverTables` and the simulator
+ * implement this interface, so its types describe every possible outcome of a statement.
  *
- * Reads and plain writes reject with `StoreUnavailableError`. A failed plain write may still take effect at any time. Plain
- * writes carry timestamps, so they can be repeated.
+ * Reads and plain (unconditional) writes reject with `StoreUnavailableError`. A failed plain write may still
+ * take effect at any later time. Plain writes have explicit timestamps, so they are safe to retry.
  */
 export interface TablePort {
-  /** Which session the user's slot holds. */
   readSlot(userId: string, level: ReadLevel): Promise<Slot>
-  /** The given sessions of one user, with the slot, as they stood at one moment. */
+  /** Reads the given sessions of one user, along with the user's slot, as one consistent snapshot. */
   readUserSessions(userId: string, sessionIds: readonly string[], level: ReadLevel): Promise<UserView>
-  /** One atomic conditional batch (LWT) on the user's partition. Never rejects. */
+  /** Runs one atomic conditional batch (a lightweight transaction) on the user's partition. Never rejects. */
   decide(decision: Decision): Promise<DecisionOutcome>
   /**
-   * Sets `keptBy` if the session exists, is active, and has the version of `row`. Decisions based on the earlier row are then
-   * refused. Conditional like `decide`. Never rejects.
+   * Sets `keptBy` with a conditional write, if the session is active and still has the version in `row`.
+   * Decisions based on the old row are then rejected. Never rejects.
    */
   markKept(row: AuthorityRow, keptBy: string): Promise<DecisionOutcome>
 
   readPublicRow(sessionId: string, level: ReadLevel): Promise<PublicRow | undefined>
   /**
-   * Writes each row independently: after a rejection any of them may be written, now or later. Of two writes to one cell the
-   * one with the higher timestamp stays, whatever their order.
+   * Writes each row independently. If the call fails, any of the rows may still be written, now or later.
+   * When two writes touch the same cell, the higher timestamp wins regardless of arrival order.
    */
   write(rows: readonly PlainWrite[], timestampUs: number): Promise<void>
-  /** The last keep-alives of these sessions, without sessions that have none. */
+  /** Returns the time of each session's last keep-alive. Sessions without one are omitted. */
   readKeepAlives(sessionIds: readonly string[], level: ReadLevel): Promise<ReadonlyMap<string, number>>
 
-  /** Newest first. */
+  /** Returns the moves newest first. */
   readMoves(sessionId: string, limit: number): Promise<readonly Move[]>
-  /** Newest first, beginning after `after`. */
+  /** Returns the user's sessions newest first, starting after the cursor. */
   readUserPage(userId: string, limit: number, after?: ListPosition): Promise<readonly ListPosition[]>
   readActivePage(bucket: Bucket, limit: number, after?: ListPosition): Promise<readonly ActiveEntry[]>
   countActive(bucket: Bucket): Promise<number>
-  /** The hours in which a region may have active sessions, newest first. */
+  /** Returns the hours in which the region may have active sessions, newest first. */
   readHours(region: string): Promise<readonly number[]>
-  /** The regions that may have active sessions. */
+  /** Returns the regions that may have active sessions. */
   readRegions(): Promise<readonly string[]>
-  /** All sessions of the authority, in the order of the partitioner. */
+  /** Scans the whole authority table in token order. */
   readAuthorityPage(limit: number, after?: RangePosition): Promise<AuthorityPage>
 
   close(): Promise<void>
 }
 
 /**
- * `plain` may be stale. `quorum` sees every acknowledged unconditional insert and keep-alive, and every other acknowledged
- * write unless LOCAL_QUORUM is configured in another data centre. `serial` sees every acknowledged decision, and completes
- * unfinished ones.
+ * A `plain` read may be stale. A `quorum` read sees every acknowledged unconditional insert and keep-alive.
+ * It also sees every other acknowledged write, unless another data center made it at LOCAL_QUORUM. A `serial`
+ * read sees every acknowledged conditional write and completes any that are in progress.
  */
 export type ReadLevel = 'plain' | 'quorum' | 'serial'
 
 /**
- * The place of a user's one active session. `lastSessionId` names the session that took the slot last, and stays when that
- * session ends. So a delayed start that was decided on an earlier state of the slot is refused.
+ * A user's slot holds the user's one active session. `lastSessionId` is the last session that took the slot,
+ * and it remains after that session ends. This prevents the ABA problem: a delayed start that is based on an
+ * earlier empty slot is rejected.
  */
 export interface Slot {
   readonly activeSessionId: string | undefined
@@ -64,58 +64,64 @@ export interface Slot {
 
 export const EMPTY_SLOT: Slot = { activeSessionId: undefined, lastSessionId: undefined }
 
-/** A session in the authority, with the ids of the operations that decided about it. A caller recognises its own write by them. */
+/**
+ * A row of the authority table, `user_sessions`. It records the IDs of the operations that wrote it, so that
+ * a caller can recognize its own write after an unknown outcome.
+ */
 export interface AuthorityRow {
   readonly session: Session
   readonly startedBy?: string
-  /** Of the last move or the end. */
+  /** The operation that ended the session or last moved it. */
   readonly endedBy?: string
-  /** The mark of the last keep-alive that an expiry could have missed. */
+  /** The marker set by the last keep-alive that arrived close to the expiry time. See `KeepAlives`. */
   readonly keptBy?: string
 }
 
-/** A cursor in a scan of the whole authority, opaque to callers. */
+/** An opaque cursor for a scan of the authority table. */
 export type RangePosition = string
 
 export interface AuthorityPage {
   readonly rows: readonly AuthorityRow[]
-  /** Absent on the last page. A page may be short, or even empty, and not be the last. */
+  /** The cursor of the next page, absent on the last page. A short or empty page is not necessarily the last. */
   readonly next?: RangePosition
 }
 
 export interface UserView {
-  /** Absent when none of the requested sessions exists: Cassandra then returns nothing of the partition. */
+  /** The user's slot. Cassandra returns it only if at least one of the requested sessions exists. */
   readonly slot?: Slot
-  /** Without rows that the queried replicas have only in part. */
+  /** The requested sessions, except those whose rows are incomplete on the queried replicas. */
   readonly rows: readonly AuthorityRow[]
 }
 
 export interface Decision {
   readonly to: AuthorityRow
-  /** The row must have this version, and the same `keptBy` as `to`. Absent: the row must not exist. */
+  /** The row must have this version and the same `keptBy` as `to`. If absent, the row must not exist. */
   readonly ifVersion?: number
-  /** Another session of the user that ends in the same step. It must have the previous version, and the same `keptBy`. */
+  /**
+   * Another of the user's sessions to end in the same batch. Its stored row must have the previous version
+   * and the same `keptBy`.
+   */
   readonly ends?: AuthorityRow
   readonly slot: SlotChange
 }
 
 export type SlotChange =
-  /** The session takes the slot, if the slot is still as `seen`. */
+  /** The session takes the slot, provided that the slot still equals `seen`. */
   | { readonly kind: 'take'; readonly seen: Slot }
-  /** The session holds the slot and leaves it. */
+  /** The session releases the slot, provided that it holds the slot. */
   | { readonly kind: 'free' }
   | { readonly kind: 'keep' }
 
 export type DecisionOutcome =
   | { readonly kind: 'applied' }
-  /** A condition did not hold. `slot` is the conflicting slot, if Cassandra returns it. */
-  | { readonly kind: 'refused'; readonly slot?: Slot }
-  /** It may have happened, or may happen later. */
+  /** A condition failed. `slot` is the slot's actual state, if Cassandra returned it. */
+  | { readonly kind: 'rejected'; readonly slot?: Slot }
+  /** The write may have been applied, or may still be applied later. */
   | { readonly kind: 'unknown'; readonly reason: string }
-  /** Nothing was written, now or later. */
+  /** The write was not applied and never will be. */
   | { readonly kind: 'not-sent'; readonly reason: string }
 
-/** A row of `sessions`, the table that other programs may read and write. */
+/** A row of `sessions`, the public table that external programs may read and write. */
 export interface PublicRow {
   readonly sessionId: string
   readonly userId: string
@@ -124,14 +130,14 @@ export interface PublicRow {
   readonly status: string | undefined
   readonly exitedAtMs: number | undefined
   readonly version: number | undefined
-  /** The highest timestamp of its cells. */
+  /** The highest write timestamp among the row's cells. */
   readonly writtenAtUs: number
 }
 
-/** A partition of a region's list of active sessions. */
+/** One partition of a region's list of active sessions. */
 export interface Bucket {
   readonly region: string
-  /** Hours since the epoch. */
+  /** Hours since the Unix epoch. */
   readonly hour: number
   readonly shard: number
 }
@@ -140,13 +146,16 @@ export interface ActiveEntry extends ListPosition {
   readonly userId: string
 }
 
-/** The timestamp of unconditional inserts. Every conditional write has a later one, whatever the clocks are. */
+/**
+ * The write timestamp of unconditional inserts. It is so low that any conditional write wins, even if clocks
+ * are wrong.
+ */
 export const BIRTH_TIMESTAMP_US = 1
 
 export type PlainWrite =
-  /** A new session in the authority that takes no slot; its timestamp is `BIRTH_TIMESTAMP_US`. */
+  /** Inserts a session into the authority table without taking the slot, at `INSERT_TIMESTAMP_US`. */
   | { readonly table: 'user_sessions'; readonly birth: AuthorityRow }
-  /** Its timestamp is `seenAtMs` in microseconds, so the latest stays. Its TTL is `keptForSeconds`. */
+  /** The write timestamp is `seenAtMs` in microseconds, so the latest keep-alive wins. */
   | {
       readonly table: 'session_keep_alives'
       readonly sessionId: string
@@ -157,18 +166,18 @@ export type PlainWrite =
       readonly table: 'sessions' | 'sessions_by_region_and_user' | 'sessions_by_user'
       readonly session: Session
     }
-  | { readonly table: 'sessions_by_user'; readonly userId: string; readonly gone: ListPosition }
+  | { readonly table: 'sessions_by_user'; readonly userId: string; readonly deleted: ListPosition }
   | {
       readonly table: 'sessions_by_region_and_user'
-      readonly gone: { readonly region: string; readonly userId: string; readonly sessionId: string }
+      readonly deleted: { readonly region: string; readonly userId: string; readonly sessionId: string }
     }
   | { readonly table: 'active_sessions'; readonly bucket: Bucket; readonly session: ActiveSession }
-  | { readonly table: 'active_sessions'; readonly bucket: Bucket; readonly gone: ListPosition }
-  /** The last move of the session. */
+  | { readonly table: 'active_sessions'; readonly bucket: Bucket; readonly deleted: ListPosition }
+  /** Adds the session's last move to its history. */
   | { readonly table: 'session_moves'; readonly session: Session & { readonly lastMove: Move } }
   | {
       readonly table: 'session_moves'
-      readonly gone: { readonly sessionId: string; readonly epoch: number }
+      readonly deleted: { readonly sessionId: string; readonly epoch: number }
     }
   | {
       readonly table: 'active_session_hours'

@@ -18,7 +18,7 @@ import {
 } from '../../sessions/session.ts'
 import type { Call } from './call.ts'
 import type { KeepAlives } from './keep-alives.ts'
-import { SlotGuesses } from './slot-guesses.ts'
+import { SlotPredictor } from './slot-predictor.ts'
 import {
   type AuthorityRow,
   type Decision,
@@ -32,64 +32,66 @@ import {
   type UserView,
 } from './table-port.ts'
 
-/** The current state of a session, and whether this call ended or moved it. */
-export interface Settled {
+/** A session's current state. `didChange` is true if this call ended or moved it. */
+export interface ResolvedSession {
   readonly row: AuthorityRow
   readonly seen: Seen
-  readonly isMine: boolean
+  readonly didChange: boolean
 }
 
-/** What an active session becomes: it ends, moves, or stays as it is (`undefined`). */
+/** Returns the ended or moved state of an active session, or undefined to leave it unchanged. */
 export type NextState = (seen: Seen) => Session | undefined | Promise<Session | undefined>
 
-interface SettleRequest {
+interface ResolveRequest {
   readonly userId: string
   readonly sessionId: string
-  /** A version that is known to exist: an older state is stale. */
-  readonly leastVersion?: number
-  /** When it began, as far as is known. */
+  /** A version that is known to exist. A read that returns an older version is stale. */
+  readonly minVersion?: number
+  /** The session's start time, if known. */
   readonly startedAtMs?: number | undefined
-  /** Keep-alives are read if the session has expired at this moment without them. */
-  readonly seenByMs: number
+  /** The last keep-alive is read only if the session would otherwise be expired at this time. */
+  readonly checkExpiryAtMs: number
   readonly next: NextState
-  /** A session that stays as it is must be its present state: a plain read may be stale. */
-  readonly isCurrent?: boolean
+  /** Confirms an unchanged active session with a SERIAL read, because a plain read may be stale. */
+  readonly requireLatest?: boolean
 }
 
-export interface Started {
+export interface StartChanges {
   readonly result: StartResult
-  /** The sessions that this call created or ended: their derived rows are still to be written. */
+  /** The sessions that this call created or ended. The caller must write their derived rows. */
   readonly decided: readonly Session[]
 }
 
-/** What a start is decided on, with the state of the slot that its batch is conditional on. */
-interface Situation {
-  /** The row with the start's own id. */
+/** The state that a start is based on. The start's batch is conditional on `slot`. */
+interface StartSnapshot {
+  /** The existing row with the requested session ID, if any. */
   readonly own: AuthorityRow | undefined
-  /** The row of the session in the slot, while it is active. */
+  /** The row of the session in the slot, if that session is active. */
   readonly active: (AuthorityRow & { readonly session: ActiveSession }) | undefined
   readonly slot: Slot
 }
 
-/** Nothing that a start has to respect. The batch refuses the start if that is wrong. */
-const NO_SESSIONS: Situation = { own: undefined, active: undefined, slot: EMPTY_SLOT }
+/** Assumes that there are no conflicting sessions. If that is wrong, Cassandra rejects the batch. */
+const NO_SESSIONS: StartSnapshot = { own: undefined, active: undefined, slot: EMPTY_SLOT }
 
-interface OwnKey {
+interface SessionKey {
   readonly userId: string
   readonly sessionId: string
 }
 
 /**
- * Decisions about a user's sessions. Each is one conditional batch on the user's partition, so it takes effect once,
- * whatever races. After a refused batch or an unknown outcome the state is read at SERIAL and the rules are applied to it
- * again. The caller recognises its own decision there by the operation's id.
+ * Changes a user's sessions in the authority table. Each change is one conditional batch on the user's
+ * partition, so it takes effect at most once, even under contention.
+ *
+ * After a rejected batch or an unknown outcome, the state is read at SERIAL and the session rules are applied
+ * again. The operation ID in the row shows whether the earlier attempt succeeded.
  */
 export class UserAuthority {
   readonly #tables: TablePort
   readonly #rules: SessionRules
   readonly #runtime: Runtime
   readonly #keepAlives: KeepAlives
-  readonly #guesses = new SlotGuesses()
+  readonly #predictor = new SlotPredictor()
 
   constructor(tables: TablePort, keepAlives: KeepAlives, rules: SessionRules, runtime: Runtime) {
     this.#tables = tables
@@ -98,56 +100,64 @@ export class UserAuthority {
     this.#runtime = runtime
   }
 
-  /** The session after its change, if `next` changes it. `undefined`: the authority has no such session. */
-  async settle(request: SettleRequest, call: Call): Promise<Settled | undefined> {
-    const { userId, sessionId, leastVersion = 0, startedAtMs } = request
-    // A start that was tried at two servers may have left another row, which its decision has not replaced everywhere yet.
-    const isKnownStart = ({ session }: AuthorityRow) =>
+  /** Reads a session and applies `next` to it. Returns undefined if it is not in the authority table. */
+  async resolve(request: ResolveRequest, call: Call): Promise<ResolvedSession | undefined> {
+    const { userId, sessionId, minVersion = 0, startedAtMs } = request
+    // If a start was attempted on two servers, some replicas may still hold the losing attempt's row.
+    const matchesStartTime = ({ session }: AuthorityRow) =>
       startedAtMs === undefined || session.startedAtMs === startedAtMs
     const operation = this.#runtime.newId()
-    // A decision that a plain read shows is final; only its absence needs a read at SERIAL.
+    // Any change that a plain read returns is committed. Only proving that there is none needs a SERIAL read.
     let view = await this.#view(userId, sessionId, 'plain', call)
-    for (let isCertain = false; ; isCertain = true) {
+    for (let isSerialRead = false; ; isSerialRead = true) {
       const [row] = view.rows
-      if (row && (isCertain || (row.session.version >= leastVersion && isKnownStart(row)))) {
-        const seen = await this.#keepAlives.lastSeen(row.session, request.seenByMs, call)
+      if (row && (isSerialRead || (row.session.version >= minVersion && matchesStartTime(row)))) {
+        const seen = await this.#keepAlives.lastSeen(row.session, request.checkExpiryAtMs, call)
         const session = isActive(seen) ? await request.next(seen) : undefined
         if (session) {
           const to = { ...row, session, endedBy: operation }
-          const slot = this.#slotChange(session, view.slot, isCertain)
+          const slot = this.#slotChange(session, view.slot, isSerialRead)
           const ifVersion = row.session.version
           const outcome = await call.decide(() => this.#tables.decide({ to, ifVersion, slot }))
           if (outcome.kind === 'applied') {
-            if (slot.kind === 'free') this.#guesses.learnEnd(userId, sessionId)
-            return { row: to, seen: { session }, isMine: true }
+            if (slot.kind === 'free') this.#predictor.recordEnd(userId, sessionId)
+            return { row: to, seen: { session }, didChange: true }
           }
-        } else if (isCertain || !isActive(seen) || !request.isCurrent)
-          return { row, seen, isMine: row.endedBy === operation }
-      } else if (isCertain) return undefined
+        } else if (isSerialRead || !isActive(seen) || !request.requireLatest)
+          return { row, seen, didChange: row.endedBy === operation }
+      } else if (isSerialRead) return undefined
       view = await this.#view(userId, sessionId, 'serial', call)
     }
   }
 
-  /** An ending session frees the slot, unless it never took it. Only a read at SERIAL proves the latter. */
-  #slotChange({ status, sessionId }: Session, slot: Slot | undefined, isCertain: boolean): SlotChange {
+  /** A session that ends releases the slot, unless it never held it. Only a SERIAL read can prove that. */
+  #slotChange({ status, sessionId }: Session, slot: Slot | undefined, isSerialRead: boolean): SlotChange {
     if (status === 'active') return { kind: 'keep' }
-    const mayKeep = isCertain || this.#rules.policy === 'allow'
+    const mayKeep = isSerialRead || this.#rules.policy === 'allow'
     return mayKeep && slot?.activeSessionId !== sessionId ? { kind: 'keep' } : { kind: 'free' }
   }
 
-  /** The session's row, read at SERIAL. */
+  /** Reads the session's row at SERIAL. */
   async confirm(userId: string, sessionId: string, call: Call): Promise<AuthorityRow | undefined> {
     return (await this.#view(userId, sessionId, 'serial', call)).rows[0]
   }
 
   /**
-   * Raises the version until derived rows of this session override the rival row. Rival rows come from a start that was
-   * tried at two servers, or from other programs. `undefined`: the session has changed meanwhile.
+   * Raises the session's version so that its derived rows overwrite a conflicting row. Such rows come from a
+   * start that was attempted on two servers, or from external programs. Returns undefined unless the write is
+   * known to be applied.
    */
-  async raiseVersionAbove(rival: PublicRow, row: AuthorityRow, call: Call): Promise<Session | undefined> {
+  async raiseVersionAbove(
+    conflicting: PublicRow,
+    row: AuthorityRow,
+    call: Call,
+  ): Promise<Session | undefined> {
     const { startedAtMs, version } = row.session
-    const overriding = rival.writtenAtUs - startedAtMs * 1000 + 1
-    const session = { ...row.session, version: Math.max(version + 1, overriding, (rival.version ?? 0) + 1) }
+    const minOverwritingVersion = conflicting.writtenAtUs - startedAtMs * 1000 + 1
+    const session = {
+      ...row.session,
+      version: Math.max(version + 1, minOverwritingVersion, (conflicting.version ?? 0) + 1),
+    }
     const decision = { to: { ...row, session }, ifVersion: version, slot: { kind: 'keep' } } as const
     const outcome = await call.decide(() => this.#tables.decide(decision))
     return outcome.kind === 'applied' ? session : undefined
@@ -157,42 +167,42 @@ export class UserAuthority {
     return call.read(() => this.#tables.readUserSessions(userId, [sessionId], level))
   }
 
-  /** Inserts a session, unless the rules refuse it or the start is a repeat. */
-  async start(command: StartCommand, expiryNowMs: number, call: Call): Promise<Started> {
+  /** Creates a session, unless the session rules reject the start or resolve it to an existing session. */
+  async start(command: StartCommand, expiryNowMs: number, call: Call): Promise<StartChanges> {
     const operation = this.#runtime.newId()
     const endAttempts = new Set<string>()
-    let situation = await this.#firstSituation(command, call)
+    let snapshot = await this.#initialSnapshot(command, call)
     for (;;) {
-      const { own } = situation
+      const { own } = snapshot
       if (own?.startedBy === operation) return await this.#recover(own, operation, endAttempts, call)
-      const seen = await this.#withKeepAlives(situation, expiryNowMs, call)
+      const seen = await this.#withKeepAlives(snapshot, expiryNowMs, call)
       const decision = decideStart(seen, command, expiryNowMs, this.#rules)
       const { kind, session } = decision
       if (kind === 'reject') throw new ActiveSessionExistsError(session)
       if (kind === 'repeat' || kind === 'resume') {
-        const isMine = kind === 'repeat' && own?.endedBy === operation
-        return { result: { outcome: START_OUTCOMES[kind], session }, decided: isMine ? [session] : [] }
+        const didChange = kind === 'repeat' && own?.endedBy === operation
+        return { result: { outcome: START_OUTCOMES[kind], session }, decided: didChange ? [session] : [] }
       }
       const ends = kind === 'create' ? decision.ends : undefined
       if (ends) endAttempts.add(ends.sessionId)
-      const batch = this.#batch(situation, session, ends, operation)
+      const batch = this.#batch(snapshot, session, ends, operation)
       const outcome = await call.decide(() => this.#tables.decide(batch))
       if (outcome.kind === 'applied') {
-        this.#guesses.learn(command.userId, situation.slot)
+        this.#predictor.record(command.userId, snapshot.slot)
         const result = { outcome: START_OUTCOMES[kind], session, ...(ends && { ended: ends }) }
         return { result, decided: ends ? [session, ends] : [session] }
       }
-      situation = await this.#nextSituation(command, situation, outcome, call)
+      snapshot = await this.#nextSnapshot(command, snapshot, outcome, call)
     }
   }
 
   #batch(
-    situation: Situation,
+    snapshot: StartSnapshot,
     session: Session,
     ends: EndedSession | undefined,
     operation: string,
   ): Decision {
-    const { own, active, slot } = situation
+    const { own, active, slot } = snapshot
     if (own) {
       const holdsSlot = slot.activeSessionId === session.sessionId
       return {
@@ -208,13 +218,13 @@ export class UserAuthority {
     }
   }
 
-  /** The result of a start that was applied although its outcome was unknown. The session that it ended is looked up. */
+  /** Rebuilds the result of a start that turned out to be applied, including any session that it ended. */
   async #recover(
     own: AuthorityRow,
     operation: string,
     endAttempts: ReadonlySet<string>,
     call: Call,
-  ): Promise<Started> {
+  ): Promise<StartChanges> {
     const { session } = own
     const ended = await this.#endedBy(operation, session.userId, [...endAttempts], call)
     const result = { outcome: 'created' as const, session, ...(ended && { ended }) }
@@ -234,76 +244,85 @@ export class UserAuthority {
   }
 
   async #withKeepAlives(
-    { own, active }: Situation,
+    { own, active }: StartSnapshot,
     expiryNowMs: number,
     call: Call,
   ): Promise<StartSituation> {
-    const ownSeen = own && (await this.#keepAlives.lastSeen(own.session, expiryNowMs, call))
+    const requestedSeen = own && (await this.#keepAlives.lastSeen(own.session, expiryNowMs, call))
     const activeSeen = active && (await this.#keepAlives.lastSeen(active.session, expiryNowMs, call))
-    return { own: ownSeen, active: activeSeen && isActive(activeSeen) ? activeSeen : undefined }
+    return { own: requestedSeen, active: activeSeen && isActive(activeSeen) ? activeSeen : undefined }
   }
 
   /**
-   * A guess or a plain read is enough to try a start on an empty slot: if the slot is different, the batch is refused. Any
-   * other state could become the answer, so it is read again at SERIAL. Without slots only the own row matters, and the
-   * batch itself checks that.
+   * A prediction or a plain read is enough to attempt a start on an empty slot, because the batch is rejected
+   * if the slot differs. An occupied slot could determine the response, so it is confirmed at SERIAL. If the
+   * policy uses no slots, only the session's own row matters, and the batch checks that itself.
    */
-  async #firstSituation(command: StartCommand, call: Call): Promise<Situation> {
-    // No batch follows that could correct a wrong guess.
-    if (command.existingOnly) return this.#situation(command, undefined, call)
+  async #initialSnapshot(command: StartCommand, call: Call): Promise<StartSnapshot> {
+    // This start sends no batch that could catch a wrong prediction.
+    if (command.existingOnly) return this.#readSnapshot(command, undefined, call)
     if (!this.#usesSlot) return NO_SESSIONS
-    const guess = this.#guesses.guess(command.userId)
-    if (guess) return { ...NO_SESSIONS, slot: guess }
+    const predicted = this.#predictor.predict(command.userId)
+    if (predicted) return { ...NO_SESSIONS, slot: predicted }
     const slot = await call.read(() => this.#tables.readSlot(command.userId, 'plain'))
-    this.#guesses.learn(command.userId, slot)
+    this.#predictor.record(command.userId, slot)
     if (slot.activeSessionId === undefined) return { ...NO_SESSIONS, slot }
-    return this.#situation(command, slot.activeSessionId, call)
+    return this.#readSnapshot(command, slot.activeSessionId, call)
   }
 
-  /** After a batch that was not applied. A refusal by an empty slot that differs from the tried one needs no read. */
-  async #nextSituation(
+  /**
+   * Returns the state to retry with after a batch was not applied. If the rejection included a newer empty
+   * slot, no read is needed.
+   */
+  async #nextSnapshot(
     command: StartCommand,
-    { slot: tried }: Situation,
+    { slot: attemptedSlot }: StartSnapshot,
     outcome: DecisionOutcome,
     call: Call,
-  ): Promise<Situation> {
-    const slot = outcome.kind === 'refused' ? outcome.slot : undefined
-    if (!slot) return this.#situation(command, undefined, call)
-    this.#guesses.learn(command.userId, slot)
-    const isElsewhere = slot.lastSessionId !== tried.lastSessionId
-    if (slot.activeSessionId === undefined && isElsewhere) return { ...NO_SESSIONS, slot }
-    return this.#situation(command, slot.activeSessionId, call)
+  ): Promise<StartSnapshot> {
+    const slot = outcome.kind === 'rejected' ? outcome.slot : undefined
+    if (!slot) return this.#readSnapshot(command, undefined, call)
+    this.#predictor.record(command.userId, slot)
+    const hasSlotChanged = slot.lastSessionId !== attemptedSlot.lastSessionId
+    if (slot.activeSessionId === undefined && hasSlotChanged) return { ...NO_SESSIONS, slot }
+    return this.#readSnapshot(command, slot.activeSessionId, call)
   }
 
   /**
-   * Reads the own row, the slot and the session in it together. Cassandra shows a partition's static columns only with a
-   * row, so the session in the slot is guessed and the guess corrected until it is right. Without any row the slot is read
-   * afterwards: rows are never deleted, so both reads describe the moment of the first.
+   * Reads the requested session, the slot and the session in the slot as one snapshot. The query must name
+   * the session in the slot, so this method guesses its ID and retries until the guess is right.
+   *
+   * Cassandra returns static columns only along with a row, so if no row matches, the slot is read
+   * separately. Rows are never deleted, so the two reads are still consistent.
    */
-  async #situation({ userId, sessionId }: OwnKey, guess: string | undefined, call: Call): Promise<Situation> {
+  async #readSnapshot(
+    { userId, sessionId }: SessionKey,
+    guess: string | undefined,
+    call: Call,
+  ): Promise<StartSnapshot> {
     for (let guessed = guess; ;) {
       const ids = guessed === undefined ? [sessionId] : [sessionId, guessed]
       const view = await call.read(() => this.#tables.readUserSessions(userId, ids, 'serial'))
       const slot = view.slot ?? (await call.read(() => this.#tables.readSlot(userId, 'serial')))
-      const rowOf = (id: string) => view.rows.find(({ session }) => session.sessionId === id)
-      const own = rowOf(sessionId)
+      const findRow = (id: string) => view.rows.find(({ session }) => session.sessionId === id)
+      const own = findRow(sessionId)
       if (own) return { own, active: undefined, slot }
       const holder = slot.activeSessionId
       if (holder === undefined) return { own: undefined, active: undefined, slot }
-      const row = rowOf(holder)
+      const row = findRow(holder)
       if (row && isActiveRow(row)) return { own: undefined, active: row, slot }
-      // The slot names a session that has ended or does not exist, so it is free.
+      // The session in the slot has ended or does not exist, so the slot is free.
       if (row || guessed === holder) return { own: undefined, active: undefined, slot }
       guessed = holder
     }
   }
 
-  /** Inserts a session that only the public table has, because another program wrote it there. */
-  async adopt(row: PublicRow, call: Call): Promise<Session> {
+  /** Imports a session that an external program wrote only to the public `sessions` table. */
+  async importSession(row: PublicRow, call: Call): Promise<Session> {
     const operation = this.#runtime.newId()
-    const found = sessionOfPublicRow(row)
+    const found = sessionFromPublicRow(row)
     for (;;) {
-      const { own, active, slot: seen } = await this.#situation(found, undefined, call)
+      const { own, active, slot: seen } = await this.#readSnapshot(found, undefined, call)
       if (own) return own.session
       const isReplaced = found.status === 'active' && active !== undefined && this.#usesSlot
       const session = isReplaced ? endedBySuccessor(found, active.session) : found
@@ -316,7 +335,7 @@ export class UserAuthority {
     }
   }
 
-  /** Users have one active session each, unless the policy allows several. */
+  /** Each user has at most one active session, unless the policy is `allow`. */
   get #usesSlot(): boolean {
     return this.#rules.policy !== 'allow'
   }
@@ -326,11 +345,14 @@ function isActiveRow(row: AuthorityRow): row is AuthorityRow & Seen<ActiveSessio
   return isActive(row)
 }
 
-/** The session that a row of another program describes. Its version makes the next derived write override that row. */
-function sessionOfPublicRow(row: PublicRow): Session {
+/**
+ * Builds a session from a row that an external program wrote. Its version is high enough for the next derived
+ * write to overwrite that row.
+ */
+function sessionFromPublicRow(row: PublicRow): Session {
   const writtenAtMs = Math.floor(row.writtenAtUs / 1000)
   const startedAtMs = row.startedAtMs ?? writtenAtMs
-  const facts = {
+  const fields = {
     sessionId: row.sessionId,
     userId: row.userId,
     region: row.region ?? UNKNOWN_REGION,
@@ -338,15 +360,15 @@ function sessionOfPublicRow(row: PublicRow): Session {
     epoch: 0,
     version: Math.max(1, (row.version ?? 0) + 1, row.writtenAtUs - startedAtMs * 1000 + 1),
   }
-  if (row.status === 'active') return { ...facts, status: 'active' }
+  if (row.status === 'active') return { ...fields, status: 'active' }
   return {
-    ...facts,
+    ...fields,
     status: row.status === 'expired' ? 'expired' : 'exited',
     exitedAtMs: Math.max(startedAtMs, row.exitedAtMs ?? writtenAtMs),
   }
 }
 
-/** An adopted session ended, at the latest, when the session that holds the slot began. */
+/** An imported session must have ended by the time the session in the slot started. */
 function endedBySuccessor(session: ActiveSession, successor: ActiveSession): EndedSession {
   return {
     ...session,

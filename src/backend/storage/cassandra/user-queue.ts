@@ -1,7 +1,7 @@
 import { OverloadedError } from '../../../base/errors.ts'
 
-/** More waiting calls of one user at this server are refused. */
-export const MAX_CALLS_OF_USER = 1_000
+/** The maximum number of queued calls per user on this server. Additional calls are rejected. */
+export const MAX_QUEUED_CALLS_PER_USER = 1_000
 
 interface Queue {
   last: Promise<unknown>
@@ -9,16 +9,19 @@ interface Queue {
 }
 
 /**
- * Runs the operations of one user at this server one after another. In parallel they would only conflict in Cassandra,
- * where a contended conditional write costs a hundred times an uncontended one.
+ * Runs each user's operations one at a time on this server. Running them in parallel would only cause
+ * contention in Cassandra, where a contended conditional write costs about 100 times as much as an
+ * uncontended one.
  */
 export class UserQueue {
   readonly #queues = new Map<string, Queue>()
 
   async run<T>(userId: string, work: () => Promise<T>): Promise<T> {
     const queue = this.#queues.get(userId) ?? { last: Promise.resolve(), length: 0 }
-    if (queue.length >= MAX_CALLS_OF_USER) {
-      throw new OverloadedError(`${MAX_CALLS_OF_USER} requests of one user wait already`)
+    if (queue.length >= MAX_QUEUED_CALLS_PER_USER) {
+      throw new OverloadedError(
+        `this user already has ${MAX_QUEUED_CALLS_PER_USER} queued requests; retry later`,
+      )
     }
     this.#queues.set(userId, queue)
     queue.length += 1

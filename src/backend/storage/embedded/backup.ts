@@ -18,29 +18,30 @@ import { OWNER_ONLY } from './environment.ts'
 import { makeFolder } from './make-folder.ts'
 
 /**
- * Copies a data folder to the new folder `target` while servers write to it, and returns the size in bytes. The copy is the
- * state of one moment, with everything that was answered before the call. It appears under its name when it is complete.
+ * Copies a data folder to the new folder `target` and returns the size in bytes. Servers can keep writing
+ * during the backup. The copy is a consistent snapshot that includes every write acknowledged before the
+ * call, and `target` appears only when the copy is complete.
  */
 export async function backUpDataFolder(dataDir: string, target: string, log: Logger): Promise<number> {
   if (!existsSync(join(dataDir, DATA_FILE)))
     throw new StoreUnavailableError(
-      `there is no embedded store in ${dataDir}: name its folder with --data-dir`,
+      `there is no embedded store in ${dataDir}; specify the data folder with --data-dir`,
     )
   if (existsSync(target))
-    throw new StoreUnavailableError(`${target} exists already: name a new folder for the copy`)
+    throw new StoreUnavailableError(`${target} already exists; specify a new folder for the backup`)
   return withDataFolder(dataDir, log, async ({ root }) => {
     makeFolder(dirname(resolve(target)))
-    // Only its owner may read the copy, because it contains the cluster's secret.
-    const unfinished = mkdtempSync(`${resolve(target)}.unfinished-`)
+    // Only the owner may read the copy, because it contains the cluster secret.
+    const tempDir = mkdtempSync(`${resolve(target)}.unfinished-`)
     try {
-      await root.backup(unfinished, true)
-      const copy = join(unfinished, DATA_FILE)
+      await root.backup(tempDir, true)
+      const copy = join(tempDir, DATA_FILE)
       chmodSync(copy, OWNER_ONLY)
       flush(copy)
-      renameSync(unfinished, target)
+      renameSync(tempDir, target)
       return statSync(join(target, DATA_FILE)).size
     } catch (error) {
-      rmSync(unfinished, { recursive: true, force: true })
+      rmSync(tempDir, { recursive: true, force: true })
       throw new StoreUnavailableError(`cannot copy the data to ${target}: ${errorMessage(error)}`, {
         cause: error,
       })

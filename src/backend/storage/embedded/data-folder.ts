@@ -22,30 +22,30 @@ import { EmbeddedClusterValues } from './cluster-values.ts'
 import { Environment, type Header, OWNER_ONLY } from './environment.ts'
 import { makeFolder } from './make-folder.ts'
 
-/** The layout of the tables. Raised by a change that another version could not read. */
+/** The version of the table layout. Increment it for any change that other versions cannot read. */
 const FORMAT = 2
 
-/** More than a new LMDB environment takes. */
+/** The size of the disk space test, which is larger than a new LMDB environment. */
 const PROBE_BYTES = 256 * 1024
 
-/** The share that one store has in a data folder. */
+/** One store's reference-counted handle to a data folder. */
 export interface DataFolder {
   readonly environment: Environment
   readonly close: () => Promise<void>
 }
 
-interface Shared {
+interface SharedEnvironment {
   readonly environment: Environment
-  users: number
+  refCount: number
 }
 
 /**
- * The stores of one process share one environment per folder. LMDB's lock is per process, and a second environment could
- * deadlock: the first one releases the lock on the same thread.
+ * All stores in a process share one LMDB environment per folder. LMDB's lock is per process, so a second
+ * environment could deadlock by blocking the thread that must release the lock.
  */
-const environments = new Map<string, Shared>()
+const environments = new Map<string, SharedEnvironment>()
 
-/** Opens the folder, or creates it. Rejects with an error that tells the operator what to do. */
+/** Opens the folder, creating it if needed. Errors explain to the operator how to fix the problem. */
 export async function openDataFolder(dataDir: string, rules: SessionRules, log: Logger): Promise<DataFolder> {
   const shared = await openShared(dataDir, log)
   const { environment } = shared
@@ -58,7 +58,7 @@ export async function openDataFolder(dataDir: string, rules: SessionRules, log: 
   return { environment, close: () => release(shared) }
 }
 
-/** Opens the folder for one piece of work, whatever rules it has. */
+/** Opens the folder for the duration of `work`, without checking its session rules. */
 export async function withDataFolder<T>(
   dataDir: string,
   log: Logger,
@@ -72,28 +72,31 @@ export async function withDataFolder<T>(
   }
 }
 
-async function openShared(dataDir: string, log: Logger): Promise<Shared> {
+async function openShared(dataDir: string, log: Logger): Promise<SharedEnvironment> {
   const path = prepareDirectory(dataDir)
   await checkDataFile(path)
   restrictToOwner(join(path, DATA_FILE), log)
-  const shared = environments.get(path) ?? { environment: openEnvironment(path, log), users: 0 }
+  const shared = environments.get(path) ?? { environment: openEnvironment(path, log), refCount: 0 }
   environments.set(path, shared)
-  shared.users += 1
+  shared.refCount += 1
   return shared
 }
 
-const READABLE_BY_ALL = 0o004
+const WORLD_READABLE = 0o004
 
-/** Earlier versions let all users read the file. A mode that shares it only with a group is the operator's choice, and stays. */
+/**
+ * Earlier versions made the file world-readable. A group-readable mode is left alone, because an operator
+ * chose it.
+ */
 function restrictToOwner(file: string, log: Logger): void {
   const mode = statSync(file, { throwIfNoEntry: false })?.mode ?? OWNER_ONLY
-  if ((mode & READABLE_BY_ALL) === 0) return
+  if ((mode & WORLD_READABLE) === 0) return
   try {
     chmodSync(file, OWNER_ONLY)
   } catch (error) {
-    log.warn('all users of this machine can read the secret of the cluster', {
+    log.warn('the cluster secret is readable by all users on this machine', {
       error: errorMessage(error),
-      remedy: `as its owner, run: chmod 600 ${file}`,
+      remedy: `as the file's owner, run: chmod 600 ${file}`,
     })
   }
 }
@@ -102,14 +105,14 @@ function openEnvironment(path: string, log: Logger): Environment {
   try {
     return new Environment(path, log)
   } catch (error) {
-    throw damaged(path, errorMessage(error), error)
+    throw corruptDataError(path, errorMessage(error), error)
   }
 }
 
-async function release(shared: Shared): Promise<void> {
-  shared.users -= 1
-  assert(shared.users >= 0, 'a data folder is closed once by each store')
-  if (shared.users > 0) return
+async function release(shared: SharedEnvironment): Promise<void> {
+  shared.refCount -= 1
+  assert(shared.refCount >= 0, 'each store must close its data folder only once')
+  if (shared.refCount > 0) return
   environments.delete(shared.environment.path)
   await shared.environment.close()
 }
@@ -118,7 +121,8 @@ function prepareDirectory(dataDir: string): string {
   try {
     makeFolder(dataDir)
     const path = realpathSync(dataDir)
-    // LMDB maps its files into memory, where a full disk is a fatal signal instead of an error. So a probe is written first.
+    // LMDB uses memory-mapped files, so a full disk would crash the process. Test the disk with a write
+    // first.
     const probe = join(path, `.probe-${process.pid}`)
     try {
       const file = openSync(probe, 'w')
@@ -134,7 +138,7 @@ function prepareDirectory(dataDir: string): string {
     return path
   } catch (error) {
     throw new StoreUnavailableError(
-      `cannot write to the data folder ${dataDir}: ${errorMessage(error)}. Set DATA_DIR to a folder that this user can write to and that has free space`,
+      `cannot write to the data folder ${dataDir}: ${errorMessage(error)}. Set DATA_DIR to a writable folder with free space`,
       { cause: error },
     )
   }
@@ -151,35 +155,35 @@ async function checkDataFile(path: string): Promise<void> {
     state = inspectDataFile(join(path, DATA_FILE))
   }
   if (state === 'absent' || state === 'usable') return
-  throw damaged(path, state === 'unfinished' ? 'it was never finished' : state.damage)
+  throw corruptDataError(path, state === 'unfinished' ? 'the file is incomplete' : state.damage)
 }
 
-function damaged(path: string, what: string, cause?: unknown): StoreUnavailableError {
+function corruptDataError(path: string, what: string, cause?: unknown): StoreUnavailableError {
   return new StoreUnavailableError(
-    `cannot open the data in ${path}: ${DATA_FILE}: ${what}. Restore the folder from a backup, or set DATA_DIR to another one`,
+    `cannot open the data in ${path}: ${DATA_FILE}: ${what}. Restore the folder from a backup, or set DATA_DIR to a different folder`,
     { cause },
   )
 }
 
 /*
- * LMDB maps its file into memory and trusts it: a foreign or truncated file would end the process with a signal instead of
- * an error. So its two meta pages are checked first. Offsets as in `MDB_page` and `MDB_meta` of the LMDB in lmdb-js; all
- * numbers are little-endian.
+ * LMDB does not validate its memory-mapped file, so a corrupt or truncated file would crash the process. To
+ * report an error instead, the code below checks the two meta pages first. The offsets follow `MDB_page` and
+ * `MDB_meta` in the LMDB version bundled with lmdb-js. All numbers are little endian.
  */
 
 const MAGIC = 0xbeefc0de
-const MAGIC_AT = 24
-const PAGE_SIZE_AT = 48
-const LAST_PAGE_AT = 144
-const TRANSACTION_AT = 152
+const MAGIC_OFFSET = 24
+const PAGE_SIZE_OFFSET = 48
+const LAST_PAGE_OFFSET = 144
+const TRANSACTION_OFFSET = 152
 const META_BYTES = 160
 const MIN_PAGE_SIZE = 256
 const MAX_PAGE_SIZE = 65_536
 
-/** A few last pages may be missing, because they were freed before they were ever written. */
-const MISSING_PAGES_ALLOWED = 256
+/** A valid file can be a few pages short, because LMDB does not write pages that it has already freed. */
+const MAX_MISSING_PAGES = 256
 
-/** 'unfinished': another process may be creating the file. */
+/** 'unfinished' means that another process may still be creating the file. */
 type DataFileState = 'absent' | 'unfinished' | 'usable' | { readonly damage: string }
 
 interface Meta {
@@ -208,30 +212,30 @@ function inspect(file: number): DataFileState {
   if (found === 0) return 'absent'
   const first = readMeta(file, 0)
   const second = first && readMeta(file, first.pageSize)
-  // The size is read after the meta pages: the file only grows, and pages are written before the meta page that counts them.
+  // Read the size last. The file only grows, and LMDB writes pages before the meta page that counts them.
   const { size } = fstatSync(file)
   if (!first || !second) {
     return size < 2 * MIN_PAGE_SIZE || (first && size < 2 * first.pageSize)
       ? 'unfinished'
-      : { damage: 'it is not a database' }
+      : { damage: 'the file is not an LMDB database' }
   }
   const { pages, pageSize } = first.transaction > second.transaction ? first : second
   const missing = pages - BigInt(Math.floor(size / pageSize))
-  if (missing > MISSING_PAGES_ALLOWED)
-    return { damage: `${missing} of its ${pages} pages are missing at the end` }
+  if (missing > MAX_MISSING_PAGES)
+    return { damage: `the file is truncated (${missing} of ${pages} pages are missing)` }
   return 'usable'
 }
 
-function readMeta(file: number, at: number): Meta | undefined {
+function readMeta(file: number, offset: number): Meta | undefined {
   const bytes = Buffer.alloc(META_BYTES)
-  if (readSync(file, bytes, 0, META_BYTES, at) < META_BYTES) return undefined
-  const pageSize = bytes.readUInt32LE(PAGE_SIZE_AT)
-  if (bytes.readUInt32LE(MAGIC_AT) !== MAGIC) return undefined
+  if (readSync(file, bytes, 0, META_BYTES, offset) < META_BYTES) return undefined
+  const pageSize = bytes.readUInt32LE(PAGE_SIZE_OFFSET)
+  if (bytes.readUInt32LE(MAGIC_OFFSET) !== MAGIC) return undefined
   if (pageSize < MIN_PAGE_SIZE || pageSize > MAX_PAGE_SIZE) return undefined
   return {
     pageSize,
-    pages: bytes.readBigUInt64LE(LAST_PAGE_AT) + 1n,
-    transaction: bytes.readBigUInt64LE(TRANSACTION_AT),
+    pages: bytes.readBigUInt64LE(LAST_PAGE_OFFSET) + 1n,
+    transaction: bytes.readBigUInt64LE(TRANSACTION_OFFSET),
   }
 }
 
@@ -242,43 +246,42 @@ function checkHeader(root: RootDatabase<Header, string>, path: string, rules: Se
     root.get(HEADER_KEY) ??
     root.transactionSync(() => {
       const written = root.get(HEADER_KEY)
-      if (!written) root.putSync(HEADER_KEY, headerOf(rules))
+      if (!written) root.putSync(HEADER_KEY, buildHeader(rules))
       return written
     })
   if (!header) return
   ensureFormat(header, path)
-  const kept = rulesOf(header)
-  if (!kept || sameRules(kept, rules)) return
-  throw new DifferentRulesError(`the data folder ${path}`, kept, rules)
+  const storedRules = parseRules(header)
+  if (!storedRules || sameRules(storedRules, rules)) return
+  throw new DifferentRulesError(`the data folder ${path}`, storedRules, rules)
 }
 
 function ensureFormat({ format }: Header, path: string): void {
   if (format === FORMAT) return
   const age = format > FORMAT ? 'a newer' : 'an older'
   throw new StoreUnavailableError(
-    `the data in ${path} was written by ${age} version of Gamemesh (format ${format}, this version knows ${FORMAT}): run that version, or set DATA_DIR to another folder`,
+    `the data in ${path} was written by ${age} version of Gamemesh (format ${format}, expected ${FORMAT}); run that version, or set DATA_DIR to a different folder`,
   )
 }
 
-/** Undecoded, to detect changes cheaply. */
+/** Returns the raw header, which is a cheap way to detect changes. */
 export function headerBytes(environment: Environment): Buffer {
   return environment.root.getBinary(HEADER_KEY) ?? Buffer.alloc(0)
 }
 
-/** The session rules that are stored in the folder now. */
 export function currentRules(environment: Environment): SessionRules | undefined {
-  return rulesOf(environment.root.get(HEADER_KEY))
+  return parseRules(environment.root.get(HEADER_KEY))
 }
 
-function rulesOf(header: Header | undefined): SessionRules | undefined {
+function parseRules(header: Header | undefined): SessionRules | undefined {
   return header && { policy: header.sessionPolicy, ttlMs: header.sessionTtlMs ?? 0 }
 }
 
-function headerOf({ policy, ttlMs }: SessionRules): Header {
+function buildHeader({ policy, ttlMs }: SessionRules): Header {
   return { format: FORMAT, sessionPolicy: policy, sessionTtlMs: ttlMs }
 }
 
-/** Reads the folder's session rules and applies `change` to them. Running servers detect a change and refuse starts. */
+/** Applies `change` to the folder's session rules. Running servers detect the change and reject new starts. */
 export async function folderRules(
   dataDir: string,
   change: Partial<SessionRules>,
@@ -288,15 +291,15 @@ export async function folderRules(
     root.transactionSync(() => {
       const header = root.get(HEADER_KEY)
       if (header) ensureFormat(header, path)
-      const before = rulesOf(header)
+      const before = parseRules(header)
       const now = { ...DEFAULT_RULES, ...before, ...change }
-      if (!sameRules(before ?? DEFAULT_RULES, now)) root.putSync(HEADER_KEY, headerOf(now))
+      if (!sameRules(before ?? DEFAULT_RULES, now)) root.putSync(HEADER_KEY, buildHeader(now))
       return { before, now }
     }),
   )
 }
 
-/** Runs `use` with the shared values of the folder, without opening its sessions. */
+/** Calls `use` with the folder's cluster values, without opening the session store. */
 export function withFolderValues<T>(
   dataDir: string,
   log: Logger,

@@ -52,11 +52,14 @@ import { EmbeddedServerRegistry } from './server-registry.ts'
 import { SessionTables } from './session-tables.ts'
 
 interface EmbeddedStoreOptions {
-  /** Created if missing. Several servers of one machine may open it at once, but not over a network. */
+  /**
+   * The data folder, created if missing. Local servers can share it, but network file systems are not
+   * supported.
+   */
   readonly dataDir: string
-  /** Stored with the data: a server with other rules refuses to start. */
+  /** The rules are stored with the data. A server with different rules fails to start. */
   readonly rules: SessionRules
-  /** A disk that does not take a write for this long counts as broken. */
+  /** The disk is considered broken if a write waits longer than this. */
   readonly commitTimeoutMs?: number
 }
 
@@ -64,12 +67,12 @@ const DEFAULT_COMMIT_TIMEOUT_MS = 10_000
 
 interface SessionDecision<T> extends Decision {
   readonly value: T
-  /** The write ends an expired session. */
+  /** Whether the write ends an expired session. */
   readonly expires?: boolean
 }
 
-/** Any region serves to check that reading works. */
-const CHECKED_REGION = 'main'
+/** The readiness check only needs a successful read, so any region name works. */
+const READINESS_REGION = 'main'
 
 export async function openEmbeddedSessionStore(
   options: EmbeddedStoreOptions,
@@ -82,7 +85,7 @@ export async function openEmbeddedSessionStore(
   return new EmbeddedSessionStore(folder, options, runtime, events, logger)
 }
 
-/** Sessions in LMDB, on one machine. Decisions are flushed to disk before the answer; without a change there is no flush. */
+/** The LMDB session store. Changes are flushed to disk before a call returns, and reads need no flush. */
 class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerRegistry, HasPlayerStore {
   readonly clusterValues: ClusterValues
   readonly serverRegistry: ServerRegistry
@@ -90,7 +93,7 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
   readonly #folder: DataFolder
   readonly #environment: Environment
   readonly #tables: SessionTables
-  /** The header at the start. While it is unchanged, so are the rules. */
+  /** The header as it was at startup. As long as it is unchanged, so are the rules. */
   readonly #header: Buffer
   readonly #commits: GroupCommit
   readonly #commitTimeoutMs: number
@@ -123,14 +126,14 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
   }
 
   async start(command: StartCommand, deadline: Deadline): Promise<StartResult> {
-    assert(isSessionId(command.sessionId), 'a start carries a session id')
+    assert(isSessionId(command.sessionId), 'a start must have a valid session ID')
     const decide = (): SessionDecision<StartResult> => {
       this.#ensureSameRules()
       const expiryNowMs = this.#expiryNowMs(command.nowMs)
-      const decision = decideStart(this.#tables.situation(command), command, expiryNowMs, this.#rules)
+      const decision = decideStart(this.#tables.readStartState(command), command, expiryNowMs, this.#rules)
       if (decision.kind === 'reject') throw new ActiveSessionExistsError(decision.session)
       const { kind, session } = decision
-      if (kind === 'expire') return this.#expiring({ outcome: 'repeated', session }, session)
+      if (kind === 'expire') return this.#expiryDecision({ outcome: 'repeated', session }, session)
       if (kind !== 'create') return { value: { outcome: START_OUTCOMES[kind], session } }
       const { ends } = decision
       const value = { outcome: 'created', session, ...(ends && { ended: ends }) } as const
@@ -143,7 +146,7 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
         },
       }
     }
-    // A new start of a user without a session will create one, so a read before the transaction would only cost time.
+    // A new start for a user with no session always writes, so skip the read before the transaction.
     const isTaken = this.#read('the start', deadline, () => this.#tables.isSlotTaken(command.userId))
     const mayChangeNothing = command.mayRepeat || command.existingOnly || isTaken
     return mayChangeNothing
@@ -162,7 +165,7 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
       if (!seen) return { value: undefined }
       const { kind, session } = decideExit(seen, nowMs, this.#expiryNowMs(nowMs), this.#rules)
       const value = { outcome: EXIT_OUTCOMES[kind], session }
-      if (kind === 'expire') return this.#expiring(value, session)
+      if (kind === 'expire') return this.#expiryDecision(value, session)
       return kind === 'end' ? { value, write: () => this.#tables.end(session) } : { value }
     }
     return this.#decide('the exit', deadline, decide)
@@ -180,7 +183,7 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
       if (!seen) return { value: undefined }
       const decision = decideKeepAlive(seen, nowMs, this.#expiryNowMs(nowMs), this.#rules)
       const { kind, session } = decision
-      if (kind === 'expire') return this.#expiring({ session }, session)
+      if (kind === 'expire') return this.#expiryDecision({ session }, session)
       const endMs = kind === 'alive' ? expiresAtMs(decision, this.#rules) : undefined
       if (kind !== 'alive' || endMs === undefined) return { value: { session } }
       return {
@@ -198,7 +201,7 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
       if (!seen) return { value: undefined }
       const { kind, session } = decideMove(seen, command, this.#expiryNowMs(command.nowMs), this.#rules)
       const value = { hasMoved: kind === 'move', session }
-      if (kind === 'expire') return this.#expiring(value, session)
+      if (kind === 'expire') return this.#expiryDecision(value, session)
       return kind === 'move' ? { value, write: () => this.#tables.move(session) } : { value }
     }
     return this.#decide('the move', deadline, decide)
@@ -216,21 +219,21 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
   ): Promise<Session | undefined> {
     const decide = (): SessionDecision<Session | undefined> => {
       const seen = ownedBy(owner, this.#tables.find(sessionId))
-      const over = this.#over(seen, nowMs)
-      return over ? this.#expiring(over, over) : { value: seen?.session }
+      const expired = this.#expireIfDue(seen, nowMs)
+      return expired ? this.#expiryDecision(expired, expired) : { value: seen?.session }
     }
-    return this.#decide('the look-up', deadline, decide)
+    return this.#decide('the session lookup', deadline, decide)
   }
 
   async listOfUser(query: UserSessionsQuery, deadline: Deadline): Promise<SessionPage> {
-    if (!isUserId(query.userId)) return this.#read('the list', deadline, () => ({ sessions: [] }))
+    if (!isUserId(query.userId)) return this.#read('the session list', deadline, () => ({ sessions: [] }))
     const { status, nowMs } = query
     const expiredIds: string[] = []
-    const wanted = (seen: Seen) => {
+    const select = (seen: Seen) => {
       const session = this.#currentState(seen, nowMs, expiredIds)
       return status === undefined || session.status === status ? session : undefined
     }
-    const page = this.#read('the list', deadline, () => this.#tables.listOfUser(query, wanted))
+    const page = this.#read('the session list', deadline, () => this.#tables.listOfUser(query, select))
     const settled = await this.#expireAll(expiredIds, nowMs, deadline)
     const sessions = page.sessions
       .map((session) => settled.get(session.sessionId) ?? session)
@@ -243,17 +246,17 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
     deadline: Deadline,
   ): Promise<SessionPage & { sessions: readonly ActiveSession[] }> {
     const expiredIds: string[] = []
-    const wanted = (seen: Seen) => {
+    const select = (seen: Seen) => {
       const session = this.#currentState(seen, query.nowMs, expiredIds)
       return session.status === 'active' ? session : undefined
     }
-    const page = this.#read('the list', deadline, () => this.#tables.listOfRegion(query, wanted))
+    const page = this.#read('the session list', deadline, () => this.#tables.listByRegion(query, select))
     await this.#expireAll(expiredIds, query.nowMs, deadline)
     return page
   }
 
   async countActive(region: string, deadline: Deadline): Promise<number> {
-    return this.#read('the count', deadline, () => this.#tables.countActive(region))
+    return this.#read('the session count', deadline, () => this.#tables.countActive(region))
   }
 
   async activeRegions(deadline: Deadline): Promise<readonly string[]> {
@@ -263,32 +266,32 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
   async expireDue(query: ExpiryQuery, deadline: Deadline): Promise<ExpiryStep> {
     const expiryNowMs = query.nowMs - query.graceMs
     const expiredIds: string[] = []
-    const { next } = this.#read('the sweep', deadline, () =>
-      this.#tables.listOfRegion(query, (seen) => this.#currentState(seen, expiryNowMs, expiredIds)),
+    const { next } = this.#read('the expiry sweep', deadline, () =>
+      this.#tables.listByRegion(query, (seen) => this.#currentState(seen, expiryNowMs, expiredIds)),
     )
     const settled = [...(await this.#expireAll(expiredIds, expiryNowMs, deadline)).values()]
     const count = settled.filter((session) => session?.status === 'expired').length
     return { expired: count, ...(next && { next }) }
   }
 
-  /** Checks a read and an empty transaction, which costs no flush. After a failed commit it checks a flush too. */
+  /** Tests a read and an empty transaction, which needs no flush. After a failed commit, also tests a write. */
   async check(deadline: Deadline): Promise<void> {
-    this.#read('the check', deadline, () => this.#tables.countActive(CHECKED_REGION))
-    this.#read('the check', deadline, () => this.#ensureSameRules())
-    if (this.#commits.waitedMs() > this.#commitTimeoutMs) throw this.#stuck()
+    this.#read('the readiness check', deadline, () => this.#tables.countActive(READINESS_REGION))
+    this.#read('the readiness check', deadline, () => this.#ensureSameRules())
+    if (this.#commits.waitedMs() > this.#commitTimeoutMs) throw this.#stuckError()
     const hasFailed = this.#commits.lastFailure !== undefined
     try {
-      await this.#commits.submit('the check', deadline, () =>
+      await this.#commits.submit('the readiness check', deadline, () =>
         hasFailed ? { write: () => this.#tables.probe() } : {},
       )
     } catch (error) {
-      throw error instanceof DeadlineExceededError ? this.#stuck(error) : error
+      throw error instanceof DeadlineExceededError ? this.#stuckError(error) : error
     }
   }
 
-  #stuck(cause?: unknown): StoreUnavailableError {
+  #stuckError(cause?: unknown): StoreUnavailableError {
     return new StoreUnavailableError(
-      `the data folder ${this.#environment.path} has not taken a write for ${Math.round(this.#commits.waitedMs())} ms: see whether its disk works and whether another process holds it, then restart that or this server`,
+      `the data folder ${this.#environment.path} has not accepted a write for ${Math.round(this.#commits.waitedMs())} ms; check the disk, then restart this server or the process that holds the write lock`,
       { cause },
     )
   }
@@ -299,11 +302,11 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
   }
 
   async #finish(): Promise<void> {
-    const gaveUp = new AbortController()
-    const stuck = this.#runtime.sleep(this.#commitTimeoutMs, gaveUp.signal).then(() => 'stuck' as const)
-    const ended = await Promise.race([this.#commits.idle(), stuck])
-    gaveUp.abort()
-    // A folder with an unfinished write cannot be closed; the end of the process releases it.
+    const timeout = new AbortController()
+    const timedOut = this.#runtime.sleep(this.#commitTimeoutMs, timeout.signal).then(() => 'stuck' as const)
+    const ended = await Promise.race([this.#commits.idle(), timedOut])
+    timeout.abort()
+    // LMDB cannot close during a write. If one is stuck, the folder is released when the process exits.
     if (ended !== 'stuck') await this.#folder.close()
   }
 
@@ -311,13 +314,16 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
     return nowMs - this.#runtime.clockDoubtMs()
   }
 
-  /** Rejects when the stored rules have changed: servers with different rules would answer one user differently. */
+  /**
+   * Throws if the stored rules have changed, because servers with different rules would behave
+   * inconsistently.
+   */
   #ensureSameRules(): void {
     if (this.#header.equals(headerBytes(this.#environment))) return
-    const kept = currentRules(this.#environment)
-    if (!kept || sameRules(kept, this.#rules)) return
+    const storedRules = currentRules(this.#environment)
+    if (!storedRules || sameRules(storedRules, this.#rules)) return
     throw new StoreUnavailableError(
-      `the data in ${this.#environment.path} is now kept with ${describeRules(kept)}: set the same and restart this server`,
+      `the session rules in ${this.#environment.path} were changed to ${describeRules(storedRules)}; restart this server with the new rules`,
     )
   }
 
@@ -329,18 +335,18 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
     })
   }
 
-  #over(seen: Seen | undefined, nowMs: number): EndedSession | undefined {
+  #expireIfDue(seen: Seen | undefined, nowMs: number): EndedSession | undefined {
     return seen && expireIfDue(seen, this.#expiryNowMs(nowMs), this.#rules)
   }
 
-  /** An expired session counts as ended, and its id is added to `expiredIds`. */
+  /** Returns an expired session as ended, and adds its ID to `expiredIds`. */
   #currentState(seen: Seen, nowMs: number, expiredIds: string[]): Session {
-    const over = this.#over(seen, nowMs)
-    if (over) expiredIds.push(over.sessionId)
-    return over ?? seen.session
+    const expired = this.#expireIfDue(seen, nowMs)
+    if (expired) expiredIds.push(expired.sessionId)
+    return expired ?? seen.session
   }
 
-  /** Returns each session as the transaction found it: another server may have received a keep-alive meanwhile. */
+  /** Expires the sessions and returns their new state. A session stays active if a keep-alive arrived first. */
   async #expireAll(
     sessionIds: readonly string[],
     nowMs: number,
@@ -351,11 +357,11 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
     return new Map(await Promise.all(sessionIds.map(settle)))
   }
 
-  #expiring<T>(value: T, session: EndedSession): SessionDecision<T> {
+  #expiryDecision<T>(value: T, session: EndedSession): SessionDecision<T> {
     return { value, expires: true, write: () => this.#tables.end(session) }
   }
 
-  /** Decides on a read first, so that a call that changes nothing costs no flush. A transaction then decides again. */
+  /** Runs `decide` as a read first, so that a no-op needs no flush. A write reruns it inside the transaction. */
   async #decide<T>(what: string, deadline: Deadline, decide: () => SessionDecision<T>): Promise<T> {
     const { write, value } = this.#read(what, deadline, decide)
     return write ? this.#submit(what, deadline, decide) : value
@@ -374,14 +380,14 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
       this.#environment.refresh()
       return read()
     } catch (error) {
-      this.#environment.reopenAfter(error)
-      throw readFailure(error, this.#environment.path)
+      this.#environment.reopenIfPanicked(error)
+      throw toReadError(error, this.#environment.path)
     }
   }
 }
 
-/** lmdb-js throws plain errors. */
-function readFailure(error: unknown, path: string): unknown {
+/** lmdb-js throws plain `Error` objects, so other error types are passed through. */
+function toReadError(error: unknown, path: string): unknown {
   if (error instanceof OperatingError || !isPlainError(error)) return error
   return new StoreUnavailableError(`cannot read the data in ${path}: ${errorMessage(error)}`, {
     cause: error,

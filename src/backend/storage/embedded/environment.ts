@@ -4,51 +4,55 @@ import type { Logger } from '../../../base/logger-port.ts'
 import { StoreUnavailableError } from '../../sessions/errors.ts'
 import type { Move, SessionPolicy } from '../../sessions/session.ts'
 
-/** The format and the session rules of the data. */
+/** The format version and session rules stored in a data folder. */
 export interface Header {
   readonly format: number
   readonly sessionPolicy: SessionPolicy
-  /** Absent in data from before sessions could expire. */
+  /** The session TTL. Older data folders do not have this field. */
   readonly sessionTtlMs?: number
 }
 
-/** A row of the book of servers. */
+/** A row of the server registry. It is stored as JSON, so its keys must not be renamed. */
 export interface ServerRow {
   readonly entry: string
-  /** In the time of the machine. Absent: without an end. */
+  /** When the lease was renewed, on the machine's uptime clock. Absent if the row never expires. */
   readonly signedAtMs?: number
+  /** The lease's TTL. */
   readonly forMs?: number
 }
 
 interface Tables {
   readonly root: RootDatabase<Header, string>
-  /** By session id: a pointer to the session in its user's list. */
+  /** Maps a session ID to a pointer into the user's session list. */
   readonly sessions: Database<Buffer, string>
-  /** By bare user: a pointer to the active session. By user and position: the session. */
+  /** Maps a user to a pointer to the active session, and a user plus list position to a session. */
   readonly users: Database<Buffer, Buffer>
-  /** By bare region: the number of active sessions. By region and position: a copy of the active session. */
+  /**
+   * Maps a region to its active session count, and a region plus list position to a copy of an active
+   * session.
+   */
   readonly regions: Database<Buffer, Buffer>
-  /** By session id: the time of the last keep-alive of an active session. */
+  /** Maps an active session's ID to the time of its last keep-alive. */
   readonly lastSeen: Database<number, string>
-  /** By session id and epoch: the move that began this epoch. */
+  /** Maps a session ID and epoch to the move that started that epoch. */
   readonly moves: Database<Move, [string, number]>
-  /** Values that all servers of the folder share, by name. */
+  /** Named values shared by all servers that use the folder. */
   readonly clusterValues: Database<string, string>
-  /** The book of servers, by name. */
+  /** The server registry, keyed by row name. */
   readonly servers: Database<ServerRow, string>
-  /** By id: the text of `storedText`. */
+  /** Maps a player ID to the serialized player. */
   readonly players: Database<string, string>
-  /** The keys of `rankingKey`, best player first. The values are empty. */
+  /** The leaderboard index, best player first. The keys come from `rankingKey` and the values are empty. */
   readonly ranking: Database<Buffer, Buffer>
 }
 
-/** The mode of the files: they contain the cluster's secret. */
+/** The file mode. Only the owner has access, because the files contain the cluster secret. */
 export const OWNER_ONLY = 0o600
 
-/** LMDB's error after a failed write of its meta page. Nothing works until the files are reopened. */
+/** LMDB's error after it fails to write a meta page. Every operation fails until the files are reopened. */
 const PANIC = 'MDB_PANIC'
 
-/** The LMDB files of one folder and the tables in them. `rows.ts` describes their keys and values. */
+/** The LMDB environment of one data folder. See `rows.ts` for the encoding of keys and values. */
 export class Environment {
   readonly path: string
   readonly #log: Logger
@@ -65,7 +69,7 @@ export class Environment {
   /** Throws while the files are being reopened. */
   get tables(): Tables {
     if (this.#tables) return this.#tables
-    if (!this.#isClosed && !this.#reopening) this.reopenAfter(new Error(PANIC))
+    if (!this.#isClosed && !this.#reopening) this.reopenIfPanicked(new Error(PANIC))
     throw new StoreUnavailableError(`the data in ${this.path} is being reopened after a disk failure`)
   }
 
@@ -73,28 +77,29 @@ export class Environment {
     return this.tables.root
   }
 
-  /** Makes the next reads see everything that any process has committed. */
+  /** Makes subsequent reads see everything that any process has committed. */
   refresh(): void {
     this.root.resetReadTxn()
   }
 
-  /** Atomic and durable: all of `work`'s writes are flushed to disk when the promise resolves, or none is made. */
+  /** Runs `work` in an atomic transaction. When the promise resolves, its writes have been flushed to disk. */
   async transact(work: () => void): Promise<void> {
     try {
-      // A process that was killed during a read keeps its snapshot, so no page can be reused and every commit grows the file.
-      // lmdb-js clears such readers only on open and every ten minutes. The check costs one system call per process.
+      // A process killed during a read leaves a stale reader, which blocks page reuse and makes every commit
+      // grow the file. lmdb-js clears stale readers only on open and every ten minutes, so do it here. The
+      // check costs one system call per process.
       this.root.readerCheck()
-      // A child transaction, because a plain one keeps what was written before a throw.
+      // Only a child transaction rolls back its writes if `work` throws.
       await this.root.childTransaction(work)
     } catch (error) {
-      this.#logReason(error)
-      this.reopenAfter(error)
+      this.#logCommitError(error)
+      this.reopenIfPanicked(error)
       throw error
     }
   }
 
-  /** Reopens the files if the error of a read or write was a panic. */
-  reopenAfter(error: unknown): void {
+  /** Reopens the files if a read or write failed with MDB_PANIC. */
+  reopenIfPanicked(error: unknown): void {
     if (!errorMessage(error).includes(PANIC) || this.#isClosed) return
     this.#reopening ??= this.#reopen().finally(() => {
       this.#reopening = undefined
@@ -114,37 +119,40 @@ export class Environment {
     try {
       await broken?.root.close()
     } catch (error) {
-      this.#log.debug('closing the broken data folder failed', { error: errorMessage(error) })
+      this.#log.debug('failed to close the data folder after a disk failure', { error: errorMessage(error) })
     }
     try {
       this.#tables = openTables(this.path)
-      this.#log.warn('the data folder was reopened after a failure of its disk', { data_dir: this.path })
+      this.#log.warn('the data folder was reopened after a disk failure', { data_dir: this.path })
     } catch (error) {
-      this.#log.error('the data folder cannot be reopened', {
+      this.#log.error('failed to reopen the data folder', {
         data_dir: this.path,
         error: errorMessage(error),
       })
     }
   }
 
-  /** lmdb-js gives the reason of a failed commit as a rejecting promise. Unhandled, it would end the process. */
-  #logReason(error: unknown): void {
+  /**
+   * lmdb-js reports the cause of a failed commit as a rejected promise, which crashes the process if
+   * unhandled.
+   */
+  #logCommitError(error: unknown): void {
     if (!isError(error) || !('commitError' in error)) return
     Promise.resolve(error.commitError).catch((reason: unknown) => {
-      this.#log.error('the data folder refused a commit', { error: errorMessage(reason) })
+      this.#log.error('LMDB rejected a commit', { error: errorMessage(reason) })
     })
   }
 }
 
 function openTables(path: string): Tables {
-  // With overlappingSync another process could see, and pass on, a session that is not on disk yet.
+  // With overlappingSync, another process could read and return a session that is not on disk yet.
   const options = {
     path,
     noSubdir: false,
     overlappingSync: false,
     eventTurnBatching: false,
     encoding: 'json',
-    // Not written into the call, because the types do not know it.
+    // This option is missing from the type definitions, so the object cannot be passed inline.
     permissionsMode: OWNER_ONLY,
   } as const
   const root = open<Header, string>(options)

@@ -3,46 +3,51 @@ import type { Logger } from '../../../base/logger-port.ts'
 import type { Deadline, Runtime } from '../../../base/runtime-port.ts'
 import { OutcomeUnknownError } from '../../sessions/errors.ts'
 
-/** The decision of an operation. Without `write` nothing changes. */
+/** The result of an operation. It has no `write` if nothing changes. */
 export interface Decision {
   readonly write?: () => void
 }
 
-/** Runs `work` in one atomic, durable transaction. Resolves after the flush; rejects when the outcome is unknown. */
+/**
+ * Runs `work` in one atomic, durable transaction. Resolves after the flush, and rejects if the outcome is
+ * unknown.
+ */
 type Transact = (work: () => void) => Promise<unknown>
 
 interface Operation {
   readonly expired: () => boolean
-  /** Decides and writes, inside the transaction. */
+  /** Makes the decision and applies its write. Called inside the transaction. */
   readonly run: () => void
-  /** The transaction is durable. */
+  /** Called after the transaction has been flushed to disk. */
   readonly committed: () => void
   readonly failed: (error: unknown) => void
 }
 
 interface Batch {
-  begun: boolean
+  started: boolean
   operations: readonly Operation[]
 }
 
-/** More operations are refused at once instead of failing later. */
-const MAX_WAITING = 20_000
-/** Writers of other processes wait for each batch, so a batch takes a few milliseconds at most. */
-const MAX_BATCH = 256
+/** The maximum queue length. Additional operations are rejected immediately instead of timing out later. */
+const MAX_QUEUE_LENGTH = 20_000
+/** Keeps a batch to a few milliseconds, because writers in other processes have to wait for it. */
+const MAX_BATCH_SIZE = 256
 
 /**
- * Group commit: operations that arrive during the flush of one batch form the next, and share its flush. An operation is
- * answered after the flush of its batch. If its deadline passes before the batch begins, it never runs; if later, its outcome
- * is unknown.
+ * Group commit: operations that arrive while one batch is being flushed form the next batch and share one
+ * flush. Each operation resolves after its batch is flushed.
+ *
+ * If an operation's deadline expires before its batch starts, the operation never runs. If the deadline
+ * expires later, the outcome is unknown.
  */
 export class GroupCommit {
   readonly #transact: Transact
   readonly #runtime: Runtime
   readonly #log: Logger
   #waiting: Operation[] = []
-  /** When the next batch was requested. */
+  /** When the next batch was scheduled. */
   #scheduledAtMs: number | undefined
-  #underWay = 0
+  #inFlight = 0
   #lastFailure: string | undefined
   #onIdle: (() => void)[] = []
 
@@ -52,12 +57,12 @@ export class GroupCommit {
     this.#log = log
   }
 
-  /** Why the last commit failed; `undefined` when it did not. */
+  /** The error message of the last commit, or undefined if it succeeded. */
   get lastFailure(): string | undefined {
     return this.#lastFailure
   }
 
-  /** How long the next batch has waited for the write lock. */
+  /** Returns how long the next batch has been waiting for the write lock. */
   waitedMs(): number {
     return this.#scheduledAtMs === undefined ? 0 : this.#runtime.monotonicNowMs() - this.#scheduledAtMs
   }
@@ -65,45 +70,49 @@ export class GroupCommit {
   /** Runs `decide` and its write in the next batch. Resolves with the decision after the flush. */
   submit<D extends Decision>(what: string, deadline: Deadline, decide: () => D): Promise<D> {
     return new Promise<D>((resolve, reject) => {
-      if (this.#waiting.length >= MAX_WAITING) {
-        throw new OverloadedError(`${what} was not queued: ${MAX_WAITING} writes are waiting for the disk`)
+      if (this.#waiting.length >= MAX_QUEUE_LENGTH) {
+        throw new OverloadedError(
+          `${what} was not queued: ${MAX_QUEUE_LENGTH} writes are waiting for the disk`,
+        )
       }
-      let begun = false
-      let answer: () => void = () => {}
-      const forget = deadline.onEnd((reason) => reject(begun ? outcomeUnknown(what, reason) : givenUp(what)))
+      let started = false
+      let respond: () => void = () => {}
+      const unsubscribe = deadline.onEnd((reason) =>
+        reject(started ? outcomeUnknown(what, reason) : canceledError(what)),
+      )
       const settle = (finish: () => void) => {
-        forget()
+        unsubscribe()
         finish()
       }
       this.#enqueue({
         expired: () => {
-          if (!begun && deadline.expired) settle(() => reject(givenUp(what)))
+          if (!started && deadline.expired) settle(() => reject(canceledError(what)))
           return deadline.expired
         },
         run: () => {
-          begun = true
+          started = true
           let decision: D
           try {
             decision = decide()
           } catch (error) {
-            // Nothing has been written, so only this operation fails.
-            answer = () => reject(error)
+            // Nothing has been written yet, so the rest of the batch is unaffected.
+            respond = () => reject(error)
             return
           }
           decision.write?.()
-          answer = () => resolve(decision)
+          respond = () => resolve(decision)
         },
-        committed: () => settle(answer),
+        committed: () => settle(respond),
         failed: (error) => settle(() => reject(outcomeUnknown(what, error))),
       })
     })
   }
 
-  /** Resolves when everything that was submitted has been answered. */
+  /** Resolves when every submitted operation has settled. */
   idle(): Promise<void> {
     return new Promise((resolve) => {
       this.#onIdle.push(resolve)
-      this.#announceIdle()
+      this.#notifyIfIdle()
     })
   }
 
@@ -114,8 +123,8 @@ export class GroupCommit {
 
   #schedule(): void {
     this.#scheduledAtMs = this.#runtime.monotonicNowMs()
-    this.#underWay += 1
-    const batch: Batch = { begun: false, operations: [] }
+    this.#inFlight += 1
+    const batch: Batch = { started: false, operations: [] }
     this.#transact(() => this.#run(batch)).then(
       () => this.#committed(batch),
       (error: unknown) => this.#failed(batch, error),
@@ -128,9 +137,9 @@ export class GroupCommit {
   }
 
   #fill(batch: Batch): void {
-    batch.begun = true
+    batch.started = true
     this.#scheduledAtMs = undefined
-    batch.operations = this.#waiting.splice(0, MAX_BATCH).filter((operation) => !operation.expired())
+    batch.operations = this.#waiting.splice(0, MAX_BATCH_SIZE).filter((operation) => !operation.expired())
   }
 
   #committed(batch: Batch): void {
@@ -141,8 +150,8 @@ export class GroupCommit {
 
   #failed(batch: Batch, error: unknown): void {
     this.#lastFailure = errorMessage(error)
-    // The transaction never began, and the next may not either, so the waiting operations fail now.
-    if (!batch.begun) this.#fill(batch)
+    // The transaction never started, and the next one may not either, so fail the queued operations now.
+    if (!batch.started) this.#fill(batch)
     this.#log.error('a commit to the data folder failed', {
       error: this.#lastFailure,
       writes: batch.operations.length,
@@ -152,22 +161,25 @@ export class GroupCommit {
   }
 
   #batchEnded(): void {
-    this.#underWay -= 1
-    // A full batch leaves operations behind. They wait until now, because transactions do not nest.
+    this.#inFlight -= 1
+    // Schedule the operations that did not fit in the batch. They had to wait because transactions cannot
+    // nest.
     if (this.#waiting.length > 0 && this.#scheduledAtMs === undefined) this.#schedule()
-    this.#announceIdle()
+    this.#notifyIfIdle()
   }
 
-  #announceIdle(): void {
-    if (this.#underWay > 0) return
+  #notifyIfIdle(): void {
+    if (this.#inFlight > 0) return
     for (const resolve of this.#onIdle.splice(0)) resolve()
   }
 }
 
-function givenUp(what: string): DeadlineExceededError {
-  return new DeadlineExceededError(`${what} was cancelled before it was written`)
+function canceledError(what: string): DeadlineExceededError {
+  return new DeadlineExceededError(`${what} was canceled before anything was written`)
 }
 
 function outcomeUnknown(what: string, cause: unknown): OutcomeUnknownError {
-  return new OutcomeUnknownError(`the outcome of ${what} is unknown: the write had begun`, { cause })
+  return new OutcomeUnknownError(`the outcome of ${what} is unknown because the write had already started`, {
+    cause,
+  })
 }

@@ -2,8 +2,8 @@ import { mkdirSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 
 /**
- * Makes the folder and those above it. Node's own recursive `mkdir` never returns where a file system denies that a parent
- * exists which it has just shown, as /proc does.
+ * Creates a folder and its parents. Node's recursive `mkdir` loops forever on file systems such as /proc,
+ * where `mkdir` fails with ENOENT even though the parent exists.
  */
 export function makeFolder(path: string): void {
   const full = resolve(path)
@@ -12,7 +12,7 @@ export function makeFolder(path: string): void {
   try {
     mkdirSync(full)
   } catch (error) {
-    // Another server of this machine may have been faster.
+    // Another server on this machine may have just created it.
     if (!statSync(full, { throwIfNoEntry: false })?.isDirectory()) throw error
   }
 }

@@ -14,9 +14,9 @@ import type { GroupCommit } from './group-commit.ts'
 
 type Read = <T>(what: string, deadline: Deadline, read: () => T) => T
 
-const NOTHING = Buffer.alloc(0)
+const EMPTY_VALUE = Buffer.alloc(0)
 
-/** The players in the data folder. A write and its place in the ranking are one transaction. */
+/** Stores players in the data folder. A player and its ranking entry are updated in one transaction. */
 export class EmbeddedPlayerStore implements PlayerStore {
   readonly #environment: Environment
   readonly #commits: GroupCommit
@@ -29,9 +29,9 @@ export class EmbeddedPlayerStore implements PlayerStore {
   }
 
   async write(id: string, write: PlayerWrite, nowNanos: bigint, deadline: Deadline): Promise<WriteResult> {
-    // A closed store refuses to read.
-    this.#read('the score', deadline, () => {})
-    const { player } = await this.#commits.submit('the score', deadline, () => {
+    // This empty read throws if the store is closed.
+    this.#read('the score update', deadline, () => {})
+    const { player } = await this.#commits.submit('the score update', deadline, () => {
       const { players, ranking } = this.#environment.tables
       const known = playerIn(players.get(id))
       const decided = decideWrite(known, write, nowNanos)
@@ -40,7 +40,7 @@ export class EmbeddedPlayerStore implements PlayerStore {
         player: decided,
         write: () => {
           if (known) ranking.removeSync(rankingKey(id, known.state))
-          ranking.putSync(rankingKey(id, decided.state), NOTHING)
+          ranking.putSync(rankingKey(id, decided.state), EMPTY_VALUE)
           players.putSync(id, storedText(decided))
         },
       }
@@ -49,13 +49,13 @@ export class EmbeddedPlayerStore implements PlayerStore {
   }
 
   async read(ids: readonly string[], deadline: Deadline): Promise<Map<string, PlayerState>> {
-    return this.#read('the players', deadline, () => this.#states(ids))
+    return this.#read('the player lookup', deadline, () => this.#states(ids))
   }
 
   async best(limit: number, deadline: Deadline): Promise<Ranked[]> {
-    return this.#read('the best players', deadline, () => {
+    return this.#read('the leaderboard query', deadline, () => {
       const keys = this.#environment.tables.ranking.getKeys({ limit })
-      return leaderboard(this.#states([...keys].map(idIn)), limit)
+      return leaderboard(this.#states([...keys].map(decodePlayerId)), limit)
     })
   }
 
@@ -69,21 +69,21 @@ export class EmbeddedPlayerStore implements PlayerStore {
   }
 }
 
-const ID_AT = 16
+const ID_OFFSET = 16
 
 /**
- * Orders players as `leaderboard` does:
+ * Builds a key that sorts players in the same order as `leaderboard`:
  *
- *     distance from the highest score (8 bytes) | timestamp (8) | id (UTF-8)
+ *     MAX_SCORE - score (8 bytes) | timestamp (8) | player ID (UTF-8)
  */
 function rankingKey(id: string, { score, timestamp }: PlayerState): Buffer {
-  const key = Buffer.allocUnsafe(ID_AT + Buffer.byteLength(id))
+  const key = Buffer.allocUnsafe(ID_OFFSET + Buffer.byteLength(id))
   key.writeBigUInt64BE(MAX_SCORE - score, 0)
   key.writeBigUInt64BE(timestamp, 8)
-  key.write(id, ID_AT)
+  key.write(id, ID_OFFSET)
   return key
 }
 
-function idIn(key: Buffer): string {
-  return key.toString('utf8', ID_AT)
+function decodePlayerId(key: Buffer): string {
+  return key.toString('utf8', ID_OFFSET)
 }

@@ -8,12 +8,15 @@ import {
 } from '../../regions/server-registry.ts'
 import type { Environment, ServerRow } from './environment.ts'
 
-/** Time since the machine started. All its processes share this clock, and setting the time does not change it. */
-function machineMs(): number {
+/**
+ * Returns the time since boot. All processes on a machine share this clock, and it ignores wall-clock
+ * changes.
+ */
+function uptimeMs(): number {
   return Number(process.hrtime.bigint() / 1_000_000n)
 }
 
-/** The book in the data folder, for the servers of one machine. */
+/** The server registry in the data folder, shared by the servers on one machine. */
 export class EmbeddedServerRegistry implements ServerRegistry {
   readonly #environment: Environment
 
@@ -21,17 +24,17 @@ export class EmbeddedServerRegistry implements ServerRegistry {
     this.#environment = environment
   }
 
-  async sign(server: SignedServer, forMs: number): Promise<void> {
+  async sign(server: SignedServer, ttlMs: number): Promise<void> {
     const { name, entry } = rowOfServer(server)
     await this.#environment.transact(() => {
-      this.#removeEnded()
-      this.#environment.tables.servers.putSync(name, { entry, signedAtMs: machineMs(), forMs })
+      this.#removeExpired()
+      this.#environment.tables.servers.putSync(name, { entry, signedAtMs: uptimeMs(), forMs: ttlMs })
     })
   }
 
   async read(): Promise<RegistryContent> {
     this.#environment.refresh()
-    return contentOf([...this.#rows()].filter(isPresent))
+    return contentOf([...this.#rows()].filter(isLive))
   }
 
   async put({ name, entry }: RegistryRow): Promise<void> {
@@ -40,9 +43,9 @@ export class EmbeddedServerRegistry implements ServerRegistry {
     })
   }
 
-  #removeEnded(): void {
-    const ended = [...this.#rows()].filter((row) => !isPresent(row))
-    for (const { name } of ended) this.#environment.tables.servers.removeSync(name)
+  #removeExpired(): void {
+    const expired = [...this.#rows()].filter((row) => !isLive(row))
+    for (const { name } of expired) this.#environment.tables.servers.removeSync(name)
   }
 
   *#rows(): Generator<RegistryRow & ServerRow> {
@@ -50,9 +53,9 @@ export class EmbeddedServerRegistry implements ServerRegistry {
   }
 }
 
-/** A row from before the last start of the machine may seem to come from the future. */
-function isPresent({ signedAtMs, forMs }: ServerRow): boolean {
+/** A lease written before the last reboot can have a negative age, and is treated as expired. */
+function isLive({ signedAtMs, forMs }: ServerRow): boolean {
   if (signedAtMs === undefined || forMs === undefined) return true
-  const ageMs = machineMs() - signedAtMs
+  const ageMs = uptimeMs() - signedAtMs
   return ageMs >= 0 && ageMs < forMs
 }

@@ -12,25 +12,25 @@ import {
 } from '../../sessions/session.ts'
 import type { Environment } from './environment.ts'
 import {
-  countBytes,
-  countIn,
-  endOfList,
+  encodeCount,
+  decodeCount,
+  listEndKey,
   listKey,
-  ownerIn,
+  decodeOwner,
   ownerKey,
-  pointerBytes,
-  pointerIn,
-  positionIn,
-  rowOfRegionList,
-  rowOfUserList,
-  sessionOfRegion,
-  sessionOfUser,
+  encodePointer,
+  decodePointer,
+  decodePosition,
+  encodeRegionRow,
+  encodeUserRow,
+  decodeRegionRow,
+  decodeUserRow,
 } from './rows.ts'
 
-/** A page reads at most this many sessions, because reading blocks the process. */
-const MAX_READ = 2000
+/** The maximum number of sessions scanned per page, because LMDB reads block the event loop. */
+const MAX_SCANNED_PER_PAGE = 2000
 
-/** Not the name of a region. */
+/** The empty string is not a valid region name, so the probe cannot overwrite real data. */
 const PROBE_REGION = ''
 
 interface Bounds {
@@ -38,7 +38,7 @@ interface Bounds {
   readonly after?: ListPosition | undefined
 }
 
-/** The session of a row in the list of `owner`. */
+/** Decodes a session from a row in the owner's list. */
 type ReadRow = (owner: string, position: ListPosition, row: Buffer) => Session
 
 type Select<T extends Session> = (seen: Seen) => T | undefined
@@ -48,10 +48,13 @@ interface Page<T extends Session> {
   readonly next?: ListPosition
 }
 
-/** Sessions as rows of LMDB tables. Writes run inside a transaction and keep row, copy, pointers and count consistent. */
+/**
+ * Stores sessions in LMDB tables. Write methods must run inside a transaction, which keeps the user's list,
+ * the region's list, the pointers and the counts consistent.
+ */
 export class SessionTables {
   readonly #environment: Environment
-  readonly #counted = new Map<string, number>()
+  readonly #countDeltas = new Map<string, number>()
 
   constructor(environment: Environment) {
     this.#environment = environment
@@ -60,18 +63,18 @@ export class SessionTables {
   find(sessionId: string): Seen | undefined {
     const stored = isSessionId(sessionId) ? this.#environment.tables.sessions.get(sessionId) : undefined
     if (!stored) return undefined
-    const { startedAtMs, name: userId } = pointerIn(stored)
-    return this.#seen(this.#session(userId, { startedAtMs, sessionId }))
+    const { startedAtMs, name: userId } = decodePointer(stored)
+    return this.#withActivity(this.#readSession(userId, { startedAtMs, sessionId }))
   }
 
-  #session(userId: string, position: ListPosition): Session {
+  #readSession(userId: string, position: ListPosition): Session {
     const row = this.#environment.tables.users.get(listKey(userId, position))
-    assert(row, 'a pointer leads to a session')
-    return sessionOfUser(userId, position, row)
+    assert(row, 'a pointer must refer to an existing session')
+    return decodeUserRow(userId, position, row)
   }
 
-  /** Adds the last move, and the last keep-alive, which an ended session does not need. */
-  #seen<S extends Session>(stored: S): Seen<S> {
+  /** Adds the session's last move and, if it is active, its last keep-alive. */
+  #withActivity<S extends Session>(stored: S): Seen<S> {
     const { moves, lastSeen } = this.#environment.tables
     const { sessionId, status, epoch } = stored
     const lastMove = epoch === 0 ? undefined : moves.get([sessionId, epoch])
@@ -80,17 +83,17 @@ export class SessionTables {
     return lastSeenMs === undefined ? { session } : { session, lastSeenMs }
   }
 
-  situation(command: StartCommand): StartSituation {
+  readStartState(command: StartCommand): StartSituation {
     const own = this.find(command.sessionId)
     if (own && own.session.userId !== command.userId) {
       throw new SessionIdTakenError(`session ${command.sessionId} belongs to another user`)
     }
     const slot = this.#environment.tables.users.get(ownerKey(command.userId))
     if (!slot) return { own, active: undefined }
-    const { startedAtMs, name: sessionId } = pointerIn(slot)
-    const active = this.#session(command.userId, { startedAtMs, sessionId })
-    assert(active.status === 'active', 'the slot holds an active session')
-    return { own, active: this.#seen(active) }
+    const { startedAtMs, name: sessionId } = decodePointer(slot)
+    const active = this.#readSession(command.userId, { startedAtMs, sessionId })
+    assert(active.status === 'active', 'the session in a slot must be active')
+    return { own, active: this.#withActivity(active) }
   }
 
   isSlotTaken(userId: string): boolean {
@@ -99,7 +102,7 @@ export class SessionTables {
 
   countActive(region: string): number {
     const stored = this.#environment.tables.regions.get(ownerKey(region))
-    return stored ? countIn(stored) : 0
+    return stored ? decodeCount(stored) : 0
   }
 
   activeRegions(): string[] {
@@ -107,61 +110,64 @@ export class SessionTables {
     const found: string[] = []
     let start: Buffer | undefined
     for (;;) {
-      // From one owner's end to the next owner's bare key, which comes first and holds the count.
+      // Skip to the next region's first key, which holds its session count.
       const [entry] = regions.getRange({ ...(start && { start }), limit: 1 })
       if (!entry) return found
-      const owner = ownerIn(entry.key)
-      if (countIn(entry.value) > 0 && owner !== PROBE_REGION) found.push(owner)
-      start = endOfList(owner)
+      const owner = decodeOwner(entry.key)
+      if (decodeCount(entry.value) > 0 && owner !== PROBE_REGION) found.push(owner)
+      start = listEndKey(owner)
     }
   }
 
-  /** The counts of regions change with nearly every write of a batch; they are written once at its end. */
+  /** Nearly every write changes a region's count, so the changes are accumulated and written once per batch. */
   beginBatch(): void {
-    this.#counted.clear()
+    this.#countDeltas.clear()
   }
 
   endBatch(): void {
     const { regions } = this.#environment.tables
-    for (const [region, change] of this.#counted) {
+    for (const [region, change] of this.#countDeltas) {
       if (change === 0) continue
-      void regions.put(ownerKey(region), countBytes(this.countActive(region) + change))
+      void regions.put(ownerKey(region), encodeCount(this.countActive(region) + change))
     }
   }
 
-  #count(region: string, change: 1 | -1): void {
-    this.#counted.set(region, (this.#counted.get(region) ?? 0) + change)
+  #adjustCount(region: string, change: 1 | -1): void {
+    this.#countDeltas.set(region, (this.#countDeltas.get(region) ?? 0) + change)
   }
 
   create(session: ActiveSession, takesSlot: boolean): void {
     const { sessions, users, regions } = this.#environment.tables
     const { sessionId, userId, region, startedAtMs } = session
-    void sessions.put(sessionId, pointerBytes({ startedAtMs, name: userId }))
-    if (takesSlot) void users.put(ownerKey(userId), pointerBytes({ startedAtMs, name: sessionId }))
-    void users.put(listKey(userId, session), rowOfUserList(session))
-    void regions.put(listKey(region, session), rowOfRegionList(session))
-    this.#count(region, 1)
+    void sessions.put(sessionId, encodePointer({ startedAtMs, name: userId }))
+    if (takesSlot) void users.put(ownerKey(userId), encodePointer({ startedAtMs, name: sessionId }))
+    void users.put(listKey(userId, session), encodeUserRow(session))
+    void regions.put(listKey(region, session), encodeRegionRow(session))
+    this.#adjustCount(region, 1)
   }
 
   keepAlive(sessionId: string, lastSeenMs: number): void {
     void this.#environment.tables.lastSeen.put(sessionId, lastSeenMs)
   }
 
-  /** `session` is in its new region already. Its start keeps its place in the lists. */
+  /**
+   * `session` must already have its new region. Its list position is based on its start time and does not
+   * change.
+   */
   move(session: ActiveSession): void {
     const { users, regions, moves } = this.#environment.tables
     const { sessionId, userId, region, epoch, lastMove } = session
-    assert(lastMove, 'a session that moves knows where from')
-    void users.put(listKey(userId, session), rowOfUserList(session))
+    assert(lastMove, 'a moved session must have a last move')
+    void users.put(listKey(userId, session), encodeUserRow(session))
     void regions.remove(listKey(lastMove.from, session))
-    this.#count(lastMove.from, -1)
-    void regions.put(listKey(region, session), rowOfRegionList(session))
-    this.#count(region, 1)
+    this.#adjustCount(lastMove.from, -1)
+    void regions.put(listKey(region, session), encodeRegionRow(session))
+    this.#adjustCount(region, 1)
     void moves.put([sessionId, epoch], lastMove)
     if (epoch > MAX_MOVES_KEPT) void moves.remove([sessionId, epoch - MAX_MOVES_KEPT])
   }
 
-  /** Newest first. */
+  /** Returns the moves newest first. */
   listMoves(sessionId: string): Move[] {
     const { moves } = this.#environment.tables
     const found = moves.getRange({
@@ -175,32 +181,32 @@ export class SessionTables {
   end(session: EndedSession): void {
     const { users, regions, lastSeen } = this.#environment.tables
     const { sessionId, userId, region } = session
-    void users.put(listKey(userId, session), rowOfUserList(session))
+    void users.put(listKey(userId, session), encodeUserRow(session))
     const slot = users.get(ownerKey(userId))
-    if (slot && pointerIn(slot).name === sessionId) void users.remove(ownerKey(userId))
+    if (slot && decodePointer(slot).name === sessionId) void users.remove(ownerKey(userId))
     void regions.remove(listKey(region, session))
-    this.#count(region, -1)
+    this.#adjustCount(region, -1)
     if (lastSeen.get(sessionId) !== undefined) void lastSeen.remove(sessionId)
   }
 
-  /** Writes a meaningless row, to check that the disk accepts writes. */
+  /** Writes a dummy row to check that the disk accepts writes. */
   probe(): void {
-    void this.#environment.tables.regions.put(ownerKey(PROBE_REGION), countBytes(0))
+    void this.#environment.tables.regions.put(ownerKey(PROBE_REGION), encodeCount(0))
   }
 
-  /** The sessions for which `select` returns something, as it returns them. */
+  /** Maps the user's sessions through `select`, and skips those for which it returns undefined. */
   listOfUser<T extends Session>(
     { userId, limit, after }: Bounds & { userId: string },
     select: Select<T>,
   ): Page<T> {
-    return this.#page(this.#environment.tables.users, sessionOfUser, userId, { limit, after }, select)
+    return this.#page(this.#environment.tables.users, decodeUserRow, userId, { limit, after }, select)
   }
 
-  listOfRegion<T extends Session>(
+  listByRegion<T extends Session>(
     { region, limit, after }: Bounds & { region: string },
     select: Select<T>,
   ): Page<T> {
-    return this.#page(this.#environment.tables.regions, sessionOfRegion, region, { limit, after }, select)
+    return this.#page(this.#environment.tables.regions, decodeRegionRow, region, { limit, after }, select)
   }
 
   #page<T extends Session>(
@@ -214,24 +220,25 @@ export class SessionTables {
     let readCount = 0
     let last: ListPosition | undefined
     for (const { position, row } of rows(list, owner, after)) {
-      if (sessions.length >= limit || readCount >= MAX_READ) return { sessions, ...(last && { next: last }) }
+      if (sessions.length >= limit || readCount >= MAX_SCANNED_PER_PAGE)
+        return { sessions, ...(last && { next: last }) }
       readCount += 1
       last = position
-      const found = select(this.#seen(read(owner, position, row)))
+      const found = select(this.#withActivity(read(owner, position, row)))
       if (found) sessions.push(found)
     }
     return { sessions }
   }
 }
 
-/** Of the owner's sessions after the given one, newest first. */
+/** Yields the owner's rows newest first, starting after the cursor. */
 function* rows(
   list: Environment['tables']['users'],
   owner: string,
   after: ListPosition | undefined,
 ): Generator<{ readonly position: ListPosition; readonly row: Buffer }> {
-  const start = after ? listKey(owner, after) : endOfList(owner)
+  const start = after ? listKey(owner, after) : listEndKey(owner)
   for (const { key, value } of list.getRange({ start, end: ownerKey(owner), reverse: true })) {
-    if (!start.equals(key)) yield { position: positionIn(key), row: value }
+    if (!start.equals(key)) yield { position: decodePosition(key), row: value }
   }
 }

@@ -37,7 +37,7 @@ const DECISION_BUGS: readonly PlantedBug[] = [
   }),
   decisionBug('a retry revives the session', async (decision, tables) => {
     const outcome = await tables.decide(decision)
-    if (!isStart(decision) || outcome.kind !== 'refused') return outcome
+    if (!isStart(decision) || outcome.kind !== 'rejected') return outcome
     const { userId, sessionId } = decision.to.session
     const { rows } = await tables.readUserSessions(userId, [sessionId], 'serial')
     const [row] = rows
@@ -49,7 +49,7 @@ const DECISION_BUGS: readonly PlantedBug[] = [
   }),
   decisionBug('an end is decided again by each exit', async (decision, tables) => {
     const outcome = await tables.decide(decision)
-    if (!isEnd(decision) || isStart(decision) || outcome.kind !== 'refused') return outcome
+    if (!isEnd(decision) || isStart(decision) || outcome.kind !== 'rejected') return outcome
     const { userId, sessionId } = decision.to.session
     const { rows } = await tables.readUserSessions(userId, [sessionId], 'serial')
     const [row] = rows
@@ -128,7 +128,7 @@ const TABLE_BUGS: readonly PlantedBug[] = [
   },
   tableBug('derived rows are not repaired', () => ({ readAuthorityPage: async () => ({ rows: [] }) })),
   tableBug('ended sessions stay in the list', (tables) =>
-    writingOnly(tables, (row) => !(row.table === 'active_sessions' && 'gone' in row)),
+    writingOnly(tables, (row) => !(row.table === 'active_sessions' && 'deleted' in row)),
   ),
   tableBug('the public row is left behind', (tables) =>
     writingOnly(tables, (row) => !(row.table === 'sessions' && row.session.version > 1)),

@@ -16,7 +16,7 @@ const isMove = ({ ifVersion, to }: Decision) => ifVersion !== undefined && to.se
 export const MOVE_BUGS: readonly PlantedBug[] = [
   decisionBug('a move revives the session', async (decision, tables) => {
     const outcome = await tables.decide(decision)
-    if (!isMove(decision) || outcome.kind !== 'refused') return outcome
+    if (!isMove(decision) || outcome.kind !== 'rejected') return outcome
     const { userId, sessionId } = decision.to.session
     const [row] = (await tables.readUserSessions(userId, [sessionId], 'serial')).rows
     if (!row || row.session.status === 'active') return outcome
@@ -27,7 +27,7 @@ export const MOVE_BUGS: readonly PlantedBug[] = [
   tableBug('a moved session leaves its old rows behind', (tables) => ({
     write: (rows, timestampUs) => {
       const isOfMove = rows.some(({ table }) => table === 'session_moves')
-      return tables.write(isOfMove ? rows.filter((row) => !('gone' in row)) : rows, timestampUs)
+      return tables.write(isOfMove ? rows.filter((row) => !('deleted' in row)) : rows, timestampUs)
     },
   })),
   {

@@ -1,17 +1,19 @@
 import { describe, expect, it } from '@jest/globals'
-import { repositoryOn, rulesOf } from './repository-fixture.ts'
+import { createRepository, rulesOf } from './repository-fixture.ts'
 
 const HOUR_MS = 3_600_000
 const TTL_MS = 60_000
 
 describe('the index of hours', () => {
   const swept = async (hoursAgo: number) => {
-    const { tables, runtime, played, repository } = repositoryOn({ rules: rulesOf({ ttlMs: TTL_MS }) })
+    const { tables, runtime, runToCompletion, repository } = createRepository({
+      rules: rulesOf({ ttlMs: TTL_MS }),
+    })
     const nowMs = runtime.wallNowMs()
     const hour = Math.floor(nowMs / HOUR_MS) - hoursAgo
     tables.readHours = async () => [hour]
     const query = { region: 'eu', nowMs, graceMs: 0, limit: 10 }
-    const { value } = await played((deadline) => repository.expireDue(query, deadline))
+    const { value } = await runToCompletion((deadline) => repository.expireDue(query, deadline))
     expect(value).toEqual({ expired: 0 })
     return { hour, nowMs, rows: tables.written }
   }

@@ -3,7 +3,7 @@ import cassandra from 'cassandra-driver'
 import { guardControlConnection } from '../../../../src/backend/storage/cassandra/connect.ts'
 import { recordingLogger } from '../../../support/recording-logger.ts'
 
-interface Inside {
+interface DriverInternals {
   controlConnection: { _refresh(): Promise<void>; _refreshControlConnection(): Promise<void> }
 }
 
@@ -11,10 +11,10 @@ it('[CAS-8] a refresh of the control connection that another one overtakes does 
   const client = new cassandra.Client({ contactPoints: ['127.0.0.1:1'], localDataCenter: 'dc' })
   const { log, lines } = recordingLogger()
   guardControlConnection(client, log)
-  const { controlConnection } = client as unknown as Inside
+  const { controlConnection } = client as unknown as DriverInternals
   // As when a second renewal has just reset the connection: the driver then reads a property of null.
   controlConnection._refreshControlConnection = async () => {}
   await controlConnection._refresh()
-  expect(lines.join()).toContain('overtaken by another')
+  expect(lines.join()).toContain('superseded by another')
   await client.shutdown()
 })

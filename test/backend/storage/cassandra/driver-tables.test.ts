@@ -14,35 +14,35 @@ const LEVELS = levelsOf({
 
 /** A driver that takes everything and notes whose slot it was asked for. */
 function openTables() {
-  const asked: unknown[] = []
+  const requests: unknown[] = []
   const client = {
     execute: async (_query: string, [userId]: unknown[]) => {
-      asked.push(userId)
+      requests.push(userId)
       return { rows: [] }
     },
   }
   const connection = { client, close: async () => {} } as unknown as Connection
-  return { asked, tables: new DriverTables(connection, 'ks', LEVELS) }
+  return { requests, tables: new DriverTables(connection, 'ks', LEVELS) }
 }
 
 describe('statements for the driver', () => {
   it('are sent together at the end of their turn of the event loop, in one write', async () => {
-    const { asked, tables } = openTables()
+    const { requests, tables } = openTables()
     const first = tables.readSlot('u1', 'plain')
     await Promise.resolve()
     const second = tables.readSlot('u2', 'plain')
-    expect(asked).toEqual([])
+    expect(requests).toEqual([])
     await endOfTurn()
-    expect(asked).toEqual(['u1', 'u2'])
+    expect(requests).toEqual(['u1', 'u2'])
     await Promise.all([first, second])
   })
 
   it('do not wait for a later turn', async () => {
-    const { asked, tables } = openTables()
+    const { requests, tables } = openTables()
     await tables.readSlot('u1', 'plain')
     const second = tables.readSlot('u2', 'plain')
-    expect(asked).toEqual(['u1'])
+    expect(requests).toEqual(['u1'])
     await second
-    expect(asked).toEqual(['u1', 'u2'])
+    expect(requests).toEqual(['u1', 'u2'])
   })
 })

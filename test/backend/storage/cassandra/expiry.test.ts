@@ -1,29 +1,29 @@
 import { describe, expect, it } from '@jest/globals'
-import { BEGIN_MS, DEADLINE_MS, repositoryOn, rulesOf } from './repository-fixture.ts'
+import { START_MS, DEADLINE_MS, createRepository, rulesOf } from './repository-fixture.ts'
 
 const TTL_MS = 60_000
-const END_MS = BEGIN_MS + TTL_MS
+const END_MS = START_MS + TTL_MS
 
-const expiring = () => repositoryOn({ rules: rulesOf({ ttlMs: TTL_MS }) })
+const expiring = () => createRepository({ rules: rulesOf({ ttlMs: TTL_MS }) })
 
 describe('an expired session', () => {
   it('[SES-25] is ended by the first read, and reported once', async () => {
-    const { tables, start, find, exit, told } = expiring()
+    const { tables, start, find, exit, events } = expiring()
     await start('s1')
     const over = { status: 'expired', exitedAtMs: END_MS, version: 2 }
     expect((await find('s1', END_MS + 5_000)).value).toMatchObject(over)
     expect((await find('s1', END_MS + 9_000)).value).toMatchObject(over)
     expect((await exit('s1', END_MS + 9_000)).value).toMatchObject({ outcome: 'repeated', session: over })
-    expect(told.expired).toBe(1)
+    expect(events.expired).toBe(1)
     expect(tables.slots.get('ann')).toEqual({ activeSessionId: undefined, lastSessionId: 's1' })
     expect(tables.publicRows.get('s1')?.value).toMatchObject(over)
   })
 
   it('[CAS-31] needs no read of keep-alives before the TTL, nor where sessions do not expire', async () => {
     for (const rules of [rulesOf({ ttlMs: TTL_MS }), rulesOf({})]) {
-      const { tables, start, find, keepAlive } = repositoryOn({ rules })
+      const { tables, start, find, keepAlive } = createRepository({ rules })
       await start('s1')
-      await keepAlive('s1', BEGIN_MS + 1)
+      await keepAlive('s1', START_MS + 1)
       await find('s1', END_MS - 1)
       expect(tables.statements.filter((statement) => statement.startsWith('keep-alives'))).toEqual([])
     }
@@ -32,36 +32,36 @@ describe('an expired session', () => {
   it('[CAS-31] keep-alives are read at QUORUM', async () => {
     const { tables, start, find, keepAlive } = expiring()
     await start('s1')
-    await keepAlive('s1', BEGIN_MS + 30_000)
+    await keepAlive('s1', START_MS + 30_000)
     expect((await find('s1', END_MS + 29_999)).value).toMatchObject({ status: 'active' })
     expect(tables.statements).toContain('keep-alives quorum')
     expect((await find('s1', END_MS + 30_000)).value).toMatchObject({ exitedAtMs: END_MS + 30_000 })
   })
 
   it('[CAS-20] is reported by the call whose write was applied without an answer', async () => {
-    const { tables, start, find, told } = expiring()
+    const { tables, start, find, events } = expiring()
     await start('s1')
     tables.faults.push('applied-but-unknown')
     expect((await find('s1', END_MS)).value).toMatchObject({ status: 'expired' })
-    expect(told.expired).toBe(1)
+    expect(events.expired).toBe(1)
   })
 
   it('[SES-25] makes way for the next start in the same decision', async () => {
-    const { tables, start, told } = expiring()
+    const { tables, start, events } = expiring()
     await start('s1')
     const { value } = await start('s2', { nowMs: END_MS + 7 })
     expect(value).toMatchObject({
       outcome: 'created',
       ended: { sessionId: 's1', status: 'expired', exitedAtMs: END_MS },
     })
-    expect(told.expired).toBe(1)
+    expect(events.expired).toBe(1)
     expect(tables.slots.get('ann')).toEqual({ activeSessionId: 's2', lastSessionId: 's2' })
   })
 
   it("[SES-25] is ended by the user's list", async () => {
     const { tables, start, listOfUser } = expiring()
     await start('s1')
-    tables.listed = [{ sessionId: 's1', startedAtMs: BEGIN_MS, userId: 'ann' }]
+    tables.listed = [{ sessionId: 's1', startedAtMs: START_MS, userId: 'ann' }]
     const { value } = await listOfUser(END_MS)
     expect(value?.sessions).toMatchObject([{ sessionId: 's1', status: 'expired', exitedAtMs: END_MS }])
     expect(tables.rows.get('s1')?.session.status).toBe('expired')
@@ -70,8 +70,11 @@ describe('an expired session', () => {
   it('[SES-29] is not expired while the clock doubt covers it', async () => {
     const { tables, start, runtime } = expiring()
     await start('s1')
-    const doubtful = { ...runtime, clockDoubtMs: () => 3_600_000 }
-    const { repository } = repositoryOn({ rules: rulesOf({ ttlMs: TTL_MS }), runtime: doubtful }, tables)
+    const withClockDoubt = { ...runtime, clockDoubtMs: () => 3_600_000 }
+    const { repository } = createRepository(
+      { rules: rulesOf({ ttlMs: TTL_MS }), runtime: withClockDoubt },
+      tables,
+    )
     const find = (nowMs: number) => repository.find('s1', nowMs, runtime.deadline(DEADLINE_MS))
     expect(await find(END_MS + 3_599_999)).toMatchObject({ status: 'active' })
     expect(await find(END_MS + 3_600_000)).toMatchObject({ status: 'expired', exitedAtMs: END_MS })
@@ -83,21 +86,21 @@ describe('a keep-alive', () => {
     const { tables, start, keepAlive } = expiring()
     await start('s1')
     tables.statements.length = 0
-    expect((await keepAlive('s1', BEGIN_MS + 20_000)).value).toMatchObject({
+    expect((await keepAlive('s1', START_MS + 20_000)).value).toMatchObject({
       session: { version: 1, status: 'active' },
       expiresAtMs: END_MS + 20_000,
     })
     expect(tables.statements).toEqual(['public plain', 'sessions plain', 'write session_keep_alives'])
     expect(tables.written.at(-1)).toMatchObject({
-      row: { seenAtMs: BEGIN_MS + 20_000 },
-      timestampUs: (BEGIN_MS + 20_000) * 1_000,
+      row: { seenAtMs: START_MS + 20_000 },
+      timestampUs: (START_MS + 20_000) * 1_000,
     })
   })
 
   it('[CAS-32] just before the expiry defeats an expiry that has already read the keep-alives', async () => {
     const { tables, runtime, start, find } = expiring()
     await start('s1')
-    const other = repositoryOn({ rules: rulesOf({ ttlMs: TTL_MS }), runtime }, tables).repository
+    const other = createRepository({ rules: rulesOf({ ttlMs: TTL_MS }), runtime }, tables).repository
     let kept: Promise<unknown> | undefined
     // The expiry has found no sign of life; before it decides, one is answered.
     tables.afterKeepAlives = () => {
@@ -120,7 +123,7 @@ describe('a keep-alive', () => {
   it('[CAS-32] does not rely on another keep-alive that may be unmarked', async () => {
     const { tables, runtime, start, find } = expiring()
     await start('s1')
-    const other = repositoryOn({ rules: rulesOf({ ttlMs: TTL_MS }), runtime }, tables).repository
+    const other = createRepository({ rules: rulesOf({ ttlMs: TTL_MS }), runtime }, tables).repository
     let kept: Promise<unknown> | undefined
     // The expiry has found nothing; a sign comes down whose server dies before it marks it; the next one is answered.
     tables.afterKeepAlives = () => {
@@ -141,7 +144,7 @@ describe('a keep-alive', () => {
   it('[SES-27] that loses against an expiry returns the end', async () => {
     const { tables, runtime, start, find, keepAlive } = expiring()
     await start('s1')
-    const other = repositoryOn({ rules: rulesOf({ ttlMs: TTL_MS }), runtime }, tables).repository
+    const other = createRepository({ rules: rulesOf({ ttlMs: TTL_MS }), runtime }, tables).repository
     const markKept = tables.markKept.bind(tables)
     tables.markKept = async (row, by) => {
       tables.markKept = markKept

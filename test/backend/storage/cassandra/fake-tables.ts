@@ -21,7 +21,7 @@ import {
 /** What happens to the next decisions; without a fault they do what they should. */
 export type Fault = 'lost' | 'applied-but-unknown' | 'applied-twice' | 'not-sent' | 'late'
 
-interface Stamped<T> {
+interface Timestamped<T> {
   readonly value: T
   readonly timestampUs: number
 }
@@ -32,7 +32,7 @@ export class FakeTables implements TablePort {
   readonly statements: string[] = []
   readonly rows = new Map<string, AuthorityRow>()
   readonly slots = new Map<string, Slot>()
-  readonly publicRows = new Map<string, Stamped<Session>>()
+  readonly publicRows = new Map<string, Timestamped<Session>>()
   readonly keepAlives = new Map<string, number>()
   readonly late: Decision[] = []
   readonly written: { readonly row: PlainWrite; readonly timestampUs: number }[] = []
@@ -89,16 +89,16 @@ export class FakeTables implements TablePort {
   apply({ to, ifVersion, ends, slot }: Decision): DecisionOutcome {
     const { userId, sessionId } = to.session
     const now = this.slots.get(userId) ?? EMPTY_SLOT
-    const isEndAsSeen = !ends || this.#isAsSeen(ends, ends.session.version - 1)
-    if (!this.#isAsSeen(to, ifVersion) || !isEndAsSeen) return { kind: 'refused', slot: now }
+    const endMatches = !ends || this.#slotMatches(ends, ends.session.version - 1)
+    if (!this.#slotMatches(to, ifVersion) || !endMatches) return { kind: 'rejected', slot: now }
     if (slot.kind === 'take') {
       const { seen } = slot
       const isSame = seen.activeSessionId === now.activeSessionId && seen.lastSessionId === now.lastSessionId
-      if (!isSame) return { kind: 'refused', slot: now }
+      if (!isSame) return { kind: 'rejected', slot: now }
       this.slots.set(userId, { activeSessionId: sessionId, lastSessionId: sessionId })
     }
     if (slot.kind === 'free') {
-      if (now.activeSessionId !== sessionId) return { kind: 'refused', slot: now }
+      if (now.activeSessionId !== sessionId) return { kind: 'rejected', slot: now }
       this.slots.set(userId, { ...now, activeSessionId: undefined })
     }
     this.rows.set(sessionId, to)
@@ -106,7 +106,7 @@ export class FakeTables implements TablePort {
     return { kind: 'applied' }
   }
 
-  #isAsSeen({ session, keptBy }: AuthorityRow, version: number | undefined): boolean {
+  #slotMatches({ session, keptBy }: AuthorityRow, version: number | undefined): boolean {
     const present = this.rows.get(session.sessionId)
     return present?.session.version === version && present?.keptBy === (present && keptBy)
   }
@@ -153,8 +153,9 @@ export class FakeTables implements TablePort {
   async markKept(row: AuthorityRow, keptBy: string): Promise<DecisionOutcome> {
     this.statements.push('mark kept')
     const present = this.rows.get(row.session.sessionId)
-    const isAsSeen = present?.session.version === row.session.version && present.session.status === 'active'
-    if (!present || !isAsSeen) return { kind: 'refused' }
+    const slotMatches =
+      present?.session.version === row.session.version && present.session.status === 'active'
+    if (!present || !slotMatches) return { kind: 'rejected' }
     this.rows.set(row.session.sessionId, { ...present, keptBy })
     return { kind: 'applied' }
   }
@@ -178,9 +179,9 @@ export class FakeTables implements TablePort {
     return this.listed
   }
   async readActivePage(bucket: Bucket): Promise<readonly ActiveEntry[]> {
-    const isShown = (entry: ActiveEntry) =>
+    const isVisible = (entry: ActiveEntry) =>
       isDeepStrictEqual(bucketOf({ ...entry, region: bucket.region }), bucket)
-    return this.listed.filter(isShown)
+    return this.listed.filter(isVisible)
   }
   async countActive(): Promise<number> {
     return 0

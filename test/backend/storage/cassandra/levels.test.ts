@@ -1,7 +1,11 @@
 import { describe, expect, it } from '@jest/globals'
 import cassandra from 'cassandra-driver'
 import { DEFAULT_RULES } from '../../../../src/backend/sessions/session.ts'
-import { checkSerialLevel, holdersOf, levelsOf } from '../../../../src/backend/storage/cassandra/levels.ts'
+import {
+  checkSerialLevel,
+  replicaDataCenters,
+  levelsOf,
+} from '../../../../src/backend/storage/cassandra/levels.ts'
 import { type CassandraOptions, CONSISTENCIES } from '../../../../src/backend/storage/cassandra/options.ts'
 
 const { consistencies } = cassandra.types
@@ -18,7 +22,7 @@ describe('levels', () => {
   it('[CAS-31] rows that other data centres read at QUORUM are never written at a lower level', () => {
     for (const consistency of CONSISTENCIES) {
       const of = levelsOf({ ...options, consistency })
-      expect([consistencies.quorum, consistencies.eachQuorum, consistencies.all]).toContain(of.writeForAll)
+      expect([consistencies.quorum, consistencies.eachQuorum, consistencies.all]).toContain(of.globalWrite)
       expect(of.read('quorum')).toBe(consistencies.quorum)
     }
   })
@@ -26,18 +30,18 @@ describe('levels', () => {
 
 describe('LOCAL_SERIAL', () => {
   it('[CAS-9] is refused in a keyspace with replicas in two data centres', () => {
-    const holders = holdersOf(
+    const holders = replicaDataCenters(
       { class: 'org.apache.cassandra.locator.NetworkTopologyStrategy', eu: '3', us: '3' },
       [],
     )
     expect(() => checkSerialLevel(options, holders)).toThrow('replicated to eu, us')
     expect(() =>
-      checkSerialLevel(options, holdersOf({ class: 'SimpleStrategy' }, ['us', 'eu', 'us'])),
+      checkSerialLevel(options, replicaDataCenters({ class: 'SimpleStrategy' }, ['us', 'eu', 'us'])),
     ).toThrow('replicated to eu, us')
   })
 
   it('[CAS-9] is accepted with one data centre, or with CASSANDRA_SERIAL_SINGLE_DC', () => {
-    const one = holdersOf({ class: 'NetworkTopologyStrategy', eu: '3', us: '0' }, ['eu', 'us'])
+    const one = replicaDataCenters({ class: 'NetworkTopologyStrategy', eu: '3', us: '0' }, ['eu', 'us'])
     expect(() => checkSerialLevel(options, one)).not.toThrow()
     expect(() => checkSerialLevel({ ...options, serialSingleDc: true }, ['eu', 'us'])).not.toThrow()
     expect(() => checkSerialLevel({ ...options, serialConsistency: 'SERIAL' }, ['eu', 'us'])).not.toThrow()

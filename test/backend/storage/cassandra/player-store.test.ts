@@ -65,8 +65,8 @@ describe('players in Cassandra', () => {
     entries.sort((a, b) => Number(b.score - a.score))
     const { players, runtime } = openPlayers(async (query, [first, second]) => {
       if (query.includes('players_by_score')) {
-        const ofShard = entries.filter(({ player_id: id }) => fnv1a(id) % SHARDS === first)
-        return { rows: ofShard.slice(0, Number(second)) }
+        const shardEntries = entries.filter(({ player_id: id }) => fnv1a(id) % SHARDS === first)
+        return { rows: shardEntries.slice(0, Number(second)) }
       }
       const rows = (first as string[]).flatMap((id) => {
         const score = stored.get(id)

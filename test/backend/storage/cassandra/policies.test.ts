@@ -1,11 +1,11 @@
 import { describe, expect, it } from '@jest/globals'
 import { ActiveSessionExistsError, OutcomeUnknownError } from '../../../../src/backend/sessions/errors.ts'
 import { BIRTH_TIMESTAMP_US } from '../../../../src/backend/storage/cassandra/table-port.ts'
-import { BEGIN_MS, repositoryOn, rulesOf } from './repository-fixture.ts'
+import { START_MS, createRepository, rulesOf } from './repository-fixture.ts'
 
 describe('policy reject', () => {
   it('[CAS-20] a start that was applied without an answer does not conflict with itself', async () => {
-    const { tables, start } = repositoryOn({ rules: rulesOf({ policy: 'reject' }) })
+    const { tables, start } = createRepository({ rules: rulesOf({ policy: 'reject' }) })
     tables.faults.push('applied-but-unknown')
     expect((await start('s1')).value).toMatchObject({ outcome: 'created', session: { sessionId: 's1' } })
     expect((await start('s2')).error).toBeInstanceOf(ActiveSessionExistsError)
@@ -14,17 +14,17 @@ describe('policy reject', () => {
 })
 
 describe('policy replace', () => {
-  const replacing = () => repositoryOn({ rules: rulesOf({ policy: 'replace' }) })
+  const replacing = () => createRepository({ rules: rulesOf({ policy: 'replace' }) })
 
   it('[SES-23] ends the old session and begins the new one in one decision', async () => {
     const { tables, start } = replacing()
     await start('s1')
     tables.statements.length = 0
-    const { value } = await start('s2', { nowMs: BEGIN_MS + 5 })
+    const { value } = await start('s2', { nowMs: START_MS + 5 })
     expect(value).toMatchObject({
       outcome: 'created',
       session: { sessionId: 's2' },
-      ended: { sessionId: 's1', status: 'exited', exitedAtMs: BEGIN_MS + 5, version: 2 },
+      ended: { sessionId: 's1', status: 'exited', exitedAtMs: START_MS + 5, version: 2 },
     })
     expect(tables.statements.filter((statement) => statement === 'decide')).toHaveLength(1)
     expect(tables.slots.get('ann')).toEqual({ activeSessionId: 's2', lastSessionId: 's2' })
@@ -56,15 +56,15 @@ describe('policy replace', () => {
       tables.slots.set('ann', { activeSessionId: undefined, lastSessionId: 's1' })
     }
     await start('s2')
-    await exit('s2', BEGIN_MS + 9)
+    await exit('s2', START_MS + 9)
     await start('s3')
-    expect(tables.deliver()).toMatchObject([{ kind: 'refused' }])
+    expect(tables.deliver()).toMatchObject([{ kind: 'rejected' }])
     expect(tables.slots.get('ann')).toMatchObject({ activeSessionId: 's3' })
   })
 })
 
 describe('policy allow', () => {
-  const allowing = () => repositoryOn({ rules: rulesOf({ policy: 'allow' }) })
+  const allowing = () => createRepository({ rules: rulesOf({ policy: 'allow' }) })
 
   it('[CAS-30] a new start reads nothing, decides nothing and writes each table once', async () => {
     const { tables, runtime, start } = allowing()
@@ -91,9 +91,9 @@ describe('policy allow', () => {
     const { tables, start } = allowing()
     await start('s1')
     tables.statements.length = 0
-    expect((await start('s1', { mayRepeat: true, nowMs: BEGIN_MS + 9 })).value).toMatchObject({
+    expect((await start('s1', { mayRepeat: true, nowMs: START_MS + 9 })).value).toMatchObject({
       outcome: 'repeated',
-      session: { startedAtMs: BEGIN_MS },
+      session: { startedAtMs: START_MS },
     })
     expect(tables.statements).toContain('decide')
   })
@@ -102,11 +102,11 @@ describe('policy allow', () => {
     const { start, exit, find } = allowing()
     const forwarded = { idFrom: 'elsewhere', mayRepeat: false } as const
     expect((await start('s1', forwarded)).value).toMatchObject({ outcome: 'created' })
-    await exit('s1', BEGIN_MS + 5)
-    const ended = { sessionId: 's1', status: 'exited', startedAtMs: BEGIN_MS, exitedAtMs: BEGIN_MS + 5 }
-    const again = await start('s1', { ...forwarded, nowMs: BEGIN_MS + 9 })
+    await exit('s1', START_MS + 5)
+    const ended = { sessionId: 's1', status: 'exited', startedAtMs: START_MS, exitedAtMs: START_MS + 5 }
+    const again = await start('s1', { ...forwarded, nowMs: START_MS + 9 })
     expect(again.value).toMatchObject({ outcome: 'repeated', session: ended })
-    expect((await find('s1', BEGIN_MS + 10)).value).toMatchObject(ended)
+    expect((await find('s1', START_MS + 10)).value).toMatchObject(ended)
   })
 
   it('[CAS-30] a failed unconditional insert is reported as unknown', async () => {
@@ -120,7 +120,7 @@ describe('policy allow', () => {
     await start('s1')
     await start('s2', { mayRepeat: true })
     for (const id of ['s1', 's2']) {
-      expect((await exit(id, BEGIN_MS + 1)).value).toMatchObject({ outcome: 'ended' })
+      expect((await exit(id, START_MS + 1)).value).toMatchObject({ outcome: 'ended' })
     }
     expect(tables.slots.size).toBe(0)
   })

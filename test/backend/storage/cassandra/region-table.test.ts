@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { RegionTable } from '../../../../src/backend/storage/cassandra/region-table.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
-import { repositoryOn } from './repository-fixture.ts'
+import { createRepository } from './repository-fixture.ts'
 
 const MINUTE_MS = 60_000
 
@@ -31,19 +31,19 @@ describe('sessions_by_region_and_user', () => {
 
   it('[CAS-41] is written in a keyspace from before the setting', async () => {
     const { table, close } = await watched(undefined)
-    expect(table.isWritten).toBe(true)
+    expect(table.isEnabled).toBe(true)
     await close()
   })
 
   it('[CAS-41] is not written while it is switched off; a running server notices a change', async () => {
     const { table, setting, advance, close } = await watched('off')
-    expect(table.isWritten).toBe(false)
+    expect(table.isEnabled).toBe(false)
     setting.stored = undefined
     await advance(MINUTE_MS)
-    expect(table.isWritten).toBe(true)
+    expect(table.isEnabled).toBe(true)
     setting.stored = 'off'
     await advance(MINUTE_MS)
-    expect(table.isWritten).toBe(false)
+    expect(table.isEnabled).toBe(false)
     await close()
   })
 
@@ -51,13 +51,13 @@ describe('sessions_by_region_and_user', () => {
     const { table, setting, advance, close } = await watched('off')
     setting.canBeRead = false
     await advance(MINUTE_MS)
-    expect(table.isWritten).toBe(true)
+    expect(table.isEnabled).toBe(true)
     await close()
   })
 
   it('[CAS-41] costs a start nothing while it is switched off', async () => {
     const { table: regionTable, close } = await watched('off')
-    const { tables, start } = repositoryOn({ regionTable })
+    const { tables, start } = createRepository({ regionTable })
     await start('s1')
     expect(tables.statements).toContain('write sessions_by_user')
     expect(tables.statements).not.toContain('write sessions_by_region_and_user')

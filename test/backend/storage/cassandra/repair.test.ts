@@ -1,13 +1,13 @@
 import { describe, expect, it } from '@jest/globals'
 import { bucketOf } from '../../../../src/backend/storage/cassandra/active-list.ts'
-import { BEGIN_MS, repositoryOn, rulesOf } from './repository-fixture.ts'
+import { START_MS, createRepository, rulesOf } from './repository-fixture.ts'
 
 const SWEEP = { pageSize: 10, atOnce: 2, pauseMs: 100, restMs: 1_000 }
 const TWO_PASSES_MS = 5_000
 
 describe('the repair sweep', () => {
   it('[CAS-33] writes rows that a crashed server left out, without any request for them', async () => {
-    const { tables, start, repository, advance } = repositoryOn({ sweep: SWEEP })
+    const { tables, start, repository, advance } = createRepository({ sweep: SWEEP })
     await start('s1')
     tables.publicRows.clear()
     repository.run()
@@ -17,21 +17,21 @@ describe('the repair sweep', () => {
   })
 
   it('[CAS-33] ends expired sessions', async () => {
-    const { tables, start, repository, advance, told } = repositoryOn({
+    const { tables, start, repository, advance, events } = createRepository({
       sweep: SWEEP,
       rules: rulesOf({ ttlMs: 60_000 }),
     })
     await start('s1')
     repository.run()
     await advance(TWO_PASSES_MS)
-    expect(tables.rows.get('s1')?.session).toMatchObject({ status: 'expired', exitedAtMs: BEGIN_MS + 60_000 })
+    expect(tables.rows.get('s1')?.session).toMatchObject({ status: 'expired', exitedAtMs: START_MS + 60_000 })
     expect(tables.publicRows.get('s1')?.value).toMatchObject({ status: 'expired' })
-    expect(told.expired).toBe(1)
+    expect(events.expired).toBe(1)
     await repository.close()
   })
 
   it('[CAS-33] continues after a page that could not be read, and stops with the store', async () => {
-    const { tables, start, repository, advance } = repositoryOn({ sweep: { ...SWEEP, restMs: 100_000 } })
+    const { tables, start, repository, advance } = createRepository({ sweep: { ...SWEEP, restMs: 100_000 } })
     await start('s1')
     tables.publicRows.clear()
     const readAuthorityPage = tables.readAuthorityPage.bind(tables)
@@ -53,52 +53,52 @@ describe('the repair sweep', () => {
 
 describe('rows of a start that was tried at two servers', () => {
   const rules = rulesOf({ policy: 'allow' })
-  const late = { region: 'us', nowMs: BEGIN_MS + 50 }
+  const late = { region: 'us', nowMs: START_MS + 50 }
 
   /** The second try has decided; then the first one's plain writes arrive, with a later clock. */
-  const afterTwoTries = async () => {
-    const server = repositoryOn({ rules })
+  const afterDuplicateStart = async () => {
+    const server = createRepository({ rules })
     await server.start('s1', { mayRepeat: true })
     await server.start('s1', late)
     server.tables.statements.length = 0
     return server
   }
-  const truth = { sessionId: 's1', region: 'eu', startedAtMs: BEGIN_MS, status: 'active' }
+  const authoritative = { sessionId: 's1', region: 'eu', startedAtMs: START_MS, status: 'active' }
 
   it('[CAS-34] the conditional start wins, and the next read repairs its row', async () => {
-    const { tables, find } = await afterTwoTries()
+    const { tables, find } = await afterDuplicateStart()
     expect(tables.publicRows.get('s1')?.value).toMatchObject({ region: 'us' })
-    expect((await find('s1', BEGIN_MS + 99)).value).toMatchObject(truth)
-    expect(tables.publicRows.get('s1')?.value).toMatchObject(truth)
-    const gone = tables.written.filter(({ row }) => 'gone' in row).map(({ row }) => row.table)
-    expect(gone.sort()).toEqual(['active_sessions', 'sessions_by_region_and_user', 'sessions_by_user'])
+    expect((await find('s1', START_MS + 99)).value).toMatchObject(authoritative)
+    expect(tables.publicRows.get('s1')?.value).toMatchObject(authoritative)
+    const deleted = tables.written.filter(({ row }) => 'deleted' in row).map(({ row }) => row.table)
+    expect(deleted.sort()).toEqual(['active_sessions', 'sessions_by_region_and_user', 'sessions_by_user'])
   })
 
   it("[CAS-34] a wrong entry in the user's list is skipped and removed", async () => {
-    const { tables, listOfUser } = await afterTwoTries()
-    const places = [late.nowMs, BEGIN_MS].map((startedAtMs) => ({
+    const { tables, listOfUser } = await afterDuplicateStart()
+    const positions = [late.nowMs, START_MS].map((startedAtMs) => ({
       sessionId: 's1',
       startedAtMs,
       userId: 'ann',
     }))
-    tables.listed = places
-    expect((await listOfUser(BEGIN_MS + 99)).value?.sessions).toMatchObject([truth])
-    const gone = { sessionId: 's1', startedAtMs: late.nowMs }
-    expect(tables.written.at(-1)?.row).toEqual({ table: 'sessions_by_user', userId: 'ann', gone })
+    tables.listed = positions
+    expect((await listOfUser(START_MS + 99)).value?.sessions).toMatchObject([authoritative])
+    const deleted = { sessionId: 's1', startedAtMs: late.nowMs }
+    expect(tables.written.at(-1)?.row).toEqual({ table: 'sessions_by_user', userId: 'ann', deleted })
   })
 
   it('[CAS-34] a wrong entry in a list of active sessions is skipped and removed', async () => {
-    const { tables, played, repository } = await afterTwoTries()
+    const { tables, runToCompletion, repository } = await afterDuplicateStart()
     tables.listed = [{ sessionId: 's1', startedAtMs: late.nowMs, userId: 'ann' }]
-    const { value } = await played((deadline) =>
-      repository.listActive({ region: 'us', nowMs: BEGIN_MS + 99, limit: 10 }, deadline),
+    const { value } = await runToCompletion((deadline) =>
+      repository.listActive({ region: 'us', nowMs: START_MS + 99, limit: 10 }, deadline),
     )
     expect(value?.sessions).toEqual([])
     const bucket = bucketOf({ sessionId: 's1', region: 'us', startedAtMs: late.nowMs })
     expect(tables.written.map(({ row }) => row)).toContainEqual({
       table: 'active_sessions',
       bucket,
-      gone: { sessionId: 's1', startedAtMs: late.nowMs },
+      deleted: { sessionId: 's1', startedAtMs: late.nowMs },
     })
   })
 })

@@ -11,22 +11,25 @@ import { FakeTables } from './fake-tables.ts'
 
 export const DEADLINE_MS = 5_000
 /** When everything starts, unless told otherwise. */
-export const BEGIN_MS = 1_000
+export const START_MS = 1_000
 
 /** One server on tables of its own in virtual time. */
-export function repositoryOn(given: Partial<Omit<RepositoryDeps, 'tables'>> = {}, tables = new FakeTables()) {
+export function createRepository(
+  overrides: Partial<Omit<RepositoryDeps, 'tables'>> = {},
+  tables = new FakeTables(),
+) {
   const { runtime, advance } = manualRuntime()
-  const told = { expired: 0 }
+  const events = { expired: 0 }
   const repository = new SessionRepository({
     tables,
     rules: DEFAULT_RULES,
     runtime,
-    events: { sessionExpired: () => (told.expired += 1) },
+    events: { sessionExpired: () => (events.expired += 1) },
     log: silentLogger,
-    ...given,
+    ...overrides,
   })
   /** Plays virtual time until the call has been answered, at the latest at its deadline. */
-  const played = async <T>(work: (deadline: Deadline) => Promise<T>) => {
+  const runToCompletion = async <T>(work: (deadline: Deadline) => Promise<T>) => {
     const call = work(runtime.deadline(DEADLINE_MS))
     const settled = call.then(
       (value) => ({ value, error: undefined }),
@@ -39,7 +42,7 @@ export function repositoryOn(given: Partial<Omit<RepositoryDeps, 'tables'>> = {}
     sessionId,
     userId: 'ann',
     region: 'eu',
-    nowMs: BEGIN_MS,
+    nowMs: START_MS,
     idFrom: 'here',
     mayRepeat: false,
     ...changed,
@@ -49,19 +52,19 @@ export function repositoryOn(given: Partial<Omit<RepositoryDeps, 'tables'>> = {}
     repository,
     runtime,
     advance,
-    told,
+    events,
     command,
-    played,
+    runToCompletion,
     start: (sessionId: string, changed?: Partial<StartCommand>) =>
-      played((deadline) => repository.start(command(sessionId, changed), deadline)),
+      runToCompletion((deadline) => repository.start(command(sessionId, changed), deadline)),
     exit: (sessionId: string, nowMs: number) =>
-      played((deadline) => repository.exit(sessionId, nowMs, deadline)),
+      runToCompletion((deadline) => repository.exit(sessionId, nowMs, deadline)),
     find: (sessionId: string, nowMs: number) =>
-      played((deadline) => repository.find(sessionId, nowMs, deadline)),
+      runToCompletion((deadline) => repository.find(sessionId, nowMs, deadline)),
     keepAlive: (sessionId: string, nowMs: number) =>
-      played((deadline) => repository.keepAlive(sessionId, nowMs, deadline)),
+      runToCompletion((deadline) => repository.keepAlive(sessionId, nowMs, deadline)),
     listOfUser: (nowMs: number) =>
-      played((deadline) => repository.listOfUser({ userId: 'ann', nowMs, limit: 10 }, deadline)),
+      runToCompletion((deadline) => repository.listOfUser({ userId: 'ann', nowMs, limit: 10 }, deadline)),
   }
 }
 

@@ -3,14 +3,14 @@ import { StoreUnavailableError } from '../../../../src/backend/sessions/errors.t
 import type { SessionRules } from '../../../../src/backend/sessions/session.ts'
 import { RULES_CHECK_MS } from '../../../../src/backend/storage/cassandra/rules.ts'
 import { recordingLogger } from '../../../support/recording-logger.ts'
-import { BEGIN_MS, repositoryOn, rulesOf } from './repository-fixture.ts'
+import { START_MS, createRepository, rulesOf } from './repository-fixture.ts'
 
 describe('session rules that change while the server runs', () => {
   it('[CAS-35] are logged once; starts, keep-alives and the check fail, other calls work', async () => {
     let stored: SessionRules = rulesOf({})
     const { log, lines } = recordingLogger()
-    const server = repositoryOn({ readRules: async () => stored, log })
-    const { repository, advance, start, keepAlive, find, exit, played } = server
+    const server = createRepository({ readRules: async () => stored, log })
+    const { repository, advance, start, keepAlive, find, exit, runToCompletion } = server
     repository.run()
     await advance(3 * RULES_CHECK_MS)
     expect((await start('s1')).value).toMatchObject({ outcome: 'created' })
@@ -22,11 +22,11 @@ describe('session rules that change while the server runs', () => {
     })
     expect((await start('s2')).error).toEqual(changed)
     expect((await start('s2')).error).toBeInstanceOf(StoreUnavailableError)
-    expect((await keepAlive('s1', BEGIN_MS)).error).toEqual(changed)
-    expect((await played((deadline) => repository.check(deadline))).error).toEqual(changed)
-    expect((await find('s1', BEGIN_MS)).value).toMatchObject({ status: 'active' })
-    expect((await exit('s1', BEGIN_MS + 1)).value).toMatchObject({ outcome: 'ended' })
-    expect(lines.filter((line) => line.includes('rules were changed'))).toHaveLength(1)
+    expect((await keepAlive('s1', START_MS)).error).toEqual(changed)
+    expect((await runToCompletion((deadline) => repository.check(deadline))).error).toEqual(changed)
+    expect((await find('s1', START_MS)).value).toMatchObject({ status: 'active' })
+    expect((await exit('s1', START_MS + 1)).value).toMatchObject({ outcome: 'ended' })
+    expect(lines.filter((line) => line.includes('rules have changed'))).toHaveLength(1)
 
     stored = rulesOf({})
     await advance(3 * RULES_CHECK_MS)
@@ -38,7 +38,7 @@ describe('session rules that change while the server runs', () => {
     const readRules = async () => {
       throw new Error('away')
     }
-    const { repository, advance, start } = repositoryOn({ readRules })
+    const { repository, advance, start } = createRepository({ readRules })
     repository.run()
     await advance(3 * RULES_CHECK_MS)
     expect((await start('s1')).value).toMatchObject({ outcome: 'created' })

@@ -4,7 +4,7 @@ import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
 import { DEFAULT_RULES } from '../../../../src/backend/sessions/session.ts'
 import { SessionRepository } from '../../../../src/backend/storage/cassandra/session-repository.ts'
-import { MAX_CALLS_OF_USER } from '../../../../src/backend/storage/cassandra/user-queue.ts'
+import { MAX_QUEUED_CALLS_PER_USER } from '../../../../src/backend/storage/cassandra/user-queue.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
 import { FakeTables } from './fake-tables.ts'
 
@@ -28,17 +28,17 @@ describe('session repository', () => {
     })
   })
 
-  const command = (sessionId: string, given: { idFrom?: 'here' | 'elsewhere' } = {}) => ({
+  const command = (sessionId: string, overrides: { idFrom?: 'here' | 'elsewhere' } = {}) => ({
     sessionId,
     userId: 'ann',
     region: 'eu',
     nowMs: 1_000,
     idFrom: 'here' as const,
     mayRepeat: false,
-    ...given,
+    ...overrides,
   })
   /** Plays virtual time until the call has been answered, at the latest at its deadline. */
-  const played = async <T>(call: Promise<T>) => {
+  const runToCompletion = async <T>(call: Promise<T>) => {
     const settled = call.then(
       (value) => ({ value, error: undefined }),
       (error: unknown) => ({ value: undefined, error }),
@@ -46,9 +46,9 @@ describe('session repository', () => {
     await advance(DEADLINE_MS + 1)
     return settled
   }
-  const start = (id: string) => played(repository.start(command(id), runtime.deadline(DEADLINE_MS)))
+  const start = (id: string) => runToCompletion(repository.start(command(id), runtime.deadline(DEADLINE_MS)))
   const exit = (id: string, nowMs = 2_000) =>
-    played(repository.exit(id, nowMs, runtime.deadline(DEADLINE_MS)))
+    runToCompletion(repository.exit(id, nowMs, runtime.deadline(DEADLINE_MS)))
   const decisions = () => tables.statements.filter((statement) => statement === 'decide').length
 
   describe('a start whose outcome is unknown', () => {
@@ -101,7 +101,7 @@ describe('session repository', () => {
       }
       expect((await start('s1')).value).toMatchObject({ outcome: 'resumed' })
       tables.slots.set('ann', { activeSessionId: undefined, lastSessionId: 's2' })
-      expect(tables.deliver()).toMatchObject([{ kind: 'refused' }])
+      expect(tables.deliver()).toMatchObject([{ kind: 'rejected' }])
     })
   })
 
@@ -127,7 +127,7 @@ describe('session repository', () => {
     const known = tables.rows.get('s1')
     assert(known, 'the start is written')
     tables.staleRow = { ...known, session: { ...known.session, region: 'us', startedAtMs: 900 } }
-    const found = await played(repository.find('s1', 1_000, runtime.deadline(DEADLINE_MS)))
+    const found = await runToCompletion(repository.find('s1', 1_000, runtime.deadline(DEADLINE_MS)))
     expect(found.value).toEqual(known.session)
   })
 
@@ -178,8 +178,8 @@ describe('session repository', () => {
       tables.failWrites = 4
       const deadline = runtime.deadline(LONG_MS)
       tables.beforeDecision = () => deadline.cancel('the caller is gone')
-      const answer = repository.start(command('s1'), deadline)
-      await expect(answer).rejects.toBeInstanceOf(OutcomeUnknownError)
+      const result = repository.start(command('s1'), deadline)
+      await expect(result).rejects.toBeInstanceOf(OutcomeUnknownError)
       await advance(LONG_MS)
       expect(tables.publicRows.get('s1')?.value).toMatchObject({ status: 'active', version: 1 })
     })
@@ -212,14 +212,14 @@ describe('session repository', () => {
   })
 
   it('[CAS-25] a lookup that misses is repeated at QUORUM', async () => {
-    await played(repository.find('s9', 1_000, runtime.deadline(DEADLINE_MS)))
+    await runToCompletion(repository.find('s9', 1_000, runtime.deadline(DEADLINE_MS)))
     expect(tables.statements).toEqual(['public plain', 'public quorum'])
   })
 
   it('[SES-31] a move that changes nothing has read the present state, not a stale one', async () => {
     await start('s1')
     const move = (to: string) =>
-      played(repository.move('s1', { to, nowMs: 2_000 }, runtime.deadline(DEADLINE_MS)))
+      runToCompletion(repository.move('s1', { to, nowMs: 2_000 }, runtime.deadline(DEADLINE_MS)))
     tables.statements.length = 0
     expect((await move('us')).value).toMatchObject({ hasMoved: true })
     expect(tables.statements.filter((statement) => statement.endsWith('serial'))).toEqual([])
@@ -229,11 +229,11 @@ describe('session repository', () => {
 
   it('[CAS-26] calls of one user wait in a bounded queue', async () => {
     const deadline = runtime.deadline(DEADLINE_MS)
-    const calls = Array.from({ length: MAX_CALLS_OF_USER + 1 }, (_, index) =>
+    const calls = Array.from({ length: MAX_QUEUED_CALLS_PER_USER + 1 }, (_, index) =>
       repository.start(command(`s${index}`), deadline).catch((error: unknown) => error),
     )
     await advance(DEADLINE_MS + 1)
-    const answers = await Promise.all(calls)
-    expect(answers.filter((answer) => answer instanceof OverloadedError)).toHaveLength(1)
+    const results = await Promise.all(calls)
+    expect(results.filter((result) => result instanceof OverloadedError)).toHaveLength(1)
   })
 })

@@ -9,10 +9,10 @@ const DEADLINE_MS = 20_000
 
 /** A disk whose transactions begin and end when the test says so. */
 function manualDisk() {
-  const asked: { begin: () => void; flush: () => void; fail: (error: Error) => void }[] = []
+  const transactions: { begin: () => void; flush: () => void; fail: (error: Error) => void }[] = []
   const transact = (work: () => void) =>
-    new Promise<void>((resolve, reject) => asked.push({ begin: work, flush: resolve, fail: reject }))
-  return { asked, transact, commits: new GroupCommit(transact, systemRuntime(), silentLogger) }
+    new Promise<void>((resolve, reject) => transactions.push({ begin: work, flush: resolve, fail: reject }))
+  return { transactions, transact, commits: new GroupCommit(transact, systemRuntime(), silentLogger) }
 }
 
 function submitter(commits: GroupCommit) {
@@ -20,113 +20,113 @@ function submitter(commits: GroupCommit) {
   const written: string[] = []
   const submit = (name: string) => {
     const deadline = runtime.deadline(DEADLINE_MS)
-    const answer = commits
+    const result = commits
       .submit(name, deadline, () => ({ write: () => written.push(name) }))
       .then(() => name)
       .catch((error: unknown) => error)
       .finally(() => deadline.dispose())
-    return { answer, deadline }
+    return { result, deadline }
   }
   return { written, submit }
 }
 
-const NOT_YET = Symbol('not yet')
-const soFar = (answer: Promise<unknown>) =>
-  Promise.race([answer, new Promise((resolve) => setImmediate(resolve, NOT_YET))])
+const PENDING = Symbol('not yet')
+const peek = (result: Promise<unknown>) =>
+  Promise.race([result, new Promise((resolve) => setImmediate(resolve, PENDING))])
 
 describe('group commit', () => {
   it('[EMB-7] answers after the flush, and later operations share the next one', async () => {
-    const { asked, commits } = manualDisk()
+    const { transactions, commits } = manualDisk()
     const { written, submit } = submitter(commits)
     const [a, b] = [submit('a'), submit('b')]
-    expect(asked).toHaveLength(1)
-    asked[0]?.begin()
+    expect(transactions).toHaveLength(1)
+    transactions[0]?.begin()
     const [c, d] = [submit('c'), submit('d')]
-    expect(asked).toHaveLength(2)
+    expect(transactions).toHaveLength(2)
     expect(written).toEqual(['a', 'b'])
-    expect(await soFar(a.answer)).toBe(NOT_YET)
-    asked[0]?.flush()
-    expect([await a.answer, await b.answer]).toEqual(['a', 'b'])
-    expect(await soFar(c.answer)).toBe(NOT_YET)
-    asked[1]?.begin()
-    asked[1]?.flush()
-    expect([await c.answer, await d.answer]).toEqual(['c', 'd'])
+    expect(await peek(a.result)).toBe(PENDING)
+    transactions[0]?.flush()
+    expect([await a.result, await b.result]).toEqual(['a', 'b'])
+    expect(await peek(c.result)).toBe(PENDING)
+    transactions[1]?.begin()
+    transactions[1]?.flush()
+    expect([await c.result, await d.result]).toEqual(['c', 'd'])
   })
 
   it('[EMB-7] never runs an operation that was cancelled before its batch began', async () => {
-    const { asked, commits } = manualDisk()
+    const { transactions, commits } = manualDisk()
     const { written, submit } = submitter(commits)
-    const [gone, stays] = [submit('gone'), submit('stays')]
-    gone.deadline.cancel('the caller is gone')
-    expect(await gone.answer).toBeInstanceOf(DeadlineExceededError)
-    asked[0]?.begin()
-    asked[0]?.flush()
-    expect(await stays.answer).toBe('stays')
+    const [canceled, stays] = [submit('gone'), submit('stays')]
+    canceled.deadline.cancel('the caller is gone')
+    expect(await canceled.result).toBeInstanceOf(DeadlineExceededError)
+    transactions[0]?.begin()
+    transactions[0]?.flush()
+    expect(await stays.result).toBe('stays')
     expect(written).toEqual(['stays'])
   })
 
   it('[EMB-7] reports an unknown outcome for an operation that is cancelled during its flush', async () => {
-    const { asked, commits } = manualDisk()
-    const { answer, deadline } = submitter(commits).submit('late')
-    asked[0]?.begin()
+    const { transactions, commits } = manualDisk()
+    const { result, deadline } = submitter(commits).submit('late')
+    transactions[0]?.begin()
     deadline.cancel('the caller is gone')
-    expect(await answer).toBeInstanceOf(OutcomeUnknownError)
-    asked[0]?.flush()
+    expect(await result).toBeInstanceOf(OutcomeUnknownError)
+    transactions[0]?.flush()
     await commits.idle()
   })
 
   it('[EMB-7] a decision that throws fails alone', async () => {
-    const { asked, commits } = manualDisk()
+    const { transactions, commits } = manualDisk()
     const { submit } = submitter(commits)
     const deadline = systemRuntime().deadline(DEADLINE_MS)
     const broken = commits.submit('broken', deadline, () => {
       throw new RangeError('broken')
     })
-    const { answer } = submit('whole')
-    asked[0]?.begin()
-    asked[0]?.flush()
+    const { result } = submit('whole')
+    transactions[0]?.begin()
+    transactions[0]?.flush()
     await expect(broken).rejects.toThrow(RangeError)
-    expect(await answer).toBe('whole')
+    expect(await result).toBe('whole')
     deadline.dispose()
   })
 
   it('[EMB-8] after a failed commit every outcome is unknown, and the next commit clears the failure', async () => {
-    const { asked, commits } = manualDisk()
+    const { transactions, commits } = manualDisk()
     const { submit } = submitter(commits)
     const [a, b] = [submit('a'), submit('b')]
-    asked[0]?.begin()
-    asked[0]?.fail(new Error('No space left on device'))
-    expect(await a.answer).toBeInstanceOf(OutcomeUnknownError)
-    expect(await b.answer).toBeInstanceOf(OutcomeUnknownError)
+    transactions[0]?.begin()
+    transactions[0]?.fail(new Error('No space left on device'))
+    expect(await a.result).toBeInstanceOf(OutcomeUnknownError)
+    expect(await b.result).toBeInstanceOf(OutcomeUnknownError)
     expect(commits.lastFailure).toBe('No space left on device')
-    const { answer } = submit('c')
-    asked[1]?.begin()
-    asked[1]?.flush()
-    expect(await answer).toBe('c')
+    const { result } = submit('c')
+    transactions[1]?.begin()
+    transactions[1]?.flush()
+    expect(await result).toBe('c')
     expect(commits.lastFailure).toBeUndefined()
   })
 
   it('[EMB-8] a transaction that fails before it begins rejects all waiting operations', async () => {
-    const { asked, commits } = manualDisk()
+    const { transactions, commits } = manualDisk()
     const { submit, written } = submitter(commits)
-    const { answer } = submit('a')
-    asked[0]?.fail(new Error('Input/output error'))
-    expect(await answer).toBeInstanceOf(OutcomeUnknownError)
+    const { result } = submit('a')
+    transactions[0]?.fail(new Error('Input/output error'))
+    expect(await result).toBeInstanceOf(OutcomeUnknownError)
     expect(written).toEqual([])
     await commits.idle()
   })
 
   it('[EMB-7] commits all operations in several batches when one is too small', async () => {
-    const { asked, commits } = manualDisk()
+    const { transactions, commits } = manualDisk()
     const { submit, written } = submitter(commits)
-    const answers = Array.from({ length: 600 }, (_, index) => submit(`${index}`).answer)
-    for (let turn = 0; turn < asked.length; turn++) {
-      asked[turn]?.begin()
-      asked[turn]?.flush()
-      await soFar(new Promise(() => {}))
+    const results = Array.from({ length: 600 }, (_, index) => submit(`${index}`).result)
+    for (let turn = 0; turn < transactions.length; turn++) {
+      transactions[turn]?.begin()
+      transactions[turn]?.flush()
+      await peek(new Promise(() => {}))
     }
-    expect(await Promise.all(answers)).toEqual(written)
+    expect(await Promise.all(results)).toEqual(written)
     expect(written).toHaveLength(600)
-    expect(asked).toHaveLength(3)
+    expect(transactions).toHaveLength(3)
   })
 })

@@ -3,23 +3,23 @@ import * as fc from 'fast-check'
 import type { ListPosition } from '../../../../src/backend/sessions/ports.ts'
 import type { ActiveSession, EndedSession } from '../../../../src/backend/sessions/session.ts'
 import {
-  countBytes,
-  countIn,
-  endOfList,
+  encodeCount,
+  decodeCount,
+  listEndKey,
   listKey,
   ownerKey,
-  pointerBytes,
-  pointerIn,
-  positionIn,
-  rowOfRegionList,
-  rowOfUserList,
-  sessionOfRegion,
-  sessionOfUser,
+  encodePointer,
+  decodePointer,
+  decodePosition,
+  encodeRegionRow,
+  encodeUserRow,
+  decodeRegionRow,
+  decodeUserRow,
 } from '../../../../src/backend/storage/embedded/rows.ts'
 import { anyText } from '../../../support/any-text.ts'
 
 const owner = anyText({ minLength: 1, maxLength: 128 })
-const facts = {
+const fields = {
   sessionId: fc.uuid(),
   userId: owner,
   region: owner,
@@ -27,9 +27,9 @@ const facts = {
   epoch: fc.nat(2 ** 32 - 1),
   version: fc.nat(2 ** 32 - 1),
 }
-const active: fc.Arbitrary<ActiveSession> = fc.record({ ...facts, status: fc.constant('active' as const) })
+const active: fc.Arbitrary<ActiveSession> = fc.record({ ...fields, status: fc.constant('active' as const) })
 const ended: fc.Arbitrary<EndedSession> = fc.record({
-  ...facts,
+  ...fields,
   status: fc.constantFrom('exited' as const, 'expired' as const),
   exitedAtMs: fc.maxSafeNat(),
 })
@@ -38,12 +38,12 @@ describe('rows of the embedded store', () => {
   it('[EMB-6] decode, together with their keys, to the session that they encode', () => {
     fc.assert(
       fc.property(fc.oneof(active, ended), (session) => {
-        expect(sessionOfUser(session.userId, session, rowOfUserList(session))).toEqual(session)
+        expect(decodeUserRow(session.userId, session, encodeUserRow(session))).toEqual(session)
       }),
     )
     fc.assert(
       fc.property(active, (session) => {
-        expect(sessionOfRegion(session.region, session, rowOfRegionList(session))).toEqual(session)
+        expect(decodeRegionRow(session.region, session, encodeRegionRow(session))).toEqual(session)
       }),
     )
   })
@@ -51,8 +51,8 @@ describe('rows of the embedded store', () => {
   it('[EMB-6] with pointers or counts decode to what they encode', () => {
     fc.assert(
       fc.property(fc.record({ startedAtMs: fc.maxSafeNat(), name: owner }), fc.nat(), (pointer, count) => {
-        expect(pointerIn(pointerBytes(pointer))).toEqual(pointer)
-        expect(countIn(countBytes(count))).toBe(count)
+        expect(decodePointer(encodePointer(pointer))).toEqual(pointer)
+        expect(decodeCount(encodeCount(count))).toBe(count)
       }),
     )
   })
@@ -75,7 +75,7 @@ describe('keys of the embedded store', () => {
         const [left, right] = [listKey(name, a), listKey(name, b)]
         expect(Math.sign(left.compare(right))).toBe(Math.sign(oldestFirst(a, b)))
         expect(ownerKey(name).compare(left)).toBe(-1)
-        expect(left.compare(endOfList(name))).toBe(-1)
+        expect(left.compare(listEndKey(name))).toBe(-1)
       }),
     )
   })
@@ -83,7 +83,7 @@ describe('keys of the embedded store', () => {
   it('[EMB-6] decode to the position that they encode', () => {
     fc.assert(
       fc.property(owner, position, (name, at) => {
-        expect(positionIn(listKey(name, at))).toEqual(at)
+        expect(decodePosition(listKey(name, at))).toEqual(at)
       }),
     )
   })
@@ -93,7 +93,7 @@ describe('keys of the embedded store', () => {
       fc.property(owner, owner, position, (name, other, at) => {
         fc.pre(name !== other)
         const key = listKey(other, at)
-        const within = key.compare(ownerKey(name)) >= 0 && key.compare(endOfList(name)) <= 0
+        const within = key.compare(ownerKey(name)) >= 0 && key.compare(listEndKey(name)) <= 0
         expect(within).toBe(false)
       }),
     )
@@ -101,14 +101,14 @@ describe('keys of the embedded store', () => {
     for (const one of prefixes) {
       for (const two of prefixes.filter((name) => name !== one)) {
         const key = ownerKey(two)
-        expect(key.compare(ownerKey(one)) > 0 && key.compare(endOfList(one)) < 0).toBe(false)
+        expect(key.compare(ownerKey(one)) > 0 && key.compare(listEndKey(one)) < 0).toBe(false)
       }
     }
   })
 
   it('[EMB-6] of the longest user id fit into LMDB', () => {
-    const LONGEST_KEY = 1978
+    const MAX_KEY_BYTES = 1978
     const key = listKey('\u4e16'.repeat(128), { startedAtMs: 0, sessionId: '0'.repeat(36) })
-    expect(key.length).toBeLessThan(LONGEST_KEY)
+    expect(key.length).toBeLessThan(MAX_KEY_BYTES)
   })
 })

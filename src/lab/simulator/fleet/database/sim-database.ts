@@ -66,23 +66,23 @@ export class SimDatabase {
         return put(this.#sessions, sessionId, ONLY, cells)
       }
       case 'sessions_by_region_and_user': {
-        const { region, userId, sessionId } = 'gone' in row ? row.gone : row.session
-        const cells = 'gone' in row ? undefined : { ...cellsOf(row.session), sessionId }
+        const { region, userId, sessionId } = 'deleted' in row ? row.deleted : row.session
+        const cells = 'deleted' in row ? undefined : { ...cellsOf(row.session), sessionId }
         return put(this.#byRegionAndUser, `${region} ${userId}`, sessionId, cells)
       }
       case 'sessions_by_user': {
-        if ('gone' in row) return put(this.#byUser, row.userId, positionKey(row.gone))
+        if ('deleted' in row) return put(this.#byUser, row.userId, positionKey(row.deleted))
         const { userId, startedAtMs, sessionId } = row.session
         return put(this.#byUser, userId, positionKey(row.session), { startedAtMs, sessionId })
       }
       case 'active_sessions': {
         const bucket = bucketKey(row.bucket)
-        if ('gone' in row) return put(this.#active, bucket, positionKey(row.gone))
+        if ('deleted' in row) return put(this.#active, bucket, positionKey(row.deleted))
         const { userId, startedAtMs, sessionId } = row.session
         return put(this.#active, bucket, positionKey(row.session), { userId, startedAtMs, sessionId })
       }
       case 'session_moves': {
-        if ('gone' in row) return put(this.#moves, row.gone.sessionId, String(row.gone.epoch))
+        if ('deleted' in row) return put(this.#moves, row.deleted.sessionId, String(row.deleted.epoch))
         const { sessionId, epoch, lastMove } = row.session
         return put(this.#moves, sessionId, String(epoch), { epoch, ...lastMove })
       }

@@ -251,7 +251,7 @@ export class SimTables implements TablePort {
         scheduler.after(thereMs, () => {
           const outcome = decide()
           const isHidden = fault === 'applied, told as refused' && outcome.kind === 'applied'
-          this.#answer(this.#travelMs(), () => resolve(isHidden ? { kind: 'refused' } : outcome))
+          this.#answer(this.#travelMs(), () => resolve(isHidden ? { kind: 'rejected' } : outcome))
         })
     }
   }

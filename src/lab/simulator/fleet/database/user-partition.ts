@@ -94,7 +94,7 @@ export class UserPartition {
     if (statement.kind === 'mark') {
       const { session } = statement.row
       const now = rowNow(session.sessionId)?.session
-      return now?.status === 'active' && now.version === session.version ? undefined : { kind: 'refused' }
+      return now?.status === 'active' && now.version === session.version ? undefined : { kind: 'rejected' }
     }
     const { to, ifVersion, ends, slot } = statement.decision
     const isAt = (wanted: AuthorityRow, version: number) => {
@@ -103,14 +103,14 @@ export class UserPartition {
     }
     const isToAsSeen = ifVersion === undefined ? !rowNow(to.session.sessionId) : isAt(to, ifVersion)
     const areRowsAsSeen = isToAsSeen && (!ends || isAt(ends, ends.session.version - 1))
-    if (slot.kind === 'keep') return areRowsAsSeen ? undefined : { kind: 'refused' }
+    if (slot.kind === 'keep') return areRowsAsSeen ? undefined : { kind: 'rejected' }
     const now = this.slot(quorum, nowMs)
     const isSlotAsSeen =
       slot.kind === 'free'
         ? now.activeSessionId === to.session.sessionId
         : now.activeSessionId === slot.seen.activeSessionId && now.lastSessionId === slot.seen.lastSessionId
     if (areRowsAsSeen && isSlotAsSeen) return undefined
-    return slot.kind === 'take' ? { kind: 'refused', slot: now } : { kind: 'refused' }
+    return slot.kind === 'take' ? { kind: 'rejected', slot: now } : { kind: 'rejected' }
   }
 
   #commit(statement: Conditional, nowMs: number, visibleAtMs: number[]): void {

@@ -12,8 +12,8 @@ import { operator } from '../operator.ts'
 import { find, start } from './play.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
 
-const DATA_CENTRES = ['main', 'eu', 'us'] as const
-type DataCentre = (typeof DATA_CENTRES)[number]
+const DATA_CENTERS = ['main', 'eu', 'us'] as const
+type DataCenter = (typeof DATA_CENTERS)[number]
 
 let cluster: CassandraCluster
 let admin: cassandra.Client
@@ -23,8 +23,8 @@ export const RULES = { policy: 'resume', ttlMs: 3_600_000 } as const
 
 beforeAll(async () => {
   cluster = await ownCassandra({
-    nodes: DATA_CENTRES.length,
-    placeOf: (node) => ({ dataCenter: DATA_CENTRES[node] ?? '', rack: 'r1' }),
+    nodes: DATA_CENTERS.length,
+    placeOf: (node) => ({ dataCenter: DATA_CENTERS[node] ?? '', rack: 'r1' }),
   })
   admin = await operator(cluster.hosts)
   await (await open({})).close()
@@ -35,12 +35,12 @@ afterAll(async () => {
   await cluster?.stop()
 })
 
-export function hostIn(dataCentre: DataCentre): string {
-  return cluster.hosts[DATA_CENTRES.indexOf(dataCentre)] ?? ''
+export function hostIn(dataCenter: DataCenter): string {
+  return cluster.hosts[DATA_CENTERS.indexOf(dataCenter)] ?? ''
 }
 
-export function nodeIn(dataCentre: DataCentre) {
-  const node = cluster.nodes[DATA_CENTRES.indexOf(dataCentre)]
+export function nodeIn(dataCenter: DataCenter) {
+  const node = cluster.nodes[DATA_CENTERS.indexOf(dataCenter)]
   if (!node) throw new Error('the nodes of an own cluster can be killed')
   return node
 }
@@ -59,7 +59,7 @@ export function open(changed: Partial<CassandraOptions>): Promise<SessionStore> 
 }
 
 /** How many requests each node has had over the servers' connections that are open now, as it tells itself. */
-async function requestsByDataCentre(): Promise<Record<string, number>> {
+async function requestsByDataCenter(): Promise<Record<string, number>> {
   const counts: Record<string, number> = {}
   for (const host of admin.hosts.values().filter((each) => each.isUp())) {
     const query = 'SELECT client_options, request_count FROM system_views.clients'
@@ -71,13 +71,13 @@ async function requestsByDataCentre(): Promise<Record<string, number>> {
   return counts
 }
 
-export const LOOKS = 30
+export const READ_ATTEMPTS = 30
 
 /** The data centre that gets what the store asks. */
 export async function usedBy(store: SessionStore): Promise<string | undefined> {
   const { session } = await start(store)
-  const before = await requestsByDataCentre()
-  for (let look = 0; look < LOOKS; look++) await find(store, session.sessionId)
-  const after = await requestsByDataCentre()
-  return Object.keys(after).find((name) => (after[name] ?? 0) - (before[name] ?? 0) >= LOOKS)
+  const before = await requestsByDataCenter()
+  for (let attempt = 0; attempt < READ_ATTEMPTS; attempt++) await find(store, session.sessionId)
+  const after = await requestsByDataCenter()
+  return Object.keys(after).find((name) => (after[name] ?? 0) - (before[name] ?? 0) >= READ_ATTEMPTS)
 }

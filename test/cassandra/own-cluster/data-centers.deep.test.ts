@@ -2,13 +2,13 @@ import { describe, expect, it } from '@jest/globals'
 import { inTime, runtime } from '../keyspaces.ts'
 import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
 import type { Session } from '../../../src/backend/sessions/session.ts'
-import { Crowd } from '../faults/crowd.ts'
-import { emptiesARegion } from './evacuation.ts'
-import { DEADLINE_MS, find, PATIENCE, Play, start, until } from './play.ts'
-import { hostIn, LOOKS, nodeIn, open, RULES, usedBy } from './three-data-centres.ts'
+import { Workload } from '../faults/workload.ts'
+import { evacuationTests } from './evacuation.ts'
+import { DEADLINE_MS, find, FAULT_TIMEOUTS, Play, start, until } from './play.ts'
+import { hostIn, READ_ATTEMPTS, nodeIn, open, RULES, usedBy } from './three-data-centers.ts'
 
 const STARTS = 50
-const ANSWERS = 100
+const MIN_RESPONSES = 100
 
 describe('the local data centre', () => {
   it('[CAS-28] is the configured one, and gets the requests', async () => {
@@ -32,7 +32,7 @@ describe('the local data centre', () => {
 
   it('[CAS-6] that does not exist is refused, naming those that do', async () => {
     await expect(open({ localDataCenter: 'atlantis' })).rejects.toThrow(
-      'Cassandra has no data centre "atlantis", it has "eu", "main", "us"; correct CASSANDRA_LOCAL_DC',
+      'Cassandra has no data center "atlantis" (found "eu", "main", "us"); check CASSANDRA_LOCAL_DC',
     )
   })
 })
@@ -85,16 +85,19 @@ describe('a keep-alive in one data centre', () => {
     if (!eu || !us) throw new Error('both are open')
     try {
       await Promise.all(
-        Array.from({ length: LOOKS }, async () => {
+        Array.from({ length: READ_ATTEMPTS }, async () => {
           const { session } = await start(eu)
           const { sessionId, startedAtMs } = session
           const seenMs = startedAtMs + ttlMs / 4
           const kept = await inTime(DEADLINE_MS, (deadline) => eu.keepAlive(sessionId, seenMs, deadline))
           expect(kept).toEqual({ session, expiresAtMs: seenMs + ttlMs })
-          const look = (nowMs: number) =>
+          const lookUp = (nowMs: number) =>
             inTime(DEADLINE_MS, (deadline) => us.find(sessionId, nowMs, deadline))
-          expect(await look(seenMs + ttlMs - 1)).toEqual(session)
-          expect(await look(seenMs + ttlMs)).toMatchObject({ status: 'expired', exitedAtMs: seenMs + ttlMs })
+          expect(await lookUp(seenMs + ttlMs - 1)).toEqual(session)
+          expect(await lookUp(seenMs + ttlMs)).toMatchObject({
+            status: 'expired',
+            exitedAtMs: seenMs + ttlMs,
+          })
         }),
       )
     } finally {
@@ -103,7 +106,7 @@ describe('a keep-alive in one data centre', () => {
   })
 })
 
-describe('a region that is emptied', emptiesARegion)
+describe('a region that is emptied', evacuationTests)
 
 describe('a data centre that fails', () => {
   it('[CAS-28] loses no acknowledged write, and stops no call', async () => {
@@ -111,21 +114,21 @@ describe('a data centre that fails', () => {
     const store = await open({ localDataCenter: 'eu' })
     const play = new Play(store)
     try {
-      await play.goesOn(ANSWERS)
+      await play.waitForResponses(MIN_RESPONSES)
       await eu.kill()
-      await play.goesOn(ANSWERS)
+      await play.waitForResponses(MIN_RESPONSES)
       await play.end()
 
       const another = await open({ localDataCenter: 'eu' })
       try {
-        await expectAll(another, play.answered)
+        await expectAll(another, play.succeeded)
       } finally {
         await another.close()
       }
 
       await eu.start()
       await until('the store uses its data centre again', async () => (await usedBy(store)) === 'eu')
-      await expectAll(store, play.answered)
+      await expectAll(store, play.succeeded)
     } finally {
       await play.end().catch(() => {})
       await store.close()
@@ -135,29 +138,29 @@ describe('a data centre that fails', () => {
   it('[CAS-37] or only stands still loses and changes no acknowledged write', async () => {
     const eu = nodeIn('eu')
     const stores = [
-      await open({ ...PATIENCE, localDataCenter: 'eu' }),
-      await open({ ...PATIENCE, localDataCenter: 'us' }),
+      await open({ ...FAULT_TIMEOUTS, localDataCenter: 'eu' }),
+      await open({ ...FAULT_TIMEOUTS, localDataCenter: 'us' }),
     ]
-    const crowd = new Crowd(stores, 'data centre')
+    const workload = new Workload(stores, 'data centre')
     try {
-      await crowd.goesOn(ANSWERS)
+      await workload.waitForResponses(MIN_RESPONSES)
       eu.pause()
-      await crowd.goesOn(ANSWERS)
+      await workload.waitForResponses(MIN_RESPONSES)
       eu.resume()
-      await crowd.goesOn(ANSWERS)
-      await crowd.end()
-      const later = await open({ ...PATIENCE, localDataCenter: 'main' })
+      await workload.waitForResponses(MIN_RESPONSES)
+      await workload.end()
+      const later = await open({ ...FAULT_TIMEOUTS, localDataCenter: 'main' })
       stores.push(later)
-      await crowd.expectTruth(later)
+      await workload.expectConsistentHistory(later)
     } finally {
       eu.resume()
-      await crowd.end().catch(() => {})
+      await workload.end().catch(() => {})
       await Promise.all(stores.map((store) => store.close()))
     }
   })
 })
 
-async function expectAll(store: SessionStore, answered: ReadonlyMap<string, Session>): Promise<void> {
-  const found = await Promise.all([...answered.keys()].map((id) => find(store, id)))
-  expect(found).toEqual([...answered.values()])
+async function expectAll(store: SessionStore, succeeded: ReadonlyMap<string, Session>): Promise<void> {
+  const found = await Promise.all([...succeeded.keys()].map((id) => find(store, id)))
+  expect(found).toEqual([...succeeded.values()])
 }

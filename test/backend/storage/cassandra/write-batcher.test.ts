@@ -1,29 +1,29 @@
 import { setImmediate as endOfTurn } from 'node:timers/promises'
 import { beforeEach, describe, expect, it } from '@jest/globals'
 import type { Statement } from '../../../../src/backend/storage/cassandra/cql.ts'
-import { JointWrites } from '../../../../src/backend/storage/cassandra/joint-writes.ts'
+import { WriteBatcher } from '../../../../src/backend/storage/cassandra/write-batcher.ts'
 
-const ROWS_PER_REQUEST = 10
+const MAX_BATCH_ROWS = 10
 const MANY = 100
 
 describe('joint writes', () => {
   /** The rows of each request, and what answers it. */
-  let requests: { readonly rows: readonly string[]; answer: (error?: Error) => void }[]
-  let writes: JointWrites
+  let requests: { readonly rows: readonly string[]; respond: (error?: Error) => void }[]
+  let writes: WriteBatcher
 
   beforeEach(() => {
     requests = []
     const send = (rows: readonly Statement[]) =>
       new Promise<void>((resolve, reject) => {
-        const answer = (error?: Error) => (error ? reject(error) : resolve())
-        requests.push({ rows: rows.map(({ query }) => query), answer })
+        const respond = (error?: Error) => (error ? reject(error) : resolve())
+        requests.push({ rows: rows.map(({ query }) => query), respond })
       })
-    writes = new JointWrites(send, () => endOfTurn())
+    writes = new WriteBatcher(send, () => endOfTurn())
   })
 
   const write = (...rows: string[]) => writes.write(rows.map((query) => ({ query, params: [] })))
-  const answerAll = async (error?: Error) => {
-    for (const { answer } of requests.splice(0)) answer(error)
+  const respondToAll = async (error?: Error) => {
+    for (const { respond } of requests.splice(0)) respond(error)
     await endOfTurn()
     await endOfTurn()
   }
@@ -32,7 +32,7 @@ describe('joint writes', () => {
     const written = write('a', 'b')
     await endOfTurn()
     expect(requests.map(({ rows }) => rows)).toEqual([['a', 'b']])
-    await answerAll()
+    await respondToAll()
     await written
   })
 
@@ -43,11 +43,11 @@ describe('joint writes', () => {
     while (sent.flat().length < MANY) {
       await endOfTurn()
       sent.push(...requests.map(({ rows }) => [...rows]))
-      await answerAll()
+      await respondToAll()
     }
     await Promise.all(written)
     expect(sent.flat()).toEqual(names)
-    expect(Math.max(...sent.map((rows) => rows.length))).toBe(ROWS_PER_REQUEST)
+    expect(Math.max(...sent.map((rows) => rows.length))).toBe(MAX_BATCH_ROWS)
   })
 
   it('[CAS-40] while requests are under way, writes wait until they fill one or an answer comes', async () => {
@@ -59,11 +59,11 @@ describe('joint writes', () => {
     }
     for (const name of ['a', 'b', 'c', 'd']) await writeNext([name])
     expect(await writeNext(['e'])).toBe(4)
-    expect(await writeNext(Array.from({ length: ROWS_PER_REQUEST }, (_, index) => `row ${index}`))).toBe(5)
-    for (const { answer } of requests.splice(0, 2)) answer()
+    expect(await writeNext(Array.from({ length: MAX_BATCH_ROWS }, (_, index) => `row ${index}`))).toBe(5)
+    for (const { respond } of requests.splice(0, 2)) respond()
     await endOfTurn()
     expect(requests.at(-1)?.rows).toEqual(['row 9'])
-    await answerAll()
+    await respondToAll()
     await Promise.all(written)
   })
 
@@ -75,9 +75,9 @@ describe('joint writes', () => {
       ),
     )
     await endOfTurn()
-    await answerAll(new Error('two replicas are down'))
+    await respondToAll(new Error('two replicas are down'))
     expect(requests.map(({ rows }) => rows)).toEqual([['good'], ['bad'], ['fine']])
-    for (const { rows, answer } of requests) answer(rows[0] === 'bad' ? new Error('still down') : undefined)
+    for (const { rows, respond } of requests) respond(rows[0] === 'bad' ? new Error('still down') : undefined)
     expect(await Promise.all(outcomes)).toEqual(['good written', 'still down', 'fine written'])
   })
 })

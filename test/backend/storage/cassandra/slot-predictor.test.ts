@@ -1,15 +1,15 @@
 import { describe, expect, it } from '@jest/globals'
-import { BEGIN_MS, repositoryOn } from './repository-fixture.ts'
+import { START_MS, createRepository } from './repository-fixture.ts'
 
 /** More than enough for a server to learn that most users are new. */
 const MANY_USERS = 100
 /** What another server has stored about a session. */
-const FACTS = { userId: 'ann', region: 'eu', startedAtMs: 1, epoch: 0 }
+const SESSION_FIELDS = { userId: 'ann', region: 'eu', startedAtMs: 1, epoch: 0 }
 
 describe('a start without a look at the slot', () => {
   /** A server whose last users were all new, or all had an earlier session. */
   const serverAfter = async (users: 'new' | 'returning') => {
-    const server = repositoryOn()
+    const server = createRepository()
     const { tables, start } = server
     const slot = { activeSessionId: undefined, lastSessionId: 'earlier' }
     for (let user = 0; user < MANY_USERS; user++) {
@@ -36,12 +36,12 @@ describe('a start without a look at the slot', () => {
     const { tables, start, exit, slot } = server
     for (let user = 0; user < MANY_USERS; user++) {
       const userId = `new-${user}`
-      await exit(`s-${userId}`, BEGIN_MS + 1)
+      await exit(`s-${userId}`, START_MS + 1)
       if (between === 'a session elsewhere') tables.slots.set(userId, slot)
       await start(`again-${userId}`, { userId })
     }
     await start('s1')
-    await exit('s1', BEGIN_MS + 1)
+    await exit('s1', START_MS + 1)
     tables.statements.length = 0
     return server
   }
@@ -88,7 +88,7 @@ describe('a start without a look at the slot', () => {
   it('[CAS-39] resumes the session that another server has started', async () => {
     const { tables, start, command } = await serverAfter('new')
     const session = {
-      ...FACTS,
+      ...SESSION_FIELDS,
       sessionId: 's0',
       version: 1,
       status: 'active' as const,
@@ -102,7 +102,7 @@ describe('a start without a look at the slot', () => {
   it('[CAS-39] repeats a start that another server has carried out and ended', async () => {
     const { tables, start } = await serverAfter('new')
     const session = {
-      ...FACTS,
+      ...SESSION_FIELDS,
       sessionId: 's1',
       version: 2,
       status: 'exited' as const,

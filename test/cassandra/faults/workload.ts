@@ -2,30 +2,30 @@ import { expect } from '@jest/globals'
 import { seededStream } from '../../../src/base/rng.ts'
 import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
 import { runtime } from '../keyspaces.ts'
-import { expectTruth } from './ending.ts'
+import { expectConsistentHistory } from './final-state.ts'
 import type { Entry } from './history.ts'
 import { play } from './players.ts'
 
 const USERS = 8
 /** What a server gives a request that waits for a node which does not answer. */
 const DEADLINES_MS = [1_000, 4_000]
-const LONGEST_WAIT_MS = 90_000
+const MAX_WAIT_MS = 90_000
 const POLL_MS = 50
 
 export interface Count {
-  readonly answered: number
+  readonly succeeded: number
   readonly failed: number
 }
 
 /** Users who play on while nodes die and stand still, until they are told to stop. */
-export class Crowd {
+export class Workload {
   readonly #histories = new Map<string, Entry[]>()
   readonly #playing: Promise<unknown>
   #isOver = false
 
   constructor(stores: readonly SessionStore[], name: string) {
     const users = Array.from({ length: USERS }, (_, index) => `${name}-${index + 1}-${runtime.newId()}`)
-    const beganMs = Math.floor(runtime.wallNowMs())
+    const startedMs = Math.floor(runtime.wallNowMs())
     const games = users.map((userId, index) => {
       const random = seededStream(index, name)
       const history: Entry[] = []
@@ -36,7 +36,7 @@ export class Crowd {
         random,
         userId,
         regions: ['eu', 'us'],
-        beganMs,
+        startedMs,
         deadlinesMs: DEADLINES_MS,
       }
       return play(game, history, () => !this.#isOver)
@@ -47,17 +47,17 @@ export class Crowd {
 
   get count(): Count {
     const entries = [...this.#histories.values()].flat()
-    const failed = entries.filter(({ answer }) => answer.kind === 'failed').length
-    return { answered: entries.length - failed, failed }
+    const failed = entries.filter(({ result }) => result.kind === 'failed').length
+    return { succeeded: entries.length - failed, failed }
   }
 
   /** Ends when so many more calls have been answered; fails when that takes too long. */
-  async goesOn(answers: number): Promise<void> {
-    const wanted = this.count.answered + answers
-    const endMs = performance.now() + LONGEST_WAIT_MS
-    while (this.count.answered < wanted) {
+  async waitForResponses(responses: number): Promise<void> {
+    const wanted = this.count.succeeded + responses
+    const endMs = performance.now() + MAX_WAIT_MS
+    while (this.count.succeeded < wanted) {
       if (this.#isOver) await this.#playing
-      if (performance.now() > endMs) throw new Error(`no ${answers} answers within ${LONGEST_WAIT_MS} ms`)
+      if (performance.now() > endMs) throw new Error(`no ${responses} answers within ${MAX_WAIT_MS} ms`)
       await runtime.sleep(POLL_MS)
     }
   }
@@ -69,9 +69,9 @@ export class Crowd {
   }
 
   /** Nothing that was answered is lost or changed; `store` has seen nothing of it. */
-  async expectTruth(store: SessionStore): Promise<void> {
+  async expectConsistentHistory(store: SessionStore): Promise<void> {
     for (const [userId, history] of this.#histories) {
-      const sessions = await expectTruth(store, userId, history, true)
+      const sessions = await expectConsistentHistory(store, userId, history, true)
       expect(sessions.size).toBeGreaterThan(0)
     }
   }

@@ -2,7 +2,7 @@ import { expect } from '@jest/globals'
 import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
 import type { Session } from '../../../src/backend/sessions/session.ts'
 import { inTime } from '../keyspaces.ts'
-import { type Entry, lies } from './history.ts'
+import { type Entry, violations } from './history.ts'
 
 const DEADLINE_MS = 20_000
 
@@ -10,15 +10,18 @@ const DEADLINE_MS = 20_000
  * Looks at every session of a user once more, and tries every start once more: no answer of the history was untrue. Gives
  * the sessions.
  */
-export async function expectTruth(
+export async function expectConsistentHistory(
   store: SessionStore,
   userId: string,
   history: readonly Entry[],
-  isAlone: boolean,
+  isSingleSession: boolean,
 ): Promise<ReadonlyMap<string, Session>> {
-  const nowMs = timeOf(history)
-  const sessions = await sessionsOf(store, history, nowMs)
-  expect({ userId, lies: lies(history, { sessions, isAlone }) }).toEqual({ userId, lies: [] })
+  const nowMs = lastStartTime(history)
+  const sessions = await readSessions(store, history, nowMs)
+  expect({ userId, violations: violations(history, { sessions, isSingleSession }) }).toEqual({
+    userId,
+    violations: [],
+  })
   const starts = new Set(history.filter(({ call }) => call === 'start').map(({ sessionId }) => sessionId))
   for (const sessionId of starts) {
     const session = sessions.get(sessionId)
@@ -31,21 +34,21 @@ export async function expectTruth(
 }
 
 /** That of the last start, so that nothing expires only now. */
-function timeOf(history: readonly Entry[]): number {
+function lastStartTime(history: readonly Entry[]): number {
   return Math.max(
-    ...history.map(({ answer }) => (answer.kind === 'session' ? answer.session.startedAtMs : 0)),
+    ...history.map(({ result }) => (result.kind === 'session' ? result.session.startedAtMs : 0)),
   )
 }
 
-async function sessionsOf(
+async function readSessions(
   store: SessionStore,
   history: readonly Entry[],
   nowMs: number,
 ): Promise<Map<string, Session>> {
-  const answered = history.flatMap(({ answer }) =>
-    answer.kind === 'session' ? answer.session.sessionId : [],
+  const returned = history.flatMap(({ result }) =>
+    result.kind === 'session' ? result.session.sessionId : [],
   )
-  const ids = new Set([...history.map(({ sessionId }) => sessionId), ...answered])
+  const ids = new Set([...history.map(({ sessionId }) => sessionId), ...returned])
   const sessions = new Map<string, Session>()
   for (const id of ids) {
     const found = await inTime(DEADLINE_MS, (deadline) => store.find(id, nowMs, deadline))

@@ -1,0 +1,156 @@
+import { assert } from '../../../base/errors.ts'
+import { expireIfDue } from '../../sessions/decide.ts'
+import type { ListPosition, SessionPage, StoreEvents, UserSessionsQuery } from '../../sessions/ports.ts'
+import type { Session, SessionRules } from '../../sessions/session.ts'
+import { boundedMap, type Call } from './call.ts'
+import type { DerivedRows } from './derived-rows.ts'
+import type { KeepAlives } from './keep-alives.ts'
+import { conflicts, type Repair } from './repair.ts'
+import type { AuthorityRow, PublicRow, TablePort } from './table-port.ts'
+import type { NextState, ResolvedSession, UserAuthority } from './user-authority.ts'
+
+const EXPIRY_CONCURRENCY = 8
+const CHECK_CONCURRENCY = 32
+
+interface SessionResolverDeps {
+  readonly tables: TablePort
+  readonly rules: SessionRules
+  readonly keepAlives: KeepAlives
+  readonly authority: UserAuthority
+  readonly derived: DerivedRows
+  readonly repair: Repair
+  readonly events: StoreEvents
+}
+
+/**
+ * Resolves the current state of sessions from the authority table. As a side effect, each read ends sessions
+ * that have expired and repairs derived rows that are wrong.
+ */
+export class SessionResolver {
+  readonly #deps: SessionResolverDeps
+
+  constructor(deps: SessionResolverDeps) {
+    this.#deps = deps
+  }
+
+  /** Writes the derived rows of the sessions that this call changed, and emits an event for each expiry. */
+  async publish(decided: readonly Session[]): Promise<void> {
+    const { events, derived } = this.#deps
+    for (const session of decided) if (session.status === 'expired') events.sessionExpired()
+    await Promise.all(decided.map((session) => derived.write(session)))
+  }
+
+  /** Returns the authoritative state of the session that a `sessions` row refers to. */
+  async currentState(row: PublicRow, expiryNowMs: number, call: Call): Promise<Session> {
+    return (await this.resolve(row, expiryNowMs, this.#expireAt(expiryNowMs), call)).session
+  }
+
+  /**
+   * Like `currentState`, but applies `next` to the session if it is active. A session that is missing from
+   * the authority table is imported first.
+   */
+  async resolve(
+    row: PublicRow,
+    checkExpiryAtMs: number,
+    next: NextState,
+    call: Call,
+    requireLatest = false,
+  ): Promise<ResolvedSession & { readonly session: Session }> {
+    const { authority, repair } = this.#deps
+    const { userId, sessionId, version: minVersion = 0, startedAtMs } = row
+    const request = { userId, sessionId, minVersion, startedAtMs, checkExpiryAtMs, next, requireLatest }
+    let resolved = await authority.resolve(request, call)
+    if (!resolved) {
+      await this.publish([await authority.importSession(row, call)])
+      resolved = await authority.resolve(request, call)
+      assert(resolved, 'an imported session must exist in user_sessions')
+    }
+    const { session } = resolved.seen
+    if (resolved.didChange) await this.publish([session])
+    else if (conflicts(row, session)) void repair.publicRow(row)
+    return { ...resolved, session }
+  }
+
+  /** Returns a page of the user's sessions. With a status filter, a short page is not necessarily the last. */
+  async listOfUser(query: UserSessionsQuery, expiryNowMs: number, call: Call): Promise<SessionPage> {
+    const { tables, keepAlives, rules } = this.#deps
+    const { userId, status, limit, after } = query
+    const listed = await call.read(() => tables.readUserPage(userId, limit + 1, after))
+    const positions = listed.slice(0, limit)
+    if (positions.length === 0) return { sessions: [] }
+    const known = await this.#loadSessions(userId, positions, call)
+    const seen = await keepAlives.lastSeenAll(known, expiryNowMs, call)
+    const resolved = await boundedMap(seen, EXPIRY_CONCURRENCY, async (tracked) => {
+      if (!expireIfDue(tracked, expiryNowMs, rules)) return tracked.session
+      return (await this.#resolveById(tracked.session, expiryNowMs, call)) ?? tracked.session
+    })
+    const sessions = resolved.filter((session) => status === undefined || session.status === status)
+    const next = positions.at(-1)
+    return listed.length > limit && next ? { sessions, next } : { sessions }
+  }
+
+  async #loadSessions(userId: string, positions: readonly ListPosition[], call: Call): Promise<Session[]> {
+    const { tables, repair } = this.#deps
+    const ids = positions.map((position) => position.sessionId)
+    const view = await call.read(() => tables.readUserSessions(userId, ids, 'plain'))
+    const byId = new Map(view.rows.map(({ session }) => [session.sessionId, session]))
+    return positions.flatMap((position) => {
+      const session = byId.get(position.sessionId)
+      if (!session || session.startedAtMs === position.startedAtMs) return session ?? []
+      void repair.strayEntry({ userId, ...position })
+      return []
+    })
+  }
+
+  /** Loads the sessions in a page of a region's active list. Incorrect entries are skipped and repaired. */
+  async resolveListed(
+    region: string,
+    entries: readonly (ListPosition & { readonly userId: string })[],
+    expiryNowMs: number,
+    call: Call,
+  ): Promise<Session[]> {
+    const { repair, derived } = this.#deps
+    const checked = await boundedMap(entries, CHECK_CONCURRENCY, async (entry) => {
+      const { userId, sessionId } = entry
+      const session = await this.#resolveById({ userId, sessionId }, expiryNowMs, call)
+      if (!session) return []
+      if (session.startedAtMs === entry.startedAtMs && session.lastMove?.from === region) {
+        derived.repair(session)
+        return []
+      }
+      if (session.startedAtMs !== entry.startedAtMs || session.region !== region) {
+        void repair.strayEntry({ ...entry, region })
+        return []
+      }
+      if (session.status !== 'active') derived.repair(session)
+      return [session]
+    })
+    return checked.flat()
+  }
+
+  /** Checks one session for the repair sweep. */
+  async check({ session }: AuthorityRow, expiryNowMs: number, call: Call): Promise<void> {
+    const { tables, repair } = this.#deps
+    const current = (await this.#resolveById(session, expiryNowMs, call)) ?? session
+    const row = await call.read(() => tables.readPublicRow(session.sessionId, 'plain'))
+    if (row && !conflicts(row, current)) return
+    await repair.publicRow(row ?? { sessionId: session.sessionId, userId: session.userId })
+  }
+
+  /** Loads a session and ends it if it has expired. Returns undefined if it is not in the authority table. */
+  async #resolveById(
+    { userId, sessionId, version = 0 }: { userId: string; sessionId: string; version?: number },
+    expiryNowMs: number,
+    call: Call,
+  ): Promise<Session | undefined> {
+    const next = this.#expireAt(expiryNowMs)
+    const request = { userId, sessionId, minVersion: version, checkExpiryAtMs: expiryNowMs, next }
+    const resolved = await this.#deps.authority.resolve(request, call)
+    if (resolved?.didChange) await this.publish([resolved.seen.session])
+    return resolved?.seen.session
+  }
+
+  #expireAt(expiryNowMs: number): NextState {
+    return (seen) => expireIfDue(seen, expiryNowMs, this.#deps.rules)
+  }
+}

@@ -1,0 +1,74 @@
+import type { Statement } from './cql.ts'
+
+/** While this many requests are in flight, writes are queued until they fill a batch. */
+const TARGET_CONCURRENCY = 4
+/** Cassandra logs a warning for batches that touch more than ten partitions. */
+const MAX_BATCH_ROWS = 10
+
+interface Write {
+  readonly rows: readonly Statement[]
+  readonly resolve: () => void
+  readonly reject: (error: unknown) => void
+}
+
+/**
+ * Combines unconditional writes from concurrent calls. Under load, one request carries the rows of several
+ * sessions, which is much cheaper for both Cassandra and this server. When there is no load, a write is sent
+ * in the same event loop turn.
+ */
+export class WriteBatcher {
+  readonly #send: (rows: readonly Statement[]) => Promise<void>
+  readonly #endOfTurn: () => Promise<void>
+  readonly #queue: Write[] = []
+  #queuedRows = 0
+  #inFlight = 0
+
+  /** `endOfTurn` resolves at the end of the current event loop turn, after all of its writes have been queued. */
+  constructor(send: (rows: readonly Statement[]) => Promise<void>, endOfTurn: () => Promise<void>) {
+    this.#send = send
+    this.#endOfTurn = endOfTurn
+  }
+
+  write(rows: readonly Statement[]): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#queue.push({ rows, resolve, reject })
+      this.#queuedRows += rows.length
+      void this.#endOfTurn().then(() => this.#flush())
+    })
+  }
+
+  /** Sends queued writes. At most a partial batch stays in the queue. */
+  #flush(): void {
+    while (
+      this.#queue.length > 0 &&
+      (this.#inFlight < TARGET_CONCURRENCY || this.#queuedRows >= MAX_BATCH_ROWS)
+    )
+      void this.#sendBatch(this.#takeBatch())
+  }
+
+  #takeBatch(): Write[] {
+    let rows = 0
+    const next = this.#queue.findIndex((write) => (rows += write.rows.length) > MAX_BATCH_ROWS)
+    const taken = this.#queue.splice(0, next === -1 ? this.#queue.length : Math.max(1, next))
+    for (const write of taken) this.#queuedRows -= write.rows.length
+    return taken
+  }
+
+  /**
+   * If a batch fails, its writes are retried separately, so that one write with unavailable replicas does not
+   * fail the others.
+   */
+  async #sendBatch(writes: readonly Write[]): Promise<void> {
+    this.#inFlight += 1
+    try {
+      await this.#send(writes.flatMap(({ rows }) => rows))
+      for (const { resolve } of writes) resolve()
+    } catch (error) {
+      if (writes.length === 1) writes[0]?.reject(error)
+      else
+        await Promise.all(writes.map(({ rows, resolve, reject }) => this.#send(rows).then(resolve, reject)))
+    }
+    this.#inFlight -= 1
+    this.#flush()
+  }
+}
