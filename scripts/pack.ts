@@ -25,11 +25,8 @@ const LIB_REFERENCE = '/// <reference lib="esnext.disposable" />\n'
 
 /** The tree is the package `gamemesh`, without its sources and what only they need. */
 function serverManifest(): Manifest {
-  const { types, default: code } = rootManifest.exports['./gossip']
-  const manifest = {
-    ...rootManifest,
-    exports: { ...rootManifest.exports, './gossip': { types, default: code } },
-  }
+  const manifest = structuredClone(rootManifest)
+  for (const entry of ['.', './gossip']) delete manifest.exports[entry]['gamemesh-source']
   for (const key of DEV_ONLY_FIELDS) delete manifest[key]
   return manifest
 }

@@ -1,5 +1,5 @@
 import type { Express } from 'express'
-import { createExpressApp, notFound, RESPOND_TO_OPTIONS } from '../platform/http/express.ts'
+import { createExpressApp, RESPOND_TO_OPTIONS, setFinalHandler } from '../platform/http/express.ts'
 import { metricsRouter } from '../platform/http/metrics-router.ts'
 import { errorHandler } from '../platform/http/middleware/error-handler.ts'
 import { checkHost, checkRequest, defaultHeaders } from '../platform/http/middleware/request-checks.ts'
@@ -10,14 +10,7 @@ import type { AppDeps } from './api/deps.ts'
 import { docsRouter } from './api/docs.ts'
 import { healthRouter } from './api/health.ts'
 import { liveRouter } from './api/live.ts'
-import {
-  allowedHosts,
-  createMiddleware,
-  gameCors,
-  MAX_URL_LENGTH,
-  type Middleware,
-  problemDetails,
-} from './api/middleware.ts'
+import { allowedHosts, createMiddleware, gameCors, MAX_URL_LENGTH, problemDetails } from './api/middleware.ts'
 import { placementRouter } from './api/placement.ts'
 import { playersRouter } from './api/players.ts'
 import { regionsRouter } from './api/regions.ts'
@@ -25,10 +18,7 @@ import { serversRouter } from './api/servers.ts'
 import { sessionsRouter } from './api/sessions.ts'
 import { startsRouter } from './api/starts.ts'
 
-export function createApp(
-  deps: AppDeps,
-  addRoutes?: (app: Express, middleware: Middleware) => void,
-): Express {
+export function createApp(deps: AppDeps): Express {
   const middleware = createMiddleware(deps)
   const app = createExpressApp().enable(RESPOND_TO_OPTIONS)
 
@@ -48,9 +38,10 @@ export function createApp(
   app.use(metricsRouter(deps.metrics))
   app.use(docsRouter(deps))
   app.use(consoleRouter(deps, middleware))
-  addRoutes?.(app, middleware)
 
-  app.use(notFound('no route matches this path; /docs lists the routes'))
-  app.use(errorHandler(deps.runtime, problemDetails))
+  const onError = errorHandler(deps.runtime, problemDetails)
+  app.use(onError)
+  // A studio's own routes are added after this point.
+  setFinalHandler(app, 'no route matches this path; /docs lists the routes', onError)
   return app
 }

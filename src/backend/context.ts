@@ -32,15 +32,15 @@ import { ServerFinder } from './regions/server-finder.ts'
 import { StartDispatcher } from './regions/start-dispatcher.ts'
 import { ActiveCount } from './sessions/active-count.ts'
 import { ExpirySweep } from './sessions/expiry-sweep.ts'
-import { SessionService } from './sessions/session-service.ts'
-import type { SessionEvents, SessionStore } from './sessions/ports.ts'
-import type { Session } from './sessions/session.ts'
+import { SessionService, type StartGuard } from './sessions/session-service.ts'
+import type { SessionStore } from './sessions/ports.ts'
+import { notifyOfChanges, type SessionListener } from './sessions/session-events.ts'
 import { isLoopback } from '../platform/config/parsers.ts'
 import type { RegionalConfig, ServerConfig } from './config/server-config.ts'
 import { readiness } from './readiness.ts'
 import type { Metrics } from './telemetry/metrics.ts'
 
-/** The parts that differ between production and simulation. */
+/** The dependencies that differ between production and the simulation. */
 export interface ComposeDeps extends Pick<AppDeps, 'acceptWebSocket' | 'tracer'> {
   readonly config: ServerConfig
   readonly version: string
@@ -49,35 +49,37 @@ export interface ComposeDeps extends Pick<AppDeps, 'acceptWebSocket' | 'tracer'>
   readonly store: SessionStore
   readonly players: PlayerStore
   readonly client: RegionClient
-  /** By the book and the mesh the servers of one store find each other. */
+  /** Servers that share a store find each other through the registry, and then join one mesh. */
   readonly registry: ServerRegistry
   readonly openMesh: OpenMesh
   readonly proofs: Credentials
   /** Absent in an open cluster. */
   readonly playerTokens?: PlayerTokens
-  /** True when the cluster is protected and this server is not. */
+  /** True if the cluster is protected but this server has no player key. */
   readonly isLocked?: () => boolean
   readonly metrics: Metrics
-  /** Absent unless the server runs under `gamemesh up`. */
-  readonly demo?: Demo
-  /** True from the moment the server was asked to stop. */
+  /** Only under `gamemesh up`. */
+  readonly demo?: Demo | undefined
+  readonly guardStart?: StartGuard | undefined
+  readonly emitSessionEvent?: SessionListener
+  /** True once shutdown has begun. */
   readonly isStopping: () => boolean
 }
 
 export interface ComposedServer {
   readonly appDeps: AppDeps
-  /** Starts the background work: counting, the expiry sweep, the search for other servers, heartbeats. */
+  /** Starts the background work: session counts, the expiry sweep, server discovery and heartbeats. */
   start(): void
-  /** Stops it. A regional server tells main that it leaves. */
+  /** Stops the background work. A regional server notifies main that it is leaving. */
   stop(): Promise<void>
 }
 
-/** A main server: knows the regional servers, routes starts to regions, and runs in its own region what no region takes. */
-export function composeMain(parts: ComposeDeps): ComposedServer {
-  const { config, runtime, client, metrics } = parts
+/** A main server keeps the region registry and forwards starts. It runs a start itself if no region accepts it. */
+export function composeMain(deps: ComposeDeps): ComposedServer {
+  const { config, runtime, client, metrics } = deps
   const servers = new KnownServers(runtime, [MAIN_REGION, config.region])
   const breakers = new Breakers(runtime, metrics)
-  return composeServer(parts, {
+  return composeServer(deps, {
     servers,
     regions: servers,
     breakersOpen: () => breakers.openByRegion(servers.list()),
@@ -88,7 +90,7 @@ export function composeMain(parts: ComposeDeps): ComposedServer {
       const placement = new Placer({ regions: servers, policy, sessions: local, breakers, runtime })
       const starts = new StartDispatcher({
         placer: placement,
-        gateway: new Forwarder(new StartSender(client, runtime), config.region, parts.proofs),
+        gateway: new Forwarder(new StartSender(client, runtime), config.region, deps.proofs),
         breakers,
         events: metrics,
         runtime,
@@ -111,15 +113,15 @@ function countAvailableRegions(servers: KnownServers): number {
 
 interface RegionalDeps extends ComposeDeps {
   readonly config: RegionalConfig
-  /** The address under which main reaches this server. Rejects while it cannot be determined. */
+  /** Resolves with the URL at which main reaches this server. Rejects while that URL is unknown. */
   readonly publicUrl: () => Promise<string>
 }
 
-/** A regional server: runs the starts that reach it up to its capacity, and keeps itself registered at main. */
-export function composeRegional(parts: RegionalDeps): ComposedServer {
-  const { config, runtime, log, client, proofs, openMesh } = parts
+/** A regional server runs starts up to its capacity, and sends heartbeats to main. */
+export function composeRegional(deps: RegionalDeps): ComposedServer {
+  const { config, runtime, log, client, proofs, openMesh } = deps
   let baseUrl = config.publicUrl
-  const publicUrl = async () => (baseUrl = await parts.publicUrl())
+  const publicUrl = async () => (baseUrl = await deps.publicUrl())
   const servers = new KnownServers(runtime)
   const role: Role = {
     servers,
@@ -140,8 +142,8 @@ export function composeRegional(parts: RegionalDeps): ComposedServer {
   }
   const server = composeServer(
     {
-      ...parts,
-      // The mesh and main then know this server by one address, unless main is out of reach.
+      ...deps,
+      // Detect the URL first, so that the mesh and main know this server by the same address.
       openMesh: async (events) => {
         await publicUrl().catch(() => {})
         return openMesh(events)
@@ -172,29 +174,10 @@ export function composeRegional(parts: RegionalDeps): ComposedServer {
   }
 }
 
-/** Passes events on, and tells which sessions have changed. */
-function tellingEvents(events: SessionEvents, changed: (session: Session) => void): SessionEvents {
-  return {
-    sessionStarted: (outcome) => events.sessionStarted(outcome),
-    sessionExited(outcome, session) {
-      events.sessionExited(outcome, session)
-      if (outcome === 'ended') changed(session)
-    },
-    sessionReplaced(ended) {
-      events.sessionReplaced(ended)
-      changed(ended)
-    },
-    sessionMoved(session) {
-      events.sessionMoved(session)
-      changed(session)
-    },
-  }
-}
-
 /** The differences between main and regional servers. */
 interface Role {
   readonly servers: KnownServers
-  /** Where others reach this server, if that is known. */
+  /** This server's URL for other servers, if it is known. */
   readonly baseUrl: () => string | undefined
   readonly serve: (
     local: SessionService,
@@ -210,35 +193,38 @@ interface Role {
   readonly breakersOpen?: () => ReadonlyMap<string, number>
 }
 
-interface Described {
+interface SelfDescription {
   readonly activeCount: ActiveCount
-  /** What this server says about itself to the others. */
+  /** The registration that this server publishes to the others. */
   readonly describe: (baseUrl: string) => RegionRegistration
 }
 
-function composeServer(parts: ComposeDeps, role: Role): ComposedServer & Described {
-  const { config, runtime, log, store, metrics, openMesh } = parts
-  const registry = parts.playerTokens ? withoutUnauthenticated(parts.registry) : parts.registry
+function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDescription {
+  const { config, runtime, log, store, metrics, openMesh } = deps
+  const registry = deps.playerTokens ? withoutUnauthenticated(deps.registry) : deps.registry
   const { servers } = role
   const gone = new GoneRegions(servers, runtime)
-  const news = new News(runtime, (text, isForAll) => finder.tellNews(text, isForAll))
-  const sessionsMoved = (from: string, to: string, sessions: number) => {
-    consoles.log.moved(from, to, sessions)
-    if (to === config.region) activeCount.noteAdded(sessions)
+  const changes = new News(runtime, (text, isForAll) => finder.tellNews(text, isForAll))
+  const sessionsMoved = (from: string, to: string, count: number) => {
+    consoleFeeds.log.moved(from, to, count)
+    if (to === config.region) activeCount.noteAdded(count)
   }
-  const events = tellingEvents(metrics, (session) => {
-    feeds.sessionSeen(session)
-    news.sessionChanged(session)
-    if (session.status === 'active' && session.lastMove)
-      sessionsMoved(session.lastMove.from, session.lastMove.to, 1)
+  const events = notifyOfChanges(metrics, (type, session) => {
+    // A session that has just started has no feed yet.
+    if (type !== 'started') {
+      feeds.sessionSeen(session)
+      changes.sessionChanged(session)
+    }
+    if (type === 'moved' && session.lastMove) sessionsMoved(session.lastMove.from, session.lastMove.to, 1)
+    deps.emitSessionEvent?.(type, session)
   })
-  const games = new SessionService(store, runtime, config.region, events, gone)
-  const players = new PlayerService(parts.players, runtime, (id, state) => {
+  const sessions = new SessionService(store, runtime, config.region, events, gone, deps.guardStart)
+  const players = new PlayerService(deps.players, runtime, (id, state) => {
     feeds.playerChanged(id, state)
-    news.playerChanged(id, state)
+    changes.playerChanged(id, state)
   })
   const activeCount = new ActiveCount(store, runtime, config.region)
-  const { placeFor, ...starting } = role.serve(games, gone, activeCount)
+  const { placeFor, ...starting } = role.serve(sessions, gone, activeCount)
   const sweep =
     config.rules.ttlMs === 0 ? undefined : new ExpirySweep(store, runtime, config.region, config.rules, log)
   metrics.observe({
@@ -252,7 +238,7 @@ function composeServer(parts: ComposeDeps, role: Role): ComposedServer & Describ
     instance: config.instance,
     baseUrl,
     intervalMs: config.registerIntervalMs,
-    draining: parts.isStopping(),
+    draining: deps.isStopping(),
     isProven: true,
     startsPerBatch: MAX_BATCH_STARTS,
     ...(config.capacity !== undefined && { capacity: config.capacity }),
@@ -294,15 +280,15 @@ function composeServer(parts: ComposeDeps, role: Role): ComposedServer & Describ
     log,
   })
   const access = new Access({
-    proofs: parts.proofs,
+    proofs: deps.proofs,
     region: config.region,
     isLocal: isLoopback(config.host),
     hostNames: config.allowedHosts,
-    ...(parts.playerTokens && { players: parts.playerTokens }),
-    ...(parts.isLocked && { isLocked: parts.isLocked }),
+    ...(deps.playerTokens && { players: deps.playerTokens }),
+    ...(deps.isLocked && { isLocked: deps.isLocked }),
   })
   const identify =
-    parts.playerTokens &&
+    deps.playerTokens &&
     ((token: string) => access.identify({ headers: { authorization: `Bearer ${token}` } }))
   const rateLimiter = new PlayerRateLimiter(runtime)
   const feeds: LiveFeeds = new LiveFeeds({
@@ -318,40 +304,40 @@ function composeServer(parts: ComposeDeps, role: Role): ComposedServer & Describ
     runtime,
     log,
   })
-  const identity = { role: config.role, region: config.region, version: parts.version }
-  const consoles: ConsoleFeeds = new ConsoleFeeds({
+  const identity = { role: config.role, region: config.region, version: deps.version }
+  const consoleFeeds: ConsoleFeeds = new ConsoleFeeds({
     identity,
     servers,
     members: () => finder.members(),
     askViews: () => finder.askViews(),
     ...(identify && { identify }),
-    ...(parts.demo && { demo: parts.demo }),
+    ...(deps.demo && { demo: deps.demo }),
     runtime,
   })
   const appDeps: AppDeps = {
     ...starting,
     runtime,
     log,
-    version: parts.version,
+    version: deps.version,
     requestTimeoutMs: config.requestTimeoutMs,
     allowedHosts: config.allowedHosts,
     access,
     rateLimiter,
     loadShedder: new LoadShedder({ runtime, log, requestTimeoutMs: config.requestTimeoutMs }),
-    acceptWebSocket: parts.acceptWebSocket,
+    acceptWebSocket: deps.acceptWebSocket,
     events: metrics,
-    tracer: parts.tracer,
+    tracer: deps.tracer,
     metrics: () => metrics.text(),
-    readiness: readiness(parts, () => config.role === 'main' && finder.isLooking),
-    sessions: games,
+    readiness: readiness(deps, () => config.role === 'main' && finder.isLooking),
+    sessions,
     players,
     feeds,
-    consoleFeeds: consoles,
+    consoleFeeds,
     regionNames: new RegionNames({ ownRegion: config.region, servers, registry, store }),
     gameRegions: servers,
     servers: finder,
     regions: role.regions,
-    demo: parts.demo,
+    demo: deps.demo,
   }
   return {
     appDeps,
@@ -363,12 +349,12 @@ function composeServer(parts: ComposeDeps, role: Role): ComposedServer & Describ
       sweep?.start()
       evacuation.start()
       feeds.start()
-      consoles.start()
+      consoleFeeds.start()
     },
     async stop() {
-      // The mesh tells the other servers first that this one leaves, so that no client is sent back here.
+      // Leave the mesh before closing the feeds, so that other servers do not send their clients back here.
       await Promise.all([evacuation.stop(), finder.stop(), activeCount.stop(), sweep?.stop()])
-      await Promise.all([feeds.stop(), consoles.stop()])
+      await Promise.all([feeds.stop(), consoleFeeds.stop()])
     },
   }
 }

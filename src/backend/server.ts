@@ -1,170 +1,196 @@
+import type { Express, RequestHandler } from 'express'
 import { Lifecycle } from '../base/lifecycle.ts'
 import type { Logger } from '../base/logger-port.ts'
-import type { Environment } from '../platform/config/env.ts'
-import type { ServerConfig } from './config/server-config.ts'
-import { acceptWebSocket } from './live/web-sockets.ts'
-import { UndiciRegionClient } from './forwarding/undici-region-client.ts'
-import { createLog } from '../platform/log.ts'
-import { createMetrics, measuredPlayerStore, measuredSessionStore } from './telemetry/metrics.ts'
-import { type ComposeDeps, type ComposedServer, composeMain, composeRegional } from './context.ts'
-import type { RequestTracer } from '../platform/http/middleware/request-context.ts'
-import { CONSOLE_PATH } from './api/console.ts'
-import { LIVE_FEED } from './api/live.ts'
-import { createApp } from './app.ts'
+import type { Role } from '../platform/http/callers.ts'
 import { type HttpServer, listen } from '../platform/http/listen.ts'
-import { openStore } from './open-store.ts'
-import { openAccess } from './open-access.ts'
-import { meshAddresses, openMeshNode } from './mesh-node.ts'
-import { publicUrlFinder } from './public-url.ts'
-import { type StopRequest, awaitStopRequest } from '../platform/stop-request.ts'
-import { linkToSupervisor } from './supervisor-link.ts'
+import type { RequestTracer } from '../platform/http/middleware/request-context.ts'
+import { createLog } from '../platform/log.ts'
 import { systemRuntime } from '../platform/system-runtime.ts'
 import { version } from '../platform/version.ts'
+import { CONSOLE_PATH } from './api/console.ts'
+import type { SessionsPort } from './api/deps.ts'
+import { LIVE_FEED } from './api/live.ts'
+import { createMiddleware } from './api/middleware.ts'
+import { createApp } from './app.ts'
+import type { ServerConfig } from './config/server-config.ts'
+import { type ComposeDeps, type ComposedServer, composeMain, composeRegional } from './context.ts'
+import { UndiciRegionClient } from './forwarding/undici-region-client.ts'
+import { type BeforeStart, emitSessionEvents, guardStarts, type OnSessionEvent } from './hooks.ts'
+import { acceptWebSocket } from './live/web-sockets.ts'
+import { meshAddresses, openMeshNode } from './mesh-node.ts'
+import { openAccess } from './open-access.ts'
+import { openStore } from './open-store.ts'
+import { publicUrlFinder } from './public-url.ts'
+import type { StoreEvents } from './sessions/ports.ts'
+import { linkToSupervisor } from './supervisor-link.ts'
+import { createMetrics, measuredPlayerStore, measuredSessionStore } from './telemetry/metrics.ts'
 
-/** Time to close everything else, after SHUTDOWN_TIMEOUT_SECONDS for requests. */
-const CLOSE_GRACE_MS = 5_000
-/** Time for the command to report how it ended. */
-const LAST_LINES_MS = 100
-/** How long a client may stall on a connection, in addition to the time that an answer may take. */
+export interface ServerOptions {
+  /** Adds your own routes and middleware. They run after the built-in routes. */
+  readonly routes?: (app: Express, context: RouteContext) => unknown
+  readonly beforeStart?: BeforeStart
+  readonly onSessionEvent?: OnSessionEvent
+}
+
+export interface RouteContext {
+  /** Middleware that accepts only callers with one of these roles, and stores the caller in `res.locals.caller`. */
+  readonly allow: (...roles: Role[]) => RouteMiddleware
+  /** Middleware that parses a JSON object of up to 16 KiB into `req.body`. */
+  readonly json: RouteMiddleware
+  /** The sessions of all regions. Pass `res.locals.context` to each method. */
+  readonly sessions: Omit<SessionsPort, 'move'>
+}
+
+/** Does not constrain the route's parameters, so Express still infers them from the path. */
+export type RouteMiddleware = <Params>(...args: Parameters<RequestHandler<Params>>) => unknown
+
+export interface Server {
+  readonly app: Express
+  /** Writes JSON lines to stdout. */
+  readonly log: Logger
+  /** Listens on the configured host and port, and joins the other servers. If it fails, the server is closed. */
+  listen(): Promise<{ readonly port: number }>
+  /** Leaves the cluster, lets requests in flight finish, and closes the store. */
+  close(): Promise<void>
+}
+
+/** How long a client may stall on a connection, in addition to the request timeout. */
 const STALLED_CLIENT_MS = 10_000
 
-/**
- * Runs the server until SIGTERM or SIGINT; resolves with the exit code. A failed start rejects and leaves nothing open.
- */
-export async function runServer(config: ServerConfig): Promise<number> {
-  const { tracing } = config.getSecrets()
-  const stop = awaitStopRequest()
-  const { logger: log, flush } = createLog(config.logLevel, {
-    role: config.role,
-    region: config.region,
-    instance: config.instance,
-  })
+/** Opens the store and builds the Express app. If it fails, nothing is left open. */
+export async function createServer(config: ServerConfig, options: ServerOptions = {}): Promise<Server> {
+  const { role, region, instance, host, requestTimeoutMs, shutdownTimeoutMs } = config
+  const { logger: log, flush } = createLog(config.logLevel, { role, region, instance })
   const lifecycle = new Lifecycle(log)
-  try {
-    const tracer = tracing && (await openTracer(config, tracing, lifecycle, log))
-    const started = openServer(config, stop, lifecycle, log, tracer)
-    // A stop does not wait for a store that is still connecting.
-    await Promise.race([started, stop.signal])
-    log.info('stopping', { signal: await stop.signal })
-    exitAfter(config.shutdownTimeoutMs + CLOSE_GRACE_MS, log, flush)
+  let http: HttpServer | undefined
+  let listening: Promise<{ readonly port: number }> | undefined
+  let closing: Promise<void> | undefined
+
+  async function shutDown(): Promise<void> {
     await lifecycle.close()
-    log.info('stopped')
-    return 0
-  } catch (error) {
-    await lifecycle.close()
-    throw error
-  } finally {
+    if (http) log.info('stopped')
     await flush()
-    // Last, because one Ctrl-C may arrive twice, from the terminal and from npm. The second must not end the process.
-    stop.release()
-    // A collector that does not answer would keep the process alive.
-    if (tracing) setTimeout(() => process.exit(), LAST_LINES_MS).unref()
+  }
+  const close = () => (closing ??= shutDown())
+  async function closeAndRethrow(error: unknown): Promise<never> {
+    await close()
+    throw error
+  }
+
+  try {
+    const state = { port: () => http?.port ?? config.port, isStopping: () => closing !== undefined }
+    const composed = await openServices(config, options, { ...state, log, lifecycle })
+    const { sessions, loadShedder } = composed.appDeps
+    const app = createApp(composed.appDeps)
+    const { allow, json } = createMiddleware(composed.appDeps)
+    await options.routes?.(app, { allow, json, sessions } as RouteContext)
+
+    async function start() {
+      const server = await listen(app, {
+        host,
+        port: config.port,
+        log,
+        bounds: { stalledMs: requestTimeoutMs + STALLED_CLIENT_MS },
+        onConnection: () => loadShedder.connectionAccepted(),
+        takesUpgrade: ({ method, url = '' }) =>
+          method === 'GET' && (LIVE_FEED.test(url) || url === CONSOLE_PATH),
+      })
+      lifecycle.opened('HTTP server', () => server.close(shutdownTimeoutMs))
+      if (closing) throw new Error('the server was closed before it started listening')
+      http = server
+      composed.start()
+      lifecycle.opened('background work', () => composed.stop())
+      log.info('serving', { host, port: server.port, storage: config.storage.kind })
+      return { port: server.port }
+    }
+
+    return { app, log, listen: () => (listening ??= start().catch(closeAndRethrow)), close }
+  } catch (error) {
+    return closeAndRethrow(error)
   }
 }
 
-/** Opens in the order of need; `lifecycle` closes in the reverse order. */
-async function openServer(
+interface ServerState {
+  readonly log: Logger
+  readonly lifecycle: Lifecycle
+  /** The actual port, once the server listens. */
+  readonly port: () => number
+  readonly isStopping: () => boolean
+}
+
+/** Opens everything that does real I/O. `lifecycle` closes it in the reverse order. */
+async function openServices(
   config: ServerConfig,
-  stop: StopRequest,
-  lifecycle: Lifecycle,
-  log: Logger,
-  tracer: RequestTracer | undefined,
-): Promise<void> {
+  { beforeStart, onSessionEvent }: ServerOptions,
+  { log, lifecycle, port, isStopping }: ServerState,
+): Promise<ComposedServer> {
+  const tracer = await openTracer(config, lifecycle, log)
   const runtime = systemRuntime({ log, onClockJump: (jumpMs) => logClockJump(jumpMs, log) })
   const metrics = createMetrics(config.region)
-  const opened = await openStore(config, runtime, metrics, log)
-  lifecycle.opened('session store', () => opened.close())
-  // The stop request came while the store was opening.
-  if (stop.requested) return
-  const store = measuredSessionStore(opened, runtime, metrics)
-
+  const emit = emitSessionEvents(onSessionEvent, log)
+  const storeEvents: StoreEvents = {
+    sessionExpired(session) {
+      metrics.sessionExpired(session)
+      emit('ended', session)
+    },
+  }
+  const store = await openStore(config, runtime, storeEvents, log)
+  lifecycle.opened('session store', () => store.close())
   const client = new UndiciRegionClient()
   lifecycle.opened('connections to other servers', () => client.close())
+  const values = store.clusterValues
+  const { secret, ...access } = await openAccess(config, { values, client, runtime, log, lifecycle })
 
-  const { secret, ...access } = await openAccess(config, {
-    values: opened.clusterValues,
-    client,
-    runtime,
-    log,
-    lifecycle,
-  })
-  let server: HttpServer | undefined
-  const httpPort = () => server?.port ?? config.port
-  const demo = linkToSupervisor()
-  const parts: ComposeDeps = {
+  const deps: ComposeDeps = {
     ...access,
     config,
     version: version(),
     runtime,
     log,
-    store,
-    players: measuredPlayerStore(opened.players, runtime, metrics),
+    store: measuredSessionStore(store, runtime, metrics),
+    players: measuredPlayerStore(store.players, runtime, metrics),
     client,
-    registry: opened.serverRegistry,
+    registry: store.serverRegistry,
     async openMesh(events) {
       const addresses = meshAddresses(config)
       const around = { wallMs: () => runtime.wallNowMs(), random: runtime.random('mesh') }
-      return openMeshNode({ addresses, httpPort: httpPort(), secret, events, log, around })
+      return openMeshNode({ addresses, httpPort: port(), secret, events, log, around })
     },
     metrics,
+    tracer,
     acceptWebSocket,
-    ...(demo && { demo }),
-    ...(tracer && { tracer }),
-    isStopping: () => stop.requested,
+    demo: linkToSupervisor(),
+    guardStart: beforeStart && guardStarts(beforeStart, config.region),
+    emitSessionEvent: emit,
+    isStopping,
   }
-  const composed = compose(parts, httpPort)
-  server = await listen(createApp(composed.appDeps), {
-    host: config.host,
-    port: config.port,
-    log,
-    bounds: { stalledMs: config.requestTimeoutMs + STALLED_CLIENT_MS },
-    onConnection: () => composed.appDeps.loadShedder.connectionAccepted(),
-    takesUpgrade: ({ method, url = '' }) => method === 'GET' && (LIVE_FEED.test(url) || url === CONSOLE_PATH),
+  if (config.role === 'main') return composeMain(deps)
+  const { publicUrl: configured, mainServerUrl, host } = config
+  return composeRegional({
+    ...deps,
+    config,
+    publicUrl: publicUrlFinder({ configured, mainServerUrl, host, port }),
   })
-  lifecycle.opened('HTTP server', () => server?.close(config.shutdownTimeoutMs))
-  composed.start()
-  lifecycle.opened('heartbeat, mesh and counting', () => composed.stop())
-  log.info('serving', { host: config.host, port: server.port, storage: config.storage.kind })
 }
 
-/** Loads the OpenTelemetry SDK only here: it takes 10 MB and 0.2 s at start. */
+/** Imports the OpenTelemetry SDK only if tracing is on, because it costs 10 MB and 0.2 s at startup. */
 async function openTracer(
   config: ServerConfig,
-  variables: Environment,
   lifecycle: Lifecycle,
   log: Logger,
-): Promise<RequestTracer> {
+): Promise<RequestTracer | undefined> {
+  const { tracing } = config.getSecrets()
+  if (!tracing) return undefined
   const { openTracing } = await import('./telemetry/tracing.ts')
-  const { tracer, close } = openTracing(config, variables, log)
+  const { tracer, close } = openTracing(config, tracing, log)
   lifecycle.opened('tracing', close)
   return tracer
 }
 
 function logClockJump(jumpMs: number, log: Logger): void {
-  log.warn(
-    'the clock of this machine was set; until it is certain, no session is ended early because of it',
-    {
-      jump_seconds: Math.round(jumpMs / 1000),
-      remedy:
-        'check time synchronisation; if the clock is right now, restart this server to follow it at once',
-    },
-  )
-}
-
-function compose(parts: ComposeDeps, port: () => number): ComposedServer {
-  const { config } = parts
-  if (config.role === 'main') return composeMain(parts)
-  const { publicUrl: configured, mainServerUrl } = config
-  return composeRegional({
-    ...parts,
-    config,
-    publicUrl: publicUrlFinder({ configured, mainServerUrl, host: config.host, port }),
+  log.warn('the system clock jumped; sessions will not expire early because of it', {
+    jump_seconds: Math.round(jumpMs / 1000),
+    remedy:
+      'check time synchronization; if the clock is correct now, restart this server to trust it immediately',
   })
-}
-
-function exitAfter(ms: number, log: Logger, flush: () => Promise<void>): void {
-  setTimeout(() => {
-    log.error('stopping took too long; ending now', { ms })
-    void flush().finally(() => process.exit(1))
-  }, ms).unref()
 }

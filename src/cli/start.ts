@@ -7,7 +7,7 @@ import { ClusterProtectedError } from '../backend/regions/errors.ts'
 import { DifferentRulesError } from '../backend/sessions/errors.ts'
 import { type Command, runCommand } from './flags.ts'
 import { rulesCommand } from './rules.ts'
-import { EXIT_FAILED, EXIT_WRONG_INPUT, SHELL_COMMAND, reportProblems, tell } from './terminal.ts'
+import { EXIT_FAILED, EXIT_OK, EXIT_WRONG_INPUT, SHELL_COMMAND, reportProblems, tell } from './terminal.ts'
 import { oneServerVariables } from './up/local-servers.ts'
 import { UP, runLocalServers } from './up/up.ts'
 import { setMissingV8Flags } from './v8-flags.ts'
@@ -58,9 +58,10 @@ async function runOneServer({ environment, badLines }: ReadEnvironment): Promise
   }
   setMissingV8Flags()
   // Loaded late, so that a wrong configuration is reported before the drivers and the web framework are read from disk.
-  const { runServer } = await import('../backend/server.ts')
+  const { runServer } = await import('./run-server.ts')
   try {
-    return await runServer(loaded.config)
+    await runServer(loaded.config)
+    return EXIT_OK
   } catch (error) {
     const problem = listenProblem(error, loaded.config, { host: 'HOST', port: 'PORT' })
     tell(problem ?? `${errorMessage(error)}${remedyOf(error, environment, loaded.config)}`)

@@ -197,7 +197,7 @@ export class MemorySessionStore implements SessionStore {
 
   #expire(session: EndedSession): void {
     this.#data.end(session)
-    this.#events.sessionExpired()
+    this.#events.sessionExpired(session)
   }
 
   #expiryNowMs(nowMs: number): number {

@@ -6,6 +6,7 @@ import { readProject } from './project-files.ts'
 
 /** What something outside `src` starts: the packages, and the store that unit tests run on. */
 const ENTRIES: readonly RegExp[] = [
+  /^src\/backend\/index\.ts$/,
   /^src\/cli\/main\.ts$/,
   /^src\/mesh\/sdk\/index\.ts$/,
   /^src\/client\/index\.ts$/,

@@ -6,7 +6,7 @@ import type { Import } from './import-graph.ts'
  */
 const ALLOWED_IMPORTERS: Readonly<Record<string, RegExp>> = {
   express:
-    /^src\/(platform\/http\/|backend\/(api\/|app\.ts|index\.ts)|gossiper\/|mesh-node\/|lab\/simulator\/serve\/)/,
+    /^src\/(platform\/http\/|backend\/(api\/|app\.ts|server\.ts)|gossiper\/|mesh-node\/|lab\/simulator\/serve\/)/,
   cors: /^src\/backend\/api\//,
   'express-static-gzip': /^src\/platform\/http\//,
   'swagger-ui-dist': /^src\/backend\/(api\/|app\.ts)/,

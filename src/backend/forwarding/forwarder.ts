@@ -107,34 +107,21 @@ const MAX_LOGGED_LENGTH = 300
  * the client receives.
  */
 function checkResponse(response: IncomingAnswer, request: PlacedStartRequest): ForwardResult {
-  switch (response.status) {
-    case 200:
-    case 201:
-      return checkSession(response, response.status, request)
-    case 400:
-    case 409:
-      return checkRejection(response, response.status)
-    case 429:
-      return failure(
-        readProblemCode(response) === 'region_full' ? 'region_full' : 'full',
-        'responded with 429',
-        {
-          countsAsFailure: false,
-          mayHaveHappened: false,
-        },
-      )
-    default:
-      if (readProblemCode(response) === 'overloaded')
-        return failure('full', 'is overloaded', { countsAsFailure: false, mayHaveHappened: false })
-      // A status below 500 means that the start did not run. After a 5xx, the session may or may not have been stored.
-      return failure(
-        'refused',
-        `responded with ${response.status}: ${response.body.slice(0, MAX_LOGGED_LENGTH)}`,
-        {
-          mayHaveHappened: response.status >= 500,
-        },
-      )
-  }
+  const { status, body } = response
+  if (status === 200 || status === 201) return checkSession(response, status, request)
+  const code = readProblemCode(response)
+  const isFinal = status === 400 || status === 409 || (code === 'rejected' && status < 500)
+  if (isFinal) return checkRejection(response)
+  // In these cases the server is healthy and did not run the start.
+  const notRun = { countsAsFailure: false, mayHaveHappened: false }
+  if (status === 429)
+    return failure(code === 'region_full' ? 'region_full' : 'full', 'responded with 429', notRun)
+  if (code === 'overloaded') return failure('full', 'is overloaded', notRun)
+  if (code === 'hook_failed') return failure('refused', 'its beforeStart hook failed', notRun)
+  // A status below 500 means that the start did not run. After a 5xx, the session may or may not have been stored.
+  return failure('refused', `responded with ${status}: ${body.slice(0, MAX_LOGGED_LENGTH)}`, {
+    mayHaveHappened: status >= 500,
+  })
 }
 
 function readProblemCode({ body }: IncomingAnswer): string | undefined {
@@ -160,7 +147,8 @@ function checkSession(
   }
 }
 
-function checkRejection(response: IncomingAnswer, status: 400 | 409): ForwardResult {
+function checkRejection(response: IncomingAnswer): ForwardResult {
+  const { status } = response
   if (!hasContentType(response, PROBLEM_TYPE))
     return failure('invalid_answer', 'the error response is not a problem document')
   const problem = problemDocument.safeParse(tryParseJson(response.body))

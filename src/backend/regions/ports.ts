@@ -25,7 +25,7 @@ export interface StartAttempt extends PlacedStartRequest {
  * other region would also return.
  */
 export interface RegionAnswer {
-  readonly status: 200 | 201 | 400 | 409
+  readonly status: number
   readonly body: unknown
   readonly contentType: 'application/json' | 'application/problem+json'
   readonly retryAfter?: string

@@ -128,14 +128,14 @@ export interface KnownRegions {
 }
 
 export interface SessionEvents {
-  sessionStarted(outcome: StartResult['outcome']): void
+  sessionStarted(outcome: StartResult['outcome'], session: Session): void
   sessionExited(outcome: ExitResult['outcome'], session: Session): void
   /** Called when a start under the `replace` policy ends the user's previous session. */
   sessionReplaced(ended: Session): void
   sessionMoved(session: Session): void
 }
 
-/** Events that the store reports directly, for metrics. */
+/** Events that the store reports directly, because any read can expire a session. */
 export interface StoreEvents {
-  sessionExpired(): void
+  sessionExpired(session: Session): void
 }

@@ -14,6 +14,9 @@ import type {
 } from './ports.ts'
 import type { EndedSession, Move, Session } from './session.ts'
 
+/** Runs before each start, and rejects it by throwing. */
+export type StartGuard = (userId: string, context: RequestContext) => Promise<void>
+
 /** Runs session operations on this server. New sessions are created in the server's own region. */
 export class SessionService {
   readonly #store: SessionStore
@@ -21,6 +24,7 @@ export class SessionService {
   readonly #region: string
   readonly #events: SessionEvents
   readonly #knownRegions: KnownRegions
+  readonly #guardStart: StartGuard | undefined
 
   constructor(
     store: SessionStore,
@@ -28,16 +32,19 @@ export class SessionService {
     region: string,
     events: SessionEvents,
     knownRegions: KnownRegions,
+    guardStart?: StartGuard,
   ) {
     this.#store = store
     this.#runtime = runtime
     this.#region = region
     this.#events = events
     this.#knownRegions = knownRegions
+    this.#guardStart = guardStart
   }
 
   async start(request: StartRequest, context: RequestContext): Promise<StartResult> {
     const { sessionId, userId, idFrom, mayRepeat, existingOnly = false } = request
+    if (this.#guardStart) await this.#guardStart(userId, context)
     const nowMs = this.#runtime.wallNowMs()
     const command = { sessionId, userId, idFrom, mayRepeat, existingOnly, region: this.#region, nowMs }
     const result = await this.#failOver(
@@ -45,8 +52,8 @@ export class SessionService {
       existingOnly,
       context,
     )
-    this.#events.sessionStarted(result.outcome)
     if (result.ended?.status === 'exited') this.#events.sessionReplaced(result.ended)
+    this.#events.sessionStarted(result.outcome, result.session)
     context.log.debug('session start completed', {
       session_id: result.session.sessionId,
       outcome: result.outcome,

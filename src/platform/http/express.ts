@@ -1,12 +1,13 @@
-import express, { type Express, type RequestHandler, type Router } from 'express'
-import type { RequestLocals } from './locals.ts'
+import express, {
+  type ErrorRequestHandler,
+  type Express,
+  type NextFunction,
+  type Request,
+  type Response,
+  type RequestHandler,
+  type Router,
+} from 'express'
 import { RequestRejectedError } from './problems.ts'
-
-declare global {
-  namespace Express {
-    interface Locals extends RequestLocals {}
-  }
-}
 
 /** Every resource has exactly one URL: `/Health` and `/health/` are not found. */
 const EXACT_PATHS = { caseSensitive: true, strict: true }
@@ -52,4 +53,17 @@ export function notFound(detail: string): RequestHandler {
   return () => {
     throw new RequestRejectedError('not_found', detail)
   }
+}
+
+/**
+ * Replaces Express's final handler, which responds with HTML. Unlike `app.use(notFound(detail), onError)`, this also runs after
+ * the routes that are added later.
+ */
+export function setFinalHandler(app: Express, detail: string, onError: ErrorRequestHandler): void {
+  const dispatcher = app as unknown as { handle(req: Request, res: Response, done: NextFunction): void }
+  const handle = dispatcher.handle.bind(app)
+  dispatcher.handle = (req, res) =>
+    handle(req, res, (error?: unknown) => {
+      void onError(error ?? new RequestRejectedError('not_found', detail), req, res, () => {})
+    })
 }

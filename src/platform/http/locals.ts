@@ -2,6 +2,12 @@ import type { RequestContext } from '../../base/request-context.ts'
 import type { Span } from '../../base/tracer-port.ts'
 import type { Caller } from './callers.ts'
 
+declare global {
+  namespace Express {
+    interface Locals extends RequestLocals {}
+  }
+}
+
 /** What the middleware stores in `res.locals`. */
 export interface RequestLocals {
   /** The request's ID, logger and deadline. Every call to a service takes it. */

@@ -72,6 +72,11 @@ export const PROBLEM_KINDS = {
     title: 'The server has a fault',
     detail: 'The fault is logged under this request_id.',
   },
+  hook_failed: {
+    status: 500,
+    title: 'A hook of the application failed',
+    detail: 'The error is logged under this request_id.',
+  },
   store_unavailable: {
     status: 503,
     title: 'The session store does not answer',

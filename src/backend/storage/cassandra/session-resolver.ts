@@ -36,7 +36,7 @@ export class SessionResolver {
   /** Writes the derived rows of the sessions that this call changed, and emits an event for each expiry. */
   async publish(decided: readonly Session[]): Promise<void> {
     const { events, derived } = this.#deps
-    for (const session of decided) if (session.status === 'expired') events.sessionExpired()
+    for (const session of decided) if (session.status === 'expired') events.sessionExpired(session)
     await Promise.all(decided.map((session) => derived.write(session)))
   }
 

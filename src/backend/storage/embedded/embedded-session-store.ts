@@ -67,8 +67,8 @@ const DEFAULT_COMMIT_TIMEOUT_MS = 10_000
 
 interface SessionDecision<T> extends Decision {
   readonly value: T
-  /** Whether the write ends an expired session. */
-  readonly expires?: boolean
+  /** The session that the write expires, if any. */
+  readonly expired?: Session
 }
 
 /** The readiness check only needs a successful read, so any region name works. */
@@ -139,7 +139,7 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
       const value = { outcome: 'created', session, ...(ends && { ended: ends }) } as const
       return {
         value,
-        expires: ends?.status === 'expired',
+        ...(ends?.status === 'expired' && { expired: ends }),
         write: () => {
           if (ends) this.#tables.end(ends)
           this.#tables.create(session, this.#rules.policy !== 'allow')
@@ -358,7 +358,7 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
   }
 
   #expiryDecision<T>(value: T, session: EndedSession): SessionDecision<T> {
-    return { value, expires: true, write: () => this.#tables.end(session) }
+    return { value, expired: session, write: () => this.#tables.end(session) }
   }
 
   /** Runs `decide` as a read first, so that a no-op needs no flush. A write reruns it inside the transaction. */
@@ -368,8 +368,8 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
   }
 
   async #submit<T>(what: string, deadline: Deadline, decide: () => SessionDecision<T>): Promise<T> {
-    const { value, expires } = await this.#commits.submit(what, deadline, decide)
-    if (expires) this.#events.sessionExpired()
+    const { value, expired } = await this.#commits.submit(what, deadline, decide)
+    if (expired) this.#events.sessionExpired(expired)
     return value
   }
 

@@ -1,0 +1,36 @@
+import type { ServerConfig } from '../backend/config/server-config.ts'
+import { createServer } from '../backend/server.ts'
+import { awaitStopRequest } from '../platform/stop-request.ts'
+import { EXIT_FAILED } from './terminal.ts'
+
+/** The time to close everything else, after requests have had SHUTDOWN_TIMEOUT_SECONDS to finish. */
+const CLOSE_GRACE_MS = 5_000
+/** The time for the last log lines to be written. */
+const LAST_LINES_MS = 100
+
+/** Runs one server until SIGTERM or SIGINT. Rejects if the server cannot start. */
+export async function runServer(config: ServerConfig): Promise<void> {
+  const stop = awaitStopRequest()
+  try {
+    const creating = createServer(config)
+    const server = await Promise.race([creating, stop.signal.then(() => undefined)])
+    if (!server) {
+      // Shutdown does not wait for a store that is still connecting.
+      creating.then((late) => late.close()).catch(() => {})
+      return
+    }
+    await server.listen()
+    server.log.info('stopping', { signal: await stop.signal })
+    const timeoutMs = config.shutdownTimeoutMs + CLOSE_GRACE_MS
+    setTimeout(() => {
+      server.log.error('shutdown timed out; exiting now', { ms: timeoutMs })
+      setTimeout(() => process.exit(EXIT_FAILED), LAST_LINES_MS)
+    }, timeoutMs).unref()
+    await server.close()
+  } finally {
+    // This comes last because one Ctrl-C can arrive twice, from the terminal and from npm. The second must not kill the process.
+    stop.release()
+    // A trace collector that does not respond would keep the process alive.
+    if (config.getSecrets().tracing) setTimeout(() => process.exit(), LAST_LINES_MS).unref()
+  }
+}
