@@ -3,8 +3,10 @@ import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
+import { text as readText } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
+import supertest from 'supertest'
 import { eventually } from '../e2e/gamemesh-process.ts'
 import { freePorts } from '../support/ports.ts'
 import { readProjectFile, ROOT } from '../tidy/project-files.ts'
@@ -68,6 +70,53 @@ it('[PACK-2] the types of the mesh are complete with those of Node', async () =>
   const cwd = project('@gamemesh/mesh')
   await run('npm', ['install', '--no-save', `@types/node@${devDependencies['@types/node']}`], { cwd })
   await run(process.execPath, [COMPILER, ...STRICT, '--types', 'node', 'example.ts'], { cwd })
+})
+
+it('[PACK-6] the custom server example is short, typed, and runs from the tarball', async () => {
+  const cwd = project('gamemesh')
+  const source = readProjectFile('examples/custom-server/main.ts')
+  expect(source.trimEnd().split('\n').length).toBeLessThanOrEqual(50)
+  writeFileSync(join(cwd, 'custom-server.ts'), source)
+  await run(process.execPath, [COMPILER, ...STRICT, '--types', 'node', 'custom-server.ts'], { cwd })
+
+  const port = await freePorts(1)
+  const env = {
+    PORT: String(port),
+    STORAGE: 'embedded',
+    DATA_DIR: join(folder, 'custom-data'),
+    PLAYER_KEY: 'k'.repeat(32),
+  }
+  const server = spawn(process.execPath, ['custom-server.ts'], {
+    cwd,
+    env,
+    stdio: ['ignore', 'pipe', 'inherit'],
+  })
+  const output = readText(server.stdout)
+  const exited = once(server, 'exit')
+  const api = supertest(`http://127.0.0.1:${port}`)
+  const bearer = async (...args: string[]) => {
+    const command = [join(installed('gamemesh'), 'bin/gamemesh.js'), 'token', ...args]
+    return { authorization: `Bearer ${(await run(process.execPath, command, { cwd, env })).stdout.trim()}` }
+  }
+  try {
+    await eventually('the server', () => api.get('/health'))
+    const [alice, operator] = [await bearer('--player', 'alice'), await bearer('moderator')]
+    await api.post('/game/start').set(alice).send({ user_id: 'alice' }).expect(201)
+    await api.get('/game/profile').expect(401)
+    await api
+      .get('/game/profile')
+      .set(alice)
+      .expect(200, { user_id: 'alice', recent_regions: ['main'] })
+    await api.put('/api/bans/alice').set(alice).expect(403)
+    await api.put('/api/bans/alice').set(operator).expect(204)
+    const { body } = await api.post('/game/start').set(alice).send({ user_id: 'alice' }).expect(403)
+    expect(body).toMatchObject({ code: 'rejected', detail: 'this account is banned' })
+  } finally {
+    server.kill('SIGTERM')
+  }
+  // The example never calls `process.exit`, so this also shows that `close()` leaves nothing open.
+  expect(await exited).toEqual([0, null])
+  expect(await output).toMatch(/"session started"[^]*"session ended"/)
 })
 
 it('[PACK-3] gamemesh/gossip is @gamemesh/mesh', async () => {

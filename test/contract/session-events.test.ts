@@ -1,0 +1,3 @@
+import { sessionEventsContract } from './session-events-contract.ts'
+
+sessionEventsContract(async () => ({}))
