@@ -7,6 +7,7 @@ import { exactJsonBody, jsonBody } from '../../platform/http/middleware/body.ts'
 import type { ExtendProblem } from '../../platform/http/middleware/error-handler.ts'
 import type { AllowedHosts } from '../../platform/http/origins.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
+import { isUpgrade } from '../../platform/http/sockets.ts'
 import { parsingCost } from '../auth/player-rate-limiter.ts'
 import { RegionNotFoundError } from '../regions/errors.ts'
 import { ActiveSessionExistsError } from '../sessions/errors.ts'
@@ -65,8 +66,7 @@ export function allowedHosts(names: readonly string[]): AllowedHosts {
 }
 
 export const requireWebSocket: RequestHandler = (req, _res, next) => {
-  // Node sets `upgrade` when it hands over the connection.
-  if (!('upgrade' in req && req.upgrade === true))
+  if (!isUpgrade(req))
     throw new RequestRejectedError('upgrade_required', 'connect with a WebSocket', {
       headers: { upgrade: 'websocket' },
     })

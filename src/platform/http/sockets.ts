@@ -1,3 +1,4 @@
+import type { IncomingMessage } from 'node:http'
 import { contain, type Runtime } from '../../base/runtime-port.ts'
 
 /** Takes over a WebSocket after its handshake. */
@@ -21,6 +22,11 @@ export interface SocketListener {
   /** The client responded to a ping. */
   answered(): void
   closed(): void
+}
+
+/** Node sets `upgrade` when it hands over the connection. */
+export function isUpgrade(req: IncomingMessage): boolean {
+  return 'upgrade' in req && req.upgrade === true
 }
 
 const INTERNAL_ERROR = 1011

@@ -1,5 +1,6 @@
 import type { Request, RequestHandler } from 'express'
 import { type Caller, forbidden, type Role, unauthorized } from '../callers.ts'
+import { isUpgrade } from '../sockets.ts'
 
 /** Identifies the callers of one kind of server. */
 export interface Authenticator {
@@ -29,7 +30,7 @@ export function createAuth(authenticator: Authenticator, onAuthorized?: (caller:
     const needsCredential = authenticator.requiresCredential(roles)
     return async (req, res, next) => {
       const caller = (res.locals.caller = await authenticator.identify(req))
-      const authenticatesLater = isSocket && caller.kind === 'anonymous'
+      const authenticatesLater = isSocket && isUpgrade(req) && caller.kind === 'anonymous'
       if (needsCredential && !authenticatesLater) {
         authorize(caller, roles, req.method)
         onAuthorized?.(caller)
