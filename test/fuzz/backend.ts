@@ -175,16 +175,16 @@ export const backend: Suite<Backend> = {
       const body = toJson(mutate({ session_id: await newSession(eu, id) }))
       return isStored(main, await eu('POST /game/exit', body), () => ({ status: 'exited' }))
     },
-    async 'POST /game/sessions/{session_id}/move'({ main, eu }, mutate, id) {
+    async 'POST /game/sessions/:session_id/move'({ main, eu }, mutate, id) {
       const body = toJson(mutate({ region: 'main' }))
       const response = await main(`POST /game/sessions/${await newSession(eu, id)}/move`, body)
       return isStored(eu, response, () => ({ region: JSON.parse(body).region }))
     },
-    async 'POST /game/sessions/{session_id}/heartbeat'({ main, eu }, mutate, id) {
+    async 'POST /game/sessions/:session_id/heartbeat'({ main, eu }, mutate, id) {
       const [[, session] = []] = toParameters(mutate({ session_id: await newSession(eu, id) }))
       return isStored(main, await eu(`POST /game/sessions/${session}/heartbeat`))
     },
-    async 'POST /api/regions/{region}/drain'({ main }, mutate) {
+    async 'POST /api/regions/:region/drain'({ main }, mutate) {
       // Draining eu would move the sessions of other targets.
       const asia = { region: 'asia', base_url: 'http://127.0.0.1:1', draining: true }
       bodyOf(await main('POST /api/regions/register', toJson(asia)))
@@ -199,7 +199,7 @@ export const backend: Suite<Backend> = {
     },
     'GET /game/players': async ({ eu }, mutate) =>
       isAccepted(await eu(`GET /game/players?${toQuery(mutate({ limit: 2 }))}`)),
-    async 'PUT /game/players/{player_id}'({ main, eu }, mutate, id) {
+    async 'PUT /game/players/:player_id'({ main, eu }, mutate, id) {
       const body = toJson(mutate(PLAYER))
       if (!isAccepted(await main(`PUT /game/players/${id}`, body))) return false
       assertSamePlayer(bodyOf(await eu(`GET /game/players/${id}`)), parseExactly(body))

@@ -1,10 +1,8 @@
 import { expect, it } from '@jest/globals'
-import { meshRoutes } from '../../src/mesh-node/router.ts'
-import { gossipRoute } from '../../src/gossiper/gossip-route.ts'
-import { playerRoutes } from '../../src/gossiper/router.ts'
-import { serverRoutes } from '../../src/backend/api/server-routes.ts'
-import { manualRuntime } from '../support/manual-runtime.ts'
-import { FakeDeps } from '../backend/api/fixture.ts'
+import type { IRouter } from 'express'
+import { createGossiperApp } from '../../src/gossiper/app.ts'
+import { createMeshApp } from '../../src/mesh-node/app.ts'
+import { fixture } from '../backend/api/fixture.ts'
 import { backend } from './backend.ts'
 import { fuzz } from './harness.ts'
 import { mesh } from './mesh.ts'
@@ -22,24 +20,30 @@ fuzz(backend, campaign)
 fuzz(peers, campaign)
 fuzz(mesh, campaign)
 
+/** Lists the routes of a router and of the routers mounted on it, such as `PUT /keys/*key`. */
+function listRoutes({ stack }: Pick<IRouter, 'stack'>): string[] {
+  return stack.flatMap(({ route, handle }) => {
+    if (!route) return 'stack' in handle ? listRoutes(handle as IRouter) : []
+    // The layers that `all` adds have no method.
+    const methods = new Set(route.stack.flatMap(({ method }) => method ?? []))
+    return [...methods].map((method) => `${method.toUpperCase()} ${route.path}`)
+  })
+}
+
 it('[FUZZ-2] every route that can take a body has a fuzz target', () => {
-  // No handler runs, so the routes need no real dependencies.
-  const unused = { pageFiles: [] } as never
-  const routes = [
-    ...serverRoutes({
-      ...new FakeDeps().serverDeps(manualRuntime().runtime),
-      demo: unused,
-      console: unused,
-    }),
-    ...meshRoutes(unused, unused, unused),
-    ...playerRoutes(unused),
-    gossipRoute(unused),
+  // No handler runs, so the apps need no real dependencies.
+  const unused = { node: {}, access: {} } as never
+  const apps = [
+    fixture('main', { demo: unused }).app,
+    createMeshApp(unused, unused),
+    createGossiperApp(unused),
   ]
+  const routes = apps
+    .flatMap(({ router }) => listRoutes(router))
+    .filter((route) => !/^(GET|HEAD|DELETE) /.test(route))
   const fuzzed = [backend, peers, mesh].flatMap(({ targets }) => Object.keys(targets))
-  const missing = routes
-    .filter(({ method, takes }) => takes !== undefined || !['GET', 'DELETE'].includes(method))
-    .map(({ method, path }) => `${method} ${path}`)
-    .filter((route) => !fuzzed.includes(route))
-  // It has no input, and stops the node.
-  expect(missing).toEqual(['POST /leave'])
+  // This route has no input, and it stops the node.
+  expect(routes.filter((route) => !fuzzed.includes(route))).toEqual(['POST /leave'])
+  // Guards against a change in Express that would hide the routes of an app.
+  expect(routes).toEqual(expect.arrayContaining(['POST /game/starts', 'POST /api/demo', 'POST /gossip']))
 })

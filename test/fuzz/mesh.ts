@@ -164,7 +164,7 @@ export const mesh: Suite<Mesh> = {
   name: 'mesh',
   start: startMesh,
   targets: {
-    async 'PUT /keys/{key*}'({ node }, mutate, id) {
+    async 'PUT /keys/*key'({ node }, mutate, id) {
       const body = toJson(mutate(VALUE))
       if (!isAccepted(await node(`PUT /keys/${id}`, body))) return false
       assert.deepEqual(bodyOf(await node(`GET /keys/${id}`)).value, parseExactly(body))

@@ -12,6 +12,7 @@ import { FullExchange } from '../../src/gossiper/full-exchange.ts'
 import { Heartbeat } from '../../src/backend/forwarding/heartbeat.ts'
 import { problemCode, problemDocumentOf } from '../../src/platform/http/problems.ts'
 import { JSON_TYPE, PROBLEM_TYPE } from '../../src/platform/http/headers.ts'
+import type { SocketListener } from '../../src/platform/http/sockets.ts'
 import { explanation } from '../../src/backend/api/schemas/placement.ts'
 import { gameRegions } from '../../src/backend/api/schemas/player.ts'
 import { regionList, serverList } from '../../src/backend/api/schemas/region.ts'
@@ -23,12 +24,13 @@ import {
   rowOfServer,
   type ServerFacts,
 } from '../../src/backend/regions/server-registry.ts'
+import { serveInMemory } from '../../src/lab/simulator/world/sim-http.ts'
 import { openMeshNode } from '../../src/backend/mesh-node.ts'
 import { NO_DEMO } from '../../src/backend/supervisor-link.ts'
 import { clusterCredentials } from '../support/cluster-credentials.ts'
 import { manualRuntime } from '../support/manual-runtime.ts'
 import { noGossiperEvents } from '../support/no-events.ts'
-import { JSON_HEADERS, type LogLine, recordingLog, send } from '../backend/api/fixture.ts'
+import { JSON_HEADERS, type LogLine, recordingLog, upgrade } from '../backend/api/fixture.ts'
 import { plainBoard } from '../backend/players/samples.ts'
 import { newMain } from '../backend/composed-main.ts'
 import { PLAYER } from './backend.ts'
@@ -92,8 +94,10 @@ async function startMain() {
   await Promise.all([peer.join([MAIN]), advance(2000)])
 
   async function request(line: string, body = '', headers = {}) {
-    const [method = '', path = ''] = line.split(' ')
-    const response = send(server.application, method, path, {
+    const [method = '', target = ''] = line.split(' ')
+    const response = serveInMemory(server.app).handle({
+      method,
+      target,
       headers: { ...JSON_HEADERS, ...headers },
       body,
     })
@@ -103,7 +107,8 @@ async function startMain() {
   /** Opens a socket that sends `message`. The result returns the messages received since the last call. */
   async function connect(path: string, message: string): Promise<() => Exact[]> {
     const received: string[] = []
-    const { accept } = await send(server.application, 'GET', path, { isUpgrade: true })
+    const [{ accept }] = await Promise.all([upgrade(server.app, path), advance(0)])
+    assert(accept, `the handshake for ${path} was rejected`)
     const close = (code = 1006) => log.error('a socket was closed', { code })
     const socket = {
       unsentBytes: 0,
@@ -111,8 +116,8 @@ async function startMain() {
       close,
       terminate: close,
     }
-    const listener = accept?.({ ...socket, ping: () => listener?.answered() })
-    await listener?.message(message)
+    const listener: SocketListener = accept({ ...socket, ping: () => listener.answered() })
+    await listener.message(message)
     return () => received.splice(0).map((text) => JSON.parse(text))
   }
   const { session_id } = bodyOf(await request('POST /game/start', '{"user_id":"watcher"}'))
@@ -180,7 +185,7 @@ async function isRelayed(main: Main, id: string, batchSize: number, respond: Mai
   const response = await main.request('POST /game/start', toJson({ user_id: id }))
   for (const value of Object.values(response.headers)) assert.equal(typeof value, 'string')
   if (!isAccepted(response)) return true
-  const session = startAnswer.parse(response.json)
+  const session = startAnswer.parse(JSON.parse(response.body))
   assert.equal(session.user_id, id)
   return session.region !== 'main'
 }

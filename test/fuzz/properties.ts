@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { PROBLEM_TYPE } from '../../src/platform/http/headers.ts'
 import { parseWithEscapedKeys } from '../../src/base/exact-json.ts'
-import { problemDocument } from '../../src/platform/http/problem.ts'
+import { problemDocument } from '../../src/backend/api/schemas/problem.ts'
 
 export interface Response {
   readonly status: number
@@ -18,7 +18,7 @@ export function isAccepted({ status, headers, body }: Response): boolean {
   if (status < 300) return true
   assert(status >= 400 && status < 500, `the server failed with ${status}: ${body}`)
   assert(status !== 429, `a limit kept the input from the parser: ${body}`)
-  assert.equal(headers['content-type'], PROBLEM_TYPE)
+  assert.equal(String(headers['content-type']).split(';')[0], PROBLEM_TYPE)
   const problem = problemDocument.parse(JSON.parse(body))
   assert.equal(problem.status, status)
   assert.doesNotMatch(problem.detail, ENGINE_ERROR)
