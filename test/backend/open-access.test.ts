@@ -99,11 +99,11 @@ describe('a server without PLAYER_KEY', () => {
 
   it('[ACC-13] serves no more players once another server has protected the cluster', async () => {
     const { access, values, advance } = await openWithoutKey()
-    const { application } = newMain({}, undefined, access)
-    const start = (userId: string) => post(application, '/game/start', { user_id: userId })
+    const { app } = newMain({}, undefined, access)
+    const start = (userId: string) => post(app, '/game/start', { user_id: userId })
     expect((await start('alice')).status).toBe(201)
     await setProtected(values, true)
     await advance(2_000)
-    expect(await start('bob')).toMatchObject({ status: 503, json: { code: 'player_key_missing' } })
+    expect(await start('bob')).toMatchObject({ status: 503, body: { code: 'player_key_missing' } })
   })
 })

@@ -1,11 +1,11 @@
 import { describe, expect, it } from '@jest/globals'
-import type { RawRequest } from '../../src/platform/http/messages.ts'
 import { StoreUnavailableError } from '../../src/backend/sessions/errors.ts'
-import { send } from './api/fixture.ts'
+import { serveInMemory } from '../../src/lab/simulator/world/sim-http.ts'
+import { get } from './api/fixture.ts'
 import { newMain } from './composed-main.ts'
 
 function newServer() {
-  const { application, state, store, lines, advance } = newMain()
+  const { app, state, store, lines, advance } = newMain()
   const failure: { reason?: Error | undefined } = {}
   const check = store.check.bind(store)
   store.check = async (deadline) => {
@@ -14,14 +14,14 @@ function newServer() {
   }
   const loggedMessages = () =>
     lines.map(({ message }) => message).filter((message) => message.includes('ready'))
-  const ready = (extras: Partial<RawRequest> = {}) => send(application, 'GET', '/ready', extras)
-  return { state, store, advance, failure, lines, loggedMessages, ready }
+  const ready = () => get(app, '/ready')
+  return { app, state, store, advance, failure, lines, loggedMessages, ready }
 }
 
 describe('readiness', () => {
   it('[HTTP-29] a server is ready while its store can serve', async () => {
     const response = await newServer().ready()
-    expect([response.status, response.json]).toEqual([
+    expect([response.status, response.body]).toEqual([
       200,
       { status: 'ready', checks: { server: 'ok', store: 'ok' } },
     ])
@@ -31,7 +31,7 @@ describe('readiness', () => {
     const { state, ready } = newServer()
     state.isStopping = true
     const response = await ready()
-    expect([response.status, response.headers['retry-after'], response.json]).toEqual([
+    expect([response.status, response.headers['retry-after'], response.body]).toEqual([
       503,
       '1',
       { status: 'unready', checks: { server: 'is stopping', store: 'ok' } },
@@ -42,13 +42,14 @@ describe('readiness', () => {
     [499, []],
     [1_000, ['not ready: the store is unavailable']],
   ])('[HTTP-29] a probe that gives up on the store after %d ms causes the lines %j', async (ms, expected) => {
-    const { store, advance, ready, loggedMessages } = newServer()
+    const { app, store, advance, loggedMessages } = newServer()
     store.check = (deadline) => new Promise((_resolve, reject) => deadline.onEnd(reject))
-    const leave: (() => void)[] = []
-    const response = ready({ onClientGone: (gone) => void leave.push(gone) })
+    let disconnect = () => {}
+    const onClientGone = (close: () => void) => void (disconnect = close)
+    const response = serveInMemory(app).handle({ method: 'GET', target: '/ready', headers: {}, onClientGone })
     await advance(0)
     await advance(ms)
-    leave[0]?.()
+    disconnect()
     await response
     expect(loggedMessages()).toEqual(expected)
   })
@@ -58,11 +59,11 @@ describe('readiness', () => {
     failure.reason = new StoreUnavailableError('db-7.internal refuses the connection')
     for (let time = 0; time < 3; time++) {
       const response = await ready()
-      expect([response.status, response.json['checks']]).toEqual([
+      expect([response.status, response.body.checks]).toEqual([
         503,
         { server: 'ok', store: 'does not answer' },
       ])
-      expect(response.body).not.toContain('db-7')
+      expect(response.text).not.toContain('db-7')
     }
     expect(loggedMessages()).toEqual(['not ready: the store is unavailable'])
     expect(lines.find(({ message }) => message.startsWith('not ready'))?.['error']).toContain('db-7.internal')

@@ -1,6 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
+import request from 'supertest'
 import { withDeadline } from '../../src/base/runtime-port.ts'
-import { problemDocument } from '../../src/platform/http/problem.ts'
+import { problemDocument } from '../../src/backend/api/schemas/problem.ts'
 import {
   type RegistryRow,
   contentOf,
@@ -9,7 +10,7 @@ import {
 } from '../../src/backend/regions/server-registry.ts'
 import { manualRuntime } from '../support/manual-runtime.ts'
 import { regionServer } from '../support/region-server.ts'
-import { post, send, SESSION_ID } from './api/fixture.ts'
+import { get, post, SESSION_ID } from './api/fixture.ts'
 import { newMain } from './composed-main.ts'
 
 /** asia has registered here, us only has a lease in the store, eu is down with one session, and old is drained. */
@@ -21,18 +22,18 @@ async function cluster() {
     read: async () => contentOf([...rows.values()]),
     put: async (row: RegistryRow) => void rows.set(row.name, row),
   }
-  const { application, store, nowMs } = newMain({}, undefined, { registry })
-  await post(application, '/api/regions/register', { region: 'asia', base_url: 'http://localhost:1' })
+  const { app, store, nowMs } = newMain({}, undefined, { registry })
+  await post(app, '/api/regions/register', { region: 'asia', base_url: 'http://localhost:1' })
   const start = { sessionId: SESSION_ID, userId: 'ann', idFrom: 'here', mayRepeat: false } as const
   await withDeadline(manualRuntime().runtime, 1_000, (deadline) =>
     store.start({ ...start, region: 'eu', nowMs: nowMs() }, deadline),
   )
   return {
-    application,
+    app,
     registry,
-    move: (region: string) => post(application, `/game/sessions/${SESSION_ID}/move`, { region }),
-    drain: (region: string) => post(application, `/api/regions/${region}/drain`, {}),
-    release: (region: string) => send(application, 'DELETE', `/api/regions/${region}/drain`),
+    move: (region: string) => post(app, `/game/sessions/${SESSION_ID}/move`, { region }),
+    drain: (region: string) => post(app, `/api/regions/${region}/drain`, {}),
+    release: (region: string) => request(app).delete(`/api/regions/${region}/drain`),
   }
 }
 
@@ -40,29 +41,29 @@ describe('a request that names a region', () => {
   it.each(['move', 'drain', 'release'] as const)(
     '[DRAIN-8] a %s of an unknown region is rejected with the known ones, and changes nothing',
     async (action) => {
-      const { application, registry, ...actions } = await cluster()
-      const { status, json } = await actions[action]('ue')
+      const { app, registry, ...actions } = await cluster()
+      const { status, body } = await actions[action]('ue')
       expect(status).toBe(404)
-      expect(problemDocument.parse(json)).toMatchObject({
+      expect(problemDocument.parse(body)).toMatchObject({
         code: 'region_not_found',
         detail: 'unknown region "ue"; the known regions are asia, eu, main, old, us',
         known_regions: ['asia', 'eu', 'main', 'old', 'us'],
       })
-      expect((await send(application, 'GET', `/game/sessions/${SESSION_ID}`)).json['region']).toBe('eu')
+      expect((await get(app, `/game/sessions/${SESSION_ID}`)).body.region).toBe('eu')
       expect((await registry.read()).drainedRegions).toEqual(['old'])
     },
   )
 
   it.each(['asia', 'main', 'us'])('[DRAIN-8] moves a session to %s, which has a server', async (region) => {
     const { move } = await cluster()
-    expect(await move(region)).toMatchObject({ status: 200, json: { region } })
+    expect(await move(region)).toMatchObject({ status: 200, body: { region } })
   })
 
   it('[DRAIN-8] drains a region that is down but has sessions, until it reports none', async () => {
     const { drain, move } = await cluster()
-    expect((await drain('eu')).json).toEqual({ region: 'eu', drained: true, active_sessions: 1 })
+    expect((await drain('eu')).body).toEqual({ region: 'eu', drained: true, active_sessions: 1 })
     await move('us')
-    expect((await drain('eu')).json).toEqual({ region: 'eu', drained: true, active_sessions: 0 })
+    expect((await drain('eu')).body).toEqual({ region: 'eu', drained: true, active_sessions: 0 })
   })
 
   it('[DRAIN-8] releases a drained name that has neither servers nor sessions', async () => {
@@ -74,11 +75,11 @@ describe('a request that names a region', () => {
   it('[DRAIN-8] gets 503 instead of 404 when the store cannot be read', async () => {
     const { registry, move } = await cluster()
     registry.read = () => Promise.reject(new Error('the driver gave up'))
-    expect(await move('us')).toMatchObject({ status: 503, json: { code: 'store_unavailable' } })
+    expect(await move('us')).toMatchObject({ status: 503, body: { code: 'store_unavailable' } })
   })
 
   it('[DRAIN-8] a start that prefers an unknown region falls back to another one', async () => {
-    const started = await post(newMain().application, '/game/start', { user_id: 'bob', region: 'ue' })
-    expect(started).toMatchObject({ status: 201, json: { region: 'main' } })
+    const started = await post(newMain().app, '/game/start', { user_id: 'bob', region: 'ue' })
+    expect(started).toMatchObject({ status: 201, body: { region: 'main' } })
   })
 })

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { beforeAll, describe, expect, it } from '@jest/globals'
 import { parse } from 'yaml'
 import { StoreUnavailableError } from '../../src/backend/sessions/errors.ts'
-import { post, send } from '../backend/api/fixture.ts'
+import { get, post } from '../backend/api/fixture.ts'
 import { newMain } from '../backend/composed-main.ts'
 import { parsePromql, selects, type Series, parseSeries } from './promql.ts'
 
@@ -49,12 +49,12 @@ const queries = [
 
 /** The metrics of a main server that has met every kind of trouble. */
 async function metricsAfterFailures(): Promise<Series[]> {
-  const { application, store } = newMain()
-  await post(application, '/api/regions/register', { region: 'eu', base_url: 'http://127.0.0.1:1' })
-  await post(application, '/game/start', { user_id: 'user123' })
+  const { app, store } = newMain()
+  await post(app, '/api/regions/register', { region: 'eu', base_url: 'http://127.0.0.1:1' })
+  await post(app, '/game/start', { user_id: 'user123' })
   store.start = () => Promise.reject(new StoreUnavailableError('gone'))
-  await post(application, '/game/start', { user_id: 'user456' })
-  return parseSeries((await send(application, 'GET', '/metrics')).body)
+  await post(app, '/game/start', { user_id: 'user456' })
+  return parseSeries((await get(app, '/metrics')).text)
 }
 
 describe('alerts and dashboard', () => {

@@ -14,7 +14,11 @@ import type { RegionInstance, RegionRegistration } from '../../../src/backend/re
 import { SessionEndedError, SessionNotFoundError } from '../../../src/backend/sessions/errors.ts'
 import type { ActiveSession, EndedSession } from '../../../src/backend/sessions/session.ts'
 import { PlayerService } from '../../../src/backend/players/player-service.ts'
-import { acceptSimSocket } from '../../../src/lab/simulator/world/sim-http.ts'
+import {
+  acceptSimSocket,
+  serveInMemory,
+  type SimResponse,
+} from '../../../src/lab/simulator/world/sim-http.ts'
 import { LoadShedder } from '../../../src/platform/http/middleware/load-shedding.ts'
 import { clusterCredentials } from '../../support/cluster-credentials.ts'
 import { type ManualRuntime, manualRuntime } from '../../support/manual-runtime.ts'
@@ -250,4 +254,13 @@ export function post(
     .post(path)
     .set({ ...JSON_HEADERS, ...headers })
     .send(JSON.stringify(body))
+}
+
+/** Sends a WebSocket handshake in memory, because supertest cannot complete one. */
+export function upgrade(
+  app: Express,
+  target: string,
+  headers: Record<string, string> = {},
+): Promise<SimResponse> {
+  return serveInMemory(app).handle({ method: 'GET', target, headers, isUpgrade: true })
 }

@@ -1,21 +1,20 @@
 import { describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import type { Span } from '../../../src/base/tracer-port.ts'
-import { Access } from '../../../src/backend/auth/access.ts'
-import { createApplication } from '../../../src/platform/http/application.ts'
 import { Forwarder } from '../../../src/backend/forwarding/forwarder.ts'
 import { StartSender } from '../../../src/backend/forwarding/start-sender.ts'
-import type { Route } from '../../../src/platform/http/router.ts'
+import type { RequestTracer } from '../../../src/platform/http/middleware/request-context.ts'
 import { clusterCredentials } from '../../support/cluster-credentials.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { regionServer } from '../../support/region-server.ts'
-import { type LogLine, post, recordingLog, send } from './fixture.ts'
+import { newMain } from '../composed-main.ts'
+import { bearer, get, post } from './fixture.ts'
 
 const proofs = clusterCredentials()
 const TRACEPARENT = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`
 const EU = regionServer('eu')
 
-/** Records the calls within it, with their ends. */
+/** Records its child spans and how it ended. */
 class FakeSpan implements Span {
   readonly traceId: string
   readonly trace: Span['trace']
@@ -33,76 +32,64 @@ class FakeSpan implements Span {
     return span
   }
 
-  end(...given: unknown[]): void {
-    this.ended.push(given)
+  end(...args: unknown[]): void {
+    this.ended.push(args)
   }
 }
 
-function tracedServer(isChosen: boolean) {
-  const { runtime } = manualRuntime()
-  const lines: LogLine[] = []
-  const asked: unknown[] = []
+function tracedServer(isSampled: boolean) {
+  const offered: unknown[] = []
   const span = new FakeSpan('t1')
-  const route: Route = {
-    method: 'POST',
-    path: '/work',
-    callers: ['player', 'main'],
-    handle: ({ context }) => ({ status: 200, body: { isTraced: context.deadline.span === span } }),
-  }
-  const application = createApplication({
-    routes: [route, { ...route, path: '/probe', quiet: true }],
-    runtime,
-    log: recordingLog(lines),
-    requestTimeoutMs: 5_000,
-    access: new Access({ proofs, region: 'eu' }),
-    tracer: {
-      start: ({ path }, parent, isTracedByMain) => {
-        asked.push([path, parent?.traceparent, isTracedByMain])
-        return isChosen ? span : undefined
-      },
+  const tracer: RequestTracer = {
+    start({ path }, parent, isTracedByMain) {
+      offered.push([path, parent?.traceparent, isTracedByMain])
+      return isSampled ? span : undefined
     },
-  })
-  return { application, lines, asked, span }
+  }
+  const { app, lines } = newMain({}, undefined, { tracer })
+  const start = (headers = {}) => post(app, '/game/start', { user_id: 'u' }, headers)
+  const traceIds = () => lines.filter(({ message }) => message === 'request').map((line) => line['trace_id'])
+  return { app, start, traceIds, offered, span }
 }
 
 describe('the trace of a request', () => {
-  it('[TRC-2] ends with its status, reaches the route, and is named in the log', async () => {
-    const { application, lines, span } = tracedServer(true)
-    expect((await post(application, '/work', {})).json).toEqual({ isTraced: true })
-    expect(span.ended).toEqual([[{ 'http.response.status_code': 200 }, false]])
-    expect(lines).toEqual([expect.objectContaining({ message: 'request', trace_id: 't1' })])
+  it('[TRC-2] includes the store calls, ends with the status, and is named in the log', async () => {
+    const { start, traceIds, span } = tracedServer(true)
+    await start().expect(201)
+    expect(span.calls.map(([name]) => name)).toContain('store start')
+    expect(span.ended).toEqual([[{ 'http.response.status_code': 201 }, false]])
+    expect(traceIds()).toEqual(['t1'])
   })
 
-  it('[TRC-2] is not made for probes and heartbeats, and is absent from the log of other requests', async () => {
-    const { application, lines, asked } = tracedServer(false)
-    expect((await post(application, '/probe', {})).json).toEqual({ isTraced: false })
-    expect(asked).toEqual([])
-    await post(application, '/work', {})
-    expect(asked).toHaveLength(1)
-    expect(lines.map((line) => line['trace_id'])).toEqual([undefined, undefined])
+  it('[TRC-2] is never started for probes and heartbeats, and is not logged unless it is sampled', async () => {
+    const { app, start, traceIds, offered } = tracedServer(false)
+    const { body } = await start().expect(201)
+    await get(app, '/ready').expect(200)
+    await post(app, `/game/sessions/${body.session_id}/heartbeat`, {}).expect(200)
+    expect(offered).toEqual([['/game/start', undefined, false]])
+    expect(traceIds()).toEqual([undefined, undefined, undefined])
   })
 
   it.each([
-    ['anyone', undefined, false],
-    ['main of another region', proofs.prove('forward', 'us'), false],
-    ['an operator', proofs.prove('operator', 'bob'), false],
-    ['main', proofs.prove('forward', 'eu'), true],
-  ])('[TRC-4] the claim that a request is traced, made by %s', async (_who, token, counts) => {
-    const { application, asked } = tracedServer(false)
-    const authorization = token === undefined ? {} : { authorization: `Bearer ${token}` }
-    const headers = { traceparent: TRACEPARENT, ...authorization }
-    await send(application, 'POST', '/work', { headers: { ...headers, 'gamemesh-traced': 'true' } })
-    await send(application, 'POST', '/work', { headers })
-    expect(asked).toEqual([
-      ['/work', TRACEPARENT, counts],
-      ['/work', TRACEPARENT, false],
+    ['an anonymous caller', false, undefined],
+    ['main, with the credential for another region', false, proofs.prove('forward', 'us')],
+    ['an operator', false, proofs.prove('operator', 'bob')],
+    ['main', true, proofs.prove('forward', 'main')],
+  ])('[TRC-4] can be forced by %s: %s', async (_who, isForced, token) => {
+    const { start, offered } = tracedServer(false)
+    const headers = { traceparent: TRACEPARENT, ...bearer(token) }
+    await start({ ...headers, 'gamemesh-traced': 'true' })
+    await start(headers)
+    expect(offered).toEqual([
+      ['/game/start', TRACEPARENT, isForced],
+      ['/game/start', TRACEPARENT, false],
     ])
   })
 })
 
 describe('the trace of a forwarded start', () => {
   it.each([true, false])(
-    '[TRC-2, TRC-4] is continued by the region only if main traces it: %s',
+    '[TRC-2, TRC-4] continues in the region only if main traces it: %s',
     async (isTraced) => {
       const sent: Array<Readonly<Record<string, string>>> = []
       const client = {

@@ -4,9 +4,9 @@ import { userId } from '../../../src/backend/api/schemas/session.ts'
 import { isUserId } from '../../../src/backend/sessions/session.ts'
 import { anyText } from '../../support/any-text.ts'
 
-/** What lets a request in and what the domain insists on are two checks: the second must never fail after the first. */
-describe('user ids', () => {
-  it('[HTTP-4] whatever the schema takes, the domain takes', () => {
+/** The schema and the domain each validate user IDs. An ID that passes only the schema would cause a 500. */
+describe('user IDs', () => {
+  it('[HTTP-4] that the schema accepts are valid in the domain', () => {
     const text = fc.oneof(
       anyText({ maxLength: 140 }),
       fc.string({ unit: 'grapheme', maxLength: 140 }),
@@ -20,12 +20,12 @@ describe('user ids', () => {
     )
   })
 
-  it.each([64, 65, 128])('[HTTP-4] %d characters of two code units are a user id everywhere', (count) => {
+  it.each([64, 65, 128])('[HTTP-4] of %d surrogate pairs pass both checks', (count) => {
     const text = '\u{1f600}'.repeat(count)
     expect([userId.safeParse(text).success, isUserId(text)]).toEqual([true, true])
   })
 
-  it('[HTTP-4] 129 characters are none anywhere, whatever they are made of', () => {
+  it('[HTTP-4] of 129 characters fail both checks, whatever their width', () => {
     for (const unit of ['a', '\u4e16', '\u{1f600}']) {
       const text = unit.repeat(129)
       expect([userId.safeParse(text).success, isUserId(text)]).toEqual([false, false])

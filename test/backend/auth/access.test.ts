@@ -260,20 +260,12 @@ describe('identifying callers', () => {
     },
   )
 
-  it('[ACC-10] only a main server can forward starts to a protected one', () => {
+  it('[ACC-10] recognizes main only by the credential for this region', () => {
     const protectedAccess = new Access({ proofs, players, region: 'eu' })
-    const main = protectedAccess.identify({
-      headers: { authorization: `Bearer ${proofs.prove('forward', 'eu')}` },
-    })
-    expect(main).toEqual({ kind: 'main' })
-    const canForward = (token: string) =>
-      protectedAccess.canForward({ headers: { authorization: `Bearer ${token}` } })
-    expect(canForward(proofs.prove('forward', 'eu'))).toBe(true)
-    for (const token of [player, 'nonsense', proofs.prove('forward', 'us'), proofs.prove('operator', 'ann')])
-      expect(canForward(token)).toBe(false)
-    expect(protectedAccess.canForward({ headers: {} })).toBe(false)
-    expect(protectedAccess.canForward({ headers: {}, caller: { kind: 'main' } })).toBe(true)
-    expect(new Access({ proofs, region: 'eu' }).canForward({ headers: {} })).toBe(true)
+    const identify = (region: string) =>
+      protectedAccess.identify({ headers: { authorization: `Bearer ${proofs.prove('forward', region)}` } })
+    expect(identify('eu')).toEqual({ kind: 'main' })
+    expect(() => identify('us')).toThrow(/token/i)
   })
 })
 

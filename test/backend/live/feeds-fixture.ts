@@ -1,7 +1,7 @@
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { withDeadline } from '../../../src/base/runtime-port.ts'
 import { LiveFeeds, type LiveFeedsDeps } from '../../../src/backend/live/live-feeds.ts'
-import type { ClientSocket, SocketListener } from '../../../src/platform/http/messages.ts'
+import type { ClientSocket, SocketListener } from '../../../src/platform/http/sockets.ts'
 import { PlayerRateLimiter } from '../../../src/backend/auth/player-rate-limiter.ts'
 import { type Caller, ANONYMOUS } from '../../../src/platform/http/callers.ts'
 import { PlayerService } from '../../../src/backend/players/player-service.ts'

@@ -11,7 +11,7 @@ import { manualRuntime } from '../../support/manual-runtime.ts'
 import { MemorySessionData, MemorySessionStore } from '../../support/memory-session-store.ts'
 import { FAILURES_UNTIL_OPEN } from '../../../src/backend/regions/breakers.ts'
 import { clusterCredentials } from '../../support/cluster-credentials.ts'
-import { endedSession, post, send } from '../api/fixture.ts'
+import { endedSession, get, post } from '../api/fixture.ts'
 import { newMain } from '../composed-main.ts'
 
 describe('metrics', () => {
@@ -63,17 +63,17 @@ describe('metrics', () => {
 
 describe('metrics of a main server', () => {
   it('[TEL-7] do not name regions that anyone can have registered', async () => {
-    const { application } = newMain()
+    const { app } = newMain()
     const authenticated = { authorization: `Bearer ${clusterCredentials().prove('register', 'eu')}` }
-    await post(application, '/api/regions/register', { region: 'eu', base_url: 'http://eu' }, authenticated)
-    await post(application, '/api/regions/register', { region: 'invented', base_url: 'http://eu' })
+    await post(app, '/api/regions/register', { region: 'eu', base_url: 'http://eu' }, authenticated)
+    await post(app, '/api/regions/register', { region: 'invented', base_url: 'http://eu' })
     for (let start = 0; start < FAILURES_UNTIL_OPEN; start++)
-      await post(application, '/game/start', { user_id: `u${start}`, region: 'invented' })
-    const { body } = await send(application, 'GET', '/metrics')
-    expect(new Set(body.match(/to_region="[^"]*"/g))).toEqual(
+      await post(app, '/game/start', { user_id: `u${start}`, region: 'invented' })
+    const { text } = await get(app, '/metrics')
+    expect(new Set(text.match(/to_region="[^"]*"/g))).toEqual(
       new Set(['to_region="eu"', 'to_region="other"']),
     )
-    expect(body).toContain('gamemesh_breakers_open{to_region="other",server_region="main"} 1')
+    expect(text).toContain('gamemesh_breakers_open{to_region="other",server_region="main"} 1')
   })
 })
 

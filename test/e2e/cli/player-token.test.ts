@@ -28,9 +28,9 @@ it('[ACC-21] a token for trying starts the sessions of its player, without a log
     PLAYER_KEY: `${PLAYER_KEY},the secret of the login service 00`,
   })
   expect(stderr).toBe('')
-  const { application } = newMain({}, PLAYER_KEY)
+  const { app } = newMain({}, PLAYER_KEY)
   const start = (userId: string) =>
-    post(application, '/game/start', { user_id: userId }, { authorization: `Bearer ${stdout.trim()}` })
+    post(app, '/game/start', { user_id: userId }, { authorization: `Bearer ${stdout.trim()}` })
   expect((await start('alice')).status).toBe(201)
   expect((await start('bob')).status).toBe(403)
 })

@@ -1,18 +1,18 @@
 import { once } from 'node:events'
 import { type Socket, connect } from 'node:net'
 import { afterEach, describe, expect, it } from '@jest/globals'
-import { silentLogger } from '../../../src/base/logger-port.ts'
-import type { HttpServer } from '../../../src/platform/http/listen.ts'
-import { listenForMetrics, MAX_SCRAPES } from '../../../src/mesh-node/app.ts'
-import { systemRuntime } from '../../../src/platform/system-runtime.ts'
+import { silentLogger } from '../../src/base/logger-port.ts'
+import type { HttpServer } from '../../src/platform/http/listen.ts'
+import { listenForMetrics, MAX_SCRAPES } from '../../src/mesh-node/server.ts'
+import { systemRuntime } from '../../src/platform/system-runtime.ts'
 
 const silent: Socket[] = []
 let server: HttpServer
 
 async function serve(timeoutMs?: number): Promise<void> {
   const read = async () => ({ contentType: 'text/plain', text: 'a 1\n' })
-  const parts = { runtime: systemRuntime(), log: silentLogger }
-  server = await listenForMetrics({ host: '127.0.0.1', port: 0 }, read, parts, timeoutMs)
+  const deps = { runtime: systemRuntime(), log: silentLogger }
+  server = await listenForMetrics({ host: '127.0.0.1', port: 0 }, read, deps, timeoutMs)
 }
 
 afterEach(() => {
@@ -22,19 +22,19 @@ afterEach(() => {
 
 const status = (path: string, method = 'GET') =>
   fetch(`http://127.0.0.1:${server.port}${path}`, { method }).then(
-    (answer) => answer.status,
+    (response) => response.status,
     () => 0,
   )
 
-describe('the metrics of a node at a port of their own', () => {
-  it('[CTL-5] are all that is there', async () => {
+describe('the metrics port of a node', () => {
+  it('[CTL-5] serves only the metrics', async () => {
     await serve()
     expect(await status('/metrics')).toBe(200)
     expect(await status('/members')).toBe(404)
     expect(await status('/metrics', 'POST')).toBe(405)
   })
 
-  it('[CTL-10] connections on which nothing is asked, or nothing taken, lose their places to others', async () => {
+  it('[CTL-10] evicts connections that send no request or never read', async () => {
     await serve(300)
     for (let index = 0; index < MAX_SCRAPES; index++) {
       const socket = connect(server.port, '127.0.0.1').on('error', () => {})
