@@ -1,5 +1,5 @@
 import type { Express } from 'express'
-import request from 'supertest'
+import supertest, { type Test } from 'supertest'
 import { type LogFields, type Logger, silentLogger } from '../../../src/base/logger-port.ts'
 import type { RequestContext } from '../../../src/base/request-context.ts'
 import type { Runtime } from '../../../src/base/runtime-port.ts'
@@ -239,18 +239,13 @@ export function bearer(token: string | undefined): Record<string, string> {
   return token === undefined ? {} : { authorization: `Bearer ${token}` }
 }
 
-export function get(app: Express, path: string, headers: Record<string, string> = {}): request.Test {
-  return request(app).get(path).set(headers)
+export function get(app: Express, path: string, headers: Record<string, string> = {}): Test {
+  return supertest(app).get(path).set(headers)
 }
 
 /** Sends `body` as JSON. */
-export function post(
-  app: Express,
-  path: string,
-  body: unknown,
-  headers: Record<string, string> = {},
-): request.Test {
-  return request(app)
+export function post(app: Express, path: string, body: unknown, headers: Record<string, string> = {}): Test {
+  return supertest(app)
     .post(path)
     .set({ ...JSON_HEADERS, ...headers })
     .send(JSON.stringify(body))

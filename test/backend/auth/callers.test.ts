@@ -43,8 +43,8 @@ interface Operation {
   readonly callers: readonly string[] | undefined
 }
 
-const { body } = await get(main.app, '/openapi.json')
-const { paths } = body as { paths: Record<string, Record<string, { 'x-callers'?: string[] }>> }
+const { body: document } = await get(main.app, '/openapi.json')
+const { paths } = document as { paths: Record<string, Record<string, { 'x-callers'?: string[] }>> }
 const described = Object.entries(paths).flatMap(([path, methods]) =>
   Object.entries(methods).map(([method, operation]) => [path, method, operation] as const),
 )
