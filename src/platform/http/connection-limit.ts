@@ -1,122 +1,112 @@
+import type { IncomingMessage } from 'node:http'
+import { hasBody } from './headers.ts'
+
 interface Connection {
-  /** Bytes that the client has not read yet. */
+  /** Bytes that are waiting for the client to read them. */
   readonly writableLength: number
   on(event: 'close', listener: () => void): unknown
   destroy(): unknown
 }
 
-interface Request<C> {
+interface Request<C> extends Pick<IncomingMessage, 'headers'> {
   readonly socket: C
-  readonly headers: Readonly<Record<string, unknown>>
-  /** All of it has arrived, read or not. */
-  readonly complete: boolean
   on(event: 'end', listener: () => void): unknown
 }
 
 interface Response {
+  readonly closed: boolean
   on(event: 'close', listener: () => void): unknown
 }
 
-/** A node of a doubly linked ring of connections. The head of the ring has no connection. */
-class Place<C> {
+/** A node in a circular doubly linked list. The head of a list has no connection. */
+class ListNode<C> {
   readonly connection: C | undefined
-  /** To the last complete request, until it is finished. */
+  /** The unfinished response to the last complete request. */
   response: Response | undefined
-  /** The last request, until its body is read. */
-  unread: { readonly request: Request<C>; readonly response: Response } | undefined
-  next: Place<C> = this
-  #previous: Place<C> = this
+  next: ListNode<C> = this
+  #previous: ListNode<C> = this
 
   constructor(connection?: C) {
     this.connection = connection
   }
 
-  leave(): void {
+  unlink(): void {
     this.#previous.next = this.next
     this.next.#previous = this.#previous
   }
 
-  moveToEndOf(ring: Place<C>): void {
-    this.leave()
-    this.#previous = ring.#previous
-    this.next = ring
-    ring.#previous.next = this
-    ring.#previous = this
+  moveToEnd(list: ListNode<C>): void {
+    this.unlink()
+    this.#previous = list.#previous
+    this.next = list
+    list.#previous.next = this
+    list.#previous = this
   }
 }
 
 /**
- * Bounds the connections of an HTTP server so that one client cannot lock out the others. Above the limit the connection
- * closes that has been without a complete request for longest. Connections with an unfinished response stay, unless all are
- * such: then the oldest response is cut if its client does not read it. Every event takes constant time.
+ * Limits the connections of an HTTP server without letting one client lock out the others.
+ *
+ * A connection is busy from the end of a request until its response is sent, and idle otherwise. Over the limit, the connection
+ * that has been idle the longest is closed. If all others are busy, the oldest is closed if its client is not reading, and the
+ * new one otherwise. Every operation takes constant time.
  */
 export class ConnectionLimit<C extends Connection> {
   readonly #max: number
-  readonly #onClosed: () => void
-  readonly #places = new Map<C, Place<C>>()
-  /** Connections without a complete request, oldest first. Finding the first of a `Set` gets slower with deletions. */
-  readonly #idle = new Place<C>()
-  /** Connections with an unfinished response, oldest first. */
-  readonly #answering = new Place<C>()
+  readonly #onEvicted: () => void
+  readonly #nodes = new Map<C, ListNode<C>>()
+  // Both lists are ordered oldest first. A `Set` would not do: finding its first element gets slower with each deletion.
+  readonly #idle = new ListNode<C>()
+  readonly #busy = new ListNode<C>()
 
-  constructor(max: number, onClosed: () => void = () => {}) {
+  constructor(max: number, onEvicted: () => void = () => {}) {
     this.#max = max
-    this.#onClosed = onClosed
+    this.#onEvicted = onEvicted
   }
 
   /** Call this for each new connection. */
   connected(connection: C): void {
-    const place = new Place(connection)
-    this.#places.set(connection, place)
-    place.moveToEndOf(this.#idle)
-    connection.on('close', () => this.#forget(connection))
-    if (this.#places.size > this.#max) this.#closeOne(place)
+    const node = new ListNode(connection)
+    this.#nodes.set(connection, node)
+    node.moveToEnd(this.#idle)
+    connection.on('close', () => this.release(connection))
+    if (this.#nodes.size > this.#max) this.#evict(node)
   }
 
   /** Call this for each request, when its headers have arrived. */
   requested(request: Request<C>, response: Response): void {
-    const { socket, headers } = request
-    const isWhole = headers['transfer-encoding'] === undefined && Number(headers['content-length'] ?? 0) === 0
-    if (isWhole) return this.#answer(socket, response)
-    const place = this.#places.get(socket)
-    if (place) place.unread = { request, response }
-    request.on('end', () => this.#answer(socket, response))
+    const { socket } = request
+    if (hasBody(request)) request.on('end', () => this.#markBusy(socket, response))
+    else this.#markBusy(socket, response)
   }
 
-  /** The connection no longer counts: it is a WebSocket, which has a limit of its own. */
+  /** Stops counting a connection, for example because it became a WebSocket. WebSockets have their own limit. */
   release(connection: C): void {
-    this.#forget(connection)
+    this.#nodes.get(connection)?.unlink()
+    this.#nodes.delete(connection)
   }
 
-  #answer(connection: C, response: Response): void {
-    const place = this.#places.get(connection)
-    if (!place) return
-    if (!place.response) place.moveToEndOf(this.#answering)
-    place.response = response
-    if (place.unread?.response === response) place.unread = undefined
+  #markBusy(connection: C, response: Response): void {
+    const node = this.#nodes.get(connection)
+    // The body of a rejected request can end after its response.
+    if (!node || response.closed) return
+    if (!node.response) node.moveToEnd(this.#busy)
+    node.response = response
     response.on('close', () => {
-      // Of several pipelined requests the last response counts.
-      if (place.response !== response) return
-      place.response = undefined
-      if (this.#places.has(connection)) place.moveToEndOf(this.#idle)
+      // With pipelining, the connection stays busy until its last response.
+      if (node.response !== response) return
+      node.response = undefined
+      if (this.#nodes.has(connection)) node.moveToEnd(this.#idle)
     })
   }
 
-  #closeOne(newest: Place<C>): void {
-    // A request that waits for its turn is complete, although its body is not read yet.
-    for (let { unread } = this.#idle.next; unread?.request.complete; { unread } = this.#idle.next)
-      this.#answer(unread.request.socket, unread.response)
-    const answered = this.#answering.next.connection
-    const isStuck = this.#idle.next === newest && answered !== undefined && answered.writableLength > 0
-    const longest = isStuck ? answered : this.#idle.next.connection
-    if (!longest) return
-    this.#forget(longest)
-    longest.destroy()
-    this.#onClosed()
-  }
-
-  #forget(connection: C): void {
-    this.#places.get(connection)?.leave()
-    this.#places.delete(connection)
+  #evict(newest: ListNode<C>): void {
+    const oldestBusy = this.#busy.next.connection
+    const isStalled = this.#idle.next === newest && oldestBusy !== undefined && oldestBusy.writableLength > 0
+    const evicted = isStalled ? oldestBusy : this.#idle.next.connection
+    if (!evicted) return
+    this.release(evicted)
+    evicted.destroy()
+    this.#onEvicted()
   }
 }

@@ -5,7 +5,7 @@ import { hasBody } from './headers.ts'
 export function prepareRequest(request: IncomingMessage, response: ServerResponse): void {
   normalizeTarget(request)
   // `100 Continue` waits until a body parser starts reading, so that a rejected client does not upload its body.
-  if (request.headers.expect !== undefined)
+  if (request.headers.expect !== undefined && request.httpVersion === '1.1')
     request.once('resume', () => response.headersSent || response.writeContinue())
   if (hasBody(request)) response.prependListener('finish', () => discardUnreadBody(request))
 }

@@ -186,7 +186,9 @@ interface ClientError extends Error {
 }
 
 export function isClientError(error: unknown): error is ClientError {
-  const status = isError(error) && 'status' in error ? error.status : undefined
+  // `expose` is false if the message is not meant for clients, such as the path of a file that `sendFile` cannot find.
+  if (!isError(error) || ('expose' in error && error.expose === false)) return false
+  const status = 'status' in error ? error.status : undefined
   return typeof status === 'number' && Number.isInteger(status) && status >= 400 && status < 500
 }
 

@@ -20,6 +20,8 @@ export function jsonBody(options: BodyOptions): RequestHandler {
     strict: false,
     verify(_req, res, bytes) {
       options.onRead?.(res as Response, bytes.length)
+      // The parser would turn an empty body into `{}`.
+      if (bytes.length === 0) throw notAnObject()
       if (!isUtf8(bytes)) throw invalidJson()
     },
   })
@@ -79,7 +81,7 @@ export function parseJsonBytes(bytes: Uint8Array, parse: (json: string) => unkno
 }
 
 export function checkJsonObject(body: unknown): void {
-  if (!isObject(body)) throw new RequestRejectedError('invalid_request', 'the body must be a JSON object')
+  if (!isObject(body)) throw notAnObject()
   if (isDeeperThan(body, MAX_BODY_DEPTH))
     throw new RequestRejectedError(
       'invalid_request',
@@ -113,17 +115,29 @@ function read(
   if (Number(req.headers['content-length']) > maxBytes) throw tooLarge(maxBytes)
   return new Promise((resolve, reject) => {
     let bytes = 0
+    const release = () => {
+      req.off('data', count)
+      budget.totalBytes -= bytes
+      bytes = 0
+    }
     const count = (chunk: Buffer) => {
       bytes += chunk.length
       budget.totalBytes += chunk.length
-      if (bytes > maxBytes) reject(tooLarge(maxBytes))
-      else if (budget.totalBytes > budget.maxTotalBytes) reject(overBudget(req))
+      if (bytes > maxBytes) {
+        release()
+        reject(tooLarge(maxBytes))
+      } else if (budget.totalBytes > budget.maxTotalBytes) {
+        // The parser never calls back: Node does not abort a request whose response has been sent.
+        res.once('close', release)
+        reject(overBudget(req))
+      }
     }
     req.on('data', count)
     void parser(req, res, (error?: unknown) => {
-      req.off('data', count)
-      budget.totalBytes -= bytes
+      release()
       if (error) reject(toRejection(error))
+      // The parser silently skips the body of a client that has already disconnected.
+      else if (req.body === undefined && hasBody(req)) reject(endedEarly())
       else resolve()
     })
   })
@@ -146,7 +160,7 @@ function toRejection(error: unknown): unknown {
       return new RequestRejectedError('unsupported_encoding', 'send the body without a Content-Encoding')
     case 'request.aborted':
     case 'request.size.invalid':
-      return new RequestRejectedError('invalid_request', 'the body ended early')
+      return endedEarly()
     default:
       return error
   }
@@ -155,6 +169,14 @@ function toRejection(error: unknown): unknown {
 /** The parser's own message quotes the body, which may contain data that must not be logged. */
 function invalidJson(): RequestRejectedError {
   return new RequestRejectedError('invalid_json', 'the body is not valid JSON in UTF-8')
+}
+
+function notAnObject(): RequestRejectedError {
+  return new RequestRejectedError('invalid_request', 'the body must be a JSON object')
+}
+
+function endedEarly(): RequestRejectedError {
+  return new RequestRejectedError('invalid_request', 'the body ended early')
 }
 
 function tooLarge(maxBytes: number): RequestRejectedError {
