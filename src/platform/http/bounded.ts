@@ -18,6 +18,6 @@ export function boundedArray<Item extends z.ZodType>(item: Item, maxItems: numbe
     .array(item, 'must be an array')
     .refine((items) => items.length <= maxItems, `must have at most ${maxItems} items`)
     .meta({ maxItems })
-  // The items are validated first, so cut off all but one of the excess.
+  // zod validates every item before the length, so a long array is first truncated to one item over the limit.
   return z.preprocess((value) => (Array.isArray(value) ? value.slice(0, maxItems + 1) : value), array)
 }

@@ -20,26 +20,26 @@ export const TRACEPARENT_HEADER = 'traceparent'
 export const TRACESTATE_HEADER = 'tracestate'
 export const IDEMPOTENCY_KEY_HEADER = 'idempotency-key'
 
-/** The player's place as a proxy knows it: latitude and longitude in degrees, with a comma between. */
+/** The player's location as `latitude,longitude` in degrees. A proxy or CDN sets it. */
 export const CLIENT_LOCATION_HEADER = 'client-location'
 
-/** Marks a start that another server passed on. It is never passed on again. */
+/** Marks a start that another server forwarded, which is never forwarded again. The next three headers require it. */
 export const FORWARDED_HEADER = 'gamemesh-forwarded'
-/** The session id that the forwarding server drew; read only together with the mark above. */
+/** The session ID that the forwarding server generated. */
 export const SESSION_ID_HEADER = 'gamemesh-session-id'
-/** The number of servers that were asked before with the same session id; absent: none. Read only with the mark. */
+/** How many servers have already been tried with this session ID. Omitted on the first attempt. */
 export const EARLIER_ATTEMPTS_HEADER = 'gamemesh-earlier-attempts'
-/** Whole milliseconds that the forwarding server still waits; read only together with the mark above. */
+/** How much longer the forwarding server will wait, in milliseconds. */
 export const DEADLINE_HEADER = 'gamemesh-deadline-ms'
 /**
- * The forwarding server traces the request. The sampled flag of `traceparent` does not say so: clients set it, and a server
- * that does not trace the request passes it on unchanged.
+ * Present if the forwarding server is tracing the request. The sampled flag in `traceparent` cannot signal this, because clients
+ * set it, and a server that is not tracing forwards it unchanged.
  */
 export const TRACED_HEADER = 'gamemesh-traced'
 
-/** Frames of the mesh engine, one after the other, in the format of `gossip/wire`. */
+/** A sequence of mesh frames, encoded as in `mesh/wire`. */
 export const FRAMES_TYPE = 'application/vnd.gamemesh.frames'
-/** The address that the sender of frames advertises. */
+/** The advertised address of the node that sent the frames. */
 export const FROM_HEADER = 'gossip-from'
-/** The number of players in a body that were left out because their timestamps lie too far ahead. */
+/** How many players in the request were ignored because their timestamps are too far in the future. */
 export const LEFT_OUT_HEADER = 'gossip-left-out'

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto'
 import type { IncomingMessage, RequestListener, Server, ServerOptions, ServerResponse } from 'node:http'
 import { createServer as createTlsServer, Server as TlsServer } from 'node:https'
 import type { Socket } from 'node:net'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { ConnectionLimit } from './connection-limit.ts'
 import { type Logger, logUnexpected } from '../../base/logger-port.ts'
 import { contain } from '../../base/runtime-port.ts'
@@ -10,20 +11,20 @@ import { problemDocumentOf, problemKind, type ProblemCode } from './problems.ts'
 import { prepareRequest } from './prepare-request.ts'
 import { hasBody, PROBLEM_TYPE, REQUEST_ID_HEADER } from './headers.ts'
 
-/** What one client, and all of them together, can hold of the server. */
+/** Limits on the time and memory that clients can take from the server. */
 export interface ServerBounds {
-  /** For the first byte of a connection's request to the end of its headers. */
+  /** Time from the first byte of a request to the end of its headers. */
   readonly headersTimeoutMs: number
-  /** For the whole request, body included. A client slower than this is cut off with 408. */
+  /** Time to send the whole request, including its body. A slower client gets 408 and is disconnected. */
   readonly requestTimeoutMs: number
-  /** How late the two above may be noticed. */
+  /** How often the two timeouts above are checked. */
   readonly checkIntervalMs: number
-  /** A kept connection without a request is closed after this; longer than load balancers keep theirs. */
+  /** Idle time after which a keep-alive connection is closed. It must exceed the idle timeout of a load balancer in front. */
   readonly keepAliveMs: number
-  /** A connection on which nothing moves in the middle of an exchange, such as a client that does not read. */
+  /** Time without any traffic during a request after which the connection is closed, for example if the client stops reading. */
   readonly stalledMs: number
   readonly maxHeaderBytes: number
-  /** Beyond it the connection closes that has been longest without a whole request. */
+  /** Over this limit, the connection that has been idle the longest is closed. */
   readonly maxConnections: number
 }
 
@@ -37,100 +38,103 @@ export const DEFAULT_BOUNDS: ServerBounds = {
   maxConnections: 10_000,
 }
 
-/** Unanswered requests of one connection. One read may bring a thousand, and their responses wait in memory. */
-export const MAX_PIPELINED = 64
+/** The most pending requests that a connection can have. A single read can contain a thousand, and each waits in memory. */
+export const MAX_PIPELINED = 16
 
-/** Texts in PEM format. */
+/** Certificates and keys in PEM format. */
 export interface TlsIdentity {
   readonly cert: string
   readonly key: string
-  /** The authority that signs the certificates of the cluster. Clients are asked for one then, and may come without. */
+  /** The cluster's certificate authority. If it is set, the server requests a client certificate but does not require one. */
   readonly ca?: string
 }
 
 export interface ListenOptions {
-  /** Undefined: all interfaces. */
+  /** If undefined, the server listens on all interfaces. */
   readonly host: string | undefined
-  /** 0: any free one. */
+  /** If 0, the operating system picks a free port. */
   readonly port: number
   readonly log: Logger
   readonly bounds?: Partial<ServerBounds>
   readonly tls?: TlsIdentity
   readonly onConnection?: () => void
-  /** Requests that may turn their connection into a WebSocket. An `Upgrade` of any other request is ignored. */
+  /** Selects the requests that can open a WebSocket. The `Upgrade` header of other requests is ignored. */
   readonly takesUpgrade?: (request: IncomingMessage) => boolean
 }
 
 export interface HttpServer {
   readonly port: number
-  /** New connections are served with this identity; without effect on a server without TLS. */
+  /** Uses this certificate for new connections. Does nothing on a server without TLS. */
   renew(tls: TlsIdentity): void
-  /** Lets the requests under way finish. Those that take longer than `graceMs` get `shutting_down` and are cut. */
+  /** Stops listening and lets requests in flight finish. After `graceMs`, the remaining ones get `shutting_down`. */
   close(graceMs: number): Promise<void>
 }
 
-/** Serves HTTP/1.1, with TLS if there is an identity. Rejects when the address cannot be had. */
+/** Serves HTTP/1.1, over TLS if `options.tls` is set. Rejects if the address cannot be bound. */
 export async function listen(serve: RequestListener, options: ListenOptions): Promise<HttpServer> {
   const { host, port, log, tls, takesUpgrade = () => false } = options
   const bounds = { ...DEFAULT_BOUNDS, ...options.bounds }
   const { maxConnections } = bounds
-  const exchanges = new OpenExchanges()
+  const connections = new Connections()
   const errors = { reportError: (error: unknown) => logUnexpected(log, error) }
   const guard = (socket: Socket, handler: () => unknown) => contain(errors, handler, () => socket.destroy())
   const canUpgrade = (request: IncomingMessage) => {
     let isWanted = false
     guard(request.socket, () => (isWanted = takesUpgrade(request)))
-    // Node hands over the bare socket only without a body, and an earlier response still writes to it.
-    return isWanted && !hasBody(request) && exchanges.unanswered(request.socket) === 0
+    // The socket cannot change protocols while a body is being read or an earlier response is being written.
+    return isWanted && !hasBody(request) && connections.countPending(request.socket) === 0
   }
-  const server = boundedServer(bounds, tls, canUpgrade)
-  const limit = new ConnectionLimit<Socket>(maxConnections, closedConnections(maxConnections, log))
+  const server = createLimitedServer(bounds, tls, canUpgrade)
+  const limit = new ConnectionLimit<Socket>(maxConnections, createEvictionLogger(maxConnections, log))
   const handle: RequestListener = (request, response) => {
     prepareRequest(request, response)
     serve(request, response)
   }
+  let lastPipelined = Promise.resolve()
   const onRequest: RequestListener = (request, response) => {
-    if (exchanges.unanswered(request.socket) >= MAX_PIPELINED) {
-      request.socket.destroy()
-      return
-    }
-    exchanges.opened(request.socket, response)
+    if (connections.countPending(request.socket) >= MAX_PIPELINED) return dropConnection(request.socket)
+    connections.addResponse(request.socket, response)
     limit.requested(request, response)
-    const start = () => guard(request.socket, () => handle(request, response))
-    // Node assigns the socket once the previous response is sent. Waiting for that keeps one pipelined request per connection in
-    // progress, so a client that never reads cannot pile up responses in memory.
-    if (response.socket) start()
-    else response.once('socket', () => process.nextTick(start))
+    const start = () => {
+      if (request.socket.writable) guard(request.socket, () => handle(request, response))
+    }
+    // Wait until Node has parsed all available input. If each request were rejected while it is parsed, none would ever be pending,
+    // and one connection could block the event loop with 20,000 of them.
+    if (response.socket) return void setImmediate(start)
+    // The request is pipelined. It waits until the previous response is sent, so a client that never reads cannot pile up responses
+    // in memory. Only one such request starts per turn of the event loop, so a flood of them barely delays other clients.
+    response.once('socket', () => {
+      lastPipelined = lastPipelined.then(() => nextTurn()).then(start)
+    })
   }
   const handshakes = new Handshakes(maxConnections)
-  if (tls) server.on('connection', (socket: Socket) => handshakes.began(socket))
+  if (tls) server.on('connection', (socket: Socket) => handshakes.started(socket))
   server.on(tls ? 'secureConnection' : 'connection', (socket: Socket) => {
     if (tls) handshakes.finished(socket)
-    exchanges.connected(socket)
+    connections.add(socket)
     limit.connected(socket)
     guard(socket, () => options.onConnection?.())
   })
   server.on('request', onRequest)
-  // Without these two Node answers an Expect by itself: it asks for any body, and refuses without a problem document.
+  // Without these listeners, Node handles `Expect` itself: it invites every body, and sends 417 without a problem document.
   server.on('checkContinue', onRequest)
   server.on('checkExpectation', onRequest)
   server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
     limit.release(socket)
-    guard(socket, () => handle(request, responseOnUpgrade(request, socket, head)))
+    guard(socket, () => handle(request, createUpgradeResponse(request, socket, head)))
   })
   server.on('connect', (_request, socket: Socket) =>
-    rejectConnection(socket, 'invalid_request', 'this server is no proxy'),
+    rejectConnection(socket, 'invalid_request', 'this server is not a proxy'),
   )
   server.on('clientError', (error: NodeJS.ErrnoException, socket: Socket) => {
-    const code = codeOfClientError(error.code)
-    if (exchanges.isAnswering(socket)) socket.destroy()
-    else if (code === 'invalid_request')
-      rejectConnection(socket, code, 'the request is not HTTP/1.1 as this server reads it')
+    const code = toProblemCode(error.code)
+    if (connections.isResponding(socket)) socket.destroy()
+    else if (code === 'invalid_request') rejectConnection(socket, code, 'the request is not valid HTTP/1.1')
     else rejectConnection(socket, code)
   })
-  await bound(server, host, port)
-  // For example, out of file descriptors. Without a listener this event would stop the process.
-  server.on('error', (error) => log.error('a connection could not be accepted', { error: error.message }))
+  await bind(server, host, port)
+  // Accepting can fail, for example when file descriptors run out. Without a listener, that would crash the process.
+  server.on('error', (error) => log.error('failed to accept a connection', { error: error.message }))
   const address = server.address()
   return {
     port: typeof address === 'object' && address ? address.port : port,
@@ -138,8 +142,8 @@ export async function listen(serve: RequestListener, options: ListenOptions): Pr
       if (server instanceof TlsServer) server.setSecureContext({ ...identity, ...TLS_VERSION })
     },
     close(graceMs) {
-      handshakes.cut()
-      return close(server, exchanges, graceMs)
+      handshakes.abortAll()
+      return close(server, connections, graceMs)
     },
   }
 }
@@ -147,8 +151,8 @@ export async function listen(serve: RequestListener, options: ListenOptions): Pr
 const TLS_VERSION = { minVersion: 'TLSv1.3' } as const
 const HANDSHAKE_TIMEOUT_MS = 5_000
 
-/** The answer to a request that wants a WebSocket: the connection ends with it, unless it becomes one. */
-function responseOnUpgrade(request: IncomingMessage, socket: Socket, head: Buffer): ServerResponse {
+/** Node creates no response for an upgrade request. This one closes the connection if the handshake is rejected. */
+function createUpgradeResponse(request: IncomingMessage, socket: Socket, head: Buffer): ServerResponse {
   socket.setTimeout(0)
   if (head.length > 0) socket.unshift(head)
   const response = new NodeResponse(request)
@@ -161,7 +165,7 @@ function responseOnUpgrade(request: IncomingMessage, socket: Socket, head: Buffe
   return response
 }
 
-function boundedServer(
+function createLimitedServer(
   bounds: ServerBounds,
   tls: TlsIdentity | undefined,
   canUpgrade: (request: IncomingMessage) => boolean,
@@ -172,18 +176,18 @@ function boundedServer(
     connectionsCheckingInterval: bounds.checkIntervalMs,
     keepAliveTimeout: bounds.keepAliveMs,
     maxHeaderSize: bounds.maxHeaderBytes,
-    // The request listener checks it, so that its absence gets a problem document.
+    // `checkRequest` does this instead, so that the client gets a problem document.
     requireHostHeader: false,
     shouldUpgradeCallback: canUpgrade,
   }
-  const server = tls ? tlsServer(options, tls) : createServer(options)
+  const server = tls ? createSecureServer(options, tls) : createServer(options)
   server.setTimeout(bounds.stalledMs)
-  // Their size is bounded; a bound on their number would drop the rest without a word.
+  // The total size of the headers is already limited. Node's limit on their number would silently drop the excess.
   server.maxHeadersCount = 0
   return server
 }
 
-function tlsServer(options: ServerOptions, tls: TlsIdentity): Server {
+function createSecureServer(options: ServerOptions, tls: TlsIdentity): Server {
   const server = createTlsServer({
     ...options,
     ...tls,
@@ -197,38 +201,35 @@ function tlsServer(options: ServerOptions, tls: TlsIdentity): Server {
   return server
 }
 
-/**
- * New connections that wait until the server takes them. The system drops further ones, and their clients try again only after
- * a second or more.
- */
-const MAX_WAITING_CONNECTIONS = 4_096
+/** Connections that can wait to be accepted. The kernel drops any more, and their clients retry only after a second or longer. */
+const BACKLOG = 4_096
 
-function bound(server: Server, host: string | undefined, port: number): Promise<void> {
+function bind(server: Server, host: string | undefined, port: number): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once('error', reject)
-    server.listen({ port, backlog: MAX_WAITING_CONNECTIONS, ...(host !== undefined && { host }) }, () => {
+    server.listen({ port, backlog: BACKLOG, ...(host !== undefined && { host }) }, () => {
       server.off('error', reject)
       resolve()
     })
   })
 }
 
-const CLOSED_REPORT_PERIOD_MS = 10_000
+const EVICTION_LOG_INTERVAL_MS = 10_000
 
-/** At most one line per period: many connections must not fill the log as well. */
-function closedConnections(limit: number, log: Logger): () => void {
+/** Logs at most one line per interval, so that a flood of connections does not also flood the log. */
+function createEvictionLogger(limit: number, log: Logger): () => void {
   let closed = 0
-  let reportedAtMs = -Infinity
+  let loggedAtMs = -Infinity
   return () => {
     closed += 1
-    if (performance.now() - reportedAtMs < CLOSED_REPORT_PERIOD_MS) return
-    log.warn('too many connections; those without a request for longest are closed', { closed, limit })
+    if (performance.now() - loggedAtMs < EVICTION_LOG_INTERVAL_MS) return
+    log.warn('too many connections; closing those that have been idle the longest', { closed, limit })
     closed = 0
-    reportedAtMs = performance.now()
+    loggedAtMs = performance.now()
   }
 }
 
-function codeOfClientError(code: string | undefined): ProblemCode {
+function toProblemCode(code: string | undefined): ProblemCode {
   switch (code) {
     case 'HPE_HEADER_OVERFLOW':
       return 'headers_too_large'
@@ -241,12 +242,24 @@ function codeOfClientError(code: string | undefined): ProblemCode {
   }
 }
 
-/** How long a client that broke the protocol has to read why, before its connection is cut. */
-const LAST_ANSWER_MS = 500
+/** Tells llhttp to stop parsing the current chunk. */
+const STOP_PARSING = 2
 
-/** Answers on a connection that has no request that could be answered, and closes it. */
+/**
+ * Even after its socket is destroyed, Node parses the rest of the current read: up to 64 KiB of requests, or 15 ms of CPU time.
+ * No public API prevents that, so this replaces the parser's callback. Node resets it before it reuses the parser.
+ */
+function dropConnection(socket: Socket & { readonly parser?: { onIncoming: unknown } | null }): void {
+  if (socket.parser) socket.parser.onIncoming = () => STOP_PARSING
+  socket.destroy()
+}
+
+/** How long a client has to read the error before its connection is destroyed. */
+const LINGER_MS = 500
+
+/** Writes a problem document directly to the socket and closes it. For errors that occur outside of Express. */
 function rejectConnection(socket: Socket, code: ProblemCode, detail?: string): void {
-  // Each further piece of what the client sends arrives here again.
+  // After a parse error, every further chunk from the client causes another one.
   if (socket.writableEnded) return
   if (!socket.writable) return void socket.destroy()
   const { status } = problemKind(code)
@@ -263,22 +276,22 @@ function rejectConnection(socket: Socket, code: ProblemCode, detail?: string): v
       body,
     ].join('\r\n'),
   )
-  // Cut at once, unread bytes of the client's would make the system drop the answer on its way.
-  setTimeout(() => socket.destroy(), LAST_ANSWER_MS).unref()
+  // Destroying a socket with unread input sends a reset, which can discard the response before the client reads it.
+  setTimeout(() => socket.destroy(), LINGER_MS).unref()
 }
 
-/** Connections in their TLS handshake, which is not yet a connection of the server. Above the limit the oldest closes. */
+/** Limits the TLS handshakes in progress, which `ConnectionLimit` does not count yet. Over the limit, the oldest is closed. */
 class Handshakes {
   readonly #max: number
-  /** By address and port of the client, because TLS makes another socket of each. */
+  /** Keyed by the client's address and port, because TLS wraps each socket in a new object. */
   readonly #sockets = new Map<string, Socket>()
 
   constructor(max: number) {
     this.#max = max
   }
 
-  began(socket: Socket): void {
-    const client = clientOf(socket)
+  started(socket: Socket): void {
+    const client = clientAddress(socket)
     this.#sockets.set(client, socket)
     socket.once('close', () => {
       if (this.#sockets.get(client) === socket) this.#sockets.delete(client)
@@ -290,85 +303,75 @@ class Handshakes {
   }
 
   finished(socket: Socket): void {
-    this.#sockets.delete(clientOf(socket))
+    this.#sockets.delete(clientAddress(socket))
   }
 
-  cut(): void {
+  abortAll(): void {
     for (const socket of this.#sockets.values()) socket.destroy()
   }
 }
 
-function clientOf({ remoteAddress, remotePort }: Socket): string {
+function clientAddress({ remoteAddress, remotePort }: Socket): string {
   return `${remoteAddress} ${remotePort}`
 }
 
-interface Exchanges {
-  unanswered: number
-  /** To the last request, until it is finished. */
-  response: ServerResponse | undefined
-}
-
-/** The open connections, and which of them wait for an answer. */
-class OpenExchanges {
+/** The open connections, each with its unfinished responses in the order of their requests. */
+class Connections {
   /**
-   * An entry stays as long as its connection. With a deletion for each request, V8 would replace the map's table again and
-   * again, and the old tables would keep all finished requests alive until the next full garbage collection.
+   * An entry lives as long as its connection. With one deletion per request, V8 would keep replacing the map's table, and the old
+   * tables would retain finished requests until the next full garbage collection.
    */
-  readonly #bySocket = new Map<Socket, Exchanges>()
-  #stopping = false
+  readonly #responses = new Map<Socket, ServerResponse[]>()
+  #isStopping = false
 
-  connected(socket: Socket): void {
-    this.#bySocket.set(socket, { unanswered: 0, response: undefined })
-    // Node takes its own listener off a connection that it hands over; without any, a reset would end the process.
+  add(socket: Socket): void {
+    this.#responses.set(socket, [])
+    // Node removes its own error listener from an upgraded socket. Without one, a reset would crash the process.
     socket.on('error', () => {})
-    socket.on('close', () => this.#bySocket.delete(socket))
+    socket.on('close', () => this.#responses.delete(socket))
   }
 
-  opened(socket: Socket, response: ServerResponse): void {
-    if (this.#stopping) response.setHeader('connection', 'close')
-    const exchanges = this.#bySocket.get(socket)
-    if (!exchanges) return
-    exchanges.unanswered += 1
-    exchanges.response = response
-    response.on('close', () => {
-      exchanges.unanswered -= 1
-      if (exchanges.response === response) exchanges.response = undefined
-    })
+  addResponse(socket: Socket, response: ServerResponse): void {
+    if (this.#isStopping) response.setHeader('connection', 'close')
+    const responses = this.#responses.get(socket)
+    responses?.push(response)
+    response.on('close', () => responses?.shift())
   }
 
-  unanswered(socket: Socket): number {
-    return this.#bySocket.get(socket)?.unanswered ?? 0
+  countPending(socket: Socket): number {
+    return this.#responses.get(socket)?.length ?? 0
   }
 
-  /** An answer is on its way: nothing may be written between its bytes. */
-  isAnswering(socket: Socket): boolean {
-    return this.#bySocket.get(socket)?.response?.headersSent === true
+  /** A response is partly written, so anything else written to the socket would corrupt it. */
+  isResponding(socket: Socket): boolean {
+    return this.#responses.get(socket)?.some((response) => response.headersSent) === true
   }
 
-  /** From now on each answer is its connection's last; connections that have never asked go at once. */
+  /** Closes unused connections now, and the others after their last pending response. */
   stop(): void {
-    this.#stopping = true
-    for (const [socket, { response }] of this.#bySocket) {
+    this.#isStopping = true
+    for (const [socket, responses] of this.#responses) {
+      const last = responses.at(-1)
       if (socket.bytesRead === 0) socket.destroy()
-      else if (response && !response.headersSent) response.setHeader('connection', 'close')
+      else if (last && !last.headersSent) last.setHeader('connection', 'close')
     }
   }
 
-  /** Answers the requests under way with `shutting_down`, and cuts all connections. */
-  cut(): void {
-    for (const [socket, { response }] of this.#bySocket) {
-      if (response && !response.headersSent) rejectConnection(socket, 'shutting_down')
+  /** Closes all connections. A request that is still waiting for its response gets `shutting_down`. */
+  abortAll(): void {
+    for (const [socket, responses] of this.#responses) {
+      if (responses.length > 0 && !this.isResponding(socket)) rejectConnection(socket, 'shutting_down')
       else socket.destroy()
     }
   }
 }
 
-async function close(server: Server, exchanges: OpenExchanges, graceMs: number): Promise<void> {
+async function close(server: Server, connections: Connections, graceMs: number): Promise<void> {
   const closed = new Promise<void>((resolve) => {
     server.close(() => resolve())
   })
-  exchanges.stop()
-  const bell = setTimeout(() => exchanges.cut(), graceMs)
+  connections.stop()
+  const timer = setTimeout(() => connections.abortAll(), graceMs)
   await closed
-  clearTimeout(bell)
+  clearTimeout(timer)
 }

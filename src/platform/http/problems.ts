@@ -30,47 +30,48 @@ interface ProblemKind {
 }
 
 const RETRY = 'Nothing was changed; try again.'
+const RETRY_WITH_KEY = 'Try again. To avoid a second session, retry a start with the same Idempotency-Key.'
 
-/** Status and title of each error code, for all servers. docs/SPEC.md has the same table, as `problemTable` writes it. */
+/** The error codes of all servers. A test checks that docs/SPEC.md contains the output of `problemTable`. */
 export const PROBLEM_KINDS = {
-  invalid_request: { status: 400, title: 'The request is not valid' },
-  invalid_json: { status: 400, title: 'The body is not valid JSON' },
-  region_name_reserved: { status: 400, title: 'The region name is reserved' },
+  invalid_request: { status: 400, title: 'Invalid request' },
+  invalid_json: { status: 400, title: 'Invalid JSON' },
+  region_name_reserved: { status: 400, title: 'Reserved region name' },
   /** Thrown by a studio's route or hook, which chooses the status. */
-  rejected: { status: 400, title: 'The application rejected the request' },
-  unauthorized: { status: 401, title: 'The request needs a valid token' },
-  forbidden: { status: 403, title: 'The caller may not do this' },
-  certificate_required: { status: 403, title: 'Gossip needs a certificate of the cluster' },
-  cross_site: { status: 403, title: 'A page of another site must not change scores' },
-  not_found: { status: 404, title: 'There is nothing at this path' },
-  session_not_found: { status: 404, title: 'There is no such session' },
-  region_not_found: { status: 404, title: 'There is no such region' },
-  player_not_found: { status: 404, title: 'The player has no score' },
-  key_not_found: { status: 404, title: 'There is no such key' },
-  unknown_member: { status: 404, title: 'There is no such live member' },
-  method_not_allowed: { status: 405, title: 'The path does not take this method' },
-  request_timeout: { status: 408, title: 'The request took too long to arrive' },
-  session_id_taken: { status: 409, title: 'The session id belongs to another session' },
-  active_session_exists: { status: 409, title: 'The user is in a session' },
-  session_ended: { status: 409, title: 'The session has ended' },
-  payload_too_large: { status: 413, title: 'The body is too large' },
-  uri_too_long: { status: 414, title: 'The URI is too long' },
-  unsupported_media_type: { status: 415, title: 'The body is not of a type that is taken here' },
-  unsupported_encoding: { status: 415, title: 'The body is encoded in a way that is not taken here' },
-  expectation_failed: { status: 417, title: 'The expectation cannot be met' },
-  host_not_served: { status: 421, title: 'The server does not go by that host name' },
-  upgrade_required: { status: 426, title: 'The path takes WebSockets only' },
-  registry_full: { status: 429, title: 'The registry takes no more regions', retryAfterSeconds: 30 },
-  region_full: { status: 429, title: 'The region is at capacity', retryAfterSeconds: 5 },
-  too_many_players: { status: 429, title: 'The node keeps no more players', retryAfterSeconds: 30 },
-  too_many_streams: { status: 429, title: 'Too many streams are open', retryAfterSeconds: 1 },
-  rate_limited: { status: 429, title: 'The player sends too many requests', retryAfterSeconds: 1 },
-  too_busy: { status: 429, title: 'Too many bodies are on their way', retryAfterSeconds: 1 },
-  headers_too_large: { status: 431, title: 'The headers are too large' },
+  rejected: { status: 400, title: 'Request rejected' },
+  unauthorized: { status: 401, title: 'Authentication required' },
+  forbidden: { status: 403, title: 'Permission denied' },
+  certificate_required: { status: 403, title: 'Cluster certificate required' },
+  cross_site: { status: 403, title: 'Cross-site request blocked' },
+  not_found: { status: 404, title: 'Path not found' },
+  session_not_found: { status: 404, title: 'Session not found' },
+  region_not_found: { status: 404, title: 'Region not found' },
+  player_not_found: { status: 404, title: 'Player not found' },
+  key_not_found: { status: 404, title: 'Key not found' },
+  unknown_member: { status: 404, title: 'Live member not found' },
+  method_not_allowed: { status: 405, title: 'Method not allowed' },
+  request_timeout: { status: 408, title: 'Request not received in time' },
+  session_id_taken: { status: 409, title: 'Session ID already in use' },
+  active_session_exists: { status: 409, title: 'User already has an active session' },
+  session_ended: { status: 409, title: 'Session has ended' },
+  payload_too_large: { status: 413, title: 'Request body too large' },
+  uri_too_long: { status: 414, title: 'URL too long' },
+  unsupported_media_type: { status: 415, title: 'Unsupported media type' },
+  unsupported_encoding: { status: 415, title: 'Unsupported encoding' },
+  expectation_failed: { status: 417, title: 'Unsupported Expect header' },
+  host_not_served: { status: 421, title: 'Host not allowed' },
+  upgrade_required: { status: 426, title: 'WebSocket required' },
+  registry_full: { status: 429, title: 'Region registry is full', retryAfterSeconds: 30 },
+  region_full: { status: 429, title: 'Region is at capacity', retryAfterSeconds: 5 },
+  too_many_players: { status: 429, title: 'Player limit reached', retryAfterSeconds: 30 },
+  too_many_streams: { status: 429, title: 'Too many open streams', retryAfterSeconds: 1 },
+  rate_limited: { status: 429, title: 'Rate limit exceeded', retryAfterSeconds: 1 },
+  too_busy: { status: 429, title: 'Too many concurrent uploads', retryAfterSeconds: 1 },
+  headers_too_large: { status: 431, title: 'Request headers too large' },
   internal: {
     status: 500,
-    title: 'The server has a fault',
-    detail: 'The fault is logged under this request_id.',
+    title: 'Internal server error',
+    detail: 'The error was logged with this request_id.',
   },
   hook_failed: {
     status: 500,
@@ -79,59 +80,59 @@ export const PROBLEM_KINDS = {
   },
   store_unavailable: {
     status: 503,
-    title: 'The session store does not answer',
+    title: 'Session store unavailable',
     detail: RETRY,
     retryAfterSeconds: 1,
   },
   outcome_unknown: {
     status: 503,
-    title: 'It is not known whether the request was carried out',
-    detail: 'Try again: with the same Idempotency-Key a start is carried out once, and an exit always is.',
+    title: 'Outcome unknown',
+    detail: `The request may or may not have taken effect. ${RETRY_WITH_KEY}`,
     retryAfterSeconds: 1,
   },
   deadline_exceeded: {
     status: 503,
-    title: 'The request could not be answered in time',
-    detail: 'Try again, a start with the same Idempotency-Key.',
+    title: 'Deadline exceeded',
+    detail: RETRY_WITH_KEY,
     retryAfterSeconds: 1,
   },
-  overloaded: { status: 503, title: 'The server has too much to do', detail: RETRY, retryAfterSeconds: 1 },
+  overloaded: { status: 503, title: 'Server overloaded', detail: RETRY, retryAfterSeconds: 1 },
   no_region: {
     status: 503,
-    title: 'No region can take the session',
+    title: 'No region available',
     detail: `Every region is at capacity or unavailable. ${RETRY}`,
     retryAfterSeconds: 5,
   },
   shutting_down: {
     status: 503,
-    title: 'The server stopped before it could answer',
-    detail: 'Try again, a start with the same Idempotency-Key.',
+    title: 'Server is shutting down',
+    detail: RETRY_WITH_KEY,
     retryAfterSeconds: 1,
   },
   not_saved: {
     status: 503,
-    title: 'The update could not be saved',
-    detail: 'It counts on the nodes that run.',
+    title: 'Update not saved',
+    detail: 'The update was applied in memory but not saved.',
     retryAfterSeconds: 1,
   },
   player_key_missing: {
     status: 503,
-    title: 'The cluster is protected, and this server has no player key',
-    detail: 'Its operator has to set PLAYER_KEY and restart it.',
+    title: 'Player key not configured',
+    detail: 'The cluster is protected. Set PLAYER_KEY on this server and restart it.',
     retryAfterSeconds: 5,
   },
   login_unavailable: {
     status: 503,
-    title: 'The keys of the login service cannot be read',
+    title: 'Login service keys unavailable',
     detail: RETRY,
     retryAfterSeconds: 5,
   },
-  node_closed: { status: 503, title: 'The node is leaving', detail: RETRY, retryAfterSeconds: 1 },
+  node_closed: { status: 503, title: 'Node is shutting down', detail: RETRY, retryAfterSeconds: 1 },
 } as const satisfies Record<string, ProblemKind>
 
 export type ProblemCode = keyof typeof PROBLEM_KINDS
 
-/** A request that is answered with a problem document. Its message is written for the client. */
+/** Rejects a request with a problem document. The client sees the message. */
 export class RequestRejectedError extends OperatingError {
   readonly code: ProblemCode
   override readonly stateChanged: 'no' | 'unknown'
@@ -194,7 +195,7 @@ export function isClientError(error: unknown): error is ClientError {
 
 const MAX_DETAIL_LENGTH = 1024
 
-/** Without a detail, that of the table or the title is sent. */
+/** `detail` defaults to the code's standard detail, or else to its title. */
 export function problemDocumentOf(code: ProblemCode, requestId: string, detail?: string): ProblemDocument {
   const kind = problemKind(code)
   return {
@@ -220,5 +221,5 @@ export function problemTable(): string {
   const rows = Object.entries<ProblemKind>(PROBLEM_KINDS).map(
     ([code, kind]) => `| \`${code}\` | ${kind.status} | ${kind.title} | ${kind.retryAfterSeconds ?? ''} |`,
   )
-  return ['| code | status | meaning | Retry-After, s |', '|---|---|---|---|', ...rows].join('\n')
+  return ['| Code | Status | Title | Retry-After (seconds) |', '|---|---|---|---|', ...rows].join('\n')
 }

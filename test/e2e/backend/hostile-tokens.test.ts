@@ -1,7 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { createSigner } from 'fast-jwt'
 import { silentLogger } from '../../../src/base/logger-port.ts'
-import { createExpressListener } from '../../../src/backend/app.ts'
 import { type HttpServer, listen } from '../../../src/platform/http/listen.ts'
 import { newMain } from '../../backend/composed-main.ts'
 import { Wire, type WireAnswer } from '../http-wire.ts'
@@ -15,17 +14,16 @@ const good = sign({})
 
 let server: HttpServer
 beforeAll(async () => {
-  const listener = createExpressListener(main.application, [])
-  server = await listen(listener, { host: '127.0.0.1', port: 0, log: silentLogger })
+  server = await listen(main.app, { host: '127.0.0.1', port: 0, log: silentLogger })
 })
 afterAll(() => server.close(0))
 
 async function list(headers: readonly string[], query = ''): Promise<WireAnswer | undefined> {
   const wire = new Wire(server.port)
   const head = [`GET /game/sessions?user_id=alice${query} HTTP/1.1`, 'Host: localhost', ...headers]
-  const [answer] = await wire.write(`${head.join('\r\n')}\r\n\r\n`).answers()
+  const [response] = await wire.write(`${head.join('\r\n')}\r\n\r\n`).answers()
   wire.socket.destroy()
-  return answer
+  return response
 }
 
 describe('a request to a protected server', () => {
@@ -35,9 +33,16 @@ describe('a request to a protected server', () => {
   })
 
   const bearer = `Authorization: Bearer ${good}`
-  const refused: [what: string, headers: string[], query?: string][] = [
-    ['two tokens', [bearer, bearer]],
-    ['two tokens, of which only the first is valid', [bearer, 'authorization: Bearer x']],
+  it.each([bearer, 'authorization: Bearer x'])(
+    '[ACC-16] with a second Authorization header is rejected with 400 (%#)',
+    async (second) => {
+      const response = await list([bearer, second])
+      expect(response?.status).toBe(400)
+      expect(response?.body).not.toContain(good.slice(0, 20))
+    },
+  )
+
+  const rejected: [what: string, headers: string[], query?: string][] = [
     ['two tokens in one header', [`${bearer}, Bearer x`]],
     ['a token in the query', [], `&access_token=${good}&token=${good}`],
     ['a token in a cookie', [`Cookie: token=${good}`]],
@@ -45,16 +50,16 @@ describe('a request to a protected server', () => {
     ['a token without a scheme', [`Authorization: ${good}`]],
     ['an empty token', ['Authorization: Bearer ']],
     ['a token of 8 KB', [`Authorization: Bearer ${sign({ filler: 'x'.repeat(6_200) })}`]],
-    ['a token cut short', [bearer.slice(0, -1)]],
-    ['bytes that are no text', [`Authorization: Bearer \xff\xfe.\xfd.\x80`]],
+    ['a truncated token', [bearer.slice(0, -1)]],
+    ['bytes that are not ASCII', [`Authorization: Bearer \xff\xfe.\xfd.\x80`]],
   ]
-  it.each(refused.map(([what, ...request]) => [what, request] as const))(
-    '[ACC-16] with %s is refused with 401',
+  it.each(rejected.map(([what, ...request]) => [what, request] as const))(
+    '[ACC-16] with %s is rejected with 401',
     async (_what, request) => {
-      const answer = await list(...request)
-      expect(answer?.status).toBe(401)
-      expect(answer?.headers['www-authenticate']).toBe('Bearer')
-      expect(answer?.body).not.toContain(good.slice(0, 20))
+      const response = await list(...request)
+      expect(response?.status).toBe(401)
+      expect(response?.headers['www-authenticate']).toBe('Bearer')
+      expect(response?.body).not.toContain(good.slice(0, 20))
     },
   )
 

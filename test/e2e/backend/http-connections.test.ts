@@ -11,18 +11,18 @@ const START =
 const servers: HttpServer[] = []
 const wires: Wire[] = []
 
-/** Slow clients are not cut off while a test runs. */
+/** The timeouts are long enough that none fires during a test. */
 async function serve(maxConnections: number) {
-  const patience = { headersTimeoutMs: 60_000, requestTimeoutMs: 60_000, stalledMs: 60_000 }
-  const { server, parts } = await serveFake({ ...patience, maxConnections })
+  const timeouts = { headersTimeoutMs: 60_000, requestTimeoutMs: 60_000, stalledMs: 60_000 }
+  const { server, fakes } = await serveFake({ ...timeouts, maxConnections })
   servers.push(server)
-  return { port: server.port, parts }
+  return { port: server.port, fakes }
 }
 
 function wire(port: number): Wire {
-  const made = new Wire(port)
-  wires.push(made)
-  return made
+  const connection = new Wire(port)
+  wires.push(connection)
+  return connection
 }
 
 afterEach(async () => {
@@ -32,52 +32,52 @@ afterEach(async () => {
 
 describe('when all connections are taken', () => {
   const HELD = {
-    'that never spoke': '',
+    'that has sent nothing': '',
     'with half the headers of a request': 'GET /health HTTP/1.1\r\nHost: x\r\nA: ',
     'with half the body of a request': START.slice(0, -5),
-    'that is kept alive after its answer': HEALTH,
+    'that is kept alive after its response': HEALTH,
+    'whose request was rejected before its body was read': START.replace('/game/start', '/nothing'),
   }
 
   async function holdAll(port: number, count: number, request: string): Promise<Wire[]> {
     const held: Wire[] = []
     for (let index = 0; index < count; index++) {
       const connection = wire(port).write(request)
-      await (request === HEALTH ? connection.answers() : once(connection.socket, 'connect'))
+      await (request === HEALTH || request.includes('/nothing')
+        ? connection.answers()
+        : once(connection.socket, 'connect'))
       held.push(connection)
     }
     return held
   }
 
-  it.each(Object.entries(HELD))(
-    '[HTTP-38] others are served in the place of one %s',
-    async (_what, request) => {
-      const { port } = await serve(4)
-      const [longest] = await holdAll(port, 4, request)
-      for (let probe = 0; probe < 20; probe++) {
-        expect((await wire(port).write(HEALTH).answers())[0]?.status).toBe(200)
-        await longest?.closed
-      }
-    },
-  )
+  it.each(Object.entries(HELD))('[HTTP-38] a new client replaces one %s', async (_what, request) => {
+    const { port } = await serve(4)
+    const [longest] = await holdAll(port, 4, request)
+    for (let probe = 0; probe < 20; probe++) {
+      expect((await wire(port).write(HEALTH).answers())[0]?.status).toBe(200)
+      await longest?.closed
+    }
+  })
 
-  it('[HTTP-38] one whose answer is under way stays; if all are such, the new one is closed', async () => {
-    const { port, parts } = await serve(2)
-    const answerAtOnce = parts.startAnswer
-    const begun = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  it('[HTTP-38] a busy one stays open; if all are busy, the new one is closed', async () => {
+    const { port, fakes } = await serve(2)
+    const respond = fakes.startAnswer
+    const started = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
     const gate = Promise.withResolvers<void>()
-    parts.startAnswer = async (call) => {
-      begun[parts.starts.length - 1]?.resolve()
+    fakes.startAnswer = async (call) => {
+      started[fakes.starts.length - 1]?.resolve()
       await gate.promise
-      return answerAtOnce(call)
+      return respond(call)
     }
     const first = wire(port).write(START)
-    await begun[0]?.promise
+    await started[0]?.promise
     await holdAll(port, 1, '')
     expect((await wire(port).write(HEALTH).answers())[0]?.status).toBe(200)
     const second = wire(port).write(START)
-    await begun[1]?.promise
-    const refused = wire(port)
-    await refused.closed
+    await started[1]?.promise
+    const rejected = wire(port)
+    await rejected.closed
     gate.resolve()
     for (const connection of [first, second]) expect((await connection.answers())[0]?.status).toBe(201)
   })

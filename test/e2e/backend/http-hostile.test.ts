@@ -1,32 +1,34 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../../src/base/logger-port.ts'
-import { createApplication } from '../../../src/platform/http/application.ts'
-import { createExpressListener, MAX_BODY_BYTES } from '../../../src/backend/app.ts'
+import { MAX_BODY_BYTES } from '../../../src/backend/api/middleware.ts'
 import { listen, MAX_PIPELINED } from '../../../src/platform/http/listen.ts'
-import { problemDocument } from '../../../src/platform/http/problem.ts'
+import { problemDocument } from '../../../src/backend/api/schemas/problem.ts'
+import { MAX_DISCARDED_BYTES } from '../../../src/platform/http/prepare-request.ts'
 import { systemRuntime } from '../../../src/platform/system-runtime.ts'
 import { type FakeServer, serveFake } from './fake-server.ts'
 import { parseAnswers, Wire, type WireAnswer } from '../http-wire.ts'
 
-/** Short, so that slow clients are cut off within the test's patience. */
+/** Short timeouts keep the tests of slow clients fast. */
 const BOUNDS = { headersTimeoutMs: 300, requestTimeoutMs: 600, checkIntervalMs: 50, stalledMs: 2_000 }
-/** No answer may take longer than this. */
-const PATIENCE_MS = 4_000
+const GRACE_MS = 60_000
 const BODY = '{"user_id":"u"}'
 
-function expectProblem(answer: WireAnswer | undefined, status: number, code?: string): void {
-  expect([answer?.status, answer?.headers['content-type']]).toEqual([status, 'application/problem+json'])
-  const problem = problemDocument.parse(JSON.parse(answer?.body ?? ''))
-  expect([problem.status, problem.request_id]).toEqual([status, answer?.headers['x-request-id']])
+function expectProblem(response: WireAnswer | undefined, status: number, code?: string): void {
+  expect([response?.status, response?.headers['content-type']]).toEqual([
+    status,
+    expect.stringMatching(/^application\/problem\+json(; charset=utf-8)?$/),
+  ])
+  const problem = problemDocument.parse(JSON.parse(response?.body ?? ''))
+  expect([problem.status, problem.request_id]).toEqual([status, response?.headers['x-request-id']])
   if (code !== undefined) expect(problem.code).toBe(code)
 }
 
 let server: FakeServer['server']
-let parts: FakeServer['parts']
+let fakes: FakeServer['fakes']
 const wires: Wire[] = []
 
 beforeAll(async () => {
-  ;({ server, parts } = await serveFake(BOUNDS))
+  ;({ server, fakes } = await serveFake(BOUNDS))
 })
 afterEach(() => {
   for (const { socket } of wires.splice(0)) socket.destroy()
@@ -34,16 +36,16 @@ afterEach(() => {
 afterAll(() => server.close(0))
 
 function wire(port = server.port): Wire {
-  const made = new Wire(port)
-  wires.push(made)
-  return made
+  const connection = new Wire(port)
+  wires.push(connection)
+  return connection
 }
 
 const start = (headers: string, body = BODY) =>
   `POST /game/start HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n${headers}\r\n${body}`
 const startWithLength = (body = BODY) => start(`Content-Length: ${body.length}\r\n`, body)
 
-describe('a request that is right', () => {
+describe('a valid request', () => {
   it.each([
     ['as curl sends it', startWithLength()],
     ['in chunks', start('Transfer-Encoding: chunked\r\n', `f\r\n${BODY}\r\n0\r\n\r\n`)],
@@ -51,28 +53,36 @@ describe('a request that is right', () => {
       'in chunks with a trailer',
       start('Transfer-Encoding: Chunked\r\n', `f\r\n${BODY}\r\n0\r\nA: b\r\n\r\n`),
     ],
-    ['with a wish to upgrade', start(`Connection: Upgrade\r\nUpgrade: h2c\r\nContent-Length: 15\r\n`)],
-  ])('[HTTP-32] is answered: %s', async (_what, request) => {
-    const [answer] = await wire().write(request).answers()
-    expect(answer?.status).toBe(201)
-    expect(answer?.headers).not.toHaveProperty('x-powered-by')
-    expect(answer?.headers).not.toHaveProperty('etag')
+    ['with an Upgrade header', start(`Connection: Upgrade\r\nUpgrade: h2c\r\nContent-Length: 15\r\n`)],
+  ])('[HTTP-32] is served: %s', async (_what, request) => {
+    const [response] = await wire().write(request).answers()
+    expect(response?.status).toBe(201)
+    expect(response?.headers).not.toHaveProperty('x-powered-by')
+    expect(response?.headers).not.toHaveProperty('etag')
   })
 
-  it('[HTTP-32] is answered when it comes byte by byte', async () => {
+  it('[HTTP-32] is served when it arrives byte by byte', async () => {
     const connection = wire()
     for (const byte of startWithLength()) connection.write(byte)
     expect((await connection.answers())[0]?.status).toBe(201)
   })
 
-  it('[HTTP-32] is answered after its client was told to go on (Expect: 100-continue)', async () => {
+  it('[HTTP-32] gets 100 Continue if it expects that', async () => {
     const connection = wire().write(start('Expect: 100-continue\r\nContent-Length: 15\r\n', ''))
     await new Promise((resolve) => connection.socket.once('data', resolve))
     expect(connection.received).toBe('HTTP/1.1 100 Continue\r\n\r\n')
     expect((await connection.write(BODY).answers())[0]?.status).toBe(201)
   })
 
-  it('[HTTP-32] several on one connection are answered in order', async () => {
+  it('[HTTP-32] gets no 100 Continue over HTTP/1.0, which does not have it', async () => {
+    const connection = wire().write(
+      start('Expect: 100-continue\r\nContent-Length: 15\r\n').replace('1.1', '1.0'),
+    )
+    await connection.closed
+    expect(connection.received).toMatch(/^HTTP\/1.1 201 /)
+  })
+
+  it('[HTTP-32] gets its responses in order when it is pipelined', async () => {
     const connection = wire().write(
       startWithLength(),
       'GET /health HTTP/1.1\r\nHost: x\r\n\r\n',
@@ -89,7 +99,7 @@ describe('a request that is right', () => {
     )
   })
 
-  it('[HTTP-53] is answered behind 63 others, again and again; one more closes the connection', async () => {
+  it('[HTTP-53] can be pipelined behind 15 others, but one more closes the connection', async () => {
     const probe = 'GET /health HTTP/1.1\r\nHost: x\r\n\r\n'
     const deep = wire()
     for (const total of [MAX_PIPELINED, 2 * MAX_PIPELINED])
@@ -98,7 +108,7 @@ describe('a request that is right', () => {
     expect((await tooDeep.answers(MAX_PIPELINED + 1)).length).toBeLessThanOrEqual(MAX_PIPELINED)
   })
 
-  it('[HTTP-30] the docs page finds its files here', async () => {
+  it('[HTTP-30] can load the files of the docs page', async () => {
     for (const file of ['swagger-ui.css', 'swagger-ui-bundle.js', 'show.js', 'favicon-32x32.png']) {
       const response = await fetch(`http://127.0.0.1:${server.port}/docs/${file}`)
       expect([file, response.status, response.headers.get('x-content-type-options')]).toEqual([
@@ -111,15 +121,15 @@ describe('a request that is right', () => {
   })
 
   it.each(['/docs/package.json', '/docs/../package.json', '/docs/%2e%2e/package.json', '/docs/%', '/docs/'])(
-    '[HTTP-30] nothing else of the docs’ package can be had: %s',
+    '[HTTP-30] cannot load any other file of that package: %s',
     async (path) => {
-      const [answer] = await wire().write(`GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`).answers()
-      expectProblem(answer, path.endsWith('%') ? 400 : 404)
+      const [response] = await wire().write(`GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`).answers()
+      expectProblem(response, path.endsWith('%') ? 400 : 404)
     },
   )
 })
 
-describe('a request that is wrong', () => {
+describe('an invalid request', () => {
   const get = (target: string, headers = 'Host: x\r\n') => `GET ${target} HTTP/1.1\r\n${headers}\r\n`
 
   it.each<[string, string, number]>([
@@ -132,20 +142,44 @@ describe('a request that is wrong', () => {
     ['a method that the path does not take', 'PROPFIND /health HTTP/1.1\r\nHost: x\r\n\r\n', 405],
     ['CONNECT', 'CONNECT evil.example:25 HTTP/1.1\r\nHost: x\r\n\r\n', 400],
     ['OPTIONS *', 'OPTIONS * HTTP/1.1\r\nHost: x\r\n\r\n', 400],
-    ['a blank in the target', get('/a b'), 400],
+    ['a space in the target', get('/a b'), 400],
     ['NUL in the target', get('/a\0b'), 400],
     ['raw bytes in the target', get('/\xff\xfe'), 400],
     ['a malformed absolute target', get('http://[::bad/'), 400],
     ['bad percent-encoding', get('/%zz'), 400],
-    ['a double slash', get('//health'), 404],
+    ['a fragment', get('/health#x'), 400],
+    ['a target without a slash', get('health'), 400],
+    ['another scheme', get('ftp://x/health'), 400],
+    ['a malformed asset name', get('/assets/%C3%28'), 400],
+    ['a malformed path parameter', get('/game/sessions/%C3%28'), 400],
+    ...[
+      '//health',
+      '/game',
+      '/game/start/',
+      '/game//start',
+      '/HEALTH',
+      '/game/../health',
+      '/%2Fhealth',
+      '/health%00',
+      '/health;a',
+      '/assets',
+      '/assets/',
+      '/assets/%00',
+      '/assets/../console.html',
+      '/assets/%2e%2e/console.html',
+      '/assets/__proto__',
+      `/assets/${'a'.repeat(1_000)}`,
+    ].map((path): [string, string, number] => [path.slice(0, 40), get(path), 404]),
+    ['a range outside the file', get('/docs/swagger-ui.css', 'Host: x\r\nRange: bytes=99999999-\r\n'), 416],
+    ['a failed precondition', get('/docs/swagger-ui.css', 'Host: x\r\nIf-Match: "x"\r\n'), 412],
     ['a long target', get(`/${'a'.repeat(8_000)}`), 414],
     ['a header with a control character', get('/health', 'Host: x\r\nA: b\x01\r\n'), 400],
     ['a header without a colon', get('/health', 'Host: x\r\nnonsense\r\n'), 400],
     ['a folded header', get('/health', 'Host: x\r\nA: b\r\n c\r\n'), 400],
-    ['a blank before a colon', get('/health', 'Host : x\r\n'), 400],
+    ['a space before a colon', get('/health', 'Host : x\r\n'), 400],
     ['a huge header', get('/health', `Host: x\r\nA: ${'b'.repeat(20_000)}\r\n`), 431],
     ['thousands of headers', get('/health', `Host: x\r\n${'A: b\r\n'.repeat(20_000)}`), 431],
-    ['a length that is no number', start('Content-Length: many\r\n'), 400],
+    ['a length that is not a number', start('Content-Length: many\r\n'), 400],
     ['a negative length', start('Content-Length: -1\r\n'), 400],
     ['two lengths', start('Content-Length: 15\r\nContent-Length: 16\r\n'), 400],
     ['a length and chunks', start('Content-Length: 15\r\nTransfer-Encoding: chunked\r\n'), 400],
@@ -167,8 +201,8 @@ describe('a request that is wrong', () => {
     ],
     ['a body of another type', startWithLength().replace('application/json', 'text/xml'), 415],
   ])('[HTTP-33] gets a 4xx problem document: %s', async (_what, request, status) => {
-    const [answer] = await wire().write(request).answers()
-    expectProblem(answer, status)
+    const [response] = await wire().write(request).answers()
+    expectProblem(response, status)
   })
 
   it.each([
@@ -191,8 +225,18 @@ describe('a request that is wrong', () => {
     expect((await wire().write(startWithLength(body)).answers())[0]?.status).toBe(201)
   })
 
-  it('[HTTP-34] a body of endless chunks is cut off', async () => {
-    const connection = wire().write(start('Transfer-Encoding: chunked\r\n', ''))
+  it.each([
+    ['POST /game/start', ''],
+    ['POST /game/start', 'Content-Encoding: gzip\r\n'],
+    ['POST /game/start', 'Expect: 100-continue\r\n'],
+    ['POST /nothing', ''],
+    ['GET /health', ''],
+    ['GET /docs/swagger-ui.css', ''],
+  ])('[HTTP-34] an endless body closes the connection: %s %j', async (line, headers) => {
+    // With these timeouts, only the limit on discarded bytes can end the upload.
+    const patient = await serveFake({ requestTimeoutMs: 600_000, stalledMs: 600_000, keepAliveMs: 600_000 })
+    const request = start(`${headers}Transfer-Encoding: chunked\r\n`, '').replace('POST /game/start', line)
+    const connection = wire(patient.server.port).write(request)
     const chunk = `10000\r\n${'a'.repeat(0x10000)}\r\n`
     const more = () => {
       while (connection.socket.writable && connection.socket.write(chunk));
@@ -200,6 +244,20 @@ describe('a request that is wrong', () => {
     connection.socket.on('drain', more)
     more()
     await connection.closed
+    await patient.server.close(0)
+    expect(connection.socket.bytesWritten).toBeLessThan(64 * MAX_DISCARDED_BYTES)
+  })
+
+  it.each([
+    ['an unknown path', '/game/start', '/nothing', 404],
+    ['an unsupported media type', 'application/json', 'text/plain', 415],
+    ['an oversized body', 'Length: 15', 'Length: 20000', 413],
+  ])('[HTTP-32] is not invited to send its body: %s', async (_what, valid, invalid, status) => {
+    const request = start('Expect: 100-continue\r\nContent-Length: 15\r\n', '').replace(valid, invalid)
+    const connection = wire().write(request)
+    await connection.closed
+    expect(connection.received).not.toContain('100 Continue')
+    expectProblem(parseAnswers(connection.received)[0], status)
   })
 
   it('an unread body leaves the connection usable for the next request', async () => {
@@ -210,7 +268,7 @@ describe('a request that is wrong', () => {
     expect((await connection.answers(2)).map(({ status }) => status)).toEqual([404, 200])
   })
 
-  it('[HTTP-33] random bytes never hang the server nor get a 5xx', async () => {
+  it('[HTTP-33] random bytes never hang the server or get a 5xx', async () => {
     const random = systemRuntime().random('hostile bytes')
     const rounds = Array.from({ length: 40 }, async (_, round) => {
       const garbage = Buffer.from(Array.from({ length: 200 }, () => Math.floor(random.next() * 256)))
@@ -219,7 +277,7 @@ describe('a request that is wrong', () => {
         garbage,
         '\r\n\r\n',
       )
-      for (const answer of await connection.answers()) expect(answer.status).toBeLessThan(500)
+      for (const response of await connection.answers()) expect(response.status).toBeLessThan(500)
     })
     await Promise.all(rounds)
     expect((await wire().write(get('/health')).answers())[0]?.status).toBe(200)
@@ -233,16 +291,23 @@ describe('a slow client', () => {
     ['stops in the headers', 'GET /health HTTP/1.1\r\nHost: x\r\nA: '],
     ['stops in the body', start('Content-Length: 15\r\n', '{"user')],
     ['stops in a chunk', start('Transfer-Encoding: chunked\r\n', 'f\r\n{"user')],
-    ['never goes on', start('Expect: 100-continue\r\nContent-Length: 15\r\n', '')],
-    ['stops in an unread body', 'POST /nothing HTTP/1.1\r\nHost: x\r\nContent-Length: 15\r\n\r\n{'],
-  ])('[HTTP-35] that %s gets 408 and is cut off', async (_what, request) => {
+    ['sends nothing after 100 Continue', start('Expect: 100-continue\r\nContent-Length: 15\r\n', '')],
+  ])('[HTTP-35] that %s gets 408 and is disconnected', async (_what, request) => {
     const connection = wire().write(request)
-    const [answer] = await connection.answers()
-    expectProblem(answer, 408, 'request_timeout')
+    const [response] = await connection.answers()
+    expectProblem(response, 408, 'request_timeout')
     await connection.closed
   })
 
-  it('[HTTP-35] that drips a byte at a time is cut off all the same', async () => {
+  it('[HTTP-35] that stops in the body of a rejected request is disconnected', async () => {
+    const connection = wire().write('POST /nothing HTTP/1.1\r\nHost: x\r\nContent-Length: 15\r\n\r\n{')
+    const drip = setInterval(() => connection.write(' '), 200)
+    await connection.closed
+    clearInterval(drip)
+    expectProblem(parseAnswers(connection.received)[0], 404)
+  })
+
+  it('[HTTP-35] that sends one byte at a time is disconnected too', async () => {
     const connection = wire().write('GET /health HTTP/1.1\r\nHost: x\r\nA: ')
     const drip = setInterval(() => connection.write('a'), 20)
     await connection.closed
@@ -251,10 +316,10 @@ describe('a slow client', () => {
   })
 })
 
-describe('a client that goes away', () => {
-  it('[HTTP-36] ends the waiting of its request', async () => {
+describe('a client that disconnects', () => {
+  it('[HTTP-36] cancels the deadline of its request', async () => {
     const reason = new Promise<unknown>((resolve) => {
-      parts.startAnswer = ({ context }) =>
+      fakes.startAnswer = ({ context }) =>
         new Promise((_resolve, reject) => {
           context.deadline.signal.addEventListener('abort', () => {
             resolve(context.deadline.signal.reason)
@@ -264,7 +329,7 @@ describe('a client that goes away', () => {
         })
     })
     const connection = wire().write(startWithLength())
-    expect(await reason).toMatchObject({ code: 'deadline_exceeded', message: 'the client went away' })
+    expect(await reason).toMatchObject({ code: 'deadline_exceeded', message: 'the client disconnected' })
   })
 
   it('[HTTP-36] in the middle of its request leaves the server unharmed', async () => {
@@ -281,42 +346,64 @@ describe('a client that goes away', () => {
 })
 
 describe('stopping', () => {
-  /** A server with one start under way; `finish` lets it be answered. */
-  async function busyServer() {
-    const own = await serveFake(BOUNDS)
-    const answerAtOnce = own.parts.startAnswer
+  /** A server with a start in flight, which completes when `finish` is called. */
+  async function busyServer(requests = 1) {
+    const busy = await serveFake(BOUNDS)
+    const respond = busy.fakes.startAnswer
     let finish: () => void = () => {}
     const gate = new Promise<void>((resolve) => {
       finish = resolve
     })
-    const begun = new Promise<void>((resolve) => {
-      own.parts.startAnswer = async (call) => {
+    const started = new Promise<void>((resolve) => {
+      busy.fakes.startAnswer = async (call) => {
         resolve()
         await gate
-        return answerAtOnce(call)
+        return respond(call)
       }
     })
-    const connection = wire(own.server.port).write(startWithLength())
-    await begun
-    return { server: own.server, connection, finish }
+    const connection = wire(busy.server.port).write(startWithLength().repeat(requests))
+    await started
+    return { ...busy, connection, finish }
   }
 
-  it('[HTTP-37] lets requests finish, says that the connection closes, and takes no new ones', async () => {
+  it('[HTTP-37] lets requests finish, closes their connections, and accepts no new ones', async () => {
     const { server: stopping, connection, finish } = await busyServer()
     const silent = wire(stopping.port)
     await new Promise((resolve) => silent.socket.once('connect', resolve))
-    const closed = stopping.close(PATIENCE_MS)
+    const closed = stopping.close(GRACE_MS)
     await silent.closed
-    const refused = wire(stopping.port)
-    await refused.closed
-    expect(refused.received).toBe('')
+    const rejected = wire(stopping.port)
+    await rejected.closed
+    expect(rejected.received).toBe('')
     finish()
-    const [answer] = await connection.answers()
-    expect([answer?.status, answer?.headers['connection']]).toEqual([201, 'close'])
+    const [response] = await connection.answers()
+    expect([response?.status, response?.headers['connection']]).toEqual([201, 'close'])
     await closed
   })
 
-  it('[HTTP-37] tells those who still wait at the bound that they wait in vain', async () => {
+  it('[HTTP-37] finishes the pipelined requests that have already arrived', async () => {
+    const { server: stopping, connection, finish } = await busyServer(3)
+    const closed = stopping.close(GRACE_MS)
+    finish()
+    await closed
+    expect(await connection.answers(3)).toMatchObject([
+      { status: 201 },
+      { status: 201 },
+      { status: 201, headers: { connection: 'close' } },
+    ])
+  })
+
+  it('[HTTP-37] does not run pipelined requests after it has aborted their connection', async () => {
+    const { server: stopping, fakes: services, connection, finish } = await busyServer(3)
+    const closed = stopping.close(0)
+    await connection.answers()
+    finish()
+    await closed
+    expect(await connection.answers(3)).toMatchObject([{ status: 503 }])
+    expect(services.starts).toHaveLength(1)
+  })
+
+  it('[HTTP-37] responds with 503 to requests that outlast the grace period', async () => {
     const { server: stopping, connection, finish } = await busyServer()
     await stopping.close(50)
     expectProblem((await connection.answers())[0], 503, 'shutting_down')
@@ -325,19 +412,8 @@ describe('stopping', () => {
 })
 
 describe('listening', () => {
-  it('rejects when the port is taken', async () => {
-    const application = createApplication({
-      routes: [],
-      runtime: systemRuntime(),
-      log: silentLogger,
-      requestTimeoutMs: 1_000,
-    })
-    await expect(
-      listen(createExpressListener(application, []), {
-        host: '127.0.0.1',
-        port: server.port,
-        log: silentLogger,
-      }),
-    ).rejects.toMatchObject({ code: 'EADDRINUSE' })
+  it('rejects if the port is taken', async () => {
+    const options = { host: '127.0.0.1', port: server.port, log: silentLogger }
+    await expect(listen(() => {}, options)).rejects.toMatchObject({ code: 'EADDRINUSE' })
   })
 })

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { problemDocument } from '../../../src/platform/http/problem.ts'
+import { problemDocument } from '../../../src/backend/api/schemas/problem.ts'
 import { type FakeServer, serveFake } from './fake-server.ts'
 import { Wire, type WireAnswer } from '../http-wire.ts'
 
@@ -10,16 +10,16 @@ beforeAll(async () => {
 })
 afterAll(() => server.close(0))
 
-async function answerTo(request: string): Promise<WireAnswer | undefined> {
+async function send(request: string): Promise<WireAnswer | undefined> {
   const wire = new Wire(server.port).write(request)
-  const [answer] = await wire.answers()
+  const [response] = await wire.answers()
   wire.socket.destroy()
-  return answer
+  return response
 }
 
-const get = (target: string, host: string) => answerTo(`GET ${target} HTTP/1.1\r\nHost:${host}\r\n\r\n`)
+const get = (target: string, host: string) => send(`GET ${target} HTTP/1.1\r\nHost:${host}\r\n\r\n`)
 
-describe('the host that a request names', () => {
+describe('the Host header', () => {
   it.each([
     'localhost',
     'LocalHost:8080',
@@ -51,30 +51,30 @@ describe('the host that a request names', () => {
     'evil.example:80:localhost',
     'evil.example/localhost',
     '[evil.example]',
-  ])('[HTTP-42] %j is refused, whatever is asked for', async (host) => {
+  ])('[HTTP-42] %j is rejected on every path', async (host) => {
     for (const target of ['/health', '/game/sessions?user_id=u', '/docs/swagger-ui.css', '/nothing']) {
-      const answer = await get(target, host)
-      const problem = problemDocument.parse(JSON.parse(answer?.body ?? ''))
-      expect([answer?.status, problem.code]).toEqual([421, 'host_not_served'])
+      const response = await get(target, host)
+      const problem = problemDocument.parse(JSON.parse(response?.body ?? ''))
+      expect([response?.status, problem.code]).toEqual([421, 'host_not_served'])
       expect(problem.detail).toContain('ALLOWED_HOSTS')
     }
   })
 
-  it('[HTTP-42] a page of a foreign name starts no session', async () => {
+  it('[HTTP-42] a page on an unknown host cannot start a session', async () => {
     const body = '{"user_id":"u"}'
     const head = `POST /game/start HTTP/1.1\r\nHost: evil.example\r\nContent-Type: application/json`
-    expect(await answerTo(`${head}\r\nContent-Length: ${body.length}\r\n\r\n${body}`)).toMatchObject({
+    expect(await send(`${head}\r\nContent-Length: ${body.length}\r\n\r\n${body}`)).toMatchObject({
       status: 421,
     })
   })
 
-  it('[HTTP-42] a whole URL as the target counts instead of Host', async () => {
+  it('[HTTP-42] is overridden by an absolute URL as the target', async () => {
     expect((await get('http://evil.example/health', 'localhost'))?.status).toBe(421)
     expect((await get('http://localhost@evil.example/health', 'localhost'))?.status).toBe(421)
     expect((await get('HTTP://Game.example:80/health', 'evil.example'))?.status).toBe(200)
   })
 
-  it('[HTTP-42] a client of HTTP/1.0 need not name one', async () => {
-    expect((await answerTo('GET /health HTTP/1.0\r\n\r\n'))?.status).toBe(200)
+  it('[HTTP-42] is optional in HTTP/1.0', async () => {
+    expect((await send('GET /health HTTP/1.0\r\n\r\n'))?.status).toBe(200)
   })
 })

@@ -14,6 +14,7 @@ export async function startSingleServer({ environment, nodeFlags = [] }: Omit<Ru
   await eventually('the server is ready', async () => (await fetch(`${url}/ready`)).ok || undefined)
   return {
     url,
+    pid: running.pid,
     output: () => running.written().stdout,
     async close() {
       running.signal('SIGKILL')

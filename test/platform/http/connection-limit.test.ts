@@ -19,75 +19,74 @@ function newLimit(max: number) {
     limit.connected(connection)
     return connection
   }
-  /** A request whose body, if it has one, is whole with the event `end`. */
-  const ask = (socket: FakeConnection, headers: Record<string, string> = {}) => {
-    const request = Object.assign(new EventEmitter(), { socket, headers, complete: false })
-    const response = new EventEmitter()
+  /** A request whose body, if it has one, is complete when it emits `end`. */
+  const send = (socket: FakeConnection, headers: Record<string, string> = {}) => {
+    const request = Object.assign(new EventEmitter(), { socket, headers })
+    const response = Object.assign(new EventEmitter(), { closed: false })
     limit.requested(request, response)
-    return { request, answered: () => response.emit('close') }
+    const finish = () => {
+      response.closed = true
+      response.emit('close')
+    }
+    return { request, finish }
   }
-  return { connect, ask }
+  return { connect, send }
 }
 
-const openOf = (connections: readonly FakeConnection[]) => connections.map(({ isOpen }) => isOpen)
+const areOpen = (connections: readonly FakeConnection[]) => connections.map(({ isOpen }) => isOpen)
 
 describe('the connection limit', () => {
-  it('[HTTP-38] closes the connection that has been without a complete request for longest', () => {
-    const { connect, ask } = newLimit(4)
-    const [silent, asked, sending, chunked] = [connect(), connect(), connect(), connect()]
-    ask(sending, { 'content-length': '9' })
-    ask(chunked, { 'transfer-encoding': 'chunked' }).request.emit('end')
-    ask(asked).answered()
+  it('[HTTP-38] closes the connection that has been without a complete request the longest', () => {
+    const { connect, send } = newLimit(4)
+    const [silent, served, sending, chunked] = [connect(), connect(), connect(), connect()]
+    send(sending, { 'content-length': '9' })
+    send(chunked, { 'transfer-encoding': 'chunked' }).request.emit('end')
+    send(served).finish()
     connect()
-    expect(openOf([silent, asked, sending, chunked])).toEqual([false, true, true, true])
+    expect(areOpen([silent, served, sending, chunked])).toEqual([false, true, true, true])
     connect()
-    expect(openOf([silent, asked, sending, chunked])).toEqual([false, true, false, true])
+    expect(areOpen([silent, served, sending, chunked])).toEqual([false, true, false, true])
     connect()
-    expect(openOf([silent, asked, sending, chunked])).toEqual([false, false, false, true])
+    expect(areOpen([silent, served, sending, chunked])).toEqual([false, false, false, true])
   })
 
-  it('[HTTP-38] keeps a connection whose request has arrived whole and is not read yet', () => {
-    const { connect, ask } = newLimit(2)
-    const [waiting, silent] = [connect(), connect()]
-    const { request, answered } = ask(waiting, { 'content-length': '9' })
-    request.complete = true
-    connect()
-    expect(openOf([waiting, silent])).toEqual([true, false])
+  it('[HTTP-38] counts a connection as idle if its body ends after the response was sent', () => {
+    const { connect, send } = newLimit(1)
+    const rejected = connect()
+    const { request, finish } = send(rejected, { 'content-length': '9' })
+    finish()
     request.emit('end')
-    answered()
-    connect()
-    connect()
-    expect(waiting.isOpen).toBe(false)
+    expect(areOpen([connect(), rejected])).toEqual([true, false])
   })
 
-  it('[HTTP-38] keeps a connection with several requests until the last is answered', () => {
-    const { connect, ask } = newLimit(1)
+  it('[HTTP-38] keeps a connection with several requests until the last response is sent', () => {
+    const { connect, send } = newLimit(1)
     const busy = connect()
-    const exchanges = [ask(busy), ask(busy)]
-    exchanges[0]?.answered()
-    expect(openOf([connect(), busy])).toEqual([false, true])
-    exchanges[1]?.answered()
-    expect(openOf([connect(), busy])).toEqual([true, false])
+    const exchanges = [send(busy), send(busy)]
+    exchanges[0]?.finish()
+    expect(areOpen([connect(), busy])).toEqual([false, true])
+    exchanges[1]?.finish()
+    expect(areOpen([connect(), busy])).toEqual([true, false])
   })
 
-  it('[HTTP-38] while all are being answered, cuts the oldest response if its client does not read it', () => {
-    const { connect, ask } = newLimit(2)
+  it('[HTTP-38] if all are busy, closes the oldest one whose client is not reading', () => {
+    const { connect, send } = newLimit(2)
     const [first, second] = [connect(), connect()]
-    ask(first)
-    ask(second)
-    expect(openOf([connect(), first, second])).toEqual([false, true, true])
+    send(first)
+    send(second)
+    expect(areOpen([connect(), first, second])).toEqual([false, true, true])
     first.writableLength = 1
     second.writableLength = 1
-    expect(openOf([connect(), first, second])).toEqual([true, false, true])
+    expect(areOpen([connect(), first, second])).toEqual([true, false, true])
   })
 
   it('forgets connections that clients have closed', () => {
-    const { connect, ask } = newLimit(2)
+    const { connect, send } = newLimit(2)
     const gone = connect()
-    const exchange = ask(gone)
+    const exchange = send(gone)
     gone.destroy()
-    exchange.answered()
+    exchange.finish()
     const others = [connect(), connect()]
-    expect(openOf(others)).toEqual([true, true])
+    expect(areOpen(others)).toEqual([true, true])
   })
 })

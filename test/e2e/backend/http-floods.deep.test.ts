@@ -1,0 +1,130 @@
+import { readdirSync, readFileSync } from 'node:fs'
+import { connect, type Socket } from 'node:net'
+import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { describe, expect, it } from '@jest/globals'
+import { signPlayerToken } from '../../../src/backend/auth/player-tokens.ts'
+import { MAX_PIPELINED } from '../../../src/platform/http/listen.ts'
+import { WEB_ROOT } from '../../../src/platform/http/web-files.ts'
+import { eventually } from '../gamemesh-process.ts'
+import { Wire } from '../http-wire.ts'
+import { startSingleServer } from './single-server.ts'
+
+const KEY = 'the secret of the login service 01'
+const PROTECTED = { PLAYER_KEY: KEY }
+const ATTACK_MS = 4_000
+const START_INTERVAL_MS = 50
+const MAX_GROWTH_MB = 200
+/** The attacker's connections that are open at the same time. */
+const CONNECTIONS = 100
+
+function startRequest(userId: string, token?: string): string {
+  const body = JSON.stringify({ user_id: userId })
+  const authorization = token === undefined ? '' : `Authorization: Bearer ${token}\r\n`
+  const head = `POST /game/start HTTP/1.1\r\nHost: x\r\n${authorization}Content-Type: application/json`
+  return `${head}\r\nContent-Length: ${body.length}\r\n\r\n${body}`
+}
+
+/** Sends `requests` on each connection and never reads. It reconnects when it is disconnected, or after `holdMs`. */
+function attack(port: number, requests: string, holdMs: number): () => void {
+  const bytes = Buffer.from(requests)
+  const sockets = new Set<Socket>()
+  let isStopped = false
+  const open = () => {
+    if (isStopped) return
+    const socket = connect(port, '127.0.0.1').pause()
+    const timer = setTimeout(() => socket.destroy(), holdMs)
+    sockets.add(socket)
+    socket.on('error', () => {})
+    socket.on('close', () => {
+      clearTimeout(timer)
+      sockets.delete(socket)
+      open()
+    })
+    socket.write(bytes)
+  }
+  for (let count = 0; count < CONNECTIONS; count++) open()
+  return () => {
+    isStopped = true
+    for (const socket of sockets) socket.destroy()
+  }
+}
+
+/** The response time of a start on a new connection, or infinity if it fails. */
+async function timeStart(port: number, userId: string): Promise<number> {
+  const startedAtMs = performance.now()
+  const wire = new Wire(port).write(startRequest(userId, signPlayerToken(KEY, userId)))
+  const [response] = await wire.answers()
+  wire.socket.destroy()
+  return response?.status === 201 ? performance.now() - startedAtMs : Infinity
+}
+
+function readUsage(pid: number) {
+  const status = readFileSync(`/proc/${pid}/status`, 'utf8')
+  const [runningNs = 0, waitingNs = 0] = readFileSync(`/proc/${pid}/schedstat`, 'utf8').split(' ').map(Number)
+  return {
+    peakMb: Number(/VmHWM:\s+(\d+)/.exec(status)?.[1]) / 1024,
+    descriptors: readdirSync(`/proc/${pid}/fd`).length,
+    runningNs,
+    waitingNs,
+  }
+}
+
+async function expectUnharmed(environment: Record<string, string>, requests: string, holdMs: number) {
+  const server = await startSingleServer({ environment })
+  const port = Number(new URL(server.url).port)
+  let stop: (() => void) | undefined
+  try {
+    await timeStart(port, 'warm-up')
+    const before = readUsage(server.pid)
+    stop = attack(port, requests, holdMs * slowdown(before))
+    const starts: Promise<number>[] = []
+    for (const signal = AbortSignal.timeout(ATTACK_MS); !signal.aborted; await delay(START_INTERVAL_MS))
+      starts.push(timeStart(port, `player-${starts.length}`))
+    stop()
+    const times = await Promise.all(starts)
+    const after = readUsage(server.pid)
+
+    expect(after.peakMb - before.peakMb).toBeLessThan(MAX_GROWTH_MB)
+    const limitMs = 1_000 * slowdown(after, before)
+    expect(times.filter((ms) => ms < limitMs).length / times.length).toBeGreaterThanOrEqual(0.9)
+    await eventually(
+      'all files and sockets are closed',
+      () => readUsage(server.pid).descriptors <= before.descriptors || undefined,
+    )
+  } finally {
+    stop?.()
+    await server.close()
+  }
+}
+
+/** How much longer the server's work took because it had to wait for a CPU. It is 1 on an idle machine. */
+function slowdown(usage: ReturnType<typeof readUsage>, since = { runningNs: 0, waitingNs: 0 }): number {
+  return 1 + (usage.waitingNs - since.waitingNs) / (usage.runningNs - since.runningNs)
+}
+
+describe('90% of starts take under a second, and memory and file descriptors stay bounded', () => {
+  it.each([
+    ['without a token', PROTECTED, undefined],
+    ['with a forged token', PROTECTED, signPlayerToken(KEY.toUpperCase(), 'mallory')],
+    ['to an open server', {}, undefined],
+  ])('[HTTP-55] while a client pipelines 20,000 starts %s', (_how, environment, token) =>
+    expectUnharmed(environment, startRequest('mallory', token).repeat(20_000), ATTACK_MS),
+  )
+
+  const script = readdirSync(join(WEB_ROOT, 'assets')).find((name) => /^cluster-.*\.js$/.test(name))
+
+  describe.each([
+    ['an asset', `/assets/${script}`],
+    ['Swagger UI', '/docs/swagger-ui-bundle.js'],
+    ['the OpenAPI document', '/openapi.json'],
+    ['the metrics', '/metrics'],
+  ])('while a client requests %s and never reads', (_what, path) => {
+    it.each([
+      [60, ATTACK_MS],
+      [MAX_PIPELINED, 500],
+    ])('[HTTP-55] %d times on connections that last up to %d ms', (count, holdMs) =>
+      expectUnharmed(PROTECTED, `GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`.repeat(count), holdMs),
+    )
+  })
+})
