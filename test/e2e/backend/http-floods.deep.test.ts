@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs'
+import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -25,14 +25,24 @@ function startRequest(userId: string, token?: string): string {
   return `${head}\r\nContent-Length: ${body.length}\r\n\r\n${body}`
 }
 
-/** Sends `requests` on each connection and never reads. It reconnects when it is disconnected, or after `holdMs`. */
-function attack(port: number, requests: string, holdMs: number): () => void {
+interface Attack {
+  /** Sent on each connection. */
+  readonly requests: string
+  readonly readsResponses: boolean
+  /** The attacker reconnects after this time, or as soon as it notices that it was disconnected. */
+  readonly holdMs: number
+}
+
+/** Returns a function that stops the attack. */
+function startAttack(port: number, { requests, readsResponses, holdMs }: Attack): () => void {
   const bytes = Buffer.from(requests)
   const sockets = new Set<Socket>()
   let isStopped = false
   const open = () => {
     if (isStopped) return
-    const socket = connect(port, '127.0.0.1').pause()
+    const socket = connect(port, '127.0.0.1')
+    if (readsResponses) socket.resume()
+    else socket.pause()
     const timer = setTimeout(() => socket.destroy(), holdMs)
     sockets.add(socket)
     socket.on('error', () => {})
@@ -70,14 +80,14 @@ function readUsage(pid: number) {
   }
 }
 
-async function expectUnharmed(environment: Record<string, string>, requests: string, holdMs: number) {
+async function expectUnharmed(environment: Record<string, string>, attack: Attack) {
   const server = await startSingleServer({ environment })
   const port = Number(new URL(server.url).port)
   let stop: (() => void) | undefined
   try {
     await timeStart(port, 'warm-up')
     const before = readUsage(server.pid)
-    stop = attack(port, requests, holdMs * slowdown(before))
+    stop = startAttack(port, { ...attack, holdMs: attack.holdMs * slowdown(before) })
     const starts: Promise<number>[] = []
     for (const signal = AbortSignal.timeout(ATTACK_MS); !signal.aborted; await delay(START_INTERVAL_MS))
       starts.push(timeStart(port, `player-${starts.length}`))
@@ -109,13 +119,18 @@ describe('90% of starts take under a second, and memory and file descriptors sta
     ['with a forged token', PROTECTED, signPlayerToken(KEY.toUpperCase(), 'mallory')],
     ['to an open server', {}, undefined],
   ])('[HTTP-55] while a client pipelines 20,000 starts %s', (_how, environment, token) =>
-    expectUnharmed(environment, startRequest('mallory', token).repeat(20_000), ATTACK_MS),
+    expectUnharmed(environment, {
+      requests: startRequest('mallory', token).repeat(20_000),
+      readsResponses: true,
+      holdMs: ATTACK_MS,
+    }),
   )
 
-  const script = readdirSync(join(WEB_ROOT, 'assets')).find((name) => /^cluster-.*\.js$/.test(name))
+  const size = (name: string) => statSync(join(WEB_ROOT, 'assets', name)).size
+  const largest = readdirSync(join(WEB_ROOT, 'assets')).toSorted((a, b) => size(b) - size(a))[0]
 
   describe.each([
-    ['an asset', `/assets/${script}`],
+    ['an asset', `/assets/${largest}`],
     ['Swagger UI', '/docs/swagger-ui-bundle.js'],
     ['the OpenAPI document', '/openapi.json'],
     ['the metrics', '/metrics'],
@@ -124,7 +139,11 @@ describe('90% of starts take under a second, and memory and file descriptors sta
       [60, ATTACK_MS],
       [MAX_PIPELINED, 500],
     ])('[HTTP-55] %d times on connections that last up to %d ms', (count, holdMs) =>
-      expectUnharmed(PROTECTED, `GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`.repeat(count), holdMs),
+      expectUnharmed(PROTECTED, {
+        requests: `GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`.repeat(count),
+        readsResponses: false,
+        holdMs,
+      }),
     )
   })
 })

@@ -1,0 +1,25 @@
+import { expect, it } from '@jest/globals'
+import request from 'supertest'
+import { START_BATCH_PATH } from '../../../src/backend/api/schemas/start-batch.ts'
+import { clusterCredentials } from '../../support/cluster-credentials.ts'
+import { bearer, fixture, get, httpRuntime } from './fixture.ts'
+
+it('[BUG-13] an exception outside the starts of a batch is reported and closes only that connection', async () => {
+  const bug = new TypeError('planted bug')
+  const reported: unknown[] = []
+  const { app } = fixture('regional', {
+    runtime: { ...httpRuntime().runtime, reportError: (error) => void reported.push(error) },
+    events: {
+      requestFinished(route) {
+        if (route === '/game/start') throw bug
+      },
+    },
+  })
+  const batch = request(app)
+    .post(START_BATCH_PATH)
+    .set(bearer(clusterCredentials().prove('forward', 'eu')))
+    .send('{}\n{"user_id":"ann"}\n')
+  await expect(batch).rejects.toMatchObject({ code: 'ECONNRESET' })
+  expect(reported).toEqual([bug])
+  await get(app, '/health').expect(200)
+})
