@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises'
 import { Counter, Gauge, Histogram, Registry, collectDefaultMetrics } from 'prom-client'
 
 export const LATENCY_BUCKETS_SECONDS = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5]
@@ -7,6 +8,9 @@ export const LATENCY_BUCKETS_SECONDS = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05,
  * event loop delays are never shorter than this interval.
  */
 const EVENT_LOOP_SAMPLE_MS = 50
+
+/** Rendering takes milliseconds of CPU time, so all scrapes that arrive within this time share one result. */
+const SCRAPE_WINDOW_MS = 50
 
 type ValuesByLabel = Iterable<readonly [value: string, amount: number]>
 
@@ -19,6 +23,12 @@ export function createRegistry(prefix: string, defaultLabels: Readonly<Record<st
   registry.setDefaultLabels(defaultLabels)
   collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: EVENT_LOOP_SAMPLE_MS })
   const common = (name: string, help: string) => ({ name: `${prefix}${name}`, help, registers: [registry] })
+  let pending: Promise<string> | undefined
+  async function render(): Promise<string> {
+    await delay(SCRAPE_WINDOW_MS)
+    pending = undefined
+    return registry.metrics()
+  }
   return {
     counter: <Label extends string = never>(name: string, help: string, ...labelNames: Label[]) =>
       new Counter({ ...common(name, help), labelNames }),
@@ -38,7 +48,7 @@ export function createRegistry(prefix: string, defaultLabels: Readonly<Record<st
     /** Like `gauges`, but for counters that are maintained elsewhere. */
     counters: (name: string, help: string, label: string, values: () => ValuesByLabel) =>
       registerLabeledMetric(Counter, common(name, help), label, values),
-    text: async () => ({ contentType: registry.contentType, text: await registry.metrics() }),
+    text: async () => ({ contentType: registry.contentType, text: await (pending ??= render()) }),
   }
 }
 

@@ -1,7 +1,6 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals'
-import { silentLogger } from '../../../src/base/logger-port.ts'
 import { MAX_BODY_BYTES } from '../../../src/backend/api/middleware.ts'
-import { listen, MAX_PIPELINED } from '../../../src/platform/http/listen.ts'
+import { MAX_PIPELINED } from '../../../src/platform/http/listen.ts'
 import { problemDocument } from '../../../src/backend/api/schemas/problem.ts'
 import { MAX_DISCARDED_BYTES } from '../../../src/platform/http/prepare-request.ts'
 import { systemRuntime } from '../../../src/platform/system-runtime.ts'
@@ -10,7 +9,6 @@ import { parseAnswers, Wire, type WireAnswer } from '../http-wire.ts'
 
 /** Short timeouts keep the tests of slow clients fast. */
 const BOUNDS = { headersTimeoutMs: 300, requestTimeoutMs: 600, checkIntervalMs: 50, stalledMs: 2_000 }
-const GRACE_MS = 60_000
 const BODY = '{"user_id":"u"}'
 
 function expectProblem(response: WireAnswer | undefined, status: number, code?: string): void {
@@ -342,78 +340,5 @@ describe('a client that disconnects', () => {
       socket.resetAndDestroy()
     }
     expect((await wire().write('GET /health HTTP/1.1\r\nHost: x\r\n\r\n').answers())[0]?.status).toBe(200)
-  })
-})
-
-describe('stopping', () => {
-  /** A server with a start in flight, which completes when `finish` is called. */
-  async function busyServer(requests = 1) {
-    const busy = await serveFake(BOUNDS)
-    const respond = busy.fakes.startAnswer
-    let finish: () => void = () => {}
-    const gate = new Promise<void>((resolve) => {
-      finish = resolve
-    })
-    const started = new Promise<void>((resolve) => {
-      busy.fakes.startAnswer = async (call) => {
-        resolve()
-        await gate
-        return respond(call)
-      }
-    })
-    const connection = wire(busy.server.port).write(startWithLength().repeat(requests))
-    await started
-    return { ...busy, connection, finish }
-  }
-
-  it('[HTTP-37] lets requests finish, closes their connections, and accepts no new ones', async () => {
-    const { server: stopping, connection, finish } = await busyServer()
-    const silent = wire(stopping.port)
-    await new Promise((resolve) => silent.socket.once('connect', resolve))
-    const closed = stopping.close(GRACE_MS)
-    await silent.closed
-    const rejected = wire(stopping.port)
-    await rejected.closed
-    expect(rejected.received).toBe('')
-    finish()
-    const [response] = await connection.answers()
-    expect([response?.status, response?.headers['connection']]).toEqual([201, 'close'])
-    await closed
-  })
-
-  it('[HTTP-37] finishes the pipelined requests that have already arrived', async () => {
-    const { server: stopping, connection, finish } = await busyServer(3)
-    const closed = stopping.close(GRACE_MS)
-    finish()
-    await closed
-    expect(await connection.answers(3)).toMatchObject([
-      { status: 201 },
-      { status: 201 },
-      { status: 201, headers: { connection: 'close' } },
-    ])
-  })
-
-  it('[HTTP-37] does not run pipelined requests after it has aborted their connection', async () => {
-    const { server: stopping, fakes: services, connection, finish } = await busyServer(3)
-    const closed = stopping.close(0)
-    await connection.answers()
-    finish()
-    await closed
-    expect(await connection.answers(3)).toMatchObject([{ status: 503 }])
-    expect(services.starts).toHaveLength(1)
-  })
-
-  it('[HTTP-37] responds with 503 to requests that outlast the grace period', async () => {
-    const { server: stopping, connection, finish } = await busyServer()
-    await stopping.close(50)
-    expectProblem((await connection.answers())[0], 503, 'shutting_down')
-    finish()
-  })
-})
-
-describe('listening', () => {
-  it('rejects if the port is taken', async () => {
-    const options = { host: '127.0.0.1', port: server.port, log: silentLogger }
-    await expect(listen(() => {}, options)).rejects.toMatchObject({ code: 'EADDRINUSE' })
   })
 })

@@ -35,7 +35,10 @@ describe('pipelined requests', () => {
     const first: ServerResponse[] = []
     const startedPerTurn = [0]
     const { server } = await connectTo((req, res) => {
-      if (req.url === '/') return void first.push(res)
+      if (req.url === '/') {
+        first.push(res)
+        return
+      }
       startedPerTurn.push((startedPerTurn.pop() ?? 0) + 1)
       setImmediate(() => startedPerTurn.push(0))
       res.end()
@@ -72,4 +75,10 @@ describe('pipelined requests', () => {
     await wire.closed
     expect(wire.received).toMatch(/\r\n\r\nhalf$/)
   })
+})
+
+it('rejects if the port is taken', async () => {
+  const { server } = await connectTo(() => {})
+  const options = { host: '127.0.0.1', port: server.port, log: silentLogger }
+  await expect(listen(() => {}, options)).rejects.toMatchObject({ code: 'EADDRINUSE' })
 })

@@ -29,10 +29,10 @@ function createServer(isProtected: boolean) {
   const { app } = testApp((routes) =>
     routes.all('/admin', allow('operator'), showCaller).get('/socket', allowSocket('operator'), showCaller),
   )
-  const send = (method: 'get' | 'post', path: string, token?: string) =>
-    request(app)
-      [method](path)
-      .set(token === undefined ? {} : { authorization: token })
+  const send = (method: 'get' | 'post', path: string, token?: string) => {
+    const pending = request(app)[method](path)
+    return token === undefined ? pending : pending.set('authorization', token)
+  }
   return { send, authorized }
 }
 
