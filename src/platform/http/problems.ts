@@ -75,8 +75,8 @@ export const PROBLEM_KINDS = {
   },
   hook_failed: {
     status: 500,
-    title: 'A hook of the application failed',
-    detail: 'The error is logged under this request_id.',
+    title: 'Application hook failed',
+    detail: 'The error was logged with this request_id.',
   },
   store_unavailable: {
     status: 503,
