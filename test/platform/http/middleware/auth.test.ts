@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises'
 import { describe, expect, it } from '@jest/globals'
 import type { RequestHandler } from 'express'
 import request from 'supertest'
@@ -13,6 +14,13 @@ const CALLERS: Record<string, Caller> = {
 
 const showCaller: RequestHandler = (_req, res) => void res.json(res.locals.caller.kind)
 
+/** Node sets `upgrade` on a WebSocket handshake. It would take over the socket if the flag were set during parsing. */
+const markUpgrade: RequestHandler = async (req, _res, next) => {
+  await setImmediate()
+  Object.assign(req, { upgrade: req.query['plain'] === undefined })
+  next()
+}
+
 function createServer(isProtected: boolean) {
   const authorized: string[] = []
   const { allow, allowSocket } = createAuth(
@@ -27,7 +35,9 @@ function createServer(isProtected: boolean) {
     (caller) => authorized.push(caller.kind),
   )
   const { app } = testApp((routes) =>
-    routes.all('/admin', allow('operator'), showCaller).get('/socket', allowSocket('operator'), showCaller),
+    routes
+      .all('/admin', allow('operator'), showCaller)
+      .get('/socket', markUpgrade, allowSocket('operator'), showCaller),
   )
   const send = (method: 'get' | 'post', path: string, token?: string) => {
     const pending = request(app)[method](path)
@@ -64,5 +74,9 @@ describe('allowSocket', () => {
     await send('get', '/socket').expect(200, '"anonymous"')
     await send('get', '/socket', 'player').expect(403)
     await send('get', '/socket', 'forged').expect(401)
+  })
+
+  it('requires a token from a request that is not a handshake', async () => {
+    await createServer(true).send('get', '/socket?plain').expect(401)
   })
 })
