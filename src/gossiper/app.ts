@@ -11,7 +11,7 @@ import { requestContext } from '../platform/http/middleware/request-context.ts'
 import { logQuietly, type RequestEvents, requestLog } from '../platform/http/middleware/request-log.ts'
 import { webAssets } from '../platform/http/static-files.ts'
 import { gossipRouter } from './gossip-router.ts'
-import { type PlayerDeps, playersRouter } from './router.ts'
+import { type GossiperAppDeps, playersRouter } from './router.ts'
 import { sharedToken } from './shared-token.ts'
 
 const REQUEST_TIMEOUT_MS = 30_000
@@ -19,7 +19,7 @@ const REQUEST_TIMEOUT_MS = 30_000
 const MAX_URL_LENGTH = 16 * 1024
 const BOUNDS: Partial<ServerBounds> = { requestTimeoutMs: REQUEST_TIMEOUT_MS, stalledMs: 30_000 }
 
-export function createGossiperApp(deps: PlayerDeps): Express {
+export function createGossiperApp(deps: GossiperAppDeps): Express {
   const { runtime, log, hostNames } = deps
   const auth = createAuth(sharedToken(deps.token))
   const events: RequestEvents = {
@@ -43,7 +43,7 @@ export function createGossiperApp(deps: PlayerDeps): Express {
   return app
 }
 
-interface PlayersListenOptions extends Pick<ListenOptions, 'port' | 'tls'> {
+interface GossiperListenOptions extends Pick<ListenOptions, 'port' | 'tls'> {
   /** Empty: all interfaces. Of the addresses of "localhost" the IPv4 one is taken, as Go programs do. */
   readonly host: string
   readonly log: Logger
@@ -52,7 +52,7 @@ interface PlayersListenOptions extends Pick<ListenOptions, 'port' | 'tls'> {
 
 export async function listenForPlayers(
   app: Express,
-  { host, maxConnections, ...options }: PlayersListenOptions,
+  { host, maxConnections, ...options }: GossiperListenOptions,
 ): Promise<HttpServer> {
   return listen(app, {
     ...options,

@@ -11,7 +11,7 @@ import type { TlsIdentity } from '../platform/http/listen.ts'
 import { PeerClient } from './peer-client.ts'
 import { lockFolder, PlayerJournal } from './player-journal.ts'
 import { createGossiperApp, listenForPlayers } from './app.ts'
-import { type PlayerDeps, wallNanos } from './router.ts'
+import { type GossiperAppDeps, wallNanos } from './router.ts'
 import { type PlayerForm, lastWriterForm, siblingsForm } from './player-form.ts'
 import type { GossiperEvents } from './events.ts'
 import { type Board, PlayerBoard } from './player-board.ts'
@@ -42,15 +42,15 @@ export interface OpenedGossiper {
 const CLOSE_GRACE_MS = 2_000
 
 /** Opens a gossiper part by part. `lifecycle` closes the parts in reverse order. */
-export async function openGossiper(parts: GossiperDeps): Promise<OpenedGossiper> {
-  const { config, tls, runtime, log, lifecycle, onFatal, onSpan } = parts
+export async function openGossiper(deps: GossiperDeps): Promise<OpenedGossiper> {
+  const { config, tls, runtime, log, lifecycle, onFatal, onSpan } = deps
   const metrics = createGossiperMetrics(config.id)
   const events = onSpan ? traced({ events: metrics, runtime, log, onSpan }) : metrics
   if (config.dataDir !== undefined) {
     const lock = lockFolder(config.dataDir)
     lifecycle.opened('data folder', () => lock.release())
   }
-  const { board, saved } = await openBoard(parts)
+  const { board, saved } = await openBoard(deps)
   const client = new PeerClient({
     ...(tls && { tls }),
     ...(config.token !== undefined && { token: config.token }),
@@ -68,21 +68,23 @@ export async function openGossiper(parts: GossiperDeps): Promise<OpenedGossiper>
       schedule: setImmediate,
       nowMs: () => runtime.monotonicNowMs(),
     })
-  const served: PlayerDeps = {
+  const appDeps: GossiperAppDeps = {
     id: config.id,
     board,
     runtime,
     log,
     events,
     metrics: () => metrics.text(),
-    page: (shown) => pageTexts().players(shown, filesOfPage('gossiper')),
+    renderPage: (page) => pageTexts().players(page, filesOfPage('gossiper')),
     saved,
-    certifiedPeers: tls?.ca !== undefined,
-    ...(frames && { frames: (from, bytes) => ({ from: address, frames: frames.receive(from, bytes) }) }),
+    requiresPeerCertificate: tls?.ca !== undefined,
+    ...(frames && {
+      exchangeFrames: (from, bytes) => ({ from: address, frames: frames.receive(from, bytes) }),
+    }),
     ...(config.token !== undefined && { token: config.token }),
-    ...(isForThisMachine(config) && { hostNames: config.hostNames }),
+    ...(isUnprotectedLoopback(config) && { hostNames: config.hostNames }),
   }
-  const server = await listenForPlayers(createGossiperApp(served), {
+  const server = await listenForPlayers(createGossiperApp(appDeps), {
     host: config.host,
     port: config.port,
     log,
@@ -101,8 +103,7 @@ export async function openGossiper(parts: GossiperDeps): Promise<OpenedGossiper>
   } else {
     metrics.observe({ players: () => board.size, waiting: () => 0 })
     const { peers, intervalMs, fanout } = config
-    const on = { board, client, runtime, log, events }
-    const exchange = new FullExchange({ peers, intervalMs, fanout, ...on })
+    const exchange = new FullExchange({ peers, intervalMs, fanout, board, client, runtime, log, events })
     exchange.start()
     lifecycle.opened('exchanges', () => exchange.stop())
   }
@@ -115,8 +116,8 @@ export async function openGossiper(parts: GossiperDeps): Promise<OpenedGossiper>
   }
 }
 
-/** Only this machine can reach the node, which is all its protection. So foreign host names must be refused. */
-function isForThisMachine(config: GossiperConfig): boolean {
+/** Such a node relies on being unreachable from other machines, so it must block DNS rebinding. */
+function isUnprotectedLoopback(config: GossiperConfig): boolean {
   return isLoopback(config.host) && config.token === undefined && config.tls === undefined
 }
 
@@ -125,14 +126,14 @@ interface OpenedBoard {
   readonly saved: () => Promise<void>
 }
 
-function openBoard(parts: GossiperDeps): Promise<OpenedBoard> {
-  return parts.config.conflicts === 'siblings'
-    ? openBoardOf(siblingsForm, parts)
-    : openBoardOf(lastWriterForm, parts)
+function openBoard(deps: GossiperDeps): Promise<OpenedBoard> {
+  return deps.config.conflicts === 'siblings'
+    ? openBoardWithForm(siblingsForm, deps)
+    : openBoardWithForm(lastWriterForm, deps)
 }
 
 /** Restores the saved players, and journals their changes from then on. */
-async function openBoardOf<V>(
+async function openBoardWithForm<V>(
   form: PlayerForm<V>,
   { config, runtime, log, lifecycle }: GossiperDeps,
 ): Promise<OpenedBoard> {
@@ -171,7 +172,7 @@ const SPAN_ID_DIGITS = 16
 /** Also reports each exchange as a span. A hook that throws does not affect gossip. */
 export function traced({ events, runtime, log, onSpan }: TraceDeps): GossiperEvents {
   const hexId = () => runtime.newId().replaceAll('-', '')
-  const tell = (round: EndedRound) => {
+  const emitSpan = (round: EndedRound) => {
     try {
       onSpan(
         roundSpan(round, runtime.wallNowMs(), { traceId: hexId(), spanId: hexId().slice(-SPAN_ID_DIGITS) }),
@@ -182,13 +183,13 @@ export function traced({ events, runtime, log, onSpan }: TraceDeps): GossiperEve
   }
   return {
     ...events,
-    exchanged(peer, same, seconds) {
-      events.exchanged(peer, same, seconds)
-      tell({ peer, durationMs: seconds * 1000, mismatch: !same })
+    exchanged(peer, wasInSync, seconds) {
+      events.exchanged(peer, wasInSync, seconds)
+      emitSpan({ peer, durationMs: seconds * 1000, mismatch: !wasInSync })
     },
     exchangeFailed(peer, reason, seconds) {
       events.exchangeFailed(peer, reason, seconds)
-      tell({ peer, durationMs: seconds * 1000, failure: reason })
+      emitSpan({ peer, durationMs: seconds * 1000, failure: reason })
     },
   }
 }

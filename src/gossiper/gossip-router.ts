@@ -7,7 +7,7 @@ import type { Auth } from '../platform/http/middleware/auth.ts'
 import { rawBody } from '../platform/http/middleware/body.ts'
 import { RequestRejectedError } from '../platform/http/problems.ts'
 import { MAX_GOSSIP_BYTES } from './peer-client.ts'
-import { type PlayerDeps, wallNanos } from './router.ts'
+import { type GossiperAppDeps, wallNanos } from './router.ts'
 
 /** The limit for all bodies that are being read at the same time. */
 export const MAX_TOTAL_BODY_BYTES = 128 * 1024 * 1024
@@ -18,7 +18,7 @@ interface GossipResponse {
 }
 
 /** `POST /gossip` exchanges either full state or mesh frames with a peer. */
-export function gossipRouter(deps: PlayerDeps, { allow }: Auth): Router {
+export function gossipRouter(deps: GossiperAppDeps, { allow }: Auth): Router {
   const router = createRouter()
   const body = rawBody({ maxBytes: MAX_GOSSIP_BYTES, maxTotalBytes: MAX_TOTAL_BODY_BYTES })
 
@@ -28,8 +28,8 @@ export function gossipRouter(deps: PlayerDeps, { allow }: Auth): Router {
       const received: Uint8Array = req.body
       deps.events.gossipBytes('received', received.length)
       const response =
-        deps.frames && mediaType(req) === FRAMES_TYPE
-          ? exchangeFrames(req.get(FROM_HEADER) ?? '', received, deps.frames)
+        deps.exchangeFrames && mediaType(req) === FRAMES_TYPE
+          ? exchangeFrames(req.get(FROM_HEADER) ?? '', received, deps.exchangeFrames)
           : exchangeState(received, deps)
       deps.events.gossipBytes('sent', response.body.length)
       res.set(response.headers).send(response.body)
@@ -40,16 +40,16 @@ export function gossipRouter(deps: PlayerDeps, { allow }: Auth): Router {
 }
 
 /** Rejects a request by its connection and headers, before its large body is read. */
-function checkPeer({ certifiedPeers, frames }: PlayerDeps): RequestHandler {
-  const supported = frames ? [JSON_TYPE, FRAMES_TYPE] : [JSON_TYPE]
+function checkPeer(deps: GossiperAppDeps): RequestHandler {
+  const supported = deps.exchangeFrames ? [JSON_TYPE, FRAMES_TYPE] : [JSON_TYPE]
   return (req, _res, next) => {
-    if (certifiedPeers && !(req.socket instanceof TLSSocket && req.socket.authorized))
+    if (deps.requiresPeerCertificate && !(req.socket instanceof TLSSocket && req.socket.authorized))
       throw new RequestRejectedError(
         'certificate_required',
         'present a certificate signed by the CA in --tls-ca',
       )
     const type = mediaType(req)
-    if (type === FRAMES_TYPE && !frames)
+    if (type === FRAMES_TYPE && !deps.exchangeFrames)
       throw unsupported(
         'this node exchanges full state: run either all nodes of a cluster with --delta, or none',
       )
@@ -62,7 +62,7 @@ function checkPeer({ certifiedPeers, frames }: PlayerDeps): RequestHandler {
 
 const MERGE_ERRORS = { json: 'invalid_json', player: 'invalid_request', full: 'too_many_players' } as const
 
-function exchangeState(received: Uint8Array, { board, runtime, events }: PlayerDeps): GossipResponse {
+function exchangeState(received: Uint8Array, { board, runtime, events }: GossiperAppDeps): GossipResponse {
   const outcome = board.merge(decodeUtf8(received), wallNanos(runtime))
   if (!outcome.ok) throw new RequestRejectedError(MERGE_ERRORS[outcome.code], outcome.detail)
   const { agesNanos, leftOut } = outcome
@@ -77,12 +77,12 @@ function exchangeState(received: Uint8Array, { board, runtime, events }: PlayerD
 function exchangeFrames(
   from: string,
   received: Uint8Array,
-  exchange: NonNullable<PlayerDeps['frames']>,
+  exchange: NonNullable<GossiperAppDeps['exchangeFrames']>,
 ): GossipResponse {
   if (!isAddress(from))
     throw new RequestRejectedError('invalid_request', `frames need the header ${FROM_HEADER}: host:port`)
-  const reply = exchange(from, received)
-  return { headers: { 'content-type': FRAMES_TYPE, [FROM_HEADER]: reply.from }, body: reply.frames }
+  const response = exchange(from, received)
+  return { headers: { 'content-type': FRAMES_TYPE, [FROM_HEADER]: response.from }, body: response.frames }
 }
 
 function mediaType(req: Request): string {

@@ -11,7 +11,6 @@ import { type PlayerForm, readState } from './player-form.ts'
 export const MAX_PLAYERS = 200_000
 
 const PREFIX = 'player/'
-const UTF8_ENCODER = new TextEncoder()
 /** The largest value of the mesh, less its overhead. Only many siblings or a very long history of writers reach it. */
 const MAX_PLAYER_BYTES = MAX_VALUE_BYTES - 64
 
@@ -110,9 +109,9 @@ export class PlayerBoard<V> {
     return this.#text
   }
 
-  /** The same in UTF-8. All callers share these bytes and must not change them. */
+  /** The same in UTF-8. All callers share this buffer and must not change it. Express would copy a plain `Uint8Array`. */
   bytes(): Uint8Array {
-    this.#bytes ??= UTF8_ENCODER.encode(this.text())
+    this.#bytes ??= Buffer.from(this.text())
     return this.#bytes
   }
 

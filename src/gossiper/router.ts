@@ -28,34 +28,34 @@ import type { PlayersPage, ShownPlayer } from '../platform/http/web-files.ts'
 
 type Query = Request['query']
 
-export interface PlayerDeps {
+export interface GossiperAppDeps {
   readonly id: string
   readonly board: Board
   readonly runtime: Runtime
   readonly log: Logger
   readonly events: GossiperEvents
   readonly metrics: MetricsSource
-  readonly page: (shown: PlayersPage) => string
+  readonly renderPage: (page: PlayersPage) => string
   /** Resolves when all changes so far are on disk; at once without a data folder. */
   readonly saved: () => Promise<void>
-  /** Takes frames of a peer's engine and returns those for it; absent: full states are exchanged. */
-  readonly frames?: (from: string, bytes: Uint8Array) => FramesAnswer
+  /** Passes a peer's frames to the engine and returns the frames for that peer. Without it, peers exchange full state. */
+  readonly exchangeFrames?: (from: string, bytes: Uint8Array) => FramesResponse
   readonly token?: string
-  /** Names of this node besides addresses and `localhost`, if requests to others are to be refused. */
+  /** If set, the Host header must be one of these names, an IP address or `localhost`. */
   readonly hostNames?: readonly string[]
-  /** Gossip is taken only from peers that show a certificate of the cluster. */
-  readonly certifiedPeers?: boolean
+  /** Accepts gossip only from peers whose certificate the cluster's CA has signed. */
+  readonly requiresPeerCertificate?: boolean
 }
 
-interface FramesAnswer {
+interface FramesResponse {
   /** The address of this node for its peers. */
   readonly from: string
   readonly frames: Uint8Array
 }
 
-const SHOWN_PLAYERS = 100
+const PLAYERS_ON_PAGE = 100
 
-export function playersRouter(deps: PlayerDeps, { allow }: Auth): Router {
+export function playersRouter(deps: GossiperAppDeps, { allow }: Auth): Router {
   const { board, token } = deps
   const router = createRouter()
 
@@ -63,7 +63,7 @@ export function playersRouter(deps: PlayerDeps, { allow }: Auth): Router {
     .route('/update')
     .head(methodNotAllowed)
     .get(allow('operator'), rejectCrossSite, async (req, res) => {
-      const { playerId, ...change } = readUpdate(req.query)
+      const { playerId, ...change } = parseUpdate(req.query)
       const outcome = board.update(playerId, change, wallNanos(deps.runtime))
       if (!outcome.ok) throw new RequestRejectedError('too_many_players', outcome.detail)
       // Read before the save, so that the response shows this update and not a later one.
@@ -86,7 +86,7 @@ export function playersRouter(deps: PlayerDeps, { allow }: Auth): Router {
   router
     .route('/leaderboard')
     .get(allow('operator'), (req, res) => {
-      const rows = leaderboard(board.states(), readLimit(req.query)).map(
+      const rows = leaderboard(board.states(), parseLimit(req.query)).map(
         ({ rank, id, state }) => `{"rank":${rank},"playerId":${JSON.stringify(id)},${stateFields(state)}}`,
       )
       res.type('json').send(`{"total":${board.size},"players":[${rows.join(',')}]}`)
@@ -97,8 +97,8 @@ export function playersRouter(deps: PlayerDeps, { allow }: Auth): Router {
     .route('/')
     .get((req, res) => {
       const isAuthorized = token === undefined || hasToken(req.headers, token)
-      const players = isAuthorized && { players: leaderboard(board.states(), SHOWN_PLAYERS).map(shownPlayer) }
-      res.set(GOSSIPER_PAGE_HEADERS).send(deps.page({ node: deps.id, total: board.size, ...players }))
+      const players = isAuthorized && { players: leaderboard(board.states(), PLAYERS_ON_PAGE).map(toPageRow) }
+      res.set(GOSSIPER_PAGE_HEADERS).send(deps.renderPage({ node: deps.id, total: board.size, ...players }))
     })
     .all(methodNotAllowed)
 
@@ -115,7 +115,7 @@ const rejectCrossSite: RequestHandler = (req, res, next) => {
   next()
 }
 
-function shownPlayer({ rank, id, state: { score, timestamp } }: Ranked): ShownPlayer {
+function toPageRow({ rank, id, state: { score, timestamp } }: Ranked): ShownPlayer {
   return { rank, id, score: String(score), updatedMs: Number(timestamp / 1_000_000n) }
 }
 
@@ -123,42 +123,42 @@ export function wallNanos(runtime: Runtime): bigint {
   return nanosOfMs(runtime.wallNowMs())
 }
 
-const WHOLE_NUMBER = /^-?\d{1,19}$/
+const INTEGER = /^-?\d{1,19}$/
 const DEFAULT_LIMIT = 100
 const MAX_LIMIT = 1000
 
-function readUpdate(query: Query): PlayerUpdate & { readonly playerId: string } {
-  const playerId = parameter(query, 'playerId')
-  const score = parameter(query, 'score')
+function parseUpdate(query: Query): PlayerUpdate & { readonly playerId: string } {
+  const playerId = queryParam(query, 'playerId')
+  const score = queryParam(query, 'score')
   if (playerId === undefined) throw invalid('the parameter "playerId" is missing')
-  const idFault = playerIdFault(playerId)
-  if (idFault !== undefined) throw invalid(`the parameter "playerId" ${idFault}`)
+  const idError = playerIdFault(playerId)
+  if (idError !== undefined) throw invalid(`the parameter "playerId" ${idError}`)
   if (score === undefined) throw invalid('the parameter "score" is missing')
-  if (!WHOLE_NUMBER.test(score) || !isScore(BigInt(score)))
+  if (!INTEGER.test(score) || !isScore(BigInt(score)))
     throw invalid(`the parameter "score" must be an integer from ${MIN_SCORE} to ${MAX_SCORE}`)
-  return { playerId, score: BigInt(score), metadata: readMetadataChange(parameter(query, 'metadata')) }
+  return { playerId, score: BigInt(score), metadata: parseMetadataChange(queryParam(query, 'metadata')) }
 }
 
 /** The number of players that a leaderboard shows. */
-function readLimit(query: Query): number {
-  const text = parameter(query, 'limit')
-  if (text === undefined) return DEFAULT_LIMIT
-  const limit = Number(text)
-  if (/^\d{1,4}$/.test(text) && limit >= 1 && limit <= MAX_LIMIT) return limit
+function parseLimit(query: Query): number {
+  const value = queryParam(query, 'limit')
+  if (value === undefined) return DEFAULT_LIMIT
+  const limit = Number(value)
+  if (/^\d{1,4}$/.test(value) && limit >= 1 && limit <= MAX_LIMIT) return limit
   throw invalid(`the parameter "limit" must be an integer from 1 to ${MAX_LIMIT}`)
 }
 
-function readMetadataChange(text: string | undefined): PlayerUpdate['metadata'] {
-  if (text === undefined) return 'keep'
-  const value = text.length > 2 * MAX_METADATA_LENGTH ? undefined : parseBigIntJson(text)
-  const read = value === undefined ? undefined : readMetadata(value)
-  if (!read)
+function parseMetadataChange(json: string | undefined): PlayerUpdate['metadata'] {
+  if (json === undefined) return 'keep'
+  const value = json.length > 2 * MAX_METADATA_LENGTH ? undefined : parseBigIntJson(json)
+  const metadata = value === undefined ? undefined : readMetadata(value)
+  if (!metadata)
     throw invalid(`the parameter "metadata" must be JSON of at most ${MAX_METADATA_LENGTH} characters`)
-  if (!read.ok) throw invalid(`the parameter "metadata" ${read.detail}`)
-  return { text: read.text }
+  if (!metadata.ok) throw invalid(`the parameter "metadata" ${metadata.detail}`)
+  return { text: metadata.text }
 }
 
-function parameter(query: Query, name: string): string | undefined {
+function queryParam(query: Query, name: string): string | undefined {
   const value = query[name]
   if (value === undefined || typeof value === 'string') return value
   throw invalid(`the parameter ${JSON.stringify(name)} came twice`)

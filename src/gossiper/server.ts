@@ -13,7 +13,7 @@ import { systemRuntime } from '../platform/system-runtime.ts'
 import { createLog } from '../platform/log.ts'
 
 /** The process exits after this time even if a part has not closed. */
-const CLOSE_GUARD_MS = 6_000
+const SHUTDOWN_TIMEOUT_MS = 6_000
 
 /** Runs a gossiper until SIGTERM or SIGINT, and resolves with the exit code. A failed start rejects with one line. */
 export async function runGossiper(config: GossiperConfig): Promise<number> {
@@ -40,38 +40,38 @@ export async function runGossiper(config: GossiperConfig): Promise<number> {
     if (gossiper) {
       lifecycle.opened(
         'SIGHUP',
-        renewOnHangup(config.tls, (identity) => gossiper.renew(identity), log),
+        reloadTlsOnSighup(config.tls, (identity) => gossiper.renew(identity), log),
       )
       log.info('serving', { host: config.host, port: gossiper.port, peers: config.peers.join(',') })
       const exposure = exposureOf(config)
       if (exposure !== undefined) log.warn(exposure)
     }
-    const ended = await Promise.race([stop.signal, fatal.promise.then((reason) => ({ reason }))])
-    log.info('stopping', typeof ended === 'string' ? { signal: ended } : ended)
-    guardAgainstHanging(flush)
+    const stopReason = await Promise.race([stop.signal, fatal.promise.then((reason) => ({ reason }))])
+    log.info('stopping', typeof stopReason === 'string' ? { signal: stopReason } : stopReason)
+    scheduleForcedExit(flush)
     await lifecycle.close()
-    if (typeof ended !== 'string') throw new Error(ended.reason)
+    if (typeof stopReason !== 'string') throw new Error(stopReason.reason)
     return 0
   } catch (error) {
     await lifecycle.close()
-    throw startError(error, config)
+    throw toStartupError(error, config)
   } finally {
     await flush()
     stop.release()
   }
 }
 
-function startError(error: unknown, { host, port, dataDir }: GossiperConfig): Error {
+function toStartupError(error: unknown, { host, port, dataDir }: GossiperConfig): Error {
   const problem = listenProblem(error, { host, port }, { host: '--addr', port: '--addr' })
   if (problem !== undefined) return new Error(problem, { cause: error })
-  const fault = error instanceof Error ? error : new Error(String(error))
-  return !('code' in fault) || dataDir === undefined
-    ? fault
-    : new Error(`the data folder ${dataDir} cannot be used: ${fault.message}`, { cause: fault })
+  const cause = error instanceof Error ? error : new Error(String(error))
+  return !('code' in cause) || dataDir === undefined
+    ? cause
+    : new Error(`the data folder ${dataDir} cannot be used: ${cause.message}`, { cause: cause })
 }
 
-function guardAgainstHanging(flush: () => Promise<void>): void {
-  setTimeout(() => void flush().finally(() => process.exit(1)), CLOSE_GUARD_MS).unref()
+function scheduleForcedExit(flush: () => Promise<void>): void {
+  setTimeout(() => void flush().finally(() => process.exit(1)), SHUTDOWN_TIMEOUT_MS).unref()
 }
 
 // --- TLS
@@ -80,9 +80,9 @@ type TlsFiles = NonNullable<GossiperConfig['tls']>
 
 /** Rejects with an error that names the flag or the files. */
 async function readIdentity({ certFile, keyFile, caFile }: TlsFiles): Promise<TlsIdentity> {
-  const cert = await read('--tls-cert', certFile)
-  const key = await read('--tls-key', keyFile)
-  const ca = caFile === undefined ? undefined : await readAuthority(caFile)
+  const cert = await readTlsFile('--tls-cert', certFile)
+  const key = await readTlsFile('--tls-key', keyFile)
+  const ca = caFile === undefined ? undefined : await readCaFile(caFile)
   const identity = { cert, key, ...(ca !== undefined && { ca }) }
   try {
     createSecureContext(identity)
@@ -95,8 +95,8 @@ async function readIdentity({ certFile, keyFile, caFile }: TlsFiles): Promise<Tl
 }
 
 /** Node takes an empty text for the authorities of this machine, and would trust their certificates. */
-async function readAuthority(caFile: string): Promise<string> {
-  const ca = await read('--tls-ca', caFile)
+async function readCaFile(caFile: string): Promise<string> {
+  const ca = await readTlsFile('--tls-ca', caFile)
   try {
     void new X509Certificate(ca)
     return ca
@@ -105,7 +105,7 @@ async function readAuthority(caFile: string): Promise<string> {
   }
 }
 
-async function read(flag: string, path: string): Promise<string> {
+async function readTlsFile(flag: string, path: string): Promise<string> {
   try {
     return await readFile(path, 'utf8')
   } catch (error) {
@@ -114,7 +114,7 @@ async function read(flag: string, path: string): Promise<string> {
 }
 
 /** Reads the files again on SIGHUP; unusable ones change nothing. Returns a function that removes the listener. */
-function renewOnHangup(
+function reloadTlsOnSighup(
   files: TlsFiles | undefined,
   renew: (identity: TlsIdentity) => void,
   log: Logger,

@@ -20,49 +20,49 @@ export class EventStreams {
     this.#toJson = toJson
   }
 
-  open(client: ServerResponse, subscribe: Subscribe): void {
+  open(res: ServerResponse, subscribe: Subscribe): void {
     if (this.#open.size >= MAX_STREAMS)
       throw new RequestRejectedError('too_many_streams', `${MAX_STREAMS} are open: close one`)
-    client.setHeader('content-type', 'application/x-ndjson')
-    if (!client.destroyed) this.#start(client, subscribe)
+    res.setHeader('content-type', 'application/x-ndjson')
+    if (!res.destroyed) this.#start(res, subscribe)
   }
 
-  has(client: ServerResponse): boolean {
-    return this.#open.has(client)
+  has(res: ServerResponse): boolean {
+    return this.#open.has(res)
   }
 
   endAll(): void {
-    for (const [client, stop] of this.#open) {
+    for (const [res, stop] of this.#open) {
       // A write after the end would be an unhandled error of the response.
       stop()
-      client.end()
+      res.end()
     }
   }
 
   /** The first line is empty: every event after it will be sent. */
-  #start(client: ServerResponse, subscribe: Subscribe): void {
-    const write = (text: string) => {
-      client.write(text)
+  #start(res: ServerResponse, subscribe: Subscribe): void {
+    const write = (line: string) => {
+      res.write(line)
       // A client that has missed events cannot know which, so it has to connect again.
-      if (client.writableLength > MAX_UNREAD_BYTES) client.destroy()
+      if (res.writableLength > MAX_UNREAD_BYTES) res.destroy()
     }
     const unsubscribe = subscribe((event) => {
       try {
         write(this.#toJson(event))
       } catch (error) {
         // The client has missed this event too. The source of the events reports the error.
-        client.destroy()
+        res.destroy()
         throw error
       }
     })
     const timer = setInterval(() => write('\n'), KEEP_ALIVE_MS)
     const stop = () => {
-      if (!this.#open.delete(client)) return
+      if (!this.#open.delete(res)) return
       clearInterval(timer)
       unsubscribe()
     }
-    this.#open.set(client, stop)
-    client.once('close', stop)
+    this.#open.set(res, stop)
+    res.once('close', stop)
     write('\n')
   }
 }

@@ -14,7 +14,7 @@ export interface NodeAccess {
 const PROXY_HEADERS = ['forwarded', 'x-forwarded-for', 'x-real-ip']
 const OPERATOR: Caller = { kind: 'operator', name: 'node', readOnly: false }
 
-const REMEDIES: Readonly<Record<NodeSecurity, string>> = {
+const ACCESS_HINTS: Readonly<Record<NodeSecurity, string>> = {
   plain: 'this node has no secret, so it can only be called from its own machine',
   secret:
     'this node has a secret: add --secret-file FILE (and --cluster NAME, if the cluster has one) to the command',
@@ -34,15 +34,15 @@ export function nodeAccess({ security, openReads }: NodeAccess): Authenticator {
       const fetchSite = headers['sec-fetch-site']
       if (headers['origin'] !== undefined || (fetchSite !== undefined && fetchSite !== 'none'))
         throw forbidden('web pages may not talk to a node')
-      if ('encrypted' in socket || (security === 'plain' && isFromOwnMachine(request))) return OPERATOR
+      if ('encrypted' in socket || (security === 'plain' && isLocalRequest(request))) return OPERATOR
       const isRead = method === 'GET' || method === 'HEAD'
       if (isRead && openReads) return OPERATOR
-      throw forbidden(REMEDIES[security] + (isRead ? '; or start the node with --open-reads' : ''))
+      throw forbidden(ACCESS_HINTS[security] + (isRead ? '; or start the node with --open-reads' : ''))
     },
   }
 }
 
-function isFromOwnMachine({ headers, socket }: Pick<IncomingMessage, 'headers' | 'socket'>): boolean {
+function isLocalRequest({ headers, socket }: Pick<IncomingMessage, 'headers' | 'socket'>): boolean {
   const { remoteAddress = '', localAddress = '' } = socket
   return isOwnMachine(remoteAddress, localAddress) && !PROXY_HEADERS.some((name) => name in headers)
 }

@@ -31,7 +31,7 @@ export interface KeyView {
 /** One line of the stream of events. */
 export type EventView = { readonly event: string } & Readonly<Record<string, unknown>>
 
-interface Question {
+interface QueryRequest {
   readonly name: string
   readonly payload: Json
   /** Names of members; all live ones if absent. */
@@ -39,9 +39,9 @@ interface Question {
   readonly timeoutMs: number
 }
 
-export function createNodeControl(parts: NodeControlDeps) {
-  const { node, runtime, metrics, cluster, network, version, leave } = parts
-  const beganMs = runtime.monotonicNowMs()
+export function createNodeControl(deps: NodeControlDeps) {
+  const { node, runtime, metrics, cluster, network, version, leave } = deps
+  const startedAtMs = runtime.monotonicNowMs()
   return {
     status() {
       const { alive, suspect: suspicious, dead, left } = node.stats().members
@@ -52,7 +52,7 @@ export function createNodeControl(parts: NodeControlDeps) {
         network,
         generation: node.generation,
         version,
-        uptime_seconds: Math.floor((runtime.monotonicNowMs() - beganMs) / 1000),
+        uptime_seconds: Math.floor((runtime.monotonicNowMs() - startedAtMs) / 1000),
         members: { alive, suspicious, dead, left },
       }
     },
@@ -73,11 +73,14 @@ export function createNodeControl(parts: NodeControlDeps) {
     describe: (metadata: Readonly<Record<string, Json>>) => node.describe(metadata),
     broadcast: (name: string, payload: Json, ttl: number | undefined) =>
       node.broadcast(name, payload, ttl === undefined ? {} : { ttl }),
-    async query({ name, payload, to, timeoutMs }: Question) {
+    async query({ name, payload, to, timeoutMs }: QueryRequest) {
       const query = node.query(name, payload, { timeoutMs, ...(to && { to }) })
       const { answers, silent } = await query.collect()
       return {
-        answers: answers.map(({ payload: body, ...answer }) => ({ ...answer, payload: readable(body) })),
+        answers: answers.map(({ payload: body, ...response }) => ({
+          ...response,
+          payload: decodePayload(body),
+        })),
         silent,
       }
     },
@@ -91,9 +94,9 @@ export function createNodeControl(parts: NodeControlDeps) {
         if (view) listener(view)
       }),
     stats(): Readonly<Record<string, unknown>> {
-      const { members, ...others } = node.stats()
-      const { suspect: suspicious, ...same } = members
-      return { ...others, members: { ...same, suspicious } }
+      const { members, ...stats } = node.stats()
+      const { suspect: suspicious, ...counts } = members
+      return { ...stats, members: { ...counts, suspicious } }
     },
     metrics,
     leave,
@@ -115,8 +118,8 @@ function memberView(
     incarnation,
     self: isSelf,
     /** The suspicion level. */
-    phi: isMeasured ? rounded(node.phi(name)) : null,
-    rtt_ms: isMeasured ? rounded(node.roundTrip(name)) : null,
+    phi: isMeasured ? roundToThousandths(node.phi(name)) : null,
+    rtt_ms: isMeasured ? roundToThousandths(node.roundTrip(name)) : null,
     metadata,
   }
 }
@@ -126,12 +129,12 @@ function keyView(node: GossipNode, key: string): KeyView | undefined {
   return value === undefined ? undefined : { key, value }
 }
 
-function rounded(value: number | undefined): number | null {
+function roundToThousandths(value: number | undefined): number | null {
   return value === undefined || !Number.isFinite(value) ? null : Math.round(value * 1000) / 1000
 }
 
 /** The payload as JSON if it is that, else as text, else as bytes. */
-function readable({ bytes, json, text }: Payload): unknown {
+function decodePayload({ bytes, json, text }: Payload): unknown {
   if (json !== undefined) return json
   return text.includes('\uFFFD') ? bytes : text
 }
@@ -145,11 +148,11 @@ function eventView(event: NodeEvent, withRounds: boolean, runtime: Runtime): Eve
     case 'delta':
       return undefined
     case 'round':
-      return withRounds ? spanOf(event, runtime) : undefined
+      return withRounds ? roundView(event, runtime) : undefined
     case 'change':
       return { event: 'change', key: event.key, ...(event.value !== undefined && { value: event.value }) }
     case 'broadcast':
-      return { event: 'broadcast', from: event.from, name: event.name, payload: readable(event.payload) }
+      return { event: 'broadcast', from: event.from, name: event.name, payload: decodePayload(event.payload) }
     default: {
       const { kind, ...rest } = event
       return { event: kind, ...rest }
@@ -160,7 +163,7 @@ function eventView(event: NodeEvent, withRounds: boolean, runtime: Runtime): Eve
 const SPAN_ID_DIGITS = 16
 
 /** The length of the span is the smoothed round trip. */
-function spanOf(
+function roundView(
   { peer, roundTripMs, mismatch }: NodeEvent & { readonly kind: 'round' },
   runtime: Runtime,
 ): EventView {

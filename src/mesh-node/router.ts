@@ -31,7 +31,7 @@ export function meshRouter(node: NodeControl, streams: EventStreams, { allow }: 
     '/members': () => ({ members: node.members() }),
     '/stats': () => node.stats(),
     '/rtt': (query) => ({ round_trips: roundTrips(node, query) }),
-    '/keys': (query) => listKeys(node, parameter(query, 'prefix') ?? ''),
+    '/keys': (query) => listKeys(node, queryParam(query, 'prefix') ?? ''),
   }
   for (const [path, view] of Object.entries(views))
     router
@@ -59,17 +59,17 @@ export function meshRouter(node: NodeControl, streams: EventStreams, { allow }: 
   router
     .route('/keys/*key')
     .get(operator, (req, res) => {
-      const found = node.get(keyParameter(req))
-      if (!found) throw keyNotFound(keyParameter(req))
+      const found = node.get(keyParam(req))
+      if (!found) throw keyNotFound(keyParam(req))
       res.json(found)
     })
     .put(operator, json, (req, res) => {
       if (req.body === undefined) throw invalid('the body is the value, as JSON')
-      node.set(keyParameter(req), req.body as Json)
-      res.json(node.get(keyParameter(req)))
+      node.set(keyParam(req), req.body as Json)
+      res.json(node.get(keyParam(req)))
     })
     .delete(operator, (req, res) => {
-      if (!node.delete(keyParameter(req))) throw keyNotFound(keyParameter(req))
+      if (!node.delete(keyParam(req))) throw keyNotFound(keyParam(req))
       res.status(204).end()
     })
     .all(methodNotAllowed)
@@ -77,8 +77,8 @@ export function meshRouter(node: NodeControl, streams: EventStreams, { allow }: 
   router
     .route('/broadcast')
     .post(operator, json, async (req, res) => {
-      const { name, payload, ttl } = readFields(req.body, ['name', 'payload', 'ttl'])
-      await node.broadcast(readName(name), payload ?? null, readInteger('ttl', ttl, 0, MAX_TTL))
+      const { name, payload, ttl } = parseFields(req.body, ['name', 'payload', 'ttl'])
+      await node.broadcast(parseName(name), payload ?? null, parseInteger('ttl', ttl, 0, MAX_TTL))
       res.json({ sent: true })
     })
     .all(methodNotAllowed)
@@ -86,10 +86,15 @@ export function meshRouter(node: NodeControl, streams: EventStreams, { allow }: 
   router
     .route('/query')
     .post(operator, json, async (req, res) => {
-      const { name, payload, to, timeout_ms } = readFields(req.body, ['name', 'payload', 'to', 'timeout_ms'])
-      const timeoutMs = readInteger('timeout_ms', timeout_ms, 1, MAX_QUERY_MS) ?? DEFAULT_QUERY_MS
+      const { name, payload, to, timeout_ms } = parseFields(req.body, ['name', 'payload', 'to', 'timeout_ms'])
+      const timeoutMs = parseInteger('timeout_ms', timeout_ms, 1, MAX_QUERY_MS) ?? DEFAULT_QUERY_MS
       res.json(
-        await node.query({ name: readName(name), payload: payload ?? null, to: readMembers(to), timeoutMs }),
+        await node.query({
+          name: parseName(name),
+          payload: payload ?? null,
+          to: parseMembers(to),
+          timeoutMs,
+        }),
       )
     })
     .all(methodNotAllowed)
@@ -98,7 +103,7 @@ export function meshRouter(node: NodeControl, streams: EventStreams, { allow }: 
     .route('/watch')
     .head(methodNotAllowed)
     .get(operator, ({ query }, res) => {
-      streams.open(res, (listener) => node.watch(parameter(query, 'prefix') ?? '', listener))
+      streams.open(res, (listener) => node.watch(queryParam(query, 'prefix') ?? '', listener))
     })
     .all(methodNotAllowed)
 
@@ -106,7 +111,7 @@ export function meshRouter(node: NodeControl, streams: EventStreams, { allow }: 
     .route('/events')
     .head(methodNotAllowed)
     .get(operator, ({ query }, res) => {
-      streams.open(res, (listener) => node.onEvent(listener, parameter(query, 'rounds') === 'true'))
+      streams.open(res, (listener) => node.onEvent(listener, queryParam(query, 'rounds') === 'true'))
     })
     .all(methodNotAllowed)
 
@@ -114,7 +119,7 @@ export function meshRouter(node: NodeControl, streams: EventStreams, { allow }: 
 }
 
 /** A key can contain slashes, at which Express splits the wildcard. */
-function keyParameter({ params }: Request): string {
+function keyParam({ params }: Request): string {
   return [params['key']].flat().join('/')
 }
 
@@ -147,32 +152,34 @@ function listKeys(node: NodeControl, prefix: string) {
 }
 
 function roundTrips(node: NodeControl, query: Query) {
-  const wanted = parameter(query, 'member')
-  const members = node.members().filter(({ name, self }) => (wanted === undefined ? !self : name === wanted))
-  if (wanted !== undefined && members.length === 0)
-    throw new RequestRejectedError('unknown_member', `"${wanted}" is no member`)
+  const memberName = queryParam(query, 'member')
+  const members = node
+    .members()
+    .filter(({ name, self }) => (memberName === undefined ? !self : name === memberName))
+  if (memberName !== undefined && members.length === 0)
+    throw new RequestRejectedError('unknown_member', `"${memberName}" is no member`)
   return members.map(({ name, address, state, rtt_ms }) => ({ name, address, state, rtt_ms }))
 }
 
 /** Returns the first value of a repeated parameter. */
-function parameter(query: Query, name: string): string | undefined {
+function queryParam(query: Query, name: string): string | undefined {
   const [value] = [query[name]].flat()
   return typeof value === 'string' ? value : undefined
 }
 
-function readFields(body: unknown, known: readonly string[]): Partial<JsonObject> {
+function parseFields(body: unknown, known: readonly string[]): Partial<JsonObject> {
   if (!isObject(body)) throw invalid(`the body is a JSON object with ${known.join(', ')}`)
   const unknown = Object.keys(body).find((field) => !known.includes(field))
   if (unknown !== undefined) throw invalid(`${unknown.slice(0, 80)}: there is no such field`)
   return body
 }
 
-function readName(value: Json | undefined): string {
+function parseName(value: Json | undefined): string {
   if (typeof value === 'string' && value !== '') return value
   throw invalid('name: a text is needed')
 }
 
-function readMembers(value: Json | undefined): readonly string[] | undefined {
+function parseMembers(value: Json | undefined): readonly string[] | undefined {
   if (value === undefined) return undefined
   const list: readonly unknown[] = Array.isArray(value) ? value : [value]
   const names = list.filter((name) => typeof name === 'string')
@@ -180,9 +187,9 @@ function readMembers(value: Json | undefined): readonly string[] | undefined {
   throw invalid('to: names of members')
 }
 
-function readInteger(field: string, value: Json | undefined, low: number, high: number): number | undefined {
-  if (value === undefined || (isInteger(value) && value >= low && value <= high)) return value
-  throw invalid(`${field}: a whole number from ${low} to ${high}`)
+function parseInteger(field: string, value: Json | undefined, min: number, max: number): number | undefined {
+  if (value === undefined || (isInteger(value) && value >= min && value <= max)) return value
+  throw invalid(`${field}: a whole number from ${min} to ${max}`)
 }
 
 function invalid(detail: string): RequestRejectedError {

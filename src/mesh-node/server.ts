@@ -35,8 +35,8 @@ export class MeshServer {
     const onRequest: RequestListener = (request, response) => {
       this.#limit.requested(request, response)
       response.setHeader('connection', 'close')
-      if (hasBody(request)) request.once('end', () => this.#awaitAnswer(request.socket, response))
-      else this.#awaitAnswer(request.socket, response)
+      if (hasBody(request)) request.once('end', () => this.#startResponseTimeout(request.socket, response))
+      else this.#startResponseTimeout(request.socket, response)
       prepareRequest(request, response)
       app(request, response)
     }
@@ -50,7 +50,7 @@ export class MeshServer {
   take(socket: Socket): void {
     socket.on('error', () => {})
     if (this.#isClosed) return void socket.destroy()
-    this.#limitTime(socket, REQUEST_TIMEOUT_MS, () => socket.destroy())
+    this.#setTimeout(socket, REQUEST_TIMEOUT_MS, () => socket.destroy())
     socket.once('close', () => {
       clearTimeout(this.#sockets.get(socket))
       this.#sockets.delete(socket)
@@ -72,13 +72,13 @@ export class MeshServer {
   }
 
   /** Streams have bounds of their own. */
-  #awaitAnswer(socket: Socket, response: ServerResponse): void {
-    this.#limitTime(socket, RESPONSE_TIMEOUT_MS, () => {
+  #startResponseTimeout(socket: Socket, response: ServerResponse): void {
+    this.#setTimeout(socket, RESPONSE_TIMEOUT_MS, () => {
       if (!this.#streams.has(response)) socket.destroy()
     })
   }
 
-  #limitTime(socket: Socket, ms: number, onTimeout: () => void): void {
+  #setTimeout(socket: Socket, ms: number, onTimeout: () => void): void {
     clearTimeout(this.#sockets.get(socket))
     this.#sockets.set(socket, setTimeout(onTimeout, ms))
   }

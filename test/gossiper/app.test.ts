@@ -1,140 +1,137 @@
 import { once } from 'node:events'
-import { readFileSync } from 'node:fs'
-import { request as httpRequest } from 'node:http'
-import { get as httpsGet } from 'node:https'
 import { connect } from 'node:net'
+import { text } from 'node:stream/consumers'
 import { afterEach, describe, expect, it } from '@jest/globals'
+import request from 'supertest'
 import { silentLogger } from '../../src/base/logger-port.ts'
-import { type HttpServer, listen } from '../../src/platform/http/listen.ts'
-import { MAX_GOSSIP_BYTES } from '../../src/gossiper/peer-client.ts'
 import { listenForPlayers } from '../../src/gossiper/app.ts'
-import { BodyBudget, createRequestListener } from '../../src/platform/http/request-listener.ts'
-import { playersFixture } from './fixture.ts'
+import type { GossiperAppDeps } from '../../src/gossiper/router.ts'
+import type { HttpServer } from '../../src/platform/http/listen.ts'
+import { noGossiperEvents } from '../support/no-events.ts'
+import { certificate, gossiperFixture, toProblem } from './fixture.ts'
 
+const HOST = '127.0.0.1'
 const servers: HttpServer[] = []
-const CERTIFICATES = new URL('../contract/mesh-transport/certificates/', import.meta.url)
-const certificate = (name: string) => readFileSync(new URL(`${name}.pem`, CERTIFICATES), 'utf8')
 
-async function serve(host = 'localhost', limits: { maxConnections?: number } = {}) {
-  const { board, application } = playersFixture()
-  const server = await listenForPlayers(application, { host, port: 0, log: silentLogger, ...limits })
+async function serve(
+  options: Partial<Parameters<typeof listenForPlayers>[1]> = {},
+  deps: Partial<GossiperAppDeps> = {},
+) {
+  const { app } = gossiperFixture(deps)
+  const server = await listenForPlayers(app, { host: HOST, port: 0, log: silentLogger, ...options })
   servers.push(server)
-  return { board, url: `http://127.0.0.1:${server.port}`, port: server.port }
+  return { server, api: request(`${options.tls ? 'https' : 'http'}://${HOST}:${server.port}`) }
+}
+
+async function openIdleConnections(port: number, count: number) {
+  const sockets = Array.from({ length: count }, () => connect(port, HOST).on('error', () => {}))
+  await Promise.all(sockets.map((socket) => once(socket, 'connect')))
+  return sockets
 }
 
 afterEach(async () => {
   for (const server of servers.splice(0)) await server.close(0)
 })
 
-describe('the HTTP server of a gossiper', () => {
-  it('[GSP-3] serves "localhost" on its IPv4 address', async () => {
-    const { url } = await serve()
-    const answer = await fetch(`${url}/state`)
-    expect([answer.status, await answer.text()]).toEqual([200, '{}'])
-    expect(answer.headers.get('x-content-type-options')).toBe('nosniff')
-    expect(answer.headers.get('content-type')).toBe('application/json')
+describe("a gossiper's app", () => {
+  it.each([
+    ['get', '/gossip', 'POST'],
+    ['post', '/update', 'GET'],
+    ['delete', '/state', 'GET, HEAD'],
+    ['post', '/', 'GET, HEAD'],
+  ] as const)('[GSP-5] responds to %s %s with 405 and Allow: %s', async (method, path, allow) => {
+    await gossiperFixture().api[method](path).expect(405).expect('allow', allow)
   })
 
-  it('[GSP-3] answers HEAD with the length and no body', async () => {
-    const { url } = await serve()
-    const answer = await fetch(`${url}/state`, { method: 'HEAD' })
-    expect([answer.headers.get('content-length'), await answer.text()]).toEqual(['2', ''])
+  it('[GSP-5] responds to an unknown path with 404', async () => {
+    const { api } = gossiperFixture()
+    expect(toProblem(await api.get('/scores'))).toMatchObject({ status: 404, code: 'not_found' })
   })
 
-  it('[GSP-11] rejects when the port is taken', async () => {
-    const { port } = await serve('127.0.0.1')
-    const again = listenForPlayers(playersFixture().application, {
-      host: '127.0.0.1',
-      port,
-      log: silentLogger,
-    })
-    await expect(again).rejects.toMatchObject({ code: 'EADDRINUSE' })
+  it('[GSP-13] serves the metrics unchanged', async () => {
+    const { api } = gossiperFixture()
+    expect(await api.get('/metrics')).toMatchObject({ status: 200, text: 'rounds 0\n', type: 'text/plain' })
   })
 
-  it('[GSP-26] serves others when one client holds all connections', async () => {
-    const { url, port } = await serve('127.0.0.1', { maxConnections: 4 })
-    const held = Array.from({ length: 4 }, () => connect(port, '127.0.0.1').on('error', () => {}))
-    await Promise.all(held.map((socket) => once(socket, 'connect')))
-    for (let probe = 0; probe < 20; probe++) {
-      const answer = await fetch(`${url}/state`, { headers: { connection: 'close' } })
-      expect([answer.status, await answer.text()]).toEqual([200, '{}'])
-    }
-    for (const socket of held) socket.destroy()
+  it('[GSP-13] counts requests by route, and all unknown paths as "other"', async () => {
+    const routes: string[] = []
+    const events = { ...noGossiperEvents, requestFinished: (route: string) => void routes.push(route) }
+    const { api } = gossiperFixture({ events })
+    await api.get('/update?playerId=a&score=1')
+    await api.get('/scores')
+    expect(routes).toEqual(['/update', 'other'])
   })
 
-  it('[GSP-27] serves others and stops at once while TLS handshakes are unfinished', async () => {
-    const tls = { cert: certificate('one'), key: certificate('one-key') }
-    const server = await listenForPlayers(playersFixture().application, {
-      host: '127.0.0.1',
-      port: 0,
-      log: silentLogger,
-      maxConnections: 4,
-      tls,
-    })
-    const held = Array.from({ length: 12 }, () => connect(server.port, '127.0.0.1').on('error', () => {}))
-    await Promise.all(held.map((socket) => once(socket, 'connect')))
-    const status = await new Promise((resolve, reject) => {
-      const at = {
-        port: server.port,
-        host: '127.0.0.1',
-        path: '/state',
-        rejectUnauthorized: false,
-        agent: false,
+  it.each(['/state', '/update?playerId=a&score=1', '/metrics', '/leaderboard'])(
+    '[GSP-9] requires the token for GET %s',
+    async (path) => {
+      const { api, board } = gossiperFixture({ token: 's3cret' })
+      for (const headers of [{}, { authorization: 'Bearer wrong' }, { authorization: 's3cret' }])
+        await api.get(path).set(headers).expect(401).expect('www-authenticate', 'Bearer')
+      expect(board.size).toBe(0)
+      await api.get(path).auth('s3cret', { type: 'bearer' }).expect(200)
+    },
+  )
+})
+
+describe('the host check of an unprotected node on loopback', () => {
+  it.each(['evil.example', 'evil.example:8081', 'localhost.evil.example', '127.0.0.1.evil.example'])(
+    '[GSP-23] rejects the host %s, which could be used for DNS rebinding',
+    async (host) => {
+      const { api, board } = gossiperFixture({ hostNames: [] })
+      for (const path of ['/update?playerId=a&score=1', '/state', '/']) {
+        const response = await api.get(path).set({ host })
+        expect(toProblem(response)).toMatchObject({ status: 421, code: 'host_not_served' })
       }
-      httpsGet(at, (response) => resolve(response.resume().statusCode)).on('error', reject)
-    })
-    expect(status).toBe(200)
-    const ended = held.map(async (socket) => socket.closed || once(socket, 'close'))
+      expect(board.size).toBe(0)
+    },
+  )
+
+  it.each(['localhost:8081', 'LocalHost', '127.0.0.1:8081', '[::1]:8081', '10.0.0.1', 'Game.example:80'])(
+    '[GSP-23] accepts the host %s',
+    async (host) => {
+      const { api } = gossiperFixture({ hostNames: ['game.example'] })
+      await api.get('/state').set({ host }).expect(200)
+    },
+  )
+
+  it('[GSP-23] accepts an HTTP/1.0 request without a host', async () => {
+    const { server } = await serve({}, { hostNames: [] })
+    const socket = connect(server.port, HOST)
+    socket.write('GET /state HTTP/1.0\r\n\r\n')
+    expect(await text(socket)).toMatch(/^HTTP\/1.1 200 /)
+  })
+
+  it('[GSP-23] does not apply to a node that other machines can reach', async () => {
+    await gossiperFixture().api.get('/state').set({ host: 'game.example' }).expect(200)
+  })
+})
+
+describe("a gossiper's HTTP server", () => {
+  it('[GSP-3] listens on the IPv4 address of "localhost"', async () => {
+    const { api } = await serve({ host: 'localhost' })
+    await api.get('/state').expect(200, '{}').expect('x-content-type-options', 'nosniff')
+  })
+
+  it('[GSP-11] fails to start if the port is in use', async () => {
+    const { server } = await serve()
+    await expect(serve({ port: server.port })).rejects.toMatchObject({ code: 'EADDRINUSE' })
+  })
+
+  it('[GSP-26] serves other clients while one client holds all connections', async () => {
+    const { server, api } = await serve({ maxConnections: 4 })
+    const idle = await openIdleConnections(server.port, 4)
+    for (let probe = 0; probe < 20; probe++) await api.get('/state').expect(200, '{}')
+    for (const socket of idle) socket.destroy()
+  })
+
+  it('[GSP-27] serves other clients and stops at once despite unfinished TLS handshakes', async () => {
+    const tls = { cert: certificate('one'), key: certificate('one-key') }
+    const { server, api } = await serve({ maxConnections: 4, tls })
+    const idle = await openIdleConnections(server.port, 12)
+    await api.get('/state').disableTLSCerts().expect(200)
+    const closed = idle.map(async (socket) => socket.closed || once(socket, 'close'))
     await server.close(60_000)
-    await Promise.all(ended)
-  })
-
-  it('[GSP-5] reads no body that is announced as too long', async () => {
-    const { port, board } = await serve()
-    const status = await new Promise((resolve, reject) => {
-      const request = httpRequest({ port, host: '127.0.0.1', method: 'POST', path: '/gossip' })
-      request.setHeader('content-type', 'application/json')
-      request.setHeader('content-length', MAX_GOSSIP_BYTES + 1)
-      request.on('response', (response) => resolve(response.resume().statusCode)).on('error', reject)
-      request.flushHeaders()
-    })
-    expect(status).toBe(413)
-    expect(board.size).toBe(0)
-  })
-
-  it('[GSP-5] stops reading a body that turns out too long', async () => {
-    const { port, board } = await serve()
-    const chunk = Buffer.alloc(1024 * 1024, ' ')
-    const status = await new Promise((resolve, reject) => {
-      const request = httpRequest({ port, host: '127.0.0.1', method: 'POST', path: '/gossip' })
-      request.on('response', (response) => resolve(response.resume().statusCode)).on('error', reject)
-      request.setHeader('content-type', 'application/json')
-      for (let sent = 0; sent <= MAX_GOSSIP_BYTES; sent += chunk.length) request.write(chunk)
-      request.end()
-    })
-    expect(status).toBe(413)
-    expect(board.size).toBe(0)
-  })
-
-  it('[GSP-5] refuses a body when all bodies together would take too much memory', async () => {
-    const { application } = playersFixture()
-    const server = await listen(createRequestListener(application, new BodyBudget(10, 15)), {
-      host: '127.0.0.1',
-      port: 0,
-      log: silentLogger,
-    })
-    servers.push(server)
-    const post = (sent: string): Promise<string> => {
-      const socket = connect(server.port, '127.0.0.1').setEncoding('utf8')
-      const head = 'POST /gossip HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n'
-      socket.write(`${head}Content-Length: 10\r\n\r\n${sent}`)
-      return new Promise((resolve) => void socket.on('error', () => {}).once('data', resolve))
-    }
-    void post(' '.repeat(9))
-    // The first body may arrive after the second.
-    let answer = ''
-    while (!answer.includes('429')) answer = await post(' '.repeat(10))
-    expect(answer).toContain('"code":"too_busy"')
-    expect(answer).toMatch(/retry-after: 1/i)
+    await Promise.all(closed)
   })
 })

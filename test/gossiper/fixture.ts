@@ -1,31 +1,17 @@
+import { readFileSync } from 'node:fs'
+import request, { type Response } from 'supertest'
 import { silentLogger } from '../../src/base/logger-port.ts'
-import type { RequestHeaders } from '../../src/platform/http/messages.ts'
-import { createPlayersApplication } from '../../src/gossiper/app.ts'
-import { RequestRejectedError } from '../../src/platform/http/problems.ts'
-import type { PlayerDeps } from '../../src/gossiper/router.ts'
+import { createGossiperApp } from '../../src/gossiper/app.ts'
+import type { GossiperAppDeps } from '../../src/gossiper/router.ts'
 import { pageTexts } from '../../src/platform/http/web-files.ts'
-import { MAX_GOSSIP_BYTES } from '../../src/gossiper/peer-client.ts'
-import { noGossiperEvents } from '../support/no-events.ts'
-import { manualRuntime } from '../support/manual-runtime.ts'
 import { plainBoard } from '../backend/players/samples.ts'
+import { manualRuntime } from '../support/manual-runtime.ts'
+import { noGossiperEvents } from '../support/no-events.ts'
 
-interface Asked {
-  readonly headers?: RequestHeaders
-  readonly body?: string | Uint8Array
-  readonly certified?: boolean
-}
-
-interface Answer {
-  readonly status: number
-  readonly contentType: string | undefined
-  readonly body: string
-  readonly headers: Readonly<Record<string, string>>
-}
-
-/** A gossiper's HTTP interface without a server, and its board. */
-export function playersFixture(overrides: Partial<PlayerDeps> = {}) {
+/** A gossiper's app, its board, and a supertest client for it. */
+export function gossiperFixture(overrides: Partial<GossiperAppDeps> = {}) {
   const board = plainBoard()
-  const parts: PlayerDeps = {
+  const app = createGossiperApp({
     id: 'node1',
     board,
     runtime: manualRuntime().runtime,
@@ -33,41 +19,21 @@ export function playersFixture(overrides: Partial<PlayerDeps> = {}) {
     events: noGossiperEvents,
     metrics: async () => ({ contentType: 'text/plain', text: 'rounds 0\n' }),
     saved: async () => {},
-    page: (shown) => pageTexts().players(shown, { script: 'page.js', styles: ['page.css'] }),
-    pageFiles: [],
+    renderPage: (page) => pageTexts().players(page, { script: 'page.js', styles: ['page.css'] }),
     ...overrides,
-  }
-  const application = createPlayersApplication(parts)
-  const ask = async (
-    method: string,
-    target: string,
-    { headers = {}, body = '', certified = false }: Asked = {},
-  ): Promise<Answer> => {
-    const answer = await application.handle({
-      method,
-      target,
-      headers,
-      connection: { authorized: certified },
-      readBody: async () => {
-        const bytes = Buffer.from(body)
-        if (bytes.length > MAX_GOSSIP_BYTES) throw new RequestRejectedError('payload_too_large', 'too large')
-        return bytes
-      },
-    })
-    return {
-      status: answer.status,
-      contentType: answer.headers['content-type'],
-      body: typeof answer.body === 'string' ? answer.body : Buffer.from(answer.body).toString(),
-      headers: answer.headers,
-    }
-  }
-  const gossip = (body: string, headers: Readonly<Record<string, string>> = {}) =>
-    ask('POST', '/gossip', { body, headers: { 'content-type': 'application/json', ...headers } })
-  return { board, ask, gossip, application }
+  })
+  const api = request(app)
+  /** Sends the body unchanged. */
+  const gossip = (body: string | Buffer, type = 'application/json') =>
+    api
+      .post('/gossip')
+      .type(type)
+      .serialize((bytes) => bytes)
+      .send(body)
+  return { app, board, api, gossip }
 }
 
-export const problemOf = ({ status, contentType, body }: Answer) => ({
-  status,
-  contentType,
-  ...JSON.parse(body),
-})
+export const toProblem = ({ status, type, body }: Response) => ({ ...body, status, type })
+
+const CERTIFICATES = new URL('../contract/mesh-transport/certificates/', import.meta.url)
+export const certificate = (name: string) => readFileSync(new URL(`${name}.pem`, CERTIFICATES), 'utf8')
