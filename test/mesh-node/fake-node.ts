@@ -1,7 +1,7 @@
 import type { EventView, KeyView, NodeControl } from '../../src/mesh-node/node-control.ts'
 import { OverloadedError } from '../../src/base/errors.ts'
 
-/** Records what it is told. */
+/** Records the calls that it receives. */
 export class FakeNode implements NodeControl {
   readonly values = new Map<string, unknown>()
   readonly sent: unknown[] = []

@@ -1,7 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { seededStream } from '../../../src/base/rng.ts'
 import { RegionUnreachableError } from '../../../src/backend/regions/errors.ts'
-import type { RawRequest } from '../../../src/platform/http/messages.ts'
 import { GOOD_LINKS, Links } from '../../../src/lab/simulator/world/links.ts'
 import { type RequestFault, SimNetwork } from '../../../src/lab/simulator/world/sim-network.ts'
 import { Scheduler } from '../../../src/lab/simulator/world/scheduler.ts'
@@ -24,7 +23,7 @@ function world(fault?: RequestFault) {
   const client = new SimProcess('client', scheduler)
   const seen: string[] = []
   network.listen('http://server:8080', server, {
-    handle: (request: RawRequest) =>
+    handle: (request) =>
       new Promise((resolve) => {
         seen.push(request.target)
         request.onClientGone?.(() => seen.push('client gone'))

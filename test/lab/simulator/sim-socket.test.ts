@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { seededStream } from '../../../src/base/rng.ts'
-import type { ClientSocket, SocketListener } from '../../../src/platform/http/messages.ts'
+import type { ClientSocket, SocketListener } from '../../../src/platform/http/sockets.ts'
 import { GOOD_LINKS, Links } from '../../../src/lab/simulator/world/links.ts'
 import { Scheduler } from '../../../src/lab/simulator/world/scheduler.ts'
 import { SimNetwork } from '../../../src/lab/simulator/world/sim-network.ts'

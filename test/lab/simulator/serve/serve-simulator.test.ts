@@ -38,7 +38,7 @@ async function getRaw(target: string): Promise<string> {
 
 async function problemAt(path: string): Promise<{ status: number; code: string; detail: string }> {
   const answer = await get(path)
-  expect(answer.headers.get('content-type')).toBe('application/problem+json')
+  expect(answer.headers.get('content-type')).toBe('application/problem+json; charset=utf-8')
   const document: { status: number; code: string; detail: string; request_id: string } = JSON.parse(
     await answer.text(),
   )
@@ -59,7 +59,7 @@ describe('/api/stats', () => {
   it('[SIMS-2] gives the report of the run that the server was started with', async () => {
     const answer = await get('/api/stats')
     expect(answer.status).toBe(200)
-    expect(answer.headers.get('content-type')).toBe('application/json')
+    expect(answer.headers.get('content-type')).toBe('application/json; charset=utf-8')
     const report = await answer.json()
     expect(report).toMatchObject({ nodes: 12, seed: 7, converged: true })
     expect(await (await get('/api/stats')).json()).toEqual(report)
@@ -109,7 +109,7 @@ const topologyAt = async (query: string): Promise<Topology> =>
 describe('/api/topology', () => {
   it('[SIMS-3] lists what nodes know at the end, and each link once', async () => {
     const answer = await get('/api/topology?nodes=3&drop=0&seed=1')
-    expect(answer.headers.get('content-type')).toBe('application/json')
+    expect(answer.headers.get('content-type')).toBe('application/json; charset=utf-8')
     const { topology, nodeCount, nodes, links, truncated } = await topologyAt('nodes=3&drop=0&seed=1')
     expect({ topology, nodeCount, truncated }).toEqual({ topology: 'full', nodeCount: 3, truncated: false })
     expect(nodes[0]).toEqual({ id: 'node-0', state: 'informed', informedMs: 0, hops: 0 })
