@@ -1,6 +1,8 @@
 import type { Mesh } from '../../../backend/regions/mesh-port.ts'
 import type { Decision } from '../../../backend/storage/cassandra/table-port.ts'
+import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
 import type { SabotagedServer } from '../fleet/fleet-server.ts'
+import { GOOD_LINKS } from '../world/links.ts'
 import { decisionBug, type PlantedBug, tableBug, withMethods } from './planted-bug.ts'
 
 const ALONE_MS = 3_000
@@ -62,6 +64,16 @@ export const MOVE_BUGS: readonly PlantedBug[] = [
   },
   {
     name: 'the region from which a session moves is ignored',
+    // A drain must act on a stale list, and no outage may justify the extra move.
+    plan: {
+      rules: { policy: 'allow', ttlMs: 0 },
+      consistency: 'ONE',
+      database: { ...HEALTHY_DATABASE, lag: { localMs: 2_000, remoteMs: 6_000 } },
+      links: GOOD_LINKS,
+      requests: {},
+      worldFaults: [],
+      crashes: [],
+    },
     plant: () => ({
       store: (store) =>
         withMethods(store, {

@@ -46,7 +46,7 @@ export class RealTimeGuard {
     if (typeof original !== 'function') return
     const recording = (...given: unknown[]): unknown => {
       const frames = callers()
-      // Express defers the step from one router to the next. As a microtask, it happens before virtual time advances.
+      // Express defers the step after a router's last layer. As a microtask, it happens before virtual time advances.
       if (name === 'setImmediate' && EXPRESS_ROUTER_FRAME.test(frames[0] ?? '')) {
         const [callback, ...args] = given as [(...args: unknown[]) => void, ...unknown[]]
         return void Promise.resolve().then(() => callback(...args))

@@ -18,7 +18,7 @@ export const PLANTED_SEEDS: Readonly<Record<string, number>> = {
   'a moved session leaves its old rows behind': 1,
   'a start leaves the session in a region without a server': 1,
   'a server that has just started believes that it is alone': 23,
-  'the region from which a session moves is ignored': 23,
+  'the region from which a session moves is ignored': 1,
   'the next move does not wait for the rows of the last one': 1,
   'a region that the mesh has lost counts as one that does not sign': 2,
   'derived rows are not repaired': 1,
