@@ -26,7 +26,6 @@ export function createApp(deps: AppDeps): Express {
   app.use(checkRequest(MAX_URL_LENGTH), checkHost(allowedHosts(deps.allowedHosts)))
   app.use('/game', gameCors)
 
-  // Each router that does not match costs a turn of the event loop, so the busiest come first.
   app.use(startsRouter(deps, middleware))
   app.use(sessionsRouter(deps, middleware))
   app.use(healthRouter(deps))

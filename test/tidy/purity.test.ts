@@ -66,7 +66,7 @@ describe('the check for purity', () => {
     `import { setTimeout as sleep } from 'node:timers/promises'`,
     `import { performance as p } from 'node:perf_hooks'`,
     `import { request } from 'undici'`,
-    `import express from 'express'`,
+    `import { createServer } from 'node:http'`,
     `import type { Client } from 'cassandra-driver'`,
   ])('finds: %s', (text) => {
     expect(findViolations(text)).not.toEqual([])
@@ -98,10 +98,10 @@ describe('the check for purity', () => {
     ['src/backend/forwarding/heartbeat.ts', true],
     ['src/backend/forwarding/undici-region-client.ts', false],
     ['src/backend/api/start-game.ts', true],
-    ['src/platform/http/application.ts', true],
+    ['src/platform/http/middleware/auth.ts', true],
     ['src/backend/app.ts', false],
     ['src/platform/http/listen.ts', false],
-    ['src/platform/http/request-listener.ts', false],
+    ['src/platform/http/static-files.ts', false],
     ['src/backend/storage/embedded/lmdb-session-store.ts', false],
     ['src/lab/simulator/world/scheduler.ts', true],
     ['src/platform/system-runtime.ts', false],

@@ -67,6 +67,7 @@ const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   'src/lab/simulator/world/scheduler.ts': ['process'],
 }
 
+/** Middleware needs the types of `node:http`. */
 const TYPE_ONLY = /^\s*type\s/
 
 const FORBIDDEN_MODULES =
@@ -80,7 +81,7 @@ function findViolations(path: string, text: string): string[] {
   const { code } = readSource(text)
   const names = FORBIDDEN_CODE.filter(([, pattern]) => pattern.test(code)).map(([description]) => description)
   const modules = findImports(path, text)
-    .filter(({ clause }) => !TYPE_ONLY.test(clause))
+    .filter(({ to, clause }) => !(to === 'node:http' && TYPE_ONLY.test(clause)))
     .filter(({ to, clause }) =>
       to === 'node:crypto' ? !DETERMINISTIC_CRYPTO.test(clause) : FORBIDDEN_MODULES.test(to),
     )

@@ -11,17 +11,17 @@ import { manualRuntime } from '../../support/manual-runtime.ts'
 import { MemorySessionData, MemorySessionStore } from '../../support/memory-session-store.ts'
 import { FAILURES_UNTIL_OPEN } from '../../../src/backend/regions/breakers.ts'
 import { clusterCredentials } from '../../support/cluster-credentials.ts'
-import { endedSession, get, post } from '../api/fixture.ts'
+import { activeSession, endedSession, get, post } from '../api/fixture.ts'
 import { newMain } from '../composed-main.ts'
 
 describe('metrics', () => {
   it('[TEL-1] report requests, starts, exits, forwards, breakers and the store, with few labels', async () => {
     const metrics = createMetrics('main')
     metrics.requestFinished('/game/start', 'POST', 201, 0.02)
-    metrics.sessionStarted('created')
+    metrics.sessionStarted('created', activeSession)
     metrics.sessionExited('ended', endedSession('exited'))
     metrics.sessionReplaced(endedSession('exited'))
-    metrics.sessionExpired()
+    metrics.sessionExpired(activeSession)
     metrics.startForwarded('eu', 'answered')
     metrics.startForwarded('us', 'timeout')
     metrics.breakerChanged('us', 'open')
