@@ -1,12 +1,16 @@
 import { createDocument, type ZodOpenApiOperationObject, type ZodOpenApiPathsObject } from 'zod-openapi'
 import type { Role } from '../../platform/http/callers.ts'
-import { COMMON_OPERATIONS, MAIN_OPERATIONS, problemResponse } from './operations.ts'
+import { COMMON_OPERATIONS, MAIN_OPERATIONS, problemResponse, retryableResponse } from './operations.ts'
+
+const OTHER_ERROR = problemResponse('Any other error, such as 500 `internal`.')
 
 export function openApiDocument(version: string, role: 'main' | 'regional'): object {
   const paths: ZodOpenApiPathsObject = {}
   const operations = role === 'main' ? [...COMMON_OPERATIONS, ...MAIN_OPERATIONS] : COMMON_OPERATIONS
-  for (const { method, path, roles, ...operation } of operations)
+  for (const { method, path, roles, ...operation } of operations) {
+    operation.responses = { ...operation.responses, default: OTHER_ERROR }
     paths[path] = { ...paths[path], [method]: roles ? withAuth(operation, roles) : operation }
+  }
   return createDocument({
     openapi: '3.1.1',
     info: {
@@ -17,16 +21,18 @@ export function openApiDocument(version: string, role: 'main' | 'regional'): obj
     },
     servers: [{ url: '/', description: 'This server' }],
     tags: [
-      { name: 'sessions', description: 'Players’ sessions, at any server' },
-      { name: 'regions', description: 'The regional servers, at the main server' },
-      { name: 'server', description: 'The server itself' },
+      { name: 'sessions', description: 'Game sessions. Any server can handle any session.' },
+      { name: 'players', description: 'Scores and metadata. Every server returns the same data.' },
+      { name: 'regions', description: 'Manage the regions and servers of the cluster.' },
+      { name: 'server', description: 'Health checks, metrics and this document.' },
     ],
     components: {
       securitySchemes: {
         token: {
           type: 'http',
           scheme: 'bearer',
-          description: 'Needed once PLAYER_KEY is set: a token of the login service, or of an operator.',
+          description:
+            'A player token from your login service, or an operator token. Required if PLAYER_KEY is set. Operator-only routes also require it if the server listens on a non-loopback address.',
         },
       },
     },
@@ -34,17 +40,17 @@ export function openApiDocument(version: string, role: 'main' | 'regional'): obj
   })
 }
 
-/** Adds the security scheme, the accepted roles, and the responses that other callers get. */
+/** Adds the security scheme, the accepted roles, and the responses for authentication and rate limit errors. */
 function withAuth(operation: ZodOpenApiOperationObject, roles: readonly Role[]) {
   return {
     ...operation,
     security: [{ token: [] }, {}],
     'x-callers': roles,
     responses: {
-      ...(roles.includes('player') && { 429: problemResponse('The player sends too many requests.') }),
+      ...(roles.includes('player') && { 429: retryableResponse('The player exceeded the rate limit.') }),
       ...operation.responses,
-      401: problemResponse('The server is protected, and the request has no valid token.'),
-      403: problemResponse('The token is not for this path, or names another user or region.'),
+      401: problemResponse('The token is missing or invalid.'),
+      403: problemResponse('The token does not allow this operation, or belongs to another user or region.'),
     },
   }
 }

@@ -3,7 +3,7 @@ import type { ZodOpenApiOperationObject, ZodOpenApiResponseObject } from 'zod-op
 import type { Role } from '../../platform/http/callers.ts'
 import { JSON_TYPE, PROBLEM_TYPE } from '../../platform/http/headers.ts'
 import { healthResponse, readyResponse } from './schemas/health.ts'
-import { explanation } from './schemas/placement.ts'
+import { placementExplanation } from './schemas/placement.ts'
 import {
   bestPlayers,
   bestPlayersQuery,
@@ -13,20 +13,21 @@ import {
   playerRequest,
   playerView,
 } from './schemas/player.ts'
-import { problemDocument } from './schemas/problem.ts'
+import { problemDocument, retryHeaders } from './schemas/problem.ts'
 import {
-  drainAnswer,
+  drainResponse,
   regionList,
   regionParams,
-  registerAnswer,
+  registerResponse,
   registerRequest,
   serverList,
 } from './schemas/region.ts'
 import { sessionListQuery } from './schemas/session-list.ts'
 import {
-  exitAnswer,
+  exitResponse,
   exitRequest,
-  heartbeatAnswer,
+  heartbeatResponse,
+  liveHeaders,
   liveQuery,
   moveRequest,
   sessionPage,
@@ -37,7 +38,7 @@ import {
   startRequest,
 } from './schemas/session.ts'
 
-/** The description of one route. A test checks that these match the routers. */
+/** Describes one route. A test checks that the operations match the app's routes. */
 export interface Operation extends ZodOpenApiOperationObject {
   readonly method: 'get' | 'put' | 'post' | 'delete'
   readonly path: string
@@ -53,38 +54,45 @@ export function problemResponse(description: string): ZodOpenApiResponseObject {
   return { description, content: { [PROBLEM_TYPE]: { schema: problemDocument } } }
 }
 
+export function retryableResponse(description: string): ZodOpenApiResponseObject {
+  return { ...problemResponse(description), headers: retryHeaders }
+}
+
 function jsonBody(schema: z.ZodType) {
   return { required: true, content: { [JSON_TYPE]: { schema } } }
 }
 
-const REJECTED_BODY = {
-  400: problemResponse('The request is not valid.'),
+const BODY_ERRORS = {
+  400: problemResponse('The request is invalid.'),
   413: problemResponse('The body is too large.'),
-  415: problemResponse('The body is not JSON in UTF-8, or it is compressed.'),
+  415: problemResponse('The body must be uncompressed JSON in UTF-8.'),
 }
 
-const UNAVAILABLE = problemResponse('Try again after the number of seconds in Retry-After.')
+const UNAVAILABLE = retryableResponse('The service is temporarily unavailable. Retry the request.')
 
-/** The routes of every server. */
+/** The routes that every server has. */
 export const COMMON_OPERATIONS: readonly Operation[] = [
   {
     method: 'post',
     path: '/game/start',
     roles: ['player', 'main', 'operator'],
     operationId: 'startSession',
-    summary: 'Start a session, or get the one that the player is in',
+    summary: 'Start or resume a session',
     tags: ['sessions'],
     requestParams: { header: startHeaders },
     requestBody: jsonBody(startRequest),
     responses: {
-      200: jsonResponse('The session that there was already, as it is now.', startAnswer),
+      200: jsonResponse('An existing session, in its current state.', startAnswer),
       201: jsonResponse('A new session.', startAnswer),
-      ...REJECTED_BODY,
+      ...BODY_ERRORS,
       409: problemResponse(
-        'The user is in a session (`active_session_exists`, under the policy `reject`), or the session id belongs to another session.',
+        'The user already has an active session and the policy is `reject` (`active_session_exists`), or the session ID is taken.',
       ),
-      429: problemResponse(
-        'The player sends too many requests, or the start was sent directly to a region that is at capacity (`region_full`).',
+      429: retryableResponse(
+        'The player exceeded the rate limit, or the start was sent directly to a region that is at capacity (`region_full`).',
+      ),
+      '4XX': problemResponse(
+        'The `beforeStart` hook rejected the start (`rejected`). The hook chooses the status.',
       ),
       503: UNAVAILABLE,
     },
@@ -94,13 +102,14 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     path: '/game/exit',
     roles: ['player', 'operator'],
     operationId: 'exitSession',
-    summary: 'End a session, at any server; every repetition gets the same answer',
+    summary: 'End a session',
+    description: 'Safe to retry: a repeated request gets the same response.',
     tags: ['sessions'],
     requestBody: jsonBody(exitRequest),
     responses: {
-      200: jsonResponse('The session has ended.', exitAnswer),
-      ...REJECTED_BODY,
-      404: problemResponse('There is no such session.'),
+      200: jsonResponse('The session has ended.', exitResponse),
+      ...BODY_ERRORS,
+      404: problemResponse('The session does not exist.'),
       503: UNAVAILABLE,
     },
   },
@@ -109,13 +118,13 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     path: '/game/sessions/{session_id}/heartbeat',
     roles: ['player', 'operator'],
     operationId: 'keepSessionAlive',
-    summary: 'Tell that the player is still there, at any server',
+    summary: 'Send a heartbeat to keep a session alive',
     tags: ['sessions'],
     requestParams: { path: sessionParams },
     responses: {
-      200: jsonResponse('The session goes on.', heartbeatAnswer),
-      400: problemResponse('The id is not a UUID.'),
-      404: problemResponse('There is no such session.'),
+      200: jsonResponse('The session is still active.', heartbeatResponse),
+      400: problemResponse('The session ID is not a UUID.'),
+      404: problemResponse('The session does not exist.'),
       409: problemResponse('The session has ended.'),
       503: UNAVAILABLE,
     },
@@ -125,15 +134,15 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     path: '/game/sessions/{session_id}/move',
     roles: ['operator'],
     operationId: 'moveSession',
-    summary: 'Move an active session to another region, at any server',
+    summary: 'Move an active session to another region',
     tags: ['sessions'],
     requestParams: { path: sessionParams },
     requestBody: jsonBody(moveRequest),
     responses: {
-      200: jsonResponse('The session is in that region.', sessionWithMoves),
-      ...REJECTED_BODY,
+      200: jsonResponse('The session, now in the requested region.', sessionWithMoves),
+      ...BODY_ERRORS,
       404: problemResponse(
-        'There is no such session, or the region is unknown; `known_regions` then lists the known ones.',
+        'The session or the region does not exist. For an unknown region, `known_regions` lists the valid names.',
       ),
       409: problemResponse('The session has ended.'),
       503: UNAVAILABLE,
@@ -144,13 +153,13 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     path: '/game/sessions/{session_id}',
     roles: ['player', 'operator'],
     operationId: 'getSession',
-    summary: 'A session as it is now, at any server',
+    summary: 'Get a session',
     tags: ['sessions'],
     requestParams: { path: sessionParams },
     responses: {
       200: jsonResponse('The session.', sessionWithMoves),
-      400: problemResponse('The id is not a UUID.'),
-      404: problemResponse('There is no such session.'),
+      400: problemResponse('The session ID is not a UUID.'),
+      404: problemResponse('The session does not exist.'),
       503: UNAVAILABLE,
     },
   },
@@ -159,12 +168,15 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     path: '/game/sessions',
     roles: ['player', 'operator'],
     operationId: 'listSessions',
-    summary: 'A user’s sessions, or a region’s active sessions, newest first',
+    summary: 'List a user’s sessions or a region’s active sessions',
+    // An object parameter with `oneOf` could enforce this rule, but clients such as openapi-fetch would send it as `filter[user_id]`.
+    description:
+      'Pass either `user_id`, or `region` with `status=active`. Passing both or neither returns 400.',
     tags: ['sessions'],
     requestParams: { query: sessionListQuery },
     responses: {
-      200: jsonResponse('One page.', sessionPage),
-      400: problemResponse('The query is not valid.'),
+      200: jsonResponse('One page of sessions, newest first.', sessionPage),
+      400: problemResponse('The query is invalid.'),
       503: UNAVAILABLE,
     },
   },
@@ -173,15 +185,16 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     path: '/game/sessions/{session_id}/live',
     roles: ['player', 'operator'],
     operationId: 'followSession',
-    summary:
-      'A WebSocket that tells of a session and of players, at any server; docs/client.md has its messages',
+    summary: 'Stream session and score updates over a WebSocket',
+    description:
+      'Connect with a WebSocket client, which sets the handshake headers. docs/client.md describes the messages.',
     tags: ['sessions'],
-    requestParams: { path: sessionParams, query: liveQuery },
+    requestParams: { path: sessionParams, query: liveQuery, header: liveHeaders },
     responses: {
-      101: { description: 'The connection is a WebSocket now.' },
-      400: problemResponse('The id is not a UUID.'),
-      404: problemResponse('There is no such session.'),
-      426: problemResponse('The request is not one for a WebSocket.'),
+      101: { description: 'The connection was upgraded to a WebSocket.' },
+      400: problemResponse('The session ID, the query or the handshake is invalid.'),
+      404: problemResponse('The session does not exist.'),
+      426: problemResponse('The request is not a WebSocket handshake.'),
       503: UNAVAILABLE,
     },
   },
@@ -190,13 +203,13 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     path: '/game/players/{player_id}',
     roles: ['player', 'operator'],
     operationId: 'putPlayer',
-    summary: 'Set the score of a player, at any server',
+    summary: 'Set a player’s score and metadata',
     tags: ['players'],
     requestParams: { path: newPlayerParams },
     requestBody: jsonBody(playerRequest),
     responses: {
-      200: jsonResponse('Stored, and the same at every server.', playerView),
-      ...REJECTED_BODY,
+      200: jsonResponse('The updated player.', playerView),
+      ...BODY_ERRORS,
       503: UNAVAILABLE,
     },
   },
@@ -205,12 +218,12 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     path: '/game/players/{player_id}',
     roles: ['player', 'operator'],
     operationId: 'getPlayer',
-    summary: 'The score of a player, at any server',
+    summary: 'Get a player’s score and metadata',
     tags: ['players'],
     requestParams: { path: playerParams },
     responses: {
       200: jsonResponse('The player.', playerView),
-      400: problemResponse('The id is not valid.'),
+      400: problemResponse('The player ID is invalid.'),
       404: problemResponse('The player has no score.'),
       503: UNAVAILABLE,
     },
@@ -220,12 +233,15 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     path: '/game/players',
     roles: ['player', 'operator'],
     operationId: 'listBestPlayers',
-    summary: 'The players with the highest scores',
+    summary: 'List the players with the highest scores',
     tags: ['players'],
     requestParams: { query: bestPlayersQuery },
     responses: {
-      200: jsonResponse('Best first; of equal scores the earlier one.', bestPlayers),
-      400: problemResponse('The query is not valid.'),
+      200: jsonResponse(
+        'The players, highest score first. In a tie, the earlier score comes first.',
+        bestPlayers,
+      ),
+      400: problemResponse('The query is invalid.'),
       503: UNAVAILABLE,
     },
   },
@@ -233,53 +249,60 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     method: 'get',
     path: '/game/regions',
     operationId: 'listGameRegions',
-    summary: 'The regions that take sessions, and where players reach them',
+    summary: 'List the regions that accept sessions',
     tags: ['sessions'],
-    responses: { 200: jsonResponse('By name.', gameRegions) },
+    responses: { 200: jsonResponse('The regions and their URLs, sorted by name.', gameRegions) },
   },
   {
     method: 'get',
     path: '/api/servers',
     roles: ['region', 'operator'],
     operationId: 'listServers',
-    summary: 'All servers in the mesh, main ones too, as the asked server sees them',
+    summary: 'List all servers in the mesh',
     tags: ['regions'],
-    responses: { 200: jsonResponse('All of them.', serverList) },
+    responses: { 200: jsonResponse('The main and regional servers, as this server sees them.', serverList) },
   },
   {
     method: 'get',
     path: '/health',
     operationId: 'health',
-    summary: 'Whether the process runs, whatever it depends on',
+    summary: 'Check that the process is running',
     tags: ['server'],
-    responses: { 200: jsonResponse('It runs.', healthResponse) },
+    responses: {
+      200: jsonResponse('The process is running. Its dependencies are not checked.', healthResponse),
+    },
   },
   {
     method: 'get',
     path: '/ready',
     operationId: 'ready',
-    summary: 'Whether the server can serve requests now, and what is missing',
+    summary: 'Check that the server is ready for requests',
     tags: ['server'],
     responses: {
-      200: jsonResponse('It can.', readyResponse),
-      503: jsonResponse('Something is missing.', readyResponse),
+      200: jsonResponse('The server is ready.', readyResponse),
+      503: jsonResponse('The server is not ready, and `checks` says why.', readyResponse),
     },
   },
   {
     method: 'get',
     path: '/metrics',
     operationId: 'metrics',
-    summary: 'Counters and latencies, for Prometheus',
+    summary: 'Get Prometheus metrics',
     tags: ['server'],
-    responses: { 200: { description: 'In the Prometheus text format.', content: { 'text/plain': {} } } },
+    responses: {
+      200: {
+        description: 'Metrics in the Prometheus text format.',
+        content: { 'text/plain': { schema: z.string() } },
+      },
+    },
   },
   {
     method: 'get',
     path: '/openapi.json',
     operationId: 'openapi',
-    summary: 'This document',
+    summary: 'Get this document',
     tags: ['server'],
-    responses: { 200: jsonResponse('OpenAPI 3.1.', z.looseObject({ openapi: z.string() })) },
+    responses: { 200: jsonResponse('An OpenAPI 3.1 document.', z.looseObject({ openapi: z.string() })) },
   },
 ]
 
@@ -288,9 +311,9 @@ const DRAIN = {
   tags: ['regions'],
   requestParams: { path: regionParams },
   responses: {
-    200: jsonResponse('The region, with the sessions that it still has.', drainAnswer),
-    400: problemResponse('The region name is not valid.'),
-    404: problemResponse('The region is unknown; `known_regions` lists the known ones.'),
+    200: jsonResponse('The region’s drain state and its number of active sessions.', drainResponse),
+    400: problemResponse('The region name is invalid.'),
+    404: problemResponse('The region does not exist. `known_regions` lists the valid names.'),
     503: UNAVAILABLE,
   },
 } satisfies Partial<Operation>
@@ -302,13 +325,17 @@ export const MAIN_OPERATIONS: readonly Operation[] = [
     path: '/api/regions/register',
     roles: ['region', 'operator'],
     operationId: 'registerRegion',
-    summary: 'Register a regional server, again and again: each registration is a heartbeat',
+    summary: 'Register a regional server',
+    description: 'Repeat the request every `interval_seconds`. Each registration counts as a heartbeat.',
     tags: ['regions'],
     requestBody: jsonBody(registerRequest),
     responses: {
-      200: jsonResponse('The server is registered.', registerAnswer),
-      ...REJECTED_BODY,
-      429: problemResponse('The registry is full.'),
+      200: jsonResponse('The server is registered.', registerResponse),
+      ...BODY_ERRORS,
+      400: problemResponse(
+        'The request is invalid, or the region name is reserved for main (`region_name_reserved`).',
+      ),
+      429: retryableResponse('The registry is full.'),
       503: UNAVAILABLE,
     },
   },
@@ -317,15 +344,16 @@ export const MAIN_OPERATIONS: readonly Operation[] = [
     path: '/api/regions',
     roles: ['region', 'operator'],
     operationId: 'listRegions',
-    summary: 'The regional servers that have registered',
+    summary: 'List the registered regional servers',
     tags: ['regions'],
-    responses: { 200: jsonResponse('All of them.', regionList) },
+    responses: { 200: jsonResponse('One entry for each server.', regionList) },
   },
   {
     method: 'post',
     path: '/api/regions/{region}/drain',
     operationId: 'drainRegion',
-    summary: 'Stop new sessions in a region, and move its sessions to other regions',
+    summary: 'Drain a region',
+    description: 'The region stops accepting sessions, and its active sessions move to other regions.',
     ...DRAIN,
   },
   {
@@ -340,12 +368,16 @@ export const MAIN_OPERATIONS: readonly Operation[] = [
     path: '/api/placement/explain',
     roles: ['operator'],
     operationId: 'explainPlacement',
-    summary: 'Where a start would go now, and why. It starts nothing',
+    summary: 'Explain where a session would be placed',
+    description: 'This is a dry run: no session is started.',
     tags: ['regions'],
     requestBody: jsonBody(startRequest),
     responses: {
-      200: jsonResponse('All servers that main knows.', explanation),
-      ...REJECTED_BODY,
+      200: jsonResponse(
+        'The servers that main would try, and the ones that it would skip.',
+        placementExplanation,
+      ),
+      ...BODY_ERRORS,
       503: UNAVAILABLE,
     },
   },

@@ -13,12 +13,12 @@ import type {
   SessionPageView,
   SessionView,
   SessionWithMovesView,
-  StartAnswer,
+  StartResponse,
 } from './schemas/session.ts'
 
 // Converts domain objects to response bodies.
 
-export function startView(session: Session): StartAnswer {
+export function startView(session: Session): StartResponse {
   return {
     session_id: session.sessionId,
     user_id: session.userId,

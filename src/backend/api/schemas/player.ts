@@ -16,26 +16,31 @@ import { newUserId, regionName, userId } from './session.ts'
 export const MAX_BEST_PLAYERS = 100
 
 const INT64 = { type: 'integer', format: 'int64' } as const
+/** Without `additionalProperties`, type generators treat this as an empty object. */
+const ANY_OBJECT = { type: 'object', additionalProperties: true } as const
+
+const SCORE_DESCRIPTION =
+  'A signed 64-bit integer. The server keeps every digit, but JavaScript’s `JSON.parse` rounds values beyond 2^53.'
 
 const score = z
   .bigint('must be a whole number')
-  .refine(isScore, `must be from ${MIN_SCORE} to ${MAX_SCORE}`)
+  .refine(isScore, `must be between ${MIN_SCORE} and ${MAX_SCORE}`)
   .meta({
     override: { ...INT64, examples: [1500] },
-    description: 'A signed 64-bit integer, exact to the last digit.',
+    description: SCORE_DESCRIPTION,
   })
 
 const metadata = z
   .unknown()
   .transform((value, context) => {
-    const read = readMetadata(value as BigIntJson)
-    if (read.ok) return read.text
-    context.addIssue({ code: 'custom', message: read.detail })
+    const result = readMetadata(value as BigIntJson)
+    if (result.ok) return result.text
+    context.addIssue({ code: 'custom', message: result.detail })
     return z.NEVER
   })
   .meta({
-    override: { type: 'object', examples: [{ team: 'red' }] },
-    description: `Anything that the game keeps with its player, at most ${MAX_METADATA_LENGTH} characters of JSON. An empty object removes it.`,
+    override: { ...ANY_OBJECT, examples: [{ team: 'red' }] },
+    description: `Custom data for the player, up to ${MAX_METADATA_LENGTH} characters of JSON. An empty object deletes it.`,
   })
 
 export const playerParams = z.object({ player_id: userId })
@@ -43,19 +48,23 @@ export const newPlayerParams = z.object({ player_id: newUserId })
 
 export const playerRequest = z.object({ score, metadata: metadata.optional() }).meta({
   id: 'PlayerRequest',
-  description: 'Without `metadata` the present one stays.',
+  description: 'Omit `metadata` to keep the stored metadata.',
 })
 
 const playerFields = {
   id: userId,
-  score: z.bigint().meta({ override: INT64 }),
+  score: z.bigint().meta({ override: INT64, description: SCORE_DESCRIPTION }),
   timestamp: z
     .bigint()
-    .meta({ override: INT64, description: 'When it was written, in nanoseconds since 1970. It only grows.' }),
+    .meta({
+      override: INT64,
+      description:
+        'The time of the last update, in nanoseconds since the Unix epoch. It increases with every update. JavaScript’s `JSON.parse` rounds it.',
+    }),
   metadata: z
     .unknown()
     .optional()
-    .meta({ override: { type: 'object' } }),
+    .meta({ override: ANY_OBJECT, description: 'Custom data for the player. Absent if there is none.' }),
 }
 
 export const playerView = z.strictObject(playerFields).meta({ id: 'Player' })
@@ -81,15 +90,16 @@ export function rankingJson(ranking: readonly Ranked[]): string {
 
 export const bestPlayersQuery = z.object({
   limit: z
-    .string('must be given once')
+    .string('must appear only once')
     .refine(
-      (text) => /^[1-9]\d{0,2}$/.test(text) && Number(text) <= MAX_BEST_PLAYERS,
+      (value) => /^[1-9]\d{0,2}$/.test(value) && Number(value) <= MAX_BEST_PLAYERS,
       `must be a whole number from 1 to ${MAX_BEST_PLAYERS}`,
     )
     .transform(Number)
     .default(MAX_BEST_PLAYERS)
     .meta({
       override: { type: 'integer', minimum: 1, maximum: MAX_BEST_PLAYERS, default: MAX_BEST_PLAYERS },
+      description: 'The maximum number of players to return.',
     }),
 })
 
@@ -99,7 +109,7 @@ export const gameRegions = z
       z.strictObject({
         region: regionName,
         url: z.string().optional().meta({
-          description: 'Where players reach a server of the region. Absent if it has no PLAYER_URL.',
+          description: 'The URL that players connect to. Absent if the region has no PLAYER_URL.',
           example: 'https://eu.game.example',
         }),
       }),

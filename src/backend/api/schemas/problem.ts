@@ -1,6 +1,7 @@
 /// <reference types="zod-openapi" />
 import { z } from 'zod'
 import { boundedArray, boundedString } from '../../../platform/http/bounded.ts'
+import { PROBLEM_KINDS } from '../../../platform/http/problems.ts'
 import { regionName, sessionId } from './session.ts'
 
 export const MAX_FIELD_PATH_LENGTH = 256
@@ -12,29 +13,48 @@ const fieldError = z.strictObject({
 
 export const MAX_LISTED_REGIONS = 1_000
 
-/** RFC 9457. Strict, because main also checks the refusals of regional servers with it. */
+/** The OpenAPI document lists the known codes, but parsing accepts any code, so that main can relay errors from a newer region. */
+const problemCode = z
+  .string()
+  .regex(/^[a-z_]{1,64}$/)
+  .meta({
+    id: 'ProblemCode',
+    enum: Object.keys(PROBLEM_KINDS),
+    description:
+      'A stable identifier for the error. Newer servers may add codes, so handle an unknown code by its HTTP status.',
+    example: 'session_not_found',
+  })
+
+/** Strict, because main also uses it to validate error responses from regional servers. */
 export const problemDocument = z
   .strictObject({
     type: boundedString(256).meta({ example: 'urn:gamemesh:problem:session_not_found' }),
     title: boundedString(256),
     status: z.int().min(400).max(599),
     detail: boundedString(2048),
-    code: z
-      .string()
-      .regex(/^[a-z_]{1,64}$/)
-      .meta({ description: 'Stable: programs decide by this one.', example: 'session_not_found' }),
+    code: problemCode,
     request_id: boundedString(128),
     errors: boundedArray(fieldError, 32)
       .optional()
-      .meta({ description: 'What is wrong with which field of the request.' }),
+      .meta({ description: 'The invalid fields of the request.' }),
     session_id: sessionId.optional().meta({
-      description: 'With `active_session_exists`: the session that the user is in.',
+      description: 'The user’s active session. Set for `active_session_exists`.',
     }),
-    region: regionName.optional().meta({ description: 'With `active_session_exists`: where it is.' }),
+    region: regionName
+      .optional()
+      .meta({ description: 'The region of the user’s active session. Set for `active_session_exists`.' }),
     known_regions: boundedArray(regionName, MAX_LISTED_REGIONS)
       .optional()
-      .meta({ description: 'With `region_not_found`: the known regions, sorted by name.' }),
+      .meta({ description: 'The valid region names, sorted. Set for `region_not_found`.' }),
   })
   .meta({ id: 'Problem', description: 'An error, as an RFC 9457 problem document.' })
+
+export const retryHeaders = z.object({
+  'retry-after': z
+    .int()
+    .min(0)
+    .optional()
+    .meta({ description: 'The number of seconds to wait before retrying.' }),
+})
 
 export type ProblemDocument = z.infer<typeof problemDocument>

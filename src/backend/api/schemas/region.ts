@@ -4,62 +4,75 @@ import { DEFAULT_INSTANCE, MAX_CAPACITY } from '../../regions/region.ts'
 import { boundedString } from '../../../platform/http/bounded.ts'
 import { location, regionName, timestamp } from './session.ts'
 
-/** How often a registration that names no interval is taken to be repeated. */
 export const DEFAULT_INTERVAL_SECONDS = 30
 export const MIN_INTERVAL_SECONDS = 0.1
 export const MAX_INTERVAL_SECONDS = 3600
 
 const MAX_BASE_URL_LENGTH = 512
 
-/** What the URL parser would drop or change without a word: whitespace, controls, backslashes; and what we refuse. */
-const REJECTED_IN_BASE_URL = /[\s\p{Cc}\\?#]/u
-const WITH_HOST = /^https?:\/\/[^/@]+(\/[^@]*)?$/i
-/** As the URL parser writes it: an IPv6 address, or a name or IPv4 address that begins and ends with a letter or digit. */
+/** Characters that the URL parser would silently drop or change, and those that start a query or fragment. */
+const FORBIDDEN_URL_CHARACTERS = /[\s\p{Cc}\\?#]/u
+const HTTP_URL_WITHOUT_CREDENTIALS = /^https?:\/\/[^/@]+(\/[^@]*)?$/i
+/** Matches a parsed host: an IPv6 address, or a name or IPv4 address that starts and ends with a letter or digit. */
 const HOST_NAME = /^(\[[0-9a-f:.]+\]|[a-z0-9]([a-z0-9._-]*[a-z0-9])?)$/
 
-/** Where a regional server is reached, without a slash at the end; `undefined` when the text names no such place. */
-function normalisedBaseUrl(text: string): string | undefined {
-  if (REJECTED_IN_BASE_URL.test(text) || !WITH_HOST.test(text) || !text.isWellFormed()) return undefined
-  const url = URL.parse(text)
+/** Returns the URL without a trailing slash, or `undefined` if it is not a valid base URL. */
+function normalizeBaseUrl(value: string): string | undefined {
+  if (
+    FORBIDDEN_URL_CHARACTERS.test(value) ||
+    !HTTP_URL_WITHOUT_CREDENTIALS.test(value) ||
+    !value.isWellFormed()
+  )
+    return undefined
+  const url = URL.parse(value)
   if (!url || !HOST_NAME.test(url.hostname) || url.port === '0') return undefined
   return url.href.replace(/\/+$/, '')
 }
 
-/** What the API description says, in an expression that every dialect reads: scheme, name or address, port, path. */
-const DESCRIBED_BASE_URL = [
+/** The pattern for the OpenAPI document. It uses only syntax that all regex dialects share. */
+const BASE_URL_PATTERN = [
   '^[Hh][Tt][Tt][Pp][Ss]?://',
   String.raw`([A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?|\[[0-9A-Fa-f:.]+\])`,
-  '(:[1-9][0-9]{0,4})?',
+  '(:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5]))?',
   "(/[A-Za-z0-9._~!$&'()*+,;=:%/-]*)?$",
 ].join('')
 
-/** Addresses to which main sends no requests, as far as a pattern can tell: `peers/refused-addresses.ts` has all of them. */
-const REJECTED_BASE_URL = String.raw`^[Hh][Tt][Tt][Pp][Ss]?://(0|169\.254|22[4-9]|2[3-5][0-9])\.`
+/** Approximates the addresses that main never calls. The full list is in `forwarding/forbidden-addresses.ts`. */
+const FORBIDDEN_ADDRESS_PATTERN = String.raw`^[Hh][Tt][Tt][Pp][Ss]?://(0|169\.254|22[4-9]|2[3-5][0-9])\.`
 
-const baseUrl = boundedString(MAX_BASE_URL_LENGTH)
-  .transform((text, context) => {
-    const normalised = normalisedBaseUrl(text)
-    if (normalised !== undefined) return normalised
-    context.addIssue({
-      code: 'custom',
-      message: 'must be an http or https URL without credentials, query or fragment',
-    })
-    return z.NEVER
+const HTTP_URL_SCHEMA = {
+  type: 'string',
+  format: 'uri',
+  maxLength: MAX_BASE_URL_LENGTH,
+  pattern: BASE_URL_PATTERN,
+} as const
+
+const httpUrl = boundedString(MAX_BASE_URL_LENGTH).transform((value, context) => {
+  const normalized = normalizeBaseUrl(value)
+  if (normalized !== undefined) return normalized
+  context.addIssue({
+    code: 'custom',
+    message: 'must be an http or https URL without credentials, query or fragment',
   })
-  .meta({
-    override: {
-      type: 'string',
-      format: 'uri',
-      maxLength: MAX_BASE_URL_LENGTH,
-      pattern: DESCRIBED_BASE_URL,
-      not: { pattern: REJECTED_BASE_URL },
-      examples: ['http://localhost:8083', 'https://asia.game.example', 'http://[2001:db8::7]:8080/backend'],
-    },
-    description:
-      'Where main reaches the server: an http or https URL with a host name or IP address, without user name, password, query and fragment. ' +
-      'Link-local, multicast and metadata addresses are refused. ' +
-      'A host name with a dot must be known to that server, by its PUBLIC_URL or ALLOWED_HOSTS.',
-  })
+  return z.NEVER
+})
+
+const playerUrl = httpUrl.meta({
+  override: { ...HTTP_URL_SCHEMA, examples: ['https://asia.game.example'] },
+  description: 'The URL that players connect to.',
+})
+
+const baseUrl = httpUrl.meta({
+  override: {
+    ...HTTP_URL_SCHEMA,
+    not: { pattern: FORBIDDEN_ADDRESS_PATTERN },
+    examples: ['http://localhost:8083', 'https://asia.game.example', 'http://[2001:db8::7]:8080/backend'],
+  },
+  description:
+    'The http or https URL that main uses to call the server, without credentials, query or fragment. ' +
+    'Link-local, multicast and metadata addresses are rejected. ' +
+    'If the host name contains a dot, it must be in that server’s PUBLIC_URL or ALLOWED_HOSTS.',
+})
 
 const instance = z
   .string('must be a string')
@@ -72,41 +85,55 @@ const intervalSeconds = z
   .number('must be a number')
   .min(MIN_INTERVAL_SECONDS, `must be at least ${MIN_INTERVAL_SECONDS}`)
   .max(MAX_INTERVAL_SECONDS, `must be at most ${MAX_INTERVAL_SECONDS}`)
+
+/** Moves the default into the description, because openapi-typescript marks a field that has a `default` as required. */
+function withDefault<Value extends string | number | boolean>(
+  schema: z.ZodType<Value>,
+  defaultValue: Value,
+  description: string,
+) {
+  return schema
+    .optional()
+    .transform((value) => value ?? defaultValue)
+    .meta({ description: `${description} Defaults to \`${defaultValue}\`.` })
+}
+
 export const registerRequest = z
   .object({
     region: regionName,
     base_url: baseUrl,
-    instance: instance
-      .default(DEFAULT_INSTANCE)
-      .meta({ description: 'Tells several servers of one region apart.' }),
-    interval_seconds: intervalSeconds
-      .default(DEFAULT_INTERVAL_SECONDS)
-      .meta({ description: 'How far apart the registrations will be: liveness is judged by it.' }),
+    instance: withDefault(instance, DEFAULT_INSTANCE, 'Identifies the server within its region.'),
+    interval_seconds: withDefault(
+      intervalSeconds,
+      DEFAULT_INTERVAL_SECONDS,
+      'The time between registrations. Main uses it to detect missed heartbeats.',
+    ),
     capacity: count.optional().meta({
       description:
-        "How many active sessions this server takes; absent: no limit. The region is full when its servers' capacities are used up together.",
+        'The maximum number of active sessions for this server. Omit it for no limit. A region’s capacity is the sum over its servers.',
     }),
     active_sessions: count.optional().meta({
-      description: 'How many active sessions the whole region has, with those of its other servers.',
+      description: 'The number of active sessions in the whole region, across all of its servers.',
     }),
     counted_at: z.number('must be a number').optional().meta({
       description:
-        'When the sessions were counted, in milliseconds since 1970 by the clock of the server. A late report then replaces no newer one.',
+        'When `active_sessions` was counted, in milliseconds since the Unix epoch on the server’s clock. It keeps a delayed count from overwriting a newer one.',
     }),
-    draining: z
-      .boolean('must be true or false')
-      .default(false)
-      .meta({ description: 'Takes no new sessions.' }),
+    draining: withDefault(
+      z.boolean('must be true or false'),
+      false,
+      'A draining server accepts no new sessions.',
+    ),
     location: location.optional(),
-    player_url: baseUrl.optional().meta({ description: 'Where players reach the server.' }),
+    player_url: playerUrl.optional(),
     starts_per_batch: count.optional().meta({
       description:
-        'How many starts of a main server it takes in one request; absent: one. Counts only for servers of the cluster.',
+        'The maximum number of starts that main can forward in one request. Defaults to 1. Ignored unless the server is authenticated.',
     }),
   })
   .meta({ id: 'RegisterRequest' })
 
-export const registerAnswer = z
+export const registerResponse = z
   .strictObject({
     region: regionName,
     instance: z.string(),
@@ -129,7 +156,7 @@ const regionView = z
     capacity: count.optional(),
     active_sessions: count.optional().meta({
       description:
-        "The part of the region's sessions that this server carries. The parts add up to all of them.",
+        'This server’s share of the region’s active sessions. The shares add up to the region’s total.',
     }),
     location: z.strictObject({ latitude: z.number(), longitude: z.number() }).optional(),
   })
@@ -142,9 +169,11 @@ const serverView = z
     name: z.string().meta({ description: 'Host and port of the server.', example: '10.0.0.4:8081' }),
     status: z
       .enum(['alive', 'suspect', 'dead', 'left'])
-      .meta({ description: 'A suspect does not answer at the moment. Dead ones are listed for a while.' }),
-    is_self: z.boolean().meta({ description: 'The server that answers.' }),
-    mesh_address: z.string().meta({ description: 'Where it is reached in the mesh.' }),
+      .meta({
+        description: 'A `suspect` server is not responding. A `dead` server stays in the list for a while.',
+      }),
+    is_self: z.boolean().meta({ description: 'True for the server that handled this request.' }),
+    mesh_address: z.string().meta({ description: 'The address that other servers use for mesh traffic.' }),
     role: z.enum(['main', 'regional']).optional(),
     region: regionName.optional(),
     instance: z.string().optional(),
@@ -159,15 +188,17 @@ export const serverList = z.strictObject({ servers: z.array(serverView) }).meta(
 
 export const regionParams = z.object({ region: regionName })
 
-export const drainAnswer = z
+export const drainResponse = z
   .strictObject({
     region: regionName,
     drained: z.boolean(),
-    active_sessions: count.meta({ description: 'Sessions in the region. A drained one is empty at 0.' }),
+    active_sessions: count.meta({
+      description: 'The number of active sessions in the region. A drain is complete when this reaches 0.',
+    }),
   })
   .meta({ id: 'Drain' })
 
-export type DrainAnswer = z.infer<typeof drainAnswer>
+export type DrainAnswer = z.infer<typeof drainResponse>
 export type ServerView = z.infer<typeof serverView>
-export type RegisterAnswer = z.infer<typeof registerAnswer>
+export type RegisterAnswer = z.infer<typeof registerResponse>
 export type RegionView = z.infer<typeof regionView>

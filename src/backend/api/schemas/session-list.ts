@@ -2,39 +2,44 @@
 import { z } from 'zod'
 import type { ListPosition } from '../../sessions/ports.ts'
 import { isSessionId } from '../../sessions/session.ts'
-import { regionName, sessionStatus, userId } from './session.ts'
+import { baseRegionName, sessionStatus, userId } from './session.ts'
 
 export const MAX_PAGE_SIZE = 200
 export const DEFAULT_PAGE_SIZE = 50
 
 const limit = z
-  .string('must be given once')
+  .string('must appear only once')
   .refine(isPageSize, `must be a whole number from 1 to ${MAX_PAGE_SIZE}`)
   .transform(Number)
   .default(DEFAULT_PAGE_SIZE)
-  .meta({ override: { type: 'integer', minimum: 1, maximum: MAX_PAGE_SIZE, default: DEFAULT_PAGE_SIZE } })
+  .meta({
+    override: { type: 'integer', minimum: 1, maximum: MAX_PAGE_SIZE, default: DEFAULT_PAGE_SIZE },
+    description: 'The maximum number of sessions to return.',
+  })
 
-function isPageSize(text: string): boolean {
-  return /^[1-9]\d{0,2}$/.test(text) && Number(text) <= MAX_PAGE_SIZE
+function isPageSize(value: string): boolean {
+  return /^[1-9]\d{0,2}$/.test(value) && Number(value) <= MAX_PAGE_SIZE
 }
 
 const cursor = z
-  .string('must be given once')
-  .transform((text, context) => {
-    const position = decodeCursor(text)
+  .string('must appear only once')
+  .transform((value, context) => {
+    const position = decodeCursor(value)
     if (position) return position
-    context.addIssue({ code: 'custom', message: 'must be the next_cursor of an earlier page' })
+    context.addIssue({ code: 'custom', message: 'must be the next_cursor value from a previous page' })
     return z.NEVER
   })
-  .meta({ override: { type: 'string' }, description: 'The next_cursor of the page before.' })
+  .meta({ override: { type: 'string' }, description: 'The `next_cursor` value from the previous page.' })
 
-/** One user's sessions, or one region's active sessions. */
 export const sessionListQuery = z
   .object({
-    user_id: userId.optional().meta({ description: 'List this user’s sessions.' }),
-    region: regionName
+    user_id: userId
       .optional()
-      .meta({ description: 'List this region’s active sessions; needs status=active.' }),
+      .meta({ description: 'List this user’s sessions. Cannot be combined with `region`.' }),
+    // This has no example, because Swagger UI would fill in both filters.
+    region: baseRegionName
+      .optional()
+      .meta({ description: 'List this region’s active sessions. Requires `status=active`.' }),
     status: sessionStatus.optional(),
     limit,
     cursor: cursor.optional(),
@@ -44,31 +49,31 @@ export const sessionListQuery = z
       context.addIssue({
         code: 'custom',
         path: ['user_id'],
-        message: 'or region must be given, and not both',
+        message: 'or region is required, but not both',
       })
     }
     if (query.region !== undefined && query.status !== 'active') {
-      context.addIssue({ code: 'custom', path: ['status'], message: 'must be active when region is given' })
+      context.addIssue({ code: 'custom', path: ['status'], message: 'must be active when region is set' })
     }
   })
 
-/** A place in a list as clients carry it: opaque, safe in a URL. */
+/** Encodes a list position as an opaque, URL-safe string. */
 export function encodeCursor(position: ListPosition): string {
   return Buffer.from(`${position.startedAtMs}.${position.sessionId}`).toString('base64url')
 }
 
 const CURSOR = /^(\d{1,15})\.(.{36})$/
-/** Longest text that `encodeCursor` makes: 15 digits, a dot and a UUID. */
+/** The encoded length of 15 digits, a dot and a UUID. */
 const MAX_CURSOR_LENGTH = 70
-/** The last moment that RFC 3339 can write. Stores keep moments from 1970 on to here, and need not bear others. */
-const LATEST_MOMENT_MS = 253_402_300_799_999
+/** The end of the year 9999, the latest time that RFC 3339 can represent. Stores do not have to support later times. */
+const MAX_TIMESTAMP_MS = 253_402_300_799_999
 
-/** `undefined` for a text that `encodeCursor` cannot have made. */
-function decodeCursor(text: string): ListPosition | undefined {
-  if (text.length > MAX_CURSOR_LENGTH) return undefined
+/** Returns `undefined` for any string that `encodeCursor` could not have produced. */
+function decodeCursor(value: string): ListPosition | undefined {
+  if (value.length > MAX_CURSOR_LENGTH) return undefined
   const [, startedAt = '', sessionId = ''] =
-    CURSOR.exec(Buffer.from(text, 'base64url').toString('latin1')) ?? []
+    CURSOR.exec(Buffer.from(value, 'base64url').toString('latin1')) ?? []
   const position = { startedAtMs: Number(startedAt), sessionId }
-  if (!isSessionId(sessionId) || position.startedAtMs > LATEST_MOMENT_MS) return undefined
-  return encodeCursor(position) === text ? position : undefined
+  if (!isSessionId(sessionId) || position.startedAtMs > MAX_TIMESTAMP_MS) return undefined
+  return encodeCursor(position) === value ? position : undefined
 }

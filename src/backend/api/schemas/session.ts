@@ -11,53 +11,56 @@ import {
 import { boundedArray } from '../../../platform/http/bounded.ts'
 import { CLIENT_LOCATION_HEADER, IDEMPOTENCY_KEY_HEADER } from '../../../platform/http/headers.ts'
 
-/** Control characters garble logs, and half a surrogate pair has no UTF-8 form: no store could give it back. */
+/** Control characters garble logs, and a lone surrogate cannot be stored as UTF-8. */
 const USER_ID = /^[^\p{Cc}\p{Cs}]*$/u
-/**
- * What the API description says, in an expression that every dialect reads; the half pairs are the server's to refuse. A new
- * id has a character that is no space.
- */
-const DESCRIBED_USER_ID = String.raw`^[^\x00-\x1f\x7f-\x9f]*$`
-const DESCRIBED_NEW_USER_ID = String.raw`^ *[^ \x00-\x1f\x7f-\x9f][^\x00-\x1f\x7f-\x9f]*$`
 
-const anyUserId = z
+// The patterns for the OpenAPI document use only syntax that all regex dialects share, so they cannot exclude lone surrogates.
+const CONTROLS = String.raw`\x00-\x1f\x7f-\x9f`
+/** The characters that `trim` removes, other than control characters. */
+const SPACES = ' \u00a0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000\ufeff'
+const USER_ID_PATTERN = `^[^${CONTROLS}]*$`
+const NEW_USER_ID_PATTERN = `^[${SPACES}]*[^${SPACES}${CONTROLS}][^${CONTROLS}]*$`
+
+const baseUserId = z
   .string('must be a string')
-  .refine((text) => text !== '', 'must not be empty')
-  .refine((text) => !isLongerThanUserId(text), `must be at most ${MAX_USER_ID_LENGTH} characters long`)
-  .regex(USER_ID, 'must be text without control characters and broken surrogate pairs')
+  .refine((value) => value !== '', 'must not be empty')
+  .refine((value) => !isLongerThanUserId(value), `must be at most ${MAX_USER_ID_LENGTH} characters long`)
+  .regex(USER_ID, 'must not contain control characters or lone surrogates')
 
-export const userId = anyUserId.meta({
+export const userId = baseUserId.meta({
   id: 'UserId',
   minLength: 1,
   maxLength: MAX_USER_ID_LENGTH,
-  pattern: DESCRIBED_USER_ID,
-  description: 'Any name that the game gives its player.',
+  pattern: USER_ID_PATTERN,
+  description: 'Your game’s identifier for the player.',
   example: 'user123',
 })
 
-/** For new sessions only: sessions of users with a blank id may be stored, and are still listed and ended. */
-export const newUserId = anyUserId
-  .refine((text) => text === '' || text.trim() !== '', 'must not be blank')
+/** Rejects blank IDs in writes. Reads use `userId`, because the store may already contain blank IDs. */
+export const newUserId = baseUserId
+  .refine((value) => value === '' || value.trim() !== '', 'must not be blank')
   .meta({
     minLength: 1,
     maxLength: MAX_USER_ID_LENGTH,
-    pattern: DESCRIBED_NEW_USER_ID,
+    pattern: NEW_USER_ID_PATTERN,
     description:
-      'Any name that the game gives its player, but not white space alone. Spaces around a name are part of it.',
+      'Your game’s identifier for the player. It cannot be blank. Leading and trailing spaces are not trimmed.',
     example: 'user123',
   })
 
-export const regionName = z
+export const baseRegionName = z
   .string('must be a string')
-  .refine(isRegionName, 'must be 1 to 32 of the characters a-z, 0-9 and -')
-  .meta({ id: 'RegionName', pattern: '^[a-z0-9-]{1,32}$', example: 'eu' })
+  .refine(isRegionName, 'must be 1 to 32 lowercase letters, digits or hyphens')
+  .meta({ pattern: '^[a-z0-9-]{1,32}$' })
+
+export const regionName = baseRegionName.meta({ id: 'RegionName', example: 'eu' })
 
 export const sessionId = z
   .string('must be a string')
   .refine(isSessionId, 'must be a UUID')
   .meta({ id: 'SessionId', format: 'uuid', example: '550e8400-e29b-41d4-a716-446655440000' })
 
-/** A session id as clients send it: upper case is the same UUID (RFC 9562). */
+/** Accepts uppercase from clients, because UUIDs are case-insensitive (RFC 9562). */
 export const sessionIdInput = z
   .string('must be a string')
   .toLowerCase()
@@ -66,9 +69,9 @@ export const sessionIdInput = z
 
 export const timestamp = z.iso.datetime().meta({
   id: 'Timestamp',
-  description: 'RFC 3339, in UTC.',
+  description: 'An RFC 3339 timestamp in UTC.',
   example: '2024-01-15T10:30:00.000Z',
-  // The format says it; the pattern that zod makes has four lines.
+  // `format` is enough, and the pattern that zod generates is very long.
   override: ({ jsonSchema }) => {
     delete jsonSchema.pattern
   },
@@ -78,7 +81,7 @@ export const sessionStatus = z
   .enum(SESSION_STATUSES, `must be one of ${SESSION_STATUSES.join(', ')}`)
   .meta({ id: 'SessionStatus' })
 
-/** In degrees. */
+/** Coordinates in degrees. */
 export const location = z.object(
   {
     latitude: z.number('must be a number').min(-90, 'must be at least -90').max(90, 'must be at most 90'),
@@ -103,32 +106,33 @@ const latencies = z
     {
       error: ({ code }) =>
         code === 'invalid_key'
-          ? 'must be the name of a region: 1 to 32 of the characters a-z, 0-9 and -'
+          ? 'must be the name of a region: 1 to 32 lowercase letters, digits or hyphens'
           : 'must be an object with a number for each region',
     },
   )
   .refine(
-    (measured) => Object.keys(measured).length <= MAX_MEASURED_REGIONS,
+    (byRegion) => Object.keys(byRegion).length <= MAX_MEASURED_REGIONS,
     `must have at most ${MAX_MEASURED_REGIONS} regions`,
   )
   .meta({
     maxProperties: MAX_MEASURED_REGIONS,
-    description: 'Round trips from the player to regions, in milliseconds. Some placement policies use them.',
+    description:
+      'The player’s round-trip time to each region, in milliseconds. Some placement policies use it.',
     example: { eu: 24, us: 110 },
   })
 
 export const startRequest = z
   .object({
     user_id: newUserId,
-    region: regionName.optional().meta({ description: 'Where the player would like to play.' }),
+    region: regionName.optional().meta({ description: 'The player’s preferred region.' }),
     latencies_ms: latencies.optional(),
     location: location
       .optional()
-      .meta({ description: 'Where the player is. Some placement policies use it.' }),
+      .meta({ description: 'The player’s location. Some placement policies use it.' }),
   })
   .meta({ id: 'StartRequest' })
 
-/** Strict, because main also checks the answers of regional servers with it. */
+/** Strict, because main also uses it to validate responses from regional servers. */
 export const startAnswer = z
   .strictObject({
     session_id: sessionId,
@@ -143,11 +147,11 @@ export const IDEMPOTENCY_KEY = /^[\x21-\x7e]{1,255}$/
 
 export const startHeaders = z.object({
   [IDEMPOTENCY_KEY_HEADER]: z.string().regex(IDEMPOTENCY_KEY).optional().meta({
-    description: 'Makes the start repeatable: the same user and key always give the same session.',
+    description: 'Makes the request safe to retry: the same user and key always return the same session.',
   }),
   [CLIENT_LOCATION_HEADER]: z.string().optional().meta({
     description:
-      "The player's latitude and longitude, for proxies that know them. It counts if the body has no `location`; other texts are ignored.",
+      'The player’s latitude and longitude, usually set by a proxy. Ignored if it is malformed or if the body has a `location`.',
     example: '52.5,13.4',
   }),
 })
@@ -156,31 +160,40 @@ export const sessionParams = z.object({ session_id: sessionIdInput })
 
 export const liveQuery = z.object({
   after: z
-    .string('must be given once')
-    .refine((text) => /^\d{1,15}$/.test(text), 'must be the version of the last message')
+    .string('must appear only once')
+    .refine((value) => /^\d{1,15}$/.test(value), 'must be the version from the last session message')
     .transform(Number)
     .default(0)
     .meta({
-      override: { type: 'integer', minimum: 0, default: 0 },
-      description: 'The `version` of the session that the client knows: it is not sent again.',
+      override: { type: 'integer', minimum: 0, maximum: 999_999_999_999_999, default: 0 },
+      description:
+        'The last session `version` that the client received. The server does not send that version again.',
     }),
+})
+
+/** Describes the WebSocket handshake for the OpenAPI document. The `ws` package validates it. */
+export const liveHeaders = z.object({
+  connection: z.literal('Upgrade'),
+  upgrade: z.literal('websocket'),
+  'sec-websocket-version': z.literal('13'),
+  'sec-websocket-key': z.string().regex(/^[A-Za-z0-9+/]{22}==$/),
 })
 
 export const exitRequest = z.object({ session_id: sessionIdInput }).meta({ id: 'ExitRequest' })
 
-export const exitAnswer = z
+export const exitResponse = z
   .strictObject({
     session_id: sessionId,
     user_id: userId,
     exited_at: timestamp,
     status: z
       .enum(['exited', 'expired'])
-      .meta({ description: '`expired` when the session was over before the exit came.' }),
+      .meta({ description: '`expired` if the session expired before this request.' }),
   })
   .meta({ id: 'ExitedSession' })
 
 export const moveRequest = z
-  .object({ region: regionName.meta({ description: 'Where the session goes on.' }) })
+  .object({ region: regionName.meta({ description: 'The destination region.' }) })
   .meta({ id: 'MoveRequest' })
 
 export const sessionView = z
@@ -191,7 +204,8 @@ export const sessionView = z
     started_at: timestamp,
     status: sessionStatus,
     epoch: z.int().min(1).optional().meta({
-      description: 'How often the session has moved to another region; absent until it does.',
+      description:
+        'The number of times the session has moved to another region. Absent if it has never moved.',
     }),
     exited_at: timestamp.optional().meta({ description: 'Present once the session has ended.' }),
   })
@@ -204,15 +218,15 @@ export const sessionWithMoves = sessionView
       MAX_MOVES_KEPT,
     )
       .optional()
-      .meta({ description: 'The last moves, newest first; absent until the session moves.' }),
+      .meta({ description: 'The most recent moves, newest first. Absent if the session has never moved.' }),
   })
   .meta({ id: 'SessionWithMoves' })
 
-export const heartbeatAnswer = startAnswer
+export const heartbeatResponse = startAnswer
   .extend({
     expires_at: timestamp.optional().meta({
       description:
-        'When the session is over unless there is another heartbeat; absent when sessions do not expire.',
+        'When the session expires unless it gets another heartbeat. Absent if sessions do not expire.',
     }),
   })
   .meta({ id: 'LivingSession' })
@@ -222,14 +236,14 @@ export const sessionPage = z
     sessions: z.array(sessionView),
     next_cursor: z.string().optional().meta({
       description:
-        'Where the next page begins. Absent on the last page; a page may be empty and not the last.',
+        'Pass this as `cursor` to get the next page. Absent on the last page. An empty page is not always the last one.',
     }),
   })
   .meta({ id: 'SessionPage' })
 
-export type StartAnswer = z.infer<typeof startAnswer>
-export type ExitAnswer = z.infer<typeof exitAnswer>
-export type HeartbeatAnswer = z.infer<typeof heartbeatAnswer>
+export type StartResponse = z.infer<typeof startAnswer>
+export type ExitAnswer = z.infer<typeof exitResponse>
+export type HeartbeatAnswer = z.infer<typeof heartbeatResponse>
 export type SessionView = z.infer<typeof sessionView>
 export type SessionWithMovesView = z.infer<typeof sessionWithMoves>
 export type SessionPageView = z.infer<typeof sessionPage>

@@ -3,13 +3,13 @@ import type { IncomingAnswer } from '../../regions/ports.ts'
 import { RequestRejectedError } from '../../../platform/http/problems.ts'
 
 /**
- * Several starts in one request, as a main server sends them to a regional one. Both directions are lines of JSON, two for each
- * start: first what HTTP says in headers, then the body that a request of its own would have.
+ * The format in which main forwards several starts to a regional server in one request. The request and the response are both
+ * newline-delimited JSON with two lines per start: its headers, then its body.
  *
  *     {"x-request-id":"…","gamemesh-session-id":"…","gamemesh-deadline-ms":"2500"}
  *     {"user_id":"ann"}
  *
- * The answers come in any order, each as soon as it is there; `start` counts from 0.
+ * Each response is sent as soon as it is ready, so the order varies. `start` is the zero-based index of the start in the request.
  *
  *     {"start":0,"status":201,"headers":{"content-type":"application/json"}}
  *     {"session_id":"…",…}
@@ -17,9 +17,9 @@ import { RequestRejectedError } from '../../../platform/http/problems.ts'
 
 export const START_BATCH_PATH = '/game/starts'
 export const LINES_TYPE = 'application/x-ndjson'
-/** A regional server says at its registration that it takes so many. */
+/** A regional server announces this limit when it registers. */
 export const MAX_BATCH_STARTS = 128
-/** Some 300 bytes for each start are usual. */
+/** A typical start takes about 300 bytes. */
 export const MAX_BATCH_BYTES = 128 * 1024
 
 export interface BatchedStart {
@@ -27,87 +27,87 @@ export interface BatchedStart {
   readonly body: Uint8Array
 }
 
-const LINE_END = 0x0a
+const NEWLINE = 0x0a
 
-/** Refuses the whole batch if any part of it is malformed: then none of its starts has run. */
+/** Rejects the whole batch if any part of it is malformed, before any start runs. */
 export function readStartBatch(bytes: Uint8Array): BatchedStart[] {
   const starts: BatchedStart[] = []
-  let at = 0
-  while (at < bytes.length) {
-    const headersEnd = bytes.indexOf(LINE_END, at)
-    const bodyEnd = bytes.indexOf(LINE_END, headersEnd + 1)
-    if (headersEnd < 0 || bodyEnd < 0) throw malformed('its last line has no end')
+  let offset = 0
+  while (offset < bytes.length) {
+    const headersEnd = bytes.indexOf(NEWLINE, offset)
+    const bodyEnd = bytes.indexOf(NEWLINE, headersEnd + 1)
+    if (headersEnd < 0 || bodyEnd < 0) throw malformed('it ends with an incomplete start')
     if (starts.length === MAX_BATCH_STARTS) throw malformed(`it has more than ${MAX_BATCH_STARTS} starts`)
     starts.push({
-      headers: readHeaders(bytes.subarray(at, headersEnd)),
+      headers: parseHeaders(bytes.subarray(offset, headersEnd)),
       body: bytes.subarray(headersEnd + 1, bodyEnd),
     })
-    at = bodyEnd + 1
+    offset = bodyEnd + 1
   }
   return starts
 }
 
 const utf8 = new TextDecoder()
 
-function readHeaders(line: Uint8Array): Record<string, string> {
+function parseHeaders(line: Uint8Array): Record<string, string> {
   const headers = parseLine(utf8.decode(line))
-  if (typeof headers !== 'object' || headers === null) throw malformed('a line of headers is no JSON object')
+  if (typeof headers !== 'object' || headers === null) throw malformed('a header line is not a JSON object')
   for (const value of Object.values(headers))
-    if (typeof value !== 'string') throw malformed('a header is no text')
+    if (typeof value !== 'string') throw malformed('a header value is not a string')
   return headers as Record<string, string>
 }
 
-function malformed(why: string): RequestRejectedError {
-  return new RequestRejectedError('invalid_request', `the batch of starts is malformed: ${why}`)
+function malformed(reason: string): RequestRejectedError {
+  return new RequestRejectedError('invalid_request', `the batch of starts is malformed: ${reason}`)
 }
 
-/** The headers of an answer that mean something to main. */
-const PASSED_HEADERS = ['content-type', 'retry-after'] as const
+/** The only response headers that main uses. */
+const RELAYED_HEADERS = ['content-type', 'retry-after'] as const
 
-/** The lines of one answer. `body` is JSON on one line. */
+/** Encodes one response as two lines. `body` must not contain a newline. */
 export function answerLines(start: number, { status, headers, body }: IncomingAnswer): string {
-  const passed: Record<string, string> = {}
-  for (const name of PASSED_HEADERS) {
+  const relayed: Record<string, string> = {}
+  for (const name of RELAYED_HEADERS) {
     const value = headers[name]
-    if (value !== undefined) passed[name] = value
+    if (value !== undefined) relayed[name] = value
   }
-  return `${JSON.stringify({ start, status, headers: passed })}\n${body}\n`
+  return `${JSON.stringify({ start, status, headers: relayed })}\n${body}\n`
 }
 
-/** Reads the answers of a batch from pieces of text that end anywhere. */
+/** Parses the responses of a batch from a stream whose chunks can end in the middle of a line. */
 export class BatchAnswers {
-  readonly #onAnswer: (start: number, answer: IncomingAnswer) => void
-  #rest = ''
+  readonly #onResponse: (start: number, response: IncomingAnswer) => void
+  #buffer = ''
 
-  constructor(onAnswer: (start: number, answer: IncomingAnswer) => void) {
-    this.#onAnswer = onAnswer
+  constructor(onResponse: (start: number, response: IncomingAnswer) => void) {
+    this.#onResponse = onResponse
   }
 
-  /** Drops lines that are no answer: the starts that they were for stay without one. */
-  add(piece: string): void {
-    const text = this.#rest + piece
-    let at = 0
+  /** Skips malformed responses, so their starts get no response. */
+  add(chunk: string): void {
+    const data = this.#buffer + chunk
+    let offset = 0
     for (;;) {
-      const headEnd = text.indexOf('\n', at)
-      const bodyEnd = headEnd < 0 ? -1 : text.indexOf('\n', headEnd + 1)
+      const headEnd = data.indexOf('\n', offset)
+      const bodyEnd = headEnd < 0 ? -1 : data.indexOf('\n', headEnd + 1)
       if (bodyEnd < 0) break
-      this.#read(text.slice(at, headEnd), text.slice(headEnd + 1, bodyEnd))
-      at = bodyEnd + 1
+      this.#parseResponse(data.slice(offset, headEnd), data.slice(headEnd + 1, bodyEnd))
+      offset = bodyEnd + 1
     }
-    this.#rest = text.slice(at)
+    this.#buffer = data.slice(offset)
   }
 
-  #read(head: string, body: string): void {
+  #parseResponse(head: string, body: string): void {
     const { start, status, headers } = (parseLine(head) ?? {}) as Record<string, unknown>
     if (typeof start !== 'number' || typeof status !== 'number') return
     if (!isObject(headers) || Object.values(headers).some((value) => typeof value !== 'string')) return
-    this.#onAnswer(start, { status, headers: headers as Record<string, string>, body })
+    this.#onResponse(start, { status, headers: headers as Record<string, string>, body })
   }
 }
 
-function parseLine(text: string): unknown {
+function parseLine(line: string): unknown {
   try {
-    return JSON.parse(text)
+    return JSON.parse(line)
   } catch {
     return undefined
   }
