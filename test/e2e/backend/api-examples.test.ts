@@ -31,7 +31,8 @@ afterAll(async () => {
 
 /** The command blocks of the page, each with the answer that is printed below it. */
 function examples() {
-  const blocks = [...PAGE.matchAll(/^```\n(.*?)^```(?:\n```json\n(.*?)^```)?/gms)]
+  const withoutCode = PAGE.replaceAll(/^```(?:sh|ts)\n.*?^```\n/gms, '')
+  const blocks = [...withoutCode.matchAll(/^```\n(.*?)^```(?:\n```json\n(.*?)^```)?/gms)]
   return blocks.map(([, commands = '', answer]) => ({ commands, answer }))
 }
 

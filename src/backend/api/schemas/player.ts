@@ -27,7 +27,7 @@ const score = z
   .refine(isScore, `must be between ${MIN_SCORE} and ${MAX_SCORE}`)
   .meta({
     override: { ...INT64, examples: [1500] },
-    description: SCORE_DESCRIPTION,
+    description: `${SCORE_DESCRIPTION} Send it without a decimal point or exponent: \`1500.0\` is rejected.`,
   })
 
 const metadata = z
@@ -54,13 +54,11 @@ export const playerRequest = z.object({ score, metadata: metadata.optional() }).
 const playerFields = {
   id: userId,
   score: z.bigint().meta({ override: INT64, description: SCORE_DESCRIPTION }),
-  timestamp: z
-    .bigint()
-    .meta({
-      override: INT64,
-      description:
-        'The time of the last update, in nanoseconds since the Unix epoch. It increases with every update. JavaScript’s `JSON.parse` rounds it.',
-    }),
+  timestamp: z.bigint().meta({
+    override: INT64,
+    description:
+      'The time of the last update, in nanoseconds since the Unix epoch. It increases with every update. JavaScript’s `JSON.parse` rounds it.',
+  }),
   metadata: z
     .unknown()
     .optional()

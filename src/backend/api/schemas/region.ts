@@ -167,11 +167,9 @@ export const regionList = z.strictObject({ regions: z.array(regionView) }).meta(
 const serverView = z
   .strictObject({
     name: z.string().meta({ description: 'Host and port of the server.', example: '10.0.0.4:8081' }),
-    status: z
-      .enum(['alive', 'suspect', 'dead', 'left'])
-      .meta({
-        description: 'A `suspect` server is not responding. A `dead` server stays in the list for a while.',
-      }),
+    status: z.enum(['alive', 'suspect', 'dead', 'left']).meta({
+      description: 'A `suspect` server is not responding. A `dead` server stays in the list for a while.',
+    }),
     is_self: z.boolean().meta({ description: 'True for the server that handled this request.' }),
     mesh_address: z.string().meta({ description: 'The address that other servers use for mesh traffic.' }),
     role: z.enum(['main', 'regional']).optional(),

@@ -29,7 +29,10 @@ const cursor = z
     context.addIssue({ code: 'custom', message: 'must be the next_cursor value from a previous page' })
     return z.NEVER
   })
-  .meta({ override: { type: 'string' }, description: 'The `next_cursor` value from the previous page.' })
+  .meta({
+    override: { type: 'string', minLength: 1 },
+    description: 'The `next_cursor` value from the previous page.',
+  })
 
 export const sessionListQuery = z
   .object({
