@@ -1,68 +1,30 @@
-// `npm run bench`: measures Gamemesh against the floor and against what was promised. See docs/performance.md.
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+// `npm run bench`. See docs/performance.md.
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { availableParallelism, cpus, tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
-import { conditionsOf } from './conditions.ts'
-import { type BenchOptions, HELP, type PartName, readOptions, STANDALONE } from './options.ts'
-import type { BenchContext, Part } from './part.ts'
-import { access } from './parts/access.ts'
-import { cassandraGrowth } from './parts/cassandra-growth.ts'
-import { cassandra } from './parts/cassandra.ts'
-import { consolePage } from './parts/console.ts'
-import { embedded } from './parts/embedded.ts'
-import { growth } from './parts/growth.ts'
-import { live } from './parts/live.ts'
-import { mesh } from './parts/mesh.ts'
-import { memory } from './parts/memory.ts'
-import { cassandraOverload, overload } from './parts/overload.ts'
-import { tracing } from './parts/tracing.ts'
-import { inShortRounds } from './rounds.ts'
-import { buildPackage } from './servers/built-package.ts'
-import { markdown } from './report/markdown.ts'
-import { withMeasurements } from './report/performance-page.ts'
-import type { PartReport, Report } from './report/report.ts'
+import { errorMessage } from '../src/base/errors.ts'
+import { embedded } from './embedded/part.ts'
+import { type BenchOptions, HELP, parseOptions, type PartName, STANDALONE } from './options.ts'
+import type { Part } from './part.ts'
 
-const PAGE = fileURLToPath(new URL('../docs/performance.md', import.meta.url))
+const PARTS: Readonly<Record<PartName, Part>> = { embedded }
 
-const PARTS: Readonly<Record<PartName, Part>> = {
-  embedded,
-  access: inShortRounds(access),
-  tracing: inShortRounds(tracing),
-  mesh,
-  live,
-  console: consolePage,
-  memory,
-  growth,
-  cassandra,
-  overload,
-  'cassandra-growth': cassandraGrowth,
-  'cassandra-overload': cassandraOverload,
-}
+async function run({ parts, rounds, seconds, json }: BenchOptions): Promise<void> {
+  const directory = mkdtempSync(join(tmpdir(), 'gamemesh-bench-'))
+  process.once('exit', () => rmSync(directory, { recursive: true, force: true }))
+  // By default, Ctrl-C would skip the `exit` handler.
+  process.once('SIGINT', () => process.exit(130))
 
-async function run(options: BenchOptions): Promise<void> {
-  const folder = mkdtempSync(join(options.folder ?? tmpdir(), 'gamemesh-bench-'))
-  process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
-  const conditions = conditionsOf(folder)
-  const script = buildPackage(folder)
-  const parts: PartReport[] = []
-  for (const name of options.parts) {
-    const say = (line: string) => console.error(`${name}: ${line}`)
-    const context: BenchContext = { ...options, folder, script, say }
-    parts.push(await PARTS[name](context))
+  const machine = { cpu: cpus()[0]?.model.trim(), cores: availableParallelism(), node: process.versions.node }
+  console.log(`${machine.cpu}, ${machine.cores} cores, Node ${machine.node}`)
+  const results: Record<string, object> = { machine }
+  for (const name of parts) {
+    const result = await PARTS[name]({ directory, rounds, seconds })
+    console.log(`\n${result.markdown}`)
+    results[name] = result.json
+    if (!result.meetsTargets) process.exitCode = 1
   }
-  publish({ date: options.date ?? today(), conditions, parts }, options)
-}
-
-function publish(report: Report, { json, write }: BenchOptions): void {
-  const text = markdown(report)
-  console.log(text)
-  if (json !== undefined) writeFileSync(json, `${JSON.stringify(report, null, 2)}\n`)
-  if (write) writeFileSync(PAGE, withMeasurements(readFileSync(PAGE, 'utf8'), text))
-}
-
-function today(): string {
-  return new Date().toISOString().slice(0, 10)
+  if (json !== undefined) writeFileSync(json, `${JSON.stringify(results, null, 2)}\n`)
 }
 
 const standalone = STANDALONE.get(process.argv[2] ?? '')
@@ -71,9 +33,12 @@ if (standalone) {
   process.argv.splice(2, 1)
   await import(standalone)
 } else {
-  // Ctrl-C ends the generators and servers, too; what then fails here still puts its keyspaces and folders away.
-  process.once('SIGINT', () => console.error('stopping'))
-  const options = readOptions(process.argv.slice(2))
-  if (options === 'help') process.stdout.write(HELP)
-  else await run(options)
+  try {
+    const options = parseOptions(process.argv.slice(2))
+    if (options === 'help') process.stdout.write(HELP)
+    else await run(options)
+  } catch (error) {
+    console.error(errorMessage(error))
+    process.exitCode = 2
+  }
 }

@@ -1,39 +1,18 @@
 import { parseArgs } from 'node:util'
 
-export const PART_NAMES = [
-  'embedded',
-  'access',
-  'tracing',
-  'mesh',
-  'live',
-  'console',
-  'memory',
-  'growth',
-  'cassandra',
-  'overload',
-  'cassandra-growth',
-  'cassandra-overload',
-] as const
+export const PART_NAMES = ['embedded'] as const
 export type PartName = (typeof PART_NAMES)[number]
 
-/** What runs unless `--only` names others. */
-const USUAL: readonly PartName[] = [
-  'embedded',
-  'access',
-  'tracing',
-  'mesh',
-  'live',
-  'console',
-  'memory',
-  'growth',
-  'cassandra',
-]
-const ROUNDS = 5
-const QUICK_ROUNDS = 2
-const SECONDS = 8
-const QUICK_SECONDS = 3
-const SIZES = '10000,100000,1000000'
-const QUICK_SIZES = '2000,20000'
+/** Benchmarks that have their own arguments and output, by name. */
+export const STANDALONE: ReadonlyMap<string, string> = new Map([
+  ['gossip', './gossip/main.ts'],
+  ['epidemic', './epidemic.ts'],
+  ['cluster', './cluster.ts'],
+  ['active-list', './active-list.ts'],
+])
+
+const DEFAULT_ROUNDS = 5
+const DEFAULT_SECONDS = 5
 
 /** Benchmarks that have their own arguments and output, by name. */
 export const STANDALONE: ReadonlyMap<string, string> = new Map([
@@ -46,15 +25,10 @@ export const STANDALONE: ReadonlyMap<string, string> = new Map([
 export const HELP = `npm run bench -- [options]
 npm run bench -- <${[...STANDALONE.keys()].join('|')}> [arguments]
 
-  --only <parts>     of ${PART_NAMES.join(', ')}; separated by commas (default: ${USUAL.join(',')})
-  --rounds <n>       rounds in which the contenders are measured in turn (default: ${ROUNDS})
-  --seconds <n>      length of one load of one round (default: ${SECONDS}); access and tracing split it into half seconds
-  --sizes <list>     stored sessions at which growth is looked at (default: ${SIZES})
-  --quick            a look within two minutes instead of a measurement
-  --folder <path>    where the embedded store's data goes for the time (default: the system's temporary folder)
-  --date <text>      when it was measured, as the page shows it (default: today)
-  --json <path>      writes everything that was measured
-  --write            puts the tables into docs/performance.md
+  --only <parts>  comma-separated parts to run: ${PART_NAMES.join(', ')} (default: all)
+  --rounds <n>    number of times each load is measured (default: ${DEFAULT_ROUNDS})
+  --seconds <n>   duration of each measurement (default: ${DEFAULT_SECONDS})
+  --json <file>   also write the results to a file
   --help
 `
 
@@ -62,56 +36,36 @@ export interface BenchOptions {
   readonly parts: readonly PartName[]
   readonly rounds: number
   readonly seconds: number
-  readonly sizes: readonly number[]
-  readonly quick: boolean
-  readonly folder: string | undefined
-  readonly date: string | undefined
   readonly json: string | undefined
-  readonly write: boolean
 }
 
-export function readOptions(words: readonly string[]): BenchOptions | 'help' {
+export function parseOptions(args: readonly string[]): BenchOptions | 'help' {
   const { values } = parseArgs({
-    args: [...words],
+    args: [...args],
     options: {
       only: { type: 'string' },
-      rounds: { type: 'string' },
-      seconds: { type: 'string' },
-      sizes: { type: 'string' },
-      quick: { type: 'boolean', default: false },
-      folder: { type: 'string' },
-      date: { type: 'string' },
+      rounds: { type: 'string', default: String(DEFAULT_ROUNDS) },
+      seconds: { type: 'string', default: String(DEFAULT_SECONDS) },
       json: { type: 'string' },
-      write: { type: 'boolean', default: false },
-      help: { type: 'boolean', default: false },
+      help: { type: 'boolean' },
     },
   })
   if (values.help) return 'help'
-  const { quick, folder, date, json, write } = values
   return {
-    parts: values.only === undefined ? USUAL : values.only.split(',').map(partName),
-    rounds: positive('--rounds', values.rounds ?? String(quick ? QUICK_ROUNDS : ROUNDS)),
-    seconds: positive('--seconds', values.seconds ?? String(quick ? QUICK_SECONDS : SECONDS)),
-    sizes: (values.sizes ?? (quick ? QUICK_SIZES : SIZES))
-      .split(',')
-      .map((size) => positive('--sizes', size)),
-    quick,
-    folder,
-    date,
-    json,
-    write,
+    parts: values.only?.split(',').map(parsePartName) ?? PART_NAMES,
+    rounds: parsePositiveInteger('--rounds', values.rounds),
+    seconds: parsePositiveInteger('--seconds', values.seconds),
+    json: values.json,
   }
 }
 
-function partName(text: string): PartName {
-  const name = PART_NAMES.find((known) => known === text)
-  if (!name) throw new Error(`--only: there is no part "${text}"; there are ${PART_NAMES.join(', ')}`)
+function parsePartName(value: string): PartName {
+  const name = PART_NAMES.find((known) => known === value)
+  if (!name) throw new Error(`--only: unknown part "${value}"; choose from ${PART_NAMES.join(', ')}`)
   return name
 }
 
-function positive(flag: string, text: string): number {
-  const value = Number(text)
-  if (!Number.isInteger(value) || value < 1)
-    throw new Error(`${flag}: "${text}" is not a whole number above 0`)
-  return value
+function parsePositiveInteger(flag: string, value: string): number {
+  if (!/^[1-9]\d*$/.test(value)) throw new Error(`${flag}: "${value}" is not a positive integer`)
+  return Number(value)
 }

@@ -1,19 +1,16 @@
-import type { PartReport } from './report/report.ts'
-
-/** What every part of the benchmark is told. */
-export interface BenchContext {
-  /** The command of the package, built from the sources as they are: what servers run. */
-  readonly script: string
-  /** For data and logs; goes afterwards. */
-  readonly folder: string
+export interface PartContext {
+  /** A temporary directory for data and logs. */
+  readonly directory: string
   readonly rounds: number
-  /** How long one load of one round lasts. */
   readonly seconds: number
-  /** A look instead of a measurement: small numbers everywhere. */
-  readonly quick: boolean
-  /** Numbers of stored sessions at which growth is looked at. */
-  readonly sizes: readonly number[]
-  readonly say: (line: string) => void
 }
 
-export type Part = (context: BenchContext) => Promise<PartReport>
+export interface PartResult {
+  readonly markdown: string
+  /** Written to the `--json` file under the part's name. */
+  readonly json: object
+  readonly meetsTargets: boolean
+}
+
+/** A benchmark that `--only` can select. */
+export type Part = (context: PartContext) => Promise<PartResult>

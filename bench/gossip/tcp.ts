@@ -36,8 +36,8 @@ class Process {
     })
   }
 
-  order(order: Order): void {
-    this.child.send(order)
+  order(command: Order): void {
+    this.child.send(command)
   }
 }
 

@@ -1,23 +1,17 @@
 import { describe, expect, it } from '@jest/globals'
-import { readOptions } from '../../bench/options.ts'
+import { parseOptions } from '../../bench/options.ts'
 
-describe('the command line of the benchmark', () => {
-  it('[BEN-6] takes parts, rounds, seconds and sizes', () => {
-    const words = ['--only', 'embedded,cassandra', '--rounds', '3', '--seconds', '4', '--sizes', '10,20']
-    expect(readOptions(words)).toMatchObject({
-      parts: ['embedded', 'cassandra'],
-      rounds: 3,
-      seconds: 4,
-      sizes: [10, 20],
-    })
+describe('the options of the benchmark', () => {
+  it('[BEN-6] select the parts, the rounds, their duration and the output file', () => {
+    const args = ['--only', 'embedded', '--rounds', '3', '--seconds', '2', '--json', 'out.json']
+    expect(parseOptions(args)).toEqual({ parts: ['embedded'], rounds: 3, seconds: 2, json: 'out.json' })
   })
 
   it.each([
-    [['--only', 'everything'], 'there is no part "everything"'],
-    [['--rounds', '0'], '--rounds: "0"'],
-    [['--sizes', '10,x'], '--sizes: "x"'],
-    [['--fast'], "Unknown option '--fast'"],
-  ])('[BEN-6] refuses %j', (words, message) => {
-    expect(() => readOptions(words)).toThrow(message)
+    [['--only', 'embedded,other'], 'unknown part "other"'],
+    [['--rounds', '0'], '--rounds: "0" is not a positive integer'],
+    [['--seconds', '1.5'], '--seconds: "1.5" is not a positive integer'],
+  ])('[BEN-6] reject %j', (args, message) => {
+    expect(() => parseOptions(args)).toThrow(message)
   })
 })

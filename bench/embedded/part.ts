@@ -1,0 +1,72 @@
+import { join } from 'node:path'
+import type { Part } from '../part.ts'
+import { type ServerOptions, type ServerProcess, startServer, waitUntil } from '../server-process.ts'
+import { createReport, LOAD_NAMES, type LoadName, type Sample } from './report.ts'
+import { assertWrkInstalled, runWrk } from './wrk.ts'
+
+const BARE_EXPRESS = join(import.meta.dirname, 'bare-express.ts')
+const GAMEMESH = join(import.meta.dirname, '../../src/cli/main.ts')
+
+/** V8 needs about this many requests to finish optimizing a server. */
+const WARM_UP_REQUESTS = 20_000
+const WARM_UP_STEP_SECONDS = 2
+
+/** The servers that handle a load. The first one receives the requests. */
+type Servers = readonly [ServerProcess, ...ServerProcess[]]
+
+/** Compares the CPU time of a durable start on the embedded store with that of a bare Express handler. */
+export const embedded: Part = async ({ directory, rounds, seconds }) => {
+  assertWrkInstalled()
+  const running: ServerProcess[] = []
+  const start = async (options: Omit<ServerOptions, 'directory'>) => {
+    const server = await startServer({ ...options, directory })
+    running.push(server)
+    return server
+  }
+  try {
+    const args = [GAMEMESH, 'serve']
+    const env = { STORAGE: 'embedded', DATA_DIR: join(directory, 'data'), LOG_LEVEL: 'info' }
+    const bare = await start({ name: 'bare', args: [BARE_EXPRESS] })
+    const main = await start({ name: 'main', args, env })
+    const eu = await start({ name: 'eu', args, env: { ...env, REGION: 'eu', MAIN_SERVER_URL: main.url } })
+    await waitUntil('eu has registered with main', async () =>
+      (await (await fetch(`${main.url}/game/regions`)).text()).includes('"eu"'),
+    )
+    const servers: Record<LoadName, Servers> = { bare: [bare], direct: [eu], through_main: [main, eu] }
+
+    for (const load of LOAD_NAMES) await warmUp(load, servers[load])
+    const samples: Sample[] = []
+    for (let round = 1; round <= rounds; round++) {
+      // Alternating the order cancels out gradual changes in the machine's speed.
+      for (const load of round % 2 === 1 ? LOAD_NAMES : LOAD_NAMES.toReversed()) {
+        const sample = await measure(load, servers[load], seconds)
+        console.error(`round ${round}, ${load}: ${(sample.cpuMicros / sample.requests).toFixed(0)} µs`)
+        samples.push(sample)
+      }
+    }
+    return createReport(samples)
+  } finally {
+    await Promise.all(running.map((server) => server.stop()))
+  }
+}
+
+async function warmUp(load: LoadName, [{ url }]: Servers): Promise<void> {
+  console.error(`warming up: ${load}`)
+  let requests = 0
+  while (requests < WARM_UP_REQUESTS) {
+    const result = await runWrk(url, WARM_UP_STEP_SECONDS)
+    if (result.requests === 0) throw new Error(`${load}: the server did not respond during the warm-up`)
+    requests += result.requests
+  }
+}
+
+async function measure(load: LoadName, servers: Servers, seconds: number): Promise<Sample> {
+  const before = await totalCpuMicros(servers)
+  const result = await runWrk(servers[0].url, seconds)
+  return { ...result, load, cpuMicros: (await totalCpuMicros(servers)) - before }
+}
+
+async function totalCpuMicros(servers: Servers): Promise<number> {
+  const values = await Promise.all(servers.map((server) => server.cpuMicros()))
+  return values.reduce((sum, value) => sum + value, 0)
+}
