@@ -12,14 +12,14 @@ import { levelsOf } from '../src/backend/storage/cassandra/levels.ts'
 import { startCassandra } from '../test/support/cassandra/start.ts'
 
 const REGION = 'bench'
-const STAY_ACTIVE = 150
-const PAGE = 100
+const LASTING_SESSIONS = 150
+const PAGE_SIZE = 100
 const TICK_MS = 20
-/** Fewer than the driver's connections take at once. */
-const MAX_UNDER_WAY = 1_000
+/** Stays below the driver's limit on concurrent requests. */
+const MAX_IN_FLIGHT = 1_000
 const ROUNDS = 5
-const STATEMENT_MS = 60_000
-const LOOKS_AFTER_SECONDS = [0, 5, 10, 20]
+const TIMEOUT_MS = 60_000
+const READ_DELAYS_SECONDS = [0, 5, 10, 20]
 
 const pairs = Number(process.argv[2] ?? 200_000)
 const pairsPerSecond = Number(process.argv[3] ?? 1_000)
@@ -36,8 +36,8 @@ const connection = await connect(keyspace.options, runtime, silentLogger)
 const tables = new DriverTables(connection, keyspace.name, levelsOf(keyspace.options))
 const list = new ActiveList(tables, runtime, silentLogger)
 
-async function startForGood(index: number): Promise<void> {
-  const deadline = runtime.deadline(STATEMENT_MS)
+async function startLastingSession(index: number): Promise<void> {
+  const deadline = runtime.deadline(TIMEOUT_MS)
   const nowMs = runtime.wallNowMs()
   const sessionId = runtime.newId()
   await store.start(
@@ -47,45 +47,51 @@ async function startForGood(index: number): Promise<void> {
   deadline.dispose()
 }
 
-async function comeAndGo(index: number): Promise<void> {
-  const facts = { sessionId: runtime.newId(), userId: `goes-${index}`, region: REGION, epoch: 0 }
+async function startAndExit(index: number): Promise<void> {
+  const fields = { sessionId: runtime.newId(), userId: `goes-${index}`, region: REGION, epoch: 0 }
   const startedAtMs = runtime.wallNowMs()
-  const session: ActiveSession = { ...facts, startedAtMs, status: 'active', version: 1 }
+  const session: ActiveSession = { ...fields, startedAtMs, status: 'active', version: 1 }
   await tables.write([await list.buildWrite(session)], derivedTimestampUs(session))
-  const ended: EndedSession = { ...facts, startedAtMs, status: 'exited', exitedAtMs: startedAtMs, version: 2 }
+  const ended: EndedSession = {
+    ...fields,
+    startedAtMs,
+    status: 'exited',
+    exitedAtMs: startedAtMs,
+    version: 2,
+  }
   await tables.write([await list.buildWrite(ended)], derivedTimestampUs(ended))
 }
 
-async function storm(): Promise<number> {
-  const beganMs = performance.now()
-  const underWay = new Set<Promise<void>>()
-  let begun = 0
-  while (begun < pairs) {
-    const due = Math.min(pairs, Math.ceil(((performance.now() - beganMs) / 1000) * pairsPerSecond))
-    for (; begun < due && underWay.size < MAX_UNDER_WAY; begun++) {
-      const pair = comeAndGo(begun).finally(() => underWay.delete(pair))
-      underWay.add(pair)
+async function churn(): Promise<number> {
+  const startMs = performance.now()
+  const inFlight = new Set<Promise<void>>()
+  let started = 0
+  while (started < pairs) {
+    const due = Math.min(pairs, Math.ceil(((performance.now() - startMs) / 1000) * pairsPerSecond))
+    for (; started < due && inFlight.size < MAX_IN_FLIGHT; started++) {
+      const pair = startAndExit(started).finally(() => inFlight.delete(pair))
+      inFlight.add(pair)
     }
     await runtime.sleep(TICK_MS)
   }
-  await Promise.all(underWay)
-  return (performance.now() - beganMs) / 1000
+  await Promise.all(inFlight)
+  return (performance.now() - startMs) / 1000
 }
 
 async function medianMs(work: () => Promise<unknown>): Promise<number> {
   const times: number[] = []
   for (let round = 0; round < ROUNDS; round++) {
-    const beganMs = performance.now()
+    const startMs = performance.now()
     await work()
-    times.push(performance.now() - beganMs)
+    times.push(performance.now() - startMs)
   }
   return times.toSorted((a, b) => a - b)[Math.floor(ROUNDS / 2)] ?? Number.NaN
 }
 
-async function look(afterSeconds: number): Promise<string> {
-  const deadline = runtime.deadline(STATEMENT_MS)
+async function measureReads(afterSeconds: number): Promise<string> {
+  const deadline = runtime.deadline(TIMEOUT_MS)
   const listMs = await medianMs(() =>
-    store.listActive({ region: REGION, limit: PAGE, nowMs: runtime.wallNowMs() }, deadline),
+    store.listActive({ region: REGION, limit: PAGE_SIZE, nowMs: runtime.wallNowMs() }, deadline),
   )
   const countMs = await medianMs(() => store.countActive(REGION, deadline))
   deadline.dispose()
@@ -93,17 +99,17 @@ async function look(afterSeconds: number): Promise<string> {
 }
 
 try {
-  for (let index = 0; index < STAY_ACTIVE; index++) await startForGood(index)
-  const took = await storm()
+  for (let index = 0; index < LASTING_SESSIONS; index++) await startLastingSession(index)
+  const elapsedSeconds = await churn()
   console.log(
-    `${pairs} starts and exits in ${took.toFixed(0)} s, ${STAY_ACTIVE} sessions still active, Cassandra: ${cluster.way}\n`,
+    `${pairs} starts and exits in ${elapsedSeconds.toFixed(0)} s, ${LASTING_SESSIONS} sessions still active, Cassandra: ${cluster.way}\n`,
   )
-  console.log(`| after | list of ${PAGE} | count |\n|---|---|---|`)
+  console.log(`| after | list of ${PAGE_SIZE} | count |\n|---|---|---|`)
   let waitedSeconds = 0
-  for (const seconds of LOOKS_AFTER_SECONDS) {
+  for (const seconds of READ_DELAYS_SECONDS) {
     await runtime.sleep((seconds - waitedSeconds) * 1000)
     waitedSeconds = seconds
-    console.log(await look(seconds))
+    console.log(await measureReads(seconds))
   }
 } finally {
   await store.close()

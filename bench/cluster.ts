@@ -12,74 +12,74 @@ import { Trace } from '../src/lab/simulator/world/trace.ts'
 interface Row {
   readonly nodes: number
   readonly preset: TimingPreset
-  /** With every frame in the trace, as `runCluster` has it. */
+  /** Whether every frame is traced, as in `runCluster`. */
   readonly traced: boolean
-  readonly asked?: number
+  readonly target?: number
 }
 
-interface Measured {
+interface Measurement {
   readonly formSeconds: number
   readonly formedMs: number
-  readonly times: number
+  readonly speedup: number
   readonly framesPerSecondAndNode: number
   readonly microsecondsPerFrame: number
   readonly megabytes: number
 }
 
 const ROWS: readonly Row[] = [
-  { nodes: 64, preset: 'local', traced: false, asked: 60 },
-  { nodes: 64, preset: 'local', traced: true, asked: 60 },
+  { nodes: 64, preset: 'local', traced: false, target: 60 },
+  { nodes: 64, preset: 'local', traced: true, target: 60 },
   { nodes: 256, preset: 'lan', traced: true },
-  { nodes: 1_000, preset: 'lan', traced: true, asked: 1 },
+  { nodes: 1_000, preset: 'lan', traced: true, target: 1 },
 ]
 const QUICK_NODES = 256
 const JOB = '--job'
 const ROUNDS = 5
 const SETTLE_MS = 20_000
-/** Every node hears of every join, so those of many nodes are spread out. */
+/** Every node is notified of every join, so the joins of a large mesh are spread out. */
 const JOIN_GAP_MS = 20
-/** So many node-seconds a round: short for many nodes, long for few. */
+/** The number of nodes times the virtual seconds in a round, so that larger meshes get shorter rounds. */
 const NODE_SECONDS = 8_000
 const LINKS = { ...NO_DELAY, fastestMs: 1, slowestMs: 20 }
 const SEED = 1
 
-const words = process.argv.slice(2)
-const job = words[words.indexOf(JOB) + 1]
-if (words.includes(JOB)) {
+const args = process.argv.slice(2)
+const job = args[args.indexOf(JOB) + 1]
+if (args.includes(JOB)) {
   const row = ROWS[Number(job)]
   if (!row) throw new Error(`there is no line ${job}`)
   process.stdout.write(JSON.stringify(measure(row)))
 } else {
-  const rows = ROWS.filter(({ nodes }) => !words.includes('--quick') || nodes <= QUICK_NODES)
+  const rows = ROWS.filter(({ nodes }) => !args.includes('--quick') || nodes <= QUICK_NODES)
   printTable(rows)
 }
 
-function measure({ nodes, preset, traced }: Row): Measured {
+function measure({ nodes, preset, traced }: Row): Measurement {
   const world = new ClusterWorld({ seed: SEED, nodes, config: presetConfig(preset), links: LINKS })
   if (traced) world.trace = new Trace(() => world.nowMs)
   const joinWithinMs = Math.max(DEFAULT_CLUSTER.joinWithinMs, JOIN_GAP_MS * nodes)
   const formSeconds = cpuSeconds(() => world.form(joinWithinMs, SETTLE_MS))
-  const lacking = world.nodes.filter(({ engine }) => engine.liveCount() !== nodes)
-  if (lacking.length > 0) throw new Error(`${lacking.length} of ${nodes} nodes do not see everyone`)
+  const pending = world.nodes.filter(({ engine }) => engine.liveCount() !== nodes)
+  if (pending.length > 0) throw new Error(`${pending.length} of ${nodes} nodes do not see everyone`)
   const formedMs = world.nowMs
   const seconds = NODE_SECONDS / nodes
   const before = world.frames()
   const rounds = Array.from({ length: ROUNDS }, () => cpuSeconds(() => world.play(seconds * 1_000)))
   const frames = (world.frames() - before) / ROUNDS
-  const middle = spreadOf(rounds).p50
+  const medianSeconds = spreadOf(rounds).p50
   return {
     formSeconds,
     formedMs,
-    times: seconds / middle,
+    speedup: seconds / medianSeconds,
     framesPerSecondAndNode: frames / seconds / nodes,
-    microsecondsPerFrame: (middle * 1e6) / frames,
+    microsecondsPerFrame: (medianSeconds * 1e6) / frames,
     megabytes: process.memoryUsage().rss / 1e6,
   }
 }
 
-function cpuSeconds(act: () => void): number {
+function cpuSeconds(work: () => void): number {
   const before = process.cpuUsage()
-  act()
+  work()
   const { user, system } = process.cpuUsage(before)
   return (user + system) / 1e6
 }
@@ -90,19 +90,21 @@ function printTable(rows: readonly Row[]): void {
   )
   console.log('|---|---|---|---|---|---|---|---|---|')
   for (const row of rows) {
-    const { nodes, preset, traced, asked } = row
-    const measured = inProcess(ROWS.indexOf(row))
+    const { nodes, preset, traced, target } = row
+    const measured = runInChildProcess(ROWS.indexOf(row))
     const verdict =
-      asked === undefined ? '' : `asked ${asked} times: ${measured.times >= asked ? 'met' : '**missed**'}`
+      target === undefined
+        ? ''
+        : `target ${target} times: ${measured.speedup >= target ? 'met' : '**missed**'}`
     console.log(
       `| ${nodes} | ${preset} | ${traced ? 'yes' : 'no'} | ${measured.formSeconds.toFixed(1)} for ${(measured.formedMs / 1_000).toFixed(0)} s ` +
-        `| ${measured.times.toFixed(1)} times | ${measured.framesPerSecondAndNode.toFixed(1)} ` +
+        `| ${measured.speedup.toFixed(1)} times | ${measured.framesPerSecondAndNode.toFixed(1)} ` +
         `| ${measured.microsecondsPerFrame.toFixed(1)} | ${measured.megabytes.toFixed(0)} | ${verdict} |`,
     )
   }
 }
 
-function inProcess(index: number): Measured {
+function runInChildProcess(index: number): Measurement {
   const { status, stdout } = spawnSync(
     process.execPath,
     [fileURLToPath(import.meta.url), JOB, String(index)],

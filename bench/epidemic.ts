@@ -62,7 +62,7 @@ function measure(nodes: number, rounds: number): Cost {
   }
 }
 
-function measuredApart(nodes: number, rounds: number): Cost {
+function measureInChildProcess(nodes: number, rounds: number): Cost {
   const script = fileURLToPath(import.meta.url)
   const child = spawnSync(process.execPath, [script, 'one', String(nodes), String(rounds)], {
     encoding: 'utf8',
@@ -72,7 +72,7 @@ function measuredApart(nodes: number, rounds: number): Cost {
   return cost
 }
 
-function printTable(wantedRounds: number | undefined): void {
+function printTable(roundsOverride: number | undefined): void {
   console.log(
     `Epidemic simulator, push, fanout ${FANOUT}, latency 1-100 ms, ${DROP * 100} % loss, statistics on, one thread.`,
   )
@@ -84,7 +84,7 @@ function printTable(wantedRounds: number | undefined): void {
   )
   console.log('|---:|---:|---:|---:|---:|---:|---:|---:|---:|')
   for (const { nodes, rounds, targetMs } of SIZES) {
-    const cost = measuredApart(nodes, wantedRounds ?? rounds)
+    const cost = measureInChildProcess(nodes, roundsOverride ?? rounds)
     const perMessage = (cost.medianMs * 1e6) / cost.messages
     const cells = [cost.firstMs, cost.medianMs, cost.bestMs].map((ms) => ms.toFixed(1))
     const memory = `${cost.memoryMb.toFixed(0)} (at most ${MEMORY_TARGET_MB})`

@@ -10,7 +10,7 @@ const VALUE_BYTES = 32
 const PROTOCOL = 1
 const DEFAULT_ROUNDS = 9
 
-/** Nanoseconds of CPU, garbage included, for bringing all keys of one writer to another node: choose, encode, decode, apply. */
+/** Returns the CPU nanoseconds needed to copy one writer's keys to another node, including garbage collection. */
 function measure(keys: number): number {
   const writer = newState('writer', 'reader')
   const reader = newState('reader', 'writer')
@@ -18,13 +18,13 @@ function measure(keys: number): number {
   const before = process.cpuUsage()
   while (transfer(writer, reader));
   const { user, system } = process.cpuUsage(before)
-  const held = reader.version('writer')
-  if (held?.max !== keys || reader.get('writer', `key-${keys - 1}`) === undefined)
-    throw new Error(`the reader holds ${held?.max} of ${keys}`)
+  const version = reader.version('writer')
+  if (version?.max !== keys || reader.get('writer', `key-${keys - 1}`) === undefined)
+    throw new Error(`the reader holds ${version?.max} of ${keys}`)
   return (user + system) * 1000
 }
 
-/** One frame; whether there is more. */
+/** Transfers one frame, and returns whether more keys remain. */
 function transfer(writer: MeshState, reader: MeshState): boolean {
   const known = reader.version('writer')
   const rows = new Map<string, Version>(known === undefined ? [] : [['writer', known]])
@@ -49,8 +49,8 @@ function median(numbers: readonly number[]): number {
   return numbers.toSorted((a, b) => a - b)[numbers.length >> 1] ?? NaN
 }
 
-/** Keys a second and core: the median of some rounds after one to warm up. */
-export function keyCosts(keys: number, rounds = DEFAULT_ROUNDS): number {
+/** Returns keys per CPU second, as the median of several rounds after a warm-up. */
+export function measureKeyThroughput(keys: number, rounds = DEFAULT_ROUNDS): number {
   measure(keys)
   return 1e9 / median(Array.from({ length: rounds }, () => measure(keys) / keys))
 }

@@ -1,30 +1,30 @@
-// The update and death figures with 16 real processes on loopback. Run by `bench/gossip/main.ts`, or alone.
+// Measures update latency and failure detection with 16 real processes on loopback.
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { spreadOf, type Spread } from '../../src/lab/simulator/cluster/run/watches.ts'
-import type { Order, Report } from './tcp-node.ts'
+import type { Command, Report } from './tcp-node.ts'
 
 const NODES = 16
 const UPDATES = 50
 const DEATHS = 8
 const NODE = fileURLToPath(new URL('tcp-node.ts', import.meta.url))
-const LIMIT_MS = 30_000
+const TIMEOUT_MS = 30_000
 const BETWEEN_UPDATES_MS = 230
-const CALM_MS = 3000
+const SETTLE_MS = 3000
 
-export interface TcpFigures {
+export interface TcpResult {
   readonly update: Spread
   readonly death: Spread
 }
 
-class Process {
+class NodeProcess {
   readonly name: string
   readonly child: ChildProcess
   address = ''
   live = 1
-  readonly heard = new Map<string, number>()
+  readonly eventTimes = new Map<string, number>()
 
   constructor(name: string) {
     this.name = name
@@ -32,81 +32,80 @@ class Process {
     this.child.on('message', (message: Report) => {
       if (message.kind === 'address') this.address = message.address
       else if (message.kind === 'live') this.live = message.count
-      else this.heard.set(`${message.kind} ${message.what}`, message.atMs)
+      else this.eventTimes.set(`${message.kind} ${message.subject}`, message.atMs)
     })
   }
 
-  order(command: Order): void {
+  send(command: Command): void {
     this.child.send(command)
   }
 }
 
-async function until(what: string, done: () => boolean): Promise<void> {
-  const endMs = performance.now() + LIMIT_MS
+async function waitUntil(subject: string, done: () => boolean): Promise<void> {
+  const endMs = performance.now() + TIMEOUT_MS
   while (!done()) {
-    if (performance.now() > endMs) throw new Error(`${what}: not within ${LIMIT_MS} ms`)
+    if (performance.now() > endMs) throw new Error(`${subject}: not within ${TIMEOUT_MS} ms`)
     await pause(5)
   }
 }
 
-function lastMs(processes: readonly Process[], what: string): number {
-  return Math.max(...processes.map(({ heard }) => heard.get(what) ?? Number.NaN))
+function lastMs(processes: readonly NodeProcess[], subject: string): number {
+  return Math.max(...processes.map(({ eventTimes }) => eventTimes.get(subject) ?? Number.NaN))
 }
 
-async function measureUpdates(processes: readonly Process[]): Promise<Spread> {
+async function measureUpdates(processes: readonly NodeProcess[]): Promise<Spread> {
   const samples: number[] = []
   for (let update = 0; update < UPDATES; update++) {
     const key = `key-${update}`
     const writer = processes[update % processes.length]
     if (!writer) break
-    writer.order({ kind: 'set', key })
-    const others = processes.filter((each) => each !== writer)
-    await until(key, () => others.every(({ heard }) => heard.has(`key ${key}`)))
-    samples.push(lastMs(others, `key ${key}`) - (writer.heard.get(`set ${key}`) ?? Number.NaN))
+    writer.send({ kind: 'set', key })
+    const others = processes.filter((member) => member !== writer)
+    await waitUntil(key, () => others.every(({ eventTimes }) => eventTimes.has(`key ${key}`)))
+    samples.push(lastMs(others, `key ${key}`) - (writer.eventTimes.get(`set ${key}`) ?? Number.NaN))
     await pause(BETWEEN_UPDATES_MS)
   }
   return spreadOf(samples)
 }
 
-async function measureDeaths(processes: Process[], seed: Process): Promise<Spread> {
+async function measureDeaths(processes: NodeProcess[], seed: NodeProcess): Promise<Spread> {
   const samples: number[] = []
   for (let death = 0; death < DEATHS; death++) {
     const victim = processes.pop()
     if (!victim) break
     const killedMs = Number(process.hrtime.bigint() / 1000n) / 1000
     victim.child.kill('SIGKILL')
-    await until(`death of ${victim.name}`, () =>
-      processes.every(({ heard }) => heard.has(`dead ${victim.name}`)),
+    await waitUntil(`death of ${victim.name}`, () =>
+      processes.every(({ eventTimes }) => eventTimes.has(`dead ${victim.name}`)),
     )
     samples.push(lastMs(processes, `dead ${victim.name}`) - killedMs)
-    const next = new Process(`late-${death}`)
-    await until('the next one', () => next.address !== '')
-    next.order({ kind: 'join', addresses: [seed.address] })
+    const next = new NodeProcess(`late-${death}`)
+    await waitUntil('the next one', () => next.address !== '')
+    next.send({ kind: 'join', addresses: [seed.address] })
     processes.unshift(next)
-    await until('all views', () => processes.every(({ live }) => live === NODES))
-    await pause(CALM_MS)
+    await waitUntil('all views', () => processes.every(({ live }) => live === NODES))
+    await pause(SETTLE_MS)
   }
   return spreadOf(samples)
 }
 
-/** Starts the processes, measures, ends them. */
-export async function tcpFigures(): Promise<TcpFigures> {
-  const processes = Array.from({ length: NODES }, (_, index) => new Process(`node-${index}`))
-  const everyone = new Set(processes)
+export async function measureTcp(): Promise<TcpResult> {
+  const processes = Array.from({ length: NODES }, (_, index) => new NodeProcess(`node-${index}`))
+  const initialProcesses = new Set(processes)
   try {
-    await until('addresses', () => processes.every(({ address }) => address !== ''))
+    await waitUntil('addresses', () => processes.every(({ address }) => address !== ''))
     const [seed, ...others] = processes
     if (!seed) throw new Error('there is no process')
-    for (const each of others) each.order({ kind: 'join', addresses: [seed.address] })
-    await until('all views', () => processes.every(({ live }) => live === NODES))
-    await pause(CALM_MS)
+    for (const member of others) member.send({ kind: 'join', addresses: [seed.address] })
+    await waitUntil('all views', () => processes.every(({ live }) => live === NODES))
+    await pause(SETTLE_MS)
     const update = await measureUpdates(processes)
     return { update, death: await measureDeaths(processes, seed) }
   } finally {
-    for (const each of [...everyone, ...processes]) {
-      if (each.child.exitCode !== null || each.child.signalCode !== null) continue
-      each.child.kill('SIGKILL')
-      await once(each.child, 'exit')
+    for (const member of [...initialProcesses, ...processes]) {
+      if (member.child.exitCode !== null || member.child.signalCode !== null) continue
+      member.child.kill('SIGKILL')
+      await once(member.child, 'exit')
     }
   }
 }

@@ -5,14 +5,14 @@ import { ClusterWorld } from '../../../src/lab/simulator/cluster/cluster-world.t
 const JOIN_WITHIN_MS = 1000
 const SETTLE_MS = 20_000
 
-export interface ClusterKind {
+export interface ClusterSetup {
   readonly config: EngineConfig
   readonly nodes: number
   readonly links?: LinkQuality
 }
 
-/** A mesh whose members all know each other, with no news left to spread. */
-export function settledCluster(kind: ClusterKind, seed: number, settleMs = SETTLE_MS): ClusterWorld {
+/** Returns an idle mesh in which all members know each other. */
+export function settledCluster(kind: ClusterSetup, seed: number, settleMs = SETTLE_MS): ClusterWorld {
   const world = new ClusterWorld({ seed, ...kind })
   world.form(JOIN_WITHIN_MS, settleMs)
   const missing = world.nodes.filter((node) => node.engine.liveCount() !== kind.nodes)

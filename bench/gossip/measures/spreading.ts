@@ -1,45 +1,45 @@
 import { seededStream } from '../../../src/base/rng.ts'
 import type { ClusterWorld } from '../../../src/lab/simulator/cluster/cluster-world.ts'
 import { type Spread, spreadOf } from '../../../src/lab/simulator/cluster/run/watches.ts'
-import { type ClusterKind, settledCluster } from './settled-cluster.ts'
+import { type ClusterSetup, settledCluster } from './settled-cluster.ts'
 
-/** How long the idle mesh is watched, to take its frames off the result. */
+/** How long idle traffic is sampled, so that it can be subtracted from the result. */
 const IDLE_SAMPLE_MS = 10_000
 const GAP_MS = 20
-const LAST_CHANCE_MS = 30_000
+const DELIVERY_TIMEOUT_MS = 30_000
 const BYTES = new TextEncoder().encode('Hello, cluster!')
 
-export interface BroadcastFigures {
-  /** Until the last live node had it. */
+export interface BroadcastResult {
+  /** The time until the last live node received a broadcast. */
   readonly ms: Spread
-  /** (node, broadcast) pairs that never came, and that came twice. */
+  /** The number of deliveries that never happened. */
   readonly missed: number
-  readonly doubled: number
-  /** Beyond those of the idle mesh in the same time. */
+  readonly duplicates: number
+  /** Excludes idle traffic. */
   readonly framesPerNode: number
 }
 
-/** Broadcasts from one node after the other. */
+/** Sends broadcasts from each node in turn. */
 export function broadcastReach(
-  kind: ClusterKind,
+  kind: ClusterSetup,
   seed: number,
   broadcasts: number,
   gapMs = GAP_MS,
-): BroadcastFigures {
+): BroadcastResult {
   const world = settledCluster(kind, seed)
   const idlePerMs = idleFramesPerMs(world)
   const sentMs = new Map<string, number>()
   const lastMs = new Map<string, number>()
   const seen = new Set<string>()
-  let doubled = 0
+  let duplicates = 0
   world.onEvent((node, event) => {
     if (event.kind !== 'broadcast') return
     const at = `${event.name} ${node.name}`
-    if (seen.has(at)) doubled++
+    if (seen.has(at)) duplicates++
     seen.add(at)
     lastMs.set(event.name, world.nowMs)
   })
-  const beganMs = world.nowMs
+  const startMs = world.nowMs
   const framesBefore = world.frames()
   for (let index = 0; index < broadcasts; index++) {
     const name = `b${index}`
@@ -47,32 +47,32 @@ export function broadcastReach(
     world.node(index % kind.nodes).command({ kind: 'broadcast', id: name, name, bytes: BYTES })
     world.play(gapMs)
   }
-  // The origin knows what it has sent.
+  // The sender does not receive its own broadcast.
   const expected = broadcasts * (kind.nodes - 1)
-  world.playUntil(() => seen.size >= expected, LAST_CHANCE_MS, 100)
-  const extraFrames = world.frames() - framesBefore - idlePerMs * (world.nowMs - beganMs)
+  world.playUntil(() => seen.size >= expected, DELIVERY_TIMEOUT_MS, 100)
+  const extraFrames = world.frames() - framesBefore - idlePerMs * (world.nowMs - startMs)
   const samples = [...sentMs].map(([name, ms]) => (lastMs.get(name) ?? Number.POSITIVE_INFINITY) - ms)
   return {
     ms: spreadOf(samples),
     missed: expected - seen.size,
-    doubled,
+    duplicates,
     framesPerNode: extraFrames / broadcasts / kind.nodes,
   }
 }
 
 const VALUE = new Uint8Array(32)
-const UPDATE_LIMIT_MS = 10_000
-/** So that a change meets the rounds of the others at any phase. */
+const UPDATE_TIMEOUT_MS = 10_000
+/** The pause between updates varies, so that they fall at different points in a gossip round. */
 const PAUSE_MS = 1500
 
-export interface UpdateFigures {
+export interface UpdateResult {
   readonly ms: Spread
-  /** Frames per node and update beyond those of the idle mesh in the same time. */
+  /** Frames per node for each update, excluding idle traffic. */
   readonly framesPerNode: number
 }
 
-/** How long one changed key takes to be at all nodes. */
-export function updateTime(kind: ClusterKind, seed: number, updates: number): UpdateFigures {
+/** Measures the time until one changed key reaches all nodes. */
+export function updateTime(kind: ClusterSetup, seed: number, updates: number): UpdateResult {
   const world = settledCluster(kind, seed)
   const random = seededStream(seed, 'updates')
   const idlePerMs = idleFramesPerMs(world)
@@ -82,20 +82,20 @@ export function updateTime(kind: ClusterKind, seed: number, updates: number): Up
     world.play(PAUSE_MS * random.next())
     const writer = world.node(Math.floor(random.next() * world.nodes.length))
     const key = `key-${update}`
-    const lacking = new Set(world.live.filter((node) => node !== writer))
-    const beganMs = world.nowMs
+    const pending = new Set(world.live.filter((node) => node !== writer))
+    const startMs = world.nowMs
     const framesBefore = world.frames()
     const stop = world.onEvent((node, event) => {
-      if (event.kind === 'entry' && event.entry.key === key && lacking.delete(node) && lacking.size === 0)
-        samples.push(world.nowMs - beganMs)
+      if (event.kind === 'entry' && event.entry.key === key && pending.delete(node) && pending.size === 0)
+        samples.push(world.nowMs - startMs)
     })
     writer.command({ kind: 'set', key, type: 0, bytes: VALUE })
-    if (!world.playUntil(() => lacking.size === 0, UPDATE_LIMIT_MS, kind.config.timing.probeIntervalMs))
-      throw new Error(`seed ${seed}: ${lacking.size} nodes lack ${key} after ${UPDATE_LIMIT_MS} ms`)
+    if (!world.playUntil(() => pending.size === 0, UPDATE_TIMEOUT_MS, kind.config.timing.probeIntervalMs))
+      throw new Error(`seed ${seed}: ${pending.size} nodes lack ${key} after ${UPDATE_TIMEOUT_MS} ms`)
     stop()
-    // Frames that the update caused may still be on their way, or the reconciliation of some.
+    // Frames that the update caused may still be in flight.
     world.play(PAUSE_MS)
-    extraFrames += world.frames() - framesBefore - idlePerMs * (world.nowMs - beganMs)
+    extraFrames += world.frames() - framesBefore - idlePerMs * (world.nowMs - startMs)
   }
   return { ms: spreadOf(samples), framesPerNode: extraFrames / updates / world.nodes.length }
 }
@@ -107,51 +107,51 @@ function idleFramesPerMs(world: ClusterWorld): number {
 }
 
 const VALUE_BYTES = 32
-const BULK_LIMIT_MS = 60_000
+const BULK_TIMEOUT_MS = 60_000
 const STEP_MS = 10
 
-export interface BulkFigures {
+export interface BulkResult {
   readonly ms: number
   readonly megabytes: number
 }
 
-/** How long many keys of one writer take to be at all nodes, and what that sends in all, idle rounds included. */
-export function bulkTime(kind: ClusterKind, seed: number, keys: number): BulkFigures {
+/** Measures the time and the total traffic needed for many keys from one writer to reach all nodes. */
+export function bulkTime(kind: ClusterSetup, seed: number, keys: number): BulkResult {
   const world = settledCluster(kind, seed)
-  const lacking = new Map(world.nodes.slice(1).map((node) => [node, keys]))
-  const beganMs = world.nowMs
+  const pending = new Map(world.nodes.slice(1).map((node) => [node, keys]))
+  const startMs = world.nowMs
   const bytesBefore = world.bytes()
   let doneMs = Number.NaN
   world.onEvent((node, event) => {
     if (event.kind !== 'entry') return
-    const left = (lacking.get(node) ?? 0) - 1
-    if (left > 0) lacking.set(node, left)
-    else lacking.delete(node)
-    if (lacking.size === 0) doneMs = world.nowMs - beganMs
+    const left = (pending.get(node) ?? 0) - 1
+    if (left > 0) pending.set(node, left)
+    else pending.delete(node)
+    if (pending.size === 0) doneMs = world.nowMs - startMs
   })
   const writer = world.node(0)
   for (let key = 0; key < keys; key++) {
     const bytes = new Uint8Array(VALUE_BYTES).fill(key)
     writer.command({ kind: 'set', key: `key-${key}`, type: 0, bytes })
   }
-  if (!world.playUntil(() => lacking.size === 0, BULK_LIMIT_MS, STEP_MS))
-    throw new Error(`seed ${seed}: ${lacking.size} nodes lack keys after ${BULK_LIMIT_MS} ms`)
+  if (!world.playUntil(() => pending.size === 0, BULK_TIMEOUT_MS, STEP_MS))
+    throw new Error(`seed ${seed}: ${pending.size} nodes lack keys after ${BULK_TIMEOUT_MS} ms`)
   return { ms: doneMs, megabytes: (world.bytes() - bytesBefore) / 1e6 }
 }
 
-/** What TCP and IPv4 add to a frame that travels alone. */
+/** The TCP and IPv4 overhead of a frame that is sent in its own packet. */
 const TCP_IP_HEADER_BYTES = 40
 
-export interface IdleFigures {
-  /** Whole frames: our header, checksum and body. */
+export interface IdleResult {
+  /** Includes each frame's header, checksum and body. */
   readonly bytesPerSecondAndNode: number
-  /** The same with a TCP/IP header for each frame. */
+  /** Also includes a TCP/IP header for each frame. */
   readonly withTcpIp: number
   readonly framesPerSecondAndNode: number
 }
 
-/** What a mesh sends in which nothing happens. */
-export function idleTraffic(kind: ClusterKind, seed: number, seconds: number): IdleFigures {
+/** Measures the traffic of an idle mesh. */
+export function idleTraffic(kind: ClusterSetup, seed: number, seconds: number): IdleResult {
   const world = settledCluster(kind, seed)
   const [frames, bytes] = [world.frames(), world.bytes()]
   world.play(seconds * 1000)

@@ -48,8 +48,8 @@ describe('the figures of the local preset', () => {
 
   it('[MESH-64] at 10 % loss a broadcast is at each of 64 nodes once within 2 s, with 8 frames per node', () => {
     const links = { ...NO_DELAY, lossShare: 0.1 }
-    const { ms, missed, doubled, framesPerNode } = broadcastReach({ config, nodes: 64, links }, 1, 20)
-    expect({ missed, doubled }).toEqual({ missed: 0, doubled: 0 })
+    const { ms, missed, duplicates, framesPerNode } = broadcastReach({ config, nodes: 64, links }, 1, 20)
+    expect({ missed, duplicates }).toEqual({ missed: 0, duplicates: 0 })
     expect(ms.max).toBeLessThanOrEqual(2_000)
     expect(framesPerNode).toBeLessThanOrEqual(8)
   })
