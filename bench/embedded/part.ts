@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { SERVER_V8_FLAGS } from '../../src/cli/v8-flags.ts'
 import type { Part } from '../part.ts'
 import { type ServerOptions, type ServerProcess, startServer, waitUntil } from '../server-process.ts'
 import { createReport, LOAD_NAMES, type LoadName, type Sample } from './report.ts'
@@ -24,7 +25,7 @@ export const embedded: Part = async ({ directory, rounds, seconds }) => {
     return server
   }
   try {
-    const args = [GAMEMESH, 'serve']
+    const args = [...SERVER_V8_FLAGS, GAMEMESH, 'serve']
     const env = { STORAGE: 'embedded', DATA_DIR: join(directory, 'data'), LOG_LEVEL: 'info' }
     const bare = await start({ name: 'bare', args: [BARE_EXPRESS] })
     const main = await start({ name: 'main', args, env })

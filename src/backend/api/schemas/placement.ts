@@ -15,7 +15,7 @@ export const placementExplanation = z
             description:
               'Lower is better. The unit is milliseconds, except for `round-robin`, where it is the position in the rotation.',
           }),
-          why: z.string().meta({ example: '24 ms measured' }),
+          why: z.string().meta({ example: 'latency: 24 ms (measured), load penalty: +12 ms (38% full)' }),
         }),
       )
       .meta({ description: 'The servers in the order that main would try them.' }),
