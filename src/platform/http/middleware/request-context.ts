@@ -1,6 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import type { RequestHandler } from 'express'
 import type { LogFields, Logger } from '../../../base/logger-port.ts'
+import type { RequestContext } from '../../../base/request-context.ts'
 import { contain, type Deadline, type Runtime } from '../../../base/runtime-port.ts'
 import type { Span, TraceContext } from '../../../base/tracer-port.ts'
 import { ANONYMOUS } from '../callers.ts'
@@ -79,18 +80,39 @@ export function openContext(
 
   locals.caller = ANONYMOUS
   locals.logging = 'normal'
-  locals.context = {
-    requestId,
-    log: new RequestLogger(log, requestId),
-    get deadline() {
-      return (deadline ??= startDeadline())
-    },
-    ...(trace && { trace }),
-  }
+  locals.context = new LazyContext(requestId, log, trace, () => (deadline ??= startDeadline()))
   return (isAborted) => {
     wasAborted = isAborted
     if (isAborted) deadline?.cancel(DISCONNECTED)
     else deadline?.dispose()
+  }
+}
+
+/**
+ * All instances share one getter. V8 would store a per-request getter in the old generation, where its closure would keep the
+ * finished request alive until the next full garbage collection.
+ */
+class LazyContext implements RequestContext {
+  static readonly #DEADLINE = {
+    enumerable: true,
+    get(this: LazyContext) {
+      return this.#getDeadline()
+    },
+  }
+
+  declare readonly deadline: Deadline
+  readonly requestId: string
+  readonly log: Logger
+  declare readonly trace?: TraceContext
+  readonly #getDeadline: () => Deadline
+
+  constructor(requestId: string, log: Logger, trace: TraceContext | undefined, getDeadline: () => Deadline) {
+    this.requestId = requestId
+    this.log = new RequestLogger(log, requestId)
+    if (trace) this.trace = trace
+    this.#getDeadline = getDeadline
+    // `{ ...context }` would not copy a getter on the prototype.
+    Object.defineProperty(this, 'deadline', LazyContext.#DEADLINE)
   }
 }
 
