@@ -3,14 +3,6 @@ import { parseArgs } from 'node:util'
 export const PART_NAMES = ['embedded'] as const
 export type PartName = (typeof PART_NAMES)[number]
 
-/** Benchmarks that have their own arguments and output, by name. */
-export const STANDALONE: ReadonlyMap<string, string> = new Map([
-  ['gossip', './gossip/main.ts'],
-  ['epidemic', './epidemic.ts'],
-  ['cluster', './cluster.ts'],
-  ['active-list', './active-list.ts'],
-])
-
 const DEFAULT_ROUNDS = 5
 const DEFAULT_SECONDS = 5
 
