@@ -13,7 +13,7 @@ import { Heartbeat } from '../../src/backend/forwarding/heartbeat.ts'
 import { problemCode, problemDocumentOf } from '../../src/platform/http/problems.ts'
 import { JSON_TYPE, PROBLEM_TYPE } from '../../src/platform/http/headers.ts'
 import type { SocketListener } from '../../src/platform/http/sockets.ts'
-import { explanation } from '../../src/backend/api/schemas/placement.ts'
+import { placementExplanation } from '../../src/backend/api/schemas/placement.ts'
 import { gameRegions } from '../../src/backend/api/schemas/player.ts'
 import { regionList, serverList } from '../../src/backend/api/schemas/region.ts'
 import { startAnswer } from '../../src/backend/api/schemas/session.ts'
@@ -166,7 +166,7 @@ const factsOf = (id: string): Required<ServerFacts> => ({
 /** Checks that everything that uses the facts of servers still works. Resolves with whether main lists the server. */
 async function isListed({ request, page }: Main, id: string): Promise<boolean> {
   const start = toJson({ user_id: id, location: { latitude: 0, longitude: 0 } })
-  explanation.parse(bodyOf(await request('POST /api/placement/explain', start)))
+  placementExplanation.parse(bodyOf(await request('POST /api/placement/explain', start)))
   startAnswer.parse(bodyOf(await request('POST /game/start', start)))
   gameRegions.parse(bodyOf(await request('GET /game/regions')))
   serverList.parse(bodyOf(await request('GET /api/servers')))
