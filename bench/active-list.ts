@@ -8,7 +8,7 @@ import { ActiveList } from '../src/backend/storage/cassandra/active-list.ts'
 import { connect } from '../src/backend/storage/cassandra/connect.ts'
 import { derivedTimestampUs } from '../src/backend/storage/cassandra/derived-rows.ts'
 import { DriverTables } from '../src/backend/storage/cassandra/driver-tables.ts'
-import { levelsOf } from '../src/backend/storage/cassandra/levels.ts'
+import { consistencyLevels } from '../src/backend/storage/cassandra/levels.ts'
 import { startCassandra } from '../test/support/cassandra/start.ts'
 
 const REGION = 'bench'
@@ -33,7 +33,7 @@ const runtime = systemRuntime()
 const keyspace = await testKeyspace()
 const store = await keyspace.open()
 const connection = await connect(keyspace.options, runtime, silentLogger)
-const tables = new DriverTables(connection, keyspace.name, levelsOf(keyspace.options))
+const tables = new DriverTables(connection, keyspace.name, consistencyLevels(keyspace.options))
 const list = new ActiveList(tables, runtime, silentLogger)
 
 async function startLastingSession(index: number): Promise<void> {
@@ -102,7 +102,7 @@ try {
   for (let index = 0; index < LASTING_SESSIONS; index++) await startLastingSession(index)
   const elapsedSeconds = await churn()
   console.log(
-    `${pairs} starts and exits in ${elapsedSeconds.toFixed(0)} s, ${LASTING_SESSIONS} sessions still active, Cassandra: ${cluster.way}\n`,
+    `${pairs} starts and exits in ${elapsedSeconds.toFixed(0)} s, ${LASTING_SESSIONS} sessions still active, Cassandra: ${cluster.description}\n`,
   )
   console.log(`| after | list of ${PAGE_SIZE} | count |\n|---|---|---|`)
   let waitedSeconds = 0

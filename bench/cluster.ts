@@ -6,7 +6,7 @@ import { presetConfig } from '../src/mesh/engine/config.ts'
 import type { TimingPreset } from '../src/mesh/membership/timing.ts'
 import { DEFAULT_CLUSTER } from '../src/lab/simulator/cluster/cluster-options.ts'
 import { ClusterWorld, NO_DELAY } from '../src/lab/simulator/cluster/cluster-world.ts'
-import { spreadOf } from '../src/lab/simulator/cluster/run/watches.ts'
+import { summarizeSpread } from '../src/lab/simulator/cluster/run/watches.ts'
 import { Trace } from '../src/lab/simulator/world/trace.ts'
 
 interface Row {
@@ -66,7 +66,7 @@ function measure({ nodes, preset, traced }: Row): Measurement {
   const before = world.frames()
   const rounds = Array.from({ length: ROUNDS }, () => cpuSeconds(() => world.play(seconds * 1_000)))
   const frames = (world.frames() - before) / ROUNDS
-  const medianSeconds = spreadOf(rounds).p50
+  const medianSeconds = summarizeSpread(rounds).p50
   return {
     formSeconds,
     formedMs,

@@ -2,139 +2,146 @@ import { CONSISTENCIES } from '../src/backend/storage/cassandra/options.ts'
 import type { VariableName } from '../src/backend/config/variables.ts'
 
 interface Russian {
-  readonly about: string
+  readonly description: string
   readonly whenUnset?: string
 }
 
 /** The Russian texts for the table of variables in `docs/configuration.ru.md`. */
 export const RUSSIAN: Readonly<Record<VariableName, Russian>> = {
-  HOST: { about: 'Адрес, на котором сервер принимает соединения' },
-  PORT: { about: 'Порт сервера (0 — любой свободный)' },
+  HOST: { description: 'Адрес, на котором сервер принимает соединения' },
+  PORT: { description: 'Порт сервера (0 — любой свободный)' },
   ALLOWED_HOSTS: {
-    about:
+    description:
       'Имена с точкой, по которым обращаются к этому серверу, через запятую: `game.example,main.default.svc`; запросы к другим именам отклоняются (421). Адреса, имена без точки и хосты из PUBLIC_URL и PLAYER_URL работают всегда',
   },
   REGION: {
-    about: 'Имя региона этого сервера: 1–32 символа `a-z`, `0-9`, `-`; имя `main` — только для главного',
+    description:
+      'Имя региона этого сервера: 1–32 символа `a-z`, `0-9`, `-`; имя `main` — только для главного',
     whenUnset: '`main` на главном; обязательно на региональном',
   },
   IS_MAIN: {
-    about: 'Главный ли это сервер: `true` или `false`',
+    description: 'Главный ли это сервер: `true` или `false`',
     whenUnset: '`true`, если не задан MAIN_SERVER_URL, иначе `false`',
   },
-  INSTANCE_ID: { about: 'Различает несколько серверов одного региона' },
+  INSTANCE_ID: { description: 'Различает несколько серверов одного региона' },
   PLACEMENT_POLICY: {
-    about:
+    description:
       'Куда направить старт, если желаемый регион не указан или недоступен: `first` — первый доступный по имени, `round-robin` — по очереди, `latency` и `geo` — ближайший, `load` — самый свободный, `history` — регион последней сессии, `balanced` — с учётом всего этого',
   },
   MAIN_ACCEPTS_SESSIONS: {
-    about: 'Берёт ли главный сервер сессию сам, если её не может взять ни один регион',
+    description: 'Берёт ли главный сервер сессию сам, если её не может взять ни один регион',
   },
-  MAIN_SERVER_URL: { about: 'Адрес главного сервера', whenUnset: 'нет; обязательно на региональном сервере' },
+  MAIN_SERVER_URL: {
+    description: 'Адрес главного сервера',
+    whenUnset: 'нет; обязательно на региональном сервере',
+  },
   PUBLIC_URL: {
-    about: 'Адрес, по которому главный сервер обращается к этому',
+    description: 'Адрес, по которому главный сервер обращается к этому',
     whenUnset:
       'адрес из HOST, если он один; иначе `http://localhost:PORT`, если главный на этой же машине; иначе адрес, с которого виден главный',
   },
   PLAYER_URL: {
-    about: 'Адрес, по которому к этому серверу обращаются игроки, например `https://eu.game.example`',
+    description: 'Адрес, по которому к этому серверу обращаются игроки, например `https://eu.game.example`',
     whenUnset: 'игроки попадают в регион только через главный сервер',
   },
   REGISTER_INTERVAL_SECONDS: {
-    about: 'Период регистрации (heartbeat); после трёх пропущенных регион считается недоступным',
+    description: 'Период регистрации (heartbeat); после трёх пропущенных регион считается недоступным',
   },
   REGION_CAPACITY: {
-    about:
+    description:
       'Сколько активных сессий берёт этот сервер. Ёмкости серверов региона складываются; когда место кончилось, главный направляет сессии в другие регионы',
     whenUnset: 'без ограничения',
   },
   REGION_LOCATION: {
-    about:
+    description:
       'Где находится регион: широта и долгота, например `50.1,8.7`. Нужно правилам `latency`, `geo` и `balanced`',
     whenUnset: 'неизвестно',
   },
   MESH_ADDRESS: {
-    about:
+    description:
       'Адрес (`хост:порт`), по которому остальные серверы связываются с этим напрямую, чтобы сразу замечать сбои; нужен, только если между серверами стоит межсетевой экран или NAT',
     whenUnset: 'HOST или первый адрес этой машины и любой свободный порт',
   },
   FAILOVER_AFTER_SECONDS: {
-    about:
+    description:
       'Если все серверы региона недоступны дольше этого времени, его сессии переходят в другие регионы; 0 — только при новом старте игрока',
   },
   MOVES_PER_SECOND: {
-    about:
+    description:
       'Сколько сессий в секунду этот сервер переносит из регионов, которые освобождают или которые отказали',
   },
   REQUEST_TIMEOUT_SECONDS: {
-    about: 'Время, за которое даётся ответ на любой запрос, включая пересылку',
+    description: 'Время, за которое даётся ответ на любой запрос, включая пересылку',
     whenUnset: 'CASSANDRA_TIMEOUT_SECONDS',
   },
   SHUTDOWN_TIMEOUT_SECONDS: {
-    about: 'Сколько может длиться остановка (SIGTERM, Ctrl-C), пока завершаются начатые запросы',
+    description: 'Сколько может длиться остановка (SIGTERM, Ctrl-C), пока завершаются начатые запросы',
   },
   PLAYER_KEY: {
-    about:
+    description:
       'Чем проверять токены игроков (JWT): секрет, которым их подписывает ваш сервис входа (HS256; `новый,старый` на время замены), или `https://`-адрес его открытых ключей (JWKS). Защищает весь кластер',
     whenUnset: 'сервер открыт для всех, кто может к нему подключиться',
   },
   REGION_TOKEN: {
-    about:
+    description:
       'Нужен региону с отдельным хранилищем: строка, которую на главном сервере печатает `gamemesh token --region ИМЯ`',
     whenUnset: 'хранилище общее с главным сервером',
   },
   PLAYER_AUDIENCE: {
-    about: 'Аудитория (`aud`) токенов игроков; обязательна, если PLAYER_KEY — адрес',
+    description: 'Аудитория (`aud`) токенов игроков; обязательна, если PLAYER_KEY — адрес',
   },
   AUTH: {
-    about: '`required`: без PLAYER_KEY сервер не запустится. Задайте в продакшене — это защита от опечаток',
+    description:
+      '`required`: без PLAYER_KEY сервер не запустится. Задайте в продакшене — это защита от опечаток',
   },
   ACTIVE_SESSION_POLICY: {
-    about:
+    description:
       'Старт пользователя с активной сессией: `resume` — вернуть эту сессию, `reject` — отказать (409), `replace` — завершить старую, `allow` — разрешить несколько; хранится вместе с данными; сервер с другими правилами не запустится и напечатает команду, которая их меняет',
   },
   SESSION_TTL_SECONDS: {
-    about:
+    description:
       'Время без heartbeat игрока, после которого сессия истекает; 0 — сессию завершает только выход; хранится вместе с данными; сервер с другими правилами не запустится и напечатает команду, которая их меняет',
   },
-  LOG_LEVEL: { about: 'Самые мелкие записи журнала, которые пишутся: `debug`, `info`, `warn` или `error`' },
+  LOG_LEVEL: {
+    description: 'Самые мелкие записи журнала, которые пишутся: `debug`, `info`, `warn` или `error`',
+  },
   STORAGE: {
-    about: 'Где хранятся сессии: `cassandra` или `embedded` (файлы LMDB, для серверов одной машины)',
+    description: 'Где хранятся сессии: `cassandra` или `embedded` (файлы LMDB, для серверов одной машины)',
   },
-  DATA_DIR: { about: 'Папка встроенного хранилища, общая для серверов одной машины' },
-  CASSANDRA_HOSTS: { about: 'Узлы для первого соединения, через запятую; порт 9042 можно не писать' },
-  CASSANDRA_KEYSPACE: { about: 'Keyspace; создаётся вместе с таблицами, если его нет' },
-  CASSANDRA_USERNAME: { about: 'Имя пользователя, если Cassandra его требует' },
-  CASSANDRA_PASSWORD: { about: 'Пароль этого пользователя; в журнал не попадает' },
+  DATA_DIR: { description: 'Папка встроенного хранилища, общая для серверов одной машины' },
+  CASSANDRA_HOSTS: { description: 'Узлы для первого соединения, через запятую; порт 9042 можно не писать' },
+  CASSANDRA_KEYSPACE: { description: 'Keyspace; создаётся вместе с таблицами, если его нет' },
+  CASSANDRA_USERNAME: { description: 'Имя пользователя, если Cassandra его требует' },
+  CASSANDRA_PASSWORD: { description: 'Пароль этого пользователя; в журнал не попадает' },
   CASSANDRA_CONSISTENCY: {
-    about: `Согласованность чтения и записи: ${CONSISTENCIES.join(', ')}. Уровень слабее \`LOCAL_QUORUM\` действует только на поиск сессии по id; всё остальное идёт с \`LOCAL_QUORUM\` или строже, чтобы подтверждённые сессии не терялись`,
+    description: `Согласованность чтения и записи: ${CONSISTENCIES.join(', ')}. Уровень слабее \`LOCAL_QUORUM\` действует только на поиск сессии по id; всё остальное идёт с \`LOCAL_QUORUM\` или строже, чтобы подтверждённые сессии не терялись`,
   },
-  CASSANDRA_TIMEOUT_SECONDS: { about: 'Сколько может длиться один запрос к базе' },
+  CASSANDRA_TIMEOUT_SECONDS: { description: 'Сколько может длиться один запрос к базе' },
   CASSANDRA_LOCAL_DC: {
-    about: 'Дата-центр, к которому запросы идут в первую очередь',
+    description: 'Дата-центр, к которому запросы идут в первую очередь',
     whenUnset: 'дата-центр первого ответившего узла',
   },
   CASSANDRA_REPLICATION: {
-    about:
+    description:
       'Репликация создаваемого keyspace: `SimpleStrategy:3`, `NetworkTopologyStrategy:eu=3,us=3` или map, как в CQL',
   },
   CASSANDRA_SERIAL_CONSISTENCY: {
-    about:
+    description:
       'Согласованность условных записей: `SERIAL`, или `LOCAL_SERIAL`, если keyspace только в одном дата-центре',
   },
   CASSANDRA_SERIAL_SINGLE_DC: {
-    about:
+    description:
       '`true` разрешает `LOCAL_SERIAL` при нескольких дата-центрах: вы ручаетесь, что серверы пишут только через один, иначе у пользователей будет по две активные сессии',
   },
-  CASSANDRA_TLS: { about: 'Соединяться по TLS; сертификаты узлов проверяются' },
+  CASSANDRA_TLS: { description: 'Соединяться по TLS; сертификаты узлов проверяются' },
   CASSANDRA_TLS_CA_FILE: {
-    about: 'PEM-файл центров, подписавших сертификаты узлов',
+    description: 'PEM-файл центров, подписавших сертификаты узлов',
     whenUnset: 'центры сертификации, встроенные в Node',
   },
-  CASSANDRA_TLS_CERT_FILE: { about: 'PEM-файл сертификата этого сервера, если Cassandra его требует' },
-  CASSANDRA_TLS_KEY_FILE: { about: 'PEM-файл ключа этого сертификата' },
+  CASSANDRA_TLS_CERT_FILE: { description: 'PEM-файл сертификата этого сервера, если Cassandra его требует' },
+  CASSANDRA_TLS_KEY_FILE: { description: 'PEM-файл ключа этого сертификата' },
   CASSANDRA_TLS_SERVER_NAME: {
-    about: 'Имя, которое должно стоять в сертификатах узлов',
+    description: 'Имя, которое должно стоять в сертификатах узлов',
     whenUnset: 'узел, с которым идёт соединение',
   },
 }

@@ -39,8 +39,8 @@ function describeVariables() {
   const scopes = Object.keys(variableGroups) as Array<keyof typeof variableGroups>
   return scopes.flatMap((scope) =>
     Object.entries<Spec<unknown>>(variableGroups[scope]).map(([name, spec]) => {
-      const [about = '', whenUnset] = (spec.desc ?? '').split(' Default: ')
-      return { name: name as VariableName, scope, about, whenUnset, defaultValue: formatDefault(spec) }
+      const [description = '', whenUnset] = (spec.desc ?? '').split(' Default: ')
+      return { name: name as VariableName, scope, description, whenUnset, defaultValue: formatDefault(spec) }
     }),
   )
 }
@@ -55,9 +55,9 @@ function formatDefault({ default: value, example }: Spec<unknown>): string | und
 /** The table of variables in the documentation. */
 export function configurationTable(language: Language): string {
   const rows = describeVariables().map(({ name, scope, defaultValue, ...english }) => {
-    const { about, whenUnset = '—' } = language === 'en' ? english : RUSSIAN[name]
-    const shownDefault = defaultValue === undefined ? whenUnset : `\`${defaultValue}\``
-    return [`\`${name}\``, SCOPES[scope][language], shownDefault, about]
+    const { description, whenUnset = '—' } = language === 'en' ? english : RUSSIAN[name]
+    const defaultDescription = defaultValue === undefined ? whenUnset : `\`${defaultValue}\``
+    return [`\`${name}\``, SCOPES[scope][language], defaultDescription, description]
   })
   return table([HEADINGS.map((heading) => heading[language]), ...rows])
 }
@@ -65,9 +65,15 @@ export function configurationTable(language: Language): string {
 /** The table of the settings of a node or a gossiper, as flags. */
 export function settingsTable(settings: Settings): string {
   const rows = Object.entries(settings).map(([name, setting]) => {
-    const { form = '', about, parse, default: usual, shownDefault = parse ? '—' : 'off' } = setting
-    const flag = `${flagName(name)} ${form}`.trim().replaceAll('|', String.raw`\|`)
-    return [`\`${flag}\``, about, usual === undefined ? shownDefault : `\`${usual}\``]
+    const {
+      placeholder = '',
+      description,
+      parse,
+      default: usual,
+      defaultDescription = parse ? '—' : 'off',
+    } = setting
+    const flag = `${flagName(name)} ${placeholder}`.trim().replaceAll('|', String.raw`\|`)
+    return [`\`${flag}\``, description, usual === undefined ? defaultDescription : `\`${usual}\``]
   })
   return table([['Flag', 'Meaning', 'Default'], ...rows])
 }
@@ -82,10 +88,10 @@ const ENV_EXAMPLE_HEAD = `# Configuration for one Gamemesh server. Copy this fil
 
 /** The text of `.env.example`. */
 export function envExample(): string {
-  const entries = describeVariables().map(({ name, scope, about, whenUnset, defaultValue = '' }) => {
+  const entries = describeVariables().map(({ name, scope, description, whenUnset, defaultValue = '' }) => {
     const servers = scope === 'common' ? '' : ` (${SCOPES[scope].en})`
     const unset = whenUnset ? `# Default: ${withoutMarkup(whenUnset)}\n` : ''
-    return `# ${withoutMarkup(about)}${servers}\n${unset}#${name}=${defaultValue}\n`
+    return `# ${withoutMarkup(description)}${servers}\n${unset}#${name}=${defaultValue}\n`
   })
   return [ENV_EXAMPLE_HEAD, ...entries].join('\n')
 }

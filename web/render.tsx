@@ -4,7 +4,7 @@ import type { ComponentChildren, JSX } from 'preact'
 import { renderToString } from 'preact-render-to-string'
 import replay from '../dist/web/replay.js?raw'
 import type * as data from '../src/base/report.ts'
-import type { PageFiles, PageTexts } from '../src/platform/http/web-files.ts'
+import type { PageFiles, PageRenderer } from '../src/platform/http/web-files.ts'
 import { Gossiper } from './gossiper/gossiper.tsx'
 import base from './components/base.css?inline'
 import charts from './components/charts.css?inline'
@@ -76,7 +76,7 @@ export const pages = {
         </noscript>
       </LivePage>,
     ),
-} satisfies PageTexts
+} satisfies PageRenderer
 
 interface LivePageProps {
   readonly title: string

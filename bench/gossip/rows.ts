@@ -1,5 +1,5 @@
 import { presetConfig } from '../../src/mesh/engine/config.ts'
-import { spreadOf } from '../../src/lab/simulator/cluster/run/watches.ts'
+import { summarizeSpread } from '../../src/lab/simulator/cluster/run/watches.ts'
 import type { LinkQuality } from '../../src/lab/simulator/world/links.ts'
 import { measureKeyThroughput } from './key-costs.ts'
 import { deathTime, falseDeaths, healthyDeclaredDead, joinTime, type Stalls } from './measures/membership.ts'
@@ -192,7 +192,7 @@ function join(scale: Scale): ResultRow {
   const times = Array.from({ length: scale.joinSeeds }, (_, index) =>
     joinTime({ config: LOCAL, nodes: 64 }, index + 1),
   )
-  const { p50, max } = spreadOf(times)
+  const { p50, max } = summarizeSpread(times)
   return {
     metric: `64 nodes join one seed at once, ${scale.joinSeeds} seeds`,
     target: 'every view complete within 1 s',

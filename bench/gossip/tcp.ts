@@ -3,7 +3,7 @@ import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { spreadOf, type Spread } from '../../src/lab/simulator/cluster/run/watches.ts'
+import { summarizeSpread, type Spread } from '../../src/lab/simulator/cluster/run/watches.ts'
 import type { Command, Report } from './tcp-node.ts'
 
 const NODES = 16
@@ -65,7 +65,7 @@ async function measureUpdates(processes: readonly NodeProcess[]): Promise<Spread
     samples.push(lastMs(others, `key ${key}`) - (writer.eventTimes.get(`set ${key}`) ?? Number.NaN))
     await pause(BETWEEN_UPDATES_MS)
   }
-  return spreadOf(samples)
+  return summarizeSpread(samples)
 }
 
 async function measureDeaths(processes: NodeProcess[], seed: NodeProcess): Promise<Spread> {
@@ -86,7 +86,7 @@ async function measureDeaths(processes: NodeProcess[], seed: NodeProcess): Promi
     await waitUntil('all views', () => processes.every(({ live }) => live === NODES))
     await pause(SETTLE_MS)
   }
-  return spreadOf(samples)
+  return summarizeSpread(samples)
 }
 
 export async function measureTcp(): Promise<TcpResult> {

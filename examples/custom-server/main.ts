@@ -9,7 +9,7 @@ const server = await createServer(loadConfig(process.env), {
       const { caller, context } = res.locals
       // Without PLAYER_KEY the server is open, and callers are anonymous.
       if (caller.kind !== 'player') throw httpError(401, 'set PLAYER_KEY and send a player token')
-      const recent = await sessions.listOfUser({ userId: caller.userId, limit: 10 }, context)
+      const recent = await sessions.listByUser({ userId: caller.userId, limit: 10 }, context)
       res.json({ user_id: caller.userId, recent_regions: recent.sessions.map(({ region }) => region) })
     })
 
@@ -17,7 +17,7 @@ const server = await createServer(loadConfig(process.env), {
       const { userId } = req.params
       const { context } = res.locals
       banned.add(userId)
-      const active = await sessions.listOfUser({ userId, status: 'active', limit: 200 }, context)
+      const active = await sessions.listByUser({ userId, status: 'active', limit: 200 }, context)
       for (const { sessionId } of active.sessions) await sessions.exit(sessionId, context)
       res.status(204).end()
     })

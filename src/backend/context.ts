@@ -9,7 +9,7 @@ import { Heartbeat } from './forwarding/heartbeat.ts'
 import { StartSender } from './forwarding/start-sender.ts'
 import { ConsoleFeeds, type Demo } from './console/console-feeds.ts'
 import { LiveFeeds } from './live/live-feeds.ts'
-import { News, readNews } from './live/change-events.ts'
+import { ChangePublisher, dispatchChanges } from './live/change-events.ts'
 import { PlayerRateLimiter } from './auth/player-rate-limiter.ts'
 import { gameRegionsView } from './api/views.ts'
 import type { AppDeps, PlacementPort, RegionDirectory, StartPort } from './api/deps.ts'
@@ -19,7 +19,7 @@ import type { PlayerStore } from './players/player-store.ts'
 import { Admission } from './regions/admission.ts'
 import { Breakers } from './regions/breakers.ts'
 import { Evacuation } from './regions/evacuation.ts'
-import { GoneRegions } from './regions/unavailable-regions.ts'
+import { RegionHealth } from './regions/region-health.ts'
 import { KnownServers } from './regions/known-servers.ts'
 import type { OpenMesh } from './regions/mesh-port.ts'
 import { Placer } from './regions/placement/placer.ts'
@@ -28,7 +28,7 @@ import { MAIN_REGION, type RegionRegistration } from './regions/region.ts'
 import { RegionNames } from './regions/region-names.ts'
 import { type Relocate, relocateOnMain, relocateOnRegional } from './regions/relocation.ts'
 import { type ServerRegistry, withoutUnauthenticated } from './regions/server-registry.ts'
-import { ServerFinder } from './regions/server-finder.ts'
+import { ServerDiscovery } from './regions/server-discovery.ts'
 import { StartDispatcher } from './regions/start-dispatcher.ts'
 import { ActiveCount } from './sessions/active-count.ts'
 import { ExpirySweep } from './sessions/expiry-sweep.ts'
@@ -52,7 +52,7 @@ export interface ComposeDeps extends Pick<AppDeps, 'acceptWebSocket' | 'tracer'>
   /** Servers that share a store find each other through the registry, and then join one mesh. */
   readonly registry: ServerRegistry
   readonly openMesh: OpenMesh
-  readonly proofs: Credentials
+  readonly credentials: Credentials
   /** Absent in an open cluster. */
   readonly playerTokens?: PlayerTokens
   /** True if the cluster is protected but this server has no player key. */
@@ -85,12 +85,12 @@ export function composeMain(deps: ComposeDeps): ComposedServer {
     breakersOpen: () => breakers.openByRegion(servers.list()),
     regionsAlive: () => countAvailableRegions(servers),
     baseUrl: () => config.publicUrl,
-    serve(local, gone) {
+    serve(local, regionHealth) {
       const policy = config.placementPolicy
       const placement = new Placer({ regions: servers, policy, sessions: local, breakers, runtime })
       const starts = new StartDispatcher({
         placer: placement,
-        gateway: new Forwarder(new StartSender(client, runtime), config.region, deps.proofs),
+        gateway: new Forwarder(new StartSender(client, runtime), config.region, deps.credentials),
         breakers,
         events: metrics,
         runtime,
@@ -100,7 +100,11 @@ export function composeMain(deps: ComposeDeps): ComposedServer {
       return {
         starts,
         placement,
-        placeFor: relocateOnMain(placement, gone, config.mainAcceptsSessions ? config.region : undefined),
+        chooseRegion: relocateOnMain(
+          placement,
+          regionHealth,
+          config.mainAcceptsSessions ? config.region : undefined,
+        ),
       }
     },
   })
@@ -119,14 +123,14 @@ interface RegionalDeps extends ComposeDeps {
 
 /** A regional server runs starts up to its capacity, and sends heartbeats to main. */
 export function composeRegional(deps: RegionalDeps): ComposedServer {
-  const { config, runtime, log, client, proofs, openMesh } = deps
+  const { config, runtime, log, client, credentials, openMesh } = deps
   let baseUrl = config.publicUrl
   const publicUrl = async () => (baseUrl = await deps.publicUrl())
   const servers = new KnownServers(runtime)
   const role: Role = {
     servers,
     baseUrl: () => baseUrl,
-    serve(sessions, gone, activeCount) {
+    serve(sessions, regionHealth, activeCount) {
       const { region, capacity } = config
       const admission = new Admission({ region, capacity, sessions, activeCount, servers })
       return {
@@ -136,7 +140,7 @@ export function composeRegional(deps: RegionalDeps): ComposedServer {
             result: await admission.start(request, forwarded, context),
           }),
         },
-        placeFor: relocateOnRegional(admission, gone, region),
+        chooseRegion: relocateOnRegional(admission, regionHealth, region),
       }
     },
   }
@@ -152,7 +156,7 @@ export function composeRegional(deps: RegionalDeps): ComposedServer {
     role,
   )
   const heartbeat = new Heartbeat({
-    proofs,
+    credentials,
     mainServerUrl: config.mainServerUrl,
     client,
     runtime,
@@ -181,12 +185,12 @@ interface Role {
   readonly baseUrl: () => string | undefined
   readonly serve: (
     local: SessionService,
-    gone: GoneRegions,
+    regionHealth: RegionHealth,
     activeCount: ActiveCount,
   ) => {
     readonly starts: StartPort
     readonly placement?: PlacementPort
-    readonly placeFor: Relocate
+    readonly chooseRegion: Relocate
   }
   readonly regions?: RegionDirectory
   readonly regionsAlive?: () => number
@@ -203,28 +207,28 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
   const { config, runtime, log, store, metrics, openMesh } = deps
   const registry = deps.playerTokens ? withoutUnauthenticated(deps.registry) : deps.registry
   const { servers } = role
-  const gone = new GoneRegions(servers, runtime)
-  const changes = new News(runtime, (text, isForAll) => finder.tellNews(text, isForAll))
+  const regionHealth = new RegionHealth(servers, runtime)
+  const changes = new ChangePublisher(runtime, (text, isForAll) => discovery.broadcast(text, isForAll))
   const sessionsMoved = (from: string, to: string, count: number) => {
     consoleFeeds.log.moved(from, to, count)
-    if (to === config.region) activeCount.noteAdded(count)
+    if (to === config.region) activeCount.recordAdded(count)
   }
   const events = notifyOfChanges(metrics, (type, session) => {
     // A session that has just started has no feed yet.
     if (type !== 'started') {
-      feeds.sessionSeen(session)
+      feeds.sessionUpdated(session)
       changes.sessionChanged(session)
     }
     if (type === 'moved' && session.lastMove) sessionsMoved(session.lastMove.from, session.lastMove.to, 1)
     deps.emitSessionEvent?.(type, session)
   })
-  const sessions = new SessionService(store, runtime, config.region, events, gone, deps.guardStart)
+  const sessions = new SessionService(store, runtime, config.region, events, regionHealth, deps.guardStart)
   const players = new PlayerService(deps.players, runtime, (id, state) => {
     feeds.playerChanged(id, state)
     changes.playerChanged(id, state)
   })
   const activeCount = new ActiveCount(store, runtime, config.region)
-  const { placeFor, ...starting } = role.serve(sessions, gone, activeCount)
+  const { chooseRegion, ...starting } = role.serve(sessions, regionHealth, activeCount)
   const sweep =
     config.rules.ttlMs === 0 ? undefined : new ExpirySweep(store, runtime, config.region, config.rules, log)
   metrics.observe({
@@ -249,19 +253,19 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
     ...(config.location && { location: config.location }),
     ...(config.playerUrl !== undefined && { playerUrl: config.playerUrl }),
   })
-  const finder = new ServerFinder({
+  const discovery = new ServerDiscovery({
     registry,
     openMesh,
     servers,
-    gone,
+    regionHealth,
     describe: (origin) => ({
       ...describe(role.baseUrl() ?? origin),
       role: config.role,
       ...(feeds.size > 0 && { hasFeeds: true }),
       ...(config.role === 'main' && !config.mainAcceptsSessions && { capacity: 0 }),
     }),
-    heardNews: (text) =>
-      readNews(text, {
+    onBroadcast: (text) =>
+      dispatchChanges(text, {
         sessionChanged: (id, version) => feeds.sessionChanged(id, version),
         playerChanged: (id, state) => feeds.playerChanged(id, state),
         sessionsMoved,
@@ -272,7 +276,7 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
   const { failoverAfterMs, movesPerSecond } = config
   const evacuation = new Evacuation({
     store,
-    regions: gone,
+    regions: regionHealth,
     failoverAfterMs,
     movesPerSecond,
     events,
@@ -280,7 +284,7 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
     log,
   })
   const access = new Access({
-    proofs: deps.proofs,
+    credentials: deps.credentials,
     region: config.region,
     isLocal: isLoopback(config.host),
     hostNames: config.allowedHosts,
@@ -295,9 +299,9 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
     store,
     players,
     rateLimiter,
-    regions: gone,
-    placeFor,
-    urlOf: (region) => gameRegionsView(servers.list()).regions.find((one) => one.region === region)?.url,
+    regions: regionHealth,
+    chooseRegion,
+    regionUrl: (region) => gameRegionsView(servers.list()).regions.find((one) => one.region === region)?.url,
     ...(identify && { identify }),
     ttlMs: config.rules.ttlMs,
     events,
@@ -308,8 +312,8 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
   const consoleFeeds: ConsoleFeeds = new ConsoleFeeds({
     identity,
     servers,
-    members: () => finder.members(),
-    askViews: () => finder.askViews(),
+    members: () => discovery.members(),
+    queryViews: () => discovery.queryViews(),
     ...(identify && { identify }),
     ...(deps.demo && { demo: deps.demo }),
     runtime,
@@ -328,14 +332,14 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
     events: metrics,
     tracer: deps.tracer,
     metrics: () => metrics.text(),
-    readiness: readiness(deps, () => config.role === 'main' && finder.isLooking),
+    readiness: readiness(deps, () => config.role === 'main' && discovery.isDiscovering),
     sessions,
     players,
     feeds,
     consoleFeeds,
-    regionNames: new RegionNames({ ownRegion: config.region, servers, registry, store }),
+    regionNames: new RegionNames({ localRegion: config.region, servers, registry, store }),
     gameRegions: servers,
-    servers: finder,
+    servers: discovery,
     regions: role.regions,
     demo: deps.demo,
   }
@@ -344,7 +348,7 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
     activeCount,
     describe,
     start() {
-      finder.start()
+      discovery.start()
       activeCount.start()
       sweep?.start()
       evacuation.start()
@@ -353,7 +357,7 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
     },
     async stop() {
       // Leave the mesh before closing the feeds, so that other servers do not send their clients back here.
-      await Promise.all([evacuation.stop(), finder.stop(), activeCount.stop(), sweep?.stop()])
+      await Promise.all([evacuation.stop(), discovery.stop(), activeCount.stop(), sweep?.stop()])
       await Promise.all([feeds.stop(), consoleFeeds.stop()])
     },
   }

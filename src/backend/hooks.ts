@@ -1,6 +1,6 @@
 import { errorMessage, isError, OperatingError } from '../base/errors.ts'
 import type { Logger } from '../base/logger-port.ts'
-import { contain, within } from '../base/runtime-port.ts'
+import { runGuarded, within } from '../base/runtime-port.ts'
 import { isClientError } from '../platform/http/problems.ts'
 import type { SessionListener } from './sessions/session-events.ts'
 import type { StartGuard } from './sessions/session-service.ts'
@@ -59,7 +59,7 @@ export function emitSessionEvents(onSessionEvent: OnSessionEvent | undefined, lo
   const errors = { reportError: (error: unknown) => logFailure(log, 'onSessionEvent', error) }
   // The hook gets a copy, because the server still uses the session.
   return (type, session) =>
-    contain(errors, async () => onSessionEvent({ type, session: structuredClone(session) }))
+    runGuarded(errors, async () => onSessionEvent({ type, session: structuredClone(session) }))
 }
 
 function logFailure(log: Logger, hook: string, error: unknown): void {

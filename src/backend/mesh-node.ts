@@ -2,13 +2,13 @@ import { createHash } from 'node:crypto'
 import { errorMessage } from '../base/errors.ts'
 import { isObject } from '../base/exact-json.ts'
 import { type Logger, logUnexpected } from '../base/logger-port.ts'
-import { advertisedAddress, createNode, type Surroundings } from '../mesh/sdk/create-node.ts'
+import { advertisedAddress, createNode, type NodeEnvironment } from '../mesh/sdk/create-node.ts'
 import type { MemberInfo, NodeEvent } from '../mesh/sdk/node-event.ts'
 import type { NodeOptions } from '../mesh/sdk/node-options.ts'
 import { formatAddress, parseAddress } from '../mesh/transport/addresses.ts'
 import { MAX_NAME_LENGTH } from '../mesh/wire/limits.ts'
 import type { Mesh, MeshEvents, MeshMember, MeshView } from './regions/mesh-port.ts'
-import { serverFactsIn } from './regions/server-registry.ts'
+import { parseServerFacts } from './regions/server-registry.ts'
 import type { ServerConfig } from './config/server-config.ts'
 
 const CLUSTER = 'gamemesh-servers'
@@ -51,12 +51,12 @@ export interface MeshNodeDeps {
   readonly events: MeshEvents
   readonly log: Logger
   /** The clock, randomness and transport, which the simulator overrides. */
-  readonly around: Partial<Surroundings>
+  readonly overrides: Partial<NodeEnvironment>
 }
 
 /** Opens this server's mesh node. It is the only member until `join` is called. */
 export async function openMeshNode(deps: MeshNodeDeps): Promise<Mesh> {
-  const { addresses, httpPort, secret, events, log, around } = deps
+  const { addresses, httpPort, secret, events, log, overrides } = deps
   const httpAddress = formatAddress({ host: parseAddress(addresses.advertise).host, port: httpPort })
   let isOpen = true
   const node = await createNode(
@@ -74,18 +74,18 @@ export async function openMeshNode(deps: MeshNodeDeps): Promise<Mesh> {
       onEvent(event) {
         if (event.kind === 'closed' && isOpen) {
           isOpen = false
-          events.ended(event.reason)
+          events.onStop(event.reason)
         }
-        if (event.kind === 'round') events.answered()
-        if (event.kind === 'broadcast') return events.told(event.payload.text)
+        if (event.kind === 'round') events.onProbeResponse()
+        if (event.kind === 'broadcast') return events.onBroadcast(event.payload.text)
         // The member was already reported when it failed or left.
         if (event.kind === 'forget') return undefined
-        if ('member' in event) events.changed(toMeshMember(event.member))
+        if ('member' in event) events.onMemberChange(toMeshMember(event.member))
         else logEvent(event, log)
       },
       onError: (error) => logUnexpected(log, error),
     },
-    around,
+    overrides,
   )
   node.answer(VIEWS_QUERY, () => Object.fromEntries(node.members().map(({ name, status }) => [name, status])))
   return {
@@ -96,7 +96,7 @@ export async function openMeshNode(deps: MeshNodeDeps): Promise<Mesh> {
     describe: (facts) => {
       if (isOpen) node.describe({ [FACTS_KEY]: JSON.stringify(facts) })
     },
-    async askViews() {
+    async queryViews() {
       if (!isOpen) return []
       const views = new Map<string, MeshView>()
       for (const { name: member, status } of node.members())
@@ -134,7 +134,7 @@ function isMemberStatuses(value: unknown): value is MeshView['members'] {
 }
 
 function toMeshMember({ name, address, status, isSelf, metadata }: MemberInfo): MeshMember {
-  const facts = serverFactsIn(metadata[FACTS_KEY])
+  const facts = parseServerFacts(metadata[FACTS_KEY])
   return { name, address, status, isSelf, ...(facts && { facts }) }
 }
 

@@ -22,7 +22,7 @@ export interface OpenAccessDeps {
   readonly lifecycle: Lifecycle
 }
 
-export function drawSecret(): string {
+export function generateSecret(): string {
   return randomBytes(SECRET_BYTES).toString('base64url')
 }
 
@@ -30,23 +30,29 @@ export function drawSecret(): string {
 export async function openAccess(
   config: ServerConfig,
   { values, client, runtime, log, lifecycle }: OpenAccessDeps,
-): Promise<Pick<ComposeDeps, 'proofs' | 'playerTokens' | 'isLocked'> & { readonly secret: ClusterSecret }> {
+): Promise<
+  Pick<ComposeDeps, 'credentials' | 'playerTokens' | 'isLocked'> & { readonly secret: ClusterSecret }
+> {
   const { playerKey, regionToken } = config.getSecrets()
   if (playerKey) await setProtected(values, true)
   else if (await isProtected(values))
     throw new ClusterProtectedError('this cluster is protected, but PLAYER_KEY is not set')
-  const secret = await ClusterSecret.open(values, drawSecret(), runtime, log)
+  const secret = await ClusterSecret.open(values, generateSecret(), runtime, log)
   await secret.joinRenewal()
   secret.start()
   lifecycle.opened('cluster secret', () => secret.stop())
   const local = new ClusterCredentials(secret)
-  const proofs = regionToken === undefined ? local : new RegionToken(regionToken).extend(local)
+  const credentials = regionToken === undefined ? local : new RegionToken(regionToken).extend(local)
   if (playerKey)
-    return { proofs, secret, playerTokens: await openPlayerTokens(playerKey, config, client, runtime, log) }
+    return {
+      credentials,
+      secret,
+      playerTokens: await openPlayerTokens(playerKey, config, client, runtime, log),
+    }
   log.warn('authentication is off: anyone who can reach this server can start and end sessions', {
     remedy: 'set PLAYER_KEY before you expose this server; see docs/access.md',
   })
-  return { proofs, secret, isLocked: () => secret.isProtected }
+  return { credentials, secret, isLocked: () => secret.isProtected }
 }
 
 /** Imports the JWT library lazily, because a server without PLAYER_KEY does not need it. */
@@ -67,7 +73,7 @@ async function openPlayerTokens(
       url,
       headers: { accept: 'application/json' },
       signal,
-      maxAnswerBytes: MAX_KEY_SET_BYTES,
+      maxResponseBytes: MAX_KEY_SET_BYTES,
     })
     if (status !== 200) throw new Error(`the login service responded with status ${status}`)
     return body

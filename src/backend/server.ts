@@ -23,7 +23,7 @@ import { openStore } from './open-store.ts'
 import { publicUrlFinder } from './public-url.ts'
 import type { StoreEvents } from './sessions/ports.ts'
 import { linkToSupervisor } from './supervisor-link.ts'
-import { createMetrics, measuredPlayerStore, measuredSessionStore } from './telemetry/metrics.ts'
+import { createMetrics, instrumentPlayerStore, instrumentSessionStore } from './telemetry/metrics.ts'
 
 export interface ServerOptions {
   /** Adds your own routes and middleware. They run after the built-in routes. */
@@ -92,7 +92,7 @@ export async function createServer(config: ServerConfig, options: ServerOptions 
         log,
         bounds: { stalledMs: requestTimeoutMs + STALLED_CLIENT_MS },
         onConnection: () => loadShedder.connectionAccepted(),
-        takesUpgrade: ({ method, url = '' }) =>
+        shouldUpgrade: ({ method, url = '' }) =>
           method === 'GET' && (LIVE_FEED.test(url) || url === CONSOLE_PATH),
       })
       lifecycle.opened('HTTP server', () => server.close(shutdownTimeoutMs))
@@ -147,14 +147,14 @@ async function openServices(
     version: version(),
     runtime,
     log,
-    store: measuredSessionStore(store, runtime, metrics),
-    players: measuredPlayerStore(store.players, runtime, metrics),
+    store: instrumentSessionStore(store, runtime, metrics),
+    players: instrumentPlayerStore(store.players, runtime, metrics),
     client,
     registry: store.serverRegistry,
     async openMesh(events) {
       const addresses = meshAddresses(config)
-      const around = { wallMs: () => runtime.wallNowMs(), random: runtime.random('mesh') }
-      return openMeshNode({ addresses, httpPort: port(), secret, events, log, around })
+      const overrides = { wallMs: () => runtime.wallNowMs(), random: runtime.random('mesh') }
+      return openMeshNode({ addresses, httpPort: port(), secret, events, log, overrides })
     },
     metrics,
     tracer,

@@ -2,7 +2,7 @@ import type { Demo } from './console/console-feeds.ts'
 import { isSupervised } from '../platform/config/env.ts'
 import type { DemoCommand, DemoEvent, DemoState } from './console/state.ts'
 
-export type FromSupervisor = { readonly demo: DemoState } | { readonly event: DemoEvent }
+export type SupervisorMessage = { readonly demo: DemoState } | { readonly event: DemoEvent }
 
 export const NO_DEMO: DemoState = {
   down: [],
@@ -23,7 +23,7 @@ export function linkToSupervisor(): Demo | undefined {
   if (!isSupervised() || !process.send) return undefined
   let state = NO_DEMO
   let notify: (event: DemoEvent) => void = () => {}
-  process.on('message', (message: FromSupervisor) => {
+  process.on('message', (message: SupervisorMessage) => {
     if ('demo' in message) state = message.demo
     else notify(message.event)
   })

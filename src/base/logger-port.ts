@@ -33,7 +33,7 @@ export function logUnexpected(log: Logger, error: unknown): void {
 }
 
 /** Creates a logger for CLI commands, which prints only errors and their stack traces. */
-export function errorLog(write: (line: string) => void): Logger {
+export function errorOnlyLogger(write: (line: string) => void): Logger {
   const log: Logger = {
     ...silentLogger,
     error(message, fields) {

@@ -30,7 +30,7 @@ export type Tone = 'blue' | 'orange' | 'green' | 'purple' | 'red' | 'grey'
 export interface Axis {
   readonly name: string
   readonly scale: Scale
-  readonly shown: (value: number) => string
+  readonly format: (value: number) => string
 }
 
 export type Point = readonly [x: number, y: number]
@@ -39,7 +39,7 @@ export interface Series {
   readonly name: string
   readonly tone: Tone
   readonly points: readonly Point[]
-  readonly look?: 'line' | 'dashes'
+  readonly style?: 'line' | 'dashes'
   /** Draws the series as steps instead of interpolating between points. */
   readonly isStepped?: boolean
   readonly hasDots?: boolean
@@ -62,7 +62,7 @@ export interface ColumnChart {
   readonly columns: readonly string[]
   readonly xName: string
   readonly yName: string
-  readonly shown: (value: number) => string
+  readonly format: (value: number) => string
   /** Each column shows one bar per layer, side by side. */
   readonly layers: readonly {
     readonly name: string
@@ -76,7 +76,7 @@ export interface BarList {
   readonly kind: 'bars'
   readonly title: string
   readonly tone: Tone
-  readonly shown: (value: number) => string
+  readonly format: (value: number) => string
   readonly bars: readonly { readonly name: string; readonly value: number }[]
 }
 
@@ -93,7 +93,7 @@ export interface Table {
 export interface LegendEntry {
   readonly name: string
   readonly tone: Tone
-  readonly look: 'line' | 'dashes' | 'block'
+  readonly style: 'line' | 'dashes' | 'block'
 }
 
 export interface Span {
@@ -120,16 +120,16 @@ export interface Timeline {
 }
 
 /** The style of an event on a ring. An event between two nodes is drawn as a line. */
-export interface EventLook {
-  readonly words: string
+export interface EventStyle {
+  readonly label: string
   readonly tone: Tone
   readonly isDashed?: boolean
   /** Leaves a faint line after the event, so that the lines add up to the full path. */
-  readonly stays?: boolean
+  readonly leavesTrail?: boolean
 }
 
-export interface StateLook {
-  readonly words: string
+export interface StateStyle {
+  readonly label: string
   /** Without a tone, the node is drawn as an empty circle. */
   readonly tone?: Tone
   readonly isHollow?: boolean
@@ -139,14 +139,14 @@ export interface StateLook {
  * Events are tuples to keep the page small. `from` and `to` are node indexes, and `from` is -1 if the event
  * involves only one node. The last element is the new state of `to`.
  */
-export type RingEvent = readonly [atMs: number, from: number, to: number, look: string, becomes?: string]
+export type RingEvent = readonly [atMs: number, from: number, to: number, style: string, becomes?: string]
 
 /** A circle of nodes and the messages between them, with a slider for moving through time. */
 export interface Ring {
   readonly kind: 'ring'
   readonly names: readonly string[]
-  readonly looks: Readonly<Record<string, EventLook>>
-  readonly states: Readonly<Record<string, StateLook>>
+  readonly styles: Readonly<Record<string, EventStyle>>
+  readonly states: Readonly<Record<string, StateStyle>>
   /** The initial state of each node. */
   readonly initial: readonly string[]
   /** The number of nodes in this state is displayed next to each event. */

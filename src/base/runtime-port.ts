@@ -17,7 +17,7 @@ export interface Runtime {
    * Returns how far `wallNowMs` may be ahead of the true time after a clock jump. Expiry checks subtract this
    * from `wallNowMs`, so that a jump never expires anything early.
    */
-  clockDoubtMs(): number
+  clockUncertaintyMs(): number
   /** Returns milliseconds on a monotonic clock. Use it for deadlines and liveness checks. */
   monotonicNowMs(): number
   /**
@@ -45,7 +45,7 @@ export interface Runtime {
  * Runs a handler whose result is not awaited. If the handler throws or rejects, this calls `onError` (for
  * example, to close a connection) and reports the error.
  */
-export function contain(
+export function runGuarded(
   runtime: Pick<Runtime, 'reportError'>,
   handler: () => unknown,
   onError?: () => void,

@@ -46,7 +46,7 @@ export class SteadyClock {
     return this.#lastNowMs
   }
 
-  doubtMs(): number {
+  uncertaintyMs(): number {
     const elapsedMs = this.#read()
     return Math.max(
       0,

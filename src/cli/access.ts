@@ -5,28 +5,28 @@ import { ClusterSecret, type ClusterValues, renewSecret } from '../backend/regio
 import { readEnvironment } from '../platform/config/env.ts'
 import { regionName } from '../backend/config/parsers.ts'
 import { cassandraOptions, tryLoadConfig, type ServerConfig } from '../backend/config/server-config.ts'
-import { drawSecret } from '../backend/open-access.ts'
+import { generateSecret } from '../backend/open-access.ts'
 import { systemRuntime } from '../platform/system-runtime.ts'
 import { type Command, runCommand, UsageError } from './flags.ts'
-import { EXIT_OK, EXIT_WRONG_INPUT, reportProblems } from './terminal.ts'
+import { EXIT_OK, EXIT_USAGE, reportProblems } from './terminal.ts'
 
 const SECRET = {
   name: 'secret',
-  about:
+  description:
     'The servers of one store share a secret, by which they and operators prove themselves. It never has to be copied.',
   flags: {
     renew: {
-      about:
+      description:
         'replace it; servers notice by themselves, and tokens of operators and regions end within a minute',
     },
   },
 } satisfies Command
 
-export function secret(args: readonly string[]): Promise<number> {
-  return runCommand(SECRET, args, ({ flags }) =>
+export function secret(argv: readonly string[]): Promise<number> {
+  return runCommand(SECRET, argv, ({ flags }) =>
     withStoredValues(async (values) => {
-      if (flags.renew) await renewSecret(values, drawSecret(), Date.now())
-      else await ClusterSecret.open(values, drawSecret(), systemRuntime(), silentLogger)
+      if (flags.renew) await renewSecret(values, generateSecret(), Date.now())
+      else await ClusterSecret.open(values, generateSecret(), systemRuntime(), silentLogger)
       return flags.renew
         ? 'the secret is renewed; make new tokens with `gamemesh token NAME`, and each REGION_TOKEN with `--region`'
         : 'this cluster has a secret; --renew replaces it'
@@ -36,40 +36,39 @@ export function secret(args: readonly string[]): Promise<number> {
 
 const TOKEN = {
   name: 'token',
-  about:
+  description:
     'Prints a token for an operator, sent as "Authorization: Bearer TOKEN". It holds until `gamemesh secret --renew`.',
-  words: '[NAME]',
+  args: '[NAME]',
   flags: {
-    read: { about: 'the token can only read' },
+    read: { description: 'the token can only read' },
     player: {
-      about:
+      description:
         "print instead a player's token, to try a protected cluster without a login service; NAME is the user_id",
     },
     region: {
       parse: regionName,
-      about: 'print instead the REGION_TOKEN of a region that has no access to this store',
+      description: 'print instead the REGION_TOKEN of a region that has no access to this store',
     },
   },
 } satisfies Command
 
 const OPERATOR_NAME = /^[A-Za-z0-9_-]{1,64}$/
 
-export function token(args: readonly string[]): Promise<number> {
-  return runCommand(TOKEN, args, ({ flags: { read, player, region }, words }) => {
-    const [name = ''] = words
-    if (region !== undefined && (words.length > 0 || read || player))
+export function token(argv: readonly string[]): Promise<number> {
+  return runCommand(TOKEN, argv, ({ flags: { read, player, region }, args }) => {
+    const [name = ''] = args
+    if (region !== undefined && (args.length > 0 || read || player))
       throw new UsageError('--region: takes neither NAME nor --read nor --player')
-    if (player && (words.length !== 1 || read))
-      throw new UsageError('--player: takes one NAME, and no --read')
+    if (player && (args.length !== 1 || read)) throw new UsageError('--player: takes one NAME, and no --read')
     if (player) return withServerConfig(async (config) => playerToken(name, config))
-    if (region === undefined && (words.length !== 1 || !OPERATOR_NAME.test(name)))
+    if (region === undefined && (args.length !== 1 || !OPERATOR_NAME.test(name)))
       throw new UsageError('NAME says whose token it is: 1 to 64 letters, digits, "_" and "-"')
     return withStoredValues(async (values) => {
-      const proofs = new ClusterCredentials(
-        await ClusterSecret.open(values, drawSecret(), systemRuntime(), silentLogger),
+      const credentials = new ClusterCredentials(
+        await ClusterSecret.open(values, generateSecret(), systemRuntime(), silentLogger),
       )
-      if (region !== undefined) return RegionToken.of(proofs, region)
-      return proofs.prove(read ? 'reader' : 'operator', name)
+      if (region !== undefined) return RegionToken.of(credentials, region)
+      return credentials.issue(read ? 'reader' : 'operator', name)
     })
   })
 }
@@ -91,11 +90,11 @@ function withStoredValues(use: (values: ClusterValues) => Promise<string>): Prom
 
 /** Prints what `use` makes of the configuration in the environment. */
 export async function withServerConfig(use: (config: ServerConfig) => Promise<string>): Promise<number> {
-  const { environment, badLines } = readEnvironment()
+  const { environment, invalidLines } = readEnvironment()
   const loaded = tryLoadConfig(environment)
-  if (!loaded.ok || badLines.length > 0) {
-    reportProblems(loaded.ok ? [] : loaded.problems, badLines)
-    return EXIT_WRONG_INPUT
+  if (!loaded.ok || invalidLines.length > 0) {
+    reportProblems(loaded.ok ? [] : loaded.problems, invalidLines)
+    return EXIT_USAGE
   }
   process.stdout.write(`${await use(loaded.config)}\n`)
   return EXIT_OK

@@ -4,7 +4,7 @@ import { errorMessage, isError } from '../base/errors.ts'
 import type { SeedRange } from '../lab/simulator/campaign.ts'
 import { Progress } from './progress.ts'
 import { onStopSignals } from './signals.ts'
-import { SHELL_COMMAND, shellWord, tell } from './terminal.ts'
+import { SHELL_COMMAND, shellQuote, printNotice } from './terminal.ts'
 
 /** The same run with many seeds. Threads share them, so that the main one can show progress and react to Ctrl-C. */
 export interface Campaign<Options, Result> extends SeedRange {
@@ -22,7 +22,7 @@ export interface Campaign<Options, Result> extends SeedRange {
 }
 
 /** What one thread runs: every `step`th seed. */
-interface Share {
+interface WorkerTask {
   readonly module: string
   readonly functionName: string
   readonly options: unknown
@@ -39,14 +39,14 @@ interface SeedMessage<Result> {
 /** The results are in the order of the seeds. They are incomplete after Ctrl-C. */
 export async function runCampaign<Options, Result>(campaign: Campaign<Options, Result>) {
   const { from, seeds, describeFailure, logsProgress = false } = campaign
-  const resultOf = new Map<number, Result>()
-  const progress = new Progress(`of ${seeds} seeds`, { linesElsewhere: logsProgress })
+  const resultsBySeed = new Map<number, Result>()
+  const progress = new Progress(`of ${seeds} seeds`, { logWhenNotTty: logsProgress })
   const onResult = ({ seed, result }: SeedMessage<Result>) => {
-    resultOf.set(seed, result)
+    resultsBySeed.set(seed, result)
     const failure = describeFailure?.(result) ?? []
     if (failure.length > 0) progress.end()
-    failure.forEach(tell)
-    progress.show(resultOf.size / seeds)
+    failure.forEach(printNotice)
+    progress.show(resultsBySeed.size / seeds)
   }
   const step = Math.min(campaign.jobs, seeds)
   const threads = Array.from({ length: step }, (_, index) =>
@@ -61,39 +61,41 @@ export async function runCampaign<Options, Result>(campaign: Campaign<Options, R
     stop()
     progress.end()
   }
-  if (resultOf.size === 0) throw new Error('stopped before the first seed had run')
-  if (resultOf.size < seeds) tell(`stopped after ${resultOf.size} of ${seeds} seeds`)
-  const results = [...resultOf].toSorted(([a], [b]) => a - b).map(([, result]) => result)
+  if (resultsBySeed.size === 0) throw new Error('stopped before the first seed had run')
+  if (resultsBySeed.size < seeds) printNotice(`stopped after ${resultsBySeed.size} of ${seeds} seeds`)
+  const results = [...resultsBySeed].toSorted(([a], [b]) => a - b).map(([, result]) => result)
   return { results, isComplete: results.length === seeds }
 }
 
 /** Says how many runs did not converge, and how to run the first of them again. */
-export function tellFailedSeeds([first, ...others]: readonly number[], runs: number): void {
+export function reportFailedSeeds([first, ...others]: readonly number[], runs: number): void {
   if (first === undefined) return
-  tell(`${1 + others.length} of ${runs} seeds did not converge; the first again: ${repeatCommand(first)}`)
+  printNotice(
+    `${1 + others.length} of ${runs} seeds did not converge; the first again: ${repeatCommand(first)}`,
+  )
 }
 
 /** What to type to run one seed again: this command without the flags about many seeds. */
 export function repeatCommand(seed: number, ...more: readonly string[]): string {
-  const words = process.argv.slice(2).filter((word, index, all) => {
+  const args = process.argv.slice(2).filter((arg, index, all) => {
     const isValue = /^--?(seeds?|from|jobs)$/.test(all[index - 1] ?? '')
-    return !isValue && !/^--?(seeds?|from|jobs)(=|$)/.test(word)
+    return !isValue && !/^--?(seeds?|from|jobs)(=|$)/.test(arg)
   })
-  return [SHELL_COMMAND, ...words, ...more, '--seed', String(seed)].map(shellWord).join(' ')
+  return [SHELL_COMMAND, ...args, ...more, '--seed', String(seed)].map(shellQuote).join(' ')
 }
 
 function startThread<Options, Result>(
   { module, runSeed, options }: Campaign<Options, Result>,
-  range: Pick<Share, 'from' | 'to' | 'step'>,
+  range: Pick<WorkerTask, 'from' | 'to' | 'step'>,
   onResult: (message: SeedMessage<Result>) => void,
 ) {
-  const share: Share = { module, functionName: runSeed.name, options, ...range }
-  const worker = new Worker(new URL(import.meta.url), { workerData: share })
+  const task: WorkerTask = { module, functionName: runSeed.name, options, ...range }
+  const worker = new Worker(new URL(import.meta.url), { workerData: task })
   worker.on('message', onResult)
   return { worker, ended: once(worker, 'exit') }
 }
 
-async function runShare({ module, functionName, options, from, to, step }: Share): Promise<void> {
+async function runWorkerTask({ module, functionName, options, from, to, step }: WorkerTask): Promise<void> {
   const { [functionName]: runSeed } = await import(module)
   for (let seed = from; seed <= to; seed += step) {
     try {
@@ -107,4 +109,4 @@ async function runShare({ module, functionName, options, from, to, step }: Share
 }
 
 // Each thread of a campaign begins with this module.
-if (!isMainThread) void runShare(workerData)
+if (!isMainThread) void runWorkerTask(workerData)

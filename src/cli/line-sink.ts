@@ -7,8 +7,8 @@ const CHUNK_LENGTH = 64 * 1024
 const FULL_PIPE_WAIT_MS = 5
 
 /** The reader has closed the pipe, so the command may end. */
-export class ReaderGoneError extends Error {
-  override readonly name = 'ReaderGoneError'
+export class BrokenPipeError extends Error {
+  override readonly name = 'BrokenPipeError'
 }
 
 /** Writes text synchronously, for runs that block the event loop. Buffers at most one chunk, however slow the reader. */
@@ -47,7 +47,7 @@ export class LineSink {
         Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, FULL_PIPE_WAIT_MS)
         return 0
       }
-      if (hasCode(error, 'EPIPE')) throw new ReaderGoneError(`${this.#name} has no reader`)
+      if (hasCode(error, 'EPIPE')) throw new BrokenPipeError(`${this.#name} has no reader`)
       throw new Error(`${this.#name} cannot be written: ${errorMessage(error)}`, { cause: error })
     }
   }

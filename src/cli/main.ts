@@ -1,19 +1,19 @@
 import { errorMessage } from '../base/errors.ts'
 import { version } from '../platform/version.ts'
-import { mostSimilar } from './flags.ts'
-import { followParent } from './signals.ts'
-import { ReaderGoneError } from './line-sink.ts'
+import { closestMatch } from './flags.ts'
+import { stopWithParent } from './signals.ts'
+import { BrokenPipeError } from './line-sink.ts'
 import { CONTROL_COMMANDS, isControlCommand } from './mesh/commands.ts'
 import {
   EXIT_FAILED,
   EXIT_OK,
-  EXIT_WRONG_INPUT,
+  EXIT_USAGE,
   SHELL_COMMAND,
-  tell,
-  tolerateLostOutput,
+  printNotice,
+  handleOutputErrors,
 } from './terminal.ts'
 
-type RunCommand = (args: readonly string[]) => number | Promise<number>
+type RunCommand = (argv: readonly string[]) => number | Promise<number>
 
 /** Each command loads its own part alone: a test bench starts dozens of nodes at once, and a server needs no simulator. */
 const COMMANDS: Readonly<Record<string, () => Promise<RunCommand>>> = {
@@ -35,10 +35,10 @@ const COMMANDS: Readonly<Record<string, () => Promise<RunCommand>>> = {
   glomers: async () => (await import('./glomers/glomers.ts')).glomers,
 }
 
-async function commandNamed(name: string): Promise<RunCommand | undefined> {
+async function loadCommand(name: string): Promise<RunCommand | undefined> {
   if (isControlCommand(name)) {
-    const { askNode } = await import('./mesh/ask-node.ts')
-    return (args) => askNode(name, args)
+    const { runControlCommand } = await import('./mesh/control-command.ts')
+    return (argv) => runControlCommand(name, argv)
   }
   return Object.hasOwn(COMMANDS, name) ? COMMANDS[name]?.() : undefined
 }
@@ -76,7 +76,7 @@ Commands:
 All variables: docs/configuration.md
 `
 
-async function run([name = '', ...args]: readonly string[]): Promise<number> {
+async function run([name = '', ...argv]: readonly string[]): Promise<number> {
   if (/^(-h|--?help)$/.test(name)) {
     process.stdout.write(HELP)
     return EXIT_OK
@@ -85,24 +85,24 @@ async function run([name = '', ...args]: readonly string[]): Promise<number> {
     process.stdout.write(`${version()}\n`)
     return EXIT_OK
   }
-  const command = await commandNamed(name)
-  if (command) return command(args)
-  const similar = mostSimilar(name, [...Object.keys(COMMANDS), ...Object.keys(CONTROL_COMMANDS)])
-  const fault = name === '' ? 'a command is missing' : `unknown command: ${name}`
+  const command = await loadCommand(name)
+  if (command) return command(argv)
+  const similar = closestMatch(name, [...Object.keys(COMMANDS), ...Object.keys(CONTROL_COMMANDS)])
+  const problem = name === '' ? 'a command is missing' : `unknown command: ${name}`
   const hint = similar === undefined ? '' : `; did you mean "${similar}"?`
-  tell(`${fault}${hint}; "${SHELL_COMMAND} --help" lists the commands`)
-  return EXIT_WRONG_INPUT
+  printNotice(`${problem}${hint}; "${SHELL_COMMAND} --help" lists the commands`)
+  return EXIT_USAGE
 }
 
 /** Everything is closed before this. It ends a process that a forgotten handle would keep alive. */
-const FORGOTTEN_HANDLE_GUARD_MS = 3000
+const FORCE_EXIT_MS = 3000
 
-followParent()
-tolerateLostOutput()
+stopWithParent()
+handleOutputErrors()
 const status = await run(process.argv.slice(2)).catch((error: unknown) => {
-  if (error instanceof ReaderGoneError) return EXIT_OK
-  tell(errorMessage(error))
+  if (error instanceof BrokenPipeError) return EXIT_OK
+  printNotice(errorMessage(error))
   return EXIT_FAILED
 })
 process.exitCode ||= status
-setTimeout(() => process.exit(), FORGOTTEN_HANDLE_GUARD_MS).unref()
+setTimeout(() => process.exit(), FORCE_EXIT_MS).unref()

@@ -1,33 +1,33 @@
-import { tell } from './terminal.ts'
+import { printNotice } from './terminal.ts'
 
 const WIDTH = 30
 /** Shorter work shows no bar. */
-const FIRST_AFTER_MS = 1_000
-const EVERY_MS = 100
-const LINE_EVERY_MS = 5_000
+const INITIAL_DELAY_MS = 1_000
+const REDRAW_INTERVAL_MS = 100
+const LOG_INTERVAL_MS = 5_000
 
 export interface ProgressOptions {
   /** Writes lines where standard error is no terminal. */
-  readonly linesElsewhere?: boolean
+  readonly logWhenNotTty?: boolean
   readonly nowMs?: () => number
 }
 
 /** A progress bar on standard error. Without a terminal it shows nothing, or a line now and then. */
 export class Progress {
   readonly #label: string
-  readonly #linesElsewhere: boolean
+  readonly #logWhenNotTty: boolean
   readonly #nowMs: () => number
-  readonly #beganMs: number
-  #shownMs = 0
+  readonly #startedAtMs: number
+  #lastDrawnMs = 0
 
   constructor(
     label: string,
-    { linesElsewhere = false, nowMs = () => performance.now() }: ProgressOptions = {},
+    { logWhenNotTty = false, nowMs = () => performance.now() }: ProgressOptions = {},
   ) {
     this.#label = label
-    this.#linesElsewhere = linesElsewhere
+    this.#logWhenNotTty = logWhenNotTty
     this.#nowMs = nowMs
-    this.#beganMs = nowMs()
+    this.#startedAtMs = nowMs()
   }
 
   static get isVisible(): boolean {
@@ -38,13 +38,14 @@ export class Progress {
     const nowMs = this.#nowMs()
     const percent = `${Math.floor(Math.min(1, Math.max(0, share)) * 100)}%`
     if (!Progress.isVisible) {
-      if (!this.#linesElsewhere || nowMs - Math.max(this.#beganMs, this.#shownMs) < LINE_EVERY_MS) return
-      this.#shownMs = nowMs
-      tell(`${percent} ${label}`)
+      if (!this.#logWhenNotTty || nowMs - Math.max(this.#startedAtMs, this.#lastDrawnMs) < LOG_INTERVAL_MS)
+        return
+      this.#lastDrawnMs = nowMs
+      printNotice(`${percent} ${label}`)
       return
     }
-    if (nowMs - this.#beganMs < FIRST_AFTER_MS || nowMs - this.#shownMs < EVERY_MS) return
-    this.#shownMs = nowMs
+    if (nowMs - this.#startedAtMs < INITIAL_DELAY_MS || nowMs - this.#lastDrawnMs < REDRAW_INTERVAL_MS) return
+    this.#lastDrawnMs = nowMs
     const done = Math.round(Math.min(1, Math.max(0, share)) * WIDTH)
     const line = `[${'#'.repeat(done)}${'.'.repeat(WIDTH - done)}] ${percent.padStart(4)} ${label}`
     // A wrapped line cannot be overwritten.
@@ -53,6 +54,6 @@ export class Progress {
 
   /** Clears the line for other text. */
   end(): void {
-    if (Progress.isVisible && this.#shownMs > 0) process.stderr.write('\r\x1b[K')
+    if (Progress.isVisible && this.#lastDrawnMs > 0) process.stderr.write('\r\x1b[K')
   }
 }

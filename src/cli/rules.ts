@@ -7,23 +7,23 @@ import { describeRules, sameRules, type SessionRules } from '../backend/sessions
 import { isProtected, setProtected } from '../backend/regions/cluster-secret.ts'
 import { useClusterValues, withServerConfig } from './access.ts'
 import { choice, type Command, runCommand, UsageError } from './flags.ts'
-import { SHELL_COMMAND, shellWord, tell } from './terminal.ts'
+import { SHELL_COMMAND, shellQuote, printNotice } from './terminal.ts'
 
 const RULES = {
   name: 'rules',
-  about: 'Shows by which policy and time limit the store keeps sessions.',
+  description: 'Shows by which policy and time limit the store keeps sessions.',
   flags: {
-    apply: { about: 'change them to ACTIVE_SESSION_POLICY and SESSION_TTL_SECONDS' },
-    open: { about: 'open a protected cluster: callers need no token any more' },
+    apply: { description: 'change them to ACTIVE_SESSION_POLICY and SESSION_TTL_SECONDS' },
+    open: { description: 'open a protected cluster: callers need no token any more' },
     regionTable: {
       ...choice('in Cassandra, fill sessions_by_region_and_user for your own queries', ['on', 'off']),
-      form: 'on|off',
+      placeholder: 'on|off',
     },
   },
 } satisfies Command
 
-export function rules(args: readonly string[]): Promise<number> {
-  return runCommand(RULES, args, ({ flags: { apply, open, regionTable } }) =>
+export function rules(argv: readonly string[]): Promise<number> {
+  return runCommand(RULES, argv, ({ flags: { apply, open, regionTable } }) =>
     withServerConfig(async (config) => {
       if (regionTable) await changeRegionTable(config, regionTable)
       const stored = await storedRules(config, apply ? config.rules : {})
@@ -54,29 +54,29 @@ interface StoredRules {
 async function storedRules(config: ServerConfig, change: Partial<SessionRules>): Promise<StoredRules> {
   const { storage } = config
   if (storage.kind === 'embedded') {
-    const { folderRules } = await import('../backend/storage/embedded/data-folder.ts')
-    return folderRules(storage.dataDir, change, silentLogger)
+    const { updateFolderRules } = await import('../backend/storage/embedded/data-folder.ts')
+    return updateFolderRules(storage.dataDir, change, silentLogger)
   }
-  const { cassandraRules } = await import('../backend/storage/cassandra/open-session-store.ts')
-  return cassandraRules(cassandraOptions(storage, config), change, systemRuntime(), silentLogger)
+  const { updateCassandraRules } = await import('../backend/storage/cassandra/open-session-store.ts')
+  return updateCassandraRules(cassandraOptions(storage, config), change, systemRuntime(), silentLogger)
 }
 
 async function changeRegionTable(config: ServerConfig, change: 'on' | 'off') {
   const { storage } = config
   if (storage.kind === 'embedded') throw new UsageError('--region-table: only Cassandra has this table')
-  const { cassandraRegionTable } = await import('../backend/storage/cassandra/open-session-store.ts')
-  if (change === 'on') tell('filling sessions_by_region_and_user; this takes half a minute or more')
-  await cassandraRegionTable(cassandraOptions(storage, config), change, systemRuntime(), silentLogger)
+  const { setCassandraRegionTable } = await import('../backend/storage/cassandra/open-session-store.ts')
+  if (change === 'on') printNotice('filling sessions_by_region_and_user; this takes half a minute or more')
+  await setCassandraRegionTable(cassandraOptions(storage, config), change, systemRuntime(), silentLogger)
 }
 
-function reportLines({ before, now }: StoredRules, wanted: SessionRules, apply: boolean): string[] {
+function reportLines({ before, now }: StoredRules, requested: SessionRules, apply: boolean): string[] {
   const lines = [`the store keeps sessions by ${describeRules(now)}`]
   if (apply && before && !sameRules(before, now)) {
     lines.push(`it kept them by ${describeRules(before)}; servers that still run by that must be restarted`)
   }
-  if (!sameRules(now, wanted)) {
+  if (!sameRules(now, requested)) {
     lines.push(
-      `this environment says ${describeRules(wanted)}: stop all servers of the store, run this again with --apply, start them`,
+      `this environment says ${describeRules(requested)}: stop all servers of the store, run this again with --apply, start them`,
     )
   }
   return lines
@@ -91,12 +91,12 @@ export function rulesCommand(
   const { storage } = config
   const assignments = Object.keys(variableGroups[storage.kind])
     .filter((name) => !SECRET_VARIABLES.has(name) && isSet(environment, name))
-    .map((name) => `${name}=${shellWord(environment[name]?.trim() ?? '')}`)
+    .map((name) => `${name}=${shellQuote(environment[name]?.trim() ?? '')}`)
   return [
     `STORAGE=${storage.kind}`,
     ...assignments,
     ...(change === 'apply' ? [describeRules(config.rules)] : []),
-    shellWord(SHELL_COMMAND),
+    shellQuote(SHELL_COMMAND),
     `rules --${change}`,
   ].join(' ')
 }

@@ -4,7 +4,7 @@ import { startedByNpm } from '../platform/config/env.ts'
  * One Ctrl-C arrives several times: the terminal sends it to every process of the group, and npm and the launcher pass
  * on their copies. What comes within this time is the same key press.
  */
-const SAME_KEY_PRESS_MS = 500
+const SIGNAL_DEBOUNCE_MS = 500
 
 /** Calls `first` at the first stop signal and `again` at each later one. Returns a function that stops listening. */
 export function onStopSignals(
@@ -17,7 +17,7 @@ export function onStopSignals(
     if (firstAtMs === undefined) {
       firstAtMs = nowMs()
       first()
-    } else if (nowMs() - firstAtMs > SAME_KEY_PRESS_MS) {
+    } else if (nowMs() - firstAtMs > SIGNAL_DEBOUNCE_MS) {
       again()
     }
   }
@@ -36,10 +36,10 @@ const NPM_CHECK_MS = 500
  * A process that was started with an IPC channel (by `gamemesh up`, or by `bin/gamemesh.js` on an old Node) stops as if
  * by SIGTERM when the other end is gone, however that ended: no orphan keeps the ports.
  */
-export function followParent(): void {
+export function stopWithParent(): void {
   const stop = () => void process.kill(process.pid, 'SIGTERM')
   const startedWithChannel = 'connected' in process
-  if (!startedWithChannel) return followNpm(stop)
+  if (!startedWithChannel) return stopWithNpm(stop)
   // The parent may have died while this process was still loading.
   if (!process.connected) return stop()
   process.once('disconnect', stop)
@@ -48,7 +48,7 @@ export function followParent(): void {
 }
 
 /** A SIGTERM to `npm start` ends npm and its shell without a signal to the command, which only sees a new parent. */
-function followNpm(stop: () => void): void {
+function stopWithNpm(stop: () => void): void {
   if (!startedByNpm()) return
   const shell = process.ppid
   const timer = setInterval(() => {

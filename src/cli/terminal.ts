@@ -6,7 +6,7 @@ import type { SettingProblem } from '../platform/config/settings.ts'
 export const EXIT_OK = 0
 export const EXIT_FAILED = 1
 /** The command line or the configuration is wrong: starting again cannot help. */
-export const EXIT_WRONG_INPUT = 2
+export const EXIT_USAGE = 2
 
 /** The program behind the launcher; in the built package it ends in `.js`, as this file does. */
 export const ENTRY = join(import.meta.dirname, `main${import.meta.url.slice(-3)}`)
@@ -17,41 +17,41 @@ const IN_PROJECT = './bin/gamemesh.js'
 export const SHELL_COMMAND = resolve(IN_PROJECT) === LAUNCHER ? IN_PROJECT : LAUNCHER
 
 /** Quotes a word where a shell would change it. */
-export function shellWord(text: string): string {
+export function shellQuote(text: string): string {
   return /^[\w./:,=@%+-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`
 }
 
 /** Writes a line for the user to standard error. What the user asked for goes to standard output instead. */
-export function tell(line: string): void {
+export function printNotice(line: string): void {
   process.stderr.write(`gamemesh: ${line}\n`)
 }
 
-export function reportProblems(problems: readonly SettingProblem[], badLines: readonly number[]): void {
+export function reportProblems(problems: readonly SettingProblem[], invalidLines: readonly number[]): void {
   // The line itself is not shown: it may be a piece of a password.
-  for (const line of badLines) tell(`${ENV_FILE}: line ${line} is not NAME=value`)
-  for (const { where, message } of problems) tell(`${where}: ${message}`)
+  for (const line of invalidLines) printNotice(`${ENV_FILE}: line ${line} is not NAME=value`)
+  for (const { source, message } of problems) printNotice(`${source}: ${message}`)
 }
 
 /**
  * Keeps the process alive when its output cannot be written: a server continues without it, and a command ends when its work
  * is done. A stream of lines watches for this itself, because it has no other end.
  */
-export function tolerateLostOutput(): void {
-  let isTold = false
+export function handleOutputErrors(): void {
+  let isReported = false
   process.stderr.on('error', () => {})
   process.stdout.on('error', (error) => {
-    const isReaderGone = 'code' in error && error.code === 'EPIPE'
-    if (isTold || isReaderGone) return
-    isTold = true
-    tell(`standard output cannot be written: ${error.message}`)
+    const isBrokenPipe = 'code' in error && error.code === 'EPIPE'
+    if (isReported || isBrokenPipe) return
+    isReported = true
+    printNotice(`standard output cannot be written: ${error.message}`)
     process.exitCode = EXIT_FAILED
   })
 }
 
-const COLOURS = { warn: 'yellow', error: 'red' } as const
+const COLORS = { warn: 'yellow', error: 'red' } as const
 
-export function showServerLine(name: string, level: 'warn' | 'error', text: string): void {
-  process.stderr.write(styleText(COLOURS[level], `[${name}] ${text}`, { stream: process.stderr }) + '\n')
+export function printServerLine(name: string, level: 'warn' | 'error', text: string): void {
+  process.stderr.write(styleText(COLORS[level], `[${name}] ${text}`, { stream: process.stderr }) + '\n')
 }
 
 /** Shows control characters as JSON does: a text from the mesh could move the cursor, or fake another name. */

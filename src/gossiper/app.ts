@@ -2,7 +2,7 @@ import { lookup } from 'node:dns/promises'
 import type { Express } from 'express'
 import type { Logger } from '../base/logger-port.ts'
 import { createExpressApp, notFound } from '../platform/http/express.ts'
-import { type HttpServer, listen, type ListenOptions, type ServerBounds } from '../platform/http/listen.ts'
+import { type HttpServer, listen, type ListenOptions, type ServerLimits } from '../platform/http/listen.ts'
 import { metricsRouter } from '../platform/http/metrics-router.ts'
 import { createAuth } from '../platform/http/middleware/auth.ts'
 import { errorHandler } from '../platform/http/middleware/error-handler.ts'
@@ -17,7 +17,7 @@ import { sharedToken } from './shared-token.ts'
 const REQUEST_TIMEOUT_MS = 30_000
 /** A player's metadata is sent in the query string. */
 const MAX_URL_LENGTH = 16 * 1024
-const BOUNDS: Partial<ServerBounds> = { requestTimeoutMs: REQUEST_TIMEOUT_MS, stalledMs: 30_000 }
+const BOUNDS: Partial<ServerLimits> = { requestTimeoutMs: REQUEST_TIMEOUT_MS, stalledMs: 30_000 }
 
 export function createGossiperApp(deps: GossiperAppDeps): Express {
   const { runtime, log, hostNames } = deps

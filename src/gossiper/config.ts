@@ -25,61 +25,61 @@ const listenAddress: Parser<{ readonly host: string; readonly port: number }> = 
   /^:\d{1,5}$/.test(value) ? { ...parseAddress(`localhost${value}`), host: '' } : parseAddress(value)
 
 export const gossiperSettings = {
-  id: { form: 'NAME', parse: name, default: 'node1', about: 'unique name of the node' },
+  id: { placeholder: 'NAME', parse: name, default: 'node1', description: 'unique name of the node' },
   addr: {
-    form: 'HOST:PORT',
+    placeholder: 'HOST:PORT',
     parse: listenAddress,
     default: 'localhost:8081',
-    about: 'HTTP listen address; ":8080" means all interfaces',
+    description: 'HTTP listen address; ":8080" means all interfaces',
   },
   peers: {
-    form: 'LIST',
+    placeholder: 'LIST',
     parse: peerAddresses(MAX_PEERS),
     optional: true,
-    shownDefault: 'none',
-    about: 'comma-separated host:port addresses of other nodes',
+    defaultDescription: 'none',
+    description: 'comma-separated host:port addresses of other nodes',
   },
   gossipInterval: {
-    form: 'TIME',
+    placeholder: 'TIME',
     parse: duration(MIN_INTERVAL_MS, MAX_INTERVAL_MS),
     default: '2s',
-    about: 'how often to gossip, such as 500ms',
+    description: 'how often to gossip, such as 500ms',
   },
   fanout: { ...count('number of random peers to contact in each round', 1, MAX_FANOUT), default: '1' },
-  delta: { about: 'send only changes; must be set on every node in the cluster' },
+  delta: { description: 'send only changes; must be set on every node in the cluster' },
   advertise: {
-    form: 'HOST:PORT',
+    placeholder: 'HOST:PORT',
     parse: peerAddress,
-    shownDefault: 'same as --addr',
-    about: 'address where peers reach this node; used with --delta',
+    defaultDescription: 'same as --addr',
+    description: 'address where peers reach this node; used with --delta',
   },
   conflicts: {
     ...choice('how to resolve concurrent writes (must match on all nodes)', ['lww', 'siblings']),
     default: 'lww',
   },
   maxDrift: {
-    form: 'TIME',
+    placeholder: 'TIME',
     parse: duration(0, MAX_DRIFT_MS),
     default: '60s',
-    about: 'how far a timestamp can be ahead of the local clock',
+    description: 'how far a timestamp can be ahead of the local clock',
   },
   dataDir: {
-    form: 'DIR',
+    placeholder: 'DIR',
     parse: text,
-    shownDefault: 'in memory only',
-    about: 'directory for player data; each process needs its own',
+    defaultDescription: 'in memory only',
+    description: 'directory for player data; each process needs its own',
   },
-  tlsCert: { ...file('TLS certificate; with --tls-key, enables HTTPS'), shownDefault: 'HTTP' },
+  tlsCert: { ...file('TLS certificate; with --tls-key, enables HTTPS'), defaultDescription: 'HTTP' },
   tlsKey: file('private key for --tls-cert'),
   tlsCa: file('accept gossip only from peers with a certificate signed by this CA'),
-  token: { form: 'TOKEN', parse: text, about: 'require this token from every client' },
+  token: { placeholder: 'TOKEN', parse: text, description: 'require this token from every client' },
   tokenFile: file('read the token from this file'),
   hosts: {
-    form: 'LIST',
+    placeholder: 'LIST',
     parse: list,
     optional: true,
-    shownDefault: "localhost and the node's address",
-    about:
+    defaultDescription: "localhost and the node's address",
+    description:
       'additional hostnames to accept when listening on localhost without a token, such as behind a local proxy',
   },
   logLevel: { ...choice('minimum log level', LOG_LEVELS), default: 'info' },
@@ -137,7 +137,7 @@ function readToken({ token, tokenFile }: Values): string | undefined {
 }
 
 /** Returns a warning if the node is exposed to the network without authentication or encryption. */
-export function exposureOf(config: GossiperConfig): string | undefined {
+export function exposureWarning(config: GossiperConfig): string | undefined {
   if (isLoopback(config.host)) return undefined
   if (config.token === undefined)
     return 'anyone who can reach this node can read and change scores; use --token-file with --tls-cert and --tls-key'

@@ -1,7 +1,7 @@
 import type { Lifecycle } from '../base/lifecycle.ts'
 import { type Logger, logUnexpected } from '../base/logger-port.ts'
 import type { Runtime } from '../base/runtime-port.ts'
-import { HybridClock, nanosOfMs } from '../mesh/crdt/hlc.ts'
+import { HybridClock, msToNanos } from '../mesh/crdt/hlc.ts'
 import { Generations } from '../mesh/sdk/generations.ts'
 import { type EndedRound, type RoundSpan, roundSpan } from '../mesh/sdk/round-span.ts'
 import { formatAddress } from '../mesh/transport/addresses.ts'
@@ -19,7 +19,7 @@ import { createGossiperMetrics } from './metrics.ts'
 import type { GossiperConfig } from './config.ts'
 import { isLoopback } from '../platform/config/parsers.ts'
 import { meshGauges, openGossiperMesh } from './delta-mesh.ts'
-import { filesOfPage, pageTexts } from '../platform/http/web-files.ts'
+import { readPageFiles, loadPageRenderer } from '../platform/http/web-files.ts'
 
 export interface GossiperDeps {
   readonly config: GossiperConfig
@@ -75,7 +75,7 @@ export async function openGossiper(deps: GossiperDeps): Promise<OpenedGossiper> 
     log,
     events,
     metrics: () => metrics.text(),
-    renderPage: (page) => pageTexts().players(page, filesOfPage('gossiper')),
+    renderPage: (page) => loadPageRenderer().players(page, readPageFiles('gossiper')),
     saved,
     requiresPeerCertificate: tls?.ca !== undefined,
     ...(frames && {
@@ -143,7 +143,7 @@ async function openBoardWithForm<V>(
   const board = new PlayerBoard({
     actor: `${id}:${generation}`,
     form,
-    clock: new HybridClock(nanosOfMs(maxDriftMs)),
+    clock: new HybridClock(msToNanos(maxDriftMs)),
     onChanged: (player) => journal?.changed(player),
   })
   if (dataDir === undefined) return { board, saved: () => Promise.resolve() }

@@ -76,7 +76,7 @@ function engineConfig({ intervalMs, fanout }: GossiperConfig): Partial<EngineCon
 function observe(event: NodeEvent, { config, log, events, onFatal }: GossiperMeshDeps): void {
   switch (event.kind) {
     case 'round':
-      events.roundBegan(1)
+      events.roundStarted(1)
       return events.exchanged(event.peer, !event.mismatch, event.roundTripMs / 1000)
     case 'join-refused':
       // Anyone who reaches the port can send a refusal, so only those of configured peers count.

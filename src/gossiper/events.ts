@@ -3,7 +3,7 @@ export interface GossiperEvents {
   /** `route` is a path of the gossiper, or `other`. */
   requestFinished(route: string, method: string, status: number, seconds: number): void
   /** An interval of the exchange loop has begun, with this number of chosen peers. */
-  roundBegan(peers: number): void
+  roundStarted(peers: number): void
   /** An exchange has succeeded. `same` means that both nodes had the same state before. */
   exchanged(peer: string, same: boolean, seconds: number): void
   /** An exchange has failed. The number of different reasons is bounded. */

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer'
 import { errorMessage } from '../base/errors.ts'
 import type { Logger } from '../base/logger-port.ts'
-import { contain, every, type Runtime } from '../base/runtime-port.ts'
+import { runGuarded, every, type Runtime } from '../base/runtime-port.ts'
 import { integerBelow, type RandomStream } from '../base/rng.ts'
 import type { Board } from './player-board.ts'
 import type { GossiperEvents } from './events.ts'
@@ -53,7 +53,7 @@ export class FullExchange {
   /** Exchanges with `fanout` random peers at the same time. Resolves when all have ended. */
   async round(): Promise<void> {
     const chosen = this.#chosen()
-    this.#deps.events.roundBegan(chosen.length)
+    this.#deps.events.roundStarted(chosen.length)
     for (const peer of chosen) this.#busy.add(peer)
     await Promise.all(chosen.map((peer) => this.#exchange(peer).finally(() => this.#busy.delete(peer))))
   }
@@ -63,7 +63,7 @@ export class FullExchange {
     if (peers.length === 0) return
     // A random start, so that nodes started together do not call at the same times.
     await runtime.sleep(this.#random.next() * intervalMs, this.#stop.signal)
-    const tick = async () => contain(runtime, () => this.round())
+    const tick = async () => runGuarded(runtime, () => this.round())
     await every(runtime, this.#stop.signal, tick, () => intervalMs)
   }
 

@@ -1,6 +1,6 @@
 import { TLSSocket } from 'node:tls'
 import type { Request, RequestHandler, Router } from 'express'
-import { isAddress } from '../mesh/wire/text.ts'
+import { isAddress } from '../mesh/wire/strings.ts'
 import { createRouter, methodNotAllowed } from '../platform/http/express.ts'
 import { FRAMES_TYPE, FROM_HEADER, JSON_TYPE, LEFT_OUT_HEADER } from '../platform/http/headers.ts'
 import type { Auth } from '../platform/http/middleware/auth.ts'

@@ -1,4 +1,4 @@
-import { contain } from '../base/runtime-port.ts'
+import { runGuarded } from '../base/runtime-port.ts'
 import {
   Traffic,
   type Transport,
@@ -6,7 +6,7 @@ import {
   type TransportHandler,
 } from '../mesh/transport/transport.ts'
 import { FrameSplitter } from '../mesh/wire/frame-splitter.ts'
-import { isAddress } from '../mesh/wire/text.ts'
+import { isAddress } from '../mesh/wire/strings.ts'
 import type { GossiperEvents } from './events.ts'
 import { PeerError, type PeerPort } from './peer-client.ts'
 import { FRAMES_TYPE, FROM_HEADER } from '../platform/http/headers.ts'
@@ -94,7 +94,7 @@ export class HttpFrames implements Transport {
   }
 
   #postSoon(address: string): void {
-    this.#options.schedule(() => contain(this.#errors, () => this.#post(address)))
+    this.#options.schedule(() => runGuarded(this.#errors, () => this.#post(address)))
   }
 
   async #post(address: string): Promise<void> {
@@ -112,7 +112,7 @@ export class HttpFrames implements Transport {
     })
     const seconds = (this.#options.nowMs() - startedAtMs) / 1000
     // Contained here, or the peer's queue would wait for this call forever.
-    if (failure !== undefined) contain(this.#errors, () => this.#failed(address, failure, seconds))
+    if (failure !== undefined) runGuarded(this.#errors, () => this.#failed(address, failure, seconds))
     waiting.isPosting = false
     if (waiting.frames.length > 0) this.#postSoon(address)
     else if (this.#peers.get(address) === waiting) this.#peers.delete(address)

@@ -64,7 +64,7 @@ export function createGossiperMetrics(node: string): GossiperMetrics {
   gauges('converged', '1: the last exchange with the peer found no difference.', 'peer', () => convergedPeers)
   return {
     requestFinished: (route, method, status, seconds) => requests.observe({ route, method, status }, seconds),
-    roundBegan: () => rounds.inc(),
+    roundStarted: () => rounds.inc(),
     exchanged(peer, same, seconds) {
       exchanges.observe({ peer }, seconds)
       if (!same) mismatches.inc()

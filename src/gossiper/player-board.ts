@@ -1,10 +1,10 @@
 import type { HybridClock } from '../mesh/crdt/hlc.ts'
-import { compareText } from '../mesh/crdt/encoding.ts'
+import { compareStrings } from '../mesh/crdt/encoding.ts'
 import { NodeClosedError } from '../mesh/sdk/errors.ts'
 import type { GossipNode } from '../mesh/sdk/gossip-node.ts'
 import type { ValueType } from '../mesh/shared/value-types.ts'
 import { MAX_VALUE_BYTES } from '../mesh/wire/limits.ts'
-import { playerIdFault, type PlayerState, type PlayerUpdate } from '../backend/players/player.ts'
+import { playerIdError, type PlayerState, type PlayerUpdate } from '../backend/players/player.ts'
 import { type PlayerForm, readState } from './player-form.ts'
 
 /** The most that one exchange of full states can carry. */
@@ -88,7 +88,7 @@ export class PlayerBoard<V> {
   }
 
   /** One player as JSON; undefined if there is none. */
-  playerText(id: string): string | undefined {
+  playerJson(id: string): string | undefined {
     const value = this.#players.get(id)
     return value === undefined ? undefined : this.#form.toJson(value)
   }
@@ -104,7 +104,7 @@ export class PlayerBoard<V> {
 
   /** All players as JSON, sorted by id, so that equal states are equal texts. */
   text(): string {
-    this.#order ??= [...this.#players.keys()].sort(compareText)
+    this.#order ??= [...this.#players.keys()].sort(compareStrings)
     this.#text ??= `{${this.#order.map((id) => this.#field(id)).join(',')}}`
     return this.#text
   }
@@ -150,7 +150,7 @@ export class PlayerBoard<V> {
       const value = mesh.get(key, this.#form.type)
       const id = key.slice(PREFIX.length)
       // One invalid id would make peers and the journal reject the whole state.
-      if (value === undefined || playerIdFault(id) !== undefined) return
+      if (value === undefined || playerIdError(id) !== undefined) return
       const timestamp = this.#receive(id, value)
       if (timestamp !== undefined) onMerged(wallNanos() - timestamp)
     }
@@ -236,7 +236,7 @@ export class PlayerBoard<V> {
   }
 
   #field(id: string): string {
-    return `${JSON.stringify(id)}:${this.playerText(id) ?? 'null'}`
+    return `${JSON.stringify(id)}:${this.playerJson(id) ?? 'null'}`
   }
 }
 

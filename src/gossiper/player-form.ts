@@ -7,10 +7,10 @@ import {
   isTimestamp,
   laterState,
   playerCodec,
-  playerIdFault,
+  playerIdError,
   type PlayerState,
   readMetadata,
-  stateFields,
+  stateJsonFields,
 } from '../backend/players/player.ts'
 
 /** Further fields of a player in JSON, besides those of a state. */
@@ -41,7 +41,7 @@ export const lastWriterForm: PlayerForm<PlayerState> = {
   winner: (value) => value,
   write: (_current, _actor, state) => state,
   isKnown: (current, incoming) => compareStates(current, incoming) >= 0,
-  toJson: (value) => `{${stateFields(value)}}`,
+  toJson: (value) => `{${stateJsonFields(value)}}`,
   fromJson(value, extra) {
     const [unknown] = Object.keys(extra)
     if (unknown === undefined) return { ok: true, value }
@@ -70,9 +70,9 @@ export const siblingsForm: PlayerForm<Causal> = {
   isKnown: (current, incoming) => toBase64(current.encode()) === toBase64(current.merge(incoming).encode()),
   toJson(value) {
     const [winner, ...others] = value.values.toSorted((a, b) => compareStates(b, a))
-    const siblings = others.map((state) => `{${stateFields(state)}}`).join(',')
+    const siblings = others.map((state) => `{${stateJsonFields(state)}}`).join(',')
     const more = others.length === 0 ? '' : `,"siblings":[${siblings}]`
-    return `{${winner ? stateFields(winner) : ''}${more},"context":"${toBase64(value.encode())}"}`
+    return `{${winner ? stateJsonFields(winner) : ''}${more},"context":"${toBase64(value.encode())}"}`
   },
   fromJson(state, { context, ...others }) {
     // `siblings` is for readers; the context contains them.
@@ -127,7 +127,7 @@ export function readState<V>(text: string, form: PlayerForm<V>): ReadState<V> {
     return { ok: false, code: 'player', detail: 'the body must be an object: player id -> player' }
   const players = new Map<string, V>()
   for (const [id, value] of Object.entries(map)) {
-    const idError = playerIdFault(id)
+    const idError = playerIdError(id)
     const player = idError === undefined ? readPlayer(value, form) : { ok: false as const, detail: idError }
     if (!player.ok) {
       const quotedId = JSON.stringify(id.slice(0, MAX_QUOTED_ID_LENGTH))

@@ -2,18 +2,18 @@ import type { Request, RequestHandler, Router } from 'express'
 import { parseBigIntJson } from '../base/exact-json.ts'
 import type { Logger } from '../base/logger-port.ts'
 import type { Runtime } from '../base/runtime-port.ts'
-import { nanosOfMs } from '../mesh/crdt/hlc.ts'
+import { msToNanos } from '../mesh/crdt/hlc.ts'
 import {
   isScore,
   leaderboard,
   MAX_METADATA_LENGTH,
   MAX_SCORE,
   MIN_SCORE,
-  playerIdFault,
+  playerIdError,
   type PlayerUpdate,
-  type Ranked,
+  type RankedPlayer,
   readMetadata,
-  stateFields,
+  stateJsonFields,
 } from '../backend/players/player.ts'
 import type { Board } from './player-board.ts'
 import type { GossiperEvents } from './events.ts'
@@ -67,7 +67,7 @@ export function playersRouter(deps: GossiperAppDeps, { allow }: Auth): Router {
       const outcome = board.update(playerId, change, wallNanos(deps.runtime))
       if (!outcome.ok) throw new RequestRejectedError('too_many_players', outcome.detail)
       // Read before the save, so that the response shows this update and not a later one.
-      const player = board.playerText(playerId) ?? '{}'
+      const player = board.playerJson(playerId) ?? '{}'
       await deps.saved().catch(() => {
         throw new RequestRejectedError(
           'not_saved',
@@ -87,7 +87,8 @@ export function playersRouter(deps: GossiperAppDeps, { allow }: Auth): Router {
     .route('/leaderboard')
     .get(allow('operator'), (req, res) => {
       const rows = leaderboard(board.states(), parseLimit(req.query)).map(
-        ({ rank, id, state }) => `{"rank":${rank},"playerId":${JSON.stringify(id)},${stateFields(state)}}`,
+        ({ rank, id, state }) =>
+          `{"rank":${rank},"playerId":${JSON.stringify(id)},${stateJsonFields(state)}}`,
       )
       res.type('json').send(`{"total":${board.size},"players":[${rows.join(',')}]}`)
     })
@@ -115,12 +116,12 @@ const rejectCrossSite: RequestHandler = (req, res, next) => {
   next()
 }
 
-function toPageRow({ rank, id, state: { score, timestamp } }: Ranked): ShownPlayer {
+function toPageRow({ rank, id, state: { score, timestamp } }: RankedPlayer): ShownPlayer {
   return { rank, id, score: String(score), updatedMs: Number(timestamp / 1_000_000n) }
 }
 
 export function wallNanos(runtime: Runtime): bigint {
-  return nanosOfMs(runtime.wallNowMs())
+  return msToNanos(runtime.wallNowMs())
 }
 
 const INTEGER = /^-?\d{1,19}$/
@@ -131,7 +132,7 @@ function parseUpdate(query: Query): PlayerUpdate & { readonly playerId: string }
   const playerId = queryParam(query, 'playerId')
   const score = queryParam(query, 'score')
   if (playerId === undefined) throw invalid('the parameter "playerId" is missing')
-  const idError = playerIdFault(playerId)
+  const idError = playerIdError(playerId)
   if (idError !== undefined) throw invalid(`the parameter "playerId" ${idError}`)
   if (score === undefined) throw invalid('the parameter "score" is missing')
   if (!INTEGER.test(score) || !isScore(BigInt(score)))

@@ -6,8 +6,8 @@ import { Lifecycle } from '../base/lifecycle.ts'
 import type { Logger } from '../base/logger-port.ts'
 import type { TlsIdentity } from '../platform/http/listen.ts'
 import { openGossiper } from './context.ts'
-import { type GossiperConfig, exposureOf } from './config.ts'
-import { listenProblem } from '../platform/listen-problem.ts'
+import { type GossiperConfig, exposureWarning } from './config.ts'
+import { describeListenError } from '../platform/listen-error.ts'
 import { awaitStopRequest } from '../platform/stop-request.ts'
 import { systemRuntime } from '../platform/system-runtime.ts'
 import { createLog } from '../platform/log.ts'
@@ -43,7 +43,7 @@ export async function runGossiper(config: GossiperConfig): Promise<number> {
         reloadTlsOnSighup(config.tls, (identity) => gossiper.renew(identity), log),
       )
       log.info('serving', { host: config.host, port: gossiper.port, peers: config.peers.join(',') })
-      const exposure = exposureOf(config)
+      const exposure = exposureWarning(config)
       if (exposure !== undefined) log.warn(exposure)
     }
     const stopReason = await Promise.race([stop.signal, fatal.promise.then((reason) => ({ reason }))])
@@ -62,7 +62,7 @@ export async function runGossiper(config: GossiperConfig): Promise<number> {
 }
 
 function toStartupError(error: unknown, { host, port, dataDir }: GossiperConfig): Error {
-  const problem = listenProblem(error, { host, port }, { host: '--addr', port: '--addr' })
+  const problem = describeListenError(error, { host, port }, { host: '--addr', port: '--addr' })
   if (problem !== undefined) return new Error(problem, { cause: error })
   const cause = error instanceof Error ? error : new Error(String(error))
   return !('code' in cause) || dataDir === undefined

@@ -10,22 +10,22 @@ import {
   oneOf,
   peerAddress,
   peerAddresses,
-  quoted,
+  quote,
   text,
 } from '../platform/config/parsers.ts'
 import {
-  type ReadTexts,
+  type RawSettingsResult,
   type SettingProblem,
-  type SettingText,
-  type SettingTexts,
+  type RawSetting,
+  type RawSettings,
   type SettingValues,
   type Settings,
   choice,
   count,
-  environmentTexts,
+  readRawFromEnvironment,
   file,
   readSettings,
-  settingNamed,
+  findSetting,
 } from '../platform/config/settings.ts'
 
 const MAX_ROUTES = 64
@@ -34,19 +34,19 @@ const MAX_FANOUT = 64
 /** The settings that a node or a client uses to authenticate with the cluster. */
 export const securitySettings = {
   cluster: {
-    form: 'NAME',
+    placeholder: 'NAME',
     parse: name,
     default: 'gamemesh',
-    about: 'cluster name; only nodes with the same cluster name can connect',
+    description: 'cluster name; only nodes with the same cluster name can connect',
   },
   secretFile: {
     ...file('file with the shared cluster secret; enables encryption (TLS-PSK)'),
-    shownDefault: 'none',
+    defaultDescription: 'none',
   },
   tlsKey: {
     ...file('private key for mutual TLS, as an alternative to a shared secret; SIGHUP reloads the files'),
     aliases: ['tlsKeyFile'],
-    shownDefault: 'none',
+    defaultDescription: 'none',
   },
   tlsCert: { ...file('certificate for mutual TLS'), aliases: ['tlsCertFile'] },
   tlsCa: { ...file("CA that signed the cluster's certificates"), aliases: ['tlsCaFile'] },
@@ -59,60 +59,68 @@ export const securitySettings = {
  */
 export const nodeSettings = {
   name: {
-    form: 'NAME',
+    placeholder: 'NAME',
     parse: name,
-    shownDefault: 'required',
-    about: 'node name; must be unique among running nodes',
+    defaultDescription: 'required',
+    description: 'node name; must be unique among running nodes',
   },
-  nodeAddr: { form: 'HOST:PORT', parse: address, shownDefault: 'required', about: 'address to listen on' },
+  nodeAddr: {
+    placeholder: 'HOST:PORT',
+    parse: address,
+    defaultDescription: 'required',
+    description: 'address to listen on',
+  },
   mode: {
-    form: 'seed|node',
+    placeholder: 'seed|node',
     parse: oneOf(['seed', 'node']),
     default: 'node',
-    about: '"seed" starts a new mesh; "node" retries until one of the routes responds',
+    description: '"seed" starts a new mesh; "node" retries until one of the routes responds',
   },
   routes: {
-    form: 'HOST:PORT,…',
+    placeholder: 'HOST:PORT,…',
     parse: peerAddresses(MAX_ROUTES),
-    shownDefault: 'required in "node" mode',
-    about: "nodes to join; the list can include this node's address",
+    defaultDescription: 'required in "node" mode',
+    description: "nodes to join; the list can include this node's address",
   },
   clusterNetwork: { ...choice('type of network that the cluster runs on', NETWORK_TYPES), default: 'LOCAL' },
   advertise: {
-    form: 'HOST:PORT',
+    placeholder: 'HOST:PORT',
     parse: peerAddress,
-    shownDefault: 'same as --node-addr',
-    about: 'address where other nodes reach this one',
+    defaultDescription: 'same as --node-addr',
+    description: 'address where other nodes reach this one',
   },
-  behindNat: { about: 'this node cannot accept connections, so peers reuse the ones that it opens' },
+  behindNat: { description: 'this node cannot accept connections, so peers reuse the ones that it opens' },
   ...securitySettings,
   dataDir: {
-    form: 'DIR',
+    placeholder: 'DIR',
     parse: text,
-    shownDefault: 'none; uses the clock instead',
-    about: 'directory that stores the restart counter',
+    defaultDescription: 'none; uses the clock instead',
+    description: 'directory that stores the restart counter',
   },
   metricsAddr: {
-    form: 'HOST:PORT',
+    placeholder: 'HOST:PORT',
     parse: address,
-    shownDefault: "the node's own port only",
-    about: 'an extra address that serves only /metrics',
+    defaultDescription: "the node's own port only",
+    description: 'an extra address that serves only /metrics',
   },
   preset: {
     ...choice('timing preset (probes every 100 ms, 1 s or 5 s)', ['local', 'lan', 'wan']),
-    shownDefault: 'local on a LOCAL network, otherwise lan',
+    defaultDescription: 'local on a LOCAL network, otherwise lan',
   },
-  gossipInterval: { ...count('milliseconds between probes', 10, 60_000), shownDefault: 'set by the preset' },
-  fanout: { ...count('number of peers each update is forwarded to', 1, MAX_FANOUT), shownDefault: '4' },
+  gossipInterval: {
+    ...count('milliseconds between probes', 10, 60_000),
+    defaultDescription: 'set by the preset',
+  },
+  fanout: { ...count('number of peers each update is forwarded to', 1, MAX_FANOUT), defaultDescription: '4' },
   detector: { ...choice('the failure detector', ['swim', 'phi']), default: 'swim' },
   meta: {
-    form: 'KEY=VALUE',
+    placeholder: 'KEY=VALUE',
     parse: keyAndJson,
-    many: true,
-    shownDefault: 'none',
-    about: 'node metadata; the value is JSON or a string; can be repeated',
+    multiple: true,
+    defaultDescription: 'none',
+    description: 'node metadata; the value is JSON or a string; can be repeated',
   },
-  openReads: { about: 'allow reads without a secret or certificate' },
+  openReads: { description: 'allow reads without a secret or certificate' },
 } satisfies Settings
 
 type Values = SettingValues<typeof nodeSettings>
@@ -130,23 +138,24 @@ export type LoadedNodeConfig =
   | { readonly ok: true; readonly config: NodeConfig }
   | { readonly ok: false; readonly problems: readonly SettingProblem[] }
 
-const NO_SETTINGS: SettingTexts = new Map()
+const NO_SETTINGS: RawSettings = new Map()
 const toVariableName = (setting: string) => `GAMEMESH_${setting.replace(/[A-Z]/g, '_$&').toUpperCase()}`
 
 /** Returns the configuration or all of its problems. Flags override environment variables, which override the file. */
 export function loadNodeConfig(
-  fromFlags: ReadTexts,
+  fromFlags: RawSettingsResult,
   environment: Environment,
   readFile: (path: string) => string = (path) => readFileSync(path, 'utf8'),
 ): LoadedNodeConfig {
-  const path = fromFlags.texts.get('config')?.at(-1)?.text ?? environment[toVariableName('config')]?.trim()
+  const path =
+    fromFlags.rawSettings.get('config')?.at(-1)?.text ?? environment[toVariableName('config')]?.trim()
   const fromFile = path
     ? readSettingsFile(nodeSettings, path, readFile)
-    : { texts: NO_SETTINGS, problems: [] }
-  const variables = environmentTexts(nodeSettings, environment, toVariableName)
+    : { rawSettings: NO_SETTINGS, problems: [] }
+  const variables = readRawFromEnvironment(nodeSettings, environment, toVariableName)
   const { values, problems } = readSettings(
     nodeSettings,
-    new Map([...fromFile.texts, ...variables, ...fromFlags.texts]),
+    new Map([...fromFile.rawSettings, ...variables, ...fromFlags.rawSettings]),
   )
   const parseProblems = [...fromFile.problems, ...fromFlags.problems, ...problems]
   const all = [
@@ -174,7 +183,7 @@ const TLS_FILES = ['tlsKey', 'tlsCert', 'tlsCa'] as const
 /** Checks for missing and conflicting settings. Those in `invalid` have already been reported. */
 function checkCrossSettingRules(values: Values, invalid: ReadonlySet<string | undefined>): SettingProblem[] {
   const problems: SettingProblem[] = []
-  const report = (where: string, message: string) => problems.push({ where, message })
+  const report = (source: string, message: string) => problems.push({ source, message })
   const has = (setting: keyof Values) => values[setting] !== undefined || invalid.has(setting)
   if (!has('name')) report('-name', 'is missing: every node needs a unique name')
   if (!has('nodeAddr'))
@@ -194,29 +203,33 @@ function checkCrossSettingRules(values: Values, invalid: ReadonlySet<string | un
 const LINE =
   /^\s*(?:(?<key>[A-Za-z][\w-]*)\s*=\s*(?:"(?<quoted>[^"]*)"|(?<bare>[^"\s#](?:[^#]|(?<!\s)#)*?)?)\s*)?(?:(?<!\S)#.*)?$/
 
-function readSettingsFile(settings: Settings, path: string, readFile: (path: string) => string): ReadTexts {
-  const texts = new Map<string, SettingText[]>()
+function readSettingsFile(
+  settings: Settings,
+  path: string,
+  readFile: (path: string) => string,
+): RawSettingsResult {
+  const rawSettings = new Map<string, RawSetting[]>()
   const problems: SettingProblem[] = []
   for (const [index, line] of readLines(path, readFile, problems).entries()) {
-    const where = `${path}:${index + 1}`
+    const source = `${path}:${index + 1}`
     const found = LINE.exec(line)?.groups
     const key = found?.['key']
-    const setting = key === undefined ? undefined : settingNamed(settings, key)
+    const setting = key === undefined ? undefined : findSetting(settings, key)
     const input = (found?.['quoted'] ?? found?.['bare'] ?? '').trim()
-    const previous = texts.get(setting ?? '') ?? []
+    const previous = rawSettings.get(setting ?? '') ?? []
     if (!found) {
-      problems.push({ where, message: `${quoted(line.trim())} is neither "key = value" nor a comment` })
+      problems.push({ source, message: `${quote(line.trim())} is neither "key = value" nor a comment` })
     } else if (key !== undefined && setting === undefined) {
       const known = Object.keys(settings).join(', ')
-      problems.push({ where, message: `${quoted(key)} is not a known setting; valid settings are ${known}` })
-    } else if (setting !== undefined && previous[0] && !settings[setting]?.many) {
-      const first = previous[0].where.slice(path.length + 1)
-      problems.push({ setting, where, message: `${setting} is already set on line ${first}` })
+      problems.push({ source, message: `${quote(key)} is not a known setting; valid settings are ${known}` })
+    } else if (setting !== undefined && previous[0] && !settings[setting]?.multiple) {
+      const first = previous[0].source.slice(path.length + 1)
+      problems.push({ setting, source, message: `${setting} is already set on line ${first}` })
     } else if (setting !== undefined && input === '') {
-      problems.push({ setting, where, message: `${setting} has no value` })
-    } else if (setting !== undefined) texts.set(setting, [...previous, { text: input, where }])
+      problems.push({ setting, source, message: `${setting} has no value` })
+    } else if (setting !== undefined) rawSettings.set(setting, [...previous, { text: input, source }])
   }
-  return { texts, problems }
+  return { rawSettings, problems }
 }
 
 function readLines(path: string, readFile: (path: string) => string, problems: SettingProblem[]): string[] {
@@ -225,7 +238,7 @@ function readLines(path: string, readFile: (path: string) => string, problems: S
       .replace(/^\uFEFF/, '')
       .split(/\r?\n/)
   } catch (error) {
-    problems.push({ where: path, message: `cannot be read: ${errorMessage(error)}` })
+    problems.push({ source: path, message: `cannot be read: ${errorMessage(error)}` })
     return []
   }
 }

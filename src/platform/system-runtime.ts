@@ -37,7 +37,7 @@ export function systemRuntime({ log, onClockJump = () => {} }: SystemRuntimeOpti
   })
   return {
     wallNowMs: () => clock.nowMs(),
-    clockDoubtMs: () => clock.doubtMs(),
+    clockUncertaintyMs: () => clock.uncertaintyMs(),
     monotonicNowMs,
     sleep: (ms, signal) => sleep(setTimer, ms, signal),
     deadline: (ms) => new Deadline(monotonicNowMs, ms, setTimer),

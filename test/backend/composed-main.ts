@@ -8,7 +8,7 @@ import { type ComposedServer, composeMain, type ComposeDeps } from '../../src/ba
 import type { SessionStore } from '../../src/backend/sessions/ports.ts'
 import { DEFAULT_RULES } from '../../src/backend/sessions/session.ts'
 import { MemorySessionData, MemorySessionStore } from '../support/memory-session-store.ts'
-import { createMetrics, measuredSessionStore } from '../../src/backend/telemetry/metrics.ts'
+import { createMetrics, instrumentSessionStore } from '../../src/backend/telemetry/metrics.ts'
 import { clusterCredentials } from '../support/cluster-credentials.ts'
 import { noStoreEvents } from '../support/no-events.ts'
 import { httpRuntime, type LogLine, recordingLog } from './api/fixture.ts'
@@ -64,15 +64,15 @@ export function newMain(
     version: '0.0.0',
     runtime,
     log: recordingLog(lines),
-    store: measuredSessionStore(store, runtime, metrics),
+    store: instrumentSessionStore(store, runtime, metrics),
     players: memoryPlayers(),
     client: { send: () => Promise.reject(new Error('there is no other server')), close: async () => {} },
     // These are used only after `start`.
-    registry: { sign: unused, read: unused, put: unused },
+    registry: { renewLease: unused, read: unused, put: unused },
     openMesh: unused,
     metrics,
     acceptWebSocket: acceptSimSocket,
-    proofs: clusterCredentials(),
+    credentials: clusterCredentials(),
     ...(playerTokens && { playerTokens }),
     isStopping: () => state.isStopping,
     ...overrides,

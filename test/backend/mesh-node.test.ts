@@ -22,15 +22,15 @@ class Clock {
   }
 
   play(ms: number): void {
-    const untilMs = this.nowMs + ms
+    const expiresAtMs = this.nowMs + ms
     for (;;) {
       const [next] = [...this.#armed].toSorted((a, b) => a.atMs - b.atMs)
-      if (!next || next.atMs > untilMs) break
+      if (!next || next.atMs > expiresAtMs) break
       this.#armed.delete(next)
       this.nowMs = next.atMs
       next.fire()
     }
-    this.nowMs = untilMs
+    this.nowMs = expiresAtMs
   }
 }
 
@@ -52,12 +52,12 @@ describe('the mesh node of a server', () => {
       httpPort: 80,
       log: silentLogger,
       events: {
-        changed: ({ status }) => changes.push(status),
-        answered: () => {},
-        told: () => {},
-        ended: () => {},
+        onMemberChange: ({ status }) => changes.push(status),
+        onProbeResponse: () => {},
+        onBroadcast: () => {},
+        onStop: () => {},
       },
-      around: {
+      overrides: {
         transport,
         timers: { monotonicNowMs: () => clock.nowMs, arm: clock.arm },
         wallMs: () => clock.nowMs,
@@ -77,13 +77,18 @@ describe('the mesh node of a server', () => {
       addresses: { listen: ADDRESS, advertise: ADDRESS },
       httpPort: 80,
       log: silentLogger,
-      events: { changed: () => {}, answered: () => {}, told: () => {}, ended: () => {} },
-      around: { transport: hub.transport(ADDRESS), timers },
+      events: {
+        onMemberChange: () => {},
+        onProbeResponse: () => {},
+        onBroadcast: () => {},
+        onStop: () => {},
+      },
+      overrides: { transport: hub.transport(ADDRESS), timers },
     })
     const options = { name: PEER.name, cluster: 'gamemesh-servers' }
     const peer = await createNode(options, { transport: hub.transport(PEER.address), timers })
     peer.answer('views', () => view)
     await peer.join([ADDRESS])
-    expect(await mesh.askViews()).toContainEqual({ name: PEER.name, members: {} })
+    expect(await mesh.queryViews()).toContainEqual({ name: PEER.name, members: {} })
   })
 })

@@ -45,8 +45,8 @@ describe('readiness', () => {
     const { app, store, advance, loggedMessages } = newServer()
     store.check = (deadline) => new Promise((_resolve, reject) => deadline.onEnd(reject))
     let disconnect = () => {}
-    const onClientGone = (close: () => void) => void (disconnect = close)
-    const response = serveInMemory(app).handle({ method: 'GET', target: '/ready', headers: {}, onClientGone })
+    const onDisconnect = (close: () => void) => void (disconnect = close)
+    const response = serveInMemory(app).handle({ method: 'GET', target: '/ready', headers: {}, onDisconnect })
     await advance(0)
     await advance(ms)
     disconnect()

@@ -4,9 +4,9 @@ import { withDeadline } from '../../src/base/runtime-port.ts'
 import { problemDocument } from '../../src/backend/api/schemas/problem.ts'
 import {
   type RegistryRow,
-  contentOf,
-  rowOfDrain,
-  rowOfServer,
+  parseRegistryRows,
+  toDrainRow,
+  toLeaseRow,
 } from '../../src/backend/regions/server-registry.ts'
 import { manualRuntime } from '../support/manual-runtime.ts'
 import { regionServer } from '../support/region-server.ts'
@@ -15,11 +15,11 @@ import { newMain } from './composed-main.ts'
 
 /** asia has registered here, us only has a lease in the store, eu is down with one session, and old is drained. */
 async function cluster() {
-  const us = rowOfServer({ name: 'us:8080', facts: { ...regionServer('us'), role: 'regional' } })
-  const rows = new Map<string, RegistryRow>([us, rowOfDrain('old', true)].map((row) => [row.name, row]))
+  const us = toLeaseRow({ name: 'us:8080', facts: { ...regionServer('us'), role: 'regional' } })
+  const rows = new Map<string, RegistryRow>([us, toDrainRow('old', true)].map((row) => [row.name, row]))
   const registry = {
-    sign: async () => {},
-    read: async () => contentOf([...rows.values()]),
+    renewLease: async () => {},
+    read: async () => parseRegistryRows([...rows.values()]),
     put: async (row: RegistryRow) => void rows.set(row.name, row),
   }
   const { app, store, nowMs } = newMain({}, undefined, { registry })

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { InvariantError } from '../../src/base/errors.ts'
-import { contain, every } from '../../src/base/runtime-port.ts'
+import { runGuarded, every } from '../../src/base/runtime-port.ts'
 import { systemRuntime } from '../../src/platform/system-runtime.ts'
 import { manualRuntime } from '../support/manual-runtime.ts'
 import { recordingLogger } from '../support/recording-logger.ts'
@@ -30,7 +30,7 @@ describe('an unexpected exception', () => {
     ['asynchronous', async () => bug()],
   ])('[BUG-1] in a %s handler triggers the cleanup and is reported', async (_kind, handler) => {
     const events: unknown[] = []
-    contain({ reportError: (error) => events.push(error) }, handler, () => events.push('closed'))
+    runGuarded({ reportError: (error) => events.push(error) }, handler, () => events.push('closed'))
     await Promise.resolve()
     expect(events).toEqual(['closed', new TypeError('a bug')])
   })
@@ -38,6 +38,6 @@ describe('an unexpected exception', () => {
   it('[BUG-1] is rethrown if it is a broken invariant, and always in the simulator', () => {
     const server = systemRuntime({ log: recordingLogger().log })
     expect(() => server.reportError(new InvariantError('broken'))).toThrow('broken')
-    expect(() => contain(manualRuntime().runtime, bug)).toThrow('a bug')
+    expect(() => runGuarded(manualRuntime().runtime, bug)).toThrow('a bug')
   })
 })

@@ -19,7 +19,7 @@ function newClock() {
     advance: (ms: number) => void (elapsedMs += ms),
     set: (byMs: number) => void (offsetMs += byMs),
     trueMs: () => elapsedMs + START_MS - 5_000,
-    lowerBoundMs: () => clock.nowMs() - clock.doubtMs(),
+    lowerBoundMs: () => clock.nowMs() - clock.uncertaintyMs(),
   }
 }
 
@@ -28,7 +28,7 @@ describe('a steady clock', () => {
     const { clock, advance, jumps } = newClock()
     for (const ms of [0, 1, 999, 60_000]) {
       advance(ms)
-      expect(clock.doubtMs()).toBe(0)
+      expect(clock.uncertaintyMs()).toBe(0)
     }
     expect(clock.nowMs()).toBe(START_MS + 61_000)
     expect(jumps).toEqual([])
@@ -42,7 +42,7 @@ describe('a steady clock', () => {
     expect(clock.nowMs()).toBe(START_MS + 300)
     advance(10_000)
     expect(clock.nowMs()).toBe(START_MS + 9_800)
-    expect(clock.doubtMs()).toBe(0)
+    expect(clock.uncertaintyMs()).toBe(0)
     expect(jumps).toEqual([])
   })
 
@@ -51,7 +51,7 @@ describe('a steady clock', () => {
     const beforeMs = clock.nowMs()
     set(jumpMs)
     expect(clock.nowMs()).toBe(Math.max(beforeMs, trueMs() + jumpMs))
-    expect(clock.doubtMs()).toBe(HOUR_MS)
+    expect(clock.uncertaintyMs()).toBe(HOUR_MS)
     expect(lowerBoundMs()).toBe(Math.min(trueMs(), trueMs() + jumpMs))
     expect(jumps).toEqual([jumpMs])
   })
@@ -93,7 +93,7 @@ describe('a steady clock', () => {
       advance(HOUR_MS)
       clock.nowMs()
     }
-    expect(clock.doubtMs()).toBe(0)
+    expect(clock.uncertaintyMs()).toBe(0)
     expect(clock.nowMs()).toBe(trueMs() + HOUR_MS)
   })
 

@@ -113,7 +113,7 @@ describe('the other pages', () => {
       .then(() => open())
     await page.goto(`http://127.0.0.1:${cluster.port + 1}/`)
     await until(page, /session|servers/)
-    cluster.hold('eu')
+    cluster.kill('eu')
     await page.getByRole('alert').waitFor()
     expect(await page.getByRole('alert').getByRole('link').count()).toBe(2)
     cluster.release('eu')

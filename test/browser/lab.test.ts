@@ -9,7 +9,7 @@ let server: SimulatorServer
 let browser: Browser
 
 beforeAll(async () => {
-  server = await serveSimulator({ host: '127.0.0.1', port: 0, onFault: (line) => console.error(line) })
+  server = await serveSimulator({ host: '127.0.0.1', port: 0, onError: (line) => console.error(line) })
   browser = await openBrowser()
 })
 

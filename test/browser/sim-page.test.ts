@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import type { Browser } from 'playwright-core'
 import type { EpidemicOptions } from '../../src/lab/simulator/epidemic/options.ts'
 import { runEpidemic } from '../../src/lab/simulator/epidemic/epidemic.ts'
-import { parametersOf } from '../../src/lab/simulator/serve/parameters.ts'
+import { toParameters } from '../../src/lab/simulator/serve/parameters.ts'
 import { resultHash } from '../../src/lab/simulator/report/result-hash.ts'
 import { type SimulatorServer, serveSimulator } from '../../src/lab/simulator/serve/serve-simulator.ts'
 import { openBrowser } from './browser.ts'
@@ -34,7 +34,7 @@ let screenshots: string
 const pageErrors: unknown[] = []
 
 beforeAll(async () => {
-  server = await serveSimulator({ host: '127.0.0.1', port: 0, onFault: (error) => pageErrors.push(error) })
+  server = await serveSimulator({ host: '127.0.0.1', port: 0, onError: (error) => pageErrors.push(error) })
   browser = await openBrowser()
   screenshots = await mkdtemp(join(tmpdir(), 'gamemesh-sim-page-'))
 })
@@ -96,7 +96,7 @@ describe('the live page', () => {
     const report = JSON.stringify(runEpidemic(same))
     expect(await readReport(page)).toBe(report)
     expect(await page.locator('#hash').innerText()).toBe(resultHash(runEpidemic(same)))
-    const byServer = await fetch(new URL(`/api/stats?${parametersOf(same)}`, server.url))
+    const byServer = await fetch(new URL(`/api/stats?${toParameters(same)}`, server.url))
     expect(await byServer.text()).toBe(`${report}\n`)
     const link = await page.getByRole('link', { name: '/api/stats' }).evaluate((a) => a.getAttribute('href'))
     expect(await (await fetch(new URL(link ?? '', server.url))).text()).toBe(`${report}\n`)

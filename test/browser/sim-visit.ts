@@ -1,7 +1,7 @@
 import type { Browser, Page } from 'playwright-core'
 import type { Point } from '../../web/lab/stage/geometry.ts'
 import { placeNodes } from '../../web/lab/stage/layout.ts'
-import { placeOf } from '../../web/lab/stage/links.ts'
+import { nodePoint } from '../../web/lab/stage/links.ts'
 
 export interface Visit {
   readonly page: Page
@@ -63,7 +63,7 @@ export async function nodePosition(page: Page, nodes: number, node: number): Pro
   const box = await stage.boundingBox()
   if (!box) throw new Error('the stage is not shown')
   const side = Math.min(box.width, box.height)
-  const { x, y } = placeOf(placeNodes(nodes, 'circle'), node, side, side)
+  const { x, y } = nodePoint(placeNodes(nodes, 'circle'), node, side, side)
   return { x: box.x + (box.width - side) / 2 + x, y: box.y + (box.height - side) / 2 + y }
 }
 

@@ -24,7 +24,7 @@ beforeAll(async () => {
   cluster = await startCluster()
   const port = await freePorts(1)
   example = new ExampleProcess('tug-of-war', String(port))
-  await example.told(/^Tug of War: /)
+  await example.waitForLine(/^Tug of War: /)
   url = `http://localhost:${port}/?server=${cluster.url}`
   browser = await openBrowser()
   screenshots = await mkdtemp(join(tmpdir(), 'gamemesh-tug-of-war-'))
@@ -67,7 +67,7 @@ it('[GAME-1] two players pull in two regions; one region is killed meanwhile, an
   const blue = await enter('hemp', 'blue', 'us', { colorScheme: 'dark', viewport: PHONE, hasTouch: true })
   let pulls = 1
   const moved = red.getByText(/^eu -> us/)
-  cluster.hold('eu')
+  cluster.kill('eu')
   while (!(await moved.isVisible())) {
     await red.keyboard.press('a')
     pulls += 1
@@ -95,7 +95,7 @@ it('[CLIENT-2] [CLIENT-3] a tab that was frozen for an hour, while its region di
   // A frozen tab runs nothing. Only tabs in the background can be frozen, and here all are in front.
   await debug.send('Debugger.enable')
   await debug.send('Debugger.pause')
-  cluster.hold('us')
+  cluster.kill('us')
   await eventually('us is gone', async () => {
     const { regions } = (await (await fetch(`${cluster.url}/game/regions`)).json()) as { regions: unknown[] }
     return regions.length === 1 || undefined

@@ -29,7 +29,10 @@ afterAll(async () => {
 it('[CRS-1, CRS-2] a server on Cassandra is killed under load, and no answer becomes untrue', async () => {
   const rounds = await runCampaign({ seed: SEED, rounds: ROUNDS, usersPerRound: USERS_PER_ROUND, servers })
   const table = [`seed ${SEED}`, tableHead(), ...rounds.map(tableRow)].join('\n')
-  expect({ faults: rounds.flatMap(({ faults }) => faults), table }).toEqual({ faults: [], table })
+  expect({ violations: rounds.flatMap(({ violations }) => violations), table }).toEqual({
+    violations: [],
+    table,
+  })
   for (const { acknowledged, harmed } of rounds) {
     expect(acknowledged).toBeGreaterThan(USERS_PER_ROUND)
     expect(harmed).not.toEqual([])

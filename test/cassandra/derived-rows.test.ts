@@ -128,7 +128,7 @@ describe('derived rows', () => {
       expect(ended).toMatchObject({ outcome: 'ended', session: { exitedAtMs: startedAtMs + 1 } })
       expect(await publicRow(sessionId)).toMatchObject({ status: 'exited' })
       const listed = await inTime(DEADLINE_MS, (deadline) =>
-        store.listOfUser({ userId, nowMs: runtime.wallNowMs(), limit: 10 }, deadline),
+        store.listByUser({ userId, nowMs: runtime.wallNowMs(), limit: 10 }, deadline),
       )
       expect(listed.sessions).toEqual([ended?.session])
     })

@@ -2,8 +2,8 @@ import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import type { SessionStore } from '../../src/backend/sessions/ports.ts'
 import {
-  cassandraRegionTable,
-  cassandraRules,
+  setCassandraRegionTable,
+  updateCassandraRules,
 } from '../../src/backend/storage/cassandra/open-session-store.ts'
 import { inTime, runtime, testKeyspace, type TestKeyspace } from './keyspaces.ts'
 
@@ -32,7 +32,8 @@ describe('sessions_by_region_and_user', () => {
   }
   /** No server is running that would have to notice the change first. */
   const atOnce = { ...runtime, sleep: async () => {} }
-  const isOn = async () => (await cassandraRules(keyspace.options, {}, runtime, silentLogger)).regionTable
+  const isOn = async () =>
+    (await updateCassandraRules(keyspace.options, {}, runtime, silentLogger)).regionTable
 
   it('[CAS-42] is empty in a new keyspace, and has all sessions once it is switched on', async () => {
     const store = await keyspace.open()
@@ -40,7 +41,7 @@ describe('sessions_by_region_and_user', () => {
     await inTime(DEADLINE_MS, (deadline) => store.exit(second.sessionId, second.startedAtMs + 1, deadline))
     await store.close()
     expect([await isOn(), await readRows('ann'), await readRows('bob')]).toEqual([false, [], []])
-    await cassandraRegionTable(keyspace.options, 'on', atOnce, silentLogger)
+    await setCassandraRegionTable(keyspace.options, 'on', atOnce, silentLogger)
     const later = await keyspace.open()
     const third = await start(later, 'cid')
     await later.close()
@@ -59,7 +60,7 @@ describe('sessions_by_region_and_user', () => {
     const { sessionId } = await start(before, 'ann')
     await before.close()
     expect([await isOn(), await readRows('ann')]).toEqual([true, [[sessionId, 'active']]])
-    await cassandraRegionTable(keyspace.options, 'off', atOnce, silentLogger)
+    await setCassandraRegionTable(keyspace.options, 'off', atOnce, silentLogger)
     expect(await isOn()).toBe(false)
   })
 })

@@ -2,14 +2,14 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import { connect } from '../../src/backend/storage/cassandra/connect.ts'
 import { DriverTables } from '../../src/backend/storage/cassandra/driver-tables.ts'
-import { levelsOf } from '../../src/backend/storage/cassandra/levels.ts'
+import { consistencyLevels } from '../../src/backend/storage/cassandra/levels.ts'
 import { SessionRepository } from '../../src/backend/storage/cassandra/session-repository.ts'
 import { inTime, runtime, testKeyspace, type TestKeyspace } from './keyspaces.ts'
 
 const DEADLINE_MS = 20_000
 const EVENTUALLY_MS = 20_000
 const POLL_MS = 50
-const FAST = { pageSize: 3, atOnce: 2, pauseMs: 1, restMs: 10 }
+const FAST = { pageSize: 3, concurrency: 2, pauseMs: 1, passIntervalMs: 10 }
 const RULES = { policy: 'resume', ttlMs: 60_000 } as const
 const SESSIONS = 10
 
@@ -45,7 +45,7 @@ describe('the repair sweep on Cassandra', () => {
     const options = { ...keyspace.options, rules: RULES }
     const connection = await connect(options, runtime, silentLogger)
     const repository = new SessionRepository({
-      tables: new DriverTables(connection, keyspace.name, levelsOf(options)),
+      tables: new DriverTables(connection, keyspace.name, consistencyLevels(options)),
       rules: RULES,
       runtime,
       events: { sessionExpired: () => (expired += 1) },

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import { DEFAULT_RULES, type SessionRules } from '../../src/backend/sessions/session.ts'
-import { cassandraRules } from '../../src/backend/storage/cassandra/open-session-store.ts'
+import { updateCassandraRules } from '../../src/backend/storage/cassandra/open-session-store.ts'
 import { runtime, testKeyspace, type TestKeyspace } from './keyspaces.ts'
 
 describe('session rules', () => {
@@ -14,7 +14,7 @@ describe('session rules', () => {
 
   const opens = async (rules: SessionRules) => (await keyspace.open({ rules })).close()
   const rulesNow = (change: Partial<SessionRules> = {}) =>
-    cassandraRules(keyspace.options, change, runtime, silentLogger)
+    updateCassandraRules(keyspace.options, change, runtime, silentLogger)
   const reject = { policy: 'reject', ttlMs: 90_000 } as const
 
   it('[CAS-4] are those of the first server, until an operator changes them', async () => {

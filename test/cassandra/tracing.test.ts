@@ -10,7 +10,7 @@ import { testHosts, type TestKeyspace, testKeyspace } from './keyspaces.ts'
 const CLIENT_TRACE = 'a'.repeat(32)
 const CLIENT_SPAN = 'b'.repeat(16)
 
-const receiver = new OtlpReceiver({ answers: true })
+const receiver = new OtlpReceiver({ responds: true })
 const running: Running[] = []
 let folder: string
 let keyspace: TestKeyspace

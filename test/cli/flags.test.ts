@@ -1,29 +1,40 @@
 import { describe, expect, it } from '@jest/globals'
-import { type Command, commandHelp, mostSimilar, readCommandLine } from '../../src/cli/flags.ts'
+import { type Command, commandHelp, closestMatch, readCommandLine } from '../../src/cli/flags.ts'
 import { UP } from '../../src/cli/up/up.ts'
-import { text, whole } from '../../src/platform/config/parsers.ts'
+import { text, wholeNumber } from '../../src/platform/config/parsers.ts'
 
 const COMMAND = {
   name: 'send',
-  about: 'Sends a message.',
-  words: '[NAME …]',
+  description: 'Sends a message.',
+  args: '[NAME …]',
   flags: {
-    nodeAddr: { form: 'HOST:PORT', parse: text, about: 'the node' },
-    hops: { form: 'N', parse: whole(1, 9), default: '3', about: 'how far it goes', aliases: ['n'] },
-    to: { form: 'NAME', parse: text, many: true, about: 'a receiver; may be repeated' },
-    trace: { form: 'FILE', parse: text, optional: true, about: 'every message, to FILE or standard output' },
-    json: { about: 'the answer as JSON' },
-    rounds: { about: 'rounds too', of: ['watch', 'events'] },
+    nodeAddr: { placeholder: 'HOST:PORT', parse: text, description: 'the node' },
+    hops: {
+      placeholder: 'N',
+      parse: wholeNumber(1, 9),
+      default: '3',
+      description: 'how far it goes',
+      aliases: ['n'],
+    },
+    to: { placeholder: 'NAME', parse: text, multiple: true, description: 'a receiver; may be repeated' },
+    trace: {
+      placeholder: 'FILE',
+      parse: text,
+      optional: true,
+      description: 'every message, to FILE or standard output',
+    },
+    json: { description: 'the answer as JSON' },
+    rounds: { description: 'rounds too', of: ['watch', 'events'] },
   },
 } satisfies Command
 
 const NOTHING = { nodeAddr: undefined, hops: 3, to: [], trace: undefined, json: false, rounds: false }
 
-const read = (...args: string[]) => readCommandLine(COMMAND, args)
+const read = (...argv: string[]) => readCommandLine(COMMAND, argv)
 
 describe('flags', () => {
   it('[CLI-1] that are not given have their defaults', () => {
-    expect(read()).toEqual({ flags: NOTHING, words: [], passedOn: [] })
+    expect(read()).toEqual({ flags: NOTHING, args: [], passthrough: [] })
   })
 
   it.each([
@@ -32,29 +43,29 @@ describe('flags', () => {
     [['-nodeAddr', 'a:1']],
     [['--node-addr', 'a:1']],
     [['-NODEADDR=a:1']],
-  ])('[NODE-16] have one dash or two, and a value after "=" or in the next word: %j', (args) => {
-    expect(read(...args).flags).toEqual({ ...NOTHING, nodeAddr: 'a:1' })
+  ])('[NODE-16] have one dash or two, and a value after "=" or in the next word: %j', (argv) => {
+    expect(read(...argv).flags).toEqual({ ...NOTHING, nodeAddr: 'a:1' })
   })
 
   it('[NODE-16] without a value leave the next word alone', () => {
-    expect(read('--json', 'x')).toMatchObject({ flags: { json: true }, words: ['x'] })
-    expect(read('--json=false', '-n', '5')).toMatchObject({ flags: { json: false, hops: 5 }, words: [] })
+    expect(read('--json', 'x')).toMatchObject({ flags: { json: true }, args: ['x'] })
+    expect(read('--json=false', '-n', '5')).toMatchObject({ flags: { json: false, hops: 5 }, args: [] })
     expect(read('--trace', '--json').flags).toMatchObject({ trace: '', json: true })
   })
 
   it('[NODE-16] end at "--"; negative numbers and single dashes are no flags', () => {
-    const args = ['temperature', '-5', '-', '--', '-x', '--']
-    expect(read(...args).words).toEqual(['temperature', '-5', '-', '-x', '--'])
-    expect(readCommandLine({ ...COMMAND, passedOn: 'WORDS' }, args)).toMatchObject({
-      words: ['temperature', '-5', '-'],
-      passedOn: ['-x', '--'],
+    const argv = ['temperature', '-5', '-', '--', '-x', '--']
+    expect(read(...argv).args).toEqual(['temperature', '-5', '-', '-x', '--'])
+    expect(readCommandLine({ ...COMMAND, passthrough: 'WORDS' }, argv)).toMatchObject({
+      args: ['temperature', '-5', '-'],
+      passthrough: ['-x', '--'],
     })
   })
 
   it('[NODE-16] that may be repeated keep all values; of the others the last counts, or a second is refused', () => {
-    const args = ['--to', 'a', '--to=b', '--hops=1', '--hops=2']
-    expect(read(...args).flags).toMatchObject({ to: ['a', 'b'], hops: 2 })
-    expect(() => readCommandLine({ ...COMMAND, rejectsRepeats: true }, args)).toThrow(
+    const argv = ['--to', 'a', '--to=b', '--hops=1', '--hops=2']
+    expect(read(...argv).flags).toMatchObject({ to: ['a', 'b'], hops: 2 })
+    expect(() => readCommandLine({ ...COMMAND, rejectsRepeats: true }, argv)).toThrow(
       /^--hops: it is given twice$/,
     )
   })
@@ -69,17 +80,17 @@ describe('flags', () => {
     [['--json=maybe'], '--json: "maybe" is neither true nor false'],
     [['--rounds'], '--rounds: not a flag of "send", but of "watch", "events"'],
     [['--hops=x', '-nodeAddr'], '-nodeAddr: its value is missing: HOST:PORT\n--hops: "x" is not a'],
-  ])('[NODE-5] %j is refused by name', (args, message) => {
-    expect(() => read(...args)).toThrow(message)
+  ])('[NODE-5] %j is refused by name', (argv, message) => {
+    expect(() => read(...argv)).toThrow(message)
   })
 
   it.each([
     ['KEY VALUE', ['k'], '"send": takes KEY VALUE'],
     ['KEY [VALUE]', ['a', 'b', 'c'], '"send": takes KEY [VALUE]'],
     ['KEY …', [], '"send": takes KEY …'],
-  ])('[CLI-1] a command that takes %s refuses %j', (words, args, message) => {
-    expect(() => readCommandLine({ ...COMMAND, words }, args)).toThrow(message)
-    expect(readCommandLine({ ...COMMAND, words }, ['a', 'b']).words).toEqual(['a', 'b'])
+  ])('[CLI-1] a command that takes %s refuses %j', (args, argv, message) => {
+    expect(() => readCommandLine({ ...COMMAND, args }, argv)).toThrow(message)
+    expect(readCommandLine({ ...COMMAND, args }, ['a', 'b']).args).toEqual(['a', 'b'])
   })
 
   it('[CLI-1] help shows each flag of the command with its default', () => {
@@ -96,9 +107,12 @@ Usage: gamemesh send [NAME …] [flags]
   })
 
   it('[CLI-1] a name with one or two wrong letters is recognized', () => {
-    expect(mostSimilar('strat', ['start', 'rtt', 'stats'])).toBe('start')
-    expect(mostSimilar('glomer', ['gossiper', 'glomers'])).toBe('glomers')
-    expect([mostSimilar('deploy', ['up', 'delete']), mostSimilar('', ['up'])]).toEqual([undefined, undefined])
+    expect(closestMatch('strat', ['start', 'rtt', 'stats'])).toBe('start')
+    expect(closestMatch('glomer', ['gossiper', 'glomers'])).toBe('glomers')
+    expect([closestMatch('deploy', ['up', 'delete']), closestMatch('', ['up'])]).toEqual([
+      undefined,
+      undefined,
+    ])
   })
 })
 

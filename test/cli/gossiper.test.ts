@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { describe, expect, it } from '@jest/globals'
 import { commandHelp, readCommandLine } from '../../src/cli/flags.ts'
 import { GOSSIPER } from '../../src/cli/gossiper.ts'
-import { exposureOf, gossiperConfig } from '../../src/gossiper/config.ts'
+import { exposureWarning, gossiperConfig } from '../../src/gossiper/config.ts'
 
 const DEFAULTS = {
   id: 'node1',
@@ -20,7 +20,7 @@ const DEFAULTS = {
   logLevel: 'info',
 }
 
-const read = (...args: string[]) => gossiperConfig(readCommandLine(GOSSIPER, args).flags)
+const read = (...argv: string[]) => gossiperConfig(readCommandLine(GOSSIPER, argv).flags)
 
 describe('gamemesh gossiper', () => {
   it('[GSP-10] has defaults for everything', () => {
@@ -31,9 +31,9 @@ describe('gamemesh gossiper', () => {
     [['--id=x', '--addr=0.0.0.0:8080', '--peers=10.0.0.2:8080,10.0.0.3:8080']],
     [['--id', 'x', '--addr', '0.0.0.0:8080', '--peers', '10.0.0.2:8080,10.0.0.3:8080']],
     [['-id', 'x', '-addr=0.0.0.0:8080', '-peers', '10.0.0.2:8080, 10.0.0.3:8080,']],
-  ])('[GSP-10] reads %j', (words) => {
+  ])('[GSP-10] reads %j', (args) => {
     const peers = ['10.0.0.2:8080', '10.0.0.3:8080']
-    expect(read(...words)).toEqual({ ...DEFAULTS, id: 'x', host: '0.0.0.0', port: 8080, peers })
+    expect(read(...args)).toEqual({ ...DEFAULTS, id: 'x', host: '0.0.0.0', port: 8080, peers })
   })
 
   it.each<[string[], object]>([
@@ -53,8 +53,8 @@ describe('gamemesh gossiper', () => {
     [['--token=abc'], { token: 'abc' }],
     [['--hosts=game.example, other.example'], { hostNames: ['game.example', 'other.example'] }],
     [['--id=a', '--id=b'], { id: 'b' }],
-  ])('[GSP-10] takes %j', (words, changed) => {
-    expect(read(...words)).toEqual({ ...DEFAULTS, ...changed })
+  ])('[GSP-10] takes %j', (args, changed) => {
+    expect(read(...args)).toEqual({ ...DEFAULTS, ...changed })
   })
 
   it('[GSP-10] takes the token from a file', () => {
@@ -84,8 +84,8 @@ describe('gamemesh gossiper', () => {
     [['--nonsense'], '--nonsense: there is no such flag'],
     [['---id=x'], 'unexpected argument: ---id=x'],
     [['now'], 'unexpected argument: now'],
-  ])('[GSP-10] refuses %j: %s', (words, message) => {
-    expect(() => read(...words)).toThrow(message)
+  ])('[GSP-10] refuses %j: %s', (args, message) => {
+    expect(() => read(...args)).toThrow(message)
   })
 
   it('[GSP-10] help shows the flags with their defaults', () => {
@@ -102,7 +102,7 @@ describe('what strangers could do to a gossiper', () => {
     [['--addr=:1', ...tls, '--tls-ca=a'], /change scores; use --token-file/],
     [['--addr=10.0.0.1:1', '--token=t'], /unencrypted.* use --tls-cert and --tls-key/],
     [['--addr=:1', '--token=t', ...tls], undefined],
-  ])('[GSP-25] %j', (words, exposure) => {
-    expect(exposureOf(read(...words))).toEqual(exposure && expect.stringMatching(exposure))
+  ])('[GSP-25] %j', (args, exposure) => {
+    expect(exposureWarning(read(...args))).toEqual(exposure && expect.stringMatching(exposure))
   })
 })

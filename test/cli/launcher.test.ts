@@ -56,17 +56,17 @@ interface Launched {
 }
 
 interface LaunchOptions {
-  readonly words?: readonly string[]
+  readonly args?: readonly string[]
   /** Behaves as a Node that cannot replace its own process. */
   readonly oldNode?: boolean
   /** Called once, when the command has written "waiting". */
   readonly whenWaiting?: (launcher: ChildProcess) => void
 }
 
-function launch({ words = [], oldNode = false, whenWaiting }: LaunchOptions = {}): Promise<Launched> {
+function launch({ args = [], oldNode = false, whenWaiting }: LaunchOptions = {}): Promise<Launched> {
   return new Promise((resolve) => {
     const preload = oldNode ? ['--require', join(root, 'without-execve.cjs')] : []
-    const child = spawn(process.execPath, [...preload, join(root, 'bin', 'gamemesh.js'), ...words])
+    const child = spawn(process.execPath, [...preload, join(root, 'bin', 'gamemesh.js'), ...args])
     let output = ''
     const collect = (chunk: Buffer) => {
       const waited = output.includes('waiting')
@@ -101,7 +101,7 @@ describe('bin/gamemesh.js', () => {
       mkdirSync('${root}/dist/cli', { recursive: true })
       writeFileSync('${root}/dist/cli/main.js', 'console.log("dist", ...process.argv.slice(2))')`
     put('scripts/setup.js', build)
-    expect(await launch({ words: ['up', '--port', '1'] })).toEqual({
+    expect(await launch({ args: ['up', '--port', '1'] })).toEqual({
       status: 0,
       output: 'dist up --port 1\n',
     })
@@ -109,7 +109,7 @@ describe('bin/gamemesh.js', () => {
 
   it('[CLI-10] runs the sources where nothing is built', async () => {
     put('src/cli/main.ts', 'const words: string[] = process.argv.slice(2); console.log("sources", ...words)')
-    expect(await launch({ words: ['serve'] })).toEqual({ status: 0, output: 'set up, sources serve\n' })
+    expect(await launch({ args: ['serve'] })).toEqual({ status: 0, output: 'set up, sources serve\n' })
   })
 
   it('[CLI-10] runs dist in a packed copy, and ends with its status', async () => {
@@ -143,7 +143,7 @@ describe('bin/gamemesh.js', () => {
   it.each([false, true])('[CLI-10] goes on with the pinned Node (old Node: %s)', async (oldNode) => {
     pinNode()
     put('dist/cli/main.js', 'console.log("dist", ...process.argv.slice(2)); process.exitCode = 2')
-    const launched = await launch({ words: ['serve', 'a b'], oldNode })
+    const launched = await launch({ args: ['serve', 'a b'], oldNode })
     expect(launched).toEqual({ status: 2, output: 'set up, pinned, dist serve a b\n' })
   })
 

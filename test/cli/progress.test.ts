@@ -17,12 +17,12 @@ afterEach(() => {
 })
 
 /** What is written in 20 seconds, in which the share rises from 0 to 1. */
-function written(isTerminal: boolean, linesElsewhere: boolean): string[] {
+function written(isTerminal: boolean, logWhenNotTty: boolean): string[] {
   Object.defineProperty(stderr, 'isTTY', { configurable: true, value: isTerminal })
   Object.defineProperty(stderr, 'columns', { configurable: true, value: 50 })
   const write = jest.spyOn(stderr, 'write').mockReturnValue(true)
   let nowMs = 1000
-  const progress = new Progress('', { linesElsewhere, nowMs: () => nowMs })
+  const progress = new Progress('', { logWhenNotTty, nowMs: () => nowMs })
   for (let step = 0; step <= 1000; step++) {
     progress.show(step / 1000, '3d batched: clients at work')
     nowMs += 20

@@ -4,7 +4,7 @@ import * as fc from 'fast-check'
 import { parseWithEscapedKeys } from '../../src/base/exact-json.ts'
 import { connect, GamemeshError, type GameSession } from '../../src/client/index.ts'
 import { MAX_TOKEN_LENGTH } from '../../src/backend/auth/player-tokens.ts'
-import { MAX_MESSAGE_BYTES, readClientMessage } from '../../src/backend/live/protocol.ts'
+import { MAX_MESSAGE_BYTES, parseClientMessage } from '../../src/backend/live/protocol.ts'
 import { startRequest } from '../../src/backend/api/schemas/session.ts'
 import { connectedSession, FakeSocket, useFakeSockets } from './fake-socket.ts'
 
@@ -23,7 +23,7 @@ const fakeFetch = () =>
     .mockImplementation(async () => Response.json({ regions: [], session_id: 'a-session', status: 'active' }))
 
 const serverAccepts = (text: string) =>
-  Buffer.byteLength(text) <= MAX_MESSAGE_BYTES && readClientMessage(text).type !== 'invalid'
+  Buffer.byteLength(text) <= MAX_MESSAGE_BYTES && parseClientMessage(text).type !== 'invalid'
 
 function expectInvalid(error: unknown, name: string): void {
   expect(error).toBeInstanceOf(GamemeshError)

@@ -2,9 +2,9 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import type { HasClusterValues } from '../../src/backend/regions/cluster-secret.ts'
 import {
   type HasServerRegistry,
-  rowOfAuthenticated,
-  rowOfDrain,
-  rowOfOutage,
+  toAuthenticatedRow,
+  toDrainRow,
+  toOutageRow,
   type ServerFacts,
 } from '../../src/backend/regions/server-registry.ts'
 
@@ -69,9 +69,9 @@ export function clusterTablesContract(name: string, open: () => Promise<TablesUn
       const [a, b] = opened.servers
       const eu = { name: '10.0.0.1:8081', facts: facts('eu'), meshAddress: '10.0.0.1:4000' }
       const us = { name: '10.0.0.2:8081', facts: facts('us') }
-      await a.serverRegistry.sign({ ...eu, meshAddress: '10.0.0.1:3999' }, LONG_MS)
-      await b.serverRegistry.sign(us, LONG_MS)
-      await a.serverRegistry.sign(eu, LONG_MS)
+      await a.serverRegistry.renewLease({ ...eu, meshAddress: '10.0.0.1:3999' }, LONG_MS)
+      await b.serverRegistry.renewLease(us, LONG_MS)
+      await a.serverRegistry.renewLease(eu, LONG_MS)
       expect((await b.serverRegistry.read()).servers).toEqual([eu, us])
     })
 
@@ -79,31 +79,31 @@ export function clusterTablesContract(name: string, open: () => Promise<TablesUn
       const [a, b] = opened.servers
       const isListed = async () =>
         (await b.serverRegistry.read()).servers.some((server) => server.name === 'short:1')
-      await a.serverRegistry.sign({ name: 'short:1', facts: facts('asia') }, SHORT_MS)
+      await a.serverRegistry.renewLease({ name: 'short:1', facts: facts('asia') }, SHORT_MS)
       expect(await isListed()).toBe(true)
       while (await isListed()) await opened.pause()
     })
 
     it('[DRAIN-6] all servers read the latest outage of a region, and that it was authenticated', async () => {
       const [{ serverRegistry: a }, { serverRegistry: b }] = opened.servers
-      await a.put(rowOfAuthenticated('eu'))
-      await a.put(rowOfOutage('eu', 12_000))
+      await a.put(toAuthenticatedRow('eu'))
+      await a.put(toOutageRow('eu', 12_000))
       const content = await b.read()
       expect([content.authenticatedRegions, [...content.outagesMs]]).toEqual([['eu'], [['eu', 12_000]]])
-      await b.put(rowOfOutage('eu', 0))
+      await b.put(toOutageRow('eu', 0))
       expect((await a.read()).outagesMs.get('eu')).toBe(0)
     })
 
     it('[BOOK-2] a region that is drained stays so until it is released, at every server', async () => {
       const [{ serverRegistry: a }, { serverRegistry: b }] = opened.servers
       expect((await b.read()).drainedRegions).toEqual([])
-      await a.put(rowOfDrain('eu', true))
-      await b.put(rowOfDrain('eu', true))
-      await a.put(rowOfDrain('us', true))
+      await a.put(toDrainRow('eu', true))
+      await b.put(toDrainRow('eu', true))
+      await a.put(toDrainRow('us', true))
       expect((await b.read()).drainedRegions).toEqual(['eu', 'us'])
-      await b.put(rowOfDrain('eu', false))
+      await b.put(toDrainRow('eu', false))
       expect((await a.read()).drainedRegions).toEqual(['us'])
-      await a.put(rowOfDrain('eu', true))
+      await a.put(toDrainRow('eu', true))
       expect((await b.read()).drainedRegions).toEqual(['eu', 'us'])
     })
   })

@@ -36,20 +36,20 @@ clusterTablesContract('simulated', async () => {
   const table: RegistryTable = new Map()
   const clusterValues = new MemoryValues()
   const open = (name: string) => {
-    const life = new SimProcess(name, scheduler)
+    const simProcess = new SimProcess(name, scheduler)
     const registry = new SimServerRegistry({
       table,
       scheduler,
       health: new DatabaseHealth(),
       dc: 'dc1',
-      life,
+      simProcess,
     })
     const settled = async <T>(response: Promise<T>) => {
       await pause()
       return response
     }
     const serverRegistry: ServerRegistry = {
-      sign: (server, forMs) => settled(registry.sign(server, forMs)),
+      renewLease: (server, ttlMs) => settled(registry.renewLease(server, ttlMs)),
       read: () => settled(registry.read()),
       put: (row) => settled(registry.put(row)),
     }

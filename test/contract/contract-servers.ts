@@ -56,8 +56,8 @@ export class Server {
   listMoves = (id: string) => this.#call((deadline) => this.store.listMoves(id, deadline))
   find = (id: string, nowMs = this.#nowMs(), owner?: string) =>
     this.#call((deadline) => this.store.find(id, nowMs, deadline, owner))
-  listOfUser = (query: WithoutTime<UserSessionsQuery>) =>
-    this.#call((deadline) => this.store.listOfUser({ nowMs: this.#nowMs(), ...query }, deadline))
+  listByUser = (query: WithoutTime<UserSessionsQuery>) =>
+    this.#call((deadline) => this.store.listByUser({ nowMs: this.#nowMs(), ...query }, deadline))
   listActive = (query: WithoutTime<ActiveSessionsQuery>) =>
     this.#call((deadline) => this.store.listActive({ nowMs: this.#nowMs(), ...query }, deadline))
   activeRegions = () => this.#call((deadline) => this.store.activeRegions(deadline))
@@ -66,7 +66,7 @@ export class Server {
 
   userSessions(userId: string, nowMs?: number): Promise<Session[]> {
     const at = nowMs === undefined ? {} : { nowMs }
-    return readAllPages((after) => this.listOfUser({ userId, limit: 50, ...at, ...after }))
+    return readAllPages((after) => this.listByUser({ userId, limit: 50, ...at, ...after }))
   }
 
   activeSessions(region: string, nowMs?: number): Promise<Session[]> {

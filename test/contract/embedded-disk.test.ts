@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterEach, describe, expect, it as always } from '@jest/globals'
 import { freePorts } from '../support/ports.ts'
 import { FLUSH_CALLS } from './support/flush-order.ts'
-import { RecordedServer } from './support/remembered-server.ts'
+import { RecordedServer } from './support/recorded-server.ts'
 import { SmallDisk, smallDiskSkipReason } from './support/small-disk.ts'
 import { failing, straceSkipReason } from './support/strace.ts'
 

@@ -8,11 +8,11 @@ import { open } from 'lmdb'
 import type { Deadline } from '../../src/base/runtime-port.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import { systemRuntime } from '../../src/platform/system-runtime.ts'
-import { DifferentRulesError, StoreUnavailableError } from '../../src/backend/sessions/errors.ts'
+import { RulesMismatchError, StoreUnavailableError } from '../../src/backend/sessions/errors.ts'
 import type { HasPlayerStore } from '../../src/backend/players/player-store.ts'
 import type { SessionStore } from '../../src/backend/sessions/ports.ts'
 import { DEFAULT_RULES, type SessionRules } from '../../src/backend/sessions/session.ts'
-import { folderRules, withFolderValues } from '../../src/backend/storage/embedded/data-folder.ts'
+import { updateFolderRules, withFolderValues } from '../../src/backend/storage/embedded/data-folder.ts'
 import { openEmbeddedSessionStore } from '../../src/backend/storage/embedded/embedded-session-store.ts'
 import { noStoreEvents } from '../support/no-events.ts'
 
@@ -75,7 +75,7 @@ describe('embedded store, its data folder', () => {
     await first.close()
 
     const second = await openStore(dataDir)
-    const { sessions } = await second.listOfUser({ userId: 'u', nowMs: 3_000, limit: 10 }, deadline())
+    const { sessions } = await second.listByUser({ userId: 'u', nowMs: 3_000, limit: 10 }, deadline())
     expect(sessions).toMatchObject([
       { sessionId: active.sessionId, status: 'active' },
       { sessionId: ended.sessionId, status: 'exited', exitedAtMs: 1_500 },
@@ -99,11 +99,11 @@ describe('embedded store, its data folder', () => {
       { policy: 'resume', ttlMs: 30_000 },
     ]
     const whileOpen = await Promise.all(
-      others.map((rules) => rejection(openStore(folder, rules), DifferentRulesError)),
+      others.map((rules) => rejection(openStore(folder, rules), RulesMismatchError)),
     )
     await first.close()
     const afterwards = await Promise.all(
-      others.map((rules) => rejection(openStore(folder, rules), DifferentRulesError)),
+      others.map((rules) => rejection(openStore(folder, rules), RulesMismatchError)),
     )
     for (const messages of [whileOpen, afterwards]) {
       for (const message of messages) {
@@ -131,7 +131,10 @@ describe('embedded store, its data folder', () => {
     const command = { ...start, idFrom: 'here', mayRepeat: false } as const
     await old.start(command, deadline())
     const rules = { policy: 'replace', ttlMs: 5_000 } as const
-    expect(await folderRules(folder, rules, silentLogger)).toEqual({ before: DEFAULT_RULES, now: rules })
+    expect(await updateFolderRules(folder, rules, silentLogger)).toEqual({
+      before: DEFAULT_RULES,
+      now: rules,
+    })
     const next = { ...command, sessionId: randomUUID() }
     await expect(old.start(next, deadline())).rejects.toThrow(/SESSION_TTL_SECONDS=5.*restart/)
     await expect(old.keepAlive(start.sessionId, 2_000, deadline())).rejects.toThrow(/restart/)
@@ -154,7 +157,7 @@ describe('embedded store, its data folder', () => {
       await created.put('gamemesh', header)
       await created.close()
 
-      const changing = folderRules(folder, { policy: 'replace' }, silentLogger)
+      const changing = updateFolderRules(folder, { policy: 'replace' }, silentLogger)
       const message = `${age} version of Gamemesh (format ${format}, expected 2); run that version`
       expect(await rejection(openStore())).toContain(message)
       expect(await rejection(changing)).toContain(message)

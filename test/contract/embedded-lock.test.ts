@@ -28,7 +28,7 @@ async function within<T>(ms: number, call: (deadline: Deadline) => Promise<T>): 
 }
 
 /** The caller gives up as soon as the call waits for the lock. */
-function givenUp<T>(call: (deadline: Deadline) => Promise<T>): Promise<T> {
+function withShortDeadline<T>(call: (deadline: Deadline) => Promise<T>): Promise<T> {
   return within(LONG_MS, (deadline) => {
     const outcome = call(deadline)
     deadline.cancel('the caller gives up')
@@ -62,7 +62,7 @@ describe('a data folder whose write lock another process holds', () => {
     await once(holder.stdout, 'data')
   }
 
-  async function letGo(): Promise<void> {
+  async function releaseLock(): Promise<void> {
     holder?.stdin.write('\n')
     if (holder) await once(holder, 'exit')
   }
@@ -82,25 +82,27 @@ describe('a data folder whose write lock another process holds', () => {
   it('[EMB-10] the check fails even without other writes, and succeeds when the lock is free', async () => {
     await within(LONG_MS, (deadline) => store.check(deadline))
     await hold()
-    const inVain = givenUp((deadline) => store.check(deadline))
-    await expect(inVain).rejects.toMatchObject({ code: 'store_unavailable' })
-    await expect(givenUp((deadline) => store.check(deadline))).rejects.toThrow(/not accepted a write/)
-    await letGo()
+    const timedOut = withShortDeadline((deadline) => store.check(deadline))
+    await expect(timedOut).rejects.toMatchObject({ code: 'store_unavailable' })
+    await expect(withShortDeadline((deadline) => store.check(deadline))).rejects.toThrow(
+      /not accepted a write/,
+    )
+    await releaseLock()
     await within(LONG_MS, (deadline) => store.check(deadline))
   })
 
   it('[EMB-10] a start is refused by its deadline and never applied; reads still work', async () => {
     const { session } = await within(LONG_MS, (deadline) => start('before', deadline))
     await hold()
-    await expect(givenUp((deadline) => start('meanwhile', deadline))).rejects.toMatchObject({
+    await expect(withShortDeadline((deadline) => start('meanwhile', deadline))).rejects.toMatchObject({
       stateChanged: 'no',
     })
     const find = within(LONG_MS, (deadline) => store.find(session.sessionId, runtime.wallNowMs(), deadline))
     expect(await find).toEqual(session)
-    await letGo()
+    await releaseLock()
     const later = await within(LONG_MS, (deadline) => start('afterwards', deadline))
     expect(later.outcome).toBe('created')
     const query = { userId: 'meanwhile', nowMs: runtime.wallNowMs(), limit: 1 }
-    expect(await within(LONG_MS, (deadline) => store.listOfUser(query, deadline))).toEqual({ sessions: [] })
+    expect(await within(LONG_MS, (deadline) => store.listByUser(query, deadline))).toEqual({ sessions: [] })
   })
 })

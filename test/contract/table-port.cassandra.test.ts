@@ -1,7 +1,7 @@
 import { silentLogger } from '../../src/base/logger-port.ts'
 import { connect } from '../../src/backend/storage/cassandra/connect.ts'
 import { DriverTables } from '../../src/backend/storage/cassandra/driver-tables.ts'
-import { levelsOf } from '../../src/backend/storage/cassandra/levels.ts'
+import { consistencyLevels } from '../../src/backend/storage/cassandra/levels.ts'
 import { runtime, testKeyspace } from '../cassandra/keyspaces.ts'
 import { tablePortContract } from './table-port-contract.ts'
 
@@ -11,7 +11,7 @@ tablePortContract('Cassandra', async () => {
   const store = await keyspace.open()
   await store.close()
   const connection = await connect(keyspace.options, runtime, silentLogger)
-  const tables = new DriverTables(connection, keyspace.name, levelsOf(keyspace.options))
+  const tables = new DriverTables(connection, keyspace.name, consistencyLevels(keyspace.options))
   return {
     call: (work) => work(tables),
     advanceTime: (ms) => runtime.sleep(ms),

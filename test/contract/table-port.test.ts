@@ -16,12 +16,12 @@ tablePortContract('the simulated tables', async () => {
     database: new SimDatabase(),
     health: new DatabaseHealth(),
     scheduler,
-    life: new SimProcess('server', scheduler),
+    simProcess: new SimProcess('server', scheduler),
     dc: 'dc1',
     consistency: 'QUORUM',
     random: seededStream(1, 'tables'),
     crashes: new CrashPlan(new Tally()),
-    faultsMet: new Tally(),
+    injectedFaults: new Tally(),
   })
   const advanceTime = (ms: number) => scheduler.runUntil(scheduler.nowMs + ms)
   return {

@@ -1,5 +1,5 @@
 import { type RandomStream, between, integerBelow, seededStream } from '../../src/base/rng.ts'
-import { look, settle } from './aftermath.ts'
+import { readFinalState, retryAllCalls } from './final-state.ts'
 import { checkHistory } from './checker.ts'
 import { Client } from './client.ts'
 import type { Violation } from './history.ts'
@@ -36,7 +36,7 @@ export interface RoundReport {
   /** Why calls got no answer, once for each. */
   readonly unanswered: readonly string[]
   /** Those that no earlier round has told. */
-  readonly faults: readonly Violation[]
+  readonly violations: readonly Violation[]
 }
 
 /** Plays, harms servers in mid-play, heals them and judges everything that was ever answered; round after round. */
@@ -53,10 +53,10 @@ export async function runCampaign(campaign: Campaign): Promise<RoundReport[]> {
     const victims = chooseVictims(campaign, round, random)
     await playAndHarm(players, victims, campaign, random)
     const played = client.calls.slice(firstCall)
-    await settle(client, played)
+    await retryAllCalls(client, played)
     const calls = client.calls.slice(firstCall)
-    const found = await look(client, players.users, calls)
-    const faults = checkHistory(client.calls, found).filter(({ what, userId }) => {
+    const found = await readFinalState(client, players.users, calls)
+    const violations = checkHistory(client.calls, found).filter(({ what, userId }) => {
       const isNew = !reported.has(`${userId} ${what}`)
       reported.add(`${userId} ${what}`)
       return isNew
@@ -68,7 +68,7 @@ export async function runCampaign(campaign: Campaign): Promise<RoundReport[]> {
       starts: calls.filter(({ kind, outcome }) => kind === 'start' && outcome.kind === 'answered').length,
       acknowledged: calls.length - unanswered.length,
       unanswered,
-      faults,
+      violations,
     }
     reports.push(report)
     onRound?.(report)

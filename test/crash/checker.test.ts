@@ -62,7 +62,7 @@ class HistoryBuilder {
   }
 }
 
-const kinds = (faults: readonly Violation[]) => [...new Set(faults.map(({ kind }) => kind))]
+const kinds = (violations: readonly Violation[]) => [...new Set(violations.map(({ kind }) => kind))]
 
 describe('the checker of crash histories', () => {
   it('[CRS-3] finds nothing in histories that can be true', () => {

@@ -23,13 +23,13 @@ async function main(args: readonly string[]): Promise<number> {
     console.error(`${error instanceof Error ? error.message : String(error)}\n${USAGE}`)
     return 2
   }
-  let faults = 0
+  let violations = 0
   for (const store of options.stores) {
     const reports = store === 'embedded' ? await onEmbedded(options) : await onCassandra(options)
-    faults += reports.flatMap((report) => report.faults).length
+    violations += reports.flatMap((report) => report.violations).length
   }
-  console.log(faults === 0 ? 'nothing acknowledged was lost, changed or doubled' : `${faults} faults`)
-  return faults === 0 ? 0 : 1
+  console.log(violations === 0 ? 'nothing acknowledged was lost, changed or doubled' : `${violations} faults`)
+  return violations === 0 ? 0 : 1
 }
 
 async function onEmbedded(options: Options): Promise<RoundReport[]> {
@@ -40,7 +40,7 @@ async function onCassandra(options: Options): Promise<RoundReport[]> {
   const { nodes, harms } = options
   console.log(`starting a Cassandra of its own, nodes: ${nodes}`)
   const outcome = await startOwnCassandra({
-    servesOne: true,
+    dedicated: true,
     nodes,
     ...(harms.includes('cut') && { addressForDrivers: (node: number) => `127.0.1.${node + 1}` }),
   })
@@ -63,7 +63,8 @@ async function onCassandra(options: Options): Promise<RoundReport[]> {
       },
       harms.includes('cut'),
     )
-    if (cluster.nodes.length === 0) console.log(`${cluster.way}: its node cannot be killed, only servers are`)
+    if (cluster.nodes.length === 0)
+      console.log(`${cluster.description}: its node cannot be killed, only servers are`)
     const stores = cluster.nodes.flatMap((node, index) =>
       harms.map((harm) => toVictim(node, `cassandra ${index + 1}`, harm, proxies[index]?.proxy)),
     )

@@ -9,14 +9,18 @@ export function tableHead(): string {
 }
 
 /** The round's line, and one for each fault below it. */
-export function tableRow({ round, harmed, acknowledged, unanswered, faults }: RoundReport): string {
-  const counts = VIOLATION_KINDS.map((kind) => faults.filter((violation) => violation.kind === kind).length)
+export function tableRow({ round, harmed, acknowledged, unanswered, violations }: RoundReport): string {
+  const counts = VIOLATION_KINDS.map(
+    (kind) => violations.filter((violation) => violation.kind === kind).length,
+  )
   const line = row(
     String(round),
     harmed.join(' + '),
     [acknowledged, unanswered.length, ...counts].map(String),
   )
-  return [line, ...faults.map(({ kind, userId, what }) => `       ${kind}: ${userId}: ${what}`)].join('\n')
+  return [line, ...violations.map(({ kind, userId, what }) => `       ${kind}: ${userId}: ${what}`)].join(
+    '\n',
+  )
 }
 
 /** The sums, and below them the starts and why calls got no answer. */
@@ -24,7 +28,7 @@ export function totals(reports: readonly RoundReport[]): string {
   const sum = (of: (report: RoundReport) => number) =>
     reports.reduce((total, report) => total + of(report), 0)
   const describeViolations = (kind: ViolationKind) =>
-    sum(({ faults }) => faults.filter((violation) => violation.kind === kind).length)
+    sum(({ violations }) => violations.filter((violation) => violation.kind === kind).length)
   const counts = [
     sum(({ acknowledged }) => acknowledged),
     sum(({ unanswered }) => unanswered.length),

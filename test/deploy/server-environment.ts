@@ -19,7 +19,7 @@ export function parseConfig(environment: Environment): ServerConfig {
 /** The variables that keep a server with this environment from starting. */
 export function wrongVariables(environment: Environment): string[] {
   const loaded = tryLoadConfig(environment)
-  return loaded.ok ? [] : loaded.problems.map(({ where }) => where)
+  return loaded.ok ? [] : loaded.problems.map(({ source }) => source)
 }
 
 /** The time that a server takes at most to end by itself. */

@@ -37,9 +37,9 @@ export interface RunOptions {
 }
 
 /** Runs `gamemesh <words>`. */
-export function runGamemesh(words: readonly string[], options: RunOptions): Running {
+export function runGamemesh(argv: readonly string[], options: RunOptions): Running {
   const { folder, environment = {}, under = [], nodeFlags = [] } = options
-  const [program = '', ...args] = [...under, process.execPath, ...nodeFlags, ENTRY, ...words]
+  const [program = '', ...args] = [...under, process.execPath, ...nodeFlags, ENTRY, ...argv]
   const { PATH, NODE_COMPILE_CACHE } = process.env
   const child = spawn(program, args, {
     cwd: folder,
@@ -81,14 +81,14 @@ export function pidOf(supervisor: number, region: string): number {
 /** Asks until the answer is there, and gives it; an error counts as no answer yet. */
 export async function eventually<T>(
   what: string,
-  ask: () => Promise<T | undefined> | T | undefined,
+  check: () => Promise<T | undefined> | T | undefined,
 ): Promise<T> {
   const endsAtMs = performance.now() + WAIT_MS
   let last: unknown
   while (performance.now() < endsAtMs) {
     try {
-      const answer = await ask()
-      if (answer !== undefined) return answer
+      const result = await check()
+      if (result !== undefined) return result
     } catch (error) {
       last = error
     }

@@ -27,31 +27,31 @@ export class Wire {
   }
 
   /** Waits until so many complete answers have come, or the server has closed. */
-  async answers(count = 1): Promise<WireAnswer[]> {
+  async responses(count = 1): Promise<WireResponse[]> {
     const enough = new Promise<void>((resolve) => {
       this.#onData = () => {
-        if (parseAnswers(this.received).length >= count) resolve()
+        if (parseResponses(this.received).length >= count) resolve()
       }
       this.#onData()
     })
     await Promise.race([enough, this.closed])
-    return parseAnswers(this.received)
+    return parseResponses(this.received)
   }
 }
 
-export interface WireAnswer {
+export interface WireResponse {
   readonly status: number
   readonly headers: Record<string, string>
   readonly body: string
 }
 
 /** The complete answers in what was received; informational ones (1xx) are left out. */
-export function parseAnswers(text: string): WireAnswer[] {
-  const answers: WireAnswer[] = []
+export function parseResponses(text: string): WireResponse[] {
+  const responses: WireResponse[] = []
   let rest = text
   for (;;) {
     const match = /^HTTP\/1\.1 (\d{3}) [^\r]*\r\n((?:[^\r]+\r\n)*)\r\n/.exec(rest)
-    if (!match) return answers
+    if (!match) return responses
     const [head, status, lines = ''] = match
     const headers = Object.fromEntries(
       lines
@@ -63,9 +63,9 @@ export function parseAnswers(text: string): WireAnswer[] {
         }),
     )
     const length = Number(headers['content-length'] ?? 0)
-    if (rest.length < head.length + length) return answers
+    if (rest.length < head.length + length) return responses
     const body = rest.slice(head.length, head.length + length)
-    if (Number(status) >= 200) answers.push({ status: Number(status), headers, body })
+    if (Number(status) >= 200) responses.push({ status: Number(status), headers, body })
     rest = rest.slice(head.length + length)
   }
 }

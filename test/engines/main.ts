@@ -53,7 +53,7 @@ const SCENARIOS: Record<string, (game: Game) => Promise<void>> = {
   }) {
     signal('SIGSTOP')
     // An open socket would keep the session alive.
-    cluster.hold(region)
+    cluster.kill(region)
     await eventually(
       'expiry',
       async () => (await statusAt(cluster.url, sessionId)) === 'expired' || undefined,
@@ -71,14 +71,14 @@ const SCENARIOS: Record<string, (game: Game) => Promise<void>> = {
   },
 
   async 'exits while main and its own region are down'({ cluster, sessionId, region, prints, exit }) {
-    cluster.hold('main')
+    cluster.kill('main')
     await eventually('main is down', () =>
       fetch(cluster.url).then(
         () => undefined,
         () => true,
       ),
     )
-    cluster.hold(region)
+    cluster.kill(region)
     await prints('reconnecting')
     exit()
     await prints('exit succeeded')

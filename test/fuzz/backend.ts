@@ -4,11 +4,11 @@ import { on } from 'node:events'
 import { WebSocket } from 'ws'
 import type { z } from 'zod'
 import type { ClientMessage } from '../../src/backend/live/protocol.ts'
-import type { IncomingAnswer } from '../../src/backend/regions/ports.ts'
+import type { IncomingResponse } from '../../src/backend/regions/ports.ts'
 import { regionList, type registerRequest } from '../../src/backend/api/schemas/region.ts'
 import { encodeCursor } from '../../src/backend/api/schemas/session-list.ts'
 import type { startRequest } from '../../src/backend/api/schemas/session.ts'
-import { BatchAnswers, LINES_TYPE } from '../../src/backend/api/schemas/start-batch.ts'
+import { BatchResponseParser, NDJSON_TYPE } from '../../src/backend/api/schemas/start-batch.ts'
 import { eventually, runGamemesh } from '../e2e/gamemesh-process.ts'
 import { freePorts } from '../support/ports.ts'
 import type { Suite, Target } from './harness.ts'
@@ -51,7 +51,7 @@ type Backend = Awaited<ReturnType<typeof startBackend>>
 const LOCATION = { latitude: 52.5, longitude: 13.4 }
 export const PLAYER = { score: 7, metadata: { items: [1] } }
 
-const startOf = (id: string) =>
+const startBody = (id: string) =>
   ({ user_id: id, region: 'eu', latencies_ms: { eu: 24 }, location: LOCATION }) satisfies Required<
     z.input<typeof startRequest>
   >
@@ -71,7 +71,7 @@ function playerToken(header: unknown, claims: unknown): string {
 }
 
 const TOKEN_HEADER = { alg: 'HS256', typ: 'JWT', kid: 'one' }
-const claimsOf = (id: string) => ({ sub: id, exp: 4_000_000_000, nbf: 1, aud: 'game' })
+const createClaims = (id: string) => ({ sub: id, exp: 4_000_000_000, nbf: 1, aud: 'game' })
 
 async function newSession(server: Send, id: string): Promise<string> {
   return bodyOf(await server('POST /game/start', toJson({ user_id: id }))).session_id
@@ -94,10 +94,10 @@ function hasTimedOut({ status }: Response, headers: Exact): boolean {
 function start(
   writer: 'main' | 'eu',
   reader: 'main' | 'eu',
-  sampleOf: (id: string) => object,
+  createSample: (id: string) => object,
 ): Target<Backend> {
   return async (backend, mutate, id) => {
-    const body = toJson(mutate(sampleOf(id)))
+    const body = toJson(mutate(createSample(id)))
     const response = await backend[writer]('POST /game/start', body)
     return isStored(backend[reader], response, () => ({ user_id: JSON.parse(body).user_id }))
   }
@@ -121,10 +121,12 @@ async function exchange(url: string, headers: Record<string, string>, messages: 
 }
 
 /** Each input comes from a new player, so that no limit on players or sockets applies. */
-function liveMessage(sampleOf: (token: string, id: string) => { readonly type: string }): Target<Backend> {
+function liveMessage(
+  createSample: (token: string, id: string) => { readonly type: string },
+): Target<Backend> {
   return async ({ port, eu, main }, mutate, id) => {
-    const token = playerToken(TOKEN_HEADER, claimsOf(id))
-    const sample = sampleOf(token, id)
+    const token = playerToken(TOKEN_HEADER, createClaims(id))
+    const sample = createSample(token, id)
     const message = toJson(mutate(sample))
     const url = `ws://127.0.0.1:${port + 1}/game/sessions/${await newSession(eu, id)}/live`
     const headers = sample.type === 'token' ? {} : bearer(token)
@@ -149,7 +151,7 @@ export const backend: Suite<Backend> = {
   name: 'backend',
   start: startBackend,
   targets: {
-    'POST /game/start': start('main', 'eu', startOf),
+    'POST /game/start': start('main', 'eu', startBody),
     'POST /game/start at a region': start('eu', 'main', (id) => ({ user_id: id, region: 'eu' })),
     async 'POST /game/start, forwarded'({ main, eu, fromMain }, mutate, id) {
       const fields = toParameters(mutate(forwardHeaders(id))).filter(([name]) => /^[\w%-]+$/.test(name))
@@ -159,10 +161,10 @@ export const backend: Suite<Backend> = {
     },
     async 'POST /game/starts'({ main, eu, fromMain }, mutate, id) {
       const batch = toLines(mutate([forwardHeaders(id), { user_id: id, region: 'eu' }]))
-      const response = await eu('POST /game/starts', batch, { ...fromMain, 'content-type': LINES_TYPE })
+      const response = await eu('POST /game/starts', batch, { ...fromMain, 'content-type': NDJSON_TYPE })
       if (!isAccepted(response)) return false
-      const responses: IncomingAnswer[] = []
-      new BatchAnswers((_index, one) => responses.push(one)).add(response.body)
+      const responses: IncomingResponse[] = []
+      new BatchResponseParser((_index, one) => responses.push(one)).add(response.body)
       const [headers, body] = batch.split('\n', 2).map((line) => JSON.parse(line || 'null'))
       const [first] = responses
       assert.equal(responses.length, batch === '' ? 0 : 1)
@@ -170,7 +172,7 @@ export const backend: Suite<Backend> = {
       return isStored(main, first, () => ({ user_id: body.user_id }))
     },
     'POST /api/placement/explain': async ({ main }, mutate, id) =>
-      isAccepted(await main('POST /api/placement/explain', toJson(mutate(startOf(id))))),
+      isAccepted(await main('POST /api/placement/explain', toJson(mutate(startBody(id))))),
     async 'POST /game/exit'({ main, eu }, mutate, id) {
       const body = toJson(mutate({ session_id: await newSession(eu, id) }))
       return isStored(main, await eu('POST /game/exit', body), () => ({ status: 'exited' }))
@@ -239,11 +241,11 @@ export const backend: Suite<Backend> = {
       return true
     },
     async 'the header of a player token'({ eu }, mutate, id) {
-      const token = playerToken(mutate(TOKEN_HEADER), claimsOf(id))
+      const token = playerToken(mutate(TOKEN_HEADER), createClaims(id))
       return isAccepted(await eu(`GET /game/sessions?user_id=${id}`, undefined, bearer(token)))
     },
     async 'the claims of a player token'({ eu }, mutate, id) {
-      const token = playerToken(TOKEN_HEADER, mutate(claimsOf(id)))
+      const token = playerToken(TOKEN_HEADER, mutate(createClaims(id)))
       return isAccepted(await eu(`GET /game/sessions?user_id=${id}`, undefined, bearer(token)))
     },
     ...liveMessages,

@@ -10,7 +10,7 @@ import { type Hello, HelloReader } from '../../src/mesh/transport/hello.ts'
 import { encodeFrame } from '../../src/mesh/wire/frame.ts'
 import type { Entry, MemberRow, Message } from '../../src/mesh/wire/messages.ts'
 import { FRAMES_TYPE, FROM_HEADER, LEFT_OUT_HEADER } from '../../src/platform/http/headers.ts'
-import { playerIdFault } from '../../src/backend/players/player.ts'
+import { playerIdError } from '../../src/backend/players/player.ts'
 import { lastWriterForm, siblingsForm } from '../../src/gossiper/player-form.ts'
 import { freePorts } from '../support/ports.ts'
 import { PLAYER } from './backend.ts'
@@ -87,7 +87,7 @@ function toFrames(cluster: string, row: MemberRow, entries: Entry[]): Buffer {
   return Buffer.concat(messages.map((message) => encodeFrame(message, 1)))
 }
 
-function entryOf(key: string, type: ValueType<unknown>, bytes: Uint8Array): Entry {
+function createEntry(key: string, type: ValueType<unknown>, bytes: Uint8Array): Entry {
   const contribution = encodeContribution({
     type,
     stamp: 1n,
@@ -103,13 +103,13 @@ function playerFrames(json: string): Buffer {
     const { row, key, score, timestamp, metadata } = JSON.parse(json)
     const { type } = lastWriterForm
     const bytes = type.encode({ score: BigInt(score), timestamp: BigInt(timestamp), metadata })
-    return toFrames('gossiper', row, [entryOf(`player/${key}`, type, bytes)])
+    return toFrames('gossiper', row, [createEntry(`player/${key}`, type, bytes)])
   } catch {
     return Buffer.from(json)
   }
 }
 
-function helloOf(id: string, address: string): Hello {
+function createHello(id: string, address: string): Hello {
   return {
     oldestVersion: 1,
     newestVersion: 1,
@@ -192,11 +192,11 @@ export const mesh: Suite<Mesh> = {
       return isAccepted(await node('POST /query', toJson(mutate(sample))))
     },
     'the hello of a node': ({ port }, mutate, id) =>
-      isGreeted(port, mutate(helloOf(id, addressOf(id))), PING),
+      isGreeted(port, mutate(createHello(id, addressOf(id))), PING),
     async 'a value and metadata from a node'({ port, node }, mutate, id) {
       const json = toJson(mutate(VALUE))
       const bytes = Buffer.from(json)
-      const value = entryOf(
+      const value = createEntry(
         id,
         lwwJson,
         new LwwRegister(bytesCodec, { nanos: 1n, node: 'two' }, bytes).encode(),
@@ -207,7 +207,7 @@ export const mesh: Suite<Mesh> = {
         value,
         { key: META_KEY, version: 2, kind: 'value', type: 0, bytes },
       ])
-      assert(await isGreeted(port, helloOf(id, row.address), frames))
+      assert(await isGreeted(port, createHello(id, row.address), frames))
       bodyOf(await node('GET /members'))
       const response = await node(`GET /keys/${id}`)
       if (!isAccepted(response)) return false
@@ -229,7 +229,7 @@ export const mesh: Suite<Mesh> = {
       )
       const ids = Object.keys(JSON.parse((await delta('GET /state')).body))
       // Peers and the journal reject a whole state if one id is invalid.
-      assert.deepEqual(ids.filter(playerIdFault), [])
+      assert.deepEqual(ids.filter(playerIdError), [])
       return ids.includes(id)
     },
     async 'GET /update'({ siblings }, mutate, id) {

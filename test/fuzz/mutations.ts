@@ -35,8 +35,8 @@ export type Edit =
 
 /** Every field of the sample, and its root, with every hostile value and key. */
 export function everyEdit(sample: unknown, path: Path = []): Edit[] {
-  const own = VALUES.map((json): Edit => ({ op: 'replace', path, json }))
-  if (!isContainer(sample)) return own
+  const replacements = VALUES.map((json): Edit => ({ op: 'replace', path, json }))
+  if (!isContainer(sample)) return replacements
   const withKeys = (op: 'add' | 'rename', at: Path) =>
     Array.isArray(sample) ? [] : KEYS.map((key): Edit => ({ op, path: at, key }))
   const fields = Object.entries(sample).flatMap(([name, value], index): Edit[] => [
@@ -45,7 +45,7 @@ export function everyEdit(sample: unknown, path: Path = []): Edit[] {
     ...(index === 0 ? withKeys('rename', [...path, name]) : []),
     ...everyEdit(value, [...path, name]),
   ])
-  return [...own, ...withKeys('add', path), ...fields]
+  return [...replacements, ...withKeys('add', path), ...fields]
 }
 
 const anyString = fc.oneof(

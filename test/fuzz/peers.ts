@@ -10,18 +10,18 @@ import { LoginServiceKeys } from '../../src/backend/auth/login-service-keys.ts'
 import { PlayerTokens } from '../../src/backend/auth/player-tokens.ts'
 import { FullExchange } from '../../src/gossiper/full-exchange.ts'
 import { Heartbeat } from '../../src/backend/forwarding/heartbeat.ts'
-import { problemCode, problemDocumentOf } from '../../src/platform/http/problems.ts'
+import { problemCode, createProblemDocument } from '../../src/platform/http/problems.ts'
 import { JSON_TYPE, PROBLEM_TYPE } from '../../src/platform/http/headers.ts'
 import type { SocketListener } from '../../src/platform/http/sockets.ts'
 import { placementExplanation } from '../../src/backend/api/schemas/placement.ts'
 import { gameRegions } from '../../src/backend/api/schemas/player.ts'
 import { regionList, serverList } from '../../src/backend/api/schemas/region.ts'
-import { startAnswer } from '../../src/backend/api/schemas/session.ts'
-import type { IncomingAnswer, OutgoingRequest } from '../../src/backend/regions/ports.ts'
+import { startResponse } from '../../src/backend/api/schemas/session.ts'
+import type { IncomingResponse, OutgoingRequest } from '../../src/backend/regions/ports.ts'
 import {
   type RegistryRow,
-  contentOf,
-  rowOfServer,
+  parseRegistryRows,
+  toLeaseRow,
   type ServerFacts,
 } from '../../src/backend/regions/server-registry.ts'
 import { serveInMemory } from '../../src/lab/simulator/world/sim-http.ts'
@@ -57,7 +57,7 @@ async function startMain() {
     return () => cancel.abort(0)
   }
   const hub = new MemoryHub((run) => void arm(0, run))
-  const around = (address: string) => ({
+  const overrides = (address: string) => ({
     transport: hub.transport(address),
     timers: { monotonicNowMs: () => runtime.monotonicNowMs(), arm },
     wallMs: () => runtime.wallNowMs(),
@@ -65,7 +65,7 @@ async function startMain() {
   })
   const rows = new Map<string, RegistryRow>()
   const hostile = {
-    respond: (_request: OutgoingRequest): IncomingAnswer => ({ status: 429, headers: {}, body: '' }),
+    respond: (_request: OutgoingRequest): IncomingResponse => ({ status: 429, headers: {}, body: '' }),
     view: '{}',
   }
   const server = newMain({ placementPolicy: 'balanced' }, undefined, {
@@ -73,8 +73,8 @@ async function startMain() {
     log,
     client: { send: async (outgoing) => hostile.respond(outgoing), close: async () => {} },
     registry: {
-      sign: async (signed) => void rows.set(signed.name, rowOfServer(signed)),
-      read: async () => contentOf([...rows.values()]),
+      renewLease: async (signed) => void rows.set(signed.name, toLeaseRow(signed)),
+      read: async () => parseRegistryRows([...rows.values()]),
       put: async (row) => void rows.set(row.name, row),
     },
     openMesh: (events) =>
@@ -83,12 +83,12 @@ async function startMain() {
         httpPort: 80,
         events,
         log,
-        around: around(MAIN),
+        overrides: overrides(MAIN),
       }),
     demo: { state: NO_DEMO, send: () => {}, onEvent: () => {} },
   })
   server.start()
-  const peer = await createNode({ name: 'peer', cluster: 'gamemesh-servers', preset: 'lan' }, around(PEER))
+  const peer = await createNode({ name: 'peer', cluster: 'gamemesh-servers', preset: 'lan' }, overrides(PEER))
   peer.answer('views', () => Buffer.from(hostile.view))
   await advance(0)
   await Promise.all([peer.join([MAIN]), advance(2000)])
@@ -116,7 +116,7 @@ async function startMain() {
       close,
       terminate: close,
     }
-    const listener: SocketListener = accept({ ...socket, ping: () => listener.answered() })
+    const listener: SocketListener = accept({ ...socket, ping: () => listener.pong() })
     await listener.message(message)
     return () => received.splice(0).map((text) => JSON.parse(text))
   }
@@ -145,7 +145,7 @@ async function startMain() {
 
 type Main = Awaited<ReturnType<typeof startMain>>
 
-const factsOf = (id: string): Required<ServerFacts> => ({
+const createFacts = (id: string): Required<ServerFacts> => ({
   role: 'regional',
   region: 'eu',
   instance: 'one',
@@ -167,7 +167,7 @@ const factsOf = (id: string): Required<ServerFacts> => ({
 async function isListed({ request, page }: Main, id: string): Promise<boolean> {
   const start = toJson({ user_id: id, location: { latitude: 0, longitude: 0 } })
   placementExplanation.parse(bodyOf(await request('POST /api/placement/explain', start)))
-  startAnswer.parse(bodyOf(await request('POST /game/start', start)))
+  startResponse.parse(bodyOf(await request('POST /game/start', start)))
   gameRegions.parse(bodyOf(await request('GET /game/regions')))
   serverList.parse(bodyOf(await request('GET /api/servers')))
   page()
@@ -179,13 +179,13 @@ async function isListed({ request, page }: Main, id: string): Promise<boolean> {
 async function isRelayed(main: Main, id: string, batchSize: number, respond: Main['hostile']['respond']) {
   // A new address has a closed circuit breaker.
   const region = { region: 'eu', base_url: `http://eu/${id}`, starts_per_batch: batchSize }
-  const headers = { authorization: `Bearer ${clusterCredentials().prove('register', 'eu')}` }
+  const headers = { authorization: `Bearer ${clusterCredentials().issue('register', 'eu')}` }
   bodyOf(await main.request('POST /api/regions/register', toJson(region), headers))
   main.hostile.respond = respond
   const response = await main.request('POST /game/start', toJson({ user_id: id }))
   for (const value of Object.values(response.headers)) assert.equal(typeof value, 'string')
   if (!isAccepted(response)) return true
-  const session = startAnswer.parse(JSON.parse(response.body))
+  const session = startResponse.parse(JSON.parse(response.body))
   assert.equal(session.user_id, id)
   return session.region !== 'main'
 }
@@ -199,8 +199,8 @@ const sessionOf = (id: string) => ({
 })
 
 /** Broadcasts news. Resolves with whether a live feed received the player, whose state must be valid. */
-async function isDelivered({ peer, advance, feed }: Main, news: unknown): Promise<boolean> {
-  await Promise.all([peer.broadcast('news', Buffer.from(toJson(news))), advance(300)])
+async function isDelivered({ peer, advance, feed }: Main, payload: unknown): Promise<boolean> {
+  await Promise.all([peer.broadcast('news', Buffer.from(toJson(payload))), advance(300)])
   const players = feed().flatMap((message) => message.players ?? [])
   for (const { id, score, timestamp, metadata = {} } of players)
     assert.deepEqual(
@@ -234,14 +234,14 @@ const targets: Record<string, Target<Main>> = {
     isAccepted(await request('POST /api/demo', toJson(mutate({ do: 'kill', region: 'eu' })))),
   'a problem document from a region'(main, mutate, id) {
     const more = { errors: [{ path: 'a', message: 'b' }], session_id: randomUUID(), region: 'eu' }
-    const body = toJson(mutate({ ...problemDocumentOf('active_session_exists', id), ...more }))
+    const body = toJson(mutate({ ...createProblemDocument('active_session_exists', id), ...more }))
     return isRelayed(main, id, 1, () => ({ status: 409, headers: { 'content-type': PROBLEM_TYPE }, body }))
   },
   'a batch of responses from a region'(main, mutate, id) {
     const head = { start: 0, status: 200, headers: { ...JSON_HEADERS, 'retry-after': '1' } }
     const lines = toLines(mutate([head, sessionOf(id)]))
-    return isRelayed(main, id, 2, ({ onText }) => {
-      onText?.(lines)
+    return isRelayed(main, id, 2, ({ onChunk }) => {
+      onChunk?.(lines)
       return { status: 200, headers: {}, body: '' }
     })
   },
@@ -252,9 +252,9 @@ const targets: Record<string, Target<Main>> = {
     const respond = jest.fn(async () => ({ status, headers: JSON_HEADERS, body }))
     const heartbeat = new Heartbeat({
       mainServerUrl: 'http://main',
-      describe: async () => ({ ...factsOf(id), intervalMs: 100 }),
+      describe: async () => ({ ...createFacts(id), intervalMs: 100 }),
       client: { send: respond, close: async () => {} },
-      proofs: clusterCredentials(),
+      credentials: clusterCredentials(),
       runtime,
       log,
     })
@@ -265,20 +265,25 @@ const targets: Record<string, Target<Main>> = {
     return status === 200
   },
   async 'server facts in the mesh'(main, mutate, id) {
-    main.peer.describe({ server: toJson(mutate(factsOf(id))) })
+    main.peer.describe({ server: toJson(mutate(createFacts(id))) })
     await main.advance(300)
     return isListed(main, id)
   },
   async 'a row of the server registry'(main, mutate, id) {
     const row = {
-      facts: factsOf(id),
+      facts: createFacts(id),
       meshAddress: PEER,
       registered: { at: '10.0.0.3', atMs: Number(id.slice(2)) },
     }
     main.rows.set('eu/one', { name: 'eu/one', entry: toJson(mutate(row)) })
     // Main reads the registry at once when a member reports a drain.
     main.peer.describe({
-      server: toJson({ ...factsOf('peer'), role: 'main', region: 'main', drainedAt: row.registered.atMs }),
+      server: toJson({
+        ...createFacts('peer'),
+        role: 'main',
+        region: 'main',
+        drainedAt: row.registered.atMs,
+      }),
     })
     await main.advance(300)
     return isListed(main, id)

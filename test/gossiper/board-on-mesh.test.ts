@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { seededStream } from '../../src/base/rng.ts'
-import { HybridClock, nanosOfMs } from '../../src/mesh/crdt/hlc.ts'
+import { HybridClock, msToNanos } from '../../src/mesh/crdt/hlc.ts'
 import { createNode } from '../../src/mesh/sdk/create-node.ts'
 import type { GossipNode } from '../../src/mesh/sdk/gossip-node.ts'
 import { MemoryHub } from '../../src/mesh/transport/memory.ts'
@@ -33,8 +33,8 @@ function createMesh<V>(form: PlayerForm<V>) {
   const play = (ms: number) => scheduler.runUntil(scheduler.nowMs + ms)
   const add = async (name: string, skewMs = 0): Promise<Gossiper<V>> => {
     const wallMs = () => NOON_MS + scheduler.nowMs + skewMs
-    const wallNanos = () => nanosOfMs(wallMs())
-    const clock = new HybridClock(nanosOfMs(60_000))
+    const wallNanos = () => msToNanos(wallMs())
+    const clock = new HybridClock(msToNanos(60_000))
     const board = new PlayerBoard({ actor: `${name}:${wallMs()}`, form, clock })
     const link = { isCut: false }
     const transport = hub.transport(`${name}:1`)

@@ -3,7 +3,7 @@ import request, { type Response } from 'supertest'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import { createGossiperApp } from '../../src/gossiper/app.ts'
 import type { GossiperAppDeps } from '../../src/gossiper/router.ts'
-import { pageTexts } from '../../src/platform/http/web-files.ts'
+import { loadPageRenderer } from '../../src/platform/http/web-files.ts'
 import { plainBoard } from '../backend/players/samples.ts'
 import { manualRuntime } from '../support/manual-runtime.ts'
 import { noGossiperEvents } from '../support/no-events.ts'
@@ -19,7 +19,7 @@ export function gossiperFixture(overrides: Partial<GossiperAppDeps> = {}) {
     events: noGossiperEvents,
     metrics: async () => ({ contentType: 'text/plain', text: 'rounds 0\n' }),
     saved: async () => {},
-    renderPage: (page) => pageTexts().players(page, { script: 'page.js', styles: ['page.css'] }),
+    renderPage: (page) => loadPageRenderer().players(page, { script: 'page.js', styles: ['page.css'] }),
     ...overrides,
   })
   const api = request(app)

@@ -52,7 +52,7 @@ const countOf = (calls: readonly { readonly peer: string }[], peer: string) =>
   calls.filter((call) => call.peer === peer).length
 
 describe('the exchange of full states', () => {
-  it.each(['roundBegan', 'exchanged'])(
+  it.each(['roundStarted', 'exchanged'])(
     '[BUG-14] reports an exception in %s, and runs the next round',
     async (event) => {
       const bug = new TypeError('planted bug')

@@ -86,7 +86,7 @@ describe('a board of players', () => {
   it('[PLY-6] has one text for equal metadata', () => {
     const board = plainBoard()
     board.merge('{"a":{"timestamp":1,"metadata":{"b":[1,{"d":1,"c":2}],"a":1.50},"score":1}}', NOON)
-    expect(board.playerText('a')).toBe('{"score":1,"timestamp":1,"metadata":{"a":1.5,"b":[1,{"c":2,"d":1}]}}')
+    expect(board.playerJson('a')).toBe('{"score":1,"timestamp":1,"metadata":{"a":1.5,"b":[1,{"c":2,"d":1}]}}')
   })
 
   it('[PLY-9] returns copies, so changing them has no effect', () => {

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from '@jest/globals'
 import { commandHelp, readFlagTexts } from '../../src/cli/flags.ts'
-import { NODE, isOpenToStrangers } from '../../src/cli/mesh/node.ts'
+import { NODE, isPubliclyExposed } from '../../src/cli/mesh/node.ts'
 import type { NetworkType } from '../../src/mesh/transport/addresses.ts'
 import { loadNodeConfig, nodeSettings } from '../../src/mesh-node/config.ts'
-import { settingNamed } from '../../src/platform/config/settings.ts'
+import { findSetting } from '../../src/platform/config/settings.ts'
 
 const SEED =
   '-mode=seed -name=test1 -clusterNetwork=LOCAL -nodeAddr=localhost:8081 -routes=localhost:8081'.split(' ')
@@ -26,7 +26,7 @@ function config(...given: Parameters<typeof load>) {
 
 function problems(...given: Parameters<typeof load>): string[] {
   const loaded = load(...given)
-  return loaded.ok ? [] : loaded.problems.map(({ where, message }) => `${where}: ${message}`)
+  return loaded.ok ? [] : loaded.problems.map(({ source, message }) => `${source}: ${message}`)
 }
 
 describe('the flags of a node', () => {
@@ -231,7 +231,7 @@ describe('the file of a node', () => {
     const helped = [...commandHelp(NODE).matchAll(/^ {2}--([\w-]+)/gm)].map(([, flag = '']) => flag)
     const page = readFileSync(new URL('../../docs/mesh.md', import.meta.url), 'utf8')
     const explained = [...page.matchAll(/^\| `--([\w-]+)/gm)].map(([, flag = '']) => flag)
-    const named = (names: readonly string[]) => new Set(names.map((name) => settingNamed(nodeSettings, name)))
+    const named = (names: readonly string[]) => new Set(names.map((name) => findSetting(nodeSettings, name)))
     expect(named(helped.filter((name) => name !== 'config'))).toEqual(settings)
     expect(named(explained)).toEqual(settings)
   })
@@ -268,6 +268,6 @@ describe('the configuration of a node', () => {
     [false, 'LOCAL', '127.0.0.1:1'],
     [false, 'PRIVATE', '10.0.0.1:1'],
   ])('[NODE-21] strangers can reach it: %s with %s at %s', async (isOpen, clusterNetwork, nodeAddr) => {
-    expect(await isOpenToStrangers({ clusterNetwork, nodeAddr })).toBe(isOpen)
+    expect(await isPubliclyExposed({ clusterNetwork, nodeAddr })).toBe(isOpen)
   })
 })

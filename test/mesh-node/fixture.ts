@@ -1,5 +1,5 @@
 import request from 'supertest'
-import { errorLog } from '../../src/base/logger-port.ts'
+import { errorOnlyLogger } from '../../src/base/logger-port.ts'
 import { createMeshApp } from '../../src/mesh-node/app.ts'
 import { EventStreams } from '../../src/mesh-node/event-streams.ts'
 import { toJsonLine } from '../../src/mesh-node/json-lines.ts'
@@ -16,7 +16,7 @@ export function meshFixture() {
       access: { security: 'plain', openReads: false },
       hostNames: ['node.example'],
       runtime: manualRuntime().runtime,
-      log: errorLog((line) => errors.push(line)),
+      log: errorOnlyLogger((line) => errors.push(line)),
     },
     new EventStreams(toJsonLine),
   )

@@ -2,7 +2,7 @@ import { type AddressInfo, type Server, type Socket, connect, createServer } fro
 import { once } from 'node:events'
 import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import request from 'supertest'
-import { errorLog } from '../../src/base/logger-port.ts'
+import { errorOnlyLogger } from '../../src/base/logger-port.ts'
 import { MAX_STREAMS, MAX_UNREAD_BYTES } from '../../src/mesh-node/event-streams.ts'
 import { MAX_CONNECTIONS, MAX_HEADER_BYTES, MeshServer } from '../../src/mesh-node/server.ts'
 import { systemRuntime } from '../../src/platform/system-runtime.ts'
@@ -23,7 +23,7 @@ beforeEach(async () => {
     access: { security: 'plain', openReads: false },
     hostNames: [],
     runtime: systemRuntime(),
-    log: errorLog((line) => errors.push(line)),
+    log: errorOnlyLogger((line) => errors.push(line)),
   })
   server = createServer((socket) => control.take(socket)).listen(0, '127.0.0.1')
   await once(server, 'listening')

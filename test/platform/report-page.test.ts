@@ -1,10 +1,10 @@
 import { describe, expect, it } from '@jest/globals'
 import type { Part, Report } from '../../src/base/report.ts'
 import { linearScale, logScale } from '../../src/base/scale.ts'
-import { pageTexts } from '../../src/platform/http/web-files.ts'
+import { loadPageRenderer } from '../../src/platform/http/web-files.ts'
 
 const EVIL = `"></script><script>alert('x')</script>&`
-const AXIS = { name: EVIL, scale: linearScale(0, 1), shown: () => EVIL }
+const AXIS = { name: EVIL, scale: linearScale(0, 1), format: () => EVIL }
 
 /** One of each kind, with the same text wherever there is text. */
 const PARTS: readonly Part[] = [
@@ -21,10 +21,10 @@ const PARTS: readonly Part[] = [
     columns: [EVIL],
     xName: EVIL,
     yName: EVIL,
-    shown: () => EVIL,
+    format: () => EVIL,
     layers: [{ name: EVIL, tone: 'red', values: [1] }],
   },
-  { kind: 'bars', title: EVIL, tone: 'blue', shown: () => EVIL, bars: [{ name: EVIL, value: 1 }] },
+  { kind: 'bars', title: EVIL, tone: 'blue', format: () => EVIL, bars: [{ name: EVIL, value: 1 }] },
   { kind: 'table', caption: EVIL, head: [EVIL], rows: [[EVIL, EVIL]] },
   {
     kind: 'timeline',
@@ -36,8 +36,8 @@ const PARTS: readonly Part[] = [
   {
     kind: 'ring',
     names: [EVIL],
-    looks: { [EVIL]: { words: EVIL, tone: 'red' } },
-    states: { [EVIL]: { words: EVIL } },
+    styles: { [EVIL]: { label: EVIL, tone: 'red' } },
+    states: { [EVIL]: { label: EVIL } },
     initial: [EVIL],
     counted: EVIL,
     events: [[0, -1, 0, EVIL]],
@@ -59,7 +59,7 @@ function renderPage(...parts: readonly Part[]): string {
     stats: [{ name: EVIL, value: EVIL, note: EVIL }],
     sections: [{ title: EVIL, text: [EVIL], parts }],
   }
-  return pageTexts().report(report)
+  return loadPageRenderer().report(report)
 }
 
 describe('the page of a report', () => {
@@ -80,7 +80,7 @@ describe('the page of a report', () => {
   })
 
   it('[SIMR-15] draws a line through its points, whatever the room', () => {
-    const axis = { name: '', scale: linearScale(0, 10), shown: String }
+    const axis = { name: '', scale: linearScale(0, 10), format: String }
     const points = [
       [0, 0],
       [5, 10],

@@ -7,7 +7,7 @@ import { SessionService } from '../../src/backend/sessions/session-service.ts'
 import { isSessionId, type Session, type SessionRules } from '../../src/backend/sessions/session.ts'
 import { createIdGenerator, systemRuntime } from '../../src/platform/system-runtime.ts'
 import { MemorySessionData, MemorySessionStore } from '../support/memory-session-store.ts'
-import { noneGone, noSessionEvents, noStoreEvents } from '../support/no-events.ts'
+import { allRegionsAvailable, noSessionEvents, noStoreEvents } from '../support/no-events.ts'
 import { requestContext } from '../support/request-context.ts'
 
 /** The wall clock as programs of this machine see it, set by hours while time itself goes on. */
@@ -35,7 +35,7 @@ function newServer() {
   const runtime = systemRuntime({ onClockJump: (jumpMs) => jumps.push(jumpMs) })
   const data = new MemorySessionData()
   const store = new MemorySessionStore(data, RULES, runtime, noStoreEvents)
-  const games = new SessionService(store, runtime, 'eu', noSessionEvents, noneGone)
+  const games = new SessionService(store, runtime, 'eu', noSessionEvents, allRegionsAvailable)
   const context = () => {
     const made = requestContext(runtime)
     deadlines.push(made.deadline)
@@ -51,7 +51,7 @@ function newServer() {
     exit: (id: string) => games.exit(id, context()),
     keepAlive: (id: string) => games.keepAlive(id, context()),
     find: (id: string) => games.find(id, context()),
-    list: async (userId: string) => (await games.listOfUser({ userId, limit: 10 }, context())).sessions,
+    list: async (userId: string) => (await games.listByUser({ userId, limit: 10 }, context())).sessions,
     sweep: async () => {
       const sweep = new ExpirySweep(store, runtime, 'eu', RULES, silentLogger)
       sweep.start()
@@ -71,7 +71,7 @@ describe.each([HOUR_MS, -HOUR_MS])('a machine whose clock is set by %d ms', (jum
       lastMs = nowMs
     }
     expect(jumps.map((ms) => Math.round(ms / HOUR_MS))).toEqual([jumpMs / HOUR_MS])
-    const certainMs = lastMs - runtime.clockDoubtMs()
+    const certainMs = lastMs - runtime.clockUncertaintyMs()
     expect(certainMs).toBeLessThanOrEqual(realNow() + Math.min(0, jumpMs) + CLOCK_TOLERANCE_MS)
     expect(lastMs).toBeGreaterThanOrEqual(Math.max(0, jumpMs) + realNow() - SHORT_WAIT_MS)
   })

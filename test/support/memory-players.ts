@@ -2,5 +2,5 @@ import { SimPlayerStore } from '../../src/lab/simulator/fleet/database/sim-playe
 
 /** Players in memory, answered at once. */
 export function memoryPlayers(): SimPlayerStore {
-  return new SimPlayerStore(new Map(), async (carryOut) => carryOut())
+  return new SimPlayerStore(new Map(), async (execute) => execute())
 }

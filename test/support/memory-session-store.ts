@@ -10,7 +10,7 @@ import {
   isActive,
   type MoveCommand,
   ownedBy,
-  type Seen,
+  type TrackedSession,
   START_OUTCOMES,
   type StartCommand,
 } from '../../src/backend/sessions/decide.ts'
@@ -62,12 +62,17 @@ export class MemorySessionStore implements SessionStore {
 
   async start(command: StartCommand, deadline: Deadline): Promise<StartResult> {
     this.#ensureReady('the start', deadline)
-    const own = this.#data.find(command.sessionId)
-    if (own && own.session.userId !== command.userId) {
+    const requested = this.#data.find(command.sessionId)
+    if (requested && requested.session.userId !== command.userId) {
       throw new SessionIdTakenError(`session ${command.sessionId} belongs to another user`)
     }
     const active = this.#data.findActive(command.userId)
-    const decision = decideStart({ own, active }, command, this.#expiryNowMs(command.nowMs), this.#rules)
+    const decision = decideStart(
+      { requested, active },
+      command,
+      this.#expiryNowMs(command.nowMs),
+      this.#rules,
+    )
     if (decision.kind === 'reject') throw new ActiveSessionExistsError(decision.session)
     const { kind, session } = decision
     if (kind === 'expire') this.#expire(session)
@@ -137,7 +142,7 @@ export class MemorySessionStore implements SessionStore {
     return ownedBy(owner, this.#data.find(sessionId)) && this.#currentState(sessionId, nowMs)
   }
 
-  async listOfUser(query: UserSessionsQuery, deadline: Deadline): Promise<SessionPage> {
+  async listByUser(query: UserSessionsQuery, deadline: Deadline): Promise<SessionPage> {
     this.#ensureReady('the list', deadline)
     const all = this.#data.byUser(query.userId)
     const sessions = all.map((session) => this.#currentState(session.sessionId, query.nowMs) ?? session)
@@ -201,7 +206,7 @@ export class MemorySessionStore implements SessionStore {
   }
 
   #expiryNowMs(nowMs: number): number {
-    return nowMs - this.#runtime.clockDoubtMs()
+    return nowMs - this.#runtime.clockUncertaintyMs()
   }
 
   #ensureReady(operation: string, deadline: Deadline): void {
@@ -230,13 +235,13 @@ export class MemorySessionData {
   readonly #lastSeenMs = new Map<string, number>()
   readonly #moves = new Map<string, readonly Move[]>()
 
-  find(sessionId: string): Seen | undefined {
+  find(sessionId: string): TrackedSession | undefined {
     const session = this.#sessions.get(sessionId)
     return session && this.#seen(session)
   }
 
   /** The session in the user's slot. */
-  findActive(userId: string): Seen<ActiveSession> | undefined {
+  findActive(userId: string): TrackedSession<ActiveSession> | undefined {
     const seen = this.find(this.#slots.get(userId) ?? '')
     return seen && isActive(seen) ? seen : undefined
   }
@@ -288,7 +293,7 @@ export class MemorySessionData {
     return this.#activeByRegion.get(region)?.size ?? 0
   }
 
-  #seen<S extends Session>(session: S): Seen<S> {
+  #seen<S extends Session>(session: S): TrackedSession<S> {
     const lastSeenMs = this.#lastSeenMs.get(session.sessionId)
     return { session, ...(lastSeenMs !== undefined && { lastSeenMs }) }
   }

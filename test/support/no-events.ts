@@ -11,11 +11,11 @@ export const noSessionEvents: SessionEvents = {
 }
 
 /** All regions have available servers. */
-export const noneGone: KnownRegions = { isGone: () => false }
+export const allRegionsAvailable: KnownRegions = { isUnavailable: () => false }
 
 export const noGossiperEvents: GossiperEvents = {
   requestFinished: () => {},
-  roundBegan: () => {},
+  roundStarted: () => {},
   exchanged: () => {},
   exchangeFailed: () => {},
   gossipBytes: () => {},

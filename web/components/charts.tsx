@@ -13,9 +13,9 @@ const share = (at: number) => `${Math.round(Math.min(1, Math.max(0, at)) * 10_00
 function Legend({ entries }: { readonly entries: readonly data.LegendEntry[] }) {
   return (
     <ul class="legend">
-      {entries.map(({ name, tone, look }) => (
+      {entries.map(({ name, tone, style }) => (
         <li key={name}>
-          <i class={`${look} tone-${tone}`} />
+          <i class={`${style} tone-${tone}`} />
           {name}
         </li>
       ))}
@@ -33,7 +33,7 @@ interface PlotProps {
   readonly children: ComponentChildren
 }
 
-const PRESENT: data.LegendEntry = { name: 'the moment shown below', tone: 'orange', look: 'line' }
+const PRESENT: data.LegendEntry = { name: 'the moment shown below', tone: 'orange', style: 'line' }
 
 /** Axes, grid and legend around a drawing. */
 function Plot({ title, summary, x, y, legend, id, children }: PlotProps) {
@@ -46,7 +46,7 @@ function Plot({ title, summary, x, y, legend, id, children }: PlotProps) {
         <div class="y-ticks" aria-hidden="true">
           {y.scale.ticks.map((tick) => (
             <span key={tick} style={{ bottom: share(y.scale.at(tick)) }}>
-              {y.shown(tick)}
+              {y.format(tick)}
             </span>
           ))}
         </div>
@@ -62,7 +62,7 @@ function Plot({ title, summary, x, y, legend, id, children }: PlotProps) {
         <div class="x-ticks" aria-hidden="true">
           {x.scale.ticks.map((tick) => (
             <span key={tick} style={{ left: share(x.scale.at(tick)) }}>
-              {x.shown(tick)}
+              {x.format(tick)}
             </span>
           ))}
         </div>
@@ -76,7 +76,7 @@ export function LineChart({ title, x, y, series, id }: data.LineChart) {
   const summarize = ({ name, points }: data.Series) => {
     const [first, last] = [points[0], points.at(-1)]
     if (!first || !last) return `${name} has no values`
-    return `${name} from ${y.shown(first[1])} at ${x.shown(first[0])} to ${y.shown(last[1])} at ${x.shown(last[0])}`
+    return `${name} from ${y.format(first[1])} at ${x.format(first[0])} to ${y.format(last[1])} at ${x.format(last[0])}`
   }
   return (
     <Plot
@@ -85,9 +85,9 @@ export function LineChart({ title, x, y, series, id }: data.LineChart) {
       x={x}
       y={y}
       id={id}
-      legend={series.map(({ name, tone, look = 'line' }) => ({ name, tone, look }))}
+      legend={series.map(({ name, tone, style = 'line' }) => ({ name, tone, style }))}
     >
-      {series.map(({ name, tone, look, points, isStepped, hasDots }) => {
+      {series.map(({ name, tone, style, points, isStepped, hasDots }) => {
         const coordinates = points.map(([atX, atY]) => [across(x.scale, atX), down(y.scale, atY)] as const)
         const path = coordinates.map(([left, top], index) => {
           if (index === 0) return `M${left} ${top}`
@@ -96,7 +96,7 @@ export function LineChart({ title, x, y, series, id }: data.LineChart) {
         const dots = hasDots ? coordinates.map(([left, top]) => `M${left} ${top}h0`) : []
         return (
           <g key={name} class={`tone-${tone}`}>
-            <path class={look === 'dashes' ? 'curve dashed' : 'curve'} d={path.join('')} />
+            <path class={style === 'dashes' ? 'curve dashed' : 'curve'} d={path.join('')} />
             <path class="dots" d={dots.join('')} />
           </g>
         )
@@ -109,7 +109,7 @@ export function LineChart({ title, x, y, series, id }: data.LineChart) {
 const MAX_NAMES = 12
 const GAP = 0.15
 
-export function ColumnChart({ title, columns, xName, yName, shown, layers }: data.ColumnChart) {
+export function ColumnChart({ title, columns, xName, yName, format, layers }: data.ColumnChart) {
   const scale = linearScale(0, Math.max(1, ...layers.flatMap(({ values }) => values)))
   const width = UNITS / columns.length
   const each = (width * (1 - GAP)) / layers.length
@@ -120,14 +120,14 @@ export function ColumnChart({ title, columns, xName, yName, shown, layers }: dat
   return (
     <Plot
       title={title}
-      summary={`${title}: ${layers.map(({ name, values }) => `${name} ${shown(total(values))}`).join(', ')} in all`}
+      summary={`${title}: ${layers.map(({ name, values }) => `${name} ${format(total(values))}`).join(', ')} in all`}
       x={{
         name: xName,
         scale: { at: (index) => (index + 0.5) / columns.length, ticks: named },
-        shown: (index) => columns[index] ?? '',
+        format: (index) => columns[index] ?? '',
       }}
-      y={{ name: yName, scale, shown }}
-      legend={layers.map(({ name, tone }) => ({ name, tone, look: 'block' }))}
+      y={{ name: yName, scale, format }}
+      legend={layers.map(({ name, tone }) => ({ name, tone, style: 'block' }))}
     >
       {layers.map(({ name, tone, values }, layer) => (
         <path
@@ -145,7 +145,7 @@ export function ColumnChart({ title, columns, xName, yName, shown, layers }: dat
   )
 }
 
-export function BarList({ title, tone, shown, bars }: data.BarList) {
+export function BarList({ title, tone, format, bars }: data.BarList) {
   const max = Math.max(1, ...bars.map(({ value }) => value))
   return (
     <figure>
@@ -155,7 +155,7 @@ export function BarList({ title, tone, shown, bars }: data.BarList) {
           <>
             <span>{name}</span>
             <i class={`tone-${tone}`} style={{ width: share(value / max) }} />
-            <span>{shown(value)}</span>
+            <span>{format(value)}</span>
           </>
         ))}
       </div>
@@ -186,7 +186,7 @@ export function Timeline({ summary, legend, time, rows }: data.Timeline) {
         <div class="times">
           {time.scale.ticks.map((tick) => (
             <span key={tick} style={{ left: share(time.scale.at(tick)) }}>
-              {time.shown(tick)}
+              {time.format(tick)}
             </span>
           ))}
         </div>

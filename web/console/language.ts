@@ -1,6 +1,6 @@
-import { wordsFor } from '../../src/backend/console/i18n/languages.ts'
+import { messagesFor } from '../../src/backend/console/i18n/languages.ts'
 
-export const strings = wordsFor(navigator.language)
+export const strings = messagesFor(navigator.language)
 
 /** Hours, minutes and seconds, as in the servers' logs of this machine's time. Before them the date, unless it is today. */
 export function formatTime(ms: number): string {

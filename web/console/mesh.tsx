@@ -1,7 +1,7 @@
 import { useEffect } from 'preact/hooks'
 import { cluster, views, watchViews } from './connection.ts'
 import { strings } from './language.ts'
-import { sayMesh } from '../../src/backend/console/i18n/sentences.ts'
+import { meshHeadline } from '../../src/backend/console/i18n/headlines.ts'
 
 const labels = strings.mesh
 const STATES: Readonly<Record<string, string>> = {
@@ -23,11 +23,11 @@ export function Mesh() {
   const hosts = new Set(all.map(({ name }) => name.replace(/:\d+$/, '')))
   const displayName = (name: string) =>
     `${regions.get(name) ?? ''} ${hosts.size === 1 ? name.replace(/^.*:/, ':') : name}`
-  if (all.length === 0) return <h1>{labels.asking}</h1>
+  if (all.length === 0) return <h1>{labels.loading}</h1>
   return (
     <>
       <h1 aria-live="polite">
-        {sayMesh(
+        {meshHeadline(
           all.map((view) => ({
             ...view,
             name: displayName(view.name),
@@ -46,7 +46,7 @@ export function Mesh() {
               {all.map(({ name }) => (
                 <th key={name}>{displayName(name)}</th>
               ))}
-              <th>{labels.answered}</th>
+              <th>{labels.responseTime}</th>
             </tr>
           </thead>
           <tbody>

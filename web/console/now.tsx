@@ -7,7 +7,11 @@ import { WorldMap } from '../components/map.tsx'
 import { Stats } from '../components/stats.tsx'
 import { callApi, cluster, demo, events } from './connection.ts'
 import { formatTime, strings } from './language.ts'
-import { aliveServers, sayNow, sessionsIn } from '../../src/backend/console/i18n/sentences.ts'
+import {
+  countAliveServers,
+  overviewHeadline,
+  totalSessions,
+} from '../../src/backend/console/i18n/headlines.ts'
 
 const PLAYERS = 24
 const SHOWN_EVENTS = 60
@@ -20,7 +24,7 @@ export function Now() {
   const known = cluster.value
   const played = demo.value
   if (!known) return null
-  const sentence = sayNow(known, played, labels)
+  const sentence = overviewHeadline(known, played, labels)
   const isPlaying = played !== undefined && played.players.length > 0
   return (
     <>
@@ -39,11 +43,11 @@ export function Now() {
         </div>
         <div class="stack">
           <section class="panel">
-            <h2>{labels.happened}</h2>
+            <h2>{labels.eventsTitle}</h2>
             <EventList />
           </section>
           <div class="panel stack">
-            <Copyable title={labels.byHand} text={curlCommand()} />
+            <Copyable title={labels.withCurl} text={curlCommand()} />
             <Copyable title={labels.inGame} text={CODE} />
           </div>
         </div>
@@ -64,7 +68,7 @@ function DemoButtons({ demo: played }: { readonly demo: DemoState }) {
       ))}
       {!isPlaying && (
         <Action kind="main" act={() => command({ do: 'play', players: PLAYERS })}>
-          {labels.letIn(PLAYERS)}
+          {labels.addPlayers(PLAYERS)}
         </Action>
       )}
       {isPlaying &&
@@ -75,7 +79,7 @@ function DemoButtons({ demo: played }: { readonly demo: DemoState }) {
               {labels.kill(region)}
             </Action>
           ))}
-      {isPlaying && <Action act={() => command({ do: 'play', players: 0 })}>{labels.sendHome}</Action>}
+      {isPlaying && <Action act={() => command({ do: 'play', players: 0 })}>{labels.removePlayers}</Action>}
     </div>
   )
 }
@@ -113,7 +117,7 @@ function statsOfCluster(): Stat[] {
   return [
     {
       name: stats.sessions,
-      value: sessionsIn(regions)?.toLocaleString(strings.locale) ?? '-',
+      value: totalSessions(regions)?.toLocaleString(strings.locale) ?? '-',
     },
     {
       name: stats.regions,
@@ -123,7 +127,7 @@ function statsOfCluster(): Stat[] {
     },
     {
       name: stats.servers,
-      value: String(aliveServers(known)),
+      value: String(countAliveServers(known)),
       note: stats.of(String(servers.filter(({ status }) => status !== 'left').length)),
     },
   ]
@@ -159,9 +163,9 @@ function ResponseTimes({ demo: { answerTimes, kill } }: { readonly demo: DemoSta
       x={{
         name: '',
         scale: { at: (atMs) => (atMs - fromMs) / Math.max(1, toMs - fromMs), ticks: [fromMs, toMs] },
-        shown: formatTime,
+        format: formatTime,
       }}
-      y={{ name: '', scale: y, shown: (ms) => `${ms} ms` }}
+      y={{ name: '', scale: y, format: (ms) => `${ms} ms` }}
       series={[
         line(
           labels.longest,
@@ -187,7 +191,7 @@ function ResponseTimes({ demo: { answerTimes, kill } }: { readonly demo: DemoSta
 }
 
 function EventList() {
-  if (events.value.length === 0) return <p class="quiet">{labels.nothingHappened}</p>
+  if (events.value.length === 0) return <p class="quiet">{labels.noEvents}</p>
   return (
     <ol class="events" tabIndex={0}>
       {events.value

@@ -35,7 +35,7 @@ export function Regions() {
   return (
     <>
       {explained.value && (
-        <h1>{first ? labels.where(first.region, explained.value.policy) : labels.nowhere}</h1>
+        <h1>{first ? labels.where(first.region, explained.value.policy) : labels.noPlacement}</h1>
       )}
       {rejection.value !== '' && <p class="bad">{rejection.value}</p>}
       <form class="fields" onSubmit={(event) => event.preventDefault()}>
@@ -55,7 +55,7 @@ export function Regions() {
           </label>
         ))}
         <label>
-          {labels.wants}
+          {labels.preferredRegion}
           <select onChange={({ currentTarget }) => (preferredRegion.value = currentTarget.value)}>
             <option value="">{labels.any}</option>
             {regions.map(({ region }) => (
@@ -76,7 +76,7 @@ function OnlyAtMain({ regions }: { readonly regions: readonly ConsoleRegion[] })
   return (
     <>
       <p>
-        {labels.atMain}{' '}
+        {labels.mainOnly}{' '}
         {mains.map(({ name, url }) => (
           <a key={name} href={`${url ?? `http://${name}`}/#regions`}>
             {name}

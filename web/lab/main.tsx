@@ -6,7 +6,7 @@ import '../components/base.css'
 import '../components/charts.css'
 import '../report/report.css'
 import './lab.css'
-import { wordsFor } from '../../src/backend/console/i18n/languages.ts'
+import { messagesFor } from '../../src/backend/console/i18n/languages.ts'
 import { findPreset, PRESETS } from '../../src/lab/maelstrom/bench/presets/presets.ts'
 import type { EpidemicOptions } from '../../src/lab/simulator/epidemic/options.ts'
 import { START } from '../../src/lab/simulator/serve/start.ts'
@@ -18,7 +18,7 @@ import { strings } from './strings.ts'
 const served = document.getElementById('page')?.textContent
 const base: EpidemicOptions = served ? JSON.parse(served) : START
 
-const { views } = wordsFor(navigator.language)
+const { views } = messagesFor(navigator.language)
 
 function Lab() {
   const { name, params } = address.value

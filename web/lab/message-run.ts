@@ -8,7 +8,7 @@ import { type Action, Playback } from './stage/playback.ts'
 import { Player } from './stage/player.ts'
 import type { Tool } from './stage/pointer.ts'
 import { START_SPEED } from './stage/speeds.ts'
-import { short } from '../../src/lab/simulator/report/text.ts'
+import { short } from '../../src/lab/simulator/report/format.ts'
 import { strings } from './strings.ts'
 
 /** Of large networks the report, which counts all nodes, is made anew only so often while it plays. */

@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals'
 import { useEffect, useMemo } from 'preact/hooks'
-import { parametersOf } from '../../src/lab/simulator/serve/parameters.ts'
-import { grouped, percent, short } from '../../src/lab/simulator/report/text.ts'
+import { toParameters } from '../../src/lab/simulator/serve/parameters.ts'
+import { grouped, percent, short } from '../../src/lab/simulator/report/format.ts'
 import type { MessageRun } from './message-run.ts'
 import { strings } from './strings.ts'
 
@@ -33,7 +33,7 @@ export function MessageStats({ run, hasApi }: { readonly run: MessageRun; readon
     hops: short(report.averageHops),
     hash,
   }
-  const query = parametersOf(playback.options)
+  const query = toParameters(playback.options)
   return (
     <section class="panel">
       <h2>{strings.figures}</h2>

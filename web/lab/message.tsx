@@ -10,13 +10,13 @@ import {
 } from '../../src/lab/simulator/epidemic/options.ts'
 import { OptionError } from '../../src/lab/simulator/epidemic/settings.ts'
 import { drawCurve } from './stage/curve.ts'
-import { parametersOf, readParameters, sendsToAllPairs } from '../../src/lab/simulator/serve/parameters.ts'
+import { toParameters, readParameters, sendsToAllPairs } from '../../src/lab/simulator/serve/parameters.ts'
 import { StagePointer, TOOLS } from './stage/pointer.ts'
 import { SPEEDS, START_SPEED } from './stage/speeds.ts'
 import { Stage } from './stage/stage.ts'
 import { Surface } from './stage/surface.ts'
 import { onThemeChange, readTheme } from './stage/theme.ts'
-import { grouped, percent, short } from '../../src/lab/simulator/report/text.ts'
+import { grouped, percent, short } from '../../src/lab/simulator/report/format.ts'
 import { readFields } from '../components/form-fields.ts'
 import { setAddress } from './address.ts'
 import { Choice, Field } from './fields.tsx'
@@ -51,13 +51,13 @@ export function Message({ params, base, hasApi }: MessageProps) {
     const { options, rejection: why } = read(submitted, base)
     rejection.value = why
     if (!options) return run.pause()
-    setAddress('message', parametersOf(options))
+    setAddress('message', toParameters(options))
     run.begin(options)
   }
   const startAt = (node: number) => {
     if (!run.hasNode(node)) return
     const options = { ...run.playback.options, origins: [node] }
-    setAddress('message', parametersOf(options))
+    setAddress('message', toParameters(options))
     run.begin(options, run.playback.initialActions)
     run.status.value = strings.begins(node)
   }
@@ -94,7 +94,7 @@ export function Message({ params, base, hasApi }: MessageProps) {
 }
 
 function toCommand(options: EpidemicOptions): string {
-  const flags = [...parametersOf(options)].map(
+  const flags = [...toParameters(options)].map(
     ([name, value]) => [name, name === 'origin' ? `node-${value}` : value] as const,
   )
   return commandLine('sim', flags)

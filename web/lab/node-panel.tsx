@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals'
 import { INFORMED } from './stage/run-history.ts'
 import type { Link } from './stage/links.ts'
-import { grouped, short } from '../../src/lab/simulator/report/text.ts'
+import { grouped, short } from '../../src/lab/simulator/report/format.ts'
 import type { MessageRun } from './message-run.ts'
 import { strings } from './strings.ts'
 

@@ -32,7 +32,7 @@ export function Ring(ring: data.Ring) {
   const current = [...initial]
   for (const [, , to, , becomes] of past) if (becomes !== undefined) current[to] = becomes
   const count = current.filter((state) => state === counted).length
-  const sentence = `${describeEvent(past.at(-1), ring)} (${count} of ${names.length} ${states[counted]?.words})`
+  const sentence = `${describeEvent(past.at(-1), ring)} (${count} of ${names.length} ${states[counted]?.label})`
   const radius = names.length > FEW ? RADII.many : RADII.few
   return (
     <>
@@ -60,7 +60,7 @@ export function Ring(ring: data.Ring) {
         class="ring"
         viewBox={`0 0 ${SIZE} ${SIZE}`}
         role="img"
-        aria-label={`${count} of ${names.length}: ${states[counted]?.words}`}
+        aria-label={`${count} of ${names.length}: ${states[counted]?.label}`}
       >
         <Lines ring={ring} past={past} />
         <g class="nodes">
@@ -85,17 +85,17 @@ export function Ring(ring: data.Ring) {
 }
 
 function Lines({ ring, past }: { readonly ring: data.Ring; readonly past: readonly data.RingEvent[] }) {
-  const { names, looks, events } = ring
+  const { names, styles, events } = ring
   const isEnd = past.length === events.length
   const renderPart = past.filter(([, from]) => from >= 0)
-  const stays = ([, , , style]: data.RingEvent) => looks[style]?.stays === true
-  const older = renderPart.slice(0, -RECENT).filter(stays)
-  const recent = isEnd ? renderPart.slice(-RECENT).filter(stays) : renderPart.slice(-RECENT)
+  const leavesTrail = ([, , , style]: data.RingEvent) => styles[style]?.leavesTrail === true
+  const older = renderPart.slice(0, -RECENT).filter(leavesTrail)
+  const recent = isEnd ? renderPart.slice(-RECENT).filter(leavesTrail) : renderPart.slice(-RECENT)
   const line = ([, from, to, style]: data.RingEvent, index: number, isOld: boolean) => {
     const [x1, y1] = nodePosition(from, names.length)
     const [x2, y2] = nodePosition(to, names.length)
     const bend = (a: number, b: number) => Math.round((a + b) * BOW.keep + BOW.add)
-    const { tone, isDashed } = looks[style] ?? { tone: 'grey' }
+    const { tone, isDashed } = styles[style] ?? { tone: 'grey' }
     return (
       <path
         key={index}
@@ -112,39 +112,39 @@ function Lines({ ring, past }: { readonly ring: data.Ring; readonly past: readon
   )
 }
 
-function RingLegend({ looks, states, events }: data.Ring) {
+function RingLegend({ styles, states, events }: data.Ring) {
   const renderPart = new Set(events.filter(([, from]) => from >= 0).map(([, , , style]) => style))
   return (
     <ul class="legend">
-      {Object.entries(looks).map(
-        ([name, { words, tone, isDashed }]) =>
+      {Object.entries(styles).map(
+        ([name, { label, tone, isDashed }]) =>
           renderPart.has(name) && (
             <li key={name}>
               <i class={`${isDashed ? 'dashes' : 'line'} tone-${tone}`} />
-              {words}
+              {label}
             </li>
           ),
       )}
-      {Object.entries(states).map(([name, { words, tone, isHollow }]) => (
+      {Object.entries(states).map(([name, { label, tone, isHollow }]) => (
         <li key={name}>
           <i class={`${isHollow || !tone ? 'hollow' : 'round'} tone-${tone ?? 'grey'}`} />
-          {words}
+          {label}
         </li>
       ))}
     </ul>
   )
 }
 
-function stateClass(state: data.StateLook | undefined): string {
+function stateClass(state: data.StateStyle | undefined): string {
   if (!state?.tone) return ''
   return `${state.isHollow ? 'hollow' : 'filled'} tone-${state.tone}`
 }
 
-function describeEvent(event: data.RingEvent | undefined, { names, looks }: data.Ring): string {
+function describeEvent(event: data.RingEvent | undefined, { names, styles }: data.Ring): string {
   if (!event) return 'The beginning'
   const [atMs, from, to, style] = event
   const who = from < 0 ? names[to] : `${names[from]} to ${names[to]}`
-  return `${atMs.toFixed(1)} ms: ${who}: ${looks[style]?.words}`
+  return `${atMs.toFixed(1)} ms: ${who}: ${styles[style]?.label}`
 }
 
 /** Moves from event to event, all of them within a few seconds. */

@@ -1,7 +1,7 @@
 import { seededStream } from '../../../src/base/rng.ts'
 import { ClusterWorld } from '../../../src/lab/simulator/cluster/cluster-world.ts'
 import type { SimNode } from '../../../src/lab/simulator/cluster/sim-node.ts'
-import { type Spread, spreadOf } from '../../../src/lab/simulator/cluster/run/watches.ts'
+import { type Spread, summarizeSpread } from '../../../src/lab/simulator/cluster/run/watches.ts'
 import { type ClusterSetup, settledCluster } from './settled-cluster.ts'
 
 const JOIN_TIMEOUT_MS = 60_000
@@ -57,7 +57,7 @@ export function deathTime(kind: ClusterSetup, seed: number, deaths: number): Spr
     restarted.command({ kind: 'join', addresses: [peer.address] })
     world.play(REJOIN_MS)
   }
-  return spreadOf(samples)
+  return summarizeSpread(samples)
 }
 
 /** Counts how often a node is declared dead when only the network is unreliable. */
@@ -96,7 +96,7 @@ export function healthyDeclaredDead(kind: ClusterSetup, seed: number, stalls: St
       else node.stall()
     }
     world.play(stalls.stalledMs)
-    for (const node of slow) node.goOn()
+    for (const node of slow) node.resume()
     world.play(stalls.openMs)
   }
   return deaths

@@ -1,6 +1,6 @@
 import { seededStream } from '../../../src/base/rng.ts'
 import type { ClusterWorld } from '../../../src/lab/simulator/cluster/cluster-world.ts'
-import { type Spread, spreadOf } from '../../../src/lab/simulator/cluster/run/watches.ts'
+import { type Spread, summarizeSpread } from '../../../src/lab/simulator/cluster/run/watches.ts'
 import { type ClusterSetup, settledCluster } from './settled-cluster.ts'
 
 /** How long idle traffic is sampled, so that it can be subtracted from the result. */
@@ -53,7 +53,7 @@ export function broadcastReach(
   const extraFrames = world.frames() - framesBefore - idlePerMs * (world.nowMs - startMs)
   const samples = [...sentMs].map(([name, ms]) => (lastMs.get(name) ?? Number.POSITIVE_INFINITY) - ms)
   return {
-    ms: spreadOf(samples),
+    ms: summarizeSpread(samples),
     missed: expected - seen.size,
     duplicates,
     framesPerNode: extraFrames / broadcasts / kind.nodes,
@@ -97,7 +97,7 @@ export function updateTime(kind: ClusterSetup, seed: number, updates: number): U
     world.play(PAUSE_MS)
     extraFrames += world.frames() - framesBefore - idlePerMs * (world.nowMs - startMs)
   }
-  return { ms: spreadOf(samples), framesPerNode: extraFrames / updates / world.nodes.length }
+  return { ms: summarizeSpread(samples), framesPerNode: extraFrames / updates / world.nodes.length }
 }
 
 function idleFramesPerMs(world: ClusterWorld): number {

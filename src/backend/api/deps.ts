@@ -17,7 +17,7 @@ import type { Placer } from '../regions/placement/placer.ts'
 import type { PlacedStartRequest } from '../regions/ports.ts'
 import type { RegionNames } from '../regions/region-names.ts'
 import type { RegionInstance, RegionRegistration } from '../regions/region.ts'
-import type { StartAnswer } from '../regions/start-dispatcher.ts'
+import type { DispatchResult } from '../regions/start-dispatcher.ts'
 import type { SessionService } from '../sessions/session-service.ts'
 
 /** Everything that the Express app needs. `context.ts` provides it. */
@@ -59,12 +59,12 @@ export type AcceptWebSocket = (req: IncomingMessage, res: ServerResponse, accept
 
 export interface StartPort {
   /** Decides where a session starts. A forwarded start always runs on this server. */
-  start(request: PlacedStartRequest, isForwarded: boolean, context: RequestContext): Promise<StartAnswer>
+  start(request: PlacedStartRequest, isForwarded: boolean, context: RequestContext): Promise<DispatchResult>
 }
 
 export type SessionsPort = Pick<
   SessionService,
-  'exit' | 'keepAlive' | 'find' | 'move' | 'listMoves' | 'listOfUser' | 'listActive' | 'countActive'
+  'exit' | 'keepAlive' | 'find' | 'move' | 'listMoves' | 'listByUser' | 'listActive' | 'countActive'
 >
 
 export type PlacementPort = Pick<Placer, 'explain'>

@@ -33,7 +33,7 @@ import {
   sessionPage,
   sessionParams,
   sessionWithMoves,
-  startAnswer,
+  startResponse,
   startHeaders,
   startRequest,
 } from './schemas/session.ts'
@@ -82,8 +82,8 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     requestParams: { header: startHeaders },
     requestBody: jsonBody(startRequest),
     responses: {
-      200: jsonResponse('An existing session, in its current state.', startAnswer),
-      201: jsonResponse('A new session.', startAnswer),
+      200: jsonResponse('An existing session, in its current state.', startResponse),
+      201: jsonResponse('A new session.', startResponse),
       ...BODY_ERRORS,
       409: problemResponse(
         'The user already has an active session and the policy is `reject` (`active_session_exists`), or the session ID is taken.',

@@ -5,13 +5,13 @@ import { forbidden } from '../../platform/http/callers.ts'
 import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
 import { logQuietly } from '../../platform/http/middleware/request-log.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
-import { isPublicHost, isRejectedAddress } from '../forwarding/forbidden-addresses.ts'
+import { isPublicHost, isForbiddenAddress } from '../forwarding/forbidden-addresses.ts'
 import { sessionsByServer } from '../regions/region-load.ts'
 import type { RegionRegistration } from '../regions/region.ts'
 import { OutcomeUnknownError } from '../sessions/errors.ts'
 import type { AppDeps } from './deps.ts'
 import type { Middleware } from './middleware.ts'
-import { type DrainAnswer, regionParams, registerRequest } from './schemas/region.ts'
+import { type DrainResponse, regionParams, registerRequest } from './schemas/region.ts'
 import { validate } from './validate.ts'
 import { gameRegionsView, regionView, registrationView } from './views.ts'
 
@@ -61,7 +61,7 @@ export function regionsRouter(deps: AppDeps, { allow, json, shedLoad }: Middlewa
       try {
         await within(context.deadline, 'the drain', servers.drain(region, drained))
         const active = await sessions.countActive(region, context)
-        res.json({ region, drained, active_sessions: active } satisfies DrainAnswer)
+        res.json({ region, drained, active_sessions: active } satisfies DrainResponse)
       } catch (error) {
         throw new OutcomeUnknownError('the change may have been saved; repeat the request', { cause: error })
       }
@@ -96,7 +96,7 @@ function parseRegistration(body: unknown, isProven: boolean): RegionRegistration
 
 /** Checks only IP addresses. Host names are checked on each connection, because their DNS records can change. */
 function checkAddress(baseUrl: string): void {
-  if (!isRejectedAddress(new URL(baseUrl).hostname)) return
+  if (!isForbiddenAddress(new URL(baseUrl).hostname)) return
   const message = 'must not be a link-local, multicast or metadata address'
   throw new RequestRejectedError('invalid_request', `base_url ${message}`, {
     errors: [{ path: 'base_url', message }],

@@ -1,5 +1,5 @@
 import type { Response, Router } from 'express'
-import { checkUser, forbidden, ownerOf } from '../../platform/http/callers.ts'
+import { checkUser, forbidden, sessionOwner } from '../../platform/http/callers.ts'
 import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
 import { logQuietly } from '../../platform/http/middleware/request-log.ts'
 import { readingCost } from '../auth/player-rate-limiter.ts'
@@ -21,7 +21,7 @@ export function sessionsRouter({ sessions, regionNames }: AppDeps, middleware: M
     .post(allow('player', 'operator'), json, shedLoad, async (req, res) => {
       const { context, caller } = res.locals
       const id = (res.locals.sessionId = validate(exitRequest, req.body).session_id)
-      const session = await sessions.exit(id, context, ownerOf(caller))
+      const session = await sessions.exit(id, context, sessionOwner(caller))
       res.locals.userId = session.userId
       res.json(exitView(session))
     })
@@ -32,7 +32,7 @@ export function sessionsRouter({ sessions, regionNames }: AppDeps, middleware: M
     .post(logQuietly, allow('player', 'operator'), shedLoad, async (req, res) => {
       const { context, caller } = res.locals
       const id = (res.locals.sessionId = validate(sessionParams, req.params).session_id)
-      const result = await sessions.keepAlive(id, context, ownerOf(caller))
+      const result = await sessions.keepAlive(id, context, sessionOwner(caller))
       res.locals.userId = result.session.userId
       res.json(heartbeatView(result))
     })
@@ -54,7 +54,7 @@ export function sessionsRouter({ sessions, regionNames }: AppDeps, middleware: M
     .get(allow('player', 'operator'), shedLoad, async (req, res) => {
       const { context, caller } = res.locals
       const id = (res.locals.sessionId = validate(sessionParams, req.params).session_id)
-      await sendSession(res, await sessions.find(id, context, ownerOf(caller)))
+      await sendSession(res, await sessions.find(id, context, sessionOwner(caller)))
     })
     .all(methodNotAllowed)
 
@@ -73,7 +73,7 @@ export function sessionsRouter({ sessions, regionNames }: AppDeps, middleware: M
       checkUser(caller, userId)
       res.locals.userId = userId
       const query = { userId, ...(status && { status }), ...page }
-      res.json(sessionPageView(await sessions.listOfUser(query, context)))
+      res.json(sessionPageView(await sessions.listByUser(query, context)))
     })
     .all(methodNotAllowed)
 

@@ -1,5 +1,5 @@
 import type { Request, RequestHandler, Response } from 'express'
-import { contain } from '../../base/runtime-port.ts'
+import { runGuarded } from '../../base/runtime-port.ts'
 import { FORWARDED_HEADER, PROBLEM_TYPE } from '../../platform/http/headers.ts'
 import type { RequestLocals } from '../../platform/http/locals.ts'
 import { checkJsonObject, parseJsonBytes } from '../../platform/http/middleware/body.ts'
@@ -8,7 +8,12 @@ import { openContext } from '../../platform/http/middleware/request-context.ts'
 import { CLIENT_CLOSED_REQUEST, startRecording } from '../../platform/http/middleware/request-log.ts'
 import type { AppDeps } from './deps.ts'
 import { problemDetails } from './middleware.ts'
-import { answerLines, type BatchedStart, LINES_TYPE, readStartBatch } from './schemas/start-batch.ts'
+import {
+  encodeBatchResponse,
+  type BatchedStart,
+  NDJSON_TYPE,
+  parseStartBatch,
+} from './schemas/start-batch.ts'
 import { detectForwarding, type StartMessage } from './start-request.ts'
 
 /** The response to one start. */
@@ -28,9 +33,9 @@ export function batchHandler(deps: AppDeps, start: Start): RequestHandler {
   async function run(entry: BatchedStart, req: Request, res: Response, aborts: Set<Abort>) {
     const headers = { ...entry.headers, [FORWARDED_HEADER]: req.headers[FORWARDED_HEADER] }
     const head = { method: 'POST', headers, socket: req.socket }
-    const isClientGone = () => res.closed || req.socket.readableEnded
+    const isDisconnected = () => res.closed || req.socket.readableEnded
     const locals = { routeName: '/game/start' } as RequestLocals
-    const closeContext = openContext(deps, head, locals, isClientGone)
+    const closeContext = openContext(deps, head, locals, isDisconnected)
     const record = startRecording(deps, head, locals)
     locals.caller = res.locals.caller
     detectForwarding(headers, locals, deps)
@@ -44,7 +49,7 @@ export function batchHandler(deps: AppDeps, start: Start): RequestHandler {
       releaseSlot = deps.loadShedder.acquire(locals)
       outcome = await start({ headers, body }, locals)
     } catch (error) {
-      const { document, ...problem } = handleError(error, locals, isClientGone(), problemDetails)
+      const { document, ...problem } = handleError(error, locals, isDisconnected(), problemDetails)
       outcome = {
         status: document.status,
         headers: { 'content-type': PROBLEM_TYPE, ...problem.headers },
@@ -54,23 +59,23 @@ export function batchHandler(deps: AppDeps, start: Start): RequestHandler {
     releaseSlot?.(outcome.status < 500)
     aborts.delete(closeContext)
     closeContext(false)
-    record(isClientGone() ? CLIENT_CLOSED_REQUEST : outcome.status)
+    record(isDisconnected() ? CLIENT_CLOSED_REQUEST : outcome.status)
     return outcome
   }
 
   return async (req, res) => {
-    const entries = readStartBatch(req.body)
+    const entries = parseStartBatch(req.body)
     await deps.loadShedder.detectDisconnects()
     res.locals.logging = 'off'
-    res.type(LINES_TYPE)
+    res.type(NDJSON_TYPE)
     const aborts = new Set<Abort>()
-    res.on('close', () => contain(deps.runtime, () => aborts.forEach((abort) => abort(true))))
+    res.on('close', () => runGuarded(deps.runtime, () => aborts.forEach((abort) => abort(true))))
 
     let unsent = ''
     const respond = async (entry: BatchedStart, index: number) => {
       const { status, headers, body } = await run(entry, req, res, aborts)
       const isFirst = unsent === ''
-      unsent += answerLines(index, { status, headers, body: JSON.stringify(body) })
+      unsent += encodeBatchResponse(index, { status, headers, body: JSON.stringify(body) })
       if (!isFirst) return
       // The starts of one commit finish together. Yielding once lets them share a write.
       await Promise.resolve()
@@ -82,7 +87,7 @@ export function batchHandler(deps: AppDeps, start: Start): RequestHandler {
       res.end()
     }
     // Main retries the starts of a broken batch with the same session IDs.
-    contain(deps.runtime, respondToAll, () => res.destroy())
+    runGuarded(deps.runtime, respondToAll, () => res.destroy())
   }
 }
 

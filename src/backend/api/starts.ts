@@ -47,7 +47,7 @@ export function startsRouter(deps: AppDeps, { allow, json, shedLoad }: Middlewar
       return { status, headers: { 'content-type': JSON_TYPE }, body: startView(session) }
     }
     // A region handled the start, so its response goes to the client unchanged.
-    const { status, body, contentType, retryAfter } = started.answer
+    const { status, body, contentType, retryAfter } = started.response
     if (isObject(body) && typeof body['session_id'] === 'string') locals.sessionId = body['session_id']
     const headers = {
       'content-type': contentType,

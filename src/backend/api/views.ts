@@ -5,11 +5,11 @@ import type { KeepAliveResult, SessionPage } from '../sessions/ports.ts'
 import type { EndedSession, Move, Session } from '../sessions/session.ts'
 import type { ExplanationView } from './schemas/placement.ts'
 import type { GameRegionsView } from './schemas/player.ts'
-import type { RegionView, RegisterAnswer, ServerView } from './schemas/region.ts'
+import type { RegionView, RegisterResponse, ServerView } from './schemas/region.ts'
 import { encodeCursor } from './schemas/session-list.ts'
 import type {
-  ExitAnswer,
-  HeartbeatAnswer,
+  ExitResponse,
+  HeartbeatResponse,
   SessionPageView,
   SessionView,
   SessionWithMovesView,
@@ -28,7 +28,7 @@ export function startView(session: Session): StartResponse {
   }
 }
 
-export function exitView(session: EndedSession): ExitAnswer {
+export function exitView(session: EndedSession): ExitResponse {
   return {
     session_id: session.sessionId,
     user_id: session.userId,
@@ -37,7 +37,7 @@ export function exitView(session: EndedSession): ExitAnswer {
   }
 }
 
-export function heartbeatView({ session, expiresAtMs }: KeepAliveResult): HeartbeatAnswer {
+export function heartbeatView({ session, expiresAtMs }: KeepAliveResult): HeartbeatResponse {
   return { ...startView(session), ...(expiresAtMs !== undefined && { expires_at: rfc3339(expiresAtMs) }) }
 }
 
@@ -70,7 +70,12 @@ export function gameRegionsView(servers: readonly RegionInstance[]): GameRegions
   return { regions: [...urls].map(([region, url]) => ({ region, ...(url !== undefined && { url }) })) }
 }
 
-export function registrationView({ region, instance, baseUrl, intervalMs }: RegionInstance): RegisterAnswer {
+export function registrationView({
+  region,
+  instance,
+  baseUrl,
+  intervalMs,
+}: RegionInstance): RegisterResponse {
   return { region, instance, base_url: baseUrl, status: 'registered', interval_seconds: intervalMs / 1000 }
 }
 

@@ -9,7 +9,7 @@ import type { PlayerTokens, TokenResult } from './player-tokens.ts'
 const BEARER_PREFIX = /^bearer +/i
 
 export interface AccessDeps {
-  readonly proofs: Pick<ClusterCredentials, 'claimOf'>
+  readonly credentials: Pick<ClusterCredentials, 'verify'>
   /** This server's region. A credential for forwarding starts is valid for only one region. */
   readonly region: string
   /** Absent in an open cluster. */
@@ -58,19 +58,19 @@ export class Access implements Authenticator {
 
   /** Servers and operators have credentials that are signed with the cluster secret. */
   #identifyClusterCaller(token: string): Caller | undefined {
-    const { proofs, region, players } = this.#deps
-    const claim = proofs.claimOf(token)
+    const { credentials, region, players } = this.#deps
+    const claim = credentials.verify(token)
     if (!claim) return undefined
     const { role, name } = claim
     if (role === 'forward') return name === region ? { kind: 'main' } : undefined
     // An open cluster accepts WebSockets without a token, so closing one would achieve nothing.
-    const isRevoked = () => players !== undefined && !proofs.claimOf(token)
+    const isRevoked = () => players !== undefined && !credentials.verify(token)
     if (role === 'register') return { kind: 'region', region: name, isRevoked }
     return { kind: 'operator', name, readOnly: role === 'reader', isRevoked }
   }
 }
 
 function toPlayer(result: TokenResult): Caller {
-  if (result.ok) return { kind: 'player', userId: result.userId, untilMs: result.untilMs }
+  if (result.ok) return { kind: 'player', userId: result.userId, expiresAtMs: result.expiresAtMs }
   throw unauthorized(`the token is invalid: ${result.reason}`)
 }

@@ -12,7 +12,7 @@ export interface CredentialSecrets {
   /** The secrets that are accepted for verification. There are two for a while after a rotation. */
   readonly accepted: readonly Uint8Array[]
   /** A secret in `accepted` that is valid for servers but not for operator tokens. */
-  readonly serversOnly?: Uint8Array | undefined
+  readonly serverOnlySecret?: Uint8Array | undefined
 }
 
 /**
@@ -29,7 +29,7 @@ export interface AuthenticatedClaim {
 const CREDENTIAL = /^(register|forward|operator|reader)-([A-Za-z0-9_-]{1,64})\.([\w-]{43})$/
 export const REGION_TOKEN = /^register-([a-z0-9-]{1,32})\.[\w-]{43},forward-\1\.[\w-]{43}$/
 
-export type Credentials = Pick<ClusterCredentials, 'prove' | 'claimOf'>
+export type Credentials = Pick<ClusterCredentials, 'issue' | 'verify'>
 
 export class ClusterCredentials {
   readonly #secrets: CredentialSecrets
@@ -38,17 +38,17 @@ export class ClusterCredentials {
     this.#secrets = secrets
   }
 
-  prove(role: AuthenticatedRole, name: string): string {
+  issue(role: AuthenticatedRole, name: string): string {
     const claim = `${role}-${name}`
     return `${claim}.${hmac(this.#secrets.proving, claim).toString('base64url')}`
   }
 
   /** Returns the role and name in the token, or undefined if the token is invalid. */
-  claimOf(token: string): AuthenticatedClaim | undefined {
+  verify(token: string): AuthenticatedClaim | undefined {
     const [, role, name = '', mac = ''] = CREDENTIAL.exec(token) ?? []
     if (!isRole(role)) return undefined
     const actual = Buffer.from(mac, 'base64url')
-    const excluded = role === 'operator' || role === 'reader' ? this.#secrets.serversOnly : undefined
+    const excluded = role === 'operator' || role === 'reader' ? this.#secrets.serverOnlySecret : undefined
     const isValid = this.#secrets.accepted.some(
       (secret) => secret !== excluded && timingSafeEqual(hmac(secret, `${role}-${name}`), actual),
     )
@@ -79,18 +79,18 @@ export class RegionToken {
     this.#forward = forward
   }
 
-  static of(proofs: ClusterCredentials, region: string): string {
-    return [proofs.prove('register', region), proofs.prove('forward', region)].join(',')
+  static of(credentials: ClusterCredentials, region: string): string {
+    return [credentials.issue('register', region), credentials.issue('forward', region)].join(',')
   }
 
   /** Combines this token with the credentials derived from the region's own store. */
   extend(local: Credentials): Credentials {
     return {
-      prove: (role, name) => (role === 'register' ? this.#register : local.prove(role, name)),
-      claimOf: (token) =>
+      issue: (role, name) => (role === 'register' ? this.#register : local.issue(role, name)),
+      verify: (token) =>
         isEqual(token, this.#forward)
           ? { role: 'forward', name: parseRegion(this.#forward) }
-          : local.claimOf(token),
+          : local.verify(token),
     }
   }
 }

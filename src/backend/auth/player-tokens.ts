@@ -11,7 +11,7 @@ export interface PlayerKeys {
 }
 
 export type TokenResult =
-  | { readonly ok: true; readonly userId: string; readonly untilMs: number }
+  | { readonly ok: true; readonly userId: string; readonly expiresAtMs: number }
   /** `reason` is sent to the client. */
   | { readonly ok: false; readonly reason: string }
 
@@ -57,13 +57,13 @@ export class PlayerTokens {
     const { exp, nbf, sub } = claims as { exp?: unknown; nbf?: unknown; sub?: unknown }
     const nowMs = this.#nowMs()
     if (typeof exp !== 'number') return rejected('it has no expiration time (exp)')
-    const untilMs = exp * 1000 + CLOCK_TOLERANCE_MS
-    if (untilMs <= nowMs) return rejected('it has expired')
+    const expiresAtMs = exp * 1000 + CLOCK_TOLERANCE_MS
+    if (expiresAtMs <= nowMs) return rejected('it has expired')
     if (nbf !== undefined && !(typeof nbf === 'number' && nbf * 1000 - CLOCK_TOLERANCE_MS <= nowMs))
       return rejected('it is not valid yet')
     const userId = newUserId.safeParse(sub)
     if (!userId.success) return rejected('its subject (sub) is not a valid user_id')
-    return { ok: true, userId: userId.data, untilMs }
+    return { ok: true, userId: userId.data, expiresAtMs }
   }
 }
 

@@ -1,4 +1,4 @@
-import { type Parser, peerAddress, quoted } from '../../platform/config/parsers.ts'
+import { type Parser, peerAddress, quote } from '../../platform/config/parsers.ts'
 
 /** The options of `CREATE KEYSPACE … WITH replication`. */
 export type Replication = Readonly<Record<string, string | number>>
@@ -25,14 +25,14 @@ function contactPoint(entry: string): string {
   try {
     return peerAddress(hasPort ? entry : `${entry}:${DEFAULT_PORT}`)
   } catch {
-    throw new Error(`${quoted(entry)} is not a valid host or host:port (write IPv6 addresses in brackets)`)
+    throw new Error(`${quote(entry)} is not a valid host or host:port (write IPv6 addresses in brackets)`)
   }
 }
 
 export const keyspace: Parser<string> = (value) => {
   if (KEYSPACE.test(value)) return value.toLowerCase()
   throw new Error(
-    `${quoted(value)} is not a valid keyspace name: use a letter followed by up to 47 letters, digits or "_"`,
+    `${quote(value)} is not a valid keyspace name: use a letter followed by up to 47 letters, digits or "_"`,
   )
 }
 
@@ -52,7 +52,7 @@ export const replication: Parser<Replication> = (value) => {
       ? hasOnlyReplicationFactor(optionNames)
       : isNetworkTopology(strategy, optionNames))
   ) {
-    throw new Error(`${quoted(value)} is not a valid replication setting; ${REPLICATION_HINT}`)
+    throw new Error(`${quote(value)} is not a valid replication setting; ${REPLICATION_HINT}`)
   }
   return {
     class: strategy,
@@ -76,7 +76,7 @@ function parseReplicaCount(name: string, count: string): number {
   const number = Number(count)
   if (/^\d+$/.test(count) && number >= 1 && number <= MAX_REPLICAS) return number
   throw new Error(
-    `the replica count ${quoted(count)} for ${name} is not a whole number from 1 to ${MAX_REPLICAS}`,
+    `the replica count ${quote(count)} for ${name} is not a whole number from 1 to ${MAX_REPLICAS}`,
   )
 }
 
@@ -101,5 +101,5 @@ function parseCqlMap(value: string): Pair[] {
   } catch {
     // Invalid JSON falls through to the error below.
   }
-  throw new Error(`${quoted(value)} is not a valid replication setting; ${REPLICATION_HINT}`)
+  throw new Error(`${quote(value)} is not a valid replication setting; ${REPLICATION_HINT}`)
 }

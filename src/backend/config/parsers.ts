@@ -1,4 +1,4 @@
-import { host, isLoopback, type Parser, quoted } from '../../platform/config/parsers.ts'
+import { host, isLoopback, type Parser, quote } from '../../platform/config/parsers.ts'
 import { REGION_TOKEN } from '../auth/cluster-credentials.ts'
 import { type Location, parseLocation } from '../regions/location.ts'
 import { isRegionName } from '../regions/region.ts'
@@ -15,19 +15,19 @@ export const hosts: Parser<readonly string[]> = (value) => {
 
 export const regionName: Parser<string> = (value) => {
   if (isRegionName(value)) return value
-  throw new Error(`${quoted(value)} is not a valid region name: use 1 to 32 characters from a-z, 0-9 and "-"`)
+  throw new Error(`${quote(value)} is not a valid region name: use 1 to 32 characters from a-z, 0-9 and "-"`)
 }
 
 export const location: Parser<Location> = (value) => {
   const parsed = parseLocation(value)
   if (parsed) return parsed
-  throw new Error(`${quoted(value)} is not a latitude and longitude in degrees, such as 50.1,8.7`)
+  throw new Error(`${quote(value)} is not a latitude and longitude in degrees, such as 50.1,8.7`)
 }
 
 export const instanceId: Parser<string> = (value) => {
   if (INSTANCE_ID.test(value) && value.length <= MAX_INSTANCE_LENGTH) return value
   throw new Error(
-    `${quoted(value)} is not a valid instance ID: use 1 to ${MAX_INSTANCE_LENGTH} characters from A-Z, a-z, 0-9, ".", "_" and "-"`,
+    `${quote(value)} is not a valid instance ID: use 1 to ${MAX_INSTANCE_LENGTH} characters from A-Z, a-z, 0-9, ".", "_" and "-"`,
   )
 }
 

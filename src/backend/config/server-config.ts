@@ -5,7 +5,7 @@ import type { SettingProblem } from '../../platform/config/settings.ts'
 import { MAIN_REGION } from '../regions/region.ts'
 import type { CassandraOptions, TlsOptions } from '../storage/cassandra/options.ts'
 import type { PlayerKey } from './parsers.ts'
-import { isMain, checkCrossVariableRules } from './relations.ts'
+import { isMain, checkCrossVariableRules } from './cross-variable-rules.ts'
 import { type CleanEnv, SECRET_VARIABLES, variables } from './variables.ts'
 
 /** The configuration of one server. It is safe to log, because secrets are available only through `getSecrets()`. */
@@ -43,7 +43,7 @@ export class ConfigError extends Error {
   readonly problems: readonly SettingProblem[]
 
   constructor(problems: readonly SettingProblem[]) {
-    const lines = problems.map(({ where, message }) => `  ${where}: ${message}`)
+    const lines = problems.map(({ source, message }) => `  ${source}: ${message}`)
     super(['Invalid environment variables:', ...lines].join('\n'))
     this.problems = problems
   }
@@ -70,13 +70,13 @@ export function tryLoadConfig(environment: Environment): ConfigResult {
   const cleaned = cleanEnv(trimValues(environment), variables, {
     // The default reporter would print the errors and exit the process.
     reporter: ({ errors }) => {
-      for (const [where, { message }] of Object.entries(errors)) problems.push({ where, message })
+      for (const [source, { message }] of Object.entries(errors)) problems.push({ source, message })
     },
   })
   // envalid returns a proxy that throws when an invalid variable is read. In a copy, that variable is undefined.
   const env: CleanEnv = { ...cleaned }
-  problems.push(...checkCrossVariableRules(env, new Set(problems.map(({ where }) => where))))
-  if (problems.length > 0) return { ok: false, problems: inOrderOfVariables(problems) }
+  problems.push(...checkCrossVariableRules(env, new Set(problems.map(({ source }) => source))))
+  if (problems.length > 0) return { ok: false, problems: sortByVariable(problems) }
   return { ok: true, config: serverConfig(env, tracingVariables(environment)) }
 }
 
@@ -89,9 +89,9 @@ function trimValues(environment: Environment): Environment {
   )
 }
 
-export function inOrderOfVariables(problems: readonly SettingProblem[]): SettingProblem[] {
+export function sortByVariable(problems: readonly SettingProblem[]): SettingProblem[] {
   const names = Object.keys(variables)
-  return problems.toSorted((a, b) => names.indexOf(a.where) - names.indexOf(b.where))
+  return problems.toSorted((a, b) => names.indexOf(a.source) - names.indexOf(b.source))
 }
 
 function serverConfig(env: CleanEnv, tracing: Environment | undefined): ServerConfig {

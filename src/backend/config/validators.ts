@@ -5,9 +5,9 @@ import * as backend from './parsers.ts'
 
 // These replace envalid's built-in validators, which don't fit: `num` reads "5m" as 5, `port` rejects 0, `bool` is
 // case-sensitive, and `url` accepts "localhost:8080".
-export const bool = makeExactValidator(common.trueOrFalse)
+export const bool = makeExactValidator(common.booleanValue)
 export const host = makeExactValidator(common.host)
-export const port = makeExactValidator(common.whole(0, common.MAX_PORT))
+export const port = makeExactValidator(common.wholeNumber(0, common.MAX_PORT))
 export const url = makeExactValidator(common.serverUrl)
 
 interface Range {
@@ -15,7 +15,7 @@ interface Range {
   readonly max: number
 }
 
-export const integer = ({ min, max }: Range) => makeExactValidator(common.whole(min, max))
+export const integer = ({ min, max }: Range) => makeExactValidator(common.wholeNumber(min, max))
 
 export function seconds({ min, max, allowZero }: Range & { readonly allowZero?: boolean }) {
   const parseToMs = common.seconds(min, max, allowZero)

@@ -4,7 +4,7 @@ import { every, type Runtime } from '../../base/runtime-port.ts'
 import type { MeshMember, MeshView } from '../regions/mesh-port.ts'
 import type { RegionInstance } from '../regions/region.ts'
 import { sessionsByServer } from '../regions/region-load.ts'
-import { type Caller, hasTokenEnded } from '../../platform/http/callers.ts'
+import { type Caller, hasTokenExpired } from '../../platform/http/callers.ts'
 import type { AcceptSocket, ClientSocket, SocketListener } from '../../platform/http/sockets.ts'
 import { problemCode, RequestRejectedError } from '../../platform/http/problems.ts'
 import { guardSocket } from '../../platform/http/sockets.ts'
@@ -39,7 +39,7 @@ export interface ConsoleDeps {
   readonly servers: { list(): readonly RegionInstance[] }
   readonly members: () => readonly MeshMember[]
   /** Queries every mesh member for its view of the membership. */
-  readonly askViews: () => Promise<readonly MeshView[]>
+  readonly queryViews: () => Promise<readonly MeshView[]>
   /** Authenticates a token, and throws if it is invalid. Omitted in an open cluster. */
   readonly identify?: (token: string) => Caller | Promise<Caller>
   /** Set only if the server runs under `gamemesh up`. */
@@ -147,7 +147,7 @@ export class ConsoleFeeds {
   #listener(page: Page): SocketListener {
     return {
       message: (text) => this.#receive(page, text),
-      answered: () => {},
+      pong: () => {},
       closed: () => void this.#pages.delete(page),
     }
   }
@@ -184,7 +184,7 @@ export class ConsoleFeeds {
     const cluster = this.#cluster()
     const wallMs = this.#deps.runtime.wallNowMs()
     for (const page of this.#pages) {
-      if (hasTokenEnded(page.caller, wallMs)) {
+      if (hasTokenExpired(page.caller, wallMs)) {
         this.#pages.delete(page)
         page.socket.close(4401, 'the token was revoked')
       } else if (page.isAdmitted)
@@ -194,7 +194,7 @@ export class ConsoleFeeds {
 
   async #refreshViews(): Promise<void> {
     if ([...this.#pages].some(({ isAdmitted, wantsViews }) => isAdmitted && wantsViews))
-      this.#views = await this.#deps.askViews()
+      this.#views = await this.#deps.queryViews()
   }
 
   #update(page: Page, cluster: Cluster): void {

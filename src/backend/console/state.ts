@@ -76,7 +76,7 @@ export interface DemoState {
   readonly moved: number
   readonly longestPauseMs: number
   /** The median and maximum response time for each second, oldest first. */
-  readonly answerTimes: readonly AnswerTimes[]
+  readonly answerTimes: readonly ResponseTimes[]
   /** The most recently killed region that had players. */
   readonly kill?: Kill
 }
@@ -91,7 +91,7 @@ export interface DemoPlayer {
   readonly isLive: boolean
 }
 
-export type AnswerTimes = readonly [atMs: number, medianMs: number, longestMs: number]
+export type ResponseTimes = readonly [atMs: number, medianMs: number, longestMs: number]
 
 export interface Kill {
   readonly region: string

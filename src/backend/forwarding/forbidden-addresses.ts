@@ -1,7 +1,7 @@
 import type { LookupAddress } from 'node:dns'
 import { lookup } from 'node:dns/promises'
 import { isIP, type LookupFunction } from 'node:net'
-import { networkFault, ranges } from '../../mesh/transport/addresses.ts'
+import { networkMismatch, ranges } from '../../mesh/transport/addresses.ts'
 
 /**
  * The main server sends requests to URLs that regional servers register. To prevent server-side request forgery, it
@@ -30,7 +30,7 @@ const FORBIDDEN_RANGES = ranges(
  * Checks an IP address. IPv6 brackets are optional. Hostnames always pass here and are checked later by
  * `allowedLookup`.
  */
-export function isRejectedAddress(host: string): boolean {
+export function isForbiddenAddress(host: string): boolean {
   const address = host.replace(/^\[|\]$|%.*$/g, '')
   const family = isIP(address)
   return family !== 0 && FORBIDDEN_RANGES.check(address, family === 6 ? 'ipv6' : 'ipv4')
@@ -44,7 +44,7 @@ const PRIVATE_NAME = /^[^.]+\.?$|\.(?:localhost|local|internal|svc)\.?$/i
 /** Whether requests to the host may travel over the public internet. */
 export function isPublicHost(host: string): boolean {
   const address = host.replace(/^\[|\]$/g, '')
-  return isIP(address) === 0 ? !PRIVATE_NAME.test(address) : networkFault('PUBLIC', address) === undefined
+  return isIP(address) === 0 ? !PRIVATE_NAME.test(address) : networkMismatch('PUBLIC', address) === undefined
 }
 
 /** The error code for a hostname that resolves only to forbidden addresses. */
@@ -60,7 +60,7 @@ const systemResolve: Resolve = (name) => lookup(name, { all: true })
  */
 export function allowedLookup(resolve = systemResolve): LookupFunction {
   const find = async (name: string) => {
-    const allowed = (await resolve(name)).filter(({ address }) => !isRejectedAddress(address))
+    const allowed = (await resolve(name)).filter(({ address }) => !isForbiddenAddress(address))
     if (allowed.length > 0) return allowed
     const rejection = new Error(`${name} resolves only to forbidden addresses`)
     throw Object.assign(rejection, { code: FORBIDDEN_ADDRESS })

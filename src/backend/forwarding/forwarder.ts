@@ -15,12 +15,12 @@ import {
   TRACESTATE_HEADER,
 } from '../../platform/http/headers.ts'
 import { problemDocument } from '../api/schemas/problem.ts'
-import { startAnswer } from '../api/schemas/session.ts'
+import { startResponse } from '../api/schemas/session.ts'
 import { RegionUnreachableError } from '../regions/errors.ts'
 import type {
   ForwardFailure,
   ForwardResult,
-  IncomingAnswer,
+  IncomingResponse,
   PlacedStartRequest,
   RegionGateway,
   StartAttempt,
@@ -32,12 +32,12 @@ import type { StartSender } from './start-sender.ts'
 export class Forwarder implements RegionGateway {
   readonly #sender: StartSender
   readonly #localRegion: string
-  readonly #proofs: Pick<ClusterCredentials, 'prove'>
+  readonly #credentials: Pick<ClusterCredentials, 'issue'>
 
-  constructor(sender: StartSender, localRegion: string, proofs: Pick<ClusterCredentials, 'prove'>) {
+  constructor(sender: StartSender, localRegion: string, credentials: Pick<ClusterCredentials, 'issue'>) {
     this.#sender = sender
     this.#localRegion = localRegion
-    this.#proofs = proofs
+    this.#credentials = credentials
   }
 
   async forwardStart(
@@ -52,7 +52,7 @@ export class Forwarder implements RegionGateway {
     })
     const result = await this.#send(target, request, span ? { ...context, trace: span.trace } : context)
     span?.end(
-      { 'gamemesh.outcome': result.kind === 'failed' ? result.reason : result.answer.status },
+      { 'gamemesh.outcome': result.kind === 'failed' ? result.reason : result.response.status },
       result.kind === 'failed',
     )
     return result
@@ -74,8 +74,8 @@ export class Forwarder implements RegionGateway {
       const reason = error instanceof DeadlineExceededError ? 'timeout' : 'unreachable'
       // A client that disconnects early does not count against the region's health.
       const countsAsFailure = reason === 'unreachable' || context.deadline.remainingMs() <= 0
-      const mayHaveHappened = !(error instanceof RegionUnreachableError) || error.stateChanged === 'unknown'
-      return { kind: 'failed', reason, detail: errorMessage(error), countsAsFailure, mayHaveHappened }
+      const mayHaveSucceeded = !(error instanceof RegionUnreachableError) || error.stateChanged === 'unknown'
+      return { kind: 'failed', reason, detail: errorMessage(error), countsAsFailure, mayHaveSucceeded }
     }
   }
 
@@ -83,7 +83,7 @@ export class Forwarder implements RegionGateway {
   #sharedHeaders({ region, isProven }: RegionInstance): Record<string, string> {
     const headers: Record<string, string> = { [FORWARDED_HEADER]: this.#localRegion }
     // Never send credentials to a server that registered without authenticating: anyone could have chosen its URL.
-    if (isProven) headers['authorization'] = `Bearer ${this.#proofs.prove('forward', region)}`
+    if (isProven) headers['authorization'] = `Bearer ${this.#credentials.issue('forward', region)}`
     return headers
   }
 }
@@ -106,35 +106,35 @@ const MAX_LOGGED_LENGTH = 300
  * region would also return. Everything else is a failure, so that a broken or impersonated region cannot control what
  * the client receives.
  */
-function checkResponse(response: IncomingAnswer, request: PlacedStartRequest): ForwardResult {
+function checkResponse(response: IncomingResponse, request: PlacedStartRequest): ForwardResult {
   const { status, body } = response
   if (status === 200 || status === 201) return checkSession(response, status, request)
   const code = readProblemCode(response)
   const isFinal = status === 400 || status === 409 || (code === 'rejected' && status < 500)
   if (isFinal) return checkRejection(response)
   // In these cases the server is healthy and did not run the start.
-  const notRun = { countsAsFailure: false, mayHaveHappened: false }
+  const notRun = { countsAsFailure: false, mayHaveSucceeded: false }
   if (status === 429)
     return failure(code === 'region_full' ? 'region_full' : 'full', 'responded with 429', notRun)
   if (code === 'overloaded') return failure('full', 'is overloaded', notRun)
   if (code === 'hook_failed') return failure('refused', 'its beforeStart hook failed', notRun)
   // A status below 500 means that the start did not run. After a 5xx, the session may or may not have been stored.
   return failure('refused', `responded with ${status}: ${body.slice(0, MAX_LOGGED_LENGTH)}`, {
-    mayHaveHappened: status >= 500,
+    mayHaveSucceeded: status >= 500,
   })
 }
 
-function readProblemCode({ body }: IncomingAnswer): string | undefined {
+function readProblemCode({ body }: IncomingResponse): string | undefined {
   return problemDocument.safeParse(tryParseJson(body)).data?.code
 }
 
 function checkSession(
-  response: IncomingAnswer,
+  response: IncomingResponse,
   status: 200 | 201,
   request: PlacedStartRequest,
 ): ForwardResult {
   if (!hasContentType(response, JSON_TYPE)) return failure('invalid_answer', 'the response is not JSON')
-  const session = startAnswer.safeParse(tryParseJson(response.body))
+  const session = startResponse.safeParse(tryParseJson(response.body))
   if (!session.success) return failure('invalid_answer', 'the response is not a session')
   if (session.data.user_id !== request.userId)
     return failure('invalid_answer', 'the session belongs to a different user')
@@ -143,11 +143,11 @@ function checkSession(
   }
   return {
     kind: 'answered',
-    answer: { status, body: session.data, contentType: JSON_TYPE, ...readRetryAfter(response) },
+    response: { status, body: session.data, contentType: JSON_TYPE, ...readRetryAfter(response) },
   }
 }
 
-function checkRejection(response: IncomingAnswer): ForwardResult {
+function checkRejection(response: IncomingResponse): ForwardResult {
   const { status } = response
   if (!hasContentType(response, PROBLEM_TYPE))
     return failure('invalid_answer', 'the error response is not a problem document')
@@ -157,26 +157,26 @@ function checkRejection(response: IncomingAnswer): ForwardResult {
   }
   return {
     kind: 'answered',
-    answer: { status, body: problem.data, contentType: PROBLEM_TYPE, ...readRetryAfter(response) },
+    response: { status, body: problem.data, contentType: PROBLEM_TYPE, ...readRetryAfter(response) },
   }
 }
 
 function failure(
   reason: ForwardFailure,
   detail: string,
-  { countsAsFailure = true, mayHaveHappened = true } = {},
+  { countsAsFailure = true, mayHaveSucceeded = true } = {},
 ): ForwardResult {
-  return { kind: 'failed', reason, detail, countsAsFailure, mayHaveHappened }
+  return { kind: 'failed', reason, detail, countsAsFailure, mayHaveSucceeded }
 }
 
-function hasContentType({ headers }: IncomingAnswer, type: string): boolean {
+function hasContentType({ headers }: IncomingResponse, type: string): boolean {
   const actual = headers['content-type']
   return actual === type || actual?.split(';')[0]?.trim().toLowerCase() === type
 }
 
 const RETRY_AFTER = /^\d{1,6}$/
 
-function readRetryAfter({ headers }: IncomingAnswer): { retryAfter?: string } {
+function readRetryAfter({ headers }: IncomingResponse): { retryAfter?: string } {
   const retryAfter = headers['retry-after']
   return retryAfter !== undefined && RETRY_AFTER.test(retryAfter) ? { retryAfter } : {}
 }

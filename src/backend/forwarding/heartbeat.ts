@@ -24,7 +24,7 @@ export interface HeartbeatDeps {
    */
   readonly describe: () => Promise<RegionRegistration>
   readonly client: RegionClient
-  readonly proofs: Pick<ClusterCredentials, 'prove'>
+  readonly credentials: Pick<ClusterCredentials, 'issue'>
   readonly runtime: Runtime
   readonly log: Logger
 }
@@ -82,7 +82,7 @@ export class Heartbeat {
   }
 
   async #register(registration: RegionRegistration, timeoutMs: number): Promise<void> {
-    const { client, runtime, mainServerUrl, proofs } = this.#deps
+    const { client, runtime, mainServerUrl, credentials } = this.#deps
     const deadline = runtime.deadline(timeoutMs)
     try {
       const response = await client.send({
@@ -90,12 +90,12 @@ export class Heartbeat {
         url: `${mainServerUrl}/api/regions/register`,
         headers: {
           'content-type': 'application/json',
-          authorization: `Bearer ${proofs.prove('register', registration.region)}`,
+          authorization: `Bearer ${credentials.issue('register', registration.region)}`,
           [REQUEST_ID_HEADER]: runtime.newId(),
         },
         body: JSON.stringify(toWire(registration)),
         signal: deadline.signal,
-        maxAnswerBytes: MAX_RESPONSE_BYTES,
+        maxResponseBytes: MAX_RESPONSE_BYTES,
       })
       if (response.status !== 200)
         throw new Error(`the main server responded with ${response.status}: ${response.body.slice(0, 300)}`)

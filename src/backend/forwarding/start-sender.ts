@@ -1,11 +1,11 @@
-import { contain, type Deadline, type Runtime } from '../../base/runtime-port.ts'
+import { runGuarded, type Deadline, type Runtime } from '../../base/runtime-port.ts'
 import { RegionUnreachableError } from '../regions/errors.ts'
-import type { IncomingAnswer, RegionClient } from '../regions/ports.ts'
+import type { IncomingResponse, RegionClient } from '../regions/ports.ts'
 import type { RegionInstance } from '../regions/region.ts'
 import { DEADLINE_HEADER, JSON_TYPE } from '../../platform/http/headers.ts'
 import {
-  BatchAnswers,
-  LINES_TYPE,
+  BatchResponseParser,
+  NDJSON_TYPE,
   MAX_BATCH_BYTES,
   MAX_BATCH_STARTS,
   START_BATCH_PATH,
@@ -48,7 +48,7 @@ export class StartSender {
    * `sharedHeaders` must be the same for every start to this server. Rejects with the same errors as
    * `RegionClient.send`.
    */
-  send(target: RegionInstance, sharedHeaders: Headers, start: OutgoingStart): Promise<IncomingAnswer> {
+  send(target: RegionInstance, sharedHeaders: Headers, start: OutgoingStart): Promise<IncomingResponse> {
     const { baseUrl, startsPerBatch = 1 } = target
     if (startsPerBatch <= 1) return sendUnbatched(this.#client, baseUrl, sharedHeaders, start)
     let queue = this.#queues.get(baseUrl)
@@ -65,7 +65,7 @@ function sendUnbatched(
   baseUrl: string,
   sharedHeaders: Headers,
   { headers, body, deadline }: OutgoingStart,
-): Promise<IncomingAnswer> {
+): Promise<IncomingResponse> {
   return client.send({
     method: 'POST',
     url: `${baseUrl}/game/start`,
@@ -77,7 +77,7 @@ function sendUnbatched(
     },
     body,
     signal: deadline.signal,
-    maxAnswerBytes: MAX_RESPONSE_BYTES,
+    maxResponseBytes: MAX_RESPONSE_BYTES,
   })
 }
 
@@ -104,7 +104,7 @@ class BatchQueue {
     this.#onIdle = onIdle
   }
 
-  add(start: OutgoingStart, sharedHeaders: Headers, limit: number): Promise<IncomingAnswer> {
+  add(start: OutgoingStart, sharedHeaders: Headers, limit: number): Promise<IncomingResponse> {
     this.#sharedHeaders = sharedHeaders
     this.#limit = limit
     return new Promise((resolve, reject) => {
@@ -113,7 +113,7 @@ class BatchQueue {
         return reject(new RegionUnreachableError(message, { stateChanged: 'no' }))
       }
       this.#queued.push(new PendingStart(start, resolve, reject))
-      if (!this.#isFlushScheduled) contain(this.#runtime, () => this.#scheduleFlush())
+      if (!this.#isFlushScheduled) runGuarded(this.#runtime, () => this.#scheduleFlush())
     })
   }
 
@@ -127,7 +127,7 @@ class BatchQueue {
   #flush(): void {
     while (this.#queued.length > 0 && this.#inFlightBatches < MAX_IN_FLIGHT_BATCHES) {
       const { starts, body } = this.#nextBatch()
-      if (starts.length > 0) contain(this.#runtime, () => this.#send(starts, body))
+      if (starts.length > 0) runGuarded(this.#runtime, () => this.#send(starts, body))
     }
     if (this.#inFlightBatches === 0 && !this.#isFlushScheduled) this.#onIdle()
   }
@@ -161,16 +161,16 @@ class BatchQueue {
         deadline.cancel('every start in the batch was canceled or has finished')
     }
     for (const pending of starts) pending.onCanceled = cancelIfAllSettled
-    const responses = new BatchAnswers((index, response) => starts[index]?.resolve(response))
+    const responses = new BatchResponseParser((index, response) => starts[index]?.resolve(response))
     try {
       const response = await this.#client.send({
         method: 'POST',
         url: `${this.#baseUrl}${START_BATCH_PATH}`,
-        headers: { ...this.#sharedHeaders, 'content-type': LINES_TYPE },
+        headers: { ...this.#sharedHeaders, 'content-type': NDJSON_TYPE },
         body,
         signal: deadline.signal,
-        maxAnswerBytes: starts.length * MAX_RESPONSE_BYTES,
-        onText: (text) => responses.add(text),
+        maxResponseBytes: starts.length * MAX_RESPONSE_BYTES,
+        onChunk: (text) => responses.add(text),
       })
       this.#settleRemaining(starts, response)
     } catch (error) {
@@ -183,7 +183,7 @@ class BatchQueue {
   }
 
   /** Settles the starts that the batch response did not include. */
-  #settleRemaining(starts: readonly PendingStart[], response: IncomingAnswer): void {
+  #settleRemaining(starts: readonly PendingStart[], response: IncomingResponse): void {
     for (const pending of starts) {
       if (pending.isSettled) continue
       if (response.status === 200)
@@ -211,13 +211,13 @@ class PendingStart {
   readonly start: OutgoingStart
   onCanceled: (() => void) | undefined
   isSettled = false
-  readonly #resolve: (response: IncomingAnswer) => void
+  readonly #resolve: (response: IncomingResponse) => void
   readonly #reject: (reason: unknown) => void
   readonly #unsubscribe: (() => void) | undefined
 
   constructor(
     start: OutgoingStart,
-    resolve: (response: IncomingAnswer) => void,
+    resolve: (response: IncomingResponse) => void,
     reject: (reason: unknown) => void,
   ) {
     this.start = start
@@ -238,7 +238,7 @@ class PendingStart {
     return `${JSON.stringify({ ...headers, [DEADLINE_HEADER]: formatRemainingMs(deadline) })}\n${body}\n`
   }
 
-  resolve(response: IncomingAnswer): void {
+  resolve(response: IncomingResponse): void {
     if (this.isSettled) return
     this.#settle()
     this.#resolve(response)

@@ -2,7 +2,7 @@ import { StringDecoder } from 'node:string_decoder'
 import { Agent, type Dispatcher } from 'undici'
 import { errorMessage, isError } from '../../base/errors.ts'
 import { RegionUnreachableError } from '../regions/errors.ts'
-import type { IncomingAnswer, OutgoingRequest, RegionClient } from '../regions/ports.ts'
+import type { IncomingResponse, OutgoingRequest, RegionClient } from '../regions/ports.ts'
 import { FORBIDDEN_ADDRESS, allowedLookup, type Resolve } from './forbidden-addresses.ts'
 
 /** Additional requests wait for a free connection until their deadline. */
@@ -36,7 +36,7 @@ export class UndiciRegionClient implements RegionClient {
     })
   }
 
-  async send(request: OutgoingRequest): Promise<IncomingAnswer> {
+  async send(request: OutgoingRequest): Promise<IncomingResponse> {
     try {
       return await this.#exchange(request)
     } catch (error) {
@@ -48,7 +48,7 @@ export class UndiciRegionClient implements RegionClient {
     }
   }
 
-  #exchange(request: OutgoingRequest): Promise<IncomingAnswer> {
+  #exchange(request: OutgoingRequest): Promise<IncomingResponse> {
     const { method, url, headers, body = null, signal } = request
     signal.throwIfAborted()
     const pathIndex = url.indexOf('/', url.indexOf('://') + '://'.length)
@@ -73,9 +73,9 @@ export class UndiciRegionClient implements RegionClient {
 class ResponseHandler implements Dispatcher.DispatchHandler {
   readonly #signal: AbortSignal
   readonly #maxBytes: number
-  readonly #onText: ((text: string) => void) | undefined
+  readonly #onChunk: ((text: string) => void) | undefined
   readonly #decoder = new StringDecoder('utf8')
-  readonly #resolve: (response: IncomingAnswer) => void
+  readonly #resolve: (response: IncomingResponse) => void
   readonly #reject: (reason: unknown) => void
   readonly #chunks: Buffer[] = []
   #controller: Dispatcher.DispatchController | undefined
@@ -84,12 +84,12 @@ class ResponseHandler implements Dispatcher.DispatchHandler {
   #headers: Record<string, string> = {}
 
   constructor(
-    { maxAnswerBytes, onText, signal }: OutgoingRequest,
-    resolve: (response: IncomingAnswer) => void,
+    { maxResponseBytes, onChunk, signal }: OutgoingRequest,
+    resolve: (response: IncomingResponse) => void,
     reject: (reason: unknown) => void,
   ) {
-    this.#maxBytes = maxAnswerBytes
-    this.#onText = onText
+    this.#maxBytes = maxResponseBytes
+    this.#onChunk = onChunk
     this.#resolve = resolve
     this.#reject = reject
     this.#signal = signal
@@ -122,7 +122,7 @@ class ResponseHandler implements Dispatcher.DispatchHandler {
     this.#length += chunk.byteLength
     if (this.#length > this.#maxBytes)
       controller.abort(new Error(`the response is larger than ${this.#maxBytes} bytes`))
-    else if (this.#onText && this.#status === 200) this.#onText(this.#decoder.write(chunk))
+    else if (this.#onChunk && this.#status === 200) this.#onChunk(this.#decoder.write(chunk))
     else this.#chunks.push(chunk)
   }
 

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { tryParseJson } from '../../base/exact-json.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import type { PlayerState } from '../players/player.ts'
-import { playerIn, storedText } from '../players/player-store.ts'
+import { parseStoredPlayer, serializePlayer } from '../players/player-store.ts'
 import type { Session } from '../sessions/session.ts'
 import { Throttle } from './throttle.ts'
 
@@ -35,7 +35,7 @@ const changeBatch = z.object({
  * Broadcasts local changes to the other servers, so that they can update their clients. Delivery is best
  * effort: the store is the source of truth, and feeds also poll it.
  */
-export class News {
+export class ChangePublisher {
   readonly #send: (json: string, toAllServers: boolean) => void
   readonly #throttle: Throttle
   readonly #sessions = new Map<string, number>()
@@ -59,7 +59,7 @@ export class News {
   }
 
   playerChanged(id: string, state: PlayerState): void {
-    if (this.#players.size < MAX_PENDING) this.#players.set(id, storedText({ state, writes: [] }))
+    if (this.#players.size < MAX_PENDING) this.#players.set(id, serializePlayer({ state, writes: [] }))
     this.#throttle.schedule()
   }
 
@@ -87,13 +87,13 @@ export class News {
 }
 
 /** Parses a batch from another server and passes its changes to `listener`. Malformed batches are ignored. */
-export function readNews(json: string, listener: ChangeListener): void {
+export function dispatchChanges(json: string, listener: ChangeListener): void {
   const { sessions = [], players = [], moves = [] } = changeBatch.safeParse(tryParseJson(json)).data ?? {}
   for (const [id, version] of sessions) listener.sessionChanged(id, version)
   for (const [from, to, count] of moves) listener.sessionsMoved(from, to, count)
   for (const [id, stored] of players) {
     // The metadata is embedded in client messages without escaping, so it must be valid JSON.
-    const player = tryParseJson(stored) === undefined ? undefined : playerIn(stored)
+    const player = tryParseJson(stored) === undefined ? undefined : parseStoredPlayer(stored)
     if (player) listener.playerChanged(id, player.state)
   }
 }

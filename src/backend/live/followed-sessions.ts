@@ -1,7 +1,7 @@
 import { errorMessage } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import type { RequestContext } from '../../base/request-context.ts'
-import { contain, type Deadline, type Runtime, withDeadline } from '../../base/runtime-port.ts'
+import { runGuarded, type Deadline, type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import type { KnownRegions, SessionEvents, SessionStore } from '../sessions/ports.ts'
 import type { Session } from '../sessions/session.ts'
 import { guardSocket } from '../../platform/http/sockets.ts'
@@ -24,9 +24,9 @@ export interface FollowedSessionsDeps {
   readonly store: Pick<SessionStore, 'keepAlive' | 'move'>
   readonly regions: KnownRegions
   /** Chooses a new region for a session whose region is unavailable. */
-  readonly placeFor: (session: Session, context: RequestContext) => Promise<string | undefined>
+  readonly chooseRegion: (session: Session, context: RequestContext) => Promise<string | undefined>
   /** Returns the URL that players use to reach a region. */
-  readonly urlOf: (region: string) => string | undefined
+  readonly regionUrl: (region: string) => string | undefined
   readonly ttlMs: number
   readonly events: Pick<SessionEvents, 'sessionMoved'>
   readonly runtime: Runtime
@@ -119,16 +119,16 @@ export class FollowedSessions {
     const unavailable = new Map<string, boolean>()
     for (const [sessionId, { session, nextPollAtMs, newestVersion }] of this.#followed) {
       const { region, version } = session
-      const isGone = unavailable.get(region) ?? this.#deps.regions.isGone(region)
-      unavailable.set(region, isGone)
-      if (nextPollAtMs <= nowMs || version < newestVersion || isGone) this.#requestPoll(sessionId)
+      const isUnavailable = unavailable.get(region) ?? this.#deps.regions.isUnavailable(region)
+      unavailable.set(region, isUnavailable)
+      if (nextPollAtMs <= nowMs || version < newestVersion || isUnavailable) this.#requestPoll(sessionId)
     }
   }
 
   #sendUpdate(feed: Feed, session: Session): void {
     if (session.version > feed.sentVersion) {
       feed.sentVersion = session.version
-      feed.send('session', sessionMessage(session, this.#deps.urlOf(session.region)))
+      feed.send('session', sessionMessage(session, this.#deps.regionUrl(session.region)))
     }
     if (session.status !== 'active') feed.finish(CLOSE.ended, 'the session has ended')
   }
@@ -139,7 +139,7 @@ export class FollowedSessions {
       const [next = ''] = this.#due
       this.#due.delete(next)
       const followed = this.#followed.get(next)
-      if (followed && !followed.isPolling) contain(this.#deps.runtime, () => this.#poll(next, followed))
+      if (followed && !followed.isPolling) runGuarded(this.#deps.runtime, () => this.#poll(next, followed))
     }
   }
 
@@ -156,7 +156,7 @@ export class FollowedSessions {
       )
       const session = result?.session
       if (session) this.update(session)
-      if (session?.status === 'active' && regions.isGone(session.region)) await this.#failOver(session)
+      if (session?.status === 'active' && regions.isUnavailable(session.region)) await this.#failOver(session)
     } catch (error) {
       log.debug('failed to poll a session for its live feeds', { error: errorMessage(error) })
     }
@@ -168,10 +168,10 @@ export class FollowedSessions {
 
   /** Moves the session out of its unavailable region, using the same placement as a new start. */
   async #failOver(session: Session): Promise<void> {
-    const { store, placeFor, events, runtime, log } = this.#deps
+    const { store, chooseRegion, events, runtime, log } = this.#deps
     const { sessionId, region: from } = session
     const result = await this.#withTimeout(async (deadline) => {
-      const to = await placeFor(session, { requestId: runtime.newId(), deadline, log })
+      const to = await chooseRegion(session, { requestId: runtime.newId(), deadline, log })
       if (to === undefined || to === from) return undefined
       return store.move(sessionId, { from, to, nowMs: runtime.wallNowMs() }, deadline)
     })

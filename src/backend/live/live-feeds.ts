@@ -4,8 +4,8 @@ import { type Deadline, every, withDeadline } from '../../base/runtime-port.ts'
 import type { PlayerState } from '../players/player.ts'
 import type { SessionStore } from '../sessions/ports.ts'
 import type { Session } from '../sessions/session.ts'
-import { type Caller, hasTokenEnded } from '../../platform/http/callers.ts'
-import { ownerOf } from '../../platform/http/callers.ts'
+import { type Caller, hasTokenExpired } from '../../platform/http/callers.ts'
+import { sessionOwner } from '../../platform/http/callers.ts'
 import type { AcceptSocket, SocketListener } from '../../platform/http/sockets.ts'
 import {
   parsingCost,
@@ -24,7 +24,7 @@ import { MAX_SOCKETS_PER_PLAYER, PlayerSockets } from './player-sockets.ts'
 import {
   CLOSE,
   PONG_MESSAGE,
-  readClientMessage,
+  parseClientMessage,
   parseTokenMessage,
   savedMessage,
   type ScoreMessage,
@@ -148,13 +148,13 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
   }
 
   /** Notifies the session's feeds of a change that this server made. */
-  sessionSeen(session: Session): void {
+  sessionUpdated(session: Session): void {
     this.#sessions.update(session)
   }
 
   async #find(sessionId: string, caller: Caller, deadline: Deadline): Promise<Session> {
     const { store, runtime } = this.#deps
-    const session = await store.find(sessionId, runtime.wallNowMs(), deadline, ownerOf(caller))
+    const session = await store.find(sessionId, runtime.wallNowMs(), deadline, sessionOwner(caller))
     if (!session) throw new RequestRejectedError('session_not_found', `Session ${sessionId} was not found.`)
     return session
   }
@@ -196,7 +196,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
     const { runtime } = this.#deps
     return {
       message: (text) => this.#receive(feed, text),
-      answered: () => {
+      pong: () => {
         feed.lastReceivedAtMs = runtime.monotonicNowMs()
       },
       closed: () => this.#remove(feed),
@@ -218,7 +218,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
 
   #handle(feed: Feed, text: string): void | Promise<void> {
     if (!feed.isOpen || !this.#charge(feed, 1 + parsingCost(text.length))) return
-    const message = readClientMessage(text)
+    const message = parseClientMessage(text)
     switch (message.type) {
       case 'invalid':
         return feed.close(CLOSE.invalid, message.reason)
@@ -344,7 +344,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
     const nowMs = this.#deps.runtime.monotonicNowMs()
     const wallMs = this.#deps.runtime.wallNowMs()
     for (const feed of this.#feeds) {
-      if (hasTokenEnded(feed.caller, wallMs))
+      if (hasTokenExpired(feed.caller, wallMs))
         feed.close(CLOSE.unauthorized, 'the token expired or was revoked; use a new one')
       if (feed.isOpen) guardSocket(this.#deps.runtime, feed, () => feed.tick(nowMs))
     }

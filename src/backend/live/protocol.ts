@@ -75,7 +75,7 @@ export type ScoreMessage = Extract<ClientMessage, { type: 'score' }>
 const MAX_REASON_LENGTH = 123
 
 /** Parses a client message. For an invalid message, it returns the reason to close the socket with. */
-export function readClientMessage(text: string): ClientMessage | { type: 'invalid'; reason: string } {
+export function parseClientMessage(text: string): ClientMessage | { type: 'invalid'; reason: string } {
   const { data, error } = clientMessage.safeParse(parseBigIntJson(text))
   if (data) return data
   const [issue] = error.issues

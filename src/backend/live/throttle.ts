@@ -1,4 +1,4 @@
-import { contain, type Runtime } from '../../base/runtime-port.ts'
+import { runGuarded, type Runtime } from '../../base/runtime-port.ts'
 
 /**
  * Runs a task on request, at most once per interval. If the last run was long enough ago, the task runs
@@ -24,7 +24,7 @@ export class Throttle {
     void this.#runtime.sleep(waitMs).then(() => {
       this.#isScheduled = false
       this.#lastRunAtMs = this.#runtime.monotonicNowMs()
-      contain(this.#runtime, this.#task)
+      runGuarded(this.#runtime, this.#task)
     })
   }
 }

@@ -64,7 +64,7 @@ function attach(webSocket: WebSocket, accept: AcceptSocket): void {
     if (admitFrame(1)) void listener.message(Buffer.isBuffer(data) ? data.toString() : '')
   })
   webSocket.on('ping', (data) => admitFrame(CONTROL_FRAME_COST) && webSocket.pong(data))
-  webSocket.on('pong', () => admitFrame(CONTROL_FRAME_COST) && listener.answered())
+  webSocket.on('pong', () => admitFrame(CONTROL_FRAME_COST) && listener.pong())
   webSocket.on('close', () => listener.closed())
 }
 

@@ -1,7 +1,7 @@
 import type { RequestContext } from '../../base/request-context.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
-import { nanosOfMs } from '../../mesh/crdt/hlc.ts'
-import type { PlayerState, Ranked } from './player.ts'
+import { msToNanos } from '../../mesh/crdt/hlc.ts'
+import type { PlayerState, RankedPlayer } from './player.ts'
 import type { PlayerStore, PlayerWrite, WriteResult } from './player-store.ts'
 
 /** Reads and writes players' scores and metadata. */
@@ -17,7 +17,7 @@ export class PlayerService {
   }
 
   async write(id: string, write: PlayerWrite, { deadline }: RequestContext): Promise<WriteResult> {
-    const state = await this.#store.write(id, write, nanosOfMs(this.#runtime.wallNowMs()), deadline)
+    const state = await this.#store.write(id, write, msToNanos(this.#runtime.wallNowMs()), deadline)
     this.#onWritten(id, state)
     return state
   }
@@ -26,7 +26,7 @@ export class PlayerService {
     return this.#store.read(ids, deadline)
   }
 
-  best(limit: number, { deadline }: RequestContext): Promise<readonly Ranked[]> {
+  best(limit: number, { deadline }: RequestContext): Promise<readonly RankedPlayer[]> {
     return this.#store.best(limit, deadline)
   }
 }

@@ -1,6 +1,6 @@
 import { tryParseJson } from '../../base/exact-json.ts'
 import type { Deadline } from '../../base/runtime-port.ts'
-import { type PlayerState, type PlayerUpdate, type Ranked, stateFields } from './player.ts'
+import { type PlayerState, type PlayerUpdate, type RankedPlayer, stateJsonFields } from './player.ts'
 
 /** Stores players' scores and metadata. Servers share the store, so they all see the same data. */
 export interface PlayerStore {
@@ -9,7 +9,7 @@ export interface PlayerStore {
   /** Returns the players with these IDs, omitting any that do not exist. */
   read(ids: readonly string[], deadline: Deadline): Promise<ReadonlyMap<string, PlayerState>>
   /** Returns the highest-scoring players, in the same order as `leaderboard`. */
-  best(limit: number, deadline: Deadline): Promise<readonly Ranked[]>
+  best(limit: number, deadline: Deadline): Promise<readonly RankedPlayer[]>
 }
 
 /** Implemented by session stores that also store players. */
@@ -43,7 +43,7 @@ export interface StoredPlayer {
 }
 
 /** We track several sessions because a delayed write can arrive after the player has started a new one. */
-export const MAX_SESSIONS_REMEMBERED = 4
+export const MAX_TRACKED_SESSIONS = 4
 
 /** Cassandra timestamps have microsecond precision. */
 const TIMESTAMP_STEP_NANOS = 1_000n
@@ -69,7 +69,7 @@ export function decideWrite(
     ...(text !== undefined && { metadata: text }),
   }
   const others = writes.filter((write) => write !== last)
-  return { state, writes: order ? [order, ...others].slice(0, MAX_SESSIONS_REMEMBERED) : writes }
+  return { state, writes: order ? [order, ...others].slice(0, MAX_TRACKED_SESSIONS) : writes }
 }
 
 /** Builds the result of a write from the record that `decideWrite` returned. */
@@ -79,9 +79,9 @@ export function writeResult({ state, writes }: StoredPlayer, { order }: PlayerWr
 }
 
 /** Serializes a player for storage. The format is JSON, so that other programs can read it. */
-export function storedText({ state, writes }: StoredPlayer): string {
+export function serializePlayer({ state, writes }: StoredPlayer): string {
   const pairs = writes.map(({ sessionId, number }) => [sessionId, number])
-  return `{${stateFields(state)}${pairs.length > 0 ? `,"writes":${JSON.stringify(pairs)}` : ''}}`
+  return `{${stateJsonFields(state)}${pairs.length > 0 ? `,"writes":${JSON.stringify(pairs)}` : ''}}`
 }
 
 const STORED_PREFIX = /^\{"score":(-?\d{1,19}),"timestamp":(\d{1,20})(,"metadata":)?/
@@ -93,7 +93,7 @@ const WRITES_KEY = ',"writes":'
  * The metadata was validated when it was written, so it is extracted without parsing. This keeps reads cheap
  * no matter what a player has stored.
  */
-export function playerIn(text = ''): StoredPlayer | undefined {
+export function parseStoredPlayer(text = ''): StoredPlayer | undefined {
   const [prefix, score, timestamp, metadataKey] = STORED_PREFIX.exec(text) ?? []
   if (!prefix || !score || !timestamp) return undefined
   // Metadata ends with a brace, so a closing bracket can only belong to the `writes` array.

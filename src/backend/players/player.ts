@@ -5,7 +5,7 @@ import {
   parseBigIntJson,
 } from '../../base/exact-json.ts'
 import type { Codec } from '../../mesh/crdt/codecs.ts'
-import { compareText, decodeWith, encodeWith } from '../../mesh/crdt/encoding.ts'
+import { compareStrings, decodeWith, encodeWith } from '../../mesh/crdt/encoding.ts'
 import { MAX_NANOS, readNanos, writeNanos } from '../../mesh/crdt/hlc.ts'
 
 /** An immutable snapshot of a player's score and metadata. */
@@ -44,7 +44,7 @@ export function isTimestamp(nanos: bigint): boolean {
 export function compareStates(a: PlayerState, b: PlayerState): number {
   if (a.timestamp !== b.timestamp) return a.timestamp < b.timestamp ? -1 : 1
   if (a.score !== b.score) return a.score < b.score ? -1 : 1
-  return compareText(a.metadata ?? '', b.metadata ?? '')
+  return compareStrings(a.metadata ?? '', b.metadata ?? '')
 }
 
 /** Merges two states. The last write wins. */
@@ -53,7 +53,7 @@ export function laterState(a: PlayerState, b: PlayerState): PlayerState {
 }
 
 /** Serializes the state as JSON fields without the enclosing braces, so that callers can add more fields. */
-export function stateFields({ score, timestamp, metadata }: PlayerState): string {
+export function stateJsonFields({ score, timestamp, metadata }: PlayerState): string {
   const metadataField = metadata === undefined ? '' : `,"metadata":${metadata}`
   return `"score":${score},"timestamp":${timestamp}${metadataField}`
 }
@@ -97,7 +97,7 @@ const MAX_PLAYER_ID_BYTES = 200
 const CONTROL_CHARACTER = /[\u0000-\u001f\u007f-\u009f]/
 
 /** Returns a validation message such as "must not be empty", or undefined if the ID is valid. */
-export function playerIdFault(id: string): string | undefined {
+export function playerIdError(id: string): string | undefined {
   if (id === '') return 'must not be empty'
   if (!id.isWellFormed() || CONTROL_CHARACTER.test(id))
     return 'must not contain control characters or lone surrogates'
@@ -156,7 +156,7 @@ function toCanonicalJson(value: BigIntJson, depth: number): string | undefined {
     return items.includes(undefined) ? undefined : `[${items.join(',')}]`
   }
   const fields = Object.keys(value)
-    .sort(compareText)
+    .sort(compareStrings)
     .map((name) => {
       const text = toCanonicalJson(value[name] ?? null, depth + 1)
       return text === undefined || !name.isWellFormed() ? undefined : `${JSON.stringify(name)}:${text}`
@@ -166,7 +166,7 @@ function toCanonicalJson(value: BigIntJson, depth: number): string | undefined {
 
 // --- Ranking
 
-export interface Ranked {
+export interface RankedPlayer {
   /** Ranks start at 1. Tied players share a rank, and the next rank is skipped (1, 2, 2, 4). */
   readonly rank: number
   readonly id: string
@@ -174,13 +174,16 @@ export interface Ranked {
 }
 
 /** Returns the top `limit` players by score. In a tie, the earlier write comes first. */
-export function leaderboard(players: Iterable<readonly [string, PlayerState]>, limit: number): Ranked[] {
+export function leaderboard(
+  players: Iterable<readonly [string, PlayerState]>,
+  limit: number,
+): RankedPlayer[] {
   const sorted = [...players].sort(([idA, a], [idB, b]) => {
     if (a.score !== b.score) return a.score > b.score ? -1 : 1
     if (a.timestamp !== b.timestamp) return a.timestamp < b.timestamp ? -1 : 1
-    return compareText(idA, idB)
+    return compareStrings(idA, idB)
   })
-  const ranked: Ranked[] = []
+  const ranked: RankedPlayer[] = []
   for (const [index, [id, state]] of sorted.slice(0, limit).entries()) {
     const previous = ranked.at(-1)
     const rank = previous?.state.score === state.score ? previous.rank : index + 1

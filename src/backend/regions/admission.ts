@@ -47,10 +47,10 @@ export class Admission {
     this.#inFlight += 1
     try {
       const result = await sessions.start(request, context)
-      if (result.outcome === 'created') activeCount.noteAdded()
+      if (result.outcome === 'created') activeCount.recordAdded()
       return result
     } catch (error) {
-      if (error instanceof OutcomeUnknownError) activeCount.noteAdded()
+      if (error instanceof OutcomeUnknownError) activeCount.recordAdded()
       throw error
     } finally {
       this.#inFlight -= 1
@@ -63,7 +63,7 @@ export class Admission {
    */
   tryReserve(): boolean {
     const hasFreeSlot = this.#hasFreeSlot()
-    if (hasFreeSlot) this.#deps.activeCount.noteAdded()
+    if (hasFreeSlot) this.#deps.activeCount.recordAdded()
     return hasFreeSlot
   }
 

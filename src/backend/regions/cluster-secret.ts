@@ -76,7 +76,7 @@ export class ClusterSecret {
    * The previous secret, if this server started after the renewal. It is valid for server credentials only,
    * so that restoring a backup cannot make old operator tokens valid again.
    */
-  serversOnly: Uint8Array | undefined
+  serverOnlySecret: Uint8Array | undefined
   /** Whether the cluster requires every server to have a PLAYER_KEY. */
   isProtected = false
 
@@ -108,8 +108,8 @@ export class ClusterSecret {
     if (!renewal) return
     // A timestamp in the future means that a clock is wrong. That must not extend the previous secret's life.
     const ageMs = Math.abs(this.#runtime.wallNowMs() - renewal.atMs)
-    this.serversOnly = decodeSecret(renewal.previous)
-    this.#keepPrevious(this.serversOnly, ageMs, ACCEPT_PREVIOUS_AFTER_STARTUP_MS)
+    this.serverOnlySecret = decodeSecret(renewal.previous)
+    this.#keepPrevious(this.serverOnlySecret, ageMs, ACCEPT_PREVIOUS_AFTER_STARTUP_MS)
   }
 
   /** The secret used to create credentials. */

@@ -3,7 +3,7 @@ import type { Logger } from '../../base/logger-port.ts'
 import { type Deadline, every, type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import type { ListPosition, SessionEvents, SessionStore } from '../sessions/ports.ts'
 import { type Session, UNKNOWN_REGION } from '../sessions/session.ts'
-import type { GoneRegions } from './unavailable-regions.ts'
+import type { RegionHealth } from './region-health.ts'
 import { place, type RankedServer } from './placement/place.ts'
 import { PLACEMENT_POLICIES } from './placement/policies.ts'
 import { RecentStarts } from './placement/recent-starts.ts'
@@ -26,7 +26,7 @@ const STORE_TIMEOUT_MS = 15_000
 interface EvacuationDeps {
   readonly store: Pick<SessionStore, 'activeRegions' | 'listActive' | 'countActive' | 'move'>
   readonly regions: Pick<
-    GoneRegions,
+    RegionHealth,
     'drained' | 'watch' | 'outageMs' | 'isAssignedHere' | 'availableServers'
   >
   /** How long a region must be unavailable before its sessions are moved. 0 disables failover. */

@@ -1,7 +1,7 @@
 import type { Runtime } from '../../base/runtime-port.ts'
 import { RegistrationRejectedError } from './errors.ts'
 import { serverKey, type RegionInstance, type RegionRegistration } from './region.ts'
-import type { ServerFacts, SignedServer } from './server-registry.ts'
+import type { ServerFacts, ServerLease } from './server-registry.ts'
 
 /** Limits the memory that a flood of registrations can use. */
 export const MAX_KNOWN_SERVERS = 1000
@@ -146,7 +146,7 @@ export class KnownServers {
   }
 
   /** Returns whether the lease holder is known to be draining or unavailable. Unknown servers return false. */
-  isKnownUnavailable({ name, facts, registered }: SignedServer): boolean {
+  isKnownUnavailable({ name, facts, registered }: ServerLease): boolean {
     const entry = registered ? this.#entries.get(serverKey(facts)) : this.#findByNode(name)
     return entry !== undefined && (entry.facts.draining || !this.#isAvailable(entry))
   }

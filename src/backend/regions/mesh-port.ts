@@ -33,7 +33,7 @@ export interface Mesh {
   /** Publishes this server's facts to all members. */
   describe(facts: ServerFacts): void
   /** Queries every member, including this one, for its view of the membership. */
-  askViews(): Promise<readonly MeshView[]>
+  queryViews(): Promise<readonly MeshView[]>
   /** Sends a message to all members. */
   broadcast(message: string): void
   /** Resolves as soon as one of these nodes accepts this node. Otherwise rejects with each node's error. */
@@ -44,13 +44,13 @@ export interface Mesh {
 
 export interface MeshEvents {
   /** A member joined, left or changed. */
-  changed(member: MeshMember): void
+  onMemberChange(member: MeshMember): void
   /** A member responded to a probe. This happens about once a second when the mesh has other members. */
-  answered(): void
+  onProbeResponse(): void
   /** A member broadcast this message. */
-  told(message: string): void
+  onBroadcast(message: string): void
   /** The node stopped unexpectedly. The membership that it reported is no longer valid. */
-  ended(reason: string): void
+  onStop(reason: string): void
 }
 
 export type OpenMesh = (events: MeshEvents) => Promise<Mesh>

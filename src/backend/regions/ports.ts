@@ -24,7 +24,7 @@ export interface StartAttempt extends PlacedStartRequest {
  * A regional server's response that main relays unchanged. It is either a session or a rejection that every
  * other region would also return.
  */
-export interface RegionAnswer {
+export interface RegionResponse {
   readonly status: number
   readonly body: unknown
   readonly contentType: 'application/json' | 'application/problem+json'
@@ -32,7 +32,7 @@ export interface RegionAnswer {
 }
 
 export type ForwardResult =
-  | { readonly kind: 'answered'; readonly answer: RegionAnswer }
+  | { readonly kind: 'answered'; readonly response: RegionResponse }
   /**
    * `countsAsFailure` is false if the region is healthy but full, which leaves its circuit breaker unchanged.
    * `mayHaveSucceeded` is true if the region may have created the session despite the failure.
@@ -42,7 +42,7 @@ export type ForwardResult =
       readonly reason: ForwardFailure
       readonly detail: string
       readonly countsAsFailure: boolean
-      readonly mayHaveHappened: boolean
+      readonly mayHaveSucceeded: boolean
     }
 
 /** `full` means that the server is overloaded. `region_full` means that its region is at capacity. */
@@ -75,12 +75,12 @@ export interface OutgoingRequest {
   /** Aborts the request when the caller no longer needs the response. */
   readonly signal: AbortSignal
   /** A longer response is cut off and treated as invalid. */
-  readonly maxAnswerBytes: number
+  readonly maxResponseBytes: number
   /** Receives the body of a 200 response in chunks as it arrives. The response's `body` is then empty. */
-  readonly onText?: (chunk: string) => void
+  readonly onChunk?: (chunk: string) => void
 }
 
-export interface IncomingAnswer {
+export interface IncomingResponse {
   readonly status: number
   /** Header names are lowercase. */
   readonly headers: Readonly<Record<string, string>>
@@ -89,6 +89,6 @@ export interface IncomingAnswer {
 
 /** The HTTP client for calls between servers. Rejects with `RegionUnreachableError` or the abort reason. */
 export interface RegionClient {
-  send(request: OutgoingRequest): Promise<IncomingAnswer>
+  send(request: OutgoingRequest): Promise<IncomingResponse>
   close(): Promise<void>
 }

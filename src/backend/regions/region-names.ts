@@ -6,7 +6,7 @@ import type { KnownServers } from './known-servers.ts'
 import type { ServerRegistry } from './server-registry.ts'
 
 interface RegionNamesDeps {
-  readonly ownRegion: string
+  readonly localRegion: string
   readonly servers: Pick<KnownServers, 'list'>
   readonly registry: Pick<ServerRegistry, 'read'>
   readonly store: Pick<SessionStore, 'activeRegions'>
@@ -28,8 +28,8 @@ export class RegionNames {
    * this server may not have seen a new region yet.
    */
   async assertKnown(region: string, deadline: Deadline): Promise<void> {
-    const { ownRegion, servers } = this.#deps
-    const inMemory = [ownRegion, ...servers.list().map((server) => server.region)]
+    const { localRegion, servers } = this.#deps
+    const inMemory = [localRegion, ...servers.list().map((server) => server.region)]
     if (inMemory.includes(region)) return
     const known = new Set([...inMemory, ...(await this.#readStored(deadline))])
     if (!known.has(region)) throw new RegionNotFoundError(region, [...known].sort())

@@ -1,7 +1,7 @@
 import type { RequestContext } from '../../base/request-context.ts'
 import type { Session } from '../sessions/session.ts'
 import type { Admission } from './admission.ts'
-import type { GoneRegions } from './unavailable-regions.ts'
+import type { RegionHealth } from './region-health.ts'
 import type { Placer } from './placement/placer.ts'
 
 /**
@@ -13,7 +13,7 @@ import type { Placer } from './placement/placer.ts'
  */
 export type Relocate = (session: Session, context: RequestContext) => Promise<string | undefined>
 
-type Regions = Pick<GoneRegions, 'drained' | 'availableServers'>
+type Regions = Pick<RegionHealth, 'drained' | 'availableServers'>
 
 /** The main server applies its placement policy. `localRegion` is undefined if main runs no sessions itself. */
 export function relocateOnMain(placer: Placer, regions: Regions, localRegion: string | undefined): Relocate {

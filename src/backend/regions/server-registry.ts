@@ -21,7 +21,7 @@ export interface ServerFacts extends RegionRegistration {
 }
 
 /** A server's entry in the registry. Every field except `name` is stored as JSON and must not be renamed. */
-export interface SignedServer {
+export interface ServerLease {
   /** The server's node name in the mesh. */
   readonly name: string
   readonly facts: ServerFacts
@@ -40,7 +40,7 @@ export interface SignedServer {
 }
 
 export interface RegistryContent {
-  readonly servers: readonly SignedServer[]
+  readonly servers: readonly ServerLease[]
   /** The names of the regions that an operator has drained. */
   readonly drainedRegions: readonly string[]
   /** The regions that have ever had an authenticated server. */
@@ -52,7 +52,7 @@ export interface RegistryContent {
 /** The list of live servers, kept in the store. Servers that share a store use it to discover each other. */
 export interface ServerRegistry {
   /** Creates or renews a server's lease, which expires after `ttlMs`. */
-  sign(server: SignedServer, ttlMs: number): Promise<void>
+  renewLease(server: ServerLease, ttlMs: number): Promise<void>
   read(): Promise<RegistryContent>
   /** Writes a row that never expires. The last write wins, regardless of the writers' clocks. */
   put(row: RegistryRow): Promise<void>
@@ -64,7 +64,7 @@ export interface ServerRegistry {
  */
 export function withoutUnauthenticated(registry: ServerRegistry): ServerRegistry {
   return {
-    sign: (server, ttlMs) => registry.sign(server, ttlMs),
+    renewLease: (server, ttlMs) => registry.renewLease(server, ttlMs),
     put: (row) => registry.put(row),
     async read() {
       const content = await registry.read()
@@ -97,24 +97,24 @@ export interface RegistryRow {
   readonly entry: string
 }
 
-export function rowOfServer({ name, ...rest }: SignedServer): RegistryRow {
+export function toLeaseRow({ name, ...rest }: ServerLease): RegistryRow {
   return { name, entry: JSON.stringify(rest) }
 }
 
-export function rowOfDrain(region: string, isDrained: boolean): RegistryRow {
+export function toDrainRow(region: string, isDrained: boolean): RegistryRow {
   return { name: DRAINED + region, entry: isDrained ? YES : NO }
 }
 
-export function rowOfAuthenticated(region: string): RegistryRow {
+export function toAuthenticatedRow(region: string): RegistryRow {
   return { name: AUTHENTICATED + region, entry: YES }
 }
 
-export function rowOfOutage(region: string, outageMs: number): RegistryRow {
+export function toOutageRow(region: string, outageMs: number): RegistryRow {
   return { name: OUTAGE + region, entry: String(outageMs) }
 }
 
 /** Skips rows in an unknown format, which a newer version may have written. */
-export function contentOf(rows: readonly RegistryRow[]): RegistryContent {
+export function parseRegistryRows(rows: readonly RegistryRow[]): RegistryContent {
   const sorted = rows.toSorted((a, b) => (a.name < b.name ? -1 : 1))
   const byRegion = (prefix: string) =>
     sorted
@@ -130,7 +130,7 @@ export function contentOf(rows: readonly RegistryRow[]): RegistryContent {
   }
 }
 
-function parseLeaseRow({ name, entry }: RegistryRow): SignedServer[] {
+function parseLeaseRow({ name, entry }: RegistryRow): ServerLease[] {
   const server = tryParseJson(entry)
   return isServerEntry(server) ? [{ ...server, name }] : []
 }
@@ -139,7 +139,7 @@ function parseLeaseRow({ name, entry }: RegistryRow): SignedServer[] {
  * Parses another server's facts from JSON. Returns undefined for an unknown format, such as a newer
  * version's.
  */
-export function serverFactsIn(json: unknown): ServerFacts | undefined {
+export function parseServerFacts(json: unknown): ServerFacts | undefined {
   const facts = typeof json === 'string' ? tryParseJson(json) : undefined
   return isServerFacts(facts) ? facts : undefined
 }
@@ -180,7 +180,7 @@ const isServerFacts = shape<ServerFacts>({
   drainedAt: optional(Number.isFinite),
 })
 
-const isServerEntry = shape<Omit<SignedServer, 'name'>>({
+const isServerEntry = shape<Omit<ServerLease, 'name'>>({
   facts: isServerFacts,
   meshAddress: optional(isString),
   renewedAt: optional(Number.isFinite),

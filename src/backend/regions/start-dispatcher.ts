@@ -11,7 +11,7 @@ import type { Placer } from './placement/placer.ts'
 import type {
   ForwardResult,
   PlacedStartRequest,
-  RegionAnswer,
+  RegionResponse,
   RegionEvents,
   RegionGateway,
   StartAttempt,
@@ -23,10 +23,10 @@ const MAX_FORWARD_ATTEMPTS = 5
 
 const AT_CAPACITY = 'no region has a free slot: add servers, or raise REGION_CAPACITY; see GET /api/regions'
 
-export type StartAnswer =
+export type DispatchResult =
   | { readonly kind: 'session'; readonly result: StartResult }
   /** A regional server's response, which main relays unchanged. */
-  | { readonly kind: 'relayed'; readonly answer: RegionAnswer }
+  | { readonly kind: 'relayed'; readonly response: RegionResponse }
 
 interface StartDispatcherDeps {
   readonly placer: Placer
@@ -57,24 +57,24 @@ export class StartDispatcher {
    * A start that was already forwarded is never forwarded again, because a region registered with main's own
    * address would cause a loop. It runs here if this server accepts sessions.
    */
-  start(request: PlacedStartRequest, forwarded: boolean, context: RequestContext): Promise<StartAnswer> {
+  start(request: PlacedStartRequest, forwarded: boolean, context: RequestContext): Promise<DispatchResult> {
     if (!forwarded) return this.#place(request, context)
     return this.#runForwarded(request, context)
   }
 
-  async #runForwarded(request: PlacedStartRequest, context: RequestContext): Promise<StartAnswer> {
+  async #runForwarded(request: PlacedStartRequest, context: RequestContext): Promise<DispatchResult> {
     const { local, acceptsSessions } = this.#deps
     if (acceptsSessions) return { kind: 'session', result: await local.start(request, context) }
     throw new NoRegionError('this server does not accept sessions, so it cannot run a forwarded start')
   }
 
-  async #place(request: PlacedStartRequest, context: RequestContext): Promise<StartAnswer> {
+  async #place(request: PlacedStartRequest, context: RequestContext): Promise<DispatchResult> {
     const { placer, breakers, local, acceptsSessions } = this.#deps
     const lastRegion = await placer.findLastRegion(request.userId, context)
     const { ranked, hasFullRegion } = placer.place(request, lastRegion)
     const fullRegions: string[] = []
     let attempts = 0
-    let mayHaveHappened = false
+    let mayHaveSucceeded = false
     for (const target of ranked) {
       if (attempts === MAX_FORWARD_ATTEMPTS || context.deadline.expired) break
       const { region, isProven } = target.instance
@@ -82,12 +82,12 @@ export class StartDispatcher {
       const attempt = { ...request, earlierAttempts: attempts }
       const undo = placer.recordStart(target)
       const result = await this.#forward(target, attempt, context)
-      if (result.kind === 'failed' || result.answer.status !== 201) undo()
-      if (result.kind === 'answered') return { kind: 'relayed', answer: result.answer }
+      if (result.kind === 'failed' || result.response.status !== 201) undo()
+      if (result.kind === 'answered') return { kind: 'relayed', response: result.response }
       // A full region does not count as an attempt. Otherwise the start might never reach a region with room.
       if (result.reason === 'region_full' && isProven) fullRegions.push(region)
       else attempts += 1
-      mayHaveHappened ||= result.mayHaveHappened
+      mayHaveSucceeded ||= result.mayHaveSucceeded
     }
     try {
       context.deadline.throwIfExpired('placing the session')
@@ -102,7 +102,7 @@ export class StartDispatcher {
       )
     } catch (cause) {
       const error = cause instanceof RegionFullError ? new NoRegionError(AT_CAPACITY, { cause }) : cause
-      throw mayHaveHappened && impliesNoWrite(error) ? outcomeUnknown(error) : error
+      throw mayHaveSucceeded && impliesNoWrite(error) ? outcomeUnknown(error) : error
     }
   }
 
@@ -131,7 +131,7 @@ export class StartDispatcher {
         to_region: region,
         to_instance: instance,
         why: why(),
-        status: result.answer.status,
+        status: result.response.status,
       })
       return result
     }

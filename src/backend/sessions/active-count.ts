@@ -48,7 +48,7 @@ export class ActiveCount {
     return { count: this.#baseline.count, addedSince: this.#added - this.#baseline.added }
   }
 
-  noteAdded(sessions = 1): void {
+  recordAdded(sessions = 1): void {
     this.#added += sessions
   }
 

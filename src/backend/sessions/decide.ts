@@ -42,17 +42,17 @@ export interface StartCommand extends StartRequest {
 }
 
 /** A session and the time of its last keep-alive, if any. */
-export interface Seen<S extends Session = Session> {
+export interface TrackedSession<S extends Session = Session> {
   readonly session: S
   readonly lastSeenMs?: number
 }
 
 /** The stored sessions that determine the outcome of a start. */
-export interface StartSituation {
+export interface StartState {
   /** The session that has the ID in the command, if it already exists. */
-  readonly own: Seen | undefined
+  readonly requested: TrackedSession | undefined
   /** The user's current active session. */
-  readonly active: Seen<ActiveSession> | undefined
+  readonly active: TrackedSession<ActiveSession> | undefined
 }
 
 type StartDecision =
@@ -77,15 +77,15 @@ export const START_OUTCOMES = {
  * if that session has already ended.
  */
 export function decideStart(
-  { own, active }: StartSituation,
+  { requested, active }: StartState,
   command: StartCommand,
   expiryNowMs: number,
   rules: SessionRules,
 ): StartDecision {
   assert(isUserId(command.userId), 'a start must have a valid user ID')
-  if (own) {
-    const expired = expireIfDue(own, expiryNowMs, rules)
-    return expired ? { kind: 'expire', session: expired } : { kind: 'repeat', session: own.session }
+  if (requested) {
+    const expired = expireIfDue(requested, expiryNowMs, rules)
+    return expired ? { kind: 'expire', session: expired } : { kind: 'repeat', session: requested.session }
   }
   if (!active || rules.policy === 'allow') return { kind: 'create', session: newSession(command) }
   const expired = expireIfDue(active, expiryNowMs, rules)
@@ -123,7 +123,7 @@ type ExitDecision =
 export const EXIT_OUTCOMES = { end: 'ended', expire: 'repeated', repeat: 'repeated' } as const
 
 export function decideExit(
-  tracked: Seen,
+  tracked: TrackedSession,
   nowMs: number,
   expiryNowMs: number,
   rules: SessionRules,
@@ -141,7 +141,7 @@ type KeepAliveDecision =
   | { readonly kind: 'ended'; readonly session: EndedSession }
 
 export function decideKeepAlive(
-  tracked: Seen,
+  tracked: TrackedSession,
   nowMs: number,
   expiryNowMs: number,
   rules: SessionRules,
@@ -169,7 +169,7 @@ type MoveDecision =
   | { readonly kind: 'ended'; readonly session: EndedSession }
 
 export function decideMove(
-  tracked: Seen,
+  tracked: TrackedSession,
   { to, from, nowMs }: MoveCommand,
   expiryNowMs: number,
   rules: SessionRules,
@@ -189,12 +189,15 @@ export function decideMove(
  * Returns undefined if `owner` is set and the session belongs to someone else, so that players cannot see
  * each other's sessions.
  */
-export function ownedBy(owner: string | undefined, tracked: Seen | undefined): Seen | undefined {
+export function ownedBy(
+  owner: string | undefined,
+  tracked: TrackedSession | undefined,
+): TrackedSession | undefined {
   return owner === undefined || tracked?.session.userId === owner ? tracked : undefined
 }
 
 /** Returns when the session will expire without another keep-alive, or undefined if expiry is disabled. */
-export function expiresAtMs(tracked: Seen<ActiveSession>, rules: SessionRules): number | undefined {
+export function expiresAtMs(tracked: TrackedSession<ActiveSession>, rules: SessionRules): number | undefined {
   if (rules.ttlMs === 0) return undefined
   const { session, lastSeenMs = 0 } = tracked
   return Math.max(session.startedAtMs, lastSeenMs) + rules.ttlMs
@@ -205,7 +208,7 @@ export function expiresAtMs(tracked: Seen<ActiveSession>, rules: SessionRules): 
  * not the time of this call.
  */
 export function expireIfDue(
-  tracked: Seen,
+  tracked: TrackedSession,
   expiryNowMs: number,
   rules: SessionRules,
 ): EndedSession | undefined {
@@ -216,7 +219,7 @@ export function expireIfDue(
   return { ...session, status: 'expired', exitedAtMs: endMs, version: session.version + 1 }
 }
 
-export function isActive(tracked: Seen): tracked is Seen<ActiveSession> {
+export function isActive(tracked: TrackedSession): tracked is TrackedSession<ActiveSession> {
   return tracked.session.status === 'active'
 }
 

@@ -53,7 +53,7 @@ export class SessionNotFoundError extends OperatingError {
 /**
  * This server's session rules differ from those saved in the store. `store` names the store in the message.
  */
-export class DifferentRulesError extends Error {
+export class RulesMismatchError extends Error {
   override readonly name = 'DifferentRulesError'
 
   constructor(store: string, stored: SessionRules, configured: SessionRules) {

@@ -104,7 +104,7 @@ export interface SessionStore {
   /** Returns up to `MAX_MOVES_KEPT` of the session's most recent moves, newest first. */
   listMoves(sessionId: string, deadline: Deadline): Promise<readonly Move[]>
   /** Lists a user's sessions, newest first. Ties are sorted by descending ID. */
-  listOfUser(query: UserSessionsQuery, deadline: Deadline): Promise<SessionPage>
+  listByUser(query: UserSessionsQuery, deadline: Deadline): Promise<SessionPage>
   /** Lists a region's active sessions, newest first. Ties are sorted by descending ID. */
   listActive(
     query: ActiveSessionsQuery,
@@ -124,7 +124,7 @@ export interface SessionStore {
 /** This server's view of which regions are available. */
 export interface KnownRegions {
   /** Returns true only if the region is known to have no available server. */
-  isGone(region: string): boolean
+  isUnavailable(region: string): boolean
 }
 
 export interface SessionEvents {

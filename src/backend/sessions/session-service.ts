@@ -67,7 +67,7 @@ export class SessionService {
    */
   async #failOver(result: StartResult, isFull: boolean, context: RequestContext): Promise<StartResult> {
     const { sessionId, region: from, status } = result.session
-    if (status !== 'active' || from === this.#region || !this.#knownRegions.isGone(from)) return result
+    if (status !== 'active' || from === this.#region || !this.#knownRegions.isUnavailable(from)) return result
     if (isFull) throw new RegionFullError(this.#region)
     const session = await this.#move(sessionId, { to: this.#region, from }, context)
     // If the session ended in the meantime, the original result is still valid because the start happened
@@ -127,8 +127,8 @@ export class SessionService {
     return session
   }
 
-  listOfUser(query: Omit<UserSessionsQuery, 'nowMs'>, context: RequestContext): Promise<SessionPage> {
-    return this.#store.listOfUser({ ...query, nowMs: this.#runtime.wallNowMs() }, context.deadline)
+  listByUser(query: Omit<UserSessionsQuery, 'nowMs'>, context: RequestContext): Promise<SessionPage> {
+    return this.#store.listByUser({ ...query, nowMs: this.#runtime.wallNowMs() }, context.deadline)
   }
 
   countActive(region: string, context: RequestContext): Promise<number> {

@@ -77,11 +77,11 @@ export const MAX_USER_ID_LENGTH = 128
  * ID.
  */
 export function isUserId(value: string): boolean {
-  return value.length > 0 && !isLongerThanUserId(value) && value.isWellFormed()
+  return value.length > 0 && !exceedsUserIdLength(value) && value.isWellFormed()
 }
 
 /** A code point is one or two UTF-16 code units, so we count code points only if `length` is inconclusive. */
-export function isLongerThanUserId(value: string): boolean {
+export function exceedsUserIdLength(value: string): boolean {
   if (value.length <= MAX_USER_ID_LENGTH) return false
   return value.length > 2 * MAX_USER_ID_LENGTH || Array.from(value).length > MAX_USER_ID_LENGTH
 }

@@ -16,7 +16,7 @@ type StoreOutcome = 'ok' | 'unavailable' | 'unknown' | 'refused'
  */
 export interface Metrics extends SessionEvents, StoreEvents, RegionEvents {
   requestFinished(route: string, method: string, status: number, seconds: number): void
-  storeAnswered(operation: string, outcome: StoreOutcome, seconds: number): void
+  storeOperationFinished(operation: string, outcome: StoreOutcome, seconds: number): void
   /** Registers the gauges that are read on each scrape. Call it only once. */
   observe(sources: GaugeSources): void
   text(): Promise<{ contentType: string; text: string }>
@@ -88,7 +88,8 @@ export function createMetrics(region: string): Metrics {
     sessionExpired: () => expired.inc(),
     startForwarded: (toRegion, result) => forwards.inc({ to_region: toRegion, result }),
     breakerChanged: (toRegion, state) => breakers.inc({ to_region: toRegion, state }),
-    storeAnswered: (operation, outcome, seconds) => storeDuration.observe({ operation, outcome }, seconds),
+    storeOperationFinished: (operation, outcome, seconds) =>
+      storeDuration.observe({ operation, outcome }, seconds),
     observe({ activeSessions, liveFeeds, regionsAlive, breakersOpen }) {
       gauge('live_feeds', 'Open WebSockets that stream session updates from this server.', liveFeeds)
       gauge(
@@ -124,13 +125,13 @@ function createMeasure(runtime: Runtime, metrics: Metrics): Measure {
       outcome = classify(error)
       throw error
     } finally {
-      metrics.storeAnswered(operation, outcome, (runtime.monotonicNowMs() - startedAtMs) / 1000)
+      metrics.storeOperationFinished(operation, outcome, (runtime.monotonicNowMs() - startedAtMs) / 1000)
       span?.end({ 'gamemesh.outcome': outcome }, outcome === 'unavailable' || outcome === 'unknown')
     }
   }
 }
 
-export function measuredPlayerStore(store: PlayerStore, runtime: Runtime, metrics: Metrics): PlayerStore {
+export function instrumentPlayerStore(store: PlayerStore, runtime: Runtime, metrics: Metrics): PlayerStore {
   const measure = createMeasure(runtime, metrics)
   return {
     write: (id, write, nowNanos, deadline) =>
@@ -140,7 +141,11 @@ export function measuredPlayerStore(store: PlayerStore, runtime: Runtime, metric
   }
 }
 
-export function measuredSessionStore(store: SessionStore, runtime: Runtime, metrics: Metrics): SessionStore {
+export function instrumentSessionStore(
+  store: SessionStore,
+  runtime: Runtime,
+  metrics: Metrics,
+): SessionStore {
   const measure = createMeasure(runtime, metrics)
   return {
     start: (command, deadline) => measure('start', deadline, () => store.start(command, deadline)),
@@ -154,8 +159,8 @@ export function measuredSessionStore(store: SessionStore, runtime: Runtime, metr
       measure('list_moves', deadline, () => store.listMoves(sessionId, deadline)),
     find: (sessionId, nowMs, deadline, owner) =>
       measure('find', deadline, () => store.find(sessionId, nowMs, deadline, owner)),
-    listOfUser: (query, deadline) =>
-      measure('list_of_user', deadline, () => store.listOfUser(query, deadline)),
+    listByUser: (query, deadline) =>
+      measure('list_of_user', deadline, () => store.listByUser(query, deadline)),
     listActive: (query, deadline) =>
       measure('list_active', deadline, () => store.listActive(query, deadline)),
     countActive: (region, deadline) =>

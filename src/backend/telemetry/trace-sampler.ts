@@ -1,5 +1,5 @@
 import type { Logger } from '../../base/logger-port.ts'
-import { type Environment, valueOr } from '../../platform/config/env.ts'
+import { type Environment, getOrDefault } from '../../platform/config/env.ts'
 
 const DEFAULT_RATIO = 0.01
 
@@ -12,10 +12,10 @@ export type TraceSampler = (isTracedByMain: boolean) => boolean
  * is tracing.
  */
 export function traceSampler(variables: Environment, log: Logger, random = Math.random): TraceSampler {
-  const name = valueOr(variables, 'OTEL_TRACES_SAMPLER', 'parentbased_traceidratio')
+  const name = getOrDefault(variables, 'OTEL_TRACES_SAMPLER', 'parentbased_traceidratio')
   const ratio = parseRatio(
     name.replace(/^parentbased_/, ''),
-    valueOr(variables, 'OTEL_TRACES_SAMPLER_ARG', ''),
+    getOrDefault(variables, 'OTEL_TRACES_SAMPLER_ARG', ''),
   )
   if (ratio === undefined)
     log.warn('OTEL_TRACES_SAMPLER or OTEL_TRACES_SAMPLER_ARG is invalid; tracing 1% of requests', {

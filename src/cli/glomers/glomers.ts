@@ -2,14 +2,14 @@ import { join } from 'node:path'
 import { errorMessage } from '../../base/errors.ts'
 import { type Validity, worst } from '../../lab/maelstrom/bench/checkers/verdict.ts'
 import { checkExamples, isAsExpected, examplesTable } from '../../lab/maelstrom/bench/examples/examples.ts'
-import { limitReports, limitTexts, targetText } from '../../lab/maelstrom/bench/presets/figures.ts'
-import { type Preset, type PresetAnswer, PRESETS } from '../../lab/maelstrom/bench/presets/presets.ts'
+import { limitReports, formatLimits, formatTarget } from '../../lab/maelstrom/bench/presets/metrics.ts'
+import { type Preset, type PresetSolution, PRESETS } from '../../lab/maelstrom/bench/presets/presets.ts'
 import { type AllRow, allTable } from '../../lab/maelstrom/bench/report/all-table.ts'
-import { runText, validityWord } from '../../lab/maelstrom/bench/report/run-text.ts'
-import { asksForHelp, flagLines, runCommand } from '../flags.ts'
-import { ReaderGoneError, writeAll } from '../line-sink.ts'
+import { formatRun, formatValidity } from '../../lab/maelstrom/bench/report/run-text.ts'
+import { isHelpRequested, flagLines, runCommand } from '../flags.ts'
+import { BrokenPipeError, writeAll } from '../line-sink.ts'
 import { Progress } from '../progress.ts'
-import { EXIT_FAILED, EXIT_OK, tell } from '../terminal.ts'
+import { EXIT_FAILED, EXIT_OK, printNotice } from '../terminal.ts'
 import { workloadList } from './maelstrom.ts'
 import {
   type AllCommand,
@@ -19,17 +19,17 @@ import {
   glomersCommand,
   type RunCommand,
 } from './options.ts'
-import { KEPT_TEMPORARY_FOLDERS, runOnce, stoppable, watcherOf } from './run.ts'
+import { KEPT_TEMPORARY_FOLDERS, runOnce, runUntilSignal, createWatcher } from './run.ts'
 import { runSeeds } from './seeds.ts'
 
 /** The same status as for wrong input: in both cases nothing is proven. */
 const EXIT_UNKNOWN = 2
 
 /** `gamemesh glomers`: a test bench for nodes that speak the Maelstrom protocol. */
-export async function glomers(args: readonly string[]): Promise<number> {
-  return asksForHelp(args)
+export async function glomers(argv: readonly string[]): Promise<number> {
+  return isHelpRequested(argv)
     ? run({ what: 'help' })
-    : runCommand(GLOMERS, args, (line) => run(glomersCommand(line)))
+    : runCommand(GLOMERS, argv, (line) => run(glomersCommand(line)))
 }
 
 async function run(command: GlomersCommand): Promise<number> {
@@ -46,7 +46,7 @@ async function run(command: GlomersCommand): Promise<number> {
       return cases.every(isAsExpected) ? EXIT_OK : EXIT_FAILED
     }
     case 'all':
-      return exitStatus(await stoppable(command.inProcess, (stop) => runAll(command, stop)))
+      return exitStatus(await runUntilSignal(command.inProcess, (stop) => runAll(command, stop)))
     default:
       return exitStatus(await (command.seeds > 1 ? runSeeds(command) : runOne(command)))
   }
@@ -57,7 +57,7 @@ function show(text: string): void {
   try {
     writeAll(text)
   } catch (error) {
-    if (!(error instanceof ReaderGoneError)) throw error
+    if (!(error instanceof BrokenPipeError)) throw error
   }
 }
 
@@ -68,19 +68,19 @@ function exitStatus(valid: Validity): number {
 
 async function runOne(command: RunCommand): Promise<Validity> {
   const { title, inProcess, limits, json } = command
-  const progress = new Progress(title, { linesElsewhere: true })
-  const { result, folder } = await stoppable(inProcess, (stop) =>
-    runOnce(command, stop, watcherOf(progress, title)),
+  const progress = new Progress(title, { logWhenNotTty: true })
+  const { result, folder } = await runUntilSignal(inProcess, (stop) =>
+    runOnce(command, stop, createWatcher(progress, title)),
   ).finally(() => progress.end())
   show(
     json
       ? `${JSON.stringify({ ...result, limits: limitReports(limits, result), folder }, null, 2)}\n`
-      : `${runText(result, limits)}${folderText(command, folder)}\n`,
+      : `${formatRun(result, limits)}${describeFolder(command, folder)}\n`,
   )
   return result.valid
 }
 
-function folderText({ out }: RunCommand, folder: string | null): string {
+function describeFolder({ out }: RunCommand, folder: string | null): string {
   if (folder === null) return 'no files are kept; --out FOLDER keeps the history, all messages and a timeline'
   const until = `; kept until ${KEPT_TEMPORARY_FOLDERS} later runs fail`
   return `history, messages and timeline: ${folder}${out === undefined ? until : ''}`
@@ -88,23 +88,23 @@ function folderText({ out }: RunCommand, folder: string | null): string {
 
 async function runAll({ runs, json }: AllCommand, stop: AbortSignal): Promise<Validity> {
   const rows: AllRow[] = []
-  const progress = new Progress('', { linesElsewhere: true })
+  const progress = new Progress('', { logWhenNotTty: true })
   for (const [index, { preset, answer, command }] of runs.entries()) {
     if (stop.aborted) break
     const name = `challenge ${command.title}`
-    if (!Progress.isVisible) tell(`${name} (run ${index + 1} of ${runs.length})`)
-    const watcher = watcherOf(progress, name, { index, of: runs.length })
+    if (!Progress.isVisible) printNotice(`${name} (run ${index + 1} of ${runs.length})`)
+    const watcher = createWatcher(progress, name, { index, of: runs.length })
     const out = command.out === undefined ? undefined : join(command.out, folderName(preset, answer))
     try {
       const { result, folder } = await runOnce({ ...command, out }, stop, watcher)
       rows.push({ preset, answer, result })
       if (result.valid !== true) {
         progress.end()
-        tell(`${name}: ${validityWord(result.valid)}; its files: ${folder}`)
+        printNotice(`${name}: ${formatValidity(result.valid)}; its files: ${folder}`)
       }
     } catch (error) {
       progress.end()
-      tell(`${name}: ${errorMessage(error)}`)
+      printNotice(`${name}: ${errorMessage(error)}`)
       rows.push({ preset, answer, result: errorMessage(error) })
     }
   }
@@ -115,7 +115,7 @@ async function runAll({ runs, json }: AllCommand, stop: AbortSignal): Promise<Va
     : worst(rows.map(({ result }) => (typeof result === 'string' ? false : result.valid)))
 }
 
-function folderName({ name }: Preset, { variant, withoutPartitions }: PresetAnswer): string {
+function folderName({ name }: Preset, { variant, withoutPartitions }: PresetSolution): string {
   return `${name}-${variant}${withoutPartitions ? '-no-partitions' : ''}`
 }
 
@@ -144,11 +144,11 @@ Examples:
 
 export function glomersList(): string {
   const challenges = PRESETS.map(({ name, workload, options, limits, answers: [{ target }] }) => {
-    const goal = targetText(target)
+    const goal = formatTarget(target)
     const settings = [
       options.nodeCount === 1 ? '1 node' : `${options.nodeCount} nodes`,
       options.partitions ? 'partitions' : '',
-      ...limitTexts(limits),
+      ...formatLimits(limits),
       goal && `our own goal: at most ${goal}`,
     ]
     return `  ${name.padEnd(10)} ${workload.padEnd(16)} ${settings.filter(Boolean).join('; ')}`

@@ -2,25 +2,29 @@ import { runStdioNode } from '../../lab/maelstrom/node/stdio-node.ts'
 import { findVariant, WORKLOADS } from '../../lab/maelstrom/workloads/workloads.ts'
 import { text } from '../../platform/config/parsers.ts'
 import { type Command, runCommand, UsageError } from '../flags.ts'
-import { EXIT_FAILED, EXIT_OK, tell } from '../terminal.ts'
+import { EXIT_FAILED, EXIT_OK, printNotice } from '../terminal.ts'
 
 const MAELSTROM = {
   name: 'maelstrom',
-  about: `Runs one node of a challenge: it reads messages from standard input and writes its own to standard output, as JSON
+  description: `Runs one node of a challenge: it reads messages from standard input and writes its own to standard output, as JSON
 lines in the Maelstrom protocol. A test bench starts it; "gamemesh glomers" is one. Maelstrom itself takes it like this:
 
   ./maelstrom test -w echo --bin <this project>/bin/gamemesh.js --node-count 1 --time-limit 10 -- maelstrom echo`,
-  words: '[WORKLOAD]',
+  args: '[WORKLOAD]',
   flags: {
-    variant: { form: 'NAME', parse: text, about: 'which of our programs (default: the one marked below)' },
+    variant: {
+      placeholder: 'NAME',
+      parse: text,
+      description: 'which of our programs (default: the one marked below)',
+    },
   },
 } satisfies Command
 
 /** `gamemesh maelstrom`: a node of a workload for any bench that speaks the Maelstrom protocol. */
-export function maelstrom(args: readonly string[]): Promise<number> {
+export function maelstrom(argv: readonly string[]): Promise<number> {
   const help = { ...MAELSTROM, notes: `Workloads, and our programs (variants) for them:\n${workloadList()}` }
-  return runCommand(help, args, ({ flags, words }) => {
-    const [workload] = words
+  return runCommand(help, argv, ({ flags, args }) => {
+    const [workload] = args
     if (workload === undefined) throw new UsageError('the workload is missing; "maelstrom list" lists them')
     if (workload === 'list') {
       process.stdout.write(`${workloadList()}\n`)
@@ -35,7 +39,7 @@ async function runNode(workload: string, variant: string | undefined): Promise<n
   if (!found.ok) throw new UsageError(found.message)
   process.stdout.once('error', (error) => {
     // The bench that started this node is gone.
-    tell(`standard output cannot be written: ${error.message}`)
+    printNotice(`standard output cannot be written: ${error.message}`)
     process.exit(EXIT_FAILED)
   })
   // The node goes on answering when its log is not read.
@@ -56,8 +60,8 @@ export function workloadList(indent = ''): string {
     .flatMap(([name, { variants, defaultVariant }]) => [
       `${indent}${name}`,
       ...Object.entries(variants).map(
-        ([variant, about]) =>
-          `${indent}  ${variant.padEnd(18)}${about}${variant === defaultVariant ? ' (default)' : ''}`,
+        ([variant, description]) =>
+          `${indent}  ${variant.padEnd(18)}${description}${variant === defaultVariant ? ' (default)' : ''}`,
       ),
     ])
     .join('\n')

@@ -2,12 +2,12 @@ import { CONSISTENCY_MODELS } from '../../lab/maelstrom/bench/checkers/txn.ts'
 import { LOAD_KINDS } from '../../lab/maelstrom/bench/load/loads.ts'
 import { LATENCY_KINDS, DELIVERIES } from '../../lab/maelstrom/bench/network/network.ts'
 import { TOPOLOGIES } from '../../lab/maelstrom/bench/network/topologies.ts'
-import type { Bounds } from '../../lab/maelstrom/bench/presets/figures.ts'
+import type { Bounds } from '../../lab/maelstrom/bench/presets/metrics.ts'
 import { findPreset, PRESETS, type Preset, presetOptions } from '../../lab/maelstrom/bench/presets/presets.ts'
 import { DEFAULT_OPTIONS, type RunOptions } from '../../lab/maelstrom/bench/run/run-options.ts'
 import type { NodeProgram } from '../../lab/maelstrom/node/node-port.ts'
 import { findVariant } from '../../lab/maelstrom/workloads/workloads.ts'
-import { decimal, seconds, text, whole } from '../../platform/config/parsers.ts'
+import { decimal, seconds, text, wholeNumber } from '../../platform/config/parsers.ts'
 import {
   choice,
   type Command,
@@ -27,67 +27,79 @@ const WORKLOADS = [...LOAD_KINDS.keys()].join(', ')
 // A challenge has settings of its own, so these flags have no parsed default: help shows that of `run`.
 
 const NODE_FLAGS = {
-  variant: { form: 'NAME', parse: text, about: 'another one of our programs; "list" names them' },
-  bin: { form: 'FILE', parse: text, about: 'your own program; words after -- are its arguments' },
-  inProcess: { about: 'ours in simulated time: takes seconds, and one seed always gives the same run' },
+  variant: {
+    placeholder: 'NAME',
+    parse: text,
+    description: 'another one of our programs; "list" names them',
+  },
+  bin: {
+    placeholder: 'FILE',
+    parse: text,
+    description: 'your own program; words after -- are its arguments',
+  },
+  inProcess: { description: 'ours in simulated time: takes seconds, and one seed always gives the same run' },
   seed: count(`all random choices follow from it (default: ${DEFAULT_OPTIONS.seed})`),
   seeds: count('as many runs, each with the next seed, in simulated time', 1, 100_000),
   jobs: { ...count('how many seeds run at once', 1, 64), default: '1' },
   clockError: milliseconds("by how much the nodes' clocks may be wrong, in simulated time", 3_600_000),
-  processes: { about: '"all" with real processes; takes about 15 minutes' },
+  processes: { description: '"all" with real processes; takes about 15 minutes' },
 } satisfies Flags
 
 const CONDITION_FLAGS = {
-  workload: { form: 'NAME', parse: text, aliases: ['w'], about: WORKLOADS },
+  workload: { placeholder: 'NAME', parse: text, aliases: ['w'], description: WORKLOADS },
   nodeCount: count(`nodes (default: ${DEFAULT_OPTIONS.nodeCount})`, 1, 1_000),
-  concurrency: { form: 'N', parse: clients, about: 'clients; 2n means two for each node (default: 1n)' },
+  concurrency: {
+    placeholder: 'N',
+    parse: clients,
+    description: 'clients; 2n means two for each node (default: 1n)',
+  },
   rate: {
-    form: 'N',
+    placeholder: 'N',
     parse: decimal(0.001, 100_000),
-    about: `requests per second of all clients (default: ${DEFAULT_OPTIONS.rate})`,
+    description: `requests per second of all clients (default: ${DEFAULT_OPTIONS.rate})`,
   },
   timeLimit: {
-    form: 'S',
+    placeholder: 'S',
     parse: seconds(0, MAX_SECONDS),
-    about: `seconds during which clients send (default: ${DEFAULT_OPTIONS.timeLimitMs / 1_000})`,
+    description: `seconds during which clients send (default: ${DEFAULT_OPTIONS.timeLimitMs / 1_000})`,
   },
   latency: milliseconds('how long a message between nodes takes on average', 60_000),
   latencyDist: {
     ...choice('how latency is distributed', LATENCY_KINDS),
-    shownDefault: DEFAULT_OPTIONS.latency.kind,
+    defaultDescription: DEFAULT_OPTIONS.latency.kind,
   },
-  loss: { ...share('messages between nodes that get lost'), shownDefault: '0' },
+  loss: { ...share('messages between nodes that get lost'), defaultDescription: '0' },
   nemesis: {
     ...choice('whether the network is split and healed again and again', ['partition', 'none']),
-    shownDefault: 'none',
+    defaultDescription: 'none',
   },
   nemesisInterval: {
-    form: 'S',
+    placeholder: 'S',
     parse: seconds(0.001, MAX_SECONDS),
-    about: `average seconds between a split and healing (default: ${DEFAULT_OPTIONS.nemesisIntervalMs / 1_000})`,
+    description: `average seconds between a split and healing (default: ${DEFAULT_OPTIONS.nemesisIntervalMs / 1_000})`,
   },
   topology: {
     ...choice('the neighbours that broadcast nodes are given', TOPOLOGIES),
-    shownDefault: DEFAULT_OPTIONS.topology,
+    defaultDescription: DEFAULT_OPTIONS.topology,
   },
   delivery: {
     ...choice(
       "with held, as in Maelstrom, a client's request to a node waits for other messages on their way there",
       DELIVERIES,
     ),
-    shownDefault: DEFAULT_OPTIONS.delivery,
+    defaultDescription: DEFAULT_OPTIONS.delivery,
   },
 } satisfies Flags
 
-const DEMAND_FLAGS = {
+const REQUIREMENT_FLAGS = {
   availability: {
-    form: 'SHARE',
+    placeholder: 'SHARE',
     parse: (value: string) => (value === 'total' ? value : decimal(0, 1)(value)),
-    about: 'how many requests must succeed: total, or 0 to 1',
+    description: 'how many requests must succeed: total, or 0 to 1',
   },
   consistencyModels: {
     ...choice('the guarantee for transactions', CONSISTENCY_MODELS),
-    shownDefault: DEFAULT_OPTIONS.consistencyModel,
+    defaultDescription: DEFAULT_OPTIONS.consistencyModel,
   },
   // The weights of the keys double from each to the next.
   keyCount: count(
@@ -104,38 +116,38 @@ const DEMAND_FLAGS = {
 } satisfies Flags
 
 const OUTPUT_FLAGS = {
-  json: { about: 'the result as JSON' },
+  json: { description: 'the result as JSON' },
   out: {
-    form: 'FOLDER',
+    placeholder: 'FOLDER',
     parse: text,
-    about:
+    description:
       'keeps result, history, all messages, logs and a timeline there. Without it only a run that did not pass leaves them, shortened, in the temporary folder',
   },
   probe: {
-    form: 'MS',
-    parse: whole(0, 60_000),
-    about:
+    placeholder: 'MS',
+    parse: wholeNumber(0, 60_000),
+    description:
       'how often every node is asked what it shows, to find when all show a value; 0: never. In simulated time that is a run of its own (default: 10), with processes it adds load (default: 0)',
   },
-  logStderr: { about: 'shows what the nodes write to standard error' },
+  logStderr: { description: 'shows what the nodes write to standard error' },
 } satisfies Flags
 
-function milliseconds(about: string, highest: number) {
-  return { form: 'MS', parse: decimal(0, highest), about: `${about} (default: 0)` }
+function milliseconds(description: string, highest: number) {
+  return { placeholder: 'MS', parse: decimal(0, highest), description: `${description} (default: 0)` }
 }
 
 export const GLOMERS = {
   name: 'glomers',
-  about: 'A test bench for nodes that speak the Maelstrom protocol.',
-  words: '[CHALLENGE]',
-  passedOn: 'WORDS',
-  flags: { ...NODE_FLAGS, ...CONDITION_FLAGS, ...DEMAND_FLAGS, ...OUTPUT_FLAGS },
+  description: 'A test bench for nodes that speak the Maelstrom protocol.',
+  args: '[CHALLENGE]',
+  passthrough: 'WORDS',
+  flags: { ...NODE_FLAGS, ...CONDITION_FLAGS, ...REQUIREMENT_FLAGS, ...OUTPUT_FLAGS },
 } satisfies Command
 
 export const FLAG_GROUPS: ReadonlyArray<readonly [title: string, flags: Flags]> = [
   ['Which nodes (default: the first of our programs for the challenge, as processes)', NODE_FLAGS],
   ['What happens to them', CONDITION_FLAGS],
-  ['What is asked of them', DEMAND_FLAGS],
+  ['What is asked of them', REQUIREMENT_FLAGS],
   ['Output', OUTPUT_FLAGS],
 ]
 
@@ -145,21 +157,21 @@ type GlomersFlags = GlomersLine['flags']
 /** The program of the nodes: a variant of ours, or any executable. */
 export type Nodes =
   | { readonly kind: 'variant'; readonly name: string; readonly load: () => Promise<NodeProgram> }
-  | { readonly kind: 'bin'; readonly file: string; readonly words: readonly string[] }
+  | { readonly kind: 'bin'; readonly file: string; readonly args: readonly string[] }
 
 export type RunCommand = ReturnType<typeof runCommand>
 export type AllCommand = ReturnType<typeof allCommand>
 export type GlomersCommand = { readonly what: 'help' | 'checkers' | 'list' } | RunCommand | AllCommand
 
-export function readGlomersCommand(args: readonly string[]): GlomersCommand {
-  return glomersCommand(readCommandLine(GLOMERS, args))
+export function readGlomersCommand(argv: readonly string[]): GlomersCommand {
+  return glomersCommand(readCommandLine(GLOMERS, argv))
 }
 
 export function glomersCommand(line: GlomersLine): GlomersCommand {
-  const [name] = line.words
+  const [name] = line.args
   if (name === undefined) return { what: 'help' }
   if (name === 'checkers' || name === 'list') return { what: name }
-  if (name === 'run') return ownCommand(line)
+  if (name === 'run') return customCommand(line)
   if (name === 'all') return allCommand(line)
   const preset = findPreset(name)
   if (preset) return presetCommand(preset, line)
@@ -169,7 +181,7 @@ export function glomersCommand(line: GlomersLine): GlomersCommand {
   )
 }
 
-function ownCommand(line: GlomersLine): RunCommand {
+function customCommand(line: GlomersLine): RunCommand {
   const { workload, variant } = line.flags
   if (workload === undefined)
     throw new UsageError(`the workload is missing; name it with -w; there are: ${WORKLOADS}`)
@@ -203,7 +215,7 @@ function allCommand({ flags, ...line }: GlomersLine) {
 }
 
 function runCommand(
-  { flags, passedOn }: GlomersLine,
+  { flags, passthrough }: GlomersLine,
   base: RunOptions,
   limits: Bounds,
   variant: string | undefined,
@@ -212,7 +224,7 @@ function runCommand(
   const load = LOAD_KINDS.get(base.workload)
   if (!load)
     throw new UsageError(`unknown workload: ${JSON.stringify(base.workload)}; there are: ${WORKLOADS}`)
-  const nodes = nodesOf(flags, passedOn, base.workload, variant)
+  const nodes = resolveNodes(flags, passthrough, base.workload, variant)
   const seeds = flags.seeds ?? 1
   const inProcess = flags.inProcess || seeds > 1
   if (inProcess && nodes.kind === 'bin')
@@ -237,17 +249,17 @@ function runCommand(
   }
 }
 
-function nodesOf(
+function resolveNodes(
   flags: GlomersFlags,
-  passedOn: readonly string[],
+  passthrough: readonly string[],
   workload: string,
   variant: string | undefined,
 ): Nodes {
   if (flags.bin !== undefined) {
     if (flags.variant !== undefined) throw new UsageError('--variant is one of ours, --bin is not')
-    return { kind: 'bin', file: flags.bin, words: passedOn }
+    return { kind: 'bin', file: flags.bin, args: passthrough }
   }
-  if (passedOn.length > 0) throw new UsageError('words after -- are for the executable that --bin names')
+  if (passthrough.length > 0) throw new UsageError('words after -- are for the executable that --bin names')
   const found = findVariant(workload, variant)
   if (!found.ok) throw new UsageError(found.message)
   return { kind: 'variant', name: found.name, load: found.load }

@@ -12,10 +12,10 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { errorMessage } from '../../base/errors.ts'
 import type { RunProgress } from '../../lab/maelstrom/bench/run/bench-run.ts'
-import type { FinishedRun } from '../../lab/maelstrom/bench/report/judge-run.ts'
+import type { FinishedRun } from '../../lab/maelstrom/bench/report/evaluate-run.ts'
 import { type NodeCommand, runProcesses } from '../../lab/maelstrom/bench/run/processes.ts'
 import { runInProcess } from '../../lab/maelstrom/bench/run/in-process.ts'
-import { validityWord } from '../../lab/maelstrom/bench/report/run-text.ts'
+import { formatValidity } from '../../lab/maelstrom/bench/report/run-text.ts'
 import { NODE_LOGS, storeRun } from '../../lab/maelstrom/bench/report/store-run.ts'
 import type { Progress } from '../progress.ts'
 import { onStopSignals } from '../signals.ts'
@@ -27,7 +27,7 @@ const MAX_TEMPORARY_BYTES = 5_000_000
 
 export const KEPT_TEMPORARY_FOLDERS = 5
 const TEMPORARY_PREFIX = 'gamemesh-glomers-'
-const LONGEST_TITLE = 40
+const MAX_TITLE_LENGTH = 40
 
 export interface StoredRun extends FinishedRun {
   /** Where its files are; null: the run passed, and `--out` did not ask for them. */
@@ -43,7 +43,7 @@ export interface Watcher {
 }
 
 /** Shows the progress of a run on one line; `part` is its place among several runs. */
-export function watcherOf(progress: Progress, title: string, part = { index: 0, of: 1 }): Watcher {
+export function createWatcher(progress: Progress, title: string, part = { index: 0, of: 1 }): Watcher {
   return {
     onProgress: ({ share, phase }) => progress.show((part.index + share) / part.of, `${title}: ${phase}`),
     onLog: (line) => {
@@ -55,15 +55,15 @@ export function watcherOf(progress: Progress, title: string, part = { index: 0, 
 
 /** One run, in virtual time or with real processes. It leaves files if `--out` asks for them or if it did not pass. */
 export async function runOnce(command: RunCommand, stop: AbortSignal, watcher: Watcher): Promise<StoredRun> {
-  const given = command.out === undefined ? undefined : prepareFolder(command.out)
+  const outFolder = command.out === undefined ? undefined : prepareFolder(command.out)
   if (command.inProcess) {
     const run = await virtualRun(command, watcher.onProgress)
-    if (given === undefined && run.result.valid === true) return { ...run, folder: null }
-    return store(given ?? temporaryFolder(command.title), command, run)
+    if (outFolder === undefined && run.result.valid === true) return { ...run, folder: null }
+    return store(outFolder ?? temporaryFolder(command.title), command, run)
   }
-  const folder = given ?? temporaryFolder(command.title)
+  const folder = outFolder ?? temporaryFolder(command.title)
   const run = await realRun(command, folder, stop, watcher)
-  if (given !== undefined || run.result.valid !== true) return store(folder, command, run)
+  if (outFolder !== undefined || run.result.valid !== true) return store(folder, command, run)
   rmSync(folder, { recursive: true, force: true })
   return { ...run, folder: null }
 }
@@ -74,7 +74,7 @@ function store(folder: string, { title, limits, out }: RunCommand, run: Finished
     storeRun(folder, title, run, limits, out === undefined ? MAX_TEMPORARY_BYTES : Infinity)
     if (out === undefined) removeOldFolders()
   } catch (error) {
-    const verdict = validityWord(run.result.valid)
+    const verdict = formatValidity(run.result.valid)
     throw new Error(`verdict: ${verdict}, but the run cannot be kept in ${folder}: ${errorMessage(error)}`, {
       cause: error,
     })
@@ -90,18 +90,21 @@ async function virtualRun(
   if (nodes.kind === 'bin') throw new Error('an executable cannot run in simulated time')
   const program = await nodes.load()
   const runs = probeMs === 0 ? 1 : 2
-  const partOf =
+  const progressForRun =
     (done: number): OnProgress =>
     ({ share, phase }) =>
       onProgress({ share: (done + share) / runs, phase })
-  const run = runInProcess(options, load, program, partOf(0))
+  const run = runInProcess(options, load, program, progressForRun(0))
   if (probeMs === 0) return run
-  const probed = runInProcess({ ...options, probeMs, keepJournal: false }, load, program, partOf(1))
+  const probed = runInProcess({ ...options, probeMs, keepJournal: false }, load, program, progressForRun(1))
   return { ...run, result: { ...run.result, visibility: probed.result.visibility } }
 }
 
 /** Stops real nodes in order at a signal. A run in simulated time blocks the event loop, so a signal ends the process. */
-export async function stoppable<T>(inProcess: boolean, work: (stop: AbortSignal) => Promise<T>): Promise<T> {
+export async function runUntilSignal<T>(
+  inProcess: boolean,
+  work: (stop: AbortSignal) => Promise<T>,
+): Promise<T> {
   const stop = new AbortController()
   if (inProcess) return work(stop.signal)
   const release = onStopSignals(
@@ -109,13 +112,13 @@ export async function stoppable<T>(inProcess: boolean, work: (stop: AbortSignal)
     () => undefined,
   )
   // The nodes have process groups of their own and get no SIGHUP when the terminal closes.
-  const hangUp = () => stop.abort()
-  process.on('SIGHUP', hangUp)
+  const onHangup = () => stop.abort()
+  process.on('SIGHUP', onHangup)
   try {
     return await work(stop.signal)
   } finally {
     release()
-    process.off('SIGHUP', hangUp)
+    process.off('SIGHUP', onHangup)
   }
 }
 
@@ -151,12 +154,12 @@ async function realRun(
 }
 
 function nodeCommand(nodes: Nodes, workload: string): NodeCommand {
-  if (nodes.kind === 'bin') return { file: pathOf(nodes.file), words: nodes.words }
-  return { file: process.execPath, words: [ENTRY, 'maelstrom', workload, '--variant', nodes.name] }
+  if (nodes.kind === 'bin') return { file: resolveExecutable(nodes.file), args: nodes.args }
+  return { file: process.execPath, args: [ENTRY, 'maelstrom', workload, '--variant', nodes.name] }
 }
 
 /** A file in the working directory needs no `./`, as in other benches; other names are looked up on the PATH. */
-function pathOf(file: string): string {
+function resolveExecutable(file: string): string {
   return existsSync(file) ? resolve(file) : file
 }
 
@@ -173,7 +176,7 @@ function prepareFolder(folder: string): string {
 
 /** A new folder for a run without `--out`. */
 export function temporaryFolder(title: string, parent = tmpdir()): string {
-  const name = title.replaceAll(/[^\w.-]+/g, '-').slice(0, LONGEST_TITLE)
+  const name = title.replaceAll(/[^\w.-]+/g, '-').slice(0, MAX_TITLE_LENGTH)
   // The process id tells other runs that this folder is in use.
   return mkdtempSync(join(parent, `${TEMPORARY_PREFIX}${process.pid}-${name}-`))
 }

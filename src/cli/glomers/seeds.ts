@@ -1,8 +1,8 @@
 import { errorMessage } from '../../base/errors.ts'
 import { quantiles, type Validity, worst } from '../../lab/maelstrom/bench/checkers/verdict.ts'
 import { LOAD_KINDS } from '../../lab/maelstrom/bench/load/loads.ts'
-import { stableLatencies } from '../../lab/maelstrom/bench/presets/figures.ts'
-import { figure, reasonsOf, validityWord } from '../../lab/maelstrom/bench/report/run-text.ts'
+import { stableLatencies } from '../../lab/maelstrom/bench/presets/metrics.ts'
+import { figure, listReasons, formatValidity } from '../../lab/maelstrom/bench/report/run-text.ts'
 import { runInProcess } from '../../lab/maelstrom/bench/run/in-process.ts'
 import type { RunOptions } from '../../lab/maelstrom/bench/run/run-options.ts'
 import { findVariant } from '../../lab/maelstrom/workloads/workloads.ts'
@@ -28,7 +28,7 @@ export async function runSeeds({ options, nodes, seeds, jobs, json }: RunCommand
     describeFailure: ({ seed, valid, why }: SeedOutcome) =>
       valid === true
         ? []
-        : [`seed ${seed}: ${validityWord(valid)}: ${why}; again: ${repeatCommand(seed, '--in-process')}`],
+        : [`seed ${seed}: ${formatValidity(valid)}: ${why}; again: ${repeatCommand(seed, '--in-process')}`],
   })
   const valid = worst(results.map((outcome) => outcome.valid))
   writeAll(json ? `${JSON.stringify({ valid, seeds: results }, null, 2)}\n` : summary(results))
@@ -46,7 +46,7 @@ export async function runSeed(seed: number, { variant, options }: SeedOptions) {
     return {
       seed,
       valid: result.valid,
-      why: reasonsOf(result).join('; '),
+      why: listReasons(result).join('; '),
       msgsPerOp: result.net.servers['msgs-per-op'],
       maxLatency: stableLatencies(result)?.['1'] ?? null,
     }

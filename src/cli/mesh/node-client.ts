@@ -8,7 +8,7 @@ import { SHELL_COMMAND, printable } from '../terminal.ts'
 
 const CONNECT_TIMEOUT_MS = 3_000
 /** More than any node answers with. */
-const MAX_ANSWER_LENGTH = 64 * 1_048_576
+const MAX_RESPONSE_LENGTH = 64 * 1_048_576
 
 export interface MeshCall {
   readonly method: 'GET' | 'PUT' | 'POST' | 'PATCH' | 'DELETE'
@@ -20,28 +20,29 @@ export interface MeshCall {
 export class MeshClient {
   readonly #address: string
   readonly #layer: SocketLayer
-  readonly #answerMs: number
+  readonly #timeoutMs: number
 
-  constructor(address: string, layer: SocketLayer, answerMs: number) {
+  constructor(address: string, layer: SocketLayer, timeoutMs: number) {
     this.#address = address
     this.#layer = layer
-    this.#answerMs = answerMs
+    this.#timeoutMs = timeoutMs
   }
 
   /** Returns the value of the answer, if it has one. */
   async call(call: MeshCall): Promise<unknown> {
     const response = await this.#send(call)
-    const text = await wholeText(response)
-    if (!isAnswer(response)) throw this.#rejection(response, text)
-    return jsonOf(text)
+    const text = await readBody(response)
+    if (!isSuccess(response)) throw this.#rejection(response, text)
+    return tryParseJson(text)
   }
 
   /** Calls `onLine` for each line until `signal` aborts or the node ends the stream. Returns whether the node ended it. */
   async stream(path: string, onLine: (value: unknown) => void, signal: AbortSignal): Promise<boolean> {
     const response = await this.#send({ method: 'GET', path }, signal)
-    if (!isAnswer(response)) throw this.#rejection(response, await wholeText(response))
+    if (!isSuccess(response)) throw this.#rejection(response, await readBody(response))
     try {
-      for await (const line of createInterface({ input: response })) if (line !== '') onLine(jsonOf(line))
+      for await (const line of createInterface({ input: response }))
+        if (line !== '') onLine(tryParseJson(line))
       return !signal.aborted
     } catch {
       return !signal.aborted
@@ -49,9 +50,9 @@ export class MeshClient {
   }
 
   #rejection({ statusCode }: IncomingMessage, text: string): Error {
-    const problem = jsonOf(text)
-    const type = fieldOf(problem, 'type')
-    const detail = fieldOf(problem, 'detail')
+    const problem = tryParseJson(text)
+    const type = problemField(problem, 'type')
+    const detail = problemField(problem, 'detail')
     if (type?.startsWith(OTHER_SERVERS_PROBLEMS)) return new Error(`${this.#address}: ${OTHER_SERVER}`)
     if (detail !== undefined) return new Error(`${this.#address}: ${printable(detail)}`)
     return new Error(`${this.#address}: ${NO_NODE} (it answered with status ${statusCode})`)
@@ -66,7 +67,7 @@ export class MeshClient {
       host: parseAddress(this.#address).host,
       headers: { host: this.#address, ...(text !== undefined && { 'content-type': 'application/json' }) },
       createConnection: () => socket,
-      ...(signal ? { signal } : { timeout: this.#answerMs }),
+      ...(signal ? { signal } : { timeout: this.#timeoutMs }),
     })
     sent.end(text)
     return this.#response(sent, socket)
@@ -74,7 +75,7 @@ export class MeshClient {
 
   #response(sent: ClientRequest, socket: Socket): Promise<IncomingMessage> {
     return new Promise((resolve, reject) => {
-      const fail = (why: string) => reject(new Error(`${this.#address}: ${why}`))
+      const fail = (reason: string) => reject(new Error(`${this.#address}: ${reason}`))
       sent.once('response', resolve)
       sent.once('timeout', () => {
         fail('did not answer in time')
@@ -82,7 +83,7 @@ export class MeshClient {
       })
       sent.once('error', (error) => {
         const explain = (received: unknown) =>
-          fail(isHello(received) ? takesNoCommands(this.#address) : UNFIT)
+          fail(isHello(received) ? noControlApiMessage(this.#address) : CONNECTION_CLOSED_HINT)
         // Since 22.24, Node discards a connection whose peer speaks first, before it sends the request or reads anything.
         if (socket.bytesWritten === 0 && error.name !== 'AbortError')
           this.#readGreeting().then(explain, reject)
@@ -105,7 +106,11 @@ export class MeshClient {
   #connect(): Promise<Socket> {
     return new Promise((resolve, reject) => {
       const onFailed = (reason: string) =>
-        reject(new Error(`${this.#address}: ${WHY[reason] ?? `could not be reached (${reason})`}`))
+        reject(
+          new Error(
+            `${this.#address}: ${CONNECT_ERROR_MESSAGES[reason] ?? `could not be reached (${reason})`}`,
+          ),
+        )
       dial(this.#layer, parseAddress(this.#address), CONNECT_TIMEOUT_MS, { onReady: resolve, onFailed })
     })
   }
@@ -117,11 +122,11 @@ const OTHER_SERVER =
   'this is another Gamemesh server, such as those of "npm start", not a node of the mesh; name a node ' +
   `with --addr HOST:PORT ("${SHELL_COMMAND} node --help" says how to start one)`
 const NO_NODE = 'this is no node of the mesh; name one with --addr HOST:PORT'
-const UNFIT =
+const CONNECTION_CLOSED_HINT =
   'hung up: it is just starting or leaving, is no node of the mesh, or wants the secret or the certificates of its ' +
   'cluster (--secret-file, --tls-…)'
 
-function takesNoCommands(address: string): string {
+function noControlApiMessage(address: string): string {
   return (
     'this is a node of the mesh inside another program, and takes no commands; start a node beside it that does, and ask ' +
     `that one: ${SHELL_COMMAND} node -name=NAME -nodeAddr=HOST:PORT -routes=${address}`
@@ -133,7 +138,7 @@ function isHello(received: unknown): boolean {
   return received instanceof Uint8Array && new HelloReader().push(received).kind === 'hello'
 }
 
-const WHY: Readonly<Record<string, string>> = {
+const CONNECT_ERROR_MESSAGES: Readonly<Record<string, string>> = {
   connect_timeout: 'could not be reached (no answer)',
   ECONNREFUSED: 'nothing listens there; is the node running, and is this its address?',
   wrong_secret: 'knows another cluster secret',
@@ -144,21 +149,21 @@ const WHY: Readonly<Record<string, string>> = {
   not_tls: 'does not speak TLS: it has neither secret nor certificates, so leave them out',
 }
 
-async function wholeText(response: IncomingMessage): Promise<string> {
+async function readBody(response: IncomingMessage): Promise<string> {
   let text = ''
   for await (const chunk of response.setEncoding('utf8') as AsyncIterable<string>) {
     text += chunk
-    if (text.length > MAX_ANSWER_LENGTH) throw new Error('the answer does not end')
+    if (text.length > MAX_RESPONSE_LENGTH) throw new Error('the answer does not end')
   }
   return text
 }
 
 /** What a node answers is JSON, JSON lines or nothing. */
-function isAnswer({ statusCode = 0, headers }: IncomingMessage): boolean {
+function isSuccess({ statusCode = 0, headers }: IncomingMessage): boolean {
   return statusCode === 204 || (statusCode < 300 && /json/.test(headers['content-type'] ?? ''))
 }
 
-function jsonOf(text: string): unknown {
+function tryParseJson(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch {
@@ -166,7 +171,7 @@ function jsonOf(text: string): unknown {
   }
 }
 
-function fieldOf(problem: unknown, name: 'type' | 'detail'): string | undefined {
+function problemField(problem: unknown, name: 'type' | 'detail'): string | undefined {
   if (typeof problem !== 'object' || problem === null) return undefined
   const value = (problem as Partial<Record<typeof name, unknown>>)[name]
   return typeof value === 'string' ? value : undefined

@@ -2,7 +2,7 @@ import { errorMessage } from '../../base/errors.ts'
 import { NodeClosedError } from '../../mesh/sdk/errors.ts'
 import type { GossipNode } from '../../mesh/sdk/gossip-node.ts'
 import type { NodeEvent } from '../../mesh/sdk/node-event.ts'
-import { printable, tell } from '../terminal.ts'
+import { printable, printNotice } from '../terminal.ts'
 import type { OpenedLayer } from './open-layer.ts'
 
 // What `gamemesh node` writes while it runs.
@@ -25,7 +25,7 @@ export function reportMembers({ line, note }: NodeOutput): (event: NodeEvent) =>
     present.add(name)
     line(`Node joined: ${name}`)
   }
-  const gone = (name: string) => {
+  const left = (name: string) => {
     if (present.delete(name)) line(`Node left: ${name}`)
   }
   return (event) => {
@@ -35,7 +35,7 @@ export function reportMembers({ line, note }: NodeOutput): (event: NodeEvent) =>
       case 'join':
         return joined(name)
       case 'restart':
-        gone(name)
+        left(name)
         return joined(name)
       case 'alive':
         note(present.has(name) ? `${name} (${address}) is alive after all` : `${name} (${address}) is back`)
@@ -46,15 +46,15 @@ export function reportMembers({ line, note }: NodeOutput): (event: NodeEvent) =>
       case 'suspect':
         return note(`${name} (${address}) does not answer and is suspicious`)
       case 'leave':
-        gone(name)
+        left(name)
         return note(`${name} (${address}) has left`)
       case 'dead':
-        gone(name)
+        left(name)
         return note(`${name} (${address}) is dead: it has not answered in time`)
       case 'flapping':
         return note(`${name} (${address}) is suspicious again and again; it gets more time to answer`)
       case 'forget':
-        return gone(name)
+        return left(name)
     }
   }
 }
@@ -64,7 +64,7 @@ const SILENCE_REPORTED_AFTER_MS = 2_000
 /** Shorter stalls are usual on a busy machine. */
 const REPORTED_STALL_MS = 1_000
 /** Refused links are reported once in this time for each reason, because any program that reaches the port can cause them. */
-const FAULT_PAUSE_MS = 60_000
+const FAULT_LOG_INTERVAL_MS = 60_000
 const MAX_FAULT_REASONS = 64
 
 /** Retries until a seed answers. If all seeds refuse, `onRejected` is called. */
@@ -72,33 +72,33 @@ export function joinRoutes(node: GossipNode, seeds: SeedFailures, onRejected: ()
   const { routes } = seeds
   if (routes.length === 0) return
   const timer = setTimeout(() => {
-    tell(`no seed has answered yet (${seeds.text}); trying again and again, with growing pauses`)
+    printNotice(`no seed has answered yet (${seeds.text}); trying again and again, with growing pauses`)
   }, SILENCE_REPORTED_AFTER_MS)
   node
     .join(routes, { keepTrying: true })
-    .then((contacted) => tell(`joined the mesh through ${contacted} of ${routes.length} routes`))
+    .then((contacted) => printNotice(`joined the mesh through ${contacted} of ${routes.length} routes`))
     .catch((error: unknown) => {
       if (error instanceof NodeClosedError) return
       // A seed may have put anything into its reason.
-      tell(printable(errorMessage(error)))
+      printNotice(printable(errorMessage(error)))
       onRejected()
     })
     .finally(() => clearTimeout(timer))
 }
 
 /** Reports problems; `onEnd` is called when the node cannot go on. Returns a function that ends the reports. */
-export function reportProblemsOf(node: GossipNode, onEnd: () => void): () => void {
+export function reportNodeProblems(node: GossipNode, onEnd: () => void): () => void {
   const reportedAtMs = new Map<string, number>()
   return node.onEvent((event) => {
     switch (event.kind) {
       case 'displaced':
-        tell(`another node goes by the name "${node.name}" now: give each node a name of its own`)
+        printNotice(`another node goes by the name "${node.name}" now: give each node a name of its own`)
         return onEnd()
       case 'closed':
-        tell(`the node ${event.reason}`)
+        printNotice(`the node ${event.reason}`)
         return onEnd()
       case 'overload':
-        return tell(
+        return printNotice(
           event.begins
             ? `overload of ${event.what}: ${event.detail}`
             : `the overload of ${event.what} is over`,
@@ -106,20 +106,20 @@ export function reportProblemsOf(node: GossipNode, onEnd: () => void): () => voi
       case 'stalled':
         return event.ms < REPORTED_STALL_MS
           ? undefined
-          : tell(`this process stood still for ${Math.round(event.ms)} ms`)
+          : printNotice(`this process stood still for ${Math.round(event.ms)} ms`)
       case 'fault': {
         const { from, reason } = event
         const nowMs = performance.now()
         if (
-          nowMs - (reportedAtMs.get(reason) ?? -Infinity) < FAULT_PAUSE_MS ||
+          nowMs - (reportedAtMs.get(reason) ?? -Infinity) < FAULT_LOG_INTERVAL_MS ||
           reportedAtMs.size >= MAX_FAULT_REASONS
         )
           return
         reportedAtMs.set(reason, nowMs)
-        return tell(`a link was refused: ${reason}${from === '' ? '' : ` (${from})`}`)
+        return printNotice(`a link was refused: ${reason}${from === '' ? '' : ` (${from})`}`)
       }
       case 'reborn':
-        return tell('this node has rejoined the mesh with a higher generation')
+        return printNotice('this node has rejoined the mesh with a higher generation')
       default:
     }
   })
@@ -127,12 +127,14 @@ export function reportProblemsOf(node: GossipNode, onEnd: () => void): () => voi
 
 export function reloadOnHangup(reload: OpenedLayer['reload']): () => void {
   const listener = () => {
-    if (!reload) return tell('SIGHUP: this node has no certificates to read again')
+    if (!reload) return printNotice('SIGHUP: this node has no certificates to read again')
     reload()
       .then((done) =>
-        tell(done.ok ? 'the TLS files were read again' : `the TLS files stay as they were: ${done.reason}`),
+        printNotice(
+          done.ok ? 'the TLS files were read again' : `the TLS files stay as they were: ${done.reason}`,
+        ),
       )
-      .catch((error: unknown) => tell(errorMessage(error)))
+      .catch((error: unknown) => printNotice(errorMessage(error)))
   }
   process.on('SIGHUP', listener)
   return () => void process.off('SIGHUP', listener)
@@ -152,17 +154,17 @@ export class SeedFailures {
   }
 
   get text(): string {
-    return this.routes.map((route) => `${route} ${this.#why(route)}`).join(', ')
+    return this.routes.map((route) => `${route} ${this.#describe(route)}`).join(', ')
   }
 
-  #why(route: string): string {
+  #describe(route: string): string {
     const reason = this.#reasons.get(route)
     if (reason === undefined) return 'is silent'
-    return WORDS[reason] ?? `cannot be reached: ${reason}`
+    return SEED_FAILURE_MESSAGES[reason] ?? `cannot be reached: ${reason}`
   }
 }
 
-const WORDS: Readonly<Record<string, string>> = {
+const SEED_FAILURE_MESSAGES: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'does not listen',
   // A TLS server ends the connection without a reason when it refuses the certificate.
   closed_before_hello: 'hangs up: it may not take the certificate of this node, or want one, or a secret',

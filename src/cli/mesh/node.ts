@@ -5,20 +5,20 @@ import { readEnvironment } from '../../platform/config/env.ts'
 import { type NodeConfig, loadNodeConfig, nodeSettings } from '../../mesh-node/config.ts'
 import { text } from '../../platform/config/parsers.ts'
 import { type Command, UsageError, readFlagTexts, runWithHelp } from '../flags.ts'
-import { EXIT_WRONG_INPUT, SHELL_COMMAND, reportProblems, tell } from '../terminal.ts'
-import { askNode } from './ask-node.ts'
+import { EXIT_USAGE, SHELL_COMMAND, reportProblems, printNotice } from '../terminal.ts'
+import { runControlCommand } from './control-command.ts'
 import { isControlCommand } from './commands.ts'
 import { openLayer } from './open-layer.ts'
 
 export const NODE = {
   name: 'node',
-  about: 'A node of the mesh. It runs until it is stopped; Ctrl-C tells the others that it leaves.',
+  description: 'A node of the mesh. It runs until it is stopped; Ctrl-C tells the others that it leaves.',
   flags: {
     ...nodeSettings,
     config: {
-      form: 'FILE',
+      placeholder: 'FILE',
       parse: text,
-      about:
+      description:
         'a file with lines "flag = value", such as "tls-key = node.pem" or "open-reads = true" (default: none); the ' +
         'environment (GAMEMESH_TLS_KEY …) overrides it, and flags override both',
     },
@@ -29,20 +29,20 @@ Talk to a running node with "${SHELL_COMMAND} members" and others: "${SHELL_COMM
 } satisfies Command
 
 /** `gamemesh node …`: a node of the mesh until it is stopped, or a command for a running one. */
-export function node(args: readonly string[]): Promise<number> {
-  const [first] = args
-  if (isControlCommand(first)) return askNode(first, args.slice(1), true)
-  return runWithHelp(NODE, args, async () => {
-    const { environment, badLines } = readEnvironment()
-    const loaded = loadNodeConfig(readFlagTexts(NODE, args), environment)
-    if (!loaded.ok || badLines.length > 0) {
-      reportProblems(loaded.ok ? [] : loaded.problems, badLines)
-      return EXIT_WRONG_INPUT
+export function node(argv: readonly string[]): Promise<number> {
+  const [first] = argv
+  if (isControlCommand(first)) return runControlCommand(first, argv.slice(1), true)
+  return runWithHelp(NODE, argv, async () => {
+    const { environment, invalidLines } = readEnvironment()
+    const loaded = loadNodeConfig(readFlagTexts(NODE, argv), environment)
+    if (!loaded.ok || invalidLines.length > 0) {
+      reportProblems(loaded.ok ? [] : loaded.problems, invalidLines)
+      return EXIT_USAGE
     }
     const { config } = loaded
     const opened = await openLayer(config)
     await checkAddress(config)
-    if (opened.kind === 'plain' && (await isOpenToStrangers(config))) tell(OPEN_TO_STRANGERS)
+    if (opened.kind === 'plain' && (await isPubliclyExposed(config))) printNotice(EXPOSURE_WARNING)
     // Loaded late, so that a wrong configuration is reported at once.
     const { runNode } = await import('./run-node.ts')
     return runNode(config, opened)
@@ -59,12 +59,12 @@ async function checkAddress({ clusterNetwork, nodeAddr, advertise }: NodeConfig)
   }
 }
 
-const OPEN_TO_STRANGERS =
+const EXPOSURE_WARNING =
   'warning: every program that reaches this node can read and change the mesh, and nothing is encrypted; use certificates ' +
   '(--tls-key, --tls-cert, --tls-ca) or a secret (--secret-file) on all nodes'
 
 /** A private network is trusted, and so is this machine. */
-export async function isOpenToStrangers({
+export async function isPubliclyExposed({
   clusterNetwork,
   nodeAddr,
 }: Pick<NodeConfig, 'clusterNetwork' | 'nodeAddr'>): Promise<boolean> {

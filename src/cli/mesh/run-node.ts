@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
 import { errorMessage } from '../../base/errors.ts'
-import { errorLog, logUnexpected } from '../../base/logger-port.ts'
+import { errorOnlyLogger, logUnexpected } from '../../base/logger-port.ts'
 import { seededStream } from '../../base/rng.ts'
 import type { NodeConfig } from '../../mesh-node/config.ts'
 import { isOwnMachine } from '../../mesh-node/node-access.ts'
@@ -19,15 +19,21 @@ import { systemRuntime } from '../../platform/system-runtime.ts'
 import { version } from '../../platform/version.ts'
 import { type MeshMetrics, createMeshMetrics } from '../../mesh-node/metrics.ts'
 import type { OpenedLayer } from './open-layer.ts'
-import { SeedFailures, joinRoutes, reloadOnHangup, reportMembers, reportProblemsOf } from './node-messages.ts'
+import {
+  SeedFailures,
+  joinRoutes,
+  reloadOnHangup,
+  reportMembers,
+  reportNodeProblems,
+} from './node-messages.ts'
 import { onStopSignals } from '../signals.ts'
-import { EXIT_FAILED, EXIT_OK, tell } from '../terminal.ts'
+import { EXIT_FAILED, EXIT_OK, printNotice } from '../terminal.ts'
 
 /** What is asked of a node that leaves may take so long to be answered. */
 const CONTROL_GRACE_MS = 500
 /** For all of leaving and closing; each has a shorter bound of its own. */
-const CLOSE_GUARD_MS = 10_000
-const HIGHEST_SEED = 2 ** 47
+const SHUTDOWN_TIMEOUT_MS = 10_000
+const MAX_SEED = 2 ** 47
 
 /** Puts a node and its control surface together and runs them until they are stopped; gives the exit status. */
 export async function runNode(config: NodeConfig, opened: OpenedLayer): Promise<number> {
@@ -42,7 +48,7 @@ export async function runNode(config: NodeConfig, opened: OpenedLayer): Promise<
   const node = await openNode(config, opened, other, seeds)
   const metrics = createMeshMetrics(node)
   const { cluster, clusterNetwork: network } = config
-  const log = errorLog(tell)
+  const log = errorOnlyLogger(printNotice)
   const served = { runtime: systemRuntime({ log }), log }
   control = new MeshServer({
     ...served,
@@ -61,18 +67,18 @@ export async function runNode(config: NodeConfig, opened: OpenedLayer): Promise<
   const release = [
     onStopSignals(leave, () => process.exit(EXIT_FAILED)),
     reloadOnHangup(opened.reload),
-    reportProblemsOf(node, () => ended.resolve(EXIT_FAILED)),
+    reportNodeProblems(node, () => ended.resolve(EXIT_FAILED)),
   ]
   let metricsServer: HttpServer | undefined
   try {
     metricsServer = await openMetrics(config, metrics, served)
     const place =
       config.advertise === undefined ? node.address : `${config.nodeAddr}, reached at ${node.address},`
-    tell(`${config.name} is listening at ${place} (${config.mode}, ${network}, ${opened.kind})`)
+    printNotice(`${config.name} is listening at ${place} (${config.mode}, ${network}, ${opened.kind})`)
     joinRoutes(node, seeds, () => ended.resolve(EXIT_FAILED))
     return await ended.promise
   } finally {
-    setTimeout(() => process.exit(EXIT_FAILED), CLOSE_GUARD_MS).unref()
+    setTimeout(() => process.exit(EXIT_FAILED), SHUTDOWN_TIMEOUT_MS).unref()
     await Promise.all([metricsServer?.close(0), control.close(CONTROL_GRACE_MS), node.leave()])
     for (const off of release.slice(1)) off()
     await node.close()
@@ -90,7 +96,7 @@ async function openNode(
   const advertise = config.advertise ?? advertisedAddress(listen, networkType)
   const transport = new TcpTransport({
     cluster,
-    random: seededStream(randomInt(HIGHEST_SEED), 'transport'),
+    random: seededStream(randomInt(MAX_SEED), 'transport'),
     layer: opened.layer,
     listen,
     networkType,
@@ -108,8 +114,8 @@ async function openNode(
       metadata,
       engine: engineConfig(config),
       ...(dataDir !== undefined && { dataFolder: dataDir }),
-      onEvent: reportMembers({ line: (text) => void process.stdout.write(`${text}\n`), note: tell }),
-      onError: (error) => logUnexpected(errorLog(tell), error),
+      onEvent: reportMembers({ line: (text) => void process.stdout.write(`${text}\n`), note: printNotice }),
+      onError: (error) => logUnexpected(errorOnlyLogger(printNotice), error),
     },
     { transport, onUnreachable: (address, reason) => seeds.add(address, reason) },
   )

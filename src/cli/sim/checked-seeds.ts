@@ -2,8 +2,8 @@ import { spawnSync } from 'node:child_process'
 import { version } from '../../platform/version.ts'
 import type { CheckedSeed, FailedSeed, SeedRange } from '../../lab/simulator/campaign.ts'
 import { type Campaign, repeatCommand, runCampaign } from '../campaign.ts'
-import { LineSink, ReaderGoneError } from '../line-sink.ts'
-import { EXIT_FAILED, EXIT_OK, tell } from '../terminal.ts'
+import { LineSink, BrokenPipeError } from '../line-sink.ts'
+import { EXIT_FAILED, EXIT_OK, printNotice } from '../terminal.ts'
 import { writeReport } from './output.ts'
 
 /** Options of the levels whose seeds are checked. The faults follow from the seed. */
@@ -35,7 +35,7 @@ interface TracedRun extends Pick<FailedSeed, 'violations'> {
   readonly traceHash: string
 }
 
-const SHOWN_VIOLATIONS = 5
+const MAX_LISTED_VIOLATIONS = 5
 
 export async function runCheckedSeeds<Report, Summary extends object>(
   options: CheckOptions,
@@ -80,7 +80,7 @@ async function showTrace(options: CheckOptions, file: string, runWithTrace: RunW
     try {
       write()
     } catch (error) {
-      if (error instanceof ReaderGoneError) process.exit(EXIT_OK)
+      if (error instanceof BrokenPipeError) process.exit(EXIT_OK)
       throw error
     }
   }
@@ -88,17 +88,17 @@ async function showTrace(options: CheckOptions, file: string, runWithTrace: RunW
     orExit(() => sink.write(`${line}\n`)),
   )
   orExit(() => sink.end())
-  failureLines({ seed: options.from, violations }).forEach(tell)
-  tell(`seed ${options.from}: trace ${traceHash}`)
+  failureLines({ seed: options.from, violations }).forEach(printNotice)
+  printNotice(`seed ${options.from}: trace ${traceHash}`)
   return violations.length === 0 ? EXIT_OK : EXIT_FAILED
 }
 
 function failureLines({ seed, violations }: FailedSeed): string[] {
   if (violations.length === 0) return []
-  const more = violations.length - SHOWN_VIOLATIONS
+  const more = violations.length - MAX_LISTED_VIOLATIONS
   return [
     `seed ${seed} fails at ${sourceVersion()}; again: ${repeatCommand(seed)}`,
-    ...violations.slice(0, SHOWN_VIOLATIONS).map(({ rule, detail }) => `  ${rule}: ${detail}`),
+    ...violations.slice(0, MAX_LISTED_VIOLATIONS).map(({ rule, detail }) => `  ${rule}: ${detail}`),
     ...(more > 0 ? [`  and ${more} more`] : []),
   ]
 }

@@ -17,11 +17,11 @@ import {
   readSlowness,
   readStops,
 } from '../../lab/simulator/world/schedule.ts'
-import { decimal, quoted, seconds, text } from '../../platform/config/parsers.ts'
+import { decimal, quote, seconds, text } from '../../platform/config/parsers.ts'
 import { choice, type Command, type CommandLine, count, share, UsageError } from '../flags.ts'
 import {
   timeSpan,
-  givenDuration,
+  readDuration,
   JOB_FLAGS,
   latency,
   schedule,
@@ -34,29 +34,32 @@ import { REPORT_FLAGS, simOutput, TRACE_FLAG } from './output.ts'
 
 const BOUNDS = CLUSTER_BOUNDS
 type Bound = (typeof BOUNDS)[keyof typeof BOUNDS]
-const countIn = (about: string, { min, max }: Bound) => count(about, min, max)
-const durationIn = (about: string, { min, max }: Bound) => timeSpan(about, min, max)
+const boundedCount = (description: string, { min, max }: Bound) => count(description, min, max)
+const boundedDuration = (description: string, { min, max }: Bound) => timeSpan(description, min, max)
 
 export const CLUSTER = {
   name: 'sim cluster',
-  about: 'The real gossip engine on a virtual network, under the faults that you name.',
+  description: 'The real gossip engine on a virtual network, under the faults that you name.',
   rejectsRepeats: true,
   flags: {
     ...SEED_FLAGS,
     ...JOB_FLAGS,
-    nodes: { ...countIn('how many nodes there are', BOUNDS.nodes), default: `${DEFAULT_CLUSTER.nodes}` },
+    nodes: { ...boundedCount('how many nodes there are', BOUNDS.nodes), default: `${DEFAULT_CLUSTER.nodes}` },
     fanout: {
-      ...countIn('to how many others a node passes on new messages', BOUNDS.fanout),
-      shownDefault: `${DEFAULT_CLUSTER.fanout}`,
+      ...boundedCount('to how many others a node passes on new messages', BOUNDS.fanout),
+      defaultDescription: `${DEFAULT_CLUSTER.fanout}`,
     },
     preset: { ...choice('the timing', ['local', 'lan', 'wan']), default: DEFAULT_CLUSTER.preset },
-    probeInterval: durationIn(
+    probeInterval: boundedDuration(
       'how often a node probes another (default: by --preset)',
       BOUNDS.probeIntervalMs,
     ),
-    probeTimeout: durationIn('how long a node waits before it asks others to probe', BOUNDS.probeTimeoutMs),
-    indirectProbes: countIn('how many others it asks (default: 3)', BOUNDS.indirectProbes),
-    suspicion: durationIn(
+    probeTimeout: boundedDuration(
+      'how long a node waits before it asks others to probe',
+      BOUNDS.probeTimeoutMs,
+    ),
+    indirectProbes: boundedCount('how many others it asks (default: 3)', BOUNDS.indirectProbes),
+    suspicion: boundedDuration(
       'how long a confirmed suspicion lasts; an unconfirmed one lasts five times as long',
       BOUNDS.suspicionMs,
     ),
@@ -65,20 +68,27 @@ export const CLUSTER = {
       default: DEFAULT_CLUSTER.detector,
     },
     merge: { ...choice('how two writes become one', MERGE_KINDS), default: DEFAULT_CLUSTER.merge },
-    latency: { form: 'TIME', parse: latency, about: '10ms or 1ms..100ms (default: 1ms..20ms)' },
+    latency: { placeholder: 'TIME', parse: latency, description: '10ms or 1ms..100ms (default: 1ms..20ms)' },
     jitter: timeSpan('latency is more or less by up to this'),
     drop: { ...share('messages that get lost'), default: '0' },
     duplicate: { ...share('messages that the network delivers twice'), default: '0' },
     corrupt: { ...share('frames that arrive garbled'), default: '0' },
-    reorder: { form: 'SHARE/TIME', parse: heldUp, about: 'messages that are held up, by up to this' },
+    reorder: {
+      placeholder: 'SHARE/TIME',
+      parse: parseReorder,
+      description: 'messages that are held up, by up to this',
+    },
     drift: { ...share('how much faster or slower clocks may run', BOUNDS.driftShare.max), default: '0' },
     joinWithin: {
-      ...durationIn('nodes join within this; 0s: all at once', BOUNDS.joinWithinMs),
+      ...boundedDuration('nodes join within this; 0s: all at once', BOUNDS.joinWithinMs),
       default: '1s',
     },
-    writes: { ...countIn('writes of shared keys', BOUNDS.writes), default: `${DEFAULT_CLUSTER.writes}` },
-    broadcasts: { ...countIn('broadcasts', BOUNDS.broadcasts), default: `${DEFAULT_CLUSTER.broadcasts}` },
-    reportsDown: { about: 'a sender learns that the receiving process is dead' },
+    writes: { ...boundedCount('writes of shared keys', BOUNDS.writes), default: `${DEFAULT_CLUSTER.writes}` },
+    broadcasts: {
+      ...boundedCount('broadcasts', BOUNDS.broadcasts),
+      default: `${DEFAULT_CLUSTER.broadcasts}`,
+    },
+    reportsDown: { description: 'a sender learns that the receiving process is dead' },
     partition: schedule("'node-0,node-1|*@1s-3s': groups that cannot reach each other"),
     cut: schedule("'node-0>node-1@1s-3s', or <> for both ways"),
     kill: schedule('node-3@500ms'),
@@ -86,10 +96,14 @@ export const CLUSTER = {
     restart: schedule('node-3@2s, or node-3@2s/lost for one without its state'),
     pause: schedule('node-3@1s-3s: the process is suspended'),
     slow: schedule('node-3@1s-3s/200ms'),
-    churn: { form: 'RATE', parse: text, about: '2/s or 2/s@1s-10s: nodes leave and join' },
-    duration: durationIn('virtual time: how long faults last (default: 30s)', BOUNDS.durationMs),
-    seconds: { form: 'N', parse: seconds(1, BOUNDS.durationMs.max / 1000), about: 'the same in seconds' },
-    members: { about: 'what each live node holds of the others at the end' },
+    churn: { placeholder: 'RATE', parse: text, description: '2/s or 2/s@1s-10s: nodes leave and join' },
+    duration: boundedDuration('virtual time: how long faults last (default: 30s)', BOUNDS.durationMs),
+    seconds: {
+      placeholder: 'N',
+      parse: seconds(1, BOUNDS.durationMs.max / 1000),
+      description: 'the same in seconds',
+    },
+    members: { description: 'what each live node holds of the others at the end' },
     ...REPORT_FLAGS,
     ...TRACE_FLAG,
   },
@@ -124,7 +138,7 @@ function clusterOptions(flags: ClusterFlags, detector: DetectorKind): ClusterRun
   // A default fanout may be larger than the mesh.
   if (fanout !== undefined && fanout > Math.max(BOUNDS.fanout.min, nodes))
     throw new UsageError(`--fanout: ${fanout} is not a whole number from 1 to ${nodes}, the number of nodes`)
-  const durationMs = givenDuration(flags) ?? DEFAULT_CLUSTER.durationMs
+  const durationMs = readDuration(flags) ?? DEFAULT_CLUSTER.durationMs
   return {
     seed: DEFAULT_CLUSTER.seed,
     nodes,
@@ -159,12 +173,12 @@ function changedTiming(flags: ClusterFlags): Partial<MembershipTiming> {
   }
 }
 
-function linkQuality({ latency: given, jitter, drop, reorder }: ClusterFlags): LinkQuality {
+function linkQuality({ latency: specified, jitter, drop, reorder }: ClusterFlags): LinkQuality {
   const { fastestMs, slowestMs } = DEFAULT_CLUSTER.links
-  const isGiven = given !== undefined || jitter !== undefined
+  const isSpecified = specified !== undefined || jitter !== undefined
   return {
-    ...(isGiven
-      ? delays(withJitter(given ?? { kind: 'constant', ms: slowestMs }, jitter))
+    ...(isSpecified
+      ? delays(withJitter(specified ?? { kind: 'constant', ms: slowestMs }, jitter))
       : { fastestMs, slowestMs }),
     lossShare: drop,
     heldUpShare: 0,
@@ -181,9 +195,9 @@ function delays(read: ReturnType<typeof withJitter>): Pick<LinkQuality, 'fastest
   throw new UsageError(`--latency: only 10ms or 1ms..100ms, at most ${max}ms, are allowed`)
 }
 
-function heldUp(value: string): Pick<LinkQuality, 'heldUpShare' | 'heldUpMs'> {
+function parseReorder(value: string): Pick<LinkQuality, 'heldUpShare' | 'heldUpMs'> {
   const [part = '', delay = '0ms', ...rest] = value.split('/')
-  if (rest.length > 0) throw new Error(`${quoted(value)} is not like 0.1/50ms`)
+  if (rest.length > 0) throw new Error(`${quote(value)} is not like 0.1/50ms`)
   return { heldUpShare: decimal(0, 1)(part), heldUpMs: time(0, BOUNDS.delayMs.max)(delay) }
 }
 

@@ -1,4 +1,4 @@
-import { timingOf } from '../../lab/simulator/cluster/cluster-options.ts'
+import { resolveTiming } from '../../lab/simulator/cluster/cluster-options.ts'
 import {
   type ClusterReport,
   compareDetectors,
@@ -7,9 +7,9 @@ import {
 import {
   clusterCsv,
   clusterOutcome,
-  clusterText,
+  formatCluster,
   clusterTraceLine,
-  detectorsText,
+  formatDetectors,
 } from '../../lab/simulator/report/cluster/cluster-text.ts'
 import { resultHash } from '../../lab/simulator/report/result-hash.ts'
 import { clusterPage } from '../../lab/simulator/report/cluster/cluster-page.ts'
@@ -18,24 +18,24 @@ import {
   clusterSeedRow,
   clusterSeedsCsv,
   clusterSeedsPage,
-  clusterSeedsText,
+  formatClusterSeeds,
 } from '../../lab/simulator/report/cluster/cluster-seeds.ts'
-import { runCampaign, tellFailedSeeds } from '../campaign.ts'
+import { runCampaign, reportFailedSeeds } from '../campaign.ts'
 import { LineSink } from '../line-sink.ts'
 import { Progress } from '../progress.ts'
-import { tell } from '../terminal.ts'
+import { printNotice } from '../terminal.ts'
 import type { ClusterCommand } from './cluster-options.ts'
 import { writeReport } from './output.ts'
 
-export async function simCluster(given: ClusterCommand): Promise<number> {
+export async function simCluster(input: ClusterCommand): Promise<number> {
   // The report names every timing, also those of the preset.
-  const command = { ...given, options: { ...given.options, timing: timingOf(given.options) } }
+  const command = { ...input, options: { ...input.options, timing: resolveTiming(input.options) } }
   if (command.comparesDetectors) return compareBoth(command)
   return command.seeds > 1 ? runMany(command) : runOne(command)
 }
 
-function runOne({ options: given, from: seed, output, showsMembers }: ClusterCommand): number {
-  const options = { ...given, seed }
+function runOne({ options: input, from: seed, output, showsMembers }: ClusterCommand): number {
+  const options = { ...input, seed }
   const sink = output.trace === undefined ? undefined : new LineSink(output.trace)
   const progress = new Progress('of the run')
   const report = runCluster(options, {
@@ -50,11 +50,11 @@ function runOne({ options: given, from: seed, output, showsMembers }: ClusterCom
     { level: 'cluster', seed, options, ok, result: report, traceHash: report.traceHash },
     {
       html: (envelope) => clusterPage(report, envelope),
-      text: () => clusterText(report, options, showsMembers),
+      text: () => formatCluster(report, options, showsMembers),
       csv: () => clusterCsv(report),
     },
   )
-  if (!ok || output.report === 'none') tell(`seed ${seed}: ${clusterOutcome(report)}`)
+  if (!ok || output.report === 'none') printNotice(`seed ${seed}: ${clusterOutcome(report)}`)
   return status
 }
 
@@ -71,7 +71,7 @@ function compareBoth({ options, from: seed, output }: ClusterCommand): number {
       result: { detectors: reports },
       traceHash: resultHash(reports.map(({ traceHash }) => traceHash)),
     },
-    { text: () => detectorsText(reports) },
+    { text: () => formatDetectors(reports) },
   )
 }
 
@@ -99,10 +99,10 @@ async function runMany({ options, from, seeds, jobs, output }: ClusterCommand): 
     },
     {
       html: (envelope) => clusterSeedsPage(rows, options, envelope),
-      text: () => clusterSeedsText(rows),
+      text: () => formatClusterSeeds(rows),
       csv: () => clusterSeedsCsv(rows),
     },
   )
-  tellFailedSeeds(failed, rows.length)
+  reportFailedSeeds(failed, rows.length)
   return status
 }

@@ -6,17 +6,17 @@ import {
   type Kill,
   type Partition,
   REPEAT_TO,
-  RUMOUR_FEEDBACKS,
-  RUMOUR_STOPS,
-  type Rumour,
+  RUMOR_FEEDBACKS,
+  RUMOR_STOPS,
+  type Rumor,
   STRATEGIES,
   TOPOLOGIES,
 } from '../../lab/simulator/epidemic/options.ts'
 import { BLOCKCHAIN_FANOUT } from '../../lab/simulator/compare/options.ts'
 import { checkEpidemicOptions, MAX_NODES, OptionError } from '../../lab/simulator/epidemic/settings.ts'
 import { MERGES, type Merge, type Write } from '../../lab/simulator/epidemic/written-values.ts'
-import { nodesIn, readNodes, readPartitions, readStops } from '../../lab/simulator/world/schedule.ts'
-import { quoted, seconds, text } from '../../platform/config/parsers.ts'
+import { iterateNodes, readNodes, readPartitions, readStops } from '../../lab/simulator/world/schedule.ts'
+import { quote, seconds, text } from '../../platform/config/parsers.ts'
 import {
   choice,
   type Command,
@@ -29,7 +29,7 @@ import {
 } from '../flags.ts'
 import {
   timeSpan,
-  givenDuration,
+  readDuration,
   JOB_FLAGS,
   latency,
   LATENCY_FORMS,
@@ -48,16 +48,16 @@ export const EPIDEMIC_BASICS = {
     1,
     MAX_NODES,
   ),
-  strategy: { ...choice('how messages spread', STRATEGIES), shownDefault: DEFAULT_OPTIONS.strategy },
-  topology: { ...choice('who can send to whom', TOPOLOGIES), shownDefault: DEFAULT_OPTIONS.topology },
-  latency: { form: 'TIME', parse: latency, about: `${LATENCY_FORMS} (default: 10ms)` },
+  strategy: { ...choice('how messages spread', STRATEGIES), defaultDescription: DEFAULT_OPTIONS.strategy },
+  topology: { ...choice('who can send to whom', TOPOLOGIES), defaultDescription: DEFAULT_OPTIONS.topology },
+  latency: { placeholder: 'TIME', parse: latency, description: `${LATENCY_FORMS} (default: 10ms)` },
   jitter: timeSpan('latency is more or less by up to this'),
-  drop: { ...share('messages that get lost'), shownDefault: String(DEFAULT_OPTIONS.drop) },
+  drop: { ...share('messages that get lost'), defaultDescription: String(DEFAULT_OPTIONS.drop) },
 } satisfies Flags
 
 export const EPIDEMIC = {
   name: 'sim epidemic',
-  about: 'One message among any number of nodes. "gamemesh sim" alone does the same.',
+  description: 'One message among any number of nodes. "gamemesh sim" alone does the same.',
   rejectsRepeats: true,
   flags: {
     ...SEED_FLAGS,
@@ -69,22 +69,22 @@ export const EPIDEMIC = {
     bridges: count('two-regions: links between the two', 0, MAX_NODES),
     duplicate: share('messages that the network delivers twice'),
     interval: timeSpan('time between two rounds of a node'),
-    aligned: { about: 'all nodes begin their rounds at the same moments, as theory assumes' },
+    aligned: { description: 'all nodes begin their rounds at the same moments, as theory assumes' },
     repeatFanout: count('push: to how many others a node repeats at each later round', 0, MAX_NODES),
     repeatTo: {
       ...choice(
         'push: each node chooses to whom it repeats, or all repeat at one distance drawn per round, which is cheaper but needs a coordinator',
         REPEAT_TO,
       ),
-      shownDefault: DEFAULT_OPTIONS.repeatTo,
+      defaultDescription: DEFAULT_OPTIONS.repeatTo,
     },
     ttl: count('how far a message travels, in hops'),
     maxRounds: count('in how many rounds a node sends a message'),
     antiEntropyInterval: timeSpan('how often a node exchanges everything with another; 0: never'),
     rumour: {
-      form: 'KIND',
+      placeholder: 'KIND',
       parse: rumour,
-      about: 'blind or feedback, coin or counter, and k: feedback-counter/3',
+      description: 'blind or feedback, coin or counter, and k: feedback-counter/3',
     },
     dedup: choice('how known messages are recognized', DEDUPS),
     dedupRetention: timeSpan('how long they are remembered'),
@@ -92,15 +92,15 @@ export const EPIDEMIC = {
     bloomFalsePositives: share('dedup bloom: new ids that it may take for known'),
     messages: count(`how many broadcasts (default: ${DEFAULT_OPTIONS.messages})`, 1),
     messageEvery: timeSpan('time between two broadcasts'),
-    origin: { form: 'NODE', parse: text, about: 'where the broadcast begins (default: node-0)' },
+    origin: { placeholder: 'NODE', parse: text, description: 'where the broadcast begins (default: node-0)' },
     payload: count('the size of a message in bytes'),
     partition: schedule("'node-0,node-1|*@1s-3s': groups that cannot reach each other"),
     kill: schedule('node-3@500ms'),
-    churn: { form: 'RATE', parse: churn, about: '2/s: nodes leave and join' },
+    churn: { placeholder: 'RATE', parse: churn, description: '2/s: nodes leave and join' },
     write: schedule("'score=10@node-3': a broadcast that says so; what nodes then hold is shown"),
     merge: choice('how two writes become one', MERGES),
     duration: timeSpan('virtual time: how long the run lasts at most'),
-    seconds: { form: 'N', parse: seconds(0, 86_400), about: 'the same in seconds' },
+    seconds: { placeholder: 'N', parse: seconds(0, 86_400), description: 'the same in seconds' },
     ...REPORT_FLAGS,
     ...TRACE_FLAG,
   },
@@ -140,7 +140,7 @@ export function readEpidemic(flags: EpidemicFlags) {
     messageEveryMs: flags.messageEvery,
     origins: writes?.origins ?? (origin === undefined ? undefined : [readNode('--origin', origin, nodes)]),
     payloadBytes: flags.payload,
-    durationMs: givenDuration(flags),
+    durationMs: readDuration(flags),
     churn: flags.churn,
     partitions: partition.length > 0 ? readEpidemicPartitions(partition, nodes) : undefined,
     kills: kill.length > 0 ? readKills(kill, nodes) : undefined,
@@ -157,22 +157,22 @@ export function readEpidemic(flags: EpidemicFlags) {
 
 type BasicFlags = CommandLine<typeof EPIDEMIC_BASICS>['flags']
 
-export function basicOptions({ latency: given, jitter, ...flags }: BasicFlags) {
-  const isGiven = given !== undefined || jitter !== undefined
+export function basicOptions({ latency: input, jitter, ...flags }: BasicFlags) {
+  const isSpecified = input !== undefined || jitter !== undefined
   return {
     nodes: flags.nodes,
     fanout: flags.fanout,
     strategy: flags.strategy,
     topology: flags.topology,
     drop: flags.drop,
-    latency: isGiven ? withJitter(given ?? DEFAULT_OPTIONS.latency, jitter) : undefined,
+    latency: isSpecified ? withJitter(input ?? DEFAULT_OPTIONS.latency, jitter) : undefined,
   }
 }
 
-type MaybeGiven<Fields> = { readonly [Name in keyof Fields]: Fields[Name] | undefined }
+type OptionalFields<Fields> = { readonly [Name in keyof Fields]: Fields[Name] | undefined }
 
 /** Options whose flag has another name than the field. */
-const FLAG_OF: Readonly<Record<string, string>> = {
+const FLAG_BY_OPTION: Readonly<Record<string, string>> = {
   intervalMs: 'interval',
   antiEntropyMs: 'antiEntropyInterval',
   dedupRetentionMs: 'dedupRetention',
@@ -185,27 +185,27 @@ const FLAG_OF: Readonly<Record<string, string>> = {
 }
 
 /** Leaves out what is not given, and checks the rest as the model does. */
-export function epidemicOptions(fields: MaybeGiven<EpidemicOptions>): EpidemicOptions {
-  const given = Object.entries(fields).filter(([, value]) => value !== undefined)
-  const options: EpidemicOptions = Object.fromEntries(given)
+export function epidemicOptions(fields: OptionalFields<EpidemicOptions>): EpidemicOptions {
+  const input = Object.entries(fields).filter(([, value]) => value !== undefined)
+  const options: EpidemicOptions = Object.fromEntries(input)
   try {
     checkEpidemicOptions(options)
   } catch (error) {
     if (!(error instanceof OptionError)) throw error
     const [field = ''] = error.option.split(/[ .[]/)
-    const flag = flagName(FLAG_OF[field] ?? field)
+    const flag = flagName(FLAG_BY_OPTION[field] ?? field)
     throw new UsageError(`${flag}: ${error.value} is not allowed; allowed: ${error.allowed}`)
   }
   return options
 }
 
-function rumour(value: string): Rumour {
-  const [, feedbackWord, stopWord, k] = /^([a-z]+)-([a-z]+)\/(\d+)$/.exec(value) ?? []
-  const feedback = RUMOUR_FEEDBACKS.find((one) => one === feedbackWord)
-  const stop = RUMOUR_STOPS.find((one) => one === stopWord)
+function rumour(value: string): Rumor {
+  const [, feedbackName, stopName, k] = /^([a-z]+)-([a-z]+)\/(\d+)$/.exec(value) ?? []
+  const feedback = RUMOR_FEEDBACKS.find((one) => one === feedbackName)
+  const stop = RUMOR_STOPS.find((one) => one === stopName)
   if (feedback && stop) return { feedback, stop, k: Number(k) }
   throw new Error(
-    `${quoted(value)} is not blind or feedback, coin or counter, and k, such as feedback-counter/3`,
+    `${quote(value)} is not blind or feedback, coin or counter, and k, such as feedback-counter/3`,
   )
 }
 
@@ -213,26 +213,26 @@ function rumour(value: string): Rumour {
 function churn(value: string): Churn {
   const [, digits = ''] = /^([\d.]+)\/s$/.exec(value) ?? []
   const perSecond = Number(digits)
-  if (digits === '' || Number.isNaN(perSecond)) throw new Error(`${quoted(value)} is not a rate such as 2/s`)
+  if (digits === '' || Number.isNaN(perSecond)) throw new Error(`${quote(value)} is not a rate such as 2/s`)
   return { leavesPerSecond: perSecond, joinsPerSecond: perSecond }
 }
 
 function readNode(flag: string, value: string, nodes: number): number {
-  const form = 'one node, such as node-0'
-  const [range, ...rest] = readNodes(flag, value, nodes, form)
+  const placeholder = 'one node, such as node-0'
+  const [range, ...rest] = readNodes(flag, value, nodes, placeholder)
   if (range && rest.length === 0 && range.from === range.to) return range.from
-  throw new UsageError(`${flag}: ${quoted(value)} is not ${form}`)
+  throw new UsageError(`${flag}: ${quote(value)} is not ${placeholder}`)
 }
 
 function readKills(texts: readonly string[], nodes: number): Kill[] {
   return readStops('--kill', texts, nodes).flatMap(({ nodes: killed, atMs }) =>
-    [...nodesIn(killed)].map((node) => ({ node, atMs })),
+    [...iterateNodes(killed)].map((node) => ({ node, atMs })),
   )
 }
 
 function readEpidemicPartitions(texts: readonly string[], nodes: number): Partition[] {
   return readPartitions('--partition', texts, nodes).map(({ groups, fromMs, toMs }) => {
-    const listed = groups.map((group) => [...nodesIn(group)])
+    const listed = groups.map((group) => [...iterateNodes(group)])
     return { fromMs, untilMs: toMs, groups: withoutLargest(listed, nodes) }
   })
 }
@@ -267,10 +267,10 @@ function readWrites(flags: EpidemicFlags, nodes: number) {
   return { writes: read.map(({ write }) => write), origins: read.map(({ origin }) => origin), merge }
 }
 
-function readWrite(given: string, nodes: number, merge: Merge): { write: Write; origin: number } {
+function readWrite(input: string, nodes: number, merge: Merge): { write: Write; origin: number } {
   const rejection = (allowed: string) =>
-    new UsageError(`--write: ${JSON.stringify(given.slice(0, 80))} is not allowed; allowed: ${allowed}`)
-  const [, key, json = '', node] = /^([^=]+)=(.+)@([^@]+)$/.exec(given) ?? []
+    new UsageError(`--write: ${JSON.stringify(input.slice(0, 80))} is not allowed; allowed: ${allowed}`)
+  const [, key, json = '', node] = /^([^=]+)=(.+)@([^@]+)$/.exec(input) ?? []
   const value = parseJson(json)
   if (key === undefined || node === undefined || value === undefined)
     throw rejection("a key, a JSON value and a node, such as 'score=10@node-3'")

@@ -1,13 +1,13 @@
 import { Epidemic, runEpidemic } from '../../lab/simulator/epidemic/epidemic.ts'
-import { heldStates, writtenStates } from '../../lab/simulator/epidemic/written-values.ts'
+import { collectFinalStates, writtenStates } from '../../lab/simulator/epidemic/written-values.ts'
 import { DEFAULT_OPTIONS, type EpidemicOptions } from '../../lab/simulator/epidemic/options.ts'
 import type { EpidemicObserver } from '../../lab/simulator/epidemic/observer.ts'
 import { plainContent } from '../../lab/simulator/epidemic/report.ts'
 import {
-  classicText,
+  formatEpidemic,
   epidemicCsv,
   outcomeLine,
-  statesText,
+  formatStates,
   traceLine,
 } from '../../lab/simulator/report/epidemic/epidemic-report.ts'
 import { resultHash } from '../../lab/simulator/report/result-hash.ts'
@@ -18,18 +18,18 @@ import {
   type SeedRow,
   seedRow,
   seedsCsv,
-  seedsText,
+  formatSeeds,
 } from '../../lab/simulator/report/epidemic/seeds.ts'
 import { MAX_RING_NODES } from '../../base/report.ts'
-import { runCampaign, tellFailedSeeds } from '../campaign.ts'
+import { runCampaign, reportFailedSeeds } from '../campaign.ts'
 import { LineSink } from '../line-sink.ts'
 import { Progress } from '../progress.ts'
-import { tell } from '../terminal.ts'
+import { printNotice } from '../terminal.ts'
 import type { EpidemicCommand } from './epidemic-options.ts'
 import { writeReport } from './output.ts'
 
 /** Larger runs keep a curve by rounds instead of every arrival. */
-const MOST_RECORDED_NODES = 20_000
+const MAX_RECORDED_NODES = 20_000
 /** Virtual time between two updates of the progress bar. */
 const SLICE_MS = 5
 
@@ -37,42 +37,43 @@ export async function simEpidemic(command: EpidemicCommand): Promise<number> {
   return command.seeds > 1 ? runMany(command) : runOne(command)
 }
 
-function runOne({ options: given, from: seed, writes, output }: EpidemicCommand): number {
-  const options = { ...given, seed }
+function runOne({ options: input, from: seed, writes, output }: EpidemicCommand): number {
+  const options = { ...input, seed }
   const { nodes = DEFAULT_OPTIONS.nodes } = options
   const recording = new Recording(nodes <= MAX_RING_NODES)
   const sink = output.trace === undefined ? undefined : new LineSink(output.trace)
-  const contentOf = (broadcasts: readonly number[]) =>
-    states?.contentOf(broadcasts) ?? plainContent(broadcasts)
+  const getContent = (broadcasts: readonly number[]) =>
+    states?.getContent(broadcasts) ?? plainContent(broadcasts)
   const observers: EpidemicObserver[] = []
-  if (output.html !== undefined && nodes <= MOST_RECORDED_NODES) observers.push(recording.observer)
-  if (sink) observers.push({ message: (...sent) => sink.write(traceLine(epidemic, contentOf, sent)) })
+  if (output.html !== undefined && nodes <= MAX_RECORDED_NODES) observers.push(recording.observer)
+  if (sink) observers.push({ message: (...sent) => sink.write(traceLine(epidemic, getContent, sent)) })
   // The content of a write is fixed when its broadcast begins.
-  if (writes) observers.push({ delivery: (_atMs, node, from, id) => void (node === from && contentOf([id])) })
+  if (writes)
+    observers.push({ delivery: (_atMs, node, from, id) => void (node === from && getContent([id])) })
   const epidemic: Epidemic = new Epidemic(options, combine(observers))
   const states = writes && writtenStates(epidemic, writes.writes, writes.merge)
   runToEnd(epidemic)
   sink?.end()
   const report = epidemic.report()
-  const held = states && heldStates(epidemic, states)
-  const shownOptions = { ...DEFAULT_OPTIONS, ...options }
+  const finalStates = states && collectFinalStates(epidemic, states)
+  const reportedOptions = { ...DEFAULT_OPTIONS, ...options }
   const status = writeReport(
     output,
     {
       level: 'epidemic',
       seed,
-      options: writes ? { ...shownOptions, writes: writes.writes, merge: writes.merge } : shownOptions,
+      options: writes ? { ...reportedOptions, writes: writes.writes, merge: writes.merge } : reportedOptions,
       ok: report.converged,
-      result: { ...report, ...held },
+      result: { ...report, ...finalStates },
       traceHash: resultHash(report),
     },
     {
       html: (envelope) => epidemicPage(report, recording, envelope),
-      text: () => `${classicText(report)}${held ? statesText(held) : ''}`,
+      text: () => `${formatEpidemic(report)}${finalStates ? formatStates(finalStates) : ''}`,
       csv: () => epidemicCsv(report),
     },
   )
-  if (!report.converged || output.report === 'none') tell(`seed ${seed}: ${outcomeLine(report)}`)
+  if (!report.converged || output.report === 'none') printNotice(`seed ${seed}: ${outcomeLine(report)}`)
   return status
 }
 
@@ -127,10 +128,10 @@ async function runMany({ options, from, seeds, jobs, output }: EpidemicCommand):
     },
     {
       html: (envelope) => epidemicSeedsPage(rows, options, envelope),
-      text: () => seedsText(rows),
+      text: () => formatSeeds(rows),
       csv: () => seedsCsv(rows),
     },
   )
-  tellFailedSeeds(failed, rows.length)
+  reportFailedSeeds(failed, rows.length)
   return status
 }

@@ -1,29 +1,29 @@
 import type { SeedRange } from '../../lab/simulator/campaign.ts'
 import type { Latency } from '../../lab/simulator/epidemic/options.ts'
-import { duration, type Parser, quoted, text } from '../../platform/config/parsers.ts'
+import { duration, type Parser, quote, text } from '../../platform/config/parsers.ts'
 import { type CommandLine, count, type Flags, UsageError } from '../flags.ts'
 
 /** Flags and values that several levels of the simulator share. */
 
 const MAX_SEEDS = 10_000_000
-const HIGHEST_SEED = Number.MAX_SAFE_INTEGER - MAX_SEEDS
+const MAX_SEED = Number.MAX_SAFE_INTEGER - MAX_SEEDS
 
 export const SEED_FLAGS = {
-  seed: count('the run follows from it (default: 1)', 0, HIGHEST_SEED),
+  seed: count('the run follows from it (default: 1)', 0, MAX_SEED),
   seeds: count('as many runs, each with the next seed', 1, MAX_SEEDS),
-  from: count('with --seeds: the first of them (default: 1)', 0, HIGHEST_SEED),
+  from: count('with --seeds: the first of them (default: 1)', 0, MAX_SEED),
 } satisfies Flags
 
 export const JOB_FLAGS = {
   jobs: { ...count('how many seeds run at once', 1, 64), default: '1' },
 } satisfies Flags
 
-export function timeSpan(about: string, lowestMs?: number, highestMs?: number) {
-  return { form: 'TIME', parse: time(lowestMs, highestMs), about }
+export function timeSpan(description: string, minMs?: number, maxMs?: number) {
+  return { placeholder: 'TIME', parse: time(minMs, maxMs), description }
 }
 
-export function schedule(about: string) {
-  return { form: 'SCHEDULE', parse: text, many: true, about } as const
+export function schedule(description: string) {
+  return { placeholder: 'SCHEDULE', parse: text, multiple: true, description } as const
 }
 
 type SeedValues = CommandLine<typeof SEED_FLAGS>['flags']
@@ -39,8 +39,8 @@ export function seedRange({ seed, seeds, from }: SeedValues, defaultSeeds: numbe
 const MAX_TIME_MS = 86_400_000
 
 /** A time in milliseconds: `10ms`, `0.5s`, `2m`, or a bare number of milliseconds. */
-export function time(lowestMs = 0, highestMs = MAX_TIME_MS): Parser<number> {
-  return (value) => duration(lowestMs, highestMs)(/^\d+(\.\d+)?$/.test(value) ? `${value}ms` : value)
+export function time(minMs = 0, maxMs = MAX_TIME_MS): Parser<number> {
+  return (value) => duration(minMs, maxMs)(/^\d+(\.\d+)?$/.test(value) ? `${value}ms` : value)
 }
 
 export const LATENCY_FORMS = '10ms, 1ms..100ms, exponential:20ms, log-normal:20ms/0.5 or regions'
@@ -54,20 +54,20 @@ export const latency: Parser<Latency> = (value) => {
   if (kind === 'log-normal' && Number.isFinite(Number(sigma)))
     return { kind, medianMs: time()(mean), sigma: Number(sigma) }
   const [from = '', to] = value.split('..')
-  if (!/^\d/.test(value)) throw new Error(`${quoted(value)} is not a latency; allowed: ${LATENCY_FORMS}`)
+  if (!/^\d/.test(value)) throw new Error(`${quote(value)} is not a latency; allowed: ${LATENCY_FORMS}`)
   return to === undefined
     ? { kind: 'constant', ms: time()(from) }
     : { kind: 'uniform', fromMs: time()(from), toMs: time()(to) }
 }
 
 /** `--jitter` makes a constant latency longer or shorter by up to this time. */
-export function withJitter(usual: Latency, jitterMs: number | undefined): Latency {
-  if (jitterMs === undefined) return usual
-  if (usual.kind !== 'constant')
+export function withJitter(base: Latency, jitterMs: number | undefined): Latency {
+  if (jitterMs === undefined) return base
+  if (base.kind !== 'constant')
     throw new UsageError('--jitter: the latency varies already; allowed: with a latency such as 10ms')
-  if (jitterMs > usual.ms)
-    throw new UsageError(`--jitter: ${jitterMs}ms is more than the latency, ${usual.ms}ms`)
-  return { kind: 'uniform', fromMs: usual.ms - jitterMs, toMs: usual.ms + jitterMs }
+  if (jitterMs > base.ms)
+    throw new UsageError(`--jitter: ${jitterMs}ms is more than the latency, ${base.ms}ms`)
+  return { kind: 'uniform', fromMs: base.ms - jitterMs, toMs: base.ms + jitterMs }
 }
 
 interface DurationValues {
@@ -76,7 +76,7 @@ interface DurationValues {
 }
 
 /** `--duration` and `--seconds` say the same. */
-export function givenDuration({ duration: ms, seconds }: DurationValues): number | undefined {
+export function readDuration({ duration: ms, seconds }: DurationValues): number | undefined {
   if (ms !== undefined && seconds !== undefined)
     throw new UsageError('--seconds and --duration: give one of them')
   return ms ?? seconds

@@ -8,7 +8,7 @@ import {
   missedFleetFaults,
   summarizeFleet,
 } from '../../lab/simulator/fleet/fleet-seeds.ts'
-import { short } from '../../lab/simulator/report/text.ts'
+import { short } from '../../lab/simulator/report/format.ts'
 import type { Counts } from '../../lab/simulator/world/trace.ts'
 import { type CheckOptions, runCheckedSeeds } from './checked-seeds.ts'
 
@@ -27,20 +27,20 @@ export function checkSeed(seed: number, { seconds, once }: CheckOptions): Promis
   return checkFleetSeed(seed, { seconds, twice: !once })
 }
 
-function summaryLines(summary: FleetSummary, options: CheckOptions, tookSeconds: number): string[] {
+function summaryLines(summary: FleetSummary, options: CheckOptions, elapsedSeconds: number): string[] {
   const { seeds, operations, answered, sessions, moves, virtualMs, faults, crashPoints } = summary
-  const perMinute = (seeds / tookSeconds) * 60
+  const perMinute = (seeds / elapsedSeconds) * 60
   return [
     `each ${options.seconds} s of faults; ${Math.round(virtualMs / 1000)} s of virtual time in all`,
     `${operations} operations (${answered} answered), ${sessions} sessions, ${moves} moves`,
-    `faults, ${countsText(faults, FAULT_KINDS)}`,
-    `crash points, ${countsText(crashPoints, CRASH_POINTS)}`,
-    `${tookSeconds.toFixed(1)} s, ${short(perMinute / options.jobs, 0)} seeds a minute and job`,
+    `faults, ${formatCounts(faults, FAULT_KINDS)}`,
+    `crash points, ${formatCounts(crashPoints, CRASH_POINTS)}`,
+    `${elapsedSeconds.toFixed(1)} s, ${short(perMinute / options.jobs, 0)} seeds a minute and job`,
   ]
 }
 
-function countsText(counts: Counts, kinds: readonly string[]): string {
+function formatCounts(counts: Counts, kinds: readonly string[]): string {
   const met = kinds.filter((kind) => counts[kind]).length
-  const shown = Object.entries(counts).map(([kind, times]) => `${kind} ${times}`)
-  return `${met} of ${kinds.length} kinds: ${shown.join(', ') || 'none'}`
+  const formatted = Object.entries(counts).map(([kind, times]) => `${kind} ${times}`)
+  return `${met} of ${kinds.length} kinds: ${formatted.join(', ') || 'none'}`
 }

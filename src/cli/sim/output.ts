@@ -3,25 +3,25 @@ import type { SeedRange } from '../../lab/simulator/campaign.ts'
 import { type Envelope, jsonReport } from '../../lab/simulator/report/envelope.ts'
 import { text } from '../../platform/config/parsers.ts'
 import { version } from '../../platform/version.ts'
-import { pageTexts } from '../../platform/http/web-files.ts'
+import { loadPageRenderer } from '../../platform/http/web-files.ts'
 import { type CommandLine, type Flags, UsageError } from '../flags.ts'
 import { writeAll } from '../line-sink.ts'
 import { EXIT_FAILED, EXIT_OK } from '../terminal.ts'
 
-export const JSON_FLAG = { json: { about: 'the report as JSON' } } satisfies Flags
+export const JSON_FLAG = { json: { description: 'the report as JSON' } } satisfies Flags
 
 export const REPORT_FLAGS = {
   ...JSON_FLAG,
-  csv: { about: 'one line per round; of many seeds one per seed; cluster: of views over time' },
-  html: { form: 'FILE', parse: text, about: 'the report as a page that needs nothing else' },
+  csv: { description: 'one line per round; of many seeds one per seed; cluster: of views over time' },
+  html: { placeholder: 'FILE', parse: text, description: 'the report as a page that needs nothing else' },
 } satisfies Flags
 
 export const TRACE_FLAG = {
   trace: {
-    form: 'FILE',
+    placeholder: 'FILE',
     parse: text,
     optional: true,
-    about: 'every event as a line, to FILE or standard output',
+    description: 'every event as a line, to FILE or standard output',
   },
 } satisfies Flags
 
@@ -38,10 +38,10 @@ type OutputValues = CommandLine<typeof REPORT_FLAGS>['flags'] &
   Partial<CommandLine<typeof TRACE_FLAG>['flags']>
 
 export function simOutput({ json, csv, html, trace }: OutputValues, { seeds }: SeedRange): SimOutput {
-  const wanted = [json && '--json', csv && '--csv', trace === '' && '--trace'].filter(Boolean)
-  if (wanted.length > 1)
+  const requested = [json && '--json', csv && '--csv', trace === '' && '--trace'].filter(Boolean)
+  if (requested.length > 1)
     throw new UsageError(
-      `${wanted.join(' and ')}: only one of them can have standard output; --trace also takes a file`,
+      `${requested.join(' and ')}: only one of them can have standard output; --trace also takes a file`,
     )
   if (trace !== undefined && seeds > 1) throw new UsageError('--trace shows one seed; name it with --seed')
   return {
@@ -65,7 +65,7 @@ export function writeReport(
 ): number {
   const { level, ...rest } = unversioned
   const envelope: Envelope = { level, version: version(), ...rest }
-  if (html !== undefined && forms.html) writeAll(pageTexts().report(forms.html(envelope)), html)
+  if (html !== undefined && forms.html) writeAll(loadPageRenderer().report(forms.html(envelope)), html)
   if (report === 'text') writeAll(forms.text())
   if (report === 'json') writeAll(jsonReport(envelope))
   if (report === 'csv' && forms.csv) writeAll(forms.csv())

@@ -5,8 +5,8 @@ import type { PlacementPolicyName } from '../../backend/regions/placement/polici
 import { drawDay } from '../../lab/simulator/placement/player-day.ts'
 import { runDay } from '../../lab/simulator/placement/run-day.ts'
 import { parseScenario, type Scenario } from '../../lab/simulator/placement/scenario.ts'
-import { placementText } from '../../lab/simulator/report/placement-text.ts'
-import { EXIT_WRONG_INPUT, printable, tell } from '../terminal.ts'
+import { formatPlacement } from '../../lab/simulator/report/placement-text.ts'
+import { EXIT_USAGE, printable, printNotice } from '../terminal.ts'
 import { writeReport } from './output.ts'
 
 /** The day that is simulated if no file is named. */
@@ -26,8 +26,8 @@ export function simPlacement({ file = EXAMPLE, seed, policies, json }: Placement
   try {
     scenario = parseScenario(readFileSync(file, 'utf8'))
   } catch (error) {
-    for (const line of errorMessage(error).split('\n')) tell(printable(`${file}: ${line}`))
-    return EXIT_WRONG_INPUT
+    for (const line of errorMessage(error).split('\n')) printNotice(printable(`${file}: ${line}`))
+    return EXIT_USAGE
   }
   const starts = drawDay(scenario, seed)
   const options = { ...scenario, policies: policies ?? scenario.policies }
@@ -35,6 +35,6 @@ export function simPlacement({ file = EXAMPLE, seed, policies, json }: Placement
   return writeReport(
     { report: json ? 'json' : 'text' },
     { level: 'placement', seed, options, ok: true, result: { policies: days } },
-    { text: () => placementText(days, seed) },
+    { text: () => formatPlacement(days, seed) },
   )
 }

@@ -15,7 +15,7 @@ export async function simPlanted({ seconds, seeds, from, json }: CheckOptions): 
   const bugs: SearchedBug[] = []
   const add = (bug: SearchedBug) => {
     bugs.push(bug)
-    if (!json) writeAll(`${bug.name}: ${searchText(bug, seeds)}\n`)
+    if (!json) writeAll(`${bug.name}: ${formatSearch(bug, seeds)}\n`)
   }
   for (const bug of PLANTED_BUGS)
     add({ name: bug.name, level: 'fleet', ...(await findBug(bug, seconds, { from, seeds })) })
@@ -29,6 +29,6 @@ export async function simPlanted({ seconds, seeds, from, json }: CheckOptions): 
   )
 }
 
-function searchText({ seed, rules }: Search, seeds: number): string {
+function formatSearch({ seed, rules }: Search, seeds: number): string {
   return seed === undefined ? `not found in ${seeds} seeds` : `seed ${seed}: ${rules.join('; ')}`
 }

@@ -1,17 +1,19 @@
 import { errorMessage } from '../../base/errors.ts'
-import { listenProblem } from '../../platform/listen-problem.ts'
+import { describeListenError } from '../../platform/listen-error.ts'
 import { serveSimulator, type SimulatorServer } from '../../lab/simulator/serve/serve-simulator.ts'
 import { onStopSignals } from '../signals.ts'
-import { EXIT_FAILED, EXIT_OK, tell } from '../terminal.ts'
+import { EXIT_FAILED, EXIT_OK, printNotice } from '../terminal.ts'
 
-type ServeOptions = Omit<Parameters<typeof serveSimulator>[0], 'onFault'>
+type ServeOptions = Omit<Parameters<typeof serveSimulator>[0], 'onError'>
 
 export async function simServe(options: ServeOptions): Promise<number> {
   let server: SimulatorServer
   try {
-    server = await serveSimulator({ ...options, onFault: tell })
+    server = await serveSimulator({ ...options, onError: printNotice })
   } catch (error) {
-    tell(listenProblem(error, options, { host: '--host', port: '--port' }) ?? errorMessage(error))
+    printNotice(
+      describeListenError(error, options, { host: '--host', port: '--port' }) ?? errorMessage(error),
+    )
     return EXIT_FAILED
   }
   process.stdout.write(`The simulator is at ${server.url} (Ctrl-C ends it)\n`)

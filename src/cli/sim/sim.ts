@@ -3,10 +3,10 @@ import { CLUSTER_BOUNDS } from '../../lab/simulator/cluster/cluster-options.ts'
 import { PLACEMENT_POLICY_NAMES, type PlacementPolicyName } from '../../backend/regions/placement/policies.ts'
 import { BENCH_PARTS, type BenchPart, USUAL_FANOUT } from '../../lab/simulator/compare/options.ts'
 import { MAX_NODES } from '../../lab/simulator/epidemic/settings.ts'
-import { settingNamed } from '../../platform/config/settings.ts'
-import { host, list, MAX_PORT, oneOf, quoted, whole } from '../../platform/config/parsers.ts'
+import { findSetting } from '../../platform/config/settings.ts'
+import { host, list, MAX_PORT, oneOf, quote, wholeNumber } from '../../platform/config/parsers.ts'
 import {
-  asksForHelp,
+  isHelpRequested,
   type Command,
   type CommandLine,
   commandHelp,
@@ -37,25 +37,25 @@ import type { PlacementOptions } from './placement.ts'
 const SECONDS = {
   seconds: { ...count('how long faults last in each seed, in virtual time', 1, 3_600), default: '20' },
 }
-const ONCE = { once: { about: 'does not run each seed twice to compare' } }
+const ONCE = { once: { description: 'does not run each seed twice to compare' } }
 
 const MESH = {
   name: 'sim mesh',
-  about: 'The real gossip engine under random faults, seed by seed, checked.',
+  description: 'The real gossip engine under random faults, seed by seed, checked.',
   rejectsRepeats: true,
   flags: { ...SEED_FLAGS, ...JOB_FLAGS, ...ONCE, ...JSON_FLAG, ...TRACE_FLAG },
 } satisfies Command
 
 const FLEET = {
   name: 'sim fleet',
-  about: 'The whole backend under random faults, seed by seed, checked.',
+  description: 'The whole backend under random faults, seed by seed, checked.',
   rejectsRepeats: true,
   flags: { ...SEED_FLAGS, ...JOB_FLAGS, ...SECONDS, ...ONCE, ...JSON_FLAG, ...TRACE_FLAG },
 } satisfies Command
 
 const PLANTED = {
   name: 'sim planted',
-  about: 'Searches for the bugs that are planted to test the checks of "sim fleet" and "sim mesh".',
+  description: 'Searches for the bugs that are planted to test the checks of "sim fleet" and "sim mesh".',
   rejectsRepeats: true,
   flags: { ...SEED_FLAGS, ...SECONDS, ...JSON_FLAG },
 } satisfies Command
@@ -66,18 +66,18 @@ const MAX_SIZES = 20
 
 const BENCH = {
   name: 'sim bench',
-  about: `Compares ${BENCH_PARTS.join(', ')}, or those that you name.`,
-  words: '[COMPARISON…]',
+  description: `Compares ${BENCH_PARTS.join(', ')}, or those that you name.`,
+  args: '[COMPARISON…]',
   rejectsRepeats: true,
   flags: {
     ...SEED_FLAGS,
     nodes: count('the one size to compare at (default: 100)', 2, MAX_FANOUT_NODES),
-    sizes: { form: 'N,N,…', parse: sizes, about: 'the numbers of nodes to compare' },
+    sizes: { placeholder: 'N,N,…', parse: sizes, description: 'the numbers of nodes to compare' },
     fanout: {
       ...count('to how many others a node passes on new messages', 1, MAX_FANOUT_NODES),
       default: String(USUAL_FANOUT),
     },
-    latency: { form: 'TIME', parse: latency, default: '10ms', about: '10ms or 1ms..100ms' },
+    latency: { placeholder: 'TIME', parse: latency, default: '10ms', description: '10ms or 1ms..100ms' },
     // Theory speaks of networks that lose nothing.
     drop: { ...share('messages that get lost'), default: '0' },
     ...REPORT_FLAGS,
@@ -86,15 +86,15 @@ const BENCH = {
 
 const PLACEMENT = {
   name: 'sim placement',
-  about: 'A day of players, placed by each placement policy in the regions that FILE describes.',
-  words: '[FILE]',
+  description: 'A day of players, placed by each placement policy in the regions that FILE describes.',
+  args: '[FILE]',
   rejectsRepeats: true,
   flags: {
-    seed: { ...SEED_FLAGS.seed, default: '1', about: 'the run follows from it' },
+    seed: { ...SEED_FLAGS.seed, default: '1', description: 'the run follows from it' },
     policies: {
-      form: 'NAME,NAME,…',
+      placeholder: 'NAME,NAME,…',
       parse: policies,
-      about: 'those to compare (default: those of the file)',
+      description: 'those to compare (default: those of the file)',
     },
     ...JSON_FLAG,
   },
@@ -108,7 +108,7 @@ Examples:
 
 const SERVE = {
   name: 'sim serve',
-  about: 'A live page of the simulator.',
+  description: 'A live page of the simulator.',
   rejectsRepeats: true,
   flags: {
     seed: SEED_FLAGS.seed,
@@ -118,7 +118,7 @@ const SERVE = {
       // A local main with two regions takes 8080 to 8082.
       default: '8090',
     },
-    host: { form: 'NAME', parse: host, default: '127.0.0.1', about: 'the address to listen at' },
+    host: { placeholder: 'NAME', parse: host, default: '127.0.0.1', description: 'the address to listen at' },
   },
 } satisfies Command
 
@@ -144,14 +144,14 @@ export type SimCommand =
   | PlacementOptions
   | ReturnType<typeof readServe>
 
-export async function sim(args: readonly string[]): Promise<number> {
-  const level = SIM_LEVELS.find((one) => one === args[0])
-  if (asksForHelp(args)) {
+export async function sim(argv: readonly string[]): Promise<number> {
+  const level = SIM_LEVELS.find((one) => one === argv[0])
+  if (isHelpRequested(argv)) {
     writeAll(simHelp(level))
     return EXIT_OK
   }
   const command = level === undefined ? { ...EPIDEMIC, name: 'sim' } : LEVELS[level]
-  return runWithHelp(command, args, () => run(parseInput(readSimCommand, args)))
+  return runWithHelp(command, argv, () => run(parseInput(readSimCommand, argv)))
 }
 
 /** Each level loads its own part of the simulator. */
@@ -179,13 +179,13 @@ async function run(command: SimCommand): Promise<number> {
 }
 
 /** Reads the words after `gamemesh sim`. Without a level they are about an epidemic. */
-export function readSimCommand(args: readonly string[]): SimCommand {
-  const [first = ''] = args
+export function readSimCommand(argv: readonly string[]): SimCommand {
+  const [first = ''] = argv
   const level = /^(-.*)?$/.test(first) ? 'epidemic' : SIM_LEVELS.find((one) => one === first)
   if (level === undefined)
-    throw new UsageError(`"sim" ${quoted(first)}: there is no such level; allowed: ${SIM_LEVELS.join(', ')}`)
-  const rest = first === level ? args.slice(1) : args
-  rejectFlagsOfOthers(level, rest)
+    throw new UsageError(`"sim" ${quote(first)}: there is no such level; allowed: ${SIM_LEVELS.join(', ')}`)
+  const rest = first === level ? argv.slice(1) : argv
+  rejectOtherLevelFlags(level, rest)
   switch (level) {
     case 'epidemic':
       return readEpidemic(readCommandLine(EPIDEMIC, rest).flags)
@@ -209,10 +209,10 @@ export function readSimCommand(args: readonly string[]): SimCommand {
 }
 
 /** A flag of another level is refused with the names of the levels that have it. */
-function rejectFlagsOfOthers(level: SimLevel, args: readonly string[]): void {
-  for (const word of args) {
-    const [, written] = /^--?([a-z][\w-]*)/i.exec(word) ?? []
-    const owners = SIM_LEVELS.filter((one) => written && settingNamed(LEVELS[one].flags, written))
+function rejectOtherLevelFlags(level: SimLevel, argv: readonly string[]): void {
+  for (const arg of argv) {
+    const [, written] = /^--?([a-z][\w-]*)/i.exec(arg) ?? []
+    const owners = SIM_LEVELS.filter((one) => written && findSetting(LEVELS[one].flags, written))
     if (written === undefined || owners.length === 0 || owners.includes(level)) continue
     const names = owners.map((one) => `"sim ${one}"`).join(', ')
     throw new UsageError(`${flagName(written)}: not a flag of "sim ${level}", but of ${names}`)
@@ -231,8 +231,8 @@ function checkOptions(what: CheckOptions['what'], defaultSeeds: number, values: 
   return { what, ...range, seconds, jobs, json, once, ...(trace !== undefined && { trace }) }
 }
 
-function readBench({ flags, words }: CommandLine<(typeof BENCH)['flags']>) {
-  const parts = words.length === 0 ? BENCH_PARTS : words.map(benchPart)
+function readBench({ flags, args }: CommandLine<(typeof BENCH)['flags']>) {
+  const parts = args.length === 0 ? BENCH_PARTS : args.map(benchPart)
   const nodes = flags.nodes ?? 100
   const largest = parts.includes('failure-detection') ? CLUSTER_BOUNDS.nodes.max : MAX_NODES
   const compared = flags.sizes ?? (flags.nodes === undefined ? undefined : [flags.nodes])
@@ -258,17 +258,17 @@ function benchPart(name: string): BenchPart {
   const part = BENCH_PARTS.find((one) => one === name)
   if (part !== undefined) return part
   throw new UsageError(
-    `"sim bench" ${quoted(name)}: there is no such comparison; allowed: ${BENCH_PARTS.join(', ')}`,
+    `"sim bench" ${quote(name)}: there is no such comparison; allowed: ${BENCH_PARTS.join(', ')}`,
   )
 }
 
 function sizes(value: string): readonly number[] {
-  const all = value.split(',').map((size) => whole(2, MAX_NODES)(size.trim()))
+  const all = value.split(',').map((size) => wholeNumber(2, MAX_NODES)(size.trim()))
   if (all.length <= MAX_SIZES) return all.toSorted((a, b) => a - b)
   throw new Error(`${all.length} sizes are too many; ${MAX_SIZES} at most`)
 }
 
-function readPlacement({ flags, words: [file] }: CommandLine<(typeof PLACEMENT)['flags']>): PlacementOptions {
+function readPlacement({ flags, args: [file] }: CommandLine<(typeof PLACEMENT)['flags']>): PlacementOptions {
   return { what: 'placement', file, ...flags }
 }
 
@@ -295,7 +295,7 @@ Examples:
 /** The flags of a level; without one the levels and the flags of an epidemic. */
 export function simHelp(level?: SimLevel): string {
   if (level !== undefined) return commandHelp({ notes: NOTES, ...LEVELS[level] })
-  const levels = SIM_LEVELS.map((one) => `  ${one.padEnd(10)}${LEVELS[one].about}`)
+  const levels = SIM_LEVELS.map((one) => `  ${one.padEnd(10)}${LEVELS[one].description}`)
   return `Simulates gossip, the real engine or the whole backend in virtual time. The same seed gives the same run.
 
 Usage: gamemesh sim [LEVEL] [flags]        "gamemesh sim LEVEL --help" lists the flags of a level

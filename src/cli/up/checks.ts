@@ -8,7 +8,7 @@ const CONNECT_TIMEOUT_MS = 300
 const LOOPBACKS = ['127.0.0.1', '::1']
 
 /** What keeps the servers from listening. If it is the host, another port does not help. */
-export interface PortObstacle {
+export interface PortProblem {
   readonly at: 'host' | 'port'
   readonly reason: string
 }
@@ -16,10 +16,10 @@ export interface PortObstacle {
 const HOST_REJECTIONS = new Set(['EADDRNOTAVAIL', 'ENOTFOUND', 'EAI_AGAIN', 'EINVAL', 'EAFNOSUPPORT'])
 
 /** Why the ports cannot all be used, if they cannot. */
-export async function portObstacle(
+export async function findPortProblem(
   host: string,
   ports: readonly number[],
-): Promise<PortObstacle | undefined> {
+): Promise<PortProblem | undefined> {
   const rejections = await Promise.all(
     ports.map(async (port) => ({ port, code: await rejection(host, port) })),
   )
@@ -40,8 +40,8 @@ export async function portObstacle(
  * systems let a second program listen on one address of a port that a first one has on all.
  */
 async function rejection(host: string, port: number): Promise<string | undefined> {
-  const answered = await Promise.all(LOOPBACKS.map((address) => answers(address, port)))
-  return answered.includes(true) ? 'EADDRINUSE' : listenRejection(host, port)
+  const accepted = await Promise.all(LOOPBACKS.map((address) => acceptsConnections(address, port)))
+  return accepted.includes(true) ? 'EADDRINUSE' : listenRejection(host, port)
 }
 
 function listenRejection(host: string, port: number): Promise<string | undefined> {
@@ -52,7 +52,7 @@ function listenRejection(host: string, port: number): Promise<string | undefined
   })
 }
 
-function answers(address: string, port: number): Promise<boolean> {
+function acceptsConnections(address: string, port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect({ host: address, port, timeout: CONNECT_TIMEOUT_MS })
     const finish = (result: boolean) => {
@@ -67,28 +67,28 @@ function answers(address: string, port: number): Promise<boolean> {
 
 const DATA_FILE = 'data.mdb'
 /** `lost+found` is at the top of a file system, which a data folder may be. */
-const HARMLESS = new Set(['lock.mdb', 'logs', 'lost+found'])
-const MAX_SHOWN_NAMES = 3
+const IGNORED_NAMES = new Set(['lock.mdb', 'logs', 'lost+found'])
+const MAX_LISTED_NAMES = 3
 
 /** Whether the folder has an embedded store. */
 export function hasSessions(folder: string): boolean {
-  return namesIn(folder).includes(DATA_FILE)
+  return listFolder(folder).includes(DATA_FILE)
 }
 
 /** Why the folder belongs to another program, if it does. */
-export function foreignContent(folder: string): string | undefined {
-  const names = namesIn(folder)
-  const foreign = names.filter((name) => !HARMLESS.has(name) && !name.startsWith('.')).toSorted()
+export function findForeignFiles(folder: string): string | undefined {
+  const names = listFolder(folder)
+  const foreign = names.filter((name) => !IGNORED_NAMES.has(name) && !name.startsWith('.')).toSorted()
   if (foreign.length === 0 || names.includes(DATA_FILE)) return undefined
-  const shown = [
-    ...foreign.slice(0, MAX_SHOWN_NAMES),
-    ...(foreign.length > MAX_SHOWN_NAMES ? ['…'] : []),
+  const formatted = [
+    ...foreign.slice(0, MAX_LISTED_NAMES),
+    ...(foreign.length > MAX_LISTED_NAMES ? ['…'] : []),
   ].join(', ')
-  return `the data folder ${folder} holds other things (${shown}) and no sessions: choose an empty or a new one with --data-dir`
+  return `the data folder ${folder} holds other things (${formatted}) and no sessions: choose an empty or a new one with --data-dir`
 }
 
 /** None if the folder cannot be read or does not exist. Creating it will report what is wrong. */
-function namesIn(folder: string): string[] {
+function listFolder(folder: string): string[] {
   try {
     return readdirSync(folder)
   } catch {
@@ -97,17 +97,19 @@ function namesIn(folder: string): string[] {
 }
 
 /** Read by the local servers too: it is the default of REQUEST_TIMEOUT_SECONDS. */
-const USED = 'CASSANDRA_TIMEOUT_SECONDS'
+const USED_CASSANDRA_VARIABLE = 'CASSANDRA_TIMEOUT_SECONDS'
 
 /** A warning if variables of Cassandra are set, because the local servers do not use them. */
 export function unusedVariables(environment: Environment): string | undefined {
-  const names = Object.keys(environment).filter((name) => name.startsWith('CASSANDRA_') && name !== USED)
+  const names = Object.keys(environment).filter(
+    (name) => name.startsWith('CASSANDRA_') && name !== USED_CASSANDRA_VARIABLE,
+  )
   const set = names.filter((name) => isSet(environment, name)).toSorted()
   if (isSet(environment, 'STORAGE') && !isEmbedded(environment['STORAGE'])) set.unshift('STORAGE')
   if (set.length === 0) return undefined
-  const [are, them] = set.length === 1 ? ['is', 'it'] : ['are', 'them']
+  const [verb, pronoun] = set.length === 1 ? ['is', 'it'] : ['are', 'them']
   return (
-    `${set.join(', ')} ${are} set, but the three local servers do not use ${them}: they keep sessions in an embedded ` +
+    `${set.join(', ')} ${verb} set, but the three local servers do not use ${pronoun}: they keep sessions in an embedded ` +
     'store; "npm start" with CASSANDRA_HOSTS set starts one server on Cassandra'
   )
 }

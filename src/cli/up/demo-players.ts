@@ -2,20 +2,20 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { errorMessage } from '../../base/errors.ts'
 import { type Gamemesh, connect, type GameSession } from '../../client/index.ts'
 import { readEnvironment } from '../../platform/config/env.ts'
-import type { AnswerTimes, DemoPlayer, DemoState } from '../../backend/console/state.ts'
-import { tell } from '../terminal.ts'
+import type { ResponseTimes, DemoPlayer, DemoState } from '../../backend/console/state.ts'
+import { printNotice } from '../terminal.ts'
 
 /** Players go home by themselves after this time. */
-const PLAY_FOR_MS = 10 * 60_000
+const PLAY_DURATION_MS = 10 * 60_000
 const SCORE_INTERVAL_MS = 1_000
-const UNANSWERED_AFTER_MS = 10_000
+const RESPONSE_TIMEOUT_MS = 10_000
 const REPORT_INTERVAL_MS = 250
-const MINUTES_OF_ANSWER_TIMES = 5
+const LATENCY_HISTORY_MINUTES = 5
 const ARRIVAL_INTERVAL_MS = 40
-const EXIT_WITHIN_MS = 3_000
+const EXIT_TIMEOUT_MS = 3_000
 
 export type PlayersState = Omit<DemoState, 'down' | 'kill'>
-export type ToPlayers = { readonly play: number } | { readonly forgetPauses: true }
+export type PlayersCommand = { readonly play: number } | { readonly forgetPauses: true }
 
 /** One player of the demonstration: a client as any game would have it. Its score counts the seconds that it has played. */
 class Player {
@@ -24,7 +24,7 @@ class Player {
   isLive = false
   score = 0
   /** When the score was set that has no answer yet. */
-  waitsSinceMs: number | undefined
+  pendingSinceMs: number | undefined
 
   constructor(session: GameSession, onMoved: () => void) {
     this.session = session
@@ -33,7 +33,7 @@ class Player {
     session.on('moved', onMoved)
   }
 
-  shown(): DemoPlayer {
+  snapshot(): DemoPlayer {
     const { id: sessionId, userId, region } = this.session
     return { id: userId, userId, sessionId, began: this.began, region, isLive: this.isLive }
   }
@@ -51,9 +51,9 @@ export class DemoPlayers {
   #lost = 0
   #moved = 0
   #longestPauseMs = 0
-  #answerTimes: AnswerTimes[] = []
+  #answerTimes: ResponseTimes[] = []
   #second: number[] = []
-  #goHomeAtMs = 0
+  #stopAtMs = 0
   #arrivals = 0
   #lastReport = ''
 
@@ -62,7 +62,7 @@ export class DemoPlayers {
     this.#report = report
     this.#token = token
     this.#timers = [
-      setInterval(() => this.#tell(), REPORT_INTERVAL_MS),
+      setInterval(() => this.#printNotice(), REPORT_INTERVAL_MS),
       setInterval(() => this.#endSecond(), SCORE_INTERVAL_MS),
     ]
   }
@@ -70,10 +70,10 @@ export class DemoPlayers {
   /** Lets players come, or sends them home. */
   async play(count: number): Promise<void> {
     const arrival = ++this.#arrivals
-    const some = [...this.#players].slice(count)
-    await Promise.all(some.map((player) => this.#leave(player)))
-    if (count === 0) return this.#forget()
-    this.#goHomeAtMs = Date.now() + PLAY_FOR_MS
+    const surplus = [...this.#players].slice(count)
+    await Promise.all(surplus.map((player) => this.#leave(player)))
+    if (count === 0) return this.#resetStats()
+    this.#stopAtMs = Date.now() + PLAY_DURATION_MS
     while (this.#players.size < count && arrival === this.#arrivals) {
       await this.#arrive()
       await new Promise((resolve) => setTimeout(resolve, ARRIVAL_INTERVAL_MS))
@@ -86,8 +86,8 @@ export class DemoPlayers {
 
   async close(): Promise<void> {
     for (const timer of this.#timers) clearInterval(timer)
-    const gone = this.play(0)
-    await Promise.race([gone, sleep(EXIT_WITHIN_MS, undefined, { ref: false })])
+    const exited = this.play(0)
+    await Promise.race([exited, sleep(EXIT_TIMEOUT_MS, undefined, { ref: false })])
   }
 
   async #arrive(): Promise<void> {
@@ -105,15 +105,15 @@ export class DemoPlayers {
 
   async #keepScoring(player: Player): Promise<void> {
     while (this.#players.has(player)) {
-      player.waitsSinceMs = performance.now()
+      player.pendingSinceMs = performance.now()
       player.session.score(++player.score)
       await player.session.saved()
-      const waitedMs = performance.now() - player.waitsSinceMs
-      player.waitsSinceMs = undefined
+      const waitedMs = performance.now() - player.pendingSinceMs
+      player.pendingSinceMs = undefined
       if (!this.#players.has(player)) return
       this.#answers += 1
       this.#second.push(waitedMs)
-      if (waitedMs > UNANSWERED_AFTER_MS) this.#unanswered += 1
+      if (waitedMs > RESPONSE_TIMEOUT_MS) this.#unanswered += 1
       this.#longestPauseMs = Math.max(this.#longestPauseMs, waitedMs)
       await new Promise((resolve) => setTimeout(resolve, SCORE_INTERVAL_MS * (0.8 + Math.random() * 0.4)))
     }
@@ -124,30 +124,30 @@ export class DemoPlayers {
     await player.session.exit().catch(() => player.session.disconnect())
   }
 
-  #forget(): void {
+  #resetStats(): void {
     this.#answers = this.#unanswered = this.#lost = this.#moved = this.#longestPauseMs = 0
     this.#answerTimes = []
     this.#second = []
   }
 
   #endSecond(): void {
-    if (this.#players.size > 0 && Date.now() > this.#goHomeAtMs) return void this.play(0)
+    if (this.#players.size > 0 && Date.now() > this.#stopAtMs) return void this.play(0)
     if (this.#players.size === 0) return
     const nowMs = performance.now()
-    const waiting = [...this.#players].flatMap(({ waitsSinceMs }) =>
-      waitsSinceMs ? nowMs - waitsSinceMs : [],
+    const waiting = [...this.#players].flatMap(({ pendingSinceMs }) =>
+      pendingSinceMs ? nowMs - pendingSinceMs : [],
     )
     const times = this.#second.concat(waiting).sort((a, b) => a - b)
     this.#second = []
     const rounded = (ms = 0) => Math.round(ms * 10) / 10
     const median = rounded(times[Math.floor(times.length / 2)])
     this.#answerTimes.push([Date.now(), median, rounded(times.at(-1))])
-    if (this.#answerTimes.length > MINUTES_OF_ANSWER_TIMES * 60) this.#answerTimes.shift()
+    if (this.#answerTimes.length > LATENCY_HISTORY_MINUTES * 60) this.#answerTimes.shift()
   }
 
-  #tell(): void {
+  #printNotice(): void {
     const state: PlayersState = {
-      players: [...this.#players].map((player) => player.shown()),
+      players: [...this.#players].map((player) => player.snapshot()),
       answers: this.#answers,
       unanswered: this.#unanswered,
       lost: this.#lost,
@@ -172,12 +172,12 @@ export async function demoPlayers([url = '']: readonly string[]): Promise<number
     (state) => process.send?.(state),
     tokens && ((userId) => tokens.signPlayerToken(secret, userId, environment['PLAYER_AUDIENCE'])),
   )
-  process.on('message', (message: ToPlayers) => {
+  process.on('message', (message: PlayersCommand) => {
     if ('forgetPauses' in message) players.forgetPauses()
     else
       players
         .play(message.play)
-        .catch((error: unknown) => tell(`no players can come: ${errorMessage(error)}`))
+        .catch((error: unknown) => printNotice(`no players can come: ${errorMessage(error)}`))
   })
   await new Promise((resolve) => process.once('SIGTERM', resolve))
   await players.close()

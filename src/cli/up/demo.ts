@@ -1,59 +1,59 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import type { DemoCommand, DemoEvent, DemoState, Kill } from '../../backend/console/state.ts'
-import { type FromSupervisor, NO_DEMO } from '../../backend/supervisor-link.ts'
+import { type SupervisorMessage, NO_DEMO } from '../../backend/supervisor-link.ts'
 import type { Environment } from '../../platform/config/env.ts'
-import type { PlayersState, ToPlayers } from './demo-players.ts'
+import type { PlayersState, PlayersCommand } from './demo-players.ts'
 
 interface DemoDeps {
   readonly script: string
   readonly mainUrl: string
   readonly environment: Environment
   /** Kills a server and holds it down, or lets it start again. */
-  readonly hold: (region: string, isDown: boolean) => void
+  readonly setStopped: (region: string, isStopped: boolean) => void
   /** To the main server. */
-  readonly send: (message: FromSupervisor) => void
-  readonly tell: (line: string) => void
+  readonly send: (message: SupervisorMessage) => void
+  readonly printNotice: (line: string) => void
 }
 
 /** The demonstration on the first page: players in a process of their own, and regions that are killed. */
 export class SupervisedDemo {
-  readonly #parts: DemoDeps
+  readonly #deps: DemoDeps
   #players: ChildProcess | undefined
   #state: DemoState = NO_DEMO
   #kill: Kill | undefined
-  #hasToldMove = false
+  #hasReportedMove = false
   /** So many players are coming. */
   #expected: number | undefined
 
-  constructor(parts: DemoDeps) {
-    this.#parts = parts
+  constructor(deps: DemoDeps) {
+    this.#deps = deps
   }
 
   get state(): DemoState {
     return this.#state
   }
 
-  carryOut(command: DemoCommand): void {
+  execute(command: DemoCommand): void {
     if (command.do === 'play') {
       this.#expected = command.players
-      return void this.#process().send({ play: command.players } satisfies ToPlayers)
+      return void this.#process().send({ play: command.players } satisfies PlayersCommand)
     }
-    this.#parts.hold(command.region, command.do === 'kill')
+    this.#deps.setStopped(command.region, command.do === 'kill')
   }
 
   /** Called when the server of a region was killed, or may run again. */
-  noteDown(region: string, isDown: boolean): void {
+  recordStopped(region: string, isStopped: boolean): void {
     const { players, down } = this.#state
     const others = down.filter((one) => one !== region)
-    if (isDown) {
-      const there = players.filter((player) => player.region === region).map(({ id }) => id)
-      this.#kill = { region, atMs: Date.now(), players: there }
-      this.#hasToldMove = there.length === 0
-      this.#players?.send({ forgetPauses: true } satisfies ToPlayers)
-      this.#event({ kind: 'killed', region, players: there.length })
+    if (isStopped) {
+      const inRegion = players.filter((player) => player.region === region).map(({ id }) => id)
+      this.#kill = { region, atMs: Date.now(), players: inRegion }
+      this.#hasReportedMove = inRegion.length === 0
+      this.#players?.send({ forgetPauses: true } satisfies PlayersCommand)
+      this.#event({ kind: 'killed', region, players: inRegion.length })
     }
-    this.#update({ down: isDown ? [...others, region] : others })
+    this.#update({ down: isStopped ? [...others, region] : others })
   }
 
   /** Sends the players home. */
@@ -71,7 +71,7 @@ export class SupervisedDemo {
 
   #process(): ChildProcess {
     if (this.#players) return this.#players
-    const { script, mainUrl, environment } = this.#parts
+    const { script, mainUrl, environment } = this.#deps
     const child = spawn(process.execPath, [script, 'demo-players', mainUrl], {
       env: { ...environment },
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
@@ -80,7 +80,7 @@ export class SupervisedDemo {
     })
     child.on('message', (state: PlayersState) => this.#report(state))
     // It cannot be started, or has died before a message reached it.
-    child.on('error', (error) => this.#parts.tell(`no players can come: ${error.message}`))
+    child.on('error', (error) => this.#deps.printNotice(`no players can come: ${error.message}`))
     child.once('close', () => {
       this.#players = undefined
       this.#report(NO_DEMO)
@@ -100,37 +100,37 @@ export class SupervisedDemo {
       const regions = Map.groupBy(state.players, ({ began }) => began)
       this.#event({
         kind: 'came',
-        players: Object.fromEntries([...regions].map(([region, there]) => [region, there.length])),
+        players: Object.fromEntries([...regions].map(([region, inRegion]) => [region, inRegion.length])),
       })
     }
-    this.#tellMove()
+    this.#reportMove()
   }
 
   /** Once all players of the killed region play on elsewhere. */
-  #tellMove(): void {
+  #reportMove(): void {
     const kill = this.#kill
-    if (!kill || this.#hasToldMove) return
+    if (!kill || this.#hasReportedMove) return
     const { players, longestPauseMs } = this.#state
-    const theirs = players.filter(({ id }) => kill.players.includes(id))
+    const affected = players.filter(({ id }) => kill.players.includes(id))
     if (
-      theirs.length < kill.players.length ||
-      theirs.some(({ region, isLive }) => region === kill.region || !isLive)
+      affected.length < kill.players.length ||
+      affected.some(({ region, isLive }) => region === kill.region || !isLive)
     )
       return
-    this.#hasToldMove = true
+    this.#hasReportedMove = true
     const { region } = kill
-    this.#event({ kind: 'moved on', region, players: theirs.length, longestPauseMs })
-    this.#parts.tell(
-      `${region} is down; its ${theirs.length} players play on elsewhere, the longest pause was ${longestPauseMs} ms`,
+    this.#event({ kind: 'moved on', region, players: affected.length, longestPauseMs })
+    this.#deps.printNotice(
+      `${region} is down; its ${affected.length} players play on elsewhere, the longest pause was ${longestPauseMs} ms`,
     )
   }
 
   #update(change: Partial<DemoState>): void {
     this.#state = { ...this.#state, ...change, ...(this.#kill && { kill: this.#kill }) }
-    this.#parts.send({ demo: this.#state })
+    this.#deps.send({ demo: this.#state })
   }
 
   #event(event: DemoEvent): void {
-    this.#parts.send({ event })
+    this.#deps.send({ event })
   }
 }

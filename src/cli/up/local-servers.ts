@@ -1,7 +1,7 @@
 import { join, resolve } from 'node:path'
 import { errorMessage } from '../../base/errors.ts'
-import { type Environment, isSet, SUPERVISED, valueOr } from '../../platform/config/env.ts'
-import { quoted, whole } from '../../platform/config/parsers.ts'
+import { type Environment, isSet, SUPERVISED, getOrDefault } from '../../platform/config/env.ts'
+import { quote, wholeNumber } from '../../platform/config/parsers.ts'
 import type { SettingProblem } from '../../platform/config/settings.ts'
 
 export interface LocalServer {
@@ -36,7 +36,7 @@ const REGISTER_INTERVAL_SECONDS = '2'
  * Variables that describe a server other than these three. They are passed on as blank and not left out: a child reads
  * `.env` too, and there only a variable that is set wins over the file.
  */
-const NOT_PASSED_ON = [
+const CLEARED_VARIABLES = [
   'MAIN_SERVER_URL',
   'INSTANCE_ID',
   'REGION_CAPACITY',
@@ -45,21 +45,25 @@ const NOT_PASSED_ON = [
   'WATCH_REPORT_DEPENDENCIES',
 ]
 
-export interface Choices {
+export interface LocalServerOptions {
   readonly port?: number | undefined
   readonly dataDir?: string | undefined
 }
 
 /** Main, eu and us on this machine. Flags override the environment, and that the defaults. */
-export function localServers(environment: Environment, choices: Choices): LocalServers {
-  const host = valueOr(environment, 'HOST', DEFAULT_HOST)
-  const firstPort = choices.port ?? Number(valueOr(environment, 'PORT', String(DEFAULT_PORT)))
-  const dataDir = resolve(choices.dataDir ?? valueOr(environment, 'DATA_DIR', './data'))
+export function localServers(environment: Environment, options: LocalServerOptions): LocalServers {
+  const host = getOrDefault(environment, 'HOST', DEFAULT_HOST)
+  const firstPort = options.port ?? Number(getOrDefault(environment, 'PORT', String(DEFAULT_PORT)))
+  const dataDir = resolve(options.dataDir ?? getOrDefault(environment, 'DATA_DIR', './data'))
   const common: Environment = {
     ...environment,
-    ...Object.fromEntries(NOT_PASSED_ON.map((name) => [name, ''])),
-    REGISTER_INTERVAL_SECONDS: valueOr(environment, 'REGISTER_INTERVAL_SECONDS', REGISTER_INTERVAL_SECONDS),
-    PLACEMENT_POLICY: valueOr(environment, 'PLACEMENT_POLICY', 'balanced'),
+    ...Object.fromEntries(CLEARED_VARIABLES.map((name) => [name, ''])),
+    REGISTER_INTERVAL_SECONDS: getOrDefault(
+      environment,
+      'REGISTER_INTERVAL_SECONDS',
+      REGISTER_INTERVAL_SECONDS,
+    ),
+    PLACEMENT_POLICY: getOrDefault(environment, 'PLACEMENT_POLICY', 'balanced'),
     HOST: host,
     STORAGE: 'embedded',
     DATA_DIR: dataDir,
@@ -82,11 +86,11 @@ export function localServers(environment: Environment, choices: Choices): LocalS
   return { servers, host, dataDir, logFolder: join(dataDir, 'logs') }
 }
 
-const DESCRIBE_ONE_SERVER = ['IS_MAIN', 'REGION', 'MAIN_SERVER_URL', 'CASSANDRA_HOSTS']
+const SINGLE_SERVER_VARIABLES = ['IS_MAIN', 'REGION', 'MAIN_SERVER_URL', 'CASSANDRA_HOSTS']
 
 /** The variables by which `gamemesh start` runs one server instead of these. */
 export function oneServerVariables(environment: Environment): string[] {
-  return DESCRIBE_ONE_SERVER.filter((name) => isSet(environment, name))
+  return SINGLE_SERVER_VARIABLES.filter((name) => isSet(environment, name))
 }
 
 /** The environment of the server that `gamemesh start` would run here, or of the main one of several. */
@@ -95,25 +99,25 @@ export function describedEnvironment(environment: Environment): Environment {
   return localServers(environment, {}).servers[0]?.environment ?? environment
 }
 
-const firstPortOf = whole(1, HIGHEST_FIRST_PORT)
+const parseFirstPort = wholeNumber(1, HIGHEST_FIRST_PORT)
 
 /** What is wrong with PORT, if the first port comes from there. It cannot be 0, because the ports are neighbours. */
-export function portProblems(environment: Environment, { port }: Choices): SettingProblem[] {
+export function portProblems(environment: Environment, { port }: LocalServerOptions): SettingProblem[] {
   if (port !== undefined || !isSet(environment, 'PORT')) return []
   try {
-    firstPortOf(valueOr(environment, 'PORT', ''))
+    parseFirstPort(getOrDefault(environment, 'PORT', ''))
     return []
   } catch (error) {
     const three = 'main gets it; eu and us get the two ports after it'
-    return [{ where: 'PORT', message: `${errorMessage(error)} (${three})` }]
+    return [{ source: 'PORT', message: `${errorMessage(error)} (${three})` }]
   }
 }
 
 /** These are derived from HOST here, so their problems are reported for HOST. */
-export function blameHost(problems: readonly SettingProblem[], host: string): SettingProblem[] {
-  const others = problems.filter(({ where }) => where !== 'PUBLIC_URL' && where !== 'PLAYER_URL')
-  if (others.length === problems.length || others.some(({ where }) => where === 'HOST')) return others
-  return [{ where: 'HOST', message: `${quoted(host)} cannot be part of a server's address` }, ...others]
+export function attributeToHost(problems: readonly SettingProblem[], host: string): SettingProblem[] {
+  const others = problems.filter(({ source }) => source !== 'PUBLIC_URL' && source !== 'PLAYER_URL')
+  if (others.length === problems.length || others.some(({ source }) => source === 'HOST')) return others
+  return [{ source: 'HOST', message: `${quote(host)} cannot be part of a server's address` }, ...others]
 }
 
 /** A server that listens on every address is reached on the loopback one. */

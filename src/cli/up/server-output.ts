@@ -66,7 +66,7 @@ export class LogFile {
   }
 }
 
-const SHOWN_LEVELS = new Set(['warn', 'error', 'fatal'])
+const PRINTED_LEVELS = new Set(['warn', 'error', 'fatal'])
 /** Fields that the line shows already, or that do not help at a terminal. */
 const OMITTED_FIELDS = new Set(['level', 'time', 'message', 'pid', 'hostname', 'region', 'instance', 'role'])
 
@@ -83,15 +83,15 @@ export function readableLine(line: string): ReadableLine | undefined {
   const record = logRecord(line)
   if (!record) return line.trim() === '' ? undefined : { level: 'error', text: line }
   const level = String(record['level'])
-  if (!SHOWN_LEVELS.has(level)) return undefined
+  if (!PRINTED_LEVELS.has(level)) return undefined
   if (level === 'warn' && record['request_id'] !== undefined) return undefined
   const fields = Object.entries(record).filter(([name]) => !OMITTED_FIELDS.has(name))
-  const shown = fields.map(
+  const formatted = fields.map(
     ([name, value]) => `${name}=${typeof value === 'string' ? value : JSON.stringify(value)}`,
   )
   return {
     level: level === 'warn' ? 'warn' : 'error',
-    text: [String(record['message']), ...shown].join('  '),
+    text: [String(record['message']), ...formatted].join('  '),
   }
 }
 

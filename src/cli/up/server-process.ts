@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { DemoCommand } from '../../backend/console/state.ts'
-import type { FromSupervisor } from '../../backend/supervisor-link.ts'
+import type { SupervisorMessage } from '../../backend/supervisor-link.ts'
 import type { Environment } from '../../platform/config/env.ts'
 import { SERVER_V8_FLAGS } from '../v8-flags.ts'
 import { LineSplitter } from './server-output.ts'
@@ -12,7 +12,7 @@ export interface ServerProcess {
   /** Asks it to finish and end. */
   terminate(): void
   kill(): void
-  send(message: FromSupervisor): void
+  send(message: SupervisorMessage): void
 }
 
 /**
@@ -22,12 +22,12 @@ export interface ServerProcess {
  */
 export function launchServer(
   script: string,
-  words: readonly string[],
+  args: readonly string[],
   environment: Environment,
   onLine: (line: string) => void,
   onCommand: (command: DemoCommand) => void = () => {},
 ): ServerProcess {
-  const child = spawn(process.execPath, [...SERVER_V8_FLAGS, script, ...words], {
+  const child = spawn(process.execPath, [...SERVER_V8_FLAGS, script, ...args], {
     env: { ...environment },
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     detached: true,
@@ -56,9 +56,9 @@ export function launchServer(
 
 const START_TIMEOUT_MS = 60_000
 const READY_POLL_MS = 50
-const READY_ANSWER_TIMEOUT_MS = 2000
-const FIRST_RESTART_DELAY_MS = 250
-const LONGEST_RESTART_DELAY_MS = 10_000
+const READY_REQUEST_TIMEOUT_MS = 2000
+const INITIAL_RESTART_DELAY_MS = 250
+const MAX_RESTART_DELAY_MS = 10_000
 /** A server that ran this long is not in a crash loop, so its restart delay is reset. */
 const STABLE_AFTER_MS = 30_000
 
@@ -68,32 +68,32 @@ export interface SupervisedServerDeps {
   /** How long a stop may take before the process is killed. */
   readonly stopTimeoutMs: number
   readonly launch: () => ServerProcess
-  readonly tell: (line: string) => void
+  readonly printNotice: (line: string) => void
 }
 
 /** Starts a server, restarts it when it ends by itself, and stops it. */
 export class SupervisedServer {
-  readonly #parts: SupervisedServerDeps
+  readonly #deps: SupervisedServerDeps
   readonly #stopping = new AbortController()
   /** Resolves when the server may run again. Absent unless it is kept down. */
-  #down: PromiseWithResolvers<void> | undefined
+  #suspension: PromiseWithResolvers<void> | undefined
   #process: ServerProcess | undefined
-  /** Killed by `keepDown`: it did not end by itself. */
+  /** Killed by `suspend`: it did not end by itself. */
   #killed: ServerProcess | undefined
   #restarting: Promise<void> | undefined
 
-  constructor(parts: SupervisedServerDeps) {
-    this.#parts = parts
+  constructor(deps: SupervisedServerDeps) {
+    this.#deps = deps
   }
 
   get name(): string {
-    return this.#parts.name
+    return this.#deps.name
   }
 
   /** Resolves when the server is ready or has been stopped; rejects when its first start fails. */
   async start(): Promise<void> {
     if (this.#stopping.signal.aborted) return
-    const { name, launch } = this.#parts
+    const { name, launch } = this.#deps
     const first = launch()
     this.#process = first
     const failure = await this.#untilReady(first)
@@ -104,9 +104,9 @@ export class SupervisedServer {
   }
 
   /** Kills the server, which is not started again before `release`. False if it is down already. */
-  keepDown(): boolean {
-    if (this.#down) return false
-    this.#down = Promise.withResolvers()
+  suspend(): boolean {
+    if (this.#suspension) return false
+    this.#suspension = Promise.withResolvers()
     this.#killed = this.#process
     this.#killed?.kill()
     return true
@@ -114,13 +114,13 @@ export class SupervisedServer {
 
   /** False if it was not kept down. */
   release(): boolean {
-    const wasDown = this.#down !== undefined
-    this.#down?.resolve()
-    this.#down = undefined
-    return wasDown
+    const wasSuspended = this.#suspension !== undefined
+    this.#suspension?.resolve()
+    this.#suspension = undefined
+    return wasSuspended
   }
 
-  send(message: FromSupervisor): void {
+  send(message: SupervisorMessage): void {
     this.#process?.send(message)
   }
 
@@ -131,9 +131,9 @@ export class SupervisedServer {
     if (!last) return
     last.terminate()
     const timer = setTimeout(() => {
-      this.#parts.tell(`${this.#parts.name} does not stop by itself: killing it`)
+      this.#deps.printNotice(`${this.#deps.name} does not stop by itself: killing it`)
       last.kill()
-    }, this.#parts.stopTimeoutMs)
+    }, this.#deps.stopTimeoutMs)
     await last.ended
     clearTimeout(timer)
     await this.#restarting
@@ -148,20 +148,22 @@ export class SupervisedServer {
 
   async #restartWhenEnded(first: ServerProcess): Promise<void> {
     let running = first
-    let delayMs = FIRST_RESTART_DELAY_MS
+    let delayMs = INITIAL_RESTART_DELAY_MS
     while (!this.#stopping.signal.aborted) {
       const startedAtMs = performance.now()
       const reason = await running.ended
       if (this.#stopping.signal.aborted) return
-      if (performance.now() - startedAtMs > STABLE_AFTER_MS) delayMs = FIRST_RESTART_DELAY_MS
+      if (performance.now() - startedAtMs > STABLE_AFTER_MS) delayMs = INITIAL_RESTART_DELAY_MS
       if (running !== this.#killed) {
-        this.#parts.tell(`${this.#parts.name} ended (${reason}); starting it again in ${delayMs / 1000} s`)
+        this.#deps.printNotice(
+          `${this.#deps.name} ended (${reason}); starting it again in ${delayMs / 1000} s`,
+        )
         await sleep(delayMs, undefined, { signal: this.#stopping.signal }).catch(() => {})
-        delayMs = Math.min(delayMs * 2, LONGEST_RESTART_DELAY_MS)
+        delayMs = Math.min(delayMs * 2, MAX_RESTART_DELAY_MS)
       }
-      await this.#down?.promise
+      await this.#suspension?.promise
       if (this.#stopping.signal.aborted) return
-      running = this.#parts.launch()
+      running = this.#deps.launch()
       this.#process = running
       void this.#reportRestart(running)
     }
@@ -169,7 +171,7 @@ export class SupervisedServer {
 
   async #reportRestart(running: ServerProcess): Promise<void> {
     const failure = await this.#untilReady(running)
-    if (failure === undefined) this.#parts.tell(`${this.#parts.name} serves again on ${this.#parts.url}`)
+    if (failure === undefined) this.#deps.printNotice(`${this.#deps.name} serves again on ${this.#deps.url}`)
   }
 
   /** Why the process does not become ready; undefined when it is. */
@@ -182,7 +184,7 @@ export class SupervisedServer {
     })
     const timer = setTimeout(() => giveUp.abort(), START_TIMEOUT_MS)
     const isReady = await pollReady(
-      `${this.#parts.url}/ready`,
+      `${this.#deps.url}/ready`,
       AbortSignal.any([giveUp.signal, this.#stopping.signal]),
     )
     clearTimeout(timer)
@@ -200,11 +202,11 @@ async function pollReady(url: string, signal: AbortSignal): Promise<boolean> {
 
 async function isReadyNow(url: string, signal: AbortSignal): Promise<boolean> {
   try {
-    const answer = await fetch(url, {
-      signal: AbortSignal.any([signal, AbortSignal.timeout(READY_ANSWER_TIMEOUT_MS)]),
+    const response = await fetch(url, {
+      signal: AbortSignal.any([signal, AbortSignal.timeout(READY_REQUEST_TIMEOUT_MS)]),
     })
-    await answer.body?.cancel()
-    return answer.ok
+    await response.body?.cancel()
+    return response.ok
   } catch {
     return false
   }

@@ -5,7 +5,7 @@ import { makeFolder } from '../../backend/storage/embedded/make-folder.ts'
 import { SupervisedDemo } from './demo.ts'
 import type { LocalServers } from './local-servers.ts'
 import { onStopSignals } from '../signals.ts'
-import { EXIT_FAILED, EXIT_OK, showServerLine, tell } from '../terminal.ts'
+import { EXIT_FAILED, EXIT_OK, printServerLine, printNotice } from '../terminal.ts'
 import { LogFile, readableLine } from './server-output.ts'
 import { SupervisedServer, launchServer } from './server-process.ts'
 
@@ -20,7 +20,7 @@ export function openLogs({ servers, logFolder }: LocalServers): LogFile[] {
 
 export interface Script {
   readonly path: string
-  readonly words: readonly string[]
+  readonly args: readonly string[]
 }
 
 /**
@@ -45,7 +45,7 @@ export async function superviseServers(
       const { level, text } = readable
       // Another server has just said the same.
       const isKnown = text === last.text && name !== last.name
-      if (!isKnown) showServerLine(name, level, text)
+      if (!isKnown) printServerLine(name, level, text)
       last = { name, text }
     }
     return new SupervisedServer({
@@ -53,13 +53,13 @@ export async function superviseServers(
       url,
       stopTimeoutMs: shutdownTimeoutMs + STOP_MARGIN_MS,
       launch() {
-        const { path, words } = script
-        const launched = launchServer(path, words, environment, onLine, (command) => demo?.carryOut(command))
+        const { path, args } = script
+        const launched = launchServer(path, args, environment, onLine, (command) => demo?.execute(command))
         // Main may have ended while regions are down.
         if (demo && index === 0) launched.send({ demo: demo.state })
         return launched
       },
-      tell,
+      printNotice,
     })
   })
   const [main] = supervised
@@ -69,23 +69,23 @@ export async function superviseServers(
       script: script.path,
       mainUrl: servers[0]?.url ?? '',
       environment: servers[0]?.environment ?? {},
-      hold(region, isDown) {
+      setStopped(region, isStopped) {
         if (!supervised.some(({ name }) => name === region && name !== main.name)) return
         try {
-          if (isDown) writeFileSync(downFile(dataDir, region), '')
+          if (isStopped) writeFileSync(downFile(dataDir, region), '')
           else rmSync(downFile(dataDir, region), { force: true })
         } catch (error) {
-          tell(`${region} cannot be ${isDown ? 'killed' : 'started'}: ${errorMessage(error)}`)
+          printNotice(`${region} cannot be ${isStopped ? 'killed' : 'started'}: ${errorMessage(error)}`)
         }
       },
       send: (message) => main.send(message),
-      tell,
+      printNotice,
     })
   const stopped = Promise.withResolvers<void>()
   const stop = new AbortController()
   const stopListening = onStopSignals(
     () => {
-      tell('stopping; Ctrl-C again stops at once')
+      printNotice('stopping; Ctrl-C again stops at once')
       stop.abort()
       stopped.resolve()
     },
@@ -101,10 +101,10 @@ export async function superviseServers(
     await stopped.promise
     clearInterval(timer)
   }
-  if (failure !== undefined) tell(failure)
+  if (failure !== undefined) printNotice(failure)
   await demo?.stop()
   for (const server of supervised.toReversed()) await server.stop()
-  tell('stopped')
+  printNotice('stopped')
   stopListening()
   for (const log of logs) log.close()
   return failure === undefined ? EXIT_OK : EXIT_FAILED
@@ -125,10 +125,10 @@ function followDownFiles(
   for (const server of servers) {
     const file = downFile(dataDir, server.name)
     if (!existsSync(file)) {
-      if (server.release()) demo?.noteDown(server.name, false)
-    } else if (server.keepDown()) {
-      demo?.noteDown(server.name, true)
-      tell(`${server.name} is killed and stays down until you remove ${file}`)
+      if (server.release()) demo?.recordStopped(server.name, false)
+    } else if (server.suspend()) {
+      demo?.recordStopped(server.name, true)
+      printNotice(`${server.name} is killed and stays down until you remove ${file}`)
     }
   }
 }

@@ -1,98 +1,98 @@
 import { errorMessage } from '../../base/errors.ts'
-import { isSet, type ReadEnvironment, readEnvironment } from '../../platform/config/env.ts'
-import { inOrderOfVariables, tryLoadConfig } from '../../backend/config/server-config.ts'
+import { isSet, type LoadedEnvironment, readEnvironment } from '../../platform/config/env.ts'
+import { sortByVariable, tryLoadConfig } from '../../backend/config/server-config.ts'
 import { version } from '../../platform/version.ts'
-import { text, whole } from '../../platform/config/parsers.ts'
+import { text, wholeNumber } from '../../platform/config/parsers.ts'
 import { type Command, runCommand } from '../flags.ts'
-import { foreignContent, portObstacle, unusedVariables } from './checks.ts'
+import { findForeignFiles, findPortProblem, unusedVariables } from './checks.ts'
 import {
-  type Choices,
+  type LocalServerOptions,
   HIGHEST_FIRST_PORT,
   type LocalServers,
   localServers,
   portProblems,
-  blameHost,
+  attributeToHost,
 } from './local-servers.ts'
 import { openLogs, type Script, superviseServers } from './supervisor.ts'
 import {
   ENTRY,
   EXIT_FAILED,
-  EXIT_WRONG_INPUT,
+  EXIT_USAGE,
   SHELL_COMMAND,
   reportProblems,
-  shellWord,
-  tell,
+  shellQuote,
+  printNotice,
 } from '../terminal.ts'
 
-const SERVE: Script = { path: ENTRY, words: ['serve'] }
+const SERVE: Script = { path: ENTRY, args: ['serve'] }
 
 export const UP = {
   name: 'up',
-  about: 'Runs main, eu and us on this machine until Ctrl-C, with sessions in an embedded store.',
+  description: 'Runs main, eu and us on this machine until Ctrl-C, with sessions in an embedded store.',
   flags: {
     port: {
-      form: 'PORT',
-      parse: whole(1, HIGHEST_FIRST_PORT),
-      shownDefault: 'PORT, or 8080',
-      about: 'port of main; eu and us get the two after it',
+      placeholder: 'PORT',
+      parse: wholeNumber(1, HIGHEST_FIRST_PORT),
+      defaultDescription: 'PORT, or 8080',
+      description: 'port of main; eu and us get the two after it',
     },
     dataDir: {
-      form: 'DIR',
+      placeholder: 'DIR',
       parse: text,
-      shownDefault: 'DATA_DIR, or ./data',
-      about: 'where sessions and logs are kept',
+      defaultDescription: 'DATA_DIR, or ./data',
+      description: 'where sessions and logs are kept',
     },
   },
 } satisfies Command
 
-export function up(args: readonly string[]): Promise<number> {
-  return runCommand(UP, args, ({ flags }) => runLocalServers(readEnvironment(), flags, `${SHELL_COMMAND} up`))
+export function up(argv: readonly string[]): Promise<number> {
+  return runCommand(UP, argv, ({ flags }) => runLocalServers(readEnvironment(), flags, `${SHELL_COMMAND} up`))
 }
 
 /** Runs the three servers until Ctrl-C. `command` is how the user would call this again. */
 export async function runLocalServers(
-  { environment, badLines }: ReadEnvironment,
-  options: Choices,
+  { environment, invalidLines }: LoadedEnvironment,
+  options: LocalServerOptions,
   command: string,
 ): Promise<number> {
   const badPort = portProblems(environment, options)
   // With the default port instead of a bad one, so that what else is wrong is listed too.
   const local = localServers(badPort.length > 0 ? { ...environment, PORT: '' } : environment, options)
   const loaded = local.servers.map((server) => tryLoadConfig(server.environment))
-  const wrong = loaded.find((result) => !result.ok)
-  if (wrong || badPort.length > 0 || badLines.length > 0) {
-    const problems = [...badPort, ...blameHost(wrong?.problems ?? [], local.host)]
-    reportProblems(inOrderOfVariables(problems), badLines)
-    return EXIT_WRONG_INPUT
+  const invalid = loaded.find((result) => !result.ok)
+  if (invalid || badPort.length > 0 || invalidLines.length > 0) {
+    const problems = [...badPort, ...attributeToHost(invalid?.problems ?? [], local.host)]
+    reportProblems(sortByVariable(problems), invalidLines)
+    return EXIT_USAGE
   }
-  const obstacle = (await whyPortsFail(local, command)) ?? whyFolderFails(local)
-  if (obstacle !== undefined) {
-    tell(obstacle)
+  const problem = (await checkPorts(local, command)) ?? checkDataFolder(local)
+  if (problem !== undefined) {
+    printNotice(problem)
     return EXIT_FAILED
   }
   const unused = unusedVariables(environment)
-  if (unused !== undefined) tell(unused)
+  if (unused !== undefined) printNotice(unused)
   const stopTimeoutsMs = loaded.map((result) => (result.ok ? result.config.shutdownTimeoutMs : 0))
-  const beganMs = performance.now()
+  const startedAtMs = performance.now()
   return superviseServers(local, Math.max(...stopTimeoutsMs), SERVE, () =>
-    process.stdout.write(welcome(local, performance.now() - beganMs)),
+    process.stdout.write(formatBanner(local, performance.now() - startedAtMs)),
   )
 }
 
-async function whyPortsFail({ host, servers }: LocalServers, command: string): Promise<string | undefined> {
-  const obstacle = await portObstacle(
+async function checkPorts({ host, servers }: LocalServers, command: string): Promise<string | undefined> {
+  const problem = await findPortProblem(
     host,
     servers.map(({ port }) => port),
   )
-  if (!obstacle) return undefined
+  if (!problem) return undefined
   const other = servers.some(({ port }) => port >= 9080 && port <= 9082) ? 10_080 : 9080
-  return obstacle.at === 'host'
-    ? `${obstacle.reason}: set HOST to an address that it has, or leave HOST out for 127.0.0.1`
-    : `${obstacle.reason}, or choose three other ports, e.g. ${other} to ${other + 2}: ${command} --port ${other}`
+  return problem.at === 'host'
+    ? `${problem.reason}: set HOST to an address that it has, or leave HOST out for 127.0.0.1`
+    : `${problem.reason}, or choose three other ports, e.g. ${other} to ${other + 2}: ${command} --port ${other}`
 }
 
-function whyFolderFails(local: LocalServers): string | undefined {
-  const foreign = foreignContent(local.dataDir)
+function checkDataFolder(local: LocalServers): string | undefined {
+  const foreign = findForeignFiles(local.dataDir)
   if (foreign !== undefined) return foreign
   try {
     for (const log of openLogs(local)) log.close()
@@ -102,14 +102,14 @@ function whyFolderFails(local: LocalServers): string | undefined {
   }
 }
 
-export function welcome({ servers, dataDir, logFolder }: LocalServers, tookMs: number): string {
+export function formatBanner({ servers, dataDir, logFolder }: LocalServers, elapsedMs: number): string {
   const [main, ...regions] = servers
   const url = withLocalhost(main?.url ?? '')
   const needsToken = isSet(main?.environment ?? {}, 'PLAYER_KEY')
-  const makeToken = `STORAGE=embedded DATA_DIR=${shellWord(dataDir)} ${shellWord(SHELL_COMMAND)} token me`
+  const makeToken = `STORAGE=embedded DATA_DIR=${shellQuote(dataDir)} ${shellQuote(SHELL_COMMAND)} token me`
   const token = needsToken ? ` -H "Authorization: Bearer $(${makeToken})"` : ''
   return `
-Gamemesh ${version()} is ready (${(tookMs / 1000).toFixed(1)} s)
+Gamemesh ${version()} is ready (${(elapsedMs / 1000).toFixed(1)} s)
 
   Open     ${url}      let players in, then kill a region
 

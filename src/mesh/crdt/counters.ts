@@ -1,6 +1,6 @@
 import type { ByteReader } from '../wire/byte-reader.ts'
 import type { ByteWriter } from '../wire/byte-writer.ts'
-import { compareText, decodeWith, encodeWith } from './encoding.ts'
+import { compareStrings, decodeWith, encodeWith } from './encoding.ts'
 
 /** A grow-only counter (G-Counter): one count per actor, merged by the maximum. Immutable. */
 export class GCounter {
@@ -101,7 +101,7 @@ function sumCounts(counts: Counts): number {
 }
 
 export function sortedActors(counts: Counts): string[] {
-  return [...counts.keys()].sort(compareText)
+  return [...counts.keys()].sort(compareStrings)
 }
 
 export function writeCounts(writer: ByteWriter, counts: Counts): void {

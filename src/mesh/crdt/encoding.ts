@@ -18,7 +18,7 @@ export function decodeWith<T>(bytes: Uint8Array, read: (reader: ByteReader) => T
 }
 
 /** Compares code units, so the order does not depend on a locale. */
-export function compareText(a: string, b: string): number {
+export function compareStrings(a: string, b: string): number {
   return a < b ? -1 : Number(a > b)
 }
 

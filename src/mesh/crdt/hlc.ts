@@ -1,7 +1,7 @@
 import type { ByteReader } from '../wire/byte-reader.ts'
 import type { ByteWriter } from '../wire/byte-writer.ts'
 import { MAX_NAME_LENGTH } from '../wire/limits.ts'
-import { compareText } from './encoding.ts'
+import { compareStrings } from './encoding.ts'
 
 /** How far a timestamp from another node may be ahead of the local clock. */
 export const DEFAULT_MAX_DRIFT_NANOS = 60_000_000_000n
@@ -51,7 +51,7 @@ export interface Stamp {
 /** The greater node name breaks ties. */
 export function compareStamps(a: Stamp, b: Stamp): number {
   if (a.nanos !== b.nanos) return a.nanos < b.nanos ? -1 : 1
-  return compareText(a.node, b.node)
+  return compareStrings(a.node, b.node)
 }
 
 export function writeStamp(writer: ByteWriter, stamp: Stamp): void {
@@ -80,7 +80,7 @@ export function parseNanos(digits: string): bigint | undefined {
 }
 
 /** Converts a wall clock reading in milliseconds, fractions included. */
-export function nanosOfMs(ms: number): bigint {
+export function msToNanos(ms: number): bigint {
   const whole = Math.floor(ms)
   return BigInt(whole) * NANOS_PER_MS + BigInt(Math.floor((ms - whole) * Number(NANOS_PER_MS)))
 }

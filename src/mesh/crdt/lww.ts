@@ -1,6 +1,6 @@
 import { MAX_KEY_BYTES } from '../wire/limits.ts'
 import type { Codec } from './codecs.ts'
-import { compareBytes, compareText, decodeWith, encodeWith, MAX_STATE_BYTES } from './encoding.ts'
+import { compareBytes, compareStrings, decodeWith, encodeWith, MAX_STATE_BYTES } from './encoding.ts'
 import { compareStamps, readStamp, type Stamp, writeStamp } from './hlc.ts'
 
 /** Last writer wins, by the hybrid clocks of the writers. Immutable. */
@@ -73,7 +73,7 @@ export class LwwMap<T> {
 
   /** Ascending by key. */
   get entries(): Array<readonly [key: string, register: LwwRegister<T>]> {
-    return [...this.#registers].sort(([a], [b]) => compareText(a, b))
+    return [...this.#registers].sort(([a], [b]) => compareStrings(a, b))
   }
 
   get(key: string): LwwRegister<T> | undefined {

@@ -1,6 +1,6 @@
 import type { ByteReader } from '../wire/byte-reader.ts'
 import type { ByteWriter } from '../wire/byte-writer.ts'
-import { compareText, decodeWith, encodeWith, MAX_STATE_BYTES } from './encoding.ts'
+import { compareStrings, decodeWith, encodeWith, MAX_STATE_BYTES } from './encoding.ts'
 import {
   actorIndexes,
   type Dot,
@@ -40,7 +40,7 @@ export class OrSet {
   }
 
   get values(): string[] {
-    return [...this.#elements.keys()].sort(compareText)
+    return [...this.#elements.keys()].sort(compareStrings)
   }
 
   get size(): number {
@@ -90,7 +90,7 @@ export class OrSet {
 function writeElements(writer: ByteWriter, elements: Elements, context: VectorClock): void {
   const indexes = actorIndexes(context)
   writer.varint(elements.size)
-  for (const element of [...elements.keys()].sort(compareText)) {
+  for (const element of [...elements.keys()].sort(compareStrings)) {
     const dots = elements.get(element) ?? []
     writer.text(element, 0, MAX_STATE_BYTES)
     writer.varint(dots.length)

@@ -1,7 +1,7 @@
 import type { ByteReader } from '../wire/byte-reader.ts'
 import type { ByteWriter } from '../wire/byte-writer.ts'
 import { addToCount, type Counts, mergeCounts, readCounts, sortedActors, writeCounts } from './counters.ts'
-import { compareText, decodeWith, encodeWith } from './encoding.ts'
+import { compareStrings, decodeWith, encodeWith } from './encoding.ts'
 
 type Causality = 'before' | 'after' | 'equal' | 'concurrent'
 
@@ -101,7 +101,7 @@ export function mergeDots<D extends Dot>(
 }
 
 export function sortByActor<D extends Dot>(dots: readonly D[]): readonly D[] {
-  return dots.length < 2 ? dots : dots.toSorted((a, b) => compareText(a.actor, b.actor))
+  return dots.length < 2 ? dots : dots.toSorted((a, b) => compareStrings(a.actor, b.actor))
 }
 
 /** The index of an actor and its counter take at least a byte each. */

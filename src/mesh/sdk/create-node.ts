@@ -5,21 +5,21 @@ import { errorMessage, isError } from '../../base/errors.ts'
 import { type RandomStream, seededStream } from '../../base/rng.ts'
 import type { HybridClock } from '../crdt/hlc.ts'
 import { type EngineConfig, presetConfig } from '../engine/config.ts'
-import { formatAddress, networkFault, type NetworkType, parseAddress } from '../transport/addresses.ts'
+import { formatAddress, networkMismatch, type NetworkType, parseAddress } from '../transport/addresses.ts'
 import { type HostTimers, systemTimers } from '../transport/host.ts'
 import { plainLayer, type SocketLayer } from '../transport/socket-layer.ts'
 import { TcpTransport } from '../transport/tcp.ts'
 import { type MutualTls, mutualTlsLayer, pskLayer } from '../transport/tls.ts'
 import type { Transport } from '../transport/transport.ts'
 import { MAX_CLUSTER_LENGTH, MAX_NAME_LENGTH } from '../wire/limits.ts'
-import { isCluster, isName } from '../wire/text.ts'
+import { isCluster, isName } from '../wire/strings.ts'
 import { AddressInUseError } from './errors.ts'
 import { Generations } from './generations.ts'
 import { GossipNode } from './gossip-node.ts'
 import { localConfig, type NodeOptions } from './node-options.ts'
 
 /** The surroundings of a node. A program or a test may replace any of them. */
-export interface Surroundings {
+export interface NodeEnvironment {
   readonly timers: HostTimers
   readonly wallMs: () => number
   readonly random: RandomStream
@@ -33,7 +33,7 @@ export interface Surroundings {
 
 const MAX_SEED = 2 ** 47
 
-function systemEnvironment(): Surroundings {
+function systemEnvironment(): NodeEnvironment {
   const random = seededStream(randomInt(MAX_SEED), 'gossip')
   return { timers: systemTimers, wallMs: () => Date.now(), random }
 }
@@ -41,7 +41,7 @@ function systemEnvironment(): Surroundings {
 /** Starts a node. It listens when this resolves, and is a mesh of one until it joins another. */
 export async function createNode(
   userOptions: NodeOptions,
-  overrides: Partial<Surroundings> = {},
+  overrides: Partial<NodeEnvironment> = {},
 ): Promise<GossipNode> {
   const options = userOptions.listen === undefined ? localConfig(userOptions) : userOptions
   const config = engineConfig(options)
@@ -129,7 +129,7 @@ export function advertisedAddress(
   if (!WILDCARDS.includes(host)) return undefined
   const type = networkType ?? 'DYNAMIC'
   const reachable = interfaces().filter((ip) => host !== ALL_IPV4 || !isIPv6(ip))
-  const allowed = reachable.find((ip) => networkFault(type, ip) === undefined)
+  const allowed = reachable.find((ip) => networkMismatch(type, ip) === undefined)
   if (allowed !== undefined) return formatAddress({ host: allowed, port })
   throw new Error(
     `no interface of this machine has an address that fits ${type}: name the one that others reach (advertise)`,

@@ -35,7 +35,7 @@ const LEAVE_SLACK_MS = 1_000
 export const MIN_RECOVERY_GAP_MS = 1_000
 
 /** The generation of a later start of this node that the mesh knows. The node has to start again above it. */
-export function laterStart(event: MeshEvent, selfAddress: string): number | undefined {
+export function newerGeneration(event: MeshEvent, selfAddress: string): number | undefined {
   if (event.kind === 'join-refused' && event.code === 'generation_behind') return event.knownGeneration
   // With another address it is another process of this name.
   return event.kind === 'displaced' && event.address === selfAddress ? event.generation : undefined

@@ -1,7 +1,7 @@
 import { OverloadedError } from '../../base/errors.ts'
 import type { Arm } from '../../base/runtime-port.ts'
 import { MAX_SEEDS } from '../engine/joining.ts'
-import { isAddress } from '../wire/text.ts'
+import { isAddress } from '../wire/strings.ts'
 import { JoinError, type JoinFailureCode, type SeedFailure } from './errors.ts'
 
 const DEFAULT_JOIN_TIMEOUT_MS = 10_000

@@ -1,4 +1,4 @@
-import { type Arm, contain } from '../../base/runtime-port.ts'
+import { type Arm, runGuarded } from '../../base/runtime-port.ts'
 import type { HybridClock } from '../crdt/hlc.ts'
 import type { MeshEvent } from '../engine/port.ts'
 import type { Engine } from '../engine/engine.ts'
@@ -8,7 +8,7 @@ import type { Entry, MemberRow } from '../wire/messages.ts'
 import { NodeClosedError, NodeRebornError } from './errors.ts'
 import { Joins } from './joins.ts'
 import { Listeners, PrefixListeners } from './listeners.ts'
-import { EngineRunner, laterStart, type RunnerEvents, type RunnerDeps } from './engine-runner.ts'
+import { EngineRunner, newerGeneration, type RunnerEvents, type RunnerDeps } from './engine-runner.ts'
 import { QueryHandlers, Broadcasts, Payload, Queries } from './messages.ts'
 import {
   decodeMetadata,
@@ -55,7 +55,7 @@ export class NodeCore {
 
   constructor({ options, wallMs, clock, onUnreachable, ...runner }: NodeDeps) {
     const { name, metadata = {}, types = [], onEvent, onError = warn } = options
-    const arm: Arm = (ms, fire) => runner.timers.arm(ms, () => contain({ reportError: onError }, fire))
+    const arm: Arm = (ms, fire) => runner.timers.arm(ms, () => runGuarded({ reportError: onError }, fire))
     this.name = name
     this.#metadata = metadata
     this.#onError = onError
@@ -209,7 +209,7 @@ export class NodeCore {
 
   /** Starts again if the event tells of a later start of this node. Returns false if it does not. */
   #restartIfSuperseded(event: MeshEvent, onFailure: () => void): boolean {
-    const known = laterStart(event, this.runner.address)
+    const known = newerGeneration(event, this.runner.address)
     if (known === undefined || this.#restarts >= MAX_RESTARTS) return false
     this.#restarts++
     this.runner.restart(known).catch((error: unknown) => {

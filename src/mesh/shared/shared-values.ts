@@ -1,5 +1,5 @@
 import type { HybridClock, Stamp } from '../crdt/hlc.ts'
-import { compareText, sameBytes } from '../crdt/encoding.ts'
+import { compareStrings, sameBytes } from '../crdt/encoding.ts'
 import { NO_BYTES } from '../wire/byte-reader.ts'
 import { MAX_VALUE_BYTES } from '../wire/limits.ts'
 import {
@@ -101,7 +101,7 @@ export class SharedValues {
     const keys = [...this.#cells]
       .filter(([key, { view }]) => view && key.startsWith(prefix))
       .map(([key]) => key)
-    return keys.sort(compareText)
+    return keys.sort(compareStrings)
   }
 
   /** Entries kept aside because the clock of their writer, or this one, is wrong. */

@@ -117,7 +117,7 @@ export function needsResolving(host: string): boolean {
 }
 
 /** Says why the host (an IP address or `localhost`) does not fit the network type, or returns undefined. */
-export function networkFault(type: NetworkType, host: string): string | undefined {
+export function networkMismatch(type: NetworkType, host: string): string | undefined {
   const scope = isLocalName(host) ? 'loopback' : addressScope(host)
   if (ALLOWED_SCOPES[type].includes(scope)) return undefined
   const alternatives = NETWORK_TYPES.filter((other) => ALLOWED_SCOPES[other].includes(scope))
@@ -141,7 +141,7 @@ export async function checkNetwork(
 ): Promise<void> {
   const { host } = parseAddress(address)
   const hosts = needsResolving(host) ? await resolveHost(host, resolve) : [host]
-  const errors = hosts.map((one) => networkFault(type, one)).filter((error) => error !== undefined)
+  const errors = hosts.map((one) => networkMismatch(type, one)).filter((error) => error !== undefined)
   if (errors.length > 0) throw new Error(hosts[0] === host ? errors[0] : `${host}: ${errors[0]}`)
 }
 

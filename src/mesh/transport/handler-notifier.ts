@@ -1,4 +1,4 @@
-import { contain } from '../../base/runtime-port.ts'
+import { runGuarded } from '../../base/runtime-port.ts'
 import type { Address, TransportHandler } from './transport.ts'
 
 /** Bound of the notices of one turn; further ones are dropped. */
@@ -56,6 +56,6 @@ export class HandlerNotifier {
   }
 
   #call(method: 'onFault' | 'onUnreachable', address: Address, reason: string): void {
-    if (!this.#stopped) contain(this, () => this.#handler?.[method](address, reason))
+    if (!this.#stopped) runGuarded(this, () => this.#handler?.[method](address, reason))
   }
 }

@@ -1,8 +1,8 @@
 import { crc32 } from 'node:zlib'
 import { MAX_ID_LENGTH } from '../wire/limits.ts'
 import { commonVersion, isVersionRange, type VersionRange } from '../wire/messages.ts'
-import { isCluster, isVisible } from '../wire/text.ts'
-import { isAddress, needsResolving, networkFault, type NetworkType, parseAddress } from './addresses.ts'
+import { isCluster, isVisible } from '../wire/strings.ts'
+import { isAddress, needsResolving, networkMismatch, type NetworkType, parseAddress } from './addresses.ts'
 
 /**
  * The first bytes of every connection, in both directions, identify the sender. The encoding is the same in every version of
@@ -130,6 +130,6 @@ export function checkHello(local: LocalIdentity, hello: Hello): HelloRejection |
   const { host } = parseAddress(hello.address)
   // Names are checked when they are dialled.
   const isWrongNetwork =
-    local.networkType && !needsResolving(host) && networkFault(local.networkType, host) !== undefined
+    local.networkType && !needsResolving(host) && networkMismatch(local.networkType, host) !== undefined
   return isWrongNetwork ? 'wrong_network' : undefined
 }

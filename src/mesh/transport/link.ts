@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import { contain } from '../../base/runtime-port.ts'
+import { runGuarded } from '../../base/runtime-port.ts'
 import { encodeHello, type Hello } from './hello.ts'
 import { LINGER_MS, TCP_KEEP_ALIVE_MS, type TcpLimits } from './limits.ts'
 import { LinkReader, LinkWriter } from './link-streams.ts'
@@ -123,19 +123,19 @@ export class Link {
     socket.on('error', (error) => {
       this.#end ??= { reason: errorCode(error), fault: false, lost: true }
     })
-    socket.on('data', (chunk: Buffer) => this.#contain(() => this.#reader.receive(chunk)))
-    socket.on('drain', () => this.#contain(() => this.#writer.drained()))
+    socket.on('data', (chunk: Buffer) => this.#runGuarded(() => this.#reader.receive(chunk)))
+    socket.on('drain', () => this.#runGuarded(() => this.#writer.drained()))
     // Node then ends the writable side by itself.
     socket.on('end', () => this.#ended())
-    const closed = () => this.#contain(() => this.#closed())
+    const closed = () => this.#runGuarded(() => this.#closed())
     socket.on('close', closed)
     if (socket.destroyed) queueMicrotask(closed)
     else socket.write(encodeHello(this.#localHello))
   }
 
   /** After an exception the position in the stream is unknown, so the link cannot be used any longer. */
-  #contain(handler: () => void): void {
-    contain(this.#handler, handler, () => this.abort(INTERNAL_ERROR))
+  #runGuarded(handler: () => void): void {
+    runGuarded(this.#handler, handler, () => this.abort(INTERNAL_ERROR))
   }
 
   #receiveHello(peer: Hello): void {

@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { createServer, type Server, type Socket } from 'node:net'
-import { contain } from '../../base/runtime-port.ts'
+import { runGuarded } from '../../base/runtime-port.ts'
 import type { HostPort } from './addresses.ts'
 import type { TcpLimits } from './limits.ts'
 import { discard, type SocketLayer } from './socket-layer.ts'
@@ -26,7 +26,7 @@ export class Listener {
     const timeoutMs = limits.helloTimeoutMs
     this.#admission = new Admission(limits)
     this.#onRejected = onRejected
-    const guard = (socket: Socket, step: () => void) => contain(events, step, () => discard(socket))
+    const guard = (socket: Socket, step: () => void) => runGuarded(events, step, () => discard(socket))
     const route = (socket: Socket, admitted: Admitted, http: OtherProtocol, onMesh: () => void) =>
       sniff(socket, {
         timeoutMs,

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import type { Socket } from 'node:net'
 import type { RandomStream } from '../../base/rng.ts'
-import { contain } from '../../base/runtime-port.ts'
+import { runGuarded } from '../../base/runtime-port.ts'
 import { MAX_FRAME_BYTES } from '../wire/limits.ts'
 import { SUPPORTED_VERSIONS, type VersionRange } from '../wire/messages.ts'
 import {
@@ -9,7 +9,7 @@ import {
   checkNetwork,
   formatAddress,
   needsResolving,
-  networkFault,
+  networkMismatch,
   type NetworkType,
   parseAddress,
 } from './addresses.ts'
@@ -162,7 +162,7 @@ export class TcpTransport implements Transport {
       const { host, port } = parseAddress(address)
       if (port === 0) return 'bad_address'
       const type = this.#options.networkType
-      const isWrongNetwork = type && !needsResolving(host) && networkFault(type, host) !== undefined
+      const isWrongNetwork = type && !needsResolving(host) && networkMismatch(type, host) !== undefined
       return isWrongNetwork ? 'wrong_network' : undefined
     } catch {
       return 'bad_address'
@@ -179,7 +179,7 @@ export class TcpTransport implements Transport {
     }
     const target = {
       ...parseAddress(peer.address),
-      ...(type && { lookup: checkedLookup((ip) => networkFault(type, ip)) }),
+      ...(type && { lookup: checkedLookup((ip) => networkMismatch(type, ip)) }),
     }
     // The peer expects the result in a later turn, and then retries with backoff.
     const failSoon = () => void setImmediate(fail, INTERNAL_ERROR)
@@ -188,7 +188,7 @@ export class TcpTransport implements Transport {
       this.#attempts.set(link, { peer, fail })
     }
     const onReady = (socket: Socket) =>
-      contain(
+      runGuarded(
         this.#notices,
         () => open(socket),
         () => {
@@ -200,7 +200,7 @@ export class TcpTransport implements Transport {
     const connect = () => {
       cancel = dial(this.#layer, target, this.#limits.connectTimeoutMs, { onFailed: fail, onReady })
     }
-    contain(this.#notices, connect, failSoon)
+    runGuarded(this.#notices, connect, failSoon)
     return () => {
       settled = true
       cancel?.()

@@ -12,7 +12,7 @@ import {
   type TLSSocket,
 } from 'node:tls'
 import { errorMessage } from '../../base/errors.ts'
-import { isCluster } from '../wire/text.ts'
+import { isCluster } from '../wire/strings.ts'
 import { errorCode, type DialTarget, discard, type Rejection, type SocketLayer } from './socket-layer.ts'
 
 interface TlsDeps {

@@ -1,5 +1,5 @@
 import { MAX_VARINT_BYTES } from './byte-writer.ts'
-import { isVisibleCode } from './text.ts'
+import { isVisibleCode } from './strings.ts'
 
 /** The highest value of the eighth byte of a varint: 53 = 7 * 7 + 4 bits. */
 const MAX_LAST_BYTE = 0x0f

@@ -1,5 +1,5 @@
 import { assert } from '../../base/errors.ts'
-import { isVisibleCode, utf8Length } from './text.ts'
+import { isVisibleCode, utf8Length } from './strings.ts'
 
 /**
  * Varints are integers from 0 to 2^53 - 1 in groups of seven bits, lowest first; the highest bit of a byte says that more

@@ -1,4 +1,4 @@
-import { CHECKSUM_AT, type FrameError, frameLength } from './frame.ts'
+import { CHECKSUM_OFFSET, type FrameError, frameLength } from './frame.ts'
 
 const MIN_CAPACITY = 1_024
 
@@ -44,7 +44,7 @@ export class FrameSplitter {
     const length = frameLength(chunk, start, chunk.length)
     if (typeof length === 'string') return this.#stop(length)
     if (length === undefined || start + length > chunk.length) {
-      this.#needed = length ?? CHECKSUM_AT
+      this.#needed = length ?? CHECKSUM_OFFSET
       return this.#keep(chunk, start, chunk.length)
     }
     frames.push(chunk.subarray(start, start + length))
@@ -56,7 +56,7 @@ export class FrameSplitter {
     const end = this.#keep(chunk, start, Math.min(chunk.length, start + this.#needed - this.#length))
     const length = frameLength(this.#partial, 0, this.#length)
     if (typeof length === 'string') return this.#stop(length)
-    this.#needed = length ?? CHECKSUM_AT
+    this.#needed = length ?? CHECKSUM_OFFSET
     if (length === this.#length) {
       frames.push(this.#partial.subarray(0, length))
       this.#reset()

@@ -30,7 +30,7 @@ export const VERSION_OFFSET = 2
 export const TYPE_OFFSET = 3
 export const FLAGS_OFFSET = 4
 export const LENGTH_OFFSET = 5
-export const CHECKSUM_AT = 8
+export const CHECKSUM_OFFSET = 8
 
 /** The only flag so far. Its meaning depends on the type (`bodies.ts`). */
 const FLAG = 0b0001
@@ -79,7 +79,7 @@ export function encodeFrame(message: Message, version: number): Uint8Array {
   frame[LENGTH_OFFSET] = length >>> 16
   frame[LENGTH_OFFSET + 1] = length >>> 8
   frame[LENGTH_OFFSET + 2] = length
-  writeUint32(frame, CHECKSUM_AT, checksum(frame))
+  writeUint32(frame, CHECKSUM_OFFSET, checksum(frame))
   return frame
 }
 
@@ -125,7 +125,7 @@ function validateFrame(bytes: Uint8Array): FrameError | undefined {
   if (typeof length === 'string') return length
   if (length === undefined || bytes.length < length) return 'truncated'
   if (bytes.length > length) return 'trailing_bytes'
-  return checksum(bytes) === readUint32(bytes, CHECKSUM_AT) ? undefined : 'bad_checksum'
+  return checksum(bytes) === readUint32(bytes, CHECKSUM_OFFSET) ? undefined : 'bad_checksum'
 }
 
 /** The length of the frame that begins at `start`; undefined until enough of its header has arrived. */
@@ -133,15 +133,15 @@ export function frameLength(bytes: Uint8Array, start: number, end: number): numb
   const available = end - start
   if (available > 0 && bytes[start] !== MAGIC >>> 8) return 'bad_magic'
   if (available > 1 && bytes[start + 1] !== (MAGIC & 0xff)) return 'bad_magic'
-  if (available < CHECKSUM_AT) return undefined
+  if (available < CHECKSUM_OFFSET) return undefined
   let length = 0
-  for (let at = start + LENGTH_OFFSET; at < start + CHECKSUM_AT; at++)
+  for (let at = start + LENGTH_OFFSET; at < start + CHECKSUM_OFFSET; at++)
     length = (length << 8) | (bytes[at] ?? 0)
   return length > MAX_BODY_BYTES ? 'too_long' : HEADER_BYTES + length
 }
 
 function checksum(frame: Uint8Array): number {
-  return crc32c(frame, HEADER_BYTES, frame.length, crc32c(frame, 0, CHECKSUM_AT))
+  return crc32c(frame, HEADER_BYTES, frame.length, crc32c(frame, 0, CHECKSUM_OFFSET))
 }
 
 function writeUint32(bytes: Uint8Array, at: number, value: number): void {

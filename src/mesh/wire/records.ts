@@ -17,7 +17,7 @@ import {
   MIN_PIECE_BYTES,
 } from './limits.ts'
 import type { DigestRow, Entry, EntryKind, MemberRow, MemberStatus, Piece } from './messages.ts'
-import { utf8Length } from './text.ts'
+import { utf8Length } from './strings.ts'
 
 /**
  * The records that messages carry: member rows, digest rows, and pieces with their entries. Each has a size function, so that

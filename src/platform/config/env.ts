@@ -8,10 +8,10 @@ export type Environment = Readonly<Record<string, string | undefined>>
 
 export const ENV_FILE = '.env'
 
-export interface ReadEnvironment {
+export interface LoadedEnvironment {
   readonly environment: Environment
   /** Line numbers in `.env` that could not be parsed. */
-  readonly badLines: readonly number[]
+  readonly invalidLines: readonly number[]
 }
 
 /** `.env` exists but cannot be read. */
@@ -25,9 +25,9 @@ export class EnvFileError extends Error {
 export function readEnvironment(
   directory: string = process.cwd(),
   variables: Environment = process.env,
-): ReadEnvironment {
+): LoadedEnvironment {
   const content = readEnvFile(join(directory, ENV_FILE))
-  return { environment: { ...parseEnv(content), ...variables }, badLines: findInvalidLines(content) }
+  return { environment: { ...parseEnv(content), ...variables }, invalidLines: findInvalidLines(content) }
 }
 
 /** Returns the `OTEL_` variables, or undefined if no trace endpoint is configured. */
@@ -91,6 +91,6 @@ export function isSet(environment: Environment, name: string): boolean {
   return (environment[name] ?? '').trim() !== ''
 }
 
-export function valueOr(environment: Environment, name: string, fallback: string): string {
+export function getOrDefault(environment: Environment, name: string, fallback: string): string {
   return isSet(environment, name) ? (environment[name] ?? '').trim() : fallback
 }

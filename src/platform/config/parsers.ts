@@ -1,7 +1,7 @@
 import { isIP } from 'node:net'
 import { InexactNumberError, type Json, parseJson } from '../../base/exact-json.ts'
 import { parseAddress } from '../../mesh/transport/addresses.ts'
-import { isName } from '../../mesh/wire/text.ts'
+import { isName } from '../../mesh/wire/strings.ts'
 
 /** Parses the string value of a setting. Throws an error that describes the allowed values. */
 export type Parser<T> = (text: string) => T
@@ -12,11 +12,11 @@ const HOST_LABEL = /^(?!-)[A-Za-z0-9_-]{1,63}(?<!-)$/
 
 export const text: Parser<string> = (value) => value
 
-export function whole(min: number, max: number): Parser<number> {
+export function wholeNumber(min: number, max: number): Parser<number> {
   return (value) => {
     const number = Number(value)
     if (/^\d+$/.test(value) && number >= min && number <= max) return number
-    throw new Error(`${quoted(value)} is not a whole number from ${min} to ${max}`)
+    throw new Error(`${quote(value)} is not a whole number from ${min} to ${max}`)
   }
 }
 
@@ -25,7 +25,7 @@ export function decimal(min: number, max: number): Parser<number> {
   return (value) => {
     const number = Number(value)
     if (/^-?(\d+\.?\d*|\.\d+)(e[-+]?\d+)?$/i.test(value) && number >= min && number <= max) return number
-    throw new Error(`${quoted(value)} is not a number from ${min} to ${max}`)
+    throw new Error(`${quote(value)} is not a number from ${min} to ${max}`)
   }
 }
 
@@ -36,14 +36,14 @@ export function seconds(min: number, max: number, allowZero = false): Parser<num
     const isInRange = (number >= min && number <= max) || (allowZero && number === 0)
     if (/^(\d+(\.\d*)?|\.\d+)$/.test(value) && isInRange) return Math.round(number * 1000)
     const orZero = allowZero ? ' (or 0)' : ''
-    throw new Error(`${quoted(value)} is not a number of seconds from ${min} to ${max}${orZero}`)
+    throw new Error(`${quote(value)} is not a number of seconds from ${min} to ${max}${orZero}`)
   }
 }
 
-export const trueOrFalse: Parser<boolean> = (value) => {
+export const booleanValue: Parser<boolean> = (value) => {
   const lower = value.toLowerCase()
   if (lower === 'true' || lower === 'false') return lower === 'true'
-  throw new Error(`${quoted(value)} is neither true nor false`)
+  throw new Error(`${quote(value)} is neither true nor false`)
 }
 
 /** Matches one of the names, ignoring case. */
@@ -52,14 +52,14 @@ export function oneOf<const N extends string>(names: readonly N[]): Parser<N> {
     const found = names.find((name) => name.toLowerCase() === value.toLowerCase())
     if (found !== undefined) return found
     const expected = names.length === 1 ? 'valid; the only allowed value is' : 'one of'
-    throw new Error(`${quoted(value)} is not ${expected} ${names.join(', ')}`)
+    throw new Error(`${quote(value)} is not ${expected} ${names.join(', ')}`)
   }
 }
 
 /** Accepts a hostname, an IPv4 address, or an IPv6 address without brackets. */
 export const host: Parser<string> = (value) => {
   if (isIP(value) !== 0 || isHostName(value)) return value
-  throw new Error(`${quoted(value)} is not a hostname or an IP address (write IPv6 without brackets)`)
+  throw new Error(`${quote(value)} is not a hostname or an IP address (write IPv6 without brackets)`)
 }
 
 /** Top-level domains are never numeric, so a name that ends in a number is a mistyped IPv4 address. */
@@ -75,12 +75,12 @@ function isHostName(value: string): boolean {
 export const serverUrl: Parser<string> = (value) => {
   const url = URL.parse(value)
   if (!url || !['http:', 'https:'].includes(url.protocol) || url.hostname === '') {
-    throw new Error(`${quoted(value)} is not a URL that starts with http:// or https://`)
+    throw new Error(`${quote(value)} is not a URL that starts with http:// or https://`)
   }
   if (url.username !== '' || url.password !== '')
     throw new Error('the URL must not contain a username or password')
   if (value.includes('?') || value.includes('#')) {
-    throw new Error(`${quoted(value)} must not have a query ("?") or a fragment ("#")`)
+    throw new Error(`${quote(value)} must not have a query ("?") or a fragment ("#")`)
   }
   return (url.origin + url.pathname).replace(/\/+$/, '')
 }
@@ -94,7 +94,7 @@ export function isLoopback(hostName: string): boolean {
 export const name: Parser<string> = (value) => {
   if (isName(value)) return value
   throw new Error(
-    `${quoted(value)} is not a valid name: use 1 to 64 printable ASCII characters without spaces`,
+    `${quote(value)} is not a valid name: use 1 to 64 printable ASCII characters without spaces`,
   )
 }
 
@@ -106,7 +106,7 @@ export const address: Parser<string> = (value) => {
 
 export const peerAddress: Parser<string> = (value) => {
   if (parseAddress(value).port > 0) return value
-  throw new Error(`${quoted(value)} has port 0; use the port that the node listens on`)
+  throw new Error(`${quote(value)} has port 0; use the port that the node listens on`)
 }
 
 export const list: Parser<readonly string[]> = (value) =>
@@ -134,7 +134,7 @@ export function duration(minMs: number, maxMs: number): Parser<number> {
     const isFullMatch = value !== '' && parts.map(([part]) => part).join('') === value
     if (isFullMatch && ms >= minMs && ms <= maxMs) return ms
     throw new Error(
-      `${quoted(value)} is not a duration such as 500ms or 2s, from ${minMs}ms to ${maxMs / 1000}s`,
+      `${quote(value)} is not a duration such as 500ms or 2s, from ${minMs}ms to ${maxMs / 1000}s`,
     )
   }
 }
@@ -142,7 +142,7 @@ export function duration(minMs: number, maxMs: number): Parser<number> {
 const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 }
 
 /** Parses the value as JSON, or returns it as a string if it is not valid JSON. */
-export const jsonOrText: Parser<Json> = (value) => {
+export const jsonOrString: Parser<Json> = (value) => {
   try {
     return parseJson(value)
   } catch (error) {
@@ -154,14 +154,14 @@ export const jsonOrText: Parser<Json> = (value) => {
 /** Parses `key=value`, where the value is JSON or a plain string. */
 export const keyAndJson: Parser<readonly [key: string, value: Json]> = (value) => {
   const separator = value.indexOf('=')
-  if (separator > 0) return [value.slice(0, separator), jsonOrText(value.slice(separator + 1))]
-  throw new Error(`${quoted(value)} is not in key=value format`)
+  if (separator > 0) return [value.slice(0, separator), jsonOrString(value.slice(separator + 1))]
+  throw new Error(`${quote(value)} is not in key=value format`)
 }
 
 const MAX_QUOTED_LENGTH = 80
 
 /** Quotes a value for an error message. Escapes newlines, truncates long values and masks credentials in URLs. */
-export function quoted(value: string): string {
+export function quote(value: string): string {
   const masked = value.replace(/[^/,\s]*@/g, '***@')
   return JSON.stringify(masked.length > MAX_QUOTED_LENGTH ? `${masked.slice(0, MAX_QUOTED_LENGTH)}…` : masked)
 }

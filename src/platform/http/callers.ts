@@ -8,7 +8,7 @@ export type Caller =
       readonly kind: 'player'
       readonly userId: string
       /** When the token expires, in wall-clock time. */
-      readonly untilMs: number
+      readonly expiresAtMs: number
     }
   /** A regional server, which can register this region. */
   | ({ readonly kind: 'region'; readonly region: string } & Revocable)
@@ -26,8 +26,8 @@ export type Role = Exclude<Caller['kind'], 'anonymous'>
 export const ANONYMOUS: Caller = { kind: 'anonymous' }
 
 /** A WebSocket outlives its handshake, so its caller is checked again while it is open. */
-export function hasTokenEnded(caller: Caller, wallMs: number): boolean {
-  if (caller.kind === 'player') return caller.untilMs <= wallMs
+export function hasTokenExpired(caller: Caller, wallMs: number): boolean {
+  if (caller.kind === 'player') return caller.expiresAtMs <= wallMs
   return 'isRevoked' in caller && caller.isRevoked()
 }
 
@@ -38,7 +38,7 @@ export function checkUser(caller: Caller, userId: string): void {
 }
 
 /** The only user whose sessions the caller can access, or undefined if the caller can access all sessions. */
-export function ownerOf(caller: Caller): string | undefined {
+export function sessionOwner(caller: Caller): string | undefined {
   return caller.kind === 'player' ? caller.userId : undefined
 }
 

@@ -5,14 +5,14 @@ import type { Socket } from 'node:net'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { ConnectionLimit } from './connection-limit.ts'
 import { type Logger, logUnexpected } from '../../base/logger-port.ts'
-import { contain } from '../../base/runtime-port.ts'
+import { runGuarded } from '../../base/runtime-port.ts'
 import { createServer, ServerResponse as NodeResponse, STATUS_CODES } from 'node:http'
-import { problemDocumentOf, problemKind, type ProblemCode } from './problems.ts'
+import { createProblemDocument, problemKind, type ProblemCode } from './problems.ts'
 import { prepareRequest } from './prepare-request.ts'
 import { hasBody, PROBLEM_TYPE, REQUEST_ID_HEADER } from './headers.ts'
 
 /** Limits on the time and memory that clients can take from the server. */
-export interface ServerBounds {
+export interface ServerLimits {
   /** Time from the first byte of a request to the end of its headers. */
   readonly headersTimeoutMs: number
   /** Time to send the whole request, including its body. A slower client gets 408 and is disconnected. */
@@ -28,7 +28,7 @@ export interface ServerBounds {
   readonly maxConnections: number
 }
 
-export const DEFAULT_BOUNDS: ServerBounds = {
+export const DEFAULT_SERVER_LIMITS: ServerLimits = {
   headersTimeoutMs: 5_000,
   requestTimeoutMs: 10_000,
   checkIntervalMs: 1_000,
@@ -55,11 +55,11 @@ export interface ListenOptions {
   /** If 0, the operating system picks a free port. */
   readonly port: number
   readonly log: Logger
-  readonly bounds?: Partial<ServerBounds>
+  readonly bounds?: Partial<ServerLimits>
   readonly tls?: TlsIdentity
   readonly onConnection?: () => void
   /** Selects the requests that can open a WebSocket. The `Upgrade` header of other requests is ignored. */
-  readonly takesUpgrade?: (request: IncomingMessage) => boolean
+  readonly shouldUpgrade?: (request: IncomingMessage) => boolean
 }
 
 export interface HttpServer {
@@ -72,15 +72,16 @@ export interface HttpServer {
 
 /** Serves HTTP/1.1, over TLS if `options.tls` is set. Rejects if the address cannot be bound. */
 export async function listen(serve: RequestListener, options: ListenOptions): Promise<HttpServer> {
-  const { host, port, log, tls, takesUpgrade = () => false } = options
-  const bounds = { ...DEFAULT_BOUNDS, ...options.bounds }
+  const { host, port, log, tls, shouldUpgrade = () => false } = options
+  const bounds = { ...DEFAULT_SERVER_LIMITS, ...options.bounds }
   const { maxConnections } = bounds
   const connections = new Connections()
   const errors = { reportError: (error: unknown) => logUnexpected(log, error) }
-  const guard = (socket: Socket, handler: () => unknown) => contain(errors, handler, () => socket.destroy())
+  const guard = (socket: Socket, handler: () => unknown) =>
+    runGuarded(errors, handler, () => socket.destroy())
   const canUpgrade = (request: IncomingMessage) => {
     let isWanted = false
-    guard(request.socket, () => (isWanted = takesUpgrade(request)))
+    guard(request.socket, () => (isWanted = shouldUpgrade(request)))
     // The socket cannot change protocols while a body is being read or an earlier response is being written.
     return isWanted && !hasBody(request) && connections.countPending(request.socket) === 0
   }
@@ -166,7 +167,7 @@ function createUpgradeResponse(request: IncomingMessage, socket: Socket, head: B
 }
 
 function createLimitedServer(
-  bounds: ServerBounds,
+  bounds: ServerLimits,
   tls: TlsIdentity | undefined,
   canUpgrade: (request: IncomingMessage) => boolean,
 ): Server {
@@ -264,7 +265,7 @@ function rejectConnection(socket: Socket, code: ProblemCode, detail?: string): v
   if (!socket.writable) return void socket.destroy()
   const { status } = problemKind(code)
   const requestId = randomUUID()
-  const body = JSON.stringify(problemDocumentOf(code, requestId, detail))
+  const body = JSON.stringify(createProblemDocument(code, requestId, detail))
   socket.end(
     [
       `HTTP/1.1 ${status} ${STATUS_CODES[status]}`,

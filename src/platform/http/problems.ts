@@ -161,7 +161,7 @@ export function problemCode(error: unknown): ProblemCode {
 /** Maps an error to a response. Only messages that were written for clients are exposed. */
 export function toProblem(error: unknown, requestId: string): Problem {
   if (!(error instanceof OperatingError) && isClientError(error)) {
-    const document = { ...problemDocumentOf('rejected', requestId, error.message), status: error.status }
+    const document = { ...createProblemDocument('rejected', requestId, error.message), status: error.status }
     const retryAfter = error.headers?.['retry-after'] ?? error.headers?.['Retry-After']
     return { headers: retryAfter === undefined ? {} : { 'retry-after': String(retryAfter) }, document }
   }
@@ -174,7 +174,7 @@ export function toProblem(error: unknown, requestId: string): Problem {
       ...rejection?.headers,
     },
     document: {
-      ...problemDocumentOf(code, requestId, rejection?.message ?? detail ?? errorMessage(error)),
+      ...createProblemDocument(code, requestId, rejection?.message ?? detail ?? errorMessage(error)),
       ...(rejection?.errors && { errors: rejection.errors }),
     },
   }
@@ -196,7 +196,11 @@ export function isClientError(error: unknown): error is ClientError {
 const MAX_DETAIL_LENGTH = 1024
 
 /** `detail` defaults to the code's standard detail, or else to its title. */
-export function problemDocumentOf(code: ProblemCode, requestId: string, detail?: string): ProblemDocument {
+export function createProblemDocument(
+  code: ProblemCode,
+  requestId: string,
+  detail?: string,
+): ProblemDocument {
   const kind = problemKind(code)
   return {
     type: `urn:gamemesh:problem:${code}`,

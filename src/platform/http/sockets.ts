@@ -1,5 +1,5 @@
 import type { IncomingMessage } from 'node:http'
-import { contain, type Runtime } from '../../base/runtime-port.ts'
+import { runGuarded, type Runtime } from '../../base/runtime-port.ts'
 
 /** Takes over a WebSocket after its handshake. */
 export type AcceptSocket = (socket: ClientSocket) => SocketListener
@@ -20,7 +20,7 @@ export interface SocketListener {
   /** Returns a promise if the work continues, so that a rejection closes this socket instead of ending the process. */
   message(text: string): void | Promise<void>
   /** The client responded to a ping. */
-  answered(): void
+  pong(): void
   closed(): void
 }
 
@@ -37,7 +37,7 @@ export function guardSocket(
   socket: Pick<ClientSocket, 'close'>,
   work: () => unknown,
 ): void {
-  contain(runtime, work, () => socket.close(INTERNAL_ERROR, 'internal server error; reconnect'))
+  runGuarded(runtime, work, () => socket.close(INTERNAL_ERROR, 'internal server error; reconnect'))
 }
 
 /** Applies `guardSocket` to the handshake and to every event of a WebSocket. */
@@ -48,8 +48,8 @@ export function guardedAccept(runtime: Runtime, accept: AcceptSocket): AcceptSoc
     guard(() => (listener = accept(socket)))
     return {
       message: (text) => guard(() => listener?.message(text)),
-      answered: () => guard(() => listener?.answered()),
-      closed: () => contain(runtime, () => listener?.closed()),
+      pong: () => guard(() => listener?.pong()),
+      closed: () => runGuarded(runtime, () => listener?.closed()),
     }
   }
 }

@@ -10,7 +10,7 @@ export const WEB_ROOT = join(
 )
 
 /** Renders pages to HTML. `web/render.tsx` implements it. */
-export interface PageTexts {
+export interface PageRenderer {
   /** A self-contained report. */
   report(report: Report): string
   /** A gossiper's leaderboard. */
@@ -41,13 +41,13 @@ export interface ShownPlayer {
 }
 
 /** Loads the renderer on first use, because most processes never render a page. */
-export function pageTexts(): PageTexts {
-  const { pages }: { pages: PageTexts } = createRequire(import.meta.url)(join(WEB_ROOT, 'render.cjs'))
+export function loadPageRenderer(): PageRenderer {
+  const { pages }: { pages: PageRenderer } = createRequire(import.meta.url)(join(WEB_ROOT, 'render.cjs'))
   return pages
 }
 
 /** The URLs of a built page's script and styles, for a server that renders the page itself. */
-export function filesOfPage(name: string): PageFiles {
+export function readPageFiles(name: string): PageFiles {
   const page = readFileSync(join(WEB_ROOT, `${name}.html`), 'utf8')
   const [, script = ''] = /<script[^>]* src="([^"]+)"/.exec(page) ?? []
   const styles = [...page.matchAll(/<link[^>]* href="([^"]+\.css)"/g)].map(([, style = '']) => style)

@@ -5,7 +5,7 @@ import { problemDocument } from '../../../src/backend/api/schemas/problem.ts'
 import { createApp } from '../../../src/backend/app.ts'
 import { serveInMemory, type SimRequest } from '../../../src/lab/simulator/world/sim-http.ts'
 import { prepareRequest } from '../../../src/platform/http/prepare-request.ts'
-import { anyText } from '../../support/any-text.ts'
+import { anyString } from '../../support/any-string.ts'
 import { FakeDeps, httpRuntime, JSON_HEADERS } from './fixture.ts'
 
 const app = createApp(new FakeDeps().appDeps(httpRuntime().runtime))
@@ -61,13 +61,13 @@ describe('a client gets 2xx or a 4xx problem document', () => {
         '&',
         '#',
       ),
-      anyText({ maxLength: 8 }),
+      anyString({ maxLength: 8 }),
     )
     // `/` is a file, which only a real socket can stream.
     const anyTarget = fc
       .oneof(
         fc.array(segment, { maxLength: 6 }).map((segments) => `/${segments.join('/')}`),
-        anyText(),
+        anyString(),
       )
       .filter((target) => !/^\/(\?|$)/.test(target))
     const name = fc.constantFrom(
@@ -81,7 +81,7 @@ describe('a client gets 2xx or a 4xx problem document', () => {
       'traceparent',
       '__proto__',
     )
-    const anyHeaders = fc.dictionary(name, anyText({ maxLength: 40 }))
+    const anyHeaders = fc.dictionary(name, anyString({ maxLength: 40 }))
     const body = '{"user_id":"u"}'
     await fc.assert(
       fc.asyncProperty(anyMethod, anyTarget, anyHeaders, async (method, target, headers) => {

@@ -17,7 +17,7 @@ it('[BUG-13] an exception outside the starts of a batch is reported and closes o
   })
   const batch = request(app)
     .post(START_BATCH_PATH)
-    .set(bearer(clusterCredentials().prove('forward', 'eu')))
+    .set(bearer(clusterCredentials().issue('forward', 'eu')))
     .send('{}\n{"user_id":"ann"}\n')
   await expect(batch).rejects.toMatchObject({ code: 'ECONNRESET' })
   expect(reported).toEqual([bug])

@@ -30,7 +30,7 @@ describe('a game in a browser', () => {
   it('[ACC-17] reads sessions and rejections of a protected cluster', async () => {
     const { app } = closed
     const origin = 'https://studio.example'
-    const authorization = `Bearer ${clusterCredentials().prove('operator', 'ann')}`
+    const authorization = `Bearer ${clusterCredentials().issue('operator', 'ann')}`
     const started = await post(app, '/game/start', { user_id: 'u' }, { origin, authorization })
     const rejected = await post(app, '/game/start', { user_id: 'u' }, { origin })
     expect([started.status, rejected.status]).toEqual([201, 401])
@@ -38,7 +38,7 @@ describe('a game in a browser', () => {
   })
 
   it('[ACC-17] cannot read paths outside /game', async () => {
-    const authorization = `Bearer ${clusterCredentials().prove('operator', 'ann')}`
+    const authorization = `Bearer ${clusterCredentials().issue('operator', 'ann')}`
     for (const path of ['/api/regions', '/metrics', '/health']) {
       const headers = { origin: 'https://studio.example', authorization }
       const response = await get(closed.app, path, headers)

@@ -7,7 +7,7 @@ import type { AppDeps, PlacementPort, RegionDirectory, SessionsPort } from '../.
 import { createApp } from '../../../src/backend/app.ts'
 import { Access } from '../../../src/backend/auth/access.ts'
 import { PlayerRateLimiter } from '../../../src/backend/auth/player-rate-limiter.ts'
-import type { StartAnswer } from '../../../src/backend/regions/start-dispatcher.ts'
+import type { DispatchResult } from '../../../src/backend/regions/start-dispatcher.ts'
 import type { MeshMember } from '../../../src/backend/regions/mesh-port.ts'
 import type { PlacedStartRequest } from '../../../src/backend/regions/ports.ts'
 import type { RegionInstance, RegionRegistration } from '../../../src/backend/regions/region.ts'
@@ -78,7 +78,7 @@ export class FakeDeps {
   drain = async (region: string, isDrained: boolean) => void this.drains.push([region, isDrained])
   members: readonly MeshMember[] = []
   checks: Record<string, string> = { store: 'ok' }
-  startAnswer: (call: StartCall) => Promise<StartAnswer> = async ({ request }) => ({
+  handleStart: (call: StartCall) => Promise<DispatchResult> = async ({ request }) => ({
     kind: 'session',
     result: {
       outcome: 'created',
@@ -114,7 +114,7 @@ export class FakeDeps {
       return { ...activeSession, region, epoch: 1, version: 2, lastMove }
     },
     listMoves: async () => [{ from: 'eu', to: 'us', atMs: EXITED_AT_MS }],
-    listOfUser: async (query) => {
+    listByUser: async (query) => {
       this.listQueries.push(query)
       return {
         sessions: [activeSession, endedSession('expired', EXPIRED_ID)],
@@ -159,7 +159,7 @@ export class FakeDeps {
       version: '0.0.0',
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
       allowedHosts: [],
-      access: new Access({ proofs: clusterCredentials(), region, isLocal: true }),
+      access: new Access({ credentials: clusterCredentials(), region, isLocal: true }),
       rateLimiter: new PlayerRateLimiter(runtime),
       loadShedder: new LoadShedder({ runtime, log, requestTimeoutMs: REQUEST_TIMEOUT_MS }),
       acceptWebSocket: acceptSimSocket,
@@ -167,7 +167,7 @@ export class FakeDeps {
         start: (request, forwarded, context) => {
           const call = { request, forwarded, context }
           this.starts.push(call)
-          return this.startAnswer(call)
+          return this.handleStart(call)
         },
       },
       sessions: this.sessions,
@@ -182,7 +182,7 @@ export class FakeDeps {
           throw new SessionNotFoundError('there are no feeds')
         },
       },
-      consoleFeeds: { admit: () => () => ({ message: () => {}, answered: () => {}, closed: () => {} }) },
+      consoleFeeds: { admit: () => () => ({ message: () => {}, pong: () => {}, closed: () => {} }) },
       gameRegions: this.regions,
       readiness: { check: async () => this.checks },
       metrics: async () => ({ contentType: 'text/plain; version=0.0.4', text: 'up 1\n' }),

@@ -4,7 +4,7 @@ import type { Express, Router } from 'express'
 import { problemDocument } from '../../../src/backend/api/schemas/problem.ts'
 import { registerRequest } from '../../../src/backend/api/schemas/region.ts'
 import { newUserId } from '../../../src/backend/api/schemas/session.ts'
-import { PROBLEM_KINDS, problemDocumentOf } from '../../../src/platform/http/problems.ts'
+import { PROBLEM_KINDS, createProblemDocument } from '../../../src/platform/http/problems.ts'
 import { fixture, get, post } from './fixture.ts'
 
 interface Operation {
@@ -91,7 +91,7 @@ describe('the schemas of the OpenAPI document', () => {
   })
 
   it('[HTTP-70] do not stop main from accepting a code that only a newer region knows', () => {
-    const problem = { ...problemDocumentOf('rejected', 'request'), code: 'added_later' }
+    const problem = { ...createProblemDocument('rejected', 'request'), code: 'added_later' }
     expect(problemDocument.parse(problem).code).toBe('added_later')
   })
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import request from 'supertest'
-import { LINES_TYPE, START_BATCH_PATH } from '../../../src/backend/api/schemas/start-batch.ts'
+import { NDJSON_TYPE, START_BATCH_PATH } from '../../../src/backend/api/schemas/start-batch.ts'
 import { signPlayerToken } from '../../../src/backend/auth/player-tokens.ts'
 import type { RegionClient } from '../../../src/backend/regions/ports.ts'
 import { clusterCredentials } from '../../support/cluster-credentials.ts'
@@ -38,8 +38,8 @@ describe('the log line of a start', () => {
       `{"gamemesh-session-id":"${sessionId}"}\n{"user_id":"${userId}"}\n`
     await request(app)
       .post(START_BATCH_PATH)
-      .set({ 'gamemesh-forwarded': 'main', ...bearer(credentials.prove('forward', 'main')) })
-      .type(LINES_TYPE)
+      .set({ 'gamemesh-forwarded': 'main', ...bearer(credentials.issue('forward', 'main')) })
+      .type(NDJSON_TYPE)
       .send(toLines('ann', SESSION_ID) + toLines('bob', OTHER_ID))
     expect(logged(lines)).toEqual([
       [201, 'ann', SESSION_ID],

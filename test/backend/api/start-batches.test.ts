@@ -1,20 +1,20 @@
 import { describe, expect, it } from '@jest/globals'
 import request from 'supertest'
 import {
-  BatchAnswers,
-  LINES_TYPE,
+  BatchResponseParser,
+  NDJSON_TYPE,
   MAX_BATCH_BYTES,
   MAX_BATCH_STARTS,
   START_BATCH_PATH,
 } from '../../../src/backend/api/schemas/start-batch.ts'
-import type { IncomingAnswer } from '../../../src/backend/regions/ports.ts'
+import type { IncomingResponse } from '../../../src/backend/regions/ports.ts'
 import { serveInMemory, type SimRequest } from '../../../src/lab/simulator/world/sim-http.ts'
 import { clusterCredentials } from '../../support/cluster-credentials.ts'
 import { bearer, fixture, SESSION_ID } from './fixture.ts'
 
 const credentials = clusterCredentials()
-const HEADERS = { 'gamemesh-forwarded': 'main', 'content-type': LINES_TYPE }
-const FROM_MAIN = { ...HEADERS, ...bearer(credentials.prove('forward', 'eu')) }
+const HEADERS = { 'gamemesh-forwarded': 'main', 'content-type': NDJSON_TYPE }
+const FROM_MAIN = { ...HEADERS, ...bearer(credentials.issue('forward', 'eu')) }
 
 const sessionId = (index: number) => `${SESSION_ID.slice(0, -1)}${index}`
 
@@ -35,8 +35,8 @@ function newRegion() {
 
   /** Sends the batch in memory, so that a test can inspect a partial response or disconnect at an exact point. */
   function stream(batch: string, options: Partial<SimRequest> = {}) {
-    const responses = new Map<number, IncomingAnswer>()
-    const reader = new BatchAnswers((index, response) => responses.set(index, response))
+    const responses = new Map<number, IncomingResponse>()
+    const reader = new BatchResponseParser((index, response) => responses.set(index, response))
     const state: { finalStatus?: number } = {}
     const onChunk = (chunk: string) => reader.add(chunk)
     void serveInMemory(server.app)
@@ -57,9 +57,9 @@ function newRegion() {
 describe('POST /game/starts', () => {
   it('[FWD-32] streams each response when it is ready, and a failed start affects no other', async () => {
     const { stream, fakes, advance } = newRegion()
-    const create = fakes.startAnswer
+    const create = fakes.handleStart
     const slowStart = Promise.withResolvers<void>()
-    fakes.startAnswer = async (call) => {
+    fakes.handleStart = async (call) => {
       if (call.request.userId === 'slow') await slowStart.promise
       if (call.request.userId === 'buggy') throw new Error('a bug')
       return create(call)
@@ -87,7 +87,7 @@ describe('POST /game/starts', () => {
   it('[FWD-35] logs and measures each start instead of the batch', async () => {
     const { send, lines, finished } = newRegion()
     const { status, type } = await send(toBatch('ann', 'bob'))
-    expect([status, type]).toEqual([200, LINES_TYPE])
+    expect([status, type]).toEqual([200, NDJSON_TYPE])
     expect(finished.map((measurement) => measurement.slice(0, 3))).toEqual([
       ['/game/start', 'POST', 201],
       ['/game/start', 'POST', 201],
@@ -100,9 +100,9 @@ describe('POST /game/starts', () => {
 
   it('[FWD-32] cancels its starts when main disconnects', async () => {
     const { stream, fakes, advance } = newRegion()
-    fakes.startAnswer = () => new Promise(() => {})
+    fakes.handleStart = () => new Promise(() => {})
     let disconnect = () => {}
-    stream(toBatch('ann', 'bob'), { onClientGone: (close) => void (disconnect = close) })
+    stream(toBatch('ann', 'bob'), { onDisconnect: (close) => void (disconnect = close) })
     await advance(0)
     expect(fakes.starts.map(({ context }) => context.deadline.expired)).toEqual([false, false])
     disconnect()
@@ -111,21 +111,21 @@ describe('POST /game/starts', () => {
 
   it('[FWD-27] cancels its starts in advance if main has already disconnected', async () => {
     const { stream, fakes, advance } = newRegion()
-    const create = fakes.startAnswer
+    const create = fakes.handleStart
     const wasCanceled: boolean[] = []
-    fakes.startAnswer = (call) => {
+    fakes.handleStart = (call) => {
       wasCanceled.push(call.context.deadline.expired)
       return create(call)
     }
-    stream(toBatch('ann', 'bob'), { onClientGone: (disconnect) => disconnect() })
+    stream(toBatch('ann', 'bob'), { onDisconnect: (disconnect) => disconnect() })
     await advance(0)
     expect(wasCanceled).toEqual([true, true])
   })
 
   it.each([
     ['an anonymous caller', undefined],
-    ['an operator', credentials.prove('operator', 'ann')],
-    ['main, with the credential for another region', credentials.prove('forward', 'us')],
+    ['an operator', credentials.issue('operator', 'ann')],
+    ['main, with the credential for another region', credentials.issue('forward', 'us')],
   ])('[FWD-35] rejects a batch from %s, even in an open cluster', async (_who, token) => {
     const { send, fakes } = newRegion()
     await send(toBatch('ann'), { ...HEADERS, ...bearer(token) }).expect(403)

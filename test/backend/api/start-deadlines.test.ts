@@ -19,7 +19,7 @@ describe('the deadline of a start', () => {
   ])('[HTTP-17] %s', async (_what, headers, expectedMs) => {
     const { app, fakes } = fixture()
     let remainingMs = 0
-    fakes.startAnswer = async ({ context }) => {
+    fakes.handleStart = async ({ context }) => {
       remainingMs = context.deadline.remainingMs()
       throw new OverloadedError('full')
     }

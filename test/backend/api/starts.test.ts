@@ -23,14 +23,14 @@ describe('POST /game/start', () => {
   it.each(['repeated', 'resumed'] as const)(
     '[HTTP-1] responds with 200 when the session is %s',
     async (outcome) => {
-      main.fakes.startAnswer = async () => ({ kind: 'session', result: { outcome, session: activeSession } })
+      main.fakes.handleStart = async () => ({ kind: 'session', result: { outcome, session: activeSession } })
       expect((await post(main.app, '/game/start', { user_id: 'user123' })).status).toBe(200)
     },
   )
 
   it('[HTTP-1] returns the current status when a repeated start finds that its session has ended', async () => {
     const session = endedSession('exited')
-    main.fakes.startAnswer = async () => ({ kind: 'session', result: { outcome: 'repeated', session } })
+    main.fakes.handleStart = async () => ({ kind: 'session', result: { outcome: 'repeated', session } })
     const { status, body } = await post(main.app, '/game/start', { user_id: 'user123' })
     expect(status).toBe(200)
     expect(Object.keys(body)).toEqual(['session_id', 'user_id', 'region', 'started_at', 'status'])
@@ -142,7 +142,7 @@ describe('POST /game/start', () => {
   })
 
   it('[HTTP-39] names the active session when the policy rejects a start', async () => {
-    main.fakes.startAnswer = () => Promise.reject(new ActiveSessionExistsError(activeSession))
+    main.fakes.handleStart = () => Promise.reject(new ActiveSessionExistsError(activeSession))
     const response = await post(main.app, '/game/start', { user_id: 'u' })
     expect(response).toMatchObject({
       status: 409,
@@ -166,9 +166,9 @@ describe('POST /game/start', () => {
 
   it("relays a region's rejection with its content type and Retry-After", async () => {
     const body = { code: 'session_id_taken' }
-    main.fakes.startAnswer = async () => ({
+    main.fakes.handleStart = async () => ({
       kind: 'relayed',
-      answer: { status: 409, body, contentType: 'application/problem+json', retryAfter: '7' },
+      response: { status: 409, body, contentType: 'application/problem+json', retryAfter: '7' },
     })
     const response = await post(main.app, '/game/start', { user_id: 'u' })
     expect(response).toMatchObject({ status: 409, body })

@@ -10,7 +10,7 @@ import { regionServer } from '../../support/region-server.ts'
 import { newMain } from '../composed-main.ts'
 import { bearer, get, post } from './fixture.ts'
 
-const proofs = clusterCredentials()
+const credentials = clusterCredentials()
 const TRACEPARENT = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`
 const EU = regionServer('eu')
 
@@ -72,9 +72,9 @@ describe('the trace of a request', () => {
 
   it.each([
     ['an anonymous caller', false, undefined],
-    ['main, with the credential for another region', false, proofs.prove('forward', 'us')],
-    ['an operator', false, proofs.prove('operator', 'bob')],
-    ['main', true, proofs.prove('forward', 'main')],
+    ['main, with the credential for another region', false, credentials.issue('forward', 'us')],
+    ['an operator', false, credentials.issue('operator', 'bob')],
+    ['main', true, credentials.issue('forward', 'main')],
   ])('[TRC-4] can be forced by %s: %s', async (_who, isForced, token) => {
     const { start, offered } = tracedServer(false)
     const headers = { traceparent: TRACEPARENT, ...bearer(token) }
@@ -111,7 +111,11 @@ describe('the trace of a forwarded start', () => {
         mayRepeat: false,
         earlierAttempts: 0,
       } as const
-      await new Forwarder(new StartSender(client, runtime), 'main', proofs).forwardStart(EU, request, context)
+      await new Forwarder(new StartSender(client, runtime), 'main', credentials).forwardStart(
+        EU,
+        request,
+        context,
+      )
       expect(sent[0]?.['traceparent']).toBe(isTraced ? '00-t1.0' : TRACEPARENT)
       expect(sent[0]?.['gamemesh-traced']).toBe(isTraced ? 'true' : undefined)
       expect(span.calls.map(([name, call]) => [name, call.ended])).toEqual(

@@ -2,13 +2,13 @@ import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
 import { userId } from '../../../src/backend/api/schemas/session.ts'
 import { isUserId } from '../../../src/backend/sessions/session.ts'
-import { anyText } from '../../support/any-text.ts'
+import { anyString } from '../../support/any-string.ts'
 
 /** The schema and the domain each validate user IDs. An ID that passes only the schema would cause a 500. */
 describe('user IDs', () => {
   it('[HTTP-4] that the schema accepts are valid in the domain', () => {
     const text = fc.oneof(
-      anyText({ maxLength: 140 }),
+      anyString({ maxLength: 140 }),
       fc.string({ unit: 'grapheme', maxLength: 140 }),
       fc
         .tuple(fc.constantFrom('a', '\u4e16', '\u{1f600}'), fc.integer({ min: 1, max: 270 }))

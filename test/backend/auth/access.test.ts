@@ -3,7 +3,7 @@ import { describe, expect, it } from '@jest/globals'
 import { createSigner } from 'fast-jwt'
 import { ClusterCredentials, RegionToken } from '../../../src/backend/auth/cluster-credentials.ts'
 import { Access } from '../../../src/backend/auth/access.ts'
-import { hasTokenEnded } from '../../../src/platform/http/callers.ts'
+import { hasTokenExpired } from '../../../src/platform/http/callers.ts'
 import { LoginServiceKeys } from '../../../src/backend/auth/login-service-keys.ts'
 import { PlayerTokens, sharedSecretKeys } from '../../../src/backend/auth/player-tokens.ts'
 import { clusterCredentials } from '../../support/cluster-credentials.ts'
@@ -14,34 +14,37 @@ const SECRET = 'a-secret-of-the-login-service-0123'
 const bytes = (text: string) => Buffer.from(text.padEnd(32, '.'))
 
 describe('proofs of servers and operators', () => {
-  const proofs = clusterCredentials()
+  const credentials = clusterCredentials()
 
   it('[ACC-1] are derived from the secret of the cluster, and hold for one role and name', () => {
-    expect(proofs.claimOf(proofs.prove('register', 'eu'))).toEqual({ role: 'register', name: 'eu' })
-    expect(proofs.claimOf(proofs.prove('operator', 'alice'))).toEqual({ role: 'operator', name: 'alice' })
-    const proof = proofs.prove('register', 'eu')
+    expect(credentials.verify(credentials.issue('register', 'eu'))).toEqual({ role: 'register', name: 'eu' })
+    expect(credentials.verify(credentials.issue('operator', 'alice'))).toEqual({
+      role: 'operator',
+      name: 'alice',
+    })
+    const credential = credentials.issue('register', 'eu')
     for (const forged of [
-      proof.replace('-eu', '-us'),
-      proof.replace('register', 'forward'),
-      proof.replace('register', 'operator'),
-      clusterCredentials('another secret').prove('register', 'eu'),
-      `${proof}A`,
-      proof.slice(0, -1),
+      credential.replace('-eu', '-us'),
+      credential.replace('register', 'forward'),
+      credential.replace('register', 'operator'),
+      clusterCredentials('another secret').issue('register', 'eu'),
+      `${credential}A`,
+      credential.slice(0, -1),
       '',
     ])
-      expect(proofs.claimOf(forged)).toBeUndefined()
+      expect(credentials.verify(forged)).toBeUndefined()
   })
 
   it('[ACC-2] made with the previous secret count until that is dropped', () => {
     const [old, renewed] = [bytes('old'), bytes('new')]
     const secrets = { proving: old, accepted: [old] }
     const changing = new ClusterCredentials(secrets)
-    const proof = changing.prove('reader', 'bob')
+    const credential = changing.issue('reader', 'bob')
     Object.assign(secrets, { proving: renewed, accepted: [renewed, old] })
-    expect(changing.claimOf(proof)).toEqual({ role: 'reader', name: 'bob' })
-    expect(changing.prove('reader', 'bob')).not.toBe(proof)
+    expect(changing.verify(credential)).toEqual({ role: 'reader', name: 'bob' })
+    expect(changing.issue('reader', 'bob')).not.toBe(credential)
     secrets.accepted = [renewed]
-    expect(changing.claimOf(proof)).toBeUndefined()
+    expect(changing.verify(credential)).toBeUndefined()
   })
 
   it('[ACC-15] of a region with a store of its own come from its token', () => {
@@ -49,10 +52,10 @@ describe('proofs of servers and operators', () => {
     const asia = new RegionToken(RegionToken.of(main, 'asia')).extend(
       clusterCredentials('the secret of asia'),
     )
-    expect(main.claimOf(asia.prove('register', 'asia'))).toEqual({ role: 'register', name: 'asia' })
-    expect(asia.claimOf(main.prove('forward', 'asia'))).toEqual({ role: 'forward', name: 'asia' })
-    expect(asia.claimOf(main.prove('forward', 'eu'))).toBeUndefined()
-    expect(asia.claimOf(asia.prove('operator', 'bob'))).toEqual({ role: 'operator', name: 'bob' })
+    expect(main.verify(asia.issue('register', 'asia'))).toEqual({ role: 'register', name: 'asia' })
+    expect(asia.verify(main.issue('forward', 'asia'))).toEqual({ role: 'forward', name: 'asia' })
+    expect(asia.verify(main.issue('forward', 'eu'))).toBeUndefined()
+    expect(asia.verify(asia.issue('operator', 'bob'))).toEqual({ role: 'operator', name: 'bob' })
   })
 })
 
@@ -212,7 +215,7 @@ describe('keys of a login service', () => {
 })
 
 describe('identifying callers', () => {
-  const proofs = clusterCredentials()
+  const credentials = clusterCredentials()
   const players = new PlayerTokens(sharedSecretKeys([SECRET], undefined), () => 0)
   const player = createSigner({ key: SECRET, algorithm: 'HS256', noTimestamp: true })({
     sub: 'alice',
@@ -220,18 +223,18 @@ describe('identifying callers', () => {
   })
 
   it('[ACC-8] an open cluster ignores tokens that prove nothing', () => {
-    const open = new Access({ proofs, region: 'eu' })
+    const open = new Access({ credentials, region: 'eu' })
     expect(open.identify({ headers: {} })).toEqual({ kind: 'anonymous' })
     expect(open.identify({ headers: { authorization: 'Bearer nonsense' } })).toEqual({ kind: 'anonymous' })
     expect(
-      open.identify({ headers: { authorization: `Bearer ${proofs.prove('operator', 'alice')}` } }),
+      open.identify({ headers: { authorization: `Bearer ${credentials.issue('operator', 'alice')}` } }),
     ).toMatchObject({
       kind: 'operator',
     })
   })
 
   it('[ACC-9] a protected one refuses them', () => {
-    const protectedAccess = new Access({ proofs, players, region: 'eu' })
+    const protectedAccess = new Access({ credentials, players, region: 'eu' })
     expect(protectedAccess.identify({ headers: {} })).toEqual({ kind: 'anonymous' })
     expect(protectedAccess.identify({ headers: { authorization: `bearer ${player}` } })).toMatchObject({
       kind: 'player',
@@ -251,19 +254,21 @@ describe('identifying callers', () => {
     async (role) => {
       const secrets = { proving: bytes('old'), accepted: [bytes('old')] }
       const changing = new ClusterCredentials(secrets)
-      const headers = { authorization: `Bearer ${changing.prove(role, 'ann')}` }
-      const caller = await new Access({ proofs: changing, players, region: 'eu' }).identify({ headers })
-      const inOpenCluster = await new Access({ proofs: changing, region: 'eu' }).identify({ headers })
-      expect(hasTokenEnded(caller, 0)).toBe(false)
+      const headers = { authorization: `Bearer ${changing.issue(role, 'ann')}` }
+      const caller = await new Access({ credentials: changing, players, region: 'eu' }).identify({ headers })
+      const inOpenCluster = await new Access({ credentials: changing, region: 'eu' }).identify({ headers })
+      expect(hasTokenExpired(caller, 0)).toBe(false)
       secrets.accepted = [bytes('new')]
-      expect([hasTokenEnded(caller, 0), hasTokenEnded(inOpenCluster, 0)]).toEqual([true, false])
+      expect([hasTokenExpired(caller, 0), hasTokenExpired(inOpenCluster, 0)]).toEqual([true, false])
     },
   )
 
   it('[ACC-10] recognizes main only by the credential for this region', () => {
-    const protectedAccess = new Access({ proofs, players, region: 'eu' })
+    const protectedAccess = new Access({ credentials, players, region: 'eu' })
     const identify = (region: string) =>
-      protectedAccess.identify({ headers: { authorization: `Bearer ${proofs.prove('forward', region)}` } })
+      protectedAccess.identify({
+        headers: { authorization: `Bearer ${credentials.issue('forward', region)}` },
+      })
     expect(identify('eu')).toEqual({ kind: 'main' })
     expect(() => identify('us')).toThrow(/token/i)
   })

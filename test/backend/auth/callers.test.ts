@@ -3,17 +3,21 @@ import { describe, expect, it } from '@jest/globals'
 import type { Express } from 'express'
 import { createSigner } from 'fast-jwt'
 import request from 'supertest'
-import { contentOf, rowOfServer, type SignedServer } from '../../../src/backend/regions/server-registry.ts'
+import {
+  parseRegistryRows,
+  toLeaseRow,
+  type ServerLease,
+} from '../../../src/backend/regions/server-registry.ts'
 import { clusterCredentials } from '../../support/cluster-credentials.ts'
 import { regionServer } from '../../support/region-server.ts'
-import { MESH_OF_ONE } from '../../support/servers-of-one-store.ts'
+import { MESH_OF_ONE } from '../../support/shared-store-servers.ts'
 import { bearer, get, JSON_HEADERS, post, SESSION_ID, upgrade } from '../api/fixture.ts'
 import { Client } from '../live/feeds-fixture.ts'
 import { newMain } from '../composed-main.ts'
 
 const KEY = 'the secret of the login service 01'
 const main = newMain({}, KEY)
-const proofs = clusterCredentials()
+const credentials = clusterCredentials()
 const exp = Math.floor(main.nowMs() / 1000) + 600
 const player = (claims: object, key = KEY) =>
   createSigner({ key, algorithm: 'HS256', noTimestamp: true })({ sub: 'alice', exp, ...claims })
@@ -28,13 +32,13 @@ const CALLERS: ReadonlyArray<readonly [who: string, token: string | undefined, k
   ['an expired player', player({ exp: exp - 3_600 }), undefined],
   ['a player signed by another service', player({}, 'the secret of another service 0123'), undefined],
   ['an unsigned player', unsigned, undefined],
-  ['an operator of another cluster', clusterCredentials('another').prove('operator', 'eve'), undefined],
-  ['main of another region', proofs.prove('forward', 'us'), undefined],
+  ['an operator of another cluster', clusterCredentials('another').issue('operator', 'eve'), undefined],
+  ['main of another region', credentials.issue('forward', 'us'), undefined],
   ['a player', player({}), 'player'],
-  ['a region', proofs.prove('register', 'eu'), 'region'],
-  ['main', proofs.prove('forward', 'main'), 'main'],
-  ['an operator', proofs.prove('operator', 'bob'), 'operator'],
-  ['a reading operator', proofs.prove('reader', 'bob'), 'reader'],
+  ['a region', credentials.issue('register', 'eu'), 'region'],
+  ['main', credentials.issue('forward', 'main'), 'main'],
+  ['an operator', credentials.issue('operator', 'bob'), 'operator'],
+  ['a reading operator', credentials.issue('reader', 'bob'), 'reader'],
 ]
 
 interface Operation {
@@ -159,7 +163,7 @@ describe('a player', () => {
     expect(rejected).toHaveLength(10)
     expect(rejected[0]).toMatchObject({ status: 429, body: { code: 'rate_limited' } })
     expect(rejected[0]?.headers['retry-after']).toBe('1')
-    const responses = await burst(`Bearer ${proofs.prove('operator', 'bob')}`)
+    const responses = await burst(`Bearer ${credentials.issue('operator', 'bob')}`)
     expect(responses.every(({ status }) => status === 404)).toBe(true)
   })
 
@@ -191,8 +195,8 @@ describe('a player', () => {
 describe('the forwarding headers', () => {
   it.each([
     ['a player', KEY, player({}), false],
-    ['an operator', KEY, proofs.prove('operator', 'bob'), false],
-    ['main', KEY, proofs.prove('forward', 'main'), true],
+    ['an operator', KEY, credentials.issue('operator', 'bob'), false],
+    ['main', KEY, credentials.issue('forward', 'main'), true],
     ['anyone in an open cluster', undefined, undefined, true],
   ])('[ACC-10] choose the session ID only if they are trusted: %s', async (_who, key, token, isTrusted) => {
     const headers = { 'gamemesh-forwarded': 'main', 'gamemesh-session-id': SESSION_ID, ...bearer(token) }
@@ -207,7 +211,7 @@ describe('a region', () => {
     ['an open', undefined],
   ])('[ACC-9] registers no other region at %s main', async (_which, key) => {
     const { app } = newMain({}, key)
-    const headers = { authorization: `Bearer ${proofs.prove('register', 'eu')}` }
+    const headers = { authorization: `Bearer ${credentials.issue('register', 'eu')}` }
     const register = (region: string) =>
       post(app, '/api/regions/register', { region, base_url: 'http://localhost:1' }, headers)
     expect(await register('us')).toMatchObject({ status: 403, body: { code: 'forbidden' } })
@@ -229,7 +233,7 @@ describe('a server that has not proved itself', () => {
       expect((await post(app, '/api/regions/register', unauthenticated)).status).toBe(200)
     }
     for (const authenticated of [{ region: 'eu', player_url: 'https://eu.example' }, { region: 'us' }]) {
-      const headers = { authorization: `Bearer ${proofs.prove('register', authenticated.region)}` }
+      const headers = { authorization: `Bearer ${credentials.issue('register', authenticated.region)}` }
       await post(app, '/api/regions/register', { ...authenticated, base_url: 'http://localhost:1' }, headers)
     }
     expect((await get(app, '/game/regions')).body).toEqual({
@@ -246,7 +250,7 @@ describe('a server that has not proved itself', () => {
     ['does not count for a protected main', KEY, ['eu']],
   ])('[ACC-11] and is still in the book %s', async (_what, key, regions) => {
     const servers = [regionServer('asia', { isProven: false }), regionServer('eu')].map(
-      (server): SignedServer => ({
+      (server): ServerLease => ({
         name: `${server.region}/default`,
         facts: { ...server, role: 'regional' },
         registered: { at: 'main', atMs: 0 },
@@ -254,8 +258,8 @@ describe('a server that has not proved itself', () => {
     )
     const server = newMain({}, key, {
       registry: {
-        read: async () => contentOf(servers.map(rowOfServer)),
-        sign: async () => {},
+        read: async () => parseRegistryRows(servers.map(toLeaseRow)),
+        renewLease: async () => {},
         put: async () => {},
       },
       openMesh: async () => MESH_OF_ONE,
@@ -271,8 +275,8 @@ describe('an open cluster', () => {
   it.each([
     ['127.0.0.1', undefined, 404],
     ['0.0.0.0', undefined, 401],
-    ['0.0.0.0', proofs.prove('reader', 'bob'), 403],
-    ['0.0.0.0', proofs.prove('operator', 'bob'), 404],
+    ['0.0.0.0', credentials.issue('reader', 'bob'), 403],
+    ['0.0.0.0', credentials.issue('operator', 'bob'), 404],
   ])('[ACC-20] lets operators move sessions at %s with the token %s: %d', async (host, token, status) => {
     const { app } = newMain({ host })
     const headers = bearer(token)
@@ -283,7 +287,7 @@ describe('an open cluster', () => {
 
 describe('an operator', () => {
   it('[ACC-19] is named in the log line of each change', async () => {
-    const headers = { authorization: `Bearer ${proofs.prove('operator', 'bob')}` }
+    const headers = { authorization: `Bearer ${credentials.issue('operator', 'bob')}` }
     await post(main.app, '/api/regions/register', { region: 'asia', base_url: 'http://localhost:1' }, headers)
     expect(main.lines.at(-1)).toMatchObject({ level: 'info', path: '/api/regions/register', operator: 'bob' })
   })

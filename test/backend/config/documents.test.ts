@@ -43,7 +43,7 @@ describe('documents made from the table of variables ("npm run docs:config" writ
 
   it('[CFG-14] each variable is described in both languages', () => {
     for (const { desc } of Object.values(variables)) expect(desc).toMatch(/^[\x20-\x7e]+$/)
-    for (const { about } of Object.values(RUSSIAN)) expect(about).toMatch(/[а-я]/)
+    for (const { description } of Object.values(RUSSIAN)) expect(description).toMatch(/[а-я]/)
   })
 
   it('[CFG-14] the table replaces what stands between the markers, and nothing is written without them', () => {

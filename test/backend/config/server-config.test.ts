@@ -168,7 +168,10 @@ describe('configuration of a server', () => {
 
   it('[CFG-3] a variable is reported once, by what is wrong with it itself', () => {
     const result = tryLoadConfig({ IS_MAIN: 'false', REGION: 'EU', MAIN_SERVER_URL: 'main:8080' })
-    expect(result.ok ? [] : result.problems.map(({ where }) => where)).toEqual(['REGION', 'MAIN_SERVER_URL'])
+    expect(result.ok ? [] : result.problems.map(({ source }) => source)).toEqual([
+      'REGION',
+      'MAIN_SERVER_URL',
+    ])
   })
 
   it('[CFG-4] the password is in the secrets only, and no message repeats a secret', () => {

@@ -17,5 +17,5 @@ export function loadCassandra(environment: Environment): CassandraConfig {
 /** What is wrong with an environment: variable -> message. */
 export function findProblems(environment: Environment): Record<string, string> {
   const result = tryLoadConfig(environment)
-  return result.ok ? {} : Object.fromEntries(result.problems.map(({ where, message }) => [where, message]))
+  return result.ok ? {} : Object.fromEntries(result.problems.map(({ source, message }) => [source, message]))
 }

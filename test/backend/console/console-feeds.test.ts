@@ -19,7 +19,7 @@ function createConsole(deps: Partial<ConsoleDeps> = {}) {
     identity: { role: 'main', region: 'main', version: '1' },
     servers: { list: () => servers },
     members: () => [],
-    askViews: async () => [{ name: `view ${++viewQueries}`, members: {} }],
+    queryViews: async () => [{ name: `view ${++viewQueries}`, members: {} }],
     runtime,
     ...deps,
   })
@@ -115,7 +115,7 @@ describe('the console', () => {
     const identify = (token: string): Caller =>
       token === 'operator'
         ? { kind: 'operator', name: 'ann', readOnly: true }
-        : { kind: 'player', userId: 'bob', untilMs: Infinity }
+        : { kind: 'player', userId: 'bob', expiresAtMs: Infinity }
     const { open, advance } = createConsole({ identify })
     const [silent, player, operator] = [await open(), await open(), await open()]
     player.say({ token: 'player' })

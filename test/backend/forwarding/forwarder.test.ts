@@ -4,7 +4,7 @@ import { RegionUnreachableError } from '../../../src/backend/regions/errors.ts'
 import { Forwarder } from '../../../src/backend/forwarding/forwarder.ts'
 import { StartSender } from '../../../src/backend/forwarding/start-sender.ts'
 import type {
-  IncomingAnswer,
+  IncomingResponse,
   OutgoingRequest,
   RegionClient,
   StartAttempt,
@@ -41,7 +41,7 @@ const problem = {
   request_id: 'test-request',
 }
 
-function json(status: number, body: unknown, headers: Record<string, string> = {}): IncomingAnswer {
+function json(status: number, body: unknown, headers: Record<string, string> = {}): IncomingResponse {
   const type = status >= 400 ? 'application/problem+json' : 'application/json'
   return {
     status,
@@ -50,7 +50,7 @@ function json(status: number, body: unknown, headers: Record<string, string> = {
   }
 }
 
-async function forward(reply: IncomingAnswer | Error, change: Partial<StartAttempt> = {}, target = eu) {
+async function forward(reply: IncomingResponse | Error, change: Partial<StartAttempt> = {}, target = eu) {
   const { runtime } = manualRuntime()
   const sent: OutgoingRequest[] = []
   const client: RegionClient = {
@@ -85,7 +85,7 @@ describe('forwarding a start', () => {
     expect(JSON.parse(outgoing?.body ?? '')).toEqual({ user_id: 'ann', region: 'eu' })
     expect(outgoing?.headers).toEqual({
       'content-type': 'application/json',
-      authorization: `Bearer ${clusterCredentials().prove('forward', 'eu')}`,
+      authorization: `Bearer ${clusterCredentials().issue('forward', 'eu')}`,
       'x-request-id': 'test-request',
       'gamemesh-forwarded': 'main',
       'gamemesh-deadline-ms': '5000',
@@ -111,7 +111,7 @@ describe('forwarding a start', () => {
     const { result } = await forward(json(status, session))
     expect(result).toEqual({
       kind: 'answered',
-      answer: { status, body: session, contentType: 'application/json' },
+      response: { status, body: session, contentType: 'application/json' },
     })
   })
 
@@ -123,7 +123,7 @@ describe('forwarding a start', () => {
       )
       expect(result).toEqual({
         kind: 'answered',
-        answer: {
+        response: {
           status,
           body: { ...problem, status },
           contentType: 'application/problem+json',
@@ -145,8 +145,8 @@ describe('forwarding a start', () => {
     ['a key too many', json(201, { ...session, admin: true })],
     ['a refusal that is no problem document', json(409, { oops: true })],
     ['a problem document about another status', json(409, problem)],
-  ])('[FWD-8] refuses %s and counts it as a failure', async (_name, answer) => {
-    const { result } = await forward(answer)
+  ])('[FWD-8] refuses %s and counts it as a failure', async (_name, response) => {
+    const { result } = await forward(response)
     expect(result).toMatchObject({ kind: 'failed', reason: 'invalid_answer', countsAsFailure: true })
   })
 
@@ -159,9 +159,9 @@ describe('forwarding a start', () => {
   it.each([
     ['full', json(429, problem)],
     ['overloaded', json(503, { ...problem, status: 503, code: 'overloaded' })],
-  ])('[FWD-8] does not count a region that is %s as a failure', async (_state, answer) => {
-    const { result } = await forward(answer)
-    expect(result).toMatchObject({ reason: 'full', countsAsFailure: false, mayHaveHappened: false })
+  ])('[FWD-8] does not count a region that is %s as a failure', async (_state, response) => {
+    const { result } = await forward(response)
+    expect(result).toMatchObject({ reason: 'full', countsAsFailure: false, mayHaveSucceeded: false })
   })
 
   it('[FWD-8] distinguishes unreachable from too slow', async () => {

@@ -28,7 +28,7 @@ function newHeartbeat(intervalMs: number) {
       },
       close: async () => {},
     },
-    proofs: clusterCredentials(),
+    credentials: clusterCredentials(),
     runtime,
     log: silentLogger,
   })

@@ -3,27 +3,27 @@ import { DeadlineExceededError } from '../../../src/base/errors.ts'
 import type { Deadline } from '../../../src/base/runtime-port.ts'
 import { StartSender } from '../../../src/backend/forwarding/start-sender.ts'
 import {
-  BatchAnswers,
+  BatchResponseParser,
   MAX_BATCH_BYTES,
   MAX_BATCH_STARTS,
-  readStartBatch,
+  parseStartBatch,
   START_BATCH_PATH,
 } from '../../../src/backend/api/schemas/start-batch.ts'
 import { RegionUnreachableError } from '../../../src/backend/regions/errors.ts'
-import type { IncomingAnswer, OutgoingRequest } from '../../../src/backend/regions/ports.ts'
+import type { IncomingResponse, OutgoingRequest } from '../../../src/backend/regions/ports.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { regionServer } from '../../support/region-server.ts'
 
 const eu = regionServer('eu', { baseUrl: 'http://eu:8081', startsPerBatch: MAX_BATCH_STARTS })
 
-const toResponse = (text: string): IncomingAnswer => ({ status: 201, headers: {}, body: `"${text}"` })
+const toResponse = (text: string): IncomingResponse => ({ status: 201, headers: {}, body: `"${text}"` })
 const toLines = (start: number, text: string) => `{"start":${start},"status":201,"headers":{}}\n"${text}"\n`
 
 /** Main's side of the exchange. The test responds in place of the region. */
 function newSender() {
   const { runtime, advance } = manualRuntime()
   const sent: OutgoingRequest[] = []
-  const pending: { resolve(response: IncomingAnswer): void; reject(error: unknown): void }[] = []
+  const pending: { resolve(response: IncomingResponse): void; reject(error: unknown): void }[] = []
   const sender = new StartSender(
     {
       send: (request) => {
@@ -54,7 +54,7 @@ function newSender() {
   return { runtime, advance, sent, pending, start }
 }
 
-const OK: IncomingAnswer = { status: 200, headers: {}, body: '' }
+const OK: IncomingResponse = { status: 200, headers: {}, body: '' }
 
 describe('starts that reach main at the same time', () => {
   it('[FWD-31] are sent in one request, each with its own headers and remaining time', async () => {
@@ -64,7 +64,7 @@ describe('starts that reach main at the same time', () => {
     await advance(0)
     expect(sent).toHaveLength(1)
     expect(sent[0]).toMatchObject({ url: `http://eu:8081${START_BATCH_PATH}`, method: 'POST' })
-    const starts = readStartBatch(Buffer.from(sent[0]?.body ?? ''))
+    const starts = parseStartBatch(Buffer.from(sent[0]?.body ?? ''))
     expect(starts.map(({ headers, body }) => [headers, Buffer.from(body).toString()])).toEqual([
       [{ 'x-request-id': 'one', 'gamemesh-deadline-ms': '2000' }, 'one'],
       [{ 'x-request-id': 'two', 'gamemesh-deadline-ms': '1000' }, 'two'],
@@ -84,8 +84,8 @@ describe('starts that reach main at the same time', () => {
   })
 
   it('[FWD-32] ignore a response whose headers are not strings', () => {
-    const responses: IncomingAnswer[] = []
-    const reader = new BatchAnswers((_start, response) => responses.push(response))
+    const responses: IncomingResponse[] = []
+    const reader = new BatchResponseParser((_start, response) => responses.push(response))
     reader.add(`{"start":0,"status":201,"headers":{"content-type":true}}\n"a"\n${toLines(1, 'b')}`)
     expect(responses).toEqual([toResponse('b')])
   })
@@ -95,13 +95,13 @@ describe('starts that reach main at the same time', () => {
     const [one, two, three] = ['one', 'two', 'three'].map((body) => start(body))
     await advance(0)
     const text = toLines(2, 'c') + toLines(0, 'a')
-    sent[0]?.onText?.(text.slice(0, 50))
+    sent[0]?.onChunk?.(text.slice(0, 50))
     await advance(0)
     expect([one, two, three]).toEqual([{}, {}, { response: '"c"' }])
-    sent[0]?.onText?.(text.slice(50))
+    sent[0]?.onChunk?.(text.slice(50))
     await advance(0)
     expect([one, two]).toEqual([{ response: '"a"' }, {}])
-    sent[0]?.onText?.(toLines(1, 'b'))
+    sent[0]?.onChunk?.(toLines(1, 'b'))
     pending[0]?.resolve(OK)
     await advance(0)
     expect(two).toEqual({ response: '"b"' })
@@ -127,7 +127,7 @@ describe('starts that reach main at the same time', () => {
       const { advance, sent, pending, start } = newSender()
       const [one, two] = [start('one'), start('two')]
       await advance(0)
-      sent[0]?.onText?.(toLines(1, 'b'))
+      sent[0]?.onChunk?.(toLines(1, 'b'))
       if (end === 'reject') pending[0]?.reject(new RegionUnreachableError('broke off'))
       else pending[0]?.resolve(OK)
       await advance(0)
@@ -156,7 +156,7 @@ describe('starts that reach main at the same time', () => {
     const { advance, sent, start } = newSender()
     for (let index = 0; index < 2 * MAX_BATCH_STARTS + 1; index++) start(String(index))
     await advance(0)
-    const sizes = sent.map(({ body = '' }) => readStartBatch(Buffer.from(body)).length)
+    const sizes = sent.map(({ body = '' }) => parseStartBatch(Buffer.from(body)).length)
     expect(sizes).toEqual([MAX_BATCH_STARTS, MAX_BATCH_STARTS, 1])
     const long = 'x'.repeat(MAX_BATCH_BYTES / 4)
     for (let index = 0; index < 6; index++) start(long)

@@ -1,5 +1,5 @@
 import { expect, it } from '@jest/globals'
-import { News, readNews } from '../../../src/backend/live/change-events.ts'
+import { ChangePublisher, dispatchChanges } from '../../../src/backend/live/change-events.ts'
 import type { PlayerState } from '../../../src/backend/players/player.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { activeSession } from '../api/fixture.ts'
@@ -7,7 +7,7 @@ import { activeSession } from '../api/fixture.ts'
 it('[LIVE-3] changes travel together, in messages that the mesh can carry', async () => {
   const { runtime, advance } = manualRuntime()
   const sent: string[] = []
-  const publisher = new News(runtime, (text) => sent.push(text))
+  const publisher = new ChangePublisher(runtime, (text) => sent.push(text))
   publisher.sessionChanged(activeSession)
   await advance(0)
   expect(sent).toHaveLength(1)
@@ -20,7 +20,7 @@ it('[LIVE-3] changes travel together, in messages that the mesh can carry', asyn
   const received = { sessions: [] as unknown[], players: new Map<string, PlayerState>() }
   for (const text of sent) {
     expect(Buffer.byteLength(text)).toBeLessThan(32_768)
-    readNews(text, {
+    dispatchChanges(text, {
       sessionChanged: (id, version) => received.sessions.push([id, version]),
       sessionsMoved: () => {},
       playerChanged: (id, state) => received.players.set(id, state),
@@ -38,7 +38,7 @@ it.each(['', '7', 'null', '{}', '{"sessions":[["x",1],["",null]],"players":[["a"
       throw new Error('this is no news')
     }
     expect(() =>
-      readNews(text, { sessionChanged: fail, playerChanged: fail, sessionsMoved: fail }),
+      dispatchChanges(text, { sessionChanged: fail, playerChanged: fail, sessionsMoved: fail }),
     ).not.toThrow()
   },
 )

@@ -4,7 +4,7 @@ import { createFeeds, USER } from './feeds-fixture.ts'
 
 describe('the bounds of a live feed', () => {
   it('[LIVE-5] let no stranger take the place of a player', async () => {
-    const identify = (userId: string) => ({ kind: 'player', userId, untilMs: Infinity }) as const
+    const identify = (userId: string) => ({ kind: 'player', userId, expiresAtMs: Infinity }) as const
     const { connect, feeds } = await createFeeds({ identify, maxFeeds: 5 })
     const player = await connect()
     player.say({ type: 'token', token: USER })

@@ -37,7 +37,7 @@ export class Client implements ClientSocket {
   }
 
   ping(): void {
-    if (this.respondsToPings) this.listener?.answered()
+    if (this.respondsToPings) this.listener?.pong()
   }
 
   say(message: object): void {
@@ -62,9 +62,9 @@ export async function createFeeds(deps: Partial<LiveFeedsDeps> = {}, rules: Sess
     store,
     players,
     rateLimiter: new PlayerRateLimiter(runtime),
-    regions: { isGone: (region) => unavailable.has(region) },
-    placeFor: async () => 'us',
-    urlOf: (region) => `http://${region}`,
+    regions: { isUnavailable: (region) => unavailable.has(region) },
+    chooseRegion: async () => 'us',
+    regionUrl: (region) => `http://${region}`,
     ttlMs: rules.ttlMs,
     events: { sessionMoved: () => {} },
     runtime,

@@ -37,8 +37,8 @@ describe('a live feed', () => {
     await move('us')
     const after = await find()
     if (!before || !after) throw new Error('the session is there')
-    feeds.sessionSeen(after)
-    feeds.sessionSeen(before)
+    feeds.sessionUpdated(after)
+    feeds.sessionUpdated(before)
     await advance(60_000)
     expect(regions(client)).toEqual(['eu 1', 'us 2'])
   })
@@ -65,7 +65,7 @@ describe('a live feed', () => {
     await move('us')
     const after = await find()
     if (!before || !after) throw new Error('the session is there')
-    feeds.sessionSeen(after)
+    feeds.sessionUpdated(after)
     store.find = async () => before
     const second = await connect()
     expect([regions(first), regions(second).at(-1)]).toEqual([['eu 1', 'us 2'], 'us 2'])
@@ -158,7 +158,7 @@ describe('a live feed', () => {
 })
 
 describe('a server that stops', () => {
-  const identify = () => ({ kind: 'player', userId: USER, untilMs: Infinity }) as const
+  const identify = () => ({ kind: 'player', userId: USER, expiresAtMs: Infinity }) as const
 
   it('[LIVE-9] does not blame the token of a client that has just come, and takes no more', async () => {
     const { connect, feeds, advance } = await createFeeds({ identify })
@@ -300,7 +300,7 @@ describe('players in a live feed', () => {
 })
 
 describe('the token of a live feed', () => {
-  const NOW = { untilMs: Number.MAX_SAFE_INTEGER }
+  const NOW = { expiresAtMs: Number.MAX_SAFE_INTEGER }
   const identify = (token: string) => {
     if (token === 'bad') throw new RequestRejectedError('unauthorized', 'no')
     return { kind: 'player', userId: token, ...NOW } as const
@@ -331,15 +331,15 @@ describe('the token of a live feed', () => {
   })
 
   it('[LIVE-5] ends the feed with it, unless a new one has come', async () => {
-    let untilMs = 0
+    let expiresAtMs = 0
     const { connect, advance, runtime } = await createFeeds({
-      identify: (userId) => ({ kind: 'player', userId, untilMs }),
+      identify: (userId) => ({ kind: 'player', userId, expiresAtMs }),
     })
-    untilMs = runtime.wallNowMs() + 10_000
+    expiresAtMs = runtime.wallNowMs() + 10_000
     const [one, other] = [await connect(), await connect()]
     for (const client of [one, other]) client.say({ type: 'token', token: USER })
     await advance(9_000)
-    untilMs += 20_000
+    expiresAtMs += 20_000
     one.say({ type: 'token', token: USER })
     await advance(3_000)
     expect(one.closed).toBeUndefined()

@@ -4,7 +4,7 @@ import { manualRuntime } from '../../support/manual-runtime.ts'
 import { type Client, createFeeds, USER } from './feeds-fixture.ts'
 
 const OPERATOR = { kind: 'operator', name: 'game-server', readOnly: false } as const
-const identify = (userId: string) => ({ kind: 'player', userId, untilMs: Infinity }) as const
+const identify = (userId: string) => ({ kind: 'player', userId, expiresAtMs: Infinity }) as const
 
 describe('the sockets of one player', () => {
   it.each([

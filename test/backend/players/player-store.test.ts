@@ -4,9 +4,9 @@ import { parseBigIntJson, parseWithEscapedKeys } from '../../../src/base/exact-j
 import { MAX_SCORE, MIN_SCORE, playerCodec, readMetadata } from '../../../src/backend/players/player.ts'
 import {
   decideWrite,
-  playerIn,
+  parseStoredPlayer,
   type PlayerWrite,
-  storedText,
+  serializePlayer,
 } from '../../../src/backend/players/player-store.ts'
 
 const SESSION = '550e8400-e29b-41d4-a716-446655440000'
@@ -50,10 +50,10 @@ describe('writing a player', () => {
     for (const score of [MAX_SCORE, MIN_SCORE, 0n]) {
       const order = { sessionId: SESSION, number: 1_700_000_000_000 }
       const player = decideWrite(undefined, write(score, { metadata: { text: '{"a":[1]}' }, order }), NOW)
-      expect(playerIn(storedText(player))).toEqual(player)
+      expect(parseStoredPlayer(serializePlayer(player))).toEqual(player)
     }
     for (const text of [undefined, '', '7', '{}', '{"score":1.5,"timestamp":1}'])
-      expect(playerIn(text)).toBeUndefined()
+      expect(parseStoredPlayer(text)).toBeUndefined()
   })
 })
 
@@ -73,7 +73,7 @@ describe('reading a player', () => {
         if (!metadata.ok) throw new Error(metadata.detail)
         const order = isOrdered ? { order: { sessionId: SESSION, number: 3 } } : {}
         const player = decideWrite(undefined, write(1n, { metadata, ...order }), NOW)
-        expect(playerIn(storedText(player))).toEqual(player)
+        expect(parseStoredPlayer(serializePlayer(player))).toEqual(player)
         expect(playerCodec.decode(playerCodec.encode(player.state))).toEqual(player.state)
         expect(parseWithEscapedKeys(player.state.metadata ?? '')).toEqual(parseWithEscapedKeys(json))
       }),
@@ -83,6 +83,8 @@ describe('reading a player', () => {
 
   it('[PLAYER-7] returns the stored metadata verbatim, without parsing it', () => {
     const metadata = '{"z": 1.0, "a": 1e400}'
-    expect(playerIn(`{"score":1,"timestamp":2,"metadata":${metadata}}`)?.state.metadata).toBe(metadata)
+    expect(parseStoredPlayer(`{"score":1,"timestamp":2,"metadata":${metadata}}`)?.state.metadata).toBe(
+      metadata,
+    )
   })
 })

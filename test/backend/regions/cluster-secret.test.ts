@@ -28,7 +28,7 @@ async function twoServers() {
 describe('the secret of a cluster', () => {
   it('[ACC-12] is that of the first server', async () => {
     const { main, eu } = await twoServers()
-    expect(eu.credentials.claimOf(main.credentials.prove('forward', 'eu'))).toEqual({
+    expect(eu.credentials.verify(main.credentials.issue('forward', 'eu'))).toEqual({
       role: 'forward',
       name: 'eu',
     })
@@ -36,19 +36,19 @@ describe('the secret of a cluster', () => {
 
   it('[ACC-12] can be renewed while servers notice it at different times', async () => {
     const { renew, advance, main, eu } = await twoServers()
-    const old = main.credentials.prove('operator', 'alice')
+    const old = main.credentials.issue('operator', 'alice')
     main.secret.start()
     await advance(1_000)
     eu.secret.start()
     await renew('three')
     for (let second = 0; second < 59; second++) {
       await advance(1_000)
-      expect(eu.credentials.claimOf(main.credentials.prove('forward', 'eu'))).toBeDefined()
-      expect(main.credentials.claimOf(eu.credentials.prove('register', 'eu'))).toBeDefined()
+      expect(eu.credentials.verify(main.credentials.issue('forward', 'eu'))).toBeDefined()
+      expect(main.credentials.verify(eu.credentials.issue('register', 'eu'))).toBeDefined()
     }
     await advance(5_000)
-    expect(main.credentials.claimOf(old)).toBeUndefined()
-    expect(eu.credentials.claimOf(main.credentials.prove('forward', 'eu'))).toBeDefined()
+    expect(main.credentials.verify(old)).toBeUndefined()
+    expect(eu.credentials.verify(main.credentials.issue('forward', 'eu'))).toBeDefined()
   })
 
   it('[ACC-13] tells running servers that the cluster is protected', async () => {
@@ -74,8 +74,8 @@ describe('a server that starts after a renewal', () => {
       await advance(delayMs)
       const eu = await startServer()
       for (let second = 0; second < 70; second++) {
-        expect(eu.credentials.claimOf(main.credentials.prove('forward', 'eu'))).toBeDefined()
-        expect(main.credentials.claimOf(eu.credentials.prove('register', 'eu'))).toBeDefined()
+        expect(eu.credentials.verify(main.credentials.issue('forward', 'eu'))).toBeDefined()
+        expect(main.credentials.verify(eu.credentials.issue('register', 'eu'))).toBeDefined()
         await advance(1_000)
       }
     },
@@ -85,7 +85,7 @@ describe('a server that starts after a renewal', () => {
     '[ACC-24] rejects old tokens a minute after the renewal, whenever it starts (clock skew %i ms)',
     async (skewMs) => {
       const { advance, renew, startServer, main } = await twoServers()
-      const old = main.credentials.prove('operator', 'alice')
+      const old = main.credentials.issue('operator', 'alice')
       await renew('three', skewMs)
       const servers = []
       for (let count = 0; count < 12; count++) {
@@ -93,33 +93,33 @@ describe('a server that starts after a renewal', () => {
         await advance(5_000)
       }
       servers.push(await startServer())
-      for (const { credentials } of servers) expect(credentials.claimOf(old)).toBeUndefined()
+      for (const { credentials } of servers) expect(credentials.verify(old)).toBeUndefined()
     },
   )
 
   it('[ACC-24] rejects old tokens later, even if its clock shows the time of the renewal', async () => {
     const { advance, renew, startServer, main } = await twoServers()
-    const old = main.credentials.prove('operator', 'alice')
+    const old = main.credentials.issue('operator', 'alice')
     main.secret.start()
     await advance(1)
     await renew('three', 120_000)
     await advance(120_000)
-    expect((await startServer()).credentials.claimOf(old)).toBeUndefined()
+    expect((await startServer()).credentials.verify(old)).toBeUndefined()
   })
 
   it('[ACC-24] rejects tokens from before the last two renewals at once', async () => {
     const { renew, startServer, main } = await twoServers()
-    const old = main.credentials.prove('operator', 'alice')
+    const old = main.credentials.issue('operator', 'alice')
     await renew('three')
     await renew('four')
-    expect((await startServer()).credentials.claimOf(old)).toBeUndefined()
+    expect((await startServer()).credentials.verify(old)).toBeUndefined()
   })
 
   it('[ACC-24] ignores the record of an earlier renewal if an older version renewed the secret since', async () => {
     const { values, renew, startServer, main } = await twoServers()
-    const old = main.credentials.prove('operator', 'alice')
+    const old = main.credentials.issue('operator', 'alice')
     await renew('three')
     await values.replace('secret', generated('three'), generated('four'))
-    expect((await startServer()).credentials.claimOf(old)).toBeUndefined()
+    expect((await startServer()).credentials.verify(old)).toBeUndefined()
   })
 })

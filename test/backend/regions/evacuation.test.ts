@@ -6,7 +6,7 @@ import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
 import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
 import { MemorySessionData, MemorySessionStore } from '../../support/memory-session-store.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
-import { fleet } from '../../support/servers-of-one-store.ts'
+import { fleet } from '../../support/shared-store-servers.ts'
 
 const FAILOVER_MS = 60_000
 const PER_SECOND = 10
@@ -41,7 +41,7 @@ async function createFleet(sessions: Readonly<Record<string, number>>, failoverA
           return result
         },
       },
-      regions: server.gone,
+      regions: server.regionHealth,
       failoverAfterMs,
       movesPerSecond: PER_SECOND,
       events: { sessionMoved: () => {} },
@@ -75,7 +75,7 @@ async function createFleet(sessions: Readonly<Record<string, number>>, failoverA
   const running = new Map(Object.entries({ main, main2: other, eu }))
   /** Restarts every server but us. */
   const restartAll = async (downMs: number) => {
-    for (const { life } of running.values()) life.kill()
+    for (const { simProcess } of running.values()) simProcess.kill()
     await world.play(downMs)
     for (const name of running.keys()) {
       const server = world.start(name)
@@ -113,7 +113,7 @@ describe('a drained region', () => {
     const { world, main, counts, moved, moving } = await createFleet({ eu: 100, us: 10 })
     moving(world.start('asia'))
     await world.play(6_000)
-    void main.finder.drain('eu', true)
+    void main.discovery.drain('eu', true)
     await world.play(5_000)
     const halfway = (await counts())['eu']
     expect(halfway).toBeGreaterThanOrEqual(100 - 5 * PER_SECOND)
@@ -126,7 +126,7 @@ describe('a drained region', () => {
 
   it('[DRAIN-1] [DRAIN-5] gets no new sessions until it is released; those that it gets directly move on', async () => {
     const { world, main, other, begin, counts } = await createFleet({})
-    void main.finder.drain('eu', true)
+    void main.discovery.drain('eu', true)
     await world.play(1_000)
     expect(other.servers.list()).toMatchObject([
       { region: 'eu', draining: true },
@@ -135,7 +135,7 @@ describe('a drained region', () => {
     await begin('eu')
     await world.play(2_000)
     expect(await counts()).toMatchObject({ eu: 0, us: 1 })
-    void other.finder.drain('eu', false)
+    void other.discovery.drain('eu', false)
     await world.play(1_000)
     expect(main.servers.list()).toMatchObject([{ region: 'eu', draining: false }, {}])
     await begin('eu')
@@ -147,29 +147,29 @@ describe('a drained region', () => {
     const { world, main, other } = await createFleet({})
     const ahead = world.start('main3', 60_000)
     await world.play(1_000)
-    void ahead.finder.drain('eu', true)
+    void ahead.discovery.drain('eu', true)
     await world.play(1_000)
     expect(other.servers.list()[0]).toMatchObject({ region: 'eu', draining: true })
-    void main.finder.drain('eu', false)
+    void main.discovery.drain('eu', false)
     await world.play(1_000)
     expect(other.servers.list()[0]).toMatchObject({ region: 'eu', draining: false })
   })
 
   it('[DRAIN-1] is emptied into the region of a main server when no other is left', async () => {
     const { world, main, counts } = await createFleet({ eu: 5, us: 5 })
-    void main.finder.drain('eu', true)
-    void main.finder.drain('us', true)
+    void main.discovery.drain('eu', true)
+    void main.discovery.drain('us', true)
     await world.play(10_000)
     expect(await counts()).toMatchObject({ eu: 0, us: 0, main: 10 })
   })
 
   it('[DRAIN-4] is emptied while the sessions of another one cannot be read', async () => {
     const { world, main, other, eu, us, unreadable, counts } = await createFleet({ eu: 5, us: 5 })
-    for (const { life } of [other, eu, us]) life.kill()
+    for (const { simProcess } of [other, eu, us]) simProcess.kill()
     await world.play(30_000)
     unreadable.add('eu')
-    void main.finder.drain('eu', true)
-    void main.finder.drain('us', true)
+    void main.discovery.drain('eu', true)
+    void main.discovery.drain('us', true)
     await world.play(10_000)
     expect(await counts()).toMatchObject({ eu: 5, us: 0, main: 5 })
   })
@@ -178,20 +178,20 @@ describe('a drained region', () => {
     const { world, main, counts, moving } = await createFleet({ eu: 150, asia: 5 })
     moving(world.start('asia', 0, { capacity: 30 }))
     await world.play(6_000)
-    void main.finder.drain('us', true)
-    void main.finder.drain('eu', true)
+    void main.discovery.drain('us', true)
+    void main.discovery.drain('eu', true)
     await world.play(25_000)
     expect(await counts()).toEqual({ eu: 0, us: 0, asia: 30, main: 125 })
   })
 
   it('[DRAIN-3] is emptied by another server when the one that did it dies', async () => {
     const { world, main, other, eu, us, counts, moved } = await createFleet({ eu: 60 })
-    void main.finder.drain('eu', true)
+    void main.discovery.drain('eu', true)
     await world.play(2_000)
     const all = [main, other, eu, us]
-    const [assignee, ...others] = all.filter(({ gone }) => gone.isAssignedHere('eu'))
+    const [assignee, ...others] = all.filter(({ regionHealth }) => regionHealth.isAssignedHere('eu'))
     expect(others).toEqual([])
-    assignee?.life.kill()
+    assignee?.simProcess.kill()
     await world.play(12_000)
     expect(await counts()).toMatchObject({ eu: 0 })
     expect(moved).toHaveLength(60)
@@ -201,7 +201,7 @@ describe('a drained region', () => {
 describe('a region whose servers have died', () => {
   it('[DRAIN-2] keeps its sessions for the set time, then they move', async () => {
     const { world, us, counts } = await createFleet({ us: 30, unknown: 1 })
-    us.life.kill()
+    us.simProcess.kill()
     await world.play(FAILOVER_MS)
     expect(await counts()).toMatchObject({ us: 30 })
     await world.play(45_000)
@@ -210,7 +210,7 @@ describe('a region whose servers have died', () => {
 
   it('[DRAIN-2] keeps them for ever if the time is 0', async () => {
     const { world, us, counts } = await createFleet({ us: 1 }, 0)
-    us.life.kill()
+    us.simProcess.kill()
     await world.play(10 * FAILOVER_MS)
     expect(await counts()).toMatchObject({ us: 1 })
   })
@@ -225,7 +225,7 @@ describe('a region whose servers have died', () => {
 
   it('[DRAIN-6] fails over when all other servers restart more often than the failover delay', async () => {
     const { world, us, restartAll, counts } = await createFleet({ us: 5 })
-    us.life.kill()
+    us.simProcess.kill()
     for (let restart = 0; restart < 7; restart++) {
       await world.play(15_000)
       if (restart === 3) expect(await counts()).toMatchObject({ us: 5 })
@@ -236,7 +236,7 @@ describe('a region whose servers have died', () => {
 
   it('[DRAIN-6] keeps its sessions when it is the last to start after the whole cluster was down', async () => {
     const { world, us, restartAll, counts } = await createFleet({ us: 5 })
-    us.life.kill()
+    us.simProcess.kill()
     await restartAll(10 * FAILOVER_MS)
     await world.play(FAILOVER_MS - 5_000)
     world.start('us')
@@ -246,11 +246,11 @@ describe('a region whose servers have died', () => {
 
   it('[DRAIN-6] gets the full delay again after it has recovered', async () => {
     const { world, us, counts } = await createFleet({ us: 5 })
-    us.life.kill()
+    us.simProcess.kill()
     await world.play(FAILOVER_MS)
     const recovered = world.start('us')
     await world.play(5_000)
-    recovered.life.kill()
+    recovered.simProcess.kill()
     await world.play(FAILOVER_MS)
     expect(await counts()).toMatchObject({ us: 5 })
   })
@@ -258,7 +258,7 @@ describe('a region whose servers have died', () => {
   it('[DRAIN-7] fails over despite unauthenticated registrations under its name, also after a restart', async () => {
     const { world, us, restartAll, registerUnauthenticated, counts } = await createFleet({ us: 5 })
     registerUnauthenticated('us')
-    us.life.kill()
+    us.simProcess.kill()
     await world.play(30_000)
     await restartAll(0)
     for (let step = 0; step < 7; step++) {
@@ -271,7 +271,7 @@ describe('a region whose servers have died', () => {
   it('[DRAIN-7] fails over to main rather than to an unauthenticated server', async () => {
     const { world, eu, us, registerUnauthenticated, counts } = await createFleet({ us: 5 })
     registerUnauthenticated('asia')
-    for (const { life } of [eu, us]) life.kill()
+    for (const { simProcess } of [eu, us]) simProcess.kill()
     await world.play(2 * FAILOVER_MS)
     expect(await counts()).toEqual({ eu: 0, us: 0, asia: 0, main: 5 })
   })
@@ -280,7 +280,7 @@ describe('a region whose servers have died', () => {
     const { world, other, registerUnauthenticated, counts } = await createFleet({ asia: 5 })
     registerUnauthenticated('asia')
     await world.play(3 * FAILOVER_MS)
-    expect(other.gone.isGone('asia')).toBe(false)
+    expect(other.regionHealth.isUnavailable('asia')).toBe(false)
     expect(await counts()).toMatchObject({ asia: 5 })
   })
 

@@ -1,21 +1,21 @@
 import { describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../../src/base/logger-port.ts'
-import { GoneRegions } from '../../../src/backend/regions/unavailable-regions.ts'
+import { RegionHealth } from '../../../src/backend/regions/region-health.ts'
 import { KnownServers } from '../../../src/backend/regions/known-servers.ts'
-import { type RegistryRow, contentOf } from '../../../src/backend/regions/server-registry.ts'
-import { ServerFinder } from '../../../src/backend/regions/server-finder.ts'
+import { type RegistryRow, parseRegistryRows } from '../../../src/backend/regions/server-registry.ts'
+import { ServerDiscovery } from '../../../src/backend/regions/server-discovery.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
-import { fleet, HEARTBEAT_MS, MESH_OF_ONE, mainAndEu } from '../../support/servers-of-one-store.ts'
+import { fleet, HEARTBEAT_MS, MESH_OF_ONE, mainAndEu } from '../../support/shared-store-servers.ts'
 
 describe('gone regions', () => {
   it('[BOOK-7] a killed region is gone within 5 s; a drained, a living and the own one are not', async () => {
     const { world, main, eu, us } = await fleet()
-    us.life.kill()
+    us.simProcess.kill()
     await world.play(5_000)
-    for (const { gone } of [main, eu]) {
-      expect(gone.isGone('us')).toBe(true)
-      expect(gone.isGone('eu')).toBe(false)
-      expect(gone.isGone('main')).toBe(false)
+    for (const { regionHealth } of [main, eu]) {
+      expect(regionHealth.isUnavailable('us')).toBe(true)
+      expect(regionHealth.isUnavailable('eu')).toBe(false)
+      expect(regionHealth.isUnavailable('main')).toBe(false)
     }
   })
 
@@ -25,20 +25,24 @@ describe('gone regions', () => {
       for (const fault of ['kill', 'pause'] as const) {
         const { world, main, eu } = await mainAndEu()
         await world.play(offsetMs)
-        eu.life[fault]()
+        eu.simProcess[fault]()
         await world.play(9_000)
-        expect([fault, main.gone.isGone('eu'), main.seen()]).toEqual([fault, true, ['eu unavailable']])
+        expect([fault, main.regionHealth.isUnavailable('eu'), main.seen()]).toEqual([
+          fault,
+          true,
+          ['eu unavailable'],
+        ])
       }
     },
   )
 
   it('[BOOK-10] a main server that restarts right after the crash finds the region gone within 10 s', async () => {
     const { world, main, eu } = await mainAndEu()
-    eu.life.kill()
-    main.life.kill()
+    eu.simProcess.kill()
+    main.simProcess.kill()
     const restarted = world.start('main')
     await world.play(9_000)
-    expect(restarted.gone.isGone('eu')).toBe(true)
+    expect(restarted.regionHealth.isUnavailable('eu')).toBe(true)
   })
 
   it('[BOOK-10] the region is gone within 10 s even while main still lists it as available', async () => {
@@ -46,20 +50,20 @@ describe('gone regions', () => {
     world.cut('eu', ['main'])
     await world.play(20_000)
     main.servers.register(eu.registration())
-    eu.life.kill()
+    eu.simProcess.kill()
     await world.play(9_000)
-    expect([main.gone.isGone('eu'), main.seen()]).toEqual([true, ['eu available']])
+    expect([main.regionHealth.isUnavailable('eu'), main.seen()]).toEqual([true, ['eu available']])
   })
 
   it('[BOOK-10] the region stays gone when its registration outlives its lease', async () => {
     const { world, main, eu } = await mainAndEu()
     const registration = { name: 'eu/default', facts: eu.registration(), registered: { at: 'main', atMs: 0 } }
-    void main.registry.sign(registration, 3 * HEARTBEAT_MS)
+    void main.registry.renewLease(registration, 3 * HEARTBEAT_MS)
     await world.play(3_000)
-    eu.life.kill()
+    eu.simProcess.kill()
     for (let step = 0; step < 10; step++) {
       await world.play(9_000)
-      expect([step, main.gone.isGone('eu')]).toEqual([step, true])
+      expect([step, main.regionHealth.isUnavailable('eu')]).toEqual([step, true])
     }
   })
 
@@ -69,37 +73,37 @@ describe('gone regions', () => {
     await world.play(40_000)
     main.servers.register(eu.registration())
     await world.play(3_000)
-    eu.life.kill()
+    eu.simProcess.kill()
     for (let step = 0; step < 6; step++) {
       await world.play(9_000)
-      expect([step, main.gone.isGone('eu')]).toEqual([step, true])
+      expect([step, main.regionHealth.isUnavailable('eu')]).toEqual([step, true])
     }
     main.servers.register(eu.registration())
     await world.play(5_000)
-    expect(main.gone.isGone('eu')).toBe(false)
+    expect(main.regionHealth.isUnavailable('eu')).toBe(false)
   })
 
   it('[BOOK-10] a region that is rolled back to the previous version after a crash is not gone', async () => {
     const { world, main, eu } = await mainAndEu()
-    eu.life.kill()
+    eu.simProcess.kill()
     await world.play(9_000)
     const lease = { name: 'eu2:8080', facts: eu.registration(), meshAddress: 'eu2:7946' }
-    void main.registry.sign(lease, 20_000)
+    void main.registry.renewLease(lease, 20_000)
     await world.play(4_000)
-    expect(main.gone.isGone('eu')).toBe(false)
+    expect(main.regionHealth.isUnavailable('eu')).toBe(false)
   })
 
   it('[DRAIN-6] the last heartbeat of a server that shuts down does not delay its failover', async () => {
     const { world, main, eu } = await mainAndEu()
-    main.gone.watch(['eu'])
+    main.regionHealth.watch(['eu'])
     const facts = { ...eu.registration(), draining: true }
-    void main.registry.sign(
+    void main.registry.renewLease(
       { name: 'eu/default', facts, registered: { at: 'main', atMs: 0 } },
       3 * HEARTBEAT_MS,
     )
-    eu.life.kill()
+    eu.simProcess.kill()
     await world.play(40_000)
-    expect(main.gone.outageMs('eu')).toBeGreaterThan(15_000)
+    expect(main.regionHealth.outageMs('eu')).toBeGreaterThan(15_000)
   })
 
   it('[BOOK-10] two partitioned servers never declare each other gone, even across a store outage', async () => {
@@ -109,30 +113,36 @@ describe('gone regions', () => {
       if (second === 30) world.health.out.add('dc1')
       if (second === 40) world.health.out.delete('dc1')
       await world.play(1_000)
-      expect([second, main.gone.isGone('eu'), eu.gone.isGone('main')]).toEqual([second, false, false])
+      expect([second, main.regionHealth.isUnavailable('eu'), eu.regionHealth.isUnavailable('main')]).toEqual([
+        second,
+        false,
+        false,
+      ])
     }
   })
 
   it('[BOOK-10] a partitioned server of the previous version is not gone until its lease expires', async () => {
     const { world, main, eu } = await mainAndEu()
     const lease = { name: 'us:8080', facts: { ...eu.registration(), region: 'us' }, meshAddress: 'us:7946' }
-    void main.registry.sign(lease, 20_000)
+    void main.registry.renewLease(lease, 20_000)
     await world.play(19_000)
-    expect(main.gone.isGone('us')).toBe(false)
+    expect(main.regionHealth.isUnavailable('us')).toBe(false)
     await world.play(4_000)
-    expect(main.gone.isGone('us')).toBe(true)
+    expect(main.regionHealth.isUnavailable('us')).toBe(true)
   })
 
   it.each(['default', 'other'])(
     '[DRAIN-7] an unauthenticated registration as instance "%s" does not keep a killed region from being gone',
     async (instance) => {
       const { world, main, other, us } = await fleet()
-      us.life.kill()
+      us.simProcess.kill()
       await world.play(5_000)
       main.servers.register({ ...us.registration(), instance, isProven: false })
       for (let step = 0; step < 10; step++) {
         await world.play(4_000)
-        expect([step, main.gone.isGone('us'), other.gone.isGone('us')]).toEqual([step, true, true])
+        expect([step, main.regionHealth.isUnavailable('us'), other.regionHealth.isUnavailable('us')]).toEqual(
+          [step, true, true],
+        )
       }
     },
   )
@@ -142,7 +152,7 @@ describe('gone regions', () => {
     const late = world.start('asia')
     for (let step = 0; step < 400; step++) {
       await world.play(10)
-      expect(['eu', 'us', 'main'].filter((region) => late.gone.isGone(region))).toEqual([])
+      expect(['eu', 'us', 'main'].filter((region) => late.regionHealth.isUnavailable(region))).toEqual([])
     }
   })
 
@@ -151,7 +161,7 @@ describe('gone regions', () => {
     world.cut('eu', ['main', 'main2', 'us'])
     for (let step = 0; step < 60; step++) {
       await world.play(1_000)
-      expect(['us', 'main'].filter((region) => eu.gone.isGone(region))).toEqual([])
+      expect(['us', 'main'].filter((region) => eu.regionHealth.isUnavailable(region))).toEqual([])
     }
   })
 
@@ -159,35 +169,35 @@ describe('gone regions', () => {
     const { world, eu, us } = await fleet()
     world.health.out.add('dc1')
     await world.play(20_000)
-    us.life.kill()
+    us.simProcess.kill()
     await world.play(10_000)
-    expect(eu.gone.isGone('us')).toBe(false)
+    expect(eu.regionHealth.isUnavailable('us')).toBe(false)
   })
 
   it('[BOOK-8] the time since the last reading does not count: nobody knows who has signed since', async () => {
     const { world, eu } = await fleet()
-    eu.gone.watch(['us'])
+    eu.regionHealth.watch(['us'])
     world.health.out.add('dc1')
     for (let step = 0; step < 20; step++) {
       await world.play(1_000)
-      expect(eu.gone.outageMs('us')).toBe(0)
+      expect(eu.regionHealth.outageMs('us')).toBe(0)
     }
   })
 
   it('[BOOK-8] an outage of the store does not count toward the outage of any region', async () => {
     const { world, eu, us } = await fleet()
-    eu.gone.watch(['us', 'main'])
-    us.life.kill()
+    eu.regionHealth.watch(['us', 'main'])
+    us.simProcess.kill()
     await world.play(60_000)
-    const beforeMs = eu.gone.outageMs('us')
+    const beforeMs = eu.regionHealth.outageMs('us')
     expect(beforeMs).toBeGreaterThan(35_000)
     world.health.out.add('dc1')
     await world.play(600_000)
     world.health.out.delete('dc1')
     for (let step = 0; step < 100; step++) {
       await world.play(100)
-      expect(eu.gone.outageMs('us')).toBeLessThan(beforeMs + 10_000)
-      expect(eu.gone.outageMs('main')).toBe(0)
+      expect(eu.regionHealth.outageMs('us')).toBeLessThan(beforeMs + 10_000)
+      expect(eu.regionHealth.outageMs('main')).toBe(0)
     }
   })
 
@@ -196,11 +206,11 @@ describe('gone regions', () => {
     const servers = new KnownServers(runtime)
     const rows: RegistryRow[] = []
     let readMs = 3_000
-    const finder = new ServerFinder({
+    const discovery = new ServerDiscovery({
       registry: {
-        sign: async () => {},
+        renewLease: async () => {},
         async read() {
-          const content = contentOf(rows)
+          const content = parseRegistryRows(rows)
           await runtime.sleep(readMs)
           return content
         },
@@ -208,7 +218,7 @@ describe('gone regions', () => {
       },
       openMesh: async () => MESH_OF_ONE,
       servers,
-      gone: new GoneRegions(servers, runtime),
+      regionHealth: new RegionHealth(servers, runtime),
       describe: (baseUrl) => ({
         role: 'main',
         region: 'main',
@@ -218,18 +228,18 @@ describe('gone regions', () => {
         draining: false,
         isProven: true,
       }),
-      heardNews: () => {},
+      onBroadcast: () => {},
       runtime,
       log: silentLogger,
     })
-    finder.start()
+    discovery.start()
     await advance(1_000)
     readMs = 10
-    void finder.drain('eu', true)
+    void discovery.drain('eu', true)
     await advance(1_000)
     expect(servers.drainedRegions).toEqual(['eu'])
     await advance(2_000)
     expect(servers.drainedRegions).toEqual(['eu'])
-    void finder.stop()
+    void discovery.stop()
   })
 })

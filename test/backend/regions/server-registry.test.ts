@@ -1,5 +1,9 @@
 import { expect, it } from '@jest/globals'
-import { contentOf, type ServerFacts, serverFactsIn } from '../../../src/backend/regions/server-registry.ts'
+import {
+  parseRegistryRows,
+  type ServerFacts,
+  parseServerFacts,
+} from '../../../src/backend/regions/server-registry.ts'
 
 const facts: ServerFacts = {
   role: 'regional',
@@ -11,11 +15,12 @@ const facts: ServerFacts = {
   isProven: true,
 }
 
-const parseServers = (entry: object) => contentOf([{ name: 'eu', entry: JSON.stringify(entry) }]).servers
+const parseServers = (entry: object) =>
+  parseRegistryRows([{ name: 'eu', entry: JSON.stringify(entry) }]).servers
 
 it('[BOOK-20] accepts facts with fields that a later version has added', () => {
   const later = { ...facts, added: [1] }
-  expect(serverFactsIn(JSON.stringify(later))).toEqual(later)
+  expect(parseServerFacts(JSON.stringify(later))).toEqual(later)
   expect(parseServers({ facts: later, added: 1 })).toHaveLength(1)
 })
 
@@ -28,7 +33,7 @@ it.each([
   { location: { latitude: 52, longitude: 13, region: 'us' } },
   { playerUrl: 7 },
 ])('[BOOK-20] ignores a server whose facts have %j', (invalid) => {
-  expect(serverFactsIn(JSON.stringify({ ...facts, ...invalid }))).toBeUndefined()
+  expect(parseServerFacts(JSON.stringify({ ...facts, ...invalid }))).toBeUndefined()
   expect(parseServers({ facts: { ...facts, ...invalid } })).toEqual([])
 })
 

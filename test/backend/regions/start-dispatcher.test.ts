@@ -14,28 +14,28 @@ import { SessionService } from '../../../src/backend/sessions/session-service.ts
 import { MemorySessionData, MemorySessionStore } from '../../support/memory-session-store.ts'
 import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
-import { noneGone, noSessionEvents, noStoreEvents } from '../../support/no-events.ts'
+import { allRegionsAvailable, noSessionEvents, noStoreEvents } from '../../support/no-events.ts'
 import { requestContext } from '../../support/request-context.ts'
 
 type Responder = (request: PlacedStartRequest, context: RequestContext) => Promise<ForwardResult>
 
 const created: ForwardResult = {
   kind: 'answered',
-  answer: { status: 201, body: {}, contentType: 'application/json' },
+  response: { status: 201, body: {}, contentType: 'application/json' },
 }
 const unreachable: ForwardResult = {
   kind: 'failed',
   reason: 'unreachable',
   detail: 'connection refused',
   countsAsFailure: true,
-  mayHaveHappened: false,
+  mayHaveSucceeded: false,
 }
 const busy: ForwardResult = {
   kind: 'failed',
   reason: 'full',
   detail: '429',
   countsAsFailure: false,
-  mayHaveHappened: false,
+  mayHaveSucceeded: false,
 }
 
 interface Options {
@@ -71,7 +71,7 @@ function createDispatcher(
     runtime,
     'main',
     { ...noSessionEvents, ...events },
-    noneGone,
+    allRegionsAvailable,
   )
   const placer = new Placer({ regions: registry, policy, sessions: sessionService, breakers, runtime })
   const dispatcher = new StartDispatcher({
@@ -104,20 +104,20 @@ function createDispatcher(
 describe('routing of starts', () => {
   it("[FWD-1] relays the first region's valid answer and asks no other region", async () => {
     const { start, requestedRegions } = createDispatcher({ eu: async () => created, us: async () => created })
-    expect(await start()).toMatchObject({ kind: 'relayed', answer: { status: 201 } })
+    expect(await start()).toMatchObject({ kind: 'relayed', response: { status: 201 } })
     expect(requestedRegions()).toEqual(['eu'])
   })
 
   it('[FWD-1] relays a refusal too: another region would repeat it', async () => {
     const rejection: ForwardResult = {
       kind: 'answered',
-      answer: { status: 409, body: {}, contentType: 'application/problem+json' },
+      response: { status: 409, body: {}, contentType: 'application/problem+json' },
     }
     const { start, requestedRegions } = createDispatcher({
       eu: async () => rejection,
       us: async () => created,
     })
-    expect(await start()).toMatchObject({ answer: { status: 409 } })
+    expect(await start()).toMatchObject({ response: { status: 409 } })
     expect(requestedRegions()).toEqual(['eu'])
   })
 
@@ -154,7 +154,7 @@ describe('routing of starts', () => {
         reason: 'timeout',
         detail: 'no answer',
         countsAsFailure: true,
-        mayHaveHappened: true,
+        mayHaveSucceeded: true,
       }
     }
     const { start, requests, runtime, advance } = createDispatcher({
@@ -162,9 +162,9 @@ describe('routing of starts', () => {
       b: hang,
       c: async () => created,
     })
-    const answer = start(requestContext(runtime, 8_000))
+    const response = start(requestContext(runtime, 8_000))
     await advance(8_000)
-    expect(await answer).toMatchObject({ kind: 'relayed' })
+    expect(await response).toMatchObject({ kind: 'relayed' })
     expect(requests.map(({ remainingMs }) => remainingMs)).toEqual([4_000, 2_000, 1_000])
   })
 
@@ -172,11 +172,11 @@ describe('routing of starts', () => {
     const lost: Responder = async (_request, { deadline }) => {
       // The event loop was busy, so the answer comes after the deadline of the whole start.
       await runtime.sleep(3 * deadline.remainingMs())
-      return { ...unreachable, reason: 'timeout', mayHaveHappened: true }
+      return { ...unreachable, reason: 'timeout', mayHaveSucceeded: true }
     }
     const { start, runtime, advance } = createDispatcher({ eu: lost })
-    const answer = start(requestContext(runtime, 1_000))
-    const rejection = expect(answer).rejects.toThrow(OutcomeUnknownError)
+    const response = start(requestContext(runtime, 1_000))
+    const rejection = expect(response).rejects.toThrow(OutcomeUnknownError)
     await advance(2_000)
     await rejection
   })
@@ -239,9 +239,9 @@ describe('routing of starts', () => {
 
     const left = createDispatcher({ eu: aborted })
     const context = { ...requestContext(left.runtime), log }
-    const answer = left.start(context)
+    const response = left.start(context)
     context.deadline.cancel('the client went away')
-    await expect(answer).rejects.toThrow(DeadlineExceededError)
+    await expect(response).rejects.toThrow(DeadlineExceededError)
     expect(warnings).toEqual(['forwarding failed'])
   })
 
@@ -271,20 +271,20 @@ describe('routing of starts', () => {
   it('[PLC-10] a store that is slow or fails delays a start by 50 ms at most, and only if the policy asks', async () => {
     const regions = { eu: async () => created }
     const slow = createDispatcher(regions, { policy: 'balanced' })
-    slow.store.listOfUser = () => new Promise(() => {})
+    slow.store.listByUser = () => new Promise(() => {})
     const startedMs = slow.runtime.monotonicNowMs()
-    const answer = slow.start()
+    const response = slow.start()
     await slow.advance(50)
-    expect(await answer).toMatchObject({ kind: 'relayed' })
+    expect(await response).toMatchObject({ kind: 'relayed' })
     expect(slow.requests).toMatchObject([{ remainingMs: (5_000 - 50) / 2 }])
     expect(slow.runtime.monotonicNowMs() - startedMs).toBe(50)
 
     const failing = createDispatcher(regions, { policy: 'balanced' })
-    failing.store.listOfUser = () => Promise.reject(new Error('the store is away'))
+    failing.store.listByUser = () => Promise.reject(new Error('the store is away'))
     expect(await failing.start()).toMatchObject({ kind: 'relayed' })
 
     const indifferent = createDispatcher(regions, { policy: 'latency' })
-    indifferent.store.listOfUser = () => {
+    indifferent.store.listByUser = () => {
       throw new Error('nobody needs this')
     }
     expect(await indifferent.start()).toMatchObject({ kind: 'relayed' })

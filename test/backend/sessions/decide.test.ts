@@ -4,7 +4,7 @@ import {
   decideKeepAlive,
   decideStart,
   type StartCommand,
-  type StartSituation,
+  type StartState,
 } from '../../../src/backend/sessions/decide.ts'
 import {
   type ActiveSession,
@@ -44,8 +44,8 @@ const created: ActiveSession = {
   epoch: 0,
   version: 1,
 }
-const start = (state: Partial<StartSituation>, rules = createRules('resume')) =>
-  decideStart({ own: undefined, active: undefined, ...state }, command, expiryNowMs, rules)
+const start = (state: Partial<StartState>, rules = createRules('resume')) =>
+  decideStart({ requested: undefined, active: undefined, ...state }, command, expiryNowMs, rules)
 
 describe('the decision about a start', () => {
   it.each(SESSION_POLICIES)('creates a session where there is none, under %s', (policy) => {
@@ -82,7 +82,7 @@ describe('the decision about a start', () => {
     '[SES-4] under %s a repeated start is answered before the slot is looked at, also after the end',
     (policy) => {
       for (const session of [ended, active]) {
-        expect(start({ own: { session }, active: { session: active } }, createRules(policy))).toEqual({
+        expect(start({ requested: { session }, active: { session: active } }, createRules(policy))).toEqual({
           kind: 'repeat',
           session,
         })
@@ -102,7 +102,7 @@ describe('the decision about a start', () => {
   )
 
   it('[SES-25] a repeated start of an expired session returns it as expired', () => {
-    expect(start({ own: { session: active } }, createRules('replace', 400))).toEqual({
+    expect(start({ requested: { session: active } }, createRules('replace', 400))).toEqual({
       kind: 'expire',
       session: { ...active, status: 'expired', exitedAtMs: 900, version: 2 },
     })
@@ -111,7 +111,7 @@ describe('the decision about a start', () => {
   it('[SES-29] clock doubt counts in favour of a session', () => {
     const seen = { session: active, lastSeenMs: 600 }
     const rules = createRules('resume', 400)
-    expect(decideStart({ own: undefined, active: seen }, command, 999, rules).kind).toBe('resume')
+    expect(decideStart({ requested: undefined, active: seen }, command, 999, rules).kind).toBe('resume')
     expect(decideKeepAlive(seen, 5_000, 999, rules)).toMatchObject({ kind: 'alive', lastSeenMs: 5_000 })
     expect(decideExit(seen, 5_000, 999, rules)).toMatchObject({ kind: 'end', session: { exitedAtMs: 5_000 } })
   })

@@ -21,7 +21,7 @@ function createService(
     sessionReplaced: () => recorded.push('replaced'),
     sessionMoved: () => recorded.push('moved'),
   }
-  const knownRegions = { isGone: (name: string) => unavailable.has(name) }
+  const knownRegions = { isUnavailable: (name: string) => unavailable.has(name) }
   const service = new SessionService(store, runtime, region, events, knownRegions)
   const context = () => requestContext(runtime)
   const start = (userId: string, sessionId = runtime.newId()) =>

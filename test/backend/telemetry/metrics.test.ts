@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { createMetrics, measuredSessionStore } from '../../../src/backend/telemetry/metrics.ts'
+import { createMetrics, instrumentSessionStore } from '../../../src/backend/telemetry/metrics.ts'
 import {
   OutcomeUnknownError,
   SessionIdTakenError,
@@ -25,7 +25,7 @@ describe('metrics', () => {
     metrics.startForwarded('eu', 'answered')
     metrics.startForwarded('us', 'timeout')
     metrics.breakerChanged('us', 'open')
-    metrics.storeAnswered('start', 'ok', 0.01)
+    metrics.storeOperationFinished('start', 'ok', 0.01)
     const { text } = await metrics.text()
     for (const line of [
       'gamemesh_http_request_duration_seconds_count{server_region="main",route="/game/start",method="POST",status="201"} 1',
@@ -64,7 +64,7 @@ describe('metrics', () => {
 describe('metrics of a main server', () => {
   it('[TEL-7] do not name regions that anyone can have registered', async () => {
     const { app } = newMain()
-    const authenticated = { authorization: `Bearer ${clusterCredentials().prove('register', 'eu')}` }
+    const authenticated = { authorization: `Bearer ${clusterCredentials().issue('register', 'eu')}` }
     await post(app, '/api/regions/register', { region: 'eu', base_url: 'http://eu' }, authenticated)
     await post(app, '/api/regions/register', { region: 'invented', base_url: 'http://eu' })
     for (let start = 0; start < FAILURES_UNTIL_OPEN; start++)
@@ -81,9 +81,10 @@ function measured(change: Partial<SessionStore>) {
   const { runtime } = manualRuntime()
   const reported: [string, string][] = []
   const metrics = createMetrics('eu')
-  metrics.storeAnswered = (operation: string, outcome: string) => void reported.push([operation, outcome])
+  metrics.storeOperationFinished = (operation: string, outcome: string) =>
+    void reported.push([operation, outcome])
   const memory = new MemorySessionStore(new MemorySessionData(), DEFAULT_RULES, runtime, metrics)
-  const store = measuredSessionStore(Object.assign(memory, change), runtime, metrics)
+  const store = instrumentSessionStore(Object.assign(memory, change), runtime, metrics)
   return { store, reported, deadline: runtime.deadline(1_000) }
 }
 

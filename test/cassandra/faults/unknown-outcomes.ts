@@ -4,7 +4,7 @@ import { seededStream } from '../../../src/base/rng.ts'
 import { type Session, SESSION_POLICIES, type SessionPolicy } from '../../../src/backend/sessions/session.ts'
 import { connect } from '../../../src/backend/storage/cassandra/connect.ts'
 import { DriverTables } from '../../../src/backend/storage/cassandra/driver-tables.ts'
-import { levelsOf } from '../../../src/backend/storage/cassandra/levels.ts'
+import { consistencyLevels } from '../../../src/backend/storage/cassandra/levels.ts'
 import { SessionRepository } from '../../../src/backend/storage/cassandra/session-repository.ts'
 import { StatementFaults } from '../../support/cassandra/statement-faults.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
@@ -40,7 +40,7 @@ export function unknownOutcomes(seeds: number) {
     const server = async (faults: StatementFaults) => {
       const options = { ...keyspace.options, rules }
       const connection = faults.on(await connect(options, runtime, silentLogger))
-      const tables = new DriverTables(connection, keyspace.name, levelsOf(options))
+      const tables = new DriverTables(connection, keyspace.name, consistencyLevels(options))
       return new SessionRepository({ tables, rules, runtime, events: noStoreEvents, log: silentLogger })
     }
 
@@ -108,7 +108,7 @@ export function unknownOutcomes(seeds: number) {
       )
       expect(sorted(bySession(production.flat()))).toEqual(sorted(wanted))
       const listed = await inTime(DEADLINE_MS, (deadline) =>
-        store.listOfUser({ userId, nowMs: 0, limit: 200 }, deadline),
+        store.listByUser({ userId, nowMs: 0, limit: 200 }, deadline),
       )
       expect(listed.sessions.map(({ sessionId }) => sessionId).sort()).toEqual([...sessions.keys()].sort())
     }

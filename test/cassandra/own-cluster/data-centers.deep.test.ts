@@ -66,7 +66,7 @@ describe('two servers in different data centres', () => {
       expect(results.filter(({ outcome }) => outcome === 'created')).toHaveLength(1)
       for (const store of stores) {
         const query = { userId, status: 'active' as const, nowMs: runtime.wallNowMs(), limit: 10 }
-        const { sessions } = await inTime(DEADLINE_MS, (deadline) => store.listOfUser(query, deadline))
+        const { sessions } = await inTime(DEADLINE_MS, (deadline) => store.listByUser(query, deadline))
         expect(sessions).toEqual([results[0]?.session])
       }
     } finally {

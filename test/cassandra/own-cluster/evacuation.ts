@@ -1,7 +1,7 @@
 import { expect, it } from '@jest/globals'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { Evacuation } from '../../../src/backend/regions/evacuation.ts'
-import type { SignedServer } from '../../../src/backend/regions/server-registry.ts'
+import type { ServerLease } from '../../../src/backend/regions/server-registry.ts'
 import type { ListPosition, SessionStore } from '../../../src/backend/sessions/ports.ts'
 import { inTime, runtime } from '../keyspaces.ts'
 import { DEADLINE_MS, exit, find, start, until } from './play.ts'
@@ -98,7 +98,7 @@ function createEvacuation(store: SessionStore, moves: string[]): Evacuation {
   })
 }
 
-function regionServer(region: string): SignedServer {
+function regionServer(region: string): ServerLease {
   const facts = {
     role: 'regional',
     region,

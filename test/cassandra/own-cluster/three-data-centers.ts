@@ -24,7 +24,7 @@ export const RULES = { policy: 'resume', ttlMs: 3_600_000 } as const
 beforeAll(async () => {
   cluster = await ownCassandra({
     nodes: DATA_CENTERS.length,
-    placeOf: (node) => ({ dataCenter: DATA_CENTERS[node] ?? '', rack: 'r1' }),
+    locateNode: (node) => ({ dataCenter: DATA_CENTERS[node] ?? '', rack: 'r1' }),
   })
   admin = await operator(cluster.hosts)
   await (await open({})).close()

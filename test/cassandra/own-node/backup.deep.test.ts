@@ -6,11 +6,11 @@ import { silentLogger } from '../../../src/base/logger-port.ts'
 import { ClusterCredentials } from '../../../src/backend/auth/cluster-credentials.ts'
 import type { HasPlayerStore } from '../../../src/backend/players/player-store.ts'
 import { ClusterSecret, type HasClusterValues } from '../../../src/backend/regions/cluster-secret.ts'
-import { drawSecret } from '../../../src/backend/open-access.ts'
+import { generateSecret } from '../../../src/backend/open-access.ts'
 import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
 import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
 import {
-  cassandraRules,
+  updateCassandraRules,
   openCassandraSessionStore,
 } from '../../../src/backend/storage/cassandra/open-session-store.ts'
 import type { CassandraOptions } from '../../../src/backend/storage/cassandra/options.ts'
@@ -63,14 +63,16 @@ function start(store: SessionStore, userId: string) {
 
 /** As a server that starts on this store has them. */
 async function readCredentials({ clusterValues }: HasClusterValues): Promise<ClusterCredentials> {
-  return new ClusterCredentials(await ClusterSecret.open(clusterValues, drawSecret(), runtime, silentLogger))
+  return new ClusterCredentials(
+    await ClusterSecret.open(clusterValues, generateSecret(), runtime, silentLogger),
+  )
 }
 
 it('[OPS-5] the documented commands back up the sessions and scores in Cassandra and restore them in a new keyspace with a new secret', async () => {
   const { shell } = cluster
   if (!shell) throw new Error('this Cassandra has no shell')
   const { kept, token } = await withStore('game_backend', async (store) => {
-    const serverCredential = (await readCredentials(store)).prove('operator', 'ann')
+    const serverCredential = (await readCredentials(store)).issue('operator', 'ann')
     const { session } = await start(store, 'user123')
     const { session: ended } = await start(store, 'user789')
     await inTime(DEADLINE_MS, (deadline) => store.exit(ended.sessionId, runtime.wallNowMs(), deadline))
@@ -79,23 +81,23 @@ it('[OPS-5] the documented commands back up the sessions and scores in Cassandra
     await inTime(DEADLINE_MS, (deadline) => store.players.write('user123', score, now, deadline))
     await shell(documented('nodetool snapshot'))
     await start(store, 'user456')
-    expect((await readCredentials(store)).claimOf(serverCredential)).toBeDefined()
+    expect((await readCredentials(store)).verify(serverCredential)).toBeDefined()
     return { kept: session, token: serverCredential }
   })
 
   expect(documented('game_restored ./bin')).toBe(
     'CASSANDRA_KEYSPACE=game_restored ./bin/gamemesh.js rules --apply\n',
   )
-  await cassandraRules(optionsFor('game_restored'), DEFAULT_RULES, runtime, silentLogger)
+  await updateCassandraRules(optionsFor('game_restored'), DEFAULT_RULES, runtime, silentLogger)
   await shell(documented('nodetool import'))
 
   await withStore('game_restored', async (store) => {
-    expect((await readCredentials(store)).claimOf(token)).toBeUndefined()
+    expect((await readCredentials(store)).verify(token)).toBeUndefined()
     expect(await start(store, 'user123')).toEqual({ outcome: 'resumed', session: kept })
     expect((await start(store, 'user456')).outcome).toBe('created')
     expect((await start(store, 'user789')).outcome).toBe('created')
     const query = { userId: 'user789', nowMs: runtime.wallNowMs(), limit: 10 }
-    const { sessions } = await inTime(DEADLINE_MS, (deadline) => store.listOfUser(query, deadline))
+    const { sessions } = await inTime(DEADLINE_MS, (deadline) => store.listByUser(query, deadline))
     expect(sessions.map(({ status }) => status)).toEqual(['active', 'exited'])
     const best = await inTime(DEADLINE_MS, (deadline) => store.players.best(10, deadline))
     expect(best).toMatchObject([{ id: 'user123', state: { score: 7n, metadata: '{"level":3}' } }])

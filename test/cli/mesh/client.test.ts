@@ -4,7 +4,7 @@ import { afterEach, describe, expect, it } from '@jest/globals'
 import { MeshClient } from '../../../src/cli/mesh/node-client.ts'
 import { createNode } from '../../../src/mesh/sdk/create-node.ts'
 import { plainLayer } from '../../../src/mesh/transport/socket-layer.ts'
-import { problemDocumentOf } from '../../../src/platform/http/problems.ts'
+import { createProblemDocument } from '../../../src/platform/http/problems.ts'
 import { PROBLEM_TYPE } from '../../../src/platform/http/headers.ts'
 
 const TIMEOUT_MS = 20_000
@@ -62,7 +62,7 @@ describe('what asks a running node', () => {
   it('[CTL-18] says that a game server is no node of the mesh, and how to name one', async () => {
     const client = await connectClient((_request, response) => {
       response.writeHead(404, { 'content-type': PROBLEM_TYPE })
-      response.end(JSON.stringify(problemDocumentOf('not_found', 'r1')))
+      response.end(JSON.stringify(createProblemDocument('not_found', 'r1')))
     })
     const rejection = /another Gamemesh server.* not a node of the mesh; name a node with --addr/
     await expect(client.call({ method: 'GET', path: '/members' })).rejects.toThrow(rejection)

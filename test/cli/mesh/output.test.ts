@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { showAnswer, showLine } from '../../../src/cli/mesh/show-answer.ts'
+import { formatResponse, formatStreamLine } from '../../../src/cli/mesh/format-response.ts'
 import { SeedFailures, reportMembers } from '../../../src/cli/mesh/node-messages.ts'
 import type { MemberEventKind } from '../../../src/mesh/sdk/node-event.ts'
 
@@ -23,7 +23,7 @@ const members = {
 
 describe('what the commands show', () => {
   it('[CTL-14] members as a table, as lines of those who are there, and as JSON', () => {
-    expect(showAnswer('members', members, HUMAN_READABLE)).toBe(
+    expect(formatResponse('members', members, HUMAN_READABLE)).toBe(
       [
         'NAME  ADDRESS       STATE       RTT      PHI  METADATA',
         'a *   localhost:1   alive       -        -    -',
@@ -32,30 +32,30 @@ describe('what the commands show', () => {
         '',
       ].join('\n'),
     )
-    expect(showAnswer('members', members, { json: false, lines: true })).toBe(
+    expect(formatResponse('members', members, { json: false, lines: true })).toBe(
       'Member: a localhost:1\nMember: bb localhost:22\n',
     )
-    expect(JSON.parse(showAnswer('members', members, { json: true, lines: true }))).toEqual(members)
+    expect(JSON.parse(formatResponse('members', members, { json: true, lines: true }))).toEqual(members)
   })
 
   it('[CTL-14] figures, answers and changes as lines', () => {
-    expect(showAnswer('stats', { a: 1, b: { c: 2 } }, HUMAN_READABLE)).toBe('a: 1\nb.c: 2\n')
+    expect(formatResponse('stats', { a: 1, b: { c: 2 } }, HUMAN_READABLE)).toBe('a: 1\nb.c: 2\n')
     const outcome = { answers: [{ from: 'a', ok: false, payload: 'no' }], silent: ['b'] }
-    expect(showAnswer('query', outcome, HUMAN_READABLE)).toBe('a: failed: no\nb: no answer\n')
-    expect(showAnswer('keys', { keys: [{ key: 'a', value: 1 }], more: true }, HUMAN_READABLE)).toBe(
+    expect(formatResponse('query', outcome, HUMAN_READABLE)).toBe('a: failed: no\nb: no answer\n')
+    expect(formatResponse('keys', { keys: [{ key: 'a', value: 1 }], more: true }, HUMAN_READABLE)).toBe(
       'KEY  VALUE\na    1\nThere are more: name a longer PREFIX.\n',
     )
-    expect(showLine({ key: 'k', value: [1] }, HUMAN_READABLE)).toBe('k [1]\n')
-    expect(showLine({ key: 'k' }, HUMAN_READABLE)).toBe('k (deleted)\n')
-    expect(showLine({ event: 'join', name: 'x' }, HUMAN_READABLE)).toBe('join name=x\n')
-    expect(showLine({ key: 'k' }, { json: true })).toBe('{"key":"k"}\n')
+    expect(formatStreamLine({ key: 'k', value: [1] }, HUMAN_READABLE)).toBe('k [1]\n')
+    expect(formatStreamLine({ key: 'k' }, HUMAN_READABLE)).toBe('k (deleted)\n')
+    expect(formatStreamLine({ event: 'join', name: 'x' }, HUMAN_READABLE)).toBe('join name=x\n')
+    expect(formatStreamLine({ key: 'k' }, { json: true })).toBe('{"key":"k"}\n')
   })
 
   it('[CTL-15] nothing that comes from the mesh reaches the terminal as a control character', () => {
-    const shown = showAnswer('get', { key: 'k', value: 'a\u001b[2Jb\nc\u009bd' }, HUMAN_READABLE)
-    expect(shown).toBe('a\\u001b[2Jb\\u000ac\\u009bd\n')
-    expect(showLine({ event: 'join', name: '\u001b]0;x' }, HUMAN_READABLE)).not.toContain('\u001b')
-    expect(showLine({ key: 'a\u202etxt', value: '\u2066x\u2028' }, HUMAN_READABLE)).toBe(
+    const output = formatResponse('get', { key: 'k', value: 'a\u001b[2Jb\nc\u009bd' }, HUMAN_READABLE)
+    expect(output).toBe('a\\u001b[2Jb\\u000ac\\u009bd\n')
+    expect(formatStreamLine({ event: 'join', name: '\u001b]0;x' }, HUMAN_READABLE)).not.toContain('\u001b')
+    expect(formatStreamLine({ key: 'a\u202etxt', value: '\u2066x\u2028' }, HUMAN_READABLE)).toBe(
       'a\\u202etxt \\u2066x\\u2028\n',
     )
   })

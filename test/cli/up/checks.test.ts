@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, type Server, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { foreignContent, portObstacle, unusedVariables } from '../../../src/cli/up/checks.ts'
+import { findForeignFiles, findPortProblem, unusedVariables } from '../../../src/cli/up/checks.ts'
 
 const open: Server[] = []
 
@@ -21,7 +21,7 @@ afterEach(async () => {
 describe('ports before the start', () => {
   it('[CLI-5] a busy port is named in one line', async () => {
     const port = await busyPort('127.0.0.1')
-    expect(await portObstacle('127.0.0.1', [port])).toEqual({
+    expect(await findPortProblem('127.0.0.1', [port])).toEqual({
       at: 'port',
       reason: `port ${port} is busy: stop the program that uses it`,
     })
@@ -29,14 +29,14 @@ describe('ports before the start', () => {
 
   it('[CLI-5] a port that is busy on every address is busy', async () => {
     const port = await busyPort('0.0.0.0')
-    expect(await portObstacle('127.0.0.1', [port])).toMatchObject({
+    expect(await findPortProblem('127.0.0.1', [port])).toMatchObject({
       reason: expect.stringContaining(`port ${port} is busy`),
     })
   })
 
   it('[CLI-5] several busy ports are named together', async () => {
     const ports = [await busyPort('127.0.0.1'), await busyPort('127.0.0.1')]
-    expect(await portObstacle('127.0.0.1', ports)).toEqual({
+    expect(await findPortProblem('127.0.0.1', ports)).toEqual({
       at: 'port',
       reason: `ports ${ports.join(', ')} are busy: stop the programs that use them`,
     })
@@ -45,12 +45,12 @@ describe('ports before the start', () => {
   it('[CLI-5] free ports raise no objection, and stay free', async () => {
     const port = await busyPort('127.0.0.1')
     await new Promise((resolve) => open.pop()?.close(resolve))
-    expect(await portObstacle('127.0.0.1', [port])).toBeUndefined()
-    expect(await portObstacle('127.0.0.1', [port])).toBeUndefined()
+    expect(await findPortProblem('127.0.0.1', [port])).toBeUndefined()
+    expect(await findPortProblem('127.0.0.1', [port])).toBeUndefined()
   })
 
   it('[CLI-5] an address that this machine does not have is the fault of HOST, not of the port', async () => {
-    expect(await portObstacle('192.0.2.1', [1])).toEqual({
+    expect(await findPortProblem('192.0.2.1', [1])).toEqual({
       at: 'host',
       reason: 'HOST=192.0.2.1 is no address of this machine (EADDRNOTAVAIL)',
     })
@@ -72,29 +72,29 @@ function put(...names: readonly string[]): void {
 describe('a data folder', () => {
   it('[CLI-12] of something else is refused in one line that names what is in it', () => {
     put('passwd', 'hosts', 'fstab', 'group')
-    expect(foreignContent(folder)).toBe(
+    expect(findForeignFiles(folder)).toBe(
       `the data folder ${folder} holds other things (fstab, group, hosts, …) and no sessions: ` +
         'choose an empty or a new one with --data-dir',
     )
   })
 
   it('[CLI-12] that is new, empty or holds only logs, a lock and hidden files is taken', () => {
-    expect(foreignContent(join(folder, 'new'))).toBeUndefined()
-    expect(foreignContent(folder)).toBeUndefined()
+    expect(findForeignFiles(join(folder, 'new'))).toBeUndefined()
+    expect(findForeignFiles(folder)).toBeUndefined()
     put('lock.mdb', '.gitkeep')
     mkdirSync(join(folder, 'logs'))
     mkdirSync(join(folder, 'lost+found'))
-    expect(foreignContent(folder)).toBeUndefined()
+    expect(findForeignFiles(folder)).toBeUndefined()
   })
 
   it('[CLI-12] that holds sessions is taken, whatever else is in it', () => {
     put('data.mdb', 'notes.txt')
-    expect(foreignContent(folder)).toBeUndefined()
+    expect(findForeignFiles(folder)).toBeUndefined()
   })
 
   it('[CLI-12] that is a file is not judged here', () => {
     put('file')
-    expect(foreignContent(join(folder, 'file'))).toBeUndefined()
+    expect(findForeignFiles(join(folder, 'file'))).toBeUndefined()
   })
 })
 

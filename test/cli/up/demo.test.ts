@@ -7,16 +7,16 @@ import { SupervisedDemo } from '../../../src/cli/up/demo.ts'
 import type { DemoState } from '../../../src/backend/console/state.ts'
 import { freePorts } from '../../support/ports.ts'
 
-const STUB_SERVER = join(import.meta.dirname, '../stand-in-server.js')
+const STUB_SERVER = join(import.meta.dirname, '../stub-server.js')
 
 function demoWith(environment: Record<string, string>, notices: string[] = []): SupervisedDemo {
   return new SupervisedDemo({
     script: STUB_SERVER,
     mainUrl: 'http://127.0.0.1:1',
     environment,
-    hold() {},
+    setStopped() {},
     send() {},
-    tell: (line) => notices.push(line),
+    printNotice: (line) => notices.push(line),
   })
 }
 
@@ -26,7 +26,7 @@ it('[CLI-7] players that cannot be started end neither the supervisor nor its st
   const { execPath } = process
   process.execPath = '/missing/node'
   try {
-    demo.carryOut({ do: 'play', players: 2 })
+    demo.execute({ do: 'play', players: 2 })
   } finally {
     process.execPath = execPath
   }
@@ -38,7 +38,7 @@ it('[CLI-7] players that cannot be started end neither the supervisor nor its st
 it('[CLI-6] players that do not go home can be ended at once', async () => {
   const port = await freePorts(1)
   const demo = demoWith({ PORT: String(port), BEHAVIOR: 'does not stop' })
-  demo.carryOut({ do: 'play', players: 2 })
+  demo.execute({ do: 'play', players: 2 })
   const runs = () =>
     fetch(`http://127.0.0.1:${port}`).then(
       () => true,
@@ -61,13 +61,13 @@ it('[CON-6] still knows which regions are down when the process of the players h
     script,
     mainUrl: '',
     environment: {},
-    hold: () => {},
+    setStopped: () => {},
     send: (message) => 'demo' in message && isPlaying && stopped.resolve(message.demo),
-    tell: () => {},
+    printNotice: () => {},
   })
-  demo.noteDown('eu', true)
+  demo.recordStopped('eu', true)
   isPlaying = true
-  demo.carryOut({ do: 'play', players: 1 })
+  demo.execute({ do: 'play', players: 1 })
   expect((await stopped.promise).down).toEqual(['eu'])
   rmSync(folder, { recursive: true })
 })

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import { resolve } from 'node:path'
-import { localServers, portProblems, blameHost } from '../../../src/cli/up/local-servers.ts'
-import { welcome } from '../../../src/cli/up/up.ts'
+import { localServers, portProblems, attributeToHost } from '../../../src/cli/up/local-servers.ts'
+import { formatBanner } from '../../../src/cli/up/up.ts'
 import { tryLoadConfig } from '../../../src/backend/config/server-config.ts'
 
 function loadConfigs(environment: Record<string, string>, choices = {}) {
@@ -33,7 +33,7 @@ describe('the servers of "gamemesh up"', () => {
 
   it.each(['0', 'abc', '65534', '-1'])('[CLI-2] PORT=%s is refused: three ports are needed', (port) => {
     const message = `"${port}" is not a whole number from 1 to 65533 (main gets it; eu and us get the two ports after it)`
-    expect(portProblems({ PORT: port }, {})).toEqual([{ where: 'PORT', message }])
+    expect(portProblems({ PORT: port }, {})).toEqual([{ source: 'PORT', message }])
     expect(portProblems({ PORT: port }, { port: 9080 })).toEqual([])
   })
 
@@ -46,8 +46,8 @@ describe('the servers of "gamemesh up"', () => {
     (host) => {
       const [main] = localServers({ HOST: host, LOG_LEVEL: 'loud' }, {}).servers
       const result = tryLoadConfig(main?.environment ?? {})
-      const notices = blameHost(result.ok ? [] : result.problems, host)
-      expect(notices.map(({ where }) => where)).toEqual(['HOST', 'LOG_LEVEL'])
+      const notices = attributeToHost(result.ok ? [] : result.problems, host)
+      expect(notices.map(({ source }) => source)).toEqual(['HOST', 'LOG_LEVEL'])
       expect(notices[0]?.message).toContain(`"${host}"`)
     },
   )
@@ -81,7 +81,7 @@ describe('the servers of "gamemesh up"', () => {
   })
 
   it('[CLI-3] are announced with their addresses, a line to try, the folders and the way to stop', () => {
-    const text = welcome(localServers({}, { dataDir: '/srv/data' }), 1_900)
+    const text = formatBanner(localServers({}, { dataDir: '/srv/data' }), 1_900)
     expect(text).toMatch(/^Gamemesh \S+ is ready \(1\.9 s\)$/m)
     expect(text).toMatch(/^ {2}Open +http:\/\/localhost:8080 /m)
     expect(text).toContain('eu :8081, us :8082')

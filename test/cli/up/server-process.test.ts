@@ -4,7 +4,7 @@ import { SupervisedServer, launchServer } from '../../../src/cli/up/server-proce
 import { NO_DEMO } from '../../../src/backend/supervisor-link.ts'
 import { freePorts } from '../../support/ports.ts'
 
-const SCRIPT = fileURLToPath(new URL('../stand-in-server.js', import.meta.url))
+const SCRIPT = fileURLToPath(new URL('../stub-server.js', import.meta.url))
 
 interface Started {
   readonly server: SupervisedServer
@@ -27,7 +27,7 @@ async function supervise(behavior: string, stopTimeoutMs = 20_000): Promise<Star
     url,
     stopTimeoutMs,
     launch,
-    tell: (line) => notices.push(line),
+    printNotice: (line) => notices.push(line),
   })
   servers.push(server)
   return { server, url, notices, output }
@@ -103,12 +103,12 @@ describe('a supervised server', () => {
     const { server, url, notices } = await supervise('serves')
     await server.start()
     const first = await pidAt(url)
-    expect([server.keepDown(), server.keepDown()]).toEqual([true, false])
+    expect([server.suspend(), server.suspend()]).toEqual([true, false])
     await untilStopped(url)
     server.release()
     await untilNotice(notices, 'serves again')
     expect(await pidAt(url)).not.toBe(first)
-    // Told by the caller of `keepDown`: the server did not end by itself.
+    // Told by the caller of `suspend`: the server did not end by itself.
     expect(notices).toEqual([`eu serves again on ${url}`])
   })
 
@@ -117,7 +117,7 @@ describe('a supervised server', () => {
     await server.start()
     process.kill(await pidAt(url), 'SIGKILL')
     await untilNotice(notices, 'starting it again')
-    server.keepDown()
+    server.suspend()
     await server.stop()
     await expect(pidAt(url)).rejects.toThrow()
   })

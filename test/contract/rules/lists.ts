@@ -59,7 +59,7 @@ export function listRules(servers: () => Servers): void {
       const sessions = await sessionsOfOneUser(servers(), userId, 7)
       for (const status of ['active', 'exited', 'expired'] as const) {
         for (const limit of [2, 100]) {
-          const listed = await readAllPages((after) => first.listOfUser({ userId, status, limit, ...after }))
+          const listed = await readAllPages((after) => first.listByUser({ userId, status, limit, ...after }))
           expect(listed).toEqual(sessions.filter((session) => session.status === status))
         }
       }
@@ -71,7 +71,7 @@ export function listRules(servers: () => Servers): void {
       const sessions = await sessionsOfOneUser(servers(), userId, 7)
       for (const limit of [1, 3, 7, 100]) {
         const listed = await readAllPages(async (after) => {
-          const page = await first.listOfUser({ userId, limit, ...after })
+          const page = await first.listByUser({ userId, limit, ...after })
           expect(page.sessions.length).toBeLessThanOrEqual(limit)
           return page
         })
@@ -85,7 +85,7 @@ export function listRules(servers: () => Servers): void {
       const sessions = await sessionsOfOneUser(servers(), userId, 12)
       let active: Session | undefined = sessions.find((session) => session.status === 'active')
       const listed = await readAllPages(
-        (after) => first.listOfUser({ userId, limit: 3, ...after }),
+        (after) => first.listByUser({ userId, limit: 3, ...after }),
         async () => {
           if (!active) throw new Error('the user has an active session')
           await second.exit(active.sessionId, active.startedAtMs + 1)

@@ -17,8 +17,8 @@ function allStoreCalls(start: StartCommand, active: StartCommand) {
     keepAlive: (store: SessionStore, deadline: Deadline) =>
       store.keepAlive(active.sessionId, active.nowMs, deadline),
     find: (store: SessionStore, deadline: Deadline) => store.find(active.sessionId, active.nowMs, deadline),
-    listOfUser: (store: SessionStore, deadline: Deadline) =>
-      store.listOfUser({ userId: active.userId, nowMs: active.nowMs, limit: 10 }, deadline),
+    listByUser: (store: SessionStore, deadline: Deadline) =>
+      store.listByUser({ userId: active.userId, nowMs: active.nowMs, limit: 10 }, deadline),
     listActive: (store: SessionStore, deadline: Deadline) =>
       store.listActive({ region: active.region, nowMs: active.nowMs, limit: 10 }, deadline),
     countActive: (store: SessionStore, deadline: Deadline) => store.countActive(active.region, deadline),

@@ -71,7 +71,7 @@ export function stringRules(servers: () => Servers): void {
         const { session } = await first.start(start)
         expect(session.userId).toBe(userId)
         expect(await first.exit(session.sessionId, start.nowMs)).toMatchObject({ session: { userId } })
-        const listed = await first.listOfUser({ userId, status: 'exited', limit: 1 })
+        const listed = await first.listByUser({ userId, status: 'exited', limit: 1 })
         expect(listed.sessions).toMatchObject([{ userId }])
       }
     })

@@ -6,12 +6,12 @@ import { endedRow, type Tables } from './tables.ts'
 type ActiveRow = AuthorityRow & { session: ActiveSession }
 
 export function decisionRules({ call, newSession, newOperation }: Tables): void {
-  const viewOf = ({ userId, sessionId }: ActiveSession, ...more: string[]) =>
+  const readView = ({ userId, sessionId }: ActiveSession, ...more: string[]) =>
     call((tables) => tables.readUserSessions(userId, [sessionId, ...more], 'serial'))
   const take = (row: ActiveRow, seen = EMPTY_SLOT) =>
     call((tables) => tables.decide({ to: row, slot: { kind: 'take', seen } }))
-  const newRow = (given?: Partial<ActiveSession>): ActiveRow => ({
-    session: newSession(given),
+  const newRow = (overrides?: Partial<ActiveSession>): ActiveRow => ({
+    session: newSession(overrides),
     startedBy: newOperation(),
   })
   const started = async () => {
@@ -34,7 +34,7 @@ export function decisionRules({ call, newSession, newOperation }: Tables): void 
     it('[SIM-10] a start takes the empty slot and is seen with its operation', async () => {
       const row = await started()
       const { sessionId } = row.session
-      expect(await viewOf(row.session)).toEqual({
+      expect(await readView(row.session)).toEqual({
         slot: { activeSessionId: sessionId, lastSessionId: sessionId },
         rows: [row],
       })
@@ -46,7 +46,7 @@ export function decisionRules({ call, newSession, newOperation }: Tables): void 
       const slot = { activeSessionId: sessionId, lastSessionId: sessionId }
       const other = newRow({ userId })
       expect(await take(other)).toEqual({ kind: 'rejected', slot })
-      expect(await viewOf(other.session, sessionId)).toEqual({ slot, rows: [row] })
+      expect(await readView(other.session, sessionId)).toEqual({ slot, rows: [row] })
     })
 
     it('[SIM-10] a moved session keeps its slot, and names the region before', async () => {
@@ -60,7 +60,7 @@ export function decisionRules({ call, newSession, newOperation }: Tables): void 
       expect(await call((tables) => tables.decide(move))).toMatchObject({ kind: 'rejected' })
       const { sessionId } = session
       const slot = { activeSessionId: sessionId, lastSessionId: sessionId }
-      expect(await viewOf(session)).toEqual({ slot, rows: [to] })
+      expect(await readView(session)).toEqual({ slot, rows: [to] })
     })
 
     it('[SIM-10] a start of a session that exists is refused, whatever the slot', async () => {
@@ -82,7 +82,7 @@ export function decisionRules({ call, newSession, newOperation }: Tables): void 
         kind: 'applied',
       })
       const slot = { activeSessionId: undefined, lastSessionId: sessionId }
-      expect(await viewOf(row.session)).toEqual({ slot, rows: [to] })
+      expect(await readView(row.session)).toEqual({ slot, rows: [to] })
       expect(await call((tables) => tables.readSlot(row.session.userId, 'serial'))).toEqual(slot)
     })
 
@@ -113,7 +113,7 @@ export function decisionRules({ call, newSession, newOperation }: Tables): void 
       const ends = endedRow(row, newOperation())
       const decision = { to: next, ends, slot: { kind: 'take' as const, seen } }
       expect(await call((tables) => tables.decide(decision))).toEqual({ kind: 'applied' })
-      const { slot, rows } = await viewOf(next.session, sessionId)
+      const { slot, rows } = await readView(next.session, sessionId)
       expect(slot?.activeSessionId).toBe(next.session.sessionId)
       expect(rows).toHaveLength(2)
       expect(rows).toContainEqual(ends)
@@ -128,7 +128,7 @@ export function decisionRules({ call, newSession, newOperation }: Tables): void 
       const ends = endedRow({ ...row, session: { ...row.session, version: 2 } }, newOperation())
       const decision = { to: next, ends, slot: { kind: 'take' as const, seen } }
       expect((await call((tables) => tables.decide(decision))).kind).toBe('rejected')
-      expect(await viewOf(next.session, sessionId)).toEqual({ slot: seen, rows: [row] })
+      expect(await readView(next.session, sessionId)).toEqual({ slot: seen, rows: [row] })
     })
 
     it('[SIM-10] a marked session ends only by a decision that knows the mark', async () => {
@@ -136,7 +136,7 @@ export function decisionRules({ call, newSession, newOperation }: Tables): void 
       const keptBy = newOperation()
       const marked = { ...row, keptBy }
       expect(await call((tables) => tables.markKept(row, keptBy))).toEqual({ kind: 'applied' })
-      expect((await viewOf(row.session)).rows).toEqual([marked])
+      expect((await readView(row.session)).rows).toEqual([marked])
       const end = (to: AuthorityRow) =>
         call((tables) => tables.decide({ to, ifVersion: 1, slot: { kind: 'free' } }))
       expect((await end(endedRow(row, newOperation()))).kind).toBe('rejected')
@@ -147,7 +147,7 @@ export function decisionRules({ call, newSession, newOperation }: Tables): void 
       const unknown = newRow()
       const mark = (row: AuthorityRow) => call((tables) => tables.markKept(row, newOperation()))
       expect((await mark(unknown)).kind).toBe('rejected')
-      expect((await viewOf(unknown.session)).rows).toEqual([])
+      expect((await readView(unknown.session)).rows).toEqual([])
       const row = await started()
       const to = endedRow(row, newOperation())
       await call((tables) => tables.decide({ to, ifVersion: 1, slot: { kind: 'free' } }))

@@ -4,10 +4,10 @@ import type { Tables } from './tables.ts'
 const MICROS_PER_MS = 1_000
 
 export function keepAliveRules({ call, advanceTime, newSession }: Tables): void {
-  const recordKeepAlive = (sessionId: string, seenAtMs: number, keptForSeconds = 600) =>
+  const recordKeepAlive = (sessionId: string, seenAtMs: number, ttlSeconds = 600) =>
     call((tables) =>
       tables.write(
-        [{ table: 'session_keep_alives', sessionId, seenAtMs, keptForSeconds }],
+        [{ table: 'session_keep_alives', sessionId, seenAtMs, ttlSeconds }],
         seenAtMs * MICROS_PER_MS,
       ),
     )

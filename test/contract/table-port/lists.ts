@@ -11,11 +11,11 @@ function positions(sessions: readonly ListPosition[]): ListPosition[] {
 }
 
 export function listRules({ call, newSession }: Tables): void {
-  const begun = (count: number, given: Partial<ActiveSession>) => {
+  const createSessions = (count: number, overrides: Partial<ActiveSession>) => {
     const { startedAtMs } = newSession()
     // Pairs of equal moments.
     return Array.from({ length: count }, (_, index) =>
-      newSession({ ...given, startedAtMs: startedAtMs + 10 * Math.floor(index / 2) }),
+      newSession({ ...overrides, startedAtMs: startedAtMs + 10 * Math.floor(index / 2) }),
     )
   }
 
@@ -42,7 +42,7 @@ export function listRules({ call, newSession }: Tables): void {
 
     it('[SIM-11] the list of a user is newest first, also from a cursor on, and lacks removed entries', async () => {
       const { userId } = newSession()
-      const sessions = begun(6, { userId })
+      const sessions = createSessions(6, { userId })
       for (const session of sessions) {
         await call((tables) => tables.write([{ table: 'sessions_by_user', session }], 100))
       }
@@ -54,18 +54,18 @@ export function listRules({ call, newSession }: Tables): void {
       expect(await page(3, expected[2])).toEqual(expected.slice(3))
       const [deleted] = expected
       if (!deleted) throw new Error('the list is empty')
-      const takeOut = (timestampUs: number) =>
+      const removeRow = (timestampUs: number) =>
         call((tables) => tables.write([{ table: 'sessions_by_user', userId, deleted }], timestampUs))
-      await takeOut(99)
+      await removeRow(99)
       expect(await page(10)).toEqual(expected)
-      await takeOut(101)
+      await removeRow(101)
       expect(await page(10)).toEqual(expected.slice(1))
     })
 
     it('[SIM-11] a bucket of the active list likewise, with its count', async () => {
       const { region } = newSession()
       const bucket: Bucket = { region, hour: 7, shard: 3 }
-      const sessions = begun(4, { region })
+      const sessions = createSessions(4, { region })
       const rows = sessions.map((session) => ({ table: 'active_sessions', bucket, session }) as const)
       await call((tables) => tables.write(rows, 100))
       const page = (limit: number, after?: ListPosition) =>

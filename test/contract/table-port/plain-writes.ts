@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { BIRTH_TIMESTAMP_US } from '../../../src/backend/storage/cassandra/table-port.ts'
+import { INSERT_TIMESTAMP_US } from '../../../src/backend/storage/cassandra/table-port.ts'
 import { ended, endedRow, type Tables } from './tables.ts'
 
 export function plainWriteRules({ call, newSession, newOperation }: Tables): void {
@@ -48,7 +48,7 @@ export function plainWriteRules({ call, newSession, newOperation }: Tables): voi
       const row = { session: newSession(), startedBy: newOperation() }
       const { userId, sessionId } = row.session
       const insertSession = () =>
-        call((tables) => tables.write([{ table: 'user_sessions', birth: row }], BIRTH_TIMESTAMP_US))
+        call((tables) => tables.write([{ table: 'user_sessions', inserted: row }], INSERT_TIMESTAMP_US))
       const view = () => call((tables) => tables.readUserSessions(userId, [sessionId], 'serial'))
       const slot = { activeSessionId: undefined, lastSessionId: undefined }
       await insertSession()
@@ -65,11 +65,11 @@ export function plainWriteRules({ call, newSession, newOperation }: Tables): voi
       const decided = { session, startedBy: newOperation() }
       const take = { kind: 'take', seen: { activeSessionId: undefined, lastSessionId: undefined } } as const
       await call((tables) => tables.decide({ to: decided, slot: take }))
-      const birth = {
+      const inserted = {
         session: { ...session, region: 'elsewhere', startedAtMs: session.startedAtMs + 5 },
         startedBy: newOperation(),
       }
-      await call((tables) => tables.write([{ table: 'user_sessions', birth }], BIRTH_TIMESTAMP_US))
+      await call((tables) => tables.write([{ table: 'user_sessions', inserted }], INSERT_TIMESTAMP_US))
       const { rows } = await call((tables) =>
         tables.readUserSessions(session.userId, [session.sessionId], 'serial'),
       )
@@ -80,8 +80,8 @@ export function plainWriteRules({ call, newSession, newOperation }: Tables): voi
       const userId = `user-${newOperation()}`
       const userSessions = Array.from({ length: 5 }, () => newSession({ userId }))
       for (const session of userSessions) {
-        const birth = { session, startedBy: newOperation() }
-        await call((tables) => tables.write([{ table: 'user_sessions', birth }], BIRTH_TIMESTAMP_US))
+        const inserted = { session, startedBy: newOperation() }
+        await call((tables) => tables.write([{ table: 'user_sessions', inserted }], INSERT_TIMESTAMP_US))
       }
       const visited: string[] = []
       let after: string | undefined

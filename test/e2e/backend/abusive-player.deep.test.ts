@@ -44,11 +44,11 @@ async function attack(url: string, message: (turn: number) => object, signal: Ab
 
 /** The response time of a start; infinite if it fails. */
 async function timeStart(url: string, userId: string): Promise<number> {
-  const beganMs = performance.now()
+  const startedAtMs = performance.now()
   const body = JSON.stringify({ user_id: userId })
   const response = await fetch(`${url}/game/start`, { method: 'POST', headers: headersOf(userId), body })
   await response.text()
-  return response.status === 201 ? performance.now() - beganMs : Infinity
+  return response.status === 201 ? performance.now() - startedAtMs : Infinity
 }
 
 describe.each([
@@ -74,7 +74,7 @@ describe.each([
         })
         expect(response.status).toBe(200)
       }
-      const beganMs = performance.now()
+      const startedAtMs = performance.now()
       const signal = AbortSignal.timeout(ATTACK_MS)
       const attacking = attack(target.url, message, signal)
       const starts: Promise<[number, number]>[] = []
@@ -85,7 +85,7 @@ describe.each([
       }
       const times = await Promise.all(starts)
       const { opened, saved } = await attacking
-      const budget = 100 + (50 * (performance.now() - beganMs)) / 1_000
+      const budget = 100 + (50 * (performance.now() - startedAtMs)) / 1_000
       const metrics = await (await fetch(`${target.url}/metrics`)).text()
 
       const late = times.filter(([attacked, calm]) => attacked > LATE_MS && calm < LATE_MS / 4)

@@ -33,7 +33,7 @@ afterAll(async () => {
 function examples() {
   const withoutCode = PAGE.replaceAll(/^```(?:sh|ts)\n.*?^```\n/gms, '')
   const blocks = [...withoutCode.matchAll(/^```\n(.*?)^```(?:\n```json\n(.*?)^```)?/gms)]
-  return blocks.map(([, commands = '', answer]) => ({ commands, answer }))
+  return blocks.map(([, commands = '', documentedOutput]) => ({ commands, documentedOutput }))
 }
 
 it('[DOC-1] the examples in docs/api.md work in the order in which they stand, and answer as printed', async () => {
@@ -42,11 +42,11 @@ it('[DOC-1] the examples in docs/api.md work in the order in which they stand, a
     .join('\n')
     .replaceAll(/localhost:(\d+)/g, (_, documented) => `localhost:${port + Number(documented) - FIRST_PORT}`)
   const { stdout } = await run('bash', ['-c', text])
-  const answers = stdout.split('\n==\n')
-  for (const [index, { commands, answer }] of examples().entries()) {
-    if (answer === undefined) continue
+  const outputs = stdout.split('\n==\n')
+  for (const [index, { commands, documentedOutput }] of examples().entries()) {
+    if (documentedOutput === undefined) continue
     const keys = (json: string) => Object.keys(JSON.parse(json))
-    expect({ commands, keys: keys(answers[index] ?? '') }).toEqual({ commands, keys: keys(answer) })
+    expect({ commands, keys: keys(outputs[index] ?? '') }).toEqual({ commands, keys: keys(documentedOutput) })
   }
   expect(examples().length).toBeGreaterThan(7)
 })

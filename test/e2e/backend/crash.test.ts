@@ -23,7 +23,10 @@ it('[CRS-1, CRS-2, CRS-4] servers on one embedded store are killed, frozen and c
   servers = await Servers.start({}, true)
   const rounds = await campaign(SEED_OF_ALL_HARMS, 2, HARMS)
   const table = [`seed ${SEED_OF_ALL_HARMS}`, tableHead(), ...rounds.map(tableRow)].join('\n')
-  expect({ faults: rounds.flatMap(({ faults }) => faults), table }).toEqual({ faults: [], table })
+  expect({ violations: rounds.flatMap(({ violations }) => violations), table }).toEqual({
+    violations: [],
+    table,
+  })
   for (const { acknowledged } of rounds) expect(acknowledged).toBeGreaterThan(USERS_PER_ROUND)
   expect(rounds.flatMap(({ harmed }) => harmed)).toEqual(['eu', 'main cut off', 'us frozen'])
 })
@@ -32,7 +35,7 @@ it('[CRS-3] servers that answer before they have written are found out', async (
   servers = await Servers.start({ NODE_OPTIONS: `--import ${UNSAFE}`, UNSAFE_LMDB: 'does-not-wait' })
   for (const seed of SEEDS_OF_KILLS) {
     const [round] = await campaign(seed, 1, ['kill'])
-    if (round && round.faults.length > 0) return
+    if (round && round.violations.length > 0) return
   }
   throw new Error(`no fault was found with ${SEEDS_OF_KILLS.length} seeds`)
 })

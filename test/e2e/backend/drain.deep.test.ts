@@ -11,7 +11,7 @@ const PER_SECOND = Number(process.env['MOVES_PER_SECOND'] ?? 500)
 const AT_ONCE = 64
 const REGIONS = ['eu', 'us', 'asia']
 
-interface Shown {
+interface SessionBody {
   readonly session_id: string
   readonly region: string
   readonly status: string
@@ -23,14 +23,14 @@ let firstPort: number
 const servers = new Map<string, Running>()
 const urlOf = (region: string) => `http://127.0.0.1:${firstPort + 1 + REGIONS.indexOf(region)}`
 
-async function ask<Answer>(method: string, url: string, body?: object): Promise<Answer> {
+async function request<Body>(method: string, url: string, body?: object): Promise<Body> {
   const response = await fetch(url, {
     method,
     ...(body && { headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) }),
   })
   const text = await response.text()
   if (!response.ok) throw new Error(`${method} ${url}: ${response.status} ${text}`)
-  return JSON.parse(text) as Answer
+  return JSON.parse(text) as Body
 }
 
 async function forAll<Item, Result>(items: readonly Item[], work: (item: Item) => Promise<Result>) {
@@ -60,7 +60,7 @@ beforeAll(async () => {
   for (const [index, region] of REGIONS.entries())
     servers.set(region, serve({ REGION: region, MAIN_SERVER_URL: mainUrl }, firstPort + 1 + index))
   await eventually('all servers are in the mesh', async () => {
-    const { servers: seen } = await ask<{ servers: unknown[] }>('GET', `${mainUrl}/api/servers`)
+    const { servers: seen } = await request<{ servers: unknown[] }>('GET', `${mainUrl}/api/servers`)
     return seen.length === servers.size || undefined
   })
 })
@@ -74,17 +74,17 @@ afterAll(async () => {
 it(`[DRAIN-1] [DRAIN-4] ${SESSIONS} sessions leave a drained region at the set rate, none is lost or moves twice`, async () => {
   const users = Array.from({ length: SESSIONS }, (_, index) => `user-${index}`)
   const started = await forAll(users, (user_id) =>
-    ask<Shown>('POST', `${urlOf('eu')}/game/start`, { user_id }),
+    request<SessionBody>('POST', `${urlOf('eu')}/game/start`, { user_id }),
   )
-  const beganMs = performance.now()
+  const startedAtMs = performance.now()
   const drain = () =>
-    ask<{ active_sessions: number }>('POST', `http://127.0.0.1:${firstPort}/api/regions/eu/drain`)
+    request<{ active_sessions: number }>('POST', `http://127.0.0.1:${firstPort}/api/regions/eu/drain`)
   expect((await drain()).active_sessions).toBeGreaterThan(SESSIONS / 2)
   await eventually('the region is empty', async () => (await drain()).active_sessions === 0 || undefined)
-  const tookMs = performance.now() - beganMs
+  const tookMs = performance.now() - startedAtMs
 
   const now = await forAll(started, ({ session_id }) =>
-    ask<Shown>('GET', `${urlOf('us')}/game/sessions/${session_id}`),
+    request<SessionBody>('GET', `${urlOf('us')}/game/sessions/${session_id}`),
   )
   const wrong = now.filter(
     ({ region, status, epoch }) => region === 'eu' || status !== 'active' || epoch !== 1,

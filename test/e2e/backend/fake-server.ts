@@ -1,6 +1,6 @@
 import { createApp } from '../../../src/backend/app.ts'
 import { silentLogger } from '../../../src/base/logger-port.ts'
-import { type HttpServer, listen, type ServerBounds } from '../../../src/platform/http/listen.ts'
+import { type HttpServer, listen, type ServerLimits } from '../../../src/platform/http/listen.ts'
 import { systemRuntime } from '../../../src/platform/system-runtime.ts'
 import { FakeDeps } from '../../backend/api/fixture.ts'
 
@@ -11,7 +11,7 @@ export interface FakeServer {
 
 /** Serves the app of a main server on a real port, with fake services behind its routers. */
 export async function serveFake(
-  bounds: Partial<ServerBounds> = {},
+  bounds: Partial<ServerLimits> = {},
   allowedHosts: readonly string[] = [],
 ): Promise<FakeServer> {
   const fakes = new FakeDeps()

@@ -1,13 +1,13 @@
 import { expect } from '@jest/globals'
 import { Servers } from '../../crash/servers.ts'
-import { type Behaviour, RegionStandIn } from './region-stand-in.ts'
+import { type Behavior, StubRegion } from './stub-region.ts'
 
 /** Long enough that a stand-in, which registers once, stays available for a whole test. */
 const INTERVAL_SECONDS = 3600
 /** Far above the request timeout: a caller who waits longer was not answered within the deadline. */
-const CALLER_GIVES_UP_MS = 20_000
+const CALLER_TIMEOUT_MS = 20_000
 
-export interface Answer {
+export interface TestResponse {
   readonly status: number
   readonly headers: Headers
   readonly body: Readonly<Record<string, unknown>>
@@ -17,7 +17,7 @@ export interface Answer {
 export class FaultyRegions {
   readonly servers: Servers
   readonly #token: string
-  readonly #standIns: RegionStandIn[] = []
+  readonly #stubs: StubRegion[] = []
   #count = 0
 
   private constructor(servers: Servers, token: string) {
@@ -31,30 +31,30 @@ export class FaultyRegions {
   }
 
   /** Registered under a name of its own, behind the real regions: only starts that prefer it are sent there. */
-  async standIn(behave: Behaviour, instances = 1): Promise<RegionStandIn> {
+  async stub(behavior: Behavior, instances = 1): Promise<StubRegion> {
     this.#count += 1
     const region = `faulty-${this.#count}`
-    let first: RegionStandIn | undefined
+    let first: StubRegion | undefined
     for (let instance = 0; instance < instances; instance++) {
-      const standIn = new RegionStandIn(region, behave)
-      await standIn.listen()
-      this.#standIns.push(standIn)
-      await this.register(standIn, `i${instance}`)
-      first ??= standIn
+      const stub = new StubRegion(region, behavior)
+      await stub.listen()
+      this.#stubs.push(stub)
+      await this.register(stub, `i${instance}`)
+      first ??= stub
     }
     if (!first) throw new Error('a region has at least one server')
     return first
   }
 
   /** By an operator: metrics do not name regions that anyone could have registered. */
-  async register(standIn: Pick<RegionStandIn, 'region' | 'url'>, instance = 'i0'): Promise<void> {
-    const { region, url } = standIn
+  async register(stub: Pick<StubRegion, 'region' | 'url'>, instance = 'i0'): Promise<void> {
+    const { region, url } = stub
     const body = { region, base_url: url, instance, interval_seconds: INTERVAL_SECONDS }
     const headers = { authorization: `Bearer ${this.#token}` }
     expect(await this.post('main', '/api/regions/register', body, headers)).toMatchObject({ status: 200 })
   }
 
-  start(body: object, headers: Record<string, string> = {}): Promise<Answer> {
+  start(body: object, headers: Record<string, string> = {}): Promise<TestResponse> {
     return this.post('main', '/game/start', body, headers)
   }
 
@@ -63,7 +63,7 @@ export class FaultyRegions {
     path: string,
     body: object,
     headers: Record<string, string> = {},
-  ): Promise<Answer> {
+  ): Promise<TestResponse> {
     return this.#fetch(server, path, {
       method: 'POST',
       headers: { 'content-type': 'application/json', ...headers },
@@ -87,12 +87,12 @@ export class FaultyRegions {
   }
 
   async close(): Promise<void> {
-    await Promise.all(this.#standIns.map((standIn) => standIn.close()))
+    await Promise.all(this.#stubs.map((stub) => stub.close()))
     await this.servers.close()
   }
 
-  async #fetch(server: string, path: string, init: RequestInit): Promise<Answer> {
-    const signal = AbortSignal.timeout(CALLER_GIVES_UP_MS)
+  async #fetch(server: string, path: string, init: RequestInit): Promise<TestResponse> {
+    const signal = AbortSignal.timeout(CALLER_TIMEOUT_MS)
     const response = await fetch(`${this.servers.urlOf(server)}${path}`, { ...init, signal })
     const body = (await response.json()) as Record<string, unknown>
     return { status: response.status, headers: response.headers, body }

@@ -1,85 +1,85 @@
 // Many starts and exits at once through main, whose regions fail in every way; nothing may come out twice or untrue.
 import { afterEach, expect, it } from '@jest/globals'
 import { integerBelow, seededStream } from '../../../src/base/rng.ts'
-import { look, settle } from '../../crash/aftermath.ts'
+import { readFinalState, retryAllCalls } from '../../crash/final-state.ts'
 import { checkHistory } from '../../crash/checker.ts'
 import { Client } from '../../crash/client.ts'
 import { Players } from '../../crash/players.ts'
 import { FaultyRegions } from './faulty-regions.ts'
 import { eventually } from '../gamemesh-process.ts'
-import { type Behaviour, JSON_TYPE, answerText, answering, passOn, passingOn } from './region-stand-in.ts'
+import { type Behavior, JSON_TYPE, rawResponse, respondWith, proxy, proxyTo } from './stub-region.ts'
 
 const SEED = 20
 const USERS = 60
 const CALLS = 400
 const STALE_STARTS = 30
-const STAND_INS = 4
+const STUB_COUNT = 4
 /** Short, because much of the storm is waiting for those who never answer. */
 const REQUEST_TIMEOUT_SECONDS = '1.5'
 /** Four times what main may take. */
-const CALLER_GIVES_UP_MS = 6_000
+const CALLER_TIMEOUT_MS = 6_000
 
 let fleet: FaultyRegions
 
 afterEach(() => fleet.close())
 
-/** Everybody plays through main; `trouble` ends the game. Then all is asked again, read, and judged. */
+/** Everybody plays through main; `injectFaults` ends the game. Then all is asked again, read, and judged. */
 async function playedThroughMain(
   regions: readonly (string | undefined)[],
-  trouble: (calls: (count: number) => Promise<void>) => Promise<void>,
+  injectFaults: (calls: (count: number) => Promise<void>) => Promise<void>,
 ): Promise<unknown[]> {
-  const client = new Client(fleet.servers.urlOf, CALLER_GIVES_UP_MS)
+  const client = new Client(fleet.servers.urlOf, CALLER_TIMEOUT_MS)
   const players = new Players(client, seededStream(SEED, 'players'), { servers: ['main'], regions })
   players.join(USERS)
-  const over = new AbortController()
-  const playing = players.play(over.signal)
+  const stop = new AbortController()
+  const playing = players.play(stop.signal)
   const callsEnd = (count: number) => {
     const wanted = client.calls.length + count
     return eventually(`${count} more calls end`, () => client.calls.length >= wanted || undefined)
   }
   try {
-    await trouble(async (count) => void (await callsEnd(count)))
+    await injectFaults(async (count) => void (await callsEnd(count)))
   } finally {
-    over.abort()
+    stop.abort()
     await playing
   }
-  await settle(client, [...client.calls])
-  return checkHistory(client.calls, await look(client, players.users, client.calls))
+  await retryAllCalls(client, [...client.calls])
+  return checkHistory(client.calls, await readFinalState(client, players.users, client.calls))
 }
 
 it('[FWD-24] hundreds of starts through failing regions leave one session each, and every answer true', async () => {
   fleet = await FaultyRegions.start({ REQUEST_TIMEOUT_SECONDS })
   const random = seededStream(SEED, 'faults')
   const at = (region: string) => () => fleet.servers.urlOf(region)
-  const faults: readonly Behaviour[] = [
-    passingOn(at('us'), (answer, socket) => void socket.end(answer)),
-    passingOn(at('eu'), (answer, socket) => void socket.end(answer)),
-    passingOn(at('eu'), (_answer, socket) => void socket.resetAndDestroy()),
-    passingOn(at('us'), () => {}),
-    passingOn(at('us'), (answer, socket) => void socket.end(answer.slice(0, -5))),
-    passingOn(at('us'), (_answer, socket) => void socket.end(answerText(503, JSON_TYPE, '{}'))),
+  const faults: readonly Behavior[] = [
+    proxyTo(at('us'), (response, socket) => void socket.end(response)),
+    proxyTo(at('eu'), (response, socket) => void socket.end(response)),
+    proxyTo(at('eu'), (_response, socket) => void socket.resetAndDestroy()),
+    proxyTo(at('us'), () => {}),
+    proxyTo(at('us'), (response, socket) => void socket.end(response.slice(0, -5))),
+    proxyTo(at('us'), (_response, socket) => void socket.end(rawResponse(503, JSON_TYPE, '{}'))),
     async (start, socket) => {
-      const answers = await Promise.all(
-        ['us', 'eu'].map((region) => passOn(fleet.servers.urlOf(region), start, socket)),
+      const responses = await Promise.all(
+        ['us', 'eu'].map((region) => proxy(fleet.servers.urlOf(region), start, socket)),
       )
-      socket.end(answers[integerBelow(random, answers.length)] ?? '')
+      socket.end(responses[integerBelow(random, responses.length)] ?? '')
     },
     (_start, socket) => void socket.destroy(),
     () => {},
-    answering(200, '<html>', { 'content-type': 'text/html' }),
-    answering(201, () => ({ session_id: 'x' })),
-    answering(429, ''),
+    respondWith(200, '<html>', { 'content-type': 'text/html' }),
+    respondWith(201, () => ({ session_id: 'x' })),
+    respondWith(429, ''),
   ]
-  const behave: Behaviour = (start, socket) => faults[integerBelow(random, faults.length)]?.(start, socket)
-  const standIns = await Promise.all(Array.from({ length: STAND_INS }, () => fleet.standIn(behave)))
+  const behavior: Behavior = (start, socket) => faults[integerBelow(random, faults.length)]?.(start, socket)
+  const stubs = await Promise.all(Array.from({ length: STUB_COUNT }, () => fleet.stub(behavior)))
 
   const found = await playedThroughMain(
-    standIns.map(({ region }) => region),
+    stubs.map(({ region }) => region),
     (callsEnd) => callsEnd(CALLS),
   )
-  await Promise.all(standIns.map((standIn) => standIn.idle()))
+  await Promise.all(stubs.map((stub) => stub.idle()))
   expect({ seed: SEED, found }).toEqual({ seed: SEED, found: [] })
-  for (const { asked } of standIns) expect(asked.length).toBeGreaterThan(0)
+  for (const { requests } of stubs) expect(requests.length).toBeGreaterThan(0)
 })
 
 it('[FWD-26] a region is stopped, let go and killed while main forwards to it: answers in time, nothing twice', async () => {

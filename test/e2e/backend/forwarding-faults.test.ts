@@ -4,13 +4,13 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { FaultyRegions } from './faulty-regions.ts'
 import { eventually } from '../gamemesh-process.ts'
 import {
-  type Behaviour,
+  type Behavior,
   type ForwardedStart,
   JSON_TYPE,
   PROBLEM_TYPE,
-  answerText,
-  answering,
-} from './region-stand-in.ts'
+  rawResponse,
+  respondWith,
+} from './stub-region.ts'
 
 /** As `FAILURES_UNTIL_OPEN` in the breaker. */
 const FAILURES_UNTIL_OPEN = 5
@@ -29,30 +29,30 @@ function newUser(): string {
   return `user-${users}`
 }
 
-const sessionOf = ({ userId, sessionId = randomUUID() }: ForwardedStart, given: object = {}) => ({
+const sessionOf = ({ userId, sessionId = randomUUID() }: ForwardedStart, overrides: object = {}) => ({
   session_id: sessionId,
   user_id: userId,
   region: 'eu',
   started_at: '2026-01-01T00:00:00.000Z',
   status: 'active',
-  ...given,
+  ...overrides,
 })
-const problem = (status: number, given: object = {}) => ({
+const problem = (status: number, overrides: object = {}) => ({
   type: 'urn:gamemesh:problem:conflict',
   title: 'Conflict',
   status,
   detail: 'no',
   code: 'conflict',
   request_id: 'region-1',
-  ...given,
+  ...overrides,
 })
 const raw =
-  (...pieces: (string | Buffer)[]): Behaviour =>
+  (...pieces: (string | Buffer)[]): Behavior =>
   (_start, socket) => {
     for (const piece of pieces) socket.write(piece)
   }
 const endless =
-  (head: string, piece: string): Behaviour =>
+  (head: string, piece: string): Behavior =>
   (_start, socket) => {
     socket.write(head)
     const more = () => {
@@ -61,15 +61,15 @@ const endless =
     }
     more()
   }
-const fine = answerText(201, JSON_TYPE, JSON.stringify(sessionOf({ userId: 'x' } as ForwardedStart)))
+const valid = rawResponse(201, JSON_TYPE, JSON.stringify(sessionOf({ userId: 'x' } as ForwardedStart)))
 
 describe('a region that fails', () => {
-  it.each<[string, string, Behaviour]>([
+  it.each<[string, string, Behavior]>([
     ['closes without an answer', 'unreachable', (_start, socket) => void socket.end()],
     ['resets without an answer', 'unreachable', (_start, socket) => void socket.resetAndDestroy()],
     ['never answers', 'timeout', () => {}],
-    ['stops in the middle of its head', 'timeout', raw(fine.slice(0, 30))],
-    ['stops in the middle of its body', 'timeout', raw(fine.slice(0, -20))],
+    ['stops in the middle of its head', 'timeout', raw(valid.slice(0, 30))],
+    ['stops in the middle of its body', 'timeout', raw(valid.slice(0, -20))],
     [
       'says again and again that it will answer',
       'timeout',
@@ -78,13 +78,13 @@ describe('a region that fails', () => {
     [
       'ends in the middle of its body',
       'unreachable',
-      (_start, socket) => void socket.end(fine.slice(0, -20)),
+      (_start, socket) => void socket.end(valid.slice(0, -20)),
     ],
     [
       'resets in the middle of its body',
       'unreachable',
       (_start, socket) => {
-        socket.write(fine.slice(0, -20), () => socket.resetAndDestroy())
+        socket.write(valid.slice(0, -20), () => socket.resetAndDestroy())
       },
     ],
     ['does not speak HTTP', 'unreachable', raw('SSH-2.0-OpenSSH_9.2\r\n')],
@@ -94,7 +94,7 @@ describe('a region that fails', () => {
       'unreachable',
       raw('HTTP/1.1 101 X\r\nupgrade: x\r\nconnection: upgrade\r\n\r\n'),
     ],
-    ['says a status that is none', 'unreachable', answering('9999', '{}')],
+    ['says a status that is none', 'unreachable', respondWith('9999', '{}')],
     [
       'says two lengths',
       'unreachable',
@@ -102,15 +102,15 @@ describe('a region that fails', () => {
     ],
     ['sends headers without end', 'unreachable', endless('HTTP/1.1 200 X\r\n', `x: ${'y'.repeat(1000)}\r\n`)],
     ['sends a body without end', 'unreachable', endless('HTTP/1.1 200 X\r\n\r\n', ' '.repeat(65_536))],
-    ['announces a huge body', 'unreachable', answering(201, JSON.stringify('x'.repeat(1_000_000)))],
-    ['sends broken JSON', 'invalid_answer', answering(201, '{"session_id":')],
+    ['announces a huge body', 'unreachable', respondWith(201, JSON.stringify('x'.repeat(1_000_000)))],
+    ['sends broken JSON', 'invalid_answer', respondWith(201, '{"session_id":')],
     [
       'sends compressed JSON',
       'invalid_answer',
       (start, socket) => {
         const body = gzipSync(JSON.stringify(sessionOf(start)))
         socket.write(
-          answerText(
+          rawResponse(
             201,
             { ...JSON_TYPE, 'content-encoding': 'gzip', 'content-length': String(body.length) },
             '',
@@ -119,75 +119,79 @@ describe('a region that fails', () => {
         socket.end(body)
       },
     ],
-    ['sends nothing at all', 'invalid_answer', answering(200, '')],
-    ['sends a list', 'invalid_answer', answering(200, () => [])],
+    ['sends nothing at all', 'invalid_answer', respondWith(200, '')],
+    ['sends a list', 'invalid_answer', respondWith(200, () => [])],
     [
       'sends HTML with 200',
       'invalid_answer',
-      answering(200, '<p>Welcome</p>', { 'content-type': 'text/html' }),
+      respondWith(200, '<p>Welcome</p>', { 'content-type': 'text/html' }),
     ],
     [
       'says that its JSON is text',
       'invalid_answer',
-      answering(201, sessionOf, { 'content-type': 'text/plain' }),
+      respondWith(201, sessionOf, { 'content-type': 'text/plain' }),
     ],
-    ['does not say what it sends', 'invalid_answer', answering(201, sessionOf, {})],
+    ['does not say what it sends', 'invalid_answer', respondWith(201, sessionOf, {})],
     [
       "sends another user's session",
       'invalid_answer',
-      answering(200, (start) => sessionOf(start, { user_id: 'other' })),
+      respondWith(200, (start) => sessionOf(start, { user_id: 'other' })),
     ],
     [
       'creates under another id',
       'invalid_answer',
-      answering(201, (start) => sessionOf(start, { session_id: randomUUID() })),
+      respondWith(201, (start) => sessionOf(start, { session_id: randomUUID() })),
     ],
     [
       'sends an id that is none',
       'invalid_answer',
-      answering(201, (start) => sessionOf(start, { session_id: '../../etc' })),
+      respondWith(201, (start) => sessionOf(start, { session_id: '../../etc' })),
     ],
-    ['adds a field', 'invalid_answer', answering(201, (start) => sessionOf(start, { token: 'secret' }))],
+    ['adds a field', 'invalid_answer', respondWith(201, (start) => sessionOf(start, { token: 'secret' }))],
     [
       'leaves a field out',
       'invalid_answer',
-      answering(201, (start) => sessionOf(start, { status: undefined })),
+      respondWith(201, (start) => sessionOf(start, { status: undefined })),
     ],
-    ['refuses in plain text', 'invalid_answer', answering(409, 'conflict', { 'content-type': 'text/plain' })],
-    ['refuses with a contradiction', 'invalid_answer', answering(409, () => problem(400), PROBLEM_TYPE)],
-    ['is full', 'full', answering(429, () => problem(429), PROBLEM_TYPE)],
+    [
+      'refuses in plain text',
+      'invalid_answer',
+      respondWith(409, 'conflict', { 'content-type': 'text/plain' }),
+    ],
+    ['refuses with a contradiction', 'invalid_answer', respondWith(409, () => problem(400), PROBLEM_TYPE)],
+    ['is full', 'full', respondWith(429, () => problem(429), PROBLEM_TYPE)],
     ...[202, 204, 206, 302, 304, 401, 403, 404, 413, 500, 502, 503, 599].map(
-      (status): [string, string, Behaviour] => [
+      (status): [string, string, Behavior] => [
         `answers ${status}`,
         'refused',
-        answering(status, status === 204 || status === 304 ? '' : sessionOf, {
+        respondWith(status, status === 204 || status === 304 ? '' : sessionOf, {
           ...JSON_TYPE,
           location: 'http://127.0.0.1:1/',
         }),
       ],
     ),
-  ])('[FWD-20] %s: the next one takes the start (%s)', async (_, reason, behave) => {
-    const standIn = await fleet.standIn(behave)
+  ])('[FWD-20] %s: the next one takes the start (%s)', async (_, reason, behavior) => {
+    const stub = await fleet.stub(behavior)
     const user = newUser()
-    const { status, body } = await fleet.start({ user_id: user, region: standIn.region })
+    const { status, body } = await fleet.start({ user_id: user, region: stub.region })
     expect({ status, body }).toMatchObject({
       status: 201,
       body: { user_id: user, region: 'eu', status: 'active' },
     })
-    expect(standIn.asked).toHaveLength(1)
-    expect(body['session_id']).toBe(standIn.asked[0]?.sessionId)
+    expect(stub.requests).toHaveLength(1)
+    expect(body['session_id']).toBe(stub.requests[0]?.sessionId)
     expect(await fleet.sessionsOf(user)).toEqual([body])
-    const labels = { to_region: standIn.region, result: reason }
+    const labels = { to_region: stub.region, result: reason }
     expect(await fleet.metric('gamemesh_forwarded_starts_total', labels)).toBe(1)
-    await standIn.close()
+    await stub.close()
   })
 
   it('[FWD-20] is gone: the next one takes the start', async () => {
-    const standIn = await fleet.standIn(() => {})
-    await standIn.close()
+    const stub = await fleet.stub(() => {})
+    await stub.close()
     const user = newUser()
     // Its port is free now, and only a test that needs it listens there again.
-    expect(await fleet.start({ user_id: user, region: standIn.region })).toMatchObject({
+    expect(await fleet.start({ user_id: user, region: stub.region })).toMatchObject({
       status: 201,
       body: { region: 'eu' },
     })
@@ -195,11 +199,11 @@ describe('a region that fails', () => {
   })
 
   it('[FWD-20] several in a row: the request keeps its deadline', async () => {
-    const standIn = await fleet.standIn(() => {}, 4)
+    const stub = await fleet.stub(() => {}, 4)
     const user = newUser()
-    const answer = await fleet.start({ user_id: user, region: standIn.region })
-    expect([201, 503]).toContain(answer.status)
-    if (answer.status === 503) expect(answer.headers.get('retry-after')).toBe('1')
+    const response = await fleet.start({ user_id: user, region: stub.region })
+    expect([201, 503]).toContain(response.status)
+    if (response.status === 503) expect(response.headers.get('retry-after')).toBe('1')
     expect((await fleet.sessionsOf(user)).length).toBeLessThanOrEqual(1)
   })
 })
@@ -213,21 +217,21 @@ describe('what passes through', () => {
     "[FWD-21] a region's refusal with its Retry-After (%s), and none of its other headers",
     async (sent, passed) => {
       const headers = { ...PROBLEM_TYPE, 'retry-after': sent, 'set-cookie': 'a=b', server: 'region' }
-      const standIn = await fleet.standIn(answering(409, () => problem(409), headers))
-      const answer = await fleet.start(
-        { user_id: newUser(), region: standIn.region },
+      const stub = await fleet.stub(respondWith(409, () => problem(409), headers))
+      const response = await fleet.start(
+        { user_id: newUser(), region: stub.region },
         { 'x-request-id': 'caller-7', traceparent: `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01` },
       )
-      expect(answer).toMatchObject({ status: 409, body: problem(409) })
-      expect(answer.headers.get('retry-after')).toBe(passed)
-      expect(answer.headers.get('x-request-id')).toBe('caller-7')
-      expect(answer.headers.get('content-type')).toBe(PROBLEM_TYPE['content-type'])
-      for (const name of ['set-cookie', 'server']) expect(answer.headers.get(name)).toBeNull()
-      expect(standIn.asked[0]?.headers).toMatchObject({
+      expect(response).toMatchObject({ status: 409, body: problem(409) })
+      expect(response.headers.get('retry-after')).toBe(passed)
+      expect(response.headers.get('x-request-id')).toBe('caller-7')
+      expect(response.headers.get('content-type')).toBe(PROBLEM_TYPE['content-type'])
+      for (const name of ['set-cookie', 'server']) expect(response.headers.get(name)).toBeNull()
+      expect(stub.requests[0]?.headers).toMatchObject({
         'x-request-id': 'caller-7',
         'gamemesh-forwarded': 'main',
       })
-      expect(standIn.asked[0]?.headers['traceparent']).toContain('a'.repeat(32))
+      expect(stub.requests[0]?.headers['traceparent']).toContain('a'.repeat(32))
     },
   )
 })
@@ -239,50 +243,51 @@ describe('the circuit breaker of a region', () => {
   const left = (region: string) => fleet.metric('gamemesh_breakers_open', { to_region: region })
 
   it('[FWD-23] keeps starts away after failures, lets one try after a rest, and closes when that succeeds', async () => {
-    const standIn = await fleet.standIn(answering(500, 'broken'))
-    const ask = () => fleet.start({ user_id: newUser(), region: standIn.region })
-    for (let index = 0; index < FAILURES_UNTIL_OPEN; index++) expect((await ask()).body['region']).toBe('eu')
-    expect(await changes(standIn.region, 'open')).toBe(1)
-    expect(await left(standIn.region)).toBe(1)
-    const many = await Promise.all(Array.from({ length: 20 }, ask))
+    const stub = await fleet.stub(respondWith(500, 'broken'))
+    const request = () => fleet.start({ user_id: newUser(), region: stub.region })
+    for (let index = 0; index < FAILURES_UNTIL_OPEN; index++)
+      expect((await request()).body['region']).toBe('eu')
+    expect(await changes(stub.region, 'open')).toBe(1)
+    expect(await left(stub.region)).toBe(1)
+    const many = await Promise.all(Array.from({ length: 20 }, request))
     expect(new Set(many.map(({ status }) => status))).toEqual(new Set([201]))
     await eventually('one start tries, and fails', async () => {
-      await ask()
-      return (await changes(standIn.region, 'half-open')) > 0 || undefined
+      await request()
+      return (await changes(stub.region, 'half-open')) > 0 || undefined
     })
     // However long all this took: after each rest one start came through.
-    const tries = await changes(standIn.region, 'half-open')
-    expect(standIn.asked).toHaveLength(FAILURES_UNTIL_OPEN + tries)
-    expect(await changes(standIn.region, 'open')).toBe(1 + tries)
+    const tries = await changes(stub.region, 'half-open')
+    expect(stub.requests).toHaveLength(FAILURES_UNTIL_OPEN + tries)
+    expect(await changes(stub.region, 'open')).toBe(1 + tries)
 
-    standIn.behave = answering(201, sessionOf)
+    stub.behavior = respondWith(201, sessionOf)
     await eventually('one start tries, and succeeds', async () => {
-      await ask()
-      return (await changes(standIn.region, 'closed')) === 1 || undefined
+      await request()
+      return (await changes(stub.region, 'closed')) === 1 || undefined
     })
-    expect(await left(standIn.region)).toBe(0)
-    const before = standIn.asked.length
-    await ask()
-    expect(standIn.asked).toHaveLength(before + 1)
+    expect(await left(stub.region)).toBe(0)
+    const before = stub.requests.length
+    await request()
+    expect(stub.requests).toHaveLength(before + 1)
   })
 
   it("[FWD-23] leaves the region's other servers alone", async () => {
-    const standIn = await fleet.standIn(answering(500, 'broken'))
-    const other = await fleet.standIn(answering(201, sessionOf))
-    await fleet.register({ region: standIn.region, url: other.url }, 'i1')
+    const stub = await fleet.stub(respondWith(500, 'broken'))
+    const other = await fleet.stub(respondWith(201, sessionOf))
+    await fleet.register({ region: stub.region, url: other.url }, 'i1')
     for (let index = 0; index < FAILURES_UNTIL_OPEN * 2; index++)
-      expect((await fleet.start({ user_id: newUser(), region: standIn.region })).status).toBe(201)
-    expect(await changes(standIn.region, 'open')).toBeGreaterThan(0)
-    expect(other.asked).toHaveLength(FAILURES_UNTIL_OPEN * 2)
+      expect((await fleet.start({ user_id: newUser(), region: stub.region })).status).toBe(201)
+    expect(await changes(stub.region, 'open')).toBeGreaterThan(0)
+    expect(other.requests).toHaveLength(FAILURES_UNTIL_OPEN * 2)
   })
 
   it('[FWD-23] is not opened by a region that is full or refuses', async () => {
-    for (const behave of [answering(429, ''), answering(409, () => problem(409), PROBLEM_TYPE)]) {
-      const standIn = await fleet.standIn(behave)
+    for (const behavior of [respondWith(429, ''), respondWith(409, () => problem(409), PROBLEM_TYPE)]) {
+      const stub = await fleet.stub(behavior)
       for (let index = 0; index < FAILURES_UNTIL_OPEN * 2; index++)
-        await fleet.start({ user_id: newUser(), region: standIn.region })
-      expect(standIn.asked).toHaveLength(FAILURES_UNTIL_OPEN * 2)
-      expect(await changes(standIn.region, 'open')).toBe(0)
+        await fleet.start({ user_id: newUser(), region: stub.region })
+      expect(stub.requests).toHaveLength(FAILURES_UNTIL_OPEN * 2)
+      expect(await changes(stub.region, 'open')).toBe(0)
     }
   })
 })

@@ -3,7 +3,7 @@ import { createSigner } from 'fast-jwt'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { type HttpServer, listen } from '../../../src/platform/http/listen.ts'
 import { newMain } from '../../backend/composed-main.ts'
-import { Wire, type WireAnswer } from '../http-wire.ts'
+import { Wire, type WireResponse } from '../http-wire.ts'
 
 const KEY = 'the secret of the login service 01'
 const main = newMain({ logLevel: 'debug' }, KEY)
@@ -18,10 +18,10 @@ beforeAll(async () => {
 })
 afterAll(() => server.close(0))
 
-async function list(headers: readonly string[], query = ''): Promise<WireAnswer | undefined> {
+async function list(headers: readonly string[], query = ''): Promise<WireResponse | undefined> {
   const wire = new Wire(server.port)
   const head = [`GET /game/sessions?user_id=alice${query} HTTP/1.1`, 'Host: localhost', ...headers]
-  const [response] = await wire.write(`${head.join('\r\n')}\r\n\r\n`).answers()
+  const [response] = await wire.write(`${head.join('\r\n')}\r\n\r\n`).responses()
   wire.socket.destroy()
   return response
 }

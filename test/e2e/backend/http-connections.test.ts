@@ -44,7 +44,7 @@ describe('when all connections are taken', () => {
     for (let index = 0; index < count; index++) {
       const connection = wire(port).write(request)
       await (request === HEALTH || request.includes('/nothing')
-        ? connection.answers()
+        ? connection.responses()
         : once(connection.socket, 'connect'))
       held.push(connection)
     }
@@ -55,17 +55,17 @@ describe('when all connections are taken', () => {
     const { port } = await serve(4)
     const [longest] = await holdAll(port, 4, request)
     for (let probe = 0; probe < 20; probe++) {
-      expect((await wire(port).write(HEALTH).answers())[0]?.status).toBe(200)
+      expect((await wire(port).write(HEALTH).responses())[0]?.status).toBe(200)
       await longest?.closed
     }
   })
 
   it('[HTTP-38] a busy one stays open; if all are busy, the new one is closed', async () => {
     const { port, fakes } = await serve(2)
-    const respond = fakes.startAnswer
+    const respond = fakes.handleStart
     const started = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
     const gate = Promise.withResolvers<void>()
-    fakes.startAnswer = async (call) => {
+    fakes.handleStart = async (call) => {
       started[fakes.starts.length - 1]?.resolve()
       await gate.promise
       return respond(call)
@@ -73,12 +73,12 @@ describe('when all connections are taken', () => {
     const first = wire(port).write(START)
     await started[0]?.promise
     await holdAll(port, 1, '')
-    expect((await wire(port).write(HEALTH).answers())[0]?.status).toBe(200)
+    expect((await wire(port).write(HEALTH).responses())[0]?.status).toBe(200)
     const second = wire(port).write(START)
     await started[1]?.promise
     const rejected = wire(port)
     await rejected.closed
     gate.resolve()
-    for (const connection of [first, second]) expect((await connection.answers())[0]?.status).toBe(201)
+    for (const connection of [first, second]) expect((await connection.responses())[0]?.status).toBe(201)
   })
 })

@@ -64,7 +64,7 @@ function startAttack(port: number, { requests, readsResponses, holdMs }: Attack)
 async function timeStart(port: number, userId: string): Promise<number> {
   const startedAtMs = performance.now()
   const wire = new Wire(port).write(startRequest(userId, signPlayerToken(KEY, userId)))
-  const [response] = await wire.answers()
+  const [response] = await wire.responses()
   wire.socket.destroy()
   return response?.status === 201 ? performance.now() - startedAtMs : Infinity
 }

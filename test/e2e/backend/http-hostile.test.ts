@@ -5,13 +5,13 @@ import { problemDocument } from '../../../src/backend/api/schemas/problem.ts'
 import { MAX_DISCARDED_BYTES } from '../../../src/platform/http/prepare-request.ts'
 import { systemRuntime } from '../../../src/platform/system-runtime.ts'
 import { type FakeServer, serveFake } from './fake-server.ts'
-import { parseAnswers, Wire, type WireAnswer } from '../http-wire.ts'
+import { parseResponses, Wire, type WireResponse } from '../http-wire.ts'
 
 /** Short timeouts keep the tests of slow clients fast. */
 const BOUNDS = { headersTimeoutMs: 300, requestTimeoutMs: 600, checkIntervalMs: 50, stalledMs: 2_000 }
 const BODY = '{"user_id":"u"}'
 
-function expectProblem(response: WireAnswer | undefined, status: number, code?: string): void {
+function expectProblem(response: WireResponse | undefined, status: number, code?: string): void {
   expect([response?.status, response?.headers['content-type']]).toEqual([
     status,
     expect.stringMatching(/^application\/problem\+json(; charset=utf-8)?$/),
@@ -53,7 +53,7 @@ describe('a valid request', () => {
     ],
     ['with an Upgrade header', start(`Connection: Upgrade\r\nUpgrade: h2c\r\nContent-Length: 15\r\n`)],
   ])('[HTTP-32] is served: %s', async (_what, request) => {
-    const [response] = await wire().write(request).answers()
+    const [response] = await wire().write(request).responses()
     expect(response?.status).toBe(201)
     expect(response?.headers).not.toHaveProperty('x-powered-by')
     expect(response?.headers).not.toHaveProperty('etag')
@@ -62,14 +62,14 @@ describe('a valid request', () => {
   it('[HTTP-32] is served when it arrives byte by byte', async () => {
     const connection = wire()
     for (const byte of startWithLength()) connection.write(byte)
-    expect((await connection.answers())[0]?.status).toBe(201)
+    expect((await connection.responses())[0]?.status).toBe(201)
   })
 
   it('[HTTP-32] gets 100 Continue if it expects that', async () => {
     const connection = wire().write(start('Expect: 100-continue\r\nContent-Length: 15\r\n', ''))
     await new Promise((resolve) => connection.socket.once('data', resolve))
     expect(connection.received).toBe('HTTP/1.1 100 Continue\r\n\r\n')
-    expect((await connection.write(BODY).answers())[0]?.status).toBe(201)
+    expect((await connection.write(BODY).responses())[0]?.status).toBe(201)
   })
 
   it('[HTTP-32] gets no 100 Continue over HTTP/1.0, which does not have it', async () => {
@@ -86,7 +86,7 @@ describe('a valid request', () => {
       'GET /health HTTP/1.1\r\nHost: x\r\n\r\n',
       startWithLength(),
     )
-    expect((await connection.answers(3)).map(({ status }) => status)).toEqual([201, 200, 201])
+    expect((await connection.responses(3)).map(({ status }) => status)).toEqual([201, 200, 201])
   })
 
   it('HEAD gets the headers of GET and no body', async () => {
@@ -101,9 +101,9 @@ describe('a valid request', () => {
     const probe = 'GET /health HTTP/1.1\r\nHost: x\r\n\r\n'
     const deep = wire()
     for (const total of [MAX_PIPELINED, 2 * MAX_PIPELINED])
-      expect(await deep.write(probe.repeat(MAX_PIPELINED)).answers(total)).toHaveLength(total)
+      expect(await deep.write(probe.repeat(MAX_PIPELINED)).responses(total)).toHaveLength(total)
     const tooDeep = wire().write(probe.repeat(MAX_PIPELINED + 1))
-    expect((await tooDeep.answers(MAX_PIPELINED + 1)).length).toBeLessThanOrEqual(MAX_PIPELINED)
+    expect((await tooDeep.responses(MAX_PIPELINED + 1)).length).toBeLessThanOrEqual(MAX_PIPELINED)
   })
 
   it('[HTTP-30] can load the files of the docs page', async () => {
@@ -121,7 +121,7 @@ describe('a valid request', () => {
   it.each(['/docs/package.json', '/docs/../package.json', '/docs/%2e%2e/package.json', '/docs/%', '/docs/'])(
     '[HTTP-30] cannot load any other file of that package: %s',
     async (path) => {
-      const [response] = await wire().write(`GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`).answers()
+      const [response] = await wire().write(`GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`).responses()
       expectProblem(response, path.endsWith('%') ? 400 : 404)
     },
   )
@@ -199,7 +199,7 @@ describe('an invalid request', () => {
     ],
     ['a body of another type', startWithLength().replace('application/json', 'text/xml'), 415],
   ])('[HTTP-33] gets a 4xx problem document: %s', async (_what, request, status) => {
-    const [response] = await wire().write(request).answers()
+    const [response] = await wire().write(request).responses()
     expectProblem(response, status)
   })
 
@@ -215,12 +215,12 @@ describe('an invalid request', () => {
       header === 'Content-Length'
         ? start(`Content-Length: ${padding.length}\r\n`, padding)
         : start('Transfer-Encoding: chunked\r\n', `${padding.length.toString(16)}\r\n${padding}\r\n0\r\n\r\n`)
-    expectProblem((await wire().write(request).answers())[0], 413, 'payload_too_large')
+    expectProblem((await wire().write(request).responses())[0], 413, 'payload_too_large')
   })
 
   it('[HTTP-34] a body of exactly the limit is read', async () => {
     const body = BODY.padEnd(MAX_BODY_BYTES, ' ')
-    expect((await wire().write(startWithLength(body)).answers())[0]?.status).toBe(201)
+    expect((await wire().write(startWithLength(body)).responses())[0]?.status).toBe(201)
   })
 
   it.each([
@@ -255,7 +255,7 @@ describe('an invalid request', () => {
     const connection = wire().write(request)
     await connection.closed
     expect(connection.received).not.toContain('100 Continue')
-    expectProblem(parseAnswers(connection.received)[0], status)
+    expectProblem(parseResponses(connection.received)[0], status)
   })
 
   it('an unread body leaves the connection usable for the next request', async () => {
@@ -263,7 +263,7 @@ describe('an invalid request', () => {
       `POST /nothing HTTP/1.1\r\nHost: x\r\nContent-Length: 100000\r\n\r\n${'a'.repeat(100_000)}`,
       'GET /health HTTP/1.1\r\nHost: x\r\n\r\n',
     )
-    expect((await connection.answers(2)).map(({ status }) => status)).toEqual([404, 200])
+    expect((await connection.responses(2)).map(({ status }) => status)).toEqual([404, 200])
   })
 
   it('[HTTP-33] random bytes never hang the server or get a 5xx', async () => {
@@ -275,10 +275,10 @@ describe('an invalid request', () => {
         garbage,
         '\r\n\r\n',
       )
-      for (const response of await connection.answers()) expect(response.status).toBeLessThan(500)
+      for (const response of await connection.responses()) expect(response.status).toBeLessThan(500)
     })
     await Promise.all(rounds)
-    expect((await wire().write(get('/health')).answers())[0]?.status).toBe(200)
+    expect((await wire().write(get('/health')).responses())[0]?.status).toBe(200)
   })
 })
 
@@ -292,7 +292,7 @@ describe('a slow client', () => {
     ['sends nothing after 100 Continue', start('Expect: 100-continue\r\nContent-Length: 15\r\n', '')],
   ])('[HTTP-35] that %s gets 408 and is disconnected', async (_what, request) => {
     const connection = wire().write(request)
-    const [response] = await connection.answers()
+    const [response] = await connection.responses()
     expectProblem(response, 408, 'request_timeout')
     await connection.closed
   })
@@ -302,7 +302,7 @@ describe('a slow client', () => {
     const drip = setInterval(() => connection.write(' '), 200)
     await connection.closed
     clearInterval(drip)
-    expectProblem(parseAnswers(connection.received)[0], 404)
+    expectProblem(parseResponses(connection.received)[0], 404)
   })
 
   it('[HTTP-35] that sends one byte at a time is disconnected too', async () => {
@@ -310,14 +310,14 @@ describe('a slow client', () => {
     const drip = setInterval(() => connection.write('a'), 20)
     await connection.closed
     clearInterval(drip)
-    expectProblem(parseAnswers(connection.received)[0], 408)
+    expectProblem(parseResponses(connection.received)[0], 408)
   })
 })
 
 describe('a client that disconnects', () => {
   it('[HTTP-36] cancels the deadline of its request', async () => {
     const reason = new Promise<unknown>((resolve) => {
-      fakes.startAnswer = ({ context }) =>
+      fakes.handleStart = ({ context }) =>
         new Promise((_resolve, reject) => {
           context.deadline.signal.addEventListener('abort', () => {
             resolve(context.deadline.signal.reason)
@@ -339,6 +339,6 @@ describe('a client that disconnects', () => {
       await new Promise<void>((resolve) => socket.once('ready', resolve))
       socket.resetAndDestroy()
     }
-    expect((await wire().write('GET /health HTTP/1.1\r\nHost: x\r\n\r\n').answers())[0]?.status).toBe(200)
+    expect((await wire().write('GET /health HTTP/1.1\r\nHost: x\r\n\r\n').responses())[0]?.status).toBe(200)
   })
 })

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { problemDocument } from '../../../src/backend/api/schemas/problem.ts'
 import { type FakeServer, serveFake } from './fake-server.ts'
-import { Wire, type WireAnswer } from '../http-wire.ts'
+import { Wire, type WireResponse } from '../http-wire.ts'
 
 let server: FakeServer['server']
 
@@ -10,9 +10,9 @@ beforeAll(async () => {
 })
 afterAll(() => server.close(0))
 
-async function send(request: string): Promise<WireAnswer | undefined> {
+async function send(request: string): Promise<WireResponse | undefined> {
   const wire = new Wire(server.port).write(request)
-  const [response] = await wire.answers()
+  const [response] = await wire.responses()
   wire.socket.destroy()
   return response
 }

@@ -11,13 +11,13 @@ describe('a server that stops', () => {
   /** A server with a start in flight, which completes when `finish` is called. */
   async function busyServer(requests = 1) {
     const busy = await serveFake()
-    const respond = busy.fakes.startAnswer
+    const respond = busy.fakes.handleStart
     let finish: () => void = () => {}
     const gate = new Promise<void>((resolve) => {
       finish = resolve
     })
     const started = new Promise<void>((resolve) => {
-      busy.fakes.startAnswer = async (call) => {
+      busy.fakes.handleStart = async (call) => {
         resolve()
         await gate
         return respond(call)
@@ -38,7 +38,7 @@ describe('a server that stops', () => {
     await rejected.closed
     expect(rejected.received).toBe('')
     finish()
-    const [response] = await connection.answers()
+    const [response] = await connection.responses()
     expect([response?.status, response?.headers['connection']]).toEqual([201, 'close'])
     await closed
   })
@@ -48,7 +48,7 @@ describe('a server that stops', () => {
     const closed = stopping.close(GRACE_MS)
     finish()
     await closed
-    expect(await connection.answers(3)).toMatchObject([
+    expect(await connection.responses(3)).toMatchObject([
       { status: 201 },
       { status: 201 },
       { status: 201, headers: { connection: 'close' } },
@@ -58,17 +58,17 @@ describe('a server that stops', () => {
   it('[HTTP-37] does not run pipelined requests after it has aborted their connection', async () => {
     const { server: stopping, fakes: services, connection, finish } = await busyServer(3)
     const closed = stopping.close(0)
-    await connection.answers()
+    await connection.responses()
     finish()
     await closed
-    expect(await connection.answers(3)).toMatchObject([{ status: 503 }])
+    expect(await connection.responses(3)).toMatchObject([{ status: 503 }])
     expect(services.starts).toHaveLength(1)
   })
 
   it('[HTTP-37] responds with 503 to requests that outlast the grace period', async () => {
     const { server: stopping, connection, finish } = await busyServer()
     await stopping.close(50)
-    const [response] = await connection.answers()
+    const [response] = await connection.responses()
     expect(response).toMatchObject({ status: 503, headers: { 'content-type': 'application/problem+json' } })
     expect(problemDocument.parse(JSON.parse(response?.body ?? '')).code).toBe('shutting_down')
     finish()

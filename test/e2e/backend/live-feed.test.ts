@@ -25,12 +25,12 @@ const urlOf = (index: number) => `http://127.0.0.1:${cluster.port + index}`
 
 describe('the handshake', () => {
   it('[LIVE-1] is refused as any request', async () => {
-    const refused = (id: string, userId: string, query = '') =>
+    const rejected = (id: string, userId: string, query = '') =>
       new FeedClient(cluster.url, id, { headers: bearer(userId), query }).ended
-    expect(await refused(UNKNOWN, 'alice')).toBe('HTTP 404')
-    expect(await refused(sessionId, 'bob')).toBe('HTTP 404')
-    expect(await refused('no-uuid', 'alice')).toBe('HTTP 400')
-    expect(await refused(sessionId, 'alice', '?after=x')).toBe('HTTP 400')
+    expect(await rejected(UNKNOWN, 'alice')).toBe('HTTP 404')
+    expect(await rejected(sessionId, 'bob')).toBe('HTTP 404')
+    expect(await rejected('no-uuid', 'alice')).toBe('HTTP 400')
+    expect(await rejected(sessionId, 'alice', '?after=x')).toBe('HTTP 400')
     const plain = await fetch(`${cluster.url}/game/sessions/${sessionId}/live`, { headers: bearer('alice') })
     expect([plain.status, plain.headers.get('upgrade')]).toEqual([426, 'websocket'])
     expect(await plain.json()).toMatchObject({ code: 'upgrade_required' })
@@ -38,7 +38,7 @@ describe('the handshake', () => {
 
   it('[LIVE-1] of another path is a plain request', async () => {
     const headers = { connection: 'Upgrade', upgrade: 'websocket' }
-    const answer = await new Promise<string>((resolve) => {
+    const response = await new Promise<string>((resolve) => {
       const socket = connect(cluster.port, '127.0.0.1')
       const lines = [
         'GET /health HTTP/1.1',
@@ -51,7 +51,7 @@ describe('the handshake', () => {
         socket.destroy()
       })
     })
-    expect(answer).toMatch(/^HTTP\/1.1 200 /)
+    expect(response).toMatch(/^HTTP\/1.1 200 /)
   })
 
   const handshake = () =>
@@ -64,14 +64,14 @@ describe('the handshake', () => {
     ['that does not come', 'Expect: 100-continue\r\nContent-Length: 2\r\n\r\n'],
   ])('[LIVE-11] with a body %s is a plain request', async (_what, rest) => {
     const wire = new Wire(cluster.port).write(handshake() + rest)
-    expect(await wire.answers()).toMatchObject([{ status: 426 }])
+    expect(await wire.responses()).toMatchObject([{ status: 426 }])
     wire.socket.destroy()
   })
 
   it('[LIVE-11] behind an unanswered request is a plain request, and after the answer a handshake', async () => {
     const probe = 'GET /ready HTTP/1.1\r\nHost: localhost\r\n\r\n'
     const wire = new Wire(cluster.port).write(`${probe}${handshake()}\r\n`)
-    expect(await wire.answers(2)).toMatchObject([{ status: 200 }, { status: 426 }])
+    expect(await wire.responses(2)).toMatchObject([{ status: 200 }, { status: 426 }])
     wire.write(`${handshake()}Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: ${'A'.repeat(22)}==\r\n\r\n`)
     await eventually('it is a WebSocket', async () => wire.received.includes('HTTP/1.1 101 ') || undefined)
     wire.socket.destroy()
@@ -83,11 +83,11 @@ describe('a live feed between servers', () => {
     const [atMain, atUs] = [0, 2].map((index) => new FeedClient(urlOf(index), sessionId))
     if (!atMain || !atUs) throw new Error('there are two')
     await Promise.all([once(atMain.socket, 'open'), once(atUs.socket, 'open')])
-    atMain.say({ type: 'token', token: signPlayerToken(KEY, 'alice') })
-    atUs.say({ type: 'token', token: signPlayerToken(KEY, 'alice') })
+    atMain.sendJson({ type: 'token', token: signPlayerToken(KEY, 'alice') })
+    atUs.sendJson({ type: 'token', token: signPlayerToken(KEY, 'alice') })
     expect(await atUs.next('session')).toMatchObject({ session_id: sessionId, status: 'active' })
-    atUs.say({ type: 'watch', players: 'all' })
-    atMain.say({ type: 'score', score: 7, write: 1 })
+    atUs.sendJson({ type: 'watch', players: 'all' })
+    atMain.sendJson({ type: 'score', score: 7, write: 1 })
     expect(await atMain.next('saved')).toEqual({ type: 'saved', write: 1 })
     expect(await atUs.next('players')).toMatchObject({ players: [{ id: 'alice', score: 7 }] })
     atMain.socket.close()
@@ -101,14 +101,14 @@ describe('an object that poses as a string or an array', () => {
   it('[LIVE-6] closes the socket of a client without a token, and the server keeps running', async () => {
     const stranger = new FeedClient(cluster.url, UNKNOWN)
     await once(stranger.socket, 'open')
-    stranger.say({ type: 'watch', players: impostor })
+    stranger.sendJson({ type: 'watch', players: impostor })
     expect(await stranger.ended).toMatch(/^4401 /)
   })
 
   it('[LIVE-6] closes the socket of a player, with the reason', async () => {
     const client = new FeedClient(cluster.url, sessionId, { headers: bearer('alice') })
     await client.next('session')
-    client.say({ type: 'watch', players: impostor })
+    client.sendJson({ type: 'watch', players: impostor })
     expect(await client.ended).toMatch(/^4400 players must be /)
   })
 
@@ -124,7 +124,7 @@ describe('an object that poses as a string or an array', () => {
 
 describe('a client that does not behave', () => {
   it.each<[string, (client: FeedClient) => void, RegExp]>([
-    ['floods', (client) => Array.from({ length: 1_000 }, () => client.say({ type: 'ping' })), /^4429 /],
+    ['floods', (client) => Array.from({ length: 1_000 }, () => client.sendJson({ type: 'ping' })), /^4429 /],
     ['sends 5 MB', (client) => client.socket.send('x'.repeat(5_000_000)), /^1009/],
     ['sends bytes', (client) => client.socket.send(Buffer.from([1, 2, 3])), /^4400 /],
     ['breaks the protocol', (client) => rawSocketOf(client).write(Buffer.from([0xff, 0xff, 0, 0])), /^1002/],
@@ -142,7 +142,7 @@ describe('a client that does not behave', () => {
     await Promise.all([bad.next('session'), good.next('session')])
     act(bad)
     expect(await bad.ended).toMatch(code)
-    good.say({ type: 'ping' })
+    good.sendJson({ type: 'ping' })
     await good.next('pong')
     good.socket.close()
   })
@@ -156,7 +156,7 @@ describe('a client that does not behave', () => {
     }
     await eventually('only this feed is left', async () => (await feeds()) === '1' || undefined)
     rawSocketOf(client).pause()
-    client.say({ type: 'nonsense' })
+    client.sendJson({ type: 'nonsense' })
     const closedAtMs = performance.now()
     await eventually('no feed is left', async () => (await feeds()) === '0' || undefined)
     expect(performance.now() - closedAtMs).toBeLessThan(15_000)

@@ -13,7 +13,7 @@ export interface LocalCluster {
   /** The working directory of its servers. */
   readonly folder: string
   /** Kills the server of the region until it is released. */
-  hold(region: string): void
+  kill(region: string): void
   release(region: string): void
   /** Suspends the server's process, until the returned function lets it go on. */
   freeze(region: string): () => void
@@ -38,7 +38,7 @@ export async function startCluster(environment: Record<string, string> = {}): Pr
     port,
     url,
     folder,
-    hold: (region) => writeFileSync(mark(region), ''),
+    kill: (region) => writeFileSync(mark(region), ''),
     release: (region) => rmSync(mark(region), { force: true }),
     freeze(region) {
       const pid = pidOf(servers.pid, region)
@@ -86,7 +86,7 @@ export class FeedClient {
     })
   }
 
-  say(message: object): void {
+  sendJson(message: object): void {
     this.socket.send(JSON.stringify(message))
   }
 

@@ -115,10 +115,10 @@ describe('main and its regions', () => {
   })
 
   it('[FWD-28] a start that another server passed on is run where it arrives and never passed on again', async () => {
-    const passedOn = { 'gamemesh-forwarded': 'asia' }
+    const forwarded = { 'gamemesh-forwarded': 'asia' }
     for (const name of ['main', 'eu', 'us']) {
       const region = name === 'us' ? 'eu' : 'us'
-      expect((await start(name, { user_id: newUser(), region }, passedOn)).body.region).toBe(name)
+      expect((await start(name, { user_id: newUser(), region }, forwarded)).body.region).toBe(name)
     }
   })
 
@@ -141,13 +141,13 @@ describe('main and its regions', () => {
 
   it('[SES-2] twenty starts of one user at once, through all servers, make one session', async () => {
     const user = newUser()
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       Array.from({ length: 20 }, (_, index) =>
         start(['main', 'eu', 'us'][index % 3] ?? 'main', { user_id: user }),
       ),
     )
-    expect(new Set(answers.map(({ body }) => body.session_id)).size).toBe(1)
-    expect(answers.filter(({ status }) => status === 201)).toHaveLength(1)
+    expect(new Set(responses.map(({ body }) => body.session_id)).size).toBe(1)
+    expect(responses.filter(({ status }) => status === 201)).toHaveLength(1)
   })
 
   it('[SES-7] a key gives the same session through any server, also after its end', async () => {
@@ -203,11 +203,11 @@ describe('main and its regions', () => {
   })
 
   it('a regional server has no registry', async () => {
-    const answer = await post('eu', '/api/regions/register', {
+    const response = await post('eu', '/api/regions/register', {
       region: 'asia',
       base_url: 'http://localhost:1',
     })
-    expect(answer.status).toBe(404)
+    expect(response.status).toBe(404)
     expect((await fetch(urlOf('us', '/api/regions'))).status).toBe(404)
   })
 

@@ -41,14 +41,14 @@ export class OtlpReceiver {
     request.on('data', (chunk: Buffer) => chunks.push(chunk))
     request.on('end', () => {
       this.exports.push({ path: request.url, headers: request.headers, body: Buffer.concat(chunks) })
-      if (this.#answers) response.setHeader('content-type', 'application/json').end('{}')
+      if (this.#responds) response.setHeader('content-type', 'application/json').end('{}')
     })
   })
-  readonly #answers: boolean
+  readonly #responds: boolean
 
-  /** Without `answers` it takes everything and never answers. */
-  constructor({ answers }: { readonly answers: boolean }) {
-    this.#answers = answers
+  /** Without `responds` it takes everything and never answers. */
+  constructor({ responds }: { readonly responds: boolean }) {
+    this.#responds = responds
   }
 
   async listen(): Promise<string> {

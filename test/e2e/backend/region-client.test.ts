@@ -6,12 +6,12 @@ import { UndiciRegionClient } from '../../../src/backend/forwarding/undici-regio
 
 let server: Server
 let port: number
-const asked: (string | undefined)[] = []
+const requestedUrls: (string | undefined)[] = []
 /** Answers of which a test sends the pieces. */
 const open: ServerResponse[] = []
 beforeAll(async () => {
   server = createServer(({ url }, response) => {
-    asked.push(url)
+    requestedUrls.push(url)
     if (url === '/pieces') open.push(response.writeHead(200))
     else
       response.writeHead(url === '/moved' ? 302 : 200, { location: '/elsewhere', connection: 'close' }).end()
@@ -30,7 +30,7 @@ const get = (host: string, path = '/') =>
     url: `http://${host}:${port}${path}`,
     headers: {},
     signal: AbortSignal.timeout(5_000),
-    maxAnswerBytes: 100,
+    maxResponseBytes: 100,
   })
 
 describe('requests to other servers', () => {
@@ -49,9 +49,9 @@ describe('requests to other servers', () => {
 
   it('[FWD-29] reach names that the system resolves, and follow no redirect', async () => {
     client = new UndiciRegionClient()
-    asked.length = 0
+    requestedUrls.length = 0
     expect((await get('localhost', '/moved')).status).toBe(302)
-    expect(asked).toEqual(['/moved'])
+    expect(requestedUrls).toEqual(['/moved'])
   })
 
   it.each(['ends', 'breaks off'])(
@@ -61,13 +61,13 @@ describe('requests to other servers', () => {
       const pieces: string[] = []
       let onPiece = () => {}
       const piece = () => new Promise<void>((resolve) => (onPiece = resolve))
-      const told = client.send({
+      const pending = client.send({
         method: 'POST',
         url: `http://127.0.0.1:${port}/pieces`,
         headers: {},
         signal: AbortSignal.timeout(5_000),
-        maxAnswerBytes: 100,
-        onText: (text) => {
+        maxResponseBytes: 100,
+        onChunk: (text) => {
           pieces.push(text)
           onPiece()
         },
@@ -85,8 +85,8 @@ describe('requests to other servers', () => {
       expect(pieces.join('')).toBe('eins, zwölf')
       if (end === 'ends') response.end()
       else response.destroy()
-      if (end === 'ends') expect(await told).toMatchObject({ status: 200, body: '' })
-      else await expect(told).rejects.toMatchObject({ stateChanged: 'unknown' })
+      if (end === 'ends') expect(await pending).toMatchObject({ status: 200, body: '' })
+      else await expect(pending).rejects.toMatchObject({ stateChanged: 'unknown' })
     },
   )
 })

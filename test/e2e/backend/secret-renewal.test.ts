@@ -39,31 +39,31 @@ async function startIn(region: string, userId: string): Promise<string | undefin
     headers: { 'content-type': 'application/json', authorization: `Bearer ${sign({ sub: userId })}` },
     body: JSON.stringify({ user_id: userId, region }),
   })
-  const answer = await response.text()
+  const body = await response.text()
   // Main itself runs a start whose region refuses it.
-  return response.status === 201 && answer.includes(`"region":"${region}"`) ? undefined : answer
+  return response.status === 201 && body.includes(`"region":"${region}"`) ? undefined : body
 }
 
-const onStore = (...words: string[]) =>
-  runGamemesh(words, { folder, environment: { STORAGE: 'embedded' } }).finished
+const onStore = (...args: string[]) =>
+  runGamemesh(args, { folder, environment: { STORAGE: 'embedded' } }).finished
 const operatorToken = async () => (await onStore('token', 'ann')).stdout.trim()
 
 it('[ACC-2] while the secret is renewed under load, no start fails and each reaches its region', async () => {
   const tokenBefore = await operatorToken()
-  const over = new AbortController()
-  const faults: string[] = []
+  const stop = new AbortController()
+  const errors: string[] = []
   let starts = 0
   const play = async (player: number) => {
-    while (!over.signal.aborted) {
-      const fault = await startIn(starts % 2 === 0 ? 'eu' : 'us', `player-${player}-${starts++}`)
-      if (fault !== undefined) faults.push(fault)
+    while (!stop.signal.aborted) {
+      const error = await startIn(starts % 2 === 0 ? 'eu' : 'us', `player-${player}-${starts++}`)
+      if (error !== undefined) errors.push(error)
       await new Promise((resolve) => setTimeout(resolve, PAUSE_MS))
     }
   }
   const playing = Promise.all(Array.from({ length: PLAYERS }, (_, player) => play(player)))
   const renewal = await onStore('secret', '--renew')
   await new Promise((resolve) => setTimeout(resolve, PLAY_AFTER_RENEWAL_MS))
-  over.abort()
+  stop.abort()
   await playing
   expect(renewal).toMatchObject({ status: 0, stderr: '' })
   const tokenAfter = await operatorToken()
@@ -72,7 +72,7 @@ it('[ACC-2] while the secret is renewed under load, no start fails and each reac
     const headers = { authorization: `Bearer ${tokenAfter}` }
     expect((await fetch(`http://127.0.0.1:${serverPort}/api/servers`, { headers })).status).toBe(200)
   }
-  expect(faults).toEqual([])
+  expect(errors).toEqual([])
   expect(starts).toBeGreaterThan(100)
   expect(servers.written().stderr).toBe('')
 })

@@ -19,10 +19,10 @@ function serve(environment: Record<string, string>, command = 'serve'): Promise<
 
 describe('gamemesh serve with a wrong configuration', () => {
   it('[CLI-5] names a port in use in one line, with what helps, and exits with status 1', async () => {
-    const occupant = await listenOn(0)
-    const { port } = occupant.address() as AddressInfo
+    const blocker = await listenOn(0)
+    const { port } = blocker.address() as AddressInfo
     const { status, stderr } = await serve({ HOST: '127.0.0.1', PORT: String(port), STORAGE: 'embedded' })
-    await closed(occupant)
+    await closed(blocker)
     expect(stderr).toBe(
       `gamemesh: 127.0.0.1:${port} is in use by another program: stop it, or choose another PORT\n`,
     )

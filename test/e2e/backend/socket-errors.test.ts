@@ -43,9 +43,9 @@ async function closeCodeOfConsole(act: (socket: WebSocket) => void): Promise<unk
 describe('an exception while a message is handled', () => {
   it('[BUG-2] closes that live feed with 1011, is logged, and other players notice nothing', async () => {
     const [unlucky, other] = await Promise.all([openFeed('ann'), openFeed('bob')])
-    unlucky.say({ type: 'score', score: 1, metadata: { name: 'boom' } })
+    unlucky.sendJson({ type: 'score', score: 1, metadata: { name: 'boom' } })
     expect(await unlucky.ended).toMatch(/^1011 /)
-    other.say({ type: 'score', score: 2, write: 1 })
+    other.sendJson({ type: 'score', score: 2, write: 1 })
     await other.next('saved')
     await eventually(
       'the log has the stack',

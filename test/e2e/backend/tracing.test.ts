@@ -18,8 +18,8 @@ registerHooks({ resolve(name, context, next) { if (name.includes('opentelemetry'
 
 let folder: string
 let firstPort: number
-const receiver = new OtlpReceiver({ answers: true })
-const hangingReceiver = new OtlpReceiver({ answers: false })
+const receiver = new OtlpReceiver({ responds: true })
+const hangingReceiver = new OtlpReceiver({ responds: false })
 const running: Running[] = []
 
 beforeAll(async () => {

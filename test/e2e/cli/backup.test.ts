@@ -35,12 +35,12 @@ async function serve(environment: Record<string, string> = {}): Promise<{ server
 }
 
 async function start(url: string, userId: string, headers: Record<string, string> = {}): Promise<string> {
-  const answer = await fetch(`${url}/game/start`, {
+  const response = await fetch(`${url}/game/start`, {
     method: 'POST',
     headers: { 'content-type': 'application/json', ...headers },
     body: JSON.stringify({ user_id: userId }),
   })
-  const session = (await answer.json()) as { readonly session_id: string }
+  const session = (await response.json()) as { readonly session_id: string }
   return session.session_id
 }
 
@@ -55,7 +55,7 @@ async function operator(): Promise<Record<string, string>> {
   return { authorization: `Bearer ${stdout.trim()}` }
 }
 
-const backup = (...words: string[]) => runGamemesh(['backup', ...words], { folder }).finished
+const backup = (...args: string[]) => runGamemesh(['backup', ...args], { folder }).finished
 
 describe('gamemesh backup', () => {
   it('[CFG-13] copies nothing if .env has a line that it does not understand, which may name the data', async () => {

@@ -9,12 +9,12 @@ import { eventually } from '../gamemesh-process.ts'
 const ENTRY = join(import.meta.dirname, '../../../dist/cli/main.js')
 
 it('players of the demonstration that are refused say so in one line', async () => {
-  const refusing = createServer((_request, response) => {
+  const rejecting = createServer((_request, response) => {
     response.writeHead(401, { 'content-type': 'application/problem+json' })
     response.end(JSON.stringify({ code: 'unauthorized', detail: 'the token is refused' }))
   })
-  await once(refusing.listen(0, '127.0.0.1'), 'listening')
-  const url = `http://127.0.0.1:${(refusing.address() as AddressInfo).port}`
+  await once(rejecting.listen(0, '127.0.0.1'), 'listening')
+  const url = `http://127.0.0.1:${(rejecting.address() as AddressInfo).port}`
   const players = spawn(process.execPath, [ENTRY, 'demo-players', url], {
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
   })
@@ -28,5 +28,5 @@ it('players of the demonstration that are refused say so in one line', async () 
   expect(await ended).toEqual([0, null])
   expect(performance.now() - stoppedMs).toBeLessThan(2_500)
   expect(stderr).toBe('gamemesh: no players can come: the token is refused\n')
-  refusing.close()
+  rejecting.close()
 })

@@ -20,13 +20,13 @@ afterAll(async () => {
   rmSync(empty, { recursive: true })
 })
 
-const run = (folder: string, ...words: string[]): Promise<Finished> => runGamemesh(words, { folder }).finished
+const run = (folder: string, ...args: string[]): Promise<Finished> => runGamemesh(args, { folder }).finished
 
 it('[CLI-20] top shows the regions once behind a pipe, and says so if there is no server', async () => {
-  const shown = await run(empty, 'top', cluster.url)
-  expect(shown).toMatchObject({ status: 0, stderr: '' })
-  expect(shown.stdout).toMatch(/^.*3 servers, no players yet\..*$/m)
-  expect(shown.stdout).toMatch(/^eu +available +0 +1$/m)
+  const output = await run(empty, 'top', cluster.url)
+  expect(output).toMatchObject({ status: 0, stderr: '' })
+  expect(output.stdout).toMatch(/^.*3 servers, no players yet\..*$/m)
+  expect(output.stdout).toMatch(/^eu +available +0 +1$/m)
   const failed = await run(empty, 'top', 'http://127.0.0.1:9')
   expect(failed).toMatchObject({ status: 1, stdout: '' })
   expect(failed.stderr.trim().split('\n')).toHaveLength(1)
@@ -35,17 +35,17 @@ it('[CLI-20] top shows the regions once behind a pipe, and says so if there is n
 
 it('[CLI-20] top shows its first line in bold where there are colours', async () => {
   const environment = { FORCE_COLOR: '1' }
-  const shown = await runGamemesh(['top', cluster.url], { folder: empty, environment }).finished
-  expect(stripVTControlCharacters(shown.stdout)).toMatch(/^3 servers, no players yet\.\n/)
-  expect(shown.stdout.startsWith('\u001B[1m')).toBe(true)
+  const output = await runGamemesh(['top', cluster.url], { folder: empty, environment }).finished
+  expect(stripVTControlCharacters(output.stdout)).toMatch(/^3 servers, no players yet\.\n/)
+  expect(output.stdout.startsWith('\u001B[1m')).toBe(true)
 })
 
 it('[CLI-21] doctor finds no fault in running servers, and names the remedy where none runs', async () => {
-  const well = await run(cluster.folder, 'doctor')
-  expect(well.stdout).not.toContain('fault')
+  const healthy = await run(cluster.folder, 'doctor')
+  expect(healthy.stdout).not.toContain('fault')
   for (const region of ['main', 'eu', 'us'])
-    expect(well.stdout).toMatch(new RegExp(`^ok +${region} at http`, 'm'))
-  expect(well.status).toBe(0)
+    expect(healthy.stdout).toMatch(new RegExp(`^ok +${region} at http`, 'm'))
+  expect(healthy.status).toBe(0)
   const alone = await run(empty, 'doctor')
   expect(alone.stdout).toMatch(/^fault +no server of this store runs\n +start one/m)
   expect(alone.status).toBe(1)
@@ -54,7 +54,7 @@ it('[CLI-21] doctor finds no fault in running servers, and names the remedy wher
 })
 
 it('[CLI-21] doctor is not misled by another program on the port of a server', async () => {
-  cluster.hold('eu')
+  cluster.kill('eu')
   const url = `http://127.0.0.1:${cluster.port + 1}`
   const other = createServer((_request, response) => response.end('<html>'))
   // A dying process resets its connections before it frees its port.

@@ -19,8 +19,8 @@ afterAll(async () => {
   rmSync(folder, { recursive: true })
 })
 
-function token(words: readonly string[], environment: Record<string, string>): Promise<Finished> {
-  return runGamemesh(['token', ...words], { folder, environment }).finished
+function token(args: readonly string[], environment: Record<string, string>): Promise<Finished> {
+  return runGamemesh(['token', ...args], { folder, environment }).finished
 }
 
 it('[ACC-21] a token for trying starts the sessions of its player, without a login service', async () => {
@@ -38,9 +38,9 @@ it('[ACC-21] a token for trying starts the sessions of its player, without a log
 it('[ACC-21] no token is made without the secret of the login service', async () => {
   const keys = { PLAYER_KEY: 'https://login.example/keys', PLAYER_AUDIENCE: 'game' }
   for (const environment of [{}, keys]) {
-    const refused = await token(['--player', 'alice'], environment)
-    expect(refused).toMatchObject({ status: 2, stdout: '' })
-    expect(refused.stderr).toContain('PLAYER_KEY')
+    const rejected = await token(['--player', 'alice'], environment)
+    expect(rejected).toMatchObject({ status: 2, stdout: '' })
+    expect(rejected.stderr).toContain('PLAYER_KEY')
   }
 })
 
@@ -61,18 +61,18 @@ it('[ACC-15, ACC-21] a region with a store of its own gets starts by its token, 
     REGISTER_INTERVAL_SECONDS: '2',
   }
   for (const environment of [main, asia]) running.push(runGamemesh(['serve'], { folder, environment }))
-  const ask = (path: string, bearer: string, body?: object) =>
+  const request = (path: string, bearer: string, body?: object) =>
     fetch(mainUrl + path, {
       headers: { ...JSON_HEADERS, authorization: `Bearer ${bearer}` },
       ...(body && { method: 'POST', body: JSON.stringify(body) }),
     })
   await eventually(
     'asia is registered',
-    async () => (await (await ask('/api/regions', reader)).text()).includes('"available"') || undefined,
+    async () => (await (await request('/api/regions', reader)).text()).includes('"available"') || undefined,
   )
   const start = { user_id: 'alice', region: 'asia' }
-  expect((await ask('/game/start', reader, start)).status).toBe(403)
-  const started = await ask('/game/start', signPlayerToken(PLAYER_KEY, 'alice', undefined), start)
+  expect((await request('/game/start', reader, start)).status).toBe(403)
+  const started = await request('/game/start', signPlayerToken(PLAYER_KEY, 'alice', undefined), start)
   // Main itself runs a start whose region refuses it.
   expect([started.status, await started.json()]).toEqual([201, expect.objectContaining({ region: 'asia' })])
 })

@@ -16,18 +16,18 @@ beforeAll(() => {
 
 afterAll(() => rmSync(folder, { recursive: true }))
 
-function rules(words: readonly string[], environment: Record<string, string>): Promise<Finished> {
-  return runGamemesh(['rules', ...words], { folder, environment: { STORAGE: 'embedded', ...environment } })
+function rules(args: readonly string[], environment: Record<string, string>): Promise<Finished> {
+  return runGamemesh(['rules', ...args], { folder, environment: { STORAGE: 'embedded', ...environment } })
     .finished
 }
 
 describe('gamemesh rules', () => {
   it('[CLI-13] shows the rules of the store and those of the environment, and applies the latter', async () => {
     const wanted = { ACTIVE_SESSION_POLICY: 'replace', SESSION_TTL_SECONDS: '90' }
-    const shown = await rules([], wanted)
-    expect([shown.status, shown.stderr]).toEqual([0, ''])
-    expect(shown.stdout).toContain('keeps sessions by ACTIVE_SESSION_POLICY=resume SESSION_TTL_SECONDS=0')
-    expect(shown.stdout).toContain('run this again with --apply')
+    const output = await rules([], wanted)
+    expect([output.status, output.stderr]).toEqual([0, ''])
+    expect(output.stdout).toContain('keeps sessions by ACTIVE_SESSION_POLICY=resume SESSION_TTL_SECONDS=0')
+    expect(output.stdout).toContain('run this again with --apply')
 
     const applied = await rules(['--apply'], wanted)
     expect(applied.status).toBe(0)
@@ -51,9 +51,9 @@ describe('gamemesh rules', () => {
     const environment = { STORAGE: 'embedded', DATA_DIR: join(folder, "ann's data"), PORT: '0' }
     await rules(['--apply'], { ...environment, ACTIVE_SESSION_POLICY: 'reject' })
     const wanted = { ...environment, ACTIVE_SESSION_POLICY: 'replace', SESSION_TTL_SECONDS: '60' }
-    const refused = await runGamemesh(['serve'], { folder, environment: wanted }).finished
-    expect(refused).toMatchObject({ status: 1, stdout: '' })
-    const [, command = ''] = / run: (.+)\n$/.exec(refused.stderr) ?? []
+    const rejected = await runGamemesh(['serve'], { folder, environment: wanted }).finished
+    expect(rejected).toMatchObject({ status: 1, stdout: '' })
+    const [, command = ''] = / run: (.+)\n$/.exec(rejected.stderr) ?? []
     const { stdout } = await run('sh', ['-c', command], { cwd: folder, env: { PATH: process.env['PATH'] } })
     expect(stdout).toContain('keeps sessions by ACTIVE_SESSION_POLICY=replace SESSION_TTL_SECONDS=60')
     const server = runGamemesh(['serve'], { folder, environment: wanted })
@@ -73,9 +73,9 @@ describe('gamemesh rules', () => {
       'is protected',
     )
     const wanted = { ...environment, ACTIVE_SESSION_POLICY: 'reject' }
-    const refused = await runGamemesh(['serve'], { folder, environment: wanted }).finished
-    expect(refused.status).toBe(1)
-    const [, command = ''] = / open the cluster: (.+)\n$/.exec(refused.stderr) ?? []
+    const rejected = await runGamemesh(['serve'], { folder, environment: wanted }).finished
+    expect(rejected.status).toBe(1)
+    const [, command = ''] = / open the cluster: (.+)\n$/.exec(rejected.stderr) ?? []
     const { stdout } = await run('sh', ['-c', command], { cwd: folder, env: { PATH: process.env['PATH'] } })
     expect(stdout).toContain('is open')
     const open = runGamemesh(['serve'], { folder, environment: wanted })

@@ -47,21 +47,21 @@ function url(index: number, path: string): string {
   return `http://127.0.0.1:${port + index}${path}`
 }
 
-interface Answered {
+interface SessionBody {
   readonly session_id: string
   readonly user_id: string
   readonly region: string
   readonly status: string
 }
 
-async function post(path: string, body: unknown, index = 0): Promise<Answered> {
+async function post(path: string, body: unknown, index = 0): Promise<SessionBody> {
   const response = await fetch(url(index, path), {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify(body),
   })
   if (!response.ok) throw new Error(`${path}: ${response.status} ${await response.text()}`)
-  return (await response.json()) as Answered
+  return (await response.json()) as SessionBody
 }
 
 /** A zombie has ended: its new parent has only not yet asked for its status. */
@@ -79,7 +79,7 @@ async function portIsFree(wanted: number): Promise<true> {
 }
 
 /** Sends what the shown line to try would send; the shell fills in its token. */
-async function tryLine(gamemesh: Running): Promise<Answered> {
+async function tryLine(gamemesh: Running): Promise<SessionBody> {
   const line = /^ {2}curl .*$/m.exec(gamemesh.written().stdout)?.[0] ?? ''
   const [, target = '', body = ''] = /-X POST (\S+) .* -d '(.*)'$/.exec(line) ?? []
   const [, authorization] = /-H "Authorization: ([^"]*)"/.exec(line) ?? []
@@ -87,7 +87,7 @@ async function tryLine(gamemesh: Running): Promise<Answered> {
     authorization && execFileSync('sh', ['-c', `printf %s "${authorization}"`], { encoding: 'utf8' })
   const headers = { 'content-type': 'application/json', ...(token && { authorization: token }) }
   const response = await fetch(target, { method: 'POST', headers, body })
-  return (await response.json()) as Answered
+  return (await response.json()) as SessionBody
 }
 
 const onLinux = process.platform === 'linux' ? describe : describe.skip
@@ -166,9 +166,9 @@ onLinux('gamemesh up', () => {
   })
 
   it('[CLI-5] a busy port is named in one line, status is 1, and nothing is left running', async () => {
-    const occupant = await listenOn(port + 1)
+    const blocker = await listenOn(port + 1)
     const finished = await up().finished
-    await closed(occupant)
+    await closed(blocker)
     expect(finished).toMatchObject({ status: 1, stdout: '' })
     expect(finished.stderr.trim().split('\n')).toEqual([
       expect.stringMatching(new RegExp(`port ${port + 1} is busy: .*: /.*/bin/gamemesh.js up --port 9080$`)),
@@ -181,9 +181,9 @@ onLinux('gamemesh up', () => {
     '[CLI-2] PORT=%s is one line and status 2, with "up" and with "start"',
     async (badPort) => {
       for (const command of ['up', 'start']) {
-        const refused = await runGamemesh([command], { folder, environment: { PORT: badPort } }).finished
-        expect(refused).toMatchObject({ status: 2, stdout: '' })
-        expect(refused.stderr.trim().split('\n')).toEqual([
+        const rejected = await runGamemesh([command], { folder, environment: { PORT: badPort } }).finished
+        expect(rejected).toMatchObject({ status: 2, stdout: '' })
+        expect(rejected.stderr.trim().split('\n')).toEqual([
           expect.stringMatching(
             new RegExp(`^gamemesh: PORT: "${badPort}" is not a whole number from 1 to 65533`),
           ),
@@ -194,10 +194,10 @@ onLinux('gamemesh up', () => {
 
   it('[CLI-9] everything that is wrong is listed at once: lines of .env, PORT and other values', async () => {
     writeFileSync(join(folder, '.env'), 'LOG_LEVEL=loud\nthis is not an assignment\n')
-    const refused = await runGamemesh(['up'], { folder, environment: { PORT: 'abc', HOST: '999.1.1.1' } })
+    const rejected = await runGamemesh(['up'], { folder, environment: { PORT: 'abc', HOST: '999.1.1.1' } })
       .finished
-    expect(refused.status).toBe(2)
-    expect(refused.stderr.trim().split('\n')).toEqual([
+    expect(rejected.status).toBe(2)
+    expect(rejected.stderr.trim().split('\n')).toEqual([
       'gamemesh: .env: line 2 is not NAME=value',
       expect.stringMatching(/^gamemesh: HOST: "999\.1\.1\.1" is not a host name/),
       expect.stringMatching(/^gamemesh: PORT: "abc"/),
@@ -207,8 +207,8 @@ onLinux('gamemesh up', () => {
 
   it('[CLI-5] a HOST that is not of this machine is one line that names HOST, and status 1', async () => {
     const environment = { HOST: '192.0.2.1', PORT: String(port) }
-    const refused = await runGamemesh(['up'], { folder, environment }).finished
-    expect([refused.status, refused.stderr]).toEqual([
+    const rejected = await runGamemesh(['up'], { folder, environment }).finished
+    expect([rejected.status, rejected.stderr]).toEqual([
       1,
       'gamemesh: HOST=192.0.2.1 is no address of this machine (EADDRNOTAVAIL): ' +
         'set HOST to an address that it has, or leave HOST out for 127.0.0.1\n',
@@ -217,18 +217,18 @@ onLinux('gamemesh up', () => {
 
   it('[CLI-12] a data folder of something else is one line, status 1, and nothing is written to it', async () => {
     writeFileSync(join(folder, 'photo.jpg'), '')
-    const words = ['up', '--port', String(port), '--data-dir', '.']
-    const refused = await runGamemesh(words, { folder }).finished
-    expect(refused.status).toBe(1)
-    expect(refused.stderr).toMatch(/^gamemesh: the data folder .* holds other things \(photo\.jpg\).*\n$/)
+    const args = ['up', '--port', String(port), '--data-dir', '.']
+    const rejected = await runGamemesh(args, { folder }).finished
+    expect(rejected.status).toBe(1)
+    expect(rejected.stderr).toMatch(/^gamemesh: the data folder .* holds other things \(photo\.jpg\).*\n$/)
     expect(readdirSync(folder)).toEqual(['photo.jpg'])
   })
 
   it('[CLI-12] a log file that cannot be written is one line that says what helps, and status 1', async () => {
     mkdirSync(join(folder, 'data', 'logs', `main-${port}.log`), { recursive: true })
-    const refused = await up().finished
-    expect(refused).toMatchObject({ status: 1, stdout: '' })
-    expect(refused.stderr).toMatch(
+    const rejected = await up().finished
+    expect(rejected).toMatchObject({ status: 1, stdout: '' })
+    expect(rejected.stderr).toMatch(
       /^gamemesh: the data folder cannot be used: EISDIR.*; choose another with --data-dir\n$/,
     )
   })

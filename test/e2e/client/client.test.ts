@@ -5,18 +5,18 @@ import { promisify } from 'node:util'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals'
 import { mock } from 'node:test'
 import { connect, GamemeshError, type GameSession } from '../../../src/client/index.ts'
-import { DamagedLines } from '../maelstrom/damaged-lines.ts'
+import { FaultyProxy } from './faulty-proxy.ts'
 import { eventually } from '../gamemesh-process.ts'
 import { FeedClient, type LocalCluster, startCluster } from '../backend/live-server.ts'
 
 let cluster: LocalCluster
-let lines: DamagedLines
+let lines: FaultyProxy
 const sessions: GameSession[] = []
 
 beforeAll(async () => {
   // Each start that is not a repeated one gives a new session.
   cluster = await startCluster({ ACTIVE_SESSION_POLICY: 'allow' })
-  lines = await DamagedLines.open(cluster.port, 3)
+  lines = await FaultyProxy.open(cluster.port, 3)
 })
 
 afterEach(() => {
@@ -34,13 +34,13 @@ afterAll(async () => {
 async function play(userId: string) {
   const session = await (await connect(lines.url)).start(userId)
   sessions.push(session)
-  const told: string[] = []
-  session.on('state', ({ now }) => told.push(now))
-  session.on('moved', ({ from, to }) => told.push(`${from} -> ${to}`))
-  session.on('ended', ({ why }) => told.push(why))
-  const hears = (what: string) => eventually(what, () => told.includes(what) || undefined)
-  await hears('live')
-  return { session, told, hears }
+  const events: string[] = []
+  session.on('state', ({ now }) => events.push(now))
+  session.on('moved', ({ from, to }) => events.push(`${from} -> ${to}`))
+  session.on('ended', ({ why }) => events.push(why))
+  const waitForEvent = (what: string) => eventually(what, () => events.includes(what) || undefined)
+  await waitForEvent('live')
+  return { session, events, waitForEvent }
 }
 
 /** What another server says about the player. */
@@ -63,27 +63,27 @@ describe('a line that', () => {
     ['drops', () => lines.drop()],
     ['is cut in the middle of a message', () => lines.cutNextFrame()],
   ])('[CLIENT-2] %s is replaced, and the score of that moment is stored', async (_what, damage) => {
-    const { session, told, hears } = await play('ann')
+    const { session, events, waitForEvent } = await play('ann')
     damage()
     for (const score of [1, 2, 3]) session.score(score, { team: 'red' })
-    await hears('reconnecting')
+    await waitForEvent('reconnecting')
     session.score(4)
     await session.saved()
     expect(await stored('ann')).toMatchObject({ score: 4, metadata: { team: 'red' } })
-    expect(told).toEqual(['live', 'reconnecting', 'live'])
+    expect(events).toEqual(['live', 'reconnecting', 'live'])
   })
 
   it('[CLIENT-2] is dead without an end is replaced', async () => {
     mock.timers.enable({ apis: ['setInterval'] })
     try {
-      const { session, told, hears } = await play('ben')
+      const { session, events, waitForEvent } = await play('ben')
       lines.silence()
       session.score(5)
       mock.timers.tick(60_000)
-      await hears('reconnecting')
+      await waitForEvent('reconnecting')
       await session.saved()
       expect(await stored('ben')).toMatchObject({ score: 5 })
-      expect(told).toEqual(['live', 'reconnecting', 'live'])
+      expect(events).toEqual(['live', 'reconnecting', 'live'])
     } finally {
       mock.timers.reset()
     }
@@ -91,54 +91,54 @@ describe('a line that', () => {
 
   it('[CLIENT-2] is slow loses nothing', async () => {
     lines.delay(300)
-    const { session, told } = await play('cat')
+    const { session, events } = await play('cat')
     for (let score = 1; score <= 50; score++) session.score(score)
     await session.saved()
     expect(await stored('cat')).toMatchObject({ score: 50 })
-    expect(told).toEqual(['live'])
+    expect(events).toEqual(['live'])
   })
 })
 
 describe('a region that', () => {
   it('[CLIENT-1, CLIENT-3] is killed: its player goes on elsewhere, with all points', async () => {
-    const { session, told, hears } = await play('dan')
+    const { session, events, waitForEvent } = await play('dan')
     const from = session.region
     const to = otherThan(from)
     let pausedMs = 0
     session.on('moved', (move) => (pausedMs = move.pausedMs))
     let score = 0
     const playing = setInterval(() => session.score(++score), 10)
-    cluster.hold(from)
-    await hears(`${from} -> ${to}`)
+    cluster.kill(from)
+    await waitForEvent(`${from} -> ${to}`)
     // Though each moment brings a new one.
     await session.saved()
     clearInterval(playing)
     cluster.release(from)
     await session.saved()
     expect(await stored('dan')).toMatchObject({ score })
-    expect(told).toEqual(['live', 'reconnecting', 'live', `${from} -> ${to}`])
+    expect(events).toEqual(['live', 'reconnecting', 'live', `${from} -> ${to}`])
     expect(pausedMs).toBeGreaterThan(0)
     expect(session.region).toBe(to)
   })
 
   it('[CLIENT-3] is drained: its player moves without a break', async () => {
     await bothRegions()
-    const { session, told, hears } = await play('eve')
+    const { session, events, waitForEvent } = await play('eve')
     const from = session.region
     const drain = `${cluster.url}/api/regions/${from}/drain`
     await fetch(drain, { method: 'POST' })
-    await hears(`${from} -> ${otherThan(from)}`)
+    await waitForEvent(`${from} -> ${otherThan(from)}`)
     session.score(6)
     await session.saved()
     await fetch(drain, { method: 'DELETE' })
-    expect(told).toEqual(['live', `${from} -> ${otherThan(from)}`])
+    expect(events).toEqual(['live', `${from} -> ${otherThan(from)}`])
   })
 
   it('[CLIENT-2] is restarted: its player goes on at another server', async () => {
     await bothRegions()
-    const { session, hears } = await play('ida')
+    const { session, waitForEvent } = await play('ida')
     cluster.restart(session.region)
-    await hears('reconnecting')
+    await waitForEvent('reconnecting')
     session.score(8)
     expect(await session.saved()).toBe(true)
     expect(await stored('ida')).toMatchObject({ score: 8 })
@@ -156,9 +156,9 @@ describe('a page', () => {
     try {
       const mesh = await connect(cluster.url)
       // This page is gone before it has the answer.
-      const gone = new AbortController()
-      const unseen = mesh.start('fay', { signal: gone.signal })
-      gone.abort()
+      const controller = new AbortController()
+      const unseen = mesh.start('fay', { signal: controller.signal })
+      controller.abort()
       await expect(unseen).rejects.toMatchObject({ name: 'AbortError' })
       const ids = new Set<string>()
       for (let reload = 0; reload < 20; reload++) {
@@ -180,11 +180,11 @@ describe('a page', () => {
 
 describe('the end of a session', () => {
   it('[CLIENT-7] comes after its last score, at every client that follows it', async () => {
-    const { session, told } = await play('gus')
+    const { session, events } = await play('gus')
     session.score(7)
     await session.exit()
     expect(await stored('gus')).toMatchObject({ score: 7 })
-    expect(told).toEqual(['live', 'exited'])
+    expect(events).toEqual(['live', 'exited'])
     await expect(session.exit()).resolves.toBeUndefined()
     session.score(8)
     expect(await session.saved()).toBe(false)
@@ -208,13 +208,13 @@ describe('a game that', () => {
   beforeAll(bothRegions)
 
   it('[CLIENT-7, CLIENT-10] passes bad arguments stays connected, and can exit even after disconnect()', async () => {
-    const { session, told } = await play('jan')
+    const { session, events } = await play('jan')
     session.score(1, { team: 'red' })
     expect(() => session.watch([''])).toThrow('players[0] must')
     expect(() => session.score(2, { text: 'x'.repeat(5_000) })).toThrow('metadata must')
     expect(await session.saved()).toBe(true)
     expect(await stored('jan')).toMatchObject({ score: 1, metadata: { team: 'red' } })
-    expect(told).toEqual(['live'])
+    expect(events).toEqual(['live'])
     session.disconnect()
     await session.exit()
     const response = await fetch(`${cluster.url}/game/sessions/${session.id}`)
@@ -222,7 +222,7 @@ describe('a game that', () => {
   })
 
   it('[CLIENT-11] calls score() and watch() in every frame stays connected', async () => {
-    const { session, told } = await play('kim')
+    const { session, events } = await play('kim')
     const metadata = { text: '€'.repeat(4_000) }
     for (let frame = 1; frame <= 120; frame++) {
       session.watch(hundredPlayers(frame))
@@ -231,17 +231,17 @@ describe('a game that', () => {
     }
     await session.saved()
     expect(await stored('kim')).toMatchObject({ score: 120, metadata })
-    expect(told).toEqual(['live'])
+    expect(events).toEqual(['live'])
   })
 
   it('[CLIENT-11] is cut off because another socket used up the rate limit reconnects and loses nothing', async () => {
-    const { session, told } = await play('max')
+    const { session, events } = await play('max')
     let round = 0
     await eventually('close code 4429', async () => {
-      if (told.includes('reconnecting')) return true
+      if (events.includes('reconnecting')) return true
       const greedy = new FeedClient(serverOf(session), session.id)
       greedy.socket.on('open', () => {
-        for (let count = 0; count < 10; count++) greedy.say({ type: 'watch', players: 'all' })
+        for (let count = 0; count < 10; count++) greedy.sendJson({ type: 'watch', players: 'all' })
       })
       await greedy.ended
       round += 1
@@ -251,16 +251,16 @@ describe('a game that', () => {
     session.score(11)
     expect(await session.saved()).toBe(true)
     expect(await stored('max')).toMatchObject({ score: 11 })
-    expect(told).toEqual(['live', 'reconnecting', 'live'])
+    expect(events).toEqual(['live', 'reconnecting', 'live'])
   })
 
   it('[CLIENT-12] is replaced by 8 newer sockets stops, and can still exit', async () => {
-    const { session, told, hears } = await play('ned')
+    const { session, events, waitForEvent } = await play('ned')
     const tabs = Array.from({ length: 8 }, () => new FeedClient(serverOf(session), session.id))
-    await hears('replaced')
+    await waitForEvent('replaced')
     await session.exit()
     for (const tab of tabs) expect(await tab.ended).toMatch(/^1000 /)
-    expect(told).toEqual(['live', 'replaced'])
+    expect(events).toEqual(['live', 'replaced'])
   })
 
   it('[CLIENT-13] runs without a global WebSocket, as on Node 20, fails at once and starts no session', async () => {
@@ -291,8 +291,8 @@ async function run(program: string, userId = 'hal', flags: readonly string[] = [
   const client = new URL('../../../dist/client/index.js', import.meta.url)
   const start = `import { connect } from '${client}'
     const session = await (await connect('${cluster.url}')).start('${userId}')`
-  const words = [...flags, '--input-type=module', '-e', `${start}\n${program}`]
-  return (await promisify(execFile)(process.execPath, words)).stdout
+  const args = [...flags, '--input-type=module', '-e', `${start}\n${program}`]
+  return (await promisify(execFile)(process.execPath, args)).stdout
 }
 
 describe('a refusal', () => {
@@ -310,7 +310,7 @@ describe('two devices in one session', () => {
     const { session } = await play('two-devices')
     const otherDevice = new FeedClient(cluster.url, session.id)
     await otherDevice.next('session')
-    otherDevice.say({ type: 'score', score: 1, write: Date.now() + 3_600_000 })
+    otherDevice.sendJson({ type: 'score', score: 1, write: Date.now() + 3_600_000 })
     await otherDevice.next('saved')
     otherDevice.socket.close()
     session.score(999, { sword: 'epic' })

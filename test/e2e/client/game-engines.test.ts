@@ -117,7 +117,7 @@ it.each([
   const feed = new FeedClient(cluster.url, id)
   const first = await feed.next('session')
   expect(new Set(messages.map(({ type }) => type))).toEqual(new Set(['ping', 'score', 'watch']))
-  for (const message of messages) feed.say(message)
+  for (const message of messages) feed.sendJson(message)
   await feed.next('pong')
   expect(await feed.next('saved')).toMatchObject({ write: VALUES['write'] })
   const { players } = await feed.next('players', (message) => (message['players'] as Fields[]).length > 0)

@@ -27,7 +27,7 @@ async function gossiper(id: string, ...flags: string[]) {
     runtime: systemRuntime({ log }),
     log,
     lifecycle,
-    onFatal: (why) => fatal.push(why),
+    onFatal: (reason) => fatal.push(reason),
   })
   const get = async (path: string) => (await fetch(`http://${address}${path}`)).text()
   return {

@@ -15,7 +15,7 @@ afterEach(() => nodes.stopAll(), TEST_MS)
 
 async function startAll(extra: readonly string[]) {
   const cluster = await clusterOf(3, extra)
-  const running = cluster.map(({ words }) => nodes.run(words))
+  const running = cluster.map(({ args }) => nodes.run(args))
   for (const { port } of cluster) await isServing(port)
   return { ports: cluster.map(({ port }) => port), running, cluster }
 }
@@ -30,8 +30,8 @@ function playersAsJson(count: number): string {
 
 async function gossip(port: number, body: string): Promise<void> {
   const headers = { 'content-type': 'application/json' }
-  const answer = await fetch(`http://localhost:${port}/gossip`, { method: 'POST', headers, body })
-  if (answer.status !== 200) throw new Error(`/gossip: ${answer.status}`)
+  const response = await fetch(`http://localhost:${port}/gossip`, { method: 'POST', headers, body })
+  if (response.status !== 200) throw new Error(`/gossip: ${response.status}`)
 }
 
 /** Bytes that a node sends and receives per round, once everybody holds the same. */
@@ -119,7 +119,7 @@ describe('gossipers with --delta', () => {
     )
     await update(two, 'later', 1)
     await agreed([two, three], (players) => Object.keys(players).length === 201)
-    nodes.run(cluster[0]?.words ?? [])
+    nodes.run(cluster[0]?.args ?? [])
     await isServing(one)
     await agreed(ports, (players) => Object.keys(players).length === 201)
     await update(one, 'player7', 777)

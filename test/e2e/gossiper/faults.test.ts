@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it } from '@jest/globals'
 import { eventually } from '../gamemesh-process.ts'
 import { freePorts } from '../../support/ports.ts'
 import { GossiperNodes, agreed, clusterOf, isServing, metric, stateOf, update } from './gossiper-nodes.ts'
-import { MeshWall } from '../mesh-node/mesh-wall.ts'
+import { PartitionProxy } from '../mesh-node/partition-proxy.ts'
 
 const FAST = '--gossip-interval=100ms'
 /** More digits than a JavaScript number keeps. */
@@ -13,57 +13,57 @@ const MODES: ReadonlyArray<readonly [string, readonly string[]]> = [
 ]
 
 let nodes: GossiperNodes
-let wall: MeshWall
+let proxy: PartitionProxy
 beforeEach(() => {
   nodes = new GossiperNodes()
-  wall = new MeshWall()
+  proxy = new PartitionProxy()
 })
 afterEach(async () => {
   await nodes.stopAll()
-  await wall.close()
+  await proxy.close()
 })
 
-const wrote = (port: number, playerId: string) =>
-  fetch(`http://localhost:${port}/update?playerId=${playerId}&score=${EXACT}`).then((answer) =>
-    expect(answer.status).toBe(200),
+const writeScore = (port: number, playerId: string) =>
+  fetch(`http://localhost:${port}/update?playerId=${playerId}&score=${EXACT}`).then((response) =>
+    expect(response.status).toBe(200),
   )
 
 describe.each(MODES)('gossipers with %s', (_mode, more) => {
   it('[GSP-20] go on while one of them stands still, and are equal again when it goes on', async () => {
     const cluster = await clusterOf(3, [FAST, ...more])
-    const running = cluster.map(({ words }) => nodes.run(words))
+    const running = cluster.map(({ args }) => nodes.run(args))
     const [one = 0, two = 0, three = 0] = cluster.map(({ port }) => port)
     for (const port of [one, two, three]) await isServing(port)
-    await wrote(three, 'early')
+    await writeScore(three, 'early')
     await agreed([one, two, three], ({ early }) => early !== undefined)
 
     running[2]?.signal('SIGSTOP')
-    await wrote(one, 'a')
-    await wrote(two, 'b')
+    await writeScore(one, 'a')
+    await writeScore(two, 'b')
     await agreed([one, two], ({ a, b }) => a !== undefined && b !== undefined)
     running[2]?.signal('SIGCONT')
-    await wrote(three, 'c')
+    await writeScore(three, 'c')
     const state = await agreed([one, two, three], (players) => Object.keys(players).length === 4)
     expect(state.match(new RegExp(`"score":${EXACT},"timestamp":\\d{19}}`, 'g'))).toHaveLength(4)
   })
 
   it('[GSP-20] that are parted take writes on both sides, and hold the same digits when they are healed', async () => {
-    const { ports, part } = await behindWall(more)
+    const { ports, part } = await behindProxy(more)
     const [one = 0, two = 0, three = 0] = ports
-    await wrote(one, 'early')
+    await writeScore(one, 'early')
     await agreed(ports, ({ early }) => early !== undefined)
 
     await part(one)
-    await wrote(one, 'left')
+    await writeScore(one, 'left')
     await update(one, 'both', 1)
-    await wrote(two, 'right')
+    await writeScore(two, 'right')
     await update(three, 'both', 2)
     await agreed([two, three], ({ right, both }) => right !== undefined && both?.score === 2)
     const apart = JSON.parse(await stateOf(one))
     expect(apart).toMatchObject({ both: { score: 1 } })
     expect(apart).not.toHaveProperty('right')
 
-    wall.heal()
+    proxy.heal()
     const state = await agreed(ports, (players) => Object.keys(players).length === 4)
     expect(JSON.parse(state)).toMatchObject({ both: { score: 2 } })
     for (const player of ['early', 'left', 'right']) expect(state).toContain(`"${player}":{"score":${EXACT},`)
@@ -71,40 +71,40 @@ describe.each(MODES)('gossipers with %s', (_mode, more) => {
 
   it('[GSP-8] killed in the midst of updates, have every answered one after a restart', async () => {
     const port = await freePorts(1)
-    const words = [`--addr=localhost:${port}`, '--data-dir=kept', ...more]
-    const first = nodes.run(words)
+    const args = [`--addr=localhost:${port}`, '--data-dir=kept', ...more]
+    const first = nodes.run(args)
     await isServing(port)
-    const answered = await updateUntilKilled(port, () => nodes.kill(first))
-    expect(answered.size).toBe(WRITERS)
-    nodes.run(words)
+    const acknowledged = await updateUntilKilled(port, () => nodes.kill(first))
+    expect(acknowledged.size).toBe(WRITERS)
+    nodes.run(args)
     await isServing(port)
     const players = JSON.parse(await stateOf(port))
-    for (const [player, score] of answered) expect(players[player].score).toBeGreaterThanOrEqual(score)
+    for (const [player, score] of acknowledged) expect(players[player].score).toBeGreaterThanOrEqual(score)
   })
 })
 
 /** Three nodes, each pair with a proxy between them; one can be parted from the others. */
-async function behindWall(more: readonly string[]) {
+async function behindProxy(more: readonly string[]) {
   const isDelta = more.length > 0
   const first = await freePorts(12)
   const ports = [first, first + 1, first + 2]
   // In frames a node says who it is; a full state comes through a door of its sender's own.
-  const doorOf = (from: number, to: number) => first + 3 + (isDelta ? to : 3 * from + to)
+  const proxyPort = (from: number, to: number) => first + 3 + (isDelta ? to : 3 * from + to)
   const numbers = [0, 1, 2]
   for (const to of numbers) {
-    if (isDelta) await wall.open(doorOf(0, to), first + to)
+    if (isDelta) await proxy.open(proxyPort(0, to), first + to)
     for (const from of isDelta ? [] : numbers.filter((other) => other !== to))
-      await wall.open(doorOf(from, to), first + to, { from: first + from, to: first + to })
+      await proxy.open(proxyPort(from, to), first + to, { from: first + from, to: first + to })
   }
   for (const index of numbers) {
-    const peers = numbers.filter((to) => to !== index).map((to) => `localhost:${doorOf(index, to)}`)
-    const words = [`--id=node${index}`, `--addr=localhost:${first + index}`, `--peers=${peers.join(',')}`]
-    const reached = isDelta ? [`--advertise=localhost:${doorOf(0, index)}`] : []
-    nodes.run([...words, FAST, ...more, ...reached])
+    const peers = numbers.filter((to) => to !== index).map((to) => `localhost:${proxyPort(index, to)}`)
+    const args = [`--id=node${index}`, `--addr=localhost:${first + index}`, `--peers=${peers.join(',')}`]
+    const reached = isDelta ? [`--advertise=localhost:${proxyPort(0, index)}`] : []
+    nodes.run([...args, FAST, ...more, ...reached])
   }
   for (const port of ports) await isServing(port)
   const part = async (port: number) => {
-    wall.part([isDelta ? doorOf(0, port - first) : port])
+    proxy.part([isDelta ? proxyPort(0, port - first) : port])
     const series = 'gamemesh_gossiper_exchange_failures_total'
     const before = await metric(port, series)
     await eventually(
@@ -120,21 +120,21 @@ const ENOUGH = 400
 
 /** Scores grow until the node is killed; gives the last that was answered, of each writer's player. */
 async function updateUntilKilled(port: number, kill: () => Promise<void>) {
-  const answered = new Map<string, number>()
+  const acknowledged = new Map<string, number>()
   let count = 0
   let killed: Promise<void> | undefined
   const write = async (player: string) => {
     for (let score = 1; ; score++) {
-      const isAnswered = await update(port, player, score).then(
+      const isAcknowledged = await update(port, player, score).then(
         () => true,
         () => false,
       )
-      if (!isAnswered) return
-      answered.set(player, score)
+      if (!isAcknowledged) return
+      acknowledged.set(player, score)
       if (++count === ENOUGH) killed = kill()
     }
   }
   await Promise.all(Array.from({ length: WRITERS }, (_, index) => write(`p${index}`)))
   await killed
-  return answered
+  return acknowledged
 }

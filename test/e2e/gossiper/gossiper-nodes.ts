@@ -11,8 +11,8 @@ export class GossiperNodes {
   readonly folder = mkdtempSync(join(tmpdir(), 'gossiper-'))
   readonly #running = new Set<Running>()
 
-  run(words: readonly string[]): Running {
-    const running = runGamemesh(['gossiper', ...words], { folder: this.folder })
+  run(args: readonly string[]): Running {
+    const running = runGamemesh(['gossiper', ...args], { folder: this.folder })
     this.#running.add(running)
     return running
   }
@@ -32,7 +32,7 @@ export class GossiperNodes {
 
 export interface Node {
   readonly port: number
-  readonly words: readonly string[]
+  readonly args: readonly string[]
 }
 
 /** The command lines of a cluster in which each node has the others as peers. */
@@ -41,8 +41,8 @@ export async function clusterOf(count: number, extra: readonly string[] = []): P
   const ports = Array.from({ length: count }, (_, index) => first + index)
   return ports.map((port, index) => {
     const peers = ports.filter((other) => other !== port).map((other) => `localhost:${other}`)
-    const words = [`--id=node${index + 1}`, `--addr=localhost:${port}`, `--peers=${peers.join(',')}`]
-    return { port, words: [...words, ...extra] }
+    const args = [`--id=node${index + 1}`, `--addr=localhost:${port}`, `--peers=${peers.join(',')}`]
+    return { port, args: [...args, ...extra] }
   })
 }
 
@@ -56,17 +56,17 @@ export function isServing(port: number): Promise<true> {
 }
 
 export async function update(port: number, playerId: string, score: number, more = ''): Promise<string> {
-  const answer = await fetch(`http://localhost:${port}/update?playerId=${playerId}&score=${score}${more}`)
-  if (answer.status !== 200) throw new Error(`/update: ${answer.status} ${await answer.text()}`)
-  return answer.text()
+  const response = await fetch(`http://localhost:${port}/update?playerId=${playerId}&score=${score}${more}`)
+  if (response.status !== 200) throw new Error(`/update: ${response.status} ${await response.text()}`)
+  return response.text()
 }
 
-/** Resolves with the common state once all have one that `holds`. */
-export function agreed(ports: readonly number[], holds: (players: Players) => boolean): Promise<string> {
+/** Resolves with the common state once all have one that `predicate`. */
+export function agreed(ports: readonly number[], predicate: (players: Players) => boolean): Promise<string> {
   return eventually('all nodes hold the same', async () => {
     const texts = await Promise.all(ports.map(stateOf))
     const [first = ''] = texts
-    return new Set(texts).size === 1 && holds(JSON.parse(first)) ? first : undefined
+    return new Set(texts).size === 1 && predicate(JSON.parse(first)) ? first : undefined
   })
 }
 

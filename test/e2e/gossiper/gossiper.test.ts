@@ -15,7 +15,7 @@ import {
 } from './gossiper-nodes.ts'
 
 const TEST_MS = 120_000
-const curl = async (...words: string[]) => (await promisify(execFile)('curl', ['-s', ...words])).stdout
+const curl = async (...args: string[]) => (await promisify(execFile)('curl', ['-s', ...args])).stdout
 
 let nodes: GossiperNodes
 beforeEach(() => {
@@ -28,7 +28,7 @@ const FAST = ['--gossip-interval=100ms']
 describe('gossipers', () => {
   it('[GSP-16] of three show what one was told, by the commands of the documents', async () => {
     const cluster = await clusterOf(3)
-    for (const { words } of cluster) nodes.run(words)
+    for (const { args } of cluster) nodes.run(args)
     for (const { port } of cluster) await isServing(port)
     const [one = 0, two = 0] = cluster.map(({ port }) => port)
     await curl(`http://localhost:${one}/update?playerId=alice&score=100`)
@@ -49,7 +49,7 @@ describe('gossipers', () => {
   it('[GSP-16] start in any order, survive the death of one, and fill it again when it comes back empty', async () => {
     const cluster = await clusterOf(3, FAST)
     const [one, two, three] = cluster.map(({ port }) => port)
-    const start = (index: number) => nodes.run(cluster[index]?.words ?? [])
+    const start = (index: number) => nodes.run(cluster[index]?.args ?? [])
     if (one === undefined || two === undefined || three === undefined) throw new Error('three nodes')
     start(0)
     await isServing(one)
@@ -71,7 +71,7 @@ describe('gossipers', () => {
 
   it('[GSP-16] take writes by turns, as behind a load balancer, and lose none', async () => {
     const cluster = await clusterOf(3, [...FAST, '--fanout=2'])
-    for (const { words } of cluster) nodes.run(words)
+    for (const { args } of cluster) nodes.run(args)
     const ports = cluster.map(({ port }) => port)
     for (const port of ports) await isServing(port)
     await Promise.all(
@@ -100,16 +100,16 @@ describe('gossipers', () => {
 
   it('[GSP-19] at --log-level=debug write each round as a span of a trace', async () => {
     const port = await freePorts(2)
-    const words = [`--addr=localhost:${port}`, `--peers=localhost:${port + 1}`, ...FAST]
-    const node = nodes.run([...words, '--log-level=debug'])
-    const span = (holds: (line: Record<string, unknown>) => boolean) =>
+    const args = [`--addr=localhost:${port}`, `--peers=localhost:${port + 1}`, ...FAST]
+    const node = nodes.run([...args, '--log-level=debug'])
+    const span = (predicate: (line: Record<string, unknown>) => boolean) =>
       eventually('a span', () =>
         node
           .written()
           .stdout.split('\n')
           .slice(0, -1)
           .map((line): Record<string, unknown> => JSON.parse(line))
-          .find((line) => line['message'] === 'gossip.round' && holds(line)),
+          .find((line) => line['message'] === 'gossip.round' && predicate(line)),
       )
     const failed = await span((line) => line['error.type'] === 'unreachable')
     expect(failed['peer.name']).toBe(`localhost:${port + 1}`)
@@ -157,7 +157,7 @@ describe('gossipers', () => {
     for (const port of ports) nodes.run([`--id=n${port}`, `--addr=localhost:${port}`, '--conflicts=siblings'])
     for (const port of ports) await isServing(port)
     // They know nothing of each other; this test carries their states.
-    const carry = async (from: number, to: number) => {
+    const transfer = async (from: number, to: number) => {
       const headers = { 'content-type': 'application/json' }
       const body = await stateOf(from)
       expect((await fetch(`http://localhost:${to}/gossip`, { method: 'POST', headers, body })).status).toBe(
@@ -167,26 +167,26 @@ describe('gossipers', () => {
     const [one = 0, two = 0] = ports
     await update(one, 'a', 1)
     await update(two, 'a', 2)
-    await carry(one, two)
-    await carry(two, one)
+    await transfer(one, two)
+    await transfer(two, one)
     expect(JSON.parse(await stateOf(one)).a).toMatchObject({ score: 2, siblings: [{ score: 1 }] })
     expect(await stateOf(two)).toBe(await stateOf(one))
     await update(one, 'a', 3)
-    await carry(one, two)
+    await transfer(one, two)
     expect(JSON.parse(await stateOf(two)).a).toMatchObject({ score: 3 })
     expect(JSON.parse(await stateOf(two)).a).not.toHaveProperty('siblings')
   })
 
   it('[GSP-8] with a data folder hold after kill -9 what they have answered; without one nothing', async () => {
     const port = await freePorts(1)
-    const words = [`--addr=localhost:${port}`, '--data-dir=kept']
-    const first = nodes.run(words)
+    const args = [`--addr=localhost:${port}`, '--data-dir=kept']
+    const first = nodes.run(args)
     await isServing(port)
     await Promise.all(Array.from({ length: 200 }, (_, index) => update(port, `p${index}`, index)))
     await update(port, 'a', 7, '&metadata=%7B%22level%22:5%7D')
     const before = await stateOf(port)
     await nodes.kill(first)
-    const second = nodes.run(words)
+    const second = nodes.run(args)
     await isServing(port)
     expect(await stateOf(port)).toBe(before)
     await nodes.kill(second)

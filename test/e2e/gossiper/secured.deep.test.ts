@@ -15,11 +15,11 @@ const at = (name: string) => `${CERTIFICATES}${name}.pem`
 const TOKEN = 'authorization: Bearer s3cret'
 
 /** The status and the body; 0 when the connection failed. */
-async function curl(...words: string[]): Promise<{ readonly status: number; readonly body: string }> {
+async function curl(...args: string[]): Promise<{ readonly status: number; readonly body: string }> {
   // The certificates are made out to the names of the nodes.
   const names = ['--connect-to', 'one::localhost:', '--connect-to', 'two::localhost:']
-  const args = ['-s', '-w', '\n%{http_code}', '--cacert', at('authority'), ...names, ...words]
-  const { stdout } = await promisify(execFile)('curl', args).catch((error: { stdout: string }) => error)
+  const curlArgs = ['-s', '-w', '\n%{http_code}', '--cacert', at('authority'), ...names, ...args]
+  const { stdout } = await promisify(execFile)('curl', curlArgs).catch((error: { stdout: string }) => error)
   const cut = stdout.lastIndexOf('\n')
   return { status: Number(stdout.slice(cut + 1)), body: stdout.slice(0, cut) }
 }
@@ -36,9 +36,9 @@ async function startPair(extra: readonly string[]) {
     '--token=s3cret',
     `--tls-ca=${at('authority')}`,
   ])
-  for (const [index, { words }] of pair.entries()) {
+  for (const [index, { args }] of pair.entries()) {
     const name = index === 0 ? 'one' : 'two'
-    nodes.run([...words, ...extra, `--tls-cert=${at(name)}`, `--tls-key=${at(`${name}-key`)}`])
+    nodes.run([...args, ...extra, `--tls-cert=${at(name)}`, `--tls-key=${at(`${name}-key`)}`])
   }
   const [one = '', two = ''] = pair.map(({ port }, index) => `https://${index === 0 ? 'one' : 'two'}:${port}`)
   for (const url of [one, two])
@@ -68,19 +68,19 @@ describe('gossipers with TLS and a token', () => {
         '{"b":{"score":9,"timestamp":9}}',
         `${one}/gossip`,
       ]
-      const shown = (name: string) => ['--cert', at(name), '--key', at(`${name}-key`)]
+      const certificateArgs = (name: string) => ['--cert', at(name), '--key', at(`${name}-key`)]
       expect(await curl(...forged, '-H', TOKEN)).toMatchObject({ status: 403 })
-      expect(await curl(...forged, '-H', TOKEN, ...shown('foreign'))).toMatchObject({ status: 403 })
-      expect(await curl(...forged, ...shown('two'))).toMatchObject({ status: 401 })
+      expect(await curl(...forged, '-H', TOKEN, ...certificateArgs('foreign'))).toMatchObject({ status: 403 })
+      expect(await curl(...forged, ...certificateArgs('two'))).toMatchObject({ status: 401 })
       expect((await curl(one.replace('https', 'http'))).status).not.toBe(200)
       expect((await curl('-H', TOKEN, `${one}/state`)).body).not.toContain('"b"')
-      expect(await curl(...forged, '-H', TOKEN, ...shown('two'))).toMatchObject({ status: 200 })
+      expect(await curl(...forged, '-H', TOKEN, ...certificateArgs('two'))).toMatchObject({ status: 200 })
     },
   )
 
   it('[GSP-9] say in one line what is wrong with their certificate', async () => {
-    const words = ['--addr=localhost:0', `--tls-cert=${at('one')}`, `--tls-key=${at('two-key')}`]
-    const { status, stderr } = await nodes.run(words).finished
+    const args = ['--addr=localhost:0', `--tls-cert=${at('one')}`, `--tls-key=${at('two-key')}`]
+    const { status, stderr } = await nodes.run(args).finished
     expect(status).toBe(1)
     expect(stderr).toMatch(/^gamemesh: .*one\.pem.*two-key\.pem cannot be used for TLS: .*\n$/)
   })
@@ -88,15 +88,15 @@ describe('gossipers with TLS and a token', () => {
   it('[GSP-9] do not start with an empty authority, which would trust those of the machine', async () => {
     const empty = join(nodes.folder, 'empty.pem')
     writeFileSync(empty, '')
-    const words = ['--addr=localhost:0', `--tls-cert=${at('one')}`, `--tls-key=${at('one-key')}`]
-    const { status, stderr } = await nodes.run([...words, `--tls-ca=${empty}`]).finished
+    const args = ['--addr=localhost:0', `--tls-cert=${at('one')}`, `--tls-key=${at('one-key')}`]
+    const { status, stderr } = await nodes.run([...args, `--tls-ca=${empty}`]).finished
     expect(status).toBe(1)
     expect(stderr).toMatch(/^gamemesh: --tls-ca .*empty\.pem has no certificate: .*\n$/)
   })
 })
 
 /** The certificate that a new connection to this port is shown. */
-function shownAt(port: number): Promise<string> {
+function servedCertificate(port: number): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = connect({ port, host: '127.0.0.1', rejectUnauthorized: false }, () => {
       resolve(socket.getPeerX509Certificate()?.fingerprint256 ?? '')
@@ -115,7 +115,7 @@ describe('gossipers whose certificates change', () => {
     copyFileSync(at(`${name}-key`), place(node, 'key'))
     copyFileSync(at(authority), place(node, 'ca'))
   }
-  const says = (running: Running, text: string, times = 1) =>
+  const waitForLog = (running: Running, text: string, times = 1) =>
     eventually(`it says ${text}`, () => running.written().stdout.split(text).length > times || undefined)
   const state = async (port: number) =>
     (await curl('-k', `https://localhost:${port}/state`)).body.includes('"new"') || undefined
@@ -126,20 +126,20 @@ describe('gossipers whose certificates change', () => {
       install('a', 'one', 'authority')
       install('b', 'two', 'authority')
       const pair = await clusterOf(2, ['--gossip-interval=100ms', ...extra])
-      const [a, b] = pair.map(({ words }, index) => {
+      const [a, b] = pair.map(({ args }, index) => {
         const file = (kind: string) => place(index === 0 ? 'a' : 'b', kind)
         const tls = [`--tls-cert=${file('cert')}`, `--tls-key=${file('key')}`, `--tls-ca=${file('ca')}`]
-        return nodes.run([...words, ...tls])
+        return nodes.run([...args, ...tls])
       })
       const [portA = 0, portB = 0] = pair.map(({ port }) => port)
       if (!a || !b) throw new Error('two nodes')
-      for (const port of [portA, portB]) await eventually('it serves', () => shownAt(port))
-      expect(await shownAt(portA)).toBe(fingerprint('one'))
+      for (const port of [portA, portB]) await eventually('it serves', () => servedCertificate(port))
+      expect(await servedCertificate(portA)).toBe(fingerprint('one'))
 
       writeFileSync(place('a', 'cert'), 'no certificate')
       a.signal('SIGHUP')
-      await says(a, 'the TLS files stay as they were')
-      expect(await shownAt(portA)).toBe(fingerprint('one'))
+      await waitForLog(a, 'the TLS files stay as they were')
+      expect(await servedCertificate(portA)).toBe(fingerprint('one'))
 
       for (const [node, running] of [
         ['a', a],
@@ -147,9 +147,9 @@ describe('gossipers whose certificates change', () => {
       ] as const) {
         install(node, 'foreign', 'other-authority')
         running.signal('SIGHUP')
-        await says(running, 'the TLS files were read again')
+        await waitForLog(running, 'the TLS files were read again')
       }
-      expect([await shownAt(portA), await shownAt(portB)]).toEqual([
+      expect([await servedCertificate(portA), await servedCertificate(portB)]).toEqual([
         fingerprint('foreign'),
         fingerprint('foreign'),
       ])
@@ -182,16 +182,16 @@ describe('a gossiper that does not belong to the others', () => {
   ])('[GSP-22] neither gives them players nor gets theirs: %s', async (_what, flags) => {
     const [inside, outside] = await clusterOf(2, ['--gossip-interval=100ms', '--log-level=debug'])
     if (!inside || !outside) throw new Error('two nodes')
-    const own = ['--token=s3cret', ...tls('one')]
-    const running = [nodes.run([...inside.words, ...own]), nodes.run([...outside.words, ...flags])]
-    const [member, stranger] = [caller(inside.port, own), caller(outside.port, flags)]
-    for (const [ask, player] of [
+    const clusterFlags = ['--token=s3cret', ...tls('one')]
+    const running = [nodes.run([...inside.args, ...clusterFlags]), nodes.run([...outside.args, ...flags])]
+    const [member, stranger] = [caller(inside.port, clusterFlags), caller(outside.port, flags)]
+    for (const [request, player] of [
       [member, 'ours'],
       [stranger, 'theirs'],
     ] as const)
       await eventually(
         'it takes its own players',
-        async () => (await ask(`/update?playerId=${player}&score=1`)).status === 200 || undefined,
+        async () => (await request(`/update?playerId=${player}&score=1`)).status === 200 || undefined,
       )
     for (const node of running) {
       const failed = () => node.written().stdout.split('gossip with a peer failed').length

@@ -13,16 +13,16 @@ const folder = mkdtempSync(join(tmpdir(), 'glomers-test-'))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
 /** A short run of two nodes, one process each; the mood says what is wrong with them. */
-const echo = (mood: string, ...flags: string[]) => [
+const echo = (mode: string, ...flags: string[]) => [
   ...`run -w echo --node-count 2 --rate 100 --time-limit 0.2 --bin ${NODE}`.split(' '),
   ...flags,
   '--',
-  mood,
+  mode,
 ]
 
 /** Runs the bench in this process. */
-async function run(...words: string[]) {
-  const command = readGlomersCommand(words)
+async function run(...args: string[]) {
+  const command = readGlomersCommand(args)
   if (command.what !== 'run') throw new Error(`not a run: ${command.what}`)
   const phases = new Set<string>()
   const watcher = {
@@ -34,11 +34,11 @@ async function run(...words: string[]) {
 
 /** Runs `gamemesh glomers <words>` as a process whose temporary files are its own; `onLog` sees its standard error. */
 function glomers(
-  words: readonly string[],
+  args: readonly string[],
   onLog: (text: string, stop: (signal: NodeJS.Signals) => void) => void = () => undefined,
 ) {
   const temporary = mkdtempSync(join(folder, 'tmp-'))
-  const child = spawn(process.execPath, [COMMAND, ...words], {
+  const child = spawn(process.execPath, [COMMAND, ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
     env: { ...process.env, TMPDIR: temporary },
   })
@@ -65,7 +65,7 @@ function isAlive(pid: number): boolean {
 const pidsIn = (log: string) => [...log.matchAll(/is process (\d+)/g)].map(([, pid]) => Number(pid))
 
 /** A killed process is there until it has been waited for. The test's own limit ends this. */
-async function allGone(pids: readonly number[]): Promise<void> {
+async function allExited(pids: readonly number[]): Promise<void> {
   while (pids.some(isAlive)) await new Promise((resolve) => setTimeout(resolve, 10))
 }
 
@@ -81,7 +81,7 @@ describe('a run with real processes', () => {
     const log = (node: string) => readFileSync(join(out, 'node-logs', `${node}.log`), 'utf8')
     const pids = ['n0', 'n1'].flatMap((node) => pidsIn(log(node)))
     expect(pids).toHaveLength(2)
-    await allGone(pids)
+    await allExited(pids)
     writeFileSync(join(out, 'node-logs', 'n0.log'), 'of an earlier run\n')
     await run(...echo('good', '--out', out))
     expect(log('n0')).toMatch(/^n0 is process \d+\n$/)
@@ -102,7 +102,7 @@ describe('a run with real processes', () => {
     )
     expect(message).toMatch(/n\d ended with exit status 9 before the run was over[^]*half a line/)
     expect(pidsIn(message).length).toBeGreaterThan(1)
-    await allGone(pidsIn(message))
+    await allExited(pidsIn(message))
   })
 
   it('[GLOM-13] reports an executable that does not exist', async () => {
@@ -157,15 +157,15 @@ describe('gamemesh glomers', () => {
 
   it('[GLOM-14] kills its nodes when its terminal closes', async () => {
     let isStopped = false
-    const words = echo('deaf', '--log-stderr').map((word) => (word === '0.2' ? '600' : word))
-    const { status, stderr } = await glomers(words, (log, stop) => {
+    const args = echo('deaf', '--log-stderr').map((arg) => (arg === '0.2' ? '600' : arg))
+    const { status, stderr } = await glomers(args, (log, stop) => {
       if (isStopped || pidsIn(log).length < 2) return
       isStopped = true
       stop('SIGHUP')
     })
     expect(status).toBe(1)
     expect(stderr).toContain('the run was stopped')
-    await allGone(pidsIn(stderr))
+    await allExited(pidsIn(stderr))
   })
 
   it('[GLOM-14] starts no other challenge after Ctrl-C', async () => {

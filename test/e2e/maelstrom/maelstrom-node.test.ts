@@ -4,8 +4,8 @@ import { MaelstromProcess } from './maelstrom-process.ts'
 
 const running: MaelstromProcess[] = []
 
-async function started(...words: readonly string[]): Promise<MaelstromProcess> {
-  const node = new MaelstromProcess(...words)
+async function started(...args: readonly string[]): Promise<MaelstromProcess> {
+  const node = new MaelstromProcess(...args)
   running.push(node)
   expect(await node.init('n2', 'n3')).toEqual({ type: 'init_ok', in_reply_to: 1 })
   return node
@@ -20,7 +20,7 @@ describe('a node as a process', () => {
   it('[MAEL-3, MAEL-24] echoes messages and ends with status 0 when its input ends', async () => {
     const node = await started('echo')
     for (const echo of ['please', null, { deep: [1, { ünï: '☃' }] }])
-      expect(await node.ask({ type: 'echo', echo })).toMatchObject({ type: 'echo_ok', echo })
+      expect(await node.request({ type: 'echo', echo })).toMatchObject({ type: 'echo_ok', echo })
     expect(node.messages.every(({ src, dest }) => src === 'n1' && dest === 'c1')).toBe(true)
     expect(await node.end()).toMatchObject({ status: 0, stderr: '' })
   })
@@ -30,7 +30,7 @@ describe('a node as a process', () => {
     node.closeLog()
     for (let message = 0; message < 3; message++) {
       node.line('garbage')
-      expect(await node.ask({ type: 'broadcast', message })).toMatchObject({ type: 'broadcast_ok' })
+      expect(await node.request({ type: 'broadcast', message })).toMatchObject({ type: 'broadcast_ok' })
     }
     expect((await node.end()).status).toBe(0)
   })
@@ -38,7 +38,7 @@ describe('a node as a process', () => {
   it('[MAEL-24] ends with a reason when its answers have no reader', async () => {
     const node = await started('echo')
     node.closeOutput()
-    for (let count = 0; count < 3; count++) node.tell('c1', { type: 'echo', msg_id: count, echo: 1 })
+    for (let count = 0; count < 3; count++) node.send('c1', { type: 'echo', msg_id: count, echo: 1 })
     const { status, stderr } = await node.ended
     expect(status).toBe(1)
     expect(stderr).toMatch(/^gamemesh: standard output cannot be written: .*\n$/)
@@ -49,9 +49,9 @@ describe('a node as a process', () => {
     [['kafka', '--variant', 'x'], 'there are: single, multi, efficient, interleaved'],
     [[], '"maelstrom list" lists them'],
     [['echo', '--loud'], '--loud'],
-  ])('[MAEL-23] ends with status 2 and a list for an unknown workload: %j', async (words, message) => {
+  ])('[MAEL-23] ends with status 2 and a list for an unknown workload: %j', async (args, message) => {
     const written = jest.spyOn(process.stderr, 'write').mockReturnValue(true)
-    expect(await maelstrom(words)).toBe(2)
+    expect(await maelstrom(args)).toBe(2)
     expect(written.mock.calls.join('')).toContain(message)
   })
 

@@ -23,8 +23,8 @@ export class MaelstromProcess {
   #stdout = ''
   #stderr = ''
 
-  constructor(...words: readonly string[]) {
-    this.#child = spawn(process.execPath, [ENTRY, ...words], { stdio: ['pipe', 'pipe', 'pipe'] })
+  constructor(...args: readonly string[]) {
+    this.#child = spawn(process.execPath, [ENTRY, ...args], { stdio: ['pipe', 'pipe', 'pipe'] })
     this.#child.stdin.on('error', () => {})
     this.#child.stdout.setEncoding('utf8').on('data', (text: string) => {
       this.#stdout += text
@@ -50,20 +50,20 @@ export class MaelstromProcess {
     this.#child.stdin.write(`${text}\n`)
   }
 
-  tell(src: string, body: Message['body']): void {
+  send(src: string, body: Message['body']): void {
     this.line(JSON.stringify({ id: 1, src, dest: 'n1', body }))
   }
 
   init(...others: readonly string[]): Promise<Message['body']> {
-    return this.ask({ type: 'init', node_id: 'n1', node_ids: ['n1', ...others] })
+    return this.request({ type: 'init', node_id: 'n1', node_ids: ['n1', ...others] })
   }
 
   #lastMsgId = 0
 
   /** Sends a client's request and waits for its answer. */
-  ask(body: Message['body']): Promise<Message['body']> {
+  request(body: Message['body']): Promise<Message['body']> {
     const msgId = ++this.#lastMsgId
-    this.tell('c1', { ...body, msg_id: msgId })
+    this.send('c1', { ...body, msg_id: msgId })
     return this.find(({ dest, body: found }) => dest === 'c1' && found['in_reply_to'] === msgId)
   }
 

@@ -9,7 +9,7 @@ const line = (body: unknown) => `${JSON.stringify({ src: 'n2', dest: 'n1', body 
 const INIT = line({ type: 'init', msg_id: 1, node_id: 'n1', node_ids: ['n1'] })
 
 /** What a node answers and logs when it is given these pieces. */
-async function talk(program: NodeProgram, pieces: readonly (string | Buffer)[]) {
+async function exchange(program: NodeProgram, pieces: readonly (string | Buffer)[]) {
   const [written, logged]: [string[], string[]] = [[], []]
   await runStdioNode(program, {
     input: Readable.from(pieces.map((piece) => Buffer.from(piece))),
@@ -28,7 +28,7 @@ describe('a node between two streams', () => {
         host.send({ src: dest, dest: src, body })
       },
     })
-    const { bodies, logged } = await talk(program, [
+    const { bodies, logged } = await exchange(program, [
       line({ type: 'first' }) + line({ type: 'bad' }) + line({ type: 'last' }),
     ])
     expect(bodies.map(({ type }) => type)).toEqual(['first', 'last'])
@@ -37,7 +37,7 @@ describe('a node between two streams', () => {
 
   it('[MAEL-1] survives malformed lines and logs the beginning of each', async () => {
     const lines = ['garbage', '', '[]', '{"src":"c1"}', '\u0000', 'x'.repeat(100_000)]
-    const { bodies, logged } = await talk(echo, [
+    const { bodies, logged } = await exchange(echo, [
       `${INIT}${lines.join('\n')}\n${line({ type: 'echo', msg_id: 2, echo: 1 })}`,
     ])
     expect(bodies.at(-1)).toEqual({ type: 'echo_ok', in_reply_to: 2, echo: 1 })
@@ -46,18 +46,18 @@ describe('a node between two streams', () => {
   })
 
   it('[MAEL-1] accepts messages in pieces, and several at once', async () => {
-    const asked = [2, 3, 4].map((id) => line({ type: 'echo', msg_id: id, echo: 'é' })).join('')
-    const bytes = Buffer.from(INIT + asked)
+    const requests = [2, 3, 4].map((id) => line({ type: 'echo', msg_id: id, echo: 'é' })).join('')
+    const bytes = Buffer.from(INIT + requests)
     const cut = bytes.indexOf('é') + 1
-    const { bodies } = await talk(echo, [bytes.subarray(0, cut), bytes.subarray(cut)])
+    const { bodies } = await exchange(echo, [bytes.subarray(0, cut), bytes.subarray(cut)])
     expect(bodies.slice(1).map((body) => body['echo'])).toEqual(['é', 'é', 'é'])
   })
 
   it('[MAEL-4] refuses an unknown request with 10 and a malformed one with 12', async () => {
-    const asked = [{ type: 'fly' }, { type: 'echo' }, { type: 5 }]
-    const { bodies } = await talk(echo, [
+    const requests = [{ type: 'fly' }, { type: 'echo' }, { type: 5 }]
+    const { bodies } = await exchange(echo, [
       INIT,
-      ...asked.map((body, index) => line({ ...body, msg_id: 2 + index })),
+      ...requests.map((body, index) => line({ ...body, msg_id: 2 + index })),
     ])
     expect(bodies.slice(1).map(({ type, code }) => [type, code])).toEqual([
       ['error', 10],

@@ -15,23 +15,23 @@ async function pair(...more: readonly string[]) {
   const port = await freePorts(2)
   const seed = await mesh.seed('seed', port)
   const node = await mesh.node('node', port + 1, seed.address, ...more)
-  await seed.sees('node', 'alive')
-  await node.sees('seed', 'alive')
+  await seed.waitForMember('node', 'alive')
+  await node.waitForMember('seed', 'alive')
   return { seed, node }
 }
 
 describe('the commands for a running node', () => {
   it('[CTL-2] set, get, keys and delete act on the whole mesh; a missing key is told, with status 1', async () => {
     const { seed, node } = await pair()
-    expect(await seed.ask('set', 'flags/new', 'true')).toMatchObject({ status: 0, stdout: '' })
-    expect(await seed.ask('set', 'motd', 'Hello there')).toMatchObject({ status: 0 })
+    expect(await seed.cli('set', 'flags/new', 'true')).toMatchObject({ status: 0, stdout: '' })
+    expect(await seed.cli('set', 'motd', 'Hello there')).toMatchObject({ status: 0 })
     await node.has('flags/new', true)
-    expect(await node.ask('get', 'flags/new')).toMatchObject({ status: 0, stdout: 'true\n' })
-    const listed = await node.ask('keys', 'flags/', '--json')
+    expect(await node.cli('get', 'flags/new')).toMatchObject({ status: 0, stdout: 'true\n' })
+    const listed = await node.cli('keys', 'flags/', '--json')
     expect(JSON.parse(listed.stdout)).toEqual({ keys: [{ key: 'flags/new', value: true }], more: false })
-    expect(await node.ask('delete', 'flags/new')).toMatchObject({ status: 0 })
+    expect(await node.cli('delete', 'flags/new')).toMatchObject({ status: 0 })
     await eventually('it is gone', async () => {
-      const { status, stderr } = await seed.ask('get', 'flags/new')
+      const { status, stderr } = await seed.cli('get', 'flags/new')
       return status === 1 && stderr.includes('"flags/new" has no value here') ? true : undefined
     })
   })
@@ -40,8 +40,8 @@ describe('the commands for a running node', () => {
     const { seed, node } = await pair()
     const watch = mesh.run(['watch', 'game/', '--json', `--addr=${node.address}`])
     await eventually('the watcher hears', async () => {
-      await seed.ask('set', 'other', '0')
-      await seed.ask('set', 'game/speed', String(performance.now()))
+      await seed.cli('set', 'other', '0')
+      await seed.cli('set', 'game/speed', String(performance.now()))
       return watch.written().stdout.includes('game/speed') ? true : undefined
     })
     watch.signal('SIGINT')
@@ -65,20 +65,20 @@ describe('the commands for a running node', () => {
           .find(({ event }) => event === what),
       )
     expect(await seen('round')).toMatchObject({ name: 'gossip.round', attributes: { 'peer.name': 'seed' } })
-    expect(await seed.ask('broadcast', 'greeting', 'Hello, cluster!')).toMatchObject({ status: 0 })
+    expect(await seed.cli('broadcast', 'greeting', 'Hello, cluster!')).toMatchObject({ status: 0 })
     expect(await seen('broadcast')).toEqual({
       event: 'broadcast',
       from: 'seed',
       name: 'greeting',
       payload: 'Hello, cluster!',
     })
-    expect((await seed.ask('query', 'ping')).stdout.split('\n').toSorted()).toEqual([
+    expect((await seed.cli('query', 'ping')).stdout.split('\n').toSorted()).toEqual([
       '',
       'node: pong',
       'seed: pong',
     ])
-    expect((await seed.ask('query', 'ping', '--to=node')).stdout).toBe('node: pong\n')
-    const unknown = await seed.ask('query', 'ping', '--to=nobody')
+    expect((await seed.cli('query', 'ping', '--to=node')).stdout).toBe('node: pong\n')
+    const unknown = await seed.cli('query', 'ping', '--to=nobody')
     expect(unknown).toMatchObject({ status: 1 })
     expect(unknown.stderr).toContain('"nobody" is no live member')
   })
@@ -88,7 +88,7 @@ describe('the commands for a running node', () => {
     const seed = await mesh.seed('seed', port)
     seed.closeOutput()
     const node = await mesh.node('node', port + 1, seed.address)
-    await seed.sees('node', 'alive')
+    await seed.waitForMember('node', 'alive')
     const events = mesh.run(['events', '--rounds', `--addr=${node.address}`])
     await eventually('the first event', () => events.written().stdout !== '' || undefined)
     events.closeOutput()
@@ -106,8 +106,8 @@ describe('the commands for a running node', () => {
 
   it('[NODE-14] new metadata is told as an update and stands in the list of members', async () => {
     const { seed, node } = await pair('--meta', 'zone=eu')
-    expect(await node.ask('meta', 'ready=true')).toMatchObject({ status: 0 })
-    await seed.says('Node updated: node')
+    expect(await node.cli('meta', 'ready=true')).toMatchObject({ status: 0 })
+    await seed.waitForLine('Node updated: node')
     await eventually('the metadata', async () => {
       const row = (await seed.members()).find(({ name }) => name === 'node')
       return JSON.stringify(row).includes('"metadata":{"zone":"eu","ready":true}') ? true : undefined
@@ -131,8 +131,8 @@ describe('the commands for a running node', () => {
     const port = await freePorts(1)
     const file = join(mesh.folder, 'node.conf')
     writeFileSync(file, `# a seed\nmode = seed\nname = from-file\nnodeAddr = localhost:${port}\n`)
-    const words = ['node', '--config', file, '-name', 'from-flag']
-    const node = await mesh.start('from-flag', `localhost:${port}`, words)
+    const args = ['node', '--config', file, '-name', 'from-flag']
+    const node = await mesh.start('from-flag', `localhost:${port}`, args)
     expect((await node.members()).map(({ name }) => name)).toEqual(['from-flag'])
     writeFileSync(file, 'mode = seed\nname x\n')
     const { status, stderr } = await mesh.run(['node', '--config', file, '-nodeAddr=localhost:1']).finished

@@ -25,12 +25,12 @@ describe('a mesh of processes', () => {
     const seed = await mesh.seed('seed', port)
     await mesh.node('other', port + 1, seed.address)
     const victim = await mesh.node('victim', port + 2, seed.address)
-    await seed.sees('victim', 'alive')
+    await seed.waitForMember('victim', 'alive')
     victim.signal('SIGKILL')
-    await seed.sees('victim', 'dead')
-    await seed.says('Node left: victim')
+    await seed.waitForMember('victim', 'dead')
+    await seed.waitForLine('Node left: victim')
     const again = await mesh.node('victim', port + 3, seed.address)
-    expect(await seed.sees('victim', 'alive')).toMatchObject({ address: again.address })
+    expect(await seed.waitForMember('victim', 'alive')).toMatchObject({ address: again.address })
   })
 
   it('[NODE-9] a node that stands still becomes suspicious or dead, and is alive again when it goes on', async () => {
@@ -38,15 +38,15 @@ describe('a mesh of processes', () => {
     const seed = await mesh.seed('seed', port)
     await mesh.node('other', port + 1, seed.address)
     const sleeper = await mesh.node('sleeper', port + 2, seed.address)
-    const { generation } = await seed.sees('sleeper', 'alive')
+    const { generation } = await seed.waitForMember('sleeper', 'alive')
     sleeper.signal('SIGSTOP')
     await eventually('the seed notices', () =>
       seed.written().stderr.includes('sleeper (') ? true : undefined,
     )
     expect(seed.written().stderr).toMatch(/sleeper \(.*\) does not answer and is suspicious/)
     sleeper.signal('SIGCONT')
-    expect(await seed.sees('sleeper', 'alive')).toMatchObject({ generation })
-    expect((await sleeper.sees('other', 'alive')).name).toBe('other')
+    expect(await seed.waitForMember('sleeper', 'alive')).toMatchObject({ generation })
+    expect((await sleeper.waitForMember('other', 'alive')).name).toBe('other')
   })
 
   it('[NODE-20] a node that others cannot dial is a full member, with --behind-nat', async () => {
@@ -56,18 +56,20 @@ describe('a mesh of processes', () => {
     // Nothing listens at the address that it gives.
     const hidden = ['--behind-nat', `--advertise=localhost:${port + 3}`]
     const node = await mesh.node('hidden', port + 2, seed.address, ...hidden)
-    await node.sees('other', 'alive')
-    await other.sees('hidden', 'alive')
+    await node.waitForMember('other', 'alive')
+    await other.waitForMember('hidden', 'alive')
     expect(await greetingOf(port + 2)).toContain('"dialable":false')
     expect(await greetingOf(port)).toContain('"dialable":true')
-    await node.ask('set', 'from/hidden', '1')
-    await other.ask('set', 'from/other', '2')
+    await node.cli('set', 'from/hidden', '1')
+    await other.cli('set', 'from/other', '2')
     await other.has('from/hidden', 1)
     await node.has('from/other', 2)
     // Probed by now, by everybody.
-    expect((await seed.ask('query', 'ping', '--to=hidden')).stdout).toBe('hidden: pong\n')
+    expect((await seed.cli('query', 'ping', '--to=hidden')).stdout).toBe('hidden: pong\n')
     for (const watcher of [seed, other]) {
-      expect(await watcher.sees('hidden', 'alive')).toMatchObject({ address: `localhost:${port + 3}` })
+      expect(await watcher.waitForMember('hidden', 'alive')).toMatchObject({
+        address: `localhost:${port + 3}`,
+      })
       expect(watcher.written().stdout).not.toContain('Node left: hidden')
     }
   })
@@ -78,13 +80,13 @@ describe('a mesh of processes', () => {
     const seed = await mesh.seed('seed', port, routes)
     const one = await mesh.node('one', port + 1, seed.address)
     await mesh.node('two', port + 2, seed.address)
-    await seed.sees('two', 'alive')
-    await one.ask('set', 'game/map', '"desert"')
+    await seed.waitForMember('two', 'alive')
+    await one.cli('set', 'game/map', '"desert"')
     seed.signal('SIGKILL')
     await seed.finished
     const back = await mesh.seed('seed', port, routes)
-    await back.sees('one', 'alive')
-    await back.sees('two', 'alive')
+    await back.waitForMember('one', 'alive')
+    await back.waitForMember('two', 'alive')
     await back.has('game/map', 'desert')
   })
 })

@@ -13,15 +13,15 @@ describe('gamemesh node', () => {
   it('[NODE-1] a seed whose routes name itself and a node that is given the seed list each other', async () => {
     const port = await freePorts(2)
     const [one, two] = [`localhost:${port}`, `localhost:${port + 1}`]
-    const seedWords = ['node', '-mode=seed', '-name=test1', '-clusterNetwork=LOCAL', `-nodeAddr=${one}`]
-    const seed = await mesh.start('test1', one, [...seedWords, `-routes=${one}`])
-    const nodeWords = ['node', '-mode=node', '-name=test2', '-clusterNetwork=LOCAL', `-nodeAddr=${two}`]
-    const node = await mesh.start('test2', two, [...nodeWords, `-routes=${one}`])
-    await node.sees('test1', 'alive')
-    await seed.sees('test2', 'alive')
-    await seed.says('Node joined: test2')
-    await node.says('Node joined: test1')
-    expect(await seed.ask('node', 'members')).toMatchObject({
+    const seedArgs = ['node', '-mode=seed', '-name=test1', '-clusterNetwork=LOCAL', `-nodeAddr=${one}`]
+    const seed = await mesh.start('test1', one, [...seedArgs, `-routes=${one}`])
+    const nodeArgs = ['node', '-mode=node', '-name=test2', '-clusterNetwork=LOCAL', `-nodeAddr=${two}`]
+    const node = await mesh.start('test2', two, [...nodeArgs, `-routes=${one}`])
+    await node.waitForMember('test1', 'alive')
+    await seed.waitForMember('test2', 'alive')
+    await seed.waitForLine('Node joined: test2')
+    await node.waitForLine('Node joined: test1')
+    expect(await seed.cli('node', 'members')).toMatchObject({
       stdout: `Member: test1 ${one}\nMember: test2 ${two}\n`,
     })
     expect(seed.written().stdout).toBe('Node joined: test2\n')
@@ -34,7 +34,7 @@ describe('gamemesh node', () => {
     const waits = () => node.written().stderr.match(/no seed has answered yet/g)?.length
     await eventually('it says that it waits', waits)
     await mesh.seed('late', port + 1)
-    await node.says('Node joined: late')
+    await node.waitForLine('Node joined: late')
     expect(waits()).toBe(1)
   })
 
@@ -42,8 +42,8 @@ describe('gamemesh node', () => {
     const port = await freePorts(3)
     const seed = await mesh.seed('second', port + 1)
     const node = await mesh.node('guest', port + 2, `localhost:${port},localhost:${port + 1}`)
-    await node.sees('second', 'alive')
-    await seed.sees('guest', 'alive')
+    await node.waitForMember('second', 'alive')
+    await seed.waitForMember('guest', 'alive')
   })
 
   it('[NODE-4] a port in use is told in one line, with status 1', async () => {
@@ -65,8 +65,8 @@ describe('gamemesh node', () => {
     ['-routes', ['-name=x', '-nodeAddr=localhost:9']],
     ['--detector', ['-mode=seed', '-name=x', '-nodeAddr=localhost:9', '--detector=guess']],
     ['-secret-file', ['-mode=seed', '-name=x', '-nodeAddr=localhost:9', '--secret-file=./none']],
-  ])('[NODE-5] a wrong %s is one line that names it, with status 2', async (flag, words) => {
-    const { status, stderr, stdout } = await mesh.run(['node', ...words]).finished
+  ])('[NODE-5] a wrong %s is one line that names it, with status 2', async (flag, args) => {
+    const { status, stderr, stdout } = await mesh.run(['node', ...args]).finished
     expect({ status, stdout, lines: stderr.trim().split('\n').length }).toEqual({
       status: 2,
       stdout: '',
@@ -79,12 +79,12 @@ describe('gamemesh node', () => {
     const port = await freePorts(3)
     const seed = await mesh.seed('seed', port)
     const holder = await mesh.node('twin', port + 1, seed.address)
-    await seed.sees('twin', 'alive')
-    const words = ['node', '-name=twin', `-nodeAddr=localhost:${port + 2}`, `-routes=${seed.address}`]
-    const second = await mesh.run(words).finished
+    await seed.waitForMember('twin', 'alive')
+    const args = ['node', '-name=twin', `-nodeAddr=localhost:${port + 2}`, `-routes=${seed.address}`]
+    const second = await mesh.run(args).finished
     expect(second.status).toBe(1)
     expect(second.stderr).toContain('a live member is named "twin" already')
-    expect(await seed.sees('twin', 'alive')).toMatchObject({ address: holder.address })
+    expect(await seed.waitForMember('twin', 'alive')).toMatchObject({ address: holder.address })
   })
 
   it('[NODE-7] a node that is told to stop announces it: the others see it as left, and it ends with status 0', async () => {
@@ -94,13 +94,13 @@ describe('gamemesh node', () => {
       await mesh.node('one', port + 1, seed.address),
       await mesh.node('two', port + 2, seed.address),
     ]
-    await seed.sees('two', 'alive')
+    await seed.waitForMember('two', 'alive')
     one.signal('SIGTERM')
     expect((await one.finished).status).toBe(0)
-    await seed.sees('one', 'left')
-    await seed.says('Node left: one')
-    expect((await two.ask('leave')).stdout).toBe('two is leaving\n')
+    await seed.waitForMember('one', 'left')
+    await seed.waitForLine('Node left: one')
+    expect((await two.cli('leave')).stdout).toBe('two is leaving\n')
     expect((await two.finished).status).toBe(0)
-    await seed.sees('two', 'left')
+    await seed.waitForMember('two', 'left')
   })
 })

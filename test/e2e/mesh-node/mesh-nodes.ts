@@ -1,13 +1,13 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { controlCommand } from '../../../src/cli/mesh/ask-node.ts'
+import { controlCommand } from '../../../src/cli/mesh/control-command.ts'
 import { MeshClient } from '../../../src/cli/mesh/node-client.ts'
 import { openLayer } from '../../../src/cli/mesh/open-layer.ts'
 import { readCommandLine } from '../../../src/cli/flags.ts'
 import { type Finished, type Running, eventually, runGamemesh } from '../gamemesh-process.ts'
 
-const ANSWER_MS = 10_000
+const RESPONSE_TIMEOUT_MS = 10_000
 
 export interface Member {
   readonly name: string
@@ -20,14 +20,14 @@ export interface MeshNode extends Running {
   readonly name: string
   readonly address: string
   /** What a person sees of a control command that is sent to it, with its own secret or certificate unless another is given. */
-  readonly ask: (...words: readonly string[]) => Promise<Finished>
+  readonly cli: (...args: readonly string[]) => Promise<Finished>
   readonly members: () => Promise<readonly Member[]>
   /** Waits until the key has this value there. */
   readonly has: (key: string, value: string | number | boolean) => Promise<void>
   /** Waits until it holds the member to be in that state. */
-  readonly sees: (member: string, state: string) => Promise<Member>
+  readonly waitForMember: (member: string, state: string) => Promise<Member>
   /** Waits until it has written this line. */
-  readonly says: (line: string) => Promise<void>
+  readonly waitForLine: (line: string) => Promise<void>
 }
 
 /** Nodes of one test file: all of them end with `stopAll`. */
@@ -35,37 +35,37 @@ export class MeshNodes {
   readonly folder = mkdtempSync(join(tmpdir(), 'gamemesh-mesh-'))
   readonly #running: Running[] = []
 
-  run(words: readonly string[]): Running {
-    const running = runGamemesh(words, { folder: this.folder })
+  run(args: readonly string[]): Running {
+    const running = runGamemesh(args, { folder: this.folder })
     this.#running.push(running)
     return running
   }
 
   /** Starts a node with exactly these words; it listens when this resolves. */
-  async start(name: string, address: string, words: readonly string[]): Promise<MeshNode> {
-    const running = this.run(words)
-    const ask = (...asked: readonly string[]) => {
-      const proofs = asked.some(isCredential) ? [] : words.filter(isCredential)
-      return this.run([...asked, `--addr=${address}`, ...proofs]).finished
+  async start(name: string, address: string, args: readonly string[]): Promise<MeshNode> {
+    const running = this.run(args)
+    const cli = (...commandArgs: readonly string[]) => {
+      const credentials = commandArgs.some(isCredential) ? [] : args.filter(isCredential)
+      return this.run([...commandArgs, `--addr=${address}`, ...credentials]).finished
     }
-    const read = readerOf(address, words.filter(isCredential))
+    const read = createReader(address, args.filter(isCredential))
     const members = async () => ((await read('/members')) as { readonly members: readonly Member[] }).members
     const node: MeshNode = {
       ...running,
       name,
       address,
-      ask,
+      cli,
       members,
-      sees: (member, state) =>
+      waitForMember: (member, state) =>
         eventually(`${name} sees ${member} ${state}`, async () =>
           (await members()).find((row) => row.name === member && row.state === state),
         ),
       has: (key, value) =>
         eventually(`${name} has ${key} = ${value}`, async () => {
-          const held = (await read(`/keys/${encodeURIComponent(key)}`)) as { readonly value: unknown }
-          return held.value === value || undefined
+          const current = (await read(`/keys/${encodeURIComponent(key)}`)) as { readonly value: unknown }
+          return current.value === value || undefined
         }).then(() => {}),
-      says: (line) =>
+      waitForLine: (line) =>
         eventually(`${name} says ${line}`, () =>
           running.written().stdout.split('\n').includes(line) ? true : undefined,
         ).then(() => {}),
@@ -83,8 +83,8 @@ export class MeshNodes {
 
   node(name: string, port: number, routes: string, ...more: readonly string[]): Promise<MeshNode> {
     const address = `localhost:${port}`
-    const words = ['node', '-mode=node', `-name=${name}`, `-nodeAddr=${address}`, `-routes=${routes}`]
-    return this.start(name, address, [...words, ...more])
+    const args = ['node', '-mode=node', `-name=${name}`, `-nodeAddr=${address}`, `-routes=${routes}`]
+    return this.start(name, address, [...args, ...more])
   }
 
   async stopAll(): Promise<void> {
@@ -101,15 +101,15 @@ export class MeshNodes {
   }
 }
 
-function isCredential(word: string): boolean {
-  return /^--(secret-file|tls-)/.test(word)
+function isCredential(arg: string): boolean {
+  return /^--(secret-file|tls-)/.test(arg)
 }
 
 /** Asks a node as a command does, but from this process: each command takes 0.2 s of CPU time, and a wait asks often. */
-function readerOf(address: string, proofs: readonly string[]): (path: string) => Promise<unknown> {
-  const { flags } = readCommandLine(controlCommand('members'), proofs)
+function createReader(address: string, credentials: readonly string[]): (path: string) => Promise<unknown> {
+  const { flags } = readCommandLine(controlCommand('members'), credentials)
   return async (path) => {
     const { layer } = await openLayer(flags)
-    return new MeshClient(address, layer, ANSWER_MS).call({ method: 'GET', path })
+    return new MeshClient(address, layer, RESPONSE_TIMEOUT_MS).call({ method: 'GET', path })
   }
 }

@@ -1,16 +1,16 @@
 import { afterAll, afterEach, describe, expect, it } from '@jest/globals'
 import { freePorts } from '../../support/ports.ts'
 import { type MeshNode, MeshNodes } from './mesh-nodes.ts'
-import { MeshWall } from './mesh-wall.ts'
+import { PartitionProxy } from './partition-proxy.ts'
 
 const NODES = 4
 const mesh = new MeshNodes()
-let wall = new MeshWall()
+let proxy = new PartitionProxy()
 
 afterEach(async () => {
   await mesh.stopAll()
-  await wall.close()
-  wall = new MeshWall()
+  await proxy.close()
+  proxy = new PartitionProxy()
 })
 afterAll(() => mesh.remove())
 
@@ -18,7 +18,7 @@ describe('a mesh of processes that is parted', () => {
   it('[NODE-19] goes on as two halves, and is one again with the later value of each key when it is healed', async () => {
     const port = await freePorts(2 * NODES)
     const advertised = (index: number) => port + NODES + index
-    for (let index = 0; index < NODES; index++) await wall.open(advertised(index), port + index)
+    for (let index = 0; index < NODES; index++) await proxy.open(advertised(index), port + index)
     const nodes: MeshNode[] = []
     for (let index = 0; index < NODES; index++) {
       const reached = `--advertise=localhost:${advertised(index)}`
@@ -31,18 +31,22 @@ describe('a mesh of processes that is parted', () => {
     }
     const [a, b, c, d] = nodes
     if (!a || !b || !c || !d) throw new Error('nodes are missing')
-    for (const node of nodes) for (const other of nodes) await node.sees(other.name, 'alive')
+    for (const node of nodes) for (const other of nodes) await node.waitForMember(other.name, 'alive')
 
-    wall.part([advertised(0), advertised(1)])
-    await Promise.all([a.sees('node-2', 'dead'), b.sees('node-3', 'dead'), c.sees('node-0', 'dead')])
-    await a.ask('set', 'map', 'desert')
+    proxy.part([advertised(0), advertised(1)])
+    await Promise.all([
+      a.waitForMember('node-2', 'dead'),
+      b.waitForMember('node-3', 'dead'),
+      c.waitForMember('node-0', 'dead'),
+    ])
+    await a.cli('set', 'map', 'desert')
     await b.has('map', 'desert')
-    await c.ask('set', 'map', 'forest')
+    await c.cli('set', 'map', 'forest')
     await d.has('map', 'forest')
-    expect((await a.ask('get', 'map')).stdout).toBe('desert\n')
+    expect((await a.cli('get', 'map')).stdout).toBe('desert\n')
 
-    wall.heal()
-    for (const node of nodes) for (const other of nodes) await node.sees(other.name, 'alive')
+    proxy.heal()
+    for (const node of nodes) for (const other of nodes) await node.waitForMember(other.name, 'alive')
     for (const node of nodes) await node.has('map', 'forest')
   })
 })

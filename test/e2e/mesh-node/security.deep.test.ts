@@ -31,14 +31,14 @@ function certificates(name: string, authority = 'authority'): readonly string[] 
 }
 
 async function rejection(port: number, seed: string, ...more: readonly string[]): Promise<string> {
-  const words = ['node', '-name=stranger', `-nodeAddr=localhost:${port}`, `-routes=${seed}`, ...more]
-  const { status, stderr, stdout } = await mesh.run(words).finished
+  const args = ['node', '-name=stranger', `-nodeAddr=localhost:${port}`, `-routes=${seed}`, ...more]
+  const { status, stderr, stdout } = await mesh.run(args).finished
   expect({ status, stdout }).toEqual({ status: 1, stdout: '' })
   return stderr
 }
 
 /** Opens a connection of TLS as a stranger does, and gives how it ends. */
-function knock(port: number, options: ConnectionOptions): Promise<string> {
+function tryHandshake(port: number, options: ConnectionOptions): Promise<string> {
   return new Promise((resolve) => {
     const socket = connect({ port, host: '127.0.0.1', checkServerIdentity: () => undefined, ...options })
     socket.once('error', (error) => resolve(error.message)).once('close', () => resolve('closed'))
@@ -46,7 +46,7 @@ function knock(port: number, options: ConnectionOptions): Promise<string> {
   })
 }
 
-async function said(node: MeshNode, text: string): Promise<void> {
+async function waitForLog(node: MeshNode, text: string): Promise<void> {
   await eventually(`${node.name} says "${text}"`, () => node.written().stderr.includes(text) || undefined)
 }
 
@@ -55,8 +55,8 @@ describe('a node without secret or certificates', () => {
     const port = await freePorts(1)
     const address = `localhost:${port}`
     const open = ['-clusterNetwork=PUBLIC', `--advertise=203.0.113.7:${port}`]
-    const words = ['node', '-mode=seed', '-name=open', `-nodeAddr=${address}`, ...open]
-    const node = await mesh.start('open', address, words)
+    const args = ['node', '-mode=seed', '-name=open', `-nodeAddr=${address}`, ...open]
+    const node = await mesh.start('open', address, args)
     expect(node.written().stderr.match(/warning: .*--tls-key.*--secret-file/g)).toHaveLength(1)
   })
 })
@@ -67,8 +67,8 @@ describe('a cluster with a secret', () => {
     const right = secret('right', 'a secret of the whole cluster')
     const seed = await mesh.seed('seed', port, ...right)
     for (const flags of [[], certificates('one'), [...right, '--cluster=other']]) {
-      const words = ['node', '-name=stranger', `-nodeAddr=localhost:${port + 1}`, `-routes=${seed.address}`]
-      const stranger = mesh.run([...words, ...flags])
+      const args = ['node', '-name=stranger', `-nodeAddr=localhost:${port + 1}`, `-routes=${seed.address}`]
+      const stranger = mesh.run([...args, ...flags])
       await Promise.race([
         stranger.finished,
         eventually(
@@ -80,7 +80,7 @@ describe('a cluster with a secret', () => {
       expect((await stranger.finished).stdout).toBe('')
     }
     for (const reason of ['not_tls', 'tls_failed', 'wrong_cluster'])
-      await said(seed, `a link was refused: ${reason}`)
+      await waitForLog(seed, `a link was refused: ${reason}`)
     expect((await seed.members()).map(({ name }) => name)).toEqual(['seed'])
   })
 
@@ -89,7 +89,7 @@ describe('a cluster with a secret', () => {
     const right = secret('right', 'a secret of the whole cluster')
     const seed = await mesh.seed('seed', port, ...right)
     const node = await mesh.node('node', port + 1, seed.address, ...right)
-    await node.sees('seed', 'alive')
+    await node.waitForMember('seed', 'alive')
     const wrong = secret('wrong', 'another secret altogether')
     expect(await rejection(port + 2, seed.address, ...wrong)).toContain('knows another cluster secret')
     expect((await seed.members()).map(({ name }) => name)).toEqual(['node', 'seed'])
@@ -99,14 +99,14 @@ describe('a cluster with a secret', () => {
     const port = await freePorts(1)
     const right = secret('right', 'a secret of the whole cluster')
     const seed = await mesh.seed('seed', port, ...right)
-    expect(await seed.ask('set', 'key', '1', ...right)).toMatchObject({ status: 0 })
-    expect(await seed.ask('get', 'key', ...right)).toMatchObject({ status: 0, stdout: '1\n' })
-    for (const words of [['get', 'key'], ['set', 'key', '2'], ['leave'], ['watch']]) {
-      const without = await mesh.run([...words, `--addr=${seed.address}`]).finished
+    expect(await seed.cli('set', 'key', '1', ...right)).toMatchObject({ status: 0 })
+    expect(await seed.cli('get', 'key', ...right)).toMatchObject({ status: 0, stdout: '1\n' })
+    for (const args of [['get', 'key'], ['set', 'key', '2'], ['leave'], ['watch']]) {
+      const without = await mesh.run([...args, `--addr=${seed.address}`]).finished
       expect(without).toMatchObject({ status: 1, stdout: '' })
       expect(without.stderr).toContain('this node has a secret: add --secret-file FILE')
     }
-    const wrong = await seed.ask('get', 'key', ...secret('wrong', 'another secret altogether'))
+    const wrong = await seed.cli('get', 'key', ...secret('wrong', 'another secret altogether'))
     expect(wrong).toMatchObject({ status: 1, stdout: '' })
     expect(wrong.stderr).toContain('knows another cluster secret')
   })
@@ -117,7 +117,7 @@ describe('a cluster with certificates', () => {
     const port = await freePorts(3)
     const seed = await mesh.seed('seed', port, ...certificates('one'))
     const node = await mesh.node('node', port + 1, seed.address, ...certificates('two'))
-    await node.sees('seed', 'alive')
+    await node.waitForMember('seed', 'alive')
     // It trusts the authority of the others, but they do not trust its own: all it sees is that they hang up.
     for (const flags of [certificates('foreign'), []]) {
       const stranger = await mesh.node('stranger', port + 2, seed.address, ...flags)
@@ -135,43 +135,43 @@ describe('a cluster with certificates', () => {
       'does not take this certificate',
     )
     expect((await seed.members()).map(({ name }) => name)).toEqual(['node', 'seed'])
-    expect((await seed.ask('members', '--lines', ...certificates('two'))).stdout).toContain('Member: node')
+    expect((await seed.cli('members', '--lines', ...certificates('two'))).stdout).toContain('Member: node')
   })
 
   it('[NODE-12] refuses who shows no certificate, and says so', async () => {
     const port = await freePorts(1)
     const seed = await mesh.seed('seed', port, ...certificates('one'))
     const ca = readFileSync(join(CERTIFICATES, 'authority.pem'))
-    expect(await knock(port, { ca })).toMatch(/certificate required|closed|ECONNRESET/i)
-    await said(seed, 'a link was refused: no_certificate')
+    expect(await tryHandshake(port, { ca })).toMatch(/certificate required|closed|ECONNRESET/i)
+    await waitForLog(seed, 'a link was refused: no_certificate')
     expect((await seed.members()).map(({ name }) => name)).toEqual(['seed'])
   })
 
   it('[NODE-13] SIGHUP reads the files again: new links go by them; unusable ones change nothing', async () => {
     const port = await freePorts(3)
-    const own = (kind: string) => join(mesh.folder, `own-${kind}.pem`)
+    const local = (kind: string) => join(mesh.folder, `own-${kind}.pem`)
     const install = (name: string, authority: string) => {
-      copyFileSync(join(CERTIFICATES, `${name}.pem`), own('cert'))
-      copyFileSync(join(CERTIFICATES, `${name}-key.pem`), own('key'))
-      copyFileSync(join(CERTIFICATES, `${authority}.pem`), own('ca'))
+      copyFileSync(join(CERTIFICATES, `${name}.pem`), local('cert'))
+      copyFileSync(join(CERTIFICATES, `${name}-key.pem`), local('key'))
+      copyFileSync(join(CERTIFICATES, `${authority}.pem`), local('ca'))
     }
     install('one', 'authority')
-    const flags = [`--tls-key=${own('key')}`, `--tls-cert=${own('cert')}`, `--tls-ca=${own('ca')}`]
+    const flags = [`--tls-key=${local('key')}`, `--tls-cert=${local('cert')}`, `--tls-ca=${local('ca')}`]
     const seed = await mesh.seed('seed', port, ...flags)
-    expect(await shownAt(port, 'two')).toBe(fingerprint('one'))
-    writeFileSync(own('cert'), 'not a certificate')
+    expect(await servedCertificate(port, 'two')).toBe(fingerprint('one'))
+    writeFileSync(local('cert'), 'not a certificate')
     seed.signal('SIGHUP')
-    await said(seed, 'the TLS files stay as they were')
-    expect(await shownAt(port, 'two')).toBe(fingerprint('one'))
-    expect((await seed.ask('status', ...certificates('two'))).status).toBe(0)
+    await waitForLog(seed, 'the TLS files stay as they were')
+    expect(await servedCertificate(port, 'two')).toBe(fingerprint('one'))
+    expect((await seed.cli('status', ...certificates('two'))).status).toBe(0)
 
     install('foreign', 'other-authority')
     seed.signal('SIGHUP')
-    await said(seed, 'the TLS files were read again')
-    expect(await shownAt(port, 'two')).toBe(fingerprint('foreign'))
+    await waitForLog(seed, 'the TLS files were read again')
+    expect(await servedCertificate(port, 'two')).toBe(fingerprint('foreign'))
     const moved = certificates('foreign', 'other-authority')
     const node = await mesh.node('node', port + 1, seed.address, ...moved)
-    await node.sees('seed', 'alive')
+    await node.waitForMember('seed', 'alive')
     expect(await rejection(port + 2, seed.address, ...certificates('two'))).toContain(
       'does not take this certificate',
     )
@@ -179,16 +179,19 @@ describe('a cluster with certificates', () => {
 })
 
 /** The certificate that a new connection is shown, which shows one itself. */
-function shownAt(port: number, name: string): Promise<string> {
+function servedCertificate(port: number, name: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const [cert, key] = [`${name}.pem`, `${name}-key.pem`].map((file) =>
       readFileSync(join(CERTIFICATES, file)),
     )
-    const shows = { ...(cert && { cert }), ...(key && { key }) }
-    const socket = connect({ port, host: '127.0.0.1', rejectUnauthorized: false, ...shows }, () => {
-      resolve(socket.getPeerX509Certificate()?.fingerprint256 ?? '')
-      socket.destroy()
-    })
+    const clientCertificate = { ...(cert && { cert }), ...(key && { key }) }
+    const socket = connect(
+      { port, host: '127.0.0.1', rejectUnauthorized: false, ...clientCertificate },
+      () => {
+        resolve(socket.getPeerX509Certificate()?.fingerprint256 ?? '')
+        socket.destroy()
+      },
+    )
     socket.once('error', reject)
   })
 }

@@ -24,7 +24,8 @@ async function trio(onError: (node: GossipNode) => void = () => {}) {
 }
 
 const allAlive = (...all: GossipNode[]) => Promise.all(all.map((node) => until(node, () => live(node) === 3)))
-const sees = (node: GossipNode, key: string, value: unknown) => until(node, () => node.get(key) === value)
+const waitForValue = (node: GossipNode, key: string, value: unknown) =>
+  until(node, () => node.get(key) === value)
 const PLANTED = new TypeError('planted bug')
 
 describe('an exception in the engine', () => {
@@ -33,16 +34,16 @@ describe('an exception in the engine', () => {
     a.set('own', 'written before')
     a.set('kept', 1)
     c.set('other', 2)
-    await sees(a, 'other', 2)
+    await waitForValue(a, 'other', 2)
     plantBug((node, input) => node === 'a' && errors.length === 0 && isFrameWith('poison', input))
     const reborn = nextEvent(a, 'reborn')
     b.set('poison', 3)
     await reborn
     c.set('later', 4)
     // The failed step had stored this key without reporting it, so the old engine would never have delivered it.
-    await sees(a, 'poison', 3)
-    await sees(a, 'later', 4)
-    await sees(c, 'own', 'written during recovery')
+    await waitForValue(a, 'poison', 3)
+    await waitForValue(a, 'later', 4)
+    await waitForValue(c, 'own', 'written during recovery')
     await allAlive(a, b, c)
     expect([c.get('kept'), a.get('other'), errors]).toEqual([1, 2, [PLANTED]])
   })
@@ -51,10 +52,10 @@ describe('an exception in the engine', () => {
     const { a, b, c, errors } = await trio()
     const restartsMs: number[] = []
     a.on('reborn', () => restartsMs.push(performance.now()))
-    const beganMs = performance.now()
+    const startedAtMs = performance.now()
     plantBug((node, { kind }) => node === 'a' && kind === 'wake' && errors.length < 2)
     await until(a, () => restartsMs.length === 2)
-    expect(restartsMs[1]).toBeGreaterThan(beganMs + MIN_RECOVERY_GAP_MS - 10)
+    expect(restartsMs[1]).toBeGreaterThan(startedAtMs + MIN_RECOVERY_GAP_MS - 10)
     await nextEvent(a, 'round')
     await allAlive(a, b, c)
     expect(errors).toEqual([PLANTED, PLANTED])

@@ -10,17 +10,17 @@ const USE_SOURCES = new URL('use-sources.ts', import.meta.url).href
 export class ExampleProcess {
   readonly #child: ChildProcess
   readonly #lines: string[] = []
-  readonly #looks = new Set<() => void>()
+  readonly #waiters = new Set<() => void>()
 
-  constructor(example: string, ...words: string[]) {
+  constructor(example: string, ...args: string[]) {
     const script = fileURLToPath(new URL('scripts/example.ts', ROOT))
-    this.#child = spawn(process.execPath, ['--import', USE_SOURCES, script, example, ...words], {
+    this.#child = spawn(process.execPath, ['--import', USE_SOURCES, script, example, ...args], {
       stdio: ['pipe', 'pipe', 'inherit'],
     })
     if (!this.#child.stdout) throw new Error('no output to read')
     createInterface({ input: this.#child.stdout }).on('line', (line) => {
       this.#lines.push(line)
-      for (const look of this.#looks) look()
+      for (const check of this.#waiters) check()
     })
   }
 
@@ -28,33 +28,33 @@ export class ExampleProcess {
     return this.#lines
   }
 
-  say(line: string): void {
+  writeLine(line: string): void {
     this.#child.stdin?.write(`${line}\n`)
   }
 
   /** The first line, from number `from` on, that fits. */
-  told(pattern: RegExp, from = 0): Promise<RegExpExecArray> {
+  waitForLine(pattern: RegExp, from = 0): Promise<RegExpExecArray> {
     return new Promise((resolve) => {
-      const look = () => {
+      const check = () => {
         for (const line of this.#lines.slice(from)) {
           const found = pattern.exec(line)
           if (!found) continue
-          this.#looks.delete(look)
+          this.#waiters.delete(check)
           return resolve(found)
         }
       }
-      this.#looks.add(look)
-      look()
+      this.#waiters.add(check)
+      check()
     })
   }
 
   /** Says it until an answer from then on fits. */
-  async asked(line: string, pattern: RegExp): Promise<void> {
+  async pollUntil(line: string, pattern: RegExp): Promise<void> {
     for (;;) {
       const from = this.#lines.length
-      this.say(line)
-      const answer = await this.told(/^.*$/, from)
-      if (pattern.test(answer[0])) return
+      this.writeLine(line)
+      const reply = await this.waitForLine(/^.*$/, from)
+      if (pattern.test(reply[0])) return
     }
   }
 

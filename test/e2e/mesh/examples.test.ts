@@ -5,8 +5,8 @@ import { ExampleProcess } from './example-process.ts'
 
 const running: ExampleProcess[] = []
 
-function start(example: string, ...words: string[]): ExampleProcess {
-  const child = new ExampleProcess(example, ...words)
+function start(example: string, ...args: string[]): ExampleProcess {
+  const child = new ExampleProcess(example, ...args)
   running.push(child)
   return child
 }
@@ -46,70 +46,75 @@ describe('the basic node', () => {
 
   it('[SDK-1] joins, greets, and tells who leaves and who dies, with nothing else running', async () => {
     const one = start('basic-node', 'one', '127.0.0.1:0')
-    const [, seed = ''] = await one.told(/^Member: one (\S+)/)
+    const [, seed = ''] = await one.waitForLine(/^Member: one (\S+)/)
     const two = start('basic-node', 'two', '127.0.0.1:0', seed)
-    await two.told(/^1 contacted$/)
-    await two.told(/^Member: one /)
-    await one.told(/^Node joined: two$/)
-    await one.told(/^two says: Hello, cluster!$/)
+    await two.waitForLine(/^1 contacted$/)
+    await two.waitForLine(/^Member: one /)
+    await one.waitForLine(/^Node joined: two$/)
+    await one.waitForLine(/^two says: Hello, cluster!$/)
     const three = start('basic-node', 'three', '127.0.0.1:0', seed)
-    await Promise.all([one, two].map((node) => node.told(/^Node joined: three$/)))
+    await Promise.all([one, two].map((node) => node.waitForLine(/^Node joined: three$/)))
 
     two.signal('SIGINT')
-    await one.told(/^Node left: two$/)
+    await one.waitForLine(/^Node left: two$/)
     expect(await two.ended()).toBe(0)
     three.signal('SIGKILL')
-    await one.told(/^Node left: three$/)
+    await one.waitForLine(/^Node left: three$/)
   })
 })
 
-describe('the service catalogue', () => {
+describe('the service catalog', () => {
   it('[SDK-2] resolves everywhere what one node registers, once, until it is taken back or its node dies', async () => {
-    const one = start('service-catalogue', 'one', '127.0.0.1:0')
-    const [, seed = ''] = await one.told(/^one at (\S+);/)
-    const two = start('service-catalogue', 'two', '127.0.0.1:0', seed)
-    await two.told(/^two at/)
-    one.say('register chat chat-1 10.0.0.5 4000')
+    const one = start('service-catalog', 'one', '127.0.0.1:0')
+    const [, seed = ''] = await one.waitForLine(/^one at (\S+);/)
+    const two = start('service-catalog', 'two', '127.0.0.1:0', seed)
+    await two.waitForLine(/^two at/)
+    one.writeLine('register chat chat-1 10.0.0.5 4000')
     const first = '{"id":"chat-1","service":"chat","address":"10.0.0.5","port":4000}'
-    await two.asked('resolve chat', new RegExp(`^\\[${first}\\]$`))
+    await two.pollUntil('resolve chat', new RegExp(`^\\[${first}\\]$`))
 
-    one.say('register chat chat-1 10.0.0.6 4001')
+    one.writeLine('register chat chat-1 10.0.0.6 4001')
     const moved = '{"id":"chat-1","service":"chat","address":"10.0.0.6","port":4001}'
-    await two.asked('resolve chat', new RegExp(`^\\[${moved}\\]$`))
-    await one.asked('deregister chat chat-1', /^gone$/)
-    await two.asked('resolve chat', /^\[\]$/)
+    await two.pollUntil('resolve chat', new RegExp(`^\\[${moved}\\]$`))
+    await one.pollUntil('deregister chat chat-1', /^gone$/)
+    await two.pollUntil('resolve chat', /^\[\]$/)
 
-    one.say('register chat chat-2 10.0.0.7 4000')
-    await two.asked('resolve chat', /chat-2/)
+    one.writeLine('register chat chat-2 10.0.0.7 4000')
+    await two.pollUntil('resolve chat', /chat-2/)
     one.signal('SIGKILL')
-    await two.asked('resolve chat', /^\[\]$/)
+    await two.pollUntil('resolve chat', /^\[\]$/)
   })
 })
 
 describe('feature flags', () => {
   it('[SDK-3] reach every node, change a limit live, and outlive the node that set them', async () => {
     const one = start('feature-flags', 'one', '127.0.0.1:0')
-    const [, seed = ''] = await one.told(/^one at (\S+) serves/)
+    const [, seed = ''] = await one.waitForLine(/^one at (\S+) serves/)
     const two = start('feature-flags', 'two', '127.0.0.1:0', seed)
-    const [, port = ''] = await two.told(/"port":(\d+)/)
+    const [, port = ''] = await two.waitForLine(/"port":(\d+)/)
     expect(await greeting(Number(port))).toBe('hello\n')
-    one.say('feature_x_enabled = true')
-    await two.told(/^feature_x_enabled = true$/)
+    one.writeLine('feature_x_enabled = true')
+    await two.waitForLine(/^feature_x_enabled = true$/)
     expect(await greeting(Number(port))).toBe('hello with feature x\n')
 
-    one.say('maxConnections = 1')
-    await two.told(/^maxConnections = 1$/)
-    const held: Socket = connect({ port: Number(port), host: 'localhost', allowHalfOpen: true })
-    await new Promise((resolve) => held.once('data', resolve))
+    one.writeLine('maxConnections = 1')
+    await two.waitForLine(/^maxConnections = 1$/)
+    const idleSocket: Socket = connect({ port: Number(port), host: 'localhost', allowHalfOpen: true })
+    await new Promise((resolve) => idleSocket.once('data', resolve))
     expect(await greeting(Number(port))).toBeUndefined()
-    held.destroy()
-    one.say('maxConnections = 1000')
-    await two.told(/^maxConnections = 1000$/)
+    idleSocket.destroy()
+    one.writeLine('maxConnections = 1000')
+    await two.waitForLine(/^maxConnections = 1000$/)
     expect(await greeting(Number(port))).toBe('hello with feature x\n')
 
     await one.stopped()
-    const three = start('feature-flags', 'three', '127.0.0.1:0', (await two.told(/^two at (\S+)/))[1] ?? '')
-    await three.told(/^feature_x_enabled = true$/)
-    await three.told(/^maxConnections = 1000$/)
+    const three = start(
+      'feature-flags',
+      'three',
+      '127.0.0.1:0',
+      (await two.waitForLine(/^two at (\S+)/))[1] ?? '',
+    )
+    await three.waitForLine(/^feature_x_enabled = true$/)
+    await three.waitForLine(/^maxConnections = 1000$/)
   })
 })

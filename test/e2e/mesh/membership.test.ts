@@ -229,14 +229,14 @@ describe('the end of a node', () => {
     const [a, b] = [nth(all, 0), nth(all, 1)]
     const waiting = b.join([await freeAddress()], { keepTrying: true }).catch((error: unknown) => error)
     b.answer('never', () => new Promise(() => {}))
-    const question = b.query('never', 1, { to: 'b', timeoutMs: 60_000 }).collect()
+    const query = b.query('never', 1, { to: 'b', timeoutMs: 60_000 }).collect()
     const left = nextEvent(a, 'leave')
     const closed = nextEvent(b, 'closed')
     await Promise.all([b.close({ leave: true }), b.close()])
     await left
     await closed
     expect(await waiting).toBeInstanceOf(NodeClosedError)
-    expect(await question).toEqual({ answers: [], silent: ['b'] })
+    expect(await query).toEqual({ answers: [], silent: ['b'] })
     expect(() => b.set('key', 1)).toThrow(NodeClosedError)
     await expect(b.join([a.address])).rejects.toThrow(NodeClosedError)
     expect(b.members().length).toBeGreaterThan(0)
@@ -246,21 +246,21 @@ describe('the end of a node', () => {
   it('[SDK-20] takes nothing with it that it said before', async () => {
     const all = await mesh('a', 'b')
     const [a, b] = [nth(all, 0), nth(all, 1)]
-    const heard = nextEvent(b, 'broadcast')
-    const said = a.broadcast('last words', 1)
+    const received = nextEvent(b, 'broadcast')
+    const sent = a.broadcast('last words', 1)
     a.set('last', 1)
     await a.close()
-    await said
-    await heard
+    await sent
+    await received
     await until(b, () => b.get('last') === 1)
   })
 
   it('[SDK-20] comes when another process takes its name with a later start', async () => {
     const all = await mesh('a', 'b')
     const [a, b] = [nth(all, 0), nth(all, 1)]
-    const twin = await start('a')
+    const duplicate = await start('a')
     const other = await start('c')
-    await other.join([twin.address])
+    await other.join([duplicate.address])
     const displaced = nextEvent(a, 'displaced')
     const closed = nextEvent(a, 'closed')
     // Two meshes meet by a member that is in neither of the two places where the name is held.

@@ -4,35 +4,35 @@ import { nextEvent, nodes, nth, until } from './nodes.ts'
 
 const { start, mesh } = nodes()
 
-type Heard = EventOf<'broadcast'>
+type BroadcastEvent = EventOf<'broadcast'>
 
 describe('broadcasts', () => {
   it('[SDK-16] resolve once they are pushed, and reach all others with what was sent', async () => {
     const all = await mesh('a', 'b', 'c')
     const [a, b, c] = [nth(all, 0), nth(all, 1), nth(all, 2)]
-    const heard = new Map<string, Heard[]>(all.map(({ name }) => [name, []]))
-    for (const node of all) node.on('broadcast', (event) => heard.get(node.name)?.push(event))
+    const received = new Map<string, BroadcastEvent[]>(all.map(({ name }) => [name, []]))
+    for (const node of all) node.on('broadcast', (event) => received.get(node.name)?.push(event))
     await a.broadcast('chat', 'Hello, cluster!')
     await a.broadcast('raw', Uint8Array.of(255, 0))
-    await Promise.all([b, c].map((node) => until(node, () => heard.get(node.name)?.length === 2)))
+    await Promise.all([b, c].map((node) => until(node, () => received.get(node.name)?.length === 2)))
     for (const name of ['b', 'c']) {
-      const [first, second] = heard.get(name) ?? []
+      const [first, second] = received.get(name) ?? []
       expect(first).toMatchObject({ from: 'a', name: 'chat' })
       expect(first?.payload.json).toBe('Hello, cluster!')
       expect(second?.payload.bytes).toEqual(Uint8Array.of(255, 0))
       expect(second?.payload.json).toBeUndefined()
     }
-    expect(heard.get('a')).toEqual([])
+    expect(received.get('a')).toEqual([])
   })
 
   it('[SDK-16] go as many hops as they are given', async () => {
     const [a, b] = await mesh('a', 'b')
-    const heard: string[] = []
-    b?.on('broadcast', ({ name }) => heard.push(name))
+    const received: string[] = []
+    b?.on('broadcast', ({ name }) => received.push(name))
     await a?.broadcast('nowhere', 1, { ttl: 0 })
     await a?.broadcast('next', 1, { ttl: 1 })
-    if (b) await until(b, () => heard.length > 0)
-    expect(heard).toEqual(['next'])
+    if (b) await until(b, () => received.length > 0)
+    expect(received).toEqual(['next'])
     await expect(a?.broadcast('never', 1, { ttl: 256 })).rejects.toThrow(/ttl/)
   })
 

@@ -1,18 +1,26 @@
 import { afterEach } from '@jest/globals'
-import type { Surroundings } from '../../../src/mesh/sdk/create-node.ts'
+import type { NodeEnvironment } from '../../../src/mesh/sdk/create-node.ts'
 import { type GossipNode, type NodeOptions, createNode } from '../../../src/mesh/sdk/index.ts'
 
 /** Real nodes on loopback ports, closed after each test. */
 export function nodes(): {
-  start: (name: string, options?: Partial<NodeOptions>, around?: Partial<Surroundings>) => Promise<GossipNode>
+  start: (
+    name: string,
+    options?: Partial<NodeOptions>,
+    overrides?: Partial<NodeEnvironment>,
+  ) => Promise<GossipNode>
   mesh: (...names: string[]) => Promise<GossipNode[]>
 } {
   const open: GossipNode[] = []
   afterEach(async () => {
     await Promise.all(open.splice(0).map((node) => node.close()))
   })
-  const start = async (name: string, options: Partial<NodeOptions> = {}, around?: Partial<Surroundings>) => {
-    const node = await createNode({ name, ...options }, around)
+  const start = async (
+    name: string,
+    options: Partial<NodeOptions> = {},
+    overrides?: Partial<NodeEnvironment>,
+  ) => {
+    const node = await createNode({ name, ...options }, overrides)
     open.push(node)
     return node
   }
@@ -33,15 +41,15 @@ export function live(node: GossipNode): number {
 }
 
 /** Looks after each event, until it holds. */
-export function until(node: GossipNode, holds: () => boolean): Promise<void> {
+export function until(node: GossipNode, predicate: () => boolean): Promise<void> {
   return new Promise((resolve) => {
-    const look = () => {
-      if (!holds()) return
+    const check = () => {
+      if (!predicate()) return
       off()
       resolve()
     }
-    const off = node.onEvent(look)
-    look()
+    const off = node.onEvent(check)
+    check()
   })
 }
 

@@ -76,10 +76,12 @@ describe('values of the mesh', () => {
   it('[SDK-12] merge when several nodes change them at once', async () => {
     const all = await mesh('a', 'b', 'c')
     for (const [index, node] of all.entries()) {
-      node.update('starts', gCounter, (held, { node: self }) =>
-        (held ?? GCounter.empty).increment(self, index + 1),
+      node.update('starts', gCounter, (current, { node: self }) =>
+        (current ?? GCounter.empty).increment(self, index + 1),
       )
-      node.update('players', orSet, (held, { node: self }) => (held ?? OrSet.empty).add(self, node.name))
+      node.update('players', orSet, (current, { node: self }) =>
+        (current ?? OrSet.empty).add(self, node.name),
+      )
     }
     await Promise.all(all.map((node) => until(node, () => node.get('starts') === 6)))
     await Promise.all(all.map((node) => until(node, () => (node.get('players', orSet)?.size ?? 0) === 3)))

@@ -72,9 +72,9 @@ describe('gamemesh sim cluster', () => {
     expect(phi).toMatch(/^phi +\d+ms +\d+ms +0 +0 +\d/)
     const { result } = JSON.parse(gamemeshSim(...KILL, '--detector', 'both', '--json').stdout)
     expect(result.detectors.map(({ detector }: { detector: string }) => detector)).toEqual(['swim', 'phi'])
-    const refused = gamemeshSim(...KILL, '--detector', 'both', '--csv')
-    expect(refused.status).toBe(2)
-    expect(refused.stderr).toContain('--csv: it shows one course; with --detector both there are two')
+    const rejected = gamemeshSim(...KILL, '--detector', 'both', '--csv')
+    expect(rejected.status).toBe(2)
+    expect(rejected.stderr).toContain('--csv: it shows one course; with --detector both there are two')
   })
 
   it('[SIMR-13] plays many seeds', () => {

@@ -5,9 +5,9 @@ import { gamemeshSim } from './sim-commands.ts'
 
 describe('gamemesh sim fleet', () => {
   it('[SIM-18, SIMR-5] gives the same summary with any number of jobs', () => {
-    const words = ['fleet', '--seeds', '3', '--seconds', '2', '--json']
-    const alone = gamemeshSim(...words)
-    const shared = gamemeshSim(...words, '--jobs', '2')
+    const args = ['fleet', '--seeds', '3', '--seconds', '2', '--json']
+    const alone = gamemeshSim(...args)
+    const shared = gamemeshSim(...args, '--jobs', '2')
     expect(alone.stderr).toBe('')
     expect(alone.status).toBe(0)
     expect(shared.stdout).toBe(alone.stdout)
@@ -29,9 +29,9 @@ describe('gamemesh sim fleet', () => {
 
 describe('gamemesh sim mesh', () => {
   it('[SIM-18, SIMR-5] checks real engines seed by seed, with any number of jobs', () => {
-    const words = ['mesh', '--from', '11', '--seeds', '3', '--once', '--json']
-    const alone = gamemeshSim(...words)
-    const shared = gamemeshSim(...words, '--jobs', '2')
+    const args = ['mesh', '--from', '11', '--seeds', '3', '--once', '--json']
+    const alone = gamemeshSim(...args)
+    const shared = gamemeshSim(...args, '--jobs', '2')
     expect(alone.status).toBe(0)
     expect(JSON.parse(alone.stdout)).toMatchObject({
       level: 'mesh',

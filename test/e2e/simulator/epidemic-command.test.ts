@@ -44,8 +44,8 @@ describe('gamemesh sim', () => {
     [['--nodes', '40', '--csv', '--seed', '9']],
     [['--nodes', '40', '--trace']],
     [['--nodes', '30', '--seeds', '5', '--json']],
-  ])('[SIMR-4] gives the same bytes for the same seed: %j', (words: string[]) => {
-    const [one, other] = [gamemeshSim(...words), gamemeshSim(...words)]
+  ])('[SIMR-4] gives the same bytes for the same seed: %j', (args: string[]) => {
+    const [one, other] = [gamemeshSim(...args), gamemeshSim(...args)]
     expect(one.status).toBe(0)
     expect(one.stdout.length).toBeGreaterThan(100)
     expect(other.stdout).toBe(one.stdout)
@@ -136,12 +136,12 @@ describe('gamemesh sim', () => {
     expect(none.stderr).toContain('5 of 5 seeds did not converge')
   })
 
-  it.each([['--drop', '1.5'], ['nothing']])('[SIMR-3] refuses %j with one line and status 2', (...words) => {
-    const { status, stdout, stderr } = gamemeshSim(...words)
+  it.each([['--drop', '1.5'], ['nothing']])('[SIMR-3] refuses %j with one line and status 2', (...args) => {
+    const { status, stdout, stderr } = gamemeshSim(...args)
     expect(status).toBe(2)
     expect(stdout).toBe('')
     expect(stderr).toMatch(/^gamemesh: [^\n]+\n$/)
-    expect(stderr).toContain(words.at(-1))
+    expect(stderr).toContain(args.at(-1))
   })
 
   it('[SIMR-3] reports a file that cannot be written in one line', () => {
@@ -156,8 +156,8 @@ describe('gamemesh sim', () => {
     ['vector', ['x=7@node-0', 'x=3@node-5'], { x: [7, 3] }],
     ['crdt', ['x=7@node-0', 'x=3@node-5'], { x: 10 }],
   ])('[SIMR-17] halves that wrote apart agree after healing, by %s', (merge, writes, state) => {
-    const words = ['--nodes', '8', '--partition', 'node-0..node-3|*@0s-1s', '--merge', merge, '--json']
-    const { stdout, status } = gamemeshSim(...words, ...writes.flatMap((write) => ['--write', write]))
+    const args = ['--nodes', '8', '--partition', 'node-0..node-3|*@0s-1s', '--merge', merge, '--json']
+    const { stdout, status } = gamemeshSim(...args, ...writes.flatMap((write) => ['--write', write]))
     expect(status).toBe(0)
     const { result } = JSON.parse(stdout)
     expect(result.agree).toBe(true)
@@ -166,8 +166,8 @@ describe('gamemesh sim', () => {
   })
 
   it('[SIMR-17] while they are parted each half holds its own', () => {
-    const words = ['--nodes', '8', '--partition', 'node-0..node-3|*@0s-1s', '--duration', '500ms']
-    const { stdout, status } = gamemeshSim(...words, '--write', 'x=7@node-0', '--write', 'x=3@node-5')
+    const args = ['--nodes', '8', '--partition', 'node-0..node-3|*@0s-1s', '--duration', '500ms']
+    const { stdout, status } = gamemeshSim(...args, '--write', 'x=7@node-0', '--write', 'x=3@node-5')
     expect(status).toBe(1)
     expect(stdout.split('\n').slice(-4, -1)).toEqual([
       'States: different',

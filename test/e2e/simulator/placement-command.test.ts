@@ -25,7 +25,7 @@ describe('gamemesh sim placement', () => {
 
   it('[SIM-20] compares the named policies on the same day, which follows from the seed', () => {
     const file = fileWith({ sessions_per_player: 0.01 })
-    const run = (...words: string[]) => gamemeshSim('placement', file, '--json', ...words).stdout
+    const run = (...args: string[]) => gamemeshSim('placement', file, '--json', ...args).stdout
     const report = run('--policies', 'load,first')
     expect(JSON.parse(report)).toMatchObject({
       level: 'placement',

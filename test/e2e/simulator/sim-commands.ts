@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
 /** Runs `gamemesh sim` in a process of its own. */
-export function gamemeshSim(...words: string[]) {
-  return spawnSync(process.execPath, ['dist/cli/main.js', 'sim', ...words], {
+export function gamemeshSim(...args: string[]) {
+  return spawnSync(process.execPath, ['dist/cli/main.js', 'sim', ...args], {
     encoding: 'utf8',
     maxBuffer: 64 * 1024 * 1024,
   })

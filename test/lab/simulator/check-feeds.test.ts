@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import { checkHistory } from '../../../src/lab/simulator/fleet/history/check-history.ts'
 import { type Feed, LiveHistory, type SentScore } from '../../../src/lab/simulator/fleet/history/feeds.ts'
-import type { Allowance, HistoryDeps } from '../../../src/lab/simulator/fleet/history/history.ts'
+import type { Tolerance, HistoryDeps } from '../../../src/lab/simulator/fleet/history/history.ts'
 import type { Session } from '../../../src/backend/sessions/session.ts'
 
 const TTL_MS = 10_000
@@ -17,13 +17,13 @@ const session: Session = {
   version: 2,
   lastMove: { from: 'eu', to: 'us', atMs: 30_000 },
 }
-const allowance: Allowance = {
+const tolerance: Tolerance = {
   skewMs: 0,
   jumpMs: 0,
   areReadsStale: false,
   requestMs: 10,
-  awayRegions: new Set(['eu']),
-  unsignedRegions: new Set(),
+  unavailableRegions: new Set(['eu']),
+  lapsedRegions: new Set(),
   hasFeeds: true,
   healedMs: 0,
 }
@@ -39,30 +39,30 @@ const score = (write: number, times: Partial<SentScore> = {}): SentScore => ({
   ...times,
 })
 
-interface Given extends Partial<Omit<HistoryDeps, 'final' | 'allowance'>> {
+interface Scenario extends Partial<Omit<HistoryDeps, 'final' | 'tolerance'>> {
   readonly feed?: Partial<Feed>
   readonly scores?: readonly SentScore[]
   readonly final?: Session
-  readonly allowance?: Partial<Allowance>
+  readonly tolerance?: Partial<Tolerance>
   /** The numbers of the writes in the order in which they were stored, and their session. */
   readonly stored?: readonly number[]
   readonly storedBy?: string
 }
 
 /** The names of the rules that a client breaks who has followed the session from the first moment on. */
-function broken(given: Given = {}) {
+function broken(scenario: Scenario = {}) {
   const live = new LiveHistory()
   const opened = live.open({
     client: 'c',
     sessionId: 'a',
     server: 'eu-1',
     region: 'eu',
-    beganMs: 0,
+    startedMs: 0,
     after: 0,
   })
-  Object.assign(opened, { openedMs: 1, told: [first, second] }, given.feed)
-  live.scores.push(...(given.scores ?? []))
-  const { final = session, stored = [1, 2], storedBy: sessionId = 'a' } = given
+  Object.assign(opened, { openedMs: 1, updates: [first, second] }, scenario.feed)
+  live.scores.push(...(scenario.scores ?? []))
+  const { final = session, stored = [1, 2], storedBy: sessionId = 'a' } = scenario
   const states = stored.map((number) => ({
     state: { score: BigInt(number), timestamp: 7n },
     writes: [{ sessionId, number }],
@@ -70,7 +70,7 @@ function broken(given: Given = {}) {
   const found = checkHistory({
     operations: [],
     rules: { policy: 'resume', ttlMs: TTL_MS },
-    allowance: { ...allowance, ...given.allowance },
+    tolerance: { ...tolerance, ...scenario.tolerance },
     final: new Map([['a', final]]),
     moves: new Map([['a', final.lastMove ? [final.lastMove] : []]]),
     live,
@@ -86,11 +86,11 @@ describe('the check of live feeds', () => {
     ).toEqual([])
   })
 
-  it.each<[rule: string, given: Given]>([
-    ['a feed told an older version after a newer one', { feed: { told: [second, first, second] } }],
+  it.each<[rule: string, scenario: Scenario]>([
+    ['a feed told an older version after a newer one', { feed: { updates: [second, first, second] } }],
     ['a feed told an older version after a newer one', { feed: { after: 2 } }],
-    ['a feed told what never was', { feed: { told: [first, { ...second, region: 'eu' }] } }],
-    ['the last message of a feed is not the truth', { feed: { told: [first] } }],
+    ['a feed told what never was', { feed: { updates: [first, { ...second, region: 'eu' }] } }],
+    ['the last message of a feed is not the truth', { feed: { updates: [first] } }],
     ['a client is left without a feed', { feed: { closedMs: LATE_MS } }],
     [
       'a session expired although its client followed it',
@@ -98,7 +98,7 @@ describe('the check of live feeds', () => {
     ],
     [
       'a feed left its session in a region without a server',
-      { allowance: { lost: { region: 'eu', knownFromMs: 20_000, knownAt: new Set(['eu-1']) } } },
+      { tolerance: { lost: { region: 'eu', knownFromMs: 20_000, knownAt: new Set(['eu-1']) } } },
     ],
     [
       'a feed told an older score after a newer one',
@@ -109,7 +109,7 @@ describe('the check of live feeds', () => {
     ['a saved score is lost', { scores: [score(2), { ...score(5), sessionId: 'b' }] }],
     ['an older score has replaced a newer one', { scores: [score(1), score(2)], stored: [2, 1, 2] }],
     ['a player has a score that was not sent', { scores: [score(1)] }],
-  ])('[SIM-22] finds: %s', (rule, given) => {
-    expect(broken(given)).toContain(rule)
+  ])('[SIM-22] finds: %s', (rule, scenario) => {
+    expect(broken(scenario)).toContain(rule)
   })
 })

@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import { checkHistory } from '../../../src/lab/simulator/fleet/history/check-history.ts'
 import { LiveHistory } from '../../../src/lab/simulator/fleet/history/feeds.ts'
 import {
-  type Allowance,
+  type Tolerance,
   type Input,
   History,
   type ShownSession,
@@ -10,18 +10,18 @@ import {
 } from '../../../src/lab/simulator/fleet/history/history.ts'
 import { DEFAULT_RULES, type Session, type SessionRules } from '../../../src/backend/sessions/session.ts'
 
-const EXACT: Allowance = {
+const EXACT: Tolerance = {
   skewMs: 0,
   jumpMs: 0,
   areReadsStale: false,
   requestMs: 10,
-  awayRegions: new Set(),
-  unsignedRegions: new Set(),
+  unavailableRegions: new Set(),
+  lapsedRegions: new Set(),
   hasFeeds: true,
   healedMs: 0,
 }
 
-type Step = readonly [beganMs: number, endedMs: number, input: Input, output: Output]
+type Step = readonly [startedMs: number, endedMs: number, input: Input, output: Output]
 
 const active = (sessionId: string, startedAtMs: number): Session => ({
   sessionId,
@@ -67,7 +67,7 @@ const alive = (session: Session, expiresAtMs: number): Output => ({
   session: shown(session),
   expiresAtMs,
 })
-const refused = (status: number, code: string, sessionId?: string): Output => ({
+const rejected = (status: number, code: string, sessionId?: string): Output => ({
   kind: 'refused',
   status,
   code,
@@ -79,29 +79,29 @@ function broken(
   steps: readonly Step[],
   final: readonly Session[],
   rules: SessionRules = DEFAULT_RULES,
-  allowance: Allowance = EXACT,
+  tolerance: Tolerance = EXACT,
 ) {
   const history = new History()
-  for (const [beganMs, endedMs, input, answer] of steps) {
-    const place = { client: 'c', userId: 'user', server: 'eu', isMain: false }
-    const operation = history.begin({ ...place, input, beganMs })
+  for (const [startedMs, endedMs, input, result] of steps) {
+    const origin = { client: 'c', userId: 'user', server: 'eu', isMain: false }
+    const operation = history.begin({ ...origin, input, startedMs })
     operation.endedMs = endedMs
-    operation.output = answer
+    operation.output = result
   }
   const sessions = new Map(final.map((session) => [session.sessionId, session]))
   const moves = new Map(
     final.map(({ sessionId, lastMove }) => [sessionId, lastMove ? [lastMove] : []] as const),
   )
-  const parts = { operations: history.operations, rules, allowance }
+  const deps = { operations: history.operations, rules, tolerance }
   const live = { live: new LiveHistory(), players: new Map() }
-  const found = checkHistory({ ...parts, ...live, final: sessions, moves })
+  const found = checkHistory({ ...deps, ...live, final: sessions, moves })
   return [...new Set(found.map(({ rule }) => rule))]
 }
 
 const a = active('a', 1)
 const b = active('b', 21)
 const TTL = 50
-const mortal: SessionRules = { policy: 'resume', ttlMs: TTL }
+const expiring: SessionRules = { policy: 'resume', ttlMs: TTL }
 
 describe('the check of a history', () => {
   it('[SIM-17] accepts a session that is started, resumed, kept alive, read, ended twice and started again', () => {
@@ -114,7 +114,7 @@ describe('the check of a history', () => {
       [14, 18, exit('a'), output(end)],
       [19, 20, exit('a'), output(end)],
       [20, 25, START, output(b, 201)],
-      [26, 27, heartbeat('a'), refused(409, 'session_ended')],
+      [26, 27, heartbeat('a'), rejected(409, 'session_ended')],
     ]
     expect(broken(steps, [end, b])).toEqual([])
   })
@@ -138,7 +138,7 @@ describe('the check of a history', () => {
     expect(broken(drained, [moved(a, 7)])).toEqual([])
     const released: Step[] = [...drained, [9, 10, drain(false), { kind: 'done' }]]
     expect(broken(released, [moved(a, 20_000)])).toEqual(['a session moved without a reason'])
-    const failed = { ...EXACT, unsignedRegions: new Set(['eu']) }
+    const failed = { ...EXACT, lapsedRegions: new Set(['eu']) }
     expect(broken([[0, 5, START, output(a, 201)]], [moved(a, 7)], DEFAULT_RULES, failed)).toEqual([])
   })
 
@@ -281,13 +281,13 @@ describe('the check of a history', () => {
         [60, 61, find('a'), output(exited(a, 51, 'expired'))],
       ],
       [exited(a, 51, 'expired')],
-      mortal,
+      expiring,
     ],
     [
       'an expired session did not end with its time after a sign',
       [[0, 5, START, output(a, 201)]],
       [exited(a, 60, 'expired')],
-      mortal,
+      expiring,
     ],
     [
       'a session was told to have expired before its time',
@@ -296,19 +296,19 @@ describe('the check of a history', () => {
         [40, 41, find('a'), output(exited(a, 51, 'expired'))],
       ],
       [exited(a, 51, 'expired')],
-      mortal,
+      expiring,
     ],
     [
       'a session expired although sessions do not',
       [[0, 5, START, output(a, 201)]],
       [exited(a, 51, 'expired')],
     ],
-    ['an answer that nothing justifies', [[0, 5, START, refused(500, 'internal')]], []],
+    ['an answer that nothing justifies', [[0, 5, START, rejected(500, 'internal')]], []],
     [
       'an acknowledged session was not found',
       [
         [0, 5, START, output(a, 201)],
-        [6, 7, exit('a'), refused(404, 'session_not_found')],
+        [6, 7, exit('a'), rejected(404, 'session_not_found')],
       ],
       [a],
     ],
@@ -316,7 +316,7 @@ describe('the check of a history', () => {
       'a heartbeat was refused for a session that is active',
       [
         [0, 5, START, output(a, 201)],
-        [6, 7, heartbeat('a'), refused(409, 'session_ended')],
+        [6, 7, heartbeat('a'), rejected(409, 'session_ended')],
       ],
       [a],
     ],
@@ -325,20 +325,20 @@ describe('the check of a history', () => {
       [
         [0, 5, START, output(a, 201)],
         [6, 9, exit('a'), output(exited(a, 7))],
-        [10, 12, START, refused(409, 'active_session_exists', 'a')],
+        [10, 12, START, rejected(409, 'active_session_exists', 'a')],
       ],
       [exited(a, 7)],
       { policy: 'reject', ttlMs: 0 },
     ],
     [
       'a start was refused because of itself',
-      [[0, 5, keyed('k', 'a'), refused(409, 'active_session_exists', 'a')]],
+      [[0, 5, keyed('k', 'a'), rejected(409, 'active_session_exists', 'a')]],
       [a],
       { policy: 'reject', ttlMs: 0 },
     ],
     [
       'a start was refused although the policy does not',
-      [[0, 5, START, refused(409, 'active_session_exists', 'a')]],
+      [[0, 5, START, rejected(409, 'active_session_exists', 'a')]],
       [a],
     ],
     ['an answer shows another session', [[0, 5, find('x'), output(a)]], [a]],

@@ -29,9 +29,9 @@ describe('the guard against real time and randomness', () => {
     expect(guard.end()).toHaveLength(uses.length)
   })
   it("[SIM-3] ignores Node's own work for an earlier request that ends during a simulation", async () => {
-    let answer: ServerResponse | undefined
+    let pendingResponse: ServerResponse | undefined
     const server = createServer((_request, response) => {
-      answer = response
+      pendingResponse = response
       response.write('begun,')
     }).listen(0, '127.0.0.1')
     await once(server, 'listening')
@@ -43,7 +43,7 @@ describe('the guard against real time and randomness', () => {
       const guard = new RealTimeGuard()
       guard.watch()
       try {
-        answer?.end('ended')
+        pendingResponse?.end('ended')
         expect(await response.text()).toBe('begun,ended')
         // What the platform does at the end of a request comes after its last byte.
         await new Promise((resolve) => {

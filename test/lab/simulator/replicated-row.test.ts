@@ -6,7 +6,7 @@ const on = (...replicas: number[]) =>
   Array.from({ length: 6 }, (_, each) => (replicas.includes(each) ? 0 : NEVER))
 const ALL = [0, 1, 2, 3, 4, 5]
 
-function rowOf(...mutations: [timestampUs: number, cells: Cells | undefined, replicas?: number[]][]) {
+function buildRow(...mutations: [timestampUs: number, cells: Cells | undefined, replicas?: number[]][]) {
   const row = new ReplicatedRow()
   for (const [timestampUs, cells, replicas = ALL] of mutations) {
     row.add({ timestampUs, visibleAtMs: on(...replicas), ...(cells && { cells }) }, 0)
@@ -16,23 +16,23 @@ function rowOf(...mutations: [timestampUs: number, cells: Cells | undefined, rep
 
 describe('a row on six replicas', () => {
   it('[SIM-16] keeps the value with the higher timestamp of each cell', () => {
-    const row = rowOf([2, { a: 'new' }], [1, { a: 'old', b: 'kept' }])
+    const row = buildRow([2, { a: 'new' }], [1, { a: 'old', b: 'kept' }])
     expect(row.read(ALL, 1)).toEqual({ a: 'new', b: 'kept' })
   })
 
   it('[SIM-16] prefers a deletion, then the greater value, at equal timestamps', () => {
-    expect(rowOf([1, { a: 'x' }], [1, { a: 'y' }]).read(ALL, 1)).toEqual({ a: 'y' })
-    expect(rowOf([1, { a: 'x' }], [1, undefined]).read(ALL, 1)).toBeUndefined()
-    expect(rowOf([1, { a: 'x' }], [1, { a: null }]).read(ALL, 1)).toEqual({ a: null })
+    expect(buildRow([1, { a: 'x' }], [1, { a: 'y' }]).read(ALL, 1)).toEqual({ a: 'y' })
+    expect(buildRow([1, { a: 'x' }], [1, undefined]).read(ALL, 1)).toBeUndefined()
+    expect(buildRow([1, { a: 'x' }], [1, { a: null }]).read(ALL, 1)).toEqual({ a: null })
   })
 
   it('[SIM-16] applies a deletion to late writes with an older timestamp', () => {
-    const row = rowOf([2, undefined], [1, { a: 'late' }])
+    const row = buildRow([2, undefined], [1, { a: 'late' }])
     expect(row.read(ALL, 1)).toBeUndefined()
   })
 
   it('[SIM-16] repairs the other replicas of a read', () => {
-    const row = rowOf([1, { a: 'x' }, [0]])
+    const row = buildRow([1, { a: 'x' }, [0]])
     expect(row.read([1], 1)).toBeUndefined()
     expect(row.read([0, 1], 1)).toEqual({ a: 'x' })
     expect(row.read([1], 1)).toEqual({ a: 'x' })

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import {
-  nodesIn,
+  iterateNodes,
   readChurn,
   readCuts,
   readPartitions,
@@ -16,7 +16,7 @@ const NODES = 10
 describe('schedules of faults', () => {
   it('[CLU-1] a partition names its groups and its span; times are ms, s or m', () => {
     const [partition] = readPartitions('--partition', ['node-0,node-1|node-2..node-4@500ms-1.5s'], NODES)
-    expect(partition?.groups.map((group) => [...nodesIn(group)])).toEqual([
+    expect(partition?.groups.map((group) => [...iterateNodes(group)])).toEqual([
       [0, 1],
       [2, 3, 4],
       [5, 6, 7, 8, 9],
@@ -29,7 +29,7 @@ describe('schedules of faults', () => {
 
   it('[CLU-1] one group may be all other nodes', () => {
     const [partition] = readPartitions('--partition', ['node-1,node-5..node-6|*@1s-3s'], NODES)
-    expect(partition?.groups.map((group) => [...nodesIn(group)])).toEqual([
+    expect(partition?.groups.map((group) => [...iterateNodes(group)])).toEqual([
       [1, 5, 6],
       [0, 2, 3, 4, 7, 8, 9],
     ])

@@ -22,13 +22,13 @@ const WORK_MS = 1_000
 const QUEUE_MS = 500
 const TIMEOUT_MS = 60_000
 
-const acceptSocket = () => ({ message() {}, answered() {}, closed() {} })
+const acceptSocket = () => ({ message() {}, pong() {}, closed() {} })
 
 /** An app with the production middleware in a simulated process. `steps` records how far `POST /work` gets. */
 function simulatedServer() {
   const scheduler = new Scheduler()
   const server = new SimProcess('server', scheduler)
-  const runtime = simRuntime({ scheduler, seed: 1, life: server, clock: new SimClock(scheduler) })
+  const runtime = simRuntime({ scheduler, seed: 1, simProcess: server, clock: new SimClock(scheduler) })
   const deps = { runtime, log: silentLogger, requestTimeoutMs: TIMEOUT_MS }
   const shedder = new LoadShedder({ ...deps, runtime: { ...runtime, sleep: () => runtime.sleep(QUEUE_MS) } })
   const steps: string[] = []
@@ -69,7 +69,7 @@ function simulatedServer() {
     links: new Links(seededStream(1, 'links'), GOOD_LINKS),
     random: seededStream(1, 'network'),
     trace: new Trace(() => scheduler.nowMs),
-    faultsMet: new Tally(),
+    injectedFaults: new Tally(),
   })
   network.listen(ORIGIN, server, http)
   const client = new SimProcess('client', scheduler)
@@ -79,7 +79,7 @@ function simulatedServer() {
     const request = { method: 'POST', url: ORIGIN + path, headers: JSON_HEADERS, body } as const
     network
       .client(client)
-      .send({ ...request, signal: controller.signal, maxAnswerBytes: 1_000 })
+      .send({ ...request, signal: controller.signal, maxResponseBytes: 1_000 })
       .then((response) => results.push(response))
       .catch((error: unknown) => results.push(error))
   }

@@ -8,16 +8,16 @@ import { SimProcess } from '../../../src/lab/simulator/world/sim-process.ts'
 import { Tally, Trace } from '../../../src/lab/simulator/world/trace.ts'
 
 const WORK_MS = 30
-const PATIENCE_MS = 5_000
+const CLIENT_TIMEOUT_MS = 5_000
 const LONG_MS = 10_000
 
 function world(fault?: RequestFault) {
   const scheduler = new Scheduler()
   const links = new Links(seededStream(1, 'links'), GOOD_LINKS)
-  const faultsMet = new Tally()
+  const injectedFaults = new Tally()
   const trace = new Trace(() => scheduler.nowMs)
   const random = seededStream(1, 'network')
-  const network = new SimNetwork({ scheduler, links, random, trace, faultsMet })
+  const network = new SimNetwork({ scheduler, links, random, trace, injectedFaults })
   if (fault) network.faults = { [fault]: 1 }
   const server = new SimProcess('server', scheduler)
   const client = new SimProcess('client', scheduler)
@@ -26,21 +26,21 @@ function world(fault?: RequestFault) {
     handle: (request) =>
       new Promise((resolve) => {
         seen.push(request.target)
-        request.onClientGone?.(() => seen.push('client gone'))
+        request.onDisconnect?.(() => seen.push('client gone'))
         server.arm(WORK_MS, () => resolve({ status: 200, headers: {}, body: 'done' }))
       }),
   })
-  const ask = async (url = 'http://server:8080/x?y=1') => {
+  const call = async (url = 'http://server:8080/x?y=1') => {
     const controller = new AbortController()
-    client.arm(PATIENCE_MS, () => controller.abort(new Error('out of patience')))
+    client.arm(CLIENT_TIMEOUT_MS, () => controller.abort(new Error('out of patience')))
     const request = {
       method: 'GET',
       url,
       headers: {},
       signal: controller.signal,
-      maxAnswerBytes: 100,
+      maxResponseBytes: 100,
     } as const
-    const told = network
+    const outcome = network
       .client(client)
       .send(request)
       .then(
@@ -49,15 +49,15 @@ function world(fault?: RequestFault) {
           error instanceof RegionUnreachableError ? `broken, changed: ${error.stateChanged}` : String(error),
       )
     await scheduler.runUntil(scheduler.nowMs + LONG_MS)
-    return told
+    return outcome
   }
-  return { scheduler, links, network, server, seen, ask, faultsMet }
+  return { scheduler, links, network, server, seen, call, injectedFaults }
 }
 
 describe('the simulated network', () => {
   it('[SIM-15] carries a request there and its answer back', async () => {
-    const { ask, seen, network } = world()
-    expect(await ask()).toBe('done')
+    const { call, seen, network } = world()
+    expect(await call()).toBe('done')
     expect(seen).toEqual(['/x?y=1'])
     expect(network.inProgress.size).toBe(0)
   })
@@ -68,42 +68,42 @@ describe('the simulated network', () => {
     ['answer lost', 'Error: out of patience', ['/x?y=1']],
     ['answered with garbage', '{"session_id":"', ['/x?y=1']],
     ['repeated', 'done', ['/x?y=1', '/x?y=1']],
-  ])('[SIM-15] %s', async (fault, told, carriedOut) => {
-    const { ask, seen, faultsMet } = world(fault)
-    expect(await ask()).toBe(told)
-    expect(seen.filter((one) => one !== 'client gone')).toEqual(carriedOut)
-    expect(faultsMet.counts()).toEqual({ [`request ${fault}`]: 1 })
+  ])('[SIM-15] %s', async (fault, outcome, executed) => {
+    const { call, seen, injectedFaults } = world(fault)
+    expect(await call()).toBe(outcome)
+    expect(seen.filter((one) => one !== 'client gone')).toEqual(executed)
+    expect(injectedFaults.counts()).toEqual({ [`request ${fault}`]: 1 })
   })
 
   it('[SIM-15] blocks a single direction: the request is carried out, its answer is lost', async () => {
-    const { ask, seen, links } = world()
+    const { call, seen, links } = world()
     links.block('server', 'client')
-    expect(await ask()).toContain('out of patience')
+    expect(await call()).toContain('out of patience')
     expect(seen).toContain('/x?y=1')
     links.unblock('server', 'client')
-    expect(await ask()).toBe('done')
+    expect(await call()).toBe('done')
   })
 
   it('[SIM-15] reports no change where nothing listens, and an unknown outcome if the server dies', async () => {
-    const { ask, scheduler, network } = world()
-    expect(await ask('http://nobody:8080/')).toBe('broken, changed: no')
-    const frail = new SimProcess('frail', scheduler)
-    network.listen('http://frail:8080', frail, {
+    const { call, scheduler, network } = world()
+    expect(await call('http://nobody:8080/')).toBe('broken, changed: no')
+    const crashing = new SimProcess('frail', scheduler)
+    network.listen('http://frail:8080', crashing, {
       handle: () => {
-        scheduler.after(1, () => frail.kill())
+        scheduler.after(1, () => crashing.kill())
         return new Promise(() => {})
       },
     })
-    expect(await ask('http://frail:8080/')).toBe('broken, changed: unknown')
+    expect(await call('http://frail:8080/')).toBe('broken, changed: unknown')
     expect(network.inProgress.size).toBe(0)
-    expect(await ask('http://frail:8080/')).toBe('broken, changed: no')
+    expect(await call('http://frail:8080/')).toBe('broken, changed: no')
   })
 
   it('[SIM-15] a server learns that its client has gone', async () => {
-    const { ask, seen, server, scheduler } = world()
+    const { call, seen, server, scheduler } = world()
     server.arm(1, () => server.pause())
-    scheduler.after(PATIENCE_MS + 500, () => server.resume())
-    expect(await ask()).toContain('out of patience')
+    scheduler.after(CLIENT_TIMEOUT_MS + 500, () => server.resume())
+    expect(await call()).toContain('out of patience')
     expect(seen).toContain('client gone')
   })
 })

@@ -4,71 +4,71 @@ import { SimProcess, simRuntime } from '../../../src/lab/simulator/world/sim-pro
 
 function world() {
   const scheduler = new Scheduler()
-  const life = new SimProcess('server', scheduler)
+  const simProcess = new SimProcess('server', scheduler)
   const clock = new SimClock(scheduler)
-  const runtime = simRuntime({ scheduler, seed: 1, life, clock })
-  return { scheduler, life, clock, runtime }
+  const runtime = simRuntime({ scheduler, seed: 1, simProcess, clock })
+  return { scheduler, simProcess, clock, runtime }
 }
 
 describe('a simulated process', () => {
   it('[SIM-14] runs no timer and gets no answer after it was killed', async () => {
-    const { scheduler, life, runtime } = world()
+    const { scheduler, simProcess, runtime } = world()
     const steps: string[] = []
     void (async () => {
       steps.push('begun')
       await runtime.sleep(10)
       steps.push('went on')
     })()
-    scheduler.after(5, () => life.kill())
-    scheduler.after(20, () => life.deliver(() => steps.push('got an answer')))
+    scheduler.after(5, () => simProcess.kill())
+    scheduler.after(20, () => simProcess.deliver(() => steps.push('got an answer')))
     await scheduler.runUntil(100)
     expect(steps).toEqual(['begun'])
-    expect(life.isAlive).toBe(false)
+    expect(simProcess.isAlive).toBe(false)
   })
 
   it('[SIM-14] does nothing while paused, then handles everything in order of arrival', async () => {
-    const { scheduler, life, runtime } = world()
+    const { scheduler, simProcess, runtime } = world()
     const steps: string[] = []
     void runtime.sleep(10).then(() => steps.push(`timer at ${scheduler.nowMs}`))
-    scheduler.after(5, () => life.pause())
-    scheduler.after(20, () => life.deliver(() => steps.push(`answer at ${scheduler.nowMs}`)))
-    scheduler.after(50, () => life.resume())
+    scheduler.after(5, () => simProcess.pause())
+    scheduler.after(20, () => simProcess.deliver(() => steps.push(`answer at ${scheduler.nowMs}`)))
+    scheduler.after(50, () => simProcess.resume())
     await scheduler.runUntil(100)
     expect(steps).toEqual(['timer at 50', 'answer at 50'])
   })
 
   it('[SIM-14] handles nothing that arrived in a pause if it is killed before the end', async () => {
-    const { scheduler, life } = world()
+    const { scheduler, simProcess } = world()
     const steps: string[] = []
-    life.pause()
-    life.deliver(() => steps.push('held'))
-    life.kill()
-    life.resume()
+    simProcess.pause()
+    simProcess.deliver(() => steps.push('held'))
+    simProcess.kill()
+    simProcess.resume()
     await scheduler.runUntil(10)
     expect(steps).toEqual([])
   })
 
   it('[SIM-14] calls each death listener once', () => {
-    const { life } = world()
-    let told = 0
-    life.onDeath(() => (told += 1))
-    const forget = life.onDeath(() => (told += 10))
+    const { simProcess } = world()
+    let notified = 0
+    simProcess.onDeath(() => (notified += 1))
+    const forget = simProcess.onDeath(() => (notified += 10))
     forget()
-    life.kill()
-    life.kill()
-    expect(told).toBe(1)
+    simProcess.kill()
+    simProcess.kill()
+    expect(notified).toBe(1)
   })
 
   it('[SIM-14] keeps time monotonic and reports clock doubt when its clock jumps by an hour either way', async () => {
     for (const jumpMs of [3_600_000, -3_600_000]) {
       const { scheduler, clock, runtime } = world()
       const beforeMs = runtime.wallNowMs()
-      expect(runtime.clockDoubtMs()).toBe(0)
+      expect(runtime.clockUncertaintyMs()).toBe(0)
       await scheduler.runUntil(1_000)
       expect(runtime.wallNowMs()).toBe(beforeMs + 1_000)
       clock.jump(jumpMs)
       expect(runtime.wallNowMs()).toBeGreaterThanOrEqual(beforeMs + 1_000)
-      expect(runtime.wallNowMs() - runtime.clockDoubtMs()).toBeLessThanOrEqual(beforeMs + 1_000)
+      expect(runtime.wallNowMs() - runtime.clockUncertaintyMs()).toBeLessThanOrEqual(beforeMs + 1_000)
     }
   })
 })

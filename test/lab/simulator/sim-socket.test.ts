@@ -16,7 +16,7 @@ async function connected(status = 101) {
   const links = new Links(seededStream(1, 'links'), { ...GOOD_LINKS, lossShare: 0.1 })
   const random = seededStream(1, 'network')
   const trace = new Trace(() => scheduler.nowMs)
-  const network = new SimNetwork({ scheduler, links, random, trace, faultsMet: new Tally() })
+  const network = new SimNetwork({ scheduler, links, random, trace, injectedFaults: new Tally() })
   const [server, client] = [new SimProcess('server', scheduler), new SimProcess('client', scheduler)]
   const atServer: string[] = []
   const atClient: (string | number | undefined)[] = []
@@ -25,7 +25,7 @@ async function connected(status = 101) {
     end = socket
     return {
       message: (text) => socket.send(text),
-      answered: () => atServer.push('pong'),
+      pong: () => atServer.push('pong'),
       closed: () => atServer.push('closed'),
     }
   }

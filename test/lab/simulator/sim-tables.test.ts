@@ -37,34 +37,34 @@ function world(fault?: DecisionFault) {
   const health = new DatabaseHealth()
   const hit = new Tally()
   const crashes = new CrashPlan(hit)
-  const life = new SimProcess('server', scheduler)
+  const simProcess = new SimProcess('server', scheduler)
   const tables = new SimTables({
     database: new SimDatabase(),
     health,
     scheduler,
-    life,
+    simProcess,
     dc: 'dc1',
     consistency: 'QUORUM',
     random: seededStream(7, 'tables'),
     crashes,
-    faultsMet: new Tally(),
+    injectedFaults: new Tally(),
   })
   if (fault) health.faults = { ...HEALTHY_DATABASE, decisions: { [fault]: 1 }, latestMs: LATEST_MS }
-  const told = async <T>(work: Promise<T>, ms = 3_000) => {
-    const answers: (T | string)[] = []
+  const settle = async <T>(work: Promise<T>, ms = 3_000) => {
+    const results: (T | string)[] = []
     work.then(
-      (value) => answers.push(value),
-      (error: unknown) => answers.push(String(error)),
+      (value) => results.push(value),
+      (error: unknown) => results.push(String(error)),
     )
     await scheduler.runUntil(scheduler.nowMs + ms)
-    return answers
+    return results
   }
   const holder = async () => {
     health.faults = HEALTHY_DATABASE
-    const [slot] = await told(tables.readSlot('user', 'serial'))
+    const [slot] = await settle(tables.readSlot('user', 'serial'))
     return typeof slot === 'object' ? slot.activeSessionId : slot
   }
-  return { scheduler, health, tables, told, holder, crashes, hit, life }
+  return { scheduler, health, tables, settle, holder, crashes, hit, simProcess }
 }
 
 describe('the simulated tables', () => {
@@ -73,30 +73,30 @@ describe('the simulated tables', () => {
     ['unknown, not applied', 'unknown', false],
     ['unknown, applied', 'unknown', true],
     ['applied, told as refused', 'rejected', true],
-  ])('[SIM-16] a decision that is %s', async (fault, kind, isThere) => {
-    const { tables, told, holder } = world(fault)
-    expect(await told(tables.decide(START))).toEqual([expect.objectContaining({ kind })])
-    expect(await holder()).toBe(isThere ? 'a' : undefined)
+  ])('[SIM-16] a decision that is %s', async (fault, kind, isStored) => {
+    const { tables, settle, holder } = world(fault)
+    expect(await settle(tables.decide(START))).toEqual([expect.objectContaining({ kind })])
+    expect(await holder()).toBe(isStored ? 'a' : undefined)
   })
 
   it('[SIM-16] checks the conditions of a late decision when it is applied', async () => {
-    const { tables, told, health } = world('unknown, applied late')
-    await told(tables.decide(START), 1)
+    const { tables, settle, health } = world('unknown, applied late')
+    await settle(tables.decide(START), 1)
     health.faults = HEALTHY_DATABASE
     const { to } = START
     const other = { ...START, to: { ...to, session: { ...to.session, sessionId: 'b' } } }
-    expect(await told(tables.decide(other), 100)).toEqual([{ kind: 'applied' }])
-    const [slot] = await told(tables.readSlot('user', 'serial'), 2 * LATEST_MS)
+    expect(await settle(tables.decide(other), 100)).toEqual([{ kind: 'applied' }])
+    const [slot] = await settle(tables.readSlot('user', 'serial'), 2 * LATEST_MS)
     expect(slot).toEqual({ activeSessionId: 'b', lastSessionId: 'b' })
   })
 
   it('[SIM-16] write nothing and fail every statement during an outage', async () => {
-    const { tables, told, health, holder } = world()
+    const { tables, settle, health, holder } = world()
     health.out.add('dc1')
-    expect(await told(tables.readSlot('user', 'plain'))).toEqual([
+    expect(await settle(tables.readSlot('user', 'plain'))).toEqual([
       expect.stringContaining('StoreUnavailable'),
     ])
-    const [outcome] = await told(tables.decide(START))
+    const [outcome] = await settle(tables.decide(START))
     expect(outcome).not.toMatchObject({ kind: 'applied' })
     health.out.clear()
     expect(await holder()).toBeUndefined()
@@ -104,10 +104,10 @@ describe('the simulated tables', () => {
 
   it('[SIM-14] a crash before a statement prevents it; after a crash it is carried out without an answer', async () => {
     for (const moment of ['before', 'after'] as const) {
-      const { tables, told, crashes, hit, life } = world()
+      const { tables, settle, crashes, hit, simProcess } = world()
       crashes.arm(`${moment} decide start`, 0)
-      expect(await told(tables.decide(START))).toEqual([])
-      expect(life.isAlive).toBe(false)
+      expect(await settle(tables.decide(START))).toEqual([])
+      expect(simProcess.isAlive).toBe(false)
       expect(hit.counts()).toEqual({ [`${moment} decide start`]: 1 })
     }
     expect(CRASH_POINTS).toContain('before decide start')

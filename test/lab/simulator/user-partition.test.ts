@@ -14,20 +14,20 @@ function start(sessionId: string, seen = EMPTY_SLOT): Decision {
   return { to: { session, startedBy: 'operation' }, slot: { kind: 'take', seen } }
 }
 
-const asked = (decision: Decision) => ({ kind: 'decision', decision }) as const
+const toStatement = (decision: Decision) => ({ kind: 'decision', decision }) as const
 
 describe('the partition of a user', () => {
   it('[SIM-16] orders decisions, whatever single replicas show', () => {
     const user = new UserPartition('user')
-    expect(user.decide(asked(start('a')), QUORUM, 1, nowhere)).toEqual({ kind: 'applied' })
+    expect(user.decide(toStatement(start('a')), QUORUM, 1, nowhere)).toEqual({ kind: 'applied' })
     expect(user.slot(PLAIN, 1)).toEqual(EMPTY_SLOT)
     const slot = { activeSessionId: 'a', lastSessionId: 'a' }
-    expect(user.decide(asked(start('b')), QUORUM, 2, everywhere)).toEqual({ kind: 'rejected', slot })
+    expect(user.decide(toStatement(start('b')), QUORUM, 2, everywhere)).toEqual({ kind: 'rejected', slot })
   })
 
   it('[SIM-16] shows a commit that is on no replica to serial reads, and then to a quorum', () => {
     const user = new UserPartition('user')
-    user.decide(asked(start('a')), QUORUM, 1, nowhere)
+    user.decide(toStatement(start('a')), QUORUM, 1, nowhere)
     expect(user.slot(QUORUM, 1)).toEqual(EMPTY_SLOT)
     user.settle(QUORUM, 2)
     expect(user.slot(QUORUM, 2).activeSessionId).toBe('a')
@@ -36,26 +36,26 @@ describe('the partition of a user', () => {
 
   it('[SIM-16] completes an accepted proposal at the next serial statement', () => {
     const user = new UserPartition('user')
-    user.hang(asked(start('a')), QUORUM, 1, true)
+    user.hang(toStatement(start('a')), QUORUM, 1, true)
     expect(user.slot(ALL_REPLICAS, 1)).toEqual(EMPTY_SLOT)
-    expect(user.decide(asked(start('b')), QUORUM, 2, everywhere).kind).toBe('rejected')
+    expect(user.decide(toStatement(start('b')), QUORUM, 2, everywhere).kind).toBe('rejected')
     expect(user.slot(QUORUM, 2).activeSessionId).toBe('a')
   })
 
   it('[SIM-16] drops a proposal that no majority has accepted', () => {
     const user = new UserPartition('user')
-    user.hang(asked(start('a')), QUORUM, 1, false)
-    expect(user.decide(asked(start('b')), QUORUM, 2, everywhere).kind).toBe('applied')
+    user.hang(toStatement(start('a')), QUORUM, 1, false)
+    expect(user.decide(toStatement(start('b')), QUORUM, 2, everywhere).kind).toBe('applied')
     expect(user.row('a', ALL_REPLICAS, 3)).toBeUndefined()
   })
 
   it('[SIM-16] hides a row of which only the update is visible', () => {
     const user = new UserPartition('user')
     const { to } = start('a')
-    user.decide(asked(start('a')), QUORUM, 1, (atMs) => [atMs, atMs, Infinity, atMs, atMs, Infinity])
+    user.decide(toStatement(start('a')), QUORUM, 1, (atMs) => [atMs, atMs, Infinity, atMs, atMs, Infinity])
     const session = { ...to.session, status: 'exited', exitedAtMs: 5, version: 2 } as const
     const end: Decision = { to: { ...to, session }, ifVersion: 1, slot: { kind: 'free' } }
-    expect(user.decide(asked(end), QUORUM, 2, everywhere).kind).toBe('applied')
+    expect(user.decide(toStatement(end), QUORUM, 2, everywhere).kind).toBe('applied')
     expect(user.view(['a'], [5], 3)).toEqual({ rows: [] })
     expect(user.view(['a'], QUORUM, 3).rows).toHaveLength(1)
   })

@@ -5,7 +5,7 @@ import {
   HybridClock,
   MAX_NANOS,
   nanosToMs,
-  nanosOfMs,
+  msToNanos,
   parseNanos,
 } from '../../../src/mesh/crdt/hlc.ts'
 
@@ -84,8 +84,8 @@ describe('timestamps', () => {
   )
 
   it('[CRDT-12] follow a wall clock in milliseconds', () => {
-    expect(nanosOfMs(1696012345000)).toBe(1696012345000000000n)
-    expect(nanosOfMs(0.5)).toBe(500_000n)
+    expect(msToNanos(1696012345000)).toBe(1696012345000000000n)
+    expect(msToNanos(0.5)).toBe(500_000n)
     expect(nanosToMs(1696012345000500000n)).toBe(1696012345000.5)
   })
 })

@@ -48,7 +48,7 @@ describe('the life cycle of members', () => {
     sleeper.stall()
     mesh.world.play(10_000)
     expect(mesh.node(0).engine.liveCount()).toBe(5)
-    sleeper.goOn()
+    sleeper.resume()
     mesh.world.play(3_000)
     expect(mesh.sizes()).toEqual(new Set([6]))
     expect(mesh.hashes().size).toBe(1)
@@ -118,7 +118,7 @@ describe('the life cycle of members', () => {
     mesh.world.play(5_000)
     successor.stall()
     mesh.world.play(5_000)
-    successor.goOn()
+    successor.resume()
     mesh.world.play(5_000)
     mesh.seen.length = 0
     // It pings the dead member in case that returns. No transport reaches the own address.

@@ -3,10 +3,11 @@ import {
   checkNetwork,
   needsResolving,
   NETWORK_TYPES,
-  networkFault,
+  networkMismatch,
 } from '../../../src/mesh/transport/addresses.ts'
 
-const allowedTypes = (host: string) => NETWORK_TYPES.filter((type) => networkFault(type, host) === undefined)
+const allowedTypes = (host: string) =>
+  NETWORK_TYPES.filter((type) => networkMismatch(type, host) === undefined)
 
 describe('network types', () => {
   it.each([
@@ -41,13 +42,13 @@ describe('network types', () => {
   })
 
   it('[NET-2] say what is wrong and which flag helps', () => {
-    expect(networkFault('LOCAL', '192.168.1.5')).toBe(
+    expect(networkMismatch('LOCAL', '192.168.1.5')).toBe(
       '192.168.1.5 does not fit -clusterNetwork=LOCAL: it is an address of a private network; use -clusterNetwork=PRIVATE or DYNAMIC, or another address',
     )
-    expect(networkFault('PRIVATE', 'localhost')).toBe(
+    expect(networkMismatch('PRIVATE', 'localhost')).toBe(
       'localhost does not fit -clusterNetwork=PRIVATE: it is an address of this machine alone; use -clusterNetwork=LOCAL or DYNAMIC, or another address',
     )
-    expect(networkFault('DYNAMIC', '0.0.0.0')).toBe(
+    expect(networkMismatch('DYNAMIC', '0.0.0.0')).toBe(
       '0.0.0.0 does not fit -clusterNetwork=DYNAMIC: it is an address that no node can be reached at; use an address of one of its interfaces',
     )
   })

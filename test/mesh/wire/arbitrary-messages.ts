@@ -8,14 +8,14 @@ import {
   MAX_VALUE_TYPE,
 } from '../../../src/mesh/wire/limits.ts'
 import type { Delta, DigestRow, Entry, MemberRow, Message, Piece } from '../../../src/mesh/wire/messages.ts'
-import { isKey, utf8Length } from '../../../src/mesh/wire/text.ts'
-import { anyText } from '../../support/any-text.ts'
+import { isKey, utf8Length } from '../../../src/mesh/wire/strings.ts'
+import { anyString } from '../../support/any-string.ts'
 
 const number = fc.oneof(fc.integer({ min: 0, max: 300 }), fc.maxSafeNat())
 const uint32 = fc.nat({ max: 0xffff_ffff })
 const byte = fc.nat({ max: 255 })
 const bytes = fc.uint8Array({ maxLength: 200 })
-const text = anyText({ maxLength: MAX_KEY_BYTES })
+const text = anyString({ maxLength: MAX_KEY_BYTES })
 const key = fc.oneof(fc.string({ minLength: 1, maxLength: 40 }), text).filter(isKey)
 const detail = text.filter((value) => utf8Length(value) <= MAX_DETAIL_BYTES)
 const name = visible(MAX_NAME_LENGTH)

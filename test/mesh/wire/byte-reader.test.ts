@@ -2,8 +2,8 @@ import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
 import { ByteReader } from '../../../src/mesh/wire/byte-reader.ts'
 import { ByteWriter, varintSize } from '../../../src/mesh/wire/byte-writer.ts'
-import { isKey, utf8Length } from '../../../src/mesh/wire/text.ts'
-import { anyText } from '../../support/any-text.ts'
+import { isKey, utf8Length } from '../../../src/mesh/wire/strings.ts'
+import { anyString } from '../../support/any-string.ts'
 
 const MAX = Number.MAX_SAFE_INTEGER
 const LIMIT = 1_000
@@ -52,7 +52,7 @@ describe('a number', () => {
 
 describe('a text', () => {
   it('[WIRE-9] decodes to itself and has the computed size', () => {
-    const texts = fc.oneof(fc.string({ maxLength: 60 }), anyText({ maxLength: 60 }))
+    const texts = fc.oneof(fc.string({ maxLength: 60 }), anyString({ maxLength: 60 }))
     fc.assert(
       fc.property(
         texts.filter((text) => text.isWellFormed()),

@@ -1,5 +1,5 @@
 import { crc32c } from '../../../src/mesh/wire/crc32c.ts'
-import { CHECKSUM_AT, LENGTH_OFFSET } from '../../../src/mesh/wire/frame.ts'
+import { CHECKSUM_OFFSET, LENGTH_OFFSET } from '../../../src/mesh/wire/frame.ts'
 import { HEADER_BYTES } from '../../../src/mesh/wire/limits.ts'
 
 /** Makes header and body agree again, so that a changed body is looked at. */
@@ -8,8 +8,8 @@ export function withValidHeader(frame: Uint8Array): Uint8Array {
   const length = frame.length - HEADER_BYTES
   view.setUint8(LENGTH_OFFSET, length >>> 16)
   view.setUint16(LENGTH_OFFSET + 1, length & 0xffff)
-  const head = crc32c(frame, 0, CHECKSUM_AT)
-  view.setUint32(CHECKSUM_AT, crc32c(frame, HEADER_BYTES, frame.length, head))
+  const head = crc32c(frame, 0, CHECKSUM_OFFSET)
+  view.setUint32(CHECKSUM_OFFSET, crc32c(frame, HEADER_BYTES, frame.length, head))
   return frame
 }
 

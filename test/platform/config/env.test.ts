@@ -3,7 +3,7 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { EnvFileError, readEnvironment } from '../../../src/platform/config/env.ts'
-import { unreadableFiles } from '../../../src/backend/config/relations.ts'
+import { findUnreadableFiles } from '../../../src/backend/config/cross-variable-rules.ts'
 
 let folder: string
 
@@ -18,14 +18,14 @@ describe('.env', () => {
     writeFileSync(join(folder, '.env'), '\uFEFFPORT=9000\n# a note\nREGION="eu" # another\nexport HOST=::1\n')
     expect(readEnvironment(folder, { PORT: '9001', LOG_LEVEL: 'warn' })).toEqual({
       environment: { PORT: '9001', REGION: 'eu', HOST: '::1', LOG_LEVEL: 'warn' },
-      badLines: [],
+      invalidLines: [],
     })
   })
 
   it('[CFG-13] need not exist', () => {
     expect(readEnvironment(join(folder, 'nowhere'), { PORT: '9001' })).toEqual({
       environment: { PORT: '9001' },
-      badLines: [],
+      invalidLines: [],
     })
   })
 
@@ -37,7 +37,7 @@ describe('.env', () => {
     ['export', [1]],
   ])('[CFG-13] %j holds lines that are not understood: %j', (content, lines) => {
     writeFileSync(join(folder, '.env'), content)
-    expect(readEnvironment(folder, {}).badLines).toEqual(lines)
+    expect(readEnvironment(folder, {}).invalidLines).toEqual(lines)
   })
 
   it.each([
@@ -50,7 +50,7 @@ describe('.env', () => {
     'a.b-c=1\r\nD="x\r\ny"\r\n',
   ])('[CFG-13] every line of %j is understood', (content) => {
     writeFileSync(join(folder, '.env'), content)
-    expect(readEnvironment(folder, {}).badLines).toEqual([])
+    expect(readEnvironment(folder, {}).invalidLines).toEqual([])
   })
 
   it('[CFG-13] that cannot be read is an error that names it', () => {
@@ -66,14 +66,14 @@ describe('TLS files', () => {
     const readable = join(folder, 'ca.pem')
     writeFileSync(readable, 'x')
     chmodSync(readable, 0o600)
-    const problems = unreadableFiles({
+    const problems = findUnreadableFiles({
       CASSANDRA_TLS_CA_FILE: readable,
       CASSANDRA_TLS_CERT_FILE: join(folder, 'missing.pem'),
       CASSANDRA_TLS_KEY_FILE: folder,
     })
     expect(problems).toEqual([
-      { where: 'CASSANDRA_TLS_CERT_FILE', message: expect.stringContaining('missing.pem') },
-      { where: 'CASSANDRA_TLS_KEY_FILE', message: expect.stringContaining('not a file') },
+      { source: 'CASSANDRA_TLS_CERT_FILE', message: expect.stringContaining('missing.pem') },
+      { source: 'CASSANDRA_TLS_KEY_FILE', message: expect.stringContaining('not a file') },
     ])
   })
 })

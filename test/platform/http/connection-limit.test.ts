@@ -82,9 +82,9 @@ describe('the connection limit', () => {
 
   it('forgets connections that clients have closed', () => {
     const { connect, send } = newLimit(2)
-    const gone = connect()
-    const exchange = send(gone)
-    gone.destroy()
+    const closedEarly = connect()
+    const exchange = send(closedEarly)
+    closedEarly.destroy()
     exchange.finish()
     const others = [connect(), connect()]
     expect(areOpen(others)).toEqual([true, true])

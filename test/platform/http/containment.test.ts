@@ -80,10 +80,10 @@ describe('an exception in the HTTP server', () => {
     expectContained(get('/ok') + get('/throw')))
 
   it('[BUG-13] closes only the connection whose upgrade threw', () =>
-    expectContained(get('/throw', UPGRADE), { takesUpgrade: () => true }))
+    expectContained(get('/throw', UPGRADE), { shouldUpgrade: () => true }))
 
   it('[BUG-13] closes only the connection whose upgrade check threw', () =>
-    expectContained(get('/ok', UPGRADE), { takesUpgrade: bug }))
+    expectContained(get('/ok', UPGRADE), { shouldUpgrade: bug }))
 
   it('[BUG-13] closes only the connection that was being accepted', () => {
     let connections = 0

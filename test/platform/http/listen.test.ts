@@ -28,7 +28,7 @@ describe('pipelined requests', () => {
       expect(started).toHaveLength(count)
       started.at(-1)?.end()
     }
-    expect(await wire.answers(3)).toHaveLength(3)
+    expect(await wire.responses(3)).toHaveLength(3)
   })
 
   it('[HTTP-53] start in separate turns of the event loop, even on different connections', async () => {
@@ -48,7 +48,7 @@ describe('pipelined requests', () => {
     )
     await eventually(() => first.length === wires.length)
     for (const res of first) res.end()
-    await Promise.all(wires.map((wire) => wire.answers(2)))
+    await Promise.all(wires.map((wire) => wire.responses(2)))
     expect(Math.max(...startedPerTurn)).toBe(1)
   })
 
@@ -58,7 +58,7 @@ describe('pipelined requests', () => {
     let parsed = 0
     const count = () => void (parsed += 1)
     subscribe('http.server.request.start', count)
-    await wire.write(post.repeat(500)).answers(500)
+    await wire.write(post.repeat(500)).responses(500)
     unsubscribe('http.server.request.start', count)
     expect(parsed).toBe(MAX_PIPELINED + 1)
   })

@@ -7,7 +7,7 @@ export interface CassandraCluster {
   /** Runs a shell script on the first node, as its administrator would. Only if `nodetool` was requested. */
   readonly shell?: (script: string) => Promise<string>
   /** How it came to be, for the log. */
-  readonly way: string
+  readonly description: string
   /** Stops what this run started and deletes its data; does nothing to a cluster that was there before. */
   stop(): Promise<void>
 }
@@ -28,7 +28,7 @@ export interface ClusterRequest {
   /** One node (the default), or several on neighbouring loopback addresses. */
   readonly nodes?: number
   /** Where each node stands; by default all in data centre `main`, one rack each. */
-  readonly placeOf?: (node: number) => NodeLocation
+  readonly locateNode?: (node: number) => NodeLocation
   /** Where drivers are to find each node, if that is not its own address. */
   readonly addressForDrivers?: (node: number) => string
   /** Settings of `cassandra.yaml` besides those that every test cluster has. */
@@ -39,7 +39,7 @@ export interface ClusterRequest {
    * True if one test file starts the cluster for itself. Its nodes then stay in Jest's process group. By default, a cluster is
    * shared by all files.
    */
-  readonly servesOne?: boolean
+  readonly dedicated?: boolean
   /** By default true of those that serve all files. Schemas are then made with a third of the work. */
   readonly neverKilled?: boolean
   /** `shell` must know `nodetool`. For one node only. */

@@ -45,7 +45,7 @@ export async function startInDocker(request: ClusterRequest): Promise<CassandraC
       if (exitCode !== 0) throw new Error(output)
       return output
     },
-    way: `Docker, ${CASSANDRA_IMAGE}`,
+    description: `Docker, ${CASSANDRA_IMAGE}`,
     stop: async () => {
       await container.stop()
     },

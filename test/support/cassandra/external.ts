@@ -15,7 +15,7 @@ export async function externalCluster(list: string): Promise<CassandraCluster> {
   for (const host of hosts) {
     try {
       await probe(host)
-      return { hosts, nodes: [], way: 'given by CASSANDRA_TEST_HOSTS', stop: async () => {} }
+      return { hosts, nodes: [], description: 'given by CASSANDRA_TEST_HOSTS', stop: async () => {} }
     } catch (error) {
       failures.push(`${host}: ${failureReason(error)}`)
     }

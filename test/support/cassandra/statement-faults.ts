@@ -11,7 +11,7 @@ const MAX_DELAY_MS = 300
 interface Fault {
   readonly name: string
   readonly error: () => Error
-  readonly happens: 'not' | 'before' | 'later' | 'twice'
+  readonly applied: 'not' | 'before' | 'later' | 'twice'
 }
 
 type Kind = 'decision' | 'write' | 'read'
@@ -36,13 +36,13 @@ const unavailable = (level: number) => () =>
   })
 
 const afterSending = (name: string, error: () => Error): Fault[] =>
-  (['not', 'before', 'later'] as const).map((happens) => ({
-    name: `${name}, applied: ${happens}`,
+  (['not', 'before', 'later'] as const).map((applied) => ({
+    name: `${name}, applied: ${applied}`,
     error,
-    happens,
+    applied,
   }))
 
-const notSent = (name: string, error: () => Error): Fault => ({ name, error, happens: 'not' })
+const notSent = (name: string, error: () => Error): Fault => ({ name, error, applied: 'not' })
 
 const FAULTS: Readonly<Record<Kind, readonly Fault[]>> = {
   decision: [
@@ -56,7 +56,7 @@ const FAULTS: Readonly<Record<Kind, readonly Fault[]>> = {
     notSent('server error', serverError),
     notSent('too few replicas to decide', unavailable(consistencies.serial)),
     ...afterSending('too few replicas to commit', unavailable(consistencies.quorum)),
-    { name: 'sent twice by the driver', error: closed, happens: 'twice' },
+    { name: 'sent twice by the driver', error: closed, applied: 'twice' },
   ],
   write: [
     ...afterSending('write timeout', writeTimeout('SIMPLE')),
@@ -131,12 +131,12 @@ export class StatementFaults {
     if (!fault) throw new Error('every kind of statement has faults')
     const counted = `${kind}: ${fault.name}`
     this.counts.set(counted, (this.counts.get(counted) ?? 0) + 1)
-    if (fault.happens === 'twice') {
+    if (fault.applied === 'twice') {
       await send()
       return send()
     }
-    if (fault.happens === 'before') await send()
-    if (fault.happens === 'later') this.#sendLater(send)
+    if (fault.applied === 'before') await send()
+    if (fault.applied === 'later') this.#sendLater(send)
     throw fault.error()
   }
 

@@ -1,4 +1,4 @@
-import { compact } from '../../../src/lab/simulator/report/text.ts'
+import { compact } from '../../../src/lab/simulator/report/format.ts'
 import type { Playback } from './playback.ts'
 import type { Surface } from './surface.ts'
 import type { Theme } from './theme.ts'

@@ -28,7 +28,7 @@ export function linkKey([a, b]: Link, nodes: number): number {
 }
 
 /** The place of a node on a stage of this size. */
-export function placeOf(positions: Positions, node: number, width: number, height: number): Point {
+export function nodePoint(positions: Positions, node: number, width: number, height: number): Point {
   return { x: (positions[node * 2] ?? 0) * width, y: (positions[node * 2 + 1] ?? 0) * height }
 }
 

@@ -50,7 +50,7 @@ export class Playback {
     const { predicted } = epidemic.report()
     this.predictedMs = predicted && predicted.rounds * this.roundMs
     this.states = new Uint8Array(this.nodes)
-    this.links = collectLinks(this.nodes, (node, limit) => epidemic.linksOf(node, limit))
+    this.links = collectLinks(this.nodes, (node, limit) => epidemic.getNeighbors(node, limit))
   }
 
   get runHistory(): RunHistory {
@@ -118,7 +118,7 @@ export class Playback {
   }
 
   getLinks(node: number): Link[] {
-    return this.#epidemic.linksOf(node).map((other): Link => [node, other])
+    return this.#epidemic.getNeighbors(node).map((other): Link => [node, other])
   }
 
   /** Deeds at the beginning come before the first message. */

@@ -3,7 +3,7 @@ import { Cells } from './cells.ts'
 import { DOWN, INFORMED } from './run-history.ts'
 import type { Point } from './geometry.ts'
 import { MAX_DRAWN_NODES, type Positions, placeNodes, type Shape } from './layout.ts'
-import { type Link, linkKey, placeOf } from './links.ts'
+import { type Link, linkKey, nodePoint } from './links.ts'
 import type { Playback } from './playback.ts'
 import type { Surface } from './surface.ts'
 import type { Theme } from './theme.ts'
@@ -58,7 +58,7 @@ export class Stage {
     const { width, height } = this.#surface
     const side = Math.min(width, height)
     const [across, down] = this.#isRound ? [side, side] : [width, height]
-    const { x, y } = placeOf(this.#positions, node, across, down)
+    const { x, y } = nodePoint(this.#positions, node, across, down)
     return { x: x + (width - across) / 2, y: y + (height - down) / 2 }
   }
 

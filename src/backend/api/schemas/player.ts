@@ -7,9 +7,9 @@ import {
   MAX_SCORE,
   MIN_SCORE,
   type PlayerState,
-  type Ranked,
+  type RankedPlayer,
   readMetadata,
-  stateFields,
+  stateJsonFields,
 } from '../../players/player.ts'
 import { newUserId, regionName, userId } from './session.ts'
 
@@ -78,10 +78,10 @@ export const bestPlayers = z.strictObject({ players: z.array(rankedPlayer) }).me
 
 /** Metadata is stored as JSON and inserted as is. Parsing it for each response would let one player slow down all rankings. */
 export function playerJson(id: string, state: PlayerState): string {
-  return `{"id":${JSON.stringify(id)},${stateFields(state)}}`
+  return `{"id":${JSON.stringify(id)},${stateJsonFields(state)}}`
 }
 
-export function rankingJson(ranking: readonly Ranked[]): string {
+export function rankingJson(ranking: readonly RankedPlayer[]): string {
   const players = ranking.map(({ rank, id, state }) => `{"rank":${rank},${playerJson(id, state).slice(1)}`)
   return `{"players":[${players.join(',')}]}`
 }

@@ -196,7 +196,7 @@ export const drainResponse = z
   })
   .meta({ id: 'Drain' })
 
-export type DrainAnswer = z.infer<typeof drainResponse>
+export type DrainResponse = z.infer<typeof drainResponse>
 export type ServerView = z.infer<typeof serverView>
-export type RegisterAnswer = z.infer<typeof registerResponse>
+export type RegisterResponse = z.infer<typeof registerResponse>
 export type RegionView = z.infer<typeof regionView>

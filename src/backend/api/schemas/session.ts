@@ -2,7 +2,7 @@
 import { z } from 'zod'
 import { isRegionName } from '../../regions/region.ts'
 import {
-  isLongerThanUserId,
+  exceedsUserIdLength,
   isSessionId,
   MAX_MOVES_KEPT,
   MAX_USER_ID_LENGTH,
@@ -24,7 +24,7 @@ const NEW_USER_ID_PATTERN = `^[${SPACES}]*[^${SPACES}${CONTROLS}][^${CONTROLS}]*
 const baseUserId = z
   .string('must be a string')
   .refine((value) => value !== '', 'must not be empty')
-  .refine((value) => !isLongerThanUserId(value), `must be at most ${MAX_USER_ID_LENGTH} characters long`)
+  .refine((value) => !exceedsUserIdLength(value), `must be at most ${MAX_USER_ID_LENGTH} characters long`)
   .regex(USER_ID, 'must not contain control characters or lone surrogates')
 
 export const userId = baseUserId.meta({
@@ -133,7 +133,7 @@ export const startRequest = z
   .meta({ id: 'StartRequest' })
 
 /** Strict, because main also uses it to validate responses from regional servers. */
-export const startAnswer = z
+export const startResponse = z
   .strictObject({
     session_id: sessionId,
     user_id: userId,
@@ -222,7 +222,7 @@ export const sessionWithMoves = sessionView
   })
   .meta({ id: 'SessionWithMoves' })
 
-export const heartbeatResponse = startAnswer
+export const heartbeatResponse = startResponse
   .extend({
     expires_at: timestamp.optional().meta({
       description:
@@ -241,9 +241,9 @@ export const sessionPage = z
   })
   .meta({ id: 'SessionPage' })
 
-export type StartResponse = z.infer<typeof startAnswer>
-export type ExitAnswer = z.infer<typeof exitResponse>
-export type HeartbeatAnswer = z.infer<typeof heartbeatResponse>
+export type StartResponse = z.infer<typeof startResponse>
+export type ExitResponse = z.infer<typeof exitResponse>
+export type HeartbeatResponse = z.infer<typeof heartbeatResponse>
 export type SessionView = z.infer<typeof sessionView>
 export type SessionWithMovesView = z.infer<typeof sessionWithMoves>
 export type SessionPageView = z.infer<typeof sessionPage>

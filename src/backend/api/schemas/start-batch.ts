@@ -1,5 +1,5 @@
 import { isObject } from '../../../base/exact-json.ts'
-import type { IncomingAnswer } from '../../regions/ports.ts'
+import type { IncomingResponse } from '../../regions/ports.ts'
 import { RequestRejectedError } from '../../../platform/http/problems.ts'
 
 /**
@@ -16,7 +16,7 @@ import { RequestRejectedError } from '../../../platform/http/problems.ts'
  */
 
 export const START_BATCH_PATH = '/game/starts'
-export const LINES_TYPE = 'application/x-ndjson'
+export const NDJSON_TYPE = 'application/x-ndjson'
 /** A regional server announces this limit when it registers. */
 export const MAX_BATCH_STARTS = 128
 /** A typical start takes about 300 bytes. */
@@ -30,7 +30,7 @@ export interface BatchedStart {
 const NEWLINE = 0x0a
 
 /** Rejects the whole batch if any part of it is malformed, before any start runs. */
-export function readStartBatch(bytes: Uint8Array): BatchedStart[] {
+export function parseStartBatch(bytes: Uint8Array): BatchedStart[] {
   const starts: BatchedStart[] = []
   let offset = 0
   while (offset < bytes.length) {
@@ -65,7 +65,7 @@ function malformed(reason: string): RequestRejectedError {
 const RELAYED_HEADERS = ['content-type', 'retry-after'] as const
 
 /** Encodes one response as two lines. `body` must not contain a newline. */
-export function answerLines(start: number, { status, headers, body }: IncomingAnswer): string {
+export function encodeBatchResponse(start: number, { status, headers, body }: IncomingResponse): string {
   const relayed: Record<string, string> = {}
   for (const name of RELAYED_HEADERS) {
     const value = headers[name]
@@ -75,11 +75,11 @@ export function answerLines(start: number, { status, headers, body }: IncomingAn
 }
 
 /** Parses the responses of a batch from a stream whose chunks can end in the middle of a line. */
-export class BatchAnswers {
-  readonly #onResponse: (start: number, response: IncomingAnswer) => void
+export class BatchResponseParser {
+  readonly #onResponse: (start: number, response: IncomingResponse) => void
   #buffer = ''
 
-  constructor(onResponse: (start: number, response: IncomingAnswer) => void) {
+  constructor(onResponse: (start: number, response: IncomingResponse) => void) {
     this.#onResponse = onResponse
   }
 

@@ -1,4 +1,4 @@
-import { formatDuration, type Words } from './messages.ts'
+import { formatDuration, type Messages } from './messages.ts'
 
 const rules = new Intl.PluralRules('ru')
 const pluralForm = (count: number, one: string, few: string, many = few) =>
@@ -8,7 +8,7 @@ const pluralize = (count: number, one: string, few: string, many: string) =>
 const players = (count: number) => pluralize(count, 'игрок', 'игрока', 'игроков')
 const sessions = (count: number) => pluralize(count, 'сессия', 'сессии', 'сессий')
 
-export const RUSSIAN: Words = {
+export const RUSSIAN: Messages = {
   locale: 'ru',
   views: { now: 'Сейчас', sessions: 'Сессии', regions: 'Регионы', mesh: 'Сеть', lab: 'Лаборатория' },
   link: {
@@ -42,11 +42,11 @@ export const RUSSIAN: Words = {
         ? `${region} не работает. ${count === 1 ? 'Его игрок' : `Его игроки (${count})`} в пути.`
         : `${region} не работает. ${moved} из ${pluralize(count, 'игрока', 'игроков', 'игроков')} ${pluralForm(moved, 'играет', 'играют')} дальше в ${to}, ещё ${left} в пути.`,
     allUp: (count, regions) => `${count === undefined ? 'Р' : `${sessions(count)}, р`}егионов: ${regions}.`,
-    away: (regions, count) =>
+    unavailable: (regions, count) =>
       `Не отвечает: ${regions}.${count === undefined ? '' : ` Там ${sessions(count)}.`}`,
     noRegions: 'Региональных серверов пока нет.',
-    letIn: (count) => `Впустить ${players(count)}`,
-    sendHome: 'Отпустить игроков',
+    addPlayers: (count) => `Впустить ${players(count)}`,
+    removePlayers: 'Отпустить игроков',
     kill: (region) => `Остановить ${region}`,
     start: (region) => `Запустить ${region}`,
     stats: {
@@ -60,9 +60,9 @@ export const RUSSIAN: Words = {
       regions: 'Регионов на связи',
       servers: 'Серверов в сети',
     },
-    happened: 'Что произошло',
-    nothingHappened: 'Пока ничего.',
-    byHand: 'Вручную',
+    eventsTitle: 'Что произошло',
+    noEvents: 'Пока ничего.',
+    withCurl: 'Вручную',
     inGame: 'В игре',
     longest: 'самое долгое',
     answers: 'Сколько игроки ждут ответа',
@@ -115,12 +115,12 @@ export const RUSSIAN: Words = {
     columns: ['регион', 'состояние', 'сессии', 'серверы'],
     noLimit: 'без предела',
     where: (region, policy) => `Следующий игрок попадёт в ${region}, по правилу «${policy}».`,
-    nowhere: 'Следующего игрока не примет ни один регион.',
+    noPlacement: 'Следующего игрока не примет ни один регион.',
     from: 'Игрок, у которого',
-    wants: 'хочет в',
+    preferredRegion: 'хочет в',
     any: 'любой регион',
     why: 'почему',
-    atMain: 'Куда попадёт следующий игрок, знает главный сервер; он же освобождает регионы:',
+    mainOnly: 'Куда попадёт следующий игрок, знает главный сервер; он же освобождает регионы:',
     drain: (region) => `Освободить ${region}`,
     release: (region) => `Вернуть ${region}`,
     confirmDrain: (region) =>
@@ -133,10 +133,10 @@ export const RUSSIAN: Words = {
         : `Все серверы (${servers}) видят одно и то же. Последний ответил через ${slowestMs} мс.`,
     differ: (server, other) => `${server} видит ${other} не так, как другие.`,
     silent: (servers) => `Нет ответа: ${servers}.`,
-    asking: 'Спрашиваем серверы, кого они видят …',
+    loading: 'Спрашиваем серверы, кого они видят …',
     hint: 'Строки судят, столбцы — те, о ком судят.',
     status: { alive: 'работает', suspect: 'молчит', dead: 'пропал', left: 'вышел', unknown: '-' },
-    answered: 'ответ через',
+    responseTime: 'ответ через',
   },
   yes: 'Да',
   no: 'Отмена',

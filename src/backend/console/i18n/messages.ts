@@ -1,7 +1,7 @@
 import type { ConsoleEvent, ConsoleRegion } from '../state.ts'
 
 /** The console's UI strings. To add a language, implement this interface and add it to `messagesFor`. */
-export interface Words {
+export interface Messages {
   readonly locale: string
   readonly views: {
     readonly now: string
@@ -26,10 +26,10 @@ export interface Words {
     readonly downSome: (region: string, moved: number, players: number, to: string, left: number) => string
     /** `sessions` is undefined until a server has reported a count. */
     readonly allUp: (sessions: number | undefined, regions: number) => string
-    readonly away: (regions: string, sessions: number | undefined) => string
+    readonly unavailable: (regions: string, sessions: number | undefined) => string
     readonly noRegions: string
-    readonly letIn: (players: number) => string
-    readonly sendHome: string
+    readonly addPlayers: (players: number) => string
+    readonly removePlayers: string
     readonly kill: (region: string) => string
     readonly start: (region: string) => string
     readonly stats: {
@@ -43,9 +43,9 @@ export interface Words {
       readonly regions: string
       readonly servers: string
     }
-    readonly happened: string
-    readonly nothingHappened: string
-    readonly byHand: string
+    readonly eventsTitle: string
+    readonly noEvents: string
+    readonly withCurl: string
     readonly inGame: string
     readonly longest: string
     readonly answers: string
@@ -72,12 +72,12 @@ export interface Words {
     readonly columns: readonly [region: string, state: string, sessions: string, servers: string]
     readonly noLimit: string
     readonly where: (region: string, policy: string) => string
-    readonly nowhere: string
+    readonly noPlacement: string
     readonly from: string
-    readonly wants: string
+    readonly preferredRegion: string
     readonly any: string
     readonly why: string
-    readonly atMain: string
+    readonly mainOnly: string
     readonly drain: (region: string) => string
     readonly release: (region: string) => string
     readonly confirmDrain: (region: string) => string
@@ -87,10 +87,10 @@ export interface Words {
     readonly differ: (server: string, other: string) => string
     readonly silent: (servers: string) => string
     /** Shown until the first server responds. */
-    readonly asking: string
+    readonly loading: string
     readonly hint: string
     readonly status: Readonly<Record<'alive' | 'suspect' | 'dead' | 'left' | 'unknown', string>>
-    readonly answered: string
+    readonly responseTime: string
   }
   readonly yes: string
   readonly no: string
@@ -104,7 +104,7 @@ export function formatDuration(ms: number, milliseconds: string, seconds: string
   return ms < 1_000 ? `${Math.round(ms)} ${milliseconds}` : `${(ms / 1_000).toFixed(1)} ${seconds}`
 }
 
-export const ENGLISH: Words = {
+export const ENGLISH: Messages = {
   locale: 'en',
   views: { now: 'Now', sessions: 'Sessions', regions: 'Regions', mesh: 'Mesh', lab: 'Lab' },
   link: {
@@ -139,11 +139,11 @@ export const ENGLISH: Words = {
         : `${region} is unavailable. ${moved} of its ${players} players moved to ${to}, and ${left} ${left === 1 ? 'is' : 'are'} reconnecting.`,
     allUp: (sessions, regions) =>
       `${sessions === undefined ? '' : `${pluralize(sessions, 'session')} in `}${pluralize(regions, 'region')}.`,
-    away: (regions, sessions) =>
+    unavailable: (regions, sessions) =>
       `${regions} ${regions.includes(',') ? 'are' : 'is'} unavailable${sessions === undefined ? '' : ` (${pluralize(sessions, 'session')} affected)`}.`,
     noRegions: 'No regional servers have joined yet.',
-    letIn: (players) => `Add ${players} players`,
-    sendHome: 'Remove players',
+    addPlayers: (players) => `Add ${players} players`,
+    removePlayers: 'Remove players',
     kill: (region) => `Kill ${region}`,
     start: (region) => `Restart ${region}`,
     stats: {
@@ -157,9 +157,9 @@ export const ENGLISH: Words = {
       regions: 'Available regions',
       servers: 'Servers in the mesh',
     },
-    happened: 'Events',
-    nothingHappened: 'No events yet.',
-    byHand: 'With curl',
+    eventsTitle: 'Events',
+    noEvents: 'No events yet.',
+    withCurl: 'With curl',
     inGame: 'In your game',
     longest: 'Maximum response time',
     answers: 'Player response times',
@@ -212,12 +212,12 @@ export const ENGLISH: Words = {
     columns: ['Region', 'Status', 'Sessions', 'Servers'],
     noLimit: 'unlimited',
     where: (region, policy) => `The next player goes to ${region} under the "${policy}" policy.`,
-    nowhere: 'No region can accept the next player.',
+    noPlacement: 'No region can accept the next player.',
     from: 'Player latency:',
-    wants: 'Preferred region:',
+    preferredRegion: 'Preferred region:',
     any: 'any region',
     why: 'Reason',
-    atMain: 'To preview placement or drain a region, open the main server:',
+    mainOnly: 'To preview placement or drain a region, open the main server:',
     drain: (region) => `Drain ${region}`,
     release: (region) => `Stop draining ${region}`,
     confirmDrain: (region) =>
@@ -230,10 +230,10 @@ export const ENGLISH: Words = {
         : `All ${servers} servers agree on the membership. The slowest responded in ${slowestMs} ms.`,
     differ: (server, other) => `${server} does not see ${other} as healthy.`,
     silent: (servers) => `No response from ${servers}.`,
-    asking: 'Querying the servers…',
+    loading: 'Querying the servers…',
     hint: "Each row is one server's view.",
     status: { alive: 'healthy', suspect: 'suspect', dead: 'dead', left: 'left', unknown: '-' },
-    answered: 'Response time',
+    responseTime: 'Response time',
   },
   yes: 'Yes',
   no: 'Cancel',

@@ -18,7 +18,7 @@ const BREAKER_OPEN_REASON =
 interface PlacerDeps {
   readonly regions: { list(): readonly RegionInstance[] }
   readonly policy: PlacementPolicyName
-  readonly sessions: Pick<SessionService, 'listOfUser'>
+  readonly sessions: Pick<SessionService, 'listByUser'>
   readonly breakers: Pick<Breakers, 'canAcquire'>
   readonly runtime: Runtime
 }
@@ -43,7 +43,7 @@ export class Placer {
     if (!PLACEMENT_POLICIES[policy].usesLastRegion) return undefined
     try {
       // The store gets the full request deadline, so that missing this short timeout is not a store failure.
-      const lookup = sessions.listOfUser({ userId, limit: 1 }, context)
+      const lookup = sessions.listByUser({ userId, limit: 1 }, context)
       const page = await withDeadline(runtime, LOOKUP_TIMEOUT_MS, (deadline) =>
         within(deadline, 'the last region lookup', lookup),
       )

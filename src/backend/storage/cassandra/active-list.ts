@@ -22,7 +22,7 @@ const MIN_REMOVAL_AGE_HOURS = 2
 const INDEX_GRACE_MS = 120_000
 const MAX_CACHED_HOURS = 1_000
 
-export function bucketOf(session: { sessionId: string; region: string; startedAtMs: number }): Bucket {
+export function bucketFor(session: { sessionId: string; region: string; startedAtMs: number }): Bucket {
   return {
     region: session.region,
     hour: toHour(session.startedAtMs),
@@ -57,7 +57,7 @@ export class ActiveList {
    * first.
    */
   async buildWrite(session: Session): Promise<PlainWrite> {
-    const bucket = bucketOf(session)
+    const bucket = bucketFor(session)
     if (session.status !== 'active') return { table: 'active_sessions', bucket, deleted: session }
     await this.#indexHour(bucket.region, bucket.hour)
     return { table: 'active_sessions', bucket, session }

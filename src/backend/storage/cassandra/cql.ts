@@ -5,7 +5,7 @@ import { type Move, type Session, SESSION_STATUSES } from '../../sessions/sessio
 import {
   type ActiveEntry,
   type AuthorityRow,
-  BIRTH_TIMESTAMP_US,
+  INSERT_TIMESTAMP_US,
   type Decision,
   type PlainWrite,
   type PublicRow,
@@ -154,10 +154,10 @@ export function plainWriteStatement(cql: Cql, row: PlainWrite, timestampUs: numb
   const at = BigInt(timestampUs)
   switch (row.table) {
     case 'user_sessions':
-      return unconditionalInsertStatement(cql, row.birth)
+      return unconditionalInsertStatement(cql, row.inserted)
     case 'session_keep_alives': {
-      const { sessionId, seenAtMs, keptForSeconds } = row
-      const params = [sessionId, new Date(seenAtMs), BigInt(seenAtMs * 1_000), keptForSeconds]
+      const { sessionId, seenAtMs, ttlSeconds } = row
+      const params = [sessionId, new Date(seenAtMs), BigInt(seenAtMs * 1_000), ttlSeconds]
       return { query: cql.putKeepAlive, params }
     }
     case 'session_moves': {
@@ -192,7 +192,7 @@ function unconditionalInsertStatement(cql: Cql, { session, startedBy }: Authorit
   const fields = [region, new Date(startedAtMs), status, epoch, BigInt(version), startedBy]
   return {
     query: cql.insertUnconditionally,
-    params: [userId, sessionId, ...fields, BigInt(BIRTH_TIMESTAMP_US)],
+    params: [userId, sessionId, ...fields, BigInt(INSERT_TIMESTAMP_US)],
   }
 }
 

@@ -4,7 +4,7 @@ import type { RandomStream } from '../../../base/rng.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
 import { StoreUnavailableError } from '../../sessions/errors.ts'
 import { MAX_MOVES_KEPT, type Session } from '../../sessions/session.ts'
-import { type ActiveList, bucketOf } from './active-list.ts'
+import { type ActiveList, bucketFor } from './active-list.ts'
 import { type Call, backoffMs } from './call.ts'
 import type { PlainWrite, TablePort } from './table-port.ts'
 
@@ -130,7 +130,7 @@ function moveWrites(session: Session): PlainWrite[] {
   const rows: PlainWrite[] = [
     { table: 'session_moves', session: { ...session, lastMove } },
     { table: 'sessions_by_region_and_user', deleted: { region, userId, sessionId } },
-    { table: 'active_sessions', bucket: bucketOf({ sessionId, region, startedAtMs }), deleted: session },
+    { table: 'active_sessions', bucket: bucketFor({ sessionId, region, startedAtMs }), deleted: session },
   ]
   const evictedEpoch = epoch - MAX_MOVES_KEPT
   return evictedEpoch < 1

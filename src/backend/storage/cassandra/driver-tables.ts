@@ -33,7 +33,7 @@ import {
   EMPTY_SLOT,
   type PlainWrite,
   type PublicRow,
-  type RangePosition,
+  type ScanCursor,
   type ReadLevel,
   type Slot,
   type TablePort,
@@ -162,7 +162,7 @@ export class DriverTables implements TablePort {
     return rows.map((row) => stringColumn(row, 'region') ?? '')
   }
 
-  async readAuthorityPage(limit: number, after?: RangePosition): Promise<AuthorityPage> {
+  async readAuthorityPage(limit: number, after?: ScanCursor): Promise<AuthorityPage> {
     try {
       const { rows, pageState } = await this.#client.execute(this.#cql.readAuthority, [], {
         prepare: true,

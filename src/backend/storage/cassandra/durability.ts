@@ -3,7 +3,7 @@ import { silentLogger } from '../../../base/logger-port.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
 import { connect } from './connect.ts'
 import { describeError } from './driver-errors.ts'
-import { levelsOf } from './levels.ts'
+import { consistencyLevels } from './levels.ts'
 import type { CassandraOptions } from './options.ts'
 import { Schema } from './schema.ts'
 
@@ -24,7 +24,7 @@ export async function readDurability(options: CassandraOptions, runtime: Runtime
   const connection = await connect(options, runtime, silentLogger)
   const { client } = connection
   try {
-    const schema = new Schema(client, options, levelsOf(options), runtime, silentLogger)
+    const schema = new Schema(client, options, consistencyLevels(options), runtime, silentLogger)
     const { class: _strategy, ...factors } = (await schema.replication()) ?? {}
     return {
       replicas: Object.values(factors).reduce((sum, factor) => sum + Number.parseInt(factor, 10), 0),

@@ -1,6 +1,6 @@
 import { assert } from '../../../base/errors.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
-import { expiresAtMs, expireIfDue, type Seen } from '../../sessions/decide.ts'
+import { expiresAtMs, expireIfDue, type TrackedSession } from '../../sessions/decide.ts'
 import type { ActiveSession, Session, SessionRules } from '../../sessions/session.ts'
 import { boundedMap, type Call } from './call.ts'
 import type { AuthorityRow, TablePort } from './table-port.ts'
@@ -47,7 +47,7 @@ export class KeepAlives {
    * Returns the session with its last keep-alive. The keep-alive is read only if the session would otherwise
    * be expired at `atMs`.
    */
-  async lastSeen(session: Session, atMs: number, call: Call): Promise<Seen> {
+  async lastSeen(session: Session, atMs: number, call: Call): Promise<TrackedSession> {
     if (!this.#needsKeepAlive(session, atMs)) return { session }
     const [seen = { session }] = await this.lastSeenAll([session], atMs, call)
     return seen
@@ -57,7 +57,7 @@ export class KeepAlives {
    * Like `lastSeen` for several sessions, preserving their order. The QUORUM read sees every acknowledged
    * keep-alive from any data center (see `ConsistencyLevels`).
    */
-  async lastSeenAll(sessions: readonly Session[], atMs: number, call: Call): Promise<Seen[]> {
+  async lastSeenAll(sessions: readonly Session[], atMs: number, call: Call): Promise<TrackedSession[]> {
     const ids = sessions
       .filter((session) => this.#needsKeepAlive(session, atMs))
       .map((session) => session.sessionId)
@@ -90,8 +90,8 @@ export class KeepAlives {
     call: Call,
   ): Promise<boolean> {
     const { sessionId } = session
-    const keptForSeconds = Math.max(MIN_ROW_TTL_SECONDS, Math.ceil((2 * this.#rules.ttlMs) / 1000))
-    const keepAlive = { table: 'session_keep_alives', sessionId, seenAtMs, keptForSeconds } as const
+    const ttlSeconds = Math.max(MIN_ROW_TTL_SECONDS, Math.ceil((2 * this.#rules.ttlMs) / 1000))
+    const keepAlive = { table: 'session_keep_alives', sessionId, seenAtMs, ttlSeconds } as const
     await call.write(() => this.#tables.write([keepAlive], seenAtMs * MICROSECONDS_PER_MS))
     const writtenMs = now.nowMs + this.#runtime.monotonicNowMs() - now.startedMs
     const endMs = expiresAtMs(lastConfirmedKeepAlive(row, session), this.#rules) ?? Infinity
@@ -116,7 +116,10 @@ export class KeepAlives {
   }
 }
 
-function lastConfirmedKeepAlive({ keptBy }: AuthorityRow, session: ActiveSession): Seen<ActiveSession> {
+function lastConfirmedKeepAlive(
+  { keptBy }: AuthorityRow,
+  session: ActiveSession,
+): TrackedSession<ActiveSession> {
   const markedMs = Number(keptBy?.split('@')[1] ?? Number.NaN)
   return Number.isFinite(markedMs) ? { session, lastSeenMs: markedMs } : { session }
 }

@@ -40,7 +40,7 @@ export interface ConsistencyLevels {
   read(level: ReadLevel): cassandra.types.consistencies
 }
 
-export function levelsOf(options: CassandraOptions): ConsistencyLevels {
+export function consistencyLevels(options: CassandraOptions): ConsistencyLevels {
   const { consistency } = options
   const atLeastQuorum = BELOW_QUORUM.includes(consistency) ? consistencies.localQuorum : LEVELS[consistency]
   const serial =

@@ -9,7 +9,7 @@ import type { HasServerRegistry } from '../../regions/server-registry.ts'
 import { CassandraClusterValues } from './cluster-values.ts'
 import { connect, type Connection } from './connect.ts'
 import { DriverTables } from './driver-tables.ts'
-import { checkSerialLevel, replicaDataCenters, levelsOf } from './levels.ts'
+import { checkSerialLevel, replicaDataCenters, consistencyLevels } from './levels.ts'
 import { type CassandraOptions, keyspaceName } from './options.ts'
 import { isRegionTableEnabled, RegionTable, disableRegionTable, enableRegionTable } from './region-table.ts'
 import { SLOW_SWEEP } from './repair.ts'
@@ -31,7 +31,7 @@ export async function openCassandraSessionStore(
 ): Promise<SessionStore & HasClusterValues & HasServerRegistry & HasPlayerStore> {
   const { rules } = options
   const keyspace = keyspaceName(options)
-  const levels = levelsOf(options)
+  const levels = consistencyLevels(options)
   const connection = await connect(options, runtime, log)
   const { client } = connection
   const { settings, clusterValues } = sharedValues(client, options)
@@ -70,12 +70,12 @@ export async function openCassandraSessionStore(
  */
 function sharedValues(client: cassandra.Client, options: CassandraOptions) {
   const openTable = (table: string) =>
-    new CassandraClusterValues(client, `${keyspaceName(options)}.${table}`, levelsOf(options))
+    new CassandraClusterValues(client, `${keyspaceName(options)}.${table}`, consistencyLevels(options))
   return { settings: openTable('settings'), clusterValues: openTable('cluster_values') }
 }
 
 /** Applies `change` to the keyspace's session rules. Running servers detect the change and reject new starts. */
-export function cassandraRules(
+export function updateCassandraRules(
   options: CassandraOptions,
   change: Partial<SessionRules>,
   runtime: Runtime,
@@ -98,7 +98,7 @@ export function cassandraRules(
  * Enables or disables writes to `sessions_by_region_and_user`. Enabling resolves after the table is
  * backfilled.
  */
-export function cassandraRegionTable(
+export function setCassandraRegionTable(
   options: CassandraOptions,
   change: 'on' | 'off',
   runtime: Runtime,
@@ -106,7 +106,7 @@ export function cassandraRegionTable(
 ): Promise<void> {
   return withKeyspace(options, runtime, log, async ({ settings }, connection) => {
     if (change === 'off') return disableRegionTable(settings)
-    const tables = new DriverTables(connection, keyspaceName(options), levelsOf(options))
+    const tables = new DriverTables(connection, keyspaceName(options), consistencyLevels(options))
     return enableRegionTable(settings, tables, runtime)
   })
 }
@@ -130,7 +130,7 @@ async function withKeyspace<T>(
   const connection = await connect(options, runtime, log)
   const { client } = connection
   try {
-    await new Schema(client, options, levelsOf(options), runtime, log).prepare()
+    await new Schema(client, options, consistencyLevels(options), runtime, log).prepare()
     return await use(sharedValues(client, options), connection)
   } finally {
     await connection.close()

@@ -3,15 +3,15 @@ import { errorMessage } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
 import { fnv1a } from '../../../base/rng.ts'
 import { type Deadline, type Runtime, within } from '../../../base/runtime-port.ts'
-import { leaderboard, type PlayerState, type Ranked } from '../../players/player.ts'
+import { leaderboard, type PlayerState, type RankedPlayer } from '../../players/player.ts'
 import {
   decideWrite,
-  playerIn,
+  parseStoredPlayer,
   type PlayerStore,
   type PlayerWrite,
   type WriteResult,
   writeResult,
-  storedText,
+  serializePlayer,
 } from '../../players/player-store.ts'
 import { boundedMap, Call } from './call.ts'
 import { toUnavailableError } from './driver-errors.ts'
@@ -71,7 +71,7 @@ export class CassandraPlayerStore implements PlayerStore {
       if (player === known) return writeResult(player, write)
       const { state } = player
       await call.write(() => this.#insert(this.#cql.putEntry, rankingParams(id, state), state))
-      await call.write(() => this.#insert(this.#cql.putPlayer, [id, storedText(player)], state))
+      await call.write(() => this.#insert(this.#cql.putPlayer, [id, serializePlayer(player)], state))
       if (known) void this.#remove({ id, score: known.state.score, at: known.state.timestamp })
       return state
     }
@@ -82,7 +82,7 @@ export class CassandraPlayerStore implements PlayerStore {
     return this.#runCall('reading the players', deadline, (call) => this.#states(ids, call))
   }
 
-  best(limit: number, deadline: Deadline): Promise<Ranked[]> {
+  best(limit: number, deadline: Deadline): Promise<RankedPlayer[]> {
     return this.#runCall('reading the ranking', deadline, (call) => this.#ranked(limit, call))
   }
 
@@ -104,7 +104,7 @@ export class CassandraPlayerStore implements PlayerStore {
     return new Map(found.flatMap((players) => [...players].map(([id, { state }]) => [id, state])))
   }
 
-  async #ranked(limit: number, call: Call): Promise<Ranked[]> {
+  async #ranked(limit: number, call: Call): Promise<RankedPlayer[]> {
     for (let round = 1, fetchSize = limit + EXTRA_ENTRIES; ; round++, fetchSize *= 2) {
       const entries = await this.#bestEntries(fetchSize, call)
       const states = await this.#states([...new Set(entries.map(({ id }) => id))], call)
@@ -132,7 +132,7 @@ export class CassandraPlayerStore implements PlayerStore {
     const rows = await this.#select(this.#cql.readPlayers, [[...ids]])
     return new Map(
       rows.flatMap((row) => {
-        const player = playerIn(row['state'])
+        const player = parseStoredPlayer(row['state'])
         return player ? [[String(row['player_id']), player] as const] : []
       }),
     )

@@ -4,7 +4,7 @@ import { every, type Runtime, withDeadline } from '../../../base/runtime-port.ts
 import type { ClusterValues } from '../../regions/cluster-secret.ts'
 import { boundedMap, Call } from './call.ts'
 import { derivedTimestampUs } from './derived-rows.ts'
-import type { RangePosition, TablePort } from './table-port.ts'
+import type { ScanCursor, TablePort } from './table-port.ts'
 
 /**
  * The setting that controls whether servers write `sessions_by_region_and_user`. Only external programs read
@@ -75,7 +75,7 @@ export async function enableRegionTable(
 ): Promise<void> {
   await settings.replace(SETTING, OFF, undefined)
   await runtime.sleep(CACHE_TTL_MS)
-  let after: RangePosition | undefined
+  let after: ScanCursor | undefined
   do {
     after = await withDeadline(runtime, PAGE_DEADLINE_MS, async (deadline) => {
       const call = new Call(deadline, runtime)

@@ -3,10 +3,10 @@ import { between } from '../../../base/rng.ts'
 import type { Logger } from '../../../base/logger-port.ts'
 import { type Runtime, withDeadline } from '../../../base/runtime-port.ts'
 import type { Session } from '../../sessions/session.ts'
-import { bucketOf } from './active-list.ts'
+import { bucketFor } from './active-list.ts'
 import { boundedMap, Call } from './call.ts'
 import { type DerivedRows, derivedTimestampUs } from './derived-rows.ts'
-import type { AuthorityRow, PlainWrite, PublicRow, RangePosition, TablePort } from './table-port.ts'
+import type { AuthorityRow, PlainWrite, PublicRow, ScanCursor, TablePort } from './table-port.ts'
 import type { UserAuthority } from './user-authority.ts'
 
 /** The timeout for one repair. If it expires, the next read of the session starts the repair again. */
@@ -100,7 +100,7 @@ export class Repair {
       rows.push({ table: 'sessions_by_region_and_user', deleted: { region, userId, sessionId } })
     }
     if (region !== undefined && (isOtherRegion || isOtherAttempt)) {
-      const bucket = bucketOf({ sessionId, region, startedAtMs })
+      const bucket = bucketFor({ sessionId, region, startedAtMs })
       rows.push({ table: 'active_sessions', bucket, deleted: { startedAtMs, sessionId } })
     }
     if (rows.length === 0) return
@@ -134,24 +134,29 @@ export class Repair {
   }
 }
 
-export interface SweepPace {
+export interface SweepOptions {
   readonly pageSize: number
-  readonly atOnce: number
+  readonly concurrency: number
   /** The delay between pages. */
   readonly pauseMs: number
   /** The delay between full passes. The first pass starts after a random fraction of it. */
-  readonly restMs: number
+  readonly passIntervalMs: number
 }
 
 /** Checks at most 100 sessions per second, or about one million in three hours. */
-export const SLOW_SWEEP: SweepPace = { pageSize: 100, atOnce: 8, pauseMs: 1_000, restMs: 3_600_000 }
+export const SLOW_SWEEP: SweepOptions = {
+  pageSize: 100,
+  concurrency: 8,
+  pauseMs: 1_000,
+  passIntervalMs: 3_600_000,
+}
 
 const PAGE_DEADLINE_MS = 60_000
 
 interface SweepDeps {
   readonly tables: TablePort
   readonly check: (row: AuthorityRow, call: Call) => Promise<void>
-  readonly pace: SweepPace
+  readonly pace: SweepOptions
   readonly runtime: Runtime
   readonly log: Logger
 }
@@ -168,26 +173,28 @@ export class RepairSweep {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const { restMs, pauseMs } = this.#deps.pace
+    const { passIntervalMs, pauseMs } = this.#deps.pace
     const random = this.#deps.runtime.random('cassandra-sweep')
     // Wait a random time, so that servers that start together do not sweep in lockstep.
-    await this.#deps.runtime.sleep(between(random, 0, restMs), signal)
-    let after: RangePosition | undefined
+    await this.#deps.runtime.sleep(between(random, 0, passIntervalMs), signal)
+    let after: ScanCursor | undefined
     while (!signal.aborted) {
       const page = await this.#page(after)
       after = page.next
-      await this.#deps.runtime.sleep(page.isLast ? restMs : pauseMs, signal)
+      await this.#deps.runtime.sleep(page.isLast ? passIntervalMs : pauseMs, signal)
     }
   }
 
   /** Checks one page and returns the next cursor. If the read fails, it returns the same cursor for a retry. */
-  async #page(after: RangePosition | undefined) {
-    const { pageSize, atOnce } = this.#deps.pace
+  async #page(after: ScanCursor | undefined) {
+    const { pageSize, concurrency } = this.#deps.pace
     try {
       return await withDeadline(this.#deps.runtime, PAGE_DEADLINE_MS, async (deadline) => {
         const read = new Call(deadline, this.#deps.runtime)
         const { rows, next } = await read.read(() => this.#deps.tables.readAuthorityPage(pageSize, after))
-        await boundedMap(rows, atOnce, (row) => this.#checkRow(row, new Call(deadline, this.#deps.runtime)))
+        await boundedMap(rows, concurrency, (row) =>
+          this.#checkRow(row, new Call(deadline, this.#deps.runtime)),
+        )
         return { next, isLast: next === undefined }
       })
     } catch (error) {

@@ -2,7 +2,7 @@ import { errorMessage } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
 import { every, type Runtime } from '../../../base/runtime-port.ts'
 import type { ClusterValues } from '../../regions/cluster-secret.ts'
-import { DifferentRulesError, StoreUnavailableError } from '../../sessions/errors.ts'
+import { RulesMismatchError, StoreUnavailableError } from '../../sessions/errors.ts'
 import {
   DEFAULT_RULES,
   describeRules,
@@ -57,7 +57,7 @@ function parsePolicy(stored: string | undefined): SessionPolicy {
 
 export function checkRules(keyspace: string, stored: SessionRules, configured: SessionRules): void {
   if (sameRules(stored, configured)) return
-  throw new DifferentRulesError(`keyspace ${keyspace}`, stored, configured)
+  throw new RulesMismatchError(`keyspace ${keyspace}`, stored, configured)
 }
 
 /** How often a running server checks whether the stored rules have changed. */

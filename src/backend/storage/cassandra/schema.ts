@@ -3,7 +3,7 @@ import { errorMessage } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
 import { between } from '../../../base/rng.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
-import { DifferentRulesError } from '../../sessions/errors.ts'
+import { RulesMismatchError } from '../../sessions/errors.ts'
 import { CassandraClusterValues } from './cluster-values.ts'
 import { describeError, responseCode } from './driver-errors.ts'
 import type { ConsistencyLevels } from './levels.ts'
@@ -275,7 +275,7 @@ export class Schema {
   }
 
   #throwIfFatal(error: unknown): void {
-    if (error instanceof CassandraStartError || error instanceof DifferentRulesError) throw error
+    if (error instanceof CassandraStartError || error instanceof RulesMismatchError) throw error
     const code = responseCode(error)
     if (code === unauthorized) throw this.#permissionError(error, GRANT_HINT)
     if (code === syntaxError) {

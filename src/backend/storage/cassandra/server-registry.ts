@@ -2,10 +2,10 @@ import type cassandra from 'cassandra-driver'
 import {
   type RegistryContent,
   type RegistryRow,
-  contentOf,
-  rowOfServer,
+  parseRegistryRows,
+  toLeaseRow,
   type ServerRegistry,
-  type SignedServer,
+  type ServerLease,
 } from '../../regions/server-registry.ts'
 import { stringColumn } from './cql.ts'
 import type { ConsistencyLevels } from './levels.ts'
@@ -25,8 +25,8 @@ export class CassandraServerRegistry implements ServerRegistry {
     this.#levels = levels
   }
 
-  async sign(server: SignedServer, ttlMs: number): Promise<void> {
-    const { name, entry } = rowOfServer(server)
+  async renewLease(server: ServerLease, ttlMs: number): Promise<void> {
+    const { name, entry } = toLeaseRow(server)
     const query = `INSERT INTO ${this.#table} (book, name, entry) VALUES (?, ?, ?) USING TTL ?`
     await this.#client.execute(query, [PARTITION, name, entry, Math.ceil(ttlMs / 1000)], {
       prepare: true,
@@ -42,7 +42,7 @@ export class CassandraServerRegistry implements ServerRegistry {
       consistency: this.#levels.read('quorum'),
       isIdempotent: true,
     })
-    return contentOf(
+    return parseRegistryRows(
       rows.map((row) => ({ name: stringColumn(row, 'name') ?? '', entry: stringColumn(row, 'entry') ?? '' })),
     )
   }

@@ -9,7 +9,7 @@ import {
   expireIfDue,
   expiresAtMs,
   type MoveCommand,
-  type Seen,
+  type TrackedSession,
   type StartCommand,
 } from '../../sessions/decide.ts'
 import {
@@ -43,10 +43,10 @@ import { Call } from './call.ts'
 import { DerivedRows } from './derived-rows.ts'
 import { KeepAlives } from './keep-alives.ts'
 import type { RegionTable } from './region-table.ts'
-import { isStale, Repair, RepairSweep, type SweepPace } from './repair.ts'
+import { isStale, Repair, RepairSweep, type SweepOptions } from './repair.ts'
 import { type ReadRules, RulesWatcher } from './rules.ts'
 import { SessionResolver } from './session-resolver.ts'
-import { type AuthorityRow, BIRTH_TIMESTAMP_US, type PublicRow, type TablePort } from './table-port.ts'
+import { type AuthorityRow, INSERT_TIMESTAMP_US, type PublicRow, type TablePort } from './table-port.ts'
 import { UserAuthority } from './user-authority.ts'
 import { UserQueue } from './user-queue.ts'
 
@@ -68,7 +68,7 @@ export interface RepositoryDeps {
   /** Controls whether `sessions_by_region_and_user` is written. By default, it always is. */
   readonly regionTable?: RegionTable
   /** Enables the background repair sweep. Without it, sessions are repaired only when a request reads them. */
-  readonly sweep?: SweepPace
+  readonly sweep?: SweepOptions
 }
 
 /**
@@ -168,7 +168,7 @@ export class SessionRepository implements SessionStore {
       const row = await this.#publicRow(sessionId, owner, call)
       if (!row) return undefined
       const expiryNowMs = this.#expiryNowMs(nowMs)
-      const end = (seen: Seen) => {
+      const end = (seen: TrackedSession) => {
         const decision = decideExit(seen, nowMs, expiryNowMs, this.#rules)
         return decision.kind === 'repeat' ? undefined : decision.session
       }
@@ -194,7 +194,7 @@ export class SessionRepository implements SessionStore {
       if (!row) return undefined
       const expiryNowMs = this.#expiryNowMs(nowMs)
       const checkExpiryAtMs = nowMs + this.#keepAlives.marginMs
-      const end = (seen: Seen) => expireIfDue(seen, expiryNowMs, this.#rules)
+      const end = (seen: TrackedSession) => expireIfDue(seen, expiryNowMs, this.#rules)
       const resolved = await this.#resolver.resolve(row, checkExpiryAtMs, end, call)
       const decision = decideKeepAlive(resolved.seen, nowMs, expiryNowMs, this.#rules)
       const { session } = decision
@@ -214,7 +214,7 @@ export class SessionRepository implements SessionStore {
       const row = await this.#publicRow(sessionId, undefined, call)
       if (!row) return undefined
       const expiryNowMs = this.#expiryNowMs(command.nowMs)
-      const move = async (seen: Seen) => {
+      const move = async (seen: TrackedSession) => {
         const { kind, session } = decideMove(seen, command, expiryNowMs, this.#rules)
         // A session records only its last move, so finish that move's derived rows before moving it again.
         if (kind === 'move' && seen.session.lastMove) await this.#derived.ensure(seen.session, call)
@@ -241,10 +241,10 @@ export class SessionRepository implements SessionStore {
     })
   }
 
-  listOfUser(query: UserSessionsQuery, deadline: Deadline): Promise<SessionPage> {
+  listByUser(query: UserSessionsQuery, deadline: Deadline): Promise<SessionPage> {
     return this.#runCall("listing the user's sessions", deadline, async (call) => {
       if (!isUserId(query.userId)) return { sessions: [] }
-      return this.#resolver.listOfUser(query, this.#expiryNowMs(query.nowMs), call)
+      return this.#resolver.listByUser(query, this.#expiryNowMs(query.nowMs), call)
     })
   }
 
@@ -329,7 +329,7 @@ export class SessionRepository implements SessionStore {
   }
 
   #expiryNowMs(nowMs: number): number {
-    return nowMs - this.#runtime.clockDoubtMs()
+    return nowMs - this.#runtime.clockUncertaintyMs()
   }
 
   /**
@@ -337,11 +337,16 @@ export class SessionRepository implements SessionStore {
    * attempted on another server, that server's conditional write wins regardless of arrival order.
    */
   async #insertUnconditionally(command: StartCommand, expiryNowMs: number, call: Call): Promise<StartResult> {
-    const decision = decideStart({ own: undefined, active: undefined }, command, expiryNowMs, this.#rules)
+    const decision = decideStart(
+      { requested: undefined, active: undefined },
+      command,
+      expiryNowMs,
+      this.#rules,
+    )
     assert(decision.kind === 'create', 'a start without a conflict must create a session')
     const { session } = decision
-    const birth = { session, startedBy: this.#runtime.newId() }
-    await call.write(() => this.#tables.write([{ table: 'user_sessions', birth }], BIRTH_TIMESTAMP_US))
+    const inserted = { session, startedBy: this.#runtime.newId() }
+    await call.write(() => this.#tables.write([{ table: 'user_sessions', inserted }], INSERT_TIMESTAMP_US))
     await this.#derived.write(session)
     return { outcome: 'created', session }
   }

@@ -72,7 +72,7 @@ export class SessionResolver {
   }
 
   /** Returns a page of the user's sessions. With a status filter, a short page is not necessarily the last. */
-  async listOfUser(query: UserSessionsQuery, expiryNowMs: number, call: Call): Promise<SessionPage> {
+  async listByUser(query: UserSessionsQuery, expiryNowMs: number, call: Call): Promise<SessionPage> {
     const { tables, keepAlives, rules } = this.#deps
     const { userId, status, limit, after } = query
     const listed = await call.read(() => tables.readUserPage(userId, limit + 1, after))

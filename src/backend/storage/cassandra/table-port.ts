@@ -40,7 +40,7 @@ export interface TablePort {
   /** Returns the regions that may have active sessions. */
   readRegions(): Promise<readonly string[]>
   /** Scans the whole authority table in token order. */
-  readAuthorityPage(limit: number, after?: RangePosition): Promise<AuthorityPage>
+  readAuthorityPage(limit: number, after?: ScanCursor): Promise<AuthorityPage>
 
   close(): Promise<void>
 }
@@ -78,12 +78,12 @@ export interface AuthorityRow {
 }
 
 /** An opaque cursor for a scan of the authority table. */
-export type RangePosition = string
+export type ScanCursor = string
 
 export interface AuthorityPage {
   readonly rows: readonly AuthorityRow[]
   /** The cursor of the next page, absent on the last page. A short or empty page is not necessarily the last. */
-  readonly next?: RangePosition
+  readonly next?: ScanCursor
 }
 
 export interface UserView {
@@ -150,17 +150,17 @@ export interface ActiveEntry extends ListPosition {
  * The write timestamp of unconditional inserts. It is so low that any conditional write wins, even if clocks
  * are wrong.
  */
-export const BIRTH_TIMESTAMP_US = 1
+export const INSERT_TIMESTAMP_US = 1
 
 export type PlainWrite =
   /** Inserts a session into the authority table without taking the slot, at `INSERT_TIMESTAMP_US`. */
-  | { readonly table: 'user_sessions'; readonly birth: AuthorityRow }
+  | { readonly table: 'user_sessions'; readonly inserted: AuthorityRow }
   /** The write timestamp is `seenAtMs` in microseconds, so the latest keep-alive wins. */
   | {
       readonly table: 'session_keep_alives'
       readonly sessionId: string
       readonly seenAtMs: number
-      readonly keptForSeconds: number
+      readonly ttlSeconds: number
     }
   | {
       readonly table: 'sessions' | 'sessions_by_region_and_user' | 'sessions_by_user'

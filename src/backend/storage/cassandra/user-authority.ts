@@ -2,10 +2,10 @@ import type { Runtime } from '../../../base/runtime-port.ts'
 import {
   decideStart,
   isActive,
-  type Seen,
+  type TrackedSession,
   START_OUTCOMES,
   type StartCommand,
-  type StartSituation,
+  type StartState,
 } from '../../sessions/decide.ts'
 import { ActiveSessionExistsError } from '../../sessions/errors.ts'
 import type { StartResult } from '../../sessions/ports.ts'
@@ -35,12 +35,12 @@ import {
 /** A session's current state. `didChange` is true if this call ended or moved it. */
 export interface ResolvedSession {
   readonly row: AuthorityRow
-  readonly seen: Seen
+  readonly seen: TrackedSession
   readonly didChange: boolean
 }
 
 /** Returns the ended or moved state of an active session, or undefined to leave it unchanged. */
-export type NextState = (seen: Seen) => Session | undefined | Promise<Session | undefined>
+export type NextState = (seen: TrackedSession) => Session | undefined | Promise<Session | undefined>
 
 interface ResolveRequest {
   readonly userId: string
@@ -65,14 +65,14 @@ export interface StartChanges {
 /** The state that a start is based on. The start's batch is conditional on `slot`. */
 interface StartSnapshot {
   /** The existing row with the requested session ID, if any. */
-  readonly own: AuthorityRow | undefined
+  readonly requested: AuthorityRow | undefined
   /** The row of the session in the slot, if that session is active. */
   readonly active: (AuthorityRow & { readonly session: ActiveSession }) | undefined
   readonly slot: Slot
 }
 
 /** Assumes that there are no conflicting sessions. If that is wrong, Cassandra rejects the batch. */
-const NO_SESSIONS: StartSnapshot = { own: undefined, active: undefined, slot: EMPTY_SLOT }
+const NO_SESSIONS: StartSnapshot = { requested: undefined, active: undefined, slot: EMPTY_SLOT }
 
 interface SessionKey {
   readonly userId: string
@@ -173,14 +173,15 @@ export class UserAuthority {
     const endAttempts = new Set<string>()
     let snapshot = await this.#initialSnapshot(command, call)
     for (;;) {
-      const { own } = snapshot
-      if (own?.startedBy === operation) return await this.#recover(own, operation, endAttempts, call)
+      const { requested } = snapshot
+      if (requested?.startedBy === operation)
+        return await this.#recover(requested, operation, endAttempts, call)
       const seen = await this.#withKeepAlives(snapshot, expiryNowMs, call)
       const decision = decideStart(seen, command, expiryNowMs, this.#rules)
       const { kind, session } = decision
       if (kind === 'reject') throw new ActiveSessionExistsError(session)
       if (kind === 'repeat' || kind === 'resume') {
-        const didChange = kind === 'repeat' && own?.endedBy === operation
+        const didChange = kind === 'repeat' && requested?.endedBy === operation
         return { result: { outcome: START_OUTCOMES[kind], session }, decided: didChange ? [session] : [] }
       }
       const ends = kind === 'create' ? decision.ends : undefined
@@ -202,12 +203,12 @@ export class UserAuthority {
     ends: EndedSession | undefined,
     operation: string,
   ): Decision {
-    const { own, active, slot } = snapshot
-    if (own) {
+    const { requested, active, slot } = snapshot
+    if (requested) {
       const holdsSlot = slot.activeSessionId === session.sessionId
       return {
-        to: { ...own, session, endedBy: operation },
-        ifVersion: own.session.version,
+        to: { ...requested, session, endedBy: operation },
+        ifVersion: requested.session.version,
         slot: { kind: holdsSlot ? 'free' : 'keep' },
       }
     }
@@ -220,12 +221,12 @@ export class UserAuthority {
 
   /** Rebuilds the result of a start that turned out to be applied, including any session that it ended. */
   async #recover(
-    own: AuthorityRow,
+    requested: AuthorityRow,
     operation: string,
     endAttempts: ReadonlySet<string>,
     call: Call,
   ): Promise<StartChanges> {
-    const { session } = own
+    const { session } = requested
     const ended = await this.#endedBy(operation, session.userId, [...endAttempts], call)
     const result = { outcome: 'created' as const, session, ...(ended && { ended }) }
     return { result, decided: ended ? [session, ended] : [session] }
@@ -244,13 +245,13 @@ export class UserAuthority {
   }
 
   async #withKeepAlives(
-    { own, active }: StartSnapshot,
+    { requested, active }: StartSnapshot,
     expiryNowMs: number,
     call: Call,
-  ): Promise<StartSituation> {
-    const requestedSeen = own && (await this.#keepAlives.lastSeen(own.session, expiryNowMs, call))
+  ): Promise<StartState> {
+    const requestedSeen = requested && (await this.#keepAlives.lastSeen(requested.session, expiryNowMs, call))
     const activeSeen = active && (await this.#keepAlives.lastSeen(active.session, expiryNowMs, call))
-    return { own: requestedSeen, active: activeSeen && isActive(activeSeen) ? activeSeen : undefined }
+    return { requested: requestedSeen, active: activeSeen && isActive(activeSeen) ? activeSeen : undefined }
   }
 
   /**
@@ -305,14 +306,14 @@ export class UserAuthority {
       const view = await call.read(() => this.#tables.readUserSessions(userId, ids, 'serial'))
       const slot = view.slot ?? (await call.read(() => this.#tables.readSlot(userId, 'serial')))
       const findRow = (id: string) => view.rows.find(({ session }) => session.sessionId === id)
-      const own = findRow(sessionId)
-      if (own) return { own, active: undefined, slot }
+      const requested = findRow(sessionId)
+      if (requested) return { requested, active: undefined, slot }
       const holder = slot.activeSessionId
-      if (holder === undefined) return { own: undefined, active: undefined, slot }
+      if (holder === undefined) return { requested: undefined, active: undefined, slot }
       const row = findRow(holder)
-      if (row && isActiveRow(row)) return { own: undefined, active: row, slot }
+      if (row && isActiveRow(row)) return { requested: undefined, active: row, slot }
       // The session in the slot has ended or does not exist, so the slot is free.
-      if (row || guessed === holder) return { own: undefined, active: undefined, slot }
+      if (row || guessed === holder) return { requested: undefined, active: undefined, slot }
       guessed = holder
     }
   }
@@ -322,8 +323,8 @@ export class UserAuthority {
     const operation = this.#runtime.newId()
     const found = sessionFromPublicRow(row)
     for (;;) {
-      const { own, active, slot: seen } = await this.#readSnapshot(found, undefined, call)
-      if (own) return own.session
+      const { requested, active, slot: seen } = await this.#readSnapshot(found, undefined, call)
+      if (requested) return requested.session
       const isReplaced = found.status === 'active' && active !== undefined && this.#usesSlot
       const session = isReplaced ? endedBySuccessor(found, active.session) : found
       const takesSlot = session.status === 'active' && this.#usesSlot
@@ -341,7 +342,7 @@ export class UserAuthority {
   }
 }
 
-function isActiveRow(row: AuthorityRow): row is AuthorityRow & Seen<ActiveSession> {
+function isActiveRow(row: AuthorityRow): row is AuthorityRow & TrackedSession<ActiveSession> {
   return isActive(row)
 }
 

@@ -15,7 +15,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { RootDatabase } from 'lmdb'
 import { assert, errorMessage, isError } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
-import { DifferentRulesError, StoreUnavailableError } from '../../sessions/errors.ts'
+import { RulesMismatchError, StoreUnavailableError } from '../../sessions/errors.ts'
 import { DEFAULT_RULES, sameRules, type SessionRules } from '../../sessions/session.ts'
 import type { ClusterValues } from '../../regions/cluster-secret.ts'
 import { EmbeddedClusterValues } from './cluster-values.ts'
@@ -253,7 +253,7 @@ function checkHeader(root: RootDatabase<Header, string>, path: string, rules: Se
   ensureFormat(header, path)
   const storedRules = parseRules(header)
   if (!storedRules || sameRules(storedRules, rules)) return
-  throw new DifferentRulesError(`the data folder ${path}`, storedRules, rules)
+  throw new RulesMismatchError(`the data folder ${path}`, storedRules, rules)
 }
 
 function ensureFormat({ format }: Header, path: string): void {
@@ -282,7 +282,7 @@ function buildHeader({ policy, ttlMs }: SessionRules): Header {
 }
 
 /** Applies `change` to the folder's session rules. Running servers detect the change and reject new starts. */
-export async function folderRules(
+export async function updateFolderRules(
   dataDir: string,
   change: Partial<SessionRules>,
   log: Logger,

@@ -11,7 +11,7 @@ import {
   expiresAtMs,
   type MoveCommand,
   ownedBy,
-  type Seen,
+  type TrackedSession,
   START_OUTCOMES,
   type StartCommand,
 } from '../../sessions/decide.ts'
@@ -225,15 +225,15 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
     return this.#decide('the session lookup', deadline, decide)
   }
 
-  async listOfUser(query: UserSessionsQuery, deadline: Deadline): Promise<SessionPage> {
+  async listByUser(query: UserSessionsQuery, deadline: Deadline): Promise<SessionPage> {
     if (!isUserId(query.userId)) return this.#read('the session list', deadline, () => ({ sessions: [] }))
     const { status, nowMs } = query
     const expiredIds: string[] = []
-    const select = (seen: Seen) => {
+    const select = (seen: TrackedSession) => {
       const session = this.#currentState(seen, nowMs, expiredIds)
       return status === undefined || session.status === status ? session : undefined
     }
-    const page = this.#read('the session list', deadline, () => this.#tables.listOfUser(query, select))
+    const page = this.#read('the session list', deadline, () => this.#tables.listByUser(query, select))
     const settled = await this.#expireAll(expiredIds, nowMs, deadline)
     const sessions = page.sessions
       .map((session) => settled.get(session.sessionId) ?? session)
@@ -246,7 +246,7 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
     deadline: Deadline,
   ): Promise<SessionPage & { sessions: readonly ActiveSession[] }> {
     const expiredIds: string[] = []
-    const select = (seen: Seen) => {
+    const select = (seen: TrackedSession) => {
       const session = this.#currentState(seen, query.nowMs, expiredIds)
       return session.status === 'active' ? session : undefined
     }
@@ -311,7 +311,7 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
   }
 
   #expiryNowMs(nowMs: number): number {
-    return nowMs - this.#runtime.clockDoubtMs()
+    return nowMs - this.#runtime.clockUncertaintyMs()
   }
 
   /**
@@ -335,12 +335,12 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
     })
   }
 
-  #expireIfDue(seen: Seen | undefined, nowMs: number): EndedSession | undefined {
+  #expireIfDue(seen: TrackedSession | undefined, nowMs: number): EndedSession | undefined {
     return seen && expireIfDue(seen, this.#expiryNowMs(nowMs), this.#rules)
   }
 
   /** Returns an expired session as ended, and adds its ID to `expiredIds`. */
-  #currentState(seen: Seen, nowMs: number, expiredIds: string[]): Session {
+  #currentState(seen: TrackedSession, nowMs: number, expiredIds: string[]): Session {
     const expired = this.#expireIfDue(seen, nowMs)
     if (expired) expiredIds.push(expired.sessionId)
     return expired ?? seen.session

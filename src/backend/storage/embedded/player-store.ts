@@ -1,13 +1,13 @@
 import type { Deadline } from '../../../base/runtime-port.ts'
-import { leaderboard, MAX_SCORE, type PlayerState, type Ranked } from '../../players/player.ts'
+import { leaderboard, MAX_SCORE, type PlayerState, type RankedPlayer } from '../../players/player.ts'
 import {
   decideWrite,
-  playerIn,
+  parseStoredPlayer,
   type PlayerStore,
   type PlayerWrite,
   type WriteResult,
   writeResult,
-  storedText,
+  serializePlayer,
 } from '../../players/player-store.ts'
 import type { Environment } from './environment.ts'
 import type { GroupCommit } from './group-commit.ts'
@@ -33,7 +33,7 @@ export class EmbeddedPlayerStore implements PlayerStore {
     this.#read('the score update', deadline, () => {})
     const { player } = await this.#commits.submit('the score update', deadline, () => {
       const { players, ranking } = this.#environment.tables
-      const known = playerIn(players.get(id))
+      const known = parseStoredPlayer(players.get(id))
       const decided = decideWrite(known, write, nowNanos)
       if (decided === known) return { player: decided }
       return {
@@ -41,7 +41,7 @@ export class EmbeddedPlayerStore implements PlayerStore {
         write: () => {
           if (known) ranking.removeSync(rankingKey(id, known.state))
           ranking.putSync(rankingKey(id, decided.state), EMPTY_VALUE)
-          players.putSync(id, storedText(decided))
+          players.putSync(id, serializePlayer(decided))
         },
       }
     })
@@ -52,7 +52,7 @@ export class EmbeddedPlayerStore implements PlayerStore {
     return this.#read('the player lookup', deadline, () => this.#states(ids))
   }
 
-  async best(limit: number, deadline: Deadline): Promise<Ranked[]> {
+  async best(limit: number, deadline: Deadline): Promise<RankedPlayer[]> {
     return this.#read('the leaderboard query', deadline, () => {
       const keys = this.#environment.tables.ranking.getKeys({ limit })
       return leaderboard(this.#states([...keys].map(decodePlayerId)), limit)
@@ -62,7 +62,7 @@ export class EmbeddedPlayerStore implements PlayerStore {
   #states(ids: readonly string[]): Map<string, PlayerState> {
     const states = new Map<string, PlayerState>()
     for (const id of ids) {
-      const player = playerIn(this.#environment.tables.players.get(id))
+      const player = parseStoredPlayer(this.#environment.tables.players.get(id))
       if (player) states.set(id, player.state)
     }
     return states

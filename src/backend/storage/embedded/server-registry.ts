@@ -1,10 +1,10 @@
 import {
   type RegistryContent,
   type RegistryRow,
-  contentOf,
-  rowOfServer,
+  parseRegistryRows,
+  toLeaseRow,
   type ServerRegistry,
-  type SignedServer,
+  type ServerLease,
 } from '../../regions/server-registry.ts'
 import type { Environment, ServerRow } from './environment.ts'
 
@@ -24,8 +24,8 @@ export class EmbeddedServerRegistry implements ServerRegistry {
     this.#environment = environment
   }
 
-  async sign(server: SignedServer, ttlMs: number): Promise<void> {
-    const { name, entry } = rowOfServer(server)
+  async renewLease(server: ServerLease, ttlMs: number): Promise<void> {
+    const { name, entry } = toLeaseRow(server)
     await this.#environment.transact(() => {
       this.#removeExpired()
       this.#environment.tables.servers.putSync(name, { entry, signedAtMs: uptimeMs(), forMs: ttlMs })
@@ -34,7 +34,7 @@ export class EmbeddedServerRegistry implements ServerRegistry {
 
   async read(): Promise<RegistryContent> {
     this.#environment.refresh()
-    return contentOf([...this.#rows()].filter(isLive))
+    return parseRegistryRows([...this.#rows()].filter(isLive))
   }
 
   async put({ name, entry }: RegistryRow): Promise<void> {

@@ -1,5 +1,5 @@
 import { assert } from '../../../base/errors.ts'
-import type { Seen, StartCommand, StartSituation } from '../../sessions/decide.ts'
+import type { TrackedSession, StartCommand, StartState } from '../../sessions/decide.ts'
 import { SessionIdTakenError } from '../../sessions/errors.ts'
 import type { ListPosition } from '../../sessions/ports.ts'
 import {
@@ -41,7 +41,7 @@ interface Bounds {
 /** Decodes a session from a row in the owner's list. */
 type ReadRow = (owner: string, position: ListPosition, row: Buffer) => Session
 
-type Select<T extends Session> = (seen: Seen) => T | undefined
+type Select<T extends Session> = (seen: TrackedSession) => T | undefined
 
 interface Page<T extends Session> {
   readonly sessions: readonly T[]
@@ -60,7 +60,7 @@ export class SessionTables {
     this.#environment = environment
   }
 
-  find(sessionId: string): Seen | undefined {
+  find(sessionId: string): TrackedSession | undefined {
     const stored = isSessionId(sessionId) ? this.#environment.tables.sessions.get(sessionId) : undefined
     if (!stored) return undefined
     const { startedAtMs, name: userId } = decodePointer(stored)
@@ -74,7 +74,7 @@ export class SessionTables {
   }
 
   /** Adds the session's last move and, if it is active, its last keep-alive. */
-  #withActivity<S extends Session>(stored: S): Seen<S> {
+  #withActivity<S extends Session>(stored: S): TrackedSession<S> {
     const { moves, lastSeen } = this.#environment.tables
     const { sessionId, status, epoch } = stored
     const lastMove = epoch === 0 ? undefined : moves.get([sessionId, epoch])
@@ -83,17 +83,17 @@ export class SessionTables {
     return lastSeenMs === undefined ? { session } : { session, lastSeenMs }
   }
 
-  readStartState(command: StartCommand): StartSituation {
-    const own = this.find(command.sessionId)
-    if (own && own.session.userId !== command.userId) {
+  readStartState(command: StartCommand): StartState {
+    const requested = this.find(command.sessionId)
+    if (requested && requested.session.userId !== command.userId) {
       throw new SessionIdTakenError(`session ${command.sessionId} belongs to another user`)
     }
     const slot = this.#environment.tables.users.get(ownerKey(command.userId))
-    if (!slot) return { own, active: undefined }
+    if (!slot) return { requested, active: undefined }
     const { startedAtMs, name: sessionId } = decodePointer(slot)
     const active = this.#readSession(command.userId, { startedAtMs, sessionId })
     assert(active.status === 'active', 'the session in a slot must be active')
-    return { own, active: this.#withActivity(active) }
+    return { requested, active: this.#withActivity(active) }
   }
 
   isSlotTaken(userId: string): boolean {
@@ -195,7 +195,7 @@ export class SessionTables {
   }
 
   /** Maps the user's sessions through `select`, and skips those for which it returns undefined. */
-  listOfUser<T extends Session>(
+  listByUser<T extends Session>(
     { userId, limit, after }: Bounds & { userId: string },
     select: Select<T>,
   ): Page<T> {

@@ -1,4 +1,4 @@
-import { HybridClock, MAX_NANOS, nanosOfMs, parseNanos, type Stamp } from '../../../mesh/crdt/hlc.ts'
+import { HybridClock, MAX_NANOS, msToNanos, parseNanos, type Stamp } from '../../../mesh/crdt/hlc.ts'
 import { type Codec, jsonCodec } from '../../../mesh/crdt/codecs.ts'
 import { LwwRegister } from '../../../mesh/crdt/lww.ts'
 import { command, readList } from '../node/call.ts'
@@ -73,7 +73,7 @@ export class Registers {
   }
 
   run(operations: readonly Operation[], nowMs: number): Operation[] {
-    const stamp = { nanos: this.#clock.now(nanosOfMs(nowMs)), node: this.#node }
+    const stamp = { nanos: this.#clock.now(msToNanos(nowMs)), node: this.#node }
     const written = new Map<unknown, unknown>()
     const results = operations.map(([kind, key, value]): Operation => {
       if (kind === 'r') return [kind, key, written.has(key) ? written.get(key) : this.#read(key)]
@@ -104,7 +104,7 @@ export class Registers {
   /** Applies all writes of a message, or none if one is malformed. */
   merge(message: unknown, nowMs: number): void {
     for (const { key, stamp, value } of readWrites(message) ?? []) {
-      this.#clock.observe(stamp.nanos, nanosOfMs(nowMs))
+      this.#clock.observe(stamp.nanos, msToNanos(nowMs))
       this.#write(key, stamp, value)
     }
   }

@@ -1,5 +1,5 @@
 import { integerBelow } from '../../../base/rng.ts'
-import { HybridClock, nanosOfMs } from '../../../mesh/crdt/hlc.ts'
+import { HybridClock, msToNanos } from '../../../mesh/crdt/hlc.ts'
 import { noFields, query } from '../node/call.ts'
 import { nodeProgram } from '../node/program.ts'
 
@@ -27,6 +27,6 @@ export class IdGenerator {
   }
 
   next(nowMs: number): string {
-    return `${this.#clock.now(nanosOfMs(nowMs)).toString(RADIX)}-${this.#suffix}`
+    return `${this.#clock.now(msToNanos(nowMs)).toString(RADIX)}-${this.#suffix}`
   }
 }

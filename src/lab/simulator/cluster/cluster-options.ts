@@ -53,7 +53,7 @@ export const DEFAULT_CLUSTER = {
 
 export type ClusterRunOptions = Readonly<typeof DEFAULT_CLUSTER>
 
-export function timingOf({ preset, timing }: ClusterRunOptions): MembershipTiming {
+export function resolveTiming({ preset, timing }: ClusterRunOptions): MembershipTiming {
   return { ...TIMING_PRESETS[preset], ...timing }
 }
 

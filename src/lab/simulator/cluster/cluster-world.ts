@@ -2,7 +2,7 @@ import { integerBelow, type RandomStream, seededStream } from '../../../base/rng
 import type { EngineConfig } from '../../../mesh/engine/config.ts'
 import type { MeshEvent } from '../../../mesh/engine/port.ts'
 import { Engine } from '../../../mesh/engine/engine.ts'
-import { CHECKSUM_AT } from '../../../mesh/wire/frame.ts'
+import { CHECKSUM_OFFSET } from '../../../mesh/wire/frame.ts'
 import { HEADER_BYTES } from '../../../mesh/wire/limits.ts'
 import { type LinkQuality, Links } from '../world/links.ts'
 import { Scheduler } from '../world/scheduler.ts'
@@ -213,7 +213,7 @@ export class ClusterWorld {
 /** The checksum in the header, which covers the whole frame. */
 function readChecksum(frame: Uint8Array): number {
   let value = 0
-  for (let at = CHECKSUM_AT; at < HEADER_BYTES; at++) value = ((value << 8) | (frame[at] ?? 0)) >>> 0
+  for (let at = CHECKSUM_OFFSET; at < HEADER_BYTES; at++) value = ((value << 8) | (frame[at] ?? 0)) >>> 0
   return value
 }
 

@@ -106,7 +106,7 @@ export class SimNode {
     this.#mute = true
   }
 
-  goOn(): void {
+  resume(): void {
     this.#stalled = false
     this.#mute = false
     if (!this.#alive) return

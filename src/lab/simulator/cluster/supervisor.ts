@@ -1,7 +1,7 @@
 import type { RandomStream } from '../../../base/rng.ts'
 import type { MeshEvent } from '../../../mesh/engine/port.ts'
 import { sample } from '../../../mesh/membership/sample.ts'
-import { laterStart } from '../../../mesh/sdk/engine-runner.ts'
+import { newerGeneration } from '../../../mesh/sdk/engine-runner.ts'
 import type { ClusterWorld } from './cluster-world.ts'
 import type { SimNode } from './sim-node.ts'
 
@@ -19,7 +19,7 @@ export class Supervisor {
   }
 
   see(node: SimNode, event: MeshEvent): void {
-    const known = laterStart(event, node.address)
+    const known = newerGeneration(event, node.address)
     // Later, because the engine is in the middle of a step.
     if (known !== undefined) this.#later(node, () => this.#restartAbove(node, known))
     else if (event.kind === 'displaced' || (event.kind === 'join-refused' && event.code === 'name_taken'))

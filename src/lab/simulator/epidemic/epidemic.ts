@@ -168,7 +168,7 @@ export class Epidemic {
   }
 
   /** The first `limit` neighbours of a node; for drawing. */
-  linksOf(node: number, limit = Infinity): number[] {
+  getNeighbors(node: number, limit = Infinity): number[] {
     const length = Math.min(limit, this.#links.degree(node))
     return Array.from({ length }, (_, index) => this.#links.at(node, index))
   }

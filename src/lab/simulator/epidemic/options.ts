@@ -58,15 +58,15 @@ export type Latency =
   /** Measured between cloud regions (`regions.ts`); node i stands in region i modulo their number. */
   | { readonly kind: 'regions' }
 
-export const RUMOUR_FEEDBACKS = ['blind', 'feedback'] as const
-export const RUMOUR_STOPS = ['coin', 'counter'] as const
+export const RUMOR_FEEDBACKS = ['blind', 'feedback'] as const
+export const RUMOR_STOPS = ['coin', 'counter'] as const
 
 /** Demers et al., 1987, section 1.4. */
-export interface Rumour {
+export interface Rumor {
   /** blind: every contact counts; feedback: only contacts with nodes that knew already. */
-  readonly feedback: (typeof RUMOUR_FEEDBACKS)[number]
+  readonly feedback: (typeof RUMOR_FEEDBACKS)[number]
   /** coin: each counted contact ends it with probability 1/k; counter: the k-th in a row does. */
-  readonly stop: (typeof RUMOUR_STOPS)[number]
+  readonly stop: (typeof RUMOR_STOPS)[number]
   readonly k: number
 }
 
@@ -123,7 +123,7 @@ export const DEFAULT_OPTIONS = {
   repeatTo: 'random' as (typeof REPEAT_TO)[number],
   /** Interval of the full exchange with one other node, which repairs what the strategy misses; 0: never. */
   antiEntropyMs: 10_000,
-  rumour: { feedback: 'feedback', stop: 'counter', k: 3 } as Rumour,
+  rumour: { feedback: 'feedback', stop: 'counter', k: 3 } as Rumor,
   /** How a node recognizes what it has already seen. */
   dedup: 'exact' as (typeof DEDUPS)[number],
   /** dedup `bloom`: ids that each filter is made for, and the share of new ids it may take for known ones. */

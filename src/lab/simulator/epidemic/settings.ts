@@ -8,8 +8,8 @@ import {
   type Latency,
   type Partition,
   REPEAT_TO,
-  RUMOUR_FEEDBACKS,
-  RUMOUR_STOPS,
+  RUMOR_FEEDBACKS,
+  RUMOR_STOPS,
   STRATEGIES,
   TICKS_PER_MS,
   TOPOLOGIES,
@@ -116,8 +116,8 @@ function checkNumbers(options: EpidemicOptions, settings: EpidemicSettings): voi
   if (settings.ttl !== Infinity) checkInteger('ttl', settings.ttl, 0, MAX_TTL)
   if (settings.maxRounds !== Infinity) checkInteger('maxRounds', settings.maxRounds, 0, MAX_ROUNDS)
   checkNumber('antiEntropyMs', settings.antiEntropyMs, 0, MAX_DURATION_MS)
-  checkChoice('rumour feedback', settings.rumour.feedback, RUMOUR_FEEDBACKS)
-  checkChoice('rumour stop', settings.rumour.stop, RUMOUR_STOPS)
+  checkChoice('rumour feedback', settings.rumour.feedback, RUMOR_FEEDBACKS)
+  checkChoice('rumour stop', settings.rumour.stop, RUMOR_STOPS)
   checkInteger('rumour k', settings.rumour.k, 1, MAX_K)
   checkChoice('dedup', settings.dedup, DEDUPS)
   checkInteger('bloomIds', settings.bloomIds, 1, MAX_MESSAGES)

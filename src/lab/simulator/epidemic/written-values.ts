@@ -99,7 +99,7 @@ export class NodeStates<V> {
    * The merged values of these broadcasts. With churn it must be called at a broadcast's start: a writer that goes down later
    * has lost what it knew then.
    */
-  contentOf(broadcasts: readonly number[]): Record<string, unknown> {
+  getContent(broadcasts: readonly number[]): Record<string, unknown> {
     let state: NodeState<V> = new Map()
     for (const broadcast of broadcasts) state = this.#with(state, broadcast)
     return this.#read(state)
@@ -168,7 +168,7 @@ function serializeState(state: NodeContent): string {
   return JSON.stringify(Object.entries(state).toSorted(([a], [b]) => (a < b ? -1 : 1)))
 }
 
-type WrittenStates = Pick<NodeStates<unknown>, 'read' | 'contentOf'>
+type WrittenStates = Pick<NodeStates<unknown>, 'read' | 'getContent'>
 
 export function writtenStates(epidemic: Epidemic, writes: readonly Write[], merge: Merge): WrittenStates {
   switch (merge) {
@@ -183,9 +183,9 @@ export function writtenStates(epidemic: Epidemic, writes: readonly Write[], merg
   }
 }
 
-export type FinalStates = ReturnType<typeof heldStates>
+export type FinalStates = ReturnType<typeof collectFinalStates>
 
-export function heldStates(epidemic: Epidemic, states: WrittenStates) {
+export function collectFinalStates(epidemic: Epidemic, states: WrittenStates) {
   const { live, nodeStates } = epidemic.report()
   const isUp = (node: number) => epidemic.isUp(node)
   const listed = listNodes(live, epidemic.settings.messages, isUp, (node) => states.read(node))

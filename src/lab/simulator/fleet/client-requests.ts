@@ -1,5 +1,5 @@
 import { errorMessage } from '../../../base/errors.ts'
-import type { IncomingAnswer } from '../../../backend/regions/ports.ts'
+import type { IncomingResponse } from '../../../backend/regions/ports.ts'
 import { SESSION_STATUSES } from '../../../backend/sessions/session.ts'
 import type { Input, Output, ShownSession } from './history/history.ts'
 
@@ -47,47 +47,53 @@ function postJson(path: string, body: object, idempotencyKey?: string): ClientRe
 /** Any other 5xx is a fault of the server. */
 const UNKNOWN_OUTCOME = 503
 
-export function outputOf({ status, body }: IncomingAnswer): Output {
+export function toOutput({ status, body }: IncomingResponse): Output {
   let json: Record<string, unknown>
   try {
     json = JSON.parse(body)
   } catch (error) {
     return { kind: 'unknown', why: `no JSON: ${errorMessage(error)}` }
   }
-  const code = text(json['code']) ?? 'no code'
+  const code = asString(json['code']) ?? 'no code'
   if (status === UNKNOWN_OUTCOME) return { kind: 'unknown', why: code }
   if (status === 200 || status === 201) return sessionOutput(status, json)
-  return { kind: 'refused', status, code, sessionId: text(json['session_id']), region: text(json['region']) }
+  return {
+    kind: 'refused',
+    status,
+    code,
+    sessionId: asString(json['session_id']),
+    region: asString(json['region']),
+  }
 }
 
 function sessionOutput(status: 200 | 201, json: Record<string, unknown>): Output {
   if ('drained' in json) return { kind: 'done' }
   const list = json['sessions']
   if (Array.isArray(list)) {
-    const sessions = list.flatMap((one: Record<string, unknown>) => sessionIn(one) ?? [])
+    const sessions = list.flatMap((one: Record<string, unknown>) => parseSession(one) ?? [])
     return { kind: 'sessions', sessions, isWhole: json['next_cursor'] === undefined }
   }
-  const session = sessionIn(json)
+  const session = parseSession(json)
   if (!session) return { kind: 'refused', status, code: 'no session in the answer' }
   return { kind: 'session', status, session, expiresAtMs: timestamp(json['expires_at']) }
 }
 
-function sessionIn(json: Record<string, unknown>): ShownSession | undefined {
-  const [sessionId, userId] = [text(json['session_id']), text(json['user_id'])]
+function parseSession(json: Record<string, unknown>): ShownSession | undefined {
+  const [sessionId, userId] = [asString(json['session_id']), asString(json['user_id'])]
   const status = SESSION_STATUSES.find((known) => known === json['status'])
   if (sessionId === undefined || userId === undefined || !status) return undefined
   return {
     sessionId,
     userId,
     status,
-    region: text(json['region']),
+    region: asString(json['region']),
     startedAtMs: timestamp(json['started_at']),
     exitedAtMs: timestamp(json['exited_at']),
     epoch: typeof json['epoch'] === 'number' ? json['epoch'] : undefined,
   }
 }
 
-function text(value: unknown): string | undefined {
+function asString(value: unknown): string | undefined {
   return typeof value === 'string' ? value : undefined
 }
 

@@ -4,7 +4,7 @@ import {
   type Session,
   type SessionRules,
 } from '../../../backend/sessions/session.ts'
-import { bucketOf } from '../../../backend/storage/cassandra/active-list.ts'
+import { bucketFor } from '../../../backend/storage/cassandra/active-list.ts'
 import type { Violation } from '../world/trace.ts'
 import { ALL_REPLICAS } from './database/replicas.ts'
 import type { ReadView, SimDatabase } from './database/sim-database.ts'
@@ -31,7 +31,7 @@ export class FinalState {
     this.#view = { replicas: ALL_REPLICAS, nowMs }
     this.#trueMs = trueMs
     for (const user of database.users()) {
-      for (const session of this.#sessionsOf(user)) {
+      for (const session of this.#findSessions(user)) {
         const { sessionId } = session
         this.sessions.set(sessionId, session)
         this.moves.set(sessionId, database.moves(sessionId, this.#view))
@@ -48,39 +48,42 @@ export class FinalState {
   violations(): Violation[] {
     const found: Violation[] = []
     for (const user of this.#database.users()) {
-      for (const [rule, detail] of this.#ofUser(user)) found.push({ rule, detail })
+      for (const [rule, detail] of this.#checkUser(user)) found.push({ rule, detail })
     }
     for (const session of this.sessions.values()) {
-      for (const [rule, detail] of this.#ofSession(session)) found.push({ rule, detail })
+      for (const [rule, detail] of this.#checkSession(session)) found.push({ rule, detail })
     }
-    for (const [rule, detail] of this.#ofLists()) found.push({ rule, detail })
+    for (const [rule, detail] of this.#checkLists()) found.push({ rule, detail })
     return found
   }
 
-  #sessionsOf(user: UserPartition): Session[] {
+  #findSessions(user: UserPartition): Session[] {
     const { replicas, nowMs } = this.#view
     return [...user.rows.keys()].flatMap((id) => user.row(id, replicas, nowMs)?.session ?? [])
   }
 
-  *#ofUser(user: UserPartition): Findings {
+  *#checkUser(user: UserPartition): Findings {
     const { replicas, nowMs } = this.#view
-    const sessions = this.#sessionsOf(user)
+    const sessions = this.#findSessions(user)
     const { activeSessionId } = user.slot(replicas, nowMs)
     const active = sessions.filter(({ status }) => status === 'active').map(({ sessionId }) => sessionId)
     if (this.#rules.policy !== 'allow') {
-      const [held] = active
-      if (activeSessionId !== held)
-        yield ['the slot does not hold the active session', `${user.userId}: ${activeSessionId}, ${held}`]
+      const [expectedId] = active
+      if (activeSessionId !== expectedId)
+        yield [
+          'the slot does not hold the active session',
+          `${user.userId}: ${activeSessionId}, ${expectedId}`,
+        ]
     }
     const listed = this.#database.userPage(user.userId, MANY, undefined, this.#view)
-    const places = (some: readonly { startedAtMs: number; sessionId: string }[]) =>
+    const positions = (some: readonly { startedAtMs: number; sessionId: string }[]) =>
       some.map(({ startedAtMs, sessionId }) => `${startedAtMs} ${sessionId}`).toSorted()
-    const [wanted, there] = [places(sessions), places(listed)]
-    if (wanted.join() !== there.join())
-      yield ['the list of a user is not right', `${user.userId}: ${difference(wanted, there)}`]
+    const [expected, actual] = [positions(sessions), positions(listed)]
+    if (expected.join() !== actual.join())
+      yield ['the list of a user is not right', `${user.userId}: ${difference(expected, actual)}`]
   }
 
-  *#ofSession(session: Session): Findings {
+  *#checkSession(session: Session): Findings {
     const { sessionId, userId, region } = session
     const row = this.#database.publicRow(sessionId, this.#view)
     const exitedAtMs = session.status === 'active' ? undefined : session.exitedAtMs
@@ -124,19 +127,19 @@ export class FinalState {
       yield ['a session that is over was not ended', `${JSON.stringify(session)}, over at ${overMs}`]
   }
 
-  *#ofLists(): Findings {
+  *#checkLists(): Findings {
     const { replicas, nowMs } = this.#view
-    const wanted: string[] = []
+    const expected: string[] = []
     for (const session of this.sessions.values()) {
       if (session.status !== 'active') continue
-      const { region, hour, shard } = bucketOf(session)
-      wanted.push(`${region} ${hour} ${shard} ${session.startedAtMs} ${session.sessionId}`)
+      const { region, hour, shard } = bucketFor(session)
+      expected.push(`${region} ${hour} ${shard} ${session.startedAtMs} ${session.sessionId}`)
       if (!this.#database.hours(region, { replicas, nowMs }).includes(hour))
         yield ['an hour with active sessions is not in the index', `${region} ${hour}`]
     }
-    const there = this.#database.activeEntries(this.#view)
-    const lacking = difference(wanted.toSorted(), there.toSorted())
-    if (lacking !== '') yield ['a list of active sessions is not right', lacking]
+    const actual = this.#database.activeEntries(this.#view)
+    const diff = difference(expected.toSorted(), actual.toSorted())
+    if (diff !== '') yield ['a list of active sessions is not right', diff]
     const sessions = new Set(
       this.sessions.values().map((each) => `${each.region} ${each.userId} ${each.sessionId}`),
     )
@@ -146,8 +149,8 @@ export class FinalState {
   }
 }
 
-function difference(wanted: readonly string[], there: readonly string[]): string {
-  const lacks = wanted.filter((one) => !there.includes(one)).map((one) => `-${one}`)
-  const more = there.filter((one) => !wanted.includes(one)).map((one) => `+${one}`)
-  return [...lacks, ...more].join(', ')
+function difference(expected: readonly string[], actual: readonly string[]): string {
+  const missing = expected.filter((one) => !actual.includes(one)).map((one) => `-${one}`)
+  const more = actual.filter((one) => !expected.includes(one)).map((one) => `+${one}`)
+  return [...missing, ...more].join(', ')
 }

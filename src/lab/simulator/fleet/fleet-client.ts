@@ -6,24 +6,24 @@ import type { RegionClient } from '../../../backend/regions/ports.ts'
 import { sessionIdForKey } from '../../../backend/sessions/session.ts'
 import { SimClock } from '../world/scheduler.ts'
 import { SimProcess, simRuntime } from '../world/sim-process.ts'
-import { requestFor, outputOf } from './client-requests.ts'
+import { requestFor, toOutput } from './client-requests.ts'
 import { pick } from './fleet-plan.ts'
 import type { FleetServer } from './fleet-server.ts'
-import { type FleetWorld, requestIdOf } from './fleet-world.ts'
+import { type FleetWorld, toRequestId } from './fleet-world.ts'
 import type { Input, Operation } from './history/history.ts'
 import { LiveClient } from './live-client.ts'
 
 const SHORTEST_PAUSE_MS = 20
 const LONGEST_PAUSE_MS = 600
 /** The share of pauses that are long. */
-const AWAY_SHARE = 0.04
-const LONGEST_AWAY_MS = 9_000
+const OFFLINE_SHARE = 0.04
+const MAX_OFFLINE_MS = 9_000
 /** Most clients wait longer than a server may take. */
-const PATIENCE_MS = 7_000
-const IMPATIENT_SHARE = 0.08
-const IMPATIENT_MS = 600
+const CLIENT_TIMEOUT_MS = 7_000
+const SHORT_TIMEOUT_SHARE = 0.08
+const SHORT_TIMEOUT_MS = 600
 const TRIES = 4
-const MAX_ANSWER_BYTES = 256 * 1024
+const MAX_RESPONSE_BYTES = 256 * 1024
 const REMEMBERED = 6
 const MAIN_SHARE = 0.6
 const LAST_MOMENT_MS = 400
@@ -63,11 +63,11 @@ export class FleetClient {
     this.#world = world
     this.#servers = servers
     const { scheduler, seed } = world
-    const life = new SimProcess(name, scheduler)
-    this.#runtime = simRuntime({ scheduler, seed, life, clock: new SimClock(scheduler) })
-    this.#network = world.network.client(life)
+    const simProcess = new SimProcess(name, scheduler)
+    this.#runtime = simRuntime({ scheduler, seed, simProcess, clock: new SimClock(scheduler) })
+    this.#network = world.network.client(simProcess)
     this.#random = this.#runtime.random('player')
-    this.live = hasFeed ? new LiveClient(world, life, userId, servers) : undefined
+    this.live = hasFeed ? new LiveClient(world, simProcess, userId, servers) : undefined
   }
 
   get isDone(): boolean {
@@ -87,7 +87,7 @@ export class FleetClient {
     return this.#playing
   }
 
-  async request(input: Input, server: FleetServer, patienceMs = PATIENCE_MS): Promise<Operation> {
+  async request(input: Input, server: FleetServer, timeoutMs = CLIENT_TIMEOUT_MS): Promise<Operation> {
     const world = this.#world
     const operation = world.history.begin({
       client: this.name,
@@ -95,20 +95,20 @@ export class FleetClient {
       server: server.name,
       isMain: server.isMain,
       input,
-      beganMs: world.trueMs,
+      startedMs: world.trueMs,
     })
     const region = this.#random.next() < 0.5 ? pick(this.#random, this.#servers).region : undefined
     const { path, headers, ...rest } = requestFor(input, this.userId, region === 'main' ? undefined : region)
-    const deadline = this.#runtime.deadline(patienceMs)
+    const deadline = this.#runtime.deadline(timeoutMs)
     try {
-      const answer = await this.#network.send({
+      const response = await this.#network.send({
         ...rest,
-        headers: { ...headers, [REQUEST_ID_HEADER]: requestIdOf(operation.number) },
+        headers: { ...headers, [REQUEST_ID_HEADER]: toRequestId(operation.number) },
         url: `${server.origin}${path}`,
         signal: deadline.signal,
-        maxAnswerBytes: MAX_ANSWER_BYTES,
+        maxResponseBytes: MAX_RESPONSE_BYTES,
       })
-      operation.output = outputOf(answer)
+      operation.output = toOutput(response)
     } catch (error) {
       operation.output = { kind: 'unknown', why: errorMessage(error) }
     } finally {
@@ -128,21 +128,21 @@ export class FleetClient {
   async #act(): Promise<void> {
     const current = this.#current
     if (this.live && current !== undefined && this.#random.next() < PLAYS_SHARE) return
-    const chance = this.#random.next()
-    if (current === undefined || chance < 0.1) return this.#start(this.#key())
-    if (chance < 0.3) return this.#exit(current)
-    if (chance < 0.62) return this.#keepAlive(current)
-    if (chance < 0.68) return this.#keepAliveAtTheLastMoment(current)
-    if (chance < 0.76)
+    const roll = this.#random.next()
+    if (current === undefined || roll < 0.1) return this.#start(this.#key())
+    if (roll < 0.3) return this.#exit(current)
+    if (roll < 0.62) return this.#keepAlive(current)
+    if (roll < 0.68) return this.#keepAliveAtTheLastMoment(current)
+    if (roll < 0.76)
       return void (await this.#requestWithRetries({ kind: 'find', sessionId: this.#anyKnown(current) }))
-    if (chance < 0.82) return void (await this.#requestWithRetries({ kind: 'list of user' }))
-    if (chance < 0.86)
+    if (roll < 0.82) return void (await this.#requestWithRetries({ kind: 'list of user' }))
+    if (roll < 0.86)
       return void (await this.#requestWithRetries({
         kind: 'active list',
         region: pick(this.#random, this.#servers).region,
       }))
-    if (chance < 0.92 && this.#keys.length > 0) return this.#start(pick(this.#random, this.#keys))
-    if (chance < 0.96) return this.#exit(this.#anyKnown(current))
+    if (roll < 0.92 && this.#keys.length > 0) return this.#start(pick(this.#random, this.#keys))
+    if (roll < 0.96) return this.#exit(this.#anyKnown(current))
     await this.#requestWithRetries({ kind: 'heartbeat', sessionId: this.#anyKnown(current) })
   }
 
@@ -192,7 +192,7 @@ export class FleetClient {
   /** Retries requests without an answer, at the same server or at another. */
   async #requestWithRetries(input: Input): Promise<Operation> {
     for (let tries = 1; ; tries++) {
-      const operation = await this.request(input, this.#server(), this.#patienceMs())
+      const operation = await this.request(input, this.#server(), this.#timeoutMs())
       if (operation.output.kind !== 'unknown' || tries === TRIES || this.#isFinishing) return operation
       await this.#pause()
     }
@@ -203,8 +203,10 @@ export class FleetClient {
     return main && this.#random.next() < MAIN_SHARE ? main : pick(this.#random, this.#servers)
   }
 
-  #patienceMs(): number {
-    return this.#random.next() < IMPATIENT_SHARE ? this.#random.next() * IMPATIENT_MS : PATIENCE_MS
+  #timeoutMs(): number {
+    return this.#random.next() < SHORT_TIMEOUT_SHARE
+      ? this.#random.next() * SHORT_TIMEOUT_MS
+      : CLIENT_TIMEOUT_MS
   }
 
   #key(): string | undefined {
@@ -219,7 +221,7 @@ export class FleetClient {
   }
 
   #pause(): Promise<void> {
-    const longestMs = this.#random.next() < AWAY_SHARE ? LONGEST_AWAY_MS : LONGEST_PAUSE_MS
+    const longestMs = this.#random.next() < OFFLINE_SHARE ? MAX_OFFLINE_MS : LONGEST_PAUSE_MS
     return this.#runtime.sleep(between(this.#random, SHORTEST_PAUSE_MS, longestMs))
   }
 }

@@ -61,8 +61,8 @@ const LOSS_BEFORE = 0.7
 const TIMES_TO_LIVE_MS = [0, 0, 4_000, 12_000]
 const SKEWS_MS = [0, 40, 400]
 const CONSISTENCIES: readonly Consistency[] = ['QUORUM', 'QUORUM', 'LOCAL_QUORUM', 'ONE']
-const CRASHES_AT_MOST = 8
-const PASSES_AT_MOST = 4
+const MAX_CRASHES = 8
+const MAX_PASSES = 4
 
 /** The configuration and faults of a seed. */
 export function drawPlan(seed: number, faultyMs: number): FleetPlan {
@@ -118,10 +118,10 @@ function pointsOn({ policy, ttlMs }: SessionRules): readonly string[] {
 }
 
 function drawCrashes(random: RandomStream, points: readonly string[], faultyMs: number): PlannedCrash[] {
-  return Array.from({ length: 1 + integerBelow(random, CRASHES_AT_MOST) }, () => ({
+  return Array.from({ length: 1 + integerBelow(random, MAX_CRASHES) }, () => ({
     atMs: random.next() * faultyMs,
     point: pick(random, points),
-    passes: integerBelow(random, PASSES_AT_MOST),
+    passes: integerBelow(random, MAX_PASSES),
   }))
 }
 

@@ -19,29 +19,29 @@ import { openMeshNode } from '../../../backend/mesh-node.ts'
 import type { Metrics } from '../../../backend/telemetry/metrics.ts'
 import type { SessionStore } from '../../../backend/sessions/ports.ts'
 import type { SessionRules } from '../../../backend/sessions/session.ts'
-import type { SweepPace } from '../../../backend/storage/cassandra/repair.ts'
+import type { SweepOptions } from '../../../backend/storage/cassandra/repair.ts'
 import { SessionRepository } from '../../../backend/storage/cassandra/session-repository.ts'
 import type { TablePort } from '../../../backend/storage/cassandra/table-port.ts'
 import { SimClock } from '../world/scheduler.ts'
 import { acceptSimSocket, serveInMemory, type SimHttpServer, type SimRequest } from '../world/sim-http.ts'
 import { SimProcess, simRuntime } from '../world/sim-process.ts'
-import type { DataCentre } from './database/replicas.ts'
+import type { DataCenter } from './database/replicas.ts'
 import { runStatement, SimServerRegistry } from './database/sim-registry.ts'
 import type { SimDatabase } from './database/sim-database.ts'
 import { SimPlayerStore } from './database/sim-players.ts'
 import { SimTables } from './database/sim-tables.ts'
 import type { FleetWorld } from './fleet-world.ts'
 
-interface ServerPlace {
+interface ServerLocation {
   readonly name: string
   readonly region: string
-  readonly dc: DataCentre
+  readonly dc: DataCenter
   /** Absent for main. */
   readonly mainUrl?: string
 }
 
 /** Fast enough to repair the effects of faults before the end of a run. */
-const FAST_SWEEP: SweepPace = { pageSize: 100, atOnce: 8, pauseMs: 100, restMs: 8_000 }
+const FAST_SWEEP: SweepOptions = { pageSize: 100, concurrency: 8, pauseMs: 100, passIntervalMs: 8_000 }
 const SHORTEST_DOWNTIME_MS = 50
 const LONGEST_DOWNTIME_MS = 5_000
 const SLOWEST_CLOCK = 0.9998
@@ -57,7 +57,7 @@ interface RegionListBody {
 }
 
 interface Running {
-  readonly life: SimProcess
+  readonly simProcess: SimProcess
   readonly composed: ComposedServer
   readonly http: SimHttpServer
   readonly repository: SessionRepository
@@ -70,47 +70,47 @@ export class FleetServer {
   readonly origin: string
   readonly clock: SimClock
   readonly #world: FleetWorld
-  readonly #place: ServerPlace
+  readonly #location: ServerLocation
   readonly #sabotage: Sabotage
   readonly #random: RandomStream
   #running: Running | undefined
-  #lives = 0
+  #incarnations = 0
   upSinceMs = 0
 
-  constructor(world: FleetWorld, place: ServerPlace, sabotage: Sabotage) {
-    this.name = place.name
-    this.origin = `http://${place.name}:${PORT}`
+  constructor(world: FleetWorld, location: ServerLocation, sabotage: Sabotage) {
+    this.name = location.name
+    this.origin = `http://${location.name}:${PORT}`
     this.#world = world
-    this.#place = place
+    this.#location = location
     this.#sabotage = sabotage
-    this.#random = world.random(`machine ${place.name}`)
+    this.#random = world.random(`machine ${location.name}`)
     const { skewMs } = world.plan
     const offsetMs = between(this.#random, -skewMs, skewMs)
     this.clock = new SimClock(world.scheduler, offsetMs, between(this.#random, SLOWEST_CLOCK, FASTEST_CLOCK))
   }
 
   get isMain(): boolean {
-    return this.#place.mainUrl === undefined
+    return this.#location.mainUrl === undefined
   }
 
   get region(): string {
-    return this.#place.region
+    return this.#location.region
   }
 
-  get life(): SimProcess | undefined {
-    return this.#running?.life
+  get simProcess(): SimProcess | undefined {
+    return this.#running?.simProcess
   }
 
   /** The cluster is being updated, and not always forwards: some lives of a server run a version without batches, mesh and feeds. */
   get isOld(): boolean {
-    return this.#lives % OLD_EVERY === 0
+    return this.#incarnations % OLD_EVERY === 0
   }
 
   /** The machine is gone. */
   lose(): void {
     const { name, region } = this
     this.#world.lost = { server: name, region, atMs: this.#world.scheduler.nowMs }
-    this.#running?.life.kill()
+    this.#running?.simProcess.kill()
   }
 
   start(): void {
@@ -118,32 +118,32 @@ export class FleetServer {
     if (world.lost?.server === this.name) return
     // A server cannot detect a clock that was wrong from the start.
     this.clock.synchronize()
-    const life = new SimProcess(this.name, world.scheduler, this.#lives++)
+    const simProcess = new SimProcess(this.name, world.scheduler, this.#incarnations++)
     this.upSinceMs = world.scheduler.nowMs
-    const running = this.#compose(life)
+    const running = this.#compose(simProcess)
     this.#running = running
-    world.trace.add(this.name, `starts ${life.id}`)
-    life.onDeath(() => {
+    world.trace.add(this.name, `starts ${simProcess.id}`)
+    simProcess.onDeath(() => {
       world.trace.add(this.name, 'dies')
-      world.awayRegions.add(this.region)
+      world.unavailableRegions.add(this.region)
       this.#running = undefined
       const downMs = between(this.#random, SHORTEST_DOWNTIME_MS, LONGEST_DOWNTIME_MS)
       world.scheduler.after(downMs, () => this.start())
     })
     const { http } = running
-    world.network.listen(this.origin, life, this.isOld ? ofEarlierVersion(http) : http)
+    world.network.listen(this.origin, simProcess, this.isOld ? asEarlierVersion(http) : http)
     running.repository.run()
     running.composed.start()
   }
 
   /** The regions that this main server would send starts to. */
   async availableRegions(): Promise<readonly string[]> {
-    const answer = await this.#running?.http.handle({
+    const response = await this.#running?.http.handle({
       method: 'GET',
       target: '/api/regions',
       headers: { host: this.name },
     })
-    const { regions }: RegionListBody = JSON.parse(String(answer?.body))
+    const { regions }: RegionListBody = JSON.parse(String(response?.body))
     return regions.flatMap(({ region, status }) => (status === 'available' ? region : []))
   }
 
@@ -152,31 +152,31 @@ export class FleetServer {
     const running = this.#running
     if (!running || running.isStopping) return
     running.isStopping = true
-    this.#world.awayRegions.add(this.region)
+    this.#world.unavailableRegions.add(this.region)
     this.#world.network.stopListening(this.origin)
     await running.composed.stop()
     await running.repository.close()
-    running.life.kill()
+    running.simProcess.kill()
   }
 
-  #compose(life: SimProcess): Running {
-    const { scheduler, seed, plan, database, health, crashes, faultsMet, network } = this.#world
-    const healthy = busy(simRuntime({ scheduler, seed, life, clock: this.clock }))
+  #compose(simProcess: SimProcess): Running {
+    const { scheduler, seed, plan, database, health, crashes, injectedFaults, network } = this.#world
+    const healthy = busy(simRuntime({ scheduler, seed, simProcess, clock: this.clock }))
     const runtime = this.#sabotage.runtime?.(healthy) ?? healthy
     const log = this.#world.logger(this.name)
     const server = { name: this.name, runtime, rules: plan.rules, database }
-    const random = this.#world.random(`statements of ${life.id}`)
-    const { dc } = this.#place
+    const random = this.#world.random(`statements of ${simProcess.id}`)
+    const { dc } = this.#location
     const tables = new SimTables({
       database,
       health,
       scheduler,
-      life,
+      simProcess,
       dc,
       consistency: plan.consistency,
       random,
       crashes,
-      faultsMet,
+      injectedFaults,
       trace: this.#world.trace,
     })
     const repository = new SessionRepository({
@@ -187,12 +187,14 @@ export class FleetServer {
       log,
       sweep: FAST_SWEEP,
     })
-    const client = this.isOld ? registeringWithoutBatches(network.client(life)) : network.client(life)
+    const client = this.isOld
+      ? registeringWithoutBatches(network.client(simProcess))
+      : network.client(simProcess)
     const address = `${this.name}:${MESH_PORT}`
     const { mesh, registry: table } = this.#world
-    const registry = new SimServerRegistry({ table, scheduler, health, dc, life })
-    const players = new SimPlayerStore(this.#world.players, (carryOut) =>
-      runStatement({ scheduler, health, dc, life }, carryOut),
+    const registry = new SimServerRegistry({ table, scheduler, health, dc, simProcess })
+    const players = new SimPlayerStore(this.#world.players, (execute) =>
+      runStatement({ scheduler, health, dc, simProcess }, execute),
     )
     const openMesh: OpenMesh = async (events) => {
       if (this.isOld) throw new Error('this version has no mesh')
@@ -201,10 +203,10 @@ export class FleetServer {
         httpPort: PORT,
         events,
         log,
-        around: mesh.around(address, life, runtime),
+        overrides: mesh.overrides(address, simProcess, runtime),
       })
     }
-    const parts: ComposeDeps = {
+    const deps: ComposeDeps = {
       config: this.#config(),
       version: 'simulated',
       runtime,
@@ -216,13 +218,13 @@ export class FleetServer {
       openMesh: this.#sabotage.mesh?.(openMesh, server) ?? openMesh,
       metrics: noMetrics,
       acceptWebSocket: acceptSimSocket,
-      proofs: CLUSTER_CREDENTIALS,
+      credentials: CLUSTER_CREDENTIALS,
       isStopping: () => this.#running?.isStopping ?? false,
     }
-    const composed = this.#composeRole(parts)
+    const composed = this.#composeRole(deps)
     const http = serveInMemory(createApp(composed.appDeps))
     return {
-      life,
+      simProcess,
       repository,
       composed,
       http: this.#sabotage.http?.(http, server) ?? http,
@@ -230,14 +232,14 @@ export class FleetServer {
     }
   }
 
-  #composeRole(parts: ComposeDeps): ComposedServer {
-    const { config } = parts
-    if (config.role === 'main') return composeMain(parts)
-    return composeRegional({ ...parts, config, publicUrl: async () => this.origin })
+  #composeRole(deps: ComposeDeps): ComposedServer {
+    const { config } = deps
+    if (config.role === 'main') return composeMain(deps)
+    return composeRegional({ ...deps, config, publicUrl: async () => this.origin })
   }
 
   #config(): ServerConfig {
-    const { region, mainUrl } = this.#place
+    const { region, mainUrl } = this.#location
     const common = { ...COMMON_CONFIG, region, rules: this.#world.plan.rules }
     if (mainUrl === undefined) return { ...common, role: 'main' }
     return { ...common, role: 'regional', mainServerUrl: mainUrl } satisfies RegionalConfig
@@ -250,7 +252,7 @@ function busy(runtime: Runtime): Runtime {
   return { ...runtime, sleep: (ms, signal) => runtime.sleep(ms === 0 ? turnMs() : ms, signal) }
 }
 
-function ofEarlierVersion(http: SimHttpServer): SimHttpServer {
+function asEarlierVersion(http: SimHttpServer): SimHttpServer {
   const isUnknown = ({ target }: SimRequest) => target === START_BATCH_PATH || LIVE_FEED.test(target)
   return {
     handle: (request) => http.handle(isUnknown(request) ? { ...request, target: '/no-such-path' } : request),
@@ -297,7 +299,7 @@ const noMetrics: Metrics = {
   sessionExpired: () => {},
   startForwarded: () => {},
   breakerChanged: () => {},
-  storeAnswered: () => {},
+  storeOperationFinished: () => {},
   observe: () => {},
   text: async () => ({ contentType: 'text/plain', text: '' }),
 }

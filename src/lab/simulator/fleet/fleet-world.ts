@@ -1,7 +1,7 @@
 import type { Logger } from '../../../base/logger-port.ts'
 import { type RandomStream, seededStream } from '../../../base/rng.ts'
 import { REQUEST_ID_HEADER, SESSION_ID_HEADER } from '../../../platform/http/headers.ts'
-import { readStartBatch, START_BATCH_PATH } from '../../../backend/api/schemas/start-batch.ts'
+import { parseStartBatch, START_BATCH_PATH } from '../../../backend/api/schemas/start-batch.ts'
 import type { OutgoingRequest } from '../../../backend/regions/ports.ts'
 import { Links } from '../world/links.ts'
 import { EPOCH_MS, Scheduler } from '../world/scheduler.ts'
@@ -17,11 +17,11 @@ import { History } from './history/history.ts'
 import { MeshLinks } from './mesh-links.ts'
 
 /** The request id carries the number of the operation, also when main forwards the request. */
-export function requestIdOf(operation: number): string {
+export function toRequestId(operation: number): string {
   return `operation-${operation}`
 }
 
-function operationOf(requestId = ''): number {
+function parseOperationNumber(requestId = ''): number {
   return Number(requestId.slice('operation-'.length))
 }
 
@@ -30,13 +30,13 @@ function operationOf(requestId = ''): number {
  * marks it when it asks a second server.
  */
 function hasUnkeyedForward(request: OutgoingRequest): boolean {
-  return headersIn(request).some((headers) => headers[SESSION_ID_HEADER] !== undefined)
+  return extractHeaders(request).some((headers) => headers[SESSION_ID_HEADER] !== undefined)
 }
 
 /** The headers of each start in the request, or those of the request. */
-function headersIn({ url, headers, body = '' }: OutgoingRequest): OutgoingRequest['headers'][] {
+function extractHeaders({ url, headers, body = '' }: OutgoingRequest): OutgoingRequest['headers'][] {
   if (!url.endsWith(START_BATCH_PATH)) return [headers]
-  return readStartBatch(Buffer.from(body)).map((start) => start.headers)
+  return parseStartBatch(Buffer.from(body)).map((start) => start.headers)
 }
 
 /** What all servers and clients share: time, network, database, and the records of the run. */
@@ -54,12 +54,12 @@ export class FleetWorld {
   readonly health = new DatabaseHealth()
   readonly history = new History()
   readonly live = new LiveHistory()
-  readonly faultsMet = new Tally()
+  readonly injectedFaults = new Tally()
   readonly crashPointsHit = new Tally()
   /** The server that has died for good, and when. */
   lost: { readonly server: string; readonly region: string; readonly atMs: number } | undefined
   /** Regions whose servers were dead, suspended or cut off at some time. */
-  readonly awayRegions = new Set<string>()
+  readonly unavailableRegions = new Set<string>()
   readonly crashes = new CrashPlan(this.crashPointsHit)
   /** Errors that servers logged. */
   readonly errors: string[] = []
@@ -67,7 +67,7 @@ export class FleetWorld {
   constructor(seed: number, plan: FleetPlan, show?: (line: string) => void) {
     this.seed = seed
     this.plan = plan
-    const { scheduler, faultsMet } = this
+    const { scheduler, injectedFaults } = this
     this.trace = new Trace(() => scheduler.nowMs, show)
     this.links = new Links(this.random('links'), plan.links)
     this.mesh = new MeshLinks(scheduler, this.links, this.random('mesh links'))
@@ -76,11 +76,11 @@ export class FleetWorld {
       links: this.links,
       random: this.random('network'),
       trace: this.trace,
-      faultsMet,
+      injectedFaults,
       mayRepeat: (request) => plan.rules.policy !== 'allow' || !hasUnkeyedForward(request),
       onRepeated: (request) => {
-        for (const headers of headersIn(request)) {
-          const operation = this.history.operations[operationOf(headers[REQUEST_ID_HEADER])]
+        for (const headers of extractHeaders(request)) {
+          const operation = this.history.operations[parseOperationNumber(headers[REQUEST_ID_HEADER])]
           if (operation) operation.isRepeated = true
         }
       },
@@ -97,7 +97,7 @@ export class FleetWorld {
   }
 
   fault(what: string, detail = ''): void {
-    this.faultsMet.add(what)
+    this.injectedFaults.add(what)
     this.trace.add('world', `${what} ${detail}`)
   }
 

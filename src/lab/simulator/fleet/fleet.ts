@@ -1,7 +1,7 @@
 import { RealTimeGuard } from '../world/real-time-guard.ts'
 import type { Counts, Violation } from '../world/trace.ts'
 import { ALL_REPLICAS } from './database/replicas.ts'
-import { FIRST_LEASE_MS, unsignedRegions } from './database/sim-registry.ts'
+import { FIRST_LEASE_MS, lapsedRegions } from './database/sim-registry.ts'
 import { FinalState } from './final-state.ts'
 import { FleetClient } from './fleet-client.ts'
 import { FleetOperator } from './fleet-operator.ts'
@@ -49,7 +49,7 @@ const LOSS_KNOWN_MS = 8_000
 const OTHERS_KNOWN_MS = 6_000
 const REQUEST_MS = 5_000
 const STATEMENT_MS = 2_000
-const CLOCK_ROUGHNESS_MS = 60
+const CLOCK_TOLERANCE_MS = 60
 /** One client of each. */
 const USERS_WITH_FEEDS = 2
 
@@ -174,11 +174,11 @@ class Fleet {
     const [first] = mains
     for (const main of mains) {
       const known = await main.availableRegions()
-      const isThere = ({ isMain, name, region }: FleetServer) =>
+      const isAvailable = ({ isMain, name, region }: FleetServer) =>
         !isMain && name !== this.#world.lost?.server && region !== this.#operator.drained
-      for (const server of this.#servers.filter(isThere)) {
-        const isTold = main === first || (!main.isOld && !(server.isOld && first?.isOld))
-        if (isTold && !known.includes(server.region))
+      for (const server of this.#servers.filter(isAvailable)) {
+        const isNotified = main === first || (!main.isOld && !(server.isOld && first?.isOld))
+        if (isNotified && !known.includes(server.region))
           this.#addViolation('a main server does not know a region', `${main.name}: ${server.name}`)
       }
     }
@@ -222,13 +222,13 @@ class Fleet {
         moves: final.moves,
         live,
         players,
-        allowance: {
-          skewMs: plan.skewMs + CLOCK_ROUGHNESS_MS,
+        tolerance: {
+          skewMs: plan.skewMs + CLOCK_TOLERANCE_MS,
           jumpMs: this.#faults.jumpedMs,
           areReadsStale: plan.consistency !== 'QUORUM',
           requestMs: REQUEST_MS + STATEMENT_MS,
-          awayRegions: this.#awayRegions(),
-          unsignedRegions: unsignedRegions(registry, regions, scheduler.nowMs),
+          unavailableRegions: this.#unavailableRegions(),
+          lapsedRegions: lapsedRegions(registry, regions, scheduler.nowMs),
           hasFeeds: this.#servers.some((server) => !server.isOld && server.name !== lost?.server),
           healedMs: this.#healedMs,
           ...(lost && {
@@ -245,7 +245,7 @@ class Fleet {
       operations: history.operations.length,
       answered: history.operations.filter(({ output }) => output.kind !== 'unknown').length,
       answers: this.#answers(),
-      faults: this.#world.faultsMet.counts(),
+      faults: this.#world.injectedFaults.counts(),
       crashPoints: this.#world.crashPointsHit.counts(),
       sessions: final.sessions.size,
       moves: final.sessions.values().reduce((sum, { epoch }) => sum + epoch, 0),
@@ -254,17 +254,17 @@ class Fleet {
   }
 
   /** Where messages are lost or late, any server may seem to be dead. */
-  #awayRegions(): ReadonlySet<string> {
-    const { plan, awayRegions } = this.#world
+  #unavailableRegions(): ReadonlySet<string> {
+    const { plan, unavailableRegions } = this.#world
     const isReliable = plan.links.lossShare === 0 && plan.links.heldUpShare === 0
-    return isReliable ? awayRegions : new Set(this.#servers.map(({ region }) => region))
+    return isReliable ? unavailableRegions : new Set(this.#servers.map(({ region }) => region))
   }
 
   #answers(): Counts {
     const counts: Record<string, number> = {}
     for (const { input, output } of this.#world.history.operations) {
-      const answer = output.kind === 'unknown' ? output.why : 'status' in output ? output.status : 'listed'
-      const name = `${input.kind}: ${answer}`
+      const outcome = output.kind === 'unknown' ? output.why : 'status' in output ? output.status : 'listed'
+      const name = `${input.kind}: ${outcome}`
       counts[name] = (counts[name] ?? 0) + 1
     }
     return counts

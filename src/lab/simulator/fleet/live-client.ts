@@ -11,10 +11,10 @@ import type { Feed, SentScore } from './history/feeds.ts'
 const ROUND_MS = 1_000
 const SHORTEST_PAUSE_MS = 50
 const LONGEST_PAUSE_MS = 1_000
-const ASKS_AFTER_MS = 5_000
-const GIVES_UP_AFTER_MS = 10_000
+const PING_AFTER_MS = 5_000
+const IDLE_TIMEOUT_MS = 10_000
 /** A score without an answer for so long is sent to another server. */
-const ANSWERS_WITHIN_MS = 1_500
+const REPLY_TIMEOUT_MS = 1_500
 const SCORE_SHARE = 0.7
 const LEAVES_SHARE = 0.03
 const WATCHES_ALL_SHARE = 0.5
@@ -39,7 +39,7 @@ type FeedMessage =
 /** The live part of a game client: follows a session at any server, sends scores, and watches players. */
 export class LiveClient {
   readonly #world: FleetWorld
-  readonly #life: SimProcess
+  readonly #simProcess: SimProcess
   readonly #random: RandomStream
   readonly #userId: string
   readonly #servers: readonly FleetServer[]
@@ -47,7 +47,7 @@ export class LiveClient {
   #version = 0
   #socket: SimSocket | undefined
   #feed: Feed | undefined
-  #heardAtMs = 0
+  #lastMessageAtMs = 0
   #writes = 0
   /** The newest score, until it is saved. */
   #unsaved: SentScore | undefined
@@ -55,17 +55,17 @@ export class LiveClient {
   #waitsSinceMs: number | undefined
   #isFinishing = false
 
-  constructor(world: FleetWorld, life: SimProcess, userId: string, servers: readonly FleetServer[]) {
+  constructor(world: FleetWorld, simProcess: SimProcess, userId: string, servers: readonly FleetServer[]) {
     this.#world = world
-    this.#life = life
+    this.#simProcess = simProcess
     this.#userId = userId
     this.#servers = servers
-    this.#random = world.random(`live ${life.name}`)
+    this.#random = world.random(`live ${simProcess.name}`)
     this.#next()
   }
 
   get name(): string {
-    return this.#life.name
+    return this.#simProcess.name
   }
 
   /** The name of the server that it is connected to, or tries. */
@@ -89,7 +89,7 @@ export class LiveClient {
   }
 
   #next(): void {
-    this.#life.arm(ROUND_MS, () => {
+    this.#simProcess.arm(ROUND_MS, () => {
       this.#round()
       this.#next()
     })
@@ -98,14 +98,14 @@ export class LiveClient {
   #round(): void {
     const { nowMs } = this.#world.scheduler
     if (!this.#feed || this.#feed.openedMs === Infinity) return
-    const silentMs = nowMs - this.#heardAtMs
-    const isUnanswered = nowMs - (this.#waitsSinceMs ?? nowMs) > ANSWERS_WITHIN_MS
-    const isBored = !this.#isFinishing && this.#random.next() < LEAVES_SHARE
-    if (silentMs > GIVES_UP_AFTER_MS || isUnanswered || isBored) {
+    const silentMs = nowMs - this.#lastMessageAtMs
+    const isReplyOverdue = nowMs - (this.#waitsSinceMs ?? nowMs) > REPLY_TIMEOUT_MS
+    const shouldLeave = !this.#isFinishing && this.#random.next() < LEAVES_SHARE
+    if (silentMs > IDLE_TIMEOUT_MS || isReplyOverdue || shouldLeave) {
       this.#leave()
       return this.#openSoon()
     }
-    if (silentMs > ASKS_AFTER_MS) this.#say({ type: 'ping' })
+    if (silentMs > PING_AFTER_MS) this.#sendMessage({ type: 'ping' })
     if (!this.#isFinishing && this.#random.next() < SCORE_SHARE) this.#score()
   }
 
@@ -119,10 +119,10 @@ export class LiveClient {
 
   #sendScore({ score, write }: SentScore): void {
     this.#waitsSinceMs ??= this.#world.scheduler.nowMs
-    this.#say({ type: 'score', score, write })
+    this.#sendMessage({ type: 'score', score, write })
   }
 
-  #say(message: object): void {
+  #sendMessage(message: object): void {
     this.#socket?.send(JSON.stringify(message))
   }
 
@@ -134,7 +134,7 @@ export class LiveClient {
 
   #openSoon(): void {
     const sessionId = this.#sessionId
-    this.#life.arm(between(this.#random, SHORTEST_PAUSE_MS, LONGEST_PAUSE_MS), () => {
+    this.#simProcess.arm(between(this.#random, SHORTEST_PAUSE_MS, LONGEST_PAUSE_MS), () => {
       if (sessionId !== undefined && sessionId === this.#sessionId && !this.#feed) this.#open()
     })
   }
@@ -145,27 +145,27 @@ export class LiveClient {
     const server = pick(this.#random, this.#servers)
     const after = this.#version
     const feed = live.open({
-      client: this.#life.name,
+      client: this.#simProcess.name,
       sessionId,
       server: server.name,
       region: server.region,
-      beganMs: trueMs,
+      startedMs: trueMs,
       after,
     })
     this.#feed = feed
     const url = new URL(`/game/sessions/${sessionId}/live?after=${after}`, server.origin)
-    this.#socket = new SimSocket(network, this.#random, this.#life, url, {
+    this.#socket = new SimSocket(network, this.#random, this.#simProcess, url, {
       opened: () => this.#opened(feed),
-      message: (text) => this.#hear(feed, text),
+      message: (text) => this.#receive(feed, text),
       closed: (code) => this.#closed(feed, code),
     })
   }
 
   #opened(feed: Feed): void {
     feed.openedMs = this.#world.trueMs
-    this.#heardAtMs = this.#world.scheduler.nowMs
+    this.#lastMessageAtMs = this.#world.scheduler.nowMs
     const all = this.#random.next() < WATCHES_ALL_SHARE
-    this.#say({ type: 'watch', players: all ? 'all' : [this.#userId] })
+    this.#sendMessage({ type: 'watch', players: all ? 'all' : [this.#userId] })
     if (this.#unsaved) this.#sendScore(this.#unsaved)
   }
 
@@ -175,15 +175,15 @@ export class LiveClient {
     if (code !== ENDED) this.#openSoon()
   }
 
-  #hear(feed: Feed, text: string): void {
-    this.#heardAtMs = this.#world.scheduler.nowMs
+  #receive(feed: Feed, text: string): void {
+    this.#lastMessageAtMs = this.#world.scheduler.nowMs
     const message = parseBigIntJson(text) as unknown as FeedMessage
     switch (message.type) {
       case 'session':
         this.#version = Number(message.version)
         {
           const { status, region } = message
-          feed.told.push({ atMs: this.#world.trueMs, version: this.#version, status, region })
+          feed.updates.push({ atMs: this.#world.trueMs, version: this.#version, status, region })
         }
         break
       case 'players':

@@ -1,6 +1,6 @@
 import type { RandomStream } from '../../../base/rng.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
-import type { Surroundings } from '../../../mesh/sdk/create-node.ts'
+import type { NodeEnvironment } from '../../../mesh/sdk/create-node.ts'
 import { parseAddress } from '../../../mesh/transport/addresses.ts'
 import { Traffic, type Transport, type TransportHandler } from '../../../mesh/transport/transport.ts'
 import type { Links } from '../world/links.ts'
@@ -8,7 +8,7 @@ import type { Scheduler } from '../world/scheduler.ts'
 import type { SimProcess } from '../world/sim-process.ts'
 
 interface Listening {
-  readonly life: SimProcess
+  readonly simProcess: SimProcess
   readonly handler: TransportHandler
 }
 
@@ -26,34 +26,34 @@ export class MeshLinks {
   }
 
   /** What a server's node in the mesh runs on. */
-  around(address: string, life: SimProcess, runtime: Runtime): Surroundings {
+  overrides(address: string, simProcess: SimProcess, runtime: Runtime): NodeEnvironment {
     return {
-      transport: this.#transport(address, life),
-      timers: { monotonicNowMs: () => runtime.monotonicNowMs(), arm: life.arm },
+      transport: this.#transport(address, simProcess),
+      timers: { monotonicNowMs: () => runtime.monotonicNowMs(), arm: simProcess.arm },
       wallMs: () => runtime.wallNowMs(),
       random: runtime.random('mesh'),
     }
   }
 
-  #transport(address: string, life: SimProcess): Transport {
+  #transport(address: string, simProcess: SimProcess): Transport {
     let handler: TransportHandler | undefined
     return {
       address,
       counts: new Traffic().snapshot({ links: 0, queuedFrames: 0 }),
-      listen: async (given) => {
-        handler = given
-        this.#listening.set(address, { life, handler })
+      listen: async (frameHandler) => {
+        handler = frameHandler
+        this.#listening.set(address, { simProcess, handler })
       },
-      send: (to, frame) => this.#carry(address, to, frame, life, () => handler),
+      send: (to, frame) => this.#transmit(address, to, frame, simProcess, () => handler),
       drop: () => {},
       close: async () => {
         handler = undefined
-        if (this.#listening.get(address)?.life === life) this.#listening.delete(address)
+        if (this.#listening.get(address)?.simProcess === simProcess) this.#listening.delete(address)
       },
     }
   }
 
-  #carry(
+  #transmit(
     from: string,
     to: string,
     frame: Uint8Array,
@@ -62,7 +62,8 @@ export class MeshLinks {
   ): void {
     this.#travel(from, to, () => {
       const target = this.#listening.get(to)
-      if (target?.life.isAlive) return target.life.deliver(() => target.handler.onFrame(from, frame))
+      if (target?.simProcess.isAlive)
+        return target.simProcess.deliver(() => target.handler.onFrame(from, frame))
       this.#travel(to, from, () => sender.deliver(() => handler()?.onUnreachable(to, 'ECONNREFUSED')))
     })
   }

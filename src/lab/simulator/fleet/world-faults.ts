@@ -1,7 +1,7 @@
 import { between, type RandomStream } from '../../../base/rng.ts'
 import { GOOD_LINKS } from '../world/links.ts'
 import { HEALTHY_DATABASE } from './database/faults.ts'
-import { DATA_CENTRES, type DataCentre } from './database/replicas.ts'
+import { DATA_CENTERS, type DataCenter } from './database/replicas.ts'
 import { pick, type WorldFault } from './fleet-plan.ts'
 import type { FleetServer } from './fleet-server.ts'
 import type { FleetWorld } from './fleet-world.ts'
@@ -56,7 +56,7 @@ export class WorldFaults {
     network.faults = {}
     health.faults = HEALTHY_DATABASE
     crashes.disarm()
-    for (const server of this.#servers) if (server.clock.wasSet) server.life?.kill()
+    for (const server of this.#servers) if (server.clock.wasSet) server.simProcess?.kill()
     this.#world.trace.add('world', 'heals')
   }
 
@@ -64,12 +64,12 @@ export class WorldFaults {
     const { scheduler, plan } = this.#world
     scheduler.after(between(this.#random, 0, 2 * plan.worldFaultEveryMs), () => {
       if (this.#isHealed) return
-      this.#happen(fault)
+      this.#inject(fault)
       this.#next(fault)
     })
   }
 
-  #happen(fault: WorldFault): void {
+  #inject(fault: WorldFault): void {
     const server = pick(this.#random, this.#servers)
     switch (fault) {
       case 'crash':
@@ -89,25 +89,25 @@ export class WorldFaults {
       case 'split':
         return this.#split()
       case 'database outage':
-        return this.#outage(fault, DATA_CENTRES)
+        return this.#outage(fault, DATA_CENTERS)
       default:
-        return this.#outage(fault, [pick(this.#random, DATA_CENTRES)])
+        return this.#outage(fault, [pick(this.#random, DATA_CENTERS)])
     }
   }
 
   #crash(server: FleetServer): void {
-    if (!server.life) return
+    if (!server.simProcess) return
     this.#world.fault('crash', server.name)
-    server.life.kill()
+    server.simProcess.kill()
   }
 
   #pause(server: FleetServer): void {
-    const { life } = server
-    if (!life?.isRunning) return
+    const { simProcess } = server
+    if (!simProcess?.isRunning) return
     this.#world.fault('pause', server.name)
-    this.#world.awayRegions.add(server.region)
-    life.pause()
-    this.#later(() => life.resume())
+    this.#world.unavailableRegions.add(server.region)
+    simProcess.pause()
+    this.#later(() => simProcess.resume())
   }
 
   /** Some clocks are corrected after a while. */
@@ -125,13 +125,13 @@ export class WorldFaults {
     const other = pick(this.#random, this.#servers)
     if (other === server) return
     this.#world.fault(fault, `${server.name} ${other.name}`)
-    for (const { region } of [server, other]) this.#world.awayRegions.add(region)
-    const isBothWays = fault === 'partition'
+    for (const { region } of [server, other]) this.#world.unavailableRegions.add(region)
+    const isSymmetric = fault === 'partition'
     links.block(server.name, other.name)
-    if (isBothWays) links.block(other.name, server.name)
+    if (isSymmetric) links.block(other.name, server.name)
     this.#later(() => {
       links.unblock(server.name, other.name)
-      if (isBothWays) links.unblock(other.name, server.name)
+      if (isSymmetric) links.unblock(other.name, server.name)
     })
   }
 
@@ -147,7 +147,7 @@ export class WorldFaults {
   #split(): void {
     const [one, other] = [new Set<string>(), new Set<string>()]
     for (const { name, region } of this.#servers) {
-      this.#world.awayRegions.add(region)
+      this.#world.unavailableRegions.add(region)
       const half = this.#random.next() < 0.5 ? one : other
       half.add(name)
     }
@@ -157,19 +157,19 @@ export class WorldFaults {
 
   #separate(some: readonly string[], others: readonly string[], longestMs: number): void {
     const { links } = this.#world
-    const ways = some.flatMap((a) => others.flatMap((b) => [[a, b] as const, [b, a] as const]))
-    for (const [from, to] of ways) links.block(from, to)
+    const directions = some.flatMap((a) => others.flatMap((b) => [[a, b] as const, [b, a] as const]))
+    for (const [from, to] of directions) links.block(from, to)
     this.#later(() => {
-      for (const [from, to] of ways) links.unblock(from, to)
+      for (const [from, to] of directions) links.unblock(from, to)
     }, longestMs)
   }
 
-  #outage(fault: WorldFault, centres: readonly DataCentre[]): void {
+  #outage(fault: WorldFault, centers: readonly DataCenter[]): void {
     const { health } = this.#world
-    this.#world.fault(fault, centres.join(' '))
-    for (const dc of centres) health.out.add(dc)
+    this.#world.fault(fault, centers.join(' '))
+    for (const dc of centers) health.out.add(dc)
     this.#later(() => {
-      for (const dc of centres) health.out.delete(dc)
+      for (const dc of centers) health.out.delete(dc)
     })
   }
 

@@ -1,5 +1,5 @@
 import { PLACEMENT_POLICIES, type PlacementPolicyName } from '../../../backend/regions/placement/policies.ts'
-import { average } from '../report/text.ts'
+import { average } from '../report/format.ts'
 import { HOUR_MS, type PlayerStart } from './player-day.ts'
 import type { Scenario } from './scenario.ts'
 import { type Placed, SimRegions } from './sim-regions.ts'

@@ -1,6 +1,6 @@
 import { START_BATCH_PATH } from '../../../backend/api/schemas/start-batch.ts'
 import { RegionUnreachableError } from '../../../backend/regions/errors.ts'
-import type { IncomingAnswer, OutgoingRequest, RegionClient } from '../../../backend/regions/ports.ts'
+import type { IncomingResponse, OutgoingRequest, RegionClient } from '../../../backend/regions/ports.ts'
 import { ActiveSessionExistsError } from '../../../backend/sessions/errors.ts'
 import type { ActiveSession } from '../../../backend/sessions/session.ts'
 import type { Decision, PlainWrite, TablePort } from '../../../backend/storage/cassandra/table-port.ts'
@@ -11,20 +11,20 @@ import { LIVE_BUGS } from './live-bugs.ts'
 import { MOVE_BUGS } from './move-bugs.ts'
 import { decisionBug, type PlantedBug, tableBug, withMethods } from './planted-bug.ts'
 
-const NOW_AND_THEN = 0.1
+const TRIGGER_SHARE = 0.1
 
 const APPLIED = { kind: 'applied' } as const
 const isStart = ({ ifVersion }: Decision) => ifVersion === undefined
 const isEnd = ({ to }: Decision) => to.session.status !== 'active'
-const happens = ({ runtime }: SabotagedServer) => runtime.random('bug').next() < NOW_AND_THEN
+const isTriggered = ({ runtime }: SabotagedServer) => runtime.random('bug').next() < TRIGGER_SHARE
 
 /** Bugs in decisions and in the handling of their outcomes. */
 const DECISION_BUGS: readonly PlantedBug[] = [
   decisionBug('a start is acknowledged and lost', async (decision, tables, server) =>
-    isStart(decision) && happens(server) ? APPLIED : tables.decide(decision),
+    isStart(decision) && isTriggered(server) ? APPLIED : tables.decide(decision),
   ),
   decisionBug('an end is acknowledged and lost', async (decision, tables, server) =>
-    isEnd(decision) && happens(server) ? APPLIED : tables.decide(decision),
+    isEnd(decision) && isTriggered(server) ? APPLIED : tables.decide(decision),
   ),
   decisionBug('two active sessions: the slot is taken whatever it holds', async (decision, tables) => {
     if (decision.slot.kind !== 'take') return tables.decide(decision)
@@ -152,7 +152,7 @@ const TABLE_BUGS: readonly PlantedBug[] = [
   })),
 ]
 
-type Send = (request: OutgoingRequest, client: RegionClient) => Promise<IncomingAnswer>
+type Send = (request: OutgoingRequest, client: RegionClient) => Promise<IncomingResponse>
 
 /** Main sends its batches of starts in this way. */
 function batchBug(name: string, sendBatch: Send): PlantedBug {
@@ -172,7 +172,7 @@ const BATCH_BUGS: readonly PlantedBug[] = [
   batchBug('the answers of a batch are mixed up', (request, client) =>
     client.send({
       ...request,
-      onText: (text) => request.onText?.(text.replace(/^\{"start":(\d+)/gm, (_, n) => `{"start":${n ^ 1}`)),
+      onChunk: (text) => request.onChunk?.(text.replace(/^\{"start":(\d+)/gm, (_, n) => `{"start":${n ^ 1}`)),
     }),
   ),
   batchBug('the starts of a batch are mixed up', (request, client) => {
@@ -183,7 +183,7 @@ const BATCH_BUGS: readonly PlantedBug[] = [
   }),
   {
     ...batchBug('a batch that broke off is taken as refused', async (request, client) => {
-      await client.send({ ...request, onText: () => {} }).catch(() => {})
+      await client.send({ ...request, onChunk: () => {} }).catch(() => {})
       throw new RegionUnreachableError('the batch was refused', { stateChanged: 'no' })
     }),
     plan: {
@@ -253,7 +253,7 @@ const SERVER_BUGS: readonly PlantedBug[] = [
   {
     name: 'a forwarded start is answered from memory',
     plant: () => {
-      const answers = new Map<string, string>()
+      const responses = new Map<string, string>()
       return {
         client: (client, { name }) =>
           withMethods(client, {
@@ -261,19 +261,19 @@ const SERVER_BUGS: readonly PlantedBug[] = [
               const [, start = '', ...others] = (request.body ?? '').trimEnd().split('\n')
               const isOneStart = request.url.endsWith(START_BATCH_PATH) && others.length === 0
               if (name !== 'main' || !isOneStart) return client.send(request)
-              const known = answers.get(start)
+              const known = responses.get(start)
               if (known !== undefined) {
-                request.onText?.(known)
+                request.onChunk?.(known)
                 return { status: 200, headers: {}, body: '' }
               }
               let text = ''
-              const onText = (part: string) => {
+              const onChunk = (part: string) => {
                 text += part
-                request.onText?.(part)
+                request.onChunk?.(part)
               }
-              const answer = await client.send({ ...request, onText })
-              if (text.includes('"status":201')) answers.set(start, text)
-              return answer
+              const response = await client.send({ ...request, onChunk })
+              if (text.includes('"status":201')) responses.set(start, text)
+              return response
             },
           }),
       }
@@ -281,14 +281,15 @@ const SERVER_BUGS: readonly PlantedBug[] = [
   },
   {
     name: 'a clock that was set is believed',
-    plant: () => ({ runtime: (runtime) => ({ ...runtime, clockDoubtMs: () => 0 }) }),
+    plant: () => ({ runtime: (runtime) => ({ ...runtime, clockUncertaintyMs: () => 0 }) }),
   },
   {
     name: 'what registers at one main stays unknown at the others',
     plant: () => ({
       registry: (registry) =>
         withMethods(registry, {
-          sign: async (server, forMs) => (server.registered ? undefined : registry.sign(server, forMs)),
+          renewLease: async (server, ttlMs) =>
+            server.registered ? undefined : registry.renewLease(server, ttlMs),
         }),
     }),
   },

@@ -73,12 +73,12 @@ function withEntries(
   return withPieces(message, (piece) => ({ ...piece, entries: piece.entries.filter(keep) }))
 }
 
-const isGone = ({ status }: { readonly status: MemberRow['status'] }) =>
+const isDeadOrLeft = ({ status }: { readonly status: MemberRow['status'] }) =>
   status === 'dead' || status === 'left'
 
 /** The checks of the mesh must find all of these. */
 export const PLANTED_ENGINE_BUGS: readonly EngineBug[] = [
-  messageBug('a refutation is skipped', () => ({ read: withoutOwnAccusation })),
+  messageBug('a refutation is skipped', () => ({ read: withoutSelfAccusation })),
   messageBug('a delta has a gap', () => ({
     write: (message) =>
       message.type === 'delta'
@@ -95,8 +95,8 @@ export const PLANTED_ENGINE_BUGS: readonly EngineBug[] = [
     read: (message, engine) => {
       if (message.type !== 'ping') return message
       const stale = hashOfNames(engine)
-      const isAlike = message.hash.low === stale.low && message.hash.high === stale.high
-      return isAlike ? { ...message, hash: engine.status().hash } : message
+      const hashesMatch = message.hash.low === stale.low && message.hash.high === stale.high
+      return hashesMatch ? { ...message, hash: engine.status().hash } : message
     },
   })),
   messageBug('who is gone is left out of digests', () => ({
@@ -104,19 +104,19 @@ export const PLANTED_ENGINE_BUGS: readonly EngineBug[] = [
       message.type === 'ack' && message.digest
         ? {
             ...message,
-            digest: { ...message.digest, rows: message.digest.rows.filter((row) => !isGone(row)) },
+            digest: { ...message.digest, rows: message.digest.rows.filter((row) => !isDeadOrLeft(row)) },
           }
         : message,
     read: (message) =>
       message.type === 'delta' || message.type === 'rumour'
-        ? { ...message, members: message.members.filter((row) => !isGone(row)) }
+        ? { ...message, members: message.members.filter((row) => !isDeadOrLeft(row)) }
         : message,
   })),
   messageBug('a relay always says that it has reached the target', () => ({
     write: (message, engine) => {
       if (message.type !== 'relay-ack' || message.reached) return message
-      const held = engine.members().find(({ name }) => name === message.target)
-      return { ...message, reached: true, incarnation: (held?.incarnation ?? 0) + 1 }
+      const member = engine.members().find(({ name }) => name === message.target)
+      return { ...message, reached: true, incarnation: (member?.incarnation ?? 0) + 1 }
     },
   })),
   messageBug('a refutation does not raise the incarnation', () => ({ write: withoutIncarnation })),
@@ -149,7 +149,7 @@ function withoutIncarnation(message: Message, { self }: Engine): Message {
 }
 
 /** The node never hears that others suspect it or declare it dead. */
-function withoutOwnAccusation(message: Message, { self }: Engine): Message {
+function withoutSelfAccusation(message: Message, { self }: Engine): Message {
   const isAboutSelf = ({ name, status }: Pick<MemberRow, 'name' | 'status'>) =>
     name === self.name && status !== 'alive'
   switch (message.type) {
@@ -180,7 +180,7 @@ function withoutOwnAccusation(message: Message, { self }: Engine): Message {
 function hashOfNames(engine: Engine): DigestHash {
   const names = engine
     .members()
-    .filter((row) => !isGone(row))
+    .filter((row) => !isDeadOrLeft(row))
     .map(({ name, generation }) => `${name}/${generation}`)
     .sort()
     .join(' ')

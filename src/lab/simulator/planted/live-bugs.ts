@@ -1,5 +1,5 @@
 import type { ClientSocket } from '../../../platform/http/sockets.ts'
-import { MAX_SESSIONS_REMEMBERED } from '../../../backend/players/player-store.ts'
+import { MAX_TRACKED_SESSIONS } from '../../../backend/players/player-store.ts'
 import type { SabotagedServer } from '../fleet/fleet-server.ts'
 import type { SimHttpServer } from '../world/sim-http.ts'
 import { type PlantedBug, withMethods } from './planted-bug.ts'
@@ -20,7 +20,7 @@ function withSockets(http: SimHttpServer, replace: (socket: ClientSocket) => Cli
 }
 
 /** Messages that newer ones overtake. */
-function hesitating(socket: ClientSocket, { runtime }: SabotagedServer): ClientSocket {
+function withDelays(socket: ClientSocket, { runtime }: SabotagedServer): ClientSocket {
   return withMethods(socket, {
     send(text) {
       if (!text.startsWith(IS_SESSION) || runtime.random('bug').next() >= SLOW_SHARE) return socket.send(text)
@@ -34,7 +34,7 @@ export const LIVE_BUGS: readonly PlantedBug[] = [
   {
     name: 'a feed sends an older version after a newer one',
     plant: () => ({
-      http: (http, server) => withSockets(http, (socket) => hesitating(socket, server)),
+      http: (http, server) => withSockets(http, (socket) => withDelays(socket, server)),
     }),
   },
   {
@@ -43,11 +43,11 @@ export const LIVE_BUGS: readonly PlantedBug[] = [
       mesh: (openMesh) => async (events) => withMethods(await openMesh(events), { broadcast: () => {} }),
       store: (store) =>
         withMethods(store, {
-          async keepAlive(...given) {
-            const kept = await store.keepAlive(...given)
+          async keepAlive(...args) {
+            const kept = await store.keepAlive(...args)
             // A heartbeat names the owner, if only as undefined.
-            const isLook = given.length === 3
-            return isLook ? undefined : kept
+            const isPoll = args.length === 3
+            return isPoll ? undefined : kept
           },
         }),
     }),
@@ -61,7 +61,7 @@ export const LIVE_BUGS: readonly PlantedBug[] = [
             // So many other sessions have written since that the numbers are not compared.
             const [known] = (await players.read([id], deadline)).values()
             if (known)
-              for (let other = 0; other < MAX_SESSIONS_REMEMBERED; other++) {
+              for (let other = 0; other < MAX_TRACKED_SESSIONS; other++) {
                 const order = { sessionId: `other ${other}`, number: 0 }
                 await players.write(id, { score: known.score, metadata: 'keep', order }, nowNanos, deadline)
               }

@@ -8,7 +8,7 @@ import { decisionBug, type PlantedBug, tableBug, withMethods } from './planted-b
 const ALONE_MS = 3_000
 
 /** The server's own name: servers in the book are called by host and port. */
-function hostOf(nameInRegistry: string): string {
+function parseHost(nameInRegistry: string): string {
   return nameInRegistry.split(':')[0] ?? ''
 }
 
@@ -47,7 +47,7 @@ export const MOVE_BUGS: readonly PlantedBug[] = [
   {
     name: 'a server that has just started believes that it is alone',
     plant: () => ({
-      registry: (registry, { name: ownName, runtime }) => {
+      registry: (registry, { name: selfName, runtime }) => {
         const startedAtMs = runtime.monotonicNowMs()
         return withMethods(registry, {
           read: async () => {
@@ -55,7 +55,7 @@ export const MOVE_BUGS: readonly PlantedBug[] = [
             if (runtime.monotonicNowMs() - startedAtMs > ALONE_MS) return content
             return {
               ...content,
-              servers: content.servers.filter(({ name }) => hostOf(name) === ownName),
+              servers: content.servers.filter(({ name }) => parseHost(name) === selfName),
             }
           },
         })

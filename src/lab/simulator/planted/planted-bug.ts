@@ -15,8 +15,8 @@ export interface PlantedBug<Planted = Sabotage> {
 export function withMethods<T extends object>(inner: T, methods: Partial<T>): T {
   return new Proxy(inner, {
     get(target, name) {
-      const own: unknown = Reflect.get(methods, name)
-      if (own !== undefined) return own
+      const override: unknown = Reflect.get(methods, name)
+      if (override !== undefined) return override
       const value: unknown = Reflect.get(target, name)
       return typeof value === 'function' ? value.bind(target) : value
     },
@@ -32,7 +32,10 @@ export function decisionBug(name: string, decide: Decide): PlantedBug {
 
 export function tableBug(
   name: string,
-  methodsOf: (tables: TablePort, server: SabotagedServer) => Partial<TablePort>,
+  createMethods: (tables: TablePort, server: SabotagedServer) => Partial<TablePort>,
 ): PlantedBug {
-  return { name, plant: () => ({ tables: (inner, server) => withMethods(inner, methodsOf(inner, server)) }) }
+  return {
+    name,
+    plant: () => ({ tables: (inner, server) => withMethods(inner, createMethods(inner, server)) }),
+  }
 }

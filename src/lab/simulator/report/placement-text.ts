@@ -1,7 +1,7 @@
 import type { PolicyDay } from '../placement/run-day.ts'
-import { grouped, percent, formatTable } from './text.ts'
+import { grouped, percent, formatTable } from './format.ts'
 
-export function placementText(days: readonly PolicyDay[], seed: number): string {
+export function formatPlacement(days: readonly PolicyDay[], seed: number): string {
   return formatTable({
     caption: `A day with ${grouped(days[0]?.starts ?? 0)} starts (seed ${seed})`,
     head: [

@@ -1,7 +1,7 @@
 import type { ColumnChart, Report, Table } from '../../../base/report.ts'
 import { linearScale } from '../../../base/scale.ts'
 import { aboutSection, type Envelope } from './envelope.ts'
-import { compact, grouped, average, type Measure, namedSeeds, short } from './text.ts'
+import { compact, grouped, average, type Measure, namedSeeds, short } from './format.ts'
 
 const MAX_COLUMNS = 20
 const PERCENTILES = [
@@ -67,7 +67,7 @@ function histogram({ name, unit, values }: Measure): ColumnChart {
     columns: ticks.slice(0, last).map(compact),
     xName: unit ?? name.toLowerCase(),
     yName: 'runs',
-    shown: compact,
+    format: compact,
     layers: [{ name: 'runs', tone: 'blue', values: counts.slice(0, last) }],
   }
 }
@@ -80,10 +80,10 @@ function figuresTable(measures: readonly Measure[]): Table {
     rows: measures.map(({ name, unit, values }) => {
       const sorted = values.toSorted((a, b) => a - b)
       const percentiles = PERCENTILES.map(([, share]) => percentile(sorted, share))
-      const shown = [average(sorted), sorted[0], ...percentiles, sorted.at(-1)].map((value) =>
+      const format = [average(sorted), sorted[0], ...percentiles, sorted.at(-1)].map((value) =>
         figure(value ?? 0),
       )
-      return [unit === undefined ? name : `${name}, ${unit}`, grouped(values.length), ...shown]
+      return [unit === undefined ? name : `${name}, ${unit}`, grouped(values.length), ...format]
     }),
   }
 }

@@ -33,7 +33,7 @@ export class BoundedRuns {
 }
 
 /** Errors of a run that the visitor can do something about, as refusals. */
-export function rejectionOf(error: unknown): unknown {
+export function toRejection(error: unknown): unknown {
   if (error instanceof OptionError) return new RequestRejectedError('invalid_request', error.message)
   if (error instanceof DeadlineExceededError)
     return new RequestRejectedError(
@@ -46,9 +46,9 @@ export function rejectionOf(error: unknown): unknown {
 function checkSize(options: EpidemicOptions): void {
   const { nodes = DEFAULT_OPTIONS.nodes } = options
   const isFlood = sendsToAllPairs(options)
-  const most = isFlood ? MAX_API_FLOOD_NODES : MAX_API_NODES
+  const maxNodes = isFlood ? MAX_API_FLOOD_NODES : MAX_API_NODES
   const where = isFlood ? 'in a flood over HTTP' : 'over HTTP'
-  if (nodes > most) throw new OptionError('nodes', nodes, `at most ${most} ${where}`)
+  if (nodes > maxNodes) throw new OptionError('nodes', nodes, `at most ${maxNodes} ${where}`)
 }
 
 async function runInSteps(options: EpidemicOptions, signal: AbortSignal): Promise<Epidemic> {

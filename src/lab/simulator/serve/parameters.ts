@@ -1,6 +1,6 @@
 import { checkEpidemicOptions, OptionError } from '../epidemic/settings.ts'
 import { DEFAULT_OPTIONS, type EpidemicOptions, STRATEGIES, TOPOLOGIES } from '../epidemic/options.ts'
-import { latencyText, readLatency } from './latency-text.ts'
+import { formatLatency, readLatency } from './latency-format.ts'
 
 /** What a visitor may choose, in the page's form and in a query alike. */
 const PARAMETERS = ['nodes', 'fanout', 'drop', 'latency', 'strategy', 'topology', 'seed', 'origin'] as const
@@ -10,31 +10,31 @@ type Parameter = (typeof PARAMETERS)[number]
 const MAX_VALUE_LENGTH = 64
 
 /** `base` with what the parameters change, checked as a whole. Throws an `OptionError` that names the parameter. */
-export function readParameters(given: URLSearchParams, base: EpidemicOptions): EpidemicOptions {
+export function readParameters(query: URLSearchParams, base: EpidemicOptions): EpidemicOptions {
   let options = base
-  for (const name of new Set(given.keys())) {
-    const [value = '', ...more] = given.getAll(name)
+  for (const name of new Set(query.keys())) {
+    const [value = '', ...more] = query.getAll(name)
     if (!isParameter(name)) throw new OptionError('parameter', name, PARAMETERS.join(', '))
-    if (more.length > 0) throw new OptionError(name, given.getAll(name).join(' and '), 'one value')
+    if (more.length > 0) throw new OptionError(name, query.getAll(name).join(' and '), 'one value')
     if (value.length > MAX_VALUE_LENGTH)
       throw new OptionError(name, value, `at most ${MAX_VALUE_LENGTH} characters`)
-    options = { ...options, ...changeOf(name, value) }
+    options = { ...options, ...parseParameter(name, value) }
   }
   checkEpidemicOptions(options)
   return options
 }
 
 /** What gives these options again: for the address of the same run. */
-export function parametersOf(options: EpidemicOptions): URLSearchParams {
+export function toParameters(options: EpidemicOptions): URLSearchParams {
   const { latency, origins, ...rest } = options
-  const given = new URLSearchParams()
+  const query = new URLSearchParams()
   for (const name of PARAMETERS) {
-    if (name === 'latency' && latency) given.set(name, latencyText(latency))
-    else if (name === 'origin' && origins?.[0] !== undefined) given.set(name, String(origins[0]))
+    if (name === 'latency' && latency) query.set(name, formatLatency(latency))
+    else if (name === 'origin' && origins?.[0] !== undefined) query.set(name, String(origins[0]))
     else if (name !== 'latency' && name !== 'origin' && rest[name] !== undefined)
-      given.set(name, String(rest[name]))
+      query.set(name, String(rest[name]))
   }
-  return given
+  return query
 }
 
 /** As many messages at once as there are pairs of nodes. */
@@ -46,28 +46,28 @@ function isParameter(name: string): name is Parameter {
   return (PARAMETERS as readonly string[]).includes(name)
 }
 
-function changeOf(name: Parameter, value: string): EpidemicOptions {
+function parseParameter(name: Parameter, value: string): EpidemicOptions {
   switch (name) {
     case 'latency':
       return { latency: readLatency(value) }
     case 'strategy':
-      return { strategy: wordOf(name, value, STRATEGIES) }
+      return { strategy: parseChoice(name, value, STRATEGIES) }
     case 'topology':
-      return { topology: wordOf(name, value, TOPOLOGIES) }
+      return { topology: parseChoice(name, value, TOPOLOGIES) }
     case 'origin':
-      return { origins: [numberOf(name, value)] }
+      return { origins: [parseNumber(name, value)] }
     default:
-      return { [name]: numberOf(name, value) }
+      return { [name]: parseNumber(name, value) }
   }
 }
 
-function wordOf<T extends string>(name: string, value: string, words: readonly T[]): T {
-  const word = words.find((candidate) => candidate === value)
-  if (word === undefined) throw new OptionError(name, value, words.join(', '))
-  return word
+function parseChoice<T extends string>(name: string, value: string, choices: readonly T[]): T {
+  const choice = choices.find((candidate) => candidate === value)
+  if (choice === undefined) throw new OptionError(name, value, choices.join(', '))
+  return choice
 }
 
-function numberOf(name: string, value: string): number {
+function parseNumber(name: string, value: string): number {
   if (/^-?\d+(?:\.\d+)?$/.test(value)) return Number(value)
   throw new OptionError(name, value, 'a number')
 }

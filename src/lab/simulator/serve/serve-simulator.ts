@@ -1,19 +1,19 @@
 import type { Express, RequestHandler, Router } from 'express'
-import { errorLog, type Logger } from '../../../base/logger-port.ts'
+import { errorOnlyLogger, type Logger } from '../../../base/logger-port.ts'
 import { createExpressApp, createRouter, methodNotAllowed, notFound } from '../../../platform/http/express.ts'
 import { type HttpServer, listen } from '../../../platform/http/listen.ts'
 import { errorHandler } from '../../../platform/http/middleware/error-handler.ts'
 import { checkHost, checkRequest, defaultHeaders } from '../../../platform/http/middleware/request-checks.ts'
 import { requestContext } from '../../../platform/http/middleware/request-context.ts'
 import { webAssets } from '../../../platform/http/static-files.ts'
-import { filesOfPage, pageTexts } from '../../../platform/http/web-files.ts'
+import { readPageFiles, loadPageRenderer } from '../../../platform/http/web-files.ts'
 import { systemRuntime } from '../../../platform/system-runtime.ts'
 import type { Epidemic } from '../epidemic/epidemic.ts'
 import { checkEpidemicOptions } from '../epidemic/settings.ts'
 import type { EpidemicOptions } from '../epidemic/options.ts'
 import { readParameters } from './parameters.ts'
 import { START } from './start.ts'
-import { BoundedRuns, rejectionOf } from './bounded-runs.ts'
+import { BoundedRuns, toRejection } from './bounded-runs.ts'
 import { topologyView } from './topology-view.ts'
 
 export interface ServeOptions {
@@ -21,9 +21,9 @@ export interface ServeOptions {
   /** 0: any free one. */
   readonly port: number
   /** Called with a line for each request that failed because of a bug. */
-  readonly onFault: (line: string) => void
+  readonly onError: (line: string) => void
   /** An answer that takes longer is given up. */
-  readonly answerTimeoutMs?: number
+  readonly responseTimeoutMs?: number
 }
 
 export interface SimulatorServer {
@@ -34,10 +34,10 @@ export interface SimulatorServer {
 
 /** Serves the live page and its API. `simulation` is what both show at first. Rejects when the address cannot be had. */
 export async function serveSimulator({
-  simulation: given,
+  simulation: overrides,
   ...options
 }: ServeOptions & { readonly simulation?: EpidemicOptions }): Promise<SimulatorServer> {
-  const simulation = { ...START, ...given }
+  const simulation = { ...START, ...overrides }
   checkEpidemicOptions(simulation)
   const server = await serveRouter(simulatorRouter(simulation), options)
   const { host } = options
@@ -46,7 +46,7 @@ export async function serveSimulator({
 }
 
 function simulatorRouter(simulation: EpidemicOptions): Router {
-  const page = pageTexts().lab(simulation, filesOfPage('lab'))
+  const page = loadPageRenderer().lab(simulation, readPageFiles('lab'))
   const runs = new BoundedRuns()
   const run =
     (view: (epidemic: Epidemic) => unknown): RequestHandler =>
@@ -56,7 +56,7 @@ function simulatorRouter(simulation: EpidemicOptions): Router {
         const epidemic = await runs.run(options, res.locals.context.deadline.signal)
         res.type('json').send(`${JSON.stringify(view(epidemic))}\n`)
       } catch (error) {
-        throw rejectionOf(error)
+        throw toRejection(error)
       }
     }
   const router = createRouter()
@@ -73,7 +73,7 @@ function simulatorRouter(simulation: EpidemicOptions): Router {
 }
 
 export const MAX_TARGET_LENGTH = 1_024
-const ANSWER_TIMEOUT_MS = 10_000
+const RESPONSE_TIMEOUT_MS = 10_000
 const CLOSE_GRACE_MS = 200
 const BOUNDS = { keepAliveMs: 5_000, stalledMs: 30_000, maxConnections: 256 }
 
@@ -90,19 +90,19 @@ const SECURITY_HEADERS = {
 }
 
 export function serveRouter(router: Router, options: ServeOptions): Promise<HttpServer> {
-  const { host, port, onFault } = options
-  const log = errorLog(onFault)
+  const { host, port, onError } = options
+  const log = errorOnlyLogger(onError)
   return listen(createApp(router, options, log), { host, port, log, bounds: BOUNDS })
 }
 
 function createApp(
   router: Router,
-  { host, answerTimeoutMs = ANSWER_TIMEOUT_MS }: ServeOptions,
+  { host, responseTimeoutMs = RESPONSE_TIMEOUT_MS }: ServeOptions,
   log: Logger,
 ): Express {
   const runtime = systemRuntime({ log })
   return createExpressApp().use(
-    requestContext({ runtime, log, requestTimeoutMs: answerTimeoutMs }),
+    requestContext({ runtime, log, requestTimeoutMs: responseTimeoutMs }),
     defaultHeaders(SECURITY_HEADERS),
     checkRequest(MAX_TARGET_LENGTH),
     checkHost({ names: [host], allowsLocalNames: true, remedy: 'use its address, or localhost' }),

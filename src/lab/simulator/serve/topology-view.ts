@@ -13,7 +13,7 @@ export function topologyView(epidemic: Epidemic) {
   const links: [string, string][] = []
   let isCut = listed < nodeCount
   for (let node = 0; node < listed && links.length <= MAX_LISTED_LINKS; node++) {
-    for (const other of epidemic.linksOf(node)) {
+    for (const other of epidemic.getNeighbors(node)) {
       if (other > node) links.push([nodeName(node), nodeName(other)])
       if (links.length > MAX_LISTED_LINKS) break
     }

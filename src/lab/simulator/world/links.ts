@@ -29,10 +29,10 @@ export class Links {
   travelMs(from: string, to: string, random = this.#random): number | undefined {
     const { fastestMs, slowestMs, heldUpShare, heldUpMs, lossShare } = this.quality
     const delayMs = between(random, fastestMs, slowestMs)
-    const chance = random.next()
-    if (chance < lossShare || this.isBlocked(from, to)) return undefined
+    const roll = random.next()
+    if (roll < lossShare || this.isBlocked(from, to)) return undefined
     const slowMs = this.#slow.size === 0 ? 0 : this.#slowMs(from) + this.#slowMs(to)
-    if (chance < lossShare + heldUpShare) return delayMs + slowMs + random.next() * heldUpMs
+    if (roll < lossShare + heldUpShare) return delayMs + slowMs + random.next() * heldUpMs
     return delayMs + slowMs
   }
 

@@ -41,25 +41,25 @@ export class RealTimeGuard {
   }
 
   #forbid(owner: object, name: string, shown: string): void {
-    const own = Object.getOwnPropertyDescriptor(owner, name)
+    const descriptor = Object.getOwnPropertyDescriptor(owner, name)
     const original: unknown = Reflect.get(owner, name)
     if (typeof original !== 'function') return
-    const recording = (...given: unknown[]): unknown => {
+    const recording = (...args: unknown[]): unknown => {
       const frames = callers()
       // Express defers the step after a router's last layer. As a microtask, it happens before virtual time advances.
       if (name === 'setImmediate' && EXPRESS_ROUTER_FRAME.test(frames[0] ?? '')) {
-        const [callback, ...args] = given as [(...args: unknown[]) => void, ...unknown[]]
-        return void Promise.resolve().then(() => callback(...args))
+        const [callback, ...rest] = args as [(...values: unknown[]) => void, ...unknown[]]
+        return void Promise.resolve().then(() => callback(...rest))
       }
       // Node's own work for something else in this process, such as the end of an earlier request.
       if (!frames.every((frame) => NODE_FRAME.test(frame))) {
         this.#uses.push(`${shown} ${frames.slice(0, SHOWN_FRAMES).join(' ')}`)
       }
-      return Reflect.apply(original, owner, given)
+      return Reflect.apply(original, owner, args)
     }
     Object.defineProperty(owner, name, { value: recording, configurable: true, writable: true })
     this.#restores.push(() => {
-      if (own) Object.defineProperty(owner, name, own)
+      if (descriptor) Object.defineProperty(owner, name, descriptor)
       else Reflect.deleteProperty(owner, name)
     })
   }

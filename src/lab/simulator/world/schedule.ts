@@ -39,8 +39,8 @@ const MIN_PER_SECOND = 0.001
 const MAX_PER_SECOND = 1_000
 
 /** Nodes of different groups cannot reach each other. Nodes that no group names form one more group. */
-export function readPartitions(flag: string, texts: readonly string[], nodes: number) {
-  return readEach(flag, texts, PARTITION_FORM, (entry, who, when) => {
+export function readPartitions(flag: string, values: readonly string[], nodes: number) {
+  return readEach(flag, values, PARTITION_FORM, (entry, who, when) => {
     const lists = who.split('|').map((list) => list.trim())
     if (lists.length < 2 || lists.length > MAX_GROUPS) throw entry.error(`it has 2 to ${MAX_GROUPS} groups`)
     if (lists.filter((list) => list === '*').length > 1) throw entry.error('only one group can be all others')
@@ -56,8 +56,8 @@ export function readPartitions(flag: string, texts: readonly string[], nodes: nu
 }
 
 /** Messages from one set to the other are lost; with `bothWays` also those back. */
-export function readCuts(flag: string, texts: readonly string[], nodes: number) {
-  return readEach(flag, texts, CUT_FORM, (entry, who, when) => {
+export function readCuts(flag: string, values: readonly string[], nodes: number) {
+  return readEach(flag, values, CUT_FORM, (entry, who, when) => {
     const [, from, arrow, to] = /^([^<>]+)(<?>)([^<>]+)$/.exec(who) ?? []
     if (from === undefined || to === undefined) throw entry.error('it has no direction')
     const ends = { from: entry.nodes(from, nodes), to: entry.nodes(to, nodes) }
@@ -65,8 +65,8 @@ export function readCuts(flag: string, texts: readonly string[], nodes: number) 
   })
 }
 
-export function readStops(flag: string, texts: readonly string[], nodes: number) {
-  return readEach(flag, texts, STOP_FORM, (entry, who, when) => ({
+export function readStops(flag: string, values: readonly string[], nodes: number) {
+  return readEach(flag, values, STOP_FORM, (entry, who, when) => ({
     nodes: entry.nodes(who, nodes),
     atMs: entry.moment(when),
   }))
@@ -76,8 +76,8 @@ export function readStops(flag: string, texts: readonly string[], nodes: number)
  * The process stops and starts again at once: with a higher generation than before, as saved (`kept`), or with an old one,
  * because nothing was saved (`lost`).
  */
-export function readRestarts(flag: string, texts: readonly string[], nodes: number) {
-  return readEach(flag, texts, RESTART_FORM, (entry, who, when) => {
+export function readRestarts(flag: string, values: readonly string[], nodes: number) {
+  return readEach(flag, values, RESTART_FORM, (entry, who, when) => {
     const [moment = '', state = 'kept', ...rest] = when.split('/')
     if ((state !== 'kept' && state !== 'lost') || rest.length > 0)
       throw entry.error('behind / stands kept or lost')
@@ -86,16 +86,16 @@ export function readRestarts(flag: string, texts: readonly string[], nodes: numb
   })
 }
 
-export function readPauses(flag: string, texts: readonly string[], nodes: number) {
-  return readEach(flag, texts, PAUSE_FORM, (entry, who, when) => ({
+export function readPauses(flag: string, values: readonly string[], nodes: number) {
+  return readEach(flag, values, PAUSE_FORM, (entry, who, when) => ({
     nodes: entry.nodes(who, nodes),
     ...entry.span(when),
   }))
 }
 
 /** Every message to and from these nodes takes `byMs` longer. */
-export function readSlowness(flag: string, texts: readonly string[], nodes: number) {
-  return readEach(flag, texts, SLOW_FORM, (entry, who, when) => {
+export function readSlowness(flag: string, values: readonly string[], nodes: number) {
+  return readEach(flag, values, SLOW_FORM, (entry, who, when) => {
     const [span = '', by = '', ...rest] = when.split('/')
     const byMs = durationMs(by)
     if (byMs === undefined || rest.length > 0)
@@ -116,8 +116,8 @@ export function readChurn(flag: string, text: string) {
   return new Entry(flag, text, CHURN_FORM).read(read)
 }
 
-function readEach<T>(flag: string, texts: readonly string[], form: string, read: ReadEntry<T>): T[] {
-  return texts.map((text) => new Entry(flag, text, form).read(read))
+function readEach<T>(flag: string, values: readonly string[], form: string, read: ReadEntry<T>): T[] {
+  return values.map((text) => new Entry(flag, text, form).read(read))
 }
 
 /** A list of nodes without a time. */
@@ -203,7 +203,7 @@ export function nodeName(index: number): string {
   return `node-${index}`
 }
 
-export function* nodesIn(set: NodeSet): Generator<number> {
+export function* iterateNodes(set: NodeSet): Generator<number> {
   for (const { from, to } of set) for (let index = from; index <= to; index++) yield index
 }
 

@@ -19,7 +19,7 @@ export interface SimRequest {
   /** The request is a WebSocket handshake. */
   readonly isUpgrade?: boolean
   /** Registers a callback for when the client disconnects. */
-  onClientGone?(disconnect: () => void): void
+  onDisconnect?(disconnect: () => void): void
   /** Receives the chunks of a streamed response, whose `body` is then empty. */
   onChunk?(chunk: string): void
 }
@@ -74,7 +74,7 @@ export function serveInMemory(app: RequestListener): SimHttpServer {
           finish({ body: '', accept })
         })
         app(req, res)
-        request.onClientGone?.(close)
+        request.onDisconnect?.(close)
       }),
   }
 }

@@ -1,6 +1,6 @@
 import type { RandomStream } from '../../../base/rng.ts'
 import { RegionUnreachableError } from '../../../backend/regions/errors.ts'
-import type { IncomingAnswer, OutgoingRequest, RegionClient } from '../../../backend/regions/ports.ts'
+import type { IncomingResponse, OutgoingRequest, RegionClient } from '../../../backend/regions/ports.ts'
 import type { Links } from './links.ts'
 import type { Scheduler } from './scheduler.ts'
 import type { SimHttpServer, SimResponse } from './sim-http.ts'
@@ -25,7 +25,7 @@ interface NetworkDeps {
   readonly links: Links
   readonly random: RandomStream
   readonly trace: Trace
-  readonly faultsMet: Tally
+  readonly injectedFaults: Tally
   /** Whether a proxy may carry the request out twice. */
   readonly mayRepeat?: (request: OutgoingRequest) => boolean
   /** Called for each request that is carried out twice. */
@@ -33,7 +33,7 @@ interface NetworkDeps {
 }
 
 export interface Server {
-  readonly life: SimProcess
+  readonly simProcess: SimProcess
   readonly listener: SimHttpServer
 }
 
@@ -49,20 +49,20 @@ const LATEST_FAULT_MS = 300
  * other; they get lost, cut off and repeated. The fault of a request is drawn when it is sent.
  */
 export class SimNetwork {
-  readonly parts: NetworkDeps
+  readonly deps: NetworkDeps
   /** By origin, such as `http://main:8080`. */
   readonly servers = new Map<string, Server>()
   /** Requests that live servers are working on. */
   readonly inProgress = new Set<OutgoingRequest>()
   faults: RequestFaults = {}
 
-  constructor(parts: NetworkDeps) {
-    this.parts = parts
+  constructor(deps: NetworkDeps) {
+    this.deps = deps
   }
 
   /** For as long as the process lives. */
-  listen(origin: string, life: SimProcess, listener: Server['listener']): void {
-    this.servers.set(origin, { life, listener })
+  listen(origin: string, simProcess: SimProcess, listener: Server['listener']): void {
+    this.servers.set(origin, { simProcess, listener })
   }
 
   /** Refuses new requests; those in progress are answered. */
@@ -75,15 +75,15 @@ export class SimNetwork {
     return { send: (request) => this.#send(from, request), close: async () => {} }
   }
 
-  #send(from: SimProcess, request: OutgoingRequest): Promise<IncomingAnswer> {
-    const { trace, scheduler, faultsMet, onRepeated, mayRepeat = () => true } = this.parts
+  #send(from: SimProcess, request: OutgoingRequest): Promise<IncomingResponse> {
+    const { trace, scheduler, injectedFaults, onRepeated, mayRepeat = () => true } = this.deps
     return new Promise((resolve, reject) => {
       if (!from.isAlive) return
       const { signal } = request
       if (signal.aborted) return reject(signal.reason)
       const drawn = this.#drawFault()
       const fault = drawn?.kind === 'repeated' && !mayRepeat(request) ? undefined : drawn
-      if (fault) faultsMet.add(`request ${fault.kind}`)
+      if (fault) injectedFaults.add(`request ${fault.kind}`)
       trace.add(from.name, `asks ${request.method} ${request.url} ${request.body ?? ''} ${fault?.kind ?? ''}`)
       new Exchange(this, from, request, resolve, reject).run(fault)
       if (fault?.kind !== 'repeated') return
@@ -94,7 +94,7 @@ export class SimNetwork {
   }
 
   #drawFault(): DrawnFault | undefined {
-    const { random } = this.parts
+    const { random } = this.deps
     const kind = drawFault(random, this.faults, REQUEST_FAULTS)
     const afterMs = random.next() * LATEST_FAULT_MS
     return kind && { kind, afterMs }
@@ -107,15 +107,15 @@ export function drawFault<Kind extends string>(
   shares: Readonly<Partial<Record<Kind, number>>>,
   kinds: readonly Kind[],
 ): Kind | undefined {
-  let chance = random.next()
+  let roll = random.next()
   return kinds.find((kind) => {
-    chance -= shares[kind] ?? 0
-    return chance < 0
+    roll -= shares[kind] ?? 0
+    return roll < 0
   })
 }
 
 /** What a broken proxy answers in a server's place. */
-const GARBAGE: IncomingAnswer = {
+const GARBAGE: IncomingResponse = {
   status: 200,
   headers: { 'content-type': 'application/json' },
   body: '{"session_id":"',
@@ -134,20 +134,20 @@ class Exchange {
   readonly #from: SimProcess
   readonly #request: OutgoingRequest
   readonly #url: URL
-  readonly #resolve: (answer: IncomingAnswer) => void
+  readonly #resolve: (received: IncomingResponse) => void
   readonly #reject: (error: unknown) => void
   #isOver = false
   /** When the latest part of the answer arrives. */
-  readonly #wayBack = { atMs: 0 }
+  readonly #returnPath = { atMs: 0 }
   /** Tells the server that its client has gone. */
-  #onGone: (() => void) | undefined
+  #onDisconnect: (() => void) | undefined
   #removeListeners = () => {}
 
   constructor(
     network: SimNetwork,
     from: SimProcess,
     request: OutgoingRequest,
-    resolve: (answer: IncomingAnswer) => void,
+    resolve: (received: IncomingResponse) => void,
     reject: (error: unknown) => void,
   ) {
     this.#network = network
@@ -162,55 +162,55 @@ class Exchange {
     const { signal } = this.#request
     const onAbort = () => this.#end(() => this.#reject(signal.reason))
     signal.addEventListener('abort', onAbort, { once: true })
-    const forgetDeath = this.#from.onDeath(() => this.#end(() => {}))
+    const removeDeathListener = this.#from.onDeath(() => this.#end(() => {}))
     this.#removeListeners = () => {
       signal.removeEventListener('abort', onAbort)
-      forgetDeath()
+      removeDeathListener()
     }
     if (fault?.kind === 'cut before it arrived') return this.#breakAfter(fault.afterMs)
-    this.#travelThere(() => {
+    this.#travelToServer(() => {
       const server = this.#network.servers.get(this.#url.origin)
-      if (server?.life.isAlive) server.life.deliver(() => this.#arrive(server, fault))
+      if (server?.simProcess.isAlive) server.simProcess.deliver(() => this.#arrive(server, fault))
       else this.#failUnreachable('no')
     })
   }
 
-  #arrive({ life, listener }: Server, fault: DrawnFault | undefined): void {
+  #arrive({ simProcess, listener }: Server, fault: DrawnFault | undefined): void {
     const { inProgress } = this.#network
     // The machine outlives its process and closes the connections.
-    const forgetDeath = life.onDeath(() => {
+    const removeDeathListener = simProcess.onDeath(() => {
       inProgress.delete(this.#request)
       this.#failUnreachable('unknown')
     })
     inProgress.add(this.#request)
-    const answered = listener.handle({
+    const pendingResponse = listener.handle({
       method: this.#request.method,
       target: `${this.#url.pathname}${this.#url.search}`,
       headers: { host: this.#url.host, ...this.#request.headers },
       body: this.#request.body,
-      onChunk: (chunk) => life.isAlive && this.#sendText(chunk, fault),
-      onClientGone: (gone) => {
-        this.#onGone = () => life.deliver(gone)
-        if (this.#isOver) gone()
+      onChunk: (chunk) => simProcess.isAlive && this.#sendText(chunk, fault),
+      onDisconnect: (onDisconnect) => {
+        this.#onDisconnect = () => simProcess.deliver(onDisconnect)
+        if (this.#isOver) onDisconnect()
       },
     })
-    void answered.then((response) => {
-      forgetDeath()
+    void pendingResponse.then((response) => {
+      removeDeathListener()
       inProgress.delete(this.#request)
-      this.#onGone = undefined
-      if (life.isAlive) this.#sendBack(response, fault)
+      this.#onDisconnect = undefined
+      if (simProcess.isAlive) this.#sendResponse(response, fault)
     })
     if (fault?.kind === 'cut in the middle') this.#breakAfter(fault.afterMs)
   }
 
-  #sendBack({ status, headers, body }: SimResponse, fault: DrawnFault | undefined): void {
+  #sendResponse({ status, headers, body }: SimResponse, fault: DrawnFault | undefined): void {
     if (fault?.kind === 'cut before its answer') return this.#breakAfter(fault.afterMs)
     if (fault?.kind === 'answer lost') return
-    const answer = fault?.kind === 'answered with garbage' ? GARBAGE : { status, headers, body }
-    this.#travelBack(() =>
+    const received = fault?.kind === 'answered with garbage' ? GARBAGE : { status, headers, body }
+    this.#travelToClient(() =>
       this.#end(() => {
-        this.#network.parts.trace.add(this.#from.name, `gets ${answer.status} ${answer.body}`)
-        this.#resolve(answer)
+        this.#network.deps.trace.add(this.#from.name, `gets ${received.status} ${received.body}`)
+        this.#resolve(received)
       }),
     )
   }
@@ -218,21 +218,21 @@ class Exchange {
   /** A piece of an answer that goes on. */
   #sendText(text: string, fault: DrawnFault | undefined): void {
     if (fault && SILENCED.has(fault.kind)) return
-    this.#travelBack(() =>
+    this.#travelToClient(() =>
       this.#from.deliver(() => {
         if (this.#isOver) return
-        this.#network.parts.trace.add(this.#from.name, `gets ${text}`)
-        this.#request.onText?.(text)
+        this.#network.deps.trace.add(this.#from.name, `gets ${text}`)
+        this.#request.onChunk?.(text)
       }),
     )
   }
 
   #failUnreachable(stateChanged: 'no' | 'unknown'): void {
-    this.#travelBack(() => this.#fail(`nothing listens at ${this.#url.origin}`, stateChanged))
+    this.#travelToClient(() => this.#fail(`nothing listens at ${this.#url.origin}`, stateChanged))
   }
 
   #breakAfter(ms: number): void {
-    this.#network.parts.scheduler.after(ms, () => this.#fail('the connection broke', 'unknown'))
+    this.#network.deps.scheduler.after(ms, () => this.#fail('the connection broke', 'unknown'))
   }
 
   #fail(why: string, stateChanged: 'no' | 'unknown'): void {
@@ -246,26 +246,26 @@ class Exchange {
       this.#isOver = true
       this.#removeListeners()
       settle()
-      if (this.#onGone) this.#travelThere(this.#onGone)
+      if (this.#onDisconnect) this.#travelToServer(this.#onDisconnect)
     })
     if (this.#from.isAlive || this.#isOver) return
     this.#isOver = true
-    if (this.#onGone) this.#travelThere(this.#onGone)
+    if (this.#onDisconnect) this.#travelToServer(this.#onDisconnect)
   }
 
-  #travelThere(arrive: () => void): void {
+  #travelToServer(arrive: () => void): void {
     this.#travel(this.#from.name, this.#url.hostname, arrive)
   }
 
   /** In order: the pieces of an answer do not overtake each other, and after a lost one nothing arrives. */
-  #travelBack(arrive: () => void): void {
-    this.#travel(this.#url.hostname, this.#from.name, arrive, this.#wayBack)
+  #travelToClient(arrive: () => void): void {
+    this.#travel(this.#url.hostname, this.#from.name, arrive, this.#returnPath)
   }
 
   #travel(from: string, to: string, arrive: () => void, before = { atMs: 0 }): void {
-    const { links, scheduler, faultsMet } = this.#network.parts
+    const { links, scheduler, injectedFaults } = this.#network.deps
     const ms = links.travelMs(from, to)
-    if (ms === undefined) faultsMet.add('message lost or walled off')
+    if (ms === undefined) injectedFaults.add('message lost or walled off')
     before.atMs = Math.max(before.atMs, scheduler.nowMs + (ms ?? Infinity))
     if (before.atMs < Infinity) scheduler.at(before.atMs, arrive)
   }

@@ -15,11 +15,11 @@ export class SimProcess {
   readonly #scheduler: Scheduler
   readonly #onDeath = new Set<() => void>()
   #state: 'running' | 'paused' | 'dead' = 'running'
-  #held: (() => void)[] = []
+  #deferred: (() => void)[] = []
 
-  constructor(name: string, scheduler: Scheduler, livesBefore = 0) {
+  constructor(name: string, scheduler: Scheduler, incarnation = 0) {
     this.name = name
-    this.id = `${name}#${livesBefore}`
+    this.id = `${name}#${incarnation}`
     this.#scheduler = scheduler
   }
 
@@ -33,18 +33,18 @@ export class SimProcess {
 
   deliver(fire: () => void): void {
     if (this.#state === 'running') fire()
-    else if (this.#state === 'paused') this.#held.push(fire)
+    else if (this.#state === 'paused') this.#deferred.push(fire)
   }
 
   readonly arm: Arm = (ms, fire) => {
-    let isCancelled = false
+    let isCanceled = false
     const cancel = this.#scheduler.after(ms, () => {
       this.deliver(() => {
-        if (!isCancelled) fire()
+        if (!isCanceled) fire()
       })
     })
     return () => {
-      isCancelled = true
+      isCanceled = true
       cancel()
     }
   }
@@ -59,7 +59,7 @@ export class SimProcess {
   kill(): void {
     if (this.#state === 'dead') return
     this.#state = 'dead'
-    this.#held = []
+    this.#deferred = []
     for (const listener of this.#onDeath) listener()
     this.#onDeath.clear()
   }
@@ -73,22 +73,22 @@ export class SimProcess {
   resume(): void {
     if (this.#state !== 'paused') return
     this.#state = 'running'
-    for (const fire of this.#held.splice(0)) this.#scheduler.after(0, () => this.deliver(fire))
+    for (const fire of this.#deferred.splice(0)) this.#scheduler.after(0, () => this.deliver(fire))
   }
 }
 
 interface SimRuntimeDeps {
   readonly scheduler: Scheduler
   readonly seed: number
-  readonly life: SimProcess
+  readonly simProcess: SimProcess
   readonly clock: SimClock
 }
 
 /** The runtime of one simulated process: virtual time, and randomness that depends only on the seed and the process's id. */
-export function simRuntime({ scheduler, seed, life, clock }: SimRuntimeDeps): Runtime {
+export function simRuntime({ scheduler, seed, simProcess, clock }: SimRuntimeDeps): Runtime {
   const streams = new Map<string, RandomStream>()
   const random = (name: string) => {
-    const stream = streams.get(name) ?? seededStream(seed, `${life.id}/${name}`)
+    const stream = streams.get(name) ?? seededStream(seed, `${simProcess.id}/${name}`)
     streams.set(name, stream)
     return stream
   }
@@ -99,10 +99,10 @@ export function simRuntime({ scheduler, seed, life, clock }: SimRuntimeDeps): Ru
   })
   return {
     wallNowMs: () => steady.nowMs(),
-    clockDoubtMs: () => steady.doubtMs(),
+    clockUncertaintyMs: () => steady.uncertaintyMs(),
     monotonicNowMs: () => scheduler.nowMs,
-    sleep: (ms, signal) => sleep(life.arm, ms, signal),
-    deadline: (ms) => new Deadline(() => scheduler.nowMs, ms, life.arm),
+    sleep: (ms, signal) => sleep(simProcess.arm, ms, signal),
+    deadline: (ms) => new Deadline(() => scheduler.nowMs, ms, simProcess.arm),
     random,
     newId: () => v4({ random: Uint8Array.from({ length: 16 }, () => integerBelow(random('ids'), 256)) }),
     reportError(error) {

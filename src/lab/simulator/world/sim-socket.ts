@@ -14,9 +14,9 @@ export interface SocketEvents {
 }
 
 /** A lost message is sent again after this time, and so are those behind it. */
-const AGAIN_MS = 250
+const RETRANSMIT_MS = 250
 /** An end that gets nothing through for so long gives the connection up. The other end is not told. */
-const GIVES_UP_MS = 15_000
+const CONNECTION_TIMEOUT_MS = 15_000
 
 interface LineDeps {
   readonly scheduler: Scheduler
@@ -29,13 +29,13 @@ interface LineDeps {
 
 /** One direction of a connection: messages arrive in order. */
 class Line {
-  readonly #parts: LineDeps
+  readonly #deps: LineDeps
   readonly #waiting: (() => void)[] = []
   #arrivesAtMs = 0
   #stuckSinceMs: number | undefined
 
-  constructor(parts: LineDeps) {
-    this.#parts = parts
+  constructor(deps: LineDeps) {
+    this.#deps = deps
   }
 
   send(arrive: () => void): void {
@@ -44,13 +44,13 @@ class Line {
   }
 
   #sendWaiting(): void {
-    const { scheduler, links, random, from, to, onBroken } = this.#parts
+    const { scheduler, links, random, from, to, onBroken } = this.#deps
     for (let arrive = this.#waiting[0]; arrive; arrive = this.#waiting[0]) {
       const ms = links.travelMs(from, to, random)
       if (ms === undefined) {
         this.#stuckSinceMs ??= scheduler.nowMs
-        if (scheduler.nowMs - this.#stuckSinceMs >= GIVES_UP_MS) return onBroken()
-        return void scheduler.after(AGAIN_MS, () => this.#sendWaiting())
+        if (scheduler.nowMs - this.#stuckSinceMs >= CONNECTION_TIMEOUT_MS) return onBroken()
+        return void scheduler.after(RETRANSMIT_MS, () => this.#sendWaiting())
       }
       this.#stuckSinceMs = undefined
       this.#waiting.shift()
@@ -65,100 +65,102 @@ export class SimSocket {
   readonly #network: SimNetwork
   readonly #client: SimProcess
   readonly #events: SocketEvents
-  readonly #there: Line
-  readonly #back: Line
+  readonly #toServer: Line
+  readonly #toClient: Line
   #isOpen = true
   /** The server's end, while it is open. */
-  #served: { readonly life: SimProcess; readonly listener: SocketListener } | undefined
-  #forgetDeath = () => {}
+  #served: { readonly simProcess: SimProcess; readonly listener: SocketListener } | undefined
+  #removeDeathListener = () => {}
 
   constructor(network: SimNetwork, random: RandomStream, client: SimProcess, url: URL, events: SocketEvents) {
     this.#network = network
     this.#client = client
     this.#events = events
-    const { scheduler, links } = network.parts
+    const { scheduler, links } = network.deps
     const [from, to] = [client.name, url.hostname]
-    this.#there = new Line({ scheduler, links, random, from, to, onBroken: () => this.#closeHere() })
-    const onBroken = () => this.#closeThere()
-    this.#back = new Line({ scheduler, links, random, from: to, to: from, onBroken })
-    this.#there.send(() => {
+    this.#toServer = new Line({ scheduler, links, random, from, to, onBroken: () => this.#closeClientSide() })
+    const onBroken = () => this.#closeServerSide()
+    this.#toClient = new Line({ scheduler, links, random, from: to, to: from, onBroken })
+    this.#toServer.send(() => {
       const server = network.servers.get(url.origin)
-      if (!server?.life.isAlive) return this.#back.send(() => this.#closeHere())
+      if (!server?.simProcess.isAlive) return this.#toClient.send(() => this.#closeClientSide())
       // The machine outlives its process and closes the connections.
-      this.#forgetDeath = server.life.onDeath(() => {
+      this.#removeDeathListener = server.simProcess.onDeath(() => {
         this.#served = undefined
-        this.#back.send(() => this.#closeHere())
+        this.#toClient.send(() => this.#closeClientSide())
       })
-      server.life.deliver(() => void this.#shakeHands(server, url))
+      server.simProcess.deliver(() => void this.#handshake(server, url))
     })
   }
 
   send(text: string): void {
-    this.#there.send(() => this.#atServer((listener) => void listener.message(text)))
+    this.#toServer.send(() => this.#atServer((listener) => void listener.message(text)))
   }
 
   close(): void {
     this.#isOpen = false
-    this.#there.send(() => this.#closeThere())
+    this.#toServer.send(() => this.#closeServerSide())
   }
 
-  async #shakeHands({ life, listener }: Server, { host, pathname, search }: URL): Promise<void> {
+  async #handshake({ simProcess, listener }: Server, { host, pathname, search }: URL): Promise<void> {
     const { status, accept } = await listener.handle({
       method: 'GET',
       target: `${pathname}${search}`,
       headers: { host },
       isUpgrade: true,
     })
-    if (!life.isAlive) return
+    if (!simProcess.isAlive) return
     if (!accept) {
-      this.#forgetDeath()
-      return this.#back.send(() => this.#closeHere(status))
+      this.#removeDeathListener()
+      return this.#toClient.send(() => this.#closeClientSide(status))
     }
-    this.#back.send(() => this.#atClient('opened', () => this.#events.opened()))
+    this.#toClient.send(() => this.#atClient('opened', () => this.#events.opened()))
     this.#served = {
-      life,
+      simProcess,
       listener: accept({
         unsentBytes: 0,
-        send: (text) => this.#back.send(() => this.#atClient(text, () => this.#events.message(text))),
+        send: (text) => this.#toClient.send(() => this.#atClient(text, () => this.#events.message(text))),
         ping: () =>
-          this.#back.send(() => this.#there.send(() => this.#atServer((answering) => answering.answered()))),
+          this.#toClient.send(() =>
+            this.#toServer.send(() => this.#atServer((socketListener) => socketListener.pong())),
+          ),
         close: (code) =>
-          this.#back.send(() => {
-            this.#closeHere(code)
-            this.#there.send(() => this.#closeThere())
+          this.#toClient.send(() => {
+            this.#closeClientSide(code)
+            this.#toServer.send(() => this.#closeServerSide())
           }),
         terminate: () => {
-          this.#back.send(() => this.#closeHere())
-          this.#closeThere()
+          this.#toClient.send(() => this.#closeClientSide())
+          this.#closeServerSide()
         },
       }),
     }
   }
 
-  #atClient(what: string, tell: () => void): void {
+  #atClient(what: string, notify: () => void): void {
     // The machine of the client does not know the connection any more, and says so.
-    if (!this.#isOpen) return this.#closeThere()
-    this.#network.parts.trace.add(this.#client.name, `hears ${what}`)
-    tell()
+    if (!this.#isOpen) return this.#closeServerSide()
+    this.#network.deps.trace.add(this.#client.name, `hears ${what}`)
+    notify()
   }
 
-  #atServer(tell: (listener: SocketListener) => void): void {
+  #atServer(notify: (listener: SocketListener) => void): void {
     const served = this.#served
-    if (served) served.life.deliver(() => tell(served.listener))
-    else this.#closeHere()
+    if (served) served.simProcess.deliver(() => notify(served.listener))
+    else this.#closeClientSide()
   }
 
-  #closeHere(code?: number): void {
+  #closeClientSide(code?: number): void {
     if (!this.#isOpen) return
     this.#isOpen = false
-    this.#network.parts.trace.add(this.#client.name, `hears the end ${code ?? ''}`)
+    this.#network.deps.trace.add(this.#client.name, `hears the end ${code ?? ''}`)
     this.#events.closed(code)
   }
 
-  #closeThere(): void {
+  #closeServerSide(): void {
     const served = this.#served
     this.#served = undefined
-    this.#forgetDeath()
-    served?.life.deliver(() => served.listener.closed())
+    this.#removeDeathListener()
+    served?.simProcess.deliver(() => served.listener.closed())
   }
 }

@@ -1,6 +1,6 @@
 import type { ErrorRequestHandler } from 'express'
 import { errorMessage, isError } from '../../../base/errors.ts'
-import { contain, type Runtime } from '../../../base/runtime-port.ts'
+import { runGuarded, type Runtime } from '../../../base/runtime-port.ts'
 import { PROBLEM_TYPE } from '../headers.ts'
 import type { RequestLocals } from '../locals.ts'
 import { type Problem, toProblem } from '../problems.ts'
@@ -18,8 +18,8 @@ export function errorHandler(
 ): ErrorRequestHandler {
   return (error: unknown, req, res, _next) => {
     const respond = () => {
-      const isClientGone = res.closed || !req.socket.writable
-      const { headers, document } = handleError(error, res.locals, isClientGone, extend)
+      const isDisconnected = res.closed || !req.socket.writable
+      const { headers, document } = handleError(error, res.locals, isDisconnected, extend)
       // A response that has started cannot become an error. Closing the connection tells the client that it is incomplete.
       if (res.headersSent) {
         if (!res.writableEnded) res.destroy()
@@ -29,7 +29,7 @@ export function errorHandler(
       res.status(document.status).set({ 'cache-control': 'no-store', ...headers })
       res.type(PROBLEM_TYPE).json(document)
     }
-    contain(runtime, respond, () => res.destroy())
+    runGuarded(runtime, respond, () => res.destroy())
   }
 }
 
@@ -37,7 +37,7 @@ export function errorHandler(
 export function handleError(
   error: unknown,
   { context: { requestId, log }, wasShed }: RequestLocals,
-  isClientGone: boolean,
+  isDisconnected: boolean,
   extend?: ExtendProblem,
 ): Problem {
   const { headers, document } = toProblem(error, requestId)
@@ -45,7 +45,7 @@ export function handleError(
   if (code === 'internal') {
     const stack = isError(error) ? error.stack : undefined
     log.error('request failed with an unexpected error', { error: errorMessage(error), stack })
-  } else if (status >= 500 && !isClientGone && !wasShed) {
+  } else if (status >= 500 && !isDisconnected && !wasShed) {
     const cause = isError(error) && error.cause !== undefined ? errorMessage(error.cause) : undefined
     log.warn('request failed', { code, error: errorMessage(error), cause })
   }

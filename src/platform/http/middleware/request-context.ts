@@ -2,7 +2,7 @@ import type { IncomingHttpHeaders } from 'node:http'
 import type { RequestHandler } from 'express'
 import type { LogFields, Logger } from '../../../base/logger-port.ts'
 import type { RequestContext } from '../../../base/request-context.ts'
-import { contain, type Deadline, type Runtime } from '../../../base/runtime-port.ts'
+import { runGuarded, type Deadline, type Runtime } from '../../../base/runtime-port.ts'
 import type { Span, TraceContext } from '../../../base/tracer-port.ts'
 import { ANONYMOUS } from '../callers.ts'
 import {
@@ -45,7 +45,7 @@ export function requestContext(deps: RequestContextDeps): RequestHandler {
     // Node closes the response only some time after the client has closed its side.
     const release = openContext(deps, req, res.locals, () => socket.readableEnded)
     res.setHeader(REQUEST_ID_HEADER, res.locals.context.requestId)
-    res.on('close', () => contain(deps.runtime, () => release(!res.writableFinished)))
+    res.on('close', () => runGuarded(deps.runtime, () => release(!res.writableFinished)))
     next()
   }
 }
@@ -60,7 +60,7 @@ export function openContext(
   { runtime, log, requestTimeoutMs, tracer }: RequestContextDeps,
   req: RequestHead,
   locals: Partial<RequestLocals>,
-  isClientGone: () => boolean,
+  isDisconnected: () => boolean,
 ): (isAborted: boolean) => void {
   const requestId = parseRequestId(req.headers) ?? runtime.newId()
   const trace = parseTraceContext(req.headers)
@@ -69,7 +69,7 @@ export function openContext(
 
   function startDeadline(): Deadline {
     const started = runtime.deadline(locals.timeoutMs ?? requestTimeoutMs)
-    if (wasAborted || isClientGone()) started.cancel(DISCONNECTED)
+    if (wasAborted || isDisconnected()) started.cancel(DISCONNECTED)
     if (tracer && locals.logging === 'normal') {
       const isTracedByMain = locals.caller?.kind === 'main' && req.headers[TRACED_HEADER] !== undefined
       const route = { method: req.method, path: routeName(req, locals) }

@@ -1,6 +1,6 @@
 import type { RequestHandler } from 'express'
 import type { Logger } from '../../../base/logger-port.ts'
-import { contain, type Runtime } from '../../../base/runtime-port.ts'
+import { runGuarded, type Runtime } from '../../../base/runtime-port.ts'
 import { getHeader } from '../headers.ts'
 import type { RequestLocals } from '../locals.ts'
 import { type RequestHead, routeName } from './request-context.ts'
@@ -28,7 +28,7 @@ export function requestLog(deps: RequestLogDeps): RequestHandler {
     const record = startRecording(deps, req, res.locals)
     res.on('close', () => {
       const wasSent = res.writableFinished || res.headersSent || res.statusCode === 101
-      contain(deps.runtime, () => record(wasSent ? res.statusCode : CLIENT_CLOSED_REQUEST))
+      runGuarded(deps.runtime, () => record(wasSent ? res.statusCode : CLIENT_CLOSED_REQUEST))
     })
     next()
   }

@@ -2,9 +2,9 @@ import { setImmediate as endOfTurn } from 'node:timers/promises'
 import { describe, expect, it } from '@jest/globals'
 import type { Connection } from '../../../../src/backend/storage/cassandra/connect.ts'
 import { DriverTables } from '../../../../src/backend/storage/cassandra/driver-tables.ts'
-import { levelsOf } from '../../../../src/backend/storage/cassandra/levels.ts'
+import { consistencyLevels } from '../../../../src/backend/storage/cassandra/levels.ts'
 
-const LEVELS = levelsOf({
+const LEVELS = consistencyLevels({
   contactPoints: [],
   keyspace: 'ks',
   rules: { policy: 'resume', ttlMs: 0 },

@@ -59,10 +59,10 @@ describe('an expired session', () => {
   })
 
   it("[SES-25] is ended by the user's list", async () => {
-    const { tables, start, listOfUser } = expiring()
+    const { tables, start, listByUser } = expiring()
     await start('s1')
     tables.listed = [{ sessionId: 's1', startedAtMs: START_MS, userId: 'ann' }]
-    const { value } = await listOfUser(END_MS)
+    const { value } = await listByUser(END_MS)
     expect(value?.sessions).toMatchObject([{ sessionId: 's1', status: 'expired', exitedAtMs: END_MS }])
     expect(tables.rows.get('s1')?.session.status).toBe('expired')
   })
@@ -70,7 +70,7 @@ describe('an expired session', () => {
   it('[SES-29] is not expired while the clock doubt covers it', async () => {
     const { tables, start, runtime } = expiring()
     await start('s1')
-    const withClockDoubt = { ...runtime, clockDoubtMs: () => 3_600_000 }
+    const withClockDoubt = { ...runtime, clockUncertaintyMs: () => 3_600_000 }
     const { repository } = createRepository(
       { rules: rulesOf({ ttlMs: TTL_MS }), runtime: withClockDoubt },
       tables,

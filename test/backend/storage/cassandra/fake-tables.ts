@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
 import type { ListPosition } from '../../../../src/backend/sessions/ports.ts'
 import type { Move, Session } from '../../../../src/backend/sessions/session.ts'
-import { bucketOf } from '../../../../src/backend/storage/cassandra/active-list.ts'
+import { bucketFor } from '../../../../src/backend/storage/cassandra/active-list.ts'
 import {
   type ActiveEntry,
   type AuthorityPage,
@@ -141,8 +141,8 @@ export class FakeTables implements TablePort {
       this.keepAlives.set(row.sessionId, Math.max(present, row.seenAtMs))
     }
     // A birth loses to whatever was decided.
-    if (row.table === 'user_sessions' && !this.rows.has(row.birth.session.sessionId)) {
-      this.rows.set(row.birth.session.sessionId, row.birth)
+    if (row.table === 'user_sessions' && !this.rows.has(row.inserted.session.sessionId)) {
+      this.rows.set(row.inserted.session.sessionId, row.inserted)
     }
     if (row.table !== 'sessions') return
     const present = this.publicRows.get(row.session.sessionId)
@@ -180,7 +180,7 @@ export class FakeTables implements TablePort {
   }
   async readActivePage(bucket: Bucket): Promise<readonly ActiveEntry[]> {
     const isVisible = (entry: ActiveEntry) =>
-      isDeepStrictEqual(bucketOf({ ...entry, region: bucket.region }), bucket)
+      isDeepStrictEqual(bucketFor({ ...entry, region: bucket.region }), bucket)
     return this.listed.filter(isVisible)
   }
   async countActive(): Promise<number> {

@@ -4,7 +4,7 @@ import { DEFAULT_RULES } from '../../../../src/backend/sessions/session.ts'
 import {
   checkSerialLevel,
   replicaDataCenters,
-  levelsOf,
+  consistencyLevels,
 } from '../../../../src/backend/storage/cassandra/levels.ts'
 import { type CassandraOptions, CONSISTENCIES } from '../../../../src/backend/storage/cassandra/options.ts'
 
@@ -21,7 +21,7 @@ const options: CassandraOptions = {
 describe('levels', () => {
   it('[CAS-31] rows that other data centres read at QUORUM are never written at a lower level', () => {
     for (const consistency of CONSISTENCIES) {
-      const of = levelsOf({ ...options, consistency })
+      const of = consistencyLevels({ ...options, consistency })
       expect([consistencies.quorum, consistencies.eachQuorum, consistencies.all]).toContain(of.globalWrite)
       expect(of.read('quorum')).toBe(consistencies.quorum)
     }

@@ -4,7 +4,7 @@ import { DeadlineExceededError } from '../../../../src/base/errors.ts'
 import { silentLogger } from '../../../../src/base/logger-port.ts'
 import { fnv1a } from '../../../../src/base/rng.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
-import { levelsOf } from '../../../../src/backend/storage/cassandra/levels.ts'
+import { consistencyLevels } from '../../../../src/backend/storage/cassandra/levels.ts'
 import { CassandraPlayerStore } from '../../../../src/backend/storage/cassandra/player-store.ts'
 import { manualRuntime } from '../../../support/manual-runtime.ts'
 
@@ -16,7 +16,7 @@ const SHARDS = 16
 
 function openPlayers(execute: Execute) {
   const time = manualRuntime()
-  const levels = levelsOf({
+  const levels = consistencyLevels({
     contactPoints: [],
     keyspace: 'ks',
     rules: { policy: 'resume', ttlMs: 0 },

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { ActiveSessionExistsError, OutcomeUnknownError } from '../../../../src/backend/sessions/errors.ts'
-import { BIRTH_TIMESTAMP_US } from '../../../../src/backend/storage/cassandra/table-port.ts'
+import { INSERT_TIMESTAMP_US } from '../../../../src/backend/storage/cassandra/table-port.ts'
 import { START_MS, createRepository, rulesOf } from './repository-fixture.ts'
 
 describe('policy reject', () => {
@@ -82,8 +82,8 @@ describe('policy allow', () => {
       'write sessions_by_region_and_user',
       'write sessions',
     ])
-    const birth = tables.written.findLast(({ row }) => row.table === 'user_sessions')
-    expect(birth?.timestampUs).toBe(BIRTH_TIMESTAMP_US)
+    const inserted = tables.written.findLast(({ row }) => row.table === 'user_sessions')
+    expect(inserted?.timestampUs).toBe(INSERT_TIMESTAMP_US)
     expect(tables.slots.size).toBe(0)
   })
 

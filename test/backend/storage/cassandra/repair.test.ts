@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
-import { bucketOf } from '../../../../src/backend/storage/cassandra/active-list.ts'
+import { bucketFor } from '../../../../src/backend/storage/cassandra/active-list.ts'
 import { START_MS, createRepository, rulesOf } from './repository-fixture.ts'
 
-const SWEEP = { pageSize: 10, atOnce: 2, pauseMs: 100, restMs: 1_000 }
+const SWEEP = { pageSize: 10, concurrency: 2, pauseMs: 100, passIntervalMs: 1_000 }
 const TWO_PASSES_MS = 5_000
 
 describe('the repair sweep', () => {
@@ -31,7 +31,9 @@ describe('the repair sweep', () => {
   })
 
   it('[CAS-33] continues after a page that could not be read, and stops with the store', async () => {
-    const { tables, start, repository, advance } = createRepository({ sweep: { ...SWEEP, restMs: 100_000 } })
+    const { tables, start, repository, advance } = createRepository({
+      sweep: { ...SWEEP, passIntervalMs: 100_000 },
+    })
     await start('s1')
     tables.publicRows.clear()
     const readAuthorityPage = tables.readAuthorityPage.bind(tables)
@@ -75,14 +77,14 @@ describe('rows of a start that was tried at two servers', () => {
   })
 
   it("[CAS-34] a wrong entry in the user's list is skipped and removed", async () => {
-    const { tables, listOfUser } = await afterDuplicateStart()
+    const { tables, listByUser } = await afterDuplicateStart()
     const positions = [late.nowMs, START_MS].map((startedAtMs) => ({
       sessionId: 's1',
       startedAtMs,
       userId: 'ann',
     }))
     tables.listed = positions
-    expect((await listOfUser(START_MS + 99)).value?.sessions).toMatchObject([authoritative])
+    expect((await listByUser(START_MS + 99)).value?.sessions).toMatchObject([authoritative])
     const deleted = { sessionId: 's1', startedAtMs: late.nowMs }
     expect(tables.written.at(-1)?.row).toEqual({ table: 'sessions_by_user', userId: 'ann', deleted })
   })
@@ -94,7 +96,7 @@ describe('rows of a start that was tried at two servers', () => {
       repository.listActive({ region: 'us', nowMs: START_MS + 99, limit: 10 }, deadline),
     )
     expect(value?.sessions).toEqual([])
-    const bucket = bucketOf({ sessionId: 's1', region: 'us', startedAtMs: late.nowMs })
+    const bucket = bucketFor({ sessionId: 's1', region: 'us', startedAtMs: late.nowMs })
     expect(tables.written.map(({ row }) => row)).toContainEqual({
       table: 'active_sessions',
       bucket,

@@ -63,8 +63,8 @@ export function createRepository(
       runToCompletion((deadline) => repository.find(sessionId, nowMs, deadline)),
     keepAlive: (sessionId: string, nowMs: number) =>
       runToCompletion((deadline) => repository.keepAlive(sessionId, nowMs, deadline)),
-    listOfUser: (nowMs: number) =>
-      runToCompletion((deadline) => repository.listOfUser({ userId: 'ann', nowMs, limit: 10 }, deadline)),
+    listByUser: (nowMs: number) =>
+      runToCompletion((deadline) => repository.listByUser({ userId: 'ann', nowMs, limit: 10 }, deadline)),
   }
 }
 

@@ -16,9 +16,9 @@ import {
   decodeRegionRow,
   decodeUserRow,
 } from '../../../../src/backend/storage/embedded/rows.ts'
-import { anyText } from '../../../support/any-text.ts'
+import { anyString } from '../../../support/any-string.ts'
 
-const owner = anyText({ minLength: 1, maxLength: 128 })
+const owner = anyString({ minLength: 1, maxLength: 128 })
 const fields = {
   sessionId: fc.uuid(),
   userId: owner,

@@ -3,11 +3,11 @@
 import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 
-const mood = process.argv[2] ?? 'good'
+const mode = process.argv[2] ?? 'good'
 let id = ''
 
 // Continues after its input has ended.
-if (mood === 'deaf') setInterval(() => undefined, 60_000)
+if (mode === 'deaf') setInterval(() => undefined, 60_000)
 
 function reply(message, body) {
   const line = { src: id, dest: message.src, body: { ...body, in_reply_to: message.body.msg_id } }
@@ -23,16 +23,16 @@ createInterface({ input: process.stdin }).on('line', (line) => {
     reply(message, { type: 'init_ok' })
     return
   }
-  if (mood === 'dies') {
+  if (mode === 'dies') {
     console.error('something terrible happened')
     process.exit(7)
   }
-  if (mood === 'leaves a child') {
+  if (mode === 'leaves a child') {
     const child = spawn(process.execPath, ['-e', 'setTimeout(() => {}, 60_000)'], { stdio: 'inherit' })
     console.error(`its child is process ${child.pid}`)
     process.stdout.write('half a line', () => process.exit(9))
     return
   }
-  if (mood === 'talks') console.log('just some words')
+  if (mode === 'talks') console.log('just some words')
   reply(message, { type: 'echo_ok', echo: body.echo })
 })

@@ -5,13 +5,13 @@ import { afterAll, describe, expect, it } from '@jest/globals'
 import { glomersHelp, glomersList } from '../../../../src/cli/glomers/glomers.ts'
 import { readGlomersCommand } from '../../../../src/cli/glomers/options.ts'
 import { removeOldFolders, temporaryFolder } from '../../../../src/cli/glomers/run.ts'
-import { limitReports } from '../../../../src/lab/maelstrom/bench/presets/figures.ts'
+import { limitReports } from '../../../../src/lab/maelstrom/bench/presets/metrics.ts'
 import { findPreset, PRESETS } from '../../../../src/lab/maelstrom/bench/presets/presets.ts'
 import { allTable } from '../../../../src/lab/maelstrom/bench/report/all-table.ts'
 import { runPage } from '../../../../src/lab/maelstrom/bench/report/run-page.ts'
-import { runText } from '../../../../src/lab/maelstrom/bench/report/run-text.ts'
+import { formatRun } from '../../../../src/lab/maelstrom/bench/report/run-text.ts'
 import { storeRun } from '../../../../src/lab/maelstrom/bench/report/store-run.ts'
-import { pageTexts } from '../../../../src/platform/http/web-files.ts'
+import { loadPageRenderer } from '../../../../src/platform/http/web-files.ts'
 import { broadcastNode } from './nodes/set-nodes.ts'
 import { runSmall } from './run-small.ts'
 
@@ -44,7 +44,7 @@ describe('the command line of the bench', () => {
     const args =
       'run -w kafka --bin ./x --node-count 3 --concurrency 2n --rate 1000 --time-limit 20 --latency 100 --latency-dist uniform --topology tree4 --nemesis partition --nemesis-interval 5 --availability 0.9 --key-count 4 --seed 7 --probe 50 --log-stderr --json --out /o -- a --b'
     const command = run(...args.split(' '))
-    expect(command.nodes).toEqual({ kind: 'bin', file: './x', words: ['a', '--b'] })
+    expect(command.nodes).toEqual({ kind: 'bin', file: './x', args: ['a', '--b'] })
     expect(command).toMatchObject({
       inProcess: false,
       seeds: 1,
@@ -127,7 +127,7 @@ describe('the challenges', () => {
       ['msgs-per-op', false],
       ['max-latency', true],
     ])
-    expect(runText(result, limits)).toMatch(/messages per operation < 1: MISSED \(1\.9/)
+    expect(formatRun(result, limits)).toMatch(/messages per operation < 1: MISSED \(1\.9/)
     const preset = findPreset('3d')
     const table = preset
       ? allTable([
@@ -184,7 +184,7 @@ describe('the page of a run', () => {
     const evil = '<script>alert(1)</script>'
     const { journal, startedMs } = finished.record
     journal.entries.push({ kind: 'send', atMs: startedMs, id: -1, src: `n"${evil}`, dest: 'n0', type: evil })
-    const page = pageTexts().report(runPage(evil, finished, { 'msgs-per-op': 30 }))
+    const page = loadPageRenderer().report(runPage(evil, finished, { 'msgs-per-op': 30 }))
     expect(page).not.toMatch(/<script|(?:src|href)=(?!"data:)/)
     expect(page).toContain('&lt;script>alert(1)&lt;/script>')
     expect(page).toMatch(/<dt>Verdict<\/dt><dd class="good">valid/)
@@ -199,7 +199,7 @@ describe('the page of a run', () => {
     if (!first) throw new Error('a run has messages')
     for (const atMs of [77_777, 77_777.000_1])
       finished.record.journal.entries.push({ ...first, kind: 'send', id: -atMs, atMs })
-    const page = pageTexts().report(runPage('x', finished, {}))
+    const page = loadPageRenderer().report(runPage('x', finished, {}))
     const [, width, names = ''] = /<svg class="names" width="(\d+)".*?>(.*?)<\/svg>/.exec(page) ?? []
     expect(Number(width)).toBeLessThan(1280)
     expect(names.match(/<text/g)).toHaveLength(25)

@@ -3,7 +3,7 @@ import { expectedRounds, fitLine, textbookPush } from '../../../../src/lab/simul
 import { manyRuns } from '../../../../src/lab/simulator/compare/many-runs.ts'
 import { runBench } from '../../../../src/lab/simulator/compare/run-bench.ts'
 import { benchCsv } from '../../../../src/lab/simulator/report/bench/bench-csv.ts'
-import { benchText } from '../../../../src/lab/simulator/report/bench/bench-text.ts'
+import { formatBench } from '../../../../src/lab/simulator/report/bench/bench-text.ts'
 
 const TIMELESS = { wallMs: () => 0, memoryBytes: () => 0 }
 const SEEDS = { from: 1, seeds: 100 }
@@ -103,7 +103,7 @@ describe('the comparison of strategies', () => {
 
   it('[SIMR-9] gives the same figures as text and as CSV', () => {
     const row = of('push')
-    expect(benchText(report)).toContain('n(n-1)/2 = 4,950')
+    expect(formatBench(report)).toContain('n(n-1)/2 = 4,950')
     expect(benchCsv(report)).toContain(`strategies,push,100,3,,,10,10,${row?.rounds?.mean},${row?.messages},`)
   })
 })

@@ -155,7 +155,7 @@ describe('an epidemic that is watched step by step', () => {
       antiEntropyMs: 100,
       durationMs: 10_000,
     })
-    expect(epidemic.linksOf(0).toSorted((a, b) => a - b)).toEqual([1, 3])
+    expect(epidemic.getNeighbors(0).toSorted((a, b) => a - b)).toEqual([1, 3])
     epidemic.cutLink(0, 1)
     epidemic.cutLink(2, 3)
     expect([epidemic.isCut(1, 0), epidemic.isCut(0, 3)]).toEqual([true, false])
@@ -196,7 +196,7 @@ describe('an epidemic that is watched step by step', () => {
       antiEntropyMs: 60_000,
       partitions: [{ fromMs: 0, untilMs: 80_000, groups: [[2]] }],
     })
-    expect(epidemic.linksOf(1)).toEqual([0])
+    expect(epidemic.getNeighbors(1)).toEqual([0])
     epidemic.kill(1)
     epidemic.advance(500)
     epidemic.revive(1)

@@ -73,7 +73,7 @@ describe('what nodes hold', () => {
   it('[EPI-14] includes what a writer knew at the time of its write, even if it lost that later', () => {
     const epidemic: Epidemic = new Epidemic(
       { nodes: 3, fanout: 2, messages: 2, messageEveryMs: 1000, drop: 0 },
-      { delivery: (_atMs, node, from, broadcast) => void (node === from && states.contentOf([broadcast])) },
+      { delivery: (_atMs, node, from, broadcast) => void (node === from && states.getContent([broadcast])) },
     )
     const writes = [1, 2].map((value) => ({ key: 'x', value }))
     const states = new NodeStates(epidemic, writes, COUNTER)

@@ -4,7 +4,7 @@ import { gamemeshSim } from '../../../e2e/simulator/sim-commands.ts'
 it.each([
   ['300 seeds, which meet every kind of fault', ['--seeds', '300', '--once']],
   ['30 more, each of which has the same course twice', ['--from', '301', '--seeds', '30']],
-])('[SIM-12] all guarantees hold under the faults of %s', (_seeds, words) => {
-  const { status, stdout, stderr } = gamemeshSim('fleet', ...words, '--jobs', '2')
-  expect({ status, told: status === 0 ? '' : stdout + stderr }).toEqual({ status: 0, told: '' })
+])('[SIM-12] all guarantees hold under the faults of %s', (_seeds, args) => {
+  const { status, stdout, stderr } = gamemeshSim('fleet', ...args, '--jobs', '2')
+  expect({ status, outcome: status === 0 ? '' : stdout + stderr }).toEqual({ status: 0, outcome: '' })
 })

@@ -4,8 +4,8 @@ import { ALL_REPLICAS } from '../../../../src/lab/simulator/fleet/database/repli
 import { derivedTimestampUs } from '../../../../src/backend/storage/cassandra/derived-rows.ts'
 import { repositoryOnTables } from './repository-on-tables.ts'
 
-const HERE = '11111111-1111-4111-8111-111111111111'
-const THERE = '22222222-2222-4222-8222-222222222222'
+const LOCAL_ID = '11111111-1111-4111-8111-111111111111'
+const REMOTE_ID = '22222222-2222-4222-8222-222222222222'
 const onlyAt = (...replicas: number[]) =>
   ALL_REPLICAS.map((replica) => (replicas.includes(replica) ? 0 : Infinity))
 
@@ -14,11 +14,11 @@ describe('regressions that random seeds have found', () => {
     const { open } = repositoryOnTables({ policy: 'reject', ttlMs: 0 }, 'QUORUM')
     const [dying, other] = [open('dying'), open('other')]
     dying.crashes.arm('before write lists', 0)
-    expect(await dying.start(HERE)).toBe('dead')
-    const rejection = await other.start(THERE)
+    expect(await dying.start(LOCAL_ID)).toBe('dead')
+    const rejection = await other.start(REMOTE_ID)
     expect(rejection).toBeInstanceOf(ActiveSessionExistsError)
-    expect(rejection).toMatchObject({ session: { sessionId: HERE } })
-    expect(await other.exit(HERE)).toMatchObject({ outcome: 'ended' })
+    expect(rejection).toMatchObject({ session: { sessionId: LOCAL_ID } })
+    expect(await other.exit(LOCAL_ID)).toMatchObject({ outcome: 'ended' })
   })
 
   it('[CAS-25] a row of sessions that only one replica has is repaired before it is used', async () => {
@@ -27,7 +27,7 @@ describe('regressions that random seeds have found', () => {
     // Which replica is asked is chance: some of these look-ups meet the one that has the row.
     for (let number = 0; number < 12; number++) {
       const userId = `user-${number}`
-      const sessionId = HERE.replace('1111', String(1_000 + number))
+      const sessionId = LOCAL_ID.replace('1111', String(1_000 + number))
       const dying = open(`dying-${number}`)
       dying.crashes.arm('before write sessions', 0)
       expect(await dying.start(sessionId, { userId })).toBe('dead')
@@ -44,9 +44,9 @@ describe('regressions that random seeds have found', () => {
   it('[CAS-11] a row with a lower version is replaced although its timestamp is later', async () => {
     const { open, database, scheduler } = repositoryOnTables({ policy: 'allow', ttlMs: 0 }, 'QUORUM')
     const server = open('server')
-    expect(await server.start(HERE)).toMatchObject({ outcome: 'created' })
-    expect(await server.exit(HERE)).toMatchObject({ outcome: 'ended' })
-    const row = database.user('user').row(HERE, ALL_REPLICAS, scheduler.nowMs)
+    expect(await server.start(LOCAL_ID)).toMatchObject({ outcome: 'created' })
+    expect(await server.exit(LOCAL_ID)).toMatchObject({ outcome: 'ended' })
+    const row = database.user('user').row(LOCAL_ID, ALL_REPLICAS, scheduler.nowMs)
     if (!row) throw new Error('the start was not decided')
     const { startedAtMs } = row.session
     const rival = { ...row.session, region: 'us', startedAtMs: startedAtMs + 1_000, version: 1 }
@@ -54,8 +54,8 @@ describe('regressions that random seeds have found', () => {
     const nowMs = scheduler.nowMs
     const everywhere = ALL_REPLICAS.map(() => nowMs)
     database.write({ table: 'sessions', session: active }, derivedTimestampUs(active), everywhere, nowMs)
-    await server.find(HERE)
+    await server.find(LOCAL_ID)
     const view = { replicas: ALL_REPLICAS, nowMs: scheduler.nowMs }
-    expect(database.publicRow(HERE, view)).toMatchObject({ region: 'eu', status: 'exited', startedAtMs })
+    expect(database.publicRow(LOCAL_ID, view)).toMatchObject({ region: 'eu', status: 'exited', startedAtMs })
   })
 })

@@ -21,38 +21,38 @@ export function repositoryOnTables(rules: SessionRules, consistency: Consistency
   const events = { sessionExpired: () => {} }
 
   const open = (name: string) => {
-    const life = new SimProcess(name, scheduler)
+    const simProcess = new SimProcess(name, scheduler)
     const crashes = new CrashPlan(new Tally())
-    const runtime = simRuntime({ scheduler, seed: 1, life, clock })
+    const runtime = simRuntime({ scheduler, seed: 1, simProcess, clock })
     const random = seededStream(1, name)
-    const parts = {
+    const deps = {
       database,
       health: new DatabaseHealth(),
       scheduler,
-      life,
+      simProcess,
       dc: 'dc1',
       consistency,
     } as const
-    const tables = new SimTables({ ...parts, random, crashes, faultsMet: new Tally() })
+    const tables = new SimTables({ ...deps, random, crashes, injectedFaults: new Tally() })
     const store = new SessionRepository({ tables, rules, runtime, events, log: silentLogger })
     const play = async <T>(work: Promise<T>) => {
-      const told = work.catch((error: unknown) => error)
+      const outcome = work.catch((error: unknown) => error)
       await scheduler.runUntil(scheduler.nowMs + CALL_MS)
-      return life.isAlive ? told : 'dead'
+      return simProcess.isAlive ? outcome : 'dead'
     }
-    const command = (sessionId: string, given: Partial<StartCommand> = {}): StartCommand => ({
+    const command = (sessionId: string, overrides: Partial<StartCommand> = {}): StartCommand => ({
       sessionId,
       userId: 'user',
       region: 'eu',
       nowMs: runtime.wallNowMs(),
       idFrom: 'here',
       mayRepeat: true,
-      ...given,
+      ...overrides,
     })
     return {
       crashes,
-      start: (sessionId: string, given?: Partial<StartCommand>) =>
-        play(store.start(command(sessionId, given), runtime.deadline(CALL_MS))),
+      start: (sessionId: string, overrides?: Partial<StartCommand>) =>
+        play(store.start(command(sessionId, overrides), runtime.deadline(CALL_MS))),
       exit: (sessionId: string) =>
         play(store.exit(sessionId, runtime.wallNowMs(), runtime.deadline(CALL_MS))),
       find: (sessionId: string) =>

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import type { EpidemicOptions, Latency } from '../../../../src/lab/simulator/epidemic/options.ts'
-import { latencyText, readLatency } from '../../../../src/lab/simulator/serve/latency-text.ts'
-import { parametersOf, readParameters } from '../../../../src/lab/simulator/serve/parameters.ts'
+import { formatLatency, readLatency } from '../../../../src/lab/simulator/serve/latency-format.ts'
+import { toParameters, readParameters } from '../../../../src/lab/simulator/serve/parameters.ts'
 
 const LATENCIES: ReadonlyArray<readonly [text: string, latency: Latency]> = [
   ['10ms', { kind: 'constant', ms: 10 }],
@@ -14,7 +14,7 @@ const LATENCIES: ReadonlyArray<readonly [text: string, latency: Latency]> = [
 describe('a latency as text', () => {
   it.each(LATENCIES)('[SIMS-2] says what it means: %s', (text, latency) => {
     expect(readLatency(text)).toEqual(latency)
-    expect(latencyText(latency)).toBe(text)
+    expect(formatLatency(latency)).toBe(text)
   })
 
   it('[SIMS-2] takes a number without a unit as milliseconds, and other units', () => {
@@ -53,6 +53,6 @@ describe('parameters', () => {
 
   it('[SIMS-2] can be had back from options', () => {
     const text = 'nodes=7&fanout=2&drop=0.5&latency=1ms..9ms&strategy=pull&topology=ring&seed=-4&origin=3'
-    expect(parametersOf(readParameters(new URLSearchParams(text), base)).toString()).toBe(text)
+    expect(toParameters(readParameters(new URLSearchParams(text), base)).toString()).toBe(text)
   })
 })

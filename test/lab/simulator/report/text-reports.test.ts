@@ -1,12 +1,12 @@
 import { describe, expect, it } from '@jest/globals'
-import { compact, csv, grouped, percent, short } from '../../../../src/lab/simulator/report/text.ts'
+import { compact, csv, grouped, percent, short } from '../../../../src/lab/simulator/report/format.ts'
 import {
-  classicText,
+  formatEpidemic,
   epidemicCsv,
   roundLines,
 } from '../../../../src/lab/simulator/report/epidemic/epidemic-report.ts'
 import { runEpidemic } from '../../../../src/lab/simulator/epidemic/epidemic.ts'
-import { seedRow, seedsCsv, seedsText } from '../../../../src/lab/simulator/report/epidemic/seeds.ts'
+import { seedRow, seedsCsv, formatSeeds } from '../../../../src/lab/simulator/report/epidemic/seeds.ts'
 import type { EpidemicReport } from '../../../../src/lab/simulator/epidemic/report.ts'
 
 const report = runEpidemic({ seed: 1 })
@@ -74,7 +74,7 @@ describe('the classic output', () => {
   })
 
   it('[SIMR-2] shows how many nodes a run without convergence reached', () => {
-    const text = classicText(
+    const text = formatEpidemic(
       changed({
         converged: false,
         rounds: null,
@@ -90,7 +90,7 @@ describe('the classic output', () => {
   })
 
   it('[SIMR-18] shows of several broadcasts the means, and compares the prediction with each of them', () => {
-    const text = classicText(runEpidemic({ messages: 5, messageEveryMs: 100, drop: 0 }))
+    const text = formatEpidemic(runEpidemic({ messages: 5, messageEveryMs: 100, drop: 0 }))
     expect(text).toContain(
       'Initiating 5 broadcasts, the first from node-0...\nRound 1: 0.8 nodes have a message',
     )
@@ -98,7 +98,7 @@ describe('the classic output', () => {
   })
 
   it('[SIMR-1] says where theory has no answer', () => {
-    expect(classicText(changed({ predicted: null }))).toContain('Predicted rounds: none for this strategy')
+    expect(formatEpidemic(changed({ predicted: null }))).toContain('Predicted rounds: none for this strategy')
   })
 })
 
@@ -107,7 +107,7 @@ describe('many seeds', () => {
     const rows = [1, 2, 3].map((seed) => seedRow(runEpidemic({ seed })))
     const [first, second, third] = rows
     if (!first || !second || !third) throw new Error('three runs give three rows')
-    const text = seedsText([first, { ...second, converged: false }, third])
+    const text = formatSeeds([first, { ...second, converged: false }, third])
     expect(text).toContain('Seeds 1 to 3: 2 of 3 converged')
     expect(text).toContain('Not converged: seeds 2')
     expect(seedsCsv(rows).trim().split('\n')).toHaveLength(4)

@@ -21,7 +21,7 @@ function runTrace(options: EpidemicOptions, writes?: readonly Write[]): Line[] {
   })
   const states = writes && writtenStates(epidemic, writes, 'lww')
   const getContent = (broadcasts: readonly number[]) =>
-    states?.contentOf(broadcasts) ?? plainContent(broadcasts)
+    states?.getContent(broadcasts) ?? plainContent(broadcasts)
   epidemic.advance(Infinity)
   return lines
 }

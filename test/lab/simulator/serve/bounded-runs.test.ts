@@ -21,8 +21,8 @@ describe('runs for visitors', () => {
 
   it('[SIMS-7] end when no visitor waits for them', async () => {
     const runs = new BoundedRuns()
-    const gone = AbortSignal.abort(new Error('gone'))
+    const aborted = AbortSignal.abort(new Error('gone'))
     for (let turn = 0; turn <= MAX_RUNS_AT_ONCE; turn++)
-      await expect(runs.run({ nodes: 10 }, gone)).rejects.toThrow('gone')
+      await expect(runs.run({ nodes: 10 }, aborted)).rejects.toThrow('gone')
   })
 })

@@ -12,12 +12,12 @@ afterEach(async () => {
   for (const server of servers.splice(0)) await server.close(0)
 })
 
-async function serve(handler: RequestHandler, options: { answerTimeoutMs?: number } = {}) {
+async function serve(handler: RequestHandler, options: { responseTimeoutMs?: number } = {}) {
   const errors: string[] = []
   const server = await serveRouter(Router().get('/', handler), {
     host: HOST,
     port: 0,
-    onFault: (line) => errors.push(line),
+    onError: (line) => errors.push(line),
     ...options,
   })
   servers.push(server)
@@ -60,7 +60,7 @@ describe("the simulator's HTTP server", () => {
   })
 
   it('[SIMS-7] responds with 503 when the deadline passes', async () => {
-    const { api } = await serve(endlessHandler().handler, { answerTimeoutMs: 1 })
+    const { api } = await serve(endlessHandler().handler, { responseTimeoutMs: 1 })
     const { body } = await api.get('/').expect(503).expect('retry-after', '1')
     expect(body).toMatchObject({ code: 'deadline_exceeded', status: 503 })
   })
@@ -80,7 +80,7 @@ describe("the simulator's HTTP server", () => {
 
   it('[SIMS-7] stops working for a client that has disconnected', async () => {
     const { handler, started, aborted } = endlessHandler()
-    const { url, errors } = await serve(handler, { answerTimeoutMs: 3_600_000 })
+    const { url, errors } = await serve(handler, { responseTimeoutMs: 3_600_000 })
     const client = httpRequest(url).on('error', () => {})
     client.end()
     await started

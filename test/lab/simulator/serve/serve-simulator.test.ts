@@ -11,20 +11,20 @@ import {
 import { MAX_LISTED_LINKS, MAX_LISTED_NODES } from '../../../../src/lab/simulator/serve/topology-view.ts'
 
 let server: SimulatorServer
-const faults: unknown[] = []
+const errors: unknown[] = []
 
 beforeAll(async () => {
   server = await serveSimulator({
     host: '127.0.0.1',
     port: 0,
     simulation: { nodes: 12, seed: 7 },
-    onFault: (error) => faults.push(error),
+    onError: (error) => errors.push(error),
   })
 })
 
 afterAll(async () => {
   await server.close()
-  expect(faults).toEqual([])
+  expect(errors).toEqual([])
 })
 
 const get = (path: string, init: RequestInit = {}) => fetch(new URL(path, server.url), init)
@@ -37,13 +37,13 @@ async function getRaw(target: string): Promise<string> {
 }
 
 async function problemAt(path: string): Promise<{ status: number; code: string; detail: string }> {
-  const answer = await get(path)
-  expect(answer.headers.get('content-type')).toBe('application/problem+json; charset=utf-8')
+  const response = await get(path)
+  expect(response.headers.get('content-type')).toBe('application/problem+json; charset=utf-8')
   const document: { status: number; code: string; detail: string; request_id: string } = JSON.parse(
-    await answer.text(),
+    await response.text(),
   )
-  expect(document.status).toBe(answer.status)
-  expect(document.request_id).toBe(answer.headers.get('x-request-id'))
+  expect(document.status).toBe(response.status)
+  expect(document.request_id).toBe(response.headers.get('x-request-id'))
   return document
 }
 
@@ -57,10 +57,10 @@ describe('the host of a request', () => {
 
 describe('/api/stats', () => {
   it('[SIMS-2] gives the report of the run that the server was started with', async () => {
-    const answer = await get('/api/stats')
-    expect(answer.status).toBe(200)
-    expect(answer.headers.get('content-type')).toBe('application/json; charset=utf-8')
-    const report = await answer.json()
+    const response = await get('/api/stats')
+    expect(response.status).toBe(200)
+    expect(response.headers.get('content-type')).toBe('application/json; charset=utf-8')
+    const report = await response.json()
     expect(report).toMatchObject({ nodes: 12, seed: 7, converged: true })
     expect(await (await get('/api/stats')).json()).toEqual(report)
   })
@@ -108,8 +108,8 @@ const topologyAt = async (query: string): Promise<Topology> =>
 
 describe('/api/topology', () => {
   it('[SIMS-3] lists what nodes know at the end, and each link once', async () => {
-    const answer = await get('/api/topology?nodes=3&drop=0&seed=1')
-    expect(answer.headers.get('content-type')).toBe('application/json; charset=utf-8')
+    const response = await get('/api/topology?nodes=3&drop=0&seed=1')
+    expect(response.headers.get('content-type')).toBe('application/json; charset=utf-8')
     const { topology, nodeCount, nodes, links, truncated } = await topologyAt('nodes=3&drop=0&seed=1')
     expect({ topology, nodeCount, truncated }).toEqual({ topology: 'full', nodeCount: 3, truncated: false })
     expect(nodes[0]).toEqual({ id: 'node-0', state: 'informed', informedMs: 0, hops: 0 })
@@ -178,9 +178,9 @@ describe('the API of the simulator', () => {
   it.each(['POST', 'PUT', 'DELETE', 'OPTIONS'])(
     '[SIMS-5] refuses %s and names what it takes',
     async (method) => {
-      const answer = await get('/api/stats', { method })
-      expect(answer.status).toBe(405)
-      expect(answer.headers.get('allow')).toBe('GET, HEAD')
+      const response = await get('/api/stats', { method })
+      expect(response.status).toBe(405)
+      expect(response.headers.get('allow')).toBe('GET, HEAD')
     },
   )
 
@@ -218,14 +218,14 @@ describe('the page’s files', () => {
 
 describe('a run that goes on too long', () => {
   it('[SIMS-7] is given up', async () => {
-    const hurried = await serveSimulator({
+    const shortTimeoutServer = await serveSimulator({
       host: '127.0.0.1',
       port: 0,
-      answerTimeoutMs: 1,
-      onFault: (error) => faults.push(error),
+      responseTimeoutMs: 1,
+      onError: (error) => errors.push(error),
     })
-    const answer = await fetch(new URL('/api/stats?nodes=20000&drop=0.9', hurried.url))
-    expect(answer.status).toBe(503)
-    await hurried.close()
+    const response = await fetch(new URL('/api/stats?nodes=20000&drop=0.9', shortTimeoutServer.url))
+    expect(response.status).toBe(503)
+    await shortTimeoutServer.close()
   })
 })

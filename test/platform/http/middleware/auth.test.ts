@@ -7,7 +7,7 @@ import { createAuth } from '../../../../src/platform/http/middleware/auth.ts'
 import { testApp } from '../test-app.ts'
 
 const CALLERS: Record<string, Caller> = {
-  player: { kind: 'player', userId: 'ann', untilMs: Infinity },
+  player: { kind: 'player', userId: 'ann', expiresAtMs: Infinity },
   operator: { kind: 'operator', name: 'bob', readOnly: false },
   reader: { kind: 'operator', name: 'eve', readOnly: true },
 }

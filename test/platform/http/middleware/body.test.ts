@@ -160,7 +160,7 @@ describe.each(Object.entries(PARSERS))('%s', (_name, parser) => {
   it('[HTTP-34] responds with 413 without waiting for the end of the body', async () => {
     const port = await serve(createServer(parser).app)
     for (const bytes of [head(`Content-Length: ${maxBytes + 1}`), CHUNKED + chunk(maxBytes + 1)])
-      expect(await new Wire(port).write(bytes).answers()).toMatchObject([{ status: 413 }])
+      expect(await new Wire(port).write(bytes).responses()).toMatchObject([{ status: 413 }])
   })
 
   it('[HTTP-36] does not run the handler if the client disconnected before its body was read', async () => {
@@ -204,9 +204,11 @@ describe('the total budget of rawBody', () => {
     const { upload, expectUnused } = await serveWithBudget()
     const first = await upload(maxBytes)
     const second = await upload(maxBytes)
-    expect(await second.answers()).toMatchObject([{ status: 429, body: expect.stringContaining('too_busy') }])
+    expect(await second.responses()).toMatchObject([
+      { status: 429, body: expect.stringContaining('too_busy') },
+    ])
     await second.closed
-    expect(await first.write(chunk(0)).answers()).toMatchObject([{ status: 200 }])
+    expect(await first.write(chunk(0)).responses()).toMatchObject([{ status: 200 }])
     await expectUnused()
   })
 
@@ -219,7 +221,7 @@ describe('the total budget of rawBody', () => {
 
   it('does not count an oversized body that is being discarded', async () => {
     const { upload, expectUnused } = await serveWithBudget()
-    expect(await (await upload(maxBytes + 1)).answers()).toMatchObject([{ status: 413 }])
+    expect(await (await upload(maxBytes + 1)).responses()).toMatchObject([{ status: 413 }])
     await expectUnused()
   })
 })

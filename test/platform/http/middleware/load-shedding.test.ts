@@ -112,7 +112,7 @@ describe('the queue', () => {
     async (path) => {
       const { advance, get, started, logLines } = createServer(100)
       let disconnect: (() => void) | undefined
-      void get(path, { onClientGone: (callback) => (disconnect = callback) })
+      void get(path, { onDisconnect: (callback) => (disconnect = callback) })
       await advance(50)
       disconnect?.()
       await advance(500)

@@ -21,7 +21,7 @@ const { app } = testApp((routes) =>
 
 async function get(target: string, headers = 'Host: localhost\r\n') {
   const wire = new Wire(await serve(app)).write(`GET ${target} HTTP/1.1\r\n${headers}\r\n`)
-  const [response] = await wire.answers()
+  const [response] = await wire.responses()
   return [response?.status, JSON.parse(response?.body ?? '').code]
 }
 

@@ -50,7 +50,7 @@ export async function startWithJava(request: ClusterRequest): Promise<CassandraC
     hosts: nodes.map((node) => node.host),
     nodes,
     ...(request.nodetool && { shell: await createAdminShell(java, jars, addresses.jmxPort, data) }),
-    way: `Java 17, Cassandra ${CASSANDRA_VERSION}`,
+    description: `Java 17, Cassandra ${CASSANDRA_VERSION}`,
     stop,
   }
 }
@@ -62,12 +62,12 @@ async function configureNode(
   request: ClusterRequest,
 ): Promise<NodeProcess> {
   const files = nodeFiles(join(folder, `node${index + 1}`))
-  const { servesOne = false } = request
+  const { dedicated = false } = request
   await writeNodeConfig(files, index, addresses, request)
   return new NodeProcess({
     command: [java, ...cassandraArguments(jars, files, addresses.jmxPort, request)],
     output: files.output,
     native: { host: addresses.hosts[index] ?? '', port: addresses.nativePort },
-    detached: !servesOne,
+    detached: !dedicated,
   })
 }

@@ -84,7 +84,7 @@ export function cassandraArguments(
   jars: string,
   files: NodeFiles,
   jmxPort: number,
-  { servesOne = false, neverKilled = !servesOne, nodetool = false }: ClusterRequest,
+  { dedicated = false, neverKilled = !dedicated, nodetool = false }: ClusterRequest,
 ): string[] {
   return [
     ...FAST_JIT,

@@ -113,8 +113,8 @@ export async function writeNodeConfig(
   await mkdir(files.logs, { recursive: true })
   await mkdir(files.data, { recursive: true })
   await writeFile(files.yaml, cassandraYaml(node, addresses, request))
-  const { placeOf = defaultLocation } = request
-  const location = placeOf(node)
+  const { locateNode = defaultLocation } = request
+  const location = locateNode(node)
   await writeFile(files.rackdc, `dc=${location.dataCenter}\nrack=${location.rack}\n`)
   await writeFile(files.logback, LOGBACK)
 }

@@ -8,7 +8,7 @@ import {
   type Link,
   linkAt,
   nodeAt,
-  placeOf,
+  nodePoint,
 } from '../../../../web/lab/stage/links.ts'
 
 const SHAPES: readonly Shape[] = ['circle', 'rows', 'two-sides']
@@ -18,7 +18,7 @@ describe('the places of nodes', () => {
     '[SIMS-14] lie on the stage, each its own: %s of %i',
     (shape, count) => {
       const positions = placeNodes(count, shape)
-      const points = Array.from({ length: count }, (_, node) => placeOf(positions, node, 1, 1))
+      const points = Array.from({ length: count }, (_, node) => nodePoint(positions, node, 1, 1))
       expect(points.filter(({ x, y }) => !(x >= 0 && x <= 1 && y >= 0 && y <= 1))).toEqual([])
       expect(new Set(points.map(({ x, y }) => `${x} ${y}`)).size).toBe(count)
     },
@@ -40,7 +40,7 @@ describe('cells', () => {
 
 describe('links on the stage', () => {
   const square = placeNodes(4, 'rows')
-  const locate = (node: number) => placeOf(square, node, 100, 100)
+  const locate = (node: number) => nodePoint(square, node, 100, 100)
   const links: readonly Link[] = [
     [0, 1],
     [0, 2],

@@ -1,4 +1,4 @@
-import { validityWord } from '../report/run-text.ts'
+import { formatValidity } from '../report/run-text.ts'
 import type { CheckedExample } from './example.ts'
 import { kafkaExamples } from './kafka-examples.ts'
 import { simpleExamples } from './simple-examples.ts'
@@ -39,5 +39,5 @@ export function examplesTable(examples: readonly CheckedExample[]): string {
 function line(one: CheckedExample): string {
   const mark = isAsExpected(one) ? 'ok   ' : 'WRONG'
   const details = one.why.length > 0 ? one.why.join('; ') : one.foundAnomalies.join(', ')
-  return `  ${mark} ${one.name.padEnd(62)} ${validityWord(one.found)}${details && `: ${details}`}`
+  return `  ${mark} ${one.name.padEnd(62)} ${formatValidity(one.found)}${details && `: ${details}`}`
 }

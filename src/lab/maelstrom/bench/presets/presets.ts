@@ -1,12 +1,12 @@
 import { DEFAULT_OPTIONS, type RunOptions } from '../run/run-options.ts'
-import type { Bounds } from './figures.ts'
+import type { Bounds } from './metrics.ts'
 
 /** A challenge, or another workload of the protocol, with its usual settings. */
 export interface Preset {
   readonly name: string
   readonly workload: string
   /** The first one is the default; `all` runs each. */
-  readonly answers: readonly [PresetAnswer, ...PresetAnswer[]]
+  readonly answers: readonly [PresetSolution, ...PresetSolution[]]
   readonly options: Partial<RunOptions>
   readonly limits: Bounds
   /** The best figures that others have published. */
@@ -14,7 +14,7 @@ export interface Preset {
 }
 
 /** One of our programs for a challenge, and what it has to reach. */
-export interface PresetAnswer {
+export interface PresetSolution {
   readonly variant: string
   readonly target: Bounds
   /** Runs without the partitions of the challenge, to show what they cost. */
@@ -141,7 +141,7 @@ function preset(
   return { name, workload, answers: solutions, options, limits: {}, published: '', ...more }
 }
 
-function solution(variant: string, target: Bounds = {}): PresetAnswer {
+function solution(variant: string, target: Bounds = {}): PresetSolution {
   return { variant, target }
 }
 

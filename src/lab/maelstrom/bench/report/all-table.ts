@@ -1,12 +1,18 @@
 import type { Quantiles } from '../checkers/verdict.ts'
-import { type Bounds, limitReports, missedTargets, stableLatencies, targetText } from '../presets/figures.ts'
-import type { Preset, PresetAnswer } from '../presets/presets.ts'
-import type { RunResult } from './judge-run.ts'
-import { figure, reasonsOf, validityWord } from './run-text.ts'
+import {
+  type Bounds,
+  limitReports,
+  missedTargets,
+  stableLatencies,
+  formatTarget,
+} from '../presets/metrics.ts'
+import type { Preset, PresetSolution } from '../presets/presets.ts'
+import type { RunResult } from './evaluate-run.ts'
+import { figure, listReasons, formatValidity } from './run-text.ts'
 
 export interface AllRow {
   readonly preset: Preset
-  readonly answer: PresetAnswer
+  readonly answer: PresetSolution
   /** An error text if the run broke off. */
   readonly result: RunResult | string
 }
@@ -42,19 +48,19 @@ export function allTable(rows: readonly AllRow[]): string {
 function reasonLines({ preset, answer, result }: AllRow): string[] {
   if (typeof result === 'string') return []
   const name = `${preset.name} ${answer.variant}`
-  return reasonsOf(result).map((reason) => `${name}: ${validityWord(result.valid)}: ${reason}`)
+  return listReasons(result).map((reason) => `${name}: ${formatValidity(result.valid)}: ${reason}`)
 }
 
 function formatCells({ preset, answer, result }: AllRow): string[] {
   const note = `${answer.withoutPartitions ? ', no partitions' : ''}${answer.held ? ', held delivery' : ''}`
   const begin = [preset.name, preset.workload, `${answer.variant}${note}`]
-  const target = targetText(answer.target) || '-'
+  const target = formatTarget(answer.target) || '-'
   const published = preset.published || '-'
   if (typeof result === 'string')
     return [...begin, 'ERROR', result.split('\n')[0] ?? '', '', '', '', '', target, '', published]
   return [
     ...begin,
-    validityWord(result.valid),
+    formatValidity(result.valid),
     figure(result.net.servers['msgs-per-op']),
     medianAndMax(stableLatencies(result) ?? result['staleness-ms']),
     medianAndMax(result.visibility?.['accept-to-everywhere-ms'] ?? null),

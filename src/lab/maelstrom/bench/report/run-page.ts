@@ -1,10 +1,10 @@
 import type { LaneMessage, Lanes, Report, Section, Stat } from '../../../../base/report.ts'
 import type { Quantiles } from '../checkers/verdict.ts'
 import { isClient, type JournalEntry } from '../network/journal.ts'
-import { type Bounds, metricTitle, limitReports, stableLatencies } from '../presets/figures.ts'
+import { type Bounds, metricTitle, limitReports, stableLatencies } from '../presets/metrics.ts'
 import type { RunRecord } from '../run/bench-run.ts'
-import type { FinishedRun, RunResult } from './judge-run.ts'
-import { figure, validityWord } from './run-text.ts'
+import type { FinishedRun, RunResult } from './evaluate-run.ts'
+import { figure, formatValidity } from './run-text.ts'
 
 /** More would hide each other. */
 const MAX_MESSAGES = 1_500
@@ -30,7 +30,7 @@ export function runPage(title: string, { record, result }: FinishedRun, limits: 
 function buildStats(result: RunResult, limits: Bounds): Stat[] {
   const { valid, net } = result
   return [
-    { name: 'Verdict', value: validityWord(valid), state: valid === true ? 'good' : 'bad' },
+    { name: 'Verdict', value: formatValidity(valid), state: valid === true ? 'good' : 'bad' },
     {
       name: 'Messages between servers',
       value: String(net.servers['msg-count']),
@@ -48,7 +48,7 @@ function buildStats(result: RunResult, limits: Bounds): Stat[] {
 function checksSection({ parts }: RunResult): Section {
   const rows = Object.entries(parts).map(([name, { valid, why }]) => [
     name,
-    validityWord(valid),
+    formatValidity(valid),
     why.join('; '),
   ])
   return {

@@ -1,18 +1,18 @@
 import type { Quantiles, Validity, Verdict } from '../checkers/verdict.ts'
 import type { NetStats } from '../network/journal.ts'
-import { type Bounds, limitReports, limitTexts, stableLatencies } from '../presets/figures.ts'
-import type { RunResult } from './judge-run.ts'
+import { type Bounds, limitReports, formatLimits, stableLatencies } from '../presets/metrics.ts'
+import type { RunResult } from './evaluate-run.ts'
 
 /** The report of a run: the verdict, then its parts, then the figures. */
-export function runText(result: RunResult, limits: Bounds): string {
+export function formatRun(result: RunResult, limits: Bounds): string {
   const { parts, net } = result
   const lines = [
-    `verdict: ${validityWord(result.valid)}`,
+    `verdict: ${formatValidity(result.valid)}`,
     ...Object.entries(parts).flatMap(([name, part]) => partLines(name, part)),
     `messages between servers per operation: ${figure(net.servers['msgs-per-op'])} (${formatTraffic(net)})`,
     ...limitReports(limits, result).map(({ name, limit, found, isKept }) => {
       const status = isKept ? 'kept' : 'MISSED'
-      return `  limit of the challenge: ${limitTexts({ [name]: limit }).join('')}: ${status} (${figure(found)})`
+      return `  limit of the challenge: ${formatLimits({ [name]: limit }).join('')}: ${status} (${figure(found)})`
     }),
     ...quantileLine('an accepted value was still missing from reads for', stableLatencies(result)),
     ...Object.entries(result['client-latency-ms']).flatMap(([f, times]) =>
@@ -24,13 +24,13 @@ export function runText(result: RunResult, limits: Bounds): string {
   return `${lines.join('\n')}\n`
 }
 
-export function validityWord(valid: Validity): string {
+export function formatValidity(valid: Validity): string {
   if (valid === 'unknown') return 'unknown'
   return valid ? 'valid' : 'INVALID'
 }
 
 /** The reasons of the parts that decided the verdict. */
-export function reasonsOf({ valid, parts }: RunResult): string[] {
+export function listReasons({ valid, parts }: RunResult): string[] {
   return Object.entries(parts).flatMap(([name, part]) =>
     part.valid === valid ? part.why.map((reason) => `${name}: ${reason}`) : [],
   )
@@ -42,7 +42,7 @@ export function figure(value: number | null): string {
 }
 
 function partLines(name: string, { valid, why }: Verdict): string[] {
-  const start = `  ${name.padEnd(13)} ${validityWord(valid)}`
+  const start = `  ${name.padEnd(13)} ${formatValidity(valid)}`
   const [first, ...others] = why
   if (first === undefined) return [start]
   return [`${start}: ${first}`, ...others.map((reason) => `${' '.repeat(start.length + 2)}${reason}`)]

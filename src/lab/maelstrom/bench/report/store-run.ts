@@ -1,8 +1,8 @@
 import { closeSync, mkdirSync, openSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { pageTexts } from '../../../../platform/http/web-files.ts'
-import { type Bounds, limitReports } from '../presets/figures.ts'
-import type { FinishedRun } from './judge-run.ts'
+import { loadPageRenderer } from '../../../../platform/http/web-files.ts'
+import { type Bounds, limitReports } from '../presets/metrics.ts'
+import type { FinishedRun } from './evaluate-run.ts'
 import { runPage } from './run-page.ts'
 
 export const NODE_LOGS = 'node-logs'
@@ -22,7 +22,7 @@ export function storeRun(
   writeFileSync(join(folder, 'results.json'), `${JSON.stringify(fullResult, null, 2)}\n`)
   writeLines(join(folder, 'history.jsonl'), record.history, maxBytes)
   writeLines(join(folder, 'messages.jsonl'), record.journal.entries, maxBytes)
-  writeFileSync(join(folder, 'timeline.html'), pageTexts().report(runPage(title, run, limits)))
+  writeFileSync(join(folder, 'timeline.html'), loadPageRenderer().report(runPage(title, run, limits)))
   for (const [node, log] of logs) {
     if (log.length > 0) writeFileSync(join(folder, NODE_LOGS, `${node}.log`), `${log.join('\n')}\n`)
   }

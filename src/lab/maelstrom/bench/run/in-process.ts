@@ -4,7 +4,7 @@ import { between, integerBelow, seededStream } from '../../../../base/rng.ts'
 import type { NodeProgram } from '../../node/node-port.ts'
 import { VirtualClock } from '../clock.ts'
 import type { LoadKind } from '../load/load.ts'
-import { type FinishedRun, evaluateRun } from '../report/judge-run.ts'
+import { type FinishedRun, evaluateRun } from '../report/evaluate-run.ts'
 import { BenchRun, type NodeRunner, type RunEnd, RunError, type RunProgress } from './bench-run.ts'
 import type { RunOptions } from './run-options.ts'
 

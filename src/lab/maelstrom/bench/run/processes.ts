@@ -13,7 +13,7 @@ import {
 } from '../../protocol/messages.ts'
 import { RealClock } from '../clock.ts'
 import type { LoadKind } from '../load/load.ts'
-import { type FinishedRun, evaluateRun } from '../report/judge-run.ts'
+import { type FinishedRun, evaluateRun } from '../report/evaluate-run.ts'
 import { BenchRun, type NodePort, type NodeRunner, type RunEnd, type RunProgress } from './bench-run.ts'
 import type { RunOptions } from './run-options.ts'
 
@@ -31,7 +31,7 @@ export interface ProcessRun {
 
 export interface NodeCommand {
   readonly file: string
-  readonly words: readonly string[]
+  readonly args: readonly string[]
 }
 
 /** Where the standard error of the nodes goes. */
@@ -89,13 +89,13 @@ class ProcessNodes implements NodeRunner {
 
   start(id: string, port: NodePort): (message: Envelope) => void {
     if (this.#isStopped) return () => {}
-    const { file, words } = this.#command
+    const { file, args } = this.#command
     const logFile = join(this.#logs.folder, `${id}.log`)
     try {
       // An earlier run may have left one.
       rmSync(logFile, { force: true })
       // The process gets a group of its own, so that its children can be killed with it.
-      const child = spawn(file, words, { stdio: ['pipe', 'pipe', 'pipe'], detached: true })
+      const child = spawn(file, args, { stdio: ['pipe', 'pipe', 'pipe'], detached: true })
       this.#children.add(child)
       return this.#connect(id, child, logFile, port)
     } catch (error) {

@@ -109,7 +109,7 @@ export class ChaosFaults {
     if (!node?.isAlive || node.isStalled) return
     this.#counts.add('stall')
     node.stall()
-    this.#undoAfter(this.#random.next() * MAX_STALL_MS, () => node.goOn())
+    this.#undoAfter(this.#random.next() * MAX_STALL_MS, () => node.resume())
   }
 
   #slow(): void {

@@ -4,7 +4,7 @@ import { type RandomStream, integerBelow, seededStream } from '../../../../base/
 import { type EngineConfig, presetConfig } from '../../../../mesh/engine/config.ts'
 import type { MeshEvent } from '../../../../mesh/engine/port.ts'
 import { DEFAULT_STATE_OPTIONS } from '../../../../mesh/state/options.ts'
-import { type ClusterRunOptions, timingOf } from '../cluster-options.ts'
+import { type ClusterRunOptions, resolveTiming } from '../cluster-options.ts'
 import { ClusterWorld, NO_FRAME_FAULTS } from '../cluster-world.ts'
 import { joinBySeeds, Supervisor, UsedGenerations } from '../supervisor.ts'
 import { drawClock, type SimNode } from '../sim-node.ts'
@@ -337,7 +337,7 @@ class ClusterRun {
 
 function toEngineConfig(options: ClusterRunOptions): EngineConfig {
   const { preset, detector, fanout, durationMs } = options
-  const timing = timingOf(options)
+  const timing = resolveTiming(options)
   // Long enough to repair the first broadcast after the longest partition.
   const totalMs = durationMs + SETTLE_LIMIT_INTERVALS * timing.probeIntervalMs
   const { eventRetentionMs } = DEFAULT_STATE_OPTIONS

@@ -1,5 +1,12 @@
 import { between, integerBelow, type RandomStream } from '../../../../base/rng.ts'
-import { type Churn, nodeName, type NodeSet, nodesIn, type Restart, type Span } from '../../world/schedule.ts'
+import {
+  type Churn,
+  nodeName,
+  type NodeSet,
+  iterateNodes,
+  type Restart,
+  type Span,
+} from '../../world/schedule.ts'
 import { Tally } from '../../world/trace.ts'
 import type { FaultSchedule } from '../cluster-options.ts'
 import type { ClusterWorld } from '../cluster-world.ts'
@@ -91,7 +98,7 @@ export class ScheduledFaults {
     world.links.cutOff = undefined
     for (const [index, node] of world.nodes.entries()) {
       world.links.slow(node.address, 0)
-      if (this.#paused.has(index) && node.isAlive) node.goOn()
+      if (this.#paused.has(index) && node.isAlive) node.resume()
     }
     this.#paused.clear()
     for (const index of this.#down) this.#rejoin(index)
@@ -123,7 +130,7 @@ export class ScheduledFaults {
   }
 
   #each(nodes: NodeSet, act: (index: number) => (() => void) | void): () => void {
-    const undos = [...nodesIn(nodes)].map((index) => act(index))
+    const undos = [...iterateNodes(nodes)].map((index) => act(index))
     return () => {
       for (const undo of undos) undo?.()
     }
@@ -170,7 +177,7 @@ export class ScheduledFaults {
       else this.#paused.delete(index)
       if (left > 0 || !node.isAlive) return
       note('resume', node.name)
-      node.goOn()
+      node.resume()
     }
   }
 

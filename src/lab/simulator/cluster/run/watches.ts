@@ -3,10 +3,10 @@ import type { Violation } from '../../world/trace.ts'
 import { Connections } from '../checks.ts'
 import type { SimNode } from '../sim-node.ts'
 
-export type Spread = ReturnType<typeof spreadOf>
+export type Spread = ReturnType<typeof summarizeSpread>
 
 /** The median and the maximum of samples. */
-export function spreadOf(samples: readonly number[]) {
+export function summarizeSpread(samples: readonly number[]) {
   const sorted = samples.toSorted((a, b) => a - b)
   const [p50 = Number.NaN, max = Number.NaN] = [sorted[Math.floor(sorted.length / 2)], sorted.at(-1)]
   return { p50, max, count: sorted.length }
@@ -14,7 +14,7 @@ export function spreadOf(samples: readonly number[]) {
 
 /** The same for a report, where a median without samples is absent. */
 function spreadMs(samples: readonly number[]): Partial<Spread> {
-  return samples.length === 0 ? { count: 0 } : spreadOf(samples)
+  return samples.length === 0 ? { count: 0 } : summarizeSpread(samples)
 }
 
 interface Sent {

@@ -1,6 +1,6 @@
 import type { SimProcess } from '../../world/sim-process.ts'
 import type { Tally } from '../../world/trace.ts'
-import type { DataCentre, Lag } from './replicas.ts'
+import type { DataCenter, Lag } from './replicas.ts'
 
 /** Faults of conditional statements. */
 export const DECISION_FAULTS = [
@@ -43,7 +43,7 @@ export const HEALTHY_DATABASE: DatabaseFaults = {
 export class DatabaseHealth {
   faults: DatabaseFaults = HEALTHY_DATABASE
   /** Data centres whose servers reach no database node. */
-  readonly out = new Set<DataCentre>()
+  readonly out = new Set<DataCenter>()
 }
 
 const STATEMENTS = [
@@ -97,7 +97,7 @@ export class CrashPlan {
   }
 
   /** Called at each point; returns whether the process died there. */
-  pass(life: SimProcess, moment: Moment, statement: StatementName): boolean {
+  pass(simProcess: SimProcess, moment: Moment, statement: StatementName): boolean {
     const point = `${moment} ${statement}`
     const left = this.#armed.get(point)
     if (left === undefined) return false
@@ -107,7 +107,7 @@ export class CrashPlan {
     }
     this.#armed.delete(point)
     this.#hit.add(point)
-    life.kill()
+    simProcess.kill()
     return true
   }
 }

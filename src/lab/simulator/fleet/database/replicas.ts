@@ -1,25 +1,25 @@
 import { integerBelow, type RandomStream } from '../../../../base/rng.ts'
 
 /** Two data centres with three replicas each. */
-export const DATA_CENTRES = ['dc1', 'dc2'] as const
-export type DataCentre = (typeof DATA_CENTRES)[number]
+export const DATA_CENTERS = ['dc1', 'dc2'] as const
+export type DataCenter = (typeof DATA_CENTERS)[number]
 
-const REPLICAS: Readonly<Record<DataCentre, readonly number[]>> = { dc1: [0, 1, 2], dc2: [3, 4, 5] }
+const REPLICAS: Readonly<Record<DataCenter, readonly number[]>> = { dc1: [0, 1, 2], dc2: [3, 4, 5] }
 export const ALL_REPLICAS: readonly number[] = [...REPLICAS.dc1, ...REPLICAS.dc2]
-const QUORUM_OF_ALL = 4
-const QUORUM_OF_ONE_CENTRE = 2
+const GLOBAL_QUORUM_SIZE = 4
+const LOCAL_QUORUM_SIZE = 2
 
 export type Consistency = 'ONE' | 'LOCAL_QUORUM' | 'QUORUM'
 
 /** The replicas that answer a statement. Two quorums overlap, as do two local quorums of one data centre. */
-export function replicasOf(random: RandomStream, consistency: Consistency, dc: DataCentre): number[] {
+export function pickReplicas(random: RandomStream, consistency: Consistency, dc: DataCenter): number[] {
   switch (consistency) {
     case 'ONE':
       return sample(random, 1, REPLICAS[dc])
     case 'LOCAL_QUORUM':
-      return sample(random, QUORUM_OF_ONE_CENTRE, REPLICAS[dc])
+      return sample(random, LOCAL_QUORUM_SIZE, REPLICAS[dc])
     default:
-      return sample(random, QUORUM_OF_ALL, ALL_REPLICAS)
+      return sample(random, GLOBAL_QUORUM_SIZE, ALL_REPLICAS)
   }
 }
 
@@ -39,7 +39,7 @@ export interface Lag {
 export function deliveryTimes(
   random: RandomStream,
   acknowledging: readonly number[],
-  dc: DataCentre,
+  dc: DataCenter,
   atMs: number,
   lag: Lag,
 ): number[] {
@@ -67,7 +67,7 @@ export interface Mutation {
   /** When each replica gets it; read repair may bring that forward. */
   readonly visibleAtMs: number[]
   /** The end of its TTL. */
-  readonly goneAtMs?: number
+  readonly expiresAtMs?: number
 }
 
 /** Rows are compacted when they have more mutations than this. */
@@ -88,8 +88,8 @@ export class ReplicatedRow {
   /** The merged row of these replicas. Blocking read repair gives all of them what one has, so the next quorum shows it too. */
   read(replicas: readonly number[], nowMs: number): Cells | undefined {
     const visible = this.#mutations.filter(
-      ({ visibleAtMs, goneAtMs }) =>
-        (goneAtMs === undefined || nowMs < goneAtMs) &&
+      ({ visibleAtMs, expiresAtMs }) =>
+        (expiresAtMs === undefined || nowMs < expiresAtMs) &&
         replicas.some((replica) => (visibleAtMs[replica] ?? Infinity) <= nowMs),
     )
     if (replicas.length > 1) for (const { visibleAtMs } of visible) deliverTo(visibleAtMs, replicas, nowMs)
@@ -115,9 +115,9 @@ function isEverywhere(visibleAtMs: readonly number[], nowMs: number): boolean {
 }
 
 function covers(later: Mutation, earlier: Mutation): boolean {
-  const { cells, goneAtMs } = later
+  const { cells, expiresAtMs } = later
   if (cells === undefined) return true
-  if (earlier.cells === undefined || goneAtMs !== undefined) return false
+  if (earlier.cells === undefined || expiresAtMs !== undefined) return false
   return Object.keys(earlier.cells).every((name) => cells[name] !== undefined)
 }
 
@@ -131,10 +131,10 @@ function mergeMutations(visible: readonly Mutation[]): Cells | undefined {
   }
   const result: Record<string, Cell> = {}
   const stamps = new Map<string, number>()
-  let isThere = false
+  let exists = false
   for (const { cells, timestampUs } of visible) {
     if (cells === undefined || timestampUs <= deletedAtUs) continue
-    isThere = true
+    exists = true
     for (const [name, value] of Object.entries(cells)) {
       if (value === undefined) continue
       const stamp = stamps.get(name) ?? -Infinity
@@ -143,7 +143,7 @@ function mergeMutations(visible: readonly Mutation[]): Cells | undefined {
       result[name] = value
     }
   }
-  return isThere ? result : undefined
+  return exists ? result : undefined
 }
 
 /** Of two values with one timestamp. */

@@ -10,7 +10,7 @@ import type {
   PublicRow,
 } from '../../../../backend/storage/cassandra/table-port.ts'
 import { type Cells, ReplicatedTable } from './replicas.ts'
-import { cellsOf, number, text, UserPartition } from './user-partition.ts'
+import { toCells, number, asString, UserPartition } from './user-partition.ts'
 
 /** The replicas that a read asks, and when. */
 export interface ReadView {
@@ -51,23 +51,23 @@ export class SimDatabase {
       table.put(partition, key, { timestampUs, visibleAtMs, ...(cells && { cells }) }, nowMs)
     switch (row.table) {
       case 'user_sessions': {
-        const { session, startedBy } = row.birth
-        const cells = { ...cellsOf(session), startedBy }
+        const { session, startedBy } = row.inserted
+        const cells = { ...toCells(session), startedBy }
         return this.user(session.userId).write(session.sessionId, timestampUs, cells, visibleAtMs, nowMs)
       }
       case 'session_keep_alives': {
-        const { sessionId, seenAtMs, keptForSeconds } = row
-        const expiry = { timestampUs: seenAtMs * MICROSECONDS, goneAtMs: nowMs + keptForSeconds * 1000 }
+        const { sessionId, seenAtMs, ttlSeconds } = row
+        const expiry = { timestampUs: seenAtMs * MICROSECONDS, expiresAtMs: nowMs + ttlSeconds * 1000 }
         return this.#keepAlives.put(sessionId, ONLY, { ...expiry, cells: { seenAtMs }, visibleAtMs }, nowMs)
       }
       case 'sessions': {
         const { userId, sessionId } = row.session
-        const cells = { ...cellsOf(row.session), userId, writtenAtUs: timestampUs }
+        const cells = { ...toCells(row.session), userId, writtenAtUs: timestampUs }
         return put(this.#sessions, sessionId, ONLY, cells)
       }
       case 'sessions_by_region_and_user': {
         const { region, userId, sessionId } = 'deleted' in row ? row.deleted : row.session
-        const cells = 'deleted' in row ? undefined : { ...cellsOf(row.session), sessionId }
+        const cells = 'deleted' in row ? undefined : { ...toCells(row.session), sessionId }
         return put(this.#byRegionAndUser, `${region} ${userId}`, sessionId, cells)
       }
       case 'sessions_by_user': {
@@ -95,14 +95,14 @@ export class SimDatabase {
 
   publicRow(sessionId: string, { replicas, nowMs }: ReadView): PublicRow | undefined {
     const cells = this.#sessions.get(sessionId, ONLY, replicas, nowMs)
-    const userId = text(cells?.['userId'])
+    const userId = asString(cells?.['userId'])
     if (!cells || userId === undefined) return undefined
     return {
       sessionId,
       userId,
-      region: text(cells['region']),
+      region: asString(cells['region']),
       startedAtMs: number(cells['startedAtMs']),
-      status: text(cells['status']),
+      status: asString(cells['status']),
       exitedAtMs: number(cells['exitedAtMs']),
       version: number(cells['version']),
       writtenAtUs: number(cells['writtenAtUs']) ?? 0,
@@ -123,7 +123,7 @@ export class SimDatabase {
     return [...this.#byRegionAndUser.partitions()].flatMap((partition) =>
       Array.from(
         this.#byRegionAndUser.rows(partition, replicas, nowMs),
-        (cells) => `${partition} ${text(cells['sessionId'])}`,
+        (cells) => `${partition} ${asString(cells['sessionId'])}`,
       ),
     )
   }
@@ -133,7 +133,7 @@ export class SimDatabase {
     return [...this.#active.partitions()].flatMap((partition) =>
       Array.from(
         this.#active.rows(partition, replicas, nowMs),
-        (cells) => `${partition} ${number(cells['startedAtMs'])} ${text(cells['sessionId'])}`,
+        (cells) => `${partition} ${number(cells['startedAtMs'])} ${asString(cells['sessionId'])}`,
       ),
     )
   }
@@ -147,21 +147,24 @@ export class SimDatabase {
     const rows = [...this.#moves.rows(sessionId, replicas, nowMs)]
     rows.sort((a, b) => (number(b['epoch']) ?? 0) - (number(a['epoch']) ?? 0))
     return rows.map(({ from, to, atMs }) => ({
-      from: text(from) ?? '',
-      to: text(to) ?? '',
+      from: asString(from) ?? '',
+      to: asString(to) ?? '',
       atMs: number(atMs) ?? 0,
     }))
   }
 
   userPage(userId: string, limit: number, after: ListPosition | undefined, view: ReadView): ListPosition[] {
     const rows = this.#byUser.rows(userId, view.replicas, view.nowMs)
-    return pageOf([...rows].map(positionOf), limit, after)
+    return takePage([...rows].map(toListPosition), limit, after)
   }
 
   activePage(bucket: Bucket, limit: number, after: ListPosition | undefined, view: ReadView): ActiveEntry[] {
     const rows = this.#active.rows(bucketKey(bucket), view.replicas, view.nowMs)
-    const entries = [...rows].map((cells) => ({ ...positionOf(cells), userId: text(cells['userId']) ?? '' }))
-    return pageOf(entries, limit, after)
+    const entries = [...rows].map((cells) => ({
+      ...toListPosition(cells),
+      userId: asString(cells['userId']) ?? '',
+    }))
+    return takePage(entries, limit, after)
   }
 
   countActive(bucket: Bucket, { replicas, nowMs }: ReadView): number {
@@ -183,23 +186,23 @@ export class SimDatabase {
     const rows: AuthorityRow[] = []
     let last: string | undefined
     const users = this.users()
-      .map((user) => ({ user, token: tokenOf(user.userId) }))
+      .map((user) => ({ user, token: partitionToken(user.userId) }))
       .toSorted((a, b) => (a.token < b.token ? -1 : 1))
     for (const { user, token } of users) {
       for (const sessionId of [...user.rows.keys()].toSorted()) {
-        const place = `${token} ${sessionId}`
-        if (after !== undefined && place <= after) continue
+        const position = `${token} ${sessionId}`
+        if (after !== undefined && position <= after) continue
         if (rows.length === limit && last !== undefined) return { rows, next: last }
         const row = user.row(sessionId, replicas, nowMs)
         if (row) rows.push(row)
-        last = place
+        last = position
       }
     }
     return { rows }
   }
 }
 
-function tokenOf(userId: string): string {
+function partitionToken(userId: string): string {
   return `${fnv1a(userId).toString(16).padStart(8, '0')} ${userId}`
 }
 
@@ -211,11 +214,11 @@ function positionKey({ startedAtMs, sessionId }: ListPosition): string {
   return `${startedAtMs} ${sessionId}`
 }
 
-function positionOf(cells: Cells): ListPosition {
-  return { startedAtMs: number(cells['startedAtMs']) ?? 0, sessionId: text(cells['sessionId']) ?? '' }
+function toListPosition(cells: Cells): ListPosition {
+  return { startedAtMs: number(cells['startedAtMs']) ?? 0, sessionId: asString(cells['sessionId']) ?? '' }
 }
 
-function pageOf<T extends ListPosition>(entries: T[], limit: number, after: ListPosition | undefined): T[] {
+function takePage<T extends ListPosition>(entries: T[], limit: number, after: ListPosition | undefined): T[] {
   const rest = after ? entries.filter((entry) => newestFirst(after, entry) < 0) : entries
   return rest.sort(newestFirst).slice(0, limit)
 }

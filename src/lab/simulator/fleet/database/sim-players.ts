@@ -1,4 +1,4 @@
-import { leaderboard, type PlayerState, type Ranked } from '../../../../backend/players/player.ts'
+import { leaderboard, type PlayerState, type RankedPlayer } from '../../../../backend/players/player.ts'
 import {
   decideWrite,
   type PlayerStore,
@@ -12,8 +12,8 @@ import { UserQueue } from '../../../../backend/storage/cassandra/user-queue.ts'
 /** All states of each player by its id, the present one last. */
 export type PlayerTable = Map<string, StoredPlayer[]>
 
-/** Runs `carryOut` when a statement reaches the database. Rejects during an outage. */
-export type RunStatement = <T>(carryOut: () => T) => Promise<T>
+/** Runs `execute` when a statement reaches the database. Rejects during an outage. */
+export type RunStatement = <T>(execute: () => T) => Promise<T>
 
 /** The players of the simulated database, as one server sees them. */
 export class SimPlayerStore implements PlayerStore {
@@ -53,7 +53,7 @@ export class SimPlayerStore implements PlayerStore {
     )
   }
 
-  best(limit: number): Promise<Ranked[]> {
+  best(limit: number): Promise<RankedPlayer[]> {
     return this.#statement(() =>
       leaderboard(
         [...this.#table].flatMap(([id, states]) => states.slice(-1).map(({ state }) => [id, state] as const)),

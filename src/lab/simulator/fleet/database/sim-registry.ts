@@ -2,15 +2,15 @@ import { StoreUnavailableError } from '../../../../backend/sessions/errors.ts'
 import {
   type RegistryContent,
   type RegistryRow,
-  contentOf,
-  rowOfServer,
+  parseRegistryRows,
+  toLeaseRow,
   type ServerRegistry,
-  type SignedServer,
+  type ServerLease,
 } from '../../../../backend/regions/server-registry.ts'
 import type { Scheduler } from '../../world/scheduler.ts'
 import type { SimProcess } from '../../world/sim-process.ts'
 import type { DatabaseHealth } from './faults.ts'
-import type { DataCentre } from './replicas.ts'
+import type { DataCenter } from './replicas.ts'
 
 interface TimedRow extends RegistryRow {
   readonly endsAtMs: number
@@ -25,41 +25,38 @@ export type RegistryTable = Map<string, TimedRow>
 export const FIRST_LEASE_MS = 500
 
 /** The regions that have never had a lease, or have a server that lacked one for a while. */
-export function unsignedRegions(
-  table: RegistryTable,
-  regions: readonly string[],
-  nowMs: number,
-): Set<string> {
-  const regionsOf = (rows: RegistryRow[]) => contentOf(rows).servers.map(({ facts }) => facts.region)
+export function lapsedRegions(table: RegistryTable, regions: readonly string[], nowMs: number): Set<string> {
+  const listRegions = (rows: RegistryRow[]) =>
+    parseRegistryRows(rows).servers.map(({ facts }) => facts.region)
   const rows = [...table.values()]
-  const signed = regionsOf(rows)
-  const lapsed = regionsOf(rows.filter(({ endsAtMs, hadGap }) => hadGap || endsAtMs <= nowMs))
-  return new Set(regions.filter((region) => lapsed.includes(region) || !signed.includes(region)))
+  const registered = listRegions(rows)
+  const lapsed = listRegions(rows.filter(({ endsAtMs, hadGap }) => hadGap || endsAtMs <= nowMs))
+  return new Set(regions.filter((region) => lapsed.includes(region) || !registered.includes(region)))
 }
 
-const ANSWER_MS = 4
+const RESPONSE_MS = 4
 
 export interface StatementDeps {
   readonly scheduler: Scheduler
   readonly health: DatabaseHealth
-  readonly dc: DataCentre
-  readonly life: SimProcess
+  readonly dc: DataCenter
+  readonly simProcess: SimProcess
 }
 
 /** A statement of one server that the whole database answers, or nothing of it. */
 export function runStatement<T>(
-  { scheduler, health, dc, life }: StatementDeps,
-  carryOut: (nowMs: number) => T,
+  { scheduler, health, dc, simProcess }: StatementDeps,
+  execute: (nowMs: number) => T,
 ): Promise<T> {
   return new Promise((resolve, reject) => {
-    if (!life.isAlive) return
-    scheduler.after(ANSWER_MS, () => {
+    if (!simProcess.isAlive) return
+    scheduler.after(RESPONSE_MS, () => {
       if (health.out.has(dc)) {
         const error = new StoreUnavailableError('no node can be reached')
-        return life.deliver(() => reject(error))
+        return simProcess.deliver(() => reject(error))
       }
-      const result = carryOut(scheduler.nowMs)
-      life.deliver(() => resolve(result))
+      const result = execute(scheduler.nowMs)
+      simProcess.deliver(() => resolve(result))
     })
   })
 }
@@ -70,19 +67,19 @@ interface SimRegistryDeps extends StatementDeps {
 
 /** The book as one server sees it. During an outage of its data centre it cannot be used. */
 export class SimServerRegistry implements ServerRegistry {
-  readonly #parts: SimRegistryDeps
+  readonly #deps: SimRegistryDeps
 
-  constructor(parts: SimRegistryDeps) {
-    this.#parts = parts
+  constructor(deps: SimRegistryDeps) {
+    this.#deps = deps
   }
 
-  sign(server: SignedServer, forMs: number): Promise<void> {
-    return this.#statement((nowMs) => this.#put(rowOfServer(server), nowMs, nowMs + forMs))
+  renewLease(server: ServerLease, forMs: number): Promise<void> {
+    return this.#statement((nowMs) => this.#put(toLeaseRow(server), nowMs, nowMs + forMs))
   }
 
   read(): Promise<RegistryContent> {
     return this.#statement((nowMs) =>
-      contentOf([...this.#parts.table.values()].filter(({ endsAtMs }) => endsAtMs > nowMs)),
+      parseRegistryRows([...this.#deps.table.values()].filter(({ endsAtMs }) => endsAtMs > nowMs)),
     )
   }
 
@@ -91,13 +88,13 @@ export class SimServerRegistry implements ServerRegistry {
   }
 
   #put(row: RegistryRow, nowMs: number, endsAtMs: number): void {
-    const { table } = this.#parts
+    const { table } = this.#deps
     const before = table.get(row.name)
     const hadGap = before ? before.hadGap || before.endsAtMs <= nowMs : nowMs > FIRST_LEASE_MS
     table.set(row.name, { ...row, endsAtMs, hadGap })
   }
 
-  #statement<T>(carryOut: (nowMs: number) => T): Promise<T> {
-    return runStatement(this.#parts, carryOut)
+  #statement<T>(execute: (nowMs: number) => T): Promise<T> {
+    return runStatement(this.#deps, execute)
   }
 }

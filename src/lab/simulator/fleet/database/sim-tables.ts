@@ -11,7 +11,7 @@ import type {
   DecisionOutcome,
   PlainWrite,
   PublicRow,
-  RangePosition,
+  ScanCursor,
   ReadLevel,
   Slot,
   TablePort,
@@ -33,8 +33,8 @@ import {
 } from './faults.ts'
 import {
   type Consistency,
-  type DataCentre,
-  replicasOf,
+  type DataCenter,
+  pickReplicas,
   deliveryTimes,
   hintedDeliveryTimes,
 } from './replicas.ts'
@@ -52,35 +52,35 @@ interface SimTablesDeps {
   readonly database: SimDatabase
   readonly health: DatabaseHealth
   readonly scheduler: Scheduler
-  readonly life: SimProcess
-  readonly dc: DataCentre
+  readonly simProcess: SimProcess
+  readonly dc: DataCenter
   /** As configured by the operator. */
   readonly consistency: Consistency
   readonly random: RandomStream
   readonly crashes: CrashPlan
-  readonly faultsMet: Tally
+  readonly injectedFaults: Tally
   readonly trace?: Trace
 }
 
 /** The database as one server sees it: statements and answers take time and meet faults. */
 export class SimTables implements TablePort {
-  readonly #parts: SimTablesDeps
+  readonly #deps: SimTablesDeps
 
-  constructor(parts: SimTablesDeps) {
-    this.#parts = parts
+  constructor(deps: SimTablesDeps) {
+    this.#deps = deps
   }
 
   readSlot(userId: string, level: ReadLevel): Promise<Slot> {
     return this.#read('read slot', () => {
-      const { replicas, nowMs } = this.#viewOf(userId, level)
-      return this.#parts.database.user(userId).slot(replicas, nowMs)
+      const { replicas, nowMs } = this.#readView(userId, level)
+      return this.#deps.database.user(userId).slot(replicas, nowMs)
     })
   }
 
   readUserSessions(userId: string, sessionIds: readonly string[], level: ReadLevel): Promise<UserView> {
     return this.#read('read sessions of user', () => {
-      const { replicas, nowMs } = this.#viewOf(userId, level)
-      return this.#parts.database.user(userId).view(sessionIds, replicas, nowMs)
+      const { replicas, nowMs } = this.#readView(userId, level)
+      return this.#deps.database.user(userId).view(sessionIds, replicas, nowMs)
     })
   }
 
@@ -97,9 +97,9 @@ export class SimTables implements TablePort {
 
   readPublicRow(sessionId: string, level: ReadLevel): Promise<PublicRow | undefined> {
     return this.#read('read public row', () => {
-      const { random, dc, consistency, database } = this.#parts
+      const { random, dc, consistency, database } = this.#deps
       // The only read that may use ONE: another statement confirms its result.
-      const replicas = level === 'plain' ? replicasOf(random, consistency, dc) : this.#replicas(level)
+      const replicas = level === 'plain' ? pickReplicas(random, consistency, dc) : this.#replicas(level)
       return database.publicRow(sessionId, this.#view(replicas))
     })
   }
@@ -107,81 +107,79 @@ export class SimTables implements TablePort {
   write(rows: readonly PlainWrite[], timestampUs: number): Promise<void> {
     const name = nameOfWrite(rows)
     return this.#send(name, (resolve, reject) => {
-      const { random, health, dc, trace, life } = this.#parts
+      const { random, health, dc, trace, simProcess } = this.#deps
       const isOut = health.out.has(dc)
       const faults = rows.map((): WriteFault | undefined =>
         isOut ? 'fails, not written' : drawFault(random, health.faults.writes, WRITE_FAULTS),
       )
-      const thereMs = this.#travelMs()
-      for (const [index, row] of rows.entries()) this.#put(row, timestampUs, thereMs, faults[index])
+      const requestMs = this.#travelMs()
+      for (const [index, row] of rows.entries()) this.#put(row, timestampUs, requestMs, faults[index])
       const failed = faults.some((fault) => fault !== undefined)
-      trace?.add(life.name, `${name} ${timestampUs} ${faults.join(',')}`)
-      const backMs = thereMs + (failed ? this.#timeoutMs() : this.#travelMs())
-      this.#answer(backMs, () => (failed ? reject(unavailable(isOut)) : resolve()))
+      trace?.add(simProcess.name, `${name} ${timestampUs} ${faults.join(',')}`)
+      const responseMs = requestMs + (failed ? this.#timeoutMs() : this.#travelMs())
+      this.#respond(responseMs, () => (failed ? reject(unavailable(isOut)) : resolve()))
     })
   }
 
   readKeepAlives(sessionIds: readonly string[], level: ReadLevel): Promise<ReadonlyMap<string, number>> {
     return this.#read('read keep-alives', () => {
       const view = this.#view(this.#replicas(level))
-      const found = sessionIds.map((id) => [id, this.#parts.database.keepAlive(id, view)] as const)
+      const found = sessionIds.map((id) => [id, this.#deps.database.keepAlive(id, view)] as const)
       return new Map(found.flatMap(([id, seenAtMs]) => (seenAtMs === undefined ? [] : [[id, seenAtMs]])))
     })
   }
 
   readMoves(sessionId: string, limit: number): Promise<readonly Move[]> {
-    return this.#read('read moves', () =>
-      this.#parts.database.moves(sessionId, this.#plain()).slice(0, limit),
-    )
+    return this.#read('read moves', () => this.#deps.database.moves(sessionId, this.#plain()).slice(0, limit))
   }
 
   readUserPage(userId: string, limit: number, after?: ListPosition): Promise<readonly ListPosition[]> {
     return this.#read('read page of user', () =>
-      this.#parts.database.userPage(userId, limit, after, this.#plain()),
+      this.#deps.database.userPage(userId, limit, after, this.#plain()),
     )
   }
 
   readActivePage(bucket: Bucket, limit: number, after?: ListPosition): Promise<readonly ActiveEntry[]> {
     return this.#read('read active page', () =>
-      this.#parts.database.activePage(bucket, limit, after, this.#plain()),
+      this.#deps.database.activePage(bucket, limit, after, this.#plain()),
     )
   }
 
   countActive(bucket: Bucket): Promise<number> {
-    return this.#read('count active', () => this.#parts.database.countActive(bucket, this.#plain()))
+    return this.#read('count active', () => this.#deps.database.countActive(bucket, this.#plain()))
   }
 
   readHours(region: string): Promise<readonly number[]> {
-    return this.#read('read hours', () => this.#parts.database.hours(region, this.#plain()))
+    return this.#read('read hours', () => this.#deps.database.hours(region, this.#plain()))
   }
 
   readRegions(): Promise<readonly string[]> {
-    return this.#read('read regions', () => this.#parts.database.regions(this.#plain()))
+    return this.#read('read regions', () => this.#deps.database.regions(this.#plain()))
   }
 
-  readAuthorityPage(limit: number, after?: RangePosition): Promise<AuthorityPage> {
-    return this.#read('read authority', () => this.#parts.database.authorityPage(limit, after, this.#plain()))
+  readAuthorityPage(limit: number, after?: ScanCursor): Promise<AuthorityPage> {
+    return this.#read('read authority', () => this.#deps.database.authorityPage(limit, after, this.#plain()))
   }
 
   async close(): Promise<void> {}
 
   #read<T>(name: StatementName, evaluate: () => T): Promise<T> {
     return this.#send(name, (resolve, reject) => {
-      const { random, health, dc, faultsMet, scheduler, trace, life } = this.#parts
+      const { random, health, dc, injectedFaults, scheduler, trace, simProcess } = this.#deps
       const isOut = health.out.has(dc)
       const fault = isOut ? 'fails' : drawFault(random, health.faults.reads, READ_FAULTS)
-      trace?.add(life.name, `${name} ${fault ?? ''}`)
+      trace?.add(simProcess.name, `${name} ${fault ?? ''}`)
       if (fault) {
-        faultsMet.add(isOut ? 'statement during an outage' : `read ${fault}`)
+        injectedFaults.add(isOut ? 'statement during an outage' : `read ${fault}`)
         const ms = fault === 'fails' ? this.#travelMs() : this.#timeoutMs()
-        return this.#answer(ms, () => reject(unavailable(isOut)))
+        return this.#respond(ms, () => reject(unavailable(isOut)))
       }
       scheduler.after(this.#travelMs(), () => {
         try {
           const value = evaluate()
-          this.#answer(this.#travelMs(), () => resolve(value))
+          this.#respond(this.#travelMs(), () => resolve(value))
         } catch (error) {
-          this.#answer(0, () => reject(error))
+          this.#respond(0, () => reject(error))
         }
       })
     })
@@ -189,13 +187,13 @@ export class SimTables implements TablePort {
 
   #conditional(name: StatementName, userId: string, statement: Conditional): Promise<DecisionOutcome> {
     return this.#send(name, (resolve) => {
-      const { random, health, dc, faultsMet, trace, life } = this.#parts
+      const { random, health, dc, injectedFaults, trace, simProcess } = this.#deps
       const isOut = health.out.has(dc)
       const outage = () => (random.next() < 0.5 ? 'not sent' : 'unknown, not applied')
       const fault = isOut ? outage() : drawFault(random, health.faults.decisions, DECISION_FAULTS)
-      if (fault) faultsMet.add(isOut ? 'statement during an outage' : `decision ${fault}`)
-      trace?.add(life.name, `${name} ${fault ?? ''} ${traceText(statement)}`)
-      this.#carryOut(userId, statement, fault, resolve)
+      if (fault) injectedFaults.add(isOut ? 'statement during an outage' : `decision ${fault}`)
+      trace?.add(simProcess.name, `${name} ${fault ?? ''} ${describeStatement(statement)}`)
+      this.#execute(userId, statement, fault, resolve)
     })
   }
 
@@ -204,66 +202,66 @@ export class SimTables implements TablePort {
     name: StatementName,
     run: (resolve: (value: T) => void, reject: (error: unknown) => void) => void,
   ): Promise<T> {
-    const { life, crashes } = this.#parts
+    const { simProcess, crashes } = this.#deps
     return new Promise((resolve, reject) => {
-      if (!life.isAlive || crashes.pass(life, 'before', name)) return
+      if (!simProcess.isAlive || crashes.pass(simProcess, 'before', name)) return
       run(resolve, reject)
-      if (life.isAlive) crashes.pass(life, 'after', name)
+      if (simProcess.isAlive) crashes.pass(simProcess, 'after', name)
     })
   }
 
-  #carryOut(
+  #execute(
     userId: string,
     statement: Conditional,
     fault: DecisionFault | undefined,
     resolve: (outcome: DecisionOutcome) => void,
   ): void {
-    const { scheduler, database, random, dc, health } = this.#parts
+    const { scheduler, database, random, dc, health } = this.#deps
     const reason = fault ?? ''
     const { lag, latestMs } = health.faults
-    const thereMs = this.#travelMs()
+    const requestMs = this.#travelMs()
     const partition = () => database.user(userId)
     const decide = (
       delivery = (atMs: number) => deliveryTimes(random, this.#acknowledging(), dc, atMs, lag),
     ) => partition().decide(statement, this.#replicas('serial'), scheduler.nowMs, delivery)
-    const tellUnknown = () => this.#answer(this.#timeoutMs(), () => resolve({ kind: 'unknown', reason }))
+    const respondUnknown = () => this.#respond(this.#timeoutMs(), () => resolve({ kind: 'unknown', reason }))
     switch (fault) {
       case 'not sent':
-        return this.#answer(thereMs, () => resolve({ kind: 'not-sent', reason }))
+        return this.#respond(requestMs, () => resolve({ kind: 'not-sent', reason }))
       case 'unknown, not applied':
-        return tellUnknown()
+        return respondUnknown()
       case 'unknown, applied': {
         const delivery = random.next() < 0.5 ? nowhere : undefined
-        scheduler.after(thereMs, () => void decide(delivery))
-        return tellUnknown()
+        scheduler.after(requestMs, () => void decide(delivery))
+        return respondUnknown()
       }
       case 'unknown, hanging': {
         const isAccepted = random.next() < 0.5
-        scheduler.after(thereMs, () =>
+        scheduler.after(requestMs, () =>
           partition().hang(statement, this.#replicas('serial'), scheduler.nowMs, isAccepted),
         )
-        return tellUnknown()
+        return respondUnknown()
       }
       case 'unknown, applied late':
-        scheduler.after(thereMs + random.next() * latestMs, () => void decide())
-        return tellUnknown()
+        scheduler.after(requestMs + random.next() * latestMs, () => void decide())
+        return respondUnknown()
       default:
-        scheduler.after(thereMs, () => {
+        scheduler.after(requestMs, () => {
           const outcome = decide()
           const isHidden = fault === 'applied, told as refused' && outcome.kind === 'applied'
-          this.#answer(this.#travelMs(), () => resolve(isHidden ? { kind: 'rejected' } : outcome))
+          this.#respond(this.#travelMs(), () => resolve(isHidden ? { kind: 'rejected' } : outcome))
         })
     }
   }
 
   /** Rows of one write fail independently of each other. */
-  #put(row: PlainWrite, timestampUs: number, thereMs: number, fault: WriteFault | undefined): void {
-    const { scheduler, database, random, dc, health, faultsMet } = this.#parts
-    if (fault) faultsMet.add(health.out.has(dc) ? 'statement during an outage' : `write ${fault}`)
+  #put(row: PlainWrite, timestampUs: number, requestMs: number, fault: WriteFault | undefined): void {
+    const { scheduler, database, random, dc, health, injectedFaults } = this.#deps
+    if (fault) injectedFaults.add(health.out.has(dc) ? 'statement during an outage' : `write ${fault}`)
     if (fault === 'fails, not written') return
     const { lag, latestMs } = health.faults
     const lateMs = fault === 'fails, written late' ? random.next() * latestMs : 0
-    scheduler.after(thereMs + lateMs, () => {
+    scheduler.after(requestMs + lateMs, () => {
       const atMs = scheduler.nowMs
       const visibleAtMs =
         fault === 'fails, on one replica'
@@ -273,49 +271,49 @@ export class SimTables implements TablePort {
     })
   }
 
-  #answer(ms: number, settle: () => void): void {
-    const { scheduler, life } = this.#parts
-    scheduler.after(ms, () => life.deliver(settle))
+  #respond(ms: number, settle: () => void): void {
+    const { scheduler, simProcess } = this.#deps
+    scheduler.after(ms, () => simProcess.deliver(settle))
   }
 
   #travelMs(): number {
-    const { random, health } = this.#parts
+    const { random, health } = this.#deps
     const ms = between(random, FASTEST_MS, SLOWEST_MS)
     return random.next() < health.faults.slowShare ? ms + random.next() * SLOWED_MS : ms
   }
 
   #timeoutMs(): number {
-    return between(this.#parts.random, SOONEST_TIMEOUT_MS, LATEST_TIMEOUT_MS)
+    return between(this.#deps.random, SOONEST_TIMEOUT_MS, LATEST_TIMEOUT_MS)
   }
 
   #plain(): ReadView {
     return this.#view(this.#replicas('plain'))
   }
 
-  #viewOf(userId: string, level: ReadLevel): ReadView {
-    const { database, scheduler } = this.#parts
+  #readView(userId: string, level: ReadLevel): ReadView {
+    const { database, scheduler } = this.#deps
     const replicas = this.#replicas(level)
     if (level === 'serial') database.user(userId).settle(replicas, scheduler.nowMs)
     return this.#view(replicas)
   }
 
   #view(replicas: readonly number[]): ReadView {
-    return { replicas, nowMs: this.#parts.scheduler.nowMs }
+    return { replicas, nowMs: this.#deps.scheduler.nowMs }
   }
 
   #replicas(level: ReadLevel): number[] {
-    const { random, dc } = this.#parts
-    return replicasOf(random, level === 'plain' ? this.#quorum : 'QUORUM', dc)
+    const { random, dc } = this.#deps
+    return pickReplicas(random, level === 'plain' ? this.#quorum : 'QUORUM', dc)
   }
 
   #acknowledging(row?: PlainWrite): number[] {
-    const { random, dc } = this.#parts
-    return replicasOf(random, row && isForAll(row) ? 'QUORUM' : this.#quorum, dc)
+    const { random, dc } = this.#deps
+    return pickReplicas(random, row && isForAll(row) ? 'QUORUM' : this.#quorum, dc)
   }
 
   /** All other statements use at least LOCAL_QUORUM. */
   get #quorum(): Consistency {
-    const { consistency } = this.#parts
+    const { consistency } = this.#deps
     return consistency === 'ONE' ? 'LOCAL_QUORUM' : consistency
   }
 }
@@ -325,7 +323,7 @@ function isForAll({ table }: PlainWrite): boolean {
   return table === 'user_sessions' || table === 'session_keep_alives' || table === 'sessions'
 }
 
-function traceText(statement: Conditional): string {
+function describeStatement(statement: Conditional): string {
   if (statement.kind === 'mark') return statement.row.session.sessionId
   const { to, ifVersion, ends, slot } = statement.decision
   const { sessionId, status, version } = to.session

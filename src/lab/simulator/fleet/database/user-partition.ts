@@ -16,7 +16,7 @@ export type Conditional =
 /** When a commit at `atMs` reaches each replica. */
 export type Delivery = (atMs: number) => number[]
 
-interface Hanging {
+interface PendingProposal {
   readonly statement: Conditional
   /** A majority has accepted it, so the next serial statement completes it; otherwise that drops it. */
   readonly isAccepted: boolean
@@ -32,7 +32,7 @@ export class UserPartition {
   readonly #slot = new ReplicatedRow()
   /** When each replica learns of the last commit. */
   #lastCommit: number[] = []
-  #hanging: Hanging | undefined
+  #pendingProposal: PendingProposal | undefined
   #ballotUs = FIRST_BALLOT_US
 
   constructor(userId: string) {
@@ -42,14 +42,14 @@ export class UserPartition {
   slot(replicas: readonly number[], nowMs: number): Slot {
     const cells = this.#slot.read(replicas, nowMs)
     return {
-      activeSessionId: text(cells?.['activeSessionId']),
-      lastSessionId: text(cells?.['lastSessionId']),
+      activeSessionId: asString(cells?.['activeSessionId']),
+      lastSessionId: asString(cells?.['lastSessionId']),
     }
   }
 
   row(sessionId: string, replicas: readonly number[], nowMs: number): AuthorityRow | undefined {
     const cells = this.rows.get(sessionId)?.read(replicas, nowMs)
-    return cells && authorityRowOf(this.userId, sessionId, cells)
+    return cells && toAuthorityRow(this.userId, sessionId, cells)
   }
 
   view(sessionIds: readonly string[], replicas: readonly number[], nowMs: number): UserView {
@@ -59,9 +59,9 @@ export class UserPartition {
 
   /** The first step of every serial statement: a quorum completes or drops the hanging proposal and learns of the last commit. */
   settle(quorum: readonly number[], nowMs: number): void {
-    const hanging = this.#hanging
-    this.#hanging = undefined
-    if (hanging?.isAccepted) this.#commit(hanging.statement, nowMs, nowhere(nowMs))
+    const pendingProposal = this.#pendingProposal
+    this.#pendingProposal = undefined
+    if (pendingProposal?.isAccepted) this.#commit(pendingProposal.statement, nowMs, nowhere(nowMs))
     deliverTo(this.#lastCommit, quorum, nowMs)
   }
 
@@ -81,7 +81,7 @@ export class UserPartition {
   /** The coordinator dies after its proposal. */
   hang(statement: Conditional, quorum: readonly number[], nowMs: number, isAccepted: boolean): void {
     this.settle(quorum, nowMs)
-    if (!this.#rejection(statement, quorum, nowMs)) this.#hanging = { statement, isAccepted }
+    if (!this.#rejection(statement, quorum, nowMs)) this.#pendingProposal = { statement, isAccepted }
   }
 
   /** Unconditional. */
@@ -97,9 +97,9 @@ export class UserPartition {
       return now?.status === 'active' && now.version === session.version ? undefined : { kind: 'rejected' }
     }
     const { to, ifVersion, ends, slot } = statement.decision
-    const isAt = (wanted: AuthorityRow, version: number) => {
-      const now = rowNow(wanted.session.sessionId)
-      return now?.session.version === version && now.keptBy === wanted.keptBy
+    const isAt = (expected: AuthorityRow, version: number) => {
+      const now = rowNow(expected.session.sessionId)
+      return now?.session.version === version && now.keptBy === expected.keptBy
     }
     const isToAsSeen = ifVersion === undefined ? !rowNow(to.session.sessionId) : isAt(to, ifVersion)
     const areRowsAsSeen = isToAsSeen && (!ends || isAt(ends, ends.session.version - 1))
@@ -124,7 +124,7 @@ export class UserPartition {
     const { sessionId } = to.session
     put(
       this.#row(sessionId),
-      ifVersion === undefined ? { ...cellsOf(to.session), startedBy: to.startedBy } : changedCells(to),
+      ifVersion === undefined ? { ...toCells(to.session), startedBy: to.startedBy } : changedCells(to),
     )
     if (ends) put(this.#row(ends.session.sessionId), changedCells(ends))
     if (slot.kind === 'take') put(this.#slot, { activeSessionId: sessionId, lastSessionId: sessionId })
@@ -145,7 +145,7 @@ export class UserPartition {
 export const nowhere: Delivery = () => ALL_REPLICAS.map(() => Infinity)
 
 /** The columns of a session, as the driver's statements write them. */
-export function cellsOf(session: Session): Cells {
+export function toCells(session: Session): Cells {
   const { region, startedAtMs, status, epoch, version, lastMove } = session
   const exitedAtMs = session.status === 'active' ? undefined : session.exitedAtMs
   const [movedFrom, movedAtMs] = [lastMove?.from, lastMove?.atMs]
@@ -154,18 +154,18 @@ export function cellsOf(session: Session): Cells {
 
 /** The start never changes. */
 function changedCells({ session, endedBy }: AuthorityRow): Cells {
-  const { startedAtMs: _, ...changed } = cellsOf(session)
+  const { startedAtMs: _, ...changed } = toCells(session)
   return { ...changed, endedBy }
 }
 
 /** `undefined` for a row of which only a part is visible. */
-function authorityRowOf(userId: string, sessionId: string, cells: Cells): AuthorityRow | undefined {
-  const region = text(cells['region'])
+function toAuthorityRow(userId: string, sessionId: string, cells: Cells): AuthorityRow | undefined {
+  const region = asString(cells['region'])
   const startedAtMs = number(cells['startedAtMs'])
   const status = SESSION_STATUSES.find((known) => known === cells['status'])
   const version = number(cells['version'])
   if (region === undefined || startedAtMs === undefined || !status || !version) return undefined
-  const [from, atMs = 0] = [text(cells['movedFrom']), number(cells['movedAtMs'])]
+  const [from, atMs = 0] = [asString(cells['movedFrom']), number(cells['movedAtMs'])]
   const facts = {
     sessionId,
     userId,
@@ -179,7 +179,7 @@ function authorityRowOf(userId: string, sessionId: string, cells: Cells): Author
     status === 'active'
       ? { ...facts, status }
       : { ...facts, status, exitedAtMs: number(cells['exitedAtMs']) ?? startedAtMs }
-  const [startedBy, endedBy, keptBy] = ['startedBy', 'endedBy', 'keptBy'].map((name) => text(cells[name]))
+  const [startedBy, endedBy, keptBy] = ['startedBy', 'endedBy', 'keptBy'].map((name) => asString(cells[name]))
   return {
     session,
     ...(startedBy !== undefined && { startedBy }),
@@ -188,7 +188,7 @@ function authorityRowOf(userId: string, sessionId: string, cells: Cells): Author
   }
 }
 
-export function text(cell: Cell | undefined): string | undefined {
+export function asString(cell: Cell | undefined): string | undefined {
   return typeof cell === 'string' ? cell : undefined
 }
 

@@ -18,7 +18,7 @@ const RULES = [
   checkOneActive,
   checkMoves,
   checkFeeds,
-  checkAnswers,
+  checkResponses,
   checkLists,
 ]
 
@@ -26,8 +26,8 @@ const RULES = [
  * Checks that the answers of all operations and the final sessions fit some order of events that the guarantees allow. An
  * operation with an unknown outcome may have taken effect at any time after it began, or not at all.
  */
-export function checkHistory(parts: HistoryDeps): Violation[] {
-  const history = indexHistory(parts)
+export function checkHistory(deps: HistoryDeps): Violation[] {
+  const history = indexHistory(deps)
   return RULES.flatMap((rule) => Array.from(rule(history), ([name, detail]) => ({ rule: name, detail })))
 }
 
@@ -39,7 +39,7 @@ const EXPECTED: readonly string[] = [
   '409 session_ended',
 ]
 
-function* checkAnswers(history: HistoryIndex): Findings {
+function* checkResponses(history: HistoryIndex): Findings {
   for (const operation of history.operations) {
     const { output } = operation
     if (output.kind === 'refused') {
@@ -56,12 +56,12 @@ function* checkRejection(history: HistoryIndex, operation: Operation): Findings 
   const { output, input } = operation
   if (output.kind !== 'refused') return
   if (output.code === 'session_not_found' && 'sessionId' in input) {
-    if (history.knownStartedMs(input.sessionId) < operation.beganMs)
+    if (history.knownStartedMs(input.sessionId) < operation.startedMs)
       yield ['an acknowledged session was not found', describe(operation)]
   }
   if (output.code === 'region_not_found') {
     const region = input.kind === 'move' ? input.to : input.kind === 'drain' ? input.region : undefined
-    if (region === undefined || !history.allowance.unsignedRegions.has(region))
+    if (region === undefined || !history.tolerance.lapsedRegions.has(region))
       yield ['a region with a lease was not found', describe(operation)]
   }
   if (output.code === 'session_ended' && 'sessionId' in input) {
@@ -78,10 +78,10 @@ function* checkActiveSessionRejection(history: HistoryIndex, operation: Operatio
     yield ['a start was refused although the policy does not', describe(operation)]
   const { sessionId = '', region } = output
   const final = history.final.get(sessionId)
-  const wasThere = history.regionsOf(sessionId).some((place) => place.region === region)
-  if (!final || final.userId !== userId || !wasThere)
+  const wasInRegion = history.regionHistory(sessionId).some((stay) => stay.region === region)
+  if (!final || final.userId !== userId || !wasInRegion)
     yield ['a refusal names what is no session of the user', describe(operation)]
-  if (history.knownEndedMs(sessionId) < operation.beganMs)
+  if (history.knownEndedMs(sessionId) < operation.startedMs)
     yield ['a refusal names a session that had ended', describe(operation)]
   if (input.sessionIdOfKey === sessionId) yield ['a start was refused because of itself', describe(operation)]
 }
@@ -92,10 +92,10 @@ function* checkStart(history: HistoryIndex, operation: Operation): Findings {
   const { sessionId, status } = output.session
   if (output.session.userId !== userId)
     yield ["a start was answered with another user's session", describe(operation)]
-  const isOwn = input.sessionIdOfKey === sessionId
-  if (output.status === 200 && !isOwn && !operation.isMain && status !== 'active')
+  const matchesKey = input.sessionIdOfKey === sessionId
+  if (output.status === 200 && !matchesKey && !operation.isMain && status !== 'active')
     yield ['a start resumed a session that had ended', describe(operation)]
-  if (history.rules.policy === 'replace' && output.status === 200 && input.key !== undefined && !isOwn)
+  if (history.rules.policy === 'replace' && output.status === 200 && input.key !== undefined && !matchesKey)
     yield ['a start resumed although the policy is to replace', describe(operation)]
 }
 
@@ -114,20 +114,21 @@ function* checkLists(history: HistoryIndex): Findings {
     const ids = output.sessions.map(({ sessionId }) => sessionId)
     if (new Set(ids).size < ids.length) yield ['a list shows a session twice', describe(operation)]
     if (input.kind === 'active list') {
-      const strangers = output.sessions.filter(
+      const unexpected = output.sessions.filter(
         ({ region, status }) => region !== input.region || status !== 'active',
       )
-      if (strangers.length > 0) yield ['an active list shows what does not belong there', describe(operation)]
+      if (unexpected.length > 0)
+        yield ['an active list shows what does not belong there', describe(operation)]
     }
-    if (input.kind === 'list of user' && !history.allowance.areReadsStale)
+    if (input.kind === 'list of user' && !history.tolerance.areReadsStale)
       yield* checkComplete(history, operation, new Set(ids))
   }
 }
 
 function* checkComplete(history: HistoryIndex, operation: Operation, ids: ReadonlySet<string>): Findings {
   if (operation.output.kind !== 'sessions' || !operation.output.isWhole) return
-  for (const start of history.startsOf(operation.userId)) {
-    if (start.output.kind !== 'session' || start.endedMs > operation.beganMs) continue
+  for (const start of history.findStarts(operation.userId)) {
+    if (start.output.kind !== 'session' || start.endedMs > operation.startedMs) continue
     const { sessionId } = start.output.session
     if (!ids.has(sessionId))
       yield ['a list lacks an acknowledged session', `${sessionId}: ${describe(operation)}`]

@@ -20,9 +20,9 @@ export function* checkFeeds(history: HistoryIndex): Findings {
   yield* checkScores(history)
 }
 
-function* checkVersions({ allowance }: HistoryIndex, feed: Feed, session: Session): Findings {
-  let known = allowance.areReadsStale ? 0 : feed.after
-  for (const { version, status, region } of feed.told) {
+function* checkVersions({ tolerance }: HistoryIndex, feed: Feed, session: Session): Findings {
+  let known = tolerance.areReadsStale ? 0 : feed.after
+  for (const { version, status, region } of feed.updates) {
     if (version <= known) yield ['a feed told an older version after a newer one', describe(feed)]
     known = version
     const isNewest = version === session.version && status === session.status && region === session.region
@@ -33,9 +33,9 @@ function* checkVersions({ allowance }: HistoryIndex, feed: Feed, session: Sessio
 /** After the faults a feed has kept its session alive by then. */
 const KEPT_ALIVE_WITHIN_MS = 10_000
 
-function* checkKeptAlive({ allowance }: HistoryIndex, feed: Feed, session: Session): Findings {
+function* checkKeptAlive({ tolerance }: HistoryIndex, feed: Feed, session: Session): Findings {
   if (session.status !== 'expired') return
-  const keptFromMs = Math.max(feed.openedMs, allowance.healedMs) + KEPT_ALIVE_WITHIN_MS
+  const keptFromMs = Math.max(feed.openedMs, tolerance.healedMs) + KEPT_ALIVE_WITHIN_MS
   if (keptFromMs < session.exitedAtMs && session.exitedAtMs < feed.closedMs)
     yield ['a session expired although its client followed it', `${describe(feed)}; at ${session.exitedAtMs}`]
 }
@@ -45,35 +45,35 @@ const MOVED_WITHIN_MS = 5_000
 
 /** Before any other request of the player, and before the time of a fail-over. */
 function* checkLeftLostRegion(history: HistoryIndex, feed: Feed): Findings {
-  const { lost, skewMs, jumpMs } = history.allowance
+  const { lost, skewMs, jumpMs } = history.tolerance
   if (!lost || !lost.knownAt.has(feed.server)) return
   const { region, knownFromMs } = lost
   if (feed.openedMs + MOVED_WITHIN_MS > knownFromMs || feed.closedMs < knownFromMs) return
   // A server takes no sessions while its own region is drained.
   if (wasDrained(history, feed.region, knownFromMs, skewMs + jumpMs)) return
-  const last = feed.told.findLast(({ atMs }) => atMs <= knownFromMs)
+  const last = feed.updates.findLast(({ atMs }) => atMs <= knownFromMs)
   if (last?.status === 'active' && last.region === region)
     yield ['a feed left its session in a region without a server', describe(feed)]
 }
 
 function* checkPlayers({ players }: HistoryIndex, feed: Feed): Findings {
-  for (const [id, told] of feed.players) {
-    if (told.some((timestamp, index) => timestamp < (told[index - 1] ?? 0n)))
+  for (const [id, updates] of feed.players) {
+    if (updates.some((timestamp, index) => timestamp < (updates[index - 1] ?? 0n)))
       yield ['a feed told an older score after a newer one', `${id}: ${describe(feed)}`]
-    if (feed.closedMs === Infinity && told.at(-1) !== players.get(id)?.at(-1)?.state.timestamp)
+    if (feed.closedMs === Infinity && updates.at(-1) !== players.get(id)?.at(-1)?.state.timestamp)
       yield ['a feed does not show the last score of a player', `${id}: ${describe(feed)}`]
   }
 }
 
 /** In the end each client knows the truth, and has a feed unless its session has ended. */
-function* checkLastFeeds({ live, final, allowance }: HistoryIndex): Findings {
-  if (!allowance.hasFeeds) return
+function* checkLastFeeds({ live, final, tolerance }: HistoryIndex): Findings {
+  if (!tolerance.hasFeeds) return
   const last = new Map(live.feeds.map((feed) => [feed.client, feed]))
   for (const feed of last.values()) {
     const session = final.get(feed.sessionId)
     if (session?.status === 'active' && (feed.closedMs < Infinity || feed.openedMs === Infinity))
       yield ['a client is left without a feed', describe(feed)]
-    const known = feed.told.at(-1)?.version ?? feed.after
+    const known = feed.updates.at(-1)?.version ?? feed.after
     if (session && known !== session.version)
       yield ['the last message of a feed is not the truth', `${describe(feed)}; ${JSON.stringify(session)}`]
   }
@@ -108,7 +108,7 @@ function isBefore(stored: SentScore, sent: SentScore): boolean {
   return stored.sessionId === sent.sessionId ? stored.write < sent.write : stored.savedMs < sent.sentMs
 }
 
-function describe({ client, sessionId, server, beganMs, closedMs, after, told }: Feed): string {
-  const time = `${Math.round(beganMs)}-${Math.round(closedMs)}`
-  return `${client} follows ${sessionId} at ${server} (${time}) after ${after}: ${JSON.stringify(told)}`
+function describe({ client, sessionId, server, startedMs, closedMs, after, updates }: Feed): string {
+  const time = `${Math.round(startedMs)}-${Math.round(closedMs)}`
+  return `${client} follows ${sessionId} at ${server} (${time}) after ${after}: ${JSON.stringify(updates)}`
 }

@@ -2,7 +2,7 @@ import type { StoredPlayer } from '../../../../backend/players/player-store.ts'
 import type { SessionStatus } from '../../../../backend/sessions/session.ts'
 
 /** A message of a feed about its session. */
-interface ToldSession {
+interface SessionUpdate {
   readonly atMs: number
   readonly version: number
   readonly status: SessionStatus
@@ -16,14 +16,14 @@ export interface Feed {
   readonly server: string
   /** Of the server. */
   readonly region: string
-  readonly beganMs: number
+  readonly startedMs: number
   /** The version of the session that the client knew. */
   readonly after: number
   /** Infinity until the server has accepted the client. */
   openedMs: number
   /** Infinity while the client believes in it. */
   closedMs: number
-  readonly told: ToldSession[]
+  readonly updates: SessionUpdate[]
   /** The timestamps of each watched player, in the order of the messages. */
   readonly players: Map<string, bigint[]>
 }
@@ -45,8 +45,8 @@ export class LiveHistory {
   readonly feeds: Feed[] = []
   readonly scores: SentScore[] = []
 
-  open(feed: Pick<Feed, 'client' | 'sessionId' | 'server' | 'region' | 'beganMs' | 'after'>): Feed {
-    const opened = { ...feed, openedMs: Infinity, closedMs: Infinity, told: [], players: new Map() }
+  open(feed: Pick<Feed, 'client' | 'sessionId' | 'server' | 'region' | 'startedMs' | 'after'>): Feed {
+    const opened = { ...feed, openedMs: Infinity, closedMs: Infinity, updates: [], players: new Map() }
     this.feeds.push(opened)
     return opened
   }

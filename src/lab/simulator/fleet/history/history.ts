@@ -48,7 +48,7 @@ export interface Operation {
   readonly server: string
   readonly isMain: boolean
   readonly input: Input
-  readonly beganMs: number
+  readonly startedMs: number
   /** Infinity while it is in progress. */
   endedMs: number
   output: Output
@@ -60,29 +60,29 @@ export class History {
   readonly operations: Operation[] = []
 
   begin(operation: Omit<Operation, 'number' | 'endedMs' | 'output' | 'isRepeated'>): Operation {
-    const begun: Operation = {
+    const started: Operation = {
       ...operation,
       number: this.operations.length,
       endedMs: Infinity,
       output: { kind: 'unknown', why: 'under way' },
       isRepeated: false,
     }
-    this.operations.push(begun)
-    return begun
+    this.operations.push(started)
+    return started
   }
 }
 
 /** The sessions of all users in the end, by id, as the authority has them. */
 type FinalSessions = ReadonlyMap<string, Session>
 
-export function endOf(session: Session): number | undefined {
+export function endTime(session: Session): number | undefined {
   return session.status === 'active' ? undefined : session.exitedAtMs
 }
 
 export type Findings = Iterable<readonly [rule: string, detail: string]>
 
 /** How exact times in answers are, and how fresh reads. */
-export interface Allowance {
+export interface Tolerance {
   /** Clock skew of a server. */
   readonly skewMs: number
   /** The largest clock jump under a running server. */
@@ -92,9 +92,9 @@ export interface Allowance {
   /** How long a server may work on a request; it reads the clock at the beginning. */
   readonly requestMs: number
   /** Servers may have reason to think that these regions are gone. */
-  readonly awayRegions: ReadonlySet<string>
+  readonly unavailableRegions: ReadonlySet<string>
   /** Regions that have not signed the book of servers for a while. */
-  readonly unsignedRegions: ReadonlySet<string>
+  readonly lapsedRegions: ReadonlySet<string>
   /** In the end some server has live feeds: those of earlier versions have none. */
   readonly hasFeeds: boolean
   /** From then on there were no faults. */
@@ -110,7 +110,7 @@ export interface Allowance {
 export interface HistoryDeps {
   readonly operations: readonly Operation[]
   readonly rules: SessionRules
-  readonly allowance: Allowance
+  readonly tolerance: Tolerance
   readonly final: FinalSessions
   /** The moves of each session, newest first. */
   readonly moves: ReadonlyMap<string, readonly Move[]>
@@ -119,7 +119,7 @@ export interface HistoryDeps {
 }
 
 /** A session as the answer to one operation showed it. */
-interface Sighting {
+interface Observation {
   readonly operation: Operation
   readonly session: ShownSession
 }
@@ -130,11 +130,11 @@ const NOTICED_WITHIN_MS = 32_000
 export type HistoryIndex = ReturnType<typeof indexHistory>
 
 /** A finished history, indexed by session and user for the rules. */
-export function indexHistory(parts: HistoryDeps) {
-  const { operations, rules, allowance, final, moves } = parts
-  const { skewMs, jumpMs, requestMs } = allowance
-  const all = operations.flatMap((operation): Sighting[] =>
-    sessionsIn(operation).map((session) => ({ operation, session })),
+export function indexHistory(deps: HistoryDeps) {
+  const { operations, rules, tolerance, final, moves } = deps
+  const { skewMs, jumpMs, requestMs } = tolerance
+  const all = operations.flatMap((operation): Observation[] =>
+    extractSessions(operation).map((session) => ({ operation, session })),
   )
   const bySession = Map.groupBy(all, ({ session }) => session.sessionId)
   const byUser = Map.groupBy(operations, ({ userId }) => userId)
@@ -145,35 +145,36 @@ export function indexHistory(parts: HistoryDeps) {
     output.kind === 'refused' ? output.sessionId : undefined,
   )
 
-  const feeds = Map.groupBy(parts.live.feeds, (feed) => feed.sessionId)
+  const feeds = Map.groupBy(deps.live.feeds, (feed) => feed.sessionId)
 
-  const sightings = (sessionId: string): readonly Sighting[] => bySession.get(sessionId) ?? []
+  const observations = (sessionId: string): readonly Observation[] => bySession.get(sessionId) ?? []
   /** Whether a server may have had a feed of the session at this time, give or take `aboutMs`. */
   const mayBeFollowed = (sessionId: string, atMs: number, aboutMs: number) =>
     (feeds.get(sessionId) ?? []).some(
-      ({ beganMs, closedMs }) => beganMs <= atMs + aboutMs && atMs <= closedMs + aboutMs + NOTICED_WITHIN_MS,
+      ({ startedMs, closedMs }) =>
+        startedMs <= atMs + aboutMs && atMs <= closedMs + aboutMs + NOTICED_WITHIN_MS,
     )
   const heartbeats = (sessionId: string): readonly Operation[] => byInput.get(`heartbeat ${sessionId}`) ?? []
-  const startsOf = (userId: string) =>
+  const findStarts = (userId: string) =>
     (byUser.get(userId) ?? []).filter(({ input }) => input.kind === 'start')
 
   /** The end of the first answer that showed the session ended, or Infinity. */
   const knownEndedMs = (sessionId: string) => {
-    const ended = sightings(sessionId).filter(({ session }) => session.status !== 'active')
+    const ended = observations(sessionId).filter(({ session }) => session.status !== 'active')
     return Math.min(Infinity, ...ended.map(({ operation }) => operation.endedMs))
   }
 
   /** The end of the first answer that proves its existence, or Infinity. Lists may show a session before its start is answered. */
   const knownStartedMs = (sessionId: string) => {
-    const shown = sightings(sessionId).map(({ operation }) => operation)
-    const answered = [...shown, ...(rejections.get(sessionId) ?? [])].filter(
+    const shown = observations(sessionId).map(({ operation }) => operation)
+    const responded = [...shown, ...(rejections.get(sessionId) ?? [])].filter(
       ({ output }) => output.kind !== 'sessions',
     )
-    return Math.min(Infinity, ...answered.map(({ endedMs }) => endedMs))
+    return Math.min(Infinity, ...responded.map(({ endedMs }) => endedMs))
   }
 
   /** The regions of the session in order, with the epochs at which it was there. */
-  const regionsOf = (sessionId: string) => {
+  const regionHistory = (sessionId: string) => {
     const { region = '', epoch = 0 } = final.get(sessionId) ?? {}
     const left = (moves.get(sessionId) ?? []).map(({ from }, index) => ({
       region: from,
@@ -185,21 +186,21 @@ export function indexHistory(parts: HistoryDeps) {
   /** The beginnings of starts that may have been decided after this session's. */
   const replacingStarts = (sessionId: string, userId: string) => {
     const startedAtMs = final.get(sessionId)?.startedAtMs ?? 0
-    const others = startsOf(userId).filter(({ input, output, isRepeated }) => {
+    const others = findStarts(userId).filter(({ input, output, isRepeated }) => {
       const hasItsKey = input.kind === 'start' && input.sessionIdOfKey === sessionId
       // A start without a key that is delivered twice replaces its own session.
       const hasCreatedIt = output.kind === 'session' && output.session.sessionId === sessionId && !isRepeated
       return !hasItsKey && !hasCreatedIt
     })
     return others
-      .map(({ beganMs }) => beganMs)
-      .filter((beganMs) => beganMs > startedAtMs - skewMs - jumpMs - requestMs)
+      .map(({ startedMs }) => startedMs)
+      .filter((startedMs) => startedMs > startedAtMs - skewMs - jumpMs - requestMs)
   }
 
   /** The earliest time at which something may have ended the session. */
   const mayEndFromMs = (sessionId: string, userId: string) => {
     const session = final.get(sessionId)
-    const exits = (byInput.get(`exit ${sessionId}`) ?? []).map(({ beganMs }) => beganMs)
+    const exits = (byInput.get(`exit ${sessionId}`) ?? []).map(({ startedMs }) => startedMs)
     const starts = rules.policy === 'replace' ? replacingStarts(sessionId, userId) : []
     const expiry = session?.status === 'expired' ? session.exitedAtMs - skewMs - jumpMs : Infinity
     return Math.min(expiry, ...exits, ...starts)
@@ -207,27 +208,27 @@ export function indexHistory(parts: HistoryDeps) {
 
   const ids = { sessionIds: [...bySession.keys()], users: [...byUser.keys()] }
   return {
-    ...parts,
+    ...deps,
     ...ids,
-    sightings,
-    regionsOf,
+    observations,
+    regionHistory,
     heartbeats,
     mayBeFollowed,
-    startsOf,
+    findStarts,
     knownEndedMs,
     knownStartedMs,
     mayEndFromMs,
   }
 }
 
-function sessionsIn({ output }: Operation): readonly ShownSession[] {
+function extractSessions({ output }: Operation): readonly ShownSession[] {
   if (output.kind === 'session') return [output.session]
   return output.kind === 'sessions' ? output.sessions : []
 }
 
-export function describe({ number, client, server, input, beganMs, endedMs, output }: Operation): string {
+export function describe({ number, client, server, input, startedMs, endedMs, output }: Operation): string {
   const what = 'sessionId' in input ? `${input.kind} ${input.sessionId}` : input.kind
   const key = input.kind === 'start' && input.key !== undefined ? ` key ${input.key}` : ''
-  const time = `${Math.round(beganMs)}-${Math.round(endedMs)}`
+  const time = `${Math.round(startedMs)}-${Math.round(endedMs)}`
   return `#${number} ${client} ${what}${key} at ${server} (${time}): ${JSON.stringify(output)}`
 }

@@ -1,5 +1,5 @@
 import type { Session } from '../../../../backend/sessions/session.ts'
-import { describe, endOf, type Findings, type HistoryIndex } from './history.ts'
+import { describe, endTime, type Findings, type HistoryIndex } from './history.ts'
 
 /** An acknowledged session exists, unchanged, was created once, and has the id of its key. */
 export function* checkCreation(history: HistoryIndex): Findings {
@@ -16,26 +16,26 @@ export function* checkCreation(history: HistoryIndex): Findings {
 
 function* checkKept(history: HistoryIndex, sessionId: string): Findings {
   const final = history.final.get(sessionId)
-  for (const { operation, session } of history.sightings(sessionId)) {
+  for (const { operation, session } of history.observations(sessionId)) {
     if (!final) {
       yield ['an acknowledged session is lost', describe(operation)]
       return
     }
     const { userId, region = final.region, startedAtMs = final.startedAtMs } = session
-    const wasThere = history.regionsOf(sessionId).some((place) => place.region === region)
-    const isSame = userId === final.userId && wasThere && startedAtMs === final.startedAtMs
+    const wasInRegion = history.regionHistory(sessionId).some((stay) => stay.region === region)
+    const isSame = userId === final.userId && wasInRegion && startedAtMs === final.startedAtMs
     if (!isSame) yield ['a session has changed', `${describe(operation)}; now ${JSON.stringify(final)}`]
   }
 }
 
 function* checkCreatedOnce(history: HistoryIndex, sessionId: string): Findings {
-  const sightings = history.sightings(sessionId)
-  const created = sightings.filter(({ operation }) => isCreation(operation.output))
+  const observations = history.observations(sessionId)
+  const created = observations.filter(({ operation }) => isCreation(operation.output))
   const [first, second] = created
   if (!first) return
   if (second)
     yield ['201 came twice for one session', `${describe(first.operation)}; ${describe(second.operation)}`]
-  const before = sightings.find(({ operation }) => operation.endedMs < first.operation.beganMs)
+  const before = observations.find(({ operation }) => operation.endedMs < first.operation.startedMs)
   if (before)
     yield [
       '201 came for a session that was there',
@@ -52,13 +52,13 @@ function isCreation(output: { readonly kind: string; readonly status?: number })
 
 /** A key that has created a session always gives that session. */
 function* checkKeys(history: HistoryIndex, userId: string): Findings {
-  for (const later of history.startsOf(userId)) {
+  for (const later of history.findStarts(userId)) {
     const { input, output } = later
     if (input.kind !== 'start' || input.sessionIdOfKey === undefined) continue
-    const ownId = input.sessionIdOfKey
-    const createdMs = history.knownStartedMs(ownId)
-    if (createdMs >= later.beganMs) continue
-    if (output.kind === 'session' && output.session.sessionId !== ownId)
+    const keyedId = input.sessionIdOfKey
+    const createdMs = history.knownStartedMs(keyedId)
+    if (createdMs >= later.startedMs) continue
+    if (output.kind === 'session' && output.session.sessionId !== keyedId)
       yield ['a retry of a keyed start gave another session', describe(later)]
     if (output.kind === 'refused') yield ['a retry of a keyed start was refused', describe(later)]
   }
@@ -71,15 +71,15 @@ const NOTHING_HAPPENED_ANYWHERE: readonly string[] = ['store_unavailable', 'no_r
 
 /** A session of a key was created by a start that was not told otherwise. */
 function* checkRejectedStarts(history: HistoryIndex, userId: string): Findings {
-  const starts = history.startsOf(userId)
+  const starts = history.findStarts(userId)
   for (const start of starts) {
     const { input } = start
     if (input.kind !== 'start' || input.sessionIdOfKey === undefined || !hasCreatedNothing(start)) continue
-    const ownId = input.sessionIdOfKey
+    const keyedId = input.sessionIdOfKey
     const ofKey = starts.filter(
-      (other) => other.input.kind === 'start' && other.input.sessionIdOfKey === ownId,
+      (other) => other.input.kind === 'start' && other.input.sessionIdOfKey === keyedId,
     )
-    if (history.final.has(ownId) && ofKey.every(hasCreatedNothing))
+    if (history.final.has(keyedId) && ofKey.every(hasCreatedNothing))
       yield ['a start was told that nothing happened, and it had', describe(start)]
   }
 }
@@ -95,14 +95,14 @@ function hasCreatedNothing({ output, isMain, isRepeated }: HistoryIndex['operati
 
 /** A start without a key at a single server gets 200 only for a session that another start can have created. */
 function* checkCreator(history: HistoryIndex, userId: string): Findings {
-  const starts = history.startsOf(userId)
+  const starts = history.findStarts(userId)
   for (const start of starts) {
     const { input, output } = start
     if (input.kind !== 'start' || input.key !== undefined || start.isMain || start.isRepeated) continue
     if (output.kind !== 'session' || output.status !== 200) continue
     const { sessionId } = output.session
     const creator = starts.find(
-      (other) => other !== start && other.beganMs < start.endedMs && mayHaveCreated(other, sessionId),
+      (other) => other !== start && other.startedMs < start.endedMs && mayHaveCreated(other, sessionId),
     )
     if (history.rules.policy !== 'resume') yield ['a start without a key was told 200', describe(start)]
     else if (!creator) yield ['no client was told that it made a session', describe(start)]
@@ -131,9 +131,9 @@ export function* checkEnds(history: HistoryIndex): Findings {
 
 function* checkEndUnchanged(history: HistoryIndex, sessionId: string): Findings {
   const final = history.final.get(sessionId)
-  for (const { operation, session } of history.sightings(sessionId)) {
+  for (const { operation, session } of history.observations(sessionId)) {
     if (!final || session.status === 'active') continue
-    const { exitedAtMs = endOf(final) } = session
+    const { exitedAtMs = endTime(final) } = session
     if (final.status === 'active') yield ['an ended session is active again', describe(operation)]
     else if (final.status !== session.status) yield ['an end has changed its kind', describe(operation)]
     else if (final.exitedAtMs !== exitedAtMs)
@@ -145,10 +145,10 @@ function* checkEndUnchanged(history: HistoryIndex, sessionId: string): Findings 
 
 function* checkEndIsFinal(history: HistoryIndex, sessionId: string): Findings {
   const endedMs = history.knownEndedMs(sessionId)
-  for (const { operation, session } of history.sightings(sessionId)) {
-    const isLate = session.status === 'active' && operation.beganMs > endedMs
+  for (const { operation, session } of history.observations(sessionId)) {
+    const isLate = session.status === 'active' && operation.startedMs > endedMs
     // The answers to decisions are never stale.
-    const isFresh = ['start', 'exit'].includes(operation.input.kind) || !history.allowance.areReadsStale
+    const isFresh = ['start', 'exit'].includes(operation.input.kind) || !history.tolerance.areReadsStale
     if (isLate && isFresh) yield ['an ended session was told to be active', describe(operation)]
   }
 }
@@ -159,7 +159,7 @@ function* checkEndHasCause(history: HistoryIndex, sessionId: string): Findings {
   const fromMs = history.mayEndFromMs(sessionId, final.userId)
   if (final.status === 'exited' && fromMs === Infinity)
     yield ['a session ended without a request', JSON.stringify(final)]
-  for (const { operation, session } of history.sightings(sessionId)) {
+  for (const { operation, session } of history.observations(sessionId)) {
     if (session.status === 'exited' && operation.endedMs < fromMs)
       yield ['a session was told to have ended before any request ended it', describe(operation)]
   }
@@ -200,28 +200,28 @@ function* checkExpiryMoment(
   startedAtMs: number,
   exitedAtMs: number,
 ): Findings {
-  const { rules, allowance } = history
+  const { rules, tolerance } = history
   const lastSeenMs = exitedAtMs - rules.ttlMs
   if (lastSeenMs === startedAtMs) return
-  const clockMs = allowance.skewMs + allowance.jumpMs
-  const isASign = history.heartbeats(sessionId).some(({ output, beganMs, isRepeated }) => {
+  const clockMs = tolerance.skewMs + tolerance.jumpMs
+  const hasHeartbeat = history.heartbeats(sessionId).some(({ output, startedMs, isRepeated }) => {
     if (output.kind === 'session' && output.expiresAtMs === exitedAtMs) return true
     if (output.kind === 'session' && !isRepeated) return false
-    const latestMs = beganMs + allowance.requestMs
-    return beganMs - clockMs <= lastSeenMs && lastSeenMs <= latestMs + clockMs
+    const latestMs = startedMs + tolerance.requestMs
+    return startedMs - clockMs <= lastSeenMs && lastSeenMs <= latestMs + clockMs
   })
-  if (!isASign && !history.mayBeFollowed(sessionId, lastSeenMs, clockMs))
+  if (!hasHeartbeat && !history.mayBeFollowed(sessionId, lastSeenMs, clockMs))
     yield ['an expired session did not end with its time after a sign', `${sessionId} at ${exitedAtMs}`]
 }
 
 function* checkNotExpiredEarly(history: HistoryIndex, sessionId: string, exitedAtMs: number): Findings {
-  const { allowance, operations } = history
+  const { tolerance, operations } = history
   const [first] = operations
-  for (const { operation, session } of history.sightings(sessionId)) {
+  for (const { operation, session } of history.observations(sessionId)) {
     if (session.status !== 'expired') continue
     const forgottenMs =
-      allowance.jumpMs === 0 || !first ? 0 : FORGOTTEN_SHARE * (operation.endedMs - first.beganMs)
-    if (operation.endedMs + allowance.skewMs + forgottenMs < exitedAtMs)
+      tolerance.jumpMs === 0 || !first ? 0 : FORGOTTEN_SHARE * (operation.endedMs - first.startedMs)
+    if (operation.endedMs + tolerance.skewMs + forgottenMs < exitedAtMs)
       yield ['a session was told to have expired before its time', describe(operation)]
   }
 }
@@ -233,7 +233,7 @@ export function* checkOneActive(history: HistoryIndex): Findings {
     const active = sessions.filter(({ status }) => status === 'active')
     if (active.length > 1) yield ['a user has two active sessions', `${userId}: ${JSON.stringify(active)}`]
     yield* checkNoOverlap(history, sessions)
-    if (history.allowance.jumpMs === 0) yield* checkClockOrder(history, userId, sessions)
+    if (history.tolerance.jumpMs === 0) yield* checkClockOrder(history, userId, sessions)
   }
 }
 
@@ -259,7 +259,7 @@ function* checkNoOverlap(history: HistoryIndex, sessions: readonly Session[]): F
 
 /** By the servers' clocks, of two sessions one started after the other had ended, but for skew and the time of a request. */
 function* checkClockOrder(
-  { allowance: { skewMs, requestMs } }: HistoryIndex,
+  { tolerance: { skewMs, requestMs } }: HistoryIndex,
   userId: string,
   sessions: readonly Session[],
 ): Findings {

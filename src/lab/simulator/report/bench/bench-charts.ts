@@ -3,7 +3,7 @@ import type { RoundRow, StrategyRow } from '../../compare/strategies.ts'
 import type { FanoutRow, SizesReport } from '../../compare/scaling.ts'
 import type { Axis, LineChart, Point, Section, Series, Tone } from '../../../../base/report.ts'
 import { linearScale, logScale } from '../../../../base/scale.ts'
-import { compact, percent } from '../text.ts'
+import { compact, percent } from '../format.ts'
 
 export function benchCharts(report: BenchReport): Section[] {
   const { strategies, duplicates, fanouts, sizes, failureDetection } = report
@@ -41,16 +41,16 @@ function measured(name: string, tone: Tone | undefined, points: readonly Point[]
 }
 
 function predicted(name: string, tone: Tone, points: readonly Point[]): Series {
-  return { name, tone, look: 'dashes', points }
+  return { name, tone, style: 'dashes', points }
 }
 
 /** An axis from 0 to the largest value. */
 function linearAxis(name: string, values: readonly number[]): Axis {
-  return { name, scale: linearScale(0, Math.max(...values)), shown: compact }
+  return { name, scale: linearScale(0, Math.max(...values)), format: compact }
 }
 
 function logAxis(name: string, values: readonly number[]): Axis {
-  return { name, scale: logScale(Math.min(...values), Math.max(...values)), shown: compact }
+  return { name, scale: logScale(Math.min(...values), Math.max(...values)), format: compact }
 }
 
 function yValues(series: readonly Series[]): number[] {
@@ -94,7 +94,7 @@ function duplicatesChart(rows: readonly RoundRow[]): Section {
         kind: 'lines',
         title: 'Share of what arrived that was known already',
         x: linearAxis('round', rows.map(getRound)),
-        y: { name: 'duplicates', scale: linearScale(0, 1), shown: (value) => percent(value) },
+        y: { name: 'duplicates', scale: linearScale(0, 1), format: (value) => percent(value) },
         series: names.map((name, index) => {
           const strategyRows = rows.filter(({ strategy }) => strategy === name)
           return measured(

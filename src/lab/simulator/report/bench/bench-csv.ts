@@ -1,6 +1,6 @@
 import type { ManyRuns } from '../../compare/many-runs.ts'
 import type { BenchReport } from '../../compare/run-bench.ts'
-import { csv } from '../text.ts'
+import { csv } from '../format.ts'
 
 const COLUMNS = {
   part: 'part',

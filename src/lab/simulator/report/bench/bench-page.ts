@@ -2,7 +2,7 @@ import { USUAL_FANOUT } from '../../compare/options.ts'
 import type { BenchReport } from '../../compare/run-bench.ts'
 import type { Report, Stat } from '../../../../base/report.ts'
 import { aboutSection, type Envelope } from '../envelope.ts'
-import { grouped, percent, short } from '../text.ts'
+import { grouped, percent, short } from '../format.ts'
 import { benchTables, benchFindings } from './bench-text.ts'
 import { benchCharts } from './bench-charts.ts'
 

@@ -4,9 +4,9 @@ import type { BenchReport, DetectionRow } from '../../compare/run-bench.ts'
 import type { FanoutRow, SizesReport } from '../../compare/scaling.ts'
 import type { RoundRow, StrategyRow } from '../../compare/strategies.ts'
 import type { Table } from '../../../../base/report.ts'
-import { compact, grouped, percent, short, formatTable } from '../text.ts'
+import { compact, grouped, percent, short, formatTable } from '../format.ts'
 
-export function benchText(report: BenchReport): string {
+export function formatBench(report: BenchReport): string {
   const sections = [
     ...benchTables(report).map(formatTable),
     ...benchFindings(report).map((line) => `${line}\n`),

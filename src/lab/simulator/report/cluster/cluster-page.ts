@@ -13,7 +13,7 @@ import {
 } from '../../../../base/report.ts'
 import { linearScale, type Scale } from '../../../../base/scale.ts'
 import { aboutSection, type Envelope } from '../envelope.ts'
-import { compact, grouped, percent, short, timeAxis } from '../text.ts'
+import { compact, grouped, percent, short, timeAxis } from '../format.ts'
 import { clusterOutcome, formatValues, restartedBeforeDetection } from './cluster-text.ts'
 import { membershipFlow } from './membership-flow.ts'
 import { membershipTimeline } from './membership-timeline.ts'
@@ -111,7 +111,7 @@ function accuracyChart({ accuracy }: ClusterReport, scale: Scale, id: string | u
     kind: 'lines',
     title: 'How right the views of all nodes are',
     x: timeAxis(scale),
-    y: { name: 'share', scale: linearScale(0, 1), shown: (value) => percent(value) },
+    y: { name: 'share', scale: linearScale(0, 1), format: (value) => percent(value) },
     series: [
       {
         name: 'views that are right',
@@ -129,7 +129,7 @@ function statesChart({ accuracy }: ClusterReport, scale: Scale): LineChart {
     kind: 'lines',
     title: 'How many different states the nodes hold',
     x: timeAxis(scale),
-    y: { name: 'states', scale: linearScale(0, max, Math.min(max, 5)), shown: compact },
+    y: { name: 'states', scale: linearScale(0, max, Math.min(max, 5)), format: compact },
     series: [
       {
         name: 'different states; 1 means that all agree',
@@ -147,7 +147,7 @@ function trafficChart({ framesByType }: Traffic): BarList {
     kind: 'bars',
     title: 'Messages by kind',
     tone: 'blue',
-    shown: grouped,
+    format: grouped,
     bars: types.map(([name, value]) => ({ name, value })),
   }
 }

@@ -3,7 +3,7 @@ import type { ClusterReport } from '../../cluster/run/cluster-run.ts'
 import type { Report } from '../../../../base/report.ts'
 import type { Envelope } from '../envelope.ts'
 import { seedsPage } from '../seeds-page.ts'
-import { csv, grouped, type Measure, summaryLines } from '../text.ts'
+import { csv, grouped, type Measure, summaryLines } from '../format.ts'
 import { restartedBeforeDetection } from './cluster-text.ts'
 
 export type ClusterSeedRow = ReturnType<typeof clusterSeedRow>
@@ -31,7 +31,7 @@ export function clusterSeedRow(report: ClusterReport) {
   }
 }
 
-export function clusterSeedsText(rows: readonly ClusterSeedRow[]): string {
+export function formatClusterSeeds(rows: readonly ClusterSeedRow[]): string {
   const failed = rows.filter(({ ok }) => !ok)
   const failures = failed.map(
     ({ seed, violations }) => `Seed ${seed}: not converged, ${violations} violations`,

@@ -1,17 +1,17 @@
 import { suspicionTimeouts } from '../../../../mesh/membership/timing.ts'
-import { type ClusterRunOptions, type MergeKind, timingOf } from '../../cluster/cluster-options.ts'
+import { type ClusterRunOptions, type MergeKind, resolveTiming } from '../../cluster/cluster-options.ts'
 import type { ClusterReport, TracedMessage } from '../../cluster/run/cluster-run.ts'
 import type { PartitionReport } from '../../cluster/run/partition-watch.ts'
 import type { DeathReport, Spread } from '../../cluster/run/watches.ts'
 import { payloadFields } from '../envelope.ts'
-import { csv, percent, short } from '../text.ts'
+import { csv, percent, short } from '../format.ts'
 import { groupEvents, formatEventGroup } from './timeline-text.ts'
 
 /** The page and the JSON report have all events. */
 const MAX_EVENTS = 40
 const MAX_VIOLATIONS = 10
 
-export function clusterText(
+export function formatCluster(
   report: ClusterReport,
   options: ClusterRunOptions,
   showsMembers: boolean,
@@ -41,7 +41,7 @@ export function clusterOutcome({ settledAfterMs, settleLimitMs, violations }: Cl
 function header(report: ClusterReport, options: ClusterRunOptions): string[] {
   const { fanout, links } = options
   const { fastestMs, slowestMs, lossShare } = links
-  const timing = timingOf(options)
+  const timing = resolveTiming(options)
   const { probeIntervalMs, minProbeTimeoutMs, indirectProbes } = timing
   const suspicionMs = suspicionTimeouts(timing, options.nodes, 0).minMs
   return [
@@ -160,7 +160,7 @@ const DETECTOR_COLUMNS: readonly Column[] = [
 const COLUMN_WIDTH = 16
 
 /** The results of both failure detectors under the same faults, side by side. */
-export function detectorsText(reports: readonly ClusterReport[]): string {
+export function formatDetectors(reports: readonly ClusterReport[]): string {
   const line = (cells: readonly string[]) =>
     cells
       .map((cell) => cell.padEnd(COLUMN_WIDTH))

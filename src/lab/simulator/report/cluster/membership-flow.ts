@@ -2,12 +2,12 @@ import type { ClusterReport } from '../../cluster/run/cluster-run.ts'
 import type { TimelineEvent } from '../../cluster/run/views.ts'
 import { nodeName } from '../../world/schedule.ts'
 import {
-  type EventLook,
+  type EventStyle,
   MAX_RING_EVENTS,
   type Ring,
   type RingEvent,
   type Section,
-  type StateLook,
+  type StateStyle,
   type Tone,
 } from '../../../../base/report.ts'
 import { EVENT_LABELS } from './timeline-text.ts'
@@ -29,10 +29,10 @@ const TONES: Readonly<Partial<Record<TimelineEvent['kind'], Tone>>> = {
 }
 
 const STATES = {
-  runs: { words: 'run', tone: 'green' },
-  still: { words: 'stand still', tone: 'grey' },
-  gone: { words: 'are gone', tone: 'red', isHollow: true },
-} as const satisfies Readonly<Record<string, StateLook>>
+  runs: { label: 'run', tone: 'green' },
+  still: { label: 'stand still', tone: 'grey' },
+  gone: { label: 'are gone', tone: 'red', isHollow: true },
+} as const satisfies Readonly<Record<string, StateStyle>>
 
 const BECOMES: Readonly<Partial<Record<TimelineEvent['kind'], keyof typeof STATES>>> = {
   start: 'runs',
@@ -50,11 +50,11 @@ export function membershipFlow(report: ClusterReport, cursor: NonNullable<Ring['
   const all = timeline.events.flatMap((event) => toRingEvent(event, numbers))
   const shown = all.slice(0, MAX_RING_EVENTS)
   const leftOut = all.length - shown.length + timeline.leftOut
-  const looks = Object.fromEntries(
+  const styles = Object.fromEntries(
     shown
       .map(([, , , style]) => [style, eventStyle(style)] as const)
       .filter(([, style]) => style !== undefined),
-  ) as Readonly<Record<string, EventLook>>
+  ) as Readonly<Record<string, EventStyle>>
   return {
     title: 'Who noticed what',
     text: [
@@ -65,7 +65,7 @@ export function membershipFlow(report: ClusterReport, cursor: NonNullable<Ring['
       {
         kind: 'ring',
         names,
-        looks,
+        styles,
         states: STATES,
         initial: names.map(() => 'runs'),
         counted: 'runs',
@@ -76,11 +76,11 @@ export function membershipFlow(report: ClusterReport, cursor: NonNullable<Ring['
   }
 }
 
-function eventStyle(kind: string): EventLook | undefined {
+function eventStyle(kind: string): EventStyle | undefined {
   const labels: Readonly<Record<string, string>> = EVENT_LABELS
   const tones: Readonly<Record<string, Tone | undefined>> = TONES
   const text = labels[kind]
-  return text === undefined ? undefined : { words: text, tone: tones[kind] ?? 'blue' }
+  return text === undefined ? undefined : { label: text, tone: tones[kind] ?? 'blue' }
 }
 
 function toRingEvent(

@@ -2,7 +2,7 @@ import type { ClusterReport } from '../../cluster/run/cluster-run.ts'
 import { nodeName } from '../../world/schedule.ts'
 import type { LegendEntry, Section, Span, TimelineRow, Tone } from '../../../../base/report.ts'
 import type { Scale } from '../../../../base/scale.ts'
-import { grouped, timeAxis } from '../text.ts'
+import { grouped, timeAxis } from '../format.ts'
 import { type OpinionSpan, opinionSpans, type TruthSpan, truthSpans } from './opinions.ts'
 
 /** Further nodes have no row. */
@@ -15,11 +15,11 @@ const TRUTH_TONES: Readonly<Record<TruthSpan['state'], Tone | undefined>> = {
 }
 
 const LEGEND: readonly LegendEntry[] = [
-  { name: 'runs', tone: 'green', look: 'block' },
-  { name: 'stands still', tone: 'grey', look: 'block' },
-  { name: 'suspected by some', tone: 'orange', look: 'block' },
-  { name: 'declared dead by some', tone: 'red', look: 'block' },
-  { name: 'the network is partitioned, cut or slow', tone: 'purple', look: 'block' },
+  { name: 'runs', tone: 'green', style: 'block' },
+  { name: 'stands still', tone: 'grey', style: 'block' },
+  { name: 'suspected by some', tone: 'orange', style: 'block' },
+  { name: 'declared dead by some', tone: 'red', style: 'block' },
+  { name: 'the network is partitioned, cut or slow', tone: 'purple', style: 'block' },
 ]
 
 const NETWORK_FAULTS = ['partition', 'cut', 'slow']

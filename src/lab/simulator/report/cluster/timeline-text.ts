@@ -1,5 +1,5 @@
 import type { TimelineEvent, TimelineKind } from '../../cluster/run/views.ts'
-import { short } from '../text.ts'
+import { short } from '../format.ts'
 
 const NOTICED: Readonly<Partial<Record<TimelineKind, string>>> = {
   suspect: 'is suspected',

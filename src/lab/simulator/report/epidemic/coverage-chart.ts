@@ -1,7 +1,7 @@
 import type { EpidemicReport } from '../../epidemic/report.ts'
 import type { LineChart, Point, Series } from '../../../../base/report.ts'
 import { linearScale } from '../../../../base/scale.ts'
-import { percent, timeAxis } from '../text.ts'
+import { percent, timeAxis } from '../format.ts'
 import { broadcastCount } from './epidemic-report.ts'
 import type { Recording } from './recording.ts'
 
@@ -31,7 +31,7 @@ export function coverageChart(
     series.push({
       name: `predicted end: ${predicted.formula}`,
       tone: 'purple',
-      look: 'dashes',
+      style: 'dashes',
       points: [
         [expectedMs, 0],
         [expectedMs, 1],
@@ -41,7 +41,7 @@ export function coverageChart(
     kind: 'lines',
     title: 'How the message spreads',
     x: timeAxis(linearScale(0, endMs)),
-    y: { name: 'nodes', scale: linearScale(0, 1), shown: (value) => percent(value) },
+    y: { name: 'nodes', scale: linearScale(0, 1), format: (value) => percent(value) },
     series,
     id,
   }

@@ -14,7 +14,7 @@ import {
   roundLines,
   roundsPerBroadcast,
 } from './epidemic-report.ts'
-import { compact, grouped, percent, short } from '../text.ts'
+import { compact, grouped, percent, short } from '../format.ts'
 import { coverageChart, coverageEndMs } from './coverage-chart.ts'
 import { messageFlow } from './message-flow.ts'
 import type { Recording } from './recording.ts'
@@ -98,7 +98,7 @@ function messagesChart({ messagesByRound, duplicatesByRound }: EpidemicReport): 
     columns: starts.map((start) => String(start + 1)),
     xName: 'round',
     yName: 'messages',
-    shown: compact,
+    format: compact,
     layers: [
       { name: 'sent', tone: 'blue', values: starts.map((start) => sum(messagesByRound, start)) },
       {

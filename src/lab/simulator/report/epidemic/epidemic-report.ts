@@ -6,15 +6,15 @@ import { type EpidemicReport, messageName, type NodeContent, plainContent } from
 import type { FinalStates } from '../../epidemic/written-values.ts'
 import { nodeName } from '../../world/schedule.ts'
 import { payloadFields } from '../envelope.ts'
-import { csv, percent, short } from '../text.ts'
+import { csv, percent, short } from '../format.ts'
 
 /** The console output of a run. Its lines are those of the classic simulation, with a few more. */
-export function classicText(report: EpidemicReport): string {
+export function formatEpidemic(report: EpidemicReport): string {
   return `${[...header(report), '', ...progress(report), '', ...statistics(report)].join('\n')}\n`
 }
 
 /** The distinct states of the live nodes after writes. */
-export function statesText({ states, agree }: FinalStates): string {
+export function formatStates({ states, agree }: FinalStates): string {
   const lines = states.map(({ state, nodes }) => `  ${nodes} nodes hold ${JSON.stringify(state)}`)
   return `${[`States: ${agree ? 'the same at all live nodes' : 'different'}`, ...lines].join('\n')}\n`
 }

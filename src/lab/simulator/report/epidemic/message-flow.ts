@@ -1,24 +1,24 @@
 import type { EpidemicReport } from '../../epidemic/report.ts'
 import { nodeName } from '../../world/schedule.ts'
-import type { EventLook, Ring, Section, StateLook } from '../../../../base/report.ts'
+import type { EventStyle, Ring, Section, StateStyle } from '../../../../base/report.ts'
 import type { Recording } from './recording.ts'
 
 const EVENT_STYLES = {
-  new: { words: 'brings the message', tone: 'blue', stays: true },
-  again: { words: 'brings it again', tone: 'grey' },
-  lost: { words: 'is lost', tone: 'red', isDashed: true },
-} as const satisfies Readonly<Record<string, EventLook>>
+  new: { label: 'brings the message', tone: 'blue', leavesTrail: true },
+  again: { label: 'brings it again', tone: 'grey' },
+  lost: { label: 'is lost', tone: 'red', isDashed: true },
+} as const satisfies Readonly<Record<string, EventStyle>>
 
 const CHURN_STYLES = {
-  goes: { words: 'goes down', tone: 'red' },
-  comes: { words: 'comes up', tone: 'green' },
-} as const satisfies Readonly<Record<string, EventLook>>
+  goes: { label: 'goes down', tone: 'red' },
+  comes: { label: 'comes up', tone: 'green' },
+} as const satisfies Readonly<Record<string, EventStyle>>
 
 const STATES = {
-  has: { words: 'have the message', tone: 'green' },
-  lacks: { words: 'do not have it' },
-  off: { words: 'are down', tone: 'red', isHollow: true },
-} as const satisfies Readonly<Record<string, StateLook>>
+  has: { label: 'have the message', tone: 'green' },
+  lacks: { label: 'do not have it' },
+  off: { label: 'are down', tone: 'red', isHollow: true },
+} as const satisfies Readonly<Record<string, StateStyle>>
 
 /** Who told whom, with the slider that goes through it. */
 export function messageFlow(
@@ -41,7 +41,7 @@ export function messageFlow(
       {
         kind: 'ring',
         names: Array.from({ length: nodes }, (_, index) => nodeName(index)),
-        looks: churns ? { ...EVENT_STYLES, ...CHURN_STYLES } : EVENT_STYLES,
+        styles: churns ? { ...EVENT_STYLES, ...CHURN_STYLES } : EVENT_STYLES,
         states: churns ? { ...usual, off } : usual,
         initial: Array.from({ length: nodes }, (_, index) => (index === origin ? 'has' : 'lacks')),
         counted: 'has',

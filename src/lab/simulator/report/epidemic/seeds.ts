@@ -4,7 +4,7 @@ import { resolveSettings } from '../../epidemic/settings.ts'
 import type { Report } from '../../../../base/report.ts'
 import type { Envelope } from '../envelope.ts'
 import { seedsPage } from '../seeds-page.ts'
-import { csv, grouped, type Measure, namedSeeds, percent, summaryLines } from '../text.ts'
+import { csv, grouped, type Measure, namedSeeds, percent, summaryLines } from '../format.ts'
 import { describeLatency } from './epidemic-report.ts'
 
 /** The columns of the CSV, and the figures of a report that are kept of each seed. */
@@ -26,7 +26,7 @@ export function seedRow(report: EpidemicReport): SeedRow {
   return Object.fromEntries(Object.values(COLUMNS).map((name) => [name, report[name]])) as SeedRow
 }
 
-export function seedsText(rows: readonly SeedRow[]): string {
+export function formatSeeds(rows: readonly SeedRow[]): string {
   const failed = failedSeeds(rows)
   const lines = summaryLines(rows, failed.length, collectMeasures(rows))
   if (failed.length > 0) lines.push(`Not converged: ${namedSeeds(failed)}`)

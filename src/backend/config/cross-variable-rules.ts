@@ -19,8 +19,8 @@ export function checkCrossVariableRules(
   invalid: ReadonlySet<string>,
 ): SettingProblem[] {
   const problems: SettingProblem[] = []
-  const report = (where: VariableName, message: string) => {
-    if (!invalid.has(where)) problems.push({ where, message })
+  const report = (source: VariableName, message: string) => {
+    if (!invalid.has(source)) problems.push({ source, message })
   }
   const roleIsKnown =
     !invalid.has('IS_MAIN') && (env.IS_MAIN !== undefined || !invalid.has('MAIN_SERVER_URL'))
@@ -84,10 +84,10 @@ function isUnsafeLocalSerial(env: Partial<CleanEnv>): boolean {
 }
 
 /** Returns a problem for each configured TLS file that this process cannot read. */
-export function unreadableFiles(environment: Environment): SettingProblem[] {
+export function findUnreadableFiles(environment: Environment): SettingProblem[] {
   return TLS_FILES.filter((variable) => isSet(environment, variable)).flatMap((variable) => {
     const message = checkReadable((environment[variable] ?? '').trim())
-    return message === undefined ? [] : [{ where: variable, message }]
+    return message === undefined ? [] : [{ source: variable, message }]
   })
 }
 

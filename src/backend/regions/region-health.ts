@@ -5,9 +5,9 @@ import { serverKey } from './region.ts'
 import {
   type RegistryContent,
   type RegistryRow,
-  rowOfAuthenticated,
-  rowOfOutage,
-  type SignedServer,
+  toAuthenticatedRow,
+  toOutageRow,
+  type ServerLease,
 } from './server-registry.ts'
 
 /** How long a registry snapshot stays valid. This is long enough to tolerate a few failed reads. */
@@ -26,7 +26,7 @@ const STALE_AFTER_RENEWALS = 3
 
 interface Snapshot {
   readonly content: RegistryContent
-  readonly localLease: SignedServer
+  readonly localLease: ServerLease
   readonly atMs: number
   /** For each server, the number of times that this server has renewed its lease since that server last did. */
   readonly missedRenewals: ReadonlyMap<string, number>
@@ -38,7 +38,7 @@ interface Snapshot {
  * A server that has just started or has lost the store cannot see other servers either. To avoid false
  * alarms, a server reports outages only while it can read its own lease in the registry.
  */
-export class GoneRegions {
+export class RegionHealth {
   readonly #servers: KnownServers
   readonly #runtime: Runtime
   #snapshot: Snapshot | undefined
@@ -73,7 +73,7 @@ export class GoneRegions {
   }
 
   /** Returns whether the region is draining or unavailable. */
-  isGone(region: string): boolean {
+  isUnavailable(region: string): boolean {
     const snapshot = this.#freshSnapshot()
     if (!snapshot) return false
     if (this.drained.includes(region)) return true
@@ -112,11 +112,11 @@ export class GoneRegions {
     for (const region of regions) {
       if (region !== localLease.facts.region && !this.isAssignedHere(region)) continue
       if (isAuthenticated(content, region) && !content.authenticatedRegions.includes(region))
-        rows.push(rowOfAuthenticated(region))
+        rows.push(toAuthenticatedRow(region))
       const storedMs = content.outagesMs.get(region) ?? 0
       const outageMs = Math.floor(this.outageMs(region))
       const hasRecovered = storedMs > 0 && hasRunningServer(content, region)
-      if (hasRecovered || outageMs > storedMs) rows.push(rowOfOutage(region, outageMs))
+      if (hasRecovered || outageMs > storedMs) rows.push(toOutageRow(region, outageMs))
     }
     return rows
   }
@@ -127,7 +127,7 @@ export class GoneRegions {
   }
 
   /** Returns the servers that accept sessions and can reach the store. */
-  availableServers(): SignedServer[] {
+  availableServers(): ServerLease[] {
     const content = this.#freshSnapshot()?.content
     if (!content) return []
     return this.#runningServers().filter(
@@ -162,7 +162,7 @@ export class GoneRegions {
     this.#outageStartsMs = startsMs
   }
 
-  #runningServers(): SignedServer[] {
+  #runningServers(): ServerLease[] {
     const leases = this.#freshSnapshot()?.content.servers ?? []
     return leases.filter((server) => !server.facts.draining && !this.#isServerUnavailable(server))
   }
@@ -172,13 +172,13 @@ export class GoneRegions {
    * isolated. The lease distinguishes the two cases, because a server on the other side of a partition keeps
    * renewing it.
    */
-  #isServerUnavailable(server: SignedServer): boolean {
+  #isServerUnavailable(server: ServerLease): boolean {
     const canTrustFailure = this.#isMeshResponsive() || server.registered !== undefined
     return (canTrustFailure && this.#servers.isKnownUnavailable(server)) || this.#isStale(server)
   }
 
   /** A server that registered before it joined the mesh has two rows. Both are stale when its own lease is. */
-  #isStale({ facts }: SignedServer): boolean {
+  #isStale({ facts }: ServerLease): boolean {
     return (this.#snapshot?.missedRenewals.get(serverKey(facts)) ?? 0) >= STALE_AFTER_RENEWALS
   }
 
@@ -196,7 +196,7 @@ export class GoneRegions {
 function countMissedRenewals(
   previous: Snapshot | undefined,
   { servers }: RegistryContent,
-  localLease: SignedServer,
+  localLease: ServerLease,
 ): Map<string, number> {
   const missed = new Map<string, number>()
   if (!previous) return missed
@@ -234,7 +234,7 @@ function isAuthenticated({ servers, authenticatedRegions }: RegistryContent, reg
  * Anyone can register in an open cluster, so an unauthenticated server cannot keep an authenticated region
  * available.
  */
-function countsForRegion(content: RegistryContent, { facts }: SignedServer): boolean {
+function countsForRegion(content: RegistryContent, { facts }: ServerLease): boolean {
   return facts.isProven || !isAuthenticated(content, facts.region)
 }
 
@@ -245,7 +245,7 @@ function hasRunningServer(content: RegistryContent, region: string): boolean {
   )
 }
 
-function regionLeases(content: RegistryContent, region: string): SignedServer[] {
+function regionLeases(content: RegistryContent, region: string): ServerLease[] {
   return content.servers.filter(
     (server) => server.facts.region === region && countsForRegion(content, server),
   )

@@ -1,47 +1,47 @@
 import { describe, expect, it } from '@jest/globals'
-import { fleet, HEARTBEAT_MS } from '../../support/servers-of-one-store.ts'
+import { fleet, HEARTBEAT_MS } from '../../support/shared-store-servers.ts'
 
 describe('servers of one store', () => {
   it('[BOOK-3] find each other without any configuration, and every main knows the regions', async () => {
     const { main, other, eu } = await fleet()
     expect(main.seen()).toEqual(['eu available', 'us available'])
     expect(other.seen()).toEqual(main.seen())
-    const names = eu.finder.members().map(({ name, status }) => `${name} ${status}`)
+    const names = eu.discovery.members().map(({ name, status }) => `${name} ${status}`)
     expect(names.sort()).toEqual(['eu:8080 alive', 'main2:8080 alive', 'main:8080 alive', 'us:8080 alive'])
   })
 
   it('[BOOK-3] a main that starts later knows them when it stops looking, and does so within two seconds', async () => {
     const { world } = await fleet()
     const third = world.start('main3')
-    expect(third.finder.isLooking).toBe(true)
+    expect(third.discovery.isDiscovering).toBe(true)
     const startedAtMs = world.scheduler.nowMs
-    while (third.finder.isLooking) await world.play(10)
+    while (third.discovery.isDiscovering) await world.play(10)
     expect(third.seen()).toEqual(['eu available', 'us available'])
     expect(world.scheduler.nowMs - startedAtMs).toBeLessThan(1_000)
   })
 
   it('[BOOK-3] a main does not wait for a server in the book that the others have lost', async () => {
     const { world, us } = await fleet()
-    us.life.kill()
+    us.simProcess.kill()
     await world.play(8_000)
     const third = world.start('main3')
     await world.play(1_000)
-    expect(third.finder.isLooking).toBe(false)
+    expect(third.discovery.isDiscovering).toBe(false)
   })
 
   it('[BOOK-3] a main that gets no answer from those in the book looks for two seconds', async () => {
     const { world, ...killed } = await fleet()
-    for (const { life } of Object.values(killed)) life.kill()
+    for (const { simProcess } of Object.values(killed)) simProcess.kill()
     const third = world.start('main3')
     await world.play(1_900)
-    expect(third.finder.isLooking).toBe(true)
+    expect(third.discovery.isDiscovering).toBe(true)
     await world.play(100)
-    expect(third.finder.isLooking).toBe(false)
+    expect(third.discovery.isDiscovering).toBe(false)
   })
 
   it('[BOOK-4] a killed region is unavailable at every main within 5 s, with heartbeats of 30 s', async () => {
     const { world, main, other, us } = await fleet()
-    us.life.kill()
+    us.simProcess.kill()
     await world.play(5_000)
     expect(main.seen()).toEqual(['eu available', 'us unavailable'])
     expect(other.seen()).toEqual(main.seen())
@@ -66,7 +66,7 @@ describe('servers of one store', () => {
     for (let second = 0; second < 40; second++) {
       main.servers.register({ ...asia, draining: false, isProven: false })
       await world.play(1_000)
-      if (second >= 7) expect([second, other.gone.isGone('asia')]).toEqual([second, false])
+      if (second >= 7) expect([second, other.regionHealth.isUnavailable('asia')]).toEqual([second, false])
     }
   })
 
@@ -108,14 +108,14 @@ describe('servers of one store', () => {
       await world.play(1_000)
       expect([...main.seen(), ...other.seen()]).not.toContain('eu unavailable')
     }
-    expect(eu.finder.members().map(({ status }) => status)).not.toContain('dead')
+    expect(eu.discovery.members().map(({ status }) => status)).not.toContain('dead')
   })
 
   it('[BOOK-9] a server that is cut off is lost at the others, and back when the links are', async () => {
     const { world, main, other } = await fleet()
     world.cut('main', ['eu', 'us', 'main2'])
     await world.play(5_000)
-    const statuses = () => other.finder.members().map(({ name, status }) => `${name} ${status}`)
+    const statuses = () => other.discovery.members().map(({ name, status }) => `${name} ${status}`)
     expect(statuses()).toContain('main:8080 dead')
     expect(other.seen()).toEqual(['eu available', 'us available'])
     // It doubts itself first, and takes longer.
@@ -137,7 +137,7 @@ describe('servers of one store', () => {
 
   it('[BOOK-5] a server that has left the mesh behind, as an earlier version does, is known by its heartbeats', async () => {
     const { world, main, other, us } = await fleet()
-    us.life.kill()
+    us.simProcess.kill()
     await world.play(5_000)
     expect(other.seen()).toContain('us unavailable')
     main.servers.register(us.registration())
@@ -150,14 +150,14 @@ describe('servers of one store', () => {
     world.health.out.add('dc1')
     await world.play(60_000)
     expect(main.seen()).toEqual(['eu available', 'us available'])
-    expect(eu.finder.members().filter(({ status }) => status === 'alive')).toHaveLength(4)
+    expect(eu.discovery.members().filter(({ status }) => status === 'alive')).toHaveLength(4)
   })
 
   it('a server that stops is draining at the others, and leaves the book', async () => {
     const { world, main, us } = await fleet()
-    void us.finder.stop()
+    void us.discovery.stop()
     await world.play(3_000)
     expect(main.servers.list()[1]).toMatchObject({ region: 'us', draining: true })
-    expect(main.gone.isGone('us')).toBe(true)
+    expect(main.regionHealth.isUnavailable('us')).toBe(true)
   })
 })

@@ -1,5 +1,5 @@
 import type { SetVerdict } from '../checkers/set.ts'
-import type { RunResult } from '../report/judge-run.ts'
+import type { RunResult } from '../report/evaluate-run.ts'
 
 /** The figures of a run that have upper bounds: limits of a challenge, or our own targets. */
 const METRICS = {
@@ -44,7 +44,7 @@ function listBounds(bounds: Bounds): Array<[MetricName, number]> {
   })
 }
 
-export function limitTexts(limits: Bounds): string[] {
+export function formatLimits(limits: Bounds): string[] {
   return listBounds(limits).map(([name, limit]) => `${METRICS[name].name} < ${limit}`)
 }
 
@@ -60,7 +60,7 @@ export function limitReports(limits: Bounds, result: RunResult) {
   })
 }
 
-export function targetText(target: Bounds): string {
+export function formatTarget(target: Bounds): string {
   return listBounds(target)
     .map(([name, bound]) => `${bound} ${METRICS[name].unit}`)
     .join(', ')

@@ -47,8 +47,8 @@ const LONG_MS = 10_000
 export function timeAxis(scale: Scale): Axis {
   const isLong = (scale.ticks.at(-1) ?? 0) >= LONG_MS
   return isLong
-    ? { name: 'seconds', scale, shown: (atMs) => short(atMs / 1000) }
-    : { name: 'milliseconds', scale, shown: (atMs) => grouped(atMs, 1) }
+    ? { name: 'seconds', scale, format: (atMs) => short(atMs / 1000) }
+    : { name: 'milliseconds', scale, format: (atMs) => grouped(atMs, 1) }
 }
 
 /** Columns of equal width: names to the left, figures to the right. */

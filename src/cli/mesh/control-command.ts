@@ -1,47 +1,56 @@
 import { securitySettings } from '../../mesh-node/config.ts'
-import { address, jsonOrText, keyAndJson, list, whole } from '../../platform/config/parsers.ts'
+import { address, jsonOrString, keyAndJson, list, wholeNumber } from '../../platform/config/parsers.ts'
 import type { SettingValues } from '../../platform/config/settings.ts'
 import { type Command, type CommandLine, type Flags, parseInput, runCommand } from '../flags.ts'
 import { onStopSignals } from '../signals.ts'
-import { EXIT_FAILED, EXIT_OK, tell } from '../terminal.ts'
+import { EXIT_FAILED, EXIT_OK, printNotice } from '../terminal.ts'
 import { CONTROL_COMMANDS, type ControlCommand } from './commands.ts'
 import { type MeshCall, MeshClient } from './node-client.ts'
 import { openLayer } from './open-layer.ts'
-import { showAnswer, showLine } from './show-answer.ts'
+import { formatResponse, formatStreamLine } from './format-response.ts'
 
-const MOST = 999_999
+const MAX_FLAG_VALUE = 999_999
 
 const FLAGS = {
-  addr: { form: 'HOST:PORT', parse: address, default: 'localhost:8081', about: 'the node' },
-  json: { about: 'the answer as JSON; of watch and events one value per line' },
+  addr: { placeholder: 'HOST:PORT', parse: address, default: 'localhost:8081', description: 'the node' },
+  json: { description: 'the answer as JSON; of watch and events one value per line' },
   lines: {
     of: ['members'],
-    about: 'a line "Member: <name> <address>" for each that is alive or suspicious, as "node members" has it',
+    description:
+      'a line "Member: <name> <address>" for each that is alive or suspicious, as "node members" has it',
   },
-  rounds: { of: ['events'], about: 'a span of a trace for each exchange too' },
+  rounds: { of: ['events'], description: 'a span of a trace for each exchange too' },
   ttl: {
     of: ['broadcast'],
-    form: 'HOPS',
-    parse: whole(0, MOST),
-    shownDefault: 'everywhere',
-    about: 'how far it travels',
+    placeholder: 'HOPS',
+    parse: wholeNumber(0, MAX_FLAG_VALUE),
+    defaultDescription: 'everywhere',
+    description: 'how far it travels',
   },
   to: {
     of: ['query'],
-    form: 'MEMBER,…',
+    placeholder: 'MEMBER,…',
     parse: list,
-    many: true,
-    shownDefault: 'all',
-    about: 'the nodes to ask',
+    multiple: true,
+    defaultDescription: 'all',
+    description: 'the nodes to ask',
   },
-  timeoutMs: { of: ['query'], form: 'N', parse: whole(0, MOST), default: '5000', about: 'how long to wait' },
+  timeoutMs: {
+    of: ['query'],
+    placeholder: 'N',
+    parse: wholeNumber(0, MAX_FLAG_VALUE),
+    default: '5000',
+    description: 'how long to wait',
+  },
   ...securitySettings,
 } satisfies Flags
 
 type FlagValues = SettingValues<typeof FLAGS>
 
-const LIST = Object.entries<{ readonly words?: string; readonly about: string }>(CONTROL_COMMANDS)
-  .map(([name, { words, about }]) => `  ${[name, words].filter(Boolean).join(' ').padEnd(26)}${about}`)
+const LIST = Object.entries<{ readonly args?: string; readonly description: string }>(CONTROL_COMMANDS)
+  .map(
+    ([name, { args, description }]) => `  ${[name, args].filter(Boolean).join(' ').padEnd(26)}${description}`,
+  )
   .join('\n')
 
 const NOTES = `Commands for a running node; "gamemesh node <command>" is the same:
@@ -55,18 +64,22 @@ export function controlCommand(name: ControlCommand): Command<typeof FLAGS> {
 }
 
 /** Beyond the time that the node itself has for an answer. */
-const ANSWER_SLACK_MS = 5_000
+const RESPONSE_MARGIN_MS = 5_000
 
 /** Asks a running node, or shows a stream from it. `lines`: members are shown as lines, not as a table. */
-export function askNode(name: ControlCommand, args: readonly string[], lines = false): Promise<number> {
-  return runCommand(controlCommand(name), args, async (line) => {
-    const request = requestOf(name, line)
+export function runControlCommand(
+  name: ControlCommand,
+  argv: readonly string[],
+  lines = false,
+): Promise<number> {
+  return runCommand(controlCommand(name), argv, async (line) => {
+    const request = buildRequest(name, line)
     const { flags } = line
     const { layer } = await openLayer(flags)
-    const client = new MeshClient(flags.addr, layer, flags.timeoutMs + ANSWER_SLACK_MS)
+    const client = new MeshClient(flags.addr, layer, flags.timeoutMs + RESPONSE_MARGIN_MS)
     if (request.kind === 'stream') return showStream(client, request.path, flags.json)
-    const answer = await client.call(request)
-    process.stdout.write(showAnswer(name, answer, { json: flags.json, lines: lines || flags.lines }))
+    const response = await client.call(request)
+    process.stdout.write(formatResponse(name, response, { json: flags.json, lines: lines || flags.lines }))
     return EXIT_OK
   })
 }
@@ -79,9 +92,9 @@ async function showStream(client: MeshClient, path: string, json: boolean): Prom
   )
   process.stdout.once('error', () => stop.abort())
   try {
-    const show = (line: unknown) => void process.stdout.write(showLine(line, { json }))
+    const show = (line: unknown) => void process.stdout.write(formatStreamLine(line, { json }))
     const wasEnded = await client.stream(path, show, stop.signal)
-    if (wasEnded) tell('the node has ended the stream')
+    if (wasEnded) printNotice('the node has ended the stream')
     return wasEnded ? EXIT_FAILED : EXIT_OK
   } finally {
     release()
@@ -93,11 +106,11 @@ export type Request =
   | { readonly kind: 'stream'; readonly path: string }
 
 /** The HTTP request of a command. Throws a `UsageError`. */
-export function requestOf(
+export function buildRequest(
   command: ControlCommand,
-  { flags, words }: Pick<CommandLine<typeof FLAGS>, 'flags' | 'words'>,
+  { flags, args }: Pick<CommandLine<typeof FLAGS>, 'flags' | 'args'>,
 ): Request {
-  const [first = '', second] = words
+  const [first = '', second] = args
   const call = (method: MeshCall['method'], path: string, body?: unknown): Request => ({
     kind: 'call',
     method,
@@ -106,7 +119,7 @@ export function requestOf(
   })
   const key = `/keys/${encodeURIComponent(first)}`
   const prefix = first === '' ? '' : `?prefix=${encodeURIComponent(first)}`
-  const payload = () => (second === undefined ? null : parseInput(jsonOrText, second))
+  const payload = () => (second === undefined ? null : parseInput(jsonOrString, second))
   switch (command) {
     case 'status':
     case 'members':
@@ -123,7 +136,7 @@ export function requestOf(
     case 'rtt':
       return call('GET', first === '' ? '/rtt' : `/rtt?member=${encodeURIComponent(first)}`)
     case 'meta':
-      return call('PATCH', '/metadata', Object.fromEntries(words.map((word) => parseInput(keyAndJson, word))))
+      return call('PATCH', '/metadata', Object.fromEntries(args.map((arg) => parseInput(keyAndJson, arg))))
     case 'leave':
       return call('POST', '/leave')
     case 'broadcast':

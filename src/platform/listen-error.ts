@@ -12,7 +12,11 @@ interface AddressFlags {
 }
 
 /** Explains in one line why the server cannot listen and how to fix it. Returns undefined for unrelated errors. */
-export function listenProblem(error: unknown, address: Address, flags: AddressFlags): string | undefined {
+export function describeListenError(
+  error: unknown,
+  address: Address,
+  flags: AddressFlags,
+): string | undefined {
   const { code, syscall = '' } = error instanceof Error ? (error as NodeJS.ErrnoException) : {}
   if (!/^(listen|getaddrinfo)/.test(syscall)) return undefined
   const problems: Readonly<Record<string, string>> = {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import type { Cluster, ConsoleEvent, DemoPlayer, DemoState } from '../../../src/backend/console/state.ts'
 import { NO_DEMO } from '../../../src/backend/supervisor-link.ts'
-import { sayMesh, sayNow } from '../../../src/backend/console/i18n/sentences.ts'
+import { meshHeadline, overviewHeadline } from '../../../src/backend/console/i18n/headlines.ts'
 import { RUSSIAN } from '../../../src/backend/console/i18n/messages.ru.ts'
 import { ENGLISH } from '../../../src/backend/console/i18n/messages.ts'
 
@@ -22,7 +22,8 @@ const player = (id: string, at: string, overrides: Partial<DemoPlayer> = {}): De
   isLive: true,
   ...overrides,
 })
-const headline = (demo: DemoState | undefined, cluster = CLUSTER) => sayNow(cluster, demo, ENGLISH.now)
+const headline = (demo: DemoState | undefined, cluster = CLUSTER) =>
+  overviewHeadline(cluster, demo, ENGLISH.now)
 
 describe('the first sentence of the console', () => {
   it('[CON-2] counts the players where they are', () => {
@@ -71,8 +72,8 @@ describe('the first sentence of the console', () => {
     expect(headline(undefined, { ...CLUSTER, regions: [] })).toBe('No regional servers have joined yet.')
     const regions = [region('eu', { sessions: 1_200 }), region('us', { sessions: 1 })]
     expect(headline(undefined, { ...CLUSTER, regions })).toBe('1,201 sessions in 2 regions.')
-    const away = [region('eu', { sessions: 30, status: 'away' }), region('us')]
-    expect(headline(undefined, { ...CLUSTER, regions: away })).toBe(
+    const unavailable = [region('eu', { sessions: 30, status: 'away' }), region('us')]
+    expect(headline(undefined, { ...CLUSTER, regions: unavailable })).toBe(
       'eu is unavailable (30 sessions affected).',
     )
   })
@@ -97,7 +98,7 @@ describe('the first sentence of the mesh', () => {
     ...(answeredMs !== undefined && { answeredMs }),
   })
   const [all, without] = [{ a: 'alive', b: 'alive' } as const, { a: 'alive', b: 'dead' } as const]
-  const mesh = (...views: ReturnType<typeof view>[]) => sayMesh(views, ENGLISH.mesh)
+  const mesh = (...views: ReturnType<typeof view>[]) => meshHeadline(views, ENGLISH.mesh)
 
   it('[CON-2] says that all agree only if they do', () => {
     expect(mesh(view('a', all), view('b', all))).toBe(

@@ -2,16 +2,16 @@ import { errorMessage } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import { every, type Runtime, withDeadline, within } from '../../base/runtime-port.ts'
 import { parseAddress } from '../../mesh/transport/addresses.ts'
-import type { GoneRegions } from './unavailable-regions.ts'
+import type { RegionHealth } from './region-health.ts'
 import { type KnownServers, UNAVAILABLE_AFTER_MISSED_HEARTBEATS } from './known-servers.ts'
 import type { Mesh, MeshMember, MeshView, OpenMesh } from './mesh-port.ts'
 import { serverKey } from './region.ts'
 import {
   type RegistryContent,
-  rowOfDrain,
+  toDrainRow,
   type ServerRegistry,
   type ServerFacts,
-  type SignedServer,
+  type ServerLease,
 } from './server-registry.ts'
 
 /**
@@ -53,15 +53,15 @@ const JOIN_INTERVAL_MS = 5_000
  */
 const FAILED_JOINS_BEFORE_WARNING = 6
 
-export interface ServerFinderDeps {
+export interface ServerDiscoveryDeps {
   readonly registry: ServerRegistry
   readonly openMesh: OpenMesh
   readonly servers: KnownServers
-  readonly gone: GoneRegions
+  readonly regionHealth: RegionHealth
   /** Returns this server's current facts. `origin` is the URL to use if no other is known. */
   readonly describe: (origin: string) => ServerFacts
   /** Called with each message that another server broadcasts. */
-  readonly heardNews: (message: string) => void
+  readonly onBroadcast: (message: string) => void
   readonly runtime: Runtime
   readonly log: Logger
 }
@@ -72,8 +72,8 @@ export interface ServerFinderDeps {
  *
  * If the store or the mesh fails, the server continues with its last known state and with heartbeats.
  */
-export class ServerFinder {
-  readonly #deps: ServerFinderDeps
+export class ServerDiscovery {
+  readonly #deps: ServerDiscoveryDeps
   readonly #stop = new AbortController()
   #loops: readonly Promise<void>[] = []
   #mesh: Mesh | undefined
@@ -86,7 +86,7 @@ export class ServerFinder {
   #lastStartedRead = 0
   #lastAppliedRead = 0
   /** The leases from the last registry read. */
-  #leases: readonly SignedServer[] | undefined
+  #leases: readonly ServerLease[] | undefined
   #hasFailed = false
   #failedJoins = 0
   #nextJoinAtMs = 0
@@ -96,7 +96,7 @@ export class ServerFinder {
   /** The last `drainedAt` seen from each peer, on that peer's clock. */
   readonly #peerDrainedAt = new Map<string, number>()
 
-  constructor(deps: ServerFinderDeps) {
+  constructor(deps: ServerDiscoveryDeps) {
     this.#deps = deps
   }
 
@@ -104,7 +104,7 @@ export class ServerFinder {
    * True for a short time after startup, until this server has received the facts of the other servers or has
    * found none in the registry.
    */
-  get isLooking(): boolean {
+  get isDiscovering(): boolean {
     if (this.#deps.runtime.monotonicNowMs() >= this.#discoveryEndsAtMs) return false
     if (!this.#leases) return true
     const others = this.members().filter(({ isSelf }) => !isSelf)
@@ -118,8 +118,8 @@ export class ServerFinder {
     return this.#mesh?.members() ?? []
   }
 
-  async askViews(): Promise<readonly MeshView[]> {
-    return (await this.#mesh?.askViews()) ?? []
+  async queryViews(): Promise<readonly MeshView[]> {
+    return (await this.#mesh?.queryViews()) ?? []
   }
 
   start(): void {
@@ -143,20 +143,20 @@ export class ServerFinder {
     const { registry } = this.#deps
     const renewal = this.#withTimeout(
       FINAL_LEASE_TTL_MS,
-      registry.sign(this.#buildLease(mesh), FINAL_LEASE_TTL_MS),
+      registry.renewLease(this.#buildLease(mesh), FINAL_LEASE_TTL_MS),
     )
     await Promise.all([mesh.close(), renewal.catch(() => {})])
   }
 
   /** Broadcasts a message to all servers. Unless `force` is set, it is dropped if no server has subscribers. */
-  tellNews(message: string, force: boolean): void {
+  broadcast(message: string, force: boolean): void {
     if (force || this.#peersWithSubscribers.size > 0) this.#mesh?.broadcast(message)
   }
 
   /** Drains or releases a region and notifies all servers. A drained region gets no new sessions. */
   async drain(region: string, isDrained: boolean): Promise<void> {
     const { registry, runtime } = this.#deps
-    await this.#withTimeout(REGISTRY_TIMEOUT_MS, registry.put(rowOfDrain(region, isDrained)))
+    await this.#withTimeout(REGISTRY_TIMEOUT_MS, registry.put(toDrainRow(region, isDrained)))
     this.#drainedAt = runtime.wallNowMs()
     if (this.#mesh) this.#advertise(this.#mesh)
     await this.readRegistry()
@@ -164,7 +164,7 @@ export class ServerFinder {
 
   /** Reads the registry immediately, without waiting for the next poll. */
   async readRegistry(): Promise<void> {
-    const { registry, gone } = this.#deps
+    const { registry, regionHealth } = this.#deps
     const mesh = this.#mesh
     if (!mesh) return
     const readNumber = ++this.#lastStartedRead
@@ -173,7 +173,7 @@ export class ServerFinder {
     if (readNumber < this.#lastAppliedRead) return
     this.#lastAppliedRead = readNumber
     this.#leases = content.servers
-    gone.recordSnapshot(content, mesh.name)
+    regionHealth.recordSnapshot(content, mesh.name)
     this.#importRegistrations(content, mesh)
     this.#join(content, mesh)
   }
@@ -182,7 +182,10 @@ export class ServerFinder {
     const { registry, log } = this.#deps
     try {
       this.#mesh ??= await this.#openMesh()
-      await this.#withTimeout(REGISTRY_TIMEOUT_MS, registry.sign(this.#buildLease(this.#mesh), LEASE_TTL_MS))
+      await this.#withTimeout(
+        REGISTRY_TIMEOUT_MS,
+        registry.renewLease(this.#buildLease(this.#mesh), LEASE_TTL_MS),
+      )
       await this.readRegistry()
       this.#hasFailed = false
     } catch (error) {
@@ -196,11 +199,11 @@ export class ServerFinder {
 
   /** Runs in its own loop, so that a slow conditional write cannot delay the renewal of the lease. */
   async #saveRegionRows(): Promise<void> {
-    const { registry, gone, log } = this.#deps
+    const { registry, regionHealth, log } = this.#deps
     try {
       await this.#withTimeout(
         REGISTRY_TIMEOUT_MS,
-        Promise.all(gone.unsavedRows().map((row) => registry.put(row))),
+        Promise.all(regionHealth.unsavedRows().map((row) => registry.put(row))),
       )
     } catch (error) {
       log.debug('failed to save the failover state; retrying', { error: errorMessage(error) })
@@ -208,12 +211,12 @@ export class ServerFinder {
   }
 
   async #openMesh(): Promise<Mesh> {
-    const { openMesh, servers, gone, log } = this.#deps
+    const { openMesh, servers, regionHealth, log } = this.#deps
     const mesh = await openMesh({
-      changed: (member) => this.#memberChanged(member),
-      answered: () => gone.recordMeshResponse(),
-      told: (message) => this.#deps.heardNews(message),
-      ended: (reason) => {
+      onMemberChange: (member) => this.#memberChanged(member),
+      onProbeResponse: () => regionHealth.recordMeshResponse(),
+      onBroadcast: (message) => this.#deps.onBroadcast(message),
+      onStop: (reason) => {
         servers.markMeshStopped()
         log.error('this server is no longer in the mesh; restart it to rejoin', { reason })
       },
@@ -253,7 +256,7 @@ export class ServerFinder {
     return this.#drainedAt === undefined ? facts : { ...facts, drainedAt: this.#drainedAt }
   }
 
-  #buildLease(mesh: Mesh): SignedServer {
+  #buildLease(mesh: Mesh): ServerLease {
     const { name, address: meshAddress } = mesh
     return { name, facts: this.#currentFacts(mesh), meshAddress, renewedAt: this.#deps.runtime.wallNowMs() }
   }
@@ -290,7 +293,7 @@ export class ServerFinder {
       try {
         await this.#withTimeout(
           REGISTRY_TIMEOUT_MS,
-          registry.sign({ name, facts, registered: { at, atMs } }, ttlMs),
+          registry.renewLease({ name, facts, registered: { at, atMs } }, ttlMs),
         )
         this.#registered.set(name, atMs)
       } catch (error) {

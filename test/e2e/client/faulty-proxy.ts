@@ -10,7 +10,7 @@ const TEXT_FRAME = 0x81
  * Lines to neighbouring ports of this machine, which can be damaged. Servers tell their players under which addresses they are
  * reached: in what passes here, those of the lines stand instead. All ports have five digits, so no length changes.
  */
-export class DamagedLines {
+export class FaultyProxy {
   readonly #port: number
   readonly #target: number
   readonly #servers: Server[] = []
@@ -27,8 +27,8 @@ export class DamagedLines {
     this.#target = target
   }
 
-  static async open(target: number, count: number): Promise<DamagedLines> {
-    const lines = new DamagedLines(await freePorts(count), target)
+  static async open(target: number, count: number): Promise<FaultyProxy> {
+    const lines = new FaultyProxy(await freePorts(count), target)
     for (let index = 0; index < count; index++) {
       const server = createServer((client) => lines.#join(client, target + index))
       lines.#servers.push(server.listen(lines.#port + index, '127.0.0.1'))
@@ -68,11 +68,11 @@ export class DamagedLines {
   #join(client: Socket, port: number): void {
     this.count += 1
     const server = connect(port, '127.0.0.1')
-    this.#passOn(client, server, (data) => data)
-    this.#passOn(server, client, (data) => this.#withOwnPorts(data))
+    this.#forward(client, server, (data) => data)
+    this.#forward(server, client, (data) => this.#rewritePorts(data))
   }
 
-  #passOn(from: Socket, to: Socket, change: (data: Buffer) => Buffer): void {
+  #forward(from: Socket, to: Socket, change: (data: Buffer) => Buffer): void {
     this.#sockets.add(from)
     let before = Promise.resolve()
     from.on('data', (data: Buffer) => {
@@ -95,7 +95,7 @@ export class DamagedLines {
     })
   }
 
-  #withOwnPorts(data: Buffer): Buffer {
+  #rewritePorts(data: Buffer): Buffer {
     const text = data.toString('latin1')
     const changed = this.#servers.reduce(
       (known, _server, index) => known.replaceAll(`:${this.#target + index}`, `:${this.#port + index}`),

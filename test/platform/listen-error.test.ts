@@ -1,22 +1,22 @@
 import { describe, expect, it } from '@jest/globals'
-import { listenProblem } from '../../src/platform/listen-problem.ts'
+import { describeListenError } from '../../src/platform/listen-error.ts'
 import { serveSimulator } from '../../src/lab/simulator/serve/serve-simulator.ts'
 
-const onFault = () => {}
+const onError = () => {}
 
 describe('the start of the live page', () => {
   it('[SIMS-1] that finds its address taken says what to do', async () => {
-    const first = await serveSimulator({ host: '127.0.0.1', port: 0, onFault })
+    const first = await serveSimulator({ host: '127.0.0.1', port: 0, onError })
     const address = { host: '127.0.0.1', port: Number(new URL(first.url).port) }
-    const failure: unknown = await serveSimulator({ ...address, onFault }).catch((error: unknown) => error)
-    expect(listenProblem(failure, address, { host: '--host', port: '--port' })).toBe(
+    const failure: unknown = await serveSimulator({ ...address, onError }).catch((error: unknown) => error)
+    expect(describeListenError(failure, address, { host: '--host', port: '--port' })).toBe(
       `127.0.0.1:${address.port} is in use by another program: stop it, or choose another --port`,
     )
     await first.close()
   })
 
   it('[SIMS-1] with options that make no sense says which', async () => {
-    const started = serveSimulator({ host: '127.0.0.1', port: 0, simulation: { drop: 2 }, onFault })
+    const started = serveSimulator({ host: '127.0.0.1', port: 0, simulation: { drop: 2 }, onError })
     await expect(started).rejects.toThrow('drop is 2')
   })
 })

@@ -1,32 +1,40 @@
 import type { Cluster, ConsoleRegion, DemoState } from '../state.ts'
 import type { MeshView } from '../../regions/mesh-port.ts'
-import type { Words } from './messages.ts'
+import type { Messages } from './messages.ts'
 
 /**
  * The headline of each console page. A headline is computed from a single snapshot, so it never mixes old and
  * new data.
  */
 
-export function sayNow(cluster: Cluster, demo: DemoState | undefined, messages: Words['now']): string {
+export function overviewHeadline(
+  cluster: Cluster,
+  demo: DemoState | undefined,
+  messages: Messages['now'],
+): string {
   if (demo && demo.down.length > 0) return outageHeadline(demo, messages)
   if (demo && demo.players.length > 0)
     return messages.playing(demo.players.length, formatPlayersByRegion(demo, messages.inRegion))
   const regions = cluster.regions
-  const sessions = sessionsIn(regions)
-  if (demo && !sessions) return messages.noPlayers(aliveServers(cluster))
+  const sessions = totalSessions(regions)
+  if (demo && !sessions) return messages.noPlayers(countAliveServers(cluster))
   if (regions.length === 0) return messages.noRegions
-  const away = regions.filter(({ status }) => status === 'away')
-  if (away.length > 0) return messages.away(away.map(({ region }) => region).join(', '), sessionsIn(away))
+  const unavailable = regions.filter(({ status }) => status === 'away')
+  if (unavailable.length > 0)
+    return messages.unavailable(
+      unavailable.map(({ region }) => region).join(', '),
+      totalSessions(unavailable),
+    )
   return messages.allUp(sessions, regions.length)
 }
 
 /** Returns undefined until at least one region has reported a count. */
-export function sessionsIn(regions: readonly ConsoleRegion[]): number | undefined {
+export function totalSessions(regions: readonly ConsoleRegion[]): number | undefined {
   const counted = regions.flatMap(({ sessions }) => sessions ?? [])
   return counted.length === 0 ? undefined : counted.reduce((sum, one) => sum + one, 0)
 }
 
-function outageHeadline({ down, players, kill }: DemoState, messages: Words['now']): string {
+function outageHeadline({ down, players, kill }: DemoState, messages: Messages['now']): string {
   const region = down.at(-1) ?? ''
   if (kill?.region !== region) return messages.down(region)
   if (kill.players.length === 0) return messages.downEmpty(region)
@@ -39,7 +47,7 @@ function outageHeadline({ down, players, kill }: DemoState, messages: Words['now
   return messages.downSome(region, moved.length, affected.length, to, affected.length - moved.length)
 }
 
-function formatPlayersByRegion({ players }: DemoState, format: Words['now']['inRegion']): string {
+function formatPlayersByRegion({ players }: DemoState, format: Messages['now']['inRegion']): string {
   const counts = new Map<string, number>()
   for (const { region } of players) counts.set(region, (counts.get(region) ?? 0) + 1)
   return [...counts]
@@ -48,11 +56,11 @@ function formatPlayersByRegion({ players }: DemoState, format: Words['now']['inR
     .join(', ')
 }
 
-export function aliveServers({ servers }: Cluster): number {
+export function countAliveServers({ servers }: Cluster): number {
   return servers.filter(({ status }) => status === 'alive').length
 }
 
-export function sayMesh(views: readonly MeshView[], messages: Words['mesh']): string {
+export function meshHeadline(views: readonly MeshView[], messages: Messages['mesh']): string {
   const alive = views.filter(({ answeredMs }) => answeredMs !== undefined)
   const silent = views.filter(
     (view) => !alive.includes(view) && alive.some(({ members }) => members[view.name] !== 'dead'),

@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline'
 import { createNode } from 'gamemesh/gossip'
-import { ServiceCatalog } from './service-catalogue.ts'
+import { ServiceCatalog } from './service-catalog.ts'
 
 const [name = 'one', listen = 'localhost:7101', ...seeds] = process.argv.slice(2)
 const node = await createNode({ name, listen })

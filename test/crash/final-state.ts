@@ -11,7 +11,7 @@ const PAUSE_MS = 100
  * What clients do when all servers are back: they retry unanswered requests with the same key, at several servers. These
  * are calls like any others, so the checker sees whether they tell one truth.
  */
-export async function settle(client: Client, calls: readonly Call[]): Promise<void> {
+export async function retryAllCalls(client: Client, calls: readonly Call[]): Promise<void> {
   await forEachConcurrently(buildRetries(calls), async (retry) => {
     for (const server of SERVER_NAMES) await retryUntilResponse(() => retry(client, server))
   })
@@ -46,7 +46,11 @@ async function retryUntilResponse<T extends { readonly kind: string }>(send: () 
 }
 
 /** Reads everything that the users have, and by their ids the sessions that these calls have shown. */
-export async function look(client: Client, users: readonly string[], calls: readonly Call[]): Promise<Found> {
+export async function readFinalState(
+  client: Client,
+  users: readonly string[],
+  calls: readonly Call[],
+): Promise<Found> {
   const listed = new Map<string, ReportedSession[]>()
   const lookedUp = new Map<string, ReportedSession | undefined>()
   const ids = new Set(

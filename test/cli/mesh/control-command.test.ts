@@ -1,10 +1,10 @@
 import { describe, expect, it } from '@jest/globals'
 import { readCommandLine } from '../../../src/cli/flags.ts'
-import { type Request, controlCommand, requestOf } from '../../../src/cli/mesh/ask-node.ts'
+import { type Request, controlCommand, buildRequest } from '../../../src/cli/mesh/control-command.ts'
 import type { ControlCommand } from '../../../src/cli/mesh/commands.ts'
 
-function build(command: ControlCommand, ...args: readonly string[]): Request {
-  return requestOf(command, readCommandLine(controlCommand(command), args))
+function build(command: ControlCommand, ...argv: readonly string[]): Request {
+  return buildRequest(command, readCommandLine(controlCommand(command), argv))
 }
 
 describe('the requests of the commands', () => {
@@ -31,7 +31,7 @@ describe('the requests of the commands', () => {
     ['set', ['k', '9007199254740993'], '9007199254740993 cannot be represented exactly as a number'],
     ['set', ['k', '{"n":1e999}'], '1e999 cannot be represented exactly'],
     ['meta', ['build=-9007199254740993'], '-9007199254740993 cannot be represented exactly'],
-  ])('[CTL-13] %s %j is refused', (command, words, message) => {
-    expect(() => build(command, ...words)).toThrow(message)
+  ])('[CTL-13] %s %j is refused', (command, args, message) => {
+    expect(() => build(command, ...args)).toThrow(message)
   })
 })

@@ -12,20 +12,20 @@ export interface ForwardedStart {
 }
 
 /** What it does with a start: it has the bare socket, so it can answer anything or nothing. */
-export type Behaviour = (start: ForwardedStart, socket: Socket) => void | Promise<void>
+export type Behavior = (start: ForwardedStart, socket: Socket) => void | Promise<void>
 
 /** A server that main takes for a region's, and that behaves as a test wants. */
-export class RegionStandIn {
+export class StubRegion {
   readonly region: string
-  readonly asked: ForwardedStart[] = []
-  behave: Behaviour
+  readonly requests: ForwardedStart[] = []
+  behavior: Behavior
   readonly #sockets = new Set<Socket>()
   readonly #server = createServer()
-  readonly #underWay: Promise<void>[] = []
+  readonly #inFlight: Promise<void>[] = []
 
-  constructor(region: string, behave: Behaviour) {
+  constructor(region: string, behavior: Behavior) {
     this.region = region
-    this.behave = behave
+    this.behavior = behavior
     this.#server.on('connection', (socket) => {
       this.#sockets.add(socket)
       socket.on('error', () => {})
@@ -36,8 +36,8 @@ export class RegionStandIn {
       request.on('data', (chunk: Buffer) => chunks.push(chunk))
       request.on('end', () => {
         const start = readStart(request.headers, Buffer.concat(chunks).toString())
-        this.asked.push(start)
-        this.#underWay.push(Promise.resolve(this.behave(start, request.socket)))
+        this.requests.push(start)
+        this.#inFlight.push(Promise.resolve(this.behavior(start, request.socket)))
       })
     })
   }
@@ -53,7 +53,7 @@ export class RegionStandIn {
 
   /** Resolves when it has done with every start so far; rejects when it could not behave as it should. */
   async idle(): Promise<void> {
-    await Promise.all(this.#underWay)
+    await Promise.all(this.#inFlight)
   }
 
   /** From then on connections to its port are refused. */
@@ -72,7 +72,7 @@ function readStart(headers: IncomingHttpHeaders, body: string): ForwardedStart {
 }
 
 /** One HTTP answer as bytes; the connection closes after it. */
-export function answerText(status: number | string, headers: Record<string, string>, body: string): string {
+export function rawResponse(status: number | string, headers: Record<string, string>, body: string): string {
   const lines = Object.entries({
     'content-length': String(Buffer.byteLength(body)),
     connection: 'close',
@@ -84,14 +84,14 @@ export function answerText(status: number | string, headers: Record<string, stri
 export const JSON_TYPE = { 'content-type': 'application/json' }
 export const PROBLEM_TYPE = { 'content-type': 'application/problem+json' }
 
-export function answering(
+export function respondWith(
   status: number | string,
   body: string | ((start: ForwardedStart) => unknown),
   headers: Record<string, string> = JSON_TYPE,
-): Behaviour {
+): Behavior {
   return (start, socket) => {
     const text = typeof body === 'string' ? body : JSON.stringify(body(start))
-    socket.end(answerText(status, headers, text))
+    socket.end(rawResponse(status, headers, text))
   }
 }
 
@@ -99,17 +99,17 @@ export function answering(
  * The start goes on to a real server; what that answers, main gets to see only if `then` says so. A start that main has given
  * up is taken back, as it is when main asks the server itself.
  */
-export function passingOn(
+export function proxyTo(
   urlOf: () => string,
-  then: (answer: string, socket: Socket, start: ForwardedStart) => void | Promise<void>,
-): Behaviour {
+  then: (response: string, socket: Socket, start: ForwardedStart) => void | Promise<void>,
+): Behavior {
   return async (start, socket) => {
-    const answer = await passOn(urlOf(), start, socket)
-    if (answer !== undefined) await then(answer, socket, start)
+    const response = await proxy(urlOf(), start, socket)
+    if (response !== undefined) await then(response, socket, start)
   }
 }
 
-export const PASSED_HEADERS = [
+export const PROXIED_HEADERS = [
   'content-type',
   'gamemesh-forwarded',
   'gamemesh-session-id',
@@ -118,12 +118,12 @@ export const PASSED_HEADERS = [
 ]
 
 /** Gives nothing when `caller` has closed its connection before there was an answer. */
-export async function passOn(
+export async function proxy(
   url: string,
   { headers, body }: ForwardedStart,
   caller?: Socket,
 ): Promise<string | undefined> {
-  const passed = PASSED_HEADERS.flatMap((name) => {
+  const passed = PROXIED_HEADERS.flatMap((name) => {
     const value = headers[name]
     return typeof value === 'string' ? [[name, value] as [string, string]] : []
   })
@@ -133,8 +133,8 @@ export async function passOn(
   caller?.once('close', giveUp)
   try {
     const init = { method: 'POST', headers: passed, body, signal: abandoned.signal }
-    const answer = await fetch(`${url}/game/start`, init)
-    return answerText(answer.status, JSON_TYPE, await answer.text())
+    const response = await fetch(`${url}/game/start`, init)
+    return rawResponse(response.status, JSON_TYPE, await response.text())
   } catch (error) {
     if (abandoned.signal.aborted) return undefined
     throw error

@@ -6,12 +6,12 @@ const FORMS = '10ms, 1ms..100ms, exponential:20ms, log-normal:20ms/0.5 or region
 
 /** A latency as one value of a query or a form, in the words of the command line; a number without a unit is of ms. */
 export function readLatency(text: string): Latency {
-  const latency = latencyOf(text)
+  const latency = parseLatency(text)
   if (latency === undefined) throw new OptionError('latency', text, FORMS)
   return latency
 }
 
-export function latencyText(latency: Latency): string {
+export function formatLatency(latency: Latency): string {
   switch (latency.kind) {
     case 'constant':
       return `${latency.ms}ms`
@@ -26,12 +26,12 @@ export function latencyText(latency: Latency): string {
   }
 }
 
-function latencyOf(text: string): Latency | undefined {
+function parseLatency(text: string): Latency | undefined {
   if (text === 'regions') return { kind: text }
   const [, kind = '', first = '', mark = '', second = ''] = FORM.exec(text) ?? []
-  const ms = msOf(first)
+  const ms = parseMs(first)
   if (ms === undefined) return undefined
-  const secondMs = msOf(second)
+  const secondMs = parseMs(second)
   switch (`${kind}${mark}`) {
     case '':
       return { kind: 'constant', ms }
@@ -51,6 +51,6 @@ function latencyOf(text: string): Latency | undefined {
 /** The kind with its colon, a time, and perhaps a mark with one more number or time. */
 const FORM = /^([a-z-]+:)?(\d[\d.]*?(?:ms|s|m)?)(?:(\.\.|\/)(\d[\d.]*(?:ms|s|m)?))?$/
 
-function msOf(text: string): number | undefined {
+function parseMs(text: string): number | undefined {
   return durationMs(/\d$/.test(text) ? `${text}ms` : text)
 }

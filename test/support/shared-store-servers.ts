@@ -1,10 +1,10 @@
 import { silentLogger } from '../../src/base/logger-port.ts'
 import { seededStream } from '../../src/base/rng.ts'
-import { GoneRegions } from '../../src/backend/regions/unavailable-regions.ts'
+import { RegionHealth } from '../../src/backend/regions/region-health.ts'
 import { KnownServers } from '../../src/backend/regions/known-servers.ts'
 import type { Mesh } from '../../src/backend/regions/mesh-port.ts'
 import type { ServerFacts } from '../../src/backend/regions/server-registry.ts'
-import { ServerFinder } from '../../src/backend/regions/server-finder.ts'
+import { ServerDiscovery } from '../../src/backend/regions/server-discovery.ts'
 import { openMeshNode } from '../../src/backend/mesh-node.ts'
 import { DatabaseHealth } from '../../src/lab/simulator/fleet/database/faults.ts'
 import { type RegistryTable, SimServerRegistry } from '../../src/lab/simulator/fleet/database/sim-registry.ts'
@@ -21,7 +21,7 @@ export const MESH_OF_ONE: Mesh = {
   origin: 'http://main:8080',
   members: () => [],
   describe: () => {},
-  askViews: async () => [],
+  queryViews: async () => [],
   broadcast: () => {},
   join: async () => {},
   close: async () => {},
@@ -39,10 +39,15 @@ export class Servers {
   /** Main servers are called `main…`; the others have a region of their name. */
   start(name: string, clockOffsetMs = 0, facts: Partial<ServerFacts> = {}) {
     const { scheduler, health } = this
-    const life = new SimProcess(name, scheduler, this.#lives++)
-    const runtime = simRuntime({ scheduler, seed: 1, life, clock: new SimClock(scheduler, clockOffsetMs) })
+    const simProcess = new SimProcess(name, scheduler, this.#lives++)
+    const runtime = simRuntime({
+      scheduler,
+      seed: 1,
+      simProcess,
+      clock: new SimClock(scheduler, clockOffsetMs),
+    })
     const servers = new KnownServers(runtime, ['main'])
-    const gone = new GoneRegions(servers, runtime)
+    const regionHealth = new RegionHealth(servers, runtime)
     const address = `${name}:7946`
     const isMain = name.startsWith('main')
     const factsOf = (baseUrl = `http://${name}:8080`): ServerFacts => ({
@@ -55,8 +60,8 @@ export class Servers {
       isProven: true,
       ...facts,
     })
-    const registry = new SimServerRegistry({ table: this.#table, scheduler, health, dc: 'dc1', life })
-    const finder = new ServerFinder({
+    const registry = new SimServerRegistry({ table: this.#table, scheduler, health, dc: 'dc1', simProcess })
+    const discovery = new ServerDiscovery({
       registry,
       openMesh: (events) =>
         openMeshNode({
@@ -64,18 +69,18 @@ export class Servers {
           httpPort: 8080,
           events,
           log: silentLogger,
-          around: this.#mesh.around(address, life, runtime),
+          overrides: this.#mesh.overrides(address, simProcess, runtime),
         }),
       servers,
-      gone,
+      regionHealth,
       describe: factsOf,
-      heardNews: () => {},
+      onBroadcast: () => {},
       runtime,
       log: silentLogger,
     })
-    finder.start()
+    discovery.start()
     const seen = () => servers.list().map(({ region, liveness }) => `${region} ${liveness}`)
-    return { life, runtime, registry, servers, gone, finder, seen, registration: factsOf }
+    return { simProcess, runtime, registry, servers, regionHealth, discovery, seen, registration: factsOf }
   }
 
   async play(ms: number): Promise<void> {

@@ -1,6 +1,6 @@
 import { expect } from '@jest/globals'
 import { tmpdir } from 'node:os'
-import { look } from '../../crash/aftermath.ts'
+import { readFinalState } from '../../crash/final-state.ts'
 import { checkHistory } from '../../crash/checker.ts'
 import { Client } from '../../crash/client.ts'
 import { type Running, eventually, runGamemesh } from '../../e2e/gamemesh-process.ts'
@@ -67,7 +67,7 @@ export class RecordedServer {
   async expectConsistentHistory(): Promise<void> {
     const { calls } = this.client
     const users = [...new Set(calls.map(({ userId }) => userId))]
-    expect(checkHistory(calls, await look(this.client, users, calls))).toEqual([])
+    expect(checkHistory(calls, await readFinalState(this.client, users, calls))).toEqual([])
   }
 
   /** Unanswered requests are retried, and then all of them once more. */

@@ -8,6 +8,6 @@ const character = fc
   .filter((text) => text.isWellFormed())
 
 /** Any well-formed text. The `binary` unit of fast-check gives the same, but takes a second to set up in each test file. */
-export function anyText(length: fc.StringSharedConstraints = {}): fc.Arbitrary<string> {
+export function anyString(length: fc.StringSharedConstraints = {}): fc.Arbitrary<string> {
   return fc.string({ ...length, unit: character })
 }
