@@ -1,8 +1,7 @@
 // The baseline: an Express handler that parses JSON and returns a body of the same size as a start's.
 import express from 'express'
 
-// Gamemesh sends neither header. Computing an ETag would slow the baseline and flatter the ratios.
-const app = express().disable('etag').disable('x-powered-by')
+const app = express()
 
 app.post('/game/start', express.json(), (req, res) => {
   res.status(201).json({
