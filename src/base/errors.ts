@@ -29,8 +29,13 @@ export function isError(value: unknown): value is Error {
   return value instanceof Error || Object.prototype.toString.call(value) === '[object Error]'
 }
 
+/** Never throws, whatever a hook or a library has thrown. */
 export function errorMessage(error: unknown): string {
-  return isError(error) ? error.message : String(error)
+  try {
+    return String(isError(error) ? error.message : error)
+  } catch {
+    return 'a value that cannot be converted to a string'
+  }
 }
 
 /** An invariant was violated. This is always a bug in Gamemesh: no client or network failure can cause it. */

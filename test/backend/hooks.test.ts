@@ -18,6 +18,7 @@ describe('beforeStart', () => {
     ['an error', new Error('password=hunter2')],
     ['an error with a 5xx status', Object.assign(new Error('password=hunter2'), { status: 502 })],
     ['undefined', undefined],
+    ['an object that cannot be converted to a string', Object.create(null)],
   ])('[EXT-3] fails the start without exposing anything when it throws %s', async (_name, thrown) => {
     const { app, lines } = mainWith(() => Promise.reject(thrown))
     const { body, text } = await request(app).post('/game/start').send(START).expect(500)
@@ -25,6 +26,13 @@ describe('beforeStart', () => {
     expect(text).not.toContain('hunter2')
     expect(lines).toContainEqual(expect.objectContaining({ level: 'error', hook: 'beforeStart' }))
     await request(app).get('/game/sessions').query(START).expect(200, { sessions: [] })
+  })
+
+  it('[EXT-2] rejects the start even if the error has a malformed message and headers', async () => {
+    const fields = { status: 403, message: { reason: 'banned' }, headers: { 'retry-after': '1\r\nx: y' } }
+    const { app } = mainWith(() => Promise.reject(Object.assign(new Error(), fields)))
+    const { body, headers } = await request(app).post('/game/start').send(START).expect(403)
+    expect([body.code, headers['retry-after']]).toEqual(['rejected', undefined])
   })
 
   it('[EXT-3] is aborted at the deadline, and cannot start the session by finishing later', async () => {
@@ -49,6 +57,7 @@ describe('onSessionEvent', () => {
   it.each<[string, OnSessionEvent, number]>([
     ['throws', () => JSON.parse('{'), 1],
     ['rejects', () => Promise.reject(new Error('analytics are down')), 1],
+    ['rejects with an unprintable value', () => Promise.reject(Object.create(null)), 1],
     ['never finishes', () => new Promise(() => {}), 0],
     ['changes the session', ({ session }) => Object.assign(session, { userId: 'eve' }), 0],
   ])('[EXT-4] does not affect the request when it %s', async (_name, hook, errors) => {

@@ -192,11 +192,7 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     requestParams: { path: sessionParams, query: liveQuery, header: liveHeaders },
     responses: {
       101: { description: 'The connection was upgraded to a WebSocket.' },
-      400: {
-        description:
-          'The session ID or the query is invalid. A malformed handshake gets a plain message as `text/html` instead.',
-        content: { [PROBLEM_TYPE]: { schema: problemDocument }, 'text/html': { schema: z.string() } },
-      },
+      400: problemResponse('The session ID, the query or the handshake is invalid.'),
       404: problemResponse('The session does not exist.'),
       426: problemResponse('The request is not a WebSocket handshake.'),
       503: UNAVAILABLE,

@@ -41,7 +41,7 @@ export function batchHandler(deps: AppDeps, start: Start): RequestHandler {
     detectForwarding(headers, locals, deps)
     aborts.add(closeContext)
 
-    let outcome: StartOutcome
+    let outcome: StartOutcome | undefined
     let releaseSlot: ((succeeded: boolean) => void) | undefined
     try {
       const body = parseJsonBytes(entry.body)
@@ -55,10 +55,11 @@ export function batchHandler(deps: AppDeps, start: Start): RequestHandler {
         headers: { 'content-type': PROBLEM_TYPE, ...problem.headers },
         body: document,
       }
+    } finally {
+      releaseSlot?.(outcome !== undefined && outcome.status < 500)
+      aborts.delete(closeContext)
+      closeContext(false)
     }
-    releaseSlot?.(outcome.status < 500)
-    aborts.delete(closeContext)
-    closeContext(false)
     record(isDisconnected() ? CLIENT_CLOSED_REQUEST : outcome.status)
     return outcome
   }

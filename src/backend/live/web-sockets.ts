@@ -1,12 +1,13 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { type WebSocket, WebSocketServer } from 'ws'
+import { RequestRejectedError } from '../../platform/http/problems.ts'
 import type { AcceptSocket } from '../../platform/http/sockets.ts'
 import { CLOSE, MAX_MESSAGE_BYTES } from './protocol.ts'
 
-/** How long a client may take to answer a close. Closed connections no longer count, so strangers could pile them up. */
-const CLOSES_WITHIN_MS = 5_000
+/** How long a client has to complete the closing handshake. Closing sockets count toward no limit, so they must not pile up. */
+const CLOSE_TIMEOUT_MS = 5_000
 
-/** A token bucket for each socket. The protocols above allow less, so only a flood empties it. */
+/** A token bucket for each socket. The message protocols have lower limits, so only a flood empties it. */
 const BURST_FRAMES = 120
 const FRAMES_PER_SECOND = 50
 /** Clients need few pings and pongs, and strangers can send them before they authenticate. */
@@ -14,36 +15,35 @@ const CONTROL_FRAME_COST = 20
 /** Fragments raise no event, so the bucket cannot count them. */
 const MAX_FRAGMENTS = 8
 
-/** Not written into the call, because the types do not know `closeTimeout`. */
+/** A separate constant, because the type definitions of ws lack `closeTimeout`. */
 const options = {
   noServer: true,
   clientTracking: false,
-  // Small messages gain nothing, and each connection would take memory for it.
+  // Compression does not help small messages, and it costs memory for each connection.
   perMessageDeflate: false,
-  // Pings count toward the frame limit first.
+  // A ping is checked against the frame limit before it gets a pong.
   autoPong: false,
   maxPayload: MAX_MESSAGE_BYTES,
   maxFragments: MAX_FRAGMENTS,
-  closeTimeout: CLOSES_WITHIN_MS,
+  closeTimeout: CLOSE_TIMEOUT_MS,
 }
 const server = new WebSocketServer(options)
+// `handleUpgrade` emits this synchronously, so the error reaches the route. Without a listener, ws would respond with HTML.
+server.on('wsClientError', ({ message }) => {
+  throw new RequestRejectedError('invalid_request', message, { headers: { 'sec-websocket-version': '13' } })
+})
 
 const NO_BYTES = Buffer.alloc(0)
 
-/** Turns the connection of a request into a WebSocket. The library refuses a handshake that is not one. */
-export function acceptWebSocket(
-  request: IncomingMessage,
-  response: ServerResponse,
-  accept: AcceptSocket,
-): void {
-  const { socket } = request
-  // A client that has disconnected still needs its response closed, which Node does.
-  if (!socket.writable) return
-  response.detachSocket(socket)
-  // The request is over. Without its socket, the response would never tell the middleware.
-  response.statusCode = 101
-  response.emit('close')
-  server.handleUpgrade(request, socket, NO_BYTES, (webSocket) => attach(webSocket, accept))
+/** Completes the handshake, or throws if it is malformed. */
+export function acceptWebSocket(req: IncomingMessage, res: ServerResponse, accept: AcceptSocket): void {
+  server.handleUpgrade(req, req.socket, NO_BYTES, (webSocket) => {
+    res.detachSocket(req.socket)
+    // The HTTP request is over. Without its socket, the response would never notify the middleware.
+    res.statusCode = 101
+    res.emit('close')
+    attach(webSocket, accept)
+  })
 }
 
 function attach(webSocket: WebSocket, accept: AcceptSocket): void {
@@ -56,11 +56,11 @@ function attach(webSocket: WebSocket, accept: AcceptSocket): void {
     terminate: () => webSocket.terminate(),
     ping: () => webSocket.ping(),
   })
-  // The library closes the connection itself after an error, with the code that says why.
+  // After an error, ws closes the connection with the appropriate code.
   webSocket.on('error', () => {})
   const admitFrame = floodLimit(webSocket)
   webSocket.on('message', (data) => {
-    // The library joins the pieces of a message into one buffer.
+    // ws joins the fragments of a message into one buffer.
     if (admitFrame(1)) void listener.message(Buffer.isBuffer(data) ? data.toString() : '')
   })
   webSocket.on('ping', (data) => admitFrame(CONTROL_FRAME_COST) && webSocket.pong(data))

@@ -159,10 +159,8 @@ function createUpgradeResponse(request: IncomingMessage, socket: Socket, head: B
   const response = new NodeResponse(request)
   response.shouldKeepAlive = false
   response.assignSocket(socket)
-  response.once('finish', () => {
-    response.detachSocket(socket)
-    socket.destroySoon()
-  })
+  // The socket stays assigned, so that closing it also closes the response. The middleware cleans up on that event.
+  response.once('finish', () => socket.destroySoon())
   return response
 }
 

@@ -161,9 +161,13 @@ export function problemCode(error: unknown): ProblemCode {
 /** Maps an error to a response. Only messages that were written for clients are exposed. */
 export function toProblem(error: unknown, requestId: string): Problem {
   if (!(error instanceof OperatingError) && isClientError(error)) {
-    const document = { ...createProblemDocument('rejected', requestId, error.message), status: error.status }
-    const retryAfter = error.headers?.['retry-after'] ?? error.headers?.['Retry-After']
-    return { headers: retryAfter === undefined ? {} : { 'retry-after': String(retryAfter) }, document }
+    const document = {
+      ...createProblemDocument('rejected', requestId, errorMessage(error)),
+      status: error.status,
+    }
+    const retryAfter = Number(error.headers?.['retry-after'] ?? error.headers?.['Retry-After'])
+    const isValid = Number.isSafeInteger(retryAfter) && retryAfter >= 0
+    return { headers: isValid ? { 'retry-after': String(retryAfter) } : {}, document }
   }
   const code = problemCode(error)
   const { detail, retryAfterSeconds } = problemKind(code)

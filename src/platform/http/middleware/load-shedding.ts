@@ -57,7 +57,12 @@ export class LoadShedder {
     await (res.locals.isForwarded ? this.detectDisconnects() : this.#waitInQueue(res.locals))
     if (res.closed || !req.socket.writable) this.#shed(res.locals, false)
     const release = this.acquire(res.locals)
-    res.on('close', () => release(res.writableFinished && res.statusCode < 500))
+    // The slot is free as soon as the handler ends the response. Otherwise, clients that never read could hold all slots.
+    const onDone = () => {
+      res.off('prefinish', onDone).off('close', onDone)
+      release(res.writableEnded && res.statusCode < 500)
+    }
+    res.on('prefinish', onDone).on('close', onDone)
     next()
   }
 

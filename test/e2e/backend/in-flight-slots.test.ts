@@ -1,0 +1,89 @@
+import { afterEach, beforeEach, expect, it, jest } from '@jest/globals'
+import { createApp } from '../../../src/backend/app.ts'
+import { acceptWebSocket } from '../../../src/backend/live/web-sockets.ts'
+import { SessionNotFoundError } from '../../../src/backend/sessions/errors.ts'
+import { silentLogger } from '../../../src/base/logger-port.ts'
+import { type HttpServer, listen } from '../../../src/platform/http/listen.ts'
+import { systemRuntime } from '../../../src/platform/system-runtime.ts'
+import { EXPIRED_ID, FakeDeps, SESSION_ID } from '../../backend/api/fixture.ts'
+import { eventually } from '../gamemesh-process.ts'
+import { Wire } from '../http-wire.ts'
+
+/** More than the socket buffers of both ends can hold. */
+const HUGE_BODY = Buffer.alloc(32 * 1024 * 1024)
+
+let server: HttpServer
+let slots: { acquired: number; released: number }
+let loggedStatuses: number[]
+
+beforeEach(async () => {
+  slots = { acquired: 0, released: 0 }
+  loggedStatuses = []
+  const deps = new FakeDeps().appDeps(systemRuntime())
+  const { loadShedder } = deps
+  const acquire = loadShedder.acquire.bind(loadShedder)
+  jest.spyOn(loadShedder, 'acquire').mockImplementation((locals) => {
+    const release = acquire(locals)
+    slots.acquired += 1
+    return (succeeded) => {
+      slots.released += 1
+      release(succeeded)
+    }
+  })
+  const app = createApp({
+    ...deps,
+    acceptWebSocket,
+    events: { requestFinished: (_route, _method, status) => loggedStatuses.push(status) },
+    feeds: {
+      async admit(id) {
+        if (id !== SESSION_ID) throw new SessionNotFoundError('no such session')
+        return () => ({ message() {}, pong() {}, closed() {} })
+      },
+    },
+  })
+  app.get('/huge', loadShedder.middleware, (_req, res) => void res.send(HUGE_BODY))
+  server = await listen(app, { host: '127.0.0.1', port: 0, log: silentLogger, shouldUpgrade: () => true })
+})
+
+afterEach(() => server.close(0))
+
+function handshake(sessionId: string, key = `${'A'.repeat(22)}==`): Wire {
+  return new Wire(server.port).write(
+    `GET /game/sessions/${sessionId}/live HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n`,
+    `Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: ${key}\r\n\r\n`,
+  )
+}
+
+it.each([
+  ['an invalid session ID', 400, () => handshake('x')],
+  ['an unknown session', 404, () => handshake(EXPIRED_ID)],
+  ['a malformed key', 400, () => handshake(SESSION_ID, 'short')],
+])(
+  '[HTTP-44, HTTP-22] a handshake with %s gets a problem document, is logged and frees its slot',
+  async (_name, status, send) => {
+    const [response] = await send().responses()
+    expect(response).toMatchObject({
+      status,
+      headers: { 'content-type': expect.stringContaining('problem') },
+    })
+    await eventually('the log line', () => loggedStatuses[0])
+    expect([loggedStatuses, slots]).toEqual([[status], { acquired: 1, released: 1 }])
+  },
+)
+
+it('[HTTP-44, HTTP-22] an open WebSocket is logged once and holds no slot', async () => {
+  const wire = handshake(SESSION_ID)
+  await eventually('the handshake', () => wire.received.includes(' 101 ') || undefined)
+  expect([loggedStatuses, slots]).toEqual([[101], { acquired: 1, released: 1 }])
+  wire.socket.destroy()
+})
+
+it('[HTTP-44] a client that does not read its response holds no slot', async () => {
+  const { socket } = new Wire(server.port).write('GET /huge HTTP/1.1\r\nHost: localhost\r\n\r\n')
+  socket.pause()
+  await eventually('the request', () => slots.acquired || undefined)
+  expect([loggedStatuses, slots]).toEqual([[], { acquired: 1, released: 1 }])
+  socket.destroy()
+  await eventually('the log line', () => loggedStatuses[0])
+  expect(slots.released).toBe(1)
+})
