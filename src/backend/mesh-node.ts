@@ -16,7 +16,7 @@ const CLUSTER = 'gamemesh-servers'
 const LEAVE_MS = 300
 /** Must be shorter than the interval between join attempts. */
 const JOIN_TIMEOUT_MS = 4_000
-/** The node metadata key that holds the `ServerFacts`. */
+/** The node metadata key that holds the `ServerMetadata`. */
 const FACTS_KEY = 'server'
 /** The event name for all broadcasts. It is part of the wire format. */
 const BROADCAST_NAME = 'news'

@@ -116,7 +116,7 @@ export class Deadline {
   readonly #nowMs: () => number
   readonly #disarm: () => void
   #endReason: DeadlineExceededError | undefined
-  readonly #listeners: EndListener[] = []
+  readonly #listeners: AbortListener[] = []
   #controller: AbortController | undefined
 
   constructor(nowMs: () => number, ms: number, arm: Arm) {
@@ -129,7 +129,7 @@ export class Deadline {
 
   /**
    * A signal that aborts when the deadline ends. It is created lazily because it costs ten times as much as
-   * `onEnd`.
+   * `onAbort`.
    */
   get signal(): AbortSignal {
     if (!this.#controller) {
@@ -143,7 +143,7 @@ export class Deadline {
    * Calls `listener` when the deadline ends, or immediately if it already has. Returns a function that
    * removes the listener.
    */
-  onEnd(listener: EndListener): () => void {
+  onAbort(listener: AbortListener): () => void {
     if (this.#endReason) {
       listener(this.#endReason)
       return () => {}
@@ -188,7 +188,7 @@ export class Deadline {
   }
 }
 
-type EndListener = (reason: DeadlineExceededError) => void
+type AbortListener = (reason: DeadlineExceededError) => void
 
 /** Runs `work` with a deadline `ms` from now, and releases the timer afterward. */
 export async function withDeadline<T>(
@@ -212,7 +212,7 @@ export function within<T>(deadline: Deadline, operation: string, work: Promise<T
   return new Promise<T>((resolve, reject) => {
     const timeOut = (cause?: DeadlineExceededError) =>
       reject(new DeadlineExceededError(`${operation} timed out`, { cause }))
-    const removeListener = deadline.onEnd(timeOut)
+    const removeListener = deadline.onAbort(timeOut)
     work.then(
       (value) => {
         removeListener()

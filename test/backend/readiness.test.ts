@@ -43,7 +43,7 @@ describe('readiness', () => {
     [1_000, ['not ready: the store is unavailable']],
   ])('[HTTP-29] a probe that gives up on the store after %d ms causes the lines %j', async (ms, expected) => {
     const { app, store, advance, loggedMessages } = newServer()
-    store.check = (deadline) => new Promise((_resolve, reject) => deadline.onEnd(reject))
+    store.check = (deadline) => new Promise((_resolve, reject) => deadline.onAbort(reject))
     let disconnect = () => {}
     const onDisconnect = (close: () => void) => void (disconnect = close)
     const response = serveInMemory(app).handle({ method: 'GET', target: '/ready', headers: {}, onDisconnect })

@@ -5,7 +5,7 @@ import {
   toAuthenticatedRow,
   toDrainRow,
   toOutageRow,
-  type ServerFacts,
+  type ServerMetadata,
 } from '../../src/backend/regions/server-registry.ts'
 
 type Store = HasClusterValues & HasServerRegistry
@@ -22,7 +22,7 @@ const LONG_MS = 60_000
 /** The shortest time that all stores know. */
 const SHORT_MS = 1_000
 
-function facts(region: string): ServerFacts {
+function facts(region: string): ServerMetadata {
   return {
     role: 'regional',
     region,

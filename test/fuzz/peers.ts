@@ -22,7 +22,7 @@ import {
   type RegistryRow,
   parseRegistryRows,
   toLeaseRow,
-  type ServerFacts,
+  type ServerMetadata,
 } from '../../src/backend/regions/server-registry.ts'
 import { serveInMemory } from '../../src/lab/simulator/world/sim-http.ts'
 import { openMeshNode } from '../../src/backend/mesh-node.ts'
@@ -145,7 +145,7 @@ async function startMain() {
 
 type Main = Awaited<ReturnType<typeof startMain>>
 
-const createFacts = (id: string): Required<ServerFacts> => ({
+const createFacts = (id: string): Required<ServerMetadata> => ({
   role: 'regional',
   region: 'eu',
   instance: 'one',

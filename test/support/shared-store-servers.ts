@@ -3,7 +3,7 @@ import { seededStream } from '../../src/base/rng.ts'
 import { RegionHealth } from '../../src/backend/regions/region-health.ts'
 import { KnownServers } from '../../src/backend/regions/known-servers.ts'
 import type { Mesh } from '../../src/backend/regions/mesh-port.ts'
-import type { ServerFacts } from '../../src/backend/regions/server-registry.ts'
+import type { ServerMetadata } from '../../src/backend/regions/server-registry.ts'
 import { ServerDiscovery } from '../../src/backend/regions/server-discovery.ts'
 import { openMeshNode } from '../../src/backend/mesh-node.ts'
 import { DatabaseHealth } from '../../src/lab/simulator/fleet/database/faults.ts'
@@ -37,7 +37,7 @@ export class Servers {
   #lives = 0
 
   /** Main servers are called `main…`; the others have a region of their name. */
-  start(name: string, clockOffsetMs = 0, facts: Partial<ServerFacts> = {}) {
+  start(name: string, clockOffsetMs = 0, facts: Partial<ServerMetadata> = {}) {
     const { scheduler, health } = this
     const simProcess = new SimProcess(name, scheduler, this.#lives++)
     const runtime = simRuntime({
@@ -50,7 +50,7 @@ export class Servers {
     const regionHealth = new RegionHealth(servers, runtime)
     const address = `${name}:7946`
     const isMain = name.startsWith('main')
-    const factsOf = (baseUrl = `http://${name}:8080`): ServerFacts => ({
+    const factsOf = (baseUrl = `http://${name}:8080`): ServerMetadata => ({
       role: isMain ? 'main' : 'regional',
       region: isMain ? 'main' : name,
       instance: 'default',

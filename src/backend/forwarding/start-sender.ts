@@ -223,7 +223,7 @@ class PendingStart {
     this.start = start
     this.#resolve = resolve
     this.#reject = reject
-    this.#unsubscribe = start.deadline.onEnd((reason) => {
+    this.#unsubscribe = start.deadline.onAbort((reason) => {
       this.reject(reason)
       this.onCanceled?.()
     })

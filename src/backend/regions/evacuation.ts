@@ -7,7 +7,7 @@ import type { RegionHealth } from './region-health.ts'
 import { place, type RankedServer } from './placement/place.ts'
 import { PLACEMENT_POLICIES } from './placement/policies.ts'
 import { RecentStarts } from './placement/recent-starts.ts'
-import type { ServerFacts } from './server-registry.ts'
+import type { ServerMetadata } from './server-registry.ts'
 
 const ROUND_MS = 1_000
 /**
@@ -223,7 +223,7 @@ export class Evacuation {
     )
   }
 
-  #place(from: string, isCandidate: (facts: ServerFacts) => boolean): RankedServer | undefined {
+  #place(from: string, isCandidate: (facts: ServerMetadata) => boolean): RankedServer | undefined {
     const servers = this.#deps.regions
       .availableServers()
       .filter(({ facts }) => isCandidate(facts) && facts.region !== from)

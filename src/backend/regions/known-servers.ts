@@ -1,7 +1,7 @@
 import type { Runtime } from '../../base/runtime-port.ts'
 import { RegistrationRejectedError } from './errors.ts'
 import { serverKey, type RegionInstance, type RegionRegistration } from './region.ts'
-import type { ServerFacts, ServerLease } from './server-registry.ts'
+import type { ServerMetadata, ServerLease } from './server-registry.ts'
 
 /** Limits the memory that a flood of registrations can use. */
 export const MAX_KNOWN_SERVERS = 1000
@@ -15,7 +15,7 @@ const MAX_COUNT_DELAY_MS = 30_000
 const MESH_JOIN_GRACE_MS = 1_000
 
 interface Entry {
-  readonly facts: ServerFacts
+  readonly facts: ServerMetadata
   /** The server's node name in the mesh, if it has ever been a member. */
   readonly node?: string
   /**
@@ -56,7 +56,7 @@ export class KnownServers {
 
   /** Handles both registrations and heartbeats, which are the same message. Each replaces the previous one. */
   register(registration: RegionRegistration): RegionInstance {
-    const facts: ServerFacts = { ...registration, role: 'regional' }
+    const facts: ServerMetadata = { ...registration, role: 'regional' }
     const entry = this.#replace(facts)
     const key = serverKey(facts)
     if (!this.#registered.has(key)) this.#registered.set(key, entry.seenAtMs)
@@ -67,8 +67,8 @@ export class KnownServers {
    * Removes and returns the pending registrations of servers that are not mesh members. Other main servers
    * can learn about these servers only through the registry.
    */
-  takeRegistered(limit: number): { readonly facts: ServerFacts; readonly atMs: number }[] {
-    const taken: { readonly facts: ServerFacts; readonly atMs: number }[] = []
+  takeRegistered(limit: number): { readonly facts: ServerMetadata; readonly atMs: number }[] {
+    const taken: { readonly facts: ServerMetadata; readonly atMs: number }[] = []
     for (const [key, atMs] of this.#registered) {
       if (taken.length === limit || this.#runtime.monotonicNowMs() - atMs < MESH_JOIN_GRACE_MS) break
       this.#registered.delete(key)
@@ -79,7 +79,7 @@ export class KnownServers {
   }
 
   /** Records a server that registered with another main server. `atMs` is on that main server's clock. */
-  addRemoteRegistration(facts: ServerFacts, atMs: number): void {
+  addRemoteRegistration(facts: ServerMetadata, atMs: number): void {
     const known = this.#entries.get(serverKey(facts))
     // The registration may be older than the failure. If the server is still running, it will register again.
     if (known?.state === 'lost' && atMs <= known.seenAtWallMs) return
@@ -92,7 +92,7 @@ export class KnownServers {
   }
 
   /** Records the facts advertised by a live mesh member. */
-  updateMember(node: string, facts: ServerFacts): void {
+  updateMember(node: string, facts: ServerMetadata): void {
     const key = serverKey(facts)
     for (const [otherKey, other] of this.#entries) {
       if (otherKey === key) continue
@@ -151,7 +151,7 @@ export class KnownServers {
     return entry !== undefined && (entry.facts.draining || !this.#isAvailable(entry))
   }
 
-  #replace(facts: ServerFacts): Entry {
+  #replace(facts: ServerMetadata): Entry {
     const { region, instance, isProven } = facts
     if (this.#reservedRegions.includes(region)) {
       throw new RegistrationRejectedError(
@@ -181,7 +181,7 @@ export class KnownServers {
     return this.#put(facts, known?.state === 'member' ? 'member' : 'registered', known?.node)
   }
 
-  #put(reported: ServerFacts, state: Entry['state'], node: string | undefined): Entry {
+  #put(reported: ServerMetadata, state: Entry['state'], node: string | undefined): Entry {
     const key = serverKey(reported)
     const known = this.#entries.get(key)
     const facts = known ? withNewestCount(reported, known.facts) : reported
@@ -258,13 +258,13 @@ export class KnownServers {
  * reported timestamp is more than `MAX_COUNT_DELAY_MS` older, the sender's clock must have been set back, so
  * the reported count is used.
  */
-function withNewestCount(reported: ServerFacts, known: ServerFacts): ServerFacts {
+function withNewestCount(reported: ServerMetadata, known: ServerMetadata): ServerMetadata {
   const lateMs = (known.countedAt ?? 0) - (reported.countedAt ?? Infinity)
   if (lateMs <= 0 || lateMs > MAX_COUNT_DELAY_MS || known.activeSessions === undefined) return reported
   const { activeSessions, countedAt = 0 } = known
   return { ...reported, activeSessions, countedAt }
 }
 
-function isSameInstance(a: ServerFacts, b: ServerFacts): boolean {
+function isSameInstance(a: ServerMetadata, b: ServerMetadata): boolean {
   return a.region === b.region && a.instance === b.instance
 }

@@ -1,4 +1,4 @@
-import type { ServerFacts } from './server-registry.ts'
+import type { ServerMetadata } from './server-registry.ts'
 
 /** This server's view of one server in the mesh. */
 export interface MeshMember {
@@ -9,7 +9,7 @@ export interface MeshMember {
   readonly status: 'alive' | 'suspect' | 'dead' | 'left'
   readonly isSelf: boolean
   /** The member's facts, once they have reached this server. */
-  readonly facts?: ServerFacts
+  readonly facts?: ServerMetadata
 }
 
 /** One member's view of the mesh membership. */
@@ -31,7 +31,7 @@ export interface Mesh {
   readonly origin: string
   members(): readonly MeshMember[]
   /** Publishes this server's facts to all members. */
-  describe(facts: ServerFacts): void
+  describe(facts: ServerMetadata): void
   /** Queries every member, including this one, for its view of the membership. */
   queryViews(): Promise<readonly MeshView[]>
   /** Sends a message to all members. */

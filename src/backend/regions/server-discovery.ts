@@ -10,7 +10,7 @@ import {
   type RegistryContent,
   toDrainRow,
   type ServerRegistry,
-  type ServerFacts,
+  type ServerMetadata,
   type ServerLease,
 } from './server-registry.ts'
 
@@ -59,7 +59,7 @@ export interface ServerDiscoveryDeps {
   readonly servers: KnownServers
   readonly regionHealth: RegionHealth
   /** Returns this server's current facts. `origin` is the URL to use if no other is known. */
-  readonly describe: (origin: string) => ServerFacts
+  readonly describe: (origin: string) => ServerMetadata
   /** Called with each message that another server broadcasts. */
   readonly onBroadcast: (message: string) => void
   readonly runtime: Runtime
@@ -78,7 +78,7 @@ export class ServerDiscovery {
   #loops: readonly Promise<void>[] = []
   #mesh: Mesh | undefined
   /** The facts that this server last advertised. */
-  #advertised: ServerFacts | undefined
+  #advertised: ServerMetadata | undefined
   /** The registrations that are in the registry, with the time of each one's last heartbeat. */
   #registered = new Map<string, number>()
   #discoveryEndsAtMs = 0
@@ -251,7 +251,7 @@ export class ServerDiscovery {
     })
   }
 
-  #currentFacts(mesh: Mesh): ServerFacts {
+  #currentFacts(mesh: Mesh): ServerMetadata {
     const facts = this.#deps.describe(mesh.origin)
     return this.#drainedAt === undefined ? facts : { ...facts, drainedAt: this.#drainedAt }
   }
@@ -350,7 +350,7 @@ export class ServerDiscovery {
   }
 
   /** Replaces a loopback address in a remote server's URL with `host`, so that it works from here. */
-  #withReachableUrl(facts: ServerFacts, host: string): ServerFacts {
+  #withReachableUrl(facts: ServerMetadata, host: string): ServerMetadata {
     const localHost = this.#mesh && parseAddress(this.#mesh.address).host
     if (localHost === undefined || localHost === host || isLoopback(localHost)) return facts
     const url = new URL(facts.baseUrl)
@@ -366,7 +366,7 @@ export class ServerDiscovery {
   }
 }
 
-function hasSignificantChange(advertised: ServerFacts, now: ServerFacts): boolean {
+function hasSignificantChange(advertised: ServerMetadata, now: ServerMetadata): boolean {
   const { activeSessions: before = 0, countedAt: previousCountedAt = 0, ...previousFields } = advertised
   const { activeSessions = 0, countedAt = 0, ...currentFields } = now
   return (
@@ -376,7 +376,7 @@ function hasSignificantChange(advertised: ServerFacts, now: ServerFacts): boolea
   )
 }
 
-function isLiveMemberFor({ status, facts }: MeshMember, server: ServerFacts): boolean {
+function isLiveMemberFor({ status, facts }: MeshMember, server: ServerMetadata): boolean {
   return (
     (status === 'alive' || status === 'suspect') &&
     facts !== undefined &&

@@ -6,7 +6,7 @@ import { isRegionName, MAX_CAPACITY, type RegionRegistration } from './region.ts
  * The facts that a server publishes about itself in the registry and the mesh. The object is serialized as
  * is, so its keys must not be renamed.
  */
-export interface ServerFacts extends RegionRegistration {
+export interface ServerMetadata extends RegionRegistration {
   readonly role: 'main' | 'regional'
   /**
    * Whether clients of this server subscribe to session updates. If so, it needs change events from its
@@ -24,7 +24,7 @@ export interface ServerFacts extends RegionRegistration {
 export interface ServerLease {
   /** The server's node name in the mesh. */
   readonly name: string
-  readonly facts: ServerFacts
+  readonly facts: ServerMetadata
   /** The address of the server's mesh node. Absent if the server is not a mesh member. */
   readonly meshAddress?: string
   /**
@@ -139,9 +139,9 @@ function parseLeaseRow({ name, entry }: RegistryRow): ServerLease[] {
  * Parses another server's facts from JSON. Returns undefined for an unknown format, such as a newer
  * version's.
  */
-export function parseServerFacts(json: unknown): ServerFacts | undefined {
+export function parseServerFacts(json: unknown): ServerMetadata | undefined {
   const facts = typeof json === 'string' ? tryParseJson(json) : undefined
-  return isServerFacts(facts) ? facts : undefined
+  return isServerMetadata(facts) ? facts : undefined
 }
 
 /** Builds a type guard. The compiler requires a check for every field of `T`. Unknown fields are allowed. */
@@ -162,7 +162,7 @@ const hasCoordinates = shape<Location>({ latitude: Number.isFinite, longitude: N
 const isLocation = (value: unknown) =>
   hasCoordinates(value) && isValidLocation(value) && Object.keys(value).length === 2
 
-const isServerFacts = shape<ServerFacts>({
+const isServerMetadata = shape<ServerMetadata>({
   role: (role) => role === 'main' || role === 'regional',
   region: (region) => isString(region) && isRegionName(region),
   instance: isString,
@@ -181,7 +181,7 @@ const isServerFacts = shape<ServerFacts>({
 })
 
 const isServerEntry = shape<Omit<ServerLease, 'name'>>({
-  facts: isServerFacts,
+  facts: isServerMetadata,
   meshAddress: optional(isString),
   renewedAt: optional(Number.isFinite),
   registered: optional(shape({ at: isString, atMs: Number.isFinite })),

@@ -115,7 +115,7 @@ export class StartDispatcher {
     // Each attempt gets at most half of the remaining time, which leaves time for another attempt.
     const attemptDeadline = runtime.deadline(context.deadline.remainingMs() / 2)
     attemptDeadline.span = context.deadline.span
-    const unsubscribe = context.deadline.onEnd(() => attemptDeadline.cancel('the client disconnected'))
+    const unsubscribe = context.deadline.onAbort(() => attemptDeadline.cancel('the client disconnected'))
     let result: ForwardResult
     try {
       result = await gateway.forwardStart(target, request, { ...context, deadline: attemptDeadline })

@@ -1,15 +1,22 @@
 import { randomUUID } from 'node:crypto'
-import type { IncomingMessage, RequestListener, Server, ServerOptions, ServerResponse } from 'node:http'
+import {
+  createServer,
+  type IncomingMessage,
+  type RequestListener,
+  type Server,
+  type ServerOptions,
+  ServerResponse,
+  STATUS_CODES,
+} from 'node:http'
 import { createServer as createTlsServer, Server as TlsServer } from 'node:https'
 import type { Socket } from 'node:net'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { ConnectionLimit } from './connection-limit.ts'
 import { type Logger, logUnexpected } from '../../base/logger-port.ts'
 import { runGuarded } from '../../base/runtime-port.ts'
-import { createServer, ServerResponse as NodeResponse, STATUS_CODES } from 'node:http'
-import { createProblemDocument, problemKind, type ProblemCode } from './problems.ts'
-import { prepareRequest } from './prepare-request.ts'
+import { ConnectionLimit } from './connection-limit.ts'
 import { hasBody, PROBLEM_TYPE, REQUEST_ID_HEADER } from './headers.ts'
+import { prepareRequest } from './prepare-request.ts'
+import { createProblemDocument, problemKind, type ProblemCode } from './problems.ts'
 
 /** Limits on the time and memory that clients can take from the server. */
 export interface ServerLimits {
@@ -156,7 +163,7 @@ const HANDSHAKE_TIMEOUT_MS = 5_000
 function createUpgradeResponse(request: IncomingMessage, socket: Socket, head: Buffer): ServerResponse {
   socket.setTimeout(0)
   if (head.length > 0) socket.unshift(head)
-  const response = new NodeResponse(request)
+  const response = new ServerResponse(request)
   response.shouldKeepAlive = false
   response.assignSocket(socket)
   // The socket stays assigned, so that closing it also closes the response. The middleware cleans up on that event.

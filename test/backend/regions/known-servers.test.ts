@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import { RegistrationRejectedError } from '../../../src/backend/regions/errors.ts'
 import { KnownServers, MAX_KNOWN_SERVERS } from '../../../src/backend/regions/known-servers.ts'
 import type { RegionRegistration } from '../../../src/backend/regions/region.ts'
-import type { ServerFacts } from '../../../src/backend/regions/server-registry.ts'
+import type { ServerMetadata } from '../../../src/backend/regions/server-registry.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 
 const INTERVAL_MS = 30_000
@@ -20,7 +20,7 @@ function registration(region: string, overrides: Partial<RegionRegistration> = {
 }
 
 /** What the node of a regional server says in the mesh. */
-function facts(region: string, overrides: Partial<RegionRegistration> = {}): ServerFacts {
+function facts(region: string, overrides: Partial<RegionRegistration> = {}): ServerMetadata {
   return { ...registration(region, overrides), role: 'regional' }
 }
 

@@ -1,11 +1,11 @@
 import { expect, it } from '@jest/globals'
 import {
   parseRegistryRows,
-  type ServerFacts,
+  type ServerMetadata,
   parseServerFacts,
 } from '../../../src/backend/regions/server-registry.ts'
 
-const facts: ServerFacts = {
+const facts: ServerMetadata = {
   role: 'regional',
   region: 'eu',
   instance: 'default',

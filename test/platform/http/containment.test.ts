@@ -29,7 +29,7 @@ function createServer() {
       })
       app.get('/stream', (_req, res) => res.write('half') && bug())
       app.get('/abandoned', (req, res) => {
-        res.locals.context.deadline.onEnd(bug)
+        res.locals.context.deadline.onAbort(bug)
         req.socket.destroy()
       })
     },

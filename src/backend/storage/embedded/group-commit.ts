@@ -77,7 +77,7 @@ export class GroupCommit {
       }
       let started = false
       let respond: () => void = () => {}
-      const unsubscribe = deadline.onEnd((reason) =>
+      const unsubscribe = deadline.onAbort((reason) =>
         reject(started ? outcomeUnknown(what, reason) : canceledError(what)),
       )
       const settle = (finish: () => void) => {
