@@ -4,8 +4,8 @@ import { createServer, loadConfig } from 'gamemesh'
 const banned = new Set<string>()
 
 const server = await createServer(loadConfig(process.env), {
-  routes(app, { allow, sessions }) {
-    app.get('/game/profile', allow('player'), async (_req, res) => {
+  routes(app, { allow, shedLoad, sessions }) {
+    app.get('/game/profile', allow('player'), shedLoad, async (_req, res) => {
       const { caller, context } = res.locals
       // Without PLAYER_KEY the server is open, and callers are anonymous.
       if (caller.kind !== 'player') throw httpError(401, 'set PLAYER_KEY and send a player token')
@@ -13,7 +13,7 @@ const server = await createServer(loadConfig(process.env), {
       res.json({ user_id: caller.userId, recent_regions: recent.sessions.map(({ region }) => region) })
     })
 
-    app.put('/api/bans/:userId', allow('operator'), async (req, res) => {
+    app.put('/api/bans/:userId', allow('operator'), shedLoad, async (req, res) => {
       const { userId } = req.params
       const { context } = res.locals
       banned.add(userId)

@@ -40,7 +40,8 @@ export function createApp(deps: AppDeps): Express {
 
   const onError = errorHandler(deps.runtime, problemDetails)
   app.use(onError)
-  // A studio's own routes are added after this point.
+  // Custom routes from `ServerOptions.routes` are added later, so the 404 response is a final handler, not
+  // middleware.
   setFinalHandler(app, 'no route matches this path; /docs lists the routes', onError)
   return app
 }

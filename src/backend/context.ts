@@ -53,16 +53,16 @@ export interface ComposeDeps extends Pick<AppDeps, 'acceptWebSocket' | 'tracer'>
   readonly registry: ServerRegistry
   readonly openMesh: OpenMesh
   readonly credentials: Credentials
-  /** Absent in an open cluster. */
+  /** Verifies player tokens. Undefined if authentication is off. */
   readonly playerTokens?: PlayerTokens
-  /** True if the cluster is protected but this server has no player key. */
+  /** Returns true if the cluster requires authentication but this server has no PLAYER_KEY. */
   readonly isLocked?: () => boolean
   readonly metrics: Metrics
-  /** Only under `gamemesh up`. */
+  /** Set only if the server runs under `gamemesh up`. */
   readonly demo?: Demo | undefined
   readonly guardStart?: StartGuard | undefined
   readonly emitSessionEvent?: SessionListener
-  /** True once shutdown has begun. */
+  /** Returns true once shutdown has begun. */
   readonly isStopping: () => boolean
 }
 
@@ -70,11 +70,14 @@ export interface ComposedServer {
   readonly appDeps: AppDeps
   /** Starts the background work: session counts, the expiry sweep, server discovery and heartbeats. */
   start(): void
-  /** Stops the background work. A regional server notifies main that it is leaving. */
+  /** Stops the background work. A regional server also notifies the main server that it is shutting down. */
   stop(): Promise<void>
 }
 
-/** A main server keeps the region registry and forwards starts. It runs a start itself if no region accepts it. */
+/**
+ * Builds a main server, which tracks the regional servers and forwards session starts to them. If no region
+ * accepts a session, the main server can host the session itself.
+ */
 export function composeMain(deps: ComposeDeps): ComposedServer {
   const { config, runtime, client, metrics } = deps
   const servers = new KnownServers(runtime, [MAIN_REGION, config.region])
@@ -117,11 +120,16 @@ function countAvailableRegions(servers: KnownServers): number {
 
 interface RegionalDeps extends ComposeDeps {
   readonly config: RegionalConfig
-  /** Resolves with the URL at which main reaches this server. Rejects while that URL is unknown. */
+  /**
+   * Resolves with the URL at which the main server reaches this server. Rejects if the URL cannot be detected
+   * yet.
+   */
   readonly publicUrl: () => Promise<string>
 }
 
-/** A regional server runs starts up to its capacity, and sends heartbeats to main. */
+/**
+ * Builds a regional server, which hosts sessions up to its capacity and sends heartbeats to the main server.
+ */
 export function composeRegional(deps: RegionalDeps): ComposedServer {
   const { config, runtime, log, client, credentials, openMesh } = deps
   let baseUrl = config.publicUrl
@@ -147,7 +155,8 @@ export function composeRegional(deps: RegionalDeps): ComposedServer {
   const server = composeServer(
     {
       ...deps,
-      // Detect the URL first, so that the mesh and main know this server by the same address.
+      // Detect the public URL before opening the mesh, so that mesh peers and the main server get the same
+      // URL.
       openMesh: async (events) => {
         await publicUrl().catch(() => {})
         return openMesh(events)
@@ -181,7 +190,7 @@ export function composeRegional(deps: RegionalDeps): ComposedServer {
 /** The differences between main and regional servers. */
 interface Role {
   readonly servers: KnownServers
-  /** This server's URL for other servers, if it is known. */
+  /** Returns the URL at which other servers reach this server, or undefined if the URL is not known yet. */
   readonly baseUrl: () => string | undefined
   readonly serve: (
     local: SessionService,
@@ -199,7 +208,7 @@ interface Role {
 
 interface SelfDescription {
   readonly activeCount: ActiveCount
-  /** The registration that this server publishes to the others. */
+  /** Returns the registration that this server publishes to the other servers. */
   readonly describe: (baseUrl: string) => RegionRegistration
 }
 
@@ -208,13 +217,13 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
   const registry = deps.playerTokens ? withoutUnauthenticated(deps.registry) : deps.registry
   const { servers } = role
   const regionHealth = new RegionHealth(servers, runtime)
-  const changes = new ChangePublisher(runtime, (text, isForAll) => discovery.broadcast(text, isForAll))
+  const changes = new ChangePublisher(runtime, (text, toAll) => discovery.broadcast(text, toAll))
   const sessionsMoved = (from: string, to: string, count: number) => {
     consoleFeeds.log.moved(from, to, count)
     if (to === config.region) activeCount.recordAdded(count)
   }
   const events = notifyOfChanges(metrics, (type, session) => {
-    // A session that has just started has no feed yet.
+    // No client can be subscribed to a new session yet, so there is no one to notify.
     if (type !== 'started') {
       feeds.sessionUpdated(session)
       changes.sessionChanged(session)
@@ -228,7 +237,7 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
     changes.playerChanged(id, state)
   })
   const activeCount = new ActiveCount(store, runtime, config.region)
-  const { chooseRegion, ...starting } = role.serve(sessions, regionHealth, activeCount)
+  const { chooseRegion, ...startDeps } = role.serve(sessions, regionHealth, activeCount)
   const sweep =
     config.rules.ttlMs === 0 ? undefined : new ExpirySweep(store, runtime, config.region, config.rules, log)
   metrics.observe({
@@ -319,7 +328,7 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
     runtime,
   })
   const appDeps: AppDeps = {
-    ...starting,
+    ...startDeps,
     runtime,
     log,
     version: deps.version,
@@ -356,7 +365,8 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
       consoleFeeds.start()
     },
     async stop() {
-      // Leave the mesh before closing the feeds, so that other servers do not send their clients back here.
+      // Leave the mesh before closing the WebSockets, so that disconnected clients are not directed back to
+      // this server.
       await Promise.all([evacuation.stop(), discovery.stop(), activeCount.stop(), sweep?.stop()])
       await Promise.all([feeds.stop(), consoleFeeds.stop()])
     },

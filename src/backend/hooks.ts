@@ -7,8 +7,8 @@ import type { StartGuard } from './sessions/session-service.ts'
 import type { Session } from './sessions/session.ts'
 
 /**
- * Runs before every start, on the server that executes it. To reject the start, throw an error with a 4xx `status`. The client
- * gets its message, and no other region is tried.
+ * Runs before every session start, on the server that will host the session. To reject the start, throw an
+ * error with a 4xx `status`. The client receives the error's message, and no other region is tried.
  */
 export type BeforeStart = (start: StartAttempt) => unknown
 
@@ -21,13 +21,14 @@ export interface StartAttempt {
 }
 
 /**
- * Runs after a change, in the process that made it. Delivery is best effort: an event is delivered at most once, and a crash can
- * lose it. Nothing waits for the result, and errors are logged.
+ * Runs after a session starts, moves or ends, in the process that made the change. Each event is delivered at
+ * most once, and a crash can lose an event. The server does not await the hook, and logs any error that the
+ * hook throws.
  */
 export type OnSessionEvent = (event: SessionEvent) => unknown
 
 export interface SessionEvent {
-  /** A session has `ended` when it exits, expires or is replaced by a new one. */
+  /** `ended` means that the session exited, expired or was replaced by a new session. */
   readonly type: 'started' | 'moved' | 'ended'
   readonly session: Session
 }
@@ -37,7 +38,10 @@ class HookFailedError extends OperatingError {
   readonly code = 'hook_failed'
 }
 
-/** Limits the hook to the request's deadline. If it fails or times out, the start does not happen on this server. */
+/**
+ * Runs the hook within the request's deadline. If the hook fails or times out, this server does not start the
+ * session.
+ */
 export function guardStarts(beforeStart: BeforeStart, region: string): StartGuard {
   return async (userId, { deadline, log }) => {
     const run = async () => {
@@ -57,7 +61,7 @@ export function guardStarts(beforeStart: BeforeStart, region: string): StartGuar
 export function emitSessionEvents(onSessionEvent: OnSessionEvent | undefined, log: Logger): SessionListener {
   if (!onSessionEvent) return () => {}
   const errors = { reportError: (error: unknown) => logFailure(log, 'onSessionEvent', error) }
-  // The hook gets a copy, because the server still uses the session.
+  // Pass a copy, so that the hook cannot mutate a session that the server is still using.
   return (type, session) =>
     runGuarded(errors, async () => onSessionEvent({ type, session: structuredClone(session) }))
 }

@@ -8,7 +8,7 @@ import type { NodeOptions } from '../mesh/sdk/node-options.ts'
 import { formatAddress, parseAddress } from '../mesh/transport/addresses.ts'
 import { MAX_NAME_LENGTH } from '../mesh/wire/limits.ts'
 import type { Mesh, MeshEvents, MeshMember, MeshView } from './regions/mesh-port.ts'
-import { parseServerFacts } from './regions/server-registry.ts'
+import { parseServerMetadata } from './regions/server-registry.ts'
 import type { ServerConfig } from './config/server-config.ts'
 
 const CLUSTER = 'gamemesh-servers'
@@ -17,7 +17,7 @@ const LEAVE_MS = 300
 /** Must be shorter than the interval between join attempts. */
 const JOIN_TIMEOUT_MS = 4_000
 /** The node metadata key that holds the `ServerMetadata`. */
-const FACTS_KEY = 'server'
+const METADATA_KEY = 'server'
 /** The event name for all broadcasts. It is part of the wire format. */
 const BROADCAST_NAME = 'news'
 const VIEWS_QUERY = 'views'
@@ -31,13 +31,17 @@ interface Addresses {
   readonly advertise: string
 }
 
-/** The mesh listens on its own port, by default any free one. Other servers look it up in the server registry. */
+/**
+ * Returns the mesh's listen and advertised addresses. Unless MESH_ADDRESS is set, the mesh uses any free
+ * port, and other servers find that port in the server registry.
+ */
 export function meshAddresses({ host, storage, meshAddress }: ServerConfig): Addresses {
   if (meshAddress !== undefined) {
     const { port } = parseAddress(meshAddress)
     return { listen: formatAddress({ host, port }), advertise: meshAddress }
   }
-  // Servers that share an embedded store run on one machine, so they use loopback, which never changes.
+  // Servers that share an embedded store run on one machine. Use loopback, because the machine's other
+  // addresses can change.
   const listenHost = storage.kind === 'embedded' && WILDCARDS.includes(host) ? '127.0.0.1' : host
   const listen = formatAddress({ host: listenHost, port: 0 })
   return { listen, advertise: advertisedAddress(listen, undefined) ?? listen }
@@ -54,7 +58,7 @@ export interface MeshNodeDeps {
   readonly overrides: Partial<NodeEnvironment>
 }
 
-/** Opens this server's mesh node. It is the only member until `join` is called. */
+/** Opens this server's mesh node. The node has no peers until it joins the mesh. */
 export async function openMeshNode(deps: MeshNodeDeps): Promise<Mesh> {
   const { addresses, httpPort, secret, events, log, overrides } = deps
   const httpAddress = formatAddress({ host: parseAddress(addresses.advertise).host, port: httpPort })
@@ -78,7 +82,7 @@ export async function openMeshNode(deps: MeshNodeDeps): Promise<Mesh> {
         }
         if (event.kind === 'round') events.onProbeResponse()
         if (event.kind === 'broadcast') return events.onBroadcast(event.payload.text)
-        // The member was already reported when it failed or left.
+        // `forget` only removes a member that was already reported as failed or left.
         if (event.kind === 'forget') return undefined
         if ('member' in event) events.onMemberChange(toMeshMember(event.member))
         else logEvent(event, log)
@@ -93,8 +97,8 @@ export async function openMeshNode(deps: MeshNodeDeps): Promise<Mesh> {
     address: node.address,
     origin: `http://${httpAddress}`,
     members: () => node.members().map(toMeshMember),
-    describe: (facts) => {
-      if (isOpen) node.describe({ [FACTS_KEY]: JSON.stringify(facts) })
+    describe: (metadata) => {
+      if (isOpen) node.describe({ [METADATA_KEY]: JSON.stringify(metadata) })
     },
     async queryViews() {
       if (!isOpen) return []
@@ -134,7 +138,7 @@ function isMemberStatuses(value: unknown): value is MeshView['members'] {
 }
 
 function toMeshMember({ name, address, status, isSelf, metadata }: MemberInfo): MeshMember {
-  const facts = parseServerFacts(metadata[FACTS_KEY])
+  const facts = parseServerMetadata(metadata[METADATA_KEY])
   return { name, address, status, isSelf, ...(facts && { facts }) }
 }
 

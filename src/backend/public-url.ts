@@ -18,10 +18,15 @@ interface PublicUrlOptions {
 const WILDCARD_ADDRESS = /^[0.:]+$/
 
 /**
- * Returns a function that finds the URL where the main server can reach this one. In order of preference, it uses
- * PUBLIC_URL, HOST if that is a specific address, localhost if the main server is on this machine, or the local
- * address of a connection to the main server. The function rejects if that connection fails, and the next call
- * retries.
+ * Returns a function that detects the URL at which the main server can reach this server. The first match
+ * wins:
+ *
+ * 1. PUBLIC_URL, if it is set.
+ * 2. HOST, if it is a specific IP address.
+ * 3. localhost, if the main server is on this machine.
+ * 4. The local address of a TCP connection to the main server.
+ *
+ * If that connection fails, the function rejects, and the next call tries again.
  */
 export function publicUrlFinder(options: PublicUrlOptions): () => Promise<string> {
   const { configured, mainServerUrl, host, port } = options

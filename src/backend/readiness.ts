@@ -5,7 +5,8 @@ import type { Readiness } from './api/deps.ts'
 import type { SessionStore } from './sessions/ports.ts'
 
 /**
- * A check that is canceled sooner than this says nothing about the store. Kubernetes probes wait at least one second.
+ * If a probe is canceled sooner than this, the failure is not logged, because the store had too little time
+ * to respond. Kubernetes probes wait at least one second.
  */
 const MIN_CHECK_DURATION_MS = 500
 
@@ -17,9 +18,10 @@ interface ReadinessDeps {
 }
 
 /**
- * A server is ready when its store responds and it is not shutting down. A main server must also have discovered the
- * regions, or it would host their sessions itself. Store errors can contain hostnames, so they are logged (once per
- * outage) but left out of the public response.
+ * A server is ready if its store responds and the server is not shutting down. A main server must also finish
+ * discovering the regional servers, or it would host sessions that belong in a region.
+ *
+ * Store errors can contain hostnames, so they are left out of the public response and logged once per outage.
  */
 export function readiness(
   { store, isStopping, runtime, log }: ReadinessDeps,

@@ -37,18 +37,25 @@ export interface RouteContext {
   readonly allow: (...roles: Role[]) => RouteMiddleware
   /** Middleware that parses a JSON object of up to 16 KiB into `req.body`. */
   readonly json: RouteMiddleware
-  /** The sessions of all regions. Pass `res.locals.context` to each method. */
+  /** Middleware for routes that use `sessions`. It responds with 503 when the server is overloaded. Put it last. */
+  readonly shedLoad: RouteMiddleware
+  /** Reads and updates sessions in any region. Pass `res.locals.context` to each method. */
   readonly sessions: Omit<SessionsPort, 'move'>
 }
 
-/** Does not constrain the route's parameters, so Express still infers them from the path. */
+/**
+ * Middleware that is generic over the route's parameters, so that Express still infers `req.params` from the
+ * path.
+ */
 export type RouteMiddleware = <Params>(...args: Parameters<RequestHandler<Params>>) => unknown
 
 export interface Server {
   readonly app: Express
   /** Writes JSON lines to stdout. */
   readonly log: Logger
-  /** Listens on the configured host and port, and joins the other servers. If it fails, the server is closed. */
+  /**
+   * Listens on the configured host and port, and joins the cluster. If listening fails, the server is closed.
+   */
   listen(): Promise<{ readonly port: number }>
   /** Leaves the cluster, lets requests in flight finish, and closes the store. */
   close(): Promise<void>
@@ -57,7 +64,7 @@ export interface Server {
 /** How long a client may stall on a connection, in addition to the request timeout. */
 const STALLED_CLIENT_MS = 10_000
 
-/** Opens the store and builds the Express app. If it fails, nothing is left open. */
+/** Opens the store and builds the Express app. On failure, it closes everything that it has opened. */
 export async function createServer(config: ServerConfig, options: ServerOptions = {}): Promise<Server> {
   const { role, region, instance, host, requestTimeoutMs, shutdownTimeoutMs } = config
   const { logger: log, flush } = createLog(config.logLevel, { role, region, instance })
@@ -82,15 +89,15 @@ export async function createServer(config: ServerConfig, options: ServerOptions 
     const composed = await openServices(config, options, { ...state, log, lifecycle })
     const { sessions, loadShedder } = composed.appDeps
     const app = createApp(composed.appDeps)
-    const { allow, json } = createMiddleware(composed.appDeps)
-    await options.routes?.(app, { allow, json, sessions } as RouteContext)
+    const { allow, json, shedLoad } = createMiddleware(composed.appDeps)
+    await options.routes?.(app, { allow, json, shedLoad, sessions } as RouteContext)
 
     async function start() {
       const server = await listen(app, {
         host,
         port: config.port,
         log,
-        bounds: { stalledMs: requestTimeoutMs + STALLED_CLIENT_MS },
+        limits: { stalledMs: requestTimeoutMs + STALLED_CLIENT_MS },
         onConnection: () => loadShedder.connectionAccepted(),
         shouldUpgrade: ({ method, url = '' }) =>
           method === 'GET' && (LIVE_FEED.test(url) || url === CONSOLE_PATH),
@@ -113,12 +120,15 @@ export async function createServer(config: ServerConfig, options: ServerOptions 
 interface ServerState {
   readonly log: Logger
   readonly lifecycle: Lifecycle
-  /** The actual port, once the server listens. */
+  /** Returns the bound port, or the configured port if the server is not listening yet. */
   readonly port: () => number
   readonly isStopping: () => boolean
 }
 
-/** Opens everything that does real I/O. `lifecycle` closes it in the reverse order. */
+/**
+ * Opens the tracer, the store and the HTTP client, and builds the server from them. `lifecycle` closes them
+ * in reverse order.
+ */
 async function openServices(
   config: ServerConfig,
   { beforeStart, onSessionEvent }: ServerOptions,
@@ -173,7 +183,10 @@ async function openServices(
   })
 }
 
-/** Imports the OpenTelemetry SDK only if tracing is on, because it costs 10 MB and 0.2 s at startup. */
+/**
+ * Imports the OpenTelemetry SDK only if tracing is on, because the SDK adds 10 MB of memory and 0.2 s of
+ * startup time.
+ */
 async function openTracer(
   config: ServerConfig,
   lifecycle: Lifecycle,

@@ -29,7 +29,7 @@ export function isError(value: unknown): value is Error {
   return value instanceof Error || Object.prototype.toString.call(value) === '[object Error]'
 }
 
-/** Never throws, whatever a hook or a library has thrown. */
+/** Returns the message of any thrown value. This function never throws. */
 export function errorMessage(error: unknown): string {
   try {
     return String(isError(error) ? error.message : error)
@@ -43,7 +43,7 @@ export class InvariantError extends Error {
   override readonly name = 'InvariantError'
 }
 
-/** Also runs in production, because a process that has violated an invariant must stop writing. */
+/** Assertions stay enabled in production, because a process that has violated an invariant must stop writing data. */
 export function assert(condition: unknown, message: string): asserts condition {
   if (!condition) throw new InvariantError(message)
 }

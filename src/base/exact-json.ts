@@ -40,13 +40,14 @@ const STRING_TOKEN = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?/g
 /**
  * `JSON.parse` for input with user-supplied keys.
  *
- * This works around a V8 bug (https://github.com/nodejs/node/issues/63785): after V8 has parsed the key
- * `"\\"` once, it can misread another escaped key, such as `"\n"`, as a backslash. String values are not
- * affected, so we decode escaped keys separately as values and replace them with placeholders while parsing.
+ * This works around a V8 bug (https://github.com/nodejs/node/issues/63785): after V8 has parsed the key `"\\"` once, it
+ * can misread another escaped key, such as `"\n"`, as a backslash. The bug does not affect string values. We therefore
+ * decode each escaped key as a standalone string, parse the input with placeholder keys, and then restore the real
+ * keys.
  */
 export function parseWithEscapedKeys(json: string, reviver?: Reviver): unknown {
   if (!json.includes('\\')) return MODERN_JSON.parse(json, reviver)
-  // Reject invalid JSON first, because the regular expression could take quadratic time on it.
+  // Reject invalid JSON first, because `STRING_TOKEN` can take quadratic time on malformed input (ReDoS).
   JSON.parse(json)
   const keys = new Map<string, string>()
   const masked = json.replace(STRING_TOKEN, (token, quoted: string, colon?: string) => {
@@ -82,8 +83,8 @@ export function parseJson(json: string): Json {
 
 function rejectInexact(_key: string, value: unknown, { source = '' }: { readonly source?: string }): unknown {
   if (typeof value !== 'number' || Number.isSafeInteger(value)) return value
-  // The integer must also serialize to the same digits. For example, 2^63 is an exact double, but it
-  // serializes as 9223372036854776000.
+  // Accept a large integer only if it serializes back to the same digits. For example, 2^63 is rejected: it is an exact
+  // double, but it serializes as 9223372036854776000.
   if (Number.isFinite(value) && (!INTEGER.test(source) || String(value) === source)) return value
   throw new InexactNumberError(
     `${source.slice(0, MAX_SHOWN_DIGITS)} cannot be represented exactly as a number; send it as a string`,
@@ -100,8 +101,8 @@ export function tryParseJson(json: string): unknown {
 }
 
 /**
- * Converting digits to a BigInt takes quadratic time, so their number is limited. The limit admits every
- * integer that `JSON.stringify` produces, because it switches to exponent notation at 1e21.
+ * Limits the length of an integer, because converting a string to a BigInt takes quadratic time. `JSON.stringify` never
+ * writes more than 21 integer digits: it switches to exponent notation at 1e21.
  */
 export const MAX_INTEGER_DIGITS = 21
 

@@ -7,8 +7,8 @@ interface Resource {
 }
 
 /**
- * Closes a process's resources in the reverse order of opening. If one fails to close, the rest are still
- * closed.
+ * Closes a process's resources in the reverse order of opening. If a resource fails to close, the remaining resources
+ * are still closed.
  */
 export class Lifecycle {
   readonly #opened: Resource[] = []

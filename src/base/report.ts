@@ -1,6 +1,9 @@
 import type { Scale } from './scale.ts'
 
-/** The content of a report. The code in `web` renders it as a standalone HTML file or in the Lab. */
+/**
+ * The content of a report. The code in `web` renders it as a standalone HTML file or in the Lab, the simulator's web
+ * UI.
+ */
 export interface Report {
   readonly title: string
   readonly intro: string
@@ -51,7 +54,7 @@ export interface LineChart {
   readonly x: Axis
   readonly y: Axis
   readonly series: readonly Series[]
-  /** The ID that a ring's `cursor` uses to refer to this chart. */
+  /** Identifies this chart in `Ring.cursor`. */
   readonly id?: string | undefined
 }
 
@@ -119,18 +122,18 @@ export interface Timeline {
   readonly rows: readonly TimelineRow[]
 }
 
-/** The style of an event on a ring. An event between two nodes is drawn as a line. */
+/** The style of an event in a `Ring` diagram. An event between two nodes is drawn as a line. */
 export interface EventStyle {
   readonly label: string
   readonly tone: Tone
   readonly isDashed?: boolean
-  /** Leaves a faint line after the event, so that the lines add up to the full path. */
+  /** Keeps a faint line visible after the event, so that the viewer can see the full path of a message. */
   readonly leavesTrail?: boolean
 }
 
 export interface StateStyle {
   readonly label: string
-  /** Without a tone, the node is drawn as an empty circle. */
+  /** The node's color. If it is undefined, the node is drawn as an empty circle. */
   readonly tone?: Tone
   readonly isHollow?: boolean
 }
@@ -149,17 +152,17 @@ export interface Ring {
   readonly states: Readonly<Record<string, StateStyle>>
   /** The initial state of each node. */
   readonly initial: readonly string[]
-  /** The number of nodes in this state is displayed next to each event. */
+  /** A key of `states`. Each event is displayed with the number of nodes that are in that state. */
   readonly counted: string
   /** The events in chronological order. */
   readonly events: readonly RingEvent[]
-  /** Marks the slider's position on a line chart, given the chart's ID and time range. */
+  /** The ID and time range of a line chart that shows a cursor at the slider's current time. */
   readonly cursor?: { readonly id: string; readonly fromMs: number; readonly toMs: number }
 }
 
 /** A ring with more nodes is unreadable. */
 export const MAX_RING_NODES = 64
-/** This fits all messages between `MAX_RING_NODES` nodes and still keeps the page small. */
+/** Large enough for all messages between `MAX_RING_NODES` nodes, and small enough to keep the page lightweight. */
 export const MAX_RING_EVENTS = 10_000
 
 export interface LaneMessage {

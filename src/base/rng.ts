@@ -28,8 +28,8 @@ const TWO_TO_32 = 0x1_0000_0000
 const WARM_UP_ROUNDS = 15
 
 /**
- * The sfc32 generator, which passes the PractRand test suite. Its state is a typed array because V8 would box
- * plain variables on every call, which takes 13 ns per number instead of 2 ns.
+ * The sfc32 generator, which passes the PractRand test suite. The state is stored in a typed array for speed: with
+ * plain variables, V8 boxes the values, and each call takes 13 ns instead of 2 ns.
  */
 export class SeededRandom implements RandomStream {
   readonly #state = new Uint32Array(4)
@@ -64,8 +64,8 @@ export class SeededRandom implements RandomStream {
 }
 
 /**
- * Returns a threshold such that `next32() < threshold` has the given probability. The result is exact for 0
- * and 1.
+ * Returns a threshold such that `next32() < threshold` is true with probability `fraction`. Probabilities of 0 and 1
+ * are exact.
  */
 export function thresholdFor(fraction: number): number {
   return Math.floor(fraction * TWO_TO_32)

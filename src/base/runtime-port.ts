@@ -3,9 +3,9 @@ import type { RandomStream } from './rng.ts'
 import type { Span } from './tracer-port.ts'
 
 /**
- * The source of time, randomness and IDs. Servers use the system's, and the simulator injects a virtual one
- * so that a seed always produces the same run. Code that runs in a simulation must not use any other clock,
- * timer or random source.
+ * The source of time, randomness and IDs. Servers use the system runtime. The simulator injects a virtual runtime, so
+ * that a seed always produces the same run. Code that runs in a simulation must not use any other clock, timer or
+ * random source.
  */
 export interface Runtime {
   /**
@@ -28,15 +28,15 @@ export interface Runtime {
   /** Creates a deadline `ms` from now. Call `dispose()` when the work is done to release its timer. */
   deadline(ms: number): Deadline
   /**
-   * Returns an independent random stream for each name, so that components do not affect each other's
-   * numbers.
+   * Returns an independent random stream for each name, so that one component's random calls do not change another
+   * component's sequence.
    */
   random(name: string): RandomStream
   /** Returns a random (version 4) UUID. */
   newId(): string
   /**
-   * Reports an unexpected error from a message, request or timer handler. A server logs the error and keeps
-   * running, unless it is an `InvariantError`. The simulator rethrows it, so that the run fails.
+   * Reports an unexpected error from a message, request or timer handler. A server logs the error and keeps running,
+   * but rethrows an `InvariantError`. The simulator rethrows every error, so that the run fails.
    */
   reportError(error: unknown): void
 }
@@ -63,17 +63,17 @@ export function runGuarded(
 }
 
 /** Calls `fire` after `ms`. Returns a function that cancels the timer. */
-export type Arm = (ms: number, fire: () => void) => () => void
+export type SetTimer = (ms: number, fire: () => void) => () => void
 
-export function sleep(arm: Arm, ms: number, signal?: AbortSignal): Promise<void> {
+export function sleep(setTimer: SetTimer, ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     if (signal?.aborted) return resolve()
     const wake = () => {
-      disarm()
+      cancelTimer()
       signal?.removeEventListener('abort', wake)
       resolve()
     }
-    const disarm = arm(ms, wake)
+    const cancelTimer = setTimer(ms, wake)
     signal?.addEventListener('abort', wake, { once: true })
   })
 }
@@ -103,49 +103,49 @@ export async function every<T>(
 }
 
 /**
- * The time by which a request must complete. Every operation of the request receives the deadline, so that
- * none waits longer than the caller does. It ends when it expires or when `cancel` is called.
+ * The time by which a request must complete. It is passed to every operation of the request, so that no operation waits
+ * longer than the caller does. A deadline can expire or be canceled.
  */
 export class Deadline {
   readonly atMs: number
   /**
-   * The span of a traced request. It is stored here because every store and network call receives the
-   * deadline.
+   * The request's trace span, or undefined if the request is not traced. The deadline carries the span because every
+   * store and network call already receives the deadline.
    */
   span: Span | undefined
   readonly #nowMs: () => number
-  readonly #disarm: () => void
-  #endReason: DeadlineExceededError | undefined
+  readonly #cancelTimer: () => void
+  #abortReason: DeadlineExceededError | undefined
   readonly #listeners: AbortListener[] = []
   #controller: AbortController | undefined
 
-  constructor(nowMs: () => number, ms: number, arm: Arm) {
+  constructor(nowMs: () => number, ms: number, setTimer: SetTimer) {
     this.#nowMs = nowMs
     this.atMs = nowMs() + ms
-    this.#disarm = arm(Math.max(0, ms), () =>
-      this.#finish(new DeadlineExceededError(`no response within ${Math.round(ms)} ms`)),
+    this.#cancelTimer = setTimer(Math.max(0, ms), () =>
+      this.#abort(new DeadlineExceededError(`no response within ${Math.round(ms)} ms`)),
     )
   }
 
   /**
-   * A signal that aborts when the deadline ends. It is created lazily because it costs ten times as much as
-   * `onAbort`.
+   * A signal that aborts when the deadline expires or is canceled. It is created lazily, because an `AbortSignal` costs
+   * ten times as much as an `onAbort` listener.
    */
   get signal(): AbortSignal {
     if (!this.#controller) {
       this.#controller = new AbortController()
-      if (this.#endReason) this.#controller.abort(this.#endReason)
+      if (this.#abortReason) this.#controller.abort(this.#abortReason)
     }
     return this.#controller.signal
   }
 
   /**
-   * Calls `listener` when the deadline ends, or immediately if it already has. Returns a function that
-   * removes the listener.
+   * Calls `listener` when the deadline expires or is canceled, or immediately if that has already happened. Returns a
+   * function that removes the listener.
    */
   onAbort(listener: AbortListener): () => void {
-    if (this.#endReason) {
-      listener(this.#endReason)
+    if (this.#abortReason) {
+      listener(this.#abortReason)
       return () => {}
     }
     this.#listeners.push(listener)
@@ -156,7 +156,7 @@ export class Deadline {
   }
 
   get expired(): boolean {
-    return this.#endReason !== undefined || this.remainingMs() <= 0
+    return this.#abortReason !== undefined || this.remainingMs() <= 0
   }
 
   remainingMs(): number {
@@ -164,12 +164,12 @@ export class Deadline {
   }
 
   /**
-   * Ends the deadline early because the caller disconnected. Writes that were already sent may still take
+   * Cancels the deadline, for example because the caller disconnected. Writes that were already sent may still take
    * effect.
    */
   cancel(reason: string): void {
     this.dispose()
-    this.#finish(new DeadlineExceededError(reason))
+    this.#abort(new DeadlineExceededError(reason))
   }
 
   throwIfExpired(operation: string): void {
@@ -177,12 +177,12 @@ export class Deadline {
   }
 
   dispose(): void {
-    this.#disarm()
+    this.#cancelTimer()
   }
 
-  #finish(reason: DeadlineExceededError): void {
-    if (this.#endReason) return
-    this.#endReason = reason
+  #abort(reason: DeadlineExceededError): void {
+    if (this.#abortReason) return
+    this.#abortReason = reason
     this.#controller?.abort(reason)
     for (const listener of this.#listeners.splice(0)) listener(reason)
   }

@@ -15,16 +15,15 @@ interface ClockSources {
 }
 
 /**
- * A wall clock that tolerates jumps. After a jump, either the old time or the new time could be wrong, so the
- * clock tracks both.
+ * A wall clock that tolerates jumps in the system time. After a jump, either the old time or the new time could be
+ * wrong, so the clock tracks both as a lower and an upper bound.
  *
- * Timestamps use the later time, so they never decrease. Expiry uses the earlier time, so a jump never
- * expires anything early. The difference between the two is the uncertainty, and it shrinks as both converge
- * on the system's wall clock.
+ * Timestamps use the upper bound, so they never decrease. Expiry checks use the lower bound, so a jump never expires
+ * anything early. The gap between the bounds is the uncertainty. It shrinks as both bounds converge on the system time.
  */
 export class SteadyClock {
   readonly #sources: ClockSources
-  /** Offsets from the monotonic clock: the one last observed, and the upper and lower bounds. */
+  /** The last observed offset (wall time minus monotonic time), followed by its upper and lower bounds. */
   #lastOffset: number
   #maxOffset: number
   #minOffset: number
@@ -59,13 +58,13 @@ export class SteadyClock {
     const offset = this.#sources.wallMs() - elapsedMs
     const change = offset - this.#lastOffset
     const isJump = Math.abs(change) > JUMP_THRESHOLD_MS
-    // Time that passed before a jump does not count toward its decay.
+    // Skip the decay on a jump, because the time since the last read may have passed before the jump.
     const decay = isJump ? 0 : (elapsedMs - this.#readAtMs) * DECAY_RATE
     this.#readAtMs = elapsedMs
     this.#lastOffset = offset
     if (isJump) this.#sources.onJump(change)
     else {
-      // Small changes are normal drift, so both bounds follow them.
+      // A small change is normal clock drift, so apply it to both bounds.
       this.#maxOffset += change
       this.#minOffset += change
     }

@@ -1,6 +1,6 @@
 import type { ServerConfig } from '../backend/config/server-config.ts'
 import { createServer } from '../backend/server.ts'
-import { awaitStopRequest } from '../platform/stop-request.ts'
+import { listenForStopSignal } from '../platform/stop-request.ts'
 import { EXIT_FAILED } from './terminal.ts'
 
 /** The time to close everything else, after requests have had SHUTDOWN_TIMEOUT_SECONDS to finish. */
@@ -10,7 +10,7 @@ const LAST_LINES_MS = 100
 
 /** Runs one server until SIGTERM or SIGINT. Rejects if the server cannot start. */
 export async function runServer(config: ServerConfig): Promise<void> {
-  const stop = awaitStopRequest()
+  const stop = listenForStopSignal()
   try {
     const creating = createServer(config)
     const server = await Promise.race([creating, stop.signal.then(() => undefined)])

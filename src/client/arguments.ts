@@ -1,6 +1,6 @@
-// The server closes the socket when it receives an invalid message, so the client validates arguments before
-// it sends them. The limits are copied from the server because this package has no dependencies. A property
-// test keeps them in sync.
+// The client validates arguments before it sends them, because the server closes the socket on an invalid message. The
+// limits are copied from the server because this package has no dependencies. A property test keeps both copies in
+// sync.
 import { GamemeshError } from './errors.ts'
 
 const MAX_MESSAGE_BYTES = 16 * 1024
@@ -10,7 +10,7 @@ const MAX_METADATA_DEPTH = 8
 
 const USER_ID = /^[^\p{Cc}\p{Cs}]{1,128}$/u
 const REGION = /^[a-z0-9-]{1,32}$/
-/** The characters of a bearer token (RFC 6750). None of them needs escaping in a header or in JSON. */
+/** Matches a bearer token (RFC 6750). The allowed characters need no escaping in a header or in JSON. */
 const TOKEN = /^[\w.~+/=-]{1,8192}$/
 const LONE_SURROGATE = /\p{Cs}/u
 
@@ -24,7 +24,7 @@ export function check(isValid: boolean, name: string, requirement: string): asse
 export function checkUrl(url: unknown): string {
   const parsed = parseUrl(url)
   check(
-    // The two sides differ if the URL has credentials, a query or a fragment.
+    // `href` differs from `origin + pathname` if the URL has credentials, a query or a fragment.
     !!parsed && /^https?:$/.test(parsed.protocol) && parsed.href === parsed.origin + parsed.pathname,
     'url',
     'start with http:// or https:// and have no credentials, query or fragment',
@@ -74,7 +74,8 @@ export function checkMetadata(metadata: unknown): object {
   const sizeLimit = `be at most ${MAX_METADATA_LENGTH} characters of JSON`
   let values = 0
   const copy = (input: unknown, path: string, depth: number): unknown => {
-    // Each value takes at least one character, so this stops early on a huge object graph.
+    // Stop early on a huge object. Each value takes at least one character of JSON, so the length limit also bounds the
+    // value count.
     check(++values <= MAX_METADATA_LENGTH, 'metadata', sizeLimit)
     const value = hasToJson(input) ? input.toJSON() : input
     if (value === null || typeof value === 'boolean' || Number.isFinite(value)) return value

@@ -2,8 +2,8 @@ import { retryDelayMs, type Servers } from './servers.ts'
 
 const TICK_MS = 1_000
 /**
- * The client pings the server after this many ticks without a message. It counts ticks instead of elapsed
- * time, so that time spent with the device asleep does not count.
+ * The client pings the server after this many ticks without a message. Counting ticks instead of elapsed time excludes
+ * any time that the device spends asleep.
  */
 const PING_AFTER_TICKS = 5
 /** The client reconnects after this many ticks without a message. */
@@ -12,8 +12,8 @@ const CONNECT_TIMEOUT_MS = 4_000
 /** The minimum time between token renewals, including retries after a failed one. */
 const MIN_RENEWAL_INTERVAL_MS = 5_000
 /**
- * The probability, per tick, that a client connected elsewhere tries to return to the session's region. That
- * is about twice a minute.
+ * The probability, per tick, that a client on a fallback server tries to reconnect to the session's region. This
+ * averages two attempts per minute.
  */
 const RETURN_PROBABILITY = 1 / 30
 
@@ -21,9 +21,9 @@ const RETURN_PROBABILITY = 1 / 30
 const RATE_LIMIT_PAUSE_MS = 2_000
 
 /**
- * Close codes that stop the client: the session has ended or does not exist, a message was rejected, or a
- * newer socket replaced this one (4409). If the client reconnected after 4409, a player's tabs would evict
- * each other forever.
+ * Close codes after which the client does not reconnect: the session has ended or does not exist, a message was
+ * rejected, or a newer socket replaced this socket (4409). Reconnecting after 4409 would make a player's browser tabs
+ * evict each other forever.
  */
 const FINAL_CODES = [1000, 1009, 4400, 4403, 4404, 4409]
 const RATE_LIMITED = 4429
@@ -42,8 +42,8 @@ interface ConnectionHooks {
   message(text: string): void
   dropped(): void
   /**
-   * Called after several failed attempts. Browsers do not reveal whether the server was unreachable or
-   * rejected the handshake.
+   * Called after several failed connection attempts. The cause is unknown, because browsers report an unreachable
+   * server and a rejected handshake in the same way.
    */
   failing(): void
   /** Called when the connection has closed and will not reconnect. */
@@ -65,8 +65,8 @@ export class Connection {
   #timer: ReturnType<typeof setTimeout> | undefined
   #attempt = 0
   /**
-   * True once the connection has survived a tick. If it drops sooner, the client backs off before
-   * reconnecting.
+   * True once the connection has stayed open until the next tick. If an unstable connection drops, the client backs off
+   * before reconnecting.
    */
   #isStable = false
   #idleTicks = 0
@@ -76,8 +76,8 @@ export class Connection {
   constructor(servers: Servers, hooks: ConnectionHooks) {
     this.#servers = servers
     this.#hooks = hooks
-    globalThis.addEventListener?.('online', this.#wake)
-    globalThis.document?.addEventListener('visibilitychange', this.#wake)
+    globalThis.addEventListener?.('online', this.#checkConnection)
+    globalThis.document?.addEventListener('visibilitychange', this.#checkConnection)
     this.#open()
   }
 
@@ -97,8 +97,8 @@ export class Connection {
   close(): void {
     clearInterval(this.#ticker)
     clearTimeout(this.#timer)
-    globalThis.removeEventListener?.('online', this.#wake)
-    globalThis.document?.removeEventListener('visibilitychange', this.#wake)
+    globalThis.removeEventListener?.('online', this.#checkConnection)
+    globalThis.document?.removeEventListener('visibilitychange', this.#checkConnection)
     const sockets = [this.#socket, this.#pendingSocket]
     this.#socket = this.#pendingSocket = undefined
     for (const socket of sockets) socket?.close()
@@ -147,14 +147,15 @@ export class Connection {
     else if (socket === this.#pendingSocket) this.#pendingSocket = undefined
     else return
     socket.close()
-    // After a token is rejected, retry once with a fresh one.
+    // Stop on a final close code, or on the second token rejection in a row. The first rejection is retried with a
+    // fresh token.
     if (FINAL_CODES.includes(code ?? 0) || (code === UNAUTHORIZED && this.#wasTokenRejected)) {
       this.close()
       return this.#hooks.ended(code ?? 0)
     }
     this.#wasTokenRejected = code === UNAUTHORIZED
     const wasStable = wasOpen && this.#isStable
-    // If the server timed out or is shutting down, start with the next one.
+    // If the server timed out or is shutting down, skip the preferred server and try the next URL first.
     if (wasStable) this.#attempt = code === undefined || code === RESTART ? 1 : 0
     if (wasOpen) this.#hooks.dropped()
     if (this.#socket || this.#pendingSocket) return
@@ -172,7 +173,7 @@ export class Connection {
    * Runs when the device comes online or the page's visibility changes. Pings the server, or reconnects
    * immediately.
    */
-  readonly #wake = () => {
+  readonly #checkConnection = () => {
     this.#attempt = 0
     this.#idleTicks = Math.max(this.#idleTicks, PING_AFTER_TICKS)
     if (this.#socket) this.send(PING)
@@ -212,8 +213,8 @@ function socketUrl(url: string): string {
 }
 
 /**
- * Returns the token's expiration time. Renewing at that time is safe because the server allows a one-minute
- * grace period.
+ * Returns the token's expiration time, or Infinity if it is unknown. The client can wait until then to renew the token,
+ * because the server accepts expired tokens for one more minute.
  */
 function tokenExpiryMs(token = ''): number {
   try {

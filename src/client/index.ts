@@ -30,7 +30,7 @@ const MAX_MEASURED_REGIONS = 32
 
 /** Connects to the Gamemesh cluster at `url` and measures the latency to each of its regions. */
 export async function connect(url: string, options: ConnectOptions = {}): Promise<Gamemesh> {
-  // Check this now, because failing in `start` would leave an orphaned session on the server.
+  // Check for WebSocket support now, because failing later in `start` would leave an orphaned session on the server.
   if (typeof WebSocket === 'undefined')
     throw new GamemeshError(
       'unsupported_runtime',
@@ -89,7 +89,7 @@ export class Gamemesh {
   }
 }
 
-/** `crypto.randomUUID` is not available on pages served over plain HTTP. */
+/** Avoids `crypto.randomUUID`, which is not available on pages served over plain HTTP. */
 function newIdempotencyKey(): string {
   return crypto.getRandomValues(new Uint32Array(4)).join('-')
 }

@@ -1,11 +1,11 @@
 import { jsonBytes } from './arguments.ts'
 
 /**
- * The client uses 20 of the 50 rate limit units that a player gets per second. The rest is reserved for a
- * second tab, pings and HTTP requests.
+ * Paces the client at 20 rate limit units per second. The server allows each player 50, which leaves room for a second
+ * tab, pings and HTTP requests.
  */
 const MS_PER_UNIT = 50
-/** The burst is large enough that the initial `watch` does not delay the first scores. */
+/** Allows a burst of 25 units, so that the initial `watch` message does not delay the first scores. */
 const BURST_MS = 25 * MS_PER_UNIT
 const MIN_MS_PER_MESSAGE = 100
 /** Watching all players makes the server read this many leaderboard rows. */
@@ -27,10 +27,7 @@ export interface WatchMessage {
 
 type Message = ScoreMessage | WatchMessage
 
-/**
- * Throttles messages to stay within the server's rate limit. A new message replaces a queued one of the same
- * type.
- */
+/** Throttles messages to stay within the server's rate limit. Only the latest queued message of each type is sent. */
 export class Outbox {
   readonly #send: (message: Message) => boolean
   readonly #queued = new Map<Message['type'], Message>()
@@ -39,7 +36,10 @@ export class Outbox {
   #refilledAtMs = 0
   #nextFlushMs = 0
 
-  /** `send` returns false if there is no connection. The message is then dropped and costs nothing. */
+  /**
+   * `send` returns false if there is no connection. The message is then dropped and does not count toward the rate
+   * limit.
+   */
   constructor(send: (message: Message) => boolean) {
     this.#send = send
   }

@@ -5,13 +5,15 @@ import { GamemeshError } from './errors.ts'
 export interface Region {
   /** The region's name, such as `eu`. */
   readonly region: string
-  /** The region's public URL. If it has none, the client uses the URL that you passed to `connect()`. */
+  /** The region's public URL. If it is undefined, the client uses the URL that you passed to `connect()`. */
   readonly url?: string
   /** The round-trip time from this client, in milliseconds. Omitted if it could not be measured. */
   readonly latencyMs?: number
 }
 
-/** A player's token, or a function that returns a valid one. The client calls it whenever it needs a token. */
+/**
+ * A player's token, or a function that returns a valid token. The client calls the function whenever it needs a token.
+ */
 export type TokenSource = string | (() => string | Promise<string>)
 
 interface RequestOptions {
@@ -43,13 +45,13 @@ export function withTimeout<T>(ms: number, promise: Promise<T>): Promise<T> {
 /** Resolves early if the signal aborts. */
 function sleep(ms: number, signal: AbortSignal | undefined): Promise<void> {
   return new Promise((resolve) => {
-    const end = () => {
+    const wake = () => {
       clearTimeout(timer)
-      signal?.removeEventListener('abort', end)
+      signal?.removeEventListener('abort', wake)
       resolve()
     }
-    const timer = setTimeout(end, ms)
-    signal?.addEventListener('abort', end)
+    const timer = setTimeout(wake, ms)
+    signal?.addEventListener('abort', wake)
   })
 }
 
@@ -74,11 +76,12 @@ export class Servers {
   }
 
   /**
-   * Sends a request, and retries on the next server after a temporary failure. All requests are idempotent.
+   * Sends a request, and retries on the next server after a temporary failure. Retries are safe because all requests
+   * are idempotent.
    */
   async request<T>(method: string, path: string, options: RequestOptions = {}): Promise<T> {
     const { signal } = options
-    const endMs = Date.now() + RETRY_BUDGET_MS
+    const deadlineMs = Date.now() + RETRY_BUDGET_MS
     for (let attempt = 0; ; attempt++) {
       const url = this.urls[attempt % this.urls.length] ?? this.#baseUrl
       let failure: GamemeshError
@@ -91,7 +94,7 @@ export class Servers {
       }
       const { code, status = 503 } = failure
       const isRetryable = code !== INVALID_ARGUMENT && (status >= 500 || status === 429)
-      if (!isRetryable || Date.now() > endMs) throw failure
+      if (!isRetryable || Date.now() > deadlineMs) throw failure
       await sleep(retryDelayMs(attempt), signal)
     }
   }

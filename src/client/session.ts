@@ -23,16 +23,17 @@ export interface SessionEvents {
    */
   moved: { readonly from: string; readonly to: string; readonly pausedMs: number }
   /**
-   * The connection state changed. The game can keep running during a reconnect: the client sends the latest
-   * score afterward.
+   * The connection state changed. The game can keep running while the client reconnects, because the client sends the
+   * latest score once it is connected again.
    */
   state: { readonly now: 'live' | 'reconnecting' }
   /**
-   * This client has stopped and will not reconnect.
+   * This client has stopped and will not reconnect. `why` is one of:
    *
-   * The session is over if `why` is `exited` (you called `exit()`, or the player started a session
-   * elsewhere), `expired` or `not_found`. It is still active if `why` is `refused` (the server rejected the
-   * player's token) or `replaced` (the player opened too many newer connections).
+   * - `exited`: you called `exit()`, or the player started a session elsewhere.
+   * - `expired` or `not_found`: the session no longer exists or is no longer active.
+   * - `refused`: the server rejected the player's token. The session is still active.
+   * - `replaced`: the player opened too many newer connections. The session is still active.
    */
   ended: { readonly why: 'exited' | 'expired' | 'not_found' | 'refused' | 'replaced' }
 }
@@ -59,7 +60,10 @@ interface Message {
   readonly superseded_by?: number
 }
 
-/** A move that happens this soon after a reconnect is assumed to have caused the disconnect. */
+/**
+ * If the session changes regions within this time after a reconnect, the region change is assumed to have caused the
+ * disconnect.
+ */
 const MOVE_WINDOW_MS = 30_000
 
 const CHECK_TIMEOUT_MS = 5_000
@@ -92,12 +96,12 @@ export class GameSession {
   #isStopped = false
   #watch: WatchMessage | undefined
   /** The latest score, kept until the server acknowledges it. */
-  #score: ScoreMessage | undefined
-  #write = 0
-  /** The latest metadata. It is sent with every score until the server acknowledges one of them. */
+  #pendingScore: ScoreMessage | undefined
+  #sequence = 0
+  /** The latest metadata. It is attached to every score until the server acknowledges a score that includes it. */
   #metadata: { readonly value: object; readonly write: number } | undefined
-  #savedWrite = 0
-  /** Pending `saved()` calls. They are woken when a score is acknowledged or the client stops. */
+  #savedSequence = 0
+  /** Resolvers of pending `saved()` calls. They run when a score is acknowledged or the client stops. */
   #saveWaiters: (() => void)[] = []
   /** When the connection last dropped, and when it was restored. */
   #disconnectedAtMs = 0
@@ -111,7 +115,7 @@ export class GameSession {
     this.#connection = new Connection(servers, {
       urls: () => [...new Set([this.#regionUrl(this.#state) ?? [], servers.urls].flat())],
       path: () => `/game/sessions/${this.id}/live?after=${this.#state.version ?? 0}`,
-      opened: () => this.#opened(),
+      opened: () => this.#handleOpen(),
       message: (text) => this.#receive(JSON.parse(text)),
       dropped: () => {
         this.#isLive = false
@@ -159,11 +163,16 @@ export class GameSession {
   score(score: number, metadata?: object): void {
     check(Number.isSafeInteger(score), 'score', 'be a safe integer')
     // The sequence number is based on the clock, so that it keeps increasing across page reloads.
-    const write = Math.max(Date.now(), this.#write + 1)
+    const write = Math.max(Date.now(), this.#sequence + 1)
     if (metadata !== undefined) this.#metadata = { value: checkMetadata(metadata), write }
-    this.#write = write
-    this.#score = { type: 'score', score, write, ...(this.#metadata && { metadata: this.#metadata.value }) }
-    this.#enqueue(this.#score)
+    this.#sequence = write
+    this.#pendingScore = {
+      type: 'score',
+      score,
+      write,
+      ...(this.#metadata && { metadata: this.#metadata.value }),
+    }
+    this.#enqueue(this.#pendingScore)
   }
 
   /**
@@ -171,10 +180,10 @@ export class GameSession {
    * first.
    */
   async saved(): Promise<boolean> {
-    const write = this.#write
-    while (this.#savedWrite < write && !this.#isStopped)
+    const write = this.#sequence
+    while (this.#savedSequence < write && !this.#isStopped)
       await new Promise<void>((resolve) => this.#saveWaiters.push(resolve))
-    return this.#savedWrite >= write
+    return this.#savedSequence >= write
   }
 
   /**
@@ -204,15 +213,16 @@ export class GameSession {
   }
 
   /**
-   * Ends the session. It does nothing after a disconnect, because another client may be using the session.
+   * Ends the session, unless this client has already disconnected. After a disconnect, another client may be using the
+   * session.
    */
   async [Symbol.asyncDispose](): Promise<void> {
     if (!this.#isStopped) await this.exit()
   }
 
-  #opened(): void {
+  #handleOpen(): void {
     this.#enqueue(this.#watch)
-    this.#enqueue(this.#score)
+    this.#enqueue(this.#pendingScore)
     if (this.#isLive) return
     this.#isLive = true
     this.#reconnectedAtMs = Date.now()
@@ -223,28 +233,28 @@ export class GameSession {
     if (message.type === 'session') this.#update(message)
     else if (message.type === 'players')
       for (const player of message.players ?? []) this.#emit('player', player)
-    else if (message.superseded_by !== undefined) this.#resendAbove(message.superseded_by)
+    else if (message.superseded_by !== undefined) this.#resendScore(message.superseded_by)
     else if (message.type === 'saved') {
-      this.#savedWrite = message.write ?? 0
-      if (this.#savedWrite === this.#write) this.#score = undefined
-      if (this.#metadata && this.#savedWrite >= this.#metadata.write) this.#metadata = undefined
+      this.#savedSequence = message.write ?? 0
+      if (this.#savedSequence === this.#sequence) this.#pendingScore = undefined
+      if (this.#metadata && this.#savedSequence >= this.#metadata.write) this.#metadata = undefined
       this.#wakeSaveWaiters()
     }
   }
 
   /**
-   * Resends a score that the server ignored because a device whose clock is ahead wrote a higher sequence
-   * number.
+   * Resends the pending score with a higher sequence number. The server ignores a score if it has already seen a higher
+   * number, for example from another device whose clock is ahead.
    */
-  #resendAbove(write: number): void {
-    if (!this.#score || this.#write >= write) return
-    this.#write = write
-    this.score(this.#score.score, this.#metadata?.value)
+  #resendScore(write: number): void {
+    if (!this.#pendingScore || this.#sequence >= write) return
+    this.#sequence = write
+    this.score(this.#pendingScore.score, this.#metadata?.value)
   }
 
   #update(state: SessionState): void {
     const { region: from, version = 0 } = this.#state
-    // After a reconnect, the new server may send an older version than the previous server did.
+    // Ignore stale updates. After a reconnect, the new server may send an older version of the session.
     if ((state.version ?? 0) <= version) return
     this.#state = state
     const { region: to, status } = state
@@ -290,8 +300,8 @@ export class GameSession {
   }
 
   /**
-   * Each listener runs in its own microtask, so that one that throws or calls the client cannot corrupt its
-   * state.
+   * Runs each listener in a separate microtask, so that a listener that throws or calls back into the session cannot
+   * corrupt the session's state.
    */
   #emit<K extends keyof SessionEvents>(kind: K, event: SessionEvents[K]): void {
     const listeners = this.#listeners[kind]

@@ -17,7 +17,7 @@ import { sharedToken } from './shared-token.ts'
 const REQUEST_TIMEOUT_MS = 30_000
 /** A player's metadata is sent in the query string. */
 const MAX_URL_LENGTH = 16 * 1024
-const BOUNDS: Partial<ServerLimits> = { requestTimeoutMs: REQUEST_TIMEOUT_MS, stalledMs: 30_000 }
+const LIMITS: Partial<ServerLimits> = { requestTimeoutMs: REQUEST_TIMEOUT_MS, stalledMs: 30_000 }
 
 export function createGossiperApp(deps: GossiperAppDeps): Express {
   const { runtime, log, hostNames } = deps
@@ -57,6 +57,6 @@ export async function listenForPlayers(
   return listen(app, {
     ...options,
     host: host === '' ? undefined : (await lookup(host, { order: 'ipv4first' })).address,
-    bounds: { ...BOUNDS, ...(maxConnections !== undefined && { maxConnections }) },
+    limits: { ...LIMITS, ...(maxConnections !== undefined && { maxConnections }) },
   })
 }

@@ -2,7 +2,7 @@ import { TLSSocket } from 'node:tls'
 import type { Request, RequestHandler, Router } from 'express'
 import { isAddress } from '../mesh/wire/strings.ts'
 import { createRouter, methodNotAllowed } from '../platform/http/express.ts'
-import { FRAMES_TYPE, FROM_HEADER, JSON_TYPE, LEFT_OUT_HEADER } from '../platform/http/headers.ts'
+import { FRAMES_TYPE, FROM_HEADER, JSON_TYPE, SKIPPED_PLAYERS_HEADER } from '../platform/http/headers.ts'
 import type { Auth } from '../platform/http/middleware/auth.ts'
 import { rawBody } from '../platform/http/middleware/body.ts'
 import { RequestRejectedError } from '../platform/http/problems.ts'
@@ -69,7 +69,7 @@ function exchangeState(received: Uint8Array, { board, runtime, events }: Gossipe
   if (agesNanos.length > 0) events.merged(agesNanos)
   if (leftOut > 0) events.leftOut(leftOut)
   return {
-    headers: { 'content-type': JSON_TYPE, ...(leftOut > 0 && { [LEFT_OUT_HEADER]: String(leftOut) }) },
+    headers: { 'content-type': JSON_TYPE, ...(leftOut > 0 && { [SKIPPED_PLAYERS_HEADER]: String(leftOut) }) },
     body: board.bytes(),
   }
 }

@@ -24,7 +24,7 @@ import type { Auth } from '../platform/http/middleware/auth.ts'
 import { isCrossSite } from '../platform/http/origins.ts'
 import { GOSSIPER_PAGE_HEADERS } from '../platform/http/page-headers.ts'
 import { RequestRejectedError } from '../platform/http/problems.ts'
-import type { PlayersPage, ShownPlayer } from '../platform/http/web-files.ts'
+import type { PlayersPage, LeaderboardRow } from '../platform/http/web-files.ts'
 
 type Query = Request['query']
 
@@ -116,7 +116,7 @@ const rejectCrossSite: RequestHandler = (req, res, next) => {
   next()
 }
 
-function toPageRow({ rank, id, state: { score, timestamp } }: RankedPlayer): ShownPlayer {
+function toPageRow({ rank, id, state: { score, timestamp } }: RankedPlayer): LeaderboardRow {
   return { rank, id, score: String(score), updatedMs: Number(timestamp / 1_000_000n) }
 }
 

@@ -8,7 +8,7 @@ import type { TlsIdentity } from '../platform/http/listen.ts'
 import { openGossiper } from './context.ts'
 import { type GossiperConfig, exposureWarning } from './config.ts'
 import { describeListenError } from '../platform/listen-error.ts'
-import { awaitStopRequest } from '../platform/stop-request.ts'
+import { listenForStopSignal } from '../platform/stop-request.ts'
 import { systemRuntime } from '../platform/system-runtime.ts'
 import { createLog } from '../platform/log.ts'
 
@@ -17,7 +17,7 @@ const SHUTDOWN_TIMEOUT_MS = 6_000
 
 /** Runs a gossiper until SIGTERM or SIGINT, and resolves with the exit code. A failed start rejects with one line. */
 export async function runGossiper(config: GossiperConfig): Promise<number> {
-  const stop = awaitStopRequest()
+  const stop = listenForStopSignal()
   const { logger: log, flush } = createLog(config.logLevel, { role: 'gossiper', id: config.id })
   const lifecycle = new Lifecycle(log)
   const fatal = Promise.withResolvers<string>()

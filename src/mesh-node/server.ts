@@ -97,7 +97,7 @@ export function listenForMetrics(
   return listen(createMetricsApp(metrics, deps), {
     ...address,
     log: deps.log,
-    bounds: {
+    limits: {
       headersTimeoutMs: timeoutMs,
       requestTimeoutMs: timeoutMs,
       // A scraper that takes nothing of the answer loses its place.

@@ -8,10 +8,10 @@ const STDOUT = 1
 /** Lines are buffered for this long and then written in one batch. */
 const FLUSH_INTERVAL_MS = 20
 const FLUSH_THRESHOLD_LENGTH = 64 * 1024
-/** When the buffer is this full, new lines are dropped until the reader catches up. */
+/** At this buffer length, new lines are dropped until the process that reads stdout catches up. */
 const MAX_BUFFER_LENGTH = 16 * 1024 * 1024
 const FULL_PIPE_RETRY_MS = 20
-/** A stalled reader must not prevent the process from exiting. */
+/** Limits the final flush, so that a stalled log consumer cannot prevent the process from exiting. */
 const FLUSH_TIMEOUT_MS = 1_000
 
 export interface Log {
@@ -67,17 +67,18 @@ class LineBuffer {
 
   async #writeAll(): Promise<void> {
     while (this.#buffer !== '') {
-      let rest: Uint8Array = Buffer.from(this.#buffer)
+      let bytes: Uint8Array = Buffer.from(this.#buffer)
       this.#buffer = ''
-      while (rest.length > 0 && !this.#isAborted) rest = rest.subarray(await writeSome(this.#output, rest))
+      while (bytes.length > 0 && !this.#isAborted)
+        bytes = bytes.subarray(await writeSome(this.#output, bytes))
     }
     this.#writing = undefined
   }
 }
 
 /**
- * If stdout is a pipe, reopens it in non-blocking mode (Linux only). Writing to a full pipe then fails with EAGAIN
- * instead of blocking a thread that Node waits for at exit. Other processes that share the pipe are not affected.
+ * If stdout is a pipe, reopens it in non-blocking mode (Linux only). A blocking write to a full pipe would hang a
+ * thread pool thread and prevent Node from exiting. Reopening does not affect other processes that share the pipe.
  */
 function openStdout(): number {
   try {

@@ -4,8 +4,8 @@ import { Counter, Gauge, Histogram, Registry, collectDefaultMetrics } from 'prom
 export const LATENCY_BUCKETS_SECONDS = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5]
 
 /**
- * Each sample wakes the process, and the default of 10 ms accounts for a third of an idle server's CPU time. Reported
- * event loop delays are never shorter than this interval.
+ * How often the event loop delay is sampled. The default of 10 ms uses a third of an idle server's CPU time. Reported
+ * delays are never shorter than this interval.
  */
 const EVENT_LOOP_SAMPLE_MS = 50
 

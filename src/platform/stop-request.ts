@@ -9,7 +9,7 @@ export interface StopRequest {
 }
 
 /** Listens for SIGTERM and SIGINT. Repeated signals are ignored, because shutdown has its own timeout. */
-export function awaitStopRequest(): StopRequest {
+export function listenForStopSignal(): StopRequest {
   let requested = false
   let resolveSignal: (name: string) => void = () => {}
   const signal = new Promise<string>((resolve) => {

@@ -20,7 +20,7 @@ function setTimer(ms: number, fire: () => void): () => void {
 }
 
 interface SystemRuntimeOptions {
-  /** Logs errors passed to `reportError`. Without a logger they are rethrown, which is what commands and tests need. */
+  /** Logs errors passed to `reportError`. CLI commands and tests omit the logger, so that the errors are rethrown. */
   readonly log?: Logger
   readonly onClockJump?: (jumpMs: number) => void
 }
@@ -57,7 +57,7 @@ export function systemRuntime({ log, onClockJump = () => {} }: SystemRuntimeOpti
   }
 }
 
-/** Smaller gaps between the clocks are treated as noise rather than a system suspend. */
+/** The shortest system suspend that is detected. Smaller differences between the clocks are treated as noise. */
 const MIN_SUSPEND_MS = 1_000
 
 /**
@@ -83,8 +83,10 @@ const IDS_PER_PREFIX = 128
 const PREFIX_LENGTH = 8
 
 /**
- * Generates version 4 UUIDs in groups that share their first 32 bits. The other 90 random bits keep them unique. A
- * store that sorts rows by ID then writes a few pages per batch of new rows instead of one page per row.
+ * Generates version 4 UUIDs in groups that share their first 32 bits. The other 90 random bits keep the IDs unique.
+ *
+ * The shared prefix speeds up inserts: in a store that sorts rows by ID, a batch of new rows touches a few disk pages
+ * instead of one page per row.
  */
 export function createIdGenerator(): () => string {
   let prefix = ''

@@ -15,8 +15,8 @@ beforeEach(() => void (servers = new LibraryServers()))
 afterEach(() => servers.close())
 
 describe("a studio's routes", () => {
-  const routes: ServerOptions['routes'] = (app, { allow, json, sessions }) => {
-    app.post('/game/reports/:id', allow('player'), json, async (req, res) => {
+  const routes: ServerOptions['routes'] = (app, { allow, json, shedLoad, sessions }) => {
+    app.post('/game/reports/:id', allow('player'), json, shedLoad, async (req, res) => {
       const { caller, context } = res.locals
       const session = await sessions.find(req.params.id, context)
       res.json({ by: caller.kind === 'player' && caller.userId, about: session.userId, body: req.body })

@@ -9,7 +9,7 @@ import { lwwJson, type ValueType } from '../../src/mesh/shared/value-types.ts'
 import { type Hello, HelloReader } from '../../src/mesh/transport/hello.ts'
 import { encodeFrame } from '../../src/mesh/wire/frame.ts'
 import type { Entry, MemberRow, Message } from '../../src/mesh/wire/messages.ts'
-import { FRAMES_TYPE, FROM_HEADER, LEFT_OUT_HEADER } from '../../src/platform/http/headers.ts'
+import { FRAMES_TYPE, FROM_HEADER, SKIPPED_PLAYERS_HEADER } from '../../src/platform/http/headers.ts'
 import { playerIdError } from '../../src/backend/players/player.ts'
 import { lastWriterForm, siblingsForm } from '../../src/gossiper/player-form.ts'
 import { freePorts } from '../support/ports.ts'
@@ -48,7 +48,7 @@ function exchange(server: 'delta' | 'siblings', player: object): Target<Mesh> {
   return async (mesh, mutate, id) => {
     const body = toJson(mutate({ [id]: player }))
     const response = await mesh[server]('POST /gossip', body)
-    if (!isAccepted(response) || LEFT_OUT_HEADER in response.headers) return false
+    if (!isAccepted(response) || SKIPPED_PLAYERS_HEADER in response.headers) return false
     // Under a mutated id, the player of an earlier input may win the merge.
     const sent = parseExactly(body)[id]
     if (sent) assertSamePlayer(bodyOf(response)[id], sent)

@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { readField } from '../components/form-fields.ts'
-import type { PlayersPage, ShownPlayer } from '../../src/platform/http/web-files.ts'
+import type { PlayersPage, LeaderboardRow } from '../../src/platform/http/web-files.ts'
 
 const REFRESH_MS = 2_000
 
@@ -126,7 +126,7 @@ export function Gossiper(page: PlayersPage) {
 
 const SILENT = { text: 'This node does not answer.', isBad: true }
 
-function formatCaption(total: number, players: readonly ShownPlayer[] | undefined): string {
+function formatCaption(total: number, players: readonly LeaderboardRow[] | undefined): string {
   if (!players) return 'The token is needed to see the players.'
   if (total === 0) return 'No player yet.'
   if (players.length < total) return `The best ${players.length} of ${total} players`
@@ -145,7 +145,7 @@ function formatTime(ms: number, isLocal: boolean): string {
 
 interface Leaderboard {
   readonly total: number
-  readonly players: readonly (Pick<ShownPlayer, 'rank' | 'score'> & {
+  readonly players: readonly (Pick<LeaderboardRow, 'rank' | 'score'> & {
     readonly playerId: string
     readonly timestamp: string
   })[]

@@ -46,11 +46,11 @@ export interface AppDeps {
   /** All regional servers that this server knows. */
   readonly gameRegions: Pick<RegionDirectory, 'list'>
   readonly servers: ServerDirectory
-  /** Only on main. */
+  /** Set only on the main server. */
   readonly regions?: RegionDirectory | undefined
-  /** Only on main. */
+  /** Set only on the main server. */
   readonly placement?: PlacementPort | undefined
-  /** Only under `gamemesh up`. */
+  /** Set only if the server runs under `gamemesh up`. */
   readonly demo?: Demo | undefined
 }
 
@@ -58,7 +58,10 @@ export interface AppDeps {
 export type AcceptWebSocket = (req: IncomingMessage, res: ServerResponse, accept: AcceptSocket) => void
 
 export interface StartPort {
-  /** Decides where a session starts. A forwarded start always runs on this server. */
+  /**
+   * Starts a session on this server or forwards the request to a region. A forwarded request is never
+   * forwarded again.
+   */
   start(request: PlacedStartRequest, isForwarded: boolean, context: RequestContext): Promise<DispatchResult>
 }
 
@@ -69,9 +72,9 @@ export type SessionsPort = Pick<
 
 export type PlacementPort = Pick<Placer, 'explain'>
 
-/** The regional servers that have registered with main. */
+/** The regional servers that have registered with the main server. */
 export interface RegionDirectory {
-  /** Throws `RegistrationRejectedError`. */
+  /** Adds or updates a server. Throws `RegistrationRejectedError` if the registration is not accepted. */
   register(registration: RegionRegistration): RegionInstance
   list(): readonly RegionInstance[]
 }

@@ -7,11 +7,11 @@ import { DOCS_PAGE_HEADERS } from '../../platform/http/page-headers.ts'
 import type { AppDeps } from './deps.ts'
 import { openApiDocument } from './openapi.ts'
 
-/** Served from the installed package, so that the page works offline. */
+/** Swagger UI is served from the installed package instead of a CDN, so that the page works offline. */
 const SWAGGER_UI_ROOT = dirname(createRequire(import.meta.url).resolve('swagger-ui-dist/package.json'))
 const SWAGGER_UI_FILES = ['swagger-ui.css', 'swagger-ui-bundle.js', 'favicon-32x32.png']
 
-/** Has no inline script, so that its Content-Security-Policy can forbid them. */
+/** The page loads its scripts from files, so that its Content-Security-Policy can forbid inline scripts. */
 const DOCS_PAGE = `<!doctype html>
 <html lang="en">
   <head>

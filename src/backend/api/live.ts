@@ -6,7 +6,10 @@ import { type Middleware, requireWebSocket } from './middleware.ts'
 import { liveQuery, sessionParams } from './schemas/session.ts'
 import { validate } from './validate.ts'
 
-/** Matches the URLs of the route below. */
+/**
+ * Matches `/game/sessions/:session_id/live`, so that the HTTP server can recognize WebSocket upgrades before
+ * routing.
+ */
 export const LIVE_FEED = /^\/game\/sessions\/[^/?]+\/live(?:\?|$)/
 
 /** The WebSocket that streams session updates and scores to a game. */

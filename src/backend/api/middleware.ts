@@ -14,18 +14,20 @@ import { ActiveSessionExistsError } from '../sessions/errors.ts'
 import type { AppDeps } from './deps.ts'
 import { MAX_LISTED_REGIONS } from './schemas/problem.ts'
 
-/** Many times the size of any valid body. */
+/** This limit is many times the size of any valid body. */
 export const MAX_BODY_BYTES = 16 * 1024
-/** Fits a cursor and the longest `user_id`, even if each of its characters is percent-encoded. */
+/**
+ * Long enough for a cursor plus the longest `user_id`, even if every character of the ID is percent-encoded.
+ */
 export const MAX_URL_LENGTH = 4096
 
-/** The middleware that routes choose from. They apply it in this order. */
+/** Per-route middleware. A route applies the middleware it needs in the order listed here. */
 export interface Middleware extends Auth {
   /** Parses a JSON object of up to 16 KiB into `req.body`. */
   readonly json: RequestHandler
   /** Like `json`, but integers become BigInts, and the body can be any JSON value. */
   readonly exactJson: RequestHandler
-  /** For routes that use the store. Responds with 503 when the server is overloaded. */
+  /** Responds with 503 when the server is overloaded. Use it on routes that access the store. */
   readonly shedLoad: RequestHandler
   /** Charges a player's rate limit for expensive work. `allow` has already charged one unit for the request. */
   readonly charge: (caller: Caller, units: number) => void
@@ -48,7 +50,10 @@ export function createMiddleware({ access, rateLimiter, loadShedder }: AppDeps):
   }
 }
 
-/** Any origin is safe: a protected server requires a token, and an open one rejects foreign pages when it identifies the caller. */
+/**
+ * CORS allows every origin, because access is checked elsewhere. With authentication on, requests need a
+ * bearer token. With authentication off, `Access.identify` rejects pages on other hosts to prevent CSRF.
+ */
 const CORS_OPTIONS: cors.CorsOptions = {
   origin: '*',
   allowedHeaders: 'authorization, content-type, idempotency-key, x-request-id, traceparent, tracestate',
@@ -56,7 +61,7 @@ const CORS_OPTIONS: cors.CorsOptions = {
   maxAge: 7200,
 }
 
-/** Lets games that run in a browser call the API. Requests without an `Origin` are left alone. */
+/** Lets games that run in a browser call the API. Requests without an `Origin` header get no CORS headers. */
 export const gameCors = cors<Request>((req, done) =>
   done(null, req.headers.origin === undefined ? { origin: false } : CORS_OPTIONS),
 )

@@ -169,7 +169,8 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     roles: ['player', 'operator'],
     operationId: 'listSessions',
     summary: 'List a user’s sessions or a region’s active sessions',
-    // An object parameter with `oneOf` could enforce this rule, but clients such as openapi-fetch would send it as `filter[user_id]`.
+    // This rule is stated only in the description. Expressing it with `oneOf` needs an object parameter,
+    // which clients such as openapi-fetch would serialize as `filter[user_id]`.
     description:
       'Pass either `user_id`, or `region` with `status=active`. Passing both or neither returns 400.',
     tags: ['sessions'],
@@ -318,7 +319,7 @@ const DRAIN = {
   },
 } satisfies Partial<Operation>
 
-/** The routes that only main has. */
+/** The routes that only the main server has. */
 export const MAIN_OPERATIONS: readonly Operation[] = [
   {
     method: 'post',

@@ -6,7 +6,7 @@ import type { Middleware } from './middleware.ts'
 import { parseStart } from './start-request.ts'
 import { explanationView } from './views.ts'
 
-/** Shows where main would place a start, without starting anything. */
+/** Explains where the main server would place a session, without starting the session. */
 export function placementRouter(placement: PlacementPort, runtime: Runtime, middleware: Middleware): Router {
   const { allow, json, shedLoad } = middleware
   const router = createRouter()

@@ -16,7 +16,10 @@ import {
 } from './schemas/player.ts'
 import { validate } from './validate.ts'
 
-/** Scores and metadata. Scores have 64 bits, so bodies are parsed and written without rounding. */
+/**
+ * Routes for player scores and metadata. Scores are 64-bit integers, so these routes avoid `JSON.parse`,
+ * which would round them.
+ */
 export function playersRouter(
   { players }: AppDeps,
   { allow, exactJson, shedLoad, charge }: Middleware,

@@ -15,12 +15,15 @@ import { type DrainResponse, regionParams, registerRequest } from './schemas/reg
 import { validate } from './validate.ts'
 import { gameRegionsView, regionView, registrationView } from './views.ts'
 
-/** The list of regions for games, and main's region registry. */
+/**
+ * Routes that list the regions for game clients. The main server also has routes to register and drain
+ * regions.
+ */
 export function regionsRouter(deps: AppDeps, { allow, json, shedLoad }: Middleware): Router {
   const { gameRegions, regions, regionNames, servers, sessions } = deps
   const router = createRouter()
 
-  // Public, because a game measures its latency to each region before the player has logged in.
+  // This route needs no token, because a game measures its latency to each region before the player logs in.
   router
     .route('/game/regions')
     .get(logQuietly, (_req, res) => void res.json(gameRegionsView(gameRegions.list())))
@@ -89,12 +92,16 @@ function parseRegistration(body: unknown, isProven: boolean): RegionRegistration
     ...(fields.counted_at !== undefined && { countedAt: fields.counted_at }),
     ...(fields.location && { location: fields.location }),
     ...(fields.player_url !== undefined && { playerUrl: fields.player_url }),
-    // A batch needs main's credential, which main sends only to authenticated servers.
+    // Enable batching only for authenticated servers. Batch requests carry the main server's credential,
+    // which must not leak to an unauthenticated server.
     ...(isProven && fields.starts_per_batch !== undefined && { startsPerBatch: fields.starts_per_batch }),
   }
 }
 
-/** Checks only IP addresses. Host names are checked on each connection, because their DNS records can change. */
+/**
+ * Rejects forbidden IP addresses to prevent server-side request forgery (SSRF). Hostnames are checked on each
+ * connection instead, because their DNS records can change.
+ */
 function checkAddress(baseUrl: string): void {
   if (!isForbiddenAddress(new URL(baseUrl).hostname)) return
   const message = 'must not be a link-local, multicast or metadata address'
@@ -103,7 +110,10 @@ function checkAddress(baseUrl: string): void {
   })
 }
 
-/** In an open cluster anyone can register URLs, so the number of warnings is limited. */
+/**
+ * Limits the warnings about unencrypted URLs. When authentication is off, anyone could flood the log by
+ * registering URLs.
+ */
 const MAX_WARNINGS = 100
 
 function warnIfUnencrypted({ region, baseUrl }: RegionRegistration, warnedUrls: Set<string>, log: Logger) {

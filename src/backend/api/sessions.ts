@@ -11,7 +11,7 @@ import { exitRequest, moveRequest, sessionParams } from './schemas/session.ts'
 import { validate } from './validate.ts'
 import { exitView, heartbeatView, movedSessionView, sessionPageView, sessionView } from './views.ts'
 
-/** Sessions that have already started. Any server can handle any session. */
+/** Routes for existing sessions. Any server can handle any session. */
 export function sessionsRouter({ sessions, regionNames }: AppDeps, middleware: Middleware): Router {
   const { allow, json, shedLoad, charge } = middleware
   const router = createRouter()
@@ -79,7 +79,7 @@ export function sessionsRouter({ sessions, regionNames }: AppDeps, middleware: M
 
   async function sendSession(res: Response, session: Session): Promise<void> {
     res.locals.userId = session.userId
-    // A session that has never moved needs no second read.
+    // `epoch` counts the session's moves between regions. If it is 0, skip reading the move history.
     const moves = session.epoch > 0 && (await sessions.listMoves(session.sessionId, res.locals.context))
     res.json(moves ? movedSessionView(session, moves) : sessionView(session))
   }

@@ -16,7 +16,7 @@ import {
 } from './schemas/start-batch.ts'
 import { detectForwarding, type StartMessage } from './start-request.ts'
 
-/** The response to one start. */
+/** The HTTP response to one session start request. */
 export interface StartOutcome {
   readonly status: number
   readonly headers: Readonly<Record<string, string>>
@@ -26,8 +26,8 @@ export interface StartOutcome {
 type Start = (message: StartMessage, locals: RequestLocals) => Promise<StartOutcome>
 
 /**
- * Runs the starts of a batch concurrently, and streams each response as soon as it is ready. Each start has its own deadline,
- * in-flight slot, log line, measurement and span, as if it had been sent alone.
+ * Handles a batch of session start requests concurrently, and streams each response as soon as it is ready.
+ * Each request gets the same deadline, load shedding, logging, metrics and tracing as a standalone request.
  */
 export function batchHandler(deps: AppDeps, start: Start): RequestHandler {
   async function run(entry: BatchedStart, req: Request, res: Response, aborts: Set<Abort>) {
@@ -78,7 +78,8 @@ export function batchHandler(deps: AppDeps, start: Start): RequestHandler {
       const isFirst = unsent === ''
       unsent += encodeBatchResponse(index, { status, headers, body: JSON.stringify(body) })
       if (!isFirst) return
-      // The starts of one commit finish together. Yielding once lets them share a write.
+      // Sessions saved in the same store commit finish together. Wait one microtask, so that their responses
+      // go out in one socket write.
       await Promise.resolve()
       res.write(unsent)
       unsent = ''
@@ -87,7 +88,8 @@ export function batchHandler(deps: AppDeps, start: Start): RequestHandler {
       await Promise.all(entries.map(respond))
       res.end()
     }
-    // Main retries the starts of a broken batch with the same session IDs.
+    // On an unexpected error, destroy the connection. The main server then retries the requests with the same
+    // session IDs.
     runGuarded(deps.runtime, respondToAll, () => res.destroy())
   }
 }

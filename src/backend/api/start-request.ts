@@ -20,13 +20,13 @@ import type { AppDeps } from './deps.ts'
 import { IDEMPOTENCY_KEY, startRequest } from './schemas/session.ts'
 import { validate } from './validate.ts'
 
-/** An Express request, or one start in a batch. */
+/** A session start request: either an Express request or one entry of a batch. */
 export interface StartMessage {
   readonly headers: IncomingHttpHeaders
   readonly body: unknown
 }
 
-/** Validates the body and headers of a start, and chooses its session ID. */
+/** Validates the body and headers of a session start request, and chooses the session ID. */
 export function parseStart(
   { headers, body }: StartMessage,
   locals: RequestLocals,
@@ -56,7 +56,10 @@ function parseIdempotencyKey(headers: IncomingHttpHeaders): string | undefined {
   )
 }
 
-/** An idempotency key determines the ID. Without one, the forwarding server's ID is used, or else a new one. */
+/**
+ * Derives the session ID from the idempotency key, if there is one. Otherwise, uses the ID that the
+ * forwarding server sent, or generates a new ID.
+ */
 function chooseSessionId(
   userId: string,
   key: string | undefined,
@@ -79,12 +82,16 @@ function chooseSessionId(
 }
 
 const POSITIVE_INTEGER = /^[1-9]\d{0,8}$/
-/** A healthy store responds well within this. Main never asks for less, and a client that does must not cause a 503. */
+/**
+ * The minimum timeout for a forwarded request, which is ample for a healthy store. The main server never
+ * requests less, but a client could forge a tiny timeout to cause 503 errors.
+ */
 const MIN_TIMEOUT_MS = 100
 
 /**
- * Marks a start that another server forwarded, and limits its timeout to how long that server will wait. In an open cluster
- * anyone can send these headers, but they affect only the sender's own start.
+ * Sets `locals.isForwarded` if another server forwarded the request, and limits the timeout to the time that
+ * server will wait. When authentication is off, a client can forge the forwarding headers, but they affect
+ * only that client's request.
  */
 export function detectForwarding(
   headers: IncomingHttpHeaders,

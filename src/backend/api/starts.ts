@@ -12,7 +12,9 @@ import { batchHandler, type StartOutcome } from './start-batches.ts'
 import { detectForwarding, parseStart, type StartMessage } from './start-request.ts'
 import { startView } from './views.ts'
 
-/** Starts sessions. Main forwards each start to a region, and batches them when it is busy. */
+/**
+ * Routes that start sessions. The main server forwards each request to a region, in batches when it is busy.
+ */
 export function startsRouter(deps: AppDeps, { allow, json, shedLoad }: Middleware): Router {
   const router = createRouter()
 
@@ -28,7 +30,8 @@ export function startsRouter(deps: AppDeps, { allow, json, shedLoad }: Middlewar
     })
     .all(methodNotAllowed)
 
-  // Unlike `allow('main')`, this requires main's credential in an open cluster too.
+  // Unlike `allow('main')`, this middleware requires the main server's credential even when authentication is
+  // off.
   const mainOnly: RequestHandler = async (req, res, next) => {
     res.locals.caller = await deps.access.identify(req)
     if (res.locals.caller.kind !== 'main') throw forbidden('only a main server can send a batch of starts')

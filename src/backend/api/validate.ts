@@ -2,10 +2,10 @@ import type { z } from 'zod'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
 import { MAX_FIELD_PATH_LENGTH } from './schemas/problem.ts'
 
-/** A body can have thousands of errors. The first few are enough to fix it. */
+/** A body can have thousands of validation errors, so the response lists only the first few. */
 const MAX_FIELD_ERRORS = 8
 
-/** Returns the parsed input without unknown fields, or throws a 400 that names the invalid ones. */
+/** Returns the parsed input with unknown fields removed. Throws a 400 error that lists the invalid fields. */
 export function validate<Schema extends z.ZodType>(schema: Schema, input: unknown): z.output<Schema> {
   const result = schema.safeParse(input)
   if (result.success) return result.data

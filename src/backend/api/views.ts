@@ -60,7 +60,10 @@ export function sessionPageView({ sessions, next }: SessionPage): SessionPageVie
   return { sessions: sessions.map(sessionView), ...(next && { next_cursor: encodeCursor(next) }) }
 }
 
-/** Anyone can register a server in an open cluster, so its URL is used only if the region has no authenticated server. */
+/**
+ * Lists the available regions and their player URLs. Servers that registered with a credential take
+ * precedence, so that an anonymous registration cannot redirect their region's players.
+ */
 export function gameRegionsView(servers: readonly RegionInstance[]): GameRegionsView {
   const available = servers.filter(({ liveness, draining }) => liveness === 'available' && !draining)
   const authenticated = new Set(available.filter(({ isProven }) => isProven).map(({ region }) => region))

@@ -10,15 +10,20 @@ const BEARER_PREFIX = /^bearer +/i
 
 export interface AccessDeps {
   readonly credentials: Pick<ClusterCredentials, 'verify'>
-  /** This server's region. A credential for forwarding starts is valid for only one region. */
+  /**
+   * This server's region. A forwarded request is accepted only if its credential was issued for this region.
+   */
   readonly region: string
-  /** Absent in an open cluster. */
+  /** Verifies player tokens. Undefined if authentication is off (an open cluster). */
   readonly players?: PlayerTokens
-  /** The server listens only on a loopback address. */
+  /** True if the server listens only on a loopback address. */
   readonly isLocal?: boolean
-  /** Pages on these hosts can use an open server, as can pages on the server's own machine. */
+  /** Origin hosts allowed when authentication is off, in addition to localhost and the request's host. */
   readonly hostNames?: readonly string[]
-  /** True if the cluster became protected after this server started without a player key. */
+  /**
+   * Returns true if this server has no PLAYER_KEY and another server has since turned on authentication for
+   * the cluster.
+   */
   readonly isLocked?: () => boolean
 }
 
@@ -30,13 +35,19 @@ export class Access implements Authenticator {
     this.#deps = deps
   }
 
-  /** An open cluster still protects its operator-only routes, unless only this machine can reach the server. */
+  /**
+   * Returns true if a route for these roles requires a token. Operator-only routes require a token even when
+   * authentication is off, unless the server listens only on loopback.
+   */
   requiresCredential(roles: readonly Role[]): boolean {
     const { players, isLocal } = this.#deps
     return players !== undefined || (!isLocal && roles.every((role) => role === 'operator'))
   }
 
-  /** A protected cluster rejects invalid tokens. An open cluster ignores them, and rejects pages on other hosts instead. */
+  /**
+   * Identifies the caller. If authentication is on, an invalid token is rejected. If authentication is off,
+   * an invalid token is ignored, and requests from web pages on other hosts are rejected to prevent CSRF.
+   */
   identify({ headers }: { readonly headers: IncomingHttpHeaders }): Caller | Promise<Caller> {
     const { players, hostNames = [], isLocked } = this.#deps
     if (isLocked?.())
@@ -46,24 +57,29 @@ export class Access implements Authenticator {
     const { authorization } = headers
     if (authorization === undefined) return ANONYMOUS
     const token = authorization.replace(BEARER_PREFIX, '')
-    const member = this.#identifyClusterCaller(token)
-    if (member) return member
+    const clusterCaller = this.#identifyClusterCaller(token)
+    if (clusterCaller) return clusterCaller
     if (!players) return ANONYMOUS
-    // A proxy joins repeated headers with a comma, which no token contains.
+    // Require exactly one Bearer header. Tokens contain no commas, so a comma means that a proxy merged
+    // repeated headers.
     if (token === authorization || token.includes(','))
       throw unauthorized('the request needs one header "Authorization: Bearer TOKEN"')
     const result = players.check(token)
     return result instanceof Promise ? result.then(toPlayer) : toPlayer(result)
   }
 
-  /** Servers and operators have credentials that are signed with the cluster secret. */
+  /**
+   * Returns the server or operator that the token identifies, or undefined if the token is not a valid
+   * cluster credential.
+   */
   #identifyClusterCaller(token: string): Caller | undefined {
     const { credentials, region, players } = this.#deps
     const claim = credentials.verify(token)
     if (!claim) return undefined
     const { role, name } = claim
     if (role === 'forward') return name === region ? { kind: 'main' } : undefined
-    // An open cluster accepts WebSockets without a token, so closing one would achieve nothing.
+    // Revoking a token closes its WebSockets. Skip the check when authentication is off, because the client
+    // could reconnect without a token.
     const isRevoked = () => players !== undefined && !credentials.verify(token)
     if (role === 'register') return { kind: 'region', region: name, isRevoked }
     return { kind: 'operator', name, readOnly: role === 'reader', isRevoked }

@@ -9,15 +9,22 @@ import { createHmac, timingSafeEqual } from 'node:crypto'
 export interface CredentialSecrets {
   /** The secret that signs new credentials. */
   readonly proving: Uint8Array
-  /** The secrets that are accepted for verification. There are two for a while after a rotation. */
+  /**
+   * The secrets that verify credentials. Shortly after a rotation, both the old and the new secret are
+   * accepted.
+   */
   readonly accepted: readonly Uint8Array[]
-  /** A secret in `accepted` that is valid for servers but not for operator tokens. */
+  /**
+   * If set, this entry of `accepted` verifies only server credentials. Operator tokens signed with it are
+   * rejected.
+   */
   readonly serverOnlySecret?: Uint8Array | undefined
 }
 
 /**
- * `register` allows registering the named region, and `forward` allows forwarding starts to it. `operator` and
- * `reader` are roles for people.
+ * - `register`: a regional server can register under the named region.
+ * - `forward`: a main server can forward session starts to the named region.
+ * - `operator` and `reader`: a person has full or read-only access.
  */
 export type AuthenticatedRole = 'register' | 'forward' | 'operator' | 'reader'
 
@@ -65,9 +72,9 @@ function isRole(value: string | undefined): value is AuthenticatedRole {
 }
 
 /**
- * The credentials for a region that cannot read the cluster secret because it has its own store. The token has two
- * parts: one that the region sends to the main server, and one that it expects from the main server. `gamemesh token
- * --region` prints it.
+ * The credentials for a region that has a separate store and therefore cannot read the cluster secret. The
+ * token contains a `register` credential, which the region sends to the main server, and a `forward`
+ * credential, which the region expects from the main server. `gamemesh token --region` prints the token.
  */
 export class RegionToken {
   readonly #register: string

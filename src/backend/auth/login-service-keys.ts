@@ -8,17 +8,26 @@ import { createTokenVerifier, type PlayerKeys, type TokenVerifier } from './play
 
 /** Keys older than this are refreshed in the background. */
 const REFRESH_INTERVAL_MS = 60_000
-/** Limits how often an unknown key ID triggers a fetch, because anyone can send such tokens. */
+/**
+ * A token with an unknown key ID triggers a fetch at most this often, so that forged tokens cannot flood the
+ * login service.
+ */
 const MIN_FETCH_INTERVAL_MS = 10_000
 const FETCH_TIMEOUT_MS = 3_000
 const MAX_KEYS = 100
-/** A token without a key ID is tried against every key, but only if there are at most this many. */
+/**
+ * A token without a key ID is checked against every key. If there are more keys than this, the token is
+ * rejected.
+ */
 const MAX_CANDIDATE_KEYS = 4
 
 export interface LoginServiceDeps {
   readonly address: string
   readonly audience: string | undefined
-  /** Resolves with the body of a 200 response. It must limit the body size and must not follow redirects. */
+  /**
+   * Fetches the key set and resolves with the body of a 200 response. It must limit the body size and must
+   * not follow redirects.
+   */
   readonly load: (address: string, signal: AbortSignal) => Promise<string>
   readonly runtime: Runtime
   readonly log: Logger
@@ -53,7 +62,7 @@ export class LoginServiceKeys implements PlayerKeys {
     return this.#refresh().then(() => this.#matchingOrThrow(id))
   }
 
-  /** Responds with 503 until the keys have loaded, because a 401 would make the client abandon its session. */
+  /** Throws a 503 error if the keys have not loaded yet. A 401 would make the client abandon its session. */
   #matchingOrThrow(id: string | undefined): readonly TokenVerifier[] {
     if (!this.#keys)
       throw new RequestRejectedError(
@@ -69,7 +78,9 @@ export class LoginServiceKeys implements PlayerKeys {
     return matching.length > MAX_CANDIDATE_KEYS ? [] : matching.map(({ verify }) => verify)
   }
 
-  /** Never rejects. If the fetch fails, the previous keys stay in use. */
+  /**
+   * Fetches the keys again. If the fetch fails, the promise still resolves and the previous keys stay in use.
+   */
   #refresh(): Promise<void> {
     this.#refreshing ??= this.#load().finally(() => {
       this.#refreshedAtMs = this.#deps.runtime.monotonicNowMs()

@@ -9,12 +9,12 @@ const SWEEP_INTERVAL_MS = 1_000
 
 export const RATE_LIMIT_EXCEEDED = `rate limit exceeded: a player has ${UNITS_PER_SECOND} units per second for requests and socket messages; slow down`
 
-/** The surcharge for parsing a body or message of this length. */
+/** Returns the extra rate limit units charged for parsing a body or message of this length. */
 export function parsingCost(length: number): number {
   return Math.floor(length / 1024)
 }
 
-/** The surcharge for reading this many players or sessions from the store. */
+/** Returns the extra rate limit units charged for reading this many players or sessions from the store. */
 export function readingCost(rows: number): number {
   return Math.floor(rows / 5)
 }
@@ -22,7 +22,10 @@ export function readingCost(rows: number): number {
 /** One token bucket per player, shared by the player's HTTP requests and socket messages on this server. */
 export class PlayerRateLimiter {
   readonly #clock: Pick<Runtime, 'monotonicNowMs'>
-  /** When each bucket will be full again. Full buckets are dropped, so the map holds only the last few seconds' players. */
+  /**
+   * The time at which each player's bucket will be full again. Full buckets are deleted, so only recently
+   * active players use memory.
+   */
   readonly #fullAtMs = new Map<string, number>()
   #sweepAtMs = Number.NEGATIVE_INFINITY
 
@@ -30,7 +33,10 @@ export class PlayerRateLimiter {
     this.#clock = clock
   }
 
-  /** Returns false, and takes nothing, if the bucket has too few units. */
+  /**
+   * Deducts `units` from the player's bucket. Returns false without deducting if the bucket has too few
+   * units.
+   */
   tryCharge(userId: string, units: number): boolean {
     const nowMs = this.#clock.monotonicNowMs()
     if (nowMs >= this.#sweepAtMs) this.#sweep(nowMs)

@@ -4,9 +4,12 @@ import { newUserId } from '../api/schemas/session.ts'
 /** Verifies a token's signature and audience against one key and returns its claims. Throws if either is invalid. */
 export type TokenVerifier = (token: string) => unknown
 
-/** The signing keys of the studio's login service. */
+/** The keys that verify tokens from the game's login service. */
 export interface PlayerKeys {
-  /** Returns a verifier for each key that may have signed the token, or a promise if the keys must be fetched first. */
+  /**
+   * Returns a verifier for each key that may have signed the token. The result is a promise if the keys must
+   * be fetched first.
+   */
   verifiersFor(token: string): readonly TokenVerifier[] | Promise<readonly TokenVerifier[]>
 }
 
@@ -22,7 +25,7 @@ export const MAX_CACHED_TOKENS = 10_000
 /** Allowed clock skew between the login service and this server. */
 const CLOCK_TOLERANCE_MS = 60_000
 
-/** Authenticates players with JSON Web Tokens issued by the studio's login service. */
+/** Authenticates players with JSON Web Tokens issued by the game's login service. */
 export class PlayerTokens {
   readonly #keys: PlayerKeys
   readonly #nowMs: () => number
@@ -79,7 +82,10 @@ const REJECTION_REASONS: Readonly<Record<string, string>> = {
   FAST_JWT_MISSING_REQUIRED_CLAIM: 'it has no audience (aud)',
 }
 
-/** Verifies tokens with the login service's HS256 secrets. There are two during a key rotation. */
+/**
+ * Verifies tokens with the login service's HS256 secret. During a key rotation, `secrets` has both the new
+ * and the old secret.
+ */
 export function sharedSecretKeys(secrets: readonly string[], audience: string | undefined): PlayerKeys {
   const options: VerifierOptions = { audience, keyCount: secrets.length, algorithms: ['HS256'] }
   const verifiers = secrets.map((secret) => createTokenVerifier(secret, options))
@@ -90,7 +96,10 @@ interface VerifierOptions {
   readonly audience: string | undefined
   /** The number of keys in use. Each key's cache gets an equal share of `MAX_CACHED_TOKENS`. */
   readonly keyCount: number
-  /** By default, fast-jwt derives the allowed algorithms from the key. It never trusts the token's header. */
+  /**
+   * The allowed algorithms. If omitted, fast-jwt derives them from the key rather than from the token's
+   * header, which prevents algorithm confusion attacks.
+   */
   readonly algorithms?: Algorithm[]
 }
 

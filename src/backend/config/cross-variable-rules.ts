@@ -5,7 +5,7 @@ import { type Environment, isSet } from '../../platform/config/env.ts'
 import type { SettingProblem } from '../../platform/config/settings.ts'
 import type { CleanEnv, VariableName } from './variables.ts'
 
-/** IS_MAIN takes precedence. Without it, a server is regional if MAIN_SERVER_URL is set. */
+/** Returns IS_MAIN if it is set. Otherwise, a server is the main server unless MAIN_SERVER_URL is set. */
 export function isMain(env: Partial<CleanEnv>): boolean {
   return env.IS_MAIN ?? env.MAIN_SERVER_URL === undefined
 }
@@ -49,7 +49,8 @@ export function checkCrossVariableRules(
     if (env[required] === undefined && env[other] !== undefined)
       report(required, `is required when ${other} is set`)
   }
-  // This is an error because the operator would otherwise assume that the connection is encrypted.
+  // Reject TLS settings while TLS is off, so that the operator does not wrongly assume that the connection is
+  // encrypted.
   for (const variable of TLS_VARIABLES) {
     if (env.CASSANDRA_TLS === false && env[variable] !== undefined)
       report(variable, 'has no effect without CASSANDRA_TLS=true; turn on TLS or remove this variable')
@@ -73,7 +74,10 @@ const REQUIRED_TOGETHER = [
 const TLS_FILES = ['CASSANDRA_TLS_CA_FILE', 'CASSANDRA_TLS_CERT_FILE', 'CASSANDRA_TLS_KEY_FILE'] as const
 const TLS_VARIABLES = [...TLS_FILES, 'CASSANDRA_TLS_SERVER_NAME'] as const
 
-/** Checks the keyspace that the server would create. The store applies the same rule to an existing keyspace. */
+/**
+ * Returns true if LOCAL_SERIAL is used with a CASSANDRA_REPLICATION that spans data centers. The store runs
+ * the same check on the replication of an existing keyspace.
+ */
 function isUnsafeLocalSerial(env: Partial<CleanEnv>): boolean {
   const dataCenters = Object.keys(env.CASSANDRA_REPLICATION ?? {}).filter((option) => option !== 'class')
   return (

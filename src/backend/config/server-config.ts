@@ -64,7 +64,10 @@ export type ConfigResult =
   | { readonly ok: true; readonly config: ServerConfig }
   | { readonly ok: false; readonly problems: readonly SettingProblem[] }
 
-/** Like `loadConfig`, but returns the problems so that a command can report them along with its own. */
+/**
+ * Like `loadConfig`, but returns the problems instead of throwing, so that a CLI command can list them with
+ * its other errors.
+ */
 export function tryLoadConfig(environment: Environment): ConfigResult {
   const problems: SettingProblem[] = []
   const cleaned = cleanEnv(trimValues(environment), variables, {
@@ -73,7 +76,8 @@ export function tryLoadConfig(environment: Environment): ConfigResult {
       for (const [source, { message }] of Object.entries(errors)) problems.push({ source, message })
     },
   })
-  // envalid returns a proxy that throws when an invalid variable is read. In a copy, that variable is undefined.
+  // Copy envalid's result into a plain object, where invalid variables are undefined. envalid's proxy would
+  // throw when they are read.
   const env: CleanEnv = { ...cleaned }
   problems.push(...checkCrossVariableRules(env, new Set(problems.map(({ source }) => source))))
   if (problems.length > 0) return { ok: false, problems: sortByVariable(problems) }
@@ -122,7 +126,7 @@ function commonConfig(env: CleanEnv) {
     ...omitUndefined({
       /** If absent, the server detects its own URL. */
       publicUrl: env.PUBLIC_URL,
-      /** If absent, there is no limit. */
+      /** If absent, the number of sessions is unlimited. */
       capacity: env.REGION_CAPACITY,
       location: env.REGION_LOCATION,
       playerUrl: env.PLAYER_URL,

@@ -3,8 +3,8 @@ import * as common from '../../platform/config/parsers.ts'
 import * as cassandra from './cassandra-parsers.ts'
 import * as backend from './parsers.ts'
 
-// These replace envalid's built-in validators, which don't fit: `num` reads "5m" as 5, `port` rejects 0, `bool` is
-// case-sensitive, and `url` accepts "localhost:8080".
+// Custom validators replace envalid's built-in ones, because `num` reads "5m" as 5, `port` rejects 0, `bool`
+// is case-sensitive, and `url` accepts "localhost:8080".
 export const bool = makeExactValidator(common.booleanValue)
 export const host = makeExactValidator(common.host)
 export const port = makeExactValidator(common.wholeNumber(0, common.MAX_PORT))

@@ -223,7 +223,7 @@ export const variables = { ...common, ...main, ...regional, ...embedded, ...cass
 export type VariableName = keyof typeof variables
 export type CleanEnv = Pick<CleanedEnv<typeof variables>, VariableName>
 
-/** These values are never printed, and whitespace around them is significant. */
+/** The values of these variables are never printed or trimmed. */
 export const SECRET_VARIABLES: ReadonlySet<string> = new Set<VariableName>([
   'PLAYER_KEY',
   'REGION_TOKEN',

@@ -15,12 +15,15 @@ export const MAX_CONSOLES = 50
 /** Each page receives at most four updates per second. */
 const TICK_MS = 250
 const VIEWS_INTERVAL_MS = 1_000
-/** A page skips updates while its send buffer is larger than this. */
+/** The server skips updates to a page while that page's send buffer is larger than this. */
 const MAX_BUFFERED_BYTES = 256 * 1024
 /** A page is disconnected if its send buffer stays over the limit for this long. */
 const SLOW_PAGE_TIMEOUT_MS = 60_000
 const TOKEN_TIMEOUT_MS = 5_000
-/** An idle page is sent an empty message this often, so that it does not assume the server is down. */
+/**
+ * When there are no updates, the server sends an empty message this often, so that the page knows the
+ * connection is alive.
+ */
 const KEEP_ALIVE_INTERVAL_MS = 5_000
 
 const pageMessage = z.object({ token: z.string().optional(), views: z.boolean().optional() })
@@ -40,7 +43,7 @@ export interface ConsoleDeps {
   readonly members: () => readonly MeshMember[]
   /** Queries every mesh member for its view of the membership. */
   readonly queryViews: () => Promise<readonly MeshView[]>
-  /** Authenticates a token, and throws if it is invalid. Omitted in an open cluster. */
+  /** Authenticates a token, and throws if the token is invalid. Undefined if authentication is off. */
   readonly identify?: (token: string) => Caller | Promise<Caller>
   /** Set only if the server runs under `gamemesh up`. */
   readonly demo?: Demo
@@ -130,11 +133,11 @@ export class ConsoleFeeds {
 
   /** Evicts the oldest unauthenticated page, so that anonymous connections cannot lock out operators. */
   #closeUnauthenticated(): boolean {
-    const first = this.#pages.values().find(({ isAdmitted }) => !isAdmitted)
-    if (!first) return false
-    this.#pages.delete(first)
-    // Use a retryable close code, because the page's token may be in flight.
-    first.socket.close(1012, 'the server is full; try again later')
+    const oldest = this.#pages.values().find(({ isAdmitted }) => !isAdmitted)
+    if (!oldest) return false
+    this.#pages.delete(oldest)
+    // Use a close code that makes the page reconnect, because a valid token may still be in flight.
+    oldest.socket.close(1012, 'the server is full; try again later')
     return true
   }
 

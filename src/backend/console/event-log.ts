@@ -2,7 +2,7 @@ import type { Runtime } from '../../base/runtime-port.ts'
 import type { ConsoleEvent, ConsoleRegion } from './state.ts'
 
 const MAX_EVENTS = 500
-/** Moves within this window are combined into one event. */
+/** Session moves between the same two regions within this window are combined into one event. */
 const MOVE_WINDOW_MS = 1_000
 
 type WithoutTime<E> = E extends { readonly atMs: number } ? Omit<E, 'atMs'> : never
@@ -31,7 +31,7 @@ export class EventLog {
     if (this.#events.length > MAX_EVENTS) this.#events.shift()
   }
 
-  /** Returns the events that were added since `count` had the value `seen`. */
+  /** Returns the events after the first `seen` events. Pass an earlier value of `count`. */
   since(seen: number): readonly ConsoleEvent[] {
     const missed = Math.min(this.#count - seen, this.#events.length)
     return missed === 0 ? [] : this.#events.slice(-missed)

@@ -65,11 +65,9 @@ export interface DemoState {
   /** Regions that were killed and have not been restarted. */
   readonly down: readonly string[]
   readonly players: readonly DemoPlayer[]
-  /**
-   * The number of scores saved since the players joined. `unanswered` counts those that were not acknowledged
-   * within ten seconds.
-   */
+  /** The number of scores saved since the players joined. */
   readonly answers: number
+  /** The number of scores that were not acknowledged within ten seconds. */
   readonly unanswered: number
   /** The number of sessions that could not be found after a reconnect. */
   readonly lost: number

@@ -4,9 +4,9 @@ import { isIP, type LookupFunction } from 'node:net'
 import { networkMismatch, ranges } from '../../mesh/transport/addresses.ts'
 
 /**
- * The main server sends requests to URLs that regional servers register. To prevent server-side request forgery, it
- * blocks link-local addresses, cloud metadata services and non-unicast addresses. Private and loopback addresses are
- * allowed, because regions run there.
+ * Link-local addresses, cloud metadata services and non-unicast addresses are blocked. This prevents
+ * server-side request forgery (SSRF) through the URLs that regional servers register. Private and loopback
+ * addresses are allowed, because regional servers often use them.
  */
 const FORBIDDEN_RANGES = ranges(
   ['0.0.0.0', 8],
@@ -27,8 +27,8 @@ const FORBIDDEN_RANGES = ranges(
 )
 
 /**
- * Checks an IP address. IPv6 brackets are optional. Hostnames always pass here and are checked later by
- * `allowedLookup`.
+ * Returns true if `host` is an IP address in a forbidden range. IPv6 brackets are optional. For a hostname,
+ * the result is always false, and `allowedLookup` checks the resolved addresses later.
  */
 export function isForbiddenAddress(host: string): boolean {
   const address = host.replace(/^\[|\]$|%.*$/g, '')
@@ -55,8 +55,8 @@ export type Resolve = (name: string) => Promise<LookupAddress[]>
 const systemResolve: Resolve = (name) => lookup(name, { all: true })
 
 /**
- * Filters DNS results on every connection, so that a hostname cannot be pointed at a forbidden address after it is
- * registered.
+ * Removes forbidden addresses from the DNS results on every connection. This prevents DNS rebinding, in which
+ * an attacker registers a hostname and later points it at a forbidden address.
  */
 export function allowedLookup(resolve = systemResolve): LookupFunction {
   const find = async (name: string) => {

@@ -79,10 +79,11 @@ export class Forwarder implements RegionGateway {
     }
   }
 
-  /** Returns the headers that are the same for every start sent to this server. */
+  /** Returns the headers that are the same for every start request sent to the target server. */
   #sharedHeaders({ region, isProven }: RegionInstance): Record<string, string> {
     const headers: Record<string, string> = { [FORWARDED_HEADER]: this.#localRegion }
-    // Never send credentials to a server that registered without authenticating: anyone could have chosen its URL.
+    // Send the credential only to authenticated servers. An unauthenticated server's URL may belong to an
+    // attacker.
     if (isProven) headers['authorization'] = `Bearer ${this.#credentials.issue('forward', region)}`
     return headers
   }
@@ -102,9 +103,9 @@ function buildStartHeaders(request: StartAttempt, { deadline, requestId, trace }
 const MAX_LOGGED_LENGTH = 300
 
 /**
- * The main server relays only two kinds of response: a session for the right user, or a rejection that any other
- * region would also return. Everything else is a failure, so that a broken or impersonated region cannot control what
- * the client receives.
+ * Accepts only two kinds of response: a session for the requesting user, or a rejection that any other region
+ * would also return. Treating everything else as a failure keeps a broken or malicious server from sending
+ * arbitrary responses to the client.
  */
 function checkResponse(response: IncomingResponse, request: PlacedStartRequest): ForwardResult {
   const { status, body } = response
@@ -112,13 +113,13 @@ function checkResponse(response: IncomingResponse, request: PlacedStartRequest):
   const code = readProblemCode(response)
   const isFinal = status === 400 || status === 409 || (code === 'rejected' && status < 500)
   if (isFinal) return checkRejection(response)
-  // In these cases the server is healthy and did not run the start.
+  // In the next three cases, the server is healthy and did not start a session.
   const notRun = { countsAsFailure: false, mayHaveSucceeded: false }
   if (status === 429)
     return failure(code === 'region_full' ? 'region_full' : 'full', 'responded with 429', notRun)
   if (code === 'overloaded') return failure('full', 'is overloaded', notRun)
   if (code === 'hook_failed') return failure('refused', 'its beforeStart hook failed', notRun)
-  // A status below 500 means that the start did not run. After a 5xx, the session may or may not have been stored.
+  // After a 5xx, the session may have been stored. A lower status means that no session was started.
   return failure('refused', `responded with ${status}: ${body.slice(0, MAX_LOGGED_LENGTH)}`, {
     mayHaveSucceeded: status >= 500,
   })

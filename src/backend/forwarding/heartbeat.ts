@@ -19,8 +19,8 @@ const MAX_RESPONSE_BYTES = 16 * 1024
 export interface HeartbeatDeps {
   readonly mainServerUrl: string
   /**
-   * Returns this server's current registration. It can reject while the main server is unreachable, because detecting
-   * the public URL requires a connection to it.
+   * Returns this server's current registration. The promise can reject while the main server is unreachable,
+   * because this server detects its public URL by connecting to the main server.
    */
   readonly describe: () => Promise<RegionRegistration>
   readonly client: RegionClient
@@ -30,8 +30,8 @@ export interface HeartbeatDeps {
 }
 
 /**
- * Keeps this server registered with the main server. If the main server goes down, this one keeps serving and
- * registers again later.
+ * Keeps this server registered with the main server. If the main server is unavailable, this server keeps
+ * serving requests and registers again later.
  */
 export class Heartbeat {
   readonly #deps: HeartbeatDeps
@@ -115,7 +115,7 @@ export class Heartbeat {
     this.#consecutiveFailures = 0
   }
 
-  /** Only the first of consecutive failures is a warning, so that an outage does not flood the log. */
+  /** Logs a warning only for the first failure in a row, so that an outage does not flood the log. */
   #onFailure(error: unknown): void {
     this.#consecutiveFailures += 1
     const { log, mainServerUrl } = this.#deps

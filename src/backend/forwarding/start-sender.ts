@@ -14,15 +14,15 @@ import {
 /** A typical start response is about 300 bytes. */
 const MAX_RESPONSE_BYTES = 16 * 1024
 /**
- * The limit on in-flight batches per server. Additional starts are queued until a batch finishes or their deadline
- * passes.
+ * The limit on in-flight batches per server. Additional start requests are queued until a batch finishes or
+ * their deadline expires.
  */
 const MAX_IN_FLIGHT_BATCHES = 64
-/** The limit on queued starts per server. Additional starts fail immediately. */
+/** The limit on queued start requests per server. Additional requests fail immediately. */
 const MAX_QUEUED_STARTS = 10_000
 
 export interface OutgoingStart {
-  /** Headers specific to this start. The deadline header is added at send time. */
+  /** Headers specific to this start request. The deadline header is added at send time. */
   readonly headers: Readonly<Record<string, string>>
   readonly body: string
   readonly deadline: Deadline
@@ -31,8 +31,8 @@ export interface OutgoingStart {
 type Headers = Readonly<Record<string, string>>
 
 /**
- * Sends session starts to regional servers. If a server supports batching, starts from the same event loop iteration
- * share one request, because HTTP overhead is most of the cost of forwarding.
+ * Sends start requests to regional servers. If a server supports batching, start requests from the same event
+ * loop iteration share one HTTP request, because HTTP overhead is most of the cost of forwarding.
  */
 export class StartSender {
   readonly #client: RegionClient
@@ -45,8 +45,8 @@ export class StartSender {
   }
 
   /**
-   * `sharedHeaders` must be the same for every start to this server. Rejects with the same errors as
-   * `RegionClient.send`.
+   * Sends one start request. `sharedHeaders` must be the same for every request to `target`. Rejects with the
+   * same errors as `RegionClient.send`.
    */
   send(target: RegionInstance, sharedHeaders: Headers, start: OutgoingStart): Promise<IncomingResponse> {
     const { baseUrl, startsPerBatch = 1 } = target
@@ -85,7 +85,7 @@ function formatRemainingMs(deadline: Deadline): string {
   return String(Math.ceil(deadline.remainingMs()))
 }
 
-/** Queues and batches the starts for one server. */
+/** Queues and batches the start requests for one server. */
 class BatchQueue {
   readonly #baseUrl: string
   readonly #client: RegionClient
@@ -154,8 +154,8 @@ class BatchQueue {
   async #send(starts: readonly PendingStart[], body: string): Promise<void> {
     this.#inFlightBatches += 1
     const deadline = this.#runtime.deadline(Math.max(...starts.map((pending) => pending.remainingMs)))
-    // Do not inline this function. V8 allocates a function literal that is assigned to a property in the old
-    // generation, where it would keep the batch alive.
+    // Keep this function in a variable. V8 allocates a function literal in the old generation if the literal
+    // is assigned directly to a property, which would delay garbage collection of the batch.
     const cancelIfAllSettled = () => {
       if (starts.every(({ isSettled }) => isSettled))
         deadline.cancel('every start in the batch was canceled or has finished')
@@ -182,7 +182,7 @@ class BatchQueue {
     }
   }
 
-  /** Settles the starts that the batch response did not include. */
+  /** Resolves, rejects or resends each start request that the batch response did not include. */
   #settleRemaining(starts: readonly PendingStart[], response: IncomingResponse): void {
     for (const pending of starts) {
       if (pending.isSettled) continue
@@ -190,10 +190,10 @@ class BatchQueue {
         pending.reject(
           new RegionUnreachableError(`the batch response from ${this.#baseUrl} omitted this start`),
         )
-      // A proxy can return a 5xx after the server has run the starts, so they are not resent.
+      // Do not resend after a 5xx. A proxy can return a 5xx even though the server has started the sessions.
       else if (response.status >= 500) pending.resolve(response)
-      // The server rejected the whole batch, for example after a downgrade, so it is safe to send each start
-      // individually.
+      // The server rejected the whole batch, for example after a downgrade. No session was started, so it is
+      // safe to resend each request individually.
       else
         sendUnbatched(this.#client, this.#baseUrl, this.#sharedHeaders, pending.start).then(
           (retried) => pending.resolve(retried),
@@ -204,8 +204,8 @@ class BatchQueue {
 }
 
 /**
- * A start that is waiting for its response. It settles once: when the response arrives, its deadline passes or its
- * batch ends.
+ * A start request that is waiting for its response. Its promise settles when the response arrives, the
+ * deadline expires or the batch finishes, whichever happens first.
  */
 class PendingStart {
   readonly start: OutgoingStart

@@ -5,9 +5,9 @@ import { RegionUnreachableError } from '../regions/errors.ts'
 import type { IncomingResponse, OutgoingRequest, RegionClient } from '../regions/ports.ts'
 import { FORBIDDEN_ADDRESS, allowedLookup, type Resolve } from './forbidden-addresses.ts'
 
-/** Additional requests wait for a free connection until their deadline. */
+/** When all connections are busy, a request waits for a free connection until its deadline expires. */
 const CONNECTIONS_PER_SERVER = 128
-/** The maximum number of connection pools. There is one per server. */
+/** The maximum number of connection pools. Each server has its own pool. */
 const MAX_SERVERS = 1_024
 const CONNECT_TIMEOUT_MS = 2_000
 /** Shorter than the servers' keep-alive timeout, so that a connection is never reused just as the server closes it. */

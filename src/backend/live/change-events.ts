@@ -10,7 +10,10 @@ import { Throttle } from './throttle.ts'
 const BATCH_INTERVAL_MS = 50
 /** Half the maximum size of a mesh message. */
 const MAX_BATCH_BYTES = 30_000
-/** Changes beyond this limit are dropped. Feeds pick them up the next time they poll the store. */
+/**
+ * Pending changes beyond this limit are dropped. Other servers still see those changes when they next poll
+ * the store.
+ */
 const MAX_PENDING = 10_000
 /** The maximum number of (from, to) region pairs in one batch. */
 const MAX_MOVES_PER_BATCH = 100
@@ -32,8 +35,8 @@ const changeBatch = z.object({
 })
 
 /**
- * Broadcasts local changes to the other servers, so that they can update their clients. Delivery is best
- * effort: the store is the source of truth, and feeds also poll it.
+ * Broadcasts local changes to the other servers, so that those servers can update their WebSocket clients.
+ * Delivery is best effort, because every server also polls the store.
  */
 export class ChangePublisher {
   readonly #send: (json: string, toAllServers: boolean) => void
@@ -92,7 +95,8 @@ export function dispatchChanges(json: string, listener: ChangeListener): void {
   for (const [id, version] of sessions) listener.sessionChanged(id, version)
   for (const [from, to, count] of moves) listener.sessionsMoved(from, to, count)
   for (const [id, stored] of players) {
-    // The metadata is embedded in client messages without escaping, so it must be valid JSON.
+    // Ignore a player whose JSON is invalid. The metadata is later inserted into client messages without
+    // escaping.
     const player = tryParseJson(stored) === undefined ? undefined : parseStoredPlayer(stored)
     if (player) listener.playerChanged(id, player.state)
   }

@@ -3,8 +3,8 @@ import type { ClientSocket } from '../../platform/http/sockets.ts'
 import { CLOSE, type PlayersMessage, playersMessages, type ScoreMessage } from './protocol.ts'
 
 /**
- * While the send buffer is larger than this, only the latest message of each type and for each player is
- * queued.
+ * While the send buffer exceeds this size, new messages go to a backlog. The backlog keeps only the latest
+ * message of each type and the latest state of each player.
  */
 const MAX_BUFFERED_BYTES = 64 * 1024
 /** A client is disconnected if its send buffer stays over the limit for this long. */
@@ -15,30 +15,39 @@ const MAX_MESSAGES_PER_SECOND = 20
 const PING_INTERVAL_MS = 20_000
 const PONG_TIMEOUT_MS = 10_000
 
-/** One client's live connection. It limits both incoming messages and the outgoing queue. */
+/**
+ * One client's WebSocket connection, with a rate limit on incoming messages and a bounded backlog of outgoing
+ * messages.
+ */
 export class Feed {
   readonly sessionId: string
   readonly socket: ClientSocket
   caller: Caller
-  /** The player whose limits apply to this feed. It is undefined for operators and before authentication. */
+  /**
+   * The player whose rate and socket limits apply, or undefined if the client is an operator or has not
+   * authenticated yet.
+   */
   playerId: string | undefined
-  /** Settles once the client's token has been verified. Messages that arrive in the meantime wait for it. */
+  /** The verification of the client's first token. Later messages are handled only after it finishes. */
   authentication: Promise<void> | undefined
   /** The latest session version that the client has seen. */
   sentVersion: number
   isOpen = true
   lastReceivedAtMs: number
-  /** The score that is waiting to be written. A newer score replaces it. */
+  /**
+   * The score that is waiting to be saved, or undefined if there is none. A newer score replaces the waiting
+   * score.
+   */
   score: ScoreMessage | undefined
   isStoring = false
   #pingedAtMs: number
   #windowStartMs = 0
-  #messages = 0
+  #messageCount = 0
   #slowSinceMs: number | undefined
   /** The backlog for a slow client: the latest message of each type, and the latest state of each player. */
   readonly #queuedMessages = new Map<string, string>()
-  readonly #players = new Map<string, string>()
-  #finish: (() => void) | undefined
+  readonly #queuedPlayers = new Map<string, string>()
+  #closeAfterFlush: (() => void) | undefined
 
   constructor(socket: ClientSocket, sessionId: string, caller: Caller, knownVersion: number, nowMs: number) {
     this.socket = socket
@@ -51,9 +60,9 @@ export class Feed {
   /** Counts an incoming message. Returns false if the client has exceeded the per-second limit. */
   countMessage(nowMs: number): boolean {
     this.lastReceivedAtMs = nowMs
-    if (nowMs - this.#windowStartMs >= 1_000) [this.#windowStartMs, this.#messages] = [nowMs, 0]
-    this.#messages += 1
-    return this.#messages <= MAX_MESSAGES_PER_SECOND
+    if (nowMs - this.#windowStartMs >= 1_000) [this.#windowStartMs, this.#messageCount] = [nowMs, 0]
+    this.#messageCount += 1
+    return this.#messageCount <= MAX_MESSAGES_PER_SECOND
   }
 
   send(kind: 'session' | 'saved' | 'pong', text: string): void {
@@ -72,7 +81,7 @@ export class Feed {
 
   /** Closes the feed after the backlog has been sent. */
   finish(code: number, reason: string): void {
-    if (this.#isSlow) this.#finish = () => this.close(code, reason)
+    if (this.#isSlow) this.#closeAfterFlush = () => this.close(code, reason)
     else this.close(code, reason)
   }
 
@@ -82,7 +91,10 @@ export class Feed {
     this.socket.close(code, reason)
   }
 
-  /** Called about once a second. */
+  /**
+   * Sends pings, flushes the backlog, and disconnects an unresponsive or slow client. Called about once a
+   * second.
+   */
   tick(nowMs: number): void {
     if (nowMs - this.lastReceivedAtMs > PING_INTERVAL_MS + PONG_TIMEOUT_MS) {
       this.isOpen = false
@@ -98,27 +110,30 @@ export class Feed {
       this.close(CLOSE.slow, 'the client is reading too slowly')
   }
 
-  /** A client counts as slow until its backlog is empty, so that new messages cannot overtake queued ones. */
+  /** A client counts as slow until its backlog is empty, so that messages are sent in order. */
   get #isSlow(): boolean {
     return (
-      this.#queuedMessages.size > 0 || this.#players.size > 0 || this.socket.unsentBytes > MAX_BUFFERED_BYTES
+      this.#queuedMessages.size > 0 ||
+      this.#queuedPlayers.size > 0 ||
+      this.socket.unsentBytes > MAX_BUFFERED_BYTES
     )
   }
 
   #queuePlayer(id: string, text: string): void {
-    this.#players.delete(id)
-    this.#players.set(id, text)
-    const [oldest] = this.#players.keys()
-    if (this.#players.size > MAX_QUEUED_PLAYERS && oldest !== undefined) this.#players.delete(oldest)
+    this.#queuedPlayers.delete(id)
+    this.#queuedPlayers.set(id, text)
+    const [oldest] = this.#queuedPlayers.keys()
+    if (this.#queuedPlayers.size > MAX_QUEUED_PLAYERS && oldest !== undefined)
+      this.#queuedPlayers.delete(oldest)
   }
 
   #flushBacklog(): void {
     this.#slowSinceMs = undefined
     for (const text of this.#queuedMessages.values()) this.socket.send(text)
-    const messages = playersMessages(this.#players)
+    const messages = playersMessages(this.#queuedPlayers)
     this.#queuedMessages.clear()
-    this.#players.clear()
+    this.#queuedPlayers.clear()
     this.sendPlayers(messages)
-    this.#finish?.()
+    this.#closeAfterFlush?.()
   }
 }

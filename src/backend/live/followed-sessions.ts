@@ -10,11 +10,14 @@ import { CLOSE, sessionMessage } from './protocol.ts'
 
 /** Sessions are polled at least this often, and more often if their TTL is short. */
 const MAX_POLL_INTERVAL_MS = 30_000
-/** Each poll is a keep-alive. Polling three times per TTL leaves room for failed polls. */
+/**
+ * Each poll also extends the session's TTL. With three polls per TTL, one failed poll does not let the
+ * session expire.
+ */
 const POLLS_PER_TTL = 3
 /**
- * Other servers do not send change events until they learn that this server has feeds. An early second poll
- * catches the changes made in between.
+ * The delay before a new feed's second poll. Other servers send change events only after they learn that this
+ * server has feeds, so this poll catches any changes made before then.
  */
 export const SECOND_POLL_MS = 2_000
 const MAX_CONCURRENT_POLLS = 32
@@ -23,9 +26,12 @@ const CALL_TIMEOUT_MS = 5_000
 export interface FollowedSessionsDeps {
   readonly store: Pick<SessionStore, 'keepAlive' | 'move'>
   readonly regions: KnownRegions
-  /** Chooses a new region for a session whose region is unavailable. */
+  /**
+   * Chooses a new region for a session whose region is unavailable. Resolves with undefined if no region can
+   * accept the session.
+   */
   readonly chooseRegion: (session: Session, context: RequestContext) => Promise<string | undefined>
-  /** Returns the URL that players use to reach a region. */
+  /** Returns the URL that players use to reach a region, or undefined if the region has no such URL. */
   readonly regionUrl: (region: string) => string | undefined
   readonly ttlMs: number
   readonly events: Pick<SessionEvents, 'sessionMoved'>
@@ -36,16 +42,19 @@ export interface FollowedSessionsDeps {
 interface FollowedSession {
   readonly feeds: Set<Feed>
   session: Session
-  /** The highest version seen in a change event or a read. The store may not return it yet. */
+  /**
+   * The highest session version seen in a change event or a store read. The store may still return an older
+   * version.
+   */
   newestVersion: number
   nextPollAtMs: number
   isPolling: boolean
 }
 
 /**
- * Tracks the sessions that have live feeds on this server. A change event triggers a read from the store, and
- * periodic polls make up for lost events. Each poll also keeps the session alive, and moves it if its region
- * is unavailable.
+ * Tracks the sessions that have live feeds on this server. A session is read from the store after each change
+ * event, and is also polled in case an event was lost. Each poll extends the session's TTL, and moves the
+ * session if its region is unavailable.
  */
 export class FollowedSessions {
   readonly #deps: FollowedSessionsDeps
@@ -68,7 +77,8 @@ export class FollowedSessions {
 
   add(feed: Feed, session: Session): void {
     const { sessionId, version } = session
-    // The client claims a version that does not exist, so send it the current state.
+    // If the client reports a version newer than the stored one, ignore that version and send the current
+    // state.
     if (feed.sentVersion > version) feed.sentVersion = 0
     const followed = this.#followed.get(sessionId)
     if (followed) followed.feeds.add(feed)
@@ -85,7 +95,7 @@ export class FollowedSessions {
       })
     }
     this.update(session)
-    // Another feed may have received a newer version while this one was being read.
+    // A newer version may have arrived while `session` was being read, so send the newest known state.
     if (followed) this.#sendUpdate(feed, followed.session)
     this.#requestPoll(sessionId)
   }
@@ -114,7 +124,7 @@ export class FollowedSessions {
       guardSocket(this.#deps.runtime, feed, () => this.#sendUpdate(feed, session))
   }
 
-  /** Called about once a second. */
+  /** Polls each session that is due, out of date or in an unavailable region. Called about once a second. */
   tick(nowMs: number): void {
     const unavailable = new Map<string, boolean>()
     for (const [sessionId, { session, nextPollAtMs, newestVersion }] of this.#followed) {
@@ -148,7 +158,8 @@ export class FollowedSessions {
     this.#pollsInFlight += 1
     followed.isPolling = true
     const nowMs = runtime.monotonicNowMs()
-    // An unscheduled poll must not postpone the scheduled one.
+    // Reschedule only if this poll was due, so that a poll triggered by an event does not postpone the
+    // periodic poll.
     if (followed.nextPollAtMs <= nowMs) followed.nextPollAtMs = nowMs + this.#pollIntervalMs
     try {
       const result = await this.#withTimeout((deadline) =>
@@ -166,7 +177,10 @@ export class FollowedSessions {
     if (next !== undefined) this.#requestPoll(next)
   }
 
-  /** Moves the session out of its unavailable region, using the same placement as a new start. */
+  /**
+   * Moves the session out of its unavailable region. The destination is chosen in the same way as for a new
+   * session.
+   */
   async #failOver(session: Session): Promise<void> {
     const { store, chooseRegion, events, runtime, log } = this.#deps
     const { sessionId, region: from } = session

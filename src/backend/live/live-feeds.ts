@@ -48,7 +48,7 @@ export interface LiveFeedsDeps extends FollowedSessionsDeps {
   readonly store: Pick<SessionStore, 'find' | 'keepAlive' | 'move'>
   readonly players: Pick<PlayerService, 'write' | 'read' | 'best'>
   readonly rateLimiter: PlayerRateLimiter
-  /** Authenticates a token, and throws if it is invalid. Omitted in an open cluster, which ignores tokens. */
+  /** Authenticates a token, and throws if the token is invalid. Undefined if authentication is off. */
   readonly identify?: (token: string) => Caller | Promise<Caller>
   readonly maxFeeds?: number
 }
@@ -60,7 +60,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
   readonly #playerSockets = new PlayerSockets()
   readonly #sessions: FollowedSessions
   readonly #watched: WatchedPlayers
-  /** The scheduled leaderboard read, until it starts. */
+  /** The next leaderboard read, or undefined if no read is waiting to start. */
   #nextLeaderboard: ReturnType<PlayerService['best']> | undefined
   #leaderboardReadAtMs = Number.NEGATIVE_INFINITY
   #pollCursor = 0
@@ -109,7 +109,10 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
     }
   }
 
-  /** Admits a client to a session's feed. `after` is the latest session version that the client has seen. */
+  /**
+   * Checks that a client may subscribe to a session, and returns the callback that accepts its WebSocket.
+   * `after` is the latest session version that the client has seen.
+   */
   async admit(
     sessionId: string,
     after: number,
@@ -126,7 +129,8 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
       )
     const isAllowed = !this.#needsToken(caller)
     const found = isAllowed ? await this.#find(sessionId, caller, context.deadline) : undefined
-    // In an open cluster only the session identifies the player, so the request has not been charged yet.
+    // Without a token, the middleware could not tell whose rate limit to charge, so charge the session's
+    // player now.
     if (found && caller.kind === 'anonymous') this.#deps.rateLimiter.charge(found.userId, 1)
     return (socket) => {
       const nowMs = this.#deps.runtime.monotonicNowMs()
@@ -176,7 +180,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
       )
   }
 
-  /** Frees the feed's slot immediately, without waiting for the client to complete the closing handshake. */
+  /** Closes the feed and removes it at once, without waiting for the client's closing handshake. */
   #evict(feed: Feed, code: number, reason: string): void {
     feed.close(code, reason)
     this.#remove(feed)
@@ -205,7 +209,8 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
 
   #receive(feed: Feed, text: string): void | Promise<void> {
     if (!feed.isOpen) return
-    // Players use the rate limiter instead, which allows the burst that follows a network stall.
+    // The per-second limit does not apply to players. Their token bucket tolerates the burst that follows a
+    // network stall.
     if (!feed.countMessage(this.#deps.runtime.monotonicNowMs()) && feed.playerId === undefined)
       return feed.close(CLOSE.tooManyMessages, 'too many messages; send at most 20 per second')
     if (!this.#needsToken(feed.caller)) return this.#handle(feed, text)
@@ -236,7 +241,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
     }
   }
 
-  /** Charges the player's rate limit. If it is exceeded, closes the feed and returns false. */
+  /** Charges the player's rate limit. If the limit is exceeded, closes the feed and returns false. */
   #charge(feed: Feed, units: number): boolean {
     if (feed.playerId === undefined || this.#deps.rateLimiter.tryCharge(feed.playerId, units)) return true
     feed.close(CLOSE.tooManyMessages, RATE_LIMIT_EXCEEDED)
@@ -245,10 +250,10 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
 
   /** Evicts the oldest unauthenticated feed, so that anonymous connections cannot lock out players. */
   #closeUnauthenticated(): boolean {
-    const first = this.#feeds.values().find(({ caller }) => this.#needsToken(caller))
-    // Use a retryable close code, because the client's token may be in flight.
-    if (first) this.#evict(first, CLOSE.restart, 'the server is full; connect to another server')
-    return first !== undefined
+    const oldest = this.#feeds.values().find(({ caller }) => this.#needsToken(caller))
+    // Use a close code that makes the client reconnect, because a valid token may still be in flight.
+    if (oldest) this.#evict(oldest, CLOSE.restart, 'the server is full; connect to another server')
+    return oldest !== undefined
   }
 
   #needsToken(caller: Caller): boolean {
@@ -262,11 +267,11 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
       const caller = await identify(token)
       if (caller.kind !== 'player' && caller.kind !== 'operator')
         throw new RequestRejectedError('unauthorized', 'A player or operator token is required.')
-      const isNew = this.#needsToken(feed.caller)
-      if (isNew && caller.kind === 'player') this.#deps.rateLimiter.charge(caller.userId, 1)
+      const isFirstToken = this.#needsToken(feed.caller)
+      if (isFirstToken && caller.kind === 'player') this.#deps.rateLimiter.charge(caller.userId, 1)
       const session = await this.#withTimeout((deadline) => this.#find(feed.sessionId, caller, deadline))
       feed.caller = caller
-      if (isNew && feed.isOpen) this.#follow(feed, session)
+      if (isFirstToken && feed.isOpen) this.#follow(feed, session)
     } catch (error) {
       const code = problemCode(error)
       if (code === 'internal') throw error
@@ -282,7 +287,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
     this.#watched.watch(feed, players)
     try {
       if (players === 'all') {
-        const best = await this.#best()
+        const best = await this.#leaderboard()
         this.#watched.sendSnapshot(
           feed,
           best.map(({ id, state }) => [id, state]),
@@ -298,8 +303,11 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
     }
   }
 
-  /** The read must start after this call, or it could miss changes made before the client subscribed. */
-  #best(): ReturnType<PlayerService['best']> {
+  /**
+   * Returns the leaderboard from a read that starts after this call. A read that is already in flight could
+   * miss changes made just before the client subscribed.
+   */
+  #leaderboard(): ReturnType<PlayerService['best']> {
     this.#nextLeaderboard ??= this.#readLeaderboard()
     return this.#nextLeaderboard
   }
@@ -313,7 +321,10 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
     return this.#withContext((context) => players.best(MAX_BEST_PLAYERS, context))
   }
 
-  /** Writes one score at a time, so the latest is written last. Retries while the client is connected. */
+  /**
+   * Saves one score at a time, so that an older score cannot overwrite a newer one. A failed write is retried
+   * while the client is connected.
+   */
   async #storeScore(feed: Feed): Promise<void> {
     const userId = this.#sessions.activeUserId(feed)
     if (feed.isStoring || userId === undefined) return
@@ -357,7 +368,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
     this.#pollPlayersAtMs = nowMs + PLAYERS_POLL_INTERVAL_MS
     try {
       if (this.#watched.isAllWatched)
-        for (const { id, state } of await this.#best()) this.#watched.changed(id, state)
+        for (const { id, state } of await this.#leaderboard()) this.#watched.changed(id, state)
       const watchedIds = this.#watched.watchedIds
       if (this.#pollCursor >= watchedIds.length) this.#pollCursor = 0
       const batch = watchedIds.slice(this.#pollCursor, this.#pollCursor + MAX_PLAYERS_PER_POLL)

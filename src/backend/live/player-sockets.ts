@@ -1,7 +1,7 @@
 import type { Feed } from './feed.ts'
 
 /**
- * This allows for several devices and tabs, plus dropped connections that the server has not detected yet.
+ * High enough for several devices and tabs, plus dropped connections that the server has not detected yet.
  */
 export const MAX_SOCKETS_PER_PLAYER = 8
 
@@ -9,7 +9,10 @@ export const MAX_SOCKETS_PER_PLAYER = 8
 export class PlayerSockets {
   readonly #byPlayer = new Map<string, Set<Feed>>()
 
-  /** Returns the player's oldest feed if the new one exceeds the limit. The caller closes and removes it. */
+  /**
+   * Adds the feed. If the player is now over the limit, returns the player's oldest feed, which the caller
+   * must close and remove.
+   */
   add(playerId: string, feed: Feed): Feed | undefined {
     feed.playerId = playerId
     const feeds = this.#byPlayer.get(playerId) ?? new Set()

@@ -25,14 +25,14 @@ export const CLOSE = {
   forbidden: 4403,
   sessionNotFound: 4404,
   /**
-   * The player has opened too many newer sockets. The client must not reconnect, or it would evict one of
-   * them.
+   * The player exceeded the socket limit, and this socket was the oldest. The client must not reconnect,
+   * because that would evict another of the player's sockets.
    */
   replaced: 4409,
   tooManyMessages: 4429,
 } as const
 
-/** This is large enough for a login service's token or a player's metadata. */
+/** Large enough for a player token or a player's metadata. */
 export const MAX_MESSAGE_BYTES = 16 * 1024
 export const MAX_WATCHED_PLAYERS = 100
 
@@ -43,7 +43,9 @@ const writeNumber = z
   .refine((value) => value >= 0n && value <= Number.MAX_SAFE_INTEGER, WRITE_NUMBER_ERROR)
   .transform(Number)
 
-/** Authenticates the client. The client sends it again with a new token before the current one expires. */
+/**
+ * Authenticates the client. To stay connected, the client sends a new token before the current token expires.
+ */
 const tokenMessage = z.object({ type: z.literal('token'), token: z.string('must be a string') })
 
 const clientMessage = z.discriminatedUnion(
@@ -71,10 +73,12 @@ const clientMessage = z.discriminatedUnion(
 export type ClientMessage = z.infer<typeof clientMessage>
 export type ScoreMessage = Extract<ClientMessage, { type: 'score' }>
 
-/** RFC 6455 limits a close reason to 123 bytes. Our reasons never quote client input, so they are ASCII. */
+/**
+ * RFC 6455 limits a close reason to 123 bytes. The server's reasons are ASCII, so each character is one byte.
+ */
 const MAX_REASON_LENGTH = 123
 
-/** Parses a client message. For an invalid message, it returns the reason to close the socket with. */
+/** Parses a client message. If the message is invalid, returns the reason to send when closing the socket. */
 export function parseClientMessage(text: string): ClientMessage | { type: 'invalid'; reason: string } {
   const { data, error } = clientMessage.safeParse(parseBigIntJson(text))
   if (data) return data
@@ -85,8 +89,8 @@ export function parseClientMessage(text: string): ClientMessage | { type: 'inval
 }
 
 /**
- * Parses an unauthenticated client's first message. It skips exact integer parsing, which is much more
- * expensive.
+ * Returns the token in a client's first message, or undefined if there is no token. It uses plain JSON
+ * parsing, so that unauthenticated clients cannot trigger the much slower BigInt parser.
  */
 export function parseTokenMessage(text: string): string | undefined {
   return tokenMessage.safeParse(tryParseJson(text)).data?.token
@@ -127,17 +131,17 @@ export function playersMessages(players: SerializedPlayers): PlayersMessage[] {
   const messages: PlayersMessage[] = []
   let batch = new Map<string, string>()
   let length = 0
-  const finish = () => {
+  const flushBatch = () => {
     messages.push({ players: batch, text: `{"type":"players","players":[${[...batch.values()].join(',')}]}` })
     batch = new Map()
     length = 0
   }
   for (const [id, text] of players) {
-    if (batch.size > 0 && length + text.length > MAX_PLAYERS_MESSAGE_LENGTH) finish()
+    if (batch.size > 0 && length + text.length > MAX_PLAYERS_MESSAGE_LENGTH) flushBatch()
     batch.set(id, text)
     length += text.length
   }
-  if (batch.size > 0) finish()
+  if (batch.size > 0) flushBatch()
   return messages
 }
 

@@ -1,8 +1,8 @@
 import { runGuarded, type Runtime } from '../../base/runtime-port.ts'
 
 /**
- * Runs a task on request, at most once per interval. If the last run was long enough ago, the task runs
- * without delay.
+ * Runs a task after `schedule` is called, at most once per interval. If the interval has already passed, the
+ * task runs without delay.
  */
 export class Throttle {
   readonly #runtime: Runtime

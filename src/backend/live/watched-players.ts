@@ -11,19 +11,18 @@ const MAX_PLAYERS_PER_MESSAGE = 100
 const MAX_TRACKED_PLAYERS = 10_000
 
 /**
- * Sends player updates to the feeds that watch them. Each change is broadcast once, and an older state never
- * follows a newer one.
+ * Sends player updates to the feeds that watch those players. Duplicate and out-of-order updates are dropped.
  */
 export class WatchedPlayers {
   readonly #watchers = new Map<string, Set<Feed>>()
   readonly #watchingAll = new Set<Feed>()
   readonly #idsByFeed = new Map<Feed, readonly string[]>()
   /**
-   * The newest timestamp sent for each player, least recently updated first. `isBroadcast` is true if every
-   * watcher has received that state or will receive it in the next batch.
+   * The timestamp of the newest state sent for each player, ordered from least to most recently updated.
+   * `isBroadcast` is false if the state was sent only as one feed's snapshot, and not to every watcher.
    */
   readonly #newest = new Map<string, { readonly timestamp: bigint; readonly isBroadcast: boolean }>()
-  readonly #changed = new Map<string, string>()
+  readonly #pendingUpdates = new Map<string, string>()
   readonly #throttle: Throttle
 
   constructor(runtime: Runtime) {
@@ -70,8 +69,9 @@ export class WatchedPlayers {
       const { timestamp } = this.#newest.get(id) ?? { timestamp: -1n }
       if (timestamp > state.timestamp) continue
       serialized.set(id, playerJson(id, state))
-      // An older state may be queued in `#changed` or arrive later. It must not be sent after this one.
-      if (this.#changed.has(id)) this.changed(id, state)
+      // Replace any queued state, or record the timestamp, so that an older state is never sent after this
+      // snapshot.
+      if (this.#pendingUpdates.has(id)) this.changed(id, state)
       else if (timestamp < state.timestamp) this.#track(id, state, false)
     }
     feed.sendPlayers(playersMessages(serialized))
@@ -82,8 +82,8 @@ export class WatchedPlayers {
     const { timestamp, isBroadcast } = this.#newest.get(id) ?? { timestamp: -1n, isBroadcast: false }
     if (timestamp > state.timestamp || (timestamp === state.timestamp && isBroadcast)) return
     this.#track(id, state, true)
-    this.#changed.delete(id)
-    this.#changed.set(id, playerJson(id, state))
+    this.#pendingUpdates.delete(id)
+    this.#pendingUpdates.set(id, playerJson(id, state))
     this.#throttle.schedule()
   }
 
@@ -95,9 +95,9 @@ export class WatchedPlayers {
   }
 
   #sendBatch(): void {
-    const batch = new Map([...this.#changed].slice(0, MAX_PLAYERS_PER_MESSAGE))
-    for (const id of batch.keys()) this.#changed.delete(id)
-    if (this.#changed.size > 0) this.#throttle.schedule()
+    const batch = new Map([...this.#pendingUpdates].slice(0, MAX_PLAYERS_PER_MESSAGE))
+    for (const id of batch.keys()) this.#pendingUpdates.delete(id)
+    if (this.#pendingUpdates.size > 0) this.#throttle.schedule()
     if (this.#watchingAll.size > 0) {
       const messages = playersMessages(batch)
       for (const feed of this.#watchingAll) feed.sendPlayers(messages)

@@ -4,42 +4,59 @@ import { RequestRejectedError } from '../../platform/http/problems.ts'
 import type { AcceptSocket } from '../../platform/http/sockets.ts'
 import { CLOSE, MAX_MESSAGE_BYTES } from './protocol.ts'
 
-/** How long a client has to complete the closing handshake. Closing sockets count toward no limit, so they must not pile up. */
+/**
+ * How long a client has to complete the closing handshake. Connection limits exclude closing sockets, so only
+ * this timeout keeps them from accumulating.
+ */
 const CLOSE_TIMEOUT_MS = 5_000
 
-/** A token bucket for each socket. The message protocols have lower limits, so only a flood empties it. */
+/**
+ * The size of each socket's token bucket for incoming frames. The application's message limits are lower, so
+ * only a flood empties the bucket.
+ */
 const BURST_FRAMES = 120
 const FRAMES_PER_SECOND = 50
-/** Clients need few pings and pongs, and strangers can send them before they authenticate. */
+/**
+ * A ping or pong counts as this many frames, because unauthenticated clients can send them and normal clients
+ * send few.
+ */
 const CONTROL_FRAME_COST = 20
-/** Fragments raise no event, so the bucket cannot count them. */
+/**
+ * Limits the fragments per message. ws emits no event for a fragment, so the token bucket cannot stop a flood
+ * of fragments.
+ */
 const MAX_FRAGMENTS = 8
 
-/** A separate constant, because the type definitions of ws lack `closeTimeout`. */
+/**
+ * These options are not passed inline, because the ws type definitions lack `closeTimeout` and would reject
+ * the literal.
+ */
 const options = {
   noServer: true,
   clientTracking: false,
   // Compression does not help small messages, and it costs memory for each connection.
   perMessageDeflate: false,
-  // A ping is checked against the frame limit before it gets a pong.
+  // `attach` sends pongs itself, after checking each ping against the rate limit.
   autoPong: false,
   maxPayload: MAX_MESSAGE_BYTES,
   maxFragments: MAX_FRAGMENTS,
   closeTimeout: CLOSE_TIMEOUT_MS,
 }
 const server = new WebSocketServer(options)
-// `handleUpgrade` emits this synchronously, so the error reaches the route. Without a listener, ws would respond with HTML.
+// Turn a malformed handshake into a JSON error instead of the default HTML response. `handleUpgrade` emits
+// this event synchronously, so the thrown error reaches the Express error handler.
 server.on('wsClientError', ({ message }) => {
   throw new RequestRejectedError('invalid_request', message, { headers: { 'sec-websocket-version': '13' } })
 })
 
 const NO_BYTES = Buffer.alloc(0)
 
-/** Completes the handshake, or throws if it is malformed. */
+/** Completes the WebSocket handshake, or throws if the handshake request is malformed. */
 export function acceptWebSocket(req: IncomingMessage, res: ServerResponse, accept: AcceptSocket): void {
   server.handleUpgrade(req, req.socket, NO_BYTES, (webSocket) => {
     res.detachSocket(req.socket)
-    // The HTTP request is over. Without its socket, the response would never notify the middleware.
+    // A detached response never emits `close`. Emit the event here, so that middleware can log the request
+    // and clean up.
     res.statusCode = 101
     res.emit('close')
     attach(webSocket, accept)
@@ -56,7 +73,7 @@ function attach(webSocket: WebSocket, accept: AcceptSocket): void {
     terminate: () => webSocket.terminate(),
     ping: () => webSocket.ping(),
   })
-  // After an error, ws closes the connection with the appropriate code.
+  // Ignore errors: ws closes the connection itself, with the appropriate close code.
   webSocket.on('error', () => {})
   const admitFrame = floodLimit(webSocket)
   webSocket.on('message', (data) => {
@@ -68,21 +85,25 @@ function attach(webSocket: WebSocket, accept: AcceptSocket): void {
   webSocket.on('close', () => listener.closed())
 }
 
-/** Returns a function that counts a frame, and returns false once the client has flooded the socket. */
+/**
+ * Returns a rate limiter for one socket's frames. When the limit is exceeded, the limiter closes the socket
+ * and returns false.
+ */
 function floodLimit(webSocket: WebSocket): (cost: number) => boolean {
   let credit = BURST_FRAMES
   let refilledAtMs = performance.now()
   return (cost) => {
     if (webSocket.isPaused) return false
     const nowMs = performance.now()
-    // A closing socket gets no new credit.
+    // Refill the bucket only while the socket is open.
     if (webSocket.readyState === webSocket.OPEN)
       credit = Math.min(BURST_FRAMES, credit + ((nowMs - refilledAtMs) * FRAMES_PER_SECOND) / 1_000)
     refilledAtMs = nowMs
     credit -= cost
     if (credit >= 0) return true
     webSocket.close(CLOSE.tooManyMessages, 'too many frames: send fewer messages and pings')
-    // The library would keep parsing until the client completes the closing handshake.
+    // Stop reading. Otherwise, ws would keep parsing the flood until the client completes the closing
+    // handshake.
     webSocket.pause()
     return false
   }

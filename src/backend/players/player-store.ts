@@ -2,11 +2,11 @@ import { tryParseJson } from '../../base/exact-json.ts'
 import type { Deadline } from '../../base/runtime-port.ts'
 import { type PlayerState, type PlayerUpdate, type RankedPlayer, stateJsonFields } from './player.ts'
 
-/** Stores players' scores and metadata. Servers share the store, so they all see the same data. */
+/** Stores players' scores and metadata. All servers share the store and see the same data. */
 export interface PlayerStore {
   /** Applies the write with `decideWrite`. Resolves with the player's current state once it is durable. */
   write(id: string, write: PlayerWrite, nowNanos: bigint, deadline: Deadline): Promise<WriteResult>
-  /** Returns the players with these IDs, omitting any that do not exist. */
+  /** Returns the players with the given IDs. Unknown IDs are skipped. */
   read(ids: readonly string[], deadline: Deadline): Promise<ReadonlyMap<string, PlayerState>>
   /** Returns the highest-scoring players, in the same order as `leaderboard`. */
   best(limit: number, deadline: Deadline): Promise<readonly RankedPlayer[]>
@@ -22,8 +22,8 @@ export interface PlayerWrite extends PlayerUpdate {
 }
 
 /**
- * The sequence number of a write within its session. A client may resend an unacknowledged score to another
- * server and then send newer scores. The number lets the store ignore the original write if it arrives late.
+ * The sequence number of a write within its session. The store uses the number to ignore a delayed write that
+ * arrives after the client has sent newer scores through another server.
  */
 export interface WriteOrder {
   readonly sessionId: string
@@ -31,7 +31,10 @@ export interface WriteOrder {
 }
 
 export interface WriteResult extends PlayerState {
-  /** If the write was ignored, this is the higher sequence number that the session had already written. */
+  /**
+   * The sequence number of the newer write that caused this write to be ignored, or undefined if there was no
+   * newer write.
+   */
   readonly supersededBy?: number
 }
 
@@ -42,7 +45,10 @@ export interface StoredPlayer {
   readonly writes: readonly WriteOrder[]
 }
 
-/** We track several sessions because a delayed write can arrive after the player has started a new one. */
+/**
+ * Several sessions are tracked, because a delayed write can arrive after the player has started a new
+ * session.
+ */
 export const MAX_TRACKED_SESSIONS = 4
 
 /** Cassandra timestamps have microsecond precision. */
@@ -88,10 +94,10 @@ const STORED_PREFIX = /^\{"score":(-?\d{1,19}),"timestamp":(\d{1,20})(,"metadata
 const WRITES_KEY = ',"writes":'
 
 /**
- * Parses the output of `serializePlayer`, and returns undefined for any other format.
+ * Parses the output of `serializePlayer`, or returns undefined for any other format.
  *
- * The metadata was validated when it was written, so it is extracted without parsing. This keeps reads cheap
- * no matter what a player has stored.
+ * The metadata is extracted without parsing, which keeps reads cheap no matter what a player has stored. This
+ * is safe because the metadata was validated when it was written.
  */
 export function parseStoredPlayer(text = ''): StoredPlayer | undefined {
   const [prefix, score, timestamp, metadataKey] = STORED_PREFIX.exec(text) ?? []

@@ -22,8 +22,8 @@ export interface PlayerState {
 export interface PlayerUpdate {
   readonly score: bigint
   /**
-   * 'keep' leaves the metadata unchanged. Otherwise, `text` is its new canonical JSON, or undefined to remove
-   * it.
+   * 'keep' leaves the metadata unchanged. Otherwise, `text` is the new metadata as canonical JSON, or
+   * undefined to remove the metadata.
    */
   readonly metadata: 'keep' | { readonly text: string | undefined }
 }
@@ -81,7 +81,10 @@ export const playerCodec: Codec<PlayerState> = {
     }),
 }
 
-/** Metadata is embedded in JSON output without escaping, so it must be valid, canonical JSON. */
+/**
+ * Checks that metadata is valid, canonical JSON. This prevents JSON injection, because metadata is embedded
+ * in JSON output without escaping.
+ */
 function isCanonical(text: string): boolean {
   if (text === '') return true
   const result = readMetadata(parseBigIntJson(text) ?? null)
@@ -124,8 +127,8 @@ export type MetadataResult =
   | { readonly ok: false; readonly detail: string }
 
 /**
- * Validates a player's metadata and serializes it in canonical form, with sorted keys and no whitespace, so
- * that equal objects produce the same string on every node. An empty object means no metadata.
+ * Validates a player's metadata and serializes it as canonical JSON. Canonical JSON has sorted keys and no
+ * whitespace, so equal objects produce the same string on every node. An empty object means no metadata.
  */
 export function readMetadata(value: BigIntJson): MetadataResult {
   if (!isBigIntObject(value)) return { ok: false, detail: 'must be a JSON object' }

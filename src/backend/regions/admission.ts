@@ -9,7 +9,7 @@ import { totalCapacity, acceptsSessions } from './region-load.ts'
 
 interface AdmissionDeps {
   readonly region: string
-  /** This server's session limit, or undefined if it has none. */
+  /** This server's session limit, or undefined if the server is unlimited. */
   readonly capacity: number | undefined
   readonly sessions: Pick<SessionService, 'start'>
   readonly activeCount: ActiveCount
@@ -17,12 +17,12 @@ interface AdmissionDeps {
 }
 
 /**
- * Enforces REGION_CAPACITY on a regional server. The limit is enforced here because only the regional server
- * sees the starts from every main server and from clients that connect directly.
+ * Enforces REGION_CAPACITY on a regional server. A main server cannot enforce the limit, because it does not
+ * see requests from other main servers or from clients that connect directly.
  *
- * Admission does not query the store. Each time the region's sessions are counted, this server gets a share
- * of the free slots. Each start in flight uses one slot, and so does each session created or moved here since
- * that count.
+ * A slot is the capacity for one session. Each time the region's sessions are counted, this server gets a
+ * share of the free slots, so admission needs no store query. Each start request in flight uses one slot, and
+ * so does each session created or moved here since that count.
  */
 export class Admission {
   readonly #deps: AdmissionDeps
@@ -36,11 +36,15 @@ export class Admission {
     return this.#deps.capacity !== undefined
   }
 
-  /** Throws `RegionFullError` if the start needs a slot and none is free. */
+  /**
+   * Starts a session. Throws `RegionFullError` if the server is full, unless a direct request finds an
+   * existing session.
+   */
   async start(request: StartRequest, isForwarded: boolean, context: RequestContext): Promise<StartResult> {
     const { region, sessions, activeCount } = this.#deps
     if (!this.#hasFreeSlot()) {
-      // Main tries another server, which also finds the user's existing session if there is one.
+      // Reject without looking for an existing session. The main server tries another server, which can find
+      // it.
       if (isForwarded) throw new RegionFullError(region)
       return sessions.start({ ...request, existingOnly: true }, context)
     }
@@ -58,8 +62,8 @@ export class Admission {
   }
 
   /**
-   * Reserves a slot for a session that is about to move here. If the move fails or is counted twice, the next
-   * count corrects the error.
+   * Reserves capacity for a session that is about to move here, or returns false if the server is full. If
+   * the move fails or is counted twice, the next session count corrects the total.
    */
   tryReserve(): boolean {
     const hasFreeSlot = this.#hasFreeSlot()
@@ -72,7 +76,8 @@ export class Admission {
     const { count, addedSince } = activeCount.baseline
     const slots = this.#shareOfFreeSlots(count)
     const used = addedSince + this.#inFlight
-    // Slots freed by exits only show up in a new count, so request one before the known slots run out.
+    // Recount once half of the free capacity is used, because only a new count reveals the sessions that have
+    // ended.
     if (used >= slots / 2) void activeCount.refreshSoon()
     return used < slots
   }

@@ -34,7 +34,9 @@ export class Breakers {
     this.#update(target, (breaker) => breaker.failed(this.#runtime.monotonicNowMs()))
   }
 
-  /** Counts the open and half-open breakers of these servers by region. Regions with none are reported as 0. */
+  /**
+   * Counts the servers in each region whose breaker is open or half-open. The result includes counts of 0.
+   */
   openByRegion(servers: readonly RegionInstance[]): ReadonlyMap<string, number> {
     const open = new Map<string, number>()
     for (const server of servers) {
@@ -72,8 +74,8 @@ export const INITIAL_COOLDOWN_MS = 1_000
 export const MAX_COOLDOWN_MS = 30_000
 
 /**
- * A circuit breaker. While it is half-open, one trial request decides whether it closes or opens again. The
- * caller passes in the time, so the breaker needs no timer.
+ * A circuit breaker. In the half-open state, one trial request decides whether the breaker closes or reopens.
+ * The caller passes in the time, so the breaker needs no timer.
  */
 export class Breaker {
   #state: 'closed' | 'open' | 'half-open' = 'closed'
@@ -94,7 +96,7 @@ export class Breaker {
     if (!this.canAcquire(nowMs)) return false
     if (this.#state === 'closed') return true
     this.#state = 'half-open'
-    // If this trial never reports a result, another one is allowed after the next cooldown.
+    // Restart the cooldown, so that a new trial is allowed even if this trial never reports a result.
     this.#cooldownEndsAtMs = nowMs + this.#cooldownMs
     return true
   }

@@ -6,8 +6,8 @@ import { every, type Runtime } from '../../base/runtime-port.ts'
 export interface ClusterValues {
   read(name: string): Promise<string | undefined>
   /**
-   * Compare-and-set: stores `value` if the current value is `expected`, where `undefined` means no value.
-   * Returns the value that is stored afterward, which may come from a concurrent writer.
+   * Compare-and-set: stores `value` if the current value is `expected`. `undefined` stands for a missing
+   * value. Returns the value that is stored afterward, which may come from a concurrent writer.
    */
   replace(name: string, expected: string | undefined, value: string | undefined): Promise<string | undefined>
 }
@@ -18,11 +18,14 @@ export interface HasClusterValues {
 
 const SECRET_NAME = 'secret'
 /**
- * Holds `PREVIOUS NEXT TIMESTAMP` for servers that start during a renewal. It is deleted when the previous
- * secret expires.
+ * The key of the renewal record, which gives the previous secret to servers that start during a renewal. The
+ * record has the format `PREVIOUS NEXT TIMESTAMP` and is deleted when the previous secret expires.
  */
 const RENEWAL_NAME = 'secret_renewal'
-/** Set when the first server with a PLAYER_KEY starts. From then on, every server needs one. */
+/**
+ * This key is set when the first server with a PLAYER_KEY starts. From then on, every server needs a
+ * PLAYER_KEY.
+ */
 const PROTECTED_NAME = 'protected'
 
 export async function isProtected(values: ClusterValues): Promise<boolean> {
@@ -35,7 +38,7 @@ export async function setProtected(values: ClusterValues, enabled: boolean): Pro
     await values.replace(PROTECTED_NAME, current, enabled ? 'true' : undefined)
 }
 
-/** Replaces the cluster secret. Running servers pick up the new one on their next poll. */
+/** Replaces the cluster secret. Running servers load the new secret on their next poll. */
 export async function renewSecret(values: ClusterValues, generated: string, nowMs: number): Promise<void> {
   const current = await values.read(SECRET_NAME)
   // Write the renewal record first, so that a server that reads the new secret also finds the record.
@@ -46,19 +49,22 @@ export async function renewSecret(values: ClusterValues, generated: string, nowM
 }
 
 const POLL_INTERVAL_MS = 2_000
-/** How long a server keeps signing with the previous secret, so that all servers can learn the new one first. */
+/**
+ * How long a server keeps signing with the previous secret, so that its peers have time to load the new
+ * secret.
+ */
 const SIGN_WITH_PREVIOUS_MS = 10_000
 /** How long the previous secret is accepted after a renewal. */
 const ACCEPT_PREVIOUS_MS = 60_000
 /**
- * The shorter period for a server that starts after the renewal. That server relies on wall clocks, so this
- * leaves 30 seconds for clock skew.
+ * How long the previous secret is accepted by a server that starts after the renewal. Such a server measures
+ * the time on the wall clock, so the period is 30 seconds shorter to allow for clock skew.
  */
 const ACCEPT_PREVIOUS_AFTER_STARTUP_MS = 30_000
 
 /**
  * The secret from which servers and operators derive their credentials. The first server to open a store
- * creates it, so it needs no configuration.
+ * generates the secret, so no configuration is needed.
  */
 export class ClusterSecret {
   readonly #values: ClusterValues
@@ -73,8 +79,8 @@ export class ClusterSecret {
   #hasRenewalRecord = false
   #hasFailed = false
   /**
-   * The previous secret, if this server started after the renewal. It is valid for server credentials only,
-   * so that restoring a backup cannot make old operator tokens valid again.
+   * The previous secret, or undefined unless this server started after the renewal. This secret verifies only
+   * server credentials, so that restoring a backup cannot make old operator tokens valid again.
    */
   serverOnlySecret: Uint8Array | undefined
   /** Whether the cluster requires every server to have a PLAYER_KEY. */
@@ -87,7 +93,7 @@ export class ClusterSecret {
     this.#log = log
   }
 
-  /** Loads the secret. If the cluster has none yet, `generated` becomes the secret. */
+  /** Loads the cluster secret. If the store has no secret yet, `generated` is saved as the secret. */
   static async open(
     values: ClusterValues,
     generated: string,
@@ -100,13 +106,14 @@ export class ClusterSecret {
   }
 
   /**
-   * Loads the previous secret if a renewal is in progress, because the running servers still use it. Only
-   * servers call this method: operator tokens must always be derived from the new secret.
+   * Loads the previous secret if a renewal is in progress, because running servers still use that secret.
+   * Only servers may call this method: operator tokens must always be derived from the new secret.
    */
   async joinRenewal(): Promise<void> {
     const renewal = this.#parseRenewal(await this.#values.read(RENEWAL_NAME))
     if (!renewal) return
-    // A timestamp in the future means that a clock is wrong. That must not extend the previous secret's life.
+    // Use the absolute value, so that a future timestamp from a wrong clock cannot delay the previous
+    // secret's expiry.
     const ageMs = Math.abs(this.#runtime.wallNowMs() - renewal.atMs)
     this.serverOnlySecret = decodeSecret(renewal.previous)
     this.#keepPrevious(this.serverOnlySecret, ageMs, ACCEPT_PREVIOUS_AFTER_STARTUP_MS)
@@ -162,7 +169,10 @@ export class ClusterSecret {
     this.#hasRenewalRecord = true
   }
 
-  /** Once the record is deleted, even a server with a wrong clock cannot accept the previous secret again. */
+  /**
+   * Deletes the renewal record once the previous secret has expired, so that a server that starts with a
+   * wrong clock cannot accept that secret again.
+   */
   async #deleteExpiredRenewal(): Promise<void> {
     if (!this.#hasRenewalRecord || this.#ageMs() < this.#acceptPreviousMs) return
     const record = await this.#values.read(RENEWAL_NAME)
@@ -170,7 +180,7 @@ export class ClusterSecret {
     this.#hasRenewalRecord = false
   }
 
-  /** Returns undefined unless the record describes the renewal that produced the current secret. */
+  /** Parses a renewal record, or returns undefined if that renewal did not produce the current secret. */
   #parseRenewal(record: string | undefined): { previous: string; atMs: number } | undefined {
     const [, previous = '', next, atMs] = /^(\S+) (\S+) (\d+)$/.exec(record ?? '') ?? []
     return next === encodeSecret(this.#current) ? { previous, atMs: Number(atMs) } : undefined

@@ -29,7 +29,7 @@ export class RegistrationRejectedError extends OperatingError {
   }
 }
 
-/** The connection to another server failed, or it closed before the response was complete. */
+/** The connection to another server failed or closed before the response was complete. */
 export class RegionUnreachableError extends OperatingError {
   readonly code = 'region_unreachable'
   /** 'no' if the connection was never established, which means that the request was not sent. */

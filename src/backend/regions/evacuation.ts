@@ -40,7 +40,10 @@ interface EvacuationDeps {
 /** The progress of one region's evacuation. */
 interface Progress {
   moved: number
-  /** The cursor of the next page, so that sessions that fail to move do not block the ones behind them. */
+  /**
+   * The pagination cursor. It is kept between rounds, so that sessions that fail to move do not block later
+   * pages.
+   */
   after?: ListPosition | undefined
   isStuck?: boolean
 }
@@ -55,12 +58,14 @@ interface Progress {
 export class Evacuation {
   readonly #deps: EvacuationDeps
   readonly #stop = new AbortController()
-  /** Tracks the moves since the last count, so that they do not all go to the same region. */
+  /**
+   * Tracks the moves since the last session count, so that the moves are spread across the target regions.
+   */
   readonly #starts = new RecentStarts()
   readonly #progressByRegion = new Map<string, Progress>()
   /**
-   * Session counts for regions that have a capacity. The counts in the registry are several seconds old and
-   * would miss the latest moves.
+   * Session counts from the store, for regions that have a session limit. The counts in the registry are
+   * several seconds old and would miss the latest moves.
    */
   readonly #counts = new Map<string, { activeSessions: number; countedAtMs: number }>()
   #countedAtMs = Number.NEGATIVE_INFINITY
@@ -75,12 +80,12 @@ export class Evacuation {
   start(): void {
     const { runtime } = this.#deps
     const round = async () => {
-      const endMs = runtime.monotonicNowMs() + ROUND_MS
+      const nextRoundAtMs = runtime.monotonicNowMs() + ROUND_MS
       await this.#round()
-      return endMs
+      return nextRoundAtMs
     }
-    this.#loop = every(runtime, this.#stop.signal, round, (endMs) =>
-      Math.max(0, endMs - runtime.monotonicNowMs()),
+    this.#loop = every(runtime, this.#stop.signal, round, (nextRoundAtMs) =>
+      Math.max(0, nextRoundAtMs - runtime.monotonicNowMs()),
     )
   }
 
@@ -100,7 +105,7 @@ export class Evacuation {
     }
   }
 
-  /** Returns `fallback` if `work` fails, so that a store error in one region does not block the others. */
+  /** Returns `fallback` if `work` fails, so that a store error in one region does not block other regions. */
   async #withFallback<T>(fallback: T, work: () => Promise<T>): Promise<T> {
     try {
       return await work()
@@ -125,7 +130,7 @@ export class Evacuation {
     return [...new Set([...regions.drained, ...failed])].filter((region) => regions.isAssignedHere(region))
   }
 
-  /** Returns the number of sessions that it tried to move. */
+  /** Moves up to `limit` sessions out of the region, and returns the number of attempted moves. */
   async #evacuate(region: string, limit: number): Promise<number> {
     const { store, runtime, log } = this.#deps
     const progress = this.#progressByRegion.get(region) ?? { moved: 0 }
@@ -154,7 +159,10 @@ export class Evacuation {
     return attempted
   }
 
-  /** Runs between batches of moves, so that each move is included either in the count or in `#starts`. */
+  /**
+   * Refreshes the session counts of the target regions. Call it only between batches of moves, so that each
+   * move is counted exactly once: either by the store or by `#starts`.
+   */
   async #countTargets(): Promise<void> {
     const { store, regions, runtime } = this.#deps
     if (runtime.monotonicNowMs() - this.#countedAtMs < POLL_INTERVAL_MS) return
@@ -212,8 +220,8 @@ export class Evacuation {
   }
 
   /**
-   * Picks the least loaded region. Unlike a start, a move does not contact the target server, so
-   * unauthenticated servers rank below the main server.
+   * Picks the least loaded region, trying authenticated regional servers first and main servers second.
+   * Unauthenticated servers come last, because a move never checks that its target works.
    */
   #pickTarget(from: string): RankedServer | undefined {
     return (

@@ -9,9 +9,9 @@ export const MAX_KNOWN_SERVERS = 1000
 export const UNAVAILABLE_AFTER_MISSED_HEARTBEATS = 3
 /** A server that misses this many heartbeats is removed from the list. */
 const REMOVE_AFTER_MISSED_HEARTBEATS = 10
-/** The longest time by which a session count can arrive out of order. */
+/** The maximum expected delay of a session count that arrives out of order. */
 const MAX_COUNT_DELAY_MS = 30_000
-/** How long a new server gets to join the mesh after it registers with main. It starts both at once. */
+/** How long a newly registered server gets to join the mesh before it is treated as a non-member. */
 const MESH_JOIN_GRACE_MS = 1_000
 
 interface Entry {
@@ -19,9 +19,9 @@ interface Entry {
   /** The server's node name in the mesh, if it has ever been a member. */
   readonly node?: string
   /**
-   * A 'member' is available until the mesh reports otherwise. A 'registered' server is available while its
-   * heartbeats arrive. A 'lost' server was declared dead by the mesh, and is unavailable until it sends
-   * another heartbeat or rejoins.
+   * - 'member': available until the mesh reports otherwise.
+   * - 'registered': available while its heartbeats arrive.
+   * - 'lost': declared dead by the mesh, and unavailable until it sends another heartbeat or rejoins.
    */
   readonly state: 'member' | 'registered' | 'lost'
   readonly seenAtMs: number
@@ -44,7 +44,7 @@ export class KnownServers {
   /** The sorted keys, cached until an entry is added or removed. */
   #sortedKeys: readonly string[] | undefined
   /** The registrations that `takeRegistered` has not returned yet, with the time each one arrived. */
-  readonly #registered = new Map<string, number>()
+  readonly #pendingRegistrations = new Map<string, number>()
   /** The regions that an operator has drained. Their servers get no new sessions. */
   drainedRegions: readonly string[] = []
 
@@ -54,12 +54,14 @@ export class KnownServers {
     this.#reservedRegions = reservedRegions
   }
 
-  /** Handles both registrations and heartbeats, which are the same message. Each replaces the previous one. */
+  /**
+   * Records a registration or a heartbeat, which use the same message. The server's old metadata is replaced.
+   */
   register(registration: RegionRegistration): RegionInstance {
     const facts: ServerMetadata = { ...registration, role: 'regional' }
     const entry = this.#replace(facts)
     const key = serverKey(facts)
-    if (!this.#registered.has(key)) this.#registered.set(key, entry.seenAtMs)
+    if (!this.#pendingRegistrations.has(key)) this.#pendingRegistrations.set(key, entry.seenAtMs)
     return this.#toInstance(entry)
   }
 
@@ -69,9 +71,9 @@ export class KnownServers {
    */
   takeRegistered(limit: number): { readonly facts: ServerMetadata; readonly atMs: number }[] {
     const taken: { readonly facts: ServerMetadata; readonly atMs: number }[] = []
-    for (const [key, atMs] of this.#registered) {
+    for (const [key, atMs] of this.#pendingRegistrations) {
       if (taken.length === limit || this.#runtime.monotonicNowMs() - atMs < MESH_JOIN_GRACE_MS) break
-      this.#registered.delete(key)
+      this.#pendingRegistrations.delete(key)
       const entry = this.#entries.get(key)
       if (entry?.state === 'registered') taken.push({ facts: entry.facts, atMs: entry.seenAtWallMs })
     }
@@ -81,17 +83,18 @@ export class KnownServers {
   /** Records a server that registered with another main server. `atMs` is on that main server's clock. */
   addRemoteRegistration(facts: ServerMetadata, atMs: number): void {
     const known = this.#entries.get(serverKey(facts))
-    // The registration may be older than the failure. If the server is still running, it will register again.
+    // Ignore a registration from before the server was declared dead. A running server will register again.
     if (known?.state === 'lost' && atMs <= known.seenAtWallMs) return
     try {
       this.#replace(facts)
     } catch (error) {
-      // The other main server may have free space, or may not know about the conflict. Ignore the entry here.
+      // Ignore a rejected entry. The other main server may have accepted it because that server's list was
+      // not full or had no conflicting name.
       if (!(error instanceof RegistrationRejectedError)) throw error
     }
   }
 
-  /** Records the facts advertised by a live mesh member. */
+  /** Records the metadata advertised by a live mesh member. */
   updateMember(node: string, facts: ServerMetadata): void {
     const key = serverKey(facts)
     for (const [otherKey, other] of this.#entries) {
@@ -145,7 +148,9 @@ export class KnownServers {
     })
   }
 
-  /** Returns whether the lease holder is known to be draining or unavailable. Unknown servers return false. */
+  /**
+   * Returns true if the lease holder is known to be draining or unavailable, and false for an unknown server.
+   */
   isKnownUnavailable({ name, facts, registered }: ServerLease): boolean {
     const entry = registered ? this.#entries.get(serverKey(facts)) : this.#findByNode(name)
     return entry !== undefined && (entry.facts.draining || !this.#isAvailable(entry))
@@ -168,7 +173,8 @@ export class KnownServers {
       )
     }
     const key = serverKey(facts)
-    // Mesh members are identified by address, because several servers in a region may share an instance name.
+    // Remove entries with the same instance name at another address. Keep mesh members, because several
+    // running members may share an instance name.
     const replaced = before.filter(([other, { state }]) => other !== key && state !== 'member')
     for (const [other] of replaced) this.#remove(other)
     const known = this.#entries.get(key)
@@ -202,7 +208,7 @@ export class KnownServers {
 
   #remove(key: string): void {
     this.#entries.delete(key)
-    this.#registered.delete(key)
+    this.#pendingRegistrations.delete(key)
     this.#sortedKeys = undefined
   }
 
@@ -216,8 +222,8 @@ export class KnownServers {
   }
 
   /**
-   * Anyone can register in an open cluster, so a full list evicts the unauthenticated server that was seen
-   * least recently. Returns false if there is none.
+   * If the list is full, evicts the least recently seen unauthenticated server, so that fake registrations
+   * cannot lock out real servers. Returns false if the list is full of authenticated servers.
    */
   #makeRoom(): boolean {
     if (this.#entries.size < MAX_KNOWN_SERVERS) return true
@@ -254,13 +260,13 @@ export class KnownServers {
 }
 
 /**
- * Keeps the newer of two session counts, because heartbeats and mesh updates can arrive out of order. If the
- * reported timestamp is more than `MAX_COUNT_DELAY_MS` older, the sender's clock must have been set back, so
- * the reported count is used.
+ * Keeps the newer of two session counts, because heartbeats and mesh updates can arrive out of order. A
+ * reported count that is older by more than `MAX_COUNT_DELAY_MS` is accepted anyway, on the assumption that
+ * the sender's clock was set back.
  */
 function withNewestCount(reported: ServerMetadata, known: ServerMetadata): ServerMetadata {
-  const lateMs = (known.countedAt ?? 0) - (reported.countedAt ?? Infinity)
-  if (lateMs <= 0 || lateMs > MAX_COUNT_DELAY_MS || known.activeSessions === undefined) return reported
+  const delayMs = (known.countedAt ?? 0) - (reported.countedAt ?? Infinity)
+  if (delayMs <= 0 || delayMs > MAX_COUNT_DELAY_MS || known.activeSessions === undefined) return reported
   const { activeSessions, countedAt = 0 } = known
   return { ...reported, activeSessions, countedAt }
 }

@@ -8,7 +8,7 @@ export interface MeshMember {
   /** A 'suspect' member has stopped responding but has not been declared dead yet. */
   readonly status: 'alive' | 'suspect' | 'dead' | 'left'
   readonly isSelf: boolean
-  /** The member's facts, once they have reached this server. */
+  /** The member's metadata, or undefined if it has not arrived yet. */
   readonly facts?: ServerMetadata
 }
 
@@ -30,13 +30,13 @@ export interface Mesh {
   /** The default URL at which other machines reach this process's HTTP server. */
   readonly origin: string
   members(): readonly MeshMember[]
-  /** Publishes this server's facts to all members. */
+  /** Publishes this server's metadata to all members. */
   describe(facts: ServerMetadata): void
   /** Queries every member, including this one, for its view of the membership. */
   queryViews(): Promise<readonly MeshView[]>
   /** Sends a message to all members. */
   broadcast(message: string): void
-  /** Resolves as soon as one of these nodes accepts this node. Otherwise rejects with each node's error. */
+  /** Joins the mesh through any of the addresses. If every address fails, rejects with all of the errors. */
   join(addresses: readonly string[]): Promise<void>
   /** Notifies the other members that this server is leaving, and then closes the node. */
   close(): Promise<void>

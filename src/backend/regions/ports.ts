@@ -10,7 +10,7 @@ export interface PlacedStartRequest extends StartRequest {
   readonly latenciesMs?: ReadonlyMap<string, number>
   /** The player's location. */
   readonly location?: Location
-  /** Main forwards this key so that the regional server derives the same session ID from it. */
+  /** The main server forwards this key so that the regional server derives the same session ID. */
   readonly idempotencyKey?: string
 }
 
@@ -21,8 +21,8 @@ export interface StartAttempt extends PlacedStartRequest {
 }
 
 /**
- * A regional server's response that main relays unchanged. It is either a session or a rejection that every
- * other region would also return.
+ * A regional server's response that the main server relays unchanged. It is either a session or a rejection
+ * that every other region would also return.
  */
 export interface RegionResponse {
   readonly status: number
@@ -34,7 +34,7 @@ export interface RegionResponse {
 export type ForwardResult =
   | { readonly kind: 'answered'; readonly response: RegionResponse }
   /**
-   * `countsAsFailure` is false if the region is healthy but full, which leaves its circuit breaker unchanged.
+   * `countsAsFailure` is true if the failure counts toward opening the server's circuit breaker.
    * `mayHaveSucceeded` is true if the region may have created the session despite the failure.
    */
   | {

@@ -13,14 +13,14 @@ import {
 /** How long a registry snapshot stays valid. This is long enough to tolerate a few failed reads. */
 const SNAPSHOT_TTL_MS = 15_000
 /**
- * Without a mesh response for this long, this server may be partitioned from the others. This is shorter than
- * the time that the mesh needs to declare a member dead.
+ * After this long without a mesh response, this server assumes that it may be partitioned from its peers. The
+ * value is shorter than the time that the mesh needs to declare a member dead.
  */
 const MESH_SILENCE_MS = 2_000
 /**
- * Another server's lease is stale once it stays unchanged while this server renews its own lease this many
- * times. Counting renewals instead of seconds means that a slow store or a pause in this process cannot make
- * healthy servers look dead.
+ * A peer's lease is stale if it has not changed during this many renewals of the local lease. Counting
+ * renewals instead of seconds keeps a slow store or a pause in this process from making healthy peers look
+ * dead.
  */
 const STALE_AFTER_RENEWALS = 3
 
@@ -28,15 +28,15 @@ interface Snapshot {
   readonly content: RegistryContent
   readonly localLease: ServerLease
   readonly atMs: number
-  /** For each server, the number of times that this server has renewed its lease since that server last did. */
+  /** For each server, the number of local lease renewals since that server's lease last changed. */
   readonly missedRenewals: ReadonlyMap<string, number>
 }
 
 /**
  * Determines which regions are draining or unavailable, and how long each outage has lasted.
  *
- * A server that has just started or has lost the store cannot see other servers either. To avoid false
- * alarms, a server reports outages only while it can read its own lease in the registry.
+ * A server reports outages only while it can read its own lease in the registry. Otherwise, a server that has
+ * just started or cannot reach the store would report healthy regions as unavailable.
  */
 export class RegionHealth {
   readonly #servers: KnownServers
@@ -62,7 +62,8 @@ export class RegionHealth {
       atMs: this.#runtime.monotonicNowMs(),
       missedRenewals: countMissedRenewals(previous, content, localLease),
     }
-    // A gap between reads may mean that the store was down, in which case no region could renew its lease.
+    // Reset the outage timers after a gap between reads. The store may have been down, which would have kept
+    // healthy regions from renewing their leases.
     if (!previous) this.#outageStartsMs.clear()
     this.#updateOutages()
   }
@@ -79,10 +80,11 @@ export class RegionHealth {
     if (this.drained.includes(region)) return true
     const { content } = snapshot
     const leases = regionLeases(content, region)
-    // An isolated server can take tens of seconds to declare a member dead, so rely on stale leases instead.
+    // If the mesh is silent, rely on stale leases. An isolated mesh node can take tens of seconds to detect a
+    // crash.
     if (!this.#isMeshResponsive() && leases.length > 0 && leases.every((server) => this.#isStale(server)))
       return true
-    if (this.#servers.hasAvailable(region, isAuthenticated(content, region))) return false
+    if (this.#servers.hasAvailable(region, hasHadAuthenticatedServer(content, region))) return false
     return leases.every((server) => this.#isServerUnavailable(server))
   }
 
@@ -93,8 +95,8 @@ export class RegionHealth {
   }
 
   /**
-   * Returns how long a watched region has had no lease, as of the last read. Only time that some server has
-   * observed counts.
+   * Returns how long a watched region has had no lease, as of the last registry read. Periods when no server
+   * was watching the region are excluded.
    */
   outageMs(region: string): number {
     const snapshot = this.#freshSnapshot()
@@ -102,7 +104,10 @@ export class RegionHealth {
     return snapshot && startMs !== undefined ? snapshot.atMs - startMs : 0
   }
 
-  /** Returns the rows that this server must write so that failover survives restarts. Usually there are none. */
+  /**
+   * Returns the failover state that still has to be saved to the registry to survive a restart. The list is
+   * usually empty.
+   */
   unsavedRows(): RegistryRow[] {
     const snapshot = this.#freshSnapshot()
     if (!snapshot) return []
@@ -111,7 +116,7 @@ export class RegionHealth {
     const rows: RegistryRow[] = []
     for (const region of regions) {
       if (region !== localLease.facts.region && !this.isAssignedHere(region)) continue
-      if (isAuthenticated(content, region) && !content.authenticatedRegions.includes(region))
+      if (hasHadAuthenticatedServer(content, region) && !content.authenticatedRegions.includes(region))
         rows.push(toAuthenticatedRow(region))
       const storedMs = content.outagesMs.get(region) ?? 0
       const outageMs = Math.floor(this.outageMs(region))
@@ -168,16 +173,19 @@ export class RegionHealth {
   }
 
   /**
-   * The mesh detects a crash first, but if this server gets no mesh responses, it may be the one that is
-   * isolated. The lease distinguishes the two cases, because a server on the other side of a partition keeps
-   * renewing it.
+   * Returns true if the server's lease is stale or the server is known to have failed. A mesh member's
+   * failure is trusted only while this server gets mesh responses. Without responses, this server may be
+   * partitioned from a healthy member, so only the lease is reliable.
    */
   #isServerUnavailable(server: ServerLease): boolean {
     const canTrustFailure = this.#isMeshResponsive() || server.registered !== undefined
     return (canTrustFailure && this.#servers.isKnownUnavailable(server)) || this.#isStale(server)
   }
 
-  /** A server that registered before it joined the mesh has two rows. Both are stale when its own lease is. */
+  /**
+   * Looks up staleness by server, not by lease. A server that registered before it joined the mesh has a
+   * second lease, written by a main server, and both leases must become stale together.
+   */
   #isStale({ facts }: ServerLease): boolean {
     return (this.#snapshot?.missedRenewals.get(serverKey(facts)) ?? 0) >= STALE_AFTER_RENEWALS
   }
@@ -192,7 +200,10 @@ export class RegionHealth {
   }
 }
 
-/** Leases without `renewedAt` never become stale; they only expire. */
+/**
+ * Counts each server's missed lease renewals. A lease without `renewedAt` never becomes stale, but still
+ * expires.
+ */
 function countMissedRenewals(
   previous: Snapshot | undefined,
   { servers }: RegistryContent,
@@ -207,7 +218,8 @@ function countMissedRenewals(
     if (renewedAt !== undefined && renewedAt === before.get(name))
       missed.set(key, (previous.missedRenewals.get(key) ?? 0) + localRenewals)
   }
-  // A registration can outlive the server's own lease. It stays stale until the next heartbeat.
+  // A server's registration can outlive the lease that the server wrote. Keep the server marked as stale
+  // until it sends a new heartbeat.
   const heartbeats = new Map(previous.content.servers.map(({ name, registered }) => [name, registered?.atMs]))
   for (const { name, facts, registered } of servers) {
     const key = serverKey(facts)
@@ -223,7 +235,10 @@ function countMissedRenewals(
 }
 
 /** Whether the region has, or ever had, an authenticated server. */
-function isAuthenticated({ servers, authenticatedRegions }: RegistryContent, region: string): boolean {
+function hasHadAuthenticatedServer(
+  { servers, authenticatedRegions }: RegistryContent,
+  region: string,
+): boolean {
   return (
     authenticatedRegions.includes(region) ||
     servers.some(({ facts }) => facts.region === region && facts.isProven)
@@ -231,14 +246,17 @@ function isAuthenticated({ servers, authenticatedRegions }: RegistryContent, reg
 }
 
 /**
- * Anyone can register in an open cluster, so an unauthenticated server cannot keep an authenticated region
- * available.
+ * Returns whether the server counts toward its region's availability. Once a region has had an authenticated
+ * server, unauthenticated servers are ignored, so that a fake registration cannot hide an outage.
  */
 function countsForRegion(content: RegistryContent, { facts }: ServerLease): boolean {
-  return facts.isProven || !isAuthenticated(content, facts.region)
+  return facts.isProven || !hasHadAuthenticatedServer(content, facts.region)
 }
 
-/** Ignores the last heartbeat of a server that has shut down, which stays in the registry for three intervals. */
+/**
+ * Returns whether the region has a lease from a running server. A server that has shut down does not count,
+ * although its final heartbeat stays in the registry for three intervals.
+ */
 function hasRunningServer(content: RegistryContent, region: string): boolean {
   return regionLeases(content, region).some(
     ({ facts, registered }) => !(registered && facts.isProven && facts.draining),

@@ -2,13 +2,12 @@ import type { RegionInstance } from './region.ts'
 
 /**
  * Computes the load of regions. A session belongs to a region, and any server in that region can serve it. A
- * region's capacity is therefore the sum of its servers' capacities, and each server has a share of its
- * sessions.
+ * region's capacity is therefore the sum of its servers' capacities.
  */
 
 /**
- * Groups servers by region. Unauthenticated servers form a separate group, so that the numbers they report
- * cannot affect the authenticated ones.
+ * Groups servers by region. A region's unauthenticated servers form a separate group, so that a fake
+ * registration cannot distort the load of the authenticated servers.
  */
 export function serversByRegion(instances: readonly RegionInstance[]): RegionInstance[][] {
   const groups = new Map<string, RegionInstance[]>()
@@ -29,8 +28,11 @@ export function groupKey({ region, isProven }: RegionInstance): string {
   return isProven ? region : `${region} unproven`
 }
 
-/** Returns the server with the newest session count. Its `activeSessions` is absent if no server has sent one. */
-export function newestCount(servers: readonly RegionInstance[]): RegionInstance | undefined {
+/**
+ * Returns the server with the newest session count. If no server has reported a count, the returned server
+ * has no `activeSessions`.
+ */
+export function serverWithNewestCount(servers: readonly RegionInstance[]): RegionInstance | undefined {
   if (servers.length === 1) return servers[0]
   const counted = servers.filter(({ activeSessions }) => activeSessions !== undefined)
   const [first, ...others] = counted.length > 0 ? counted : servers
@@ -65,7 +67,7 @@ export function acceptsSessions({ liveness, draining }: RegionInstance): boolean
 
 /**
  * Divides each region's active sessions among its servers, in whole numbers that add up to the region's
- * total. Draining and unavailable servers get none, unless the region has no other servers.
+ * total. Draining and unavailable servers get 0 sessions, unless the region has no other servers.
  */
 export function sessionsByServer(
   instances: readonly RegionInstance[],
@@ -74,7 +76,7 @@ export function sessionsByServer(
 }
 
 function divideSessions(servers: readonly RegionInstance[]): [RegionInstance, number | undefined][] {
-  const activeSessions = newestCount(servers)?.activeSessions
+  const activeSessions = serverWithNewestCount(servers)?.activeSessions
   if (activeSessions === undefined) return servers.map((server) => [server, undefined])
   const available = servers.filter(acceptsSessions)
   const serving = available.length > 0 ? available : servers

@@ -24,8 +24,8 @@ export class RegionNames {
   }
 
   /**
-   * Rejects with `RegionNotFoundError` for an unknown region. It checks the store before rejecting, because
-   * this server may not have seen a new region yet.
+   * Rejects with `RegionNotFoundError` if the region is unknown. A name that is not in memory is looked up in
+   * the store, because this server may not have seen a new region yet.
    */
   async assertKnown(region: string, deadline: Deadline): Promise<void> {
     const { localRegion, servers } = this.#deps

@@ -17,28 +17,30 @@ export interface RegionRegistration {
   /** Distinguishes the servers within a region. */
   readonly instance: string
   readonly baseUrl: string
-  /** The server's heartbeat interval, which determines when it is considered unavailable. */
+  /** The heartbeat interval. A server that misses several heartbeats is considered unavailable. */
   readonly intervalMs: number
   /** The maximum number of active sessions. Absent if there is no limit. */
   readonly capacity?: number
   /** The number of active sessions in the whole region, not only on this server. */
   readonly activeSessions?: number
-  /** When `activeSessions` was counted, on the sender's clock. Used to detect repeated and late counts. */
+  /**
+   * When `activeSessions` was counted, on the sender's clock. Identifies duplicate and out-of-order counts.
+   */
   readonly countedAt?: number
   /** A draining server accepts no new sessions. */
   readonly draining: boolean
   readonly location?: Location
   /** The URL at which players reach the server. */
   readonly playerUrl?: string
-  /** The maximum number of starts per forwarded request. Absent if the server does not support batching. */
+  /** The maximum number of start requests per batch. Absent if the server does not support batching. */
   readonly startsPerBatch?: number
   /** Whether the server is authenticated, either by the cluster secret or by an operator who registered it. */
   readonly isProven: boolean
 }
 
 /**
- * Returns the region's metric label. Unauthenticated regions share one label, because anyone can register a
- * region in an open cluster and each distinct label uses memory until the process exits.
+ * Returns the region's metric label. Unauthenticated servers all share the label `other`, so that an attacker
+ * cannot exhaust memory by registering many region names.
  */
 export function regionLabel({ region, isProven }: RegionRegistration): string {
   return isProven ? region : 'other'
@@ -58,11 +60,11 @@ export const DEFAULT_INSTANCE = 'default'
 /** A registered regional server, as the main server currently sees it. */
 export interface RegionInstance extends RegionRegistration {
   readonly liveness: 'available' | 'unavailable'
-  /**
-   * When the server was last seen, on the wall clock. It is for display only and does not affect
-   * availability.
-   */
+  /** When the server was last seen, on the wall clock. Used only for display. */
   readonly lastSeenAtMs: number
-  /** When main received `activeSessions`, on the monotonic clock. The count does not include later starts. */
+  /**
+   * When the main server received `activeSessions`, on the monotonic clock. Sessions started after this time
+   * are not in the count.
+   */
   readonly countedAtMs: number
 }

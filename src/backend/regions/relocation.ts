@@ -5,17 +5,20 @@ import type { RegionHealth } from './region-health.ts'
 import type { Placer } from './placement/placer.ts'
 
 /**
- * Chooses a new region for a connected player whose region is draining or unavailable. Returns undefined to
- * leave the session where it is for now.
+ * Chooses a new region for a connected player whose region is draining or unavailable, or returns undefined
+ * if the session should stay where it is for now.
  *
- * During a drain, only `Evacuation` moves sessions into regions that have a capacity. Otherwise both could
- * claim the same free slots.
+ * During a drain, this function skips regions that have a session limit and leaves those moves to
+ * `Evacuation`. Otherwise, the two together could exceed the limit.
  */
 export type Relocate = (session: Session, context: RequestContext) => Promise<string | undefined>
 
 type Regions = Pick<RegionHealth, 'drained' | 'availableServers'>
 
-/** The main server applies its placement policy. `localRegion` is undefined if main runs no sessions itself. */
+/**
+ * Relocates by the main server's placement policy. `localRegion` is the main server's region, or undefined if
+ * the main server runs no sessions.
+ */
 export function relocateOnMain(placer: Placer, regions: Regions, localRegion: string | undefined): Relocate {
   return async ({ sessionId, userId, region }, context) => {
     const lastRegion = await placer.findLastRegion(userId, context)
@@ -24,7 +27,7 @@ export function relocateOnMain(placer: Placer, regions: Regions, localRegion: st
       ({ instance, freeSlots }) =>
         instance.region !== region && freeSlots > 0 && placer.isReachable(instance),
     )
-    // A move does not contact the target server, so unauthenticated servers rank below the main server.
+    // Prefer the main server to an unauthenticated server, because a move never checks that its target works.
     if (!best?.instance.isProven && localRegion !== undefined && localRegion !== region) return localRegion
     if (!best || (best.freeSlots !== Infinity && regions.drained.includes(region))) return undefined
     placer.recordStart(best)
@@ -32,7 +35,7 @@ export function relocateOnMain(placer: Placer, regions: Regions, localRegion: st
   }
 }
 
-/** A regional server moves the session to its own region, or to the main server's region if its own is full. */
+/** Relocates to the local region, or to the main server's region if the local region is full. */
 export function relocateOnRegional(admission: Admission, regions: Regions, localRegion: string): Relocate {
   return async ({ region }) => {
     const { drained } = regions

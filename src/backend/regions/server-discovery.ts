@@ -15,13 +15,13 @@ import {
 } from './server-registry.ts'
 
 /**
- * How often a server renews its lease and reads the registry. A server that is alone in the mesh detects
- * another server's crash within four intervals.
+ * How often a server renews its lease and reads the registry. A server with no mesh peers detects another
+ * server's crash within four intervals.
  */
 const REGISTRY_INTERVAL_MS = 2_000
 /**
- * The minimum heartbeat interval written to the registry. Other main servers see a heartbeat only when they
- * read the registry, and the previous version of Gamemesh reads it this often.
+ * The minimum heartbeat interval written to the registry. Other main servers poll the registry for
+ * heartbeats, and the previous version of Gamemesh polls only every 5 seconds.
  */
 const MIN_SHARED_INTERVAL_MS = 5_000
 /** How long a lease stays in the registry after its last renewal. */
@@ -29,23 +29,23 @@ const LEASE_TTL_MS = 20_000
 /** The TTL of the last lease, written on shutdown. It is the shortest TTL that all stores support. */
 const FINAL_LEASE_TTL_MS = 1_000
 const REGISTRY_TIMEOUT_MS = 4_000
-/** How often to advertise changes to this server's facts and write new registrations to the registry. */
+/** How often to advertise this server's metadata changes and write new registrations to the registry. */
 const ADVERTISE_INTERVAL_MS = 500
 /** The session count is advertised immediately only if it changes by more than this fraction. */
 const MIN_COUNT_CHANGE = 0.01
 /**
- * A new count is advertised at least this often. Main servers add their forwarded starts to the last count,
- * so they need a new one to account for sessions that have ended.
+ * The session count is advertised at least this often. Between counts, main servers only add the sessions
+ * that they start, so their estimate does not reflect sessions that have ended.
  */
 const MAX_COUNT_AGE_MS = 30_000
-/** Limits the registry writes per round, because anyone can register in an open cluster. */
+/** Limits registry writes during a flood of unauthenticated registrations. */
 const MAX_REGISTRATIONS_PER_ROUND = 20
-/** Once the registry holds this many registrations, new unauthenticated ones are not added to it. */
+/** Unauthenticated servers are no longer added once the registry holds this many registrations. */
 const MAX_UNAUTHENTICATED_IN_REGISTRY = 200
-/** How long a new server waits to discover the others before it serves requests without them. */
+/** The longest time that a new server waits to discover its peers before it serves requests. */
 const DISCOVERY_TIMEOUT_MS = 2_000
 const MAX_JOIN_ADDRESSES = 16
-/** The minimum time between join attempts. It is longer than one attempt can take. */
+/** The minimum time between join attempts. It is long enough that attempts never overlap. */
 const JOIN_INTERVAL_MS = 5_000
 /**
  * The number of consecutive failed joins before a warning. Occasional failures are normal, because a crashed
@@ -58,7 +58,7 @@ export interface ServerDiscoveryDeps {
   readonly openMesh: OpenMesh
   readonly servers: KnownServers
   readonly regionHealth: RegionHealth
-  /** Returns this server's current facts. `origin` is the URL to use if no other is known. */
+  /** Returns this server's current metadata. `origin` is the fallback for the server's URL. */
   readonly describe: (origin: string) => ServerMetadata
   /** Called with each message that another server broadcasts. */
   readonly onBroadcast: (message: string) => void
@@ -68,21 +68,21 @@ export interface ServerDiscoveryDeps {
 
 /**
  * Discovers the other servers that share the store. Each server renews its lease in the registry, reads the
- * other leases and joins those servers in the mesh, which then tracks membership.
+ * other leases to find its peers, and joins their mesh. The mesh then tracks membership.
  *
- * If the store or the mesh fails, the server continues with its last known state and with heartbeats.
+ * If the store or the mesh fails, the server relies on its last known state and on heartbeats.
  */
 export class ServerDiscovery {
   readonly #deps: ServerDiscoveryDeps
   readonly #stop = new AbortController()
   #loops: readonly Promise<void>[] = []
   #mesh: Mesh | undefined
-  /** The facts that this server last advertised. */
+  /** The metadata that this server last advertised. */
   #advertised: ServerMetadata | undefined
-  /** The registrations that are in the registry, with the time of each one's last heartbeat. */
-  #registered = new Map<string, number>()
-  #discoveryEndsAtMs = 0
-  /** Sequence numbers of the last registry read that started and the last one whose result was applied. */
+  /** The last heartbeat time of each registration in the registry, by lease name. */
+  #heartbeatTimes = new Map<string, number>()
+  #discoveryDeadlineMs = 0
+  /** Concurrent registry reads are numbered, so that an older result never overwrites a newer result. */
   #lastStartedRead = 0
   #lastAppliedRead = 0
   /** The leases from the last registry read. */
@@ -91,7 +91,7 @@ export class ServerDiscovery {
   #failedJoins = 0
   #nextJoinAtMs = 0
   readonly #peersWithSubscribers = new Set<string>()
-  /** When this server last drained or released a region. */
+  /** When this server last started or canceled the drain of a region. */
   #drainedAt: number | undefined
   /** The last `drainedAt` seen from each peer, on that peer's clock. */
   readonly #peerDrainedAt = new Map<string, number>()
@@ -101,11 +101,11 @@ export class ServerDiscovery {
   }
 
   /**
-   * True for a short time after startup, until this server has received the facts of the other servers or has
-   * found none in the registry.
+   * True after startup until this server has received its peers' metadata, has found no peers in the
+   * registry, or has reached the discovery timeout.
    */
   get isDiscovering(): boolean {
-    if (this.#deps.runtime.monotonicNowMs() >= this.#discoveryEndsAtMs) return false
+    if (this.#deps.runtime.monotonicNowMs() >= this.#discoveryDeadlineMs) return false
     if (!this.#leases) return true
     const others = this.members().filter(({ isSelf }) => !isSelf)
     if (others.length > 0) return others.some(({ status, facts }) => status === 'alive' && !facts)
@@ -124,7 +124,7 @@ export class ServerDiscovery {
 
   start(): void {
     const { runtime } = this.#deps
-    this.#discoveryEndsAtMs = runtime.monotonicNowMs() + DISCOVERY_TIMEOUT_MS
+    this.#discoveryDeadlineMs = runtime.monotonicNowMs() + DISCOVERY_TIMEOUT_MS
     const repeat = (task: () => Promise<void>, intervalMs: number) =>
       every(runtime, this.#stop.signal, task, () => intervalMs)
     this.#loops = [
@@ -148,12 +148,12 @@ export class ServerDiscovery {
     await Promise.all([mesh.close(), renewal.catch(() => {})])
   }
 
-  /** Broadcasts a message to all servers. Unless `force` is set, it is dropped if no server has subscribers. */
+  /** Broadcasts a message if `force` is set or any peer has clients subscribed to session updates. */
   broadcast(message: string, force: boolean): void {
     if (force || this.#peersWithSubscribers.size > 0) this.#mesh?.broadcast(message)
   }
 
-  /** Drains or releases a region and notifies all servers. A drained region gets no new sessions. */
+  /** Starts or cancels a region's drain and notifies all servers. A drained region gets no new sessions. */
   async drain(region: string, isDrained: boolean): Promise<void> {
     const { registry, runtime } = this.#deps
     await this.#withTimeout(REGISTRY_TIMEOUT_MS, registry.put(toDrainRow(region, isDrained)))
@@ -213,7 +213,7 @@ export class ServerDiscovery {
   async #openMesh(): Promise<Mesh> {
     const { openMesh, servers, regionHealth, log } = this.#deps
     const mesh = await openMesh({
-      onMemberChange: (member) => this.#memberChanged(member),
+      onMemberChange: (member) => this.#onMemberChange(member),
       onProbeResponse: () => regionHealth.recordMeshResponse(),
       onBroadcast: (message) => this.#deps.onBroadcast(message),
       onStop: (reason) => {
@@ -226,7 +226,7 @@ export class ServerDiscovery {
     return mesh
   }
 
-  #memberChanged({ name, address, status, isSelf, facts }: MeshMember): void {
+  #onMemberChange({ name, address, status, isSelf, facts }: MeshMember): void {
     if (isSelf) return
     if (facts?.hasFeeds && (status === 'alive' || status === 'suspect')) this.#peersWithSubscribers.add(name)
     else this.#peersWithSubscribers.delete(name)
@@ -251,14 +251,19 @@ export class ServerDiscovery {
     })
   }
 
-  #currentFacts(mesh: Mesh): ServerMetadata {
+  #currentMetadata(mesh: Mesh): ServerMetadata {
     const facts = this.#deps.describe(mesh.origin)
     return this.#drainedAt === undefined ? facts : { ...facts, drainedAt: this.#drainedAt }
   }
 
   #buildLease(mesh: Mesh): ServerLease {
     const { name, address: meshAddress } = mesh
-    return { name, facts: this.#currentFacts(mesh), meshAddress, renewedAt: this.#deps.runtime.wallNowMs() }
+    return {
+      name,
+      facts: this.#currentMetadata(mesh),
+      meshAddress,
+      renewedAt: this.#deps.runtime.wallNowMs(),
+    }
   }
 
   async #advertiseChanges(): Promise<void> {
@@ -269,14 +274,14 @@ export class ServerDiscovery {
   }
 
   #advertise(mesh: Mesh): void {
-    const facts = this.#currentFacts(mesh)
+    const facts = this.#currentMetadata(mesh)
     if (this.#advertised && !hasSignificantChange(this.#advertised, facts)) return
     this.#advertised = facts
     mesh.describe(facts)
     this.#deps.servers.updateMember(mesh.name, facts)
   }
 
-  /** Writes leases for registered servers that are not mesh members, so that other main servers see them. */
+  /** Writes leases for registered servers outside the mesh, so that other main servers can find them. */
   async #shareRegistrations(mesh: Mesh): Promise<void> {
     const { servers, registry, log } = this.#deps
     const { host: at } = parseAddress(mesh.address)
@@ -285,8 +290,8 @@ export class ServerDiscovery {
       const name = `${facts.region}/${facts.instance}`
       if (
         !facts.isProven &&
-        !this.#registered.has(name) &&
-        this.#registered.size >= MAX_UNAUTHENTICATED_IN_REGISTRY
+        !this.#heartbeatTimes.has(name) &&
+        this.#heartbeatTimes.size >= MAX_UNAUTHENTICATED_IN_REGISTRY
       )
         continue
       const ttlMs = UNAVAILABLE_AFTER_MISSED_HEARTBEATS * facts.intervalMs
@@ -295,7 +300,7 @@ export class ServerDiscovery {
           REGISTRY_TIMEOUT_MS,
           registry.renewLease({ name, facts, registered: { at, atMs } }, ttlMs),
         )
-        this.#registered.set(name, atMs)
+        this.#heartbeatTimes.set(name, atMs)
       } catch (error) {
         // The write is retried after the server's next heartbeat.
         log.debug('failed to share a registration with the other main servers', {
@@ -306,7 +311,7 @@ export class ServerDiscovery {
   }
 
   #importRegistrations({ servers }: RegistryContent, mesh: Mesh): void {
-    const before = this.#registered
+    const before = this.#heartbeatTimes
     const now = new Map<string, number>()
     for (const { name, facts, registered } of servers) {
       if (!registered) continue
@@ -318,7 +323,7 @@ export class ServerDiscovery {
         continue
       this.#deps.servers.addRemoteRegistration(this.#withReachableUrl(facts, registered.at), registered.atMs)
     }
-    this.#registered = now
+    this.#heartbeatTimes = now
   }
 
   /** Joins the servers that the mesh does not know yet. The mesh reconnects to lost members by itself. */
@@ -335,11 +340,11 @@ export class ServerDiscovery {
       () => {
         this.#failedJoins = 0
       },
-      (error: unknown) => this.#joinFailed(mesh, errorMessage(error)),
+      (error: unknown) => this.#onJoinFailure(mesh, errorMessage(error)),
     )
   }
 
-  #joinFailed(mesh: Mesh, reason: string): void {
+  #onJoinFailure(mesh: Mesh, reason: string): void {
     const isAlone = mesh.members().every(({ isSelf, status }) => isSelf || status !== 'alive')
     this.#failedJoins = isAlone ? this.#failedJoins + 1 : 0
     if (this.#failedJoins !== FAILED_JOINS_BEFORE_WARNING) return
@@ -349,7 +354,7 @@ export class ServerDiscovery {
     })
   }
 
-  /** Replaces a loopback address in a remote server's URL with `host`, so that it works from here. */
+  /** Replaces a loopback address in a remote server's URL with `host`, so that this server can connect. */
   #withReachableUrl(facts: ServerMetadata, host: string): ServerMetadata {
     const localHost = this.#mesh && parseAddress(this.#mesh.address).host
     if (localHost === undefined || localHost === host || isLoopback(localHost)) return facts

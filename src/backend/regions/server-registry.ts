@@ -3,19 +3,18 @@ import { isValidLocation, type Location } from './location.ts'
 import { isRegionName, MAX_CAPACITY, type RegionRegistration } from './region.ts'
 
 /**
- * The facts that a server publishes about itself in the registry and the mesh. The object is serialized as
- * is, so its keys must not be renamed.
+ * The metadata that a server publishes in the registry and the mesh. The object is serialized as is, so its
+ * keys must not be renamed.
  */
 export interface ServerMetadata extends RegionRegistration {
   readonly role: 'main' | 'regional'
   /**
-   * Whether clients of this server subscribe to session updates. If so, it needs change events from its
-   * peers.
+   * True if this server needs change events from its peers, because its clients subscribe to session updates.
    */
   readonly hasFeeds?: boolean
   /**
-   * When the server last drained or released a region. A change makes its peers read the registry
-   * immediately.
+   * When the server last started or canceled the drain of a region. Peers reread the registry as soon as this
+   * value changes.
    */
   readonly drainedAt?: number
 }
@@ -28,13 +27,14 @@ export interface ServerLease {
   /** The address of the server's mesh node. Absent if the server is not a mesh member. */
   readonly meshAddress?: string
   /**
-   * The time of the last renewal. It is only checked for changes, never compared with a clock. Leases from
-   * earlier versions do not have it, nor do those that main writes for a registered server.
+   * The time of the last renewal. Readers only check whether the value has changed, so clock skew does not
+   * matter. Absent if an earlier version wrote the lease, or if a main server wrote it on behalf of another
+   * server.
    */
   readonly renewedAt?: number
   /**
-   * Present if main wrote this lease for a server that is not a mesh member. `at` is the main server's host,
-   * and `atMs` is the time of the last heartbeat.
+   * Present if a main server wrote this lease on behalf of a server outside the mesh. `at` is the main
+   * server's host, and `atMs` is when the main server received the last heartbeat.
    */
   readonly registered?: { readonly at: string; readonly atMs: number }
 }
@@ -45,7 +45,10 @@ export interface RegistryContent {
   readonly drainedRegions: readonly string[]
   /** The regions that have ever had an authenticated server. */
   readonly authenticatedRegions: readonly string[]
-  /** How long each region has been observed without a lease. Storing a duration avoids comparing clocks. */
+  /**
+   * The observed length of each region's outage, during which the region has had no lease. A duration is
+   * stored instead of a start time, so clock skew does not matter.
+   */
   readonly outagesMs: ReadonlyMap<string, number>
 }
 
@@ -59,8 +62,8 @@ export interface ServerRegistry {
 }
 
 /**
- * Hides unauthenticated registrations from a protected server. They can stay in the registry for hours after
- * an open cluster becomes protected.
+ * Wraps the registry so that reads omit unauthenticated registrations. A cluster that starts to require
+ * authentication can still have such registrations in its registry for hours.
  */
 export function withoutUnauthenticated(registry: ServerRegistry): ServerRegistry {
   return {
@@ -81,13 +84,15 @@ export interface HasServerRegistry {
 }
 
 /**
- * Name prefixes for rows that describe a region. Their entries are not JSON objects, so every version skips
- * them when it lists servers.
+ * Name prefixes for rows that describe a region. These rows do not hold JSON objects, so no version of
+ * Gamemesh mistakes them for server leases.
  */
 const DRAINED = 'drained '
 const AUTHENTICATED = 'authenticated '
 const OUTAGE = 'outage '
-/** The values of a flag row. Releasing a region sets its drain row to `no` instead of deleting it. */
+/**
+ * The values of a boolean row. Canceling a drain sets the region's row to `no` instead of deleting the row.
+ */
 const YES = 'yes'
 const NO = 'no'
 
@@ -135,11 +140,8 @@ function parseLeaseRow({ name, entry }: RegistryRow): ServerLease[] {
   return isServerEntry(server) ? [{ ...server, name }] : []
 }
 
-/**
- * Parses another server's facts from JSON. Returns undefined for an unknown format, such as a newer
- * version's.
- */
-export function parseServerFacts(json: unknown): ServerMetadata | undefined {
+/** Parses another server's metadata from JSON, or returns undefined if the format is unknown. */
+export function parseServerMetadata(json: unknown): ServerMetadata | undefined {
   const facts = typeof json === 'string' ? tryParseJson(json) : undefined
   return isServerMetadata(facts) ? facts : undefined
 }
@@ -158,7 +160,7 @@ const isBoolean = (value: unknown) => typeof value === 'boolean'
 const isUrl = (value: unknown) => isString(value) && URL.canParse(value)
 const isCount = (value: unknown) => isInteger(value) && value >= 0 && value <= MAX_CAPACITY
 const hasCoordinates = shape<Location>({ latitude: Number.isFinite, longitude: Number.isFinite })
-/** A location is copied into responses as is, so it must not have extra fields. */
+/** Rejects extra fields, because a location is copied into API responses as is. */
 const isLocation = (value: unknown) =>
   hasCoordinates(value) && isValidLocation(value) && Object.keys(value).length === 2
 

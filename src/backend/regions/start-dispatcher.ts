@@ -18,14 +18,14 @@ import type {
 } from './ports.ts'
 import { regionLabel } from './region.ts'
 
-/** The maximum number of regional servers to try before main runs the session itself. */
+/** The maximum number of regional servers to try before the main server runs the session itself. */
 const MAX_FORWARD_ATTEMPTS = 5
 
 const AT_CAPACITY = 'no region has a free slot: add servers, or raise REGION_CAPACITY; see GET /api/regions'
 
 export type DispatchResult =
   | { readonly kind: 'session'; readonly result: StartResult }
-  /** A regional server's response, which main relays unchanged. */
+  /** A regional server's response, which the main server relays unchanged. */
   | { readonly kind: 'relayed'; readonly response: RegionResponse }
 
 interface StartDispatcherDeps {
@@ -35,16 +35,16 @@ interface StartDispatcherDeps {
   readonly events: RegionEvents
   readonly runtime: Runtime
   readonly local: SessionService
-  /** Whether main runs the sessions that no region accepts (MAIN_ACCEPTS_SESSIONS). */
+  /** Whether the main server runs the sessions that no region accepts (MAIN_ACCEPTS_SESSIONS). */
   readonly acceptsSessions: boolean
 }
 
 /**
  * Forwards a start request from the main server to the regional servers, in placement order.
  *
- * Every attempt uses the same session ID, so a retry after a lost response finds the session instead of
- * creating a second one. Any valid response is final, including a rejection, because every other region would
- * reject the request too.
+ * Every attempt uses the same session ID, so a retry after a lost response cannot create a second session.
+ * The first valid response is final. That includes a rejection, because every other region would reject the
+ * request too.
  */
 export class StartDispatcher {
   readonly #deps: StartDispatcherDeps
@@ -54,8 +54,8 @@ export class StartDispatcher {
   }
 
   /**
-   * A start that was already forwarded is never forwarded again, because a region registered with main's own
-   * address would cause a loop. It runs here if this server accepts sessions.
+   * Forwards a new request to a region, but handles an already forwarded request locally. This prevents a
+   * forwarding loop if a region is registered with the main server's own address.
    */
   start(request: PlacedStartRequest, forwarded: boolean, context: RequestContext): Promise<DispatchResult> {
     if (!forwarded) return this.#place(request, context)
@@ -84,14 +84,15 @@ export class StartDispatcher {
       const result = await this.#forward(target, attempt, context)
       if (result.kind === 'failed' || result.response.status !== 201) undo()
       if (result.kind === 'answered') return { kind: 'relayed', response: result.response }
-      // A full region does not count as an attempt. Otherwise the start might never reach a region with room.
+      // A full region does not count as an attempt, so that full regions cannot use up
+      // `MAX_FORWARD_ATTEMPTS`.
       if (result.reason === 'region_full' && isProven) fullRegions.push(region)
       else attempts += 1
       mayHaveSucceeded ||= result.mayHaveSucceeded
     }
     try {
       context.deadline.throwIfExpired('placing the session')
-      // Resuming a session needs no slot, so it must work even when all regions are full.
+      // Try locally even if all regions are full, because resuming an existing session needs no capacity.
       if (acceptsSessions || hasFullRegion || fullRegions.length > 0) {
         const mayRepeat = request.mayRepeat || attempts > 0
         const start = { ...request, mayRepeat, existingOnly: !acceptsSessions }
@@ -148,14 +149,16 @@ export class StartDispatcher {
   }
 }
 
-/** A deadline that ends early was canceled by the client, so the failure is not the region's fault. */
+/**
+ * Returns true if the deadline was canceled with time remaining, which means that the client disconnected.
+ */
 function isCanceledByClient({ deadline }: RequestContext): boolean {
   return deadline.expired && deadline.remainingMs() > 0
 }
 
 /**
- * Returns whether the error tells the client that nothing was written. Rejections by the session rules do not
- * qualify, because they are based on the stored state.
+ * Returns whether the error implies to the client that nothing was written. Rejections by the session rules
+ * are excluded, because they reflect the stored state.
  */
 function impliesNoWrite(error: unknown): boolean {
   return (
@@ -166,7 +169,7 @@ function impliesNoWrite(error: unknown): boolean {
   )
 }
 
-/** Main wrote nothing, but a region whose response was lost may have created the session. */
+/** The main server wrote nothing, but a region whose response was lost may have created the session. */
 function outcomeUnknown(cause: unknown): OutcomeUnknownError {
   return new OutcomeUnknownError('the start was forwarded to a region, which may have created the session', {
     cause,

@@ -5,7 +5,10 @@ const REFRESH_INTERVAL_MS = 10_000
 const COUNT_DEADLINE_MS = 5_000
 /** How long a heartbeat waits for a fresh count. */
 const LATEST_TIMEOUT_MS = 1_000
-/** This delay lets a burst of writes finish first. It also limits how often a full region is recounted. */
+/**
+ * The delay before an extra refresh. It lets a burst of writes finish and limits how often a full region is
+ * recounted.
+ */
 const EXTRA_REFRESH_DELAY_MS = 1_000
 
 /** Caches a region's active session count for metrics and placement, and refreshes it periodically. */
@@ -19,9 +22,9 @@ export class ActiveCount {
   #countedAtMs = 0
   #added = 0
   #baseline = { count: 0, added: 0 }
-  /** Overlapping counts are ordered by sequence number, because the wall clock can move backward. */
-  #lastStarted = 0
-  #lastApplied = 0
+  /** Concurrent count queries are ordered by sequence number, because the wall clock can move backward. */
+  #lastStartedQuery = 0
+  #lastAppliedQuery = 0
   #isRefreshPending = false
 
   constructor(store: SessionStore, runtime: Runtime, region: string) {
@@ -30,7 +33,7 @@ export class ActiveCount {
     this.#region = region
   }
 
-  /** The current count. It is undefined before the first refresh and after a failed one. */
+  /** The current count, or undefined if no refresh has finished yet or the last refresh failed. */
   get current(): number | undefined {
     return this.#count
   }
@@ -41,8 +44,8 @@ export class ActiveCount {
   }
 
   /**
-   * The last successful count, and the number of sessions that this server has created or moved here since
-   * that refresh started.
+   * `count` is the result of the last successful refresh. `addedSince` is the number of sessions that this
+   * server has created or moved into the region since that refresh started.
    */
   get baseline(): { readonly count: number; readonly addedSince: number } {
     return { count: this.#baseline.count, addedSince: this.#added - this.#baseline.added }
@@ -76,8 +79,8 @@ export class ActiveCount {
   }
 
   /**
-   * Returns a fresh count, or the previous one if the refresh is slow. The main server adds the starts it
-   * places to each count it receives, so a stale count would miss earlier starts.
+   * Returns a fresh count, or the previous count if the refresh is slow. Heartbeats need a fresh count,
+   * because the main server assumes that a count includes every session started before the count arrived.
    */
   async latest(): Promise<number | undefined> {
     try {
@@ -93,15 +96,15 @@ export class ActiveCount {
   async refresh(): Promise<void> {
     const startedAtMs = this.#runtime.wallNowMs()
     const added = this.#added
-    const sequence = ++this.#lastStarted
+    const sequence = ++this.#lastStartedQuery
     // A heartbeat may have started a newer refresh that finished first.
-    const isStale = () => sequence < this.#lastApplied
+    const isStale = () => sequence < this.#lastAppliedQuery
     try {
       const count = await withDeadline(this.#runtime, COUNT_DEADLINE_MS, (deadline) =>
         this.#store.countActive(this.#region, deadline),
       )
       if (isStale()) return
-      this.#lastApplied = sequence
+      this.#lastAppliedQuery = sequence
       this.#baseline = { count, added }
       this.#count = count
       this.#countedAtMs = startedAtMs

@@ -9,9 +9,9 @@ import {
 } from './session.ts'
 
 /**
- * The session state machine, as pure functions. A store loads the current state, calls one of these
- * functions, and writes the result atomically. Expiry is checked against `expiryNowMs`, which is the
- * command's time minus the clock uncertainty.
+ * The session state machine, as pure functions. A store loads the current state, calls a `decide*` function,
+ * and writes the result atomically. Expiry is checked against `expiryNowMs`, which is the command's time
+ * minus an allowance for clock skew.
  */
 
 /** A request to start a session. */
@@ -20,18 +20,19 @@ export interface StartRequest {
   readonly sessionId: string
   readonly userId: string
   /**
-   * 'here' if this server generated or derived the ID, and 'elsewhere' if it came with the request. In that
-   * case, the store verifies that the ID does not belong to another user's session.
+   * 'here' if this server generated or derived the ID, or 'elsewhere' if the ID came with the request. For
+   * 'elsewhere', the store verifies that the ID does not belong to another user's session.
    */
   readonly idFrom: 'here' | 'elsewhere'
   /**
-   * True if this start may be a retry, because it has an idempotency key or was sent to another server first.
-   * If it is false and no other session can conflict, the store may write without reading first.
+   * True if this request may be a retry, because it has an idempotency key or was sent to another server
+   * first. When the flag is false and no other session can conflict, the store may write without reading
+   * first.
    */
   readonly mayRepeat: boolean
   /**
-   * True if the region is full. The start can still return an existing session, but it throws
-   * `RegionFullError` instead of creating one.
+   * True if the region is full. The request can still return an existing session, but throws
+   * `RegionFullError` instead of creating a new session.
    */
   readonly existingOnly?: boolean
 }
@@ -47,19 +48,19 @@ export interface TrackedSession<S extends Session = Session> {
   readonly lastSeenMs?: number
 }
 
-/** The stored sessions that determine the outcome of a start. */
+/** The stored sessions that determine the outcome of a start request. */
 export interface StartState {
-  /** The session that has the ID in the command, if it already exists. */
+  /** The session with the requested ID, or undefined if that session does not exist yet. */
   readonly requested: TrackedSession | undefined
-  /** The user's current active session. */
+  /** The user's active session, or undefined if the user has no active session. */
   readonly active: TrackedSession<ActiveSession> | undefined
 }
 
 type StartDecision =
-  /** `ends` is the user's previous session, which ends in the same atomic write. */
+  /** `ends` holds the user's previous session, if the same atomic write must end that session. */
   | { readonly kind: 'create'; readonly session: ActiveSession; readonly ends?: EndedSession }
   | { readonly kind: 'repeat'; readonly session: Session }
-  /** The start is a retry, but its session has expired and must be marked as ended. */
+  /** The request is a retry, but its session has expired and must be marked as ended. */
   | { readonly kind: 'expire'; readonly session: EndedSession }
   | { readonly kind: 'resume'; readonly session: ActiveSession }
   | { readonly kind: 'reject'; readonly session: ActiveSession }
@@ -73,8 +74,8 @@ export const START_OUTCOMES = {
 } as const
 
 /**
- * Checks for a retry before applying the policy, so that a retry never conflicts with its first attempt, even
- * if that session has already ended.
+ * Decides the outcome of a start request. Retries are detected before the policy is applied, so a retry
+ * always returns the session from its first attempt, even if that session has ended.
  */
 export function decideStart(
   { requested, active }: StartState,
@@ -186,8 +187,8 @@ export function decideMove(
 }
 
 /**
- * Returns undefined if `owner` is set and the session belongs to someone else, so that players cannot see
- * each other's sessions.
+ * Returns the session, or undefined if `owner` is set and the session belongs to another user. This keeps
+ * players from seeing each other's sessions.
  */
 export function ownedBy(
   owner: string | undefined,
@@ -204,8 +205,8 @@ export function expiresAtMs(tracked: TrackedSession<ActiveSession>, rules: Sessi
 }
 
 /**
- * Returns the session marked as expired, or undefined if it is not due. Its end time is when the TTL ran out,
- * not the time of this call.
+ * Returns the session marked as expired, or undefined if the session is not due to expire. `exitedAtMs` is
+ * set to when the TTL ran out, not to the time of this call.
  */
 export function expireIfDue(
   tracked: TrackedSession,
@@ -213,10 +214,10 @@ export function expireIfDue(
   rules: SessionRules,
 ): EndedSession | undefined {
   if (!isActive(tracked)) return undefined
-  const endMs = expiresAtMs(tracked, rules)
-  if (endMs === undefined || expiryNowMs < endMs) return undefined
+  const expiryMs = expiresAtMs(tracked, rules)
+  if (expiryMs === undefined || expiryNowMs < expiryMs) return undefined
   const { session } = tracked
-  return { ...session, status: 'expired', exitedAtMs: endMs, version: session.version + 1 }
+  return { ...session, status: 'expired', exitedAtMs: expiryMs, version: session.version + 1 }
 }
 
 export function isActive(tracked: TrackedSession): tracked is TrackedSession<ActiveSession> {

@@ -51,10 +51,10 @@ export class SessionNotFoundError extends OperatingError {
 }
 
 /**
- * This server's session rules differ from those saved in the store. `store` names the store in the message.
+ * This server's session rules differ from the rules saved in the store. `store` is the store's display name.
  */
 export class RulesMismatchError extends Error {
-  override readonly name = 'DifferentRulesError'
+  override readonly name = 'RulesMismatchError'
 
   constructor(store: string, stored: SessionRules, configured: SessionRules) {
     super(

@@ -6,13 +6,13 @@ import type { ExpiryQuery, ExpiryStep, ListPosition, SessionStore } from './port
 import type { SessionRules } from './session.ts'
 
 /**
- * How long the sweep waits after a session expires, to allow for clock skew between servers. A request for
- * the session ends it without this delay.
+ * How long the sweep waits after a session expires, to allow for clock skew between servers. The delay does
+ * not apply when a request reads the expired session.
  */
 export const SWEEP_GRACE_MS = 10_000
-/** Other regions get a longer grace period, so that their own servers can sweep them first. */
+/** The grace period for other regions. It is longer, so that each region's own servers sweep first. */
 const REMOTE_GRACE_MS = 20_000
-/** Every fourth round also sweeps the other regions, in case one has no servers left. */
+/** Every fourth round also sweeps the other regions, in case a region has no servers left. */
 const ROUNDS_PER_REMOTE_SWEEP = 4
 /** The interval between rounds, as a fraction of the session TTL. */
 const INTERVAL_TTL_FRACTION = 1 / 4
@@ -23,7 +23,7 @@ const BATCH_DEADLINE_MS = 5_000
 
 /**
  * Ends expired sessions in the background. Every round sweeps the local region, and some rounds also sweep
- * the others. Concurrent sweeps are safe because the store ends each session only once.
+ * the other regions. Concurrent sweeps are safe because the store ends each session only once.
  */
 export class ExpirySweep {
   readonly #store: SessionStore
@@ -77,7 +77,9 @@ export class ExpirySweep {
     }
   }
 
-  /** A store failure in one region must not block the sweep of the others. */
+  /**
+   * Logs and ignores errors, so that a store failure in one region does not block the sweep of other regions.
+   */
   async #attempt(work: () => Promise<void>): Promise<void> {
     try {
       await work()

@@ -5,7 +5,7 @@ import type { ActiveSession, EndedSession, Move, Session, SessionStatus } from '
 export interface StartResult {
   readonly outcome: 'created' | 'repeated' | 'resumed'
   readonly session: Session
-  /** The user's previous session, if this start replaced it or found that it had expired. */
+  /** The user's previous session, if this request replaced that session or found it expired. */
   readonly ended?: EndedSession
 }
 
@@ -61,7 +61,7 @@ export interface ActiveSessionsQuery {
   readonly after?: ListPosition
 }
 
-/** A request for one batch of a sweep through a region's active sessions. */
+/** A request to check one batch of a region's active sessions for expiry. */
 export interface ExpiryQuery {
   readonly region: string
   readonly nowMs: number
@@ -79,7 +79,7 @@ export interface ExpiryStep {
 
 /**
  * Stores sessions. Every method either returns a durable result or rejects with an `OperatingError` by the
- * deadline. A method that reads an expired session ends it first.
+ * deadline. Any method that finds a session past its TTL first marks the session as expired.
  *
  * Every implementation must pass `test/contract/session-store-contract.ts`.
  */
@@ -101,7 +101,7 @@ export interface SessionStore {
   /** Moves a session to another region with `decideMove`. Returns undefined if the session does not exist. */
   move(sessionId: string, command: MoveCommand, deadline: Deadline): Promise<MoveResult | undefined>
   find(sessionId: string, nowMs: number, deadline: Deadline, owner?: string): Promise<Session | undefined>
-  /** Returns up to `MAX_MOVES_KEPT` of the session's most recent moves, newest first. */
+  /** Returns the session's last `MAX_MOVES_KEPT` moves between regions, newest first. */
   listMoves(sessionId: string, deadline: Deadline): Promise<readonly Move[]>
   /** Lists a user's sessions, newest first. Ties are sorted by descending ID. */
   listByUser(query: UserSessionsQuery, deadline: Deadline): Promise<SessionPage>
@@ -112,7 +112,9 @@ export interface SessionStore {
   ): Promise<SessionPage & { sessions: readonly ActiveSession[] }>
   /** Counts a region's active sessions. The count may not include writes that are in flight. */
   countActive(region: string, deadline: Deadline): Promise<number>
-  /** Lists the regions that have active sessions. It may include a region whose last session just ended. */
+  /**
+   * Lists the regions that have active sessions. The list may include a region whose last session just ended.
+   */
   activeRegions(deadline: Deadline): Promise<readonly string[]>
   expireDue(query: ExpiryQuery, deadline: Deadline): Promise<ExpiryStep>
   /** A health check that rejects if the store cannot serve requests. */
@@ -130,7 +132,7 @@ export interface KnownRegions {
 export interface SessionEvents {
   sessionStarted(outcome: StartResult['outcome'], session: Session): void
   sessionExited(outcome: ExitResult['outcome'], session: Session): void
-  /** Called when a start under the `replace` policy ends the user's previous session. */
+  /** Called when a new session ends the user's previous session under the `replace` policy. */
   sessionReplaced(ended: Session): void
   sessionMoved(session: Session): void
 }

@@ -3,7 +3,7 @@ import type { Session } from './session.ts'
 
 export type SessionListener = (type: 'started' | 'moved' | 'ended', session: Session) => void
 
-/** Passes all events on to `events`, and calls `listener` for those that changed a session. */
+/** Forwards every event to `events`, and also calls `listener` when a session starts, moves or ends. */
 export function notifyOfChanges(events: SessionEvents, listener: SessionListener): SessionEvents {
   return {
     sessionStarted(outcome, session) {

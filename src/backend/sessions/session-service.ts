@@ -14,7 +14,7 @@ import type {
 } from './ports.ts'
 import type { EndedSession, Move, Session } from './session.ts'
 
-/** Runs before each start, and rejects it by throwing. */
+/** Runs before each session start. Throw an error to reject the request. */
 export type StartGuard = (userId: string, context: RequestContext) => Promise<void>
 
 /** Runs session operations on this server. New sessions are created in the server's own region. */
@@ -63,19 +63,19 @@ export class SessionService {
   }
 
   /**
-   * If a start returned a session in an unavailable region, moves it here so that the player can continue.
+   * If the user's existing session is in an unavailable region, moves the session to the local region so that
+   * the player can continue.
    */
   async #failOver(result: StartResult, isFull: boolean, context: RequestContext): Promise<StartResult> {
     const { sessionId, region: from, status } = result.session
     if (status !== 'active' || from === this.#region || !this.#knownRegions.isUnavailable(from)) return result
     if (isFull) throw new RegionFullError(this.#region)
     const session = await this.#move(sessionId, { to: this.#region, from }, context)
-    // If the session ended in the meantime, the original result is still valid because the start happened
-    // first.
+    // If the session ended before the move, return the original result, which was correct when it was read.
     return session?.status === 'active' ? { ...result, session } : result
   }
 
-  /** Moves an active session to another region. It does nothing if the session is already there. */
+  /** Moves an active session to the region `to`. Does nothing if the session is already in that region. */
   async move(sessionId: string, to: string, context: RequestContext): Promise<Session> {
     const session = await this.#move(sessionId, { to }, context)
     if (!session) throw notFound(sessionId)
@@ -102,7 +102,7 @@ export class SessionService {
     return result?.session
   }
 
-  /** Returns the session's most recent moves, newest first. */
+  /** Returns the session's most recent moves between regions, newest first. */
   listMoves(sessionId: string, context: RequestContext): Promise<readonly Move[]> {
     return this.#store.listMoves(sessionId, context.deadline)
   }

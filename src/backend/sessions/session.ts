@@ -9,10 +9,10 @@ export interface Move {
   readonly atMs: number
 }
 
-/** The region reported for a row that has none because another program wrote it. */
+/** The placeholder region for a session that another program stored without a region. */
 export const UNKNOWN_REGION = 'unknown'
 
-/** The number of recent moves stored for each session. */
+/** The number of moves between regions that are kept in each session's history. */
 export const MAX_MOVES_KEPT = 20
 
 /** `version` starts at 1 and increases by one each time the session moves or ends. */
@@ -42,12 +42,12 @@ export type SessionStatus = Session['status']
 
 export const SESSION_STATUSES: readonly SessionStatus[] = ['active', 'exited', 'expired']
 
-/** Never change this namespace. Existing idempotency keys would map to different sessions. */
+/** Never change this namespace, or existing idempotency keys would map to different sessions. */
 const KEYED_SESSIONS_NAMESPACE = '6f1d1c1e-52c2-4f0b-9f0d-3c1a5a3b7e55'
 
 /**
- * Derives a session ID from an idempotency key. Every server derives the same ID, so a retry can go to any of
- * them.
+ * Derives a session ID from an idempotency key. Every server derives the same ID, so a retry can go to any
+ * server.
  */
 export function sessionIdForKey(userId: string, idempotencyKey: string): string {
   return v5(JSON.stringify([userId, idempotencyKey]), KEYED_SESSIONS_NAMESPACE)
@@ -73,8 +73,8 @@ export function isRandomSessionId(value: string): boolean {
 export const MAX_USER_ID_LENGTH = 128
 
 /**
- * Lone surrogates are invalid because UTF-8 encodes them as U+FFFD, so two users could get the same stored
- * ID.
+ * Validates a user ID. Lone surrogates are rejected because UTF-8 encodes them all as U+FFFD, which could
+ * give two users the same stored ID.
  */
 export function isUserId(value: string): boolean {
   return value.length > 0 && !exceedsUserIdLength(value) && value.isWellFormed()
@@ -87,13 +87,16 @@ export function exceedsUserIdLength(value: string): boolean {
 }
 
 /**
- * What a start does if the user already has an active session: return that session (`resume`), fail
- * (`reject`), end it and create a new one (`replace`), or create a second one (`allow`).
+ * What a start request does if the user already has an active session:
+ * - `resume`: returns the active session.
+ * - `reject`: fails.
+ * - `replace`: ends the active session and creates a new session.
+ * - `allow`: creates an additional session.
  */
 export const SESSION_POLICIES = ['resume', 'reject', 'replace', 'allow'] as const
 export type SessionPolicy = (typeof SESSION_POLICIES)[number]
 
-/** The rules are saved in the store, so that all servers that share it apply the same ones. */
+/** The rules are saved in the store, so that every server in the cluster applies the same rules. */
 export interface SessionRules {
   readonly policy: SessionPolicy
   /** A session expires after this long without a keep-alive. 0 disables expiry. */

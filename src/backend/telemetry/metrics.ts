@@ -23,7 +23,7 @@ export interface Metrics extends SessionEvents, StoreEvents, RegionEvents {
 }
 
 interface GaugeSources {
-  /** Undefined if the last count failed. */
+  /** Returns the number of active sessions in this region, or undefined if the last count query failed. */
   readonly activeSessions: () => number | undefined
   readonly liveFeeds: () => number
   /** The number of regions with an available server. Absent on a regional server. */

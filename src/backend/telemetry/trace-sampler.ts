@@ -7,9 +7,9 @@ const DEFAULT_RATIO = 0.01
 export type TraceSampler = (isTracedByMain: boolean) => boolean
 
 /**
- * Reads OTEL_TRACES_SAMPLER and OTEL_TRACES_SAMPLER_ARG. The default is to trace 1% of requests, whereas the SDK would
- * trace all of them. The `parentbased_` samplers, including the default, also trace every request that the main server
- * is tracing.
+ * Builds a sampler from OTEL_TRACES_SAMPLER and OTEL_TRACES_SAMPLER_ARG. By default, it traces 1% of requests
+ * instead of the SDK's 100%. The `parentbased_` samplers, including the default, also trace every request
+ * that the main server is tracing.
  */
 export function traceSampler(variables: Environment, log: Logger, random = Math.random): TraceSampler {
   const name = getOrDefault(variables, 'OTEL_TRACES_SAMPLER', 'parentbased_traceidratio')

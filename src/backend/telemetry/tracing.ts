@@ -34,8 +34,8 @@ export interface Tracing {
 }
 
 /**
- * Exports traces with the OpenTelemetry SDK. Sampling happens before the SDK is called, because creating and
- * discarding a span costs almost as much as exporting it.
+ * Exports traces with the OpenTelemetry SDK. Requests are sampled before the SDK is called, because creating
+ * a span only to discard it costs almost as much as exporting the span.
  */
 export function openTracing(
   { region, instance, role }: ServerConfig,
@@ -124,8 +124,8 @@ class TracedSpan implements Span {
 }
 
 /**
- * Logs the SDK's first error and first warning. Later ones go to the debug log, because they repeat every few seconds
- * while the collector is down.
+ * Logs the SDK's first error and first warning at `warn` level. Later messages are logged at `debug` level,
+ * because they repeat every few seconds while the collector is down.
  */
 function sendDiagnosticsTo(log: Logger): void {
   const logFirst = () => {

@@ -1,5 +1,5 @@
 import { OverloadedError } from '../../base/errors.ts'
-import type { Arm } from '../../base/runtime-port.ts'
+import type { SetTimer } from '../../base/runtime-port.ts'
 import { MAX_SEEDS } from '../engine/joining.ts'
 import { isAddress } from '../wire/strings.ts'
 import { JoinError, type JoinFailureCode, type SeedFailure } from './errors.ts'
@@ -17,7 +17,7 @@ export interface JoinOptions {
 }
 
 export interface JoinDeps {
-  readonly arm: Arm
+  readonly arm: SetTimer
   /** Makes the engine ask these seeds until they answer. */
   readonly startJoining: (addresses: readonly string[]) => void
   readonly stopJoining: (addresses: readonly string[]) => void

@@ -1,5 +1,5 @@
 import { errorMessage, OverloadedError } from '../../base/errors.ts'
-import type { Arm } from '../../base/runtime-port.ts'
+import type { SetTimer } from '../../base/runtime-port.ts'
 import { type Json, jsonCodec } from '../crdt/codecs.ts'
 import { MAX_KEY_BYTES, MAX_VALUE_BYTES } from '../wire/limits.ts'
 
@@ -159,10 +159,10 @@ interface OpenQuery {
 }
 
 export class Queries {
-  readonly #arm: Arm
+  readonly #arm: SetTimer
   readonly #open = new Map<string, OpenQuery>()
 
-  constructor(arm: Arm) {
+  constructor(arm: SetTimer) {
     this.#arm = arm
   }
 

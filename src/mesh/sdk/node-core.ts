@@ -1,4 +1,4 @@
-import { type Arm, runGuarded } from '../../base/runtime-port.ts'
+import { type SetTimer, runGuarded } from '../../base/runtime-port.ts'
 import type { HybridClock } from '../crdt/hlc.ts'
 import type { MeshEvent } from '../engine/port.ts'
 import type { Engine } from '../engine/engine.ts'
@@ -55,7 +55,8 @@ export class NodeCore {
 
   constructor({ options, wallMs, clock, onUnreachable, ...runner }: NodeDeps) {
     const { name, metadata = {}, types = [], onEvent, onError = warn } = options
-    const arm: Arm = (ms, fire) => runner.timers.arm(ms, () => runGuarded({ reportError: onError }, fire))
+    const arm: SetTimer = (ms, fire) =>
+      runner.timers.arm(ms, () => runGuarded({ reportError: onError }, fire))
     this.name = name
     this.#metadata = metadata
     this.#onError = onError

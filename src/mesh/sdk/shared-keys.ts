@@ -1,5 +1,5 @@
 import { OverloadedError } from '../../base/errors.ts'
-import type { Arm } from '../../base/runtime-port.ts'
+import type { SetTimer } from '../../base/runtime-port.ts'
 import { sameBytes } from '../crdt/encoding.ts'
 import { HybridClock, type Stamp } from '../crdt/hlc.ts'
 import type { Command, MeshEvent } from '../engine/port.ts'
@@ -29,7 +29,7 @@ export interface SharedKeysOptions {
   readonly types: Iterable<ValueType<unknown>>
   readonly spaces: () => KeySpaces
   readonly command: (command: Command) => void
-  readonly arm: Arm
+  readonly arm: SetTimer
   readonly wallMs: () => number
   /** Stamps writes; by default a new clock. */
   readonly clock?: HybridClock

@@ -1,10 +1,10 @@
-import type { Arm } from '../../base/runtime-port.ts'
+import type { SetTimer } from '../../base/runtime-port.ts'
 import type { EngineEffect, EngineInput, MeshEngine } from '../engine/port.ts'
 import { type Address, INTERNAL_ERROR, type Transport, type TransportHandler } from './transport.ts'
 
 export interface HostTimers {
   monotonicNowMs(): number
-  readonly arm: Arm
+  readonly arm: SetTimer
 }
 
 interface HostOptions<Command, Event> extends HostEvents<Event> {

@@ -97,11 +97,11 @@ class MemoryTransport implements Transport {
     const queue = this.#queues.get(address)
     this.#queues.delete(address)
     if (!queue || queue.length === 0) return
-    const error = address === this.address ? 'own_address' : 'unreachable'
+    const reason = address === this.address ? 'own_address' : 'unreachable'
     const target = address === this.address ? undefined : this.#hub.find(address)
     if (!target) {
-      this.#traffic.dropped.add(error, queue.clear())
-      return this.#handler?.onUnreachable(address, error)
+      this.#traffic.dropped.add(reason, queue.clear())
+      return this.#handler?.onUnreachable(address, reason)
     }
     for (let frame = queue.next(); frame; frame = queue.next()) {
       this.#traffic.add(0, frame.length, 1)

@@ -50,7 +50,9 @@ export function startedByNpm(variables: Environment = process.env): boolean {
   return variables['npm_lifecycle_event'] !== undefined
 }
 
-/** `gamemesh up` sets this variable for its main server to indicate that the parent process runs the demo. */
+/**
+ * `gamemesh up` sets this variable on the main server that it spawns. It means that the parent process runs the demo.
+ */
 export const SUPERVISED = 'GAMEMESH_SUPERVISED'
 
 export function isSupervised(variables: Environment = process.env): boolean {

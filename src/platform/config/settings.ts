@@ -42,7 +42,7 @@ export interface RawSetting {
 export type RawSettings = ReadonlyMap<string, readonly RawSetting[]>
 
 export interface SettingProblem {
-  /** Absent if the name does not match any setting. */
+  /** The name of the setting, or undefined if the input does not match any setting. */
   readonly setting?: string
   readonly source: string
   readonly message: string

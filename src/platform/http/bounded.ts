@@ -1,9 +1,11 @@
 import { z } from 'zod'
 
 /**
- * Length limits for untrusted input. Do not use zod's `min`, `max` or `length` on strings and arrays: they run on any value with
- * a `length` property, even after the type check has failed, and `{"length":{"toString":1}}` makes them throw. A refinement
- * runs only on a value of the right type.
+ * Length limits for untrusted input, implemented as refinements because zod runs those only after the type check
+ * passes.
+ *
+ * Do not use zod's `min`, `max` or `length` on strings and arrays. They also run after a failed type check, so a
+ * malicious value such as `{"length":{"toString":1}}` makes them throw.
  */
 
 export function boundedString(maxLength: number) {
@@ -18,6 +20,6 @@ export function boundedArray<Item extends z.ZodType>(item: Item, maxItems: numbe
     .array(item, 'must be an array')
     .refine((items) => items.length <= maxItems, `must have at most ${maxItems} items`)
     .meta({ maxItems })
-  // zod validates every item before the length, so a long array is first truncated to one item over the limit.
+  // Truncate a long array to one item over the limit, because zod validates every item before it checks the length.
   return z.preprocess((value) => (Array.isArray(value) ? value.slice(0, maxItems + 1) : value), array)
 }

@@ -3,21 +3,21 @@ import { RequestRejectedError } from './problems.ts'
 /** The authenticated sender of a request. */
 export type Caller =
   | { readonly kind: 'anonymous' }
-  /** Has a token from the studio's login service, and can act only as this user. */
+  /** A player with a token from the game's login service. The player can act only as `userId`. */
   | {
       readonly kind: 'player'
       readonly userId: string
       /** When the token expires, in wall-clock time. */
       readonly expiresAtMs: number
     }
-  /** A regional server, which can register this region. */
+  /** A regional server. It can register only the region named in `region`. */
   | ({ readonly kind: 'region'; readonly region: string } & Revocable)
-  /** A main server, which can forward starts to this server. */
+  /** A main server. It can forward session start requests to this server. */
   | { readonly kind: 'main' }
   | ({ readonly kind: 'operator'; readonly name: string; readonly readOnly: boolean } & Revocable)
 
 interface Revocable {
-  /** True once the cluster secret that signed the credential is no longer accepted. */
+  /** Returns true if the credential was signed with a cluster secret that is no longer accepted. */
   readonly isRevoked?: () => boolean
 }
 
@@ -25,7 +25,7 @@ export type Role = Exclude<Caller['kind'], 'anonymous'>
 
 export const ANONYMOUS: Caller = { kind: 'anonymous' }
 
-/** A WebSocket outlives its handshake, so its caller is checked again while it is open. */
+/** Returns true if the caller's token has expired or been revoked. Used to recheck long-lived WebSockets. */
 export function hasTokenExpired(caller: Caller, wallMs: number): boolean {
   if (caller.kind === 'player') return caller.expiresAtMs <= wallMs
   return 'isRevoked' in caller && caller.isRevoked()
@@ -37,7 +37,7 @@ export function checkUser(caller: Caller, userId: string): void {
     throw forbidden('the token belongs to another user_id')
 }
 
-/** The only user whose sessions the caller can access, or undefined if the caller can access all sessions. */
+/** Returns the user ID that the caller is restricted to, or undefined if the caller can access all sessions. */
 export function sessionOwner(caller: Caller): string | undefined {
   return caller.kind === 'player' ? caller.userId : undefined
 }

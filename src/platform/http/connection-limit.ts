@@ -18,10 +18,10 @@ interface Response {
   on(event: 'close', listener: () => void): unknown
 }
 
-/** A node in a circular doubly linked list. The head of a list has no connection. */
+/** A node in a circular doubly linked list. Each list starts with a sentinel node, which has no connection. */
 class ListNode<C> {
   readonly connection: C | undefined
-  /** The unfinished response to the last complete request. */
+  /** The pending response to the most recent fully received request, or undefined if the connection is idle. */
   response: Response | undefined
   next: ListNode<C> = this
   #previous: ListNode<C> = this
@@ -45,17 +45,21 @@ class ListNode<C> {
 }
 
 /**
- * Limits the connections of an HTTP server without letting one client lock out the others.
+ * Limits the connections of an HTTP server, so that one client cannot lock out other clients by holding connections
+ * open (Slowloris). Every operation takes constant time.
  *
- * A connection is busy from the end of a request until its response is sent, and idle otherwise. Over the limit, the connection
- * that has been idle the longest is closed. If all others are busy, the oldest is closed if its client is not reading, and the
- * new one otherwise. Every operation takes constant time.
+ * A connection is busy from the time a request is fully received until the response is sent. Otherwise, it is idle.
+ *
+ * When a new connection exceeds the limit, the connection that has been idle the longest is closed. If all existing
+ * connections are busy, the new connection is closed instead. The exception is when the oldest busy connection has a
+ * client that is not reading: then that connection is closed.
  */
 export class ConnectionLimit<C extends Connection> {
   readonly #max: number
   readonly #onEvicted: () => void
   readonly #nodes = new Map<C, ListNode<C>>()
-  // Both lists are ordered oldest first. A `Set` would not do: finding its first element gets slower with each deletion.
+  // Both lists are ordered oldest first. They are not Sets, because reading a Set's first element gets slower with each
+  // deletion.
   readonly #idle = new ListNode<C>()
   readonly #busy = new ListNode<C>()
 
@@ -88,12 +92,12 @@ export class ConnectionLimit<C extends Connection> {
 
   #markBusy(connection: C, response: Response): void {
     const node = this.#nodes.get(connection)
-    // The body of a rejected request can end after its response.
+    // If the request was rejected early, the response can close before the request body has fully arrived.
     if (!node || response.closed) return
     if (!node.response) node.moveToEnd(this.#busy)
     node.response = response
     response.on('close', () => {
-      // With pipelining, the connection stays busy until its last response.
+      // With pipelining, the connection stays busy until its last response is sent.
       if (node.response !== response) return
       node.response = undefined
       if (this.#nodes.has(connection)) node.moveToEnd(this.#idle)

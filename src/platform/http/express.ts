@@ -9,7 +9,7 @@ import express, {
 } from 'express'
 import { RequestRejectedError } from './problems.ts'
 
-/** Every resource has exactly one URL: `/Health` and `/health/` are not found. */
+/** Paths must match exactly. For example, `/Health` and `/health/` do not match `/health`. */
 const EXACT_PATHS = { caseSensitive: true, strict: true }
 
 /** An Express app with the settings that all Gamemesh servers share. */
@@ -26,13 +26,15 @@ export function createRouter(): Router {
   return express.Router(EXACT_PATHS)
 }
 
-/** An app setting: when it is enabled, OPTIONS gets 204 with an `Allow` header instead of 405. */
+/** The name of an app setting. If it is enabled, OPTIONS requests get 204 with an `Allow` header instead of 405. */
 export const RESPOND_TO_OPTIONS = 'respond to options'
 
 /**
- * Ends a route: `router.route(path).get(handler).all(methodNotAllowed)`. Express would otherwise respond with 404.
+ * Responds with 405 to unsupported methods, for which Express would respond with 404. Add it last:
+ * `router.route(path).get(handler).all(methodNotAllowed)`.
  *
- * Express serves HEAD with the GET handler. If that handler changes state or never ends, add `.head(methodNotAllowed)`.
+ * Express serves HEAD with the GET handler. If the GET handler changes state or streams indefinitely, also add
+ * `.head(methodNotAllowed)`.
  */
 export const methodNotAllowed: RequestHandler = (req, res) => {
   const { _all, head: rejectsHead, ...declared }: Record<string, boolean> = req.route.methods
@@ -48,7 +50,7 @@ export const methodNotAllowed: RequestHandler = (req, res) => {
   res.set({ allow }).status(204).end()
 }
 
-/** Goes after the last router. `detail` tells the client where to find the valid paths. */
+/** Responds with 404. Mount it after the last router. `detail` tells the client where to find the valid paths. */
 export function notFound(detail: string): RequestHandler {
   return () => {
     throw new RequestRejectedError('not_found', detail)
@@ -56,8 +58,8 @@ export function notFound(detail: string): RequestHandler {
 }
 
 /**
- * Replaces Express's final handler, which responds with HTML. Unlike `app.use(notFound(detail), onError)`, this also runs after
- * the routes that are added later.
+ * Replaces Express's final handler, which responds with HTML. Unlike `app.use(notFound(detail), onError)`, the final
+ * handler always runs last, even if more routes are added afterward.
  */
 export function setFinalHandler(app: Express, detail: string, onError: ErrorRequestHandler): void {
   const dispatcher = app as unknown as { handle(req: Request, res: Response, done: NextFunction): void }

@@ -23,7 +23,10 @@ export const IDEMPOTENCY_KEY_HEADER = 'idempotency-key'
 /** The player's location as `latitude,longitude` in degrees. A proxy or CDN sets it. */
 export const CLIENT_LOCATION_HEADER = 'client-location'
 
-/** Marks a start that another server forwarded, which is never forwarded again. The next three headers require it. */
+/**
+ * Marks a session start request as forwarded by another server, so that it is not forwarded again. The session ID,
+ * earlier attempts and deadline headers are valid only together with this header.
+ */
 export const FORWARDED_HEADER = 'gamemesh-forwarded'
 /** The session ID that the forwarding server generated. */
 export const SESSION_ID_HEADER = 'gamemesh-session-id'
@@ -32,8 +35,8 @@ export const EARLIER_ATTEMPTS_HEADER = 'gamemesh-earlier-attempts'
 /** How much longer the forwarding server will wait, in milliseconds. */
 export const DEADLINE_HEADER = 'gamemesh-deadline-ms'
 /**
- * Present if the forwarding server is tracing the request. The sampled flag in `traceparent` cannot signal this, because clients
- * set it, and a server that is not tracing forwards it unchanged.
+ * Present if the forwarding server is tracing the request. The sampled flag in `traceparent` is not a reliable signal,
+ * because any client can set the flag and a server that is not tracing forwards it unchanged.
  */
 export const TRACED_HEADER = 'gamemesh-traced'
 
@@ -41,5 +44,5 @@ export const TRACED_HEADER = 'gamemesh-traced'
 export const FRAMES_TYPE = 'application/vnd.gamemesh.frames'
 /** The advertised address of the node that sent the frames. */
 export const FROM_HEADER = 'gossip-from'
-/** How many players in the request were ignored because their timestamps are too far in the future. */
-export const LEFT_OUT_HEADER = 'gossip-left-out'
+/** The number of player records in the request that were ignored because their timestamps are too far in the future. */
+export const SKIPPED_PLAYERS_HEADER = 'gossip-left-out'

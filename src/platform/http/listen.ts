@@ -1,4 +1,3 @@
-import { randomUUID } from 'node:crypto'
 import {
   createServer,
   type IncomingMessage,
@@ -6,7 +5,6 @@ import {
   type Server,
   type ServerOptions,
   ServerResponse,
-  STATUS_CODES,
 } from 'node:http'
 import { createServer as createTlsServer, Server as TlsServer } from 'node:https'
 import type { Socket } from 'node:net'
@@ -14,21 +12,21 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { type Logger, logUnexpected } from '../../base/logger-port.ts'
 import { runGuarded } from '../../base/runtime-port.ts'
 import { ConnectionLimit } from './connection-limit.ts'
-import { hasBody, PROBLEM_TYPE, REQUEST_ID_HEADER } from './headers.ts'
+import { hasBody } from './headers.ts'
 import { prepareRequest } from './prepare-request.ts'
-import { createProblemDocument, problemKind, type ProblemCode } from './problems.ts'
+import { dropConnection, LINGER_MS, rejectConnection, toProblemCode } from './reject-connection.ts'
 
-/** Limits on the time and memory that clients can take from the server. */
+/** Timeouts and size limits that protect the server from slow or malicious clients. */
 export interface ServerLimits {
   /** Time from the first byte of a request to the end of its headers. */
   readonly headersTimeoutMs: number
   /** Time to send the whole request, including its body. A slower client gets 408 and is disconnected. */
   readonly requestTimeoutMs: number
-  /** How often the two timeouts above are checked. */
+  /** How often `headersTimeoutMs` and `requestTimeoutMs` are checked. */
   readonly checkIntervalMs: number
-  /** Idle time after which a keep-alive connection is closed. It must exceed the idle timeout of a load balancer in front. */
+  /** Idle time after which a keep-alive connection is closed. It must exceed the load balancer's idle timeout. */
   readonly keepAliveMs: number
-  /** Time without any traffic during a request after which the connection is closed, for example if the client stops reading. */
+  /** Maximum time without traffic during a request, for example when the client stops reading the response. */
   readonly stalledMs: number
   readonly maxHeaderBytes: number
   /** Over this limit, the connection that has been idle the longest is closed. */
@@ -45,14 +43,14 @@ export const DEFAULT_SERVER_LIMITS: ServerLimits = {
   maxConnections: 10_000,
 }
 
-/** The most pending requests that a connection can have. A single read can contain a thousand, and each waits in memory. */
+/** Limits pending requests per connection to bound memory use. One socket read can contain 1,000 requests. */
 export const MAX_PIPELINED = 16
 
 /** Certificates and keys in PEM format. */
 export interface TlsIdentity {
   readonly cert: string
   readonly key: string
-  /** The cluster's certificate authority. If it is set, the server requests a client certificate but does not require one. */
+  /** The cluster's certificate authority. If it is set, the server requests an optional client certificate. */
   readonly ca?: string
 }
 
@@ -62,7 +60,7 @@ export interface ListenOptions {
   /** If 0, the operating system picks a free port. */
   readonly port: number
   readonly log: Logger
-  readonly bounds?: Partial<ServerLimits>
+  readonly limits?: Partial<ServerLimits>
   readonly tls?: TlsIdentity
   readonly onConnection?: () => void
   /** Selects the requests that can open a WebSocket. The `Upgrade` header of other requests is ignored. */
@@ -73,15 +71,15 @@ export interface HttpServer {
   readonly port: number
   /** Uses this certificate for new connections. Does nothing on a server without TLS. */
   renew(tls: TlsIdentity): void
-  /** Stops listening and lets requests in flight finish. After `graceMs`, the remaining ones get `shutting_down`. */
+  /** Stops listening and waits for in-flight requests. After `graceMs`, they fail with `shutting_down`. */
   close(graceMs: number): Promise<void>
 }
 
 /** Serves HTTP/1.1, over TLS if `options.tls` is set. Rejects if the address cannot be bound. */
 export async function listen(serve: RequestListener, options: ListenOptions): Promise<HttpServer> {
   const { host, port, log, tls, shouldUpgrade = () => false } = options
-  const bounds = { ...DEFAULT_SERVER_LIMITS, ...options.bounds }
-  const { maxConnections } = bounds
+  const limits = { ...DEFAULT_SERVER_LIMITS, ...options.limits }
+  const { maxConnections } = limits
   const connections = new Connections()
   const errors = { reportError: (error: unknown) => logUnexpected(log, error) }
   const guard = (socket: Socket, handler: () => unknown) =>
@@ -92,25 +90,29 @@ export async function listen(serve: RequestListener, options: ListenOptions): Pr
     // The socket cannot change protocols while a body is being read or an earlier response is being written.
     return isWanted && !hasBody(request) && connections.countPending(request.socket) === 0
   }
-  const server = createLimitedServer(bounds, tls, canUpgrade)
-  const limit = new ConnectionLimit<Socket>(maxConnections, createEvictionLogger(maxConnections, log))
+  const server = createLimitedServer(limits, tls, canUpgrade)
+  const connectionLimit = new ConnectionLimit<Socket>(
+    maxConnections,
+    createEvictionLogger(maxConnections, log),
+  )
   const handle: RequestListener = (request, response) => {
     prepareRequest(request, response)
     serve(request, response)
   }
   let lastPipelined = Promise.resolve()
   const onRequest: RequestListener = (request, response) => {
-    if (connections.countPending(request.socket) >= MAX_PIPELINED) return dropConnection(request.socket)
+    if (connections.countPending(request.socket) >= MAX_PIPELINED) return dropConnection(request.socket, log)
     connections.addResponse(request.socket, response)
-    limit.requested(request, response)
+    connectionLimit.requested(request, response)
     const start = () => {
       if (request.socket.writable) guard(request.socket, () => handle(request, response))
     }
-    // Wait until Node has parsed all available input. If each request were rejected while it is parsed, none would ever be pending,
-    // and one connection could block the event loop with 20,000 of them.
+    // Defer until Node has parsed all buffered input, so that pipelined requests count as pending. Otherwise, one
+    // connection could block the event loop with 20,000 requests.
     if (response.socket) return void setImmediate(start)
-    // The request is pipelined. It waits until the previous response is sent, so a client that never reads cannot pile up responses
-    // in memory. Only one such request starts per turn of the event loop, so a flood of them barely delays other clients.
+    // Start a pipelined request only after the previous response is sent, so that a client that never reads cannot fill
+    // memory with responses. Start one pipelined request per event loop turn, so that a flood barely delays other
+    // clients.
     response.once('socket', () => {
       lastPipelined = lastPipelined.then(() => nextTurn()).then(start)
     })
@@ -120,28 +122,30 @@ export async function listen(serve: RequestListener, options: ListenOptions): Pr
   server.on(tls ? 'secureConnection' : 'connection', (socket: Socket) => {
     if (tls) handshakes.finished(socket)
     connections.add(socket)
-    limit.connected(socket)
+    connectionLimit.connected(socket)
     guard(socket, () => options.onConnection?.())
   })
   server.on('request', onRequest)
-  // Without these listeners, Node handles `Expect` itself: it invites every body, and sends 417 without a problem document.
+  // Route requests with an `Expect` header through Express. By default, Node sends `100 Continue` before any
+  // validation, and sends 417 without a problem document.
   server.on('checkContinue', onRequest)
   server.on('checkExpectation', onRequest)
   server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
-    limit.release(socket)
+    connectionLimit.release(socket)
     guard(socket, () => handle(request, createUpgradeResponse(request, socket, head)))
   })
   server.on('connect', (_request, socket: Socket) =>
-    rejectConnection(socket, 'invalid_request', 'this server is not a proxy'),
+    rejectConnection(socket, log, 'invalid_request', 'this server is not a proxy'),
   )
   server.on('clientError', (error: NodeJS.ErrnoException, socket: Socket) => {
     const code = toProblemCode(error.code)
     if (connections.isResponding(socket)) socket.destroy()
-    else if (code === 'invalid_request') rejectConnection(socket, code, 'the request is not valid HTTP/1.1')
-    else rejectConnection(socket, code)
+    else if (code === 'invalid_request')
+      rejectConnection(socket, log, code, 'the request is not valid HTTP/1.1')
+    else rejectConnection(socket, log, code)
   })
   await bind(server, host, port)
-  // Accepting can fail, for example when file descriptors run out. Without a listener, that would crash the process.
+  // Log accept errors, such as running out of file descriptors. An unhandled `error` event would crash the process.
   server.on('error', (error) => log.error('failed to accept a connection', { error: error.message }))
   const address = server.address()
   return {
@@ -151,7 +155,7 @@ export async function listen(serve: RequestListener, options: ListenOptions): Pr
     },
     close(graceMs) {
       handshakes.abortAll()
-      return close(server, connections, graceMs)
+      return close(server, connections, graceMs, log)
     },
   }
 }
@@ -159,36 +163,43 @@ export async function listen(serve: RequestListener, options: ListenOptions): Pr
 const TLS_VERSION = { minVersion: 'TLSv1.3' } as const
 const HANDSHAKE_TIMEOUT_MS = 5_000
 
-/** Node creates no response for an upgrade request. This one closes the connection if the handshake is rejected. */
+/**
+ * Creates a response object for an upgrade request, because Node does not provide one. Sending the response rejects the
+ * WebSocket handshake and closes the connection.
+ */
 function createUpgradeResponse(request: IncomingMessage, socket: Socket, head: Buffer): ServerResponse {
   socket.setTimeout(0)
   if (head.length > 0) socket.unshift(head)
   const response = new ServerResponse(request)
   response.shouldKeepAlive = false
   response.assignSocket(socket)
-  // The socket stays assigned, so that closing it also closes the response. The middleware cleans up on that event.
+  // Leave the socket assigned, so that the response emits `close` when the socket closes. Middleware needs `close` to
+  // clean up.
   response.once('finish', () => socket.destroySoon())
+  // If the client does not read, the response never finishes, and no other limit applies to an upgraded socket.
+  response.once('prefinish', () => setTimeout(() => socket.destroy(), LINGER_MS).unref())
   return response
 }
 
 function createLimitedServer(
-  bounds: ServerLimits,
+  limits: ServerLimits,
   tls: TlsIdentity | undefined,
   canUpgrade: (request: IncomingMessage) => boolean,
 ): Server {
   const options: ServerOptions = {
-    headersTimeout: bounds.headersTimeoutMs,
-    requestTimeout: bounds.requestTimeoutMs,
-    connectionsCheckingInterval: bounds.checkIntervalMs,
-    keepAliveTimeout: bounds.keepAliveMs,
-    maxHeaderSize: bounds.maxHeaderBytes,
-    // `checkRequest` does this instead, so that the client gets a problem document.
+    headersTimeout: limits.headersTimeoutMs,
+    requestTimeout: limits.requestTimeoutMs,
+    connectionsCheckingInterval: limits.checkIntervalMs,
+    keepAliveTimeout: limits.keepAliveMs,
+    maxHeaderSize: limits.maxHeaderBytes,
+    // `checkRequest` validates the Host header instead, so that the client gets a problem document.
     requireHostHeader: false,
     shouldUpgradeCallback: canUpgrade,
   }
   const server = tls ? createSecureServer(options, tls) : createServer(options)
-  server.setTimeout(bounds.stalledMs)
-  // The total size of the headers is already limited. Node's limit on their number would silently drop the excess.
+  server.setTimeout(limits.stalledMs)
+  // Disable Node's header count limit, which silently drops extra headers. `maxHeaderSize` already limits their total
+  // size.
   server.maxHeadersCount = 0
   return server
 }
@@ -207,7 +218,7 @@ function createSecureServer(options: ServerOptions, tls: TlsIdentity): Server {
   return server
 }
 
-/** Connections that can wait to be accepted. The kernel drops any more, and their clients retry only after a second or longer. */
+/** The size of the kernel's accept queue. When it is full, new clients wait at least a second to retry. */
 const BACKLOG = 4_096
 
 function bind(server: Server, host: string | undefined, port: number): Promise<void> {
@@ -235,58 +246,7 @@ function createEvictionLogger(limit: number, log: Logger): () => void {
   }
 }
 
-function toProblemCode(code: string | undefined): ProblemCode {
-  switch (code) {
-    case 'HPE_HEADER_OVERFLOW':
-      return 'headers_too_large'
-    case 'HPE_CHUNK_EXTENSIONS_OVERFLOW':
-      return 'payload_too_large'
-    case 'ERR_HTTP_REQUEST_TIMEOUT':
-      return 'request_timeout'
-    default:
-      return 'invalid_request'
-  }
-}
-
-/** Tells llhttp to stop parsing the current chunk. */
-const STOP_PARSING = 2
-
-/**
- * Even after its socket is destroyed, Node parses the rest of the current read: up to 64 KiB of requests, or 15 ms of CPU time.
- * No public API prevents that, so this replaces the parser's callback. Node resets it before it reuses the parser.
- */
-function dropConnection(socket: Socket & { readonly parser?: { onIncoming: unknown } | null }): void {
-  if (socket.parser) socket.parser.onIncoming = () => STOP_PARSING
-  socket.destroy()
-}
-
-/** How long a client has to read the error before its connection is destroyed. */
-const LINGER_MS = 500
-
-/** Writes a problem document directly to the socket and closes it. For errors that occur outside of Express. */
-function rejectConnection(socket: Socket, code: ProblemCode, detail?: string): void {
-  // After a parse error, every further chunk from the client causes another one.
-  if (socket.writableEnded) return
-  if (!socket.writable) return void socket.destroy()
-  const { status } = problemKind(code)
-  const requestId = randomUUID()
-  const body = JSON.stringify(createProblemDocument(code, requestId, detail))
-  socket.end(
-    [
-      `HTTP/1.1 ${status} ${STATUS_CODES[status]}`,
-      `content-type: ${PROBLEM_TYPE}`,
-      `content-length: ${Buffer.byteLength(body)}`,
-      `${REQUEST_ID_HEADER}: ${requestId}`,
-      'connection: close',
-      '',
-      body,
-    ].join('\r\n'),
-  )
-  // Destroying a socket with unread input sends a reset, which can discard the response before the client reads it.
-  setTimeout(() => socket.destroy(), LINGER_MS).unref()
-}
-
-/** Limits the TLS handshakes in progress, which `ConnectionLimit` does not count yet. Over the limit, the oldest is closed. */
+/** Limits concurrent TLS handshakes, which `ConnectionLimit` does not count. At the limit, closes the oldest. */
 class Handshakes {
   readonly #max: number
   /** Keyed by the client's address and port, because TLS wraps each socket in a new object. */
@@ -324,15 +284,17 @@ function clientAddress({ remoteAddress, remotePort }: Socket): string {
 /** The open connections, each with its unfinished responses in the order of their requests. */
 class Connections {
   /**
-   * An entry lives as long as its connection. With one deletion per request, V8 would keep replacing the map's table, and the old
-   * tables would retain finished requests until the next full garbage collection.
+   * Keyed by socket, so that entries are deleted once per connection rather than once per request. Frequent deletions
+   * make V8 reallocate the Map's hash table, and the old tables retain finished requests until the next full garbage
+   * collection.
    */
   readonly #responses = new Map<Socket, ServerResponse[]>()
   #isStopping = false
 
   add(socket: Socket): void {
     this.#responses.set(socket, [])
-    // Node removes its own error listener from an upgraded socket. Without one, a reset would crash the process.
+    // Ignore socket errors, so that a connection reset cannot crash the process. Node removes its own error listener
+    // when a socket is upgraded.
     socket.on('error', () => {})
     socket.on('close', () => this.#responses.delete(socket))
   }
@@ -348,12 +310,12 @@ class Connections {
     return this.#responses.get(socket)?.length ?? 0
   }
 
-  /** A response is partly written, so anything else written to the socket would corrupt it. */
+  /** Returns true if a response is partly written, so that any other write to the socket would corrupt it. */
   isResponding(socket: Socket): boolean {
     return this.#responses.get(socket)?.some((response) => response.headersSent) === true
   }
 
-  /** Closes unused connections now, and the others after their last pending response. */
+  /** Closes unused connections immediately, and busy connections after their last pending response. */
   stop(): void {
     this.#isStopping = true
     for (const [socket, responses] of this.#responses) {
@@ -364,20 +326,20 @@ class Connections {
   }
 
   /** Closes all connections. A request that is still waiting for its response gets `shutting_down`. */
-  abortAll(): void {
+  abortAll(log: Logger): void {
     for (const [socket, responses] of this.#responses) {
-      if (responses.length > 0 && !this.isResponding(socket)) rejectConnection(socket, 'shutting_down')
+      if (responses.length > 0 && !this.isResponding(socket)) rejectConnection(socket, log, 'shutting_down')
       else socket.destroy()
     }
   }
 }
 
-async function close(server: Server, connections: Connections, graceMs: number): Promise<void> {
+async function close(server: Server, connections: Connections, graceMs: number, log: Logger): Promise<void> {
   const closed = new Promise<void>((resolve) => {
     server.close(() => resolve())
   })
   connections.stop()
-  const timer = setTimeout(() => connections.abortAll(), graceMs)
+  const timer = setTimeout(() => connections.abortAll(log), graceMs)
   await closed
   clearTimeout(timer)
 }

@@ -12,20 +12,24 @@ declare global {
 export interface RequestLocals {
   /** The request's ID, logger and deadline. Every call to a service takes it. */
   context: RequestContext
-  /** Who sent the request. Anonymous until `allow` has run. */
+  /** The sender of the request. It is anonymous until the `allow` middleware has run. */
   caller: Caller
-  /** Written to the request's log line. Handlers set them as soon as they know them. */
+  /** The user and session IDs for the request's log line. Handlers set each ID as soon as it is known. */
   userId?: string
   sessionId?: string
-  /** `quiet` logs at debug level unless the request fails. `off` neither logs nor measures it. */
+  /**
+   * `quiet` logs the request at debug level unless it fails. `off` disables both logging and metrics for the request.
+   */
   logging: 'normal' | 'quiet' | 'off'
-  /** The route's name in logs and metrics, if it is not the path of an Express route. */
+  /** The route's name in logs and metrics. Defaults to the path of the Express route. */
   routeName?: string
-  /** Another server forwarded the request, so its `gamemesh-*` headers are trusted. */
+  /** True if another server forwarded the request, in which case its `gamemesh-*` headers are trusted. */
   isForwarded?: boolean
-  /** Replaces the server's request timeout when less time is left. */
+  /** Overrides the default request timeout, for example to subtract the time that the request spent in a queue. */
   timeoutMs?: number
-  /** The request was rejected because of overload. Logging each of these would add to the load. */
+  /**
+   * True if load shedding rejected the request. Shed requests are logged at debug level, to avoid adding to the load.
+   */
   wasShed?: boolean
   span?: Span | undefined
 }

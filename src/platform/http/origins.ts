@@ -1,18 +1,24 @@
 import type { IncomingHttpHeaders } from 'node:http'
 
-// A web page can make a browser send requests to servers that only the browser's machine can reach. Two things give such a
-// request away: the host that it names, and the site of the page.
+// These checks stop a malicious web page from using a visitor's browser to reach a private server. The `Host` check
+// blocks DNS rebinding, and the cross-site checks block cross-site request forgery (CSRF).
 
 export interface AllowedHosts {
-  /** Allowed in addition to IP addresses and `localhost`. Ports are ignored. */
+  /** Hostnames that are allowed in addition to IP addresses and `localhost`. Ports are ignored. */
   readonly names: readonly string[]
-  /** Also allows names without a dot, such as those of Compose services. Nobody can register them as a domain. */
+  /**
+   * Also allows hostnames without a dot, such as Docker Compose service names. An attacker cannot register such a name
+   * as a domain.
+   */
   readonly allowsLocalNames?: boolean
   /** Tells the client how to fix a rejected request. */
   readonly remedy: string
 }
 
-/** No domain ends in a number, so such a host is some form of IPv4 address. IPv6 addresses are in brackets. */
+/**
+ * Matches an IPv6 address in brackets, or an IPv4 address in any notation. A host that ends in a number is always IPv4,
+ * because top-level domains are never numeric.
+ */
 const IP_ADDRESS = /(?:(?:^|\.)(?:\d+|0x[0-9a-f]*)\.?|^\[[0-9a-f:.]+\])(?::\d*)?$/i
 const LOCAL_NAME = /^[^.]*\.?(?::\d*)?$/
 
@@ -22,12 +28,17 @@ export function isAllowedHost(host: string, { names, allowsLocalNames = false }:
   return name === 'localhost' || name.endsWith('.localhost') || names.some((own) => hostname(own) === name)
 }
 
-/** Every browser sends this, and a page cannot change it on cross-site requests. PowerShell sends it too. */
+/**
+ * Matches a browser's User-Agent, which a page cannot change on cross-site requests. PowerShell is excluded because its
+ * User-Agent also starts with `Mozilla/`.
+ */
 const BROWSER_USER_AGENT = /^Mozilla\/(?!.*PowerShell\/)/
 
 /**
- * Whether a page on another site made a browser send the request. Browsers report this in `Sec-Fetch-Site`, but only to HTTPS and
- * loopback addresses. Elsewhere the `Referer` must name this host: another site can omit that header but cannot forge it.
+ * Returns true if a browser sent the request from a page on another site, which may be a CSRF attack.
+ *
+ * Uses `Sec-Fetch-Site` if present. Browsers send that header only to HTTPS and loopback addresses, so the fallback is
+ * to require a `Referer` that matches this host. A malicious page can omit `Referer` but cannot forge it.
  */
 export function isCrossSite(headers: IncomingHttpHeaders): boolean {
   const { 'sec-fetch-site': site, 'user-agent': userAgent = '', referer = '', host = '' } = headers
@@ -39,8 +50,8 @@ export function isCrossSite(headers: IncomingHttpHeaders): boolean {
 const LOOPBACK_NAME = /^(?:(?:.*\.)?localhost|127\.[\d.]+|\[::1\])$/
 
 /**
- * Whether the `Origin` header names a page on another machine. Pages on other ports of this host do not count, because games
- * under development are served from there.
+ * Returns true if the `Origin` header is not a loopback address, this host or one of `names`. Ports are ignored,
+ * because a game in development is usually served from another port on the same host.
  */
 export function isForeignOrigin(
   { origin, host = '' }: IncomingHttpHeaders,

@@ -1,4 +1,7 @@
-/** Allows only the given sources. The page cannot be framed, submit forms, or send a referrer. */
+/**
+ * Returns headers with a Content Security Policy that allows only `sources`. The page also cannot be framed, submit
+ * forms, or send a referrer.
+ */
 function securityHeaders(sources: string): Readonly<Record<string, string>> {
   return {
     'content-security-policy': `default-src 'none'; ${sources}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'`,
@@ -6,12 +9,17 @@ function securityHeaders(sources: string): Readonly<Record<string, string>> {
   }
 }
 
-/** The console can connect anywhere, because it fails over to another server when its own is unavailable. */
+/**
+ * The console may connect to any host, because it fails over to another server when the current server is unavailable.
+ */
 export const CONSOLE_PAGE_HEADERS = securityHeaders(
   "script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self' ws: wss: http: https:",
 )
 
-/** A gossiper's page submits a form, and the gossiper uses the referrer to check that the form came from that page. */
+/**
+ * Allows same-origin forms and referrers. The gossiper's page submits a form, and the gossiper checks the `Referer`
+ * header to prevent CSRF.
+ */
 export const GOSSIPER_PAGE_HEADERS = {
   'content-security-policy':
     "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data:; form-action 'self'; base-uri 'none'; frame-ancestors 'none'",

@@ -4,7 +4,8 @@ import { hasBody } from './headers.ts'
 /** Call this before passing a request to Express. */
 export function prepareRequest(request: IncomingMessage, response: ServerResponse): void {
   normalizeTarget(request)
-  // `100 Continue` waits until a body parser starts reading, so that a rejected client does not upload its body.
+  // Send `100 Continue` only when a body parser starts reading, so that the client does not upload the body of a
+  // rejected request.
   if (request.headers.expect !== undefined && request.httpVersion === '1.1')
     request.once('resume', () => response.headersSent || response.writeContinue())
   if (hasBody(request)) response.prependListener('finish', () => discardUnreadBody(request))
@@ -12,7 +13,10 @@ export function prepareRequest(request: IncomingMessage, response: ServerRespons
 
 export const MAX_DISCARDED_BYTES = 1024 * 1024
 
-/** Closing the connection while the client is still sending can make it miss the response, so a bounded amount is read first. */
+/**
+ * Discards the rest of the request body, and closes the connection after `MAX_DISCARDED_BYTES`. Closing immediately
+ * could make a client that is still uploading miss the response.
+ */
 function discardUnreadBody(request: IncomingMessage): void {
   if (request.complete || request.isPaused()) return
   let discarded = 0
@@ -20,7 +24,7 @@ function discardUnreadBody(request: IncomingMessage): void {
     discarded += chunk.length
     if (discarded > MAX_DISCARDED_BYTES) request.socket.destroy()
   })
-  // Unless a read has started, Node discards the body itself, without a limit.
+  // Start reading explicitly. Otherwise, Node discards the body itself, with no size limit.
   request.read()
 }
 
@@ -28,10 +32,11 @@ const ORIGIN_FORM = /^\/[^#\s]*$/
 const ABSOLUTE_FORM = /^https?:\/\/([^/?#]*)\/?(.*)$/i
 
 /**
- * When Express cannot parse a target, it skips all middleware and responds with HTML.
+ * Rewrites the request target so that Express can always parse it. For an unparsable target, Express would skip all
+ * middleware and respond with HTML.
  *
- * An absolute URL becomes a path, and its host replaces the Host header (RFC 9112, 3.2.2). A malformed target becomes `*`, which
- * `checkRequest` rejects.
+ * An absolute URL becomes a path, and its host replaces the Host header (RFC 9112, 3.2.2). A malformed target becomes
+ * `*`, which `checkRequest` rejects.
  */
 function normalizeTarget(req: IncomingMessage): void {
   const target = req.url ?? ''

@@ -24,7 +24,7 @@ export interface Problem {
 interface ProblemKind {
   readonly status: number
   readonly title: string
-  /** Sent instead of the message of an operating error, which may name hosts and other internals. */
+  /** Sent to the client instead of an `OperatingError`'s message, which may reveal hostnames and other internals. */
   readonly detail?: string
   readonly retryAfterSeconds?: number
 }
@@ -37,7 +37,7 @@ export const PROBLEM_KINDS = {
   invalid_request: { status: 400, title: 'Invalid request' },
   invalid_json: { status: 400, title: 'Invalid JSON' },
   region_name_reserved: { status: 400, title: 'Reserved region name' },
-  /** Thrown by a studio's route or hook, which chooses the status. */
+  /** Thrown by a custom route or hook, which can choose a different 4xx status. */
   rejected: { status: 400, title: 'Request rejected' },
   unauthorized: { status: 401, title: 'Authentication required' },
   forbidden: { status: 403, title: 'Permission denied' },
@@ -153,7 +153,7 @@ interface RejectionExtras {
   readonly headers?: Readonly<Record<string, string>>
 }
 
-/** The code that clients see. Any error that we did not anticipate is `internal`. */
+/** Returns the error code to send to the client. Unexpected errors map to `internal`. */
 export function problemCode(error: unknown): ProblemCode {
   return error instanceof OperatingError && isProblemCode(error.code) ? error.code : 'internal'
 }
@@ -191,7 +191,7 @@ interface ClientError extends Error {
 }
 
 export function isClientError(error: unknown): error is ClientError {
-  // `expose` is false if the message is not meant for clients, such as the path of a file that `sendFile` cannot find.
+  // `expose` is false if the message is not meant for clients. For example, `sendFile` errors contain file paths.
   if (!isError(error) || ('expose' in error && error.expose === false)) return false
   const status = 'status' in error ? error.status : undefined
   return typeof status === 'number' && Number.isInteger(status) && status >= 400 && status < 500
@@ -199,7 +199,9 @@ export function isClientError(error: unknown): error is ClientError {
 
 const MAX_DETAIL_LENGTH = 1024
 
-/** `detail` defaults to the code's standard detail, or else to its title. */
+/**
+ * If `detail` is omitted, the default detail for `code` is used. If `code` has no default detail, its title is used.
+ */
 export function createProblemDocument(
   code: ProblemCode,
   requestId: string,
@@ -224,7 +226,7 @@ export function problemKind(code: ProblemCode): ProblemKind {
   return PROBLEM_KINDS[code]
 }
 
-/** The table as Markdown, for docs/SPEC.md. */
+/** Renders `PROBLEM_KINDS` as a Markdown table for docs/SPEC.md. */
 export function problemTable(): string {
   const rows = Object.entries<ProblemKind>(PROBLEM_KINDS).map(
     ([code, kind]) => `| \`${code}\` | ${kind.status} | ${kind.title} | ${kind.retryAfterSeconds ?? ''} |`,

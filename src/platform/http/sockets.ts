@@ -17,21 +17,24 @@ export interface ClientSocket {
 
 /** Receives the events of one WebSocket. */
 export interface SocketListener {
-  /** Returns a promise if the work continues, so that a rejection closes this socket instead of ending the process. */
+  /**
+   * An asynchronous handler must return its promise, so that a rejection closes this socket instead of crashing the
+   * process.
+   */
   message(text: string): void | Promise<void>
   /** The client responded to a ping. */
   pong(): void
   closed(): void
 }
 
-/** Node sets `upgrade` when it hands over the connection. */
+/** Node sets the undocumented `upgrade` property on requests that it passes to the server's `upgrade` event. */
 export function isUpgrade(req: IncomingMessage): boolean {
   return 'upgrade' in req && req.upgrade === true
 }
 
 const INTERNAL_ERROR = 1011
 
-/** Runs work for one WebSocket. An exception is reported, and closes that socket only. */
+/** Runs `work` for a WebSocket. If `work` fails, this reports the error and closes only that socket. */
 export function guardSocket(
   runtime: Runtime,
   socket: Pick<ClientSocket, 'close'>,

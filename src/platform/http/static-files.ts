@@ -10,7 +10,7 @@ export function webAssets(): RequestHandler {
     index: false,
     serveStatic: {
       redirect: false,
-      // File names contain a hash of their content.
+      // Assets can be cached forever, because their file names contain a content hash.
       setHeaders: (res) => res.setHeader('cache-control', 'public, max-age=31536000, immutable'),
     },
   })

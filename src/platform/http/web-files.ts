@@ -3,7 +3,7 @@ import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import type { Report } from '../../base/report.ts'
 
-/** The pages that `scripts/build-web.js` builds from `web/`. */
+/** The directory of the pages that `scripts/build-web.js` builds from `web/`. */
 export const WEB_ROOT = join(
   import.meta.dirname,
   import.meta.filename.endsWith('.ts') ? '../../../dist/web' : '../../web',
@@ -11,11 +11,11 @@ export const WEB_ROOT = join(
 
 /** Renders pages to HTML. `web/render.tsx` implements it. */
 export interface PageRenderer {
-  /** A self-contained report. */
+  /** Renders a report as a self-contained page. */
   report(report: Report): string
-  /** A gossiper's leaderboard. */
+  /** Renders a gossiper's leaderboard. */
   players(page: PlayersPage, files: PageFiles): string
-  /** The page of `gamemesh sim serve`. `simulation` holds the options of its first run. */
+  /** Renders the page for `gamemesh sim serve`. `simulation` contains the options for the first run. */
   lab(simulation: object, files: PageFiles): string
 }
 
@@ -24,15 +24,15 @@ export interface PageFiles {
   readonly styles: readonly string[]
 }
 
-/** What a gossiper's page shows before its script has run. */
+/** The initial data for a gossiper's server-rendered page. */
 export interface PlayersPage {
   readonly node: string
   readonly total: number
-  /** Absent until the visitor has provided the token. */
-  readonly players?: readonly ShownPlayer[]
+  /** The leaderboard rows, or undefined if the visitor has not provided the access token yet. */
+  readonly players?: readonly LeaderboardRow[]
 }
 
-export interface ShownPlayer {
+export interface LeaderboardRow {
   readonly rank: number
   readonly id: string
   /** A string, because a score can exceed 2^53. */
@@ -46,7 +46,7 @@ export function loadPageRenderer(): PageRenderer {
   return pages
 }
 
-/** The URLs of a built page's script and styles, for a server that renders the page itself. */
+/** Returns the script and stylesheet URLs of a built page, for server-side rendering. */
 export function readPageFiles(name: string): PageFiles {
   const page = readFileSync(join(WEB_ROOT, `${name}.html`), 'utf8')
   const [, script = ''] = /<script[^>]* src="([^"]+)"/.exec(page) ?? []

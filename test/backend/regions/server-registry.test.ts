@@ -2,7 +2,7 @@ import { expect, it } from '@jest/globals'
 import {
   parseRegistryRows,
   type ServerMetadata,
-  parseServerFacts,
+  parseServerMetadata,
 } from '../../../src/backend/regions/server-registry.ts'
 
 const facts: ServerMetadata = {
@@ -20,7 +20,7 @@ const parseServers = (entry: object) =>
 
 it('[BOOK-20] accepts facts with fields that a later version has added', () => {
   const later = { ...facts, added: [1] }
-  expect(parseServerFacts(JSON.stringify(later))).toEqual(later)
+  expect(parseServerMetadata(JSON.stringify(later))).toEqual(later)
   expect(parseServers({ facts: later, added: 1 })).toHaveLength(1)
 })
 
@@ -33,7 +33,7 @@ it.each([
   { location: { latitude: 52, longitude: 13, region: 'us' } },
   { playerUrl: 7 },
 ])('[BOOK-20] ignores a server whose facts have %j', (invalid) => {
-  expect(parseServerFacts(JSON.stringify({ ...facts, ...invalid }))).toBeUndefined()
+  expect(parseServerMetadata(JSON.stringify({ ...facts, ...invalid }))).toBeUndefined()
   expect(parseServers({ facts: { ...facts, ...invalid } })).toEqual([])
 })
 

@@ -11,11 +11,11 @@ export interface FakeServer {
 
 /** Serves the app of a main server on a real port, with fake services behind its routers. */
 export async function serveFake(
-  bounds: Partial<ServerLimits> = {},
+  limits: Partial<ServerLimits> = {},
   allowedHosts: readonly string[] = [],
 ): Promise<FakeServer> {
   const fakes = new FakeDeps()
   const app = createApp({ ...fakes.appDeps(systemRuntime()), allowedHosts })
-  const server = await listen(app, { host: '127.0.0.1', port: 0, log: silentLogger, bounds })
+  const server = await listen(app, { host: '127.0.0.1', port: 0, log: silentLogger, limits })
   return { server, fakes }
 }

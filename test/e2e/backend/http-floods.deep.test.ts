@@ -15,6 +15,7 @@ const PROTECTED = { PLAYER_KEY: KEY }
 const ATTACK_MS = 4_000
 const START_INTERVAL_MS = 50
 const MAX_GROWTH_MB = 200
+const MAX_MEMORY_MB = 350
 /** The attacker's connections that are open at the same time. */
 const CONNECTIONS = 100
 
@@ -96,6 +97,7 @@ async function expectUnharmed(environment: Record<string, string>, attack: Attac
     const after = readUsage(server.pid)
 
     expect(after.peakMb - before.peakMb).toBeLessThan(MAX_GROWTH_MB)
+    expect(after.peakMb).toBeLessThan(MAX_MEMORY_MB)
     const limitMs = 1_000 * slowdown(after, before)
     expect(times.filter((ms) => ms < limitMs).length / times.length).toBeGreaterThanOrEqual(0.9)
     await eventually(

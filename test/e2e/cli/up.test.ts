@@ -199,7 +199,7 @@ onLinux('gamemesh up', () => {
     expect(rejected.status).toBe(2)
     expect(rejected.stderr.trim().split('\n')).toEqual([
       'gamemesh: .env: line 2 is not NAME=value',
-      expect.stringMatching(/^gamemesh: HOST: "999\.1\.1\.1" is not a host name/),
+      expect.stringMatching(/^gamemesh: HOST: "999\.1\.1\.1" is not a hostname/),
       expect.stringMatching(/^gamemesh: PORT: "abc"/),
       expect.stringMatching(/^gamemesh: LOG_LEVEL: "loud"/),
     ])

@@ -1,10 +1,10 @@
-import type { Arm } from '../../../src/base/runtime-port.ts'
+import type { SetTimer } from '../../../src/base/runtime-port.ts'
 
 /** Timers that fire when the test says so. */
 export class ManualTimers {
   readonly #armed = new Set<{ readonly ms: number; readonly fire: () => void }>()
 
-  readonly arm: Arm = (ms, fire) => {
+  readonly arm: SetTimer = (ms, fire) => {
     const timer = { ms, fire }
     this.#armed.add(timer)
     return () => void this.#armed.delete(timer)

@@ -4,6 +4,7 @@ import type { RequestListener, ServerResponse } from 'node:http'
 import { afterEach, describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { type HttpServer, listen, MAX_PIPELINED } from '../../../src/platform/http/listen.ts'
+import { type LogLine, recordingLog } from '../../backend/api/fixture.ts'
 import { eventually } from '../../contract/mesh-transport/test-node.ts'
 import { Wire } from '../../e2e/http-wire.ts'
 
@@ -81,4 +82,17 @@ it('rejects if the port is taken', async () => {
   const { server } = await connectTo(() => {})
   const options = { host: '127.0.0.1', port: server.port, log: silentLogger }
   await expect(listen(() => {}, options)).rejects.toMatchObject({ code: 'EADDRINUSE' })
+})
+
+describe('a connection that is closed before Express sees a request', () => {
+  it.each([
+    ['malformed HTTP', 'NOT HTTP\r\n\r\n', { code: 'invalid_request', request_id: expect.any(String) }],
+    ['too many pipelined requests', GET.repeat(MAX_PIPELINED + 1), {}],
+  ])("[HTTP-22] is logged with the client's address: %s", async (_name, bytes, fields) => {
+    const lines: LogLine[] = []
+    const server = await listen(() => {}, { host: '127.0.0.1', port: 0, log: recordingLog(lines) })
+    servers.push(server)
+    await new Wire(server.port).write(bytes).closed
+    expect(lines).toMatchObject([{ client_ip: '127.0.0.1', ...fields }])
+  })
 })

@@ -76,7 +76,10 @@ const rankedPlayer = z
 
 export const bestPlayers = z.strictObject({ players: z.array(rankedPlayer) }).meta({ id: 'BestPlayers' })
 
-/** Metadata is stored as JSON and inserted as is. Parsing it for each response would let one player slow down all rankings. */
+/**
+ * Serializes a player. The stored metadata JSON is inserted without parsing, so that one player's large
+ * metadata cannot slow down every leaderboard response.
+ */
 export function playerJson(id: string, state: PlayerState): string {
   return `{"id":${JSON.stringify(id)},${stateJsonFields(state)}}`
 }

@@ -13,7 +13,10 @@ const fieldError = z.strictObject({
 
 export const MAX_LISTED_REGIONS = 1_000
 
-/** The OpenAPI document lists the known codes, but parsing accepts any code, so that main can relay errors from a newer region. */
+/**
+ * Accepts unknown codes, so that the main server can relay errors from a regional server that runs a newer
+ * version. The OpenAPI document lists only the known codes.
+ */
 const problemCode = z
   .string()
   .regex(/^[a-z_]{1,64}$/)
@@ -25,7 +28,10 @@ const problemCode = z
     example: 'session_not_found',
   })
 
-/** Strict, because main also uses it to validate error responses from regional servers. */
+/**
+ * This schema is strict, because the main server also uses it to validate error responses from regional
+ * servers.
+ */
 export const problemDocument = z
   .strictObject({
     type: boundedString(256).meta({ example: 'urn:gamemesh:problem:session_not_found' }),

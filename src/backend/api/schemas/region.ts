@@ -10,10 +10,10 @@ export const MAX_INTERVAL_SECONDS = 3600
 
 const MAX_BASE_URL_LENGTH = 512
 
-/** Characters that the URL parser would silently drop or change, and those that start a query or fragment. */
+/** Matches `?`, `#` and the characters that the URL parser would silently drop or change. */
 const FORBIDDEN_URL_CHARACTERS = /[\s\p{Cc}\\?#]/u
 const HTTP_URL_WITHOUT_CREDENTIALS = /^https?:\/\/[^/@]+(\/[^@]*)?$/i
-/** Matches a parsed host: an IPv6 address, or a name or IPv4 address that starts and ends with a letter or digit. */
+/** Matches `URL.hostname` if it is an IPv6 address, or if it starts and ends with a letter or digit. */
 const HOST_NAME = /^(\[[0-9a-f:.]+\]|[a-z0-9]([a-z0-9._-]*[a-z0-9])?)$/
 
 /** Returns the URL without a trailing slash, or `undefined` if it is not a valid base URL. */
@@ -37,7 +37,10 @@ const BASE_URL_PATTERN = [
   "(/[A-Za-z0-9._~!$&'()*+,;=:%/-]*)?$",
 ].join('')
 
-/** Approximates the addresses that main never calls. The full list is in `forwarding/forbidden-addresses.ts`. */
+/**
+ * For the OpenAPI document: approximates the addresses that the main server never connects to. The full list
+ * is in `forwarding/forbidden-addresses.ts`.
+ */
 const FORBIDDEN_ADDRESS_PATTERN = String.raw`^[Hh][Tt][Tt][Pp][Ss]?://(0|169\.254|22[4-9]|2[3-5][0-9])\.`
 
 const HTTP_URL_SCHEMA = {
@@ -86,7 +89,10 @@ const intervalSeconds = z
   .min(MIN_INTERVAL_SECONDS, `must be at least ${MIN_INTERVAL_SECONDS}`)
   .max(MAX_INTERVAL_SECONDS, `must be at most ${MAX_INTERVAL_SECONDS}`)
 
-/** Moves the default into the description, because openapi-typescript marks a field that has a `default` as required. */
+/**
+ * Applies a default value, but documents it in the description instead of the `default` keyword.
+ * openapi-typescript would mark a field with that keyword as required.
+ */
 function withDefault<Value extends string | number | boolean>(
   schema: z.ZodType<Value>,
   defaultValue: Value,

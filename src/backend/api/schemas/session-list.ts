@@ -39,7 +39,8 @@ export const sessionListQuery = z
     user_id: userId
       .optional()
       .meta({ description: 'List this user’s sessions. Cannot be combined with `region`.' }),
-    // This has no example, because Swagger UI would fill in both filters.
+    // `region` has no example, because Swagger UI would then prefill both `user_id` and `region`, which is
+    // invalid.
     region: baseRegionName
       .optional()
       .meta({ description: 'List this region’s active sessions. Requires `status=active`.' }),

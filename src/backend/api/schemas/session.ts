@@ -11,10 +11,11 @@ import {
 import { boundedArray } from '../../../platform/http/bounded.ts'
 import { CLIENT_LOCATION_HEADER, IDEMPOTENCY_KEY_HEADER } from '../../../platform/http/headers.ts'
 
-/** Control characters garble logs, and a lone surrogate cannot be stored as UTF-8. */
+/** Excludes control characters, which garble logs, and lone surrogates, which cannot be stored as UTF-8. */
 const USER_ID = /^[^\p{Cc}\p{Cs}]*$/u
 
-// The patterns for the OpenAPI document use only syntax that all regex dialects share, so they cannot exclude lone surrogates.
+// The patterns below are for the OpenAPI document. They allow lone surrogates, because no portable regex
+// syntax excludes them.
 const CONTROLS = String.raw`\x00-\x1f\x7f-\x9f`
 /** The characters that `trim` removes, other than control characters. */
 const SPACES = ' \u00a0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000\ufeff'
@@ -71,7 +72,7 @@ export const timestamp = z.iso.datetime().meta({
   id: 'Timestamp',
   description: 'An RFC 3339 timestamp in UTC.',
   example: '2024-01-15T10:30:00.000Z',
-  // `format` is enough, and the pattern that zod generates is very long.
+  // Omit the very long pattern that zod generates, because `format` already describes the value.
   override: ({ jsonSchema }) => {
     delete jsonSchema.pattern
   },
@@ -132,7 +133,9 @@ export const startRequest = z
   })
   .meta({ id: 'StartRequest' })
 
-/** Strict, because main also uses it to validate responses from regional servers. */
+/**
+ * This schema is strict, because the main server also uses it to validate responses from regional servers.
+ */
 export const startResponse = z
   .strictObject({
     session_id: sessionId,

@@ -3,13 +3,14 @@ import type { IncomingResponse } from '../../regions/ports.ts'
 import { RequestRejectedError } from '../../../platform/http/problems.ts'
 
 /**
- * The format in which main forwards several starts to a regional server in one request. The request and the response are both
- * newline-delimited JSON with two lines per start: its headers, then its body.
+ * The format in which the main server forwards a batch of session start requests to a regional server. Both
+ * directions use newline-delimited JSON with two lines per entry: the headers, then the body.
  *
  *     {"x-request-id":"…","gamemesh-session-id":"…","gamemesh-deadline-ms":"2500"}
  *     {"user_id":"ann"}
  *
- * Each response is sent as soon as it is ready, so the order varies. `start` is the zero-based index of the start in the request.
+ * Each response is sent as soon as it is ready, so the order varies. `start` is the zero-based index of the
+ * request within the batch.
  *
  *     {"start":0,"status":201,"headers":{"content-type":"application/json"}}
  *     {"session_id":"…",…}
@@ -17,9 +18,9 @@ import { RequestRejectedError } from '../../../platform/http/problems.ts'
 
 export const START_BATCH_PATH = '/game/starts'
 export const NDJSON_TYPE = 'application/x-ndjson'
-/** A regional server announces this limit when it registers. */
+/** The maximum number of requests in a batch. A regional server announces this limit when it registers. */
 export const MAX_BATCH_STARTS = 128
-/** A typical start takes about 300 bytes. */
+/** A typical request in a batch takes about 300 bytes. */
 export const MAX_BATCH_BYTES = 128 * 1024
 
 export interface BatchedStart {
@@ -29,7 +30,10 @@ export interface BatchedStart {
 
 const NEWLINE = 0x0a
 
-/** Rejects the whole batch if any part of it is malformed, before any start runs. */
+/**
+ * Parses a batch of session start requests. Throws if any header line is malformed or the batch is incomplete
+ * or too long, so that none of its requests run.
+ */
 export function parseStartBatch(bytes: Uint8Array): BatchedStart[] {
   const starts: BatchedStart[] = []
   let offset = 0
@@ -61,7 +65,7 @@ function malformed(reason: string): RequestRejectedError {
   return new RequestRejectedError('invalid_request', `the batch of starts is malformed: ${reason}`)
 }
 
-/** The only response headers that main uses. */
+/** The only response headers that the main server uses. */
 const RELAYED_HEADERS = ['content-type', 'retry-after'] as const
 
 /** Encodes one response as two lines. `body` must not contain a newline. */
@@ -83,7 +87,7 @@ export class BatchResponseParser {
     this.#onResponse = onResponse
   }
 
-  /** Skips malformed responses, so their starts get no response. */
+  /** Calls `onResponse` for each response that this chunk completes. Malformed responses are skipped. */
   add(chunk: string): void {
     const data = this.#buffer + chunk
     let offset = 0

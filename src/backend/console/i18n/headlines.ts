@@ -28,7 +28,7 @@ export function overviewHeadline(
   return messages.allUp(sessions, regions.length)
 }
 
-/** Returns undefined until at least one region has reported a count. */
+/** Returns the total number of sessions, or undefined if no region has reported a count yet. */
 export function totalSessions(regions: readonly ConsoleRegion[]): number | undefined {
   const counted = regions.flatMap(({ sessions }) => sessions ?? [])
   return counted.length === 0 ? undefined : counted.reduce((sum, one) => sum + one, 0)
@@ -61,16 +61,16 @@ export function countAliveServers({ servers }: Cluster): number {
 }
 
 export function meshHeadline(views: readonly MeshView[], messages: Messages['mesh']): string {
-  const alive = views.filter(({ answeredMs }) => answeredMs !== undefined)
+  const responded = views.filter(({ answeredMs }) => answeredMs !== undefined)
   const silent = views.filter(
-    (view) => !alive.includes(view) && alive.some(({ members }) => members[view.name] !== 'dead'),
+    (view) => !responded.includes(view) && responded.some(({ members }) => members[view.name] !== 'dead'),
   )
   if (silent.length > 0) return messages.silent(silent.map(({ name }) => name).join(', '))
-  for (const { name: other } of alive) {
-    const statuses = alive.map(({ name, members }) => [name, members[other]] as const)
-    const dissent = statuses.find(([, status]) => status !== 'alive')
-    if (dissent) return messages.differ(dissent[0], other)
+  for (const { name: other } of responded) {
+    const statuses = responded.map(({ name, members }) => [name, members[other]] as const)
+    const disagreement = statuses.find(([, status]) => status !== 'alive')
+    if (disagreement) return messages.differ(disagreement[0], other)
   }
-  const slowest = Math.max(...alive.map(({ answeredMs = 0 }) => answeredMs))
-  return messages.same(alive.length, slowest.toFixed(0))
+  const slowest = Math.max(...responded.map(({ answeredMs = 0 }) => answeredMs))
+  return messages.same(responded.length, slowest.toFixed(0))
 }

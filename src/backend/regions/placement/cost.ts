@@ -64,7 +64,10 @@ function latencyCost(ms: number, source: () => string): Cost {
   return { ms, reason: () => `latency: ${Math.round(ms)} ms (${source()})` }
 }
 
-/** Gives regions with unknown latency the average of the others, so that they are neither favored nor avoided. */
+/**
+ * Replaces each unknown latency with the average known latency, so that missing data neither helps nor hurts
+ * a region.
+ */
 function fillWithAverage(costs: ReadonlyArray<Cost | undefined>): Cost[] {
   const known = costs.filter((cost) => cost !== undefined)
   if (known.length === costs.length) return known
@@ -83,7 +86,7 @@ export const load: CostTerm = (candidates) => {
   const busiest = Math.max(...candidates.map(({ activeSessions }) => activeSessions))
   return candidates.map(({ activeSessions, capacity }) => {
     if (capacity === undefined) {
-      // Without a capacity, load is relative: the busiest region counts as half full.
+      // A region with no session limit is compared with the busiest region, which counts as half full.
       const utilization = busiest === 0 ? 0 : activeSessions / busiest / 2
       return loadCost(utilization, () => `${activeSessions} active, ${busiest} in the busiest region`)
     }

@@ -2,7 +2,7 @@ import { assert } from '../../../base/errors.ts'
 import type { Location } from '../location.ts'
 import type { PlacedStartRequest } from '../ports.ts'
 import type { RegionInstance } from '../region.ts'
-import { totalCapacity, newestCount, serversByRegion } from '../region-load.ts'
+import { totalCapacity, serverWithNewestCount, serversByRegion } from '../region-load.ts'
 
 /**
  * Ranks the servers that can run a new session. Placement is deterministic: the same inputs always produce
@@ -27,14 +27,14 @@ export interface Candidate {
   /** The region's servers, in the order in which they are tried. */
   readonly servers: readonly RegionInstance[]
   readonly location: Location | undefined
-  /** The last session count, plus the starts that main has forwarded since then. */
+  /** The last session count, plus the start requests that the main server has forwarded since that count. */
   readonly activeSessions: number
-  /** The region's session limit, or undefined if it has none. */
+  /** The region's session limit, or undefined if the region is unlimited. */
   readonly capacity: number | undefined
 }
 
 export interface Score {
-  /** Lower is better. The value is in milliseconds, except for round robin, where it is the queue position. */
+  /** Lower is better. Round robin uses the queue position, and all other policies use milliseconds. */
   readonly value: number
   /** Builds the explanation on demand. */
   readonly why: () => string | undefined
@@ -42,15 +42,15 @@ export interface Score {
 
 export interface PlacementPolicy {
   readonly usesLastRegion?: boolean
-  /** Returns one score per candidate. The list is never empty, and its order is stable between calls. */
+  /** Returns one score per candidate. `candidates` is never empty, and its order is stable between calls. */
   readonly score: (candidates: readonly Candidate[], request: PlacementRequest) => readonly Score[]
 }
 
 export interface RankedServer {
   readonly instance: RegionInstance
-  /** All servers that share the region's starts, including this one. */
+  /** All candidate servers in the same region, including this server. */
   readonly siblings: readonly RegionInstance[]
-  /** The region's free slots, minus the starts forwarded since its last count. */
+  /** The estimated number of additional sessions that the region can accept. */
   readonly freeSlots: number
   readonly score: number
   readonly why: () => string
@@ -64,7 +64,7 @@ export interface Placement {
   readonly hasFullRegion: boolean
 }
 
-/** The starts that main has already forwarded to each region. */
+/** Tracks the start requests that the main server has forwarded to each region. */
 interface StartTracker {
   since(server: RegionInstance, countedAtMs: number): number
   nextTurn(server: RegionInstance): number
@@ -90,7 +90,8 @@ export function place(
     if (why === undefined) candidates.push(toCandidate(servers, starts))
     else for (const instance of servers) excluded.push({ instance, why })
   }
-  // Score the two groups separately, so that numbers from unauthenticated servers cannot affect other scores.
+  // Score the two groups separately, so that false data from an unauthenticated server cannot change the
+  // scores of authenticated servers.
   const authenticated = candidates.filter(({ isProven }) => isProven)
   const unauthenticated = candidates.filter(({ isProven }) => !isProven)
   const scored = [
@@ -134,7 +135,7 @@ function exclusionReason({ liveness, draining, capacity }: RegionInstance): stri
 }
 
 function capacityExclusionReason(servers: readonly RegionInstance[]): string | undefined {
-  const activeSessions = newestCount(servers)?.activeSessions ?? 0
+  const activeSessions = serverWithNewestCount(servers)?.activeSessions ?? 0
   const capacity = totalCapacity(servers) ?? Infinity
   return activeSessions < capacity
     ? undefined
@@ -144,7 +145,7 @@ function capacityExclusionReason(servers: readonly RegionInstance[]): string | u
 function toCandidate(servers: readonly RegionInstance[], starts: StartTracker): Candidate {
   const [first] = servers
   assert(first, 'a region must have at least one server')
-  const { activeSessions = 0, countedAtMs } = newestCount(servers) ?? first
+  const { activeSessions = 0, countedAtMs } = serverWithNewestCount(servers) ?? first
   return {
     region: first.region,
     isProven: first.isProven,
@@ -164,8 +165,8 @@ function sortByTurn(servers: readonly RegionInstance[], starts: StartTracker): r
 }
 
 /**
- * Anyone can register in an open cluster, so unauthenticated servers rank last unless the player prefers
- * their region.
+ * Returns the sort tier, lowest first. The player's preferred region comes first. After that, authenticated
+ * servers rank above unauthenticated servers, which anyone could have registered.
  */
 function priorityTier({ region, isProven }: Candidate, { preferredRegion }: PlacementRequest): number {
   return (region === preferredRegion ? 0 : 2) + (isProven ? 0 : 1)

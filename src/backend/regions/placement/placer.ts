@@ -9,7 +9,7 @@ import { type Placement, place, type RankedServer } from './place.ts'
 import { PLACEMENT_POLICIES, type PlacementPolicyName } from './policies.ts'
 import { RecentStarts } from './recent-starts.ts'
 
-/** How long a start waits for the lookup of the user's last region. */
+/** How long a start request waits for the lookup of the user's last region. */
 const LOOKUP_TIMEOUT_MS = 50
 
 const BREAKER_OPEN_REASON =
@@ -27,7 +27,9 @@ export interface Explanation extends Pick<Placement, 'ranked' | 'excluded'> {
   readonly policy: PlacementPolicyName
 }
 
-/** Places sessions for one main server. It collects the policy's inputs and tracks where starts were sent. */
+/**
+ * Chooses regions for new sessions on a main server, using the configured policy and the recent placements.
+ */
 export class Placer {
   readonly #deps: PlacerDeps
   readonly #starts = new RecentStarts()
@@ -37,12 +39,16 @@ export class Placer {
     this.#deps = deps
   }
 
-  /** Returns the region of the user's last session, if the policy uses it and the store responds in time. */
+  /**
+   * Returns the region of the user's last session. Returns undefined if the policy does not need the region,
+   * or if the lookup finds nothing, fails or times out.
+   */
   async findLastRegion(userId: string, context: RequestContext): Promise<string | undefined> {
     const { policy, sessions, runtime } = this.#deps
     if (!PLACEMENT_POLICIES[policy].usesLastRegion) return undefined
     try {
-      // The store gets the full request deadline, so that missing this short timeout is not a store failure.
+      // Give the store the full request deadline, so that the short lookup timeout does not count as a store
+      // failure.
       const lookup = sessions.listByUser({ userId, limit: 1 }, context)
       const page = await withDeadline(runtime, LOOKUP_TIMEOUT_MS, (deadline) =>
         within(deadline, 'the last region lookup', lookup),
@@ -55,8 +61,8 @@ export class Placer {
   }
 
   /**
-   * Ranks the servers for a start. Callers must not await between this call and `recordStart`, so that
-   * concurrent starts see each other's load.
+   * Ranks the servers for a start request. Do not await between this call and `recordStart`, or concurrent
+   * requests will be placed using outdated load figures.
    */
   place(request: PlacedStartRequest, lastRegion: string | undefined): Placement {
     const placement = this.#place(request, lastRegion)
@@ -82,7 +88,10 @@ export class Placer {
     return this.#deps.breakers.canAcquire(instance)
   }
 
-  /** Records a start forwarded to the server. Call the returned function to undo it if no session was created. */
+  /**
+   * Adds a forwarded start request to the server's load. Returns an undo function to call if no session was
+   * created.
+   */
   recordStart({ instance, siblings }: RankedServer): () => void {
     return this.#starts.add(instance, siblings)
   }

@@ -5,26 +5,27 @@ import { groupKey, capacityShare } from '../region-load.ts'
 interface RegionStarts {
   countedAtMs: number
   /**
-   * The starts since the last count. Each count gets a new object, so that undoing an older start does not
-   * change the current total.
+   * The number of start requests since the last session count. Each new count replaces this object, so that
+   * undoing an older request does not change the current total.
    */
   recent: { starts: number }
   /**
-   * Virtual time for weighted round robin. After each start, a server's next turn moves back by the inverse
-   * of its share of the region's capacity.
+   * Virtual time for weighted round robin. When a server gets a request, its next turn is scheduled `1 /
+   * capacityShare` later, so larger servers get more turns.
    */
   virtualTime: number
   readonly nextTurns: Map<string, number>
 }
 
 /**
- * Tracks the starts that this main server has forwarded to each region since the region's last session count.
- * Without it, all starts between two counts would go to the same region.
+ * Tracks the start requests that this main server has forwarded to each region since the region's last
+ * session count. Otherwise, the load would look constant between counts, and every request would go to the
+ * same region.
  */
 export class RecentStarts {
   readonly #regions = new Map<string, RegionStarts>()
 
-  /** Returns the number of starts that the region's count does not include yet. */
+  /** Returns the number of start requests that the region's session count does not include yet. */
   since(server: RegionInstance, countedAtMs: number): number {
     const region = this.#getOrCreateRegion(server)
     if (countedAtMs > region.countedAtMs) {
@@ -36,15 +37,18 @@ export class RecentStarts {
   }
 
   /**
-   * Within a region, the server with the lowest turn goes next. A server that was unavailable does not catch
-   * up on the turns that it missed.
+   * Returns the virtual time of the server's next turn. Within a region, the server with the lowest value
+   * goes next. A server that was unavailable does not catch up on missed turns.
    */
   nextTurn(server: RegionInstance): number {
     const { virtualTime, nextTurns } = this.#getOrCreateRegion(server)
     return Math.max(virtualTime, nextTurns.get(serverKey(server)) ?? 0)
   }
 
-  /** Records a start forwarded to `server`, one of the region's `servers`. The returned function undoes it. */
+  /**
+   * Records a start request forwarded to `server`, and returns an undo function. `servers` lists the whole
+   * region.
+   */
   add(server: RegionInstance, servers: readonly RegionInstance[]): () => void {
     const region = this.#getOrCreateRegion(server)
     region.virtualTime = this.nextTurn(server)

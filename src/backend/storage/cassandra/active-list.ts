@@ -14,11 +14,14 @@ const READ_CONCURRENCY = 64
 /** Older hours have few active sessions, so they are read several at a time. */
 const HOURS_PER_READ = 4
 /**
- * An hour must be this old before it is removed from the index, so that even a server with a skewed clock can
- * no longer start sessions in it.
+ * An empty hour stays in the index until it is this old. By then, no server can still start a session in that
+ * hour, even with clock skew.
  */
 const MIN_REMOVAL_AGE_HOURS = 2
-/** Index entries newer than this are kept, because the session's row may not have been written yet. */
+/**
+ * A newly indexed hour is protected from removal for this long, because its first session may not be written
+ * yet.
+ */
 const INDEX_GRACE_MS = 120_000
 const MAX_CACHED_HOURS = 1_000
 
@@ -53,8 +56,8 @@ export class ActiveList {
   }
 
   /**
-   * Returns the write that adds the session to the list or removes it. An active session's hour is indexed
-   * first.
+   * Returns the write that adds an active session to the list, or removes an ended session. For an active
+   * session, first adds its start hour to the index.
    */
   async buildWrite(session: Session): Promise<PlainWrite> {
     const bucket = bucketFor(session)
@@ -63,7 +66,7 @@ export class ActiveList {
     return { table: 'active_sessions', bucket, session }
   }
 
-  /** Returns up to `limit` entries, newest first. They may include sessions that have just ended. */
+  /** Returns up to `limit` entries, newest first. The entries may include sessions that have just ended. */
   async page(
     region: string,
     limit: number,
@@ -97,13 +100,13 @@ export class ActiveList {
   async count(region: string, call: Call): Promise<number> {
     const startedMs = this.#runtime.wallNowMs()
     const hours = await this.#hours(region, undefined, call)
-    const members = new Map(hours.map((hour) => [hour, 0]))
+    const countByHour = new Map(hours.map((hour) => [hour, 0]))
     await boundedMap(bucketsForHours(region, hours), READ_CONCURRENCY, async (bucket) => {
       const count = await call.read(() => this.#tables.countActive(bucket))
-      members.set(bucket.hour, (members.get(bucket.hour) ?? 0) + count)
+      countByHour.set(bucket.hour, (countByHour.get(bucket.hour) ?? 0) + count)
     })
     let total = 0
-    for (const [hour, count] of members) {
+    for (const [hour, count] of countByHour) {
       total += count
       if (count === 0) this.#removeHour(region, hour, startedMs)
     }
@@ -116,22 +119,25 @@ export class ActiveList {
   }
 
   /**
-   * Adds the hour to the index. This must happen before the row is written, or readers would not find the
-   * row.
+   * Adds the hour to the index. Call this before writing a session's row, because readers scan only indexed
+   * hours.
    */
   async #indexHour(region: string, hour: number): Promise<void> {
     const key = `${hour} ${region}`
     const nowMs = this.#runtime.wallNowMs()
-    const isOpen = hour >= toHour(nowMs) - 1
-    if (isOpen && this.#indexed.has(key)) return
+    const isRecent = hour >= toHour(nowMs) - 1
+    if (isRecent && this.#indexed.has(key)) return
     const entry = { table: 'active_session_hours', region, hour, present: true } as const
     await this.#tables.write([entry], toMicroseconds(nowMs))
-    if (!isOpen) return
+    if (!isRecent) return
     if (this.#indexed.size >= MAX_CACHED_HOURS) this.#indexed.clear()
     this.#indexed.add(key)
   }
 
-  /** The delete is backdated, so that it cannot remove an index entry that another server writes concurrently. */
+  /**
+   * Removes an empty hour from the index. The delete uses an earlier timestamp, so that a concurrent insert
+   * from another server wins.
+   */
   #removeHour(region: string, hour: number, foundEmptyMs: number): void {
     if (hour >= toHour(foundEmptyMs) - MIN_REMOVAL_AGE_HOURS) return
     const removal = { table: 'active_session_hours', region, hour, present: false } as const

@@ -6,7 +6,9 @@ import type { DecisionOutcome } from './table-port.ts'
 
 const INITIAL_BACKOFF_MS = 10
 const MAX_BACKOFF_MS = 500
-/** The maximum number of attempts for a statement, except while resolving a write with an unknown outcome. */
+/**
+ * The maximum number of attempts per statement. It does not apply while checking whether a write was applied.
+ */
 const MAX_ATTEMPTS = 3
 
 /** Exponential backoff with jitter, so that competing writes for the same user do not retry in lockstep. */
@@ -33,7 +35,10 @@ export class Call {
     this.#random = runtime.random('cassandra-retry')
   }
 
-  /** Retries a failed read a few times, or until the deadline if this call may already have written something. */
+  /**
+   * Runs a read with up to `MAX_ATTEMPTS` attempts. If this call may already have written something, the read
+   * is retried until the deadline instead.
+   */
   async read<T>(statement: () => Promise<T>): Promise<T> {
     for (let attempt = 0; ; attempt++) {
       this.#beforeStatement()
@@ -62,18 +67,18 @@ export class Call {
   }
 
   /**
-   * Sends a conditional write once. If it gets no result, it backs off before returning, so that the caller
-   * can read the state and try again.
+   * Sends a conditional write once. If Cassandra neither applies nor rejects the write, this method backs off
+   * before returning. The caller should then reread the state and retry.
    */
   async decide(send: () => Promise<DecisionOutcome>): Promise<DecisionOutcome> {
     this.#beforeStatement()
-    const before = this.#mayHaveWritten
+    const wroteEarlier = this.#mayHaveWritten
     this.#mayHaveWritten = true
     const outcome = await send()
-    // Even a rejected write may have been applied, because an earlier copy of it may have caused the
-    // rejection.
-    if (outcome.kind === 'not-sent') this.#mayHaveWritten = before
-    if (outcome.kind === 'not-sent' && !before && this.#failures + 1 >= MAX_ATTEMPTS) {
+    // Only "not-sent" proves that nothing was written. A "rejected" write may have conflicted with an earlier
+    // copy of itself that was applied.
+    if (outcome.kind === 'not-sent') this.#mayHaveWritten = wroteEarlier
+    if (outcome.kind === 'not-sent' && !wroteEarlier && this.#failures + 1 >= MAX_ATTEMPTS) {
       throw new StoreUnavailableError(`Cassandra cannot accept the write: ${outcome.reason}`)
     }
     if (outcome.kind === 'not-sent' || outcome.kind === 'unknown') await this.#backOff(this.#failures++)

@@ -28,7 +28,8 @@ export class CassandraClusterValues implements ClusterValues {
     expected: string | undefined,
     value: string | undefined,
   ): Promise<string | undefined> {
-    // Null means no value. Cassandra treats a missing row as null, so one statement covers all cases.
+    // Cassandra treats a missing row as a null value, so this one statement can create, update or clear a
+    // value.
     const query = `UPDATE ${this.#table} SET value = ? WHERE name = ? IF value = ?`
     const { write: consistency, serial: serialConsistency } = this.#levels
     const result = await this.#client.execute(query, [value ?? null, name, expected ?? null], {

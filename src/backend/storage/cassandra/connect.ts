@@ -30,8 +30,8 @@ export interface Connection {
 }
 
 /**
- * Retries until Cassandra responds or the connect timeout expires. Rejects immediately if a retry cannot
- * help.
+ * Connects to Cassandra, retrying until the connect timeout expires. Rejects immediately on a permanent
+ * error, such as invalid credentials.
  */
 export async function connect(options: CassandraOptions, runtime: Runtime, log: Logger): Promise<Connection> {
   const timeoutMs = options.connectTimeoutMs ?? DEFAULT_CONNECT_TIMEOUT_MS
@@ -94,8 +94,9 @@ async function open(
 }
 
 /**
- * Returns the data center of the first listed contact point that responds, or undefined if none does. Each
- * contact point gets its own client, because the driver would try them in random order.
+ * Returns the data center of the first listed contact point that responds. Returns undefined if no contact
+ * point responds. Each contact point gets a separate client, because a single client would try the contact
+ * points in random order.
  */
 async function detectDataCenter(
   options: CassandraOptions,
@@ -176,14 +177,17 @@ function newClient(
   return client
 }
 
-/** The driver closes its sockets after `shutdown` resolves, and the logger may be closed by then. */
+/**
+ * Stops logging driver events. The driver still emits events after `shutdown` resolves, when the logger may
+ * already be closed.
+ */
 function removeLogListeners(client: cassandra.Client): void {
   for (const event of LOGGED_EVENTS) client.removeAllListeners(event)
 }
 
 /**
- * Shuts the client down after the connection attempt ends. The driver ignores an earlier shutdown and would
- * stay connected.
+ * Waits for the connection attempt to finish, then shuts down the client. The driver ignores `shutdown` while
+ * it is connecting, and would stay connected.
  */
 function discardClient(client: cassandra.Client, connecting: Promise<void>): void {
   removeLogListeners(client)
@@ -248,9 +252,10 @@ interface ControlConnection {
 }
 
 /**
- * Works around a driver bug. The driver can refresh its control connection twice concurrently (`_refresh` in
- * control-connection.js). The second refresh closes the first one's connection, and the resulting unhandled
- * rejection would crash the process. The second refresh still completes, so it is enough to log the error.
+ * Catches and logs errors from control connection refreshes, to work around a driver bug. The driver can run
+ * two refreshes concurrently (`_refresh` in control-connection.js). The second refresh closes the connection
+ * that the first refresh is using, which causes an unhandled rejection. The error is safe to ignore, because
+ * the second refresh still completes.
  */
 export function guardControlConnection(client: cassandra.Client, log: Logger): void {
   const control = (client as cassandra.Client & { controlConnection: ControlConnection }).controlConnection

@@ -22,7 +22,10 @@ export interface Statement {
   readonly params: unknown[]
 }
 
-/** The keyspace name is the only value interpolated into these statements, and `keyspaceName` validates it. */
+/**
+ * Only the keyspace name is interpolated into these statements. `keyspaceName` validates it to prevent CQL
+ * injection.
+ */
 export function statements(keyspace: string) {
   const authority = `${keyspace}.user_sessions`
   const active = `${keyspace}.active_sessions`
@@ -111,8 +114,8 @@ export function decisionStatements(cql: Cql, decision: Decision): Statement[] {
   const { to, ifVersion, ends, slot } = decision
   const row = ifVersion === undefined ? insertStatement(cql, to) : updateStatement(cql, to, ifVersion)
   const change = slotStatement(cql, to.session, slot)
-  const end = ends && updateStatement(cql, ends, ends.session.version - 1)
-  return [row, ...(change ? [change] : []), ...(end ? [end] : [])]
+  const endOther = ends && updateStatement(cql, ends, ends.session.version - 1)
+  return [row, ...(change ? [change] : []), ...(endOther ? [endOther] : [])]
 }
 
 export function markKeptStatement(cql: Cql, { session }: AuthorityRow, keptBy: string): Statement {
@@ -131,7 +134,7 @@ function updateStatement(cql: Cql, { session, endedBy, keptBy }: AuthorityRow, i
   const { userId, sessionId, region, status, epoch, lastMove } = session
   const changed = [region, status, exitedAtParam(session), epoch, BigInt(session.version), endedBy]
   const move = [lastMove?.from, lastMove && new Date(lastMove.atMs)]
-  // In a condition, null means "not set". Passing undefined would leave the parameter unbound.
+  // Pass null to require that `kept_by` is empty. Passing undefined would leave the parameter unbound.
   const params = [...changed, ...move, userId, sessionId, BigInt(ifVersion), keptBy ?? null]
   return { query: cql.updateDecided, params }
 }
@@ -217,17 +220,17 @@ function sessionStatement(cql: Cql, row: SessionWrite, at: bigint): Statement {
   const { sessionId, userId, region, status, epoch } = session
   const startedAt = new Date(session.startedAtMs)
   const version = BigInt(session.version)
-  const end = exitedAtParam(session)
+  const exitedAt = exitedAtParam(session)
   switch (table) {
     case 'sessions':
       return {
         query: cql.putSession,
-        params: [sessionId, userId, region, startedAt, status, end, epoch, version, at],
+        params: [sessionId, userId, region, startedAt, status, exitedAt, epoch, version, at],
       }
     case 'sessions_by_region_and_user':
       return {
         query: cql.putByRegionAndUser,
-        params: [region, userId, sessionId, startedAt, status, end, version, at],
+        params: [region, userId, sessionId, startedAt, status, exitedAt, version, at],
       }
     default:
       return { query: cql.putByUser, params: [userId, startedAt, sessionId, at] }
@@ -338,7 +341,7 @@ export function countColumn(row: Row | undefined, column: string): number {
   return (row && numberColumn(row, column)) ?? 0
 }
 
-/** Parses rows from a table scan. Skips incomplete rows, such as a partition with a slot but no session. */
+/** Parses rows from a table scan. Skips incomplete rows, such as a partition that has only static columns. */
 export function parseAuthorityRows(rows: readonly Row[]): AuthorityRow[] {
   return rows.flatMap((row) => {
     const userId = stringColumn(row, 'user_id')
@@ -346,7 +349,10 @@ export function parseAuthorityRows(rows: readonly Row[]): AuthorityRow[] {
   })
 }
 
-/** A row can be incomplete, because a quorum read may see an update before it sees the original insert. */
+/**
+ * Returns whether the row has all required columns. Columns can be missing if a quorum read sees an update
+ * before the original insert.
+ */
 export function isComplete(row: Row): boolean {
   const hasKeys = stringColumn(row, 'session_id') !== undefined && stringColumn(row, 'region') !== undefined
   const isKnown = SESSION_STATUSES.some((known) => known === row['status'])

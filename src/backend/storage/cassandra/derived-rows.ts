@@ -8,7 +8,9 @@ import { type ActiveList, bucketFor } from './active-list.ts'
 import { type Call, backoffMs } from './call.ts'
 import type { PlainWrite, TablePort } from './table-port.ts'
 
-/** The maximum number of attempts for a derived write. After that, the next read of the session repairs it. */
+/**
+ * The maximum number of write attempts. If all attempts fail, the next read of the session repairs the rows.
+ */
 const MAX_WRITE_ATTEMPTS = 6
 
 const MICROSECONDS_PER_MS = 1_000
@@ -22,9 +24,9 @@ export function derivedTimestampUs(session: Session): number {
 }
 
 /**
- * Writes the rows that are derived from the authority table. The `sessions` row is written last, so its
- * version guarantees that all other rows of that version exist. A reader that finds the `sessions` row stale
- * rewrites all of them.
+ * Writes the denormalized rows that are derived from `user_sessions`. The `sessions` row is written last, so
+ * if it is up to date, all other derived rows are too. A reader that finds a stale `sessions` row rewrites
+ * all of the session's derived rows.
  */
 export class DerivedRows {
   readonly #tables: TablePort
@@ -61,8 +63,8 @@ export class DerivedRows {
   }
 
   /**
-   * Writes the derived rows unless another call already has. It checks at QUORUM, because a failed write may
-   * have reached only one replica.
+   * Writes the derived rows if the `sessions` row is missing or stale. The check reads at QUORUM, because a
+   * failed write may have reached only one replica.
    */
   async ensure(session: Session, call: Call): Promise<void> {
     const row = await call.read(() => this.#tables.readPublicRow(session.sessionId, 'quorum'))
@@ -120,8 +122,8 @@ export class DerivedRows {
 }
 
 /**
- * Returns the writes for the session's last move. They add it to the history, drop the oldest entry if the
- * history is full, and delete the session's rows in the previous region.
+ * Returns the writes for the session's last move between regions. The writes add the move to the history,
+ * drop the oldest move if the history is full, and delete the session's rows in the previous region.
  */
 function moveWrites(session: Session): PlainWrite[] {
   const { sessionId, userId, startedAtMs, epoch, lastMove } = session

@@ -47,9 +47,8 @@ export function toUnavailableError(error: unknown): StoreUnavailableError {
  * Determines whether a failed conditional batch may have been applied. The batch is sent to at most one host,
  * so `NoHostAvailableError` means that no host received it.
  *
- * Cassandra checks for enough replicas at the serial consistency level before the Paxos proposal, but at the
- * regular level only after it. So only the first kind of "unavailable" error guarantees that nothing was
- * written.
+ * An "unavailable" error at a serial consistency level occurs before the Paxos proposal, so nothing was
+ * written. At any other level, the error occurs after the proposal, so the outcome is unknown.
  */
 export function classifyWriteFailure(error: unknown): DecisionOutcome {
   const reason = describeError(error)

@@ -42,7 +42,7 @@ import {
 
 const { policies } = cassandra
 
-/** The driver's page size. It exceeds every page that we request, so the driver never splits one. */
+/** The driver's page size. It is larger than any query's LIMIT, so each result arrives in a single page. */
 const FETCH_SIZE = 5_000
 
 const NO_RETRIES = new policies.retry.FallthroughRetryPolicy()
@@ -190,7 +190,8 @@ export class DriverTables implements TablePort {
         prepare: true,
         consistency: this.#levels.write,
         serialConsistency: this.#levels.serial,
-        // If the driver retried a conditional write, the first attempt could cause the retry to be rejected.
+        // Disable driver retries. If the first attempt was applied, a retry would fail its condition and
+        // wrongly report a rejection.
         isIdempotent: false,
         retry: NO_RETRIES,
       })

@@ -20,12 +20,12 @@ const READ_CONCURRENCY = 4
  * Stores players' keep-alives. A keep-alive is normally an unconditional write, and a server reads it at
  * QUORUM before expiring the session.
  *
- * A keep-alive written after that read would be missed. So a keep-alive that arrives close to the expiry time
- * also sets a marker (`kept_by`) in the authority table with a conditional write. An expiry is conditional on
- * that marker, so it fails if it missed the keep-alive.
+ * That read can race with a keep-alive that arrives shortly before the expiry time. Such a keep-alive
+ * therefore also sets a marker (`kept_by`) in `user_sessions` with a conditional write. The write that
+ * expires a session requires an unchanged marker, so it fails if the read missed the keep-alive.
  *
- * "Close to the expiry time" is measured from the session's start or its last marker. Later keep-alives
- * without a marker do not count, because an expiry in progress may not have seen them.
+ * For this purpose, the expiry time is computed from the last marker, or from the session's start if there is
+ * no marker. Keep-alives without a marker are ignored, because a concurrent expiry may have missed them.
  */
 export class KeepAlives {
   readonly #tables: TablePort
@@ -38,14 +38,14 @@ export class KeepAlives {
     this.#runtime = runtime
   }
 
-  /** The length of the window before a session's expiry in which a keep-alive must also set the marker. */
+  /** A keep-alive that arrives within this time of the session's expiry must also set the `kept_by` marker. */
   get marginMs(): number {
     return Math.min(MAX_CLOCK_SKEW_MS, this.#rules.ttlMs / 2)
   }
 
   /**
-   * Returns the session with its last keep-alive. The keep-alive is read only if the session would otherwise
-   * be expired at `atMs`.
+   * Returns the session with its last keep-alive time. Skips reading the keep-alive if the session is too new
+   * to have expired by `atMs`, or cannot expire at all.
    */
   async lastSeen(session: Session, atMs: number, call: Call): Promise<TrackedSession> {
     if (!this.#needsKeepAlive(session, atMs)) return { session }
@@ -94,13 +94,16 @@ export class KeepAlives {
     const keepAlive = { table: 'session_keep_alives', sessionId, seenAtMs, ttlSeconds } as const
     await call.write(() => this.#tables.write([keepAlive], seenAtMs * MICROSECONDS_PER_MS))
     const writtenMs = now.nowMs + this.#runtime.monotonicNowMs() - now.startedMs
-    const endMs = expiresAtMs(lastConfirmedKeepAlive(row, session), this.#rules) ?? Infinity
-    if (writtenMs < endMs - this.marginMs) return true
-    // The marker is a unique ID plus the time of the latest keep-alive that no expiry can miss.
+    const expiryMs = expiresAtMs(lastConfirmedKeepAlive(row, session), this.#rules) ?? Infinity
+    if (writtenMs < expiryMs - this.marginMs) return true
+    // The marker includes this keep-alive's time, which `lastConfirmedKeepAlive` reads back.
     return this.#mark(row, `${this.#runtime.newId()}@${seenAtMs}`, call)
   }
 
-  /** Sets the marker, which fails any expiry based on an earlier read. Returns false if the session has ended. */
+  /**
+   * Sets the `kept_by` marker, so that a concurrent attempt to expire the session fails. Returns false if the
+   * session has already ended.
+   */
   async #mark(row: AuthorityRow, keptBy: string, call: Call): Promise<boolean> {
     const { userId, sessionId } = row.session
     for (let current: AuthorityRow | undefined = row; ;) {

@@ -26,12 +26,12 @@ export interface ConsistencyLevels {
    */
   readonly write: cassandra.types.consistencies
   /**
-   * The level for rows that a QUORUM read in any data center must see. A LOCAL_QUORUM write is not enough,
-   * because its replicas may not overlap with those of a QUORUM read from another data center.
+   * The level for writes that QUORUM reads in every data center must see. LOCAL_QUORUM is not enough, because
+   * a read from another data center may query different replicas.
    *
-   * It applies to keep-alives, because another data center may expire the session. It applies to
-   * unconditional inserts, because a conditional start checks for them. It also applies to `sessions`,
-   * because a missing row there means that the session does not exist.
+   * Keep-alives use this level because another data center may expire the session. Unconditional session
+   * inserts use it because a conditional start must detect those sessions. Writes to `sessions` use it
+   * because readers treat a missing row as a nonexistent session.
    */
   readonly globalWrite: cassandra.types.consistencies
   readonly serial: cassandra.types.consistencies
@@ -56,7 +56,7 @@ export function consistencyLevels(options: CassandraOptions): ConsistencyLevels 
   }
 }
 
-/** Returns the data centers that hold replicas. `SimpleStrategy` can place replicas in any of them. */
+/** Returns the data centers that hold replicas. With `SimpleStrategy`, that can be any known data center. */
 export function replicaDataCenters(
   replication: Readonly<Record<string, string>>,
   known: readonly string[],
@@ -67,8 +67,8 @@ export function replicaDataCenters(
 }
 
 /**
- * With LOCAL_SERIAL, each data center runs Paxos on its own, so a user could get an active session in each
- * one.
+ * Throws if LOCAL_SERIAL is used across several data centers. Each data center would run Paxos independently,
+ * so a user could get one active session per data center.
  */
 export function checkSerialLevel(options: CassandraOptions, dataCenters: readonly string[]): void {
   const isSingleDataCenter = dataCenters.length <= 1 || options.serialSingleDc === true

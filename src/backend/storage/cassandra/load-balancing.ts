@@ -82,12 +82,13 @@ export class LocalFirstPolicy extends policies.loadBalancing.LoadBalancingPolicy
   }
 
   /**
-   * When no host is reachable, the driver reconnects through the contact points and silently replaces its
-   * host objects. The old hosts stay in its token map and their pools reconnect forever, so this method shuts
-   * them down.
+   * Returns the driver's current hosts, and shuts down any host objects that the driver has replaced. After
+   * losing all connections, the driver creates new host objects. The old objects stay in its token map, and
+   * their connection pools keep reconnecting forever.
    *
-   * It waits until the host list has been stable for a while. The control connection may still use an old
-   * pool, and closing that pool would trigger another replacement.
+   * The shutdown is delayed until the host list has been stable for `STABLE_HOSTS_MS`. The driver's control
+   * connection may still use an old pool, and closing that pool would make the driver replace the hosts
+   * again.
    */
   #currentHosts(): readonly cassandra.Host[] {
     const hosts = this.#hosts?.values() ?? []

@@ -20,8 +20,8 @@ import { SessionRepository } from './session-repository.ts'
 import { checkRules, readRules, initRules, writeRules } from './rules.ts'
 
 /**
- * Connects to Cassandra, migrates the schema and opens the session store. Rejects with a
- * `CassandraStartError` that explains how to fix the problem.
+ * Connects to Cassandra, migrates the schema and opens the session store. If startup fails, rejects with an
+ * error that explains how to fix the problem.
  */
 export async function openCassandraSessionStore(
   options: CassandraOptions,
@@ -65,8 +65,8 @@ export async function openCassandraSessionStore(
 }
 
 /**
- * The cluster secret has its own table, so that reporting tools can be granted SELECT on all the other
- * tables.
+ * Opens the two key-value tables. The cluster secret is kept apart in `cluster_values`, so that reporting
+ * tools can be granted SELECT on every other table without seeing the secret.
  */
 function sharedValues(client: cassandra.Client, options: CassandraOptions) {
   const openTable = (table: string) =>
@@ -95,7 +95,7 @@ export function updateCassandraRules(
 }
 
 /**
- * Enables or disables writes to `sessions_by_region_and_user`. Enabling resolves after the table is
+ * Enables or disables writes to `sessions_by_region_and_user`. When enabling, resolves after the table is
  * backfilled.
  */
 export function setCassandraRegionTable(

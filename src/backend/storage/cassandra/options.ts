@@ -37,12 +37,12 @@ export interface CassandraOptions {
   readonly timeoutMs?: number
   /** How long to wait for Cassandra at startup. */
   readonly connectTimeoutMs?: number
-  /** The preferred data center. It defaults to that of the first contact point that responds. */
+  /** The preferred data center. Defaults to the data center of the first contact point that responds. */
   readonly localDataCenter?: string
   /** The replication settings for a new keyspace. An existing keyspace keeps its own settings. */
   readonly replication?: Readonly<Record<string, string | number>>
   readonly tls?: TlsOptions
-  /** The rules are stored in the keyspace, and all of its servers must use the same ones. */
+  /** The session rules. They must match the rules stored in the keyspace. */
   readonly rules: SessionRules
 }
 
@@ -53,8 +53,8 @@ export const DEFAULT_REPLICATION = { class: 'SimpleStrategy', replication_factor
 const KEYSPACE = /^[a-zA-Z][a-zA-Z0-9_]{0,47}$/
 
 /**
- * Returns the name in lowercase, as Cassandra stores it. The name is validated because CQL identifiers cannot
- * be bound as parameters.
+ * Returns the keyspace name in lowercase, as Cassandra stores it. Validates the name to prevent CQL
+ * injection, because identifiers cannot be bound as parameters.
  */
 export function keyspaceName(options: CassandraOptions): string {
   assert(

@@ -23,18 +23,17 @@ const SHARDS = 16
 const SHARD_NUMBERS = Array.from({ length: SHARDS }, (_, shard) => shard)
 /** The number of extra ranking entries to read, because some entries may be stale. */
 const EXTRA_ENTRIES = 20
-/** The first read of a shard fetches this many times more entries than an average shard contributes. */
+/** The first read of each shard fetches this multiple of the shard's even share (`limit / SHARDS`). */
 const OVERFETCH_FACTOR = 3
 /**
- * The maximum number of times to read the ranking. If too many entries are stale, the next round reads twice
- * as many. Each round deletes the entries that a later write has replaced. Entries from an interrupted write
- * are kept, because that write may still take effect.
+ * The maximum number of ranking reads per leaderboard query. If too many entries are stale, the query deletes
+ * the outdated entries and reads twice as many in the next round.
  */
 const MAX_ROUNDS = 10
 const PLAYERS_PER_READ = 25
 const READ_CONCURRENCY = 8
 
-/** A row of `players_by_score`. It is current if its score and timestamp match the player's row. */
+/** A row of `players_by_score`. The entry is stale if its score or timestamp differs from the `players` row. */
 interface Entry {
   readonly id: string
   readonly score: bigint
@@ -113,7 +112,8 @@ export class CassandraPlayerStore implements PlayerStore {
         return state?.timestamp === at && state.score === score
       })
       const isEnough = current.length >= limit || entries.length < fetchSize || round === MAX_ROUNDS
-      // Keep entries that are newer than the player's row, because that write may still be in flight.
+      // Delete only entries older than the player's row. A newer entry may belong to a write that is in
+      // flight.
       const outdated = entries.filter(({ id, at }) => (states.get(id)?.timestamp ?? 0n) > at)
       const removed = outdated.map((entry) => this.#remove(entry))
       if (!isEnough) await Promise.all(removed)
@@ -139,18 +139,19 @@ export class CassandraPlayerStore implements PlayerStore {
   }
 
   /**
-   * Reads a few entries from each shard, which is nearly always enough because hashing spreads the top
-   * players evenly. A shard that may hold more of them is read again in full.
+   * Returns the top `limit` entries across all shards. Hashing spreads the top players evenly, so a few
+   * entries per shard are nearly always enough. If a shard may hold more top entries, it is read again with
+   * the full `limit`.
    */
   async #bestEntries(limit: number, call: Call): Promise<Entry[]> {
     const perShard = Math.ceil((OVERFETCH_FACTOR * limit) / SHARDS)
     const read = (shard: number, count: number) => call.read(() => this.#entries(shard, count))
     const pages = await Promise.all(SHARD_NUMBERS.map((shard) => read(shard, perShard)))
-    const last = pages.flat().sort(bestFirst)[limit - 1]
+    const cutoff = pages.flat().sort(bestFirst)[limit - 1]
     const fullPages = await Promise.all(
       pages.map(async (page, shard) => {
-        const end = page[perShard - 1]
-        const mayHaveMore = end !== undefined && (last === undefined || bestFirst(end, last) < 0)
+        const last = page[perShard - 1]
+        const mayHaveMore = last !== undefined && (cutoff === undefined || bestFirst(last, cutoff) < 0)
         return mayHaveMore ? read(shard, limit) : page
       }),
     )
@@ -166,7 +167,10 @@ export class CassandraPlayerStore implements PlayerStore {
     }))
   }
 
-  /** Never rejects. If the delete fails, the next read that finds the entry tries again. */
+  /**
+   * Deletes a ranking entry and never rejects. If the delete fails, the next read that finds the entry
+   * retries it.
+   */
   async #remove({ id, score, at }: Entry): Promise<void> {
     try {
       const params = [at / NANOS_PER_MICROSECOND, ...rankingParams(id, { score, timestamp: at })]

@@ -7,15 +7,15 @@ import { derivedTimestampUs } from './derived-rows.ts'
 import type { ScanCursor, TablePort } from './table-port.ts'
 
 /**
- * The setting that controls whether servers write `sessions_by_region_and_user`. Only external programs read
- * that table. Writes are enabled if the setting is absent, as it is in older keyspaces. The table always
- * exists, because older servers always write it.
+ * The setting that controls whether servers write `sessions_by_region_and_user`, which only external programs
+ * read. Writes are enabled if the setting is absent, as in older keyspaces. The table exists even when writes
+ * are disabled, because older servers ignore this setting.
  */
 const SETTING = 'region_table'
 const OFF = 'off'
 
 const POLL_INTERVAL_MS = 10_000
-/** How long an "off" setting is cached. A server that cannot refresh it in time resumes writing the table. */
+/** How long the "off" setting is cached. If a server cannot reload the setting in time, it resumes writes. */
 const CACHE_TTL_MS = 30_000
 
 export class RegionTable {
@@ -67,7 +67,9 @@ const PAGE_SIZE = 1_000
 const WRITE_CONCURRENCY = 64
 const PAGE_DEADLINE_MS = 60_000
 
-/** Enables writes, waits until every running server has noticed, and then backfills the table. Safe to retry. */
+/**
+ * Enables writes, waits for every server's cached setting to expire, and backfills the table. Safe to retry.
+ */
 export async function enableRegionTable(
   settings: ClusterValues,
   tables: TablePort,

@@ -14,7 +14,10 @@ const REPAIR_DEADLINE_MS = 10_000
 /** The maximum number of concurrent repairs. Additional repairs are skipped until the next read. */
 const MAX_REPAIRS = 100
 
-/** A list entry that contradicts the authority table. If `region` is absent, it is in the user's list. */
+/**
+ * A list entry that contradicts `user_sessions`. The entry comes from the active list of `region`, or from
+ * the user's session list if `region` is undefined.
+ */
 interface StrayEntry {
   readonly userId: string
   readonly sessionId: string
@@ -26,7 +29,7 @@ export function isStale(row: PublicRow, session: Session): boolean {
   return row.version === undefined || row.version < session.version
 }
 
-/** Returns whether the row differs from the session in the authority table. */
+/** Returns whether a `sessions` row differs from the session's state in `user_sessions`. */
 export function conflicts(row: PublicRow, session: Session): boolean {
   const exitedAtMs = session.status === 'active' ? undefined : session.exitedAtMs
   return (
@@ -47,8 +50,8 @@ interface RepairDeps {
 }
 
 /**
- * Repairs derived rows in the background. Rows can be missing after a crash, and a start that was attempted
- * on two servers can leave rows from the losing attempt.
+ * Repairs derived rows in the background. A crash can leave rows missing. If two servers attempt the same
+ * start, the attempt that loses can leave extra rows.
  */
 export class Repair {
   readonly #deps: RepairDeps
@@ -58,7 +61,7 @@ export class Repair {
     this.#deps = deps
   }
 
-  /** Repairs a `sessions` row that is missing, stale or inconsistent with the authority table. */
+  /** Repairs a `sessions` row that is missing, stale or inconsistent with `user_sessions`. */
   publicRow({ userId, sessionId }: Pick<PublicRow, 'userId' | 'sessionId'>): Promise<void> {
     return this.#once(sessionId, async (call) => {
       const known = await this.#deps.authority.confirm(userId, sessionId, call)
@@ -66,7 +69,8 @@ export class Repair {
       const { session } = known
       const present = await call.read(() => this.#deps.tables.readPublicRow(sessionId, 'quorum'))
       if (!present) return this.#deps.derived.write(session)
-      // A row from a later start attempt has a higher timestamp, so a normal write would not replace it.
+      // A normal write replaces only a row with a lower timestamp. A duplicate start may have left a higher
+      // one.
       const canOverwrite = present.writtenAtUs < derivedTimestampUs(session)
       if (canOverwrite && isStale(present, session)) return this.#deps.derived.write(session)
       if (present.userId !== userId || !conflicts(present, session)) return
@@ -105,8 +109,8 @@ export class Repair {
     }
     if (rows.length === 0) return
     this.#deps.log.debug('removing rows left by a duplicate start attempt', { session_id: sessionId })
-    // A losing attempt writes only version 1, so version 2's timestamp is enough to delete its rows. A higher
-    // timestamp would also hide the rows of a future move.
+    // A duplicate start writes only version 1, so delete its rows with the timestamp of version 2. A higher
+    // timestamp would also delete the rows that a future move between regions writes.
     const latest = isOtherAttempt ? { ...session, startedAtMs, version: 2 } : session
     await this.#deps.tables.write(rows, derivedTimestampUs(latest))
   }
@@ -139,7 +143,7 @@ export interface SweepOptions {
   readonly concurrency: number
   /** The delay between pages. */
   readonly pauseMs: number
-  /** The delay between full passes. The first pass starts after a random fraction of it. */
+  /** The delay between full passes. The first pass starts after a random fraction of this delay. */
   readonly passIntervalMs: number
 }
 
@@ -162,8 +166,8 @@ interface SweepDeps {
 }
 
 /**
- * Scans the whole authority table slowly and repeatedly. This repairs incomplete writes from crashed servers
- * even if no request ever reads the session.
+ * Scans all of `user_sessions` slowly and repeatedly, to repair incomplete writes from crashed servers even
+ * if no request reads the affected sessions.
  */
 export class RepairSweep {
   readonly #deps: SweepDeps
@@ -185,13 +189,16 @@ export class RepairSweep {
     }
   }
 
-  /** Checks one page and returns the next cursor. If the read fails, it returns the same cursor for a retry. */
+  /**
+   * Checks one page and returns the next cursor. If the read fails, returns `after`, so that the page is
+   * retried.
+   */
   async #page(after: ScanCursor | undefined) {
     const { pageSize, concurrency } = this.#deps.pace
     try {
       return await withDeadline(this.#deps.runtime, PAGE_DEADLINE_MS, async (deadline) => {
-        const read = new Call(deadline, this.#deps.runtime)
-        const { rows, next } = await read.read(() => this.#deps.tables.readAuthorityPage(pageSize, after))
+        const call = new Call(deadline, this.#deps.runtime)
+        const { rows, next } = await call.read(() => this.#deps.tables.readAuthorityPage(pageSize, after))
         await boundedMap(rows, concurrency, (row) =>
           this.#checkRow(row, new Call(deadline, this.#deps.runtime)),
         )

@@ -30,8 +30,8 @@ interface SchemaStep {
  * reads until compaction removes them. With these options, the tombstones of 200,000 starts and exits are
  * purged within 30 seconds.
  *
- * The short grace period means that a deleted row can reappear if a replica missed the delete. That is safe,
- * because readers check every entry against its source table and delete it again.
+ * With a short `gc_grace_seconds`, a deleted row can reappear if a replica missed the delete. That is safe,
+ * because readers check every row against its source table and delete stale rows again.
  */
 const FAST_TOMBSTONE_PURGE =
   "gc_grace_seconds = 10 AND memtable_flush_period_in_ms = 10000 AND compaction = {'class': " +
@@ -45,7 +45,7 @@ const SCHEMA_STEPS: readonly SchemaStep[] = [
     statements: (keyspace) => [
       `CREATE TABLE IF NOT EXISTS ${keyspace}.sessions (session_id text PRIMARY KEY, user_id text, region text, ` +
         'started_at timestamp, status text, exited_at timestamp, epoch int, version bigint)',
-      // This index is for external programs. A storage-attached index would not be cheaper (see
+      // Only external programs use this index. A storage-attached index (SAI) would cost no less (see
       // docs/decisions/0012-cassandra-store.md).
       `CREATE INDEX IF NOT EXISTS ON ${keyspace}.sessions (user_id)`,
       `CREATE TABLE IF NOT EXISTS ${keyspace}.sessions_by_region_and_user (region text, user_id text, ` +
@@ -96,8 +96,8 @@ const SCHEMA_STEPS: readonly SchemaStep[] = [
   {
     step: 6,
     name: 'the book of servers',
-    // This table is the server registry. Its rows expire but are never deleted, so a short grace period is
-    // safe.
+    // The server registry. Its rows expire by TTL and are never deleted explicitly, so a short
+    // `gc_grace_seconds` is safe.
     statements: (keyspace) => [
       `CREATE TABLE IF NOT EXISTS ${keyspace}.servers (book text, name text, entry text, ` +
         'PRIMARY KEY (book, name)) WITH gc_grace_seconds = 3600',
@@ -168,7 +168,7 @@ export class Schema {
     this.#keyspace = keyspaceName(options)
   }
 
-  /** Runs the migrations and then `afterMigration`. A failure in either one retries both. */
+  /** Runs the migrations and then `afterMigration`. If either step fails, both steps are retried. */
   async prepare(afterMigration: () => Promise<void> = async () => {}): Promise<void> {
     const deadline = this.#runtime.deadline(SCHEMA_TIMEOUT_MS)
     const random = this.#runtime.random('cassandra-schema')
@@ -195,8 +195,7 @@ export class Schema {
   }
 
   /**
-   * Returns the keyspace's replication settings as `{ class, ...factors }`, or undefined if it does not
-   * exist.
+   * Returns the replication settings as `{ class, ...factors }`, or undefined if the keyspace does not exist.
    */
   async replication(): Promise<Record<string, string> | undefined> {
     const query = 'SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = ?'
@@ -248,7 +247,8 @@ export class Schema {
 
   async #completedSteps(): Promise<Set<number>> {
     for (const statement of metadataTables(this.#keyspace)) await this.#change(statement)
-    // Select by key, because Cassandra uses speculative retry for key lookups but not for scans.
+    // Select by key instead of scanning, because Cassandra retries a slow replica's read on another replica
+    // (speculative retry) only for key lookups.
     const { rows } = await this.#client.execute(
       `SELECT step FROM ${this.#keyspace}.schema_steps WHERE step IN ?`,
       [SCHEMA_STEPS.map(({ step }) => step)],
@@ -267,9 +267,10 @@ export class Schema {
       readTimeout: CHANGE_TIMEOUT_MS,
       ...(host ? { host } : {}),
     })
-    const endMs = this.#runtime.monotonicNowMs() + CHANGE_TIMEOUT_MS
+    const deadlineMs = this.#runtime.monotonicNowMs() + CHANGE_TIMEOUT_MS
     while (!(await schemaMetadata(this.#client).checkSchemaAgreement())) {
-      if (this.#runtime.monotonicNowMs() > endMs) throw new Error('timed out waiting for schema agreement')
+      if (this.#runtime.monotonicNowMs() > deadlineMs)
+        throw new Error('timed out waiting for schema agreement')
       await this.#runtime.sleep(AGREEMENT_POLL_MS)
     }
   }
@@ -304,7 +305,10 @@ function schemaMetadata(client: cassandra.Client): { checkSchemaAgreement(): Pro
 
 const REPLICATION_OPTION = /^[A-Za-z0-9][A-Za-z0-9_.-]*$/
 
-/** Builds a CQL map literal. Its keys and values cannot be bound, so they are validated to prevent injection. */
+/**
+ * Builds a CQL map literal. Validates the keys and values to prevent CQL injection, because they cannot be
+ * bound as parameters.
+ */
 function replicationCql(replication: Readonly<Record<string, string | number>>): string {
   const entries = Object.entries(replication).map(([name, value]) => {
     for (const part of [name, String(value)]) {

@@ -10,7 +10,7 @@ import {
 import { stringColumn } from './cql.ts'
 import type { ConsistencyLevels } from './levels.ts'
 
-/** The value of the `book` column, which is the partition key. One partition lets one query read all rows. */
+/** The partition key (the `book` column). All rows share one partition, so that one query can read them. */
 const PARTITION = 'servers'
 
 /** The server registry in Cassandra. Leases expire by TTL, so servers never compare their clocks. */

@@ -52,7 +52,7 @@ import { UserQueue } from './user-queue.ts'
 
 /** How long `close` waits for calls and writes that are in flight. */
 const CLOSE_WAIT_MS = 10_000
-/** Longer IDs cannot exist and are not looked up, because Cassandra rejects keys over 64 KiB. */
+/** Longer session IDs are treated as not found without a query, because Cassandra rejects keys over 64 KiB. */
 const MAX_SESSION_ID_LENGTH = 256
 /** The readiness check reads this user ID, which is never written. */
 const READINESS_USER_ID = ' readiness check'
@@ -65,18 +65,18 @@ export interface RepositoryDeps {
   readonly log: Logger
   /** Reads the keyspace's current rules. If absent, the rules are assumed never to change. */
   readonly readRules?: ReadRules
-  /** Controls whether `sessions_by_region_and_user` is written. By default, it always is. */
+  /** Controls whether `sessions_by_region_and_user` is written. If undefined, the table is always written. */
   readonly regionTable?: RegionTable
   /** Enables the background repair sweep. Without it, sessions are repaired only when a request reads them. */
   readonly sweep?: SweepOptions
 }
 
 /**
- * The session store for Cassandra. The authority table, `user_sessions`, is the source of truth and has one
- * partition per user. `sessions` and the lists are derived from it.
+ * The session store for Cassandra. The `user_sessions` table (the "authority" in type names) is the source of
+ * truth and has one partition per user. The `sessions` table and the list tables are derived from
+ * `user_sessions`.
  *
- * This class defines the order of each operation's steps: what it reads first, and what it must write before
- * it returns.
+ * This class orders the reads and writes of each operation.
  */
 export class SessionRepository implements SessionStore {
   readonly #tables: TablePort
@@ -148,7 +148,8 @@ export class SessionRepository implements SessionStore {
         this.#authority.start(command, expiryNowMs, call),
       )
       const { result, decided } = await starting.catch(async (error: unknown) => {
-        // The client may try to end the conflicting session, so make sure that a lookup by ID finds it.
+        // Make sure that the conflicting session can be looked up by ID, because the client may try to end it
+        // next.
         if (error instanceof ActiveSessionExistsError) await this.#derived.ensure(error.session, call)
         throw error
       })
@@ -198,12 +199,12 @@ export class SessionRepository implements SessionStore {
       const resolved = await this.#resolver.resolve(row, checkExpiryAtMs, end, call)
       const decision = decideKeepAlive(resolved.seen, nowMs, expiryNowMs, this.#rules)
       const { session } = decision
-      const endMs = decision.kind === 'alive' ? expiresAtMs(decision, this.#rules) : undefined
-      if (decision.kind !== 'alive' || endMs === undefined) return { session }
+      const expiryMs = decision.kind === 'alive' ? expiresAtMs(decision, this.#rules) : undefined
+      if (decision.kind !== 'alive' || expiryMs === undefined) return { session }
       const { lastSeenMs, session: active } = decision
       const now = { nowMs, startedMs }
       const isAlive = await this.#keepAlives.record(resolved.row, active, lastSeenMs, now, call)
-      if (isAlive) return { session, expiresAtMs: endMs }
+      if (isAlive) return { session, expiresAtMs: expiryMs }
       return { session: await this.#resolver.currentState(row, expiryNowMs, call) }
     })
   }
@@ -216,7 +217,8 @@ export class SessionRepository implements SessionStore {
       const expiryNowMs = this.#expiryNowMs(command.nowMs)
       const move = async (seen: TrackedSession) => {
         const { kind, session } = decideMove(seen, command, expiryNowMs, this.#rules)
-        // A session records only its last move, so finish that move's derived rows before moving it again.
+        // Finish writing the previous move's derived rows first. The session stores only its last move, so
+        // those rows could not be rebuilt after another move.
         if (kind === 'move' && seen.session.lastMove) await this.#derived.ensure(seen.session, call)
         return kind === 'move' || kind === 'expire' ? session : undefined
       }
@@ -229,7 +231,7 @@ export class SessionRepository implements SessionStore {
   }
 
   listMoves(sessionId: string, deadline: Deadline): Promise<readonly Move[]> {
-    return this.#runCall('listing the moves of the session', deadline, (call) =>
+    return this.#runCall("listing the session's moves", deadline, (call) =>
       call.read(() => this.#tables.readMoves(sessionId, MAX_MOVES_KEPT)),
     )
   }
@@ -333,8 +335,9 @@ export class SessionRepository implements SessionStore {
   }
 
   /**
-   * Inserts a session that cannot conflict with any other, without reading first. If the same start is also
-   * attempted on another server, that server's conditional write wins regardless of arrival order.
+   * Inserts a session without reading first, which is safe only if no other session can conflict with it. If
+   * another server retries the same start, that server's conditional write overrides this insert regardless
+   * of arrival order.
    */
   async #insertUnconditionally(command: StartCommand, expiryNowMs: number, call: Call): Promise<StartResult> {
     const decision = decideStart(
@@ -351,7 +354,7 @@ export class SessionRepository implements SessionStore {
     return { outcome: 'created', session }
   }
 
-  /** Returns whether a session with the command's ID already exists. Rejects if it belongs to another user. */
+  /** Returns whether the command's session ID is already in use. Rejects if another user owns that session. */
   async #sessionExists(command: StartCommand, expiryNowMs: number, call: Call): Promise<boolean> {
     const row = await call.read(() => this.#tables.readPublicRow(command.sessionId, 'plain'))
     if (!row) return false
@@ -362,7 +365,7 @@ export class SessionRepository implements SessionStore {
     return true
   }
 
-  /** Returns the `sessions` row. If `owner` is given, another user's session is treated as missing. */
+  /** Returns the `sessions` row, or undefined if the row is missing or `owner` is set to a different user. */
   async #publicRow(sessionId: string, owner: string | undefined, call: Call): Promise<PublicRow | undefined> {
     const hasValidLength = sessionId.length > 0 && sessionId.length <= MAX_SESSION_ID_LENGTH
     if (!hasValidLength || !sessionId.isWellFormed()) return undefined

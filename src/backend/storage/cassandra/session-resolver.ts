@@ -23,8 +23,8 @@ interface SessionResolverDeps {
 }
 
 /**
- * Resolves the current state of sessions from the authority table. As a side effect, each read ends sessions
- * that have expired and repairs derived rows that are wrong.
+ * Reads the current state of sessions from `user_sessions`. As a side effect, each read marks overdue
+ * sessions as expired and repairs incorrect rows in the derived tables.
  */
 export class SessionResolver {
   readonly #deps: SessionResolverDeps
@@ -40,14 +40,14 @@ export class SessionResolver {
     await Promise.all(decided.map((session) => derived.write(session)))
   }
 
-  /** Returns the authoritative state of the session that a `sessions` row refers to. */
+  /** Takes a `sessions` row, which may be stale, and returns the session's state from `user_sessions`. */
   async currentState(row: PublicRow, expiryNowMs: number, call: Call): Promise<Session> {
     return (await this.resolve(row, expiryNowMs, this.#expireAt(expiryNowMs), call)).session
   }
 
   /**
-   * Like `currentState`, but applies `next` to the session if it is active. A session that is missing from
-   * the authority table is imported first.
+   * Like `currentState`, but also applies `next` if the session is active. If the session exists only in the
+   * `sessions` table, it is first imported into `user_sessions`.
    */
   async resolve(
     row: PublicRow,
@@ -128,7 +128,10 @@ export class SessionResolver {
     return checked.flat()
   }
 
-  /** Checks one session for the repair sweep. */
+  /**
+   * Expires the session if it is overdue, and repairs its `sessions` row if needed. The repair sweep calls
+   * this.
+   */
   async check({ session }: AuthorityRow, expiryNowMs: number, call: Call): Promise<void> {
     const { tables, repair } = this.#deps
     const current = (await this.#resolveById(session, expiryNowMs, call)) ?? session
@@ -137,7 +140,10 @@ export class SessionResolver {
     await repair.publicRow(row ?? { sessionId: session.sessionId, userId: session.userId })
   }
 
-  /** Loads a session and ends it if it has expired. Returns undefined if it is not in the authority table. */
+  /**
+   * Loads a session and expires it if it is overdue. Returns undefined if `user_sessions` has no such
+   * session.
+   */
   async #resolveById(
     { userId, sessionId, version = 0 }: { userId: string; sessionId: string; version?: number },
     expiryNowMs: number,

@@ -1,22 +1,25 @@
 import { fnv1a } from '../../../base/rng.ts'
 import { EMPTY_SLOT, type Slot } from './table-port.ts'
 
-/** The size of the hash table of users seen. On a collision, the new user replaces the old one. */
+/** The size of the hash table of users that this server has seen. On a collision, the older user is evicted. */
 const SEEN_USERS_SIZE = 2 ** 18
 /** The maximum number of ended sessions to remember. The oldest are evicted first. */
 const MAX_ENDED_SESSIONS = 2 ** 16
-/** At this hit rate or higher, an occasional rejected write costs less than a read before every start. */
+/**
+ * The minimum accuracy for using a prediction. At this rate, retrying after wrong predictions costs less than
+ * reading before every start.
+ */
 const MIN_HIT_RATE = 0.8
-/** The weight of each sample in the moving averages. */
+/** The weight of each new sample in the hit rates, which are exponential moving averages. */
 const SAMPLE_WEIGHT = 1 / 32
 
 /**
- * Predicts the state of a user's slot, so that a start can skip reading it. There are two predictions: a user
- * whose last session ended on this server has not played since, and a user whom this server has not seen is
- * new.
+ * Predicts a user's slot (the pointer to the active session), so that a start can skip a read. If the user's
+ * last session ended on this server, it predicts that the user has not played since. If this server has never
+ * seen the user, it predicts that the user is new.
  *
- * Their accuracy depends on how players are spread across servers, so each prediction is used only while its
- * hit rate is high.
+ * Accuracy depends on how players are spread across servers, so each kind of prediction is used only while
+ * its hit rate is high.
  */
 export class SlotPredictor {
   readonly #seen = new Uint32Array(SEEN_USERS_SIZE)
@@ -34,7 +37,7 @@ export class SlotPredictor {
     return this.#newUserHitRate >= MIN_HIT_RATE && !this.#hasSeen(fnv1a(userId)) ? EMPTY_SLOT : undefined
   }
 
-  /** Updates the hit rates with the slot that a start actually found. */
+  /** Compares the user's actual slot with the prediction, and updates the hit rates. */
   record(userId: string, slot: Slot): void {
     const lastSessionId = this.#ended.get(userId)
     const hash = fnv1a(userId)
@@ -49,7 +52,7 @@ export class SlotPredictor {
     this.#seen[hash % SEEN_USERS_SIZE] = hash
   }
 
-  /** Records that this server ended the session in the user's slot. */
+  /** Records that this server ended the user's active session. */
   recordEnd(userId: string, sessionId: string): void {
     this.#ended.delete(userId)
     this.#ended.set(userId, sessionId)

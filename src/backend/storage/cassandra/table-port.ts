@@ -15,8 +15,8 @@ export interface TablePort {
   /** Runs one atomic conditional batch (a lightweight transaction) on the user's partition. Never rejects. */
   decide(decision: Decision): Promise<DecisionOutcome>
   /**
-   * Sets `keptBy` with a conditional write, if the session is active and still has the version in `row`.
-   * Decisions based on the old row are then rejected. Never rejects.
+   * Sets the keep-alive marker (`keptBy`) if the session is active and still has the version in `row`. The
+   * new marker fails any conditional write that is based on an earlier read. The promise never rejects.
    */
   markKept(row: AuthorityRow, keptBy: string): Promise<DecisionOutcome>
 
@@ -26,10 +26,10 @@ export interface TablePort {
    * When two writes touch the same cell, the higher timestamp wins regardless of arrival order.
    */
   write(rows: readonly PlainWrite[], timestampUs: number): Promise<void>
-  /** Returns the time of each session's last keep-alive. Sessions without one are omitted. */
+  /** Returns the time of each session's last keep-alive. Sessions with no keep-alive are omitted. */
   readKeepAlives(sessionIds: readonly string[], level: ReadLevel): Promise<ReadonlyMap<string, number>>
 
-  /** Returns the moves newest first. */
+  /** Returns the session's moves between regions, newest first. */
   readMoves(sessionId: string, limit: number): Promise<readonly Move[]>
   /** Returns the user's sessions newest first, starting after the cursor. */
   readUserPage(userId: string, limit: number, after?: ListPosition): Promise<readonly ListPosition[]>
@@ -39,23 +39,28 @@ export interface TablePort {
   readHours(region: string): Promise<readonly number[]>
   /** Returns the regions that may have active sessions. */
   readRegions(): Promise<readonly string[]>
-  /** Scans the whole authority table in token order. */
+  /** Returns one page of a full scan of `user_sessions`, in partition token order. */
   readAuthorityPage(limit: number, after?: ScanCursor): Promise<AuthorityPage>
 
   close(): Promise<void>
 }
 
 /**
- * A `plain` read may be stale. A `quorum` read sees every acknowledged unconditional insert and keep-alive.
- * It also sees every other acknowledged write, unless another data center made it at LOCAL_QUORUM. A `serial`
- * read sees every acknowledged conditional write and completes any that are in progress.
+ * A `plain` read may be stale.
+ *
+ * A `quorum` read sees every acknowledged write, except LOCAL_QUORUM writes from other data centers.
+ * Keep-alives and unconditional session inserts never use LOCAL_QUORUM, so a `quorum` read always sees them.
+ *
+ * A `serial` read sees every acknowledged conditional write, and completes conditional writes in progress.
  */
 export type ReadLevel = 'plain' | 'quorum' | 'serial'
 
 /**
- * A user's slot holds the user's one active session. `lastSessionId` is the last session that took the slot,
- * and it remains after that session ends. This prevents the ABA problem: a delayed start that is based on an
- * earlier empty slot is rejected.
+ * A user's slot is a pointer to the user's one active session.
+ *
+ * `lastSessionId` keeps the session's ID after the session ends, so the slot never returns to an earlier
+ * state. This prevents the ABA problem: a delayed start is rejected even if another session has both started
+ * and ended in the meantime.
  */
 export interface Slot {
   readonly activeSessionId: string | undefined
@@ -65,50 +70,53 @@ export interface Slot {
 export const EMPTY_SLOT: Slot = { activeSessionId: undefined, lastSessionId: undefined }
 
 /**
- * A row of the authority table, `user_sessions`. It records the IDs of the operations that wrote it, so that
- * a caller can recognize its own write after an unknown outcome.
+ * A row of `user_sessions`, the source of truth for sessions. The row stores the IDs of the operations that
+ * wrote it, so that a caller can check after a timeout whether its write was applied.
  */
 export interface AuthorityRow {
   readonly session: Session
   readonly startedBy?: string
-  /** The operation that ended the session or last moved it. */
+  /** The ID of the operation that ended the session or last moved it to another region. */
   readonly endedBy?: string
-  /** The marker set by the last keep-alive that arrived close to the expiry time. See `KeepAlives`. */
+  /** A marker that a keep-alive sets shortly before expiry, to block a concurrent expiry. See `KeepAlives`. */
   readonly keptBy?: string
 }
 
-/** An opaque cursor for a scan of the authority table. */
+/** An opaque cursor for a scan of `user_sessions`. */
 export type ScanCursor = string
 
 export interface AuthorityPage {
   readonly rows: readonly AuthorityRow[]
-  /** The cursor of the next page, absent on the last page. A short or empty page is not necessarily the last. */
+  /** The next page's cursor, or undefined on the last page. A short or empty page may not be the last. */
   readonly next?: ScanCursor
 }
 
 export interface UserView {
-  /** The user's slot. Cassandra returns it only if at least one of the requested sessions exists. */
+  /** The user's slot, or undefined if none of the requested sessions exist. */
   readonly slot?: Slot
-  /** The requested sessions, except those whose rows are incomplete on the queried replicas. */
+  /** The rows of the requested sessions. Rows that are only partly replicated are omitted. */
   readonly rows: readonly AuthorityRow[]
 }
 
 export interface Decision {
   readonly to: AuthorityRow
-  /** The row must have this version and the same `keptBy` as `to`. If absent, the row must not exist. */
+  /**
+   * The version that the stored row must have, or undefined if the row must not exist yet. If a version is
+   * given, the stored `keptBy` must also equal `to.keptBy`.
+   */
   readonly ifVersion?: number
   /**
-   * Another of the user's sessions to end in the same batch. Its stored row must have the previous version
-   * and the same `keptBy`.
+   * Another of the user's sessions to end in the same batch. The batch fails unless the stored row is exactly
+   * one version older and has the same `keptBy`.
    */
   readonly ends?: AuthorityRow
   readonly slot: SlotChange
 }
 
 export type SlotChange =
-  /** The session takes the slot, provided that the slot still equals `seen`. */
+  /** Points the slot at the session, provided that the slot still equals `seen`. */
   | { readonly kind: 'take'; readonly seen: Slot }
-  /** The session releases the slot, provided that it holds the slot. */
+  /** Clears the slot, provided that the slot points at the session. */
   | { readonly kind: 'free' }
   | { readonly kind: 'keep' }
 
@@ -147,13 +155,13 @@ export interface ActiveEntry extends ListPosition {
 }
 
 /**
- * The write timestamp of unconditional inserts. It is so low that any conditional write wins, even if clocks
- * are wrong.
+ * The write timestamp for unconditional inserts into `user_sessions`. The low value lets any conditional
+ * write override such an insert, even with clock skew.
  */
 export const INSERT_TIMESTAMP_US = 1
 
 export type PlainWrite =
-  /** Inserts a session into the authority table without taking the slot, at `INSERT_TIMESTAMP_US`. */
+  /** Inserts a session with the timestamp `INSERT_TIMESTAMP_US`. The user's slot is not changed. */
   | { readonly table: 'user_sessions'; readonly inserted: AuthorityRow }
   /** The write timestamp is `seenAtMs` in microseconds, so the latest keep-alive wins. */
   | {
@@ -173,7 +181,7 @@ export type PlainWrite =
     }
   | { readonly table: 'active_sessions'; readonly bucket: Bucket; readonly session: ActiveSession }
   | { readonly table: 'active_sessions'; readonly bucket: Bucket; readonly deleted: ListPosition }
-  /** Adds the session's last move to its history. */
+  /** Adds the session's last move between regions to the move history. */
   | { readonly table: 'session_moves'; readonly session: Session & { readonly lastMove: Move } }
   | {
       readonly table: 'session_moves'

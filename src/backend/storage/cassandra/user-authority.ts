@@ -32,14 +32,14 @@ import {
   type UserView,
 } from './table-port.ts'
 
-/** A session's current state. `didChange` is true if this call ended or moved it. */
+/** A session's current state. `didChange` is true if this call ended the session or changed its region. */
 export interface ResolvedSession {
   readonly row: AuthorityRow
   readonly seen: TrackedSession
   readonly didChange: boolean
 }
 
-/** Returns the ended or moved state of an active session, or undefined to leave it unchanged. */
+/** Returns an active session's new state after an exit, expiry or move, or undefined for no change. */
 export type NextState = (seen: TrackedSession) => Session | undefined | Promise<Session | undefined>
 
 interface ResolveRequest {
@@ -49,10 +49,10 @@ interface ResolveRequest {
   readonly minVersion?: number
   /** The session's start time, if known. */
   readonly startedAtMs?: number | undefined
-  /** The last keep-alive is read only if the session would otherwise be expired at this time. */
+  /** The time at which to check for expiry. If the session looks expired, its last keep-alive is read too. */
   readonly checkExpiryAtMs: number
   readonly next: NextState
-  /** Confirms an unchanged active session with a SERIAL read, because a plain read may be stale. */
+  /** If true, a SERIAL read confirms an active session that needs no change. A plain read may be stale. */
   readonly requireLatest?: boolean
 }
 
@@ -62,16 +62,18 @@ export interface StartChanges {
   readonly decided: readonly Session[]
 }
 
-/** The state that a start is based on. The start's batch is conditional on `slot`. */
+/** The user's state before a start. The start's conditional batch fails if `slot` has changed since. */
 interface StartSnapshot {
-  /** The existing row with the requested session ID, if any. */
+  /** The row with the requested session ID, or undefined if no such row exists. */
   readonly requested: AuthorityRow | undefined
-  /** The row of the session in the slot, if that session is active. */
+  /** The row of the session that `slot` points to, or undefined if there is no such active session. */
   readonly active: (AuthorityRow & { readonly session: ActiveSession }) | undefined
   readonly slot: Slot
 }
 
-/** Assumes that there are no conflicting sessions. If that is wrong, Cassandra rejects the batch. */
+/**
+ * An optimistic snapshot of a user with no sessions. If it is wrong, Cassandra rejects the conditional batch.
+ */
 const NO_SESSIONS: StartSnapshot = { requested: undefined, active: undefined, slot: EMPTY_SLOT }
 
 interface SessionKey {
@@ -80,11 +82,12 @@ interface SessionKey {
 }
 
 /**
- * Changes a user's sessions in the authority table. Each change is one conditional batch on the user's
- * partition, so it takes effect at most once, even under contention.
+ * Changes a user's sessions in `user_sessions`, the source of truth. Each change is one conditional batch on
+ * the user's partition, so the change takes effect at most once, even under contention.
  *
- * After a rejected batch or an unknown outcome, the state is read at SERIAL and the session rules are applied
- * again. The operation ID in the row shows whether the earlier attempt succeeded.
+ * If a batch is rejected or its outcome is unknown, this class rereads the state at SERIAL consistency and
+ * reapplies the session rules. Each row stores the ID of the operation that wrote it, which shows whether the
+ * earlier batch was applied.
  */
 export class UserAuthority {
   readonly #tables: TablePort
@@ -100,14 +103,16 @@ export class UserAuthority {
     this.#runtime = runtime
   }
 
-  /** Reads a session and applies `next` to it. Returns undefined if it is not in the authority table. */
+  /** Reads a session and applies `request.next`. Returns undefined if the session is not in `user_sessions`. */
   async resolve(request: ResolveRequest, call: Call): Promise<ResolvedSession | undefined> {
     const { userId, sessionId, minVersion = 0, startedAtMs } = request
-    // If a start was attempted on two servers, some replicas may still hold the losing attempt's row.
+    // If two servers attempted the same start, some replicas may still hold the row of the attempt that lost.
+    // That row has a different start time.
     const matchesStartTime = ({ session }: AuthorityRow) =>
       startedAtMs === undefined || session.startedAtMs === startedAtMs
     const operation = this.#runtime.newId()
-    // Any change that a plain read returns is committed. Only proving that there is none needs a SERIAL read.
+    // Try a cheap plain read first. It returns only committed changes, but may miss the latest change. The
+    // loop falls back to a SERIAL read when that matters.
     let view = await this.#view(userId, sessionId, 'plain', call)
     for (let isSerialRead = false; ; isSerialRead = true) {
       const [row] = view.rows
@@ -130,22 +135,26 @@ export class UserAuthority {
     }
   }
 
-  /** A session that ends releases the slot, unless it never held it. Only a SERIAL read can prove that. */
+  /**
+   * Decides whether to clear the user's slot (the pointer to the active session). Ending a session clears the
+   * slot, unless the slot points elsewhere. A plain read may show a stale slot, so it is trusted only under
+   * the `allow` policy, which does not use slots.
+   */
   #slotChange({ status, sessionId }: Session, slot: Slot | undefined, isSerialRead: boolean): SlotChange {
     if (status === 'active') return { kind: 'keep' }
     const mayKeep = isSerialRead || this.#rules.policy === 'allow'
     return mayKeep && slot?.activeSessionId !== sessionId ? { kind: 'keep' } : { kind: 'free' }
   }
 
-  /** Reads the session's row at SERIAL. */
+  /** Reads the session's latest row at SERIAL consistency. Returns undefined if the row does not exist. */
   async confirm(userId: string, sessionId: string, call: Call): Promise<AuthorityRow | undefined> {
     return (await this.#view(userId, sessionId, 'serial', call)).rows[0]
   }
 
   /**
-   * Raises the session's version so that its derived rows overwrite a conflicting row. Such rows come from a
-   * start that was attempted on two servers, or from external programs. Returns undefined unless the write is
-   * known to be applied.
+   * Raises the session's version so that the next write to `sessions` overwrites the `conflicting` row. A
+   * conflicting row comes from an external program, or from a start that two servers attempted. Returns the
+   * updated session, or undefined if the update may not have been applied.
    */
   async raiseVersionAbove(
     conflicting: PublicRow,
@@ -167,15 +176,15 @@ export class UserAuthority {
     return call.read(() => this.#tables.readUserSessions(userId, [sessionId], level))
   }
 
-  /** Creates a session, unless the session rules reject the start or resolve it to an existing session. */
+  /** Creates a session. The session rules may instead reject the start or return an existing session. */
   async start(command: StartCommand, expiryNowMs: number, call: Call): Promise<StartChanges> {
     const operation = this.#runtime.newId()
-    const endAttempts = new Set<string>()
+    const maybeEndedIds = new Set<string>()
     let snapshot = await this.#initialSnapshot(command, call)
     for (;;) {
       const { requested } = snapshot
       if (requested?.startedBy === operation)
-        return await this.#recover(requested, operation, endAttempts, call)
+        return await this.#recover(requested, operation, maybeEndedIds, call)
       const seen = await this.#withKeepAlives(snapshot, expiryNowMs, call)
       const decision = decideStart(seen, command, expiryNowMs, this.#rules)
       const { kind, session } = decision
@@ -185,7 +194,7 @@ export class UserAuthority {
         return { result: { outcome: START_OUTCOMES[kind], session }, decided: didChange ? [session] : [] }
       }
       const ends = kind === 'create' ? decision.ends : undefined
-      if (ends) endAttempts.add(ends.sessionId)
+      if (ends) maybeEndedIds.add(ends.sessionId)
       const batch = this.#batch(snapshot, session, ends, operation)
       const outcome = await call.decide(() => this.#tables.decide(batch))
       if (outcome.kind === 'applied') {
@@ -219,15 +228,18 @@ export class UserAuthority {
     }
   }
 
-  /** Rebuilds the result of a start that turned out to be applied, including any session that it ended. */
+  /**
+   * Rebuilds the result of a start whose batch was applied but not acknowledged. The result includes any
+   * session that the start ended.
+   */
   async #recover(
     requested: AuthorityRow,
     operation: string,
-    endAttempts: ReadonlySet<string>,
+    maybeEndedIds: ReadonlySet<string>,
     call: Call,
   ): Promise<StartChanges> {
     const { session } = requested
-    const ended = await this.#endedBy(operation, session.userId, [...endAttempts], call)
+    const ended = await this.#endedBy(operation, session.userId, [...maybeEndedIds], call)
     const result = { outcome: 'created' as const, session, ...(ended && { ended }) }
     return { result, decided: ended ? [session, ended] : [session] }
   }
@@ -255,12 +267,13 @@ export class UserAuthority {
   }
 
   /**
-   * A prediction or a plain read is enough to attempt a start on an empty slot, because the batch is rejected
-   * if the slot differs. An occupied slot could determine the response, so it is confirmed at SERIAL. If the
-   * policy uses no slots, only the session's own row matters, and the batch checks that itself.
+   * Returns the state for the first attempt at a start. A predicted or stale empty slot is safe to use,
+   * because Cassandra rejects the batch if the slot differs. An occupied slot is confirmed with a SERIAL
+   * read, because the start may then return without sending a batch. The `allow` policy does not use slots,
+   * so it needs no read.
    */
   async #initialSnapshot(command: StartCommand, call: Call): Promise<StartSnapshot> {
-    // This start sends no batch that could catch a wrong prediction.
+    // An `existingOnly` start may send no conditional batch to verify a prediction, so read the actual state.
     if (command.existingOnly) return this.#readSnapshot(command, undefined, call)
     if (!this.#usesSlot) return NO_SESSIONS
     const predicted = this.#predictor.predict(command.userId)
@@ -272,8 +285,8 @@ export class UserAuthority {
   }
 
   /**
-   * Returns the state to retry with after a batch was not applied. If the rejection included a newer empty
-   * slot, no read is needed.
+   * Returns the state for the next attempt after a batch was not applied. Skips the read if Cassandra's
+   * rejection shows that the slot has changed but is empty.
    */
   async #nextSnapshot(
     command: StartCommand,
@@ -290,31 +303,32 @@ export class UserAuthority {
   }
 
   /**
-   * Reads the requested session, the slot and the session in the slot as one snapshot. The query must name
-   * the session in the slot, so this method guesses its ID and retries until the guess is right.
+   * Reads the requested session, the user's slot and the user's active session as one snapshot. The query
+   * needs the active session's ID in advance, so it starts with `expectedActiveId`. If the slot holds a
+   * different ID, the query is repeated with that ID.
    *
-   * Cassandra returns static columns only along with a row, so if no row matches, the slot is read
-   * separately. Rows are never deleted, so the two reads are still consistent.
+   * The slot is stored in static columns, which Cassandra returns only with a matching row. If no row
+   * matches, the slot is read separately. Rows are never deleted, so the two reads are still consistent.
    */
   async #readSnapshot(
     { userId, sessionId }: SessionKey,
-    guess: string | undefined,
+    expectedActiveId: string | undefined,
     call: Call,
   ): Promise<StartSnapshot> {
-    for (let guessed = guess; ;) {
-      const ids = guessed === undefined ? [sessionId] : [sessionId, guessed]
+    for (let queriedId = expectedActiveId; ;) {
+      const ids = queriedId === undefined ? [sessionId] : [sessionId, queriedId]
       const view = await call.read(() => this.#tables.readUserSessions(userId, ids, 'serial'))
       const slot = view.slot ?? (await call.read(() => this.#tables.readSlot(userId, 'serial')))
       const findRow = (id: string) => view.rows.find(({ session }) => session.sessionId === id)
       const requested = findRow(sessionId)
       if (requested) return { requested, active: undefined, slot }
-      const holder = slot.activeSessionId
-      if (holder === undefined) return { requested: undefined, active: undefined, slot }
-      const row = findRow(holder)
+      const activeId = slot.activeSessionId
+      if (activeId === undefined) return { requested: undefined, active: undefined, slot }
+      const row = findRow(activeId)
       if (row && isActiveRow(row)) return { requested: undefined, active: row, slot }
-      // The session in the slot has ended or does not exist, so the slot is free.
-      if (row || guessed === holder) return { requested: undefined, active: undefined, slot }
-      guessed = holder
+      // The slot points to a session that has ended or does not exist, so the user has no active session.
+      if (row || queriedId === activeId) return { requested: undefined, active: undefined, slot }
+      queriedId = activeId
     }
   }
 
@@ -336,7 +350,7 @@ export class UserAuthority {
     }
   }
 
-  /** Each user has at most one active session, unless the policy is `allow`. */
+  /** Whether the policy limits each user to one active session. The user's slot enforces that limit. */
   get #usesSlot(): boolean {
     return this.#rules.policy !== 'allow'
   }
@@ -347,8 +361,8 @@ function isActiveRow(row: AuthorityRow): row is AuthorityRow & TrackedSession<Ac
 }
 
 /**
- * Builds a session from a row that an external program wrote. Its version is high enough for the next derived
- * write to overwrite that row.
+ * Builds a session from a `sessions` row that an external program wrote. The session's version determines its
+ * write timestamp, so the version is set high enough to overwrite that row.
  */
 function sessionFromPublicRow(row: PublicRow): Session {
   const writtenAtMs = Math.floor(row.writtenAtUs / 1000)
@@ -369,7 +383,7 @@ function sessionFromPublicRow(row: PublicRow): Session {
   }
 }
 
-/** An imported session must have ended by the time the session in the slot started. */
+/** Ends an imported session at the time the user's current session started, so that only one stays active. */
 function endedBySuccessor(session: ActiveSession, successor: ActiveSession): EndedSession {
   return {
     ...session,

@@ -9,9 +9,8 @@ interface Queue {
 }
 
 /**
- * Runs each user's operations one at a time on this server. Running them in parallel would only cause
- * contention in Cassandra, where a contended conditional write costs about 100 times as much as an
- * uncontended one.
+ * Runs each user's operations one at a time on this server, to avoid contention in Cassandra. A conditional
+ * write costs about 100 times as much under contention.
  */
 export class UserQueue {
   readonly #queues = new Map<string, Queue>()

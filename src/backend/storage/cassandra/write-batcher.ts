@@ -1,6 +1,6 @@
 import type { Statement } from './cql.ts'
 
-/** While this many requests are in flight, writes are queued until they fill a batch. */
+/** Once this many requests are in flight, further requests are sent only with full batches. */
 const TARGET_CONCURRENCY = 4
 /** Cassandra logs a warning for batches that touch more than ten partitions. */
 const MAX_BATCH_ROWS = 10
@@ -12,9 +12,9 @@ interface Write {
 }
 
 /**
- * Combines unconditional writes from concurrent calls. Under load, one request carries the rows of several
- * sessions, which is much cheaper for both Cassandra and this server. When there is no load, a write is sent
- * in the same event loop turn.
+ * Batches unconditional writes from concurrent calls. Under load, one request carries the rows of several
+ * sessions, which is much cheaper for both Cassandra and this server. Without load, each write is sent at the
+ * end of the current event loop turn.
  */
 export class WriteBatcher {
   readonly #send: (rows: readonly Statement[]) => Promise<void>
@@ -23,7 +23,10 @@ export class WriteBatcher {
   #queuedRows = 0
   #inFlight = 0
 
-  /** `endOfTurn` resolves at the end of the current event loop turn, after all of its writes have been queued. */
+  /**
+   * `endOfTurn` must resolve at the end of the current event loop turn, so that a turn's writes share a
+   * batch.
+   */
   constructor(send: (rows: readonly Statement[]) => Promise<void>, endOfTurn: () => Promise<void>) {
     this.#send = send
     this.#endOfTurn = endOfTurn
@@ -37,7 +40,7 @@ export class WriteBatcher {
     })
   }
 
-  /** Sends queued writes. At most a partial batch stays in the queue. */
+  /** Sends the queued writes. If too many requests are in flight, a partial batch stays in the queue. */
   #flush(): void {
     while (
       this.#queue.length > 0 &&
@@ -55,8 +58,8 @@ export class WriteBatcher {
   }
 
   /**
-   * If a batch fails, its writes are retried separately, so that one write with unavailable replicas does not
-   * fail the others.
+   * Sends the writes as one batch. If the batch fails, each write is retried separately, so that one write
+   * with unavailable replicas does not fail the whole batch.
    */
   async #sendBatch(writes: readonly Write[]): Promise<void> {
     this.#inFlight += 1

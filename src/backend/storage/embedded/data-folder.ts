@@ -25,10 +25,10 @@ import { makeFolder } from './make-folder.ts'
 /** The version of the table layout. Increment it for any change that other versions cannot read. */
 const FORMAT = 2
 
-/** The size of the disk space test, which is larger than a new LMDB environment. */
+/** The size of the file that is written to test for free disk space. A new LMDB database is smaller. */
 const PROBE_BYTES = 256 * 1024
 
-/** One store's reference-counted handle to a data folder. */
+/** A store's handle to a data folder. The folder stays open until every handle is closed. */
 export interface DataFolder {
   readonly environment: Environment
   readonly close: () => Promise<void>
@@ -40,8 +40,9 @@ interface SharedEnvironment {
 }
 
 /**
- * All stores in a process share one LMDB environment per folder. LMDB's lock is per process, so a second
- * environment could deadlock by blocking the thread that must release the lock.
+ * The open LMDB environments, keyed by folder. All stores in a process share one environment per folder. With
+ * two environments, one could block the thread while waiting for the other's write lock, which would
+ * deadlock.
  */
 const environments = new Map<string, SharedEnvironment>()
 
@@ -85,8 +86,9 @@ async function openShared(dataDir: string, log: Logger): Promise<SharedEnvironme
 const WORLD_READABLE = 0o004
 
 /**
- * Earlier versions made the file world-readable. A group-readable mode is left alone, because an operator
- * chose it.
+ * Restricts a world-readable data file to its owner, because the file contains the cluster secret. Earlier
+ * versions created world-readable files. A file that only the owner and group can read is left unchanged,
+ * because an operator chose that mode.
  */
 function restrictToOwner(file: string, log: Logger): void {
   const mode = statSync(file, { throwIfNoEntry: false })?.mode ?? OWNER_ONLY
@@ -121,8 +123,8 @@ function prepareDirectory(dataDir: string): string {
   try {
     makeFolder(dataDir)
     const path = realpathSync(dataDir)
-    // LMDB uses memory-mapped files, so a full disk would crash the process. Test the disk with a write
-    // first.
+    // Write a test file to detect a full disk. LMDB memory-maps its files, so a full disk would crash the
+    // process instead of throwing an error.
     const probe = join(path, `.probe-${process.pid}`)
     try {
       const file = openSync(probe, 'w')
@@ -180,7 +182,7 @@ const META_BYTES = 160
 const MIN_PAGE_SIZE = 256
 const MAX_PAGE_SIZE = 65_536
 
-/** A valid file can be a few pages short, because LMDB does not write pages that it has already freed. */
+/** A valid file can be a few pages shorter than its meta page says, because LMDB does not write freed pages. */
 const MAX_MISSING_PAGES = 256
 
 /** 'unfinished' means that another process may still be creating the file. */
@@ -208,11 +210,12 @@ function inspectDataFile(path: string): DataFileState {
 }
 
 function inspect(file: number): DataFileState {
-  const found = fstatSync(file).size
-  if (found === 0) return 'absent'
+  const initialSize = fstatSync(file).size
+  if (initialSize === 0) return 'absent'
   const first = readMeta(file, 0)
   const second = first && readMeta(file, first.pageSize)
-  // Read the size last. The file only grows, and LMDB writes pages before the meta page that counts them.
+  // Read the size after the meta pages. Otherwise, a concurrent commit that grows the file could make the
+  // file look truncated.
   const { size } = fstatSync(file)
   if (!first || !second) {
     return size < 2 * MIN_PAGE_SIZE || (first && size < 2 * first.pageSize)
@@ -264,7 +267,7 @@ function ensureFormat({ format }: Header, path: string): void {
   )
 }
 
-/** Returns the raw header, which is a cheap way to detect changes. */
+/** Returns the header's raw bytes, so that callers can detect a change without parsing the header. */
 export function headerBytes(environment: Environment): Buffer {
   return environment.root.getBinary(HEADER_KEY) ?? Buffer.alloc(0)
 }

@@ -52,12 +52,9 @@ import { EmbeddedServerRegistry } from './server-registry.ts'
 import { SessionTables } from './session-tables.ts'
 
 interface EmbeddedStoreOptions {
-  /**
-   * The data folder, created if missing. Local servers can share it, but network file systems are not
-   * supported.
-   */
+  /** The data folder, created if missing. Servers can share it, but not over a network file system. */
   readonly dataDir: string
-  /** The rules are stored with the data. A server with different rules fails to start. */
+  /** The session rules. The server fails to start if they differ from the rules stored in the folder. */
   readonly rules: SessionRules
   /** The disk is considered broken if a write waits longer than this. */
   readonly commitTimeoutMs?: number
@@ -67,7 +64,7 @@ const DEFAULT_COMMIT_TIMEOUT_MS = 10_000
 
 interface SessionDecision<T> extends Decision {
   readonly value: T
-  /** The session that the write expires, if any. */
+  /** The session that `write` marks as expired, or undefined if no session expires. */
   readonly expired?: Session
 }
 
@@ -85,7 +82,7 @@ export async function openEmbeddedSessionStore(
   return new EmbeddedSessionStore(folder, options, runtime, events, logger)
 }
 
-/** The LMDB session store. Changes are flushed to disk before a call returns, and reads need no flush. */
+/** The LMDB session store. Each change is flushed to disk before the call returns. */
 class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerRegistry, HasPlayerStore {
   readonly clusterValues: ClusterValues
   readonly serverRegistry: ServerRegistry
@@ -93,7 +90,7 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
   readonly #folder: DataFolder
   readonly #environment: Environment
   readonly #tables: SessionTables
-  /** The header as it was at startup. As long as it is unchanged, so are the rules. */
+  /** The folder's header at startup. It is compared with the current header to detect rule changes. */
   readonly #header: Buffer
   readonly #commits: GroupCommit
   readonly #commitTimeoutMs: number
@@ -135,20 +132,20 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
       const { kind, session } = decision
       if (kind === 'expire') return this.#expiryDecision({ outcome: 'repeated', session }, session)
       if (kind !== 'create') return { value: { outcome: START_OUTCOMES[kind], session } }
-      const { ends } = decision
-      const value = { outcome: 'created', session, ...(ends && { ended: ends }) } as const
+      const { ends: ended } = decision
+      const value = { outcome: 'created', session, ...(ended && { ended }) } as const
       return {
         value,
-        ...(ends?.status === 'expired' && { expired: ends }),
+        ...(ended?.status === 'expired' && { expired: ended }),
         write: () => {
-          if (ends) this.#tables.end(ends)
+          if (ended) this.#tables.end(ended)
           this.#tables.create(session, this.#rules.policy !== 'allow')
         },
       }
     }
-    // A new start for a user with no session always writes, so skip the read before the transaction.
-    const isTaken = this.#read('the start', deadline, () => this.#tables.isSlotTaken(command.userId))
-    const mayChangeNothing = command.mayRepeat || command.existingOnly || isTaken
+    // Read before the transaction only if the start may be a no-op, such as a retry or a conflict.
+    const hasActive = this.#read('the start', deadline, () => this.#tables.isSlotTaken(command.userId))
+    const mayChangeNothing = command.mayRepeat || command.existingOnly || hasActive
     return mayChangeNothing
       ? this.#decide('the start', deadline, decide)
       : this.#submit('the start', deadline, decide)
@@ -184,10 +181,10 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
       const decision = decideKeepAlive(seen, nowMs, this.#expiryNowMs(nowMs), this.#rules)
       const { kind, session } = decision
       if (kind === 'expire') return this.#expiryDecision({ session }, session)
-      const endMs = kind === 'alive' ? expiresAtMs(decision, this.#rules) : undefined
-      if (kind !== 'alive' || endMs === undefined) return { value: { session } }
+      const expiryMs = kind === 'alive' ? expiresAtMs(decision, this.#rules) : undefined
+      if (kind !== 'alive' || expiryMs === undefined) return { value: { session } }
       return {
-        value: { session, expiresAtMs: endMs },
+        value: { session, expiresAtMs: expiryMs },
         write: () => this.#tables.keepAlive(sessionId, decision.lastSeenMs),
       }
     }
@@ -234,9 +231,9 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
       return status === undefined || session.status === status ? session : undefined
     }
     const page = this.#read('the session list', deadline, () => this.#tables.listByUser(query, select))
-    const settled = await this.#expireAll(expiredIds, nowMs, deadline)
+    const latest = await this.#expireAll(expiredIds, nowMs, deadline)
     const sessions = page.sessions
-      .map((session) => settled.get(session.sessionId) ?? session)
+      .map((session) => latest.get(session.sessionId) ?? session)
       .filter((session) => status === undefined || session.status === status)
     return { ...page, sessions }
   }
@@ -269,12 +266,12 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
     const { next } = this.#read('the expiry sweep', deadline, () =>
       this.#tables.listByRegion(query, (seen) => this.#currentState(seen, expiryNowMs, expiredIds)),
     )
-    const settled = [...(await this.#expireAll(expiredIds, expiryNowMs, deadline)).values()]
-    const count = settled.filter((session) => session?.status === 'expired').length
+    const latest = [...(await this.#expireAll(expiredIds, expiryNowMs, deadline)).values()]
+    const count = latest.filter((session) => session?.status === 'expired').length
     return { expired: count, ...(next && { next }) }
   }
 
-  /** Tests a read and an empty transaction, which needs no flush. After a failed commit, also tests a write. */
+  /** Tests a read and an empty transaction. If the last commit failed, also tests a write to disk. */
   async check(deadline: Deadline): Promise<void> {
     this.#read('the readiness check', deadline, () => this.#tables.countActive(READINESS_REGION))
     this.#read('the readiness check', deadline, () => this.#ensureSameRules())
@@ -304,20 +301,18 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
   async #finish(): Promise<void> {
     const timeout = new AbortController()
     const timedOut = this.#runtime.sleep(this.#commitTimeoutMs, timeout.signal).then(() => 'stuck' as const)
-    const ended = await Promise.race([this.#commits.idle(), timedOut])
+    const outcome = await Promise.race([this.#commits.idle(), timedOut])
     timeout.abort()
-    // LMDB cannot close during a write. If one is stuck, the folder is released when the process exits.
-    if (ended !== 'stuck') await this.#folder.close()
+    // LMDB cannot close during a write, so if a write is stuck, leave the folder open until the process
+    // exits.
+    if (outcome !== 'stuck') await this.#folder.close()
   }
 
   #expiryNowMs(nowMs: number): number {
     return nowMs - this.#runtime.clockUncertaintyMs()
   }
 
-  /**
-   * Throws if the stored rules have changed, because servers with different rules would behave
-   * inconsistently.
-   */
+  /** Throws if the stored rules have changed, so that servers never apply conflicting rules. */
   #ensureSameRules(): void {
     if (this.#header.equals(headerBytes(this.#environment))) return
     const storedRules = currentRules(this.#environment)
@@ -339,29 +334,32 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
     return seen && expireIfDue(seen, this.#expiryNowMs(nowMs), this.#rules)
   }
 
-  /** Returns an expired session as ended, and adds its ID to `expiredIds`. */
+  /** Returns the session's state at `nowMs`. If the session has expired, adds its ID to `expiredIds`. */
   #currentState(seen: TrackedSession, nowMs: number, expiredIds: string[]): Session {
     const expired = this.#expireIfDue(seen, nowMs)
     if (expired) expiredIds.push(expired.sessionId)
     return expired ?? seen.session
   }
 
-  /** Expires the sessions and returns their new state. A session stays active if a keep-alive arrived first. */
+  /** Expires each session unless it has just received a keep-alive. Returns the resulting states by ID. */
   async #expireAll(
     sessionIds: readonly string[],
     nowMs: number,
     deadline: Deadline,
   ): Promise<ReadonlyMap<string, Session | undefined>> {
-    const settle = async (sessionId: string) =>
+    const expire = async (sessionId: string) =>
       [sessionId, await this.find(sessionId, nowMs, deadline)] as const
-    return new Map(await Promise.all(sessionIds.map(settle)))
+    return new Map(await Promise.all(sessionIds.map(expire)))
   }
 
   #expiryDecision<T>(value: T, session: EndedSession): SessionDecision<T> {
     return { value, expired: session, write: () => this.#tables.end(session) }
   }
 
-  /** Runs `decide` as a read first, so that a no-op needs no flush. A write reruns it inside the transaction. */
+  /**
+   * Runs `decide` read-only first, so that a no-op needs no flush. If it needs to write, it runs again inside
+   * a transaction.
+   */
   async #decide<T>(what: string, deadline: Deadline, decide: () => SessionDecision<T>): Promise<T> {
     const { write, value } = this.#read(what, deadline, decide)
     return write ? this.#submit(what, deadline, decide) : value
@@ -386,7 +384,7 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
   }
 }
 
-/** lmdb-js throws plain `Error` objects, so other error types are passed through. */
+/** Wraps lmdb-js errors, which are plain `Error` objects. Returns any other error unchanged. */
 function toReadError(error: unknown, path: string): unknown {
   if (error instanceof OperatingError || !isPlainError(error)) return error
   return new StoreUnavailableError(`cannot read the data in ${path}: ${errorMessage(error)}`, {

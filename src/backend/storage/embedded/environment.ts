@@ -8,16 +8,16 @@ import type { Move, SessionPolicy } from '../../sessions/session.ts'
 export interface Header {
   readonly format: number
   readonly sessionPolicy: SessionPolicy
-  /** The session TTL. Older data folders do not have this field. */
+  /** The session TTL, or undefined if an older version created the data folder. */
   readonly sessionTtlMs?: number
 }
 
 /** A row of the server registry. It is stored as JSON, so its keys must not be renamed. */
 export interface ServerRow {
   readonly entry: string
-  /** When the lease was renewed, on the machine's uptime clock. Absent if the row never expires. */
+  /** When the lease was renewed, in milliseconds since boot, or undefined if the row never expires. */
   readonly signedAtMs?: number
-  /** The lease's TTL. */
+  /** The lease's TTL, or undefined if the row never expires. */
   readonly forMs?: number
 }
 
@@ -25,16 +25,13 @@ interface Tables {
   readonly root: RootDatabase<Header, string>
   /** Maps a session ID to a pointer into the user's session list. */
   readonly sessions: Database<Buffer, string>
-  /** Maps a user to a pointer to the active session, and a user plus list position to a session. */
+  /** Holds each user's session list, and a pointer to the user's active session. */
   readonly users: Database<Buffer, Buffer>
-  /**
-   * Maps a region to its active session count, and a region plus list position to a copy of an active
-   * session.
-   */
+  /** Holds each region's list of active sessions, and the length of that list. */
   readonly regions: Database<Buffer, Buffer>
   /** Maps an active session's ID to the time of its last keep-alive. */
   readonly lastSeen: Database<number, string>
-  /** Maps a session ID and epoch to the move that started that epoch. */
+  /** Holds each session's moves between regions, keyed by session ID and epoch (the move's number). */
   readonly moves: Database<Move, [string, number]>
   /** Named values shared by all servers that use the folder. */
   readonly clusterValues: Database<string, string>
@@ -49,7 +46,10 @@ interface Tables {
 /** The file mode. Only the owner has access, because the files contain the cluster secret. */
 export const OWNER_ONLY = 0o600
 
-/** LMDB's error after it fails to write a meta page. Every operation fails until the files are reopened. */
+/**
+ * The error that LMDB reports after a failed meta page write. Every later operation fails until the files are
+ * reopened.
+ */
 const PANIC = 'MDB_PANIC'
 
 /** The LMDB environment of one data folder. See `rows.ts` for the encoding of keys and values. */
@@ -85,11 +85,11 @@ export class Environment {
   /** Runs `work` in an atomic transaction. When the promise resolves, its writes have been flushed to disk. */
   async transact(work: () => void): Promise<void> {
     try {
-      // A process killed during a read leaves a stale reader, which blocks page reuse and makes every commit
-      // grow the file. lmdb-js clears stale readers only on open and every ten minutes, so do it here. The
-      // check costs one system call per process.
+      // Release the read locks of processes that were killed during a read. A stale lock prevents LMDB from
+      // reusing pages, so every commit grows the file. lmdb-js runs this check only on open and every ten
+      // minutes. The check costs one system call per process.
       this.root.readerCheck()
-      // Only a child transaction rolls back its writes if `work` throws.
+      // Use a child transaction, because a regular lmdb-js transaction does not roll back if `work` throws.
       await this.root.childTransaction(work)
     } catch (error) {
       this.#logCommitError(error)
@@ -133,8 +133,8 @@ export class Environment {
   }
 
   /**
-   * lmdb-js reports the cause of a failed commit as a rejected promise, which crashes the process if
-   * unhandled.
+   * Logs the cause of a failed commit. lmdb-js provides the cause as a rejected promise, which would crash
+   * the process if left unhandled.
    */
   #logCommitError(error: unknown): void {
     if (!isError(error) || !('commitError' in error)) return
@@ -145,14 +145,14 @@ export class Environment {
 }
 
 function openTables(path: string): Tables {
-  // With overlappingSync, another process could read and return a session that is not on disk yet.
+  // Disable `overlappingSync`, so that other processes cannot read a session before it is flushed to disk.
   const options = {
     path,
     noSubdir: false,
     overlappingSync: false,
     eventTurnBatching: false,
     encoding: 'json',
-    // This option is missing from the type definitions, so the object cannot be passed inline.
+    // The type definitions lack this option, so an inline options object would fail the type check.
     permissionsMode: OWNER_ONLY,
   } as const
   const root = open<Header, string>(options)

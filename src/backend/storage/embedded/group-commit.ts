@@ -3,7 +3,7 @@ import type { Logger } from '../../../base/logger-port.ts'
 import type { Deadline, Runtime } from '../../../base/runtime-port.ts'
 import { OutcomeUnknownError } from '../../sessions/errors.ts'
 
-/** The result of an operation. It has no `write` if nothing changes. */
+/** The result of an operation. `write` applies the changes, or is undefined if nothing changes. */
 export interface Decision {
   readonly write?: () => void
 }
@@ -16,7 +16,7 @@ type Transact = (work: () => void) => Promise<unknown>
 
 interface Operation {
   readonly expired: () => boolean
-  /** Makes the decision and applies its write. Called inside the transaction. */
+  /** Calls the operation's `decide` function and applies the resulting write. Runs inside the transaction. */
   readonly run: () => void
   /** Called after the transaction has been flushed to disk. */
   readonly committed: () => void
@@ -30,7 +30,7 @@ interface Batch {
 
 /** The maximum queue length. Additional operations are rejected immediately instead of timing out later. */
 const MAX_QUEUE_LENGTH = 20_000
-/** Keeps a batch to a few milliseconds, because writers in other processes have to wait for it. */
+/** Limits a batch to a few milliseconds of work, because each batch blocks writers in other processes. */
 const MAX_BATCH_SIZE = 256
 
 /**
@@ -45,7 +45,7 @@ export class GroupCommit {
   readonly #runtime: Runtime
   readonly #log: Logger
   #waiting: Operation[] = []
-  /** When the next batch was scheduled. */
+  /** When the next batch was scheduled, or undefined if no batch is waiting to start. */
   #scheduledAtMs: number | undefined
   #inFlight = 0
   #lastFailure: string | undefined
@@ -150,7 +150,8 @@ export class GroupCommit {
 
   #failed(batch: Batch, error: unknown): void {
     this.#lastFailure = errorMessage(error)
-    // The transaction never started, and the next one may not either, so fail the queued operations now.
+    // If the transaction never started, fail the operations that it would have run. Left in the queue, they
+    // could be retried indefinitely.
     if (!batch.started) this.#fill(batch)
     this.#log.error('a commit to the data folder failed', {
       error: this.#lastFailure,
@@ -162,8 +163,7 @@ export class GroupCommit {
 
   #batchEnded(): void {
     this.#inFlight -= 1
-    // Schedule the operations that did not fit in the batch. They had to wait because transactions cannot
-    // nest.
+    // Start a new batch for the operations that did not fit in this batch.
     if (this.#waiting.length > 0 && this.#scheduledAtMs === undefined) this.#schedule()
     this.#notifyIfIdle()
   }

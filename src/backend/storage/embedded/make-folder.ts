@@ -2,8 +2,8 @@ import { mkdirSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 
 /**
- * Creates a folder and its parents. Node's recursive `mkdir` loops forever on file systems such as /proc,
- * where `mkdir` fails with ENOENT even though the parent exists.
+ * Creates a folder and its parents. This replaces Node's recursive `mkdir`, which loops forever on file
+ * systems such as /proc that return ENOENT even though the parent exists.
  */
 export function makeFolder(path: string): void {
   const full = resolve(path)
@@ -12,7 +12,7 @@ export function makeFolder(path: string): void {
   try {
     mkdirSync(full)
   } catch (error) {
-    // Another server on this machine may have just created it.
+    // Ignore the error if another server on this machine has just created the folder.
     if (!statSync(full, { throwIfNoEntry: false })?.isDirectory()) throw error
   }
 }

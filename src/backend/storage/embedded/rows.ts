@@ -7,9 +7,9 @@ import { type ActiveSession, type Session, SESSION_STATUSES } from '../../sessio
  *
  *     owner length (2 bytes) | owner (UTF-8) | started_at (8 bytes, big endian) | session ID (ASCII)
  *
- * The owner is a user ID or a region name. The length prefix keeps one owner's keys separate from those of a
- * longer owner that starts with the same characters. A reverse scan returns an owner's sessions newest first,
- * with ties in descending ID order. The owner alone is also a key, which sorts before the owner's list.
+ * The owner is a user ID or a region name. The length prefix keeps the keys of owners such as "eu" and
+ * "eu-west" separate. A reverse scan returns an owner's sessions newest first, with ties in descending ID
+ * order. A key that contains only the owner sorts before the owner's list.
  */
 
 const LENGTH_BYTES = 2
@@ -19,7 +19,9 @@ const TWO_TO_32 = 2 ** 32
 /** An offset added to the high 32 bits of a timestamp, so that times before 1970 also sort correctly. */
 const TIME_BIAS = 2 ** 31
 
-/** This byte sorts after every list key, because no timestamp starts with it. */
+/**
+ * No timestamp starts with this byte, so the owner followed by this byte sorts after the owner's whole list.
+ */
 const END_OF_LIST_BYTE = 0xff
 
 export function ownerKey(owner: string): Buffer {
@@ -70,8 +72,10 @@ function allocateKey(owner: string, suffixBytes: number): Buffer {
  *
  *     status (1 byte) | version (4) | epoch (4) | exited_at (8, 0 while active) | other owner (UTF-8)
  *
- * The other owner is the region in a user's list, and the user ID in a region's list. The remaining fields
- * are in the key. A pointer to a session in a user's list has this layout:
+ * In a user's list, "other owner" is the session's region. In a region's list, it is the session's user ID.
+ * The session's remaining fields are in the key.
+ *
+ * A pointer to a session in a user's list has this layout:
  *
  *     started_at (8 bytes) | user ID or session ID (UTF-8)
  *
@@ -84,14 +88,14 @@ const EXITED_AT_OFFSET = 9
 const OTHER_OWNER_OFFSET = 17
 
 export function encodeUserRow(session: Session): Buffer {
-  return row(session, session.region)
+  return encodeRow(session, session.region)
 }
 
 export function encodeRegionRow(session: ActiveSession): Buffer {
-  return row(session, session.userId)
+  return encodeRow(session, session.userId)
 }
 
-function row(session: Session, otherOwner: string): Buffer {
+function encodeRow(session: Session, otherOwner: string): Buffer {
   const bytes = Buffer.allocUnsafe(OTHER_OWNER_OFFSET + Buffer.byteLength(otherOwner))
   bytes.writeUInt8(SESSION_STATUSES.indexOf(session.status), 0)
   bytes.writeUInt32BE(session.version, VERSION_OFFSET)
@@ -125,10 +129,13 @@ function decodeSession(
     : { ...fields, status, exitedAtMs: bytes.readDoubleBE(EXITED_AT_OFFSET) }
 }
 
-/** A pointer and the key that it is stored under together identify a session in a user's list. */
+/**
+ * Locates a session in a user's list. A lookup needs both the user ID and the session ID: the pointer holds
+ * one ID, and the pointer's key holds the other.
+ */
 interface Pointer {
   readonly startedAtMs: number
-  /** The user ID in the `sessions` table, or the session ID in a user's slot. */
+  /** A user ID if the pointer is in the `sessions` table, or a session ID if it is in the `users` table. */
   readonly name: string
 }
 

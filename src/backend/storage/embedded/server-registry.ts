@@ -53,7 +53,7 @@ export class EmbeddedServerRegistry implements ServerRegistry {
   }
 }
 
-/** A lease written before the last reboot can have a negative age, and is treated as expired. */
+/** Rows without a TTL never expire. A negative age means that the lease predates a reboot and has expired. */
 function isLive({ signedAtMs, forMs }: ServerRow): boolean {
   if (signedAtMs === undefined || forMs === undefined) return true
   const ageMs = uptimeMs() - signedAtMs

@@ -38,7 +38,7 @@ interface Bounds {
   readonly after?: ListPosition | undefined
 }
 
-/** Decodes a session from a row in the owner's list. */
+/** Decodes a session from a list row. `owner` is the user ID or region that the list belongs to. */
 type ReadRow = (owner: string, position: ListPosition, row: Buffer) => Session
 
 type Select<T extends Session> = (seen: TrackedSession) => T | undefined
@@ -73,7 +73,9 @@ export class SessionTables {
     return decodeUserRow(userId, position, row)
   }
 
-  /** Adds the session's last move and, if it is active, its last keep-alive. */
+  /**
+   * Adds the session's last move between regions. For an active session, also adds the last keep-alive time.
+   */
   #withActivity<S extends Session>(stored: S): TrackedSession<S> {
     const { moves, lastSeen } = this.#environment.tables
     const { sessionId, status, epoch } = stored
@@ -119,7 +121,10 @@ export class SessionTables {
     }
   }
 
-  /** Nearly every write changes a region's count, so the changes are accumulated and written once per batch. */
+  /**
+   * Resets the pending changes to the regions' session counts. Nearly every write changes a count, so
+   * `endBatch` writes each count once per batch.
+   */
   beginBatch(): void {
     this.#countDeltas.clear()
   }
@@ -150,10 +155,7 @@ export class SessionTables {
     void this.#environment.tables.lastSeen.put(sessionId, lastSeenMs)
   }
 
-  /**
-   * `session` must already have its new region. Its list position is based on its start time and does not
-   * change.
-   */
+  /** Moves a session to another region's list. `session.region` must already be the new region. */
   move(session: ActiveSession): void {
     const { users, regions, moves } = this.#environment.tables
     const { sessionId, userId, region, epoch, lastMove } = session
@@ -167,7 +169,7 @@ export class SessionTables {
     if (epoch > MAX_MOVES_KEPT) void moves.remove([sessionId, epoch - MAX_MOVES_KEPT])
   }
 
-  /** Returns the moves newest first. */
+  /** Returns the session's moves between regions, newest first. */
   listMoves(sessionId: string): Move[] {
     const { moves } = this.#environment.tables
     const found = moves.getRange({
@@ -194,7 +196,9 @@ export class SessionTables {
     void this.#environment.tables.regions.put(ownerKey(PROBE_REGION), encodeCount(0))
   }
 
-  /** Maps the user's sessions through `select`, and skips those for which it returns undefined. */
+  /**
+   * Returns a page of the user's sessions. `select` transforms each session, or returns undefined to skip it.
+   */
   listByUser<T extends Session>(
     { userId, limit, after }: Bounds & { userId: string },
     select: Select<T>,
@@ -231,7 +235,7 @@ export class SessionTables {
   }
 }
 
-/** Yields the owner's rows newest first, starting after the cursor. */
+/** Yields the rows of a user's or region's list, newest first, starting after the cursor. */
 function* rows(
   list: Environment['tables']['users'],
   owner: string,

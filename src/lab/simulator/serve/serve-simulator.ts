@@ -75,7 +75,7 @@ function simulatorRouter(simulation: EpidemicOptions): Router {
 export const MAX_TARGET_LENGTH = 1_024
 const RESPONSE_TIMEOUT_MS = 10_000
 const CLOSE_GRACE_MS = 200
-const BOUNDS = { keepAliveMs: 5_000, stalledMs: 30_000, maxConnections: 256 }
+const LIMITS = { keepAliveMs: 5_000, stalledMs: 30_000, maxConnections: 256 }
 
 /** The page gets nothing from elsewhere, and runs only scripts that this server gave. */
 const PAGE_POLICY =
@@ -92,7 +92,7 @@ const SECURITY_HEADERS = {
 export function serveRouter(router: Router, options: ServeOptions): Promise<HttpServer> {
   const { host, port, onError } = options
   const log = errorOnlyLogger(onError)
-  return listen(createApp(router, options, log), { host, port, log, bounds: BOUNDS })
+  return listen(createApp(router, options, log), { host, port, log, limits: LIMITS })
 }
 
 function createApp(

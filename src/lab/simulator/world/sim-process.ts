@@ -1,6 +1,6 @@
 import { v4 } from 'uuid'
 import { integerBelow, type RandomStream, seededStream } from '../../../base/rng.ts'
-import { type Arm, Deadline, type Runtime, sleep } from '../../../base/runtime-port.ts'
+import { type SetTimer, Deadline, type Runtime, sleep } from '../../../base/runtime-port.ts'
 import { SteadyClock } from '../../../base/steady-clock.ts'
 import type { Scheduler, SimClock } from './scheduler.ts'
 
@@ -36,7 +36,7 @@ export class SimProcess {
     else if (this.#state === 'paused') this.#deferred.push(fire)
   }
 
-  readonly arm: Arm = (ms, fire) => {
+  readonly arm: SetTimer = (ms, fire) => {
     let isCanceled = false
     const cancel = this.#scheduler.after(ms, () => {
       this.deliver(() => {

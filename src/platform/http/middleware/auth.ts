@@ -2,18 +2,21 @@ import type { Request, RequestHandler } from 'express'
 import { type Caller, forbidden, type Role, unauthorized } from '../callers.ts'
 import { isUpgrade } from '../sockets.ts'
 
-/** Identifies the callers of one kind of server. */
+/** Authenticates requests. Each kind of server has its own implementation. */
 export interface Authenticator {
-  /** Whether a route that accepts these roles needs a credential. If it does not, anyone may call it. */
+  /** Returns true if a route restricted to `roles` requires a credential, and false if the route is public. */
   requiresCredential(roles: readonly Role[]): boolean
-  /** Throws `unauthorized` or `forbidden` for a caller that no route accepts. */
+  /** Returns the sender of the request. Throws `unauthorized` or `forbidden` if the sender may not use any route. */
   identify(req: Pick<Request, 'method' | 'headers' | 'socket'>): Caller | Promise<Caller>
 }
 
 export interface Auth {
   /** Authenticates the caller, stores it in `res.locals.caller`, and rejects callers that have none of the roles. */
   readonly allow: (...roles: Role[]) => RequestHandler
-  /** `allow` for WebSockets. Browsers cannot set headers on a handshake, so the token may come as the first message instead. */
+  /**
+   * Like `allow`, but for WebSockets. The client may send its token in the first message, because browsers cannot set
+   * handshake headers.
+   */
   readonly allowSocket: (...roles: Role[]) => RequestHandler
 }
 
@@ -24,7 +27,10 @@ const ROLE_NAMES: Readonly<Record<Role, string>> = {
   operator: 'an operator',
 }
 
-/** `onAuthorized` can still reject the caller by throwing, for example to apply a rate limit. */
+/**
+ * Creates the auth middleware. `onAuthorized` runs after the role check and can throw to reject the request, for
+ * example to enforce a rate limit.
+ */
 export function createAuth(authenticator: Authenticator, onAuthorized?: (caller: Caller) => void): Auth {
   function middleware(roles: readonly Role[], isSocket: boolean): RequestHandler {
     const needsCredential = authenticator.requiresCredential(roles)

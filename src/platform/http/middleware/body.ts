@@ -4,7 +4,10 @@ import { InexactNumberError, isDeeperThan, isObject } from '../../../base/exact-
 import { hasBody } from '../headers.ts'
 import { RequestRejectedError } from '../problems.ts'
 
-/** Deeper than any valid body. It keeps recursive code that walks a body from overflowing the stack. */
+/**
+ * Limits JSON nesting, so that a malicious body cannot overflow the stack in recursive code. No valid body is this
+ * deep.
+ */
 export const MAX_BODY_DEPTH = 32
 
 export interface BodyOptions {
@@ -13,7 +16,7 @@ export interface BodyOptions {
   readonly onRead?: (res: Response, bytes: number) => void
 }
 
-/** `express.json` for a body that must be an object in valid UTF-8. */
+/** Wraps `express.json`, and requires the body to be a JSON object in valid UTF-8. */
 export function jsonBody(options: BodyOptions): RequestHandler {
   const parser = express.json({
     ...parserOptions(options),
@@ -50,8 +53,8 @@ export function exactJsonBody(parse: (json: string) => unknown, options: BodyOpt
 }
 
 /**
- * `express.raw` for large bodies of any content type. `maxTotalBytes` limits the bodies that are being read at the same time.
- * Without a body, `req.body` is an empty buffer.
+ * Wraps `express.raw` for large bodies of any content type. `maxTotalBytes` limits the combined size of concurrent
+ * uploads. Without a body, `req.body` is an empty buffer.
  */
 export function rawBody(options: {
   readonly maxBytes: number
@@ -102,8 +105,8 @@ function checkJsonHeaders(req: Request): void {
 }
 
 /**
- * Runs one of Express's body parsers. On its own, a parser would read an oversized body to the end before it responds with 413,
- * and it has no limit across requests.
+ * Runs an Express body parser with two extra protections. An oversized body is rejected immediately, whereas Express
+ * would read all of it first. `budget` limits the combined size of concurrent uploads.
  */
 function read(
   parser: RequestHandler,
@@ -127,7 +130,8 @@ function read(
         release()
         reject(tooLarge(maxBytes))
       } else if (budget.totalBytes > budget.maxTotalBytes) {
-        // The parser never calls back: Node does not abort a request whose response has been sent.
+        // Release the budget when the response closes. The parser's callback will never run, because Node does not
+        // abort a request after its response is sent.
         res.once('close', release)
         reject(overBudget(req))
       }
@@ -143,7 +147,10 @@ function read(
   })
 }
 
-/** The parser holds on to what it has read until the connection closes, so it must not read any more. */
+/**
+ * Pauses the request and returns a `too_busy` error. Pausing caps memory use, because the parser keeps buffered data
+ * until the connection closes.
+ */
 function overBudget(req: Request): RequestRejectedError {
   req.pause()
   return new RequestRejectedError('too_busy', 'the server is receiving too many bodies at once; try again', {
@@ -166,7 +173,7 @@ function toRejection(error: unknown): unknown {
   }
 }
 
-/** The parser's own message quotes the body, which may contain data that must not be logged. */
+/** Uses a fixed message, because the parser's error quotes the body, which may contain sensitive data. */
 function invalidJson(): RequestRejectedError {
   return new RequestRejectedError('invalid_json', 'the body is not valid JSON in UTF-8')
 }

@@ -5,10 +5,10 @@ import { PROBLEM_TYPE } from '../headers.ts'
 import type { RequestLocals } from '../locals.ts'
 import { type Problem, toProblem } from '../problems.ts'
 
-/** Returns fields that are added to the problem document, or that replace its standard ones. */
+/** Returns fields to add to or override in the problem document, or undefined to leave the document unchanged. */
 export type ExtendProblem = (error: unknown) => object | undefined
 
-/** Headers that a handler may have set for the body that it then failed to send. */
+/** Removed before an error is sent, because these headers describe the body that the failed handler meant to send. */
 const BODY_HEADERS = ['content-encoding', 'content-length', 'content-range', 'etag', 'last-modified']
 
 /** The last middleware of every app. It turns errors into RFC 9457 problem documents. */
@@ -20,7 +20,8 @@ export function errorHandler(
     const respond = () => {
       const isDisconnected = res.closed || !req.socket.writable
       const { headers, document } = handleError(error, res.locals, isDisconnected, extend)
-      // A response that has started cannot become an error. Closing the connection tells the client that it is incomplete.
+      // It is too late to send an error. Close the connection, so that the client knows that the response is
+      // incomplete.
       if (res.headersSent) {
         if (!res.writableEnded) res.destroy()
         return
@@ -33,7 +34,7 @@ export function errorHandler(
   }
 }
 
-/** Logs the error if the server or a dependency caused it, and returns what the client gets to see. */
+/** Returns the problem response for an error. Also logs the error if the server or a dependency caused it. */
 export function handleError(
   error: unknown,
   { context: { requestId, log }, wasShed }: RequestLocals,

@@ -4,23 +4,32 @@ import type { Runtime } from '../../../base/runtime-port.ts'
 import type { RequestLocals } from '../locals.ts'
 import { RequestRejectedError } from '../problems.ts'
 
-/** One waiting request for each connection that a server accepts. */
+/** Matches the server's default connection limit, so that every connection can queue one request. */
 export const MAX_QUEUE_LENGTH = 10_000
-/** A few milliseconds of work. */
+/** The number of queued requests to start per event loop turn. They take a few milliseconds in total. */
 export const REQUESTS_PER_TURN = 16
-/** From a long queue, each turn takes this share instead, because stores write larger batches more cheaply. */
-const QUEUE_SHARE_PER_TURN = 1 / 100
-/** Less than `REQUESTS_PER_TURN`, so that the queue shrinks even if every new connection adds a request. */
+/**
+ * When the queue is long, each turn starts this fraction of the queued requests, because larger store writes are more
+ * efficient.
+ */
+const QUEUE_RATIO_PER_TURN = 1 / 100
+/**
+ * The maximum number of event loop turns spent accepting connections between two batches of requests. It is less than
+ * `REQUESTS_PER_TURN`, so that the queue shrinks even if every new connection adds a request.
+ */
 const MAX_ACCEPT_TURNS = REQUESTS_PER_TURN - 1
-/** A request that has waited longer than this share of its timeout is unlikely to finish in time. */
-const MAX_WAIT_SHARE = 1 / 2
+/**
+ * A request is rejected after it spends this fraction of its timeout in the queue, because it is unlikely to finish in
+ * time.
+ */
+const MAX_WAIT_RATIO = 1 / 2
 
 export const MIN_IN_FLIGHT_LIMIT = 1_000
-/** The in-flight limit is the number of requests that the store completes in this share of the timeout. */
-const IN_FLIGHT_SHARE = 1 / 4
+/** Sets the in-flight limit: the measured throughput, multiplied by this fraction of the request timeout. */
+const IN_FLIGHT_RATIO = 1 / 4
 const WINDOW_MS = 1_000
 
-/** Shared by all rejections: capturing a stack trace for each one would double its cost. */
+/** All rejections share this error, because capturing a stack trace would double the cost of a rejection. */
 const OVERLOADED = new RequestRejectedError(
   'overloaded',
   'The server is overloaded. Nothing was changed; try again.',
@@ -33,10 +42,11 @@ export interface LoadShedderDeps {
 }
 
 /**
- * Admits the requests that use the store, and rejects those that could not finish in time with 503 and `Retry-After`.
+ * Admission control for requests that use the store. Requests that cannot finish in time get 503 with `Retry-After`.
  *
- * Requests wait in one bounded queue, and only a few start on each turn of the event loop. Node accepts one connection per turn,
- * so long turns would lock out new clients and health probes. A limit on the requests in flight protects the store.
+ * Requests wait in a bounded queue, and only a few start per event loop turn. Turns must stay short because Node
+ * accepts only one connection per turn, so long turns would lock out new clients and health probes. A separate limit on
+ * in-flight requests protects the store.
  */
 export class LoadShedder {
   readonly #deps: LoadShedderDeps
@@ -51,13 +61,14 @@ export class LoadShedder {
     this.#deps = deps
   }
 
-  /** Goes after the body parser, so that slow uploads cannot take the slots of other clients. */
+  /** Mount this after the body parser, so that slow uploads do not count toward the in-flight limit. */
   readonly middleware: RequestHandler = async (req, res, next) => {
-    // A forwarded request has already waited in main's queue.
+    // Forwarded requests skip the queue, because they have already waited in the main server's queue.
     await (res.locals.isForwarded ? this.detectDisconnects() : this.#waitInQueue(res.locals))
     if (res.closed || !req.socket.writable) this.#shed(res.locals, false)
     const release = this.acquire(res.locals)
-    // The slot is free as soon as the handler ends the response. Otherwise, clients that never read could hold all slots.
+    // Stop counting the request when the handler ends the response, without waiting for the client to read it.
+    // Otherwise, clients that never read could exhaust the in-flight limit.
     const onDone = () => {
       res.off('prefinish', onDone).off('close', onDone)
       release(res.writableEnded && res.statusCode < 500)
@@ -66,7 +77,10 @@ export class LoadShedder {
     next()
   }
 
-  /** Takes an in-flight slot or throws `overloaded`. Returns the function that releases the slot. */
+  /**
+   * Counts a request as in flight, or throws `overloaded` at the limit. Returns a function to call when the request
+   * finishes.
+   */
   acquire(locals: RequestLocals): (succeeded: boolean) => void {
     if (this.#isFull()) this.#shed(locals)
     this.#inFlight += 1
@@ -77,8 +91,11 @@ export class LoadShedder {
   }
 
   /**
-   * After a freeze, a server reads starts that main has long since sent elsewhere. Running one could create a second session. The
-   * end of its connection is right behind it in the socket buffer, and Node has read that two turns later.
+   * Waits two event loop turns, which is how long Node takes to notice that the sender of a request has already
+   * disconnected.
+   *
+   * This prevents duplicate sessions. After a process pause, the socket buffers can contain start requests that the
+   * main server has already abandoned and retried on another server.
    */
   async detectDisconnects(): Promise<void> {
     await this.#nextTurn()
@@ -99,7 +116,7 @@ export class LoadShedder {
       if (!this.#isDraining) void this.#drain()
     })
     const waitedMs = runtime.monotonicNowMs() - queuedAtMs
-    if (waitedMs > requestTimeoutMs * MAX_WAIT_SHARE) this.#shed(locals)
+    if (waitedMs > requestTimeoutMs * MAX_WAIT_RATIO) this.#shed(locals)
     locals.timeoutMs = requestTimeoutMs - waitedMs
   }
 
@@ -107,14 +124,15 @@ export class LoadShedder {
     this.#isDraining = true
     while (this.#queue.length > 0) {
       await this.#nextTurn()
-      // New connections go first, because no deadline limits their wait in the kernel's backlog.
+      // Accept new connections before starting queued requests, because connections in the kernel's backlog have no
+      // deadline.
       for (let turn = 1; this.#hasNewConnection && turn < MAX_ACCEPT_TURNS; turn++) {
         this.#hasNewConnection = false
         await this.#nextTurn()
       }
-      const share = this.#hasNewConnection ? 0 : Math.floor(this.#queue.length * QUEUE_SHARE_PER_TURN)
+      const batch = this.#hasNewConnection ? 0 : Math.floor(this.#queue.length * QUEUE_RATIO_PER_TURN)
       this.#hasNewConnection = false
-      for (const start of this.#queue.splice(0, Math.max(REQUESTS_PER_TURN, share))) start()
+      for (const start of this.#queue.splice(0, Math.max(REQUESTS_PER_TURN, batch))) start()
     }
     this.#isDraining = false
   }
@@ -129,7 +147,7 @@ export class LoadShedder {
     const elapsedMs = nowMs - this.#window.startedAtMs
     if (elapsedMs >= WINDOW_MS) {
       const perMs = this.#window.completed / elapsedMs
-      this.#inFlightLimit = Math.max(MIN_IN_FLIGHT_LIMIT, perMs * requestTimeoutMs * IN_FLIGHT_SHARE)
+      this.#inFlightLimit = Math.max(MIN_IN_FLIGHT_LIMIT, perMs * requestTimeoutMs * IN_FLIGHT_RATIO)
       this.#window = { startedAtMs: nowMs, completed: 0, hasWarned: false }
     }
     return this.#inFlight >= this.#inFlightLimit

@@ -18,7 +18,8 @@ export function defaultHeaders(extra: Readonly<Record<string, string>> = {}): Re
 export function checkRequest(maxUrlLength: number): RequestHandler {
   return (req, _res, next) => {
     const { url, headers } = req
-    // Node keeps only the first of these headers, and a proxy in front may have checked another one.
+    // Reject duplicate Host and Authorization headers. Node uses the first value, but a proxy may have validated a
+    // different value, which would let an attacker bypass the proxy's checks.
     if (req.httpVersion === '1.1' && countHeader(req, 'host') !== 1)
       throw new RequestRejectedError('invalid_request', 'the request needs exactly one Host header')
     if (headers.authorization !== undefined && countHeader(req, 'authorization') > 1)
@@ -43,10 +44,13 @@ export function checkRequest(maxUrlLength: number): RequestHandler {
   }
 }
 
-/** Blocks DNS rebinding, in which a web page points its own domain at a server that only the browser can reach. */
+/**
+ * Rejects requests with an unknown Host header. This prevents DNS rebinding, in which an attacker points a domain at a
+ * private server to reach it through a visitor's browser.
+ */
 export function checkHost(allowed: AllowedHosts): RequestHandler {
   return ({ headers: { host } }, _res, next) => {
-    // Browsers always send the header.
+    // A request without a Host header is allowed, because it cannot have come from a browser.
     if (host !== undefined && !isAllowedHost(host, allowed))
       throw new RequestRejectedError(
         'host_not_served',

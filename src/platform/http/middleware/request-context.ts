@@ -22,7 +22,10 @@ export interface RequestContextDeps {
 }
 
 export interface RequestTracer {
-  /** Starts a span if the request is sampled. A request that main is tracing is always sampled. */
+  /**
+   * Starts a span, or returns undefined if the request is not sampled. Requests that the main server traces are always
+   * sampled.
+   */
   start(
     route: { readonly method: string; readonly path: string },
     parent: TraceContext | undefined,
@@ -30,7 +33,10 @@ export interface RequestTracer {
   ): Span | undefined
 }
 
-/** The parts of a request that identify it. An Express request has them, and so does each start in a batch. */
+/**
+ * The request fields used for logging and tracing. Both Express requests and the items of a batched start request have
+ * these fields.
+ */
 export interface RequestHead {
   readonly method: string
   readonly headers: IncomingHttpHeaders
@@ -38,11 +44,14 @@ export interface RequestHead {
   readonly route?: { readonly path: unknown }
 }
 
-/** Sets up `res.locals`. The deadline is canceled when the client disconnects, which stops the work done for it. */
+/**
+ * Initializes `res.locals`. If the client disconnects, the request's deadline is canceled, which stops any pending
+ * work.
+ */
 export function requestContext(deps: RequestContextDeps): RequestHandler {
   return (req, res, next) => {
     const { socket } = req
-    // Node closes the response only some time after the client has closed its side.
+    // Detect disconnects on the socket, because the response emits `close` only after a delay.
     const release = openContext(deps, req, res.locals, () => socket.readableEnded)
     res.setHeader(REQUEST_ID_HEADER, res.locals.context.requestId)
     res.on('close', () => runGuarded(deps.runtime, () => release(!res.writableFinished)))
@@ -51,10 +60,10 @@ export function requestContext(deps: RequestContextDeps): RequestHandler {
 }
 
 /**
- * Fills in `locals` and returns a function to call when the request is over.
+ * Initializes `locals` and returns a function to call when the request finishes.
  *
- * The deadline and the span start when a handler first reads `context.deadline`. By then the body has arrived, so a slow upload
- * does not use up the server's time, and the route and the caller are known.
+ * The deadline and the trace span start lazily, when a handler first reads `context.deadline`. The body has arrived by
+ * then, so a slow upload does not count toward the timeout. The route and the caller are also known by then.
  */
 export function openContext(
   { runtime, log, requestTimeoutMs, tracer }: RequestContextDeps,
@@ -89,8 +98,10 @@ export function openContext(
 }
 
 /**
- * All instances share one getter. V8 would store a per-request getter in the old generation, where its closure would keep the
- * finished request alive until the next full garbage collection.
+ * A request context that creates its deadline on first access.
+ *
+ * All instances share one getter function. V8 allocates getters in the old generation, so a per-request closure would
+ * keep the finished request in memory until the next full garbage collection.
  */
 class LazyContext implements RequestContext {
   static readonly #DEADLINE = {
@@ -111,14 +122,17 @@ class LazyContext implements RequestContext {
     this.log = new RequestLogger(log, requestId)
     if (trace) this.trace = trace
     this.#getDeadline = getDeadline
-    // `{ ...context }` would not copy a getter on the prototype.
+    // Define `deadline` as an own property, because `{ ...context }` does not copy getters from the prototype.
     Object.defineProperty(this, 'deadline', LazyContext.#DEADLINE)
   }
 }
 
 const DISCONNECTED = 'the client disconnected'
 
-/** A template such as `/game/sessions/{session_id}`. Actual paths would give metrics an unbounded number of labels. */
+/**
+ * Returns the route template, such as `/game/sessions/{session_id}`. Using actual paths as metric labels would cause
+ * unbounded cardinality.
+ */
 export function routeName(req: RequestHead, locals: Partial<RequestLocals>): string {
   if (locals.routeName !== undefined) return locals.routeName
   if (!req.route) return 'unmatched'

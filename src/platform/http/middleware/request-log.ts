@@ -16,7 +16,7 @@ export interface RequestEvents {
   requestFinished(route: string, method: string, status: number, seconds: number): void
 }
 
-/** Recorded, but never sent, when the client disconnects first. nginx uses the same code. */
+/** The status to log when the client disconnects before the response is sent. It follows the nginx convention. */
 export const CLIENT_CLOSED_REQUEST = 499
 
 const STANDARD_METHODS = new Set(['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'])
@@ -34,20 +34,25 @@ export function requestLog(deps: RequestLogDeps): RequestHandler {
   }
 }
 
-/** For routes that are called every few seconds, such as probes and heartbeats. Their requests are not traced either. */
+/**
+ * Lowers the log level to debug and disables tracing. Use it for frequently called routes, such as probes and
+ * heartbeats.
+ */
 export const logQuietly: RequestHandler = (_req, res, next) => {
   res.locals.logging = 'quiet'
   next()
 }
 
-/** Starts the clock and returns a function to call with the final status. */
+/**
+ * Starts timing a request. Returns a function that logs the request and records its metrics, given the final status.
+ */
 export function startRecording(
   { runtime, log, events }: RequestLogDeps,
   req: RequestHead,
   locals: RequestLocals,
 ): (status: number) => void {
   const startedAtMs = runtime.monotonicNowMs()
-  // A closed socket no longer has an address.
+  // Read the address now, because it is unavailable after the socket closes.
   const { remoteAddress } = req.socket
   return (status) => {
     const { caller, span, logging } = locals
@@ -72,7 +77,7 @@ export function startRecording(
       session_id: locals.sessionId,
       operator,
       client_ip: isRejected ? remoteAddress : undefined,
-      // Proxies append to this header, so its end is the part that a client cannot forge.
+      // Keep the end of the header, which proxies append. A client can forge the beginning.
       forwarded_for: isRejected
         ? getHeader(req.headers, 'x-forwarded-for')?.slice(-MAX_FORWARDED_FOR_LENGTH)
         : undefined,

@@ -1,0 +1,67 @@
+import { randomUUID } from 'node:crypto'
+import { STATUS_CODES } from 'node:http'
+import type { Socket } from 'node:net'
+import type { Logger } from '../../base/logger-port.ts'
+import { PROBLEM_TYPE, REQUEST_ID_HEADER } from './headers.ts'
+import { createProblemDocument, type ProblemCode, problemKind } from './problems.ts'
+
+/** Maps the code of Node's `clientError` event to a problem code. */
+export function toProblemCode(code: string | undefined): ProblemCode {
+  switch (code) {
+    case 'HPE_HEADER_OVERFLOW':
+      return 'headers_too_large'
+    case 'HPE_CHUNK_EXTENSIONS_OVERFLOW':
+      return 'payload_too_large'
+    case 'ERR_HTTP_REQUEST_TIMEOUT':
+      return 'request_timeout'
+    default:
+      return 'invalid_request'
+  }
+}
+
+/** Tells llhttp to stop parsing the current chunk. */
+const STOP_PARSING = 2
+
+/**
+ * Destroys the socket and stops its HTTP parser. Otherwise, Node would parse the remaining buffered requests, which
+ * takes up to 15 ms for 64 KiB.
+ *
+ * No public API stops the parser, so this replaces the internal `onIncoming` callback. Node resets the callback before
+ * it reuses the parser.
+ */
+export function dropConnection(
+  socket: Socket & { readonly parser?: { onIncoming: unknown } | null },
+  log: Logger,
+): void {
+  log.info('closed a connection with too many pipelined requests', { client_ip: socket.remoteAddress })
+  if (socket.parser) socket.parser.onIncoming = () => STOP_PARSING
+  socket.destroy()
+}
+
+/** How long a client has to read the error before its connection is destroyed. */
+export const LINGER_MS = 500
+
+/** Writes a problem document directly to the socket and closes it. For errors that occur outside of Express. */
+export function rejectConnection(socket: Socket, log: Logger, code: ProblemCode, detail?: string): void {
+  // The connection was already rejected. After a parse error, Node reports a new error for every further chunk.
+  if (socket.writableEnded) return
+  if (!socket.writable) return void socket.destroy()
+  const { status } = problemKind(code)
+  const requestId = randomUUID()
+  const body = JSON.stringify(createProblemDocument(code, requestId, detail))
+  log.info('connection rejected', { status, code, request_id: requestId, client_ip: socket.remoteAddress })
+  socket.end(
+    [
+      `HTTP/1.1 ${status} ${STATUS_CODES[status]}`,
+      `content-type: ${PROBLEM_TYPE}`,
+      `content-length: ${Buffer.byteLength(body)}`,
+      `${REQUEST_ID_HEADER}: ${requestId}`,
+      'connection: close',
+      '',
+      body,
+    ].join('\r\n'),
+  )
+  // Give the client time to read the response. Destroying a socket with unread input sends a TCP reset, which can
+  // discard the response.
+  setTimeout(() => socket.destroy(), LINGER_MS).unref()
+}
