@@ -137,9 +137,9 @@ function isMemberStatuses(value: unknown): value is MeshView['members'] {
   return isObject(value) && Object.values(value).every((status) => STATUSES.includes(status))
 }
 
-function toMeshMember({ name, address, status, isSelf, metadata }: MemberInfo): MeshMember {
-  const facts = parseServerMetadata(metadata[METADATA_KEY])
-  return { name, address, status, isSelf, ...(facts && { facts }) }
+function toMeshMember({ name, address, status, isSelf, metadata: nodeMetadata }: MemberInfo): MeshMember {
+  const metadata = parseServerMetadata(nodeMetadata[METADATA_KEY])
+  return { name, address, status, isSelf, ...(metadata && { metadata }) }
 }
 
 function logEvent(event: Exclude<NodeEvent, { readonly member: MemberInfo }>, log: Logger): void {

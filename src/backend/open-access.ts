@@ -36,7 +36,7 @@ export async function openAccess(
   const { playerKey, regionToken } = config.getSecrets()
   if (playerKey) await setProtected(values, true)
   else if (await isProtected(values))
-    throw new ClusterProtectedError('this cluster is protected, but PLAYER_KEY is not set')
+    throw new ClusterProtectedError('this cluster requires authentication, but PLAYER_KEY is not set')
   const secret = await ClusterSecret.open(values, generateSecret(), runtime, log)
   await secret.joinRenewal()
   secret.start()

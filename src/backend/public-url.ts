@@ -30,12 +30,12 @@ const WILDCARD_ADDRESS = /^[0.:]+$/
  */
 export function publicUrlFinder(options: PublicUrlOptions): () => Promise<string> {
   const { configured, mainServerUrl, host, port } = options
-  let found = configured
+  let publicUrl = configured
   return async () => {
-    found ??= isSpecificAddress(host)
+    publicUrl ??= isSpecificAddress(host)
       ? `http://${formatAddress({ host, port: port() })}`
       : await findPublicUrl(new URL(mainServerUrl), port())
-    return found
+    return publicUrl
   }
 }
 

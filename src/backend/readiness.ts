@@ -50,8 +50,8 @@ export function readiness(
         deadline.expired && runtime.monotonicNowMs() - startedAtMs < MIN_CHECK_DURATION_MS
       if (!wasCanceledEarly) logChange(failure)
       return {
-        server: isStopping() ? 'is stopping' : isDiscovering() ? 'looks for the other servers' : 'ok',
-        store: failure === undefined ? 'ok' : 'does not answer',
+        server: isStopping() ? 'shutting down' : isDiscovering() ? 'discovering other servers' : 'ok',
+        store: failure === undefined ? 'ok' : 'not responding',
       }
     },
   }

@@ -86,10 +86,10 @@ export async function createServer(config: ServerConfig, options: ServerOptions 
 
   try {
     const state = { port: () => http?.port ?? config.port, isStopping: () => closing !== undefined }
-    const composed = await openServices(config, options, { ...state, log, lifecycle })
-    const { sessions, loadShedder } = composed.appDeps
-    const app = createApp(composed.appDeps)
-    const { allow, json, shedLoad } = createMiddleware(composed.appDeps)
+    const composedServer = await openServices(config, options, { ...state, log, lifecycle })
+    const { sessions, loadShedder } = composedServer.appDeps
+    const app = createApp(composedServer.appDeps)
+    const { allow, json, shedLoad } = createMiddleware(composedServer.appDeps)
     await options.routes?.(app, { allow, json, shedLoad, sessions } as RouteContext)
 
     async function start() {
@@ -105,8 +105,8 @@ export async function createServer(config: ServerConfig, options: ServerOptions 
       lifecycle.opened('HTTP server', () => server.close(shutdownTimeoutMs))
       if (closing) throw new Error('the server was closed before it started listening')
       http = server
-      composed.start()
-      lifecycle.opened('background work', () => composed.stop())
+      composedServer.start()
+      lifecycle.opened('background work', () => composedServer.stop())
       log.info('serving', { host, port: server.port, storage: config.storage.kind })
       return { port: server.port }
     }
@@ -201,9 +201,9 @@ async function openTracer(
 }
 
 function logClockJump(jumpMs: number, log: Logger): void {
-  log.warn('the system clock jumped; sessions will not expire early because of it', {
+  log.warn('the system clock jumped; the jump will not cause sessions to expire early', {
     jump_seconds: Math.round(jumpMs / 1000),
     remedy:
-      'check time synchronization; if the clock is correct now, restart this server to trust it immediately',
+      'check time synchronization; if the clock is correct now, restart this server so that it uses the new time immediately',
   })
 }

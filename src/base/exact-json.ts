@@ -50,7 +50,7 @@ export function parseWithEscapedKeys(json: string, reviver?: Reviver): unknown {
   // Reject invalid JSON first, because `STRING_TOKEN` can take quadratic time on malformed input (ReDoS).
   JSON.parse(json)
   const keys = new Map<string, string>()
-  const masked = json.replace(STRING_TOKEN, (token, quoted: string, colon?: string) => {
+  const maskedJson = json.replace(STRING_TOKEN, (token, quoted: string, colon?: string) => {
     if (!colon || !quoted.includes('\\')) return token
     // The placeholder cannot collide with a real key: decoded UTF-8 never contains a lone surrogate.
     const placeholder = `\udc00${keys.size}`
@@ -58,7 +58,7 @@ export function parseWithEscapedKeys(json: string, reviver?: Reviver): unknown {
     return `"${placeholder}":`
   })
   if (keys.size === 0) return MODERN_JSON.parse(json, reviver)
-  return MODERN_JSON.parse(masked, (name, value, context) => {
+  return MODERN_JSON.parse(maskedJson, (name, value, context) => {
     if (!isObject(value)) return reviver ? reviver(name, value, context) : value
     return Object.fromEntries(Object.entries(value).map(([key, field]) => [keys.get(key) ?? key, field]))
   })

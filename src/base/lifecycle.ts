@@ -11,7 +11,7 @@ interface Resource {
  * are still closed.
  */
 export class Lifecycle {
-  readonly #opened: Resource[] = []
+  readonly #openResources: Resource[] = []
   readonly #log: Logger
   #closing: Promise<void> | undefined
 
@@ -25,7 +25,7 @@ export class Lifecycle {
    */
   opened(name: string, close: () => Promise<void> | void): void {
     if (this.#closing) void this.#closeOne({ name, close })
-    else this.#opened.push({ name, close })
+    else this.#openResources.push({ name, close })
   }
 
   close(): Promise<void> {
@@ -34,7 +34,7 @@ export class Lifecycle {
   }
 
   async #closeAll(): Promise<void> {
-    for (const opened of this.#opened.splice(0).toReversed()) await this.#closeOne(opened)
+    for (const opened of this.#openResources.splice(0).toReversed()) await this.#closeOne(opened)
   }
 
   async #closeOne({ name, close }: Resource): Promise<void> {

@@ -135,8 +135,8 @@ async function checkMain(url: string): Promise<Finding> {
     : { what: `the main server answers at ${url}` }
 }
 
-async function checkServer({ facts, meshAddress }: ServerLease): Promise<Finding[]> {
-  const { region, baseUrl } = facts
+async function checkServer({ metadata, meshAddress }: ServerLease): Promise<Finding[]> {
+  const { region, baseUrl } = metadata
   const server = `${region} at ${baseUrl}`
   const serverInfo = await fetchServerInfo(baseUrl)
   if (typeof serverInfo === 'string')

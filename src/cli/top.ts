@@ -84,7 +84,7 @@ export function render(cluster: Cluster, { demo, events }: TopState, messages: M
   ])
   const lines = [
     overviewHeadline(cluster, demo, messages.now),
-    `${messages.link.live(cluster.server.region)}, ${stats.servers.toLowerCase()}: ${countAliveServers(cluster)}`,
+    `${messages.connectionStatus.live(cluster.server.region)}, ${stats.servers.toLowerCase()}: ${countAliveServers(cluster)}`,
     '',
     ...table([messages.regions.columns, ...rows]),
     '',

@@ -22,14 +22,16 @@ export function check(isValid: boolean, name: string, requirement: string): asse
 
 /** Returns the normalized URL without a trailing slash. */
 export function checkUrl(url: unknown): string {
-  const parsed = parseUrl(url)
+  const parsedUrl = parseUrl(url)
   check(
     // `href` differs from `origin + pathname` if the URL has credentials, a query or a fragment.
-    !!parsed && /^https?:$/.test(parsed.protocol) && parsed.href === parsed.origin + parsed.pathname,
+    !!parsedUrl &&
+      /^https?:$/.test(parsedUrl.protocol) &&
+      parsedUrl.href === parsedUrl.origin + parsedUrl.pathname,
     'url',
     'start with http:// or https:// and have no credentials, query or fragment',
   )
-  return parsed.href.replace(/\/+$/, '')
+  return parsedUrl.href.replace(/\/+$/, '')
 }
 
 export function checkOptions(options: { readonly signal?: unknown }): void {
@@ -99,10 +101,10 @@ export function checkMetadata(metadata: unknown): object {
       }),
     )
   }
-  const copied = copy(metadata, 'metadata', 0)
-  check(isObject(copied), 'metadata', 'be an object')
-  check(JSON.stringify(copied).length <= MAX_METADATA_LENGTH, 'metadata', sizeLimit)
-  return copied
+  const metadataCopy = copy(metadata, 'metadata', 0)
+  check(isObject(metadataCopy), 'metadata', 'be an object')
+  check(JSON.stringify(metadataCopy).length <= MAX_METADATA_LENGTH, 'metadata', sizeLimit)
+  return metadataCopy
 }
 
 export function jsonBytes(value: object): number {

@@ -78,7 +78,7 @@ export class Connection {
     this.#hooks = hooks
     globalThis.addEventListener?.('online', this.#checkConnection)
     globalThis.document?.addEventListener('visibilitychange', this.#checkConnection)
-    this.#open()
+    this.#openSocket()
   }
 
   /** Returns false without sending if there is no connection. */
@@ -91,7 +91,7 @@ export class Connection {
   moveTo(url: string): void {
     // `WebSocket.url` is normalized, so normalize this URL before comparing them.
     const { href } = new URL(`${socketUrl(url)}/game/`)
-    if (!this.#pendingSocket && !this.#socket?.url.startsWith(href)) this.#open(url)
+    if (!this.#pendingSocket && !this.#socket?.url.startsWith(href)) this.#openSocket(url)
   }
 
   close(): void {
@@ -104,7 +104,7 @@ export class Connection {
     for (const socket of sockets) socket?.close()
   }
 
-  #open(to?: string): void {
+  #openSocket(to?: string): void {
     const urls = this.#hooks.urls()
     const url = to ?? urls[this.#attempt % urls.length] ?? ''
     const socket = createSocket(socketUrl(url) + this.#hooks.path())
@@ -166,7 +166,7 @@ export class Connection {
 
   #reopenAfter(ms: number): void {
     clearTimeout(this.#timer)
-    if (!this.#socket) this.#timer = setTimeout(() => this.#open(), ms)
+    if (!this.#socket) this.#timer = setTimeout(() => this.#openSocket(), ms)
   }
 
   /**
@@ -177,7 +177,7 @@ export class Connection {
     this.#attempt = 0
     this.#idleTicks = Math.max(this.#idleTicks, PING_AFTER_TICKS)
     if (this.#socket) this.send(PING)
-    else if (!this.#pendingSocket) this.#open()
+    else if (!this.#pendingSocket) this.#openSocket()
   }
 
   #tick(): void {

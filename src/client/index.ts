@@ -67,13 +67,13 @@ export class Gamemesh {
     checkOptions(options)
     const { region, signal } = options
     checkStart(userId, region)
-    const measured = this.regions.flatMap((entry) =>
+    const latencyEntries = this.regions.flatMap((entry) =>
       entry.latencyMs ? [[entry.region, entry.latencyMs]] : [],
     )
     const body = {
       user_id: userId,
       region,
-      latencies_ms: Object.fromEntries(measured.slice(0, MAX_MEASURED_REGIONS)),
+      latencies_ms: Object.fromEntries(latencyEntries.slice(0, MAX_MEASURED_REGIONS)),
     }
     const storage = getSessionStorage()
     const storageKey = `gamemesh ${userId}`

@@ -30,7 +30,7 @@ type Message = ScoreMessage | WatchMessage
 /** Throttles messages to stay within the server's rate limit. Only the latest queued message of each type is sent. */
 export class Outbox {
   readonly #send: (message: Message) => boolean
-  readonly #queued = new Map<Message['type'], Message>()
+  readonly #queuedByType = new Map<Message['type'], Message>()
   #timer: ReturnType<typeof setTimeout> | undefined
   /** The time at which the rate limit budget will be full again. */
   #refilledAtMs = 0
@@ -45,7 +45,7 @@ export class Outbox {
   }
 
   add(message: Message): void {
-    this.#queued.set(message.type, message)
+    this.#queuedByType.set(message.type, message)
     this.#timer ??= setTimeout(() => this.flush(), Math.max(0, this.#nextFlushMs - performance.now()))
   }
 
@@ -53,12 +53,15 @@ export class Outbox {
   flush(): void {
     clearTimeout(this.#timer)
     this.#timer = undefined
-    const sent = [...this.#queued.values()].filter(this.#send)
-    this.#queued.clear()
+    const sentMessages = [...this.#queuedByType.values()].filter(this.#send)
+    this.#queuedByType.clear()
     const nowMs = performance.now()
-    const units = sent.reduce((sum, message) => sum + messageCost(message), 0)
+    const units = sentMessages.reduce((sum, message) => sum + messageCost(message), 0)
     this.#refilledAtMs = Math.max(this.#refilledAtMs, nowMs) + units * MS_PER_UNIT
-    this.#nextFlushMs = Math.max(this.#refilledAtMs - BURST_MS, nowMs + sent.length * MIN_MS_PER_MESSAGE)
+    this.#nextFlushMs = Math.max(
+      this.#refilledAtMs - BURST_MS,
+      nowMs + sentMessages.length * MIN_MS_PER_MESSAGE,
+    )
   }
 }
 

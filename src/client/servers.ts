@@ -102,13 +102,13 @@ export class Servers {
   /** Fetches the list of regions, measures the latency to each, and sorts them by latency. */
   async measure(signal?: AbortSignal): Promise<void> {
     const { regions } = await this.request<{ regions: Region[] }>('GET', '/game/regions', { signal })
-    const measured = await Promise.all(
+    const measuredRegions = await Promise.all(
       regions.map(async (region) => {
         const latencyMs = region.url && (await roundTripMs(region.url))
         return latencyMs ? { ...region, latencyMs } : region
       }),
     )
-    this.regions = measured.sort((a, b) => (a.latencyMs ?? Infinity) - (b.latencyMs ?? Infinity) || 0)
+    this.regions = measuredRegions.sort((a, b) => (a.latencyMs ?? Infinity) - (b.latencyMs ?? Infinity) || 0)
   }
 
   async #send<T>(url: string, method: string, { body, key, signal }: RequestOptions): Promise<T> {

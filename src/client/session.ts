@@ -116,14 +116,14 @@ export class GameSession {
       urls: () => [...new Set([this.#regionUrl(this.#state) ?? [], servers.urls].flat())],
       path: () => `/game/sessions/${this.id}/live?after=${this.#state.version ?? 0}`,
       opened: () => this.#handleOpen(),
-      message: (text) => this.#receive(JSON.parse(text)),
+      message: (text) => this.#handleMessage(JSON.parse(text)),
       dropped: () => {
         this.#isLive = false
         this.#disconnectedAtMs = Date.now()
         this.#emit('state', { now: 'reconnecting' })
       },
       failing: () => void this.#checkSessionExists(),
-      ended: (code) => this.#end(END_REASONS[code] ?? 'refused'),
+      ended: (code) => this.#markEnded(END_REASONS[code] ?? 'refused'),
     })
   }
 
@@ -197,7 +197,7 @@ export class GameSession {
     const body = { session_id: this.id }
     const { status } = await this.#servers.request<ExitResponse>('POST', '/game/exit', { body })
     this.#state = { ...this.#state, status }
-    this.#end(status)
+    this.#markEnded(status)
   }
 
   /**
@@ -229,8 +229,8 @@ export class GameSession {
     this.#emit('state', { now: 'live' })
   }
 
-  #receive(message: Message & SessionState): void {
-    if (message.type === 'session') this.#update(message)
+  #handleMessage(message: Message & SessionState): void {
+    if (message.type === 'session') this.#applyState(message)
     else if (message.type === 'players')
       for (const player of message.players ?? []) this.#emit('player', player)
     else if (message.superseded_by !== undefined) this.#resendScore(message.superseded_by)
@@ -252,13 +252,13 @@ export class GameSession {
     this.score(this.#pendingScore.score, this.#metadata?.value)
   }
 
-  #update(state: SessionState): void {
+  #applyState(state: SessionState): void {
     const { region: from, version = 0 } = this.#state
     // Ignore stale updates. After a reconnect, the new server may send an older version of the session.
     if ((state.version ?? 0) <= version) return
     this.#state = state
     const { region: to, status } = state
-    if (status !== 'active') return this.#end(status)
+    if (status !== 'active') return this.#markEnded(status)
     if (to === from) return
     const causedDisconnect = this.#disconnectedAtMs > 0 && Date.now() - this.#reconnectedAtMs < MOVE_WINDOW_MS
     this.#emit('moved', {
@@ -281,7 +281,7 @@ export class GameSession {
       await this.#servers.request('GET', `/game/sessions/${this.id}`, { signal })
     } catch (error) {
       // Check the error code, not the status, because a proxy can also return 404.
-      if (error instanceof GamemeshError && error.code === 'session_not_found') this.#end('not_found')
+      if (error instanceof GamemeshError && error.code === 'session_not_found') this.#markEnded('not_found')
     }
   }
 
@@ -293,7 +293,7 @@ export class GameSession {
     if (message && !this.#isStopped) this.#outbox.add(message)
   }
 
-  #end(why: SessionEvents['ended']['why']): void {
+  #markEnded(why: SessionEvents['ended']['why']): void {
     if (this.#isStopped) return
     this.disconnect()
     this.#emit('ended', { why })

@@ -55,7 +55,7 @@ function checkPeer(deps: GossiperAppDeps): RequestHandler {
       )
     if (!supported.includes(type)) throw unsupported(`send the body as ${supported.join(' or ')}`)
     if (req.headers['content-encoding'] !== undefined)
-      throw unsupported('send the body without a Content-Encoding')
+      throw unsupported('send the body uncompressed, without a Content-Encoding header')
     next()
   }
 }

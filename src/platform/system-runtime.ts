@@ -90,14 +90,14 @@ const PREFIX_LENGTH = 8
  */
 export function createIdGenerator(): () => string {
   let prefix = ''
-  let remaining = 0
+  let remainingIds = 0
   return () => {
     const id = v4()
-    if (remaining === 0) {
+    if (remainingIds === 0) {
       prefix = id.slice(0, PREFIX_LENGTH)
-      remaining = IDS_PER_PREFIX
+      remainingIds = IDS_PER_PREFIX
     }
-    remaining -= 1
+    remainingIds -= 1
     return prefix + id.slice(PREFIX_LENGTH)
   }
 }

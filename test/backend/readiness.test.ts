@@ -34,7 +34,7 @@ describe('readiness', () => {
     expect([response.status, response.headers['retry-after'], response.body]).toEqual([
       503,
       '1',
-      { status: 'unready', checks: { server: 'is stopping', store: 'ok' } },
+      { status: 'unready', checks: { server: 'shutting down', store: 'ok' } },
     ])
   })
 
@@ -61,7 +61,7 @@ describe('readiness', () => {
       const response = await ready()
       expect([response.status, response.body.checks]).toEqual([
         503,
-        { server: 'ok', store: 'does not answer' },
+        { server: 'ok', store: 'not responding' },
       ])
       expect(response.text).not.toContain('db-7')
     }

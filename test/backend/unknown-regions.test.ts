@@ -15,7 +15,7 @@ import { newMain } from './composed-main.ts'
 
 /** asia has registered here, us only has a lease in the store, eu is down with one session, and old is drained. */
 async function cluster() {
-  const us = toLeaseRow({ name: 'us:8080', facts: { ...regionServer('us'), role: 'regional' } })
+  const us = toLeaseRow({ name: 'us:8080', metadata: { ...regionServer('us'), role: 'regional' } })
   const rows = new Map<string, RegistryRow>([us, toDrainRow('old', true)].map((row) => [row.name, row]))
   const registry = {
     renewLease: async () => {},

@@ -22,7 +22,7 @@ const LONG_MS = 60_000
 /** The shortest time that all stores know. */
 const SHORT_MS = 1_000
 
-function facts(region: string): ServerMetadata {
+function metadata(region: string): ServerMetadata {
   return {
     role: 'regional',
     region,
@@ -67,8 +67,8 @@ export function clusterTablesContract(name: string, open: () => Promise<TablesUn
 
     it('[BOOK-1] all servers of a store see who has signed, and the last signature of each counts', async () => {
       const [a, b] = opened.servers
-      const eu = { name: '10.0.0.1:8081', facts: facts('eu'), meshAddress: '10.0.0.1:4000' }
-      const us = { name: '10.0.0.2:8081', facts: facts('us') }
+      const eu = { name: '10.0.0.1:8081', metadata: metadata('eu'), meshAddress: '10.0.0.1:4000' }
+      const us = { name: '10.0.0.2:8081', metadata: metadata('us') }
       await a.serverRegistry.renewLease({ ...eu, meshAddress: '10.0.0.1:3999' }, LONG_MS)
       await b.serverRegistry.renewLease(us, LONG_MS)
       await a.serverRegistry.renewLease(eu, LONG_MS)
@@ -79,7 +79,7 @@ export function clusterTablesContract(name: string, open: () => Promise<TablesUn
       const [a, b] = opened.servers
       const isListed = async () =>
         (await b.serverRegistry.read()).servers.some((server) => server.name === 'short:1')
-      await a.serverRegistry.renewLease({ name: 'short:1', facts: facts('asia') }, SHORT_MS)
+      await a.serverRegistry.renewLease({ name: 'short:1', metadata: metadata('asia') }, SHORT_MS)
       expect(await isListed()).toBe(true)
       while (await isListed()) await opened.pause()
     })

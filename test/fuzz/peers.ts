@@ -145,7 +145,7 @@ async function startMain() {
 
 type Main = Awaited<ReturnType<typeof startMain>>
 
-const createFacts = (id: string): Required<ServerMetadata> => ({
+const createMetadata = (id: string): Required<ServerMetadata> => ({
   role: 'regional',
   region: 'eu',
   instance: 'one',
@@ -163,7 +163,7 @@ const createFacts = (id: string): Required<ServerMetadata> => ({
   drainedAt: 1,
 })
 
-/** Checks that everything that uses the facts of servers still works. Resolves with whether main lists the server. */
+/** Checks that everything that uses server metadata still works. Resolves with whether main lists the server. */
 async function isListed({ request, page }: Main, id: string): Promise<boolean> {
   const start = toJson({ user_id: id, location: { latitude: 0, longitude: 0 } })
   placementExplanation.parse(bodyOf(await request('POST /api/placement/explain', start)))
@@ -252,7 +252,7 @@ const targets: Record<string, Target<Main>> = {
     const respond = jest.fn(async () => ({ status, headers: JSON_HEADERS, body }))
     const heartbeat = new Heartbeat({
       mainServerUrl: 'http://main',
-      describe: async () => ({ ...createFacts(id), intervalMs: 100 }),
+      describe: async () => ({ ...createMetadata(id), intervalMs: 100 }),
       client: { send: respond, close: async () => {} },
       credentials: clusterCredentials(),
       runtime,
@@ -264,14 +264,14 @@ const targets: Record<string, Target<Main>> = {
     await heartbeat.stop()
     return status === 200
   },
-  async 'server facts in the mesh'(main, mutate, id) {
-    main.peer.describe({ server: toJson(mutate(createFacts(id))) })
+  async 'server metadata in the mesh'(main, mutate, id) {
+    main.peer.describe({ server: toJson(mutate(createMetadata(id))) })
     await main.advance(300)
     return isListed(main, id)
   },
   async 'a row of the server registry'(main, mutate, id) {
     const row = {
-      facts: createFacts(id),
+      facts: createMetadata(id),
       meshAddress: PEER,
       registered: { at: '10.0.0.3', atMs: Number(id.slice(2)) },
     }
@@ -279,7 +279,7 @@ const targets: Record<string, Target<Main>> = {
     // Main reads the registry at once when a member reports a drain.
     main.peer.describe({
       server: toJson({
-        ...createFacts('peer'),
+        ...createMetadata('peer'),
         role: 'main',
         region: 'main',
         drainedAt: row.registered.atMs,

@@ -77,11 +77,11 @@ export class MemorySessionStore implements SessionStore {
     const { kind, session } = decision
     if (kind === 'expire') this.#expire(session)
     if (kind !== 'create') return { outcome: START_OUTCOMES[kind], session }
-    const { ends } = decision
-    if (ends?.status === 'expired') this.#expire(ends)
-    else if (ends) this.#data.end(ends)
+    const { sessionToEnd } = decision
+    if (sessionToEnd?.status === 'expired') this.#expire(sessionToEnd)
+    else if (sessionToEnd) this.#data.end(sessionToEnd)
     this.#data.create(session, this.#rules.policy !== 'allow')
-    return { outcome: 'created', session, ...(ends && { ended: ends }) }
+    return { outcome: 'created', session, ...(sessionToEnd && { ended: sessionToEnd }) }
   }
 
   async exit(

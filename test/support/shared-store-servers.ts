@@ -37,7 +37,7 @@ export class Servers {
   #lives = 0
 
   /** Main servers are called `main…`; the others have a region of their name. */
-  start(name: string, clockOffsetMs = 0, facts: Partial<ServerMetadata> = {}) {
+  start(name: string, clockOffsetMs = 0, metadata: Partial<ServerMetadata> = {}) {
     const { scheduler, health } = this
     const simProcess = new SimProcess(name, scheduler, this.#lives++)
     const runtime = simRuntime({
@@ -50,7 +50,7 @@ export class Servers {
     const regionHealth = new RegionHealth(servers, runtime)
     const address = `${name}:7946`
     const isMain = name.startsWith('main')
-    const factsOf = (baseUrl = `http://${name}:8080`): ServerMetadata => ({
+    const buildMetadata = (baseUrl = `http://${name}:8080`): ServerMetadata => ({
       role: isMain ? 'main' : 'regional',
       region: isMain ? 'main' : name,
       instance: 'default',
@@ -58,7 +58,7 @@ export class Servers {
       intervalMs: HEARTBEAT_MS,
       draining: false,
       isProven: true,
-      ...facts,
+      ...metadata,
     })
     const registry = new SimServerRegistry({ table: this.#table, scheduler, health, dc: 'dc1', simProcess })
     const discovery = new ServerDiscovery({
@@ -73,14 +73,23 @@ export class Servers {
         }),
       servers,
       regionHealth,
-      describe: factsOf,
+      describe: buildMetadata,
       onBroadcast: () => {},
       runtime,
       log: silentLogger,
     })
     discovery.start()
     const seen = () => servers.list().map(({ region, liveness }) => `${region} ${liveness}`)
-    return { simProcess, runtime, registry, servers, regionHealth, discovery, seen, registration: factsOf }
+    return {
+      simProcess,
+      runtime,
+      registry,
+      servers,
+      regionHealth,
+      discovery,
+      seen,
+      registration: buildMetadata,
+    }
   }
 
   async play(ms: number): Promise<void> {

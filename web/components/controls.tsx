@@ -55,9 +55,9 @@ export function Action({ act, confirmation, kind, disabled, children }: ActionPr
           <p>{confirmation}</p>
           <p class="buttons">
             <button class="main" onClick={() => void run()}>
-              {strings.yes}
+              {strings.confirm}
             </button>
-            <button onClick={() => dialog.current?.close()}>{strings.no}</button>
+            <button onClick={() => dialog.current?.close()}>{strings.cancel}</button>
           </p>
         </dialog>
       )}

@@ -45,7 +45,7 @@ function App() {
           <a href="lab">{strings.views.lab}</a>
         </nav>
         <span class={`link ${link.value}`} role="status">
-          {strings.link[link.value](server?.region ?? location.host)}
+          {strings.connectionStatus[link.value](server?.region ?? location.host)}
         </span>
       </header>
       {link.value === 'refused' && <TokenForm />}
@@ -56,7 +56,7 @@ function App() {
         </main>
       )}
       <footer>
-        <a href="docs">{strings.more}</a>
+        <a href="docs">{strings.apiLink}</a>
         <a href="metrics">metrics</a>
         <a href="health">health</a>
         <a href="ready">ready</a>
@@ -82,7 +82,7 @@ function TokenForm() {
           <input name="token" autocomplete="off" required />
         </label>
         <div>
-          <button class="main">{strings.token.use}</button>
+          <button class="main">{strings.token.submit}</button>
         </div>
       </form>
     </main>
@@ -100,7 +100,7 @@ function LostConnection() {
   return (
     <main>
       <div class="panel" role="alert">
-        {strings.lost(seconds)} {others.length > 0 && strings.others}{' '}
+        {strings.staleDataWarning(seconds)} {others.length > 0 && strings.otherServers}{' '}
         {others.map(({ url, region }) => (
           <a key={url} href={`${url}/${location.hash}`}>
             {region}{' '}

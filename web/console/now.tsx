@@ -63,7 +63,7 @@ function DemoButtons({ demo: played }: { readonly demo: DemoState }) {
     <div class="buttons">
       {played.down.map((region) => (
         <Action key={region} kind="main" act={() => command({ do: 'start', region })}>
-          {labels.start(region)}
+          {labels.restartRegion(region)}
         </Action>
       ))}
       {!isPlaying && (
@@ -76,7 +76,7 @@ function DemoButtons({ demo: played }: { readonly demo: DemoState }) {
           .filter(({ region, status }) => status !== 'away' && !played.down.includes(region))
           .map(({ region }) => (
             <Action key={region} kind="danger" act={() => command({ do: 'kill', region })}>
-              {labels.kill(region)}
+              {labels.killRegion(region)}
             </Action>
           ))}
       {isPlaying && <Action act={() => command({ do: 'play', players: 0 })}>{labels.removePlayers}</Action>}
@@ -95,16 +95,16 @@ function statsOfPlayers({
   const { stats } = labels
   const median = answerTimes.at(-1)?.[1]
   return [
-    { name: stats.lost, value: String(lost), state: lost === 0 ? 'good' : 'bad' },
+    { name: stats.sessionsLost, value: String(lost), state: lost === 0 ? 'good' : 'bad' },
     {
-      name: stats.unanswered,
+      name: stats.noResponse,
       value: String(unanswered),
-      note: stats.of(answers.toLocaleString(strings.locale)),
+      note: stats.outOf(answers.toLocaleString(strings.locale)),
       state: unanswered === 0 ? 'good' : 'bad',
     },
-    { name: stats.moved, value: String(moved) },
-    { name: stats.pause, value: `${longestPauseMs} ms` },
-    { name: stats.answer, value: median === undefined ? '-' : `${median} ms` },
+    { name: stats.sessionsMoved, value: String(moved) },
+    { name: stats.longestInterruption, value: `${longestPauseMs} ms` },
+    { name: stats.medianResponseTime, value: median === undefined ? '-' : `${median} ms` },
   ]
 }
 
@@ -122,13 +122,13 @@ function statsOfCluster(): Stat[] {
     {
       name: stats.regions,
       value: String(up),
-      note: stats.of(String(regions.length)),
+      note: stats.outOf(String(regions.length)),
       state: up === regions.length ? 'good' : 'bad',
     },
     {
       name: stats.servers,
       value: String(countAliveServers(known)),
-      note: stats.of(String(servers.filter(({ status }) => status !== 'left').length)),
+      note: stats.outOf(String(servers.filter(({ status }) => status !== 'left').length)),
     },
   ]
 }
@@ -141,7 +141,7 @@ function regionsOnMap(played: DemoState | undefined) {
     return {
       region,
       isUnavailable,
-      label: isUnavailable ? labels.down(region).replace(/\.$/, '') : `${region} ${count}`,
+      label: isUnavailable ? labels.outage(region).replace(/\.$/, '') : `${region} ${count}`,
       ...(latitude !== undefined && longitude !== undefined && { latitude, longitude }),
     }
   })
@@ -159,7 +159,7 @@ function ResponseTimes({ demo: { answerTimes, kill } }: { readonly demo: DemoSta
   return (
     <LineChart
       kind="lines"
-      title={labels.answers}
+      title={labels.responseTimesTitle}
       x={{
         name: '',
         scale: { at: (atMs) => (atMs - fromMs) / Math.max(1, toMs - fromMs), ticks: [fromMs, toMs] },
@@ -168,18 +168,18 @@ function ResponseTimes({ demo: { answerTimes, kill } }: { readonly demo: DemoSta
       y={{ name: '', scale: y, format: (ms) => `${ms} ms` }}
       series={[
         line(
-          labels.longest,
+          labels.maxResponseTime,
           'grey',
           answerTimes.map(([atMs, , longest]) => [atMs, longest]),
         ),
         line(
-          labels.stats.answer,
+          labels.stats.medianResponseTime,
           'blue',
           answerTimes.map(([atMs, median]) => [atMs, median]),
         ),
         ...(isShown
           ? [
-              line(labels.down(kill.region).replace(/\.$/, ''), 'red', [
+              line(labels.outage(kill.region).replace(/\.$/, ''), 'red', [
                 [kill.atMs, 0],
                 [kill.atMs, y.ticks.at(-1) ?? maxMs],
               ]),

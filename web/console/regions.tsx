@@ -35,11 +35,11 @@ export function Regions() {
   return (
     <>
       {explained.value && (
-        <h1>{first ? labels.where(first.region, explained.value.policy) : labels.noPlacement}</h1>
+        <h1>{first ? labels.nextPlacement(first.region, explained.value.policy) : labels.noPlacement}</h1>
       )}
       {rejection.value !== '' && <p class="bad">{rejection.value}</p>}
       <form class="fields" onSubmit={(event) => event.preventDefault()}>
-        {labels.from}
+        {labels.playerLatency}
         {regions.map(({ region }) => (
           <label key={region}>
             {region}
@@ -57,7 +57,7 @@ export function Regions() {
         <label>
           {labels.preferredRegion}
           <select onChange={({ currentTarget }) => (preferredRegion.value = currentTarget.value)}>
-            <option value="">{labels.any}</option>
+            <option value="">{labels.anyRegion}</option>
             {regions.map(({ region }) => (
               <option key={region}>{region}</option>
             ))}
@@ -76,7 +76,7 @@ function OnlyAtMain({ regions }: { readonly regions: readonly ConsoleRegion[] })
   return (
     <>
       <p>
-        {labels.mainOnly}{' '}
+        {labels.mainOnlyHint}{' '}
         {mains.map(({ name, url }) => (
           <a key={name} href={`${url ?? `http://${name}`}/#regions`}>
             {name}
@@ -102,7 +102,7 @@ function Table({ regions }: { readonly regions: readonly ConsoleRegion[] }) {
             {labels.columns.map((column) => (
               <th key={column}>{column}</th>
             ))}
-            {isMain && <th>{labels.why}</th>}
+            {isMain && <th>{labels.reasonColumn}</th>}
             {isMain && <th />}
           </tr>
         </thead>
@@ -136,7 +136,7 @@ const STATES = { up: 'good', draining: 'warning', away: 'bad' } as const
 function DrainButton({ region: { region, status } }: { readonly region: ConsoleRegion }) {
   const path = `api/regions/${region}/drain`
   if (status === 'draining')
-    return <Action act={() => callApi('DELETE', path)}>{labels.release(region)}</Action>
+    return <Action act={() => callApi('DELETE', path)}>{labels.stopDraining(region)}</Action>
   return (
     <Action confirmation={labels.confirmDrain(region)} act={() => callApi('POST', path)}>
       {labels.drain(region)}

@@ -70,12 +70,12 @@ export function Sessions({ argument }: { readonly argument: string }) {
         />
         <button class="main">{labels.find}</button>
       </form>
-      {argument === '' && <p class="quiet">{labels.first}</p>}
+      {argument === '' && <p class="quiet">{labels.defaultListHint}</p>}
       {rejection.value !== '' && <p class="bad">{rejection.value}</p>}
       {sessions && (
         <div class={only ? 'beside' : undefined}>
           <div class="panel scrolls" tabIndex={0}>
-            {sessions.length === 0 ? <p class="quiet">{labels.none}</p> : <Table sessions={sessions} />}
+            {sessions.length === 0 ? <p class="quiet">{labels.noResults}</p> : <Table sessions={sessions} />}
           </div>
           {only && <History key={only.session_id} session={only} />}
         </div>
@@ -115,9 +115,9 @@ function History({ session }: { readonly session: Session }) {
   const { moves = [], epoch = 0 } = session
   const first = moves.at(-1)?.from ?? region
   const rows = [
-    ...(moves.length < epoch ? [] : [{ at: startedAt, what: labels.started(first) }]),
-    ...moves.toReversed().map(({ from, to, moved_at: at }) => ({ at, what: labels.moved(from, to) })),
-    ...(status === 'active' ? [] : [{ at: session.exited_at ?? startedAt, what: labels.over[status] }]),
+    ...(moves.length < epoch ? [] : [{ at: startedAt, what: labels.startedIn(first) }]),
+    ...moves.toReversed().map(({ from, to, moved_at: at }) => ({ at, what: labels.movedBetween(from, to) })),
+    ...(status === 'active' ? [] : [{ at: session.exited_at ?? startedAt, what: labels.endReason[status] }]),
   ]
   const others = (cluster.value?.regions ?? []).filter((one) => one.status === 'up' && one.region !== region)
   return (
@@ -150,7 +150,7 @@ function History({ session }: { readonly session: Session }) {
             confirmation={labels.confirmEnd(`\u2068${user}\u2069`)}
             act={() => callApi('POST', 'game/exit', { session_id: id })}
           >
-            {labels.end}
+            {labels.endSession}
           </Action>
         </div>
       )}

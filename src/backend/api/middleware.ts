@@ -67,12 +67,12 @@ export const gameCors = cors<Request>((req, done) =>
 )
 
 export function allowedHosts(names: readonly string[]): AllowedHosts {
-  return { names, allowsLocalNames: true, remedy: 'if this is its name, add it to ALLOWED_HOSTS' }
+  return { names, allowsLocalNames: true, remedy: 'to allow this host name, add it to ALLOWED_HOSTS' }
 }
 
 export const requireWebSocket: RequestHandler = (req, _res, next) => {
   if (!isUpgrade(req))
-    throw new RequestRejectedError('upgrade_required', 'connect with a WebSocket', {
+    throw new RequestRejectedError('upgrade_required', 'this path requires a WebSocket connection', {
       headers: { upgrade: 'websocket' },
     })
   next()

@@ -16,7 +16,7 @@ export function openApiDocument(version: string, role: 'main' | 'regional'): obj
     info: {
       title: 'Gamemesh',
       version,
-      description: 'Places players’ game sessions in the best region and never loses one.',
+      description: 'Places each game session in the best region for the player and stores it durably.',
       license: { name: 'MIT', identifier: 'MIT' },
     },
     servers: [{ url: '/', description: 'This server' }],
@@ -24,7 +24,7 @@ export function openApiDocument(version: string, role: 'main' | 'regional'): obj
       { name: 'sessions', description: 'Game sessions. Any server can handle any session.' },
       { name: 'players', description: 'Scores and metadata. Every server returns the same data.' },
       { name: 'regions', description: 'Manage the regions and servers of the cluster.' },
-      { name: 'server', description: 'Health checks, metrics and this document.' },
+      { name: 'server', description: 'Health checks, metrics and this OpenAPI document.' },
     ],
     components: {
       securitySchemes: {

@@ -89,10 +89,10 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
         'The user already has an active session and the policy is `reject` (`active_session_exists`), or the session ID is taken.',
       ),
       429: retryableResponse(
-        'The player exceeded the rate limit, or the start was sent directly to a region that is at capacity (`region_full`).',
+        'The player exceeded the rate limit, or the request was sent directly to a region that is at capacity (`region_full`).',
       ),
       '4XX': problemResponse(
-        'The `beforeStart` hook rejected the start (`rejected`). The hook chooses the status.',
+        'The `beforeStart` hook rejected the request (`rejected`). The hook sets the HTTP status.',
       ),
       503: UNAVAILABLE,
     },
@@ -239,7 +239,7 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     requestParams: { query: bestPlayersQuery },
     responses: {
       200: jsonResponse(
-        'The players, highest score first. In a tie, the earlier score comes first.',
+        'The players, highest score first. In a tie, the player who set the score earlier comes first.',
         bestPlayers,
       ),
       400: problemResponse('The query is invalid.'),
@@ -301,7 +301,7 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     method: 'get',
     path: '/openapi.json',
     operationId: 'openapi',
-    summary: 'Get this document',
+    summary: 'Get this OpenAPI document',
     tags: ['server'],
     responses: { 200: jsonResponse('An OpenAPI 3.1 document.', z.looseObject({ openapi: z.string() })) },
   },
@@ -334,9 +334,9 @@ export const MAIN_OPERATIONS: readonly Operation[] = [
       200: jsonResponse('The server is registered.', registerResponse),
       ...BODY_ERRORS,
       400: problemResponse(
-        'The request is invalid, or the region name is reserved for main (`region_name_reserved`).',
+        'The request is invalid, or the region name is reserved for the main server (`region_name_reserved`).',
       ),
-      429: retryableResponse('The registry is full.'),
+      429: retryableResponse('The server registry is full.'),
       503: UNAVAILABLE,
     },
   },
@@ -375,7 +375,7 @@ export const MAIN_OPERATIONS: readonly Operation[] = [
     requestBody: jsonBody(startRequest),
     responses: {
       200: jsonResponse(
-        'The servers that main would try, and the ones that it would skip.',
+        'The servers that could host the session, in order of preference, and the servers that would be skipped.',
         placementExplanation,
       ),
       ...BODY_ERRORS,

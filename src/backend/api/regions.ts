@@ -34,9 +34,9 @@ export function regionsRouter(deps: AppDeps, { allow, json, shedLoad }: Middlewa
   router
     .route('/api/regions')
     .get(allow('region', 'operator'), (_req, res) => {
-      const registered = regions.list()
-      const load = sessionsByServer(registered)
-      res.json({ regions: registered.map((server) => regionView(server, load.get(server))) })
+      const registeredServers = regions.list()
+      const load = sessionsByServer(registeredServers)
+      res.json({ regions: registeredServers.map((server) => regionView(server, load.get(server))) })
     })
     .all(methodNotAllowed)
 
@@ -47,7 +47,7 @@ export function regionsRouter(deps: AppDeps, { allow, json, shedLoad }: Middlewa
       const { caller, context } = res.locals
       const registration = parseRegistration(req.body, caller.kind === 'region' || caller.kind === 'operator')
       if (caller.kind === 'region' && caller.region !== registration.region)
-        throw forbidden(`the token is for the region "${caller.region}"`)
+        throw forbidden(`the token is valid only for region "${caller.region}"`)
       checkAddress(registration.baseUrl)
       const server = regions.register(registration)
       warnIfUnencrypted(server, warnedUrls, context.log)
@@ -62,7 +62,7 @@ export function regionsRouter(deps: AppDeps, { allow, json, shedLoad }: Middlewa
       const { region } = validate(regionParams, req.params)
       await regionNames.assertKnown(region, context.deadline)
       try {
-        await within(context.deadline, 'the drain', servers.drain(region, drained))
+        await within(context.deadline, 'the drain update', servers.drain(region, drained))
         const active = await sessions.countActive(region, context)
         res.json({ region, drained, active_sessions: active } satisfies DrainResponse)
       } catch (error) {
@@ -104,7 +104,7 @@ function parseRegistration(body: unknown, isProven: boolean): RegionRegistration
  */
 function checkAddress(baseUrl: string): void {
   if (!isForbiddenAddress(new URL(baseUrl).hostname)) return
-  const message = 'must not be a link-local, multicast or metadata address'
+  const message = 'must not be a link-local, multicast or cloud metadata address'
   throw new RequestRejectedError('invalid_request', `base_url ${message}`, {
     errors: [{ path: 'base_url', message }],
   })
@@ -121,9 +121,12 @@ function warnIfUnencrypted({ region, baseUrl }: RegionRegistration, warnedUrls: 
   if (protocol === 'https:' || !isPublicHost(hostname)) return
   if (warnedUrls.has(baseUrl) || warnedUrls.size === MAX_WARNINGS) return
   warnedUrls.add(baseUrl)
-  log.warn('a region has a public address without encryption, so its requests can be read and replayed', {
-    to_region: region,
-    base_url: baseUrl,
-    remedy: "put an HTTPS proxy in front of the region, and set the region's PUBLIC_URL to the proxy's URL",
-  })
+  log.warn(
+    'a region uses plain HTTP on a public address, so requests to it can be intercepted and replayed',
+    {
+      to_region: region,
+      base_url: baseUrl,
+      remedy: "put an HTTPS proxy in front of the region, and set the region's PUBLIC_URL to the proxy's URL",
+    },
+  )
 }

@@ -18,13 +18,13 @@ import { startView } from './views.ts'
 export function startsRouter(deps: AppDeps, { allow, json, shedLoad }: Middleware): Router {
   const router = createRouter()
 
-  const forwarding: RequestHandler = (req, res, next) => {
+  const markForwarded: RequestHandler = (req, res, next) => {
     detectForwarding(req.headers, res.locals, deps)
     next()
   }
   router
     .route('/game/start')
-    .post(allow('player', 'main', 'operator'), forwarding, json, shedLoad, async (req, res) => {
+    .post(allow('player', 'main', 'operator'), markForwarded, json, shedLoad, async (req, res) => {
       const { status, headers, body } = await start(req, res.locals)
       res.status(status).set(headers).json(body)
     })
@@ -34,7 +34,8 @@ export function startsRouter(deps: AppDeps, { allow, json, shedLoad }: Middlewar
   // off.
   const mainOnly: RequestHandler = async (req, res, next) => {
     res.locals.caller = await deps.access.identify(req)
-    if (res.locals.caller.kind !== 'main') throw forbidden('only a main server can send a batch of starts')
+    if (res.locals.caller.kind !== 'main')
+      throw forbidden('only a main server can send a batch of session starts')
     next()
   }
   const batchBody = rawBody({ maxBytes: MAX_BATCH_BYTES, maxTotalBytes: 64 * MAX_BATCH_BYTES })
@@ -42,15 +43,15 @@ export function startsRouter(deps: AppDeps, { allow, json, shedLoad }: Middlewar
 
   async function start(message: StartMessage, locals: RequestLocals): Promise<StartOutcome> {
     const request = parseStart(message, locals, deps.runtime)
-    const started = await deps.starts.start(request, locals.isForwarded === true, locals.context)
-    if (started.kind === 'session') {
-      const { outcome, session } = started.result
+    const dispatchResult = await deps.starts.start(request, locals.isForwarded === true, locals.context)
+    if (dispatchResult.kind === 'session') {
+      const { outcome, session } = dispatchResult.result
       locals.sessionId = session.sessionId
       const status = outcome === 'created' ? 201 : 200
       return { status, headers: { 'content-type': JSON_TYPE }, body: startView(session) }
     }
     // A region handled the start, so its response goes to the client unchanged.
-    const { status, body, contentType, retryAfter } = started.response
+    const { status, body, contentType, retryAfter } = dispatchResult.response
     if (isObject(body) && typeof body['session_id'] === 'string') locals.sessionId = body['session_id']
     const headers = {
       'content-type': contentType,

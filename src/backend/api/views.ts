@@ -66,10 +66,12 @@ export function sessionPageView({ sessions, next }: SessionPage): SessionPageVie
  */
 export function gameRegionsView(servers: readonly RegionInstance[]): GameRegionsView {
   const available = servers.filter(({ liveness, draining }) => liveness === 'available' && !draining)
-  const authenticated = new Set(available.filter(({ isProven }) => isProven).map(({ region }) => region))
+  const authenticatedRegions = new Set(
+    available.filter(({ isProven }) => isProven).map(({ region }) => region),
+  )
   const urls = new Map<string, string | undefined>()
   for (const { region, playerUrl, isProven } of available)
-    if (isProven || !authenticated.has(region)) urls.set(region, urls.get(region) ?? playerUrl)
+    if (isProven || !authenticatedRegions.has(region)) urls.set(region, urls.get(region) ?? playerUrl)
   return { regions: [...urls].map(([region, url]) => ({ region, ...(url !== undefined && { url }) })) }
 }
 
@@ -96,20 +98,20 @@ export function regionView(server: RegionInstance, activeSessions: number | unde
   }
 }
 
-export function serverView({ name, address, status, isSelf, facts }: MeshMember): ServerView {
+export function serverView({ name, address, status, isSelf, metadata }: MeshMember): ServerView {
   return {
     name,
     status,
     is_self: isSelf,
     mesh_address: address,
-    ...(facts && {
-      role: facts.role,
-      region: facts.region,
-      instance: facts.instance,
-      base_url: facts.baseUrl,
-      draining: facts.draining,
-      ...(facts.capacity !== undefined && { capacity: facts.capacity }),
-      ...(facts.activeSessions !== undefined && { active_sessions: facts.activeSessions }),
+    ...(metadata && {
+      role: metadata.role,
+      region: metadata.region,
+      instance: metadata.instance,
+      base_url: metadata.baseUrl,
+      draining: metadata.draining,
+      ...(metadata.capacity !== undefined && { capacity: metadata.capacity }),
+      ...(metadata.activeSessions !== undefined && { active_sessions: metadata.activeSessions }),
     }),
   }
 }

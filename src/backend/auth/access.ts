@@ -53,7 +53,7 @@ export class Access implements Authenticator {
     if (isLocked?.())
       throw new RequestRejectedError('player_key_missing', 'set PLAYER_KEY on this server, and restart it')
     if (!players && isForeignOrigin(headers, hostNames))
-      throw forbidden('web pages on other hosts can use this server only if PLAYER_KEY is set')
+      throw forbidden('requests from web pages on other hosts are allowed only if PLAYER_KEY is set')
     const { authorization } = headers
     if (authorization === undefined) return ANONYMOUS
     const token = authorization.replace(BEARER_PREFIX, '')
@@ -63,7 +63,7 @@ export class Access implements Authenticator {
     // Require exactly one Bearer header. Tokens contain no commas, so a comma means that a proxy merged
     // repeated headers.
     if (token === authorization || token.includes(','))
-      throw unauthorized('the request needs one header "Authorization: Bearer TOKEN"')
+      throw unauthorized('the request must have exactly one "Authorization: Bearer TOKEN" header')
     const result = players.check(token)
     return result instanceof Promise ? result.then(toPlayer) : toPlayer(result)
   }

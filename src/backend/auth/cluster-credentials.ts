@@ -55,9 +55,10 @@ export class ClusterCredentials {
     const [, role, name = '', mac = ''] = CREDENTIAL.exec(token) ?? []
     if (!isRole(role)) return undefined
     const actual = Buffer.from(mac, 'base64url')
-    const excluded = role === 'operator' || role === 'reader' ? this.#secrets.serverOnlySecret : undefined
+    const excludedSecret =
+      role === 'operator' || role === 'reader' ? this.#secrets.serverOnlySecret : undefined
     const isValid = this.#secrets.accepted.some(
-      (secret) => secret !== excluded && timingSafeEqual(hmac(secret, `${role}-${name}`), actual),
+      (secret) => secret !== excludedSecret && timingSafeEqual(hmac(secret, `${role}-${name}`), actual),
     )
     return isValid ? { role, name } : undefined
   }

@@ -43,7 +43,7 @@ export class LoginServiceKeys implements PlayerKeys {
   readonly #deps: LoginServiceDeps
   #keys: readonly LoginKey[] | undefined
   #refreshedAtMs = Number.NEGATIVE_INFINITY
-  #refreshing: Promise<void> | undefined
+  #pendingRefresh: Promise<void> | undefined
   #hasFailed = false
 
   constructor(deps: LoginServiceDeps) {
@@ -53,43 +53,43 @@ export class LoginServiceKeys implements PlayerKeys {
   verifiersFor(token: string): readonly TokenVerifier[] | Promise<readonly TokenVerifier[]> {
     const id = readKeyId(token)
     const ageMs = this.#deps.runtime.monotonicNowMs() - this.#refreshedAtMs
-    const known = this.#matching(id)
-    if (known.length > 0) {
-      if (ageMs > REFRESH_INTERVAL_MS) void this.#refresh()
-      return known
+    const cachedVerifiers = this.#findVerifiers(id)
+    if (cachedVerifiers.length > 0) {
+      if (ageMs > REFRESH_INTERVAL_MS) void this.#refreshKeys()
+      return cachedVerifiers
     }
-    if (ageMs < MIN_FETCH_INTERVAL_MS && !this.#refreshing) return this.#matchingOrThrow(id)
-    return this.#refresh().then(() => this.#matchingOrThrow(id))
+    if (ageMs < MIN_FETCH_INTERVAL_MS && !this.#pendingRefresh) return this.#findVerifiersOrThrow(id)
+    return this.#refreshKeys().then(() => this.#findVerifiersOrThrow(id))
   }
 
   /** Throws a 503 error if the keys have not loaded yet. A 401 would make the client abandon its session. */
-  #matchingOrThrow(id: string | undefined): readonly TokenVerifier[] {
+  #findVerifiersOrThrow(id: string | undefined): readonly TokenVerifier[] {
     if (!this.#keys)
       throw new RequestRejectedError(
         'login_unavailable',
         'the server cannot verify tokens yet; try again shortly',
       )
-    return this.#matching(id)
+    return this.#findVerifiers(id)
   }
 
-  #matching(id: string | undefined): readonly TokenVerifier[] {
+  #findVerifiers(id: string | undefined): readonly TokenVerifier[] {
     const keys = this.#keys ?? []
-    const matching = id === undefined ? keys : keys.filter((key) => key.id === id)
-    return matching.length > MAX_CANDIDATE_KEYS ? [] : matching.map(({ verify }) => verify)
+    const matchingKeys = id === undefined ? keys : keys.filter((key) => key.id === id)
+    return matchingKeys.length > MAX_CANDIDATE_KEYS ? [] : matchingKeys.map(({ verify }) => verify)
   }
 
   /**
    * Fetches the keys again. If the fetch fails, the promise still resolves and the previous keys stay in use.
    */
-  #refresh(): Promise<void> {
-    this.#refreshing ??= this.#load().finally(() => {
+  #refreshKeys(): Promise<void> {
+    this.#pendingRefresh ??= this.#fetchKeys().finally(() => {
       this.#refreshedAtMs = this.#deps.runtime.monotonicNowMs()
-      this.#refreshing = undefined
+      this.#pendingRefresh = undefined
     })
-    return this.#refreshing
+    return this.#pendingRefresh
   }
 
-  async #load(): Promise<void> {
+  async #fetchKeys(): Promise<void> {
     const { address, audience, load, runtime, log } = this.#deps
     const deadline = runtime.deadline(FETCH_TIMEOUT_MS)
     try {

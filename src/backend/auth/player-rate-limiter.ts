@@ -7,7 +7,7 @@ const BURST_UNITS = 100
 const MS_PER_UNIT = 1_000 / UNITS_PER_SECOND
 const SWEEP_INTERVAL_MS = 1_000
 
-export const RATE_LIMIT_EXCEEDED = `rate limit exceeded: a player has ${UNITS_PER_SECOND} units per second for requests and socket messages; slow down`
+export const RATE_LIMIT_EXCEEDED = `rate limit exceeded: each player is limited to ${UNITS_PER_SECOND} requests or messages per second; expensive requests count extra`
 
 /** Returns the extra rate limit units charged for parsing a body or message of this length. */
 export function parsingCost(length: number): number {
@@ -39,7 +39,7 @@ export class PlayerRateLimiter {
    */
   tryCharge(userId: string, units: number): boolean {
     const nowMs = this.#clock.monotonicNowMs()
-    if (nowMs >= this.#sweepAtMs) this.#sweep(nowMs)
+    if (nowMs >= this.#sweepAtMs) this.#removeFullBuckets(nowMs)
     const debtMs = Math.max(0, (this.#fullAtMs.get(userId) ?? nowMs) - nowMs) + units * MS_PER_UNIT
     if (debtMs > BURST_UNITS * MS_PER_UNIT) return false
     this.#fullAtMs.set(userId, nowMs + debtMs)
@@ -51,7 +51,7 @@ export class PlayerRateLimiter {
     if (!this.tryCharge(userId, units)) throw new RequestRejectedError('rate_limited', RATE_LIMIT_EXCEEDED)
   }
 
-  #sweep(nowMs: number): void {
+  #removeFullBuckets(nowMs: number): void {
     this.#sweepAtMs = nowMs + SWEEP_INTERVAL_MS
     for (const [userId, fullAtMs] of this.#fullAtMs) if (fullAtMs <= nowMs) this.#fullAtMs.delete(userId)
   }

@@ -70,7 +70,7 @@ export type ConfigResult =
  */
 export function tryLoadConfig(environment: Environment): ConfigResult {
   const problems: SettingProblem[] = []
-  const cleaned = cleanEnv(trimValues(environment), variables, {
+  const cleanedEnv = cleanEnv(trimValues(environment), variables, {
     // The default reporter would print the errors and exit the process.
     reporter: ({ errors }) => {
       for (const [source, { message }] of Object.entries(errors)) problems.push({ source, message })
@@ -78,7 +78,7 @@ export function tryLoadConfig(environment: Environment): ConfigResult {
   })
   // Copy envalid's result into a plain object, where invalid variables are undefined. envalid's proxy would
   // throw when they are read.
-  const env: CleanEnv = { ...cleaned }
+  const env: CleanEnv = { ...cleanedEnv }
   problems.push(...checkCrossVariableRules(env, new Set(problems.map(({ source }) => source))))
   if (problems.length > 0) return { ok: false, problems: sortByVariable(problems) }
   return { ok: true, config: serverConfig(env, tracingVariables(environment)) }

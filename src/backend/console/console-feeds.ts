@@ -125,19 +125,19 @@ export class ConsoleFeeds {
       }
       this.#pages.add(page)
       guardSocket(this.#deps.runtime, socket, () =>
-        isAdmitted ? this.#update(page, this.#cluster()) : this.#waitForToken(page),
+        isAdmitted ? this.#sendUpdates(page, this.#buildClusterState()) : this.#waitForToken(page),
       )
-      return this.#listener(page)
+      return this.#createSocketListener(page)
     }
   }
 
   /** Evicts the oldest unauthenticated page, so that anonymous connections cannot lock out operators. */
   #closeUnauthenticated(): boolean {
-    const oldest = this.#pages.values().find(({ isAdmitted }) => !isAdmitted)
-    if (!oldest) return false
-    this.#pages.delete(oldest)
+    const oldestPage = this.#pages.values().find(({ isAdmitted }) => !isAdmitted)
+    if (!oldestPage) return false
+    this.#pages.delete(oldestPage)
     // Use a close code that makes the page reconnect, because a valid token may still be in flight.
-    oldest.socket.close(1012, 'the server is full; try again later')
+    oldestPage.socket.close(1012, 'the server is full; try again later')
     return true
   }
 
@@ -147,15 +147,15 @@ export class ConsoleFeeds {
       page.socket.close(4401, 'the console requires an operator token')
   }
 
-  #listener(page: Page): SocketListener {
+  #createSocketListener(page: Page): SocketListener {
     return {
-      message: (text) => this.#receive(page, text),
+      message: (text) => this.#handleMessage(page, text),
       pong: () => {},
       closed: () => void this.#pages.delete(page),
     }
   }
 
-  async #receive(page: Page, text: string): Promise<void> {
+  async #handleMessage(page: Page, text: string): Promise<void> {
     const message = pageMessage.safeParse(tryParseJson(text)).data
     if (!message)
       return page.socket.close(
@@ -164,15 +164,15 @@ export class ConsoleFeeds {
       )
     page.wantsViews = message.views ?? page.wantsViews
     if (message.token === undefined || page.isAdmitted) return
-    const caller = await this.#identify(message.token)
+    const caller = await this.#identifyCaller(message.token)
     if (caller?.kind !== 'operator') return page.socket.close(4401, 'the token was rejected')
     page.caller = caller
     page.isAdmitted = true
-    this.#update(page, this.#cluster())
+    this.#sendUpdates(page, this.#buildClusterState())
   }
 
   /** Returns undefined if the token is rejected. */
-  async #identify(token: string): Promise<Caller | undefined> {
+  async #identifyCaller(token: string): Promise<Caller | undefined> {
     try {
       return await this.#deps.identify?.(token)
     } catch (error) {
@@ -184,14 +184,14 @@ export class ConsoleFeeds {
   #tick(): void {
     this.log.recordChanges(summarizeRegions(this.#deps.servers.list()))
     if (this.#pages.size === 0) return
-    const cluster = this.#cluster()
+    const cluster = this.#buildClusterState()
     const wallMs = this.#deps.runtime.wallNowMs()
     for (const page of this.#pages) {
       if (hasTokenExpired(page.caller, wallMs)) {
         this.#pages.delete(page)
         page.socket.close(4401, 'the token was revoked')
       } else if (page.isAdmitted)
-        guardSocket(this.#deps.runtime, page.socket, () => this.#update(page, cluster))
+        guardSocket(this.#deps.runtime, page.socket, () => this.#sendUpdates(page, cluster))
     }
   }
 
@@ -200,7 +200,7 @@ export class ConsoleFeeds {
       this.#views = await this.#deps.queryViews()
   }
 
-  #update(page: Page, cluster: Cluster): void {
+  #sendUpdates(page: Page, cluster: Cluster): void {
     if (page.socket.unsentBytes > MAX_BUFFERED_BYTES) {
       if (this.#idleMs(page) > SLOW_PAGE_TIMEOUT_MS) page.socket.terminate()
       return
@@ -231,17 +231,17 @@ export class ConsoleFeeds {
     page.socket.send(text)
   }
 
-  #cluster(): Cluster {
+  #buildClusterState(): Cluster {
     const { identity, servers, members } = this.#deps
     return {
       server: identity,
       regions: summarizeRegions(servers.list()),
-      servers: members().map(({ name, status, isSelf, facts }) => ({
+      servers: members().map(({ name, status, isSelf, metadata }) => ({
         name,
         status,
         isSelf,
-        ...(facts && { role: facts.role, region: facts.region }),
-        ...(facts?.playerUrl !== undefined && { url: facts.playerUrl }),
+        ...(metadata && { role: metadata.role, region: metadata.region }),
+        ...(metadata?.playerUrl !== undefined && { url: metadata.playerUrl }),
       })),
     }
   }
@@ -252,7 +252,7 @@ export function summarizeRegions(servers: readonly RegionInstance[]): ConsoleReg
   const byRegion = Map.groupBy(servers, ({ region }) => region)
   return [...byRegion].map(([region, instances]) => {
     const available = instances.filter(({ liveness }) => liveness === 'available')
-    const counted = instances.flatMap((instance) => sessions.get(instance) ?? [])
+    const sessionCounts = instances.flatMap((instance) => sessions.get(instance) ?? [])
     const capacities = available.map(({ capacity }) => capacity)
     const coordinates = instances.find(({ location }) => location)?.location
     return {
@@ -260,7 +260,7 @@ export function summarizeRegions(servers: readonly RegionInstance[]): ConsoleReg
       status:
         available.length === 0 ? 'away' : available.every(({ draining }) => draining) ? 'draining' : 'up',
       instances: available.length,
-      ...(counted.length > 0 && { sessions: counted.reduce((sum, value) => sum + value, 0) }),
+      ...(sessionCounts.length > 0 && { sessions: sessionCounts.reduce((sum, value) => sum + value, 0) }),
       ...(capacities.length > 0 &&
         !capacities.includes(undefined) && {
           capacity: capacities.reduce<number>((sum, value) => sum + (value ?? 0), 0),

@@ -31,10 +31,10 @@ export class EventLog {
     if (this.#events.length > MAX_EVENTS) this.#events.shift()
   }
 
-  /** Returns the events after the first `seen` events. Pass an earlier value of `count`. */
-  since(seen: number): readonly ConsoleEvent[] {
-    const missed = Math.min(this.#count - seen, this.#events.length)
-    return missed === 0 ? [] : this.#events.slice(-missed)
+  /** Returns the events after the first `seenCount` events. Pass an earlier value of `count`. */
+  since(seenCount: number): readonly ConsoleEvent[] {
+    const missedCount = Math.min(this.#count - seenCount, this.#events.length)
+    return missedCount === 0 ? [] : this.#events.slice(-missedCount)
   }
 
   moved(from: string, to: string, sessions: number): void {

@@ -60,9 +60,9 @@ const systemResolve: Resolve = (name) => lookup(name, { all: true })
  */
 export function allowedLookup(resolve = systemResolve): LookupFunction {
   const find = async (name: string) => {
-    const allowed = (await resolve(name)).filter(({ address }) => !isForbiddenAddress(address))
-    if (allowed.length > 0) return allowed
-    const rejection = new Error(`${name} resolves only to forbidden addresses`)
+    const allowedAddresses = (await resolve(name)).filter(({ address }) => !isForbiddenAddress(address))
+    if (allowedAddresses.length > 0) return allowedAddresses
+    const rejection = new Error(`${name} resolves only to blocked IP addresses`)
     throw Object.assign(rejection, { code: FORBIDDEN_ADDRESS })
   }
   return (name, { all }, callback) => {

@@ -122,7 +122,8 @@ export class Heartbeat {
     const fields = { main: mainServerUrl, error: errorMessage(error) }
     if (this.#stop.signal.aborted)
       return log.debug('failed to notify the main server of the shutdown', fields)
-    const message = 'failed to register with the main server; still serving and will retry'
+    const message =
+      'failed to register with the main server; this server keeps handling requests and will retry'
     if (this.#consecutiveFailures === 1) log.warn(message, fields)
     else log.debug(message, fields)
   }

@@ -91,7 +91,7 @@ class BatchQueue {
   readonly #client: RegionClient
   readonly #runtime: Runtime
   readonly #onIdle: () => void
-  #queued: PendingStart[] = []
+  #queuedStarts: PendingStart[] = []
   #inFlightBatches = 0
   #isFlushScheduled = false
   #sharedHeaders: Headers = {}
@@ -108,11 +108,11 @@ class BatchQueue {
     this.#sharedHeaders = sharedHeaders
     this.#limit = limit
     return new Promise((resolve, reject) => {
-      if (this.#queued.length === MAX_QUEUED_STARTS) {
+      if (this.#queuedStarts.length === MAX_QUEUED_STARTS) {
         const message = `the queue for ${this.#baseUrl} is full (${MAX_QUEUED_STARTS} starts)`
         return reject(new RegionUnreachableError(message, { stateChanged: 'no' }))
       }
-      this.#queued.push(new PendingStart(start, resolve, reject))
+      this.#queuedStarts.push(new PendingStart(start, resolve, reject))
       if (!this.#isFlushScheduled) runGuarded(this.#runtime, () => this.#scheduleFlush())
     })
   }
@@ -125,9 +125,9 @@ class BatchQueue {
   }
 
   #flush(): void {
-    while (this.#queued.length > 0 && this.#inFlightBatches < MAX_IN_FLIGHT_BATCHES) {
+    while (this.#queuedStarts.length > 0 && this.#inFlightBatches < MAX_IN_FLIGHT_BATCHES) {
       const { starts, body } = this.#nextBatch()
-      if (starts.length > 0) runGuarded(this.#runtime, () => this.#send(starts, body))
+      if (starts.length > 0) runGuarded(this.#runtime, () => this.#sendBatch(starts, body))
     }
     if (this.#inFlightBatches === 0 && !this.#isFlushScheduled) this.#onIdle()
   }
@@ -136,8 +136,8 @@ class BatchQueue {
     const starts: PendingStart[] = []
     let body = ''
     let bytes = 0
-    let taken = 0
-    for (const pending of this.#queued) {
+    let batchSize = 0
+    for (const pending of this.#queuedStarts) {
       if (!pending.isSettled) {
         const text = pending.serialize()
         bytes += Buffer.byteLength(text)
@@ -145,13 +145,13 @@ class BatchQueue {
         starts.push(pending)
         body += text
       }
-      taken += 1
+      batchSize += 1
     }
-    this.#queued = this.#queued.slice(taken)
+    this.#queuedStarts = this.#queuedStarts.slice(batchSize)
     return { starts, body }
   }
 
-  async #send(starts: readonly PendingStart[], body: string): Promise<void> {
+  async #sendBatch(starts: readonly PendingStart[], body: string): Promise<void> {
     this.#inFlightBatches += 1
     const deadline = this.#runtime.deadline(Math.max(...starts.map((pending) => pending.remainingMs)))
     // Keep this function in a variable. V8 allocates a function literal in the old generation if the literal
@@ -188,7 +188,9 @@ class BatchQueue {
       if (pending.isSettled) continue
       if (response.status === 200)
         pending.reject(
-          new RegionUnreachableError(`the batch response from ${this.#baseUrl} omitted this start`),
+          new RegionUnreachableError(
+            `the batch response from ${this.#baseUrl} has no result for this session start`,
+          ),
         )
       // Do not resend after a 5xx. A proxy can return a 5xx even though the server has started the sessions.
       else if (response.status >= 500) pending.resolve(response)
@@ -240,17 +242,17 @@ class PendingStart {
 
   resolve(response: IncomingResponse): void {
     if (this.isSettled) return
-    this.#settle()
+    this.#markSettled()
     this.#resolve(response)
   }
 
   reject(reason: unknown): void {
     if (this.isSettled) return
-    this.#settle()
+    this.#markSettled()
     this.#reject(reason)
   }
 
-  #settle(): void {
+  #markSettled(): void {
     this.isSettled = true
     this.#unsubscribe?.()
   }

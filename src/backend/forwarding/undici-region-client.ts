@@ -38,7 +38,7 @@ export class UndiciRegionClient implements RegionClient {
 
   async send(request: OutgoingRequest): Promise<IncomingResponse> {
     try {
-      return await this.#exchange(request)
+      return await this.#dispatchRequest(request)
     } catch (error) {
       if (request.signal.aborted) throw request.signal.reason
       throw new RegionUnreachableError(`${request.method} ${request.url} failed: ${describeError(error)}`, {
@@ -48,7 +48,7 @@ export class UndiciRegionClient implements RegionClient {
     }
   }
 
-  #exchange(request: OutgoingRequest): Promise<IncomingResponse> {
+  #dispatchRequest(request: OutgoingRequest): Promise<IncomingResponse> {
     const { method, url, headers, body = null, signal } = request
     signal.throwIfAborted()
     const pathIndex = url.indexOf('/', url.indexOf('://') + '://'.length)
@@ -115,7 +115,7 @@ class ResponseHandler implements Dispatcher.DispatchHandler {
     headers: ResponseHeaders,
   ): void {
     this.#status = status
-    this.#headers = flatten(headers)
+    this.#headers = toSingleValueHeaders(headers)
   }
 
   onResponseData(controller: Dispatcher.DispatchController, chunk: Buffer): void {
@@ -145,13 +145,13 @@ function asError(reason: unknown): Error {
 }
 
 /** Keeps only the first value of a repeated header. */
-function flatten(headers: ResponseHeaders): Record<string, string> {
-  const flat: Record<string, string> = {}
+function toSingleValueHeaders(headers: ResponseHeaders): Record<string, string> {
+  const singleValueHeaders: Record<string, string> = {}
   for (const [name, value] of Object.entries(headers)) {
-    const first = Array.isArray(value) ? value[0] : value
-    if (first !== undefined) flat[name] = first
+    const firstValue = Array.isArray(value) ? value[0] : value
+    if (firstValue !== undefined) singleValueHeaders[name] = firstValue
   }
-  return flat
+  return singleValueHeaders
 }
 
 /** These error codes guarantee that no part of the request was sent. */

@@ -69,14 +69,14 @@ export class ChangePublisher {
   #sendBatch(): void {
     let bytes = 0
     const take = <V>(from: Map<string, V>, estimateBytes: (value: V) => number) => {
-      const taken: [string, V][] = []
+      const takenEntries: [string, V][] = []
       for (const [id, value] of from) {
         bytes += 2 * Buffer.byteLength(id) + estimateBytes(value)
         if (bytes > MAX_BATCH_BYTES) break
         from.delete(id)
-        taken.push([id, value])
+        takenEntries.push([id, value])
       }
-      return taken
+      return takenEntries
     }
     const batch: z.infer<typeof changeBatch> = {
       sessions: take(this.#sessions, () => 20),

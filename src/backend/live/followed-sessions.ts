@@ -58,8 +58,8 @@ interface FollowedSession {
  */
 export class FollowedSessions {
   readonly #deps: FollowedSessionsDeps
-  readonly #followed = new Map<string, FollowedSession>()
-  readonly #due = new Set<string>()
+  readonly #sessionsById = new Map<string, FollowedSession>()
+  readonly #dueSessionIds = new Set<string>()
   readonly #pollIntervalMs: number
   #pollsInFlight = 0
 
@@ -71,7 +71,7 @@ export class FollowedSessions {
 
   /** Returns the user ID of the feed's session, or undefined if the session has ended. */
   activeUserId({ sessionId }: Feed): string | undefined {
-    const session = this.#followed.get(sessionId)?.session
+    const session = this.#sessionsById.get(sessionId)?.session
     return session?.status === 'active' ? session.userId : undefined
   }
 
@@ -80,13 +80,13 @@ export class FollowedSessions {
     // If the client reports a version newer than the stored one, ignore that version and send the current
     // state.
     if (feed.sentVersion > version) feed.sentVersion = 0
-    const followed = this.#followed.get(sessionId)
-    if (followed) followed.feeds.add(feed)
+    const followedSession = this.#sessionsById.get(sessionId)
+    if (followedSession) followedSession.feeds.add(feed)
     else {
       const nextPollAtMs =
         this.#deps.runtime.monotonicNowMs() + Math.min(SECOND_POLL_MS, this.#pollIntervalMs)
       const feeds = new Set([feed])
-      this.#followed.set(sessionId, {
+      this.#sessionsById.set(sessionId, {
         feeds,
         session,
         newestVersion: version,
@@ -96,38 +96,38 @@ export class FollowedSessions {
     }
     this.update(session)
     // A newer version may have arrived while `session` was being read, so send the newest known state.
-    if (followed) this.#sendUpdate(feed, followed.session)
+    if (followedSession) this.#sendUpdate(feed, followedSession.session)
     this.#requestPoll(sessionId)
   }
 
   remove(feed: Feed): void {
-    const followed = this.#followed.get(feed.sessionId)
-    followed?.feeds.delete(feed)
-    if (followed?.feeds.size === 0) this.#followed.delete(feed.sessionId)
+    const followedSession = this.#sessionsById.get(feed.sessionId)
+    followedSession?.feeds.delete(feed)
+    if (followedSession?.feeds.size === 0) this.#sessionsById.delete(feed.sessionId)
   }
 
   /** Handles a change event from another server. */
   changed(sessionId: string, version: number): void {
-    const followed = this.#followed.get(sessionId)
-    if (!followed || followed.newestVersion >= version) return
-    followed.newestVersion = version
+    const followedSession = this.#sessionsById.get(sessionId)
+    if (!followedSession || followedSession.newestVersion >= version) return
+    followedSession.newestVersion = version
     this.#requestPoll(sessionId)
   }
 
   /** Sends the session to its feeds after this server has read or changed it. */
   update(session: Session): void {
-    const followed = this.#followed.get(session.sessionId)
-    if (!followed || session.version < followed.session.version) return
-    followed.session = session
-    followed.newestVersion = Math.max(followed.newestVersion, session.version)
-    for (const feed of followed.feeds)
+    const followedSession = this.#sessionsById.get(session.sessionId)
+    if (!followedSession || session.version < followedSession.session.version) return
+    followedSession.session = session
+    followedSession.newestVersion = Math.max(followedSession.newestVersion, session.version)
+    for (const feed of followedSession.feeds)
       guardSocket(this.#deps.runtime, feed, () => this.#sendUpdate(feed, session))
   }
 
   /** Polls each session that is due, out of date or in an unavailable region. Called about once a second. */
   tick(nowMs: number): void {
     const unavailable = new Map<string, boolean>()
-    for (const [sessionId, { session, nextPollAtMs, newestVersion }] of this.#followed) {
+    for (const [sessionId, { session, nextPollAtMs, newestVersion }] of this.#sessionsById) {
       const { region, version } = session
       const isUnavailable = unavailable.get(region) ?? this.#deps.regions.isUnavailable(region)
       unavailable.set(region, isUnavailable)
@@ -144,23 +144,24 @@ export class FollowedSessions {
   }
 
   #requestPoll(sessionId: string): void {
-    this.#due.add(sessionId)
-    while (this.#pollsInFlight < MAX_CONCURRENT_POLLS && this.#due.size > 0) {
-      const [next = ''] = this.#due
-      this.#due.delete(next)
-      const followed = this.#followed.get(next)
-      if (followed && !followed.isPolling) runGuarded(this.#deps.runtime, () => this.#poll(next, followed))
+    this.#dueSessionIds.add(sessionId)
+    while (this.#pollsInFlight < MAX_CONCURRENT_POLLS && this.#dueSessionIds.size > 0) {
+      const [next = ''] = this.#dueSessionIds
+      this.#dueSessionIds.delete(next)
+      const followedSession = this.#sessionsById.get(next)
+      if (followedSession && !followedSession.isPolling)
+        runGuarded(this.#deps.runtime, () => this.#pollSession(next, followedSession))
     }
   }
 
-  async #poll(sessionId: string, followed: FollowedSession): Promise<void> {
+  async #pollSession(sessionId: string, followedSession: FollowedSession): Promise<void> {
     const { store, runtime, log, regions } = this.#deps
     this.#pollsInFlight += 1
-    followed.isPolling = true
+    followedSession.isPolling = true
     const nowMs = runtime.monotonicNowMs()
     // Reschedule only if this poll was due, so that a poll triggered by an event does not postpone the
     // periodic poll.
-    if (followed.nextPollAtMs <= nowMs) followed.nextPollAtMs = nowMs + this.#pollIntervalMs
+    if (followedSession.nextPollAtMs <= nowMs) followedSession.nextPollAtMs = nowMs + this.#pollIntervalMs
     try {
       const result = await this.#withTimeout((deadline) =>
         store.keepAlive(sessionId, runtime.wallNowMs(), deadline),
@@ -169,11 +170,11 @@ export class FollowedSessions {
       if (session) this.update(session)
       if (session?.status === 'active' && regions.isUnavailable(session.region)) await this.#failOver(session)
     } catch (error) {
-      log.debug('failed to poll a session for its live feeds', { error: errorMessage(error) })
+      log.debug('failed to poll a session for live updates', { error: errorMessage(error) })
     }
-    followed.isPolling = false
+    followedSession.isPolling = false
     this.#pollsInFlight -= 1
-    const [next] = this.#due
+    const [next] = this.#dueSessionIds
     if (next !== undefined) this.#requestPoll(next)
   }
 

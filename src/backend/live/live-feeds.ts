@@ -59,7 +59,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
   readonly #feeds = new Set<Feed>()
   readonly #playerSockets = new PlayerSockets()
   readonly #sessions: FollowedSessions
-  readonly #watched: WatchedPlayers
+  readonly #watchedPlayers: WatchedPlayers
   /** The next leaderboard read, or undefined if no read is waiting to start. */
   #nextLeaderboard: ReturnType<PlayerService['best']> | undefined
   #leaderboardReadAtMs = Number.NEGATIVE_INFINITY
@@ -71,7 +71,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
   constructor(deps: LiveFeedsDeps) {
     this.#deps = deps
     this.#sessions = new FollowedSessions(deps)
-    this.#watched = new WatchedPlayers(deps.runtime)
+    this.#watchedPlayers = new WatchedPlayers(deps.runtime)
   }
 
   get size(): number {
@@ -103,7 +103,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
     const perStep = Math.ceil((this.#feeds.size * DRAIN_STEP_MS) / DRAIN_DURATION_MS)
     while (this.#feeds.size > 0) {
       for (const feed of [...this.#feeds].slice(0, perStep)) {
-        this.#evict(feed, CLOSE.restart, 'the server is shutting down; connect to another server')
+        this.#evictFeed(feed, CLOSE.restart, 'the server is shutting down; connect to another server')
       }
       if (this.#feeds.size > 0) await this.#deps.runtime.sleep(DRAIN_STEP_MS)
     }
@@ -128,18 +128,18 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
         `All ${maxFeeds} live feeds are in use. Try another server.`,
       )
     const isAllowed = !this.#needsToken(caller)
-    const found = isAllowed ? await this.#find(sessionId, caller, context.deadline) : undefined
+    const foundSession = isAllowed ? await this.#findSession(sessionId, caller, context.deadline) : undefined
     // Without a token, the middleware could not tell whose rate limit to charge, so charge the session's
     // player now.
-    if (found && caller.kind === 'anonymous') this.#deps.rateLimiter.charge(found.userId, 1)
+    if (foundSession && caller.kind === 'anonymous') this.#deps.rateLimiter.charge(foundSession.userId, 1)
     return (socket) => {
       const nowMs = this.#deps.runtime.monotonicNowMs()
       if (this.#feeds.size === 0) this.#pollPlayersAtMs = nowMs + SECOND_POLL_MS
       const feed = new Feed(socket, sessionId, caller, after, nowMs)
       this.#feeds.add(feed)
-      if (found) guardSocket(this.#deps.runtime, feed, () => this.#follow(feed, found))
+      if (foundSession) guardSocket(this.#deps.runtime, feed, () => this.#followSession(feed, foundSession))
       else guardSocket(this.#deps.runtime, feed, () => this.#waitForToken(feed))
-      return this.#listener(feed)
+      return this.#createSocketListener(feed)
     }
   }
 
@@ -148,7 +148,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
   }
 
   playerChanged(id: string, state: PlayerState): void {
-    this.#watched.changed(id, state)
+    this.#watchedPlayers.changed(id, state)
   }
 
   /** Notifies the session's feeds of a change that this server made. */
@@ -156,7 +156,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
     this.#sessions.update(session)
   }
 
-  async #find(sessionId: string, caller: Caller, deadline: Deadline): Promise<Session> {
+  async #findSession(sessionId: string, caller: Caller, deadline: Deadline): Promise<Session> {
     const { store, runtime } = this.#deps
     const session = await store.find(sessionId, runtime.wallNowMs(), deadline, sessionOwner(caller))
     if (!session) throw new RequestRejectedError('session_not_found', `Session ${sessionId} was not found.`)
@@ -169,60 +169,60 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
       feed.close(CLOSE.unauthorized, 'the first message must be a token')
   }
 
-  #follow(feed: Feed, session: Session): void {
+  #followSession(feed: Feed, session: Session): void {
     const oldest = feed.caller.kind === 'operator' ? undefined : this.#playerSockets.add(session.userId, feed)
     this.#sessions.add(feed, session)
     if (oldest)
-      this.#evict(
+      this.#evictFeed(
         oldest,
         CLOSE.replaced,
-        `replaced by a newer socket: a player can have ${MAX_SOCKETS_PER_PLAYER} per server`,
+        `replaced by a newer connection: each player is limited to ${MAX_SOCKETS_PER_PLAYER} connections per server`,
       )
   }
 
   /** Closes the feed and removes it at once, without waiting for the client's closing handshake. */
-  #evict(feed: Feed, code: number, reason: string): void {
+  #evictFeed(feed: Feed, code: number, reason: string): void {
     feed.close(code, reason)
-    this.#remove(feed)
+    this.#removeFeed(feed)
   }
 
-  #remove(feed: Feed): void {
+  #removeFeed(feed: Feed): void {
     feed.isOpen = false
     this.#feeds.delete(feed)
     this.#playerSockets.remove(feed)
-    this.#watched.remove(feed)
+    this.#watchedPlayers.remove(feed)
     this.#sessions.remove(feed)
   }
 
   // --- Client messages
 
-  #listener(feed: Feed): SocketListener {
+  #createSocketListener(feed: Feed): SocketListener {
     const { runtime } = this.#deps
     return {
-      message: (text) => this.#receive(feed, text),
+      message: (text) => this.#receiveMessage(feed, text),
       pong: () => {
         feed.lastReceivedAtMs = runtime.monotonicNowMs()
       },
-      closed: () => this.#remove(feed),
+      closed: () => this.#removeFeed(feed),
     }
   }
 
-  #receive(feed: Feed, text: string): void | Promise<void> {
+  #receiveMessage(feed: Feed, text: string): void | Promise<void> {
     if (!feed.isOpen) return
     // The per-second limit does not apply to players. Their token bucket tolerates the burst that follows a
     // network stall.
     if (!feed.countMessage(this.#deps.runtime.monotonicNowMs()) && feed.playerId === undefined)
       return feed.close(CLOSE.tooManyMessages, 'too many messages; send at most 20 per second')
-    if (!this.#needsToken(feed.caller)) return this.#handle(feed, text)
-    if (feed.authentication) return feed.authentication.then(() => this.#handle(feed, text))
+    if (!this.#needsToken(feed.caller)) return this.#handleMessage(feed, text)
+    if (feed.authentication) return feed.authentication.then(() => this.#handleMessage(feed, text))
     const token = parseTokenMessage(text)
     if (token === undefined) return feed.close(CLOSE.unauthorized, 'the first message must be a token')
     feed.authentication = this.#authenticate(feed, token)
     return feed.authentication
   }
 
-  #handle(feed: Feed, text: string): void | Promise<void> {
-    if (!feed.isOpen || !this.#charge(feed, 1 + parsingCost(text.length))) return
+  #handleMessage(feed: Feed, text: string): void | Promise<void> {
+    if (!feed.isOpen || !this.#tryCharge(feed, 1 + parsingCost(text.length))) return
     const message = parseClientMessage(text)
     switch (message.type) {
       case 'invalid':
@@ -232,7 +232,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
       case 'ping':
         return feed.send('pong', PONG_MESSAGE)
       case 'watch':
-        return this.#watch(feed, message.players)
+        return this.#watchPlayers(feed, message.players)
       default:
         if (feed.caller.kind === 'operator' && feed.caller.readOnly)
           return feed.close(CLOSE.forbidden, 'a read-only token cannot write scores')
@@ -242,7 +242,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
   }
 
   /** Charges the player's rate limit. If the limit is exceeded, closes the feed and returns false. */
-  #charge(feed: Feed, units: number): boolean {
+  #tryCharge(feed: Feed, units: number): boolean {
     if (feed.playerId === undefined || this.#deps.rateLimiter.tryCharge(feed.playerId, units)) return true
     feed.close(CLOSE.tooManyMessages, RATE_LIMIT_EXCEEDED)
     return false
@@ -252,7 +252,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
   #closeUnauthenticated(): boolean {
     const oldest = this.#feeds.values().find(({ caller }) => this.#needsToken(caller))
     // Use a close code that makes the client reconnect, because a valid token may still be in flight.
-    if (oldest) this.#evict(oldest, CLOSE.restart, 'the server is full; connect to another server')
+    if (oldest) this.#evictFeed(oldest, CLOSE.restart, 'the server is full; connect to another server')
     return oldest !== undefined
   }
 
@@ -269,9 +269,11 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
         throw new RequestRejectedError('unauthorized', 'A player or operator token is required.')
       const isFirstToken = this.#needsToken(feed.caller)
       if (isFirstToken && caller.kind === 'player') this.#deps.rateLimiter.charge(caller.userId, 1)
-      const session = await this.#withTimeout((deadline) => this.#find(feed.sessionId, caller, deadline))
+      const session = await this.#withTimeout((deadline) =>
+        this.#findSession(feed.sessionId, caller, deadline),
+      )
       feed.caller = caller
-      if (isFirstToken && feed.isOpen) this.#follow(feed, session)
+      if (isFirstToken && feed.isOpen) this.#followSession(feed, session)
     } catch (error) {
       const code = problemCode(error)
       if (code === 'internal') throw error
@@ -282,18 +284,18 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
     }
   }
 
-  async #watch(feed: Feed, players: 'all' | readonly string[]): Promise<void> {
-    if (!this.#charge(feed, readingCost(players === 'all' ? MAX_BEST_PLAYERS : players.length))) return
-    this.#watched.watch(feed, players)
+  async #watchPlayers(feed: Feed, players: 'all' | readonly string[]): Promise<void> {
+    if (!this.#tryCharge(feed, readingCost(players === 'all' ? MAX_BEST_PLAYERS : players.length))) return
+    this.#watchedPlayers.watch(feed, players)
     try {
       if (players === 'all') {
-        const best = await this.#leaderboard()
-        this.#watched.sendSnapshot(
+        const bestPlayers = await this.#getLeaderboard()
+        this.#watchedPlayers.sendSnapshot(
           feed,
-          best.map(({ id, state }) => [id, state]),
+          bestPlayers.map(({ id, state }) => [id, state]),
         )
       } else
-        this.#watched.sendSnapshot(
+        this.#watchedPlayers.sendSnapshot(
           feed,
           await this.#withContext((context) => this.#deps.players.read(players, context)),
         )
@@ -307,7 +309,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
    * Returns the leaderboard from a read that starts after this call. A read that is already in flight could
    * miss changes made just before the client subscribed.
    */
-  #leaderboard(): ReturnType<PlayerService['best']> {
+  #getLeaderboard(): ReturnType<PlayerService['best']> {
     this.#nextLeaderboard ??= this.#readLeaderboard()
     return this.#nextLeaderboard
   }
@@ -364,17 +366,17 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
 
   async #pollPlayers(): Promise<void> {
     const nowMs = this.#deps.runtime.monotonicNowMs()
-    if (!this.#watched.hasWatchers || nowMs < this.#pollPlayersAtMs) return
+    if (!this.#watchedPlayers.hasWatchers || nowMs < this.#pollPlayersAtMs) return
     this.#pollPlayersAtMs = nowMs + PLAYERS_POLL_INTERVAL_MS
     try {
-      if (this.#watched.isAllWatched)
-        for (const { id, state } of await this.#leaderboard()) this.#watched.changed(id, state)
-      const watchedIds = this.#watched.watchedIds
+      if (this.#watchedPlayers.isAllWatched)
+        for (const { id, state } of await this.#getLeaderboard()) this.#watchedPlayers.changed(id, state)
+      const watchedIds = this.#watchedPlayers.watchedIds
       if (this.#pollCursor >= watchedIds.length) this.#pollCursor = 0
       const batch = watchedIds.slice(this.#pollCursor, this.#pollCursor + MAX_PLAYERS_PER_POLL)
       this.#pollCursor += batch.length
       const states = await this.#withContext((context) => this.#deps.players.read(batch, context))
-      for (const [id, state] of states) this.#watched.changed(id, state)
+      for (const [id, state] of states) this.#watchedPlayers.changed(id, state)
     } catch (error) {
       this.#logStoreFailure('failed to read watched players', error)
     }

@@ -21,7 +21,7 @@ export class WatchedPlayers {
    * The timestamp of the newest state sent for each player, ordered from least to most recently updated.
    * `isBroadcast` is false if the state was sent only as one feed's snapshot, and not to every watcher.
    */
-  readonly #newest = new Map<string, { readonly timestamp: bigint; readonly isBroadcast: boolean }>()
+  readonly #newestByPlayer = new Map<string, { readonly timestamp: bigint; readonly isBroadcast: boolean }>()
   readonly #pendingUpdates = new Map<string, string>()
   readonly #throttle: Throttle
 
@@ -64,34 +64,35 @@ export class WatchedPlayers {
 
   /** Sends the players' current states to a feed that has just started watching them. */
   sendSnapshot(feed: Feed, players: Iterable<readonly [string, PlayerState]>): void {
-    const serialized = new Map<string, string>()
+    const serializedPlayers = new Map<string, string>()
     for (const [id, state] of players) {
-      const { timestamp } = this.#newest.get(id) ?? { timestamp: -1n }
+      const { timestamp } = this.#newestByPlayer.get(id) ?? { timestamp: -1n }
       if (timestamp > state.timestamp) continue
-      serialized.set(id, playerJson(id, state))
+      serializedPlayers.set(id, playerJson(id, state))
       // Replace any queued state, or record the timestamp, so that an older state is never sent after this
       // snapshot.
       if (this.#pendingUpdates.has(id)) this.changed(id, state)
-      else if (timestamp < state.timestamp) this.#track(id, state, false)
+      else if (timestamp < state.timestamp) this.#recordTimestamp(id, state, false)
     }
-    feed.sendPlayers(playersMessages(serialized))
+    feed.sendPlayers(playersMessages(serializedPlayers))
   }
 
   changed(id: string, state: PlayerState): void {
     if (!this.#watchingAll.size && !this.#watchers.has(id)) return
-    const { timestamp, isBroadcast } = this.#newest.get(id) ?? { timestamp: -1n, isBroadcast: false }
+    const { timestamp, isBroadcast } = this.#newestByPlayer.get(id) ?? { timestamp: -1n, isBroadcast: false }
     if (timestamp > state.timestamp || (timestamp === state.timestamp && isBroadcast)) return
-    this.#track(id, state, true)
+    this.#recordTimestamp(id, state, true)
     this.#pendingUpdates.delete(id)
     this.#pendingUpdates.set(id, playerJson(id, state))
     this.#throttle.schedule()
   }
 
-  #track(id: string, { timestamp }: PlayerState, isBroadcast: boolean): void {
-    this.#newest.delete(id)
-    this.#newest.set(id, { timestamp, isBroadcast })
-    const [oldest] = this.#newest.keys()
-    if (this.#newest.size > MAX_TRACKED_PLAYERS && oldest !== undefined) this.#newest.delete(oldest)
+  #recordTimestamp(id: string, { timestamp }: PlayerState, isBroadcast: boolean): void {
+    this.#newestByPlayer.delete(id)
+    this.#newestByPlayer.set(id, { timestamp, isBroadcast })
+    const [oldest] = this.#newestByPlayer.keys()
+    if (this.#newestByPlayer.size > MAX_TRACKED_PLAYERS && oldest !== undefined)
+      this.#newestByPlayer.delete(oldest)
   }
 
   #sendBatch(): void {
@@ -105,9 +106,9 @@ export class WatchedPlayers {
     const byFeed = new Map<Feed, Map<string, string>>()
     for (const [id, json] of batch)
       for (const feed of this.#watchers.get(id) ?? []) {
-        const serialized = byFeed.get(feed) ?? new Map<string, string>()
-        byFeed.set(feed, serialized.set(id, json))
+        const serializedPlayers = byFeed.get(feed) ?? new Map<string, string>()
+        byFeed.set(feed, serializedPlayers.set(id, json))
       }
-    for (const [feed, serialized] of byFeed) feed.sendPlayers(playersMessages(serialized))
+    for (const [feed, serializedPlayers] of byFeed) feed.sendPlayers(playersMessages(serializedPlayers))
   }
 }

@@ -63,25 +63,27 @@ export function decideWrite(
   nowNanos: bigint,
 ): StoredPlayer {
   const writes = current?.writes ?? []
-  const last = writes.find(({ sessionId }) => sessionId === order?.sessionId)
-  if (current && last && order && order.number <= last.number) return current
+  const lastWrite = writes.find(({ sessionId }) => sessionId === order?.sessionId)
+  if (current && lastWrite && order && order.number <= lastWrite.number) return current
   const now = nowNanos - (nowNanos % TIMESTAMP_STEP_NANOS)
-  const earliest = current ? current.state.timestamp + TIMESTAMP_STEP_NANOS : 0n
+  const earliestTimestamp = current ? current.state.timestamp + TIMESTAMP_STEP_NANOS : 0n
   const text = metadata === 'keep' ? current?.state.metadata : metadata.text
   const state = {
     score,
     // Timestamps must increase, even if the previous write came from a server whose clock is ahead.
-    timestamp: now > earliest ? now : earliest,
+    timestamp: now > earliestTimestamp ? now : earliestTimestamp,
     ...(text !== undefined && { metadata: text }),
   }
-  const others = writes.filter((write) => write !== last)
-  return { state, writes: order ? [order, ...others].slice(0, MAX_TRACKED_SESSIONS) : writes }
+  const otherWrites = writes.filter((write) => write !== lastWrite)
+  return { state, writes: order ? [order, ...otherWrites].slice(0, MAX_TRACKED_SESSIONS) : writes }
 }
 
 /** Builds the result of a write from the record that `decideWrite` returned. */
 export function writeResult({ state, writes }: StoredPlayer, { order }: PlayerWrite): WriteResult {
-  const last = writes.find(({ sessionId }) => sessionId === order?.sessionId)
-  return last && order && last.number > order.number ? { ...state, supersededBy: last.number } : state
+  const lastWrite = writes.find(({ sessionId }) => sessionId === order?.sessionId)
+  return lastWrite && order && lastWrite.number > order.number
+    ? { ...state, supersededBy: lastWrite.number }
+    : state
 }
 
 /** Serializes a player for storage. The format is JSON, so that other programs can read it. */

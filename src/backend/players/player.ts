@@ -64,10 +64,10 @@ const LOW_BITS = 0xffff_ffffn
 export const playerCodec: Codec<PlayerState> = {
   encode: ({ score, timestamp, metadata }) =>
     encodeWith((writer) => {
-      const unsigned = BigInt.asUintN(64, score)
+      const unsignedScore = BigInt.asUintN(64, score)
       writeNanos(writer, timestamp)
-      writer.uint32(Number(unsigned >> 32n))
-      writer.uint32(Number(unsigned & LOW_BITS))
+      writer.uint32(Number(unsignedScore >> 32n))
+      writer.uint32(Number(unsignedScore & LOW_BITS))
       writer.text(metadata ?? '', 0, MAX_METADATA_LENGTH * UTF8_BYTES_PER_UNIT)
     }),
   decode: (bytes) =>
@@ -181,16 +181,16 @@ export function leaderboard(
   players: Iterable<readonly [string, PlayerState]>,
   limit: number,
 ): RankedPlayer[] {
-  const sorted = [...players].sort(([idA, a], [idB, b]) => {
+  const sortedPlayers = [...players].sort(([idA, a], [idB, b]) => {
     if (a.score !== b.score) return a.score > b.score ? -1 : 1
     if (a.timestamp !== b.timestamp) return a.timestamp < b.timestamp ? -1 : 1
     return compareStrings(idA, idB)
   })
-  const ranked: RankedPlayer[] = []
-  for (const [index, [id, state]] of sorted.slice(0, limit).entries()) {
-    const previous = ranked.at(-1)
+  const rankedPlayers: RankedPlayer[] = []
+  for (const [index, [id, state]] of sortedPlayers.slice(0, limit).entries()) {
+    const previous = rankedPlayers.at(-1)
     const rank = previous?.state.score === state.score ? previous.rank : index + 1
-    ranked.push({ rank, id, state })
+    rankedPlayers.push({ rank, id, state })
   }
-  return ranked
+  return rankedPlayers
 }

@@ -75,11 +75,11 @@ export class Admission {
     const { activeCount } = this.#deps
     const { count, addedSince } = activeCount.baseline
     const slots = this.#shareOfFreeSlots(count)
-    const used = addedSince + this.#inFlight
+    const usedSlots = addedSince + this.#inFlight
     // Recount once half of the free capacity is used, because only a new count reveals the sessions that have
     // ended.
-    if (used >= slots / 2) void activeCount.refreshSoon()
-    return used < slots
+    if (usedSlots >= slots / 2) void activeCount.refreshSoon()
+    return usedSlots < slots
   }
 
   #shareOfFreeSlots(activeSessions: number): number {
@@ -88,10 +88,10 @@ export class Admission {
     const regionServers = servers
       .list()
       .filter((server) => server.region === region && server.isProven && acceptsSessions(server))
-    const listed = totalCapacity(regionServers)
-    if (listed === undefined) return Infinity
+    const listedCapacity = totalCapacity(regionServers)
+    if (listedCapacity === undefined) return Infinity
     // This server is missing from the list until it has joined the mesh.
-    const total = Math.max(listed, capacity)
+    const total = Math.max(listedCapacity, capacity)
     return Math.ceil(((total - activeSessions) * capacity) / total)
   }
 }

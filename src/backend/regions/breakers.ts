@@ -18,7 +18,7 @@ export class Breakers {
   }
 
   tryAcquire(target: RegionInstance): boolean {
-    return this.#update(target, (breaker) => breaker.tryAcquire(this.#runtime.monotonicNowMs()))
+    return this.#updateBreaker(target, (breaker) => breaker.tryAcquire(this.#runtime.monotonicNowMs()))
   }
 
   /** Returns what `tryAcquire` would return, without changing the breaker's state. */
@@ -27,38 +27,38 @@ export class Breakers {
   }
 
   succeeded(target: RegionInstance): void {
-    this.#update(target, (breaker) => breaker.succeeded())
+    this.#updateBreaker(target, (breaker) => breaker.succeeded())
   }
 
   failed(target: RegionInstance): void {
-    this.#update(target, (breaker) => breaker.failed(this.#runtime.monotonicNowMs()))
+    this.#updateBreaker(target, (breaker) => breaker.failed(this.#runtime.monotonicNowMs()))
   }
 
   /**
    * Counts the servers in each region whose breaker is open or half-open. The result includes counts of 0.
    */
   openByRegion(servers: readonly RegionInstance[]): ReadonlyMap<string, number> {
-    const open = new Map<string, number>()
+    const openCounts = new Map<string, number>()
     for (const server of servers) {
       const isOpen = (this.#breakers.get(serverKey(server))?.state ?? 'closed') !== 'closed'
       const region = regionLabel(server)
-      open.set(region, (open.get(region) ?? 0) + (isOpen ? 1 : 0))
+      openCounts.set(region, (openCounts.get(region) ?? 0) + (isOpen ? 1 : 0))
     }
-    return open
+    return openCounts
   }
 
-  #update<T>(target: RegionInstance, change: (breaker: Breaker) => T): T {
+  #updateBreaker<T>(target: RegionInstance, change: (breaker: Breaker) => T): T {
     const breaker = this.#getOrCreateBreaker(target)
-    const before = breaker.state
+    const previousState = breaker.state
     const result = change(breaker)
-    if (breaker.state !== before) this.#events.breakerChanged(regionLabel(target), breaker.state)
+    if (breaker.state !== previousState) this.#events.breakerChanged(regionLabel(target), breaker.state)
     return result
   }
 
   #getOrCreateBreaker(target: RegionInstance): Breaker {
     const key = serverKey(target)
-    const known = this.#breakers.get(key)
-    if (known) return known
+    const existingBreaker = this.#breakers.get(key)
+    if (existingBreaker) return existingBreaker
     const breaker = new Breaker()
     this.#breakers.set(key, breaker)
     const [oldest = ''] = this.#breakers.keys()

@@ -134,7 +134,7 @@ export class ClusterSecret {
     this.#loop = every(
       this.#runtime,
       this.#stop.signal,
-      () => this.#poll(),
+      () => this.#pollSecret(),
       () => POLL_INTERVAL_MS,
     )
   }
@@ -144,7 +144,7 @@ export class ClusterSecret {
     await this.#loop
   }
 
-  async #poll(): Promise<void> {
+  async #pollSecret(): Promise<void> {
     try {
       const stored = await this.#values.read(SECRET_NAME)
       this.isProtected = await isProtected(this.#values)

@@ -81,7 +81,7 @@ export class Evacuation {
     const { runtime } = this.#deps
     const round = async () => {
       const nextRoundAtMs = runtime.monotonicNowMs() + ROUND_MS
-      await this.#round()
+      await this.#runRound()
       return nextRoundAtMs
     }
     this.#loop = every(runtime, this.#stop.signal, round, (nextRoundAtMs) =>
@@ -94,14 +94,14 @@ export class Evacuation {
     await this.#loop
   }
 
-  async #round(): Promise<void> {
+  async #runRound(): Promise<void> {
     const regions = await this.#regionsToEvacuate()
     for (const region of this.#progressByRegion.keys())
       if (!regions.includes(region)) this.#progressByRegion.delete(region)
     let remaining = this.#deps.movesPerSecond
     for (const [index, region] of regions.entries()) {
       const share = Math.ceil(remaining / (regions.length - index))
-      remaining -= await this.#withFallback(0, () => this.#evacuate(region, share))
+      remaining -= await this.#withFallback(0, () => this.#evacuateRegion(region, share))
     }
   }
 
@@ -126,19 +126,23 @@ export class Evacuation {
       )
       regions.watch(this.#regionsWithSessions.filter((region) => region !== UNKNOWN_REGION))
     }
-    const failed = this.#regionsWithSessions.filter((region) => regions.outageMs(region) >= failoverAfterMs)
-    return [...new Set([...regions.drained, ...failed])].filter((region) => regions.isAssignedHere(region))
+    const failedRegions = this.#regionsWithSessions.filter(
+      (region) => regions.outageMs(region) >= failoverAfterMs,
+    )
+    return [...new Set([...regions.drained, ...failedRegions])].filter((region) =>
+      regions.isAssignedHere(region),
+    )
   }
 
   /** Moves up to `limit` sessions out of the region, and returns the number of attempted moves. */
-  async #evacuate(region: string, limit: number): Promise<number> {
+  async #evacuateRegion(region: string, limit: number): Promise<number> {
     const { store, runtime, log } = this.#deps
     const progress = this.#progressByRegion.get(region) ?? { moved: 0 }
     this.#progressByRegion.set(region, progress)
-    let attempted = 0
-    while (attempted < limit && !this.#stop.signal.aborted) {
+    let attemptCount = 0
+    while (attemptCount < limit && !this.#stop.signal.aborted) {
       const { after } = progress
-      const page = { limit: Math.min(PAGE_SIZE, limit - attempted), ...(after && { after }) }
+      const page = { limit: Math.min(PAGE_SIZE, limit - attemptCount), ...(after && { after }) }
       const query = { region, nowMs: runtime.wallNowMs(), ...page }
       const { sessions, next } = await this.#withTimeout((deadline) => store.listActive(query, deadline))
       if (sessions.length > 0) await this.#countTargets()
@@ -148,7 +152,7 @@ export class Evacuation {
       }
       progress.after = next
       progress.moved += await this.#moveAll(sessions)
-      attempted += sessions.length
+      attemptCount += sessions.length
       if (next) continue
       if (!after && sessions.length === 0 && progress.moved > 0) {
         log.info('region evacuation complete', { of_region: region, sessions: progress.moved })
@@ -156,7 +160,7 @@ export class Evacuation {
       }
       break
     }
-    return attempted
+    return attemptCount
   }
 
   /**
@@ -166,12 +170,16 @@ export class Evacuation {
   async #countTargets(): Promise<void> {
     const { store, regions, runtime } = this.#deps
     if (runtime.monotonicNowMs() - this.#countedAtMs < POLL_INTERVAL_MS) return
-    const limited = regions.availableServers().filter(({ facts }) => facts.isProven && facts.capacity)
+    const serversWithCapacityLimit = regions
+      .availableServers()
+      .filter(({ metadata }) => metadata.isProven && metadata.capacity)
     const count = async (region: string) => {
       const activeSessions = await this.#withTimeout((deadline) => store.countActive(region, deadline))
       this.#counts.set(region, { activeSessions, countedAtMs: runtime.wallNowMs() })
     }
-    await Promise.allSettled([...new Set(limited.map(({ facts }) => facts.region))].map(count))
+    await Promise.allSettled(
+      [...new Set(serversWithCapacityLimit.map(({ metadata }) => metadata.region))].map(count),
+    )
     this.#countedAtMs = runtime.monotonicNowMs()
   }
 
@@ -190,19 +198,19 @@ export class Evacuation {
     const moveNext = async () => {
       for (const session of remaining) {
         if (this.#stop.signal.aborted) return
-        if (await this.#move(session)) moved += 1
+        if (await this.#moveSession(session)) moved += 1
       }
     }
     await Promise.all(Array.from({ length: MOVE_CONCURRENCY }, moveNext))
     return moved
   }
 
-  async #move({ sessionId, region: from }: Session): Promise<boolean> {
+  async #moveSession({ sessionId, region: from }: Session): Promise<boolean> {
     const { store, events, runtime, log } = this.#deps
-    const best = this.#pickTarget(from)
-    if (!best) return false
-    const undo = this.#starts.add(best.instance, best.siblings)
-    const command = { from, to: best.instance.region, nowMs: runtime.wallNowMs() }
+    const targetServer = this.#pickTarget(from)
+    if (!targetServer) return false
+    const undo = this.#starts.add(targetServer.instance, targetServer.siblings)
+    const command = { from, to: targetServer.instance.region, nowMs: runtime.wallNowMs() }
     try {
       const result = await this.#withTimeout((deadline) => store.move(sessionId, command, deadline))
       if (result?.hasMoved) {
@@ -225,22 +233,25 @@ export class Evacuation {
    */
   #pickTarget(from: string): RankedServer | undefined {
     return (
-      this.#place(from, ({ role, isProven }) => role === 'regional' && isProven) ??
-      this.#place(from, ({ role }) => role === 'main') ??
-      this.#place(from, ({ isProven }) => !isProven)
+      this.#selectTargetServer(from, ({ role, isProven }) => role === 'regional' && isProven) ??
+      this.#selectTargetServer(from, ({ role }) => role === 'main') ??
+      this.#selectTargetServer(from, ({ isProven }) => !isProven)
     )
   }
 
-  #place(from: string, isCandidate: (facts: ServerMetadata) => boolean): RankedServer | undefined {
+  #selectTargetServer(
+    from: string,
+    isCandidate: (metadata: ServerMetadata) => boolean,
+  ): RankedServer | undefined {
     const servers = this.#deps.regions
       .availableServers()
-      .filter(({ facts }) => isCandidate(facts) && facts.region !== from)
-      .map(({ facts }) => ({
-        ...facts,
+      .filter(({ metadata }) => isCandidate(metadata) && metadata.region !== from)
+      .map(({ metadata }) => ({
+        ...metadata,
         liveness: 'available' as const,
         lastSeenAtMs: 0,
-        countedAtMs: facts.countedAt ?? 0,
-        ...(facts.capacity !== undefined && this.#counts.get(facts.region)),
+        countedAtMs: metadata.countedAt ?? 0,
+        ...(metadata.capacity !== undefined && this.#counts.get(metadata.region)),
       }))
     const { ranked } = place(servers, PLACEMENT_POLICIES.load, { turn: 0 }, this.#starts)
     return ranked.find(({ freeSlots }) => freeSlots > 0)

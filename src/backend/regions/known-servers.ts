@@ -15,7 +15,7 @@ const MAX_COUNT_DELAY_MS = 30_000
 const MESH_JOIN_GRACE_MS = 1_000
 
 interface Entry {
-  readonly facts: ServerMetadata
+  readonly metadata: ServerMetadata
   /** The server's node name in the mesh, if it has ever been a member. */
   readonly node?: string
   /**
@@ -58,9 +58,9 @@ export class KnownServers {
    * Records a registration or a heartbeat, which use the same message. The server's old metadata is replaced.
    */
   register(registration: RegionRegistration): RegionInstance {
-    const facts: ServerMetadata = { ...registration, role: 'regional' }
-    const entry = this.#replace(facts)
-    const key = serverKey(facts)
+    const metadata: ServerMetadata = { ...registration, role: 'regional' }
+    const entry = this.#replaceRegistration(metadata)
+    const key = serverKey(metadata)
     if (!this.#pendingRegistrations.has(key)) this.#pendingRegistrations.set(key, entry.seenAtMs)
     return this.#toInstance(entry)
   }
@@ -69,24 +69,25 @@ export class KnownServers {
    * Removes and returns the pending registrations of servers that are not mesh members. Other main servers
    * can learn about these servers only through the registry.
    */
-  takeRegistered(limit: number): { readonly facts: ServerMetadata; readonly atMs: number }[] {
-    const taken: { readonly facts: ServerMetadata; readonly atMs: number }[] = []
+  takeRegistered(limit: number): { readonly metadata: ServerMetadata; readonly atMs: number }[] {
+    const registrations: { readonly metadata: ServerMetadata; readonly atMs: number }[] = []
     for (const [key, atMs] of this.#pendingRegistrations) {
-      if (taken.length === limit || this.#runtime.monotonicNowMs() - atMs < MESH_JOIN_GRACE_MS) break
+      if (registrations.length === limit || this.#runtime.monotonicNowMs() - atMs < MESH_JOIN_GRACE_MS) break
       this.#pendingRegistrations.delete(key)
       const entry = this.#entries.get(key)
-      if (entry?.state === 'registered') taken.push({ facts: entry.facts, atMs: entry.seenAtWallMs })
+      if (entry?.state === 'registered')
+        registrations.push({ metadata: entry.metadata, atMs: entry.seenAtWallMs })
     }
-    return taken
+    return registrations
   }
 
   /** Records a server that registered with another main server. `atMs` is on that main server's clock. */
-  addRemoteRegistration(facts: ServerMetadata, atMs: number): void {
-    const known = this.#entries.get(serverKey(facts))
+  addRemoteRegistration(metadata: ServerMetadata, atMs: number): void {
+    const knownEntry = this.#entries.get(serverKey(metadata))
     // Ignore a registration from before the server was declared dead. A running server will register again.
-    if (known?.state === 'lost' && atMs <= known.seenAtWallMs) return
+    if (knownEntry?.state === 'lost' && atMs <= knownEntry.seenAtWallMs) return
     try {
-      this.#replace(facts)
+      this.#replaceRegistration(metadata)
     } catch (error) {
       // Ignore a rejected entry. The other main server may have accepted it because that server's list was
       // not full or had no conflicting name.
@@ -95,32 +96,32 @@ export class KnownServers {
   }
 
   /** Records the metadata advertised by a live mesh member. */
-  updateMember(node: string, facts: ServerMetadata): void {
-    const key = serverKey(facts)
+  updateMember(node: string, metadata: ServerMetadata): void {
+    const key = serverKey(metadata)
     for (const [otherKey, other] of this.#entries) {
       if (otherKey === key) continue
-      const hasMoved = isSameInstance(other.facts, facts) && !this.#isAvailable(other)
-      if (other.node === node || (hasMoved && !this.#entries.has(key))) this.#remove(otherKey)
+      const hasMoved = isSameInstance(other.metadata, metadata) && !this.#isAvailable(other)
+      if (other.node === node || (hasMoved && !this.#entries.has(key))) this.#removeEntry(otherKey)
     }
-    if (this.#entries.has(key) || this.#makeRoom()) this.#put(facts, 'member', node)
+    if (this.#entries.has(key) || this.#makeRoom()) this.#putEntry(metadata, 'member', node)
   }
 
   /** Records that the mesh declared a node dead. Its server gets no sessions until it registers again. */
   markLost(node: string): void {
     const entry = this.#findByNode(node)
-    if (entry?.state === 'member') this.#put(entry.facts, 'lost', node)
+    if (entry?.state === 'member') this.#putEntry(entry.metadata, 'lost', node)
   }
 
   /** Records that a node left the mesh, which means that its server is shutting down. */
   markLeft(node: string): void {
     const entry = this.#findByNode(node)
-    if (entry?.state === 'member') this.#put({ ...entry.facts, draining: true }, 'registered', node)
+    if (entry?.state === 'member') this.#putEntry({ ...entry.metadata, draining: true }, 'registered', node)
   }
 
   /** Called when this server's own mesh node stops. From then on, availability depends only on heartbeats. */
   markMeshStopped(): void {
-    for (const { facts, state, node } of this.#entries.values())
-      if (state === 'member') this.#put(facts, 'registered', node)
+    for (const { metadata, state, node } of this.#entries.values())
+      if (state === 'member') this.#putEntry(metadata, 'registered', node)
   }
 
   /**
@@ -133,7 +134,7 @@ export class KnownServers {
     const instances: RegionInstance[] = []
     for (const key of this.#sortedKeys) {
       const entry = this.#entries.get(key)
-      if (entry?.facts.role === 'regional' && !this.#reservedRegions.includes(entry.facts.region))
+      if (entry?.metadata.role === 'regional' && !this.#reservedRegions.includes(entry.metadata.region))
         instances.push(this.#toInstance(entry))
     }
     return instances
@@ -142,22 +143,22 @@ export class KnownServers {
   /** Returns whether the region has an available server. Main servers count too, because they run sessions. */
   hasAvailable(region: string, mustBeAuthenticated: boolean): boolean {
     return this.#entries.values().some((entry) => {
-      const { facts } = entry
-      if (facts.region !== region || (mustBeAuthenticated && !facts.isProven)) return false
-      return !facts.draining && this.#isAvailable(entry)
+      const { metadata } = entry
+      if (metadata.region !== region || (mustBeAuthenticated && !metadata.isProven)) return false
+      return !metadata.draining && this.#isAvailable(entry)
     })
   }
 
   /**
    * Returns true if the lease holder is known to be draining or unavailable, and false for an unknown server.
    */
-  isKnownUnavailable({ name, facts, registered }: ServerLease): boolean {
-    const entry = registered ? this.#entries.get(serverKey(facts)) : this.#findByNode(name)
-    return entry !== undefined && (entry.facts.draining || !this.#isAvailable(entry))
+  isKnownUnavailable({ name, metadata, registered }: ServerLease): boolean {
+    const entry = registered ? this.#entries.get(serverKey(metadata)) : this.#findByNode(name)
+    return entry !== undefined && (entry.metadata.draining || !this.#isAvailable(entry))
   }
 
-  #replace(facts: ServerMetadata): Entry {
-    const { region, instance, isProven } = facts
+  #replaceRegistration(metadata: ServerMetadata): Entry {
+    const { region, instance, isProven } = metadata
     if (this.#reservedRegions.includes(region)) {
       throw new RegistrationRejectedError(
         'region_name_reserved',
@@ -165,48 +166,60 @@ export class KnownServers {
       )
     }
     this.#removeExpired()
-    const before = [...this.#entries].filter(([, known]) => isSameInstance(known.facts, facts))
-    if (!isProven && before.some(([, known]) => this.#isAuthenticatedAndRunning(known))) {
+    const sameInstanceEntries = [...this.#entries].filter(([, knownEntry]) =>
+      isSameInstance(knownEntry.metadata, metadata),
+    )
+    if (
+      !isProven &&
+      sameInstanceEntries.some(([, knownEntry]) => this.#isAuthenticatedAndRunning(knownEntry))
+    ) {
       throw new RegistrationRejectedError(
         'forbidden',
         `an authenticated server is already registered as "${instance}" in region "${region}"; use a token from \`gamemesh token\` or a different instance name`,
       )
     }
-    const key = serverKey(facts)
+    const key = serverKey(metadata)
     // Remove entries with the same instance name at another address. Keep mesh members, because several
     // running members may share an instance name.
-    const replaced = before.filter(([other, { state }]) => other !== key && state !== 'member')
-    for (const [other] of replaced) this.#remove(other)
-    const known = this.#entries.get(key)
-    if (!known && !this.#makeRoom()) {
+    const replacedEntries = sameInstanceEntries.filter(
+      ([other, { state }]) => other !== key && state !== 'member',
+    )
+    for (const [other] of replacedEntries) this.#removeEntry(other)
+    const knownEntry = this.#entries.get(key)
+    if (!knownEntry && !this.#makeRoom()) {
       throw new RegistrationRejectedError(
         'registry_full',
         `the registry is full (${MAX_KNOWN_SERVERS} servers); stop unused servers and retry after their entries expire`,
       )
     }
-    return this.#put(facts, known?.state === 'member' ? 'member' : 'registered', known?.node)
+    return this.#putEntry(
+      metadata,
+      knownEntry?.state === 'member' ? 'member' : 'registered',
+      knownEntry?.node,
+    )
   }
 
-  #put(reported: ServerMetadata, state: Entry['state'], node: string | undefined): Entry {
-    const key = serverKey(reported)
-    const known = this.#entries.get(key)
-    const facts = known ? withNewestCount(reported, known.facts) : reported
+  #putEntry(reportedMetadata: ServerMetadata, state: Entry['state'], node: string | undefined): Entry {
+    const key = serverKey(reportedMetadata)
+    const knownEntry = this.#entries.get(key)
+    const metadata = knownEntry ? withNewestCount(reportedMetadata, knownEntry.metadata) : reportedMetadata
     const nowMs = this.#runtime.monotonicNowMs()
-    const isRepeated = facts.countedAt !== undefined && facts.countedAt === known?.facts.countedAt
+    const isRepeated =
+      metadata.countedAt !== undefined && metadata.countedAt === knownEntry?.metadata.countedAt
     const entry: Entry = {
-      facts,
+      metadata,
       state,
       ...(node !== undefined && { node }),
       seenAtMs: nowMs,
       seenAtWallMs: this.#runtime.wallNowMs(),
-      countedAtMs: isRepeated && known ? known.countedAtMs : nowMs,
+      countedAtMs: isRepeated && knownEntry ? knownEntry.countedAtMs : nowMs,
     }
-    if (!known) this.#sortedKeys = undefined
+    if (!knownEntry) this.#sortedKeys = undefined
     this.#entries.set(key, entry)
     return entry
   }
 
-  #remove(key: string): void {
+  #removeEntry(key: string): void {
     this.#entries.delete(key)
     this.#pendingRegistrations.delete(key)
     this.#sortedKeys = undefined
@@ -218,7 +231,7 @@ export class KnownServers {
 
   /** An unauthenticated registration cannot replace an authenticated server that is still running. */
   #isAuthenticatedAndRunning(entry: Entry): boolean {
-    return entry.facts.isProven && !entry.facts.draining && this.#isAvailable(entry)
+    return entry.metadata.isProven && !entry.metadata.draining && this.#isAvailable(entry)
   }
 
   /**
@@ -227,22 +240,24 @@ export class KnownServers {
    */
   #makeRoom(): boolean {
     if (this.#entries.size < MAX_KNOWN_SERVERS) return true
-    const unauthenticated = [...this.#entries].filter(([, { facts }]) => !facts.isProven)
-    const [oldest] = unauthenticated.sort(([, a], [, b]) => a.seenAtMs - b.seenAtMs)
+    const unauthenticatedEntries = [...this.#entries].filter(([, { metadata }]) => !metadata.isProven)
+    const [oldest] = unauthenticatedEntries.sort(([, a], [, b]) => a.seenAtMs - b.seenAtMs)
     if (!oldest) return false
-    this.#remove(oldest[0])
+    this.#removeEntry(oldest[0])
     return true
   }
 
-  #isAvailable({ state, seenAtMs, facts }: Entry): boolean {
+  #isAvailable({ state, seenAtMs, metadata }: Entry): boolean {
     if (state !== 'registered') return state === 'member'
-    return this.#runtime.monotonicNowMs() - seenAtMs < UNAVAILABLE_AFTER_MISSED_HEARTBEATS * facts.intervalMs
+    return (
+      this.#runtime.monotonicNowMs() - seenAtMs < UNAVAILABLE_AFTER_MISSED_HEARTBEATS * metadata.intervalMs
+    )
   }
 
   #toInstance(entry: Entry): RegionInstance {
-    const { region, draining } = entry.facts
+    const { region, draining } = entry.metadata
     return {
-      ...entry.facts,
+      ...entry.metadata,
       draining: draining || this.drainedRegions.includes(region),
       liveness: this.#isAvailable(entry) ? 'available' : 'unavailable',
       lastSeenAtMs: entry.state === 'member' ? this.#runtime.wallNowMs() : entry.seenAtWallMs,
@@ -252,9 +267,9 @@ export class KnownServers {
 
   #removeExpired(): void {
     const nowMs = this.#runtime.monotonicNowMs()
-    for (const [key, { state, seenAtMs, facts }] of this.#entries) {
-      if (state !== 'member' && nowMs - seenAtMs >= REMOVE_AFTER_MISSED_HEARTBEATS * facts.intervalMs)
-        this.#remove(key)
+    for (const [key, { state, seenAtMs, metadata }] of this.#entries) {
+      if (state !== 'member' && nowMs - seenAtMs >= REMOVE_AFTER_MISSED_HEARTBEATS * metadata.intervalMs)
+        this.#removeEntry(key)
     }
   }
 }
@@ -264,11 +279,12 @@ export class KnownServers {
  * reported count that is older by more than `MAX_COUNT_DELAY_MS` is accepted anyway, on the assumption that
  * the sender's clock was set back.
  */
-function withNewestCount(reported: ServerMetadata, known: ServerMetadata): ServerMetadata {
-  const delayMs = (known.countedAt ?? 0) - (reported.countedAt ?? Infinity)
-  if (delayMs <= 0 || delayMs > MAX_COUNT_DELAY_MS || known.activeSessions === undefined) return reported
-  const { activeSessions, countedAt = 0 } = known
-  return { ...reported, activeSessions, countedAt }
+function withNewestCount(reportedMetadata: ServerMetadata, knownMetadata: ServerMetadata): ServerMetadata {
+  const delayMs = (knownMetadata.countedAt ?? 0) - (reportedMetadata.countedAt ?? Infinity)
+  if (delayMs <= 0 || delayMs > MAX_COUNT_DELAY_MS || knownMetadata.activeSessions === undefined)
+    return reportedMetadata
+  const { activeSessions, countedAt = 0 } = knownMetadata
+  return { ...reportedMetadata, activeSessions, countedAt }
 }
 
 function isSameInstance(a: ServerMetadata, b: ServerMetadata): boolean {

@@ -9,7 +9,7 @@ export interface MeshMember {
   readonly status: 'alive' | 'suspect' | 'dead' | 'left'
   readonly isSelf: boolean
   /** The member's metadata, or undefined if it has not arrived yet. */
-  readonly facts?: ServerMetadata
+  readonly metadata?: ServerMetadata
 }
 
 /** One member's view of the mesh membership. */
@@ -31,7 +31,7 @@ export interface Mesh {
   readonly origin: string
   members(): readonly MeshMember[]
   /** Publishes this server's metadata to all members. */
-  describe(facts: ServerMetadata): void
+  describe(metadata: ServerMetadata): void
   /** Queries every member, including this one, for its view of the membership. */
   queryViews(): Promise<readonly MeshView[]>
   /** Sends a message to all members. */

@@ -43,7 +43,7 @@ export class RegionHealth {
   readonly #runtime: Runtime
   #snapshot: Snapshot | undefined
   #meshResponseAtMs = Number.NEGATIVE_INFINITY
-  #watched: readonly string[] = []
+  #watchedRegions: readonly string[] = []
   /** When each watched region's outage started, on this server's monotonic clock. */
   #outageStartsMs = new Map<string, number>()
 
@@ -90,7 +90,7 @@ export class RegionHealth {
 
   /** Sets the regions whose outages are tracked. */
   watch(regions: readonly string[]): void {
-    this.#watched = regions
+    this.#watchedRegions = regions
     this.#updateOutages()
   }
 
@@ -112,10 +112,13 @@ export class RegionHealth {
     const snapshot = this.#freshSnapshot()
     if (!snapshot) return []
     const { content, localLease } = snapshot
-    const regions = new Set([...content.servers.map(({ facts }) => facts.region), ...this.#watched])
+    const regions = new Set([
+      ...content.servers.map(({ metadata }) => metadata.region),
+      ...this.#watchedRegions,
+    ])
     const rows: RegistryRow[] = []
     for (const region of regions) {
-      if (region !== localLease.facts.region && !this.isAssignedHere(region)) continue
+      if (region !== localLease.metadata.region && !this.isAssignedHere(region)) continue
       if (hasHadAuthenticatedServer(content, region) && !content.authenticatedRegions.includes(region))
         rows.push(toAuthenticatedRow(region))
       const storedMs = content.outagesMs.get(region) ?? 0
@@ -136,7 +139,7 @@ export class RegionHealth {
     const content = this.#freshSnapshot()?.content
     if (!content) return []
     return this.#runningServers().filter(
-      (server) => !this.drained.includes(server.facts.region) && countsForRegion(content, server),
+      (server) => !this.drained.includes(server.metadata.region) && countsForRegion(content, server),
     )
   }
 
@@ -159,7 +162,7 @@ export class RegionHealth {
     if (!snapshot) return
     const { content, atMs } = snapshot
     const startsMs = new Map<string, number>()
-    for (const region of this.#watched) {
+    for (const region of this.#watchedRegions) {
       if (hasRunningServer(content, region)) continue
       const storedStartMs = atMs - (content.outagesMs.get(region) ?? 0)
       startsMs.set(region, Math.min(storedStartMs, this.#outageStartsMs.get(region) ?? atMs))
@@ -169,7 +172,7 @@ export class RegionHealth {
 
   #runningServers(): ServerLease[] {
     const leases = this.#freshSnapshot()?.content.servers ?? []
-    return leases.filter((server) => !server.facts.draining && !this.#isServerUnavailable(server))
+    return leases.filter((server) => !server.metadata.draining && !this.#isServerUnavailable(server))
   }
 
   /**
@@ -186,8 +189,8 @@ export class RegionHealth {
    * Looks up staleness by server, not by lease. A server that registered before it joined the mesh has a
    * second lease, written by a main server, and both leases must become stale together.
    */
-  #isStale({ facts }: ServerLease): boolean {
-    return (this.#snapshot?.missedRenewals.get(serverKey(facts)) ?? 0) >= STALE_AFTER_RENEWALS
+  #isStale({ metadata }: ServerLease): boolean {
+    return (this.#snapshot?.missedRenewals.get(serverKey(metadata)) ?? 0) >= STALE_AFTER_RENEWALS
   }
 
   #isMeshResponsive(): boolean {
@@ -209,29 +212,29 @@ function countMissedRenewals(
   { servers }: RegistryContent,
   localLease: ServerLease,
 ): Map<string, number> {
-  const missed = new Map<string, number>()
-  if (!previous) return missed
-  const before = new Map(previous.content.servers.map(({ name, renewedAt }) => [name, renewedAt]))
+  const missedByServer = new Map<string, number>()
+  if (!previous) return missedByServer
+  const previousRenewals = new Map(previous.content.servers.map(({ name, renewedAt }) => [name, renewedAt]))
   const localRenewals = localLease.renewedAt === previous.localLease.renewedAt ? 0 : 1
-  for (const { name, facts, renewedAt } of servers) {
-    const key = serverKey(facts)
-    if (renewedAt !== undefined && renewedAt === before.get(name))
-      missed.set(key, (previous.missedRenewals.get(key) ?? 0) + localRenewals)
+  for (const { name, metadata, renewedAt } of servers) {
+    const key = serverKey(metadata)
+    if (renewedAt !== undefined && renewedAt === previousRenewals.get(name))
+      missedByServer.set(key, (previous.missedRenewals.get(key) ?? 0) + localRenewals)
   }
   // A server's registration can outlive the lease that the server wrote. Keep the server marked as stale
   // until it sends a new heartbeat.
   const heartbeats = new Map(previous.content.servers.map(({ name, registered }) => [name, registered?.atMs]))
-  for (const { name, facts, registered } of servers) {
-    const key = serverKey(facts)
+  for (const { name, metadata, registered } of servers) {
+    const key = serverKey(metadata)
     const wasStale = (previous.missedRenewals.get(key) ?? 0) >= STALE_AFTER_RENEWALS
     if (wasStale && registered && registered.atMs === heartbeats.get(name))
-      missed.set(key, STALE_AFTER_RENEWALS)
+      missedByServer.set(key, STALE_AFTER_RENEWALS)
   }
   // Two leases share a key when a server restarts on another host. The renewed lease takes precedence.
-  for (const { name, facts, renewedAt, registered } of servers)
-    if (!registered && (renewedAt === undefined || renewedAt !== before.get(name)))
-      missed.delete(serverKey(facts))
-  return missed
+  for (const { name, metadata, renewedAt, registered } of servers)
+    if (!registered && (renewedAt === undefined || renewedAt !== previousRenewals.get(name)))
+      missedByServer.delete(serverKey(metadata))
+  return missedByServer
 }
 
 /** Whether the region has, or ever had, an authenticated server. */
@@ -241,7 +244,7 @@ function hasHadAuthenticatedServer(
 ): boolean {
   return (
     authenticatedRegions.includes(region) ||
-    servers.some(({ facts }) => facts.region === region && facts.isProven)
+    servers.some(({ metadata }) => metadata.region === region && metadata.isProven)
   )
 }
 
@@ -249,8 +252,8 @@ function hasHadAuthenticatedServer(
  * Returns whether the server counts toward its region's availability. Once a region has had an authenticated
  * server, unauthenticated servers are ignored, so that a fake registration cannot hide an outage.
  */
-function countsForRegion(content: RegistryContent, { facts }: ServerLease): boolean {
-  return facts.isProven || !hasHadAuthenticatedServer(content, facts.region)
+function countsForRegion(content: RegistryContent, { metadata }: ServerLease): boolean {
+  return metadata.isProven || !hasHadAuthenticatedServer(content, metadata.region)
 }
 
 /**
@@ -259,12 +262,12 @@ function countsForRegion(content: RegistryContent, { facts }: ServerLease): bool
  */
 function hasRunningServer(content: RegistryContent, region: string): boolean {
   return regionLeases(content, region).some(
-    ({ facts, registered }) => !(registered && facts.isProven && facts.draining),
+    ({ metadata, registered }) => !(registered && metadata.isProven && metadata.draining),
   )
 }
 
 function regionLeases(content: RegistryContent, region: string): ServerLease[] {
   return content.servers.filter(
-    (server) => server.facts.region === region && countsForRegion(content, server),
+    (server) => server.metadata.region === region && countsForRegion(content, server),
   )
 }

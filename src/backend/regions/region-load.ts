@@ -34,8 +34,8 @@ export function groupKey({ region, isProven }: RegionInstance): string {
  */
 export function serverWithNewestCount(servers: readonly RegionInstance[]): RegionInstance | undefined {
   if (servers.length === 1) return servers[0]
-  const counted = servers.filter(({ activeSessions }) => activeSessions !== undefined)
-  const [first, ...others] = counted.length > 0 ? counted : servers
+  const serversWithCount = servers.filter(({ activeSessions }) => activeSessions !== undefined)
+  const [first, ...others] = serversWithCount.length > 0 ? serversWithCount : servers
   return others.reduce(
     (newest, server) => (newest && newest.countedAtMs >= server.countedAtMs ? newest : server),
     first,
@@ -79,11 +79,11 @@ function divideSessions(servers: readonly RegionInstance[]): [RegionInstance, nu
   const activeSessions = serverWithNewestCount(servers)?.activeSessions
   if (activeSessions === undefined) return servers.map((server) => [server, undefined])
   const available = servers.filter(acceptsSessions)
-  const serving = available.length > 0 ? available : servers
+  const servingServers = available.length > 0 ? available : servers
   let cumulativeShare = 0
   let cumulativeSessions = 0
   return servers.map((server) => {
-    if (serving.includes(server)) cumulativeShare += capacityShare(server, serving)
+    if (servingServers.includes(server)) cumulativeShare += capacityShare(server, servingServers)
     const sessions = Math.round(cumulativeShare * activeSessions) - cumulativeSessions
     cumulativeSessions += sessions
     return [server, sessions]

@@ -31,8 +31,8 @@ export class RegionNames {
     const { localRegion, servers } = this.#deps
     const inMemory = [localRegion, ...servers.list().map((server) => server.region)]
     if (inMemory.includes(region)) return
-    const known = new Set([...inMemory, ...(await this.#readStored(deadline))])
-    if (!known.has(region)) throw new RegionNotFoundError(region, [...known].sort())
+    const knownRegions = new Set([...inMemory, ...(await this.#readStored(deadline))])
+    if (!knownRegions.has(region)) throw new RegionNotFoundError(region, [...knownRegions].sort())
   }
 
   async #readStored(deadline: Deadline): Promise<string[]> {
@@ -44,6 +44,6 @@ export class RegionNames {
       within(deadline, 'reading the server registry', content),
       store.activeRegions(deadline),
     ])
-    return [...servers.map(({ facts }) => facts.region), ...drainedRegions, ...regionsWithSessions]
+    return [...servers.map(({ metadata }) => metadata.region), ...drainedRegions, ...regionsWithSessions]
   }
 }

@@ -23,15 +23,17 @@ export function relocateOnMain(placer: Placer, regions: Regions, localRegion: st
   return async ({ sessionId, userId, region }, context) => {
     const lastRegion = await placer.findLastRegion(userId, context)
     const { ranked } = placer.place({ sessionId, userId, idFrom: 'here', mayRepeat: true }, lastRegion)
-    const best = ranked.find(
+    const targetServer = ranked.find(
       ({ instance, freeSlots }) =>
         instance.region !== region && freeSlots > 0 && placer.isReachable(instance),
     )
     // Prefer the main server to an unauthenticated server, because a move never checks that its target works.
-    if (!best?.instance.isProven && localRegion !== undefined && localRegion !== region) return localRegion
-    if (!best || (best.freeSlots !== Infinity && regions.drained.includes(region))) return undefined
-    placer.recordStart(best)
-    return best.instance.region
+    if (!targetServer?.instance.isProven && localRegion !== undefined && localRegion !== region)
+      return localRegion
+    if (!targetServer || (targetServer.freeSlots !== Infinity && regions.drained.includes(region)))
+      return undefined
+    placer.recordStart(targetServer)
+    return targetServer.instance.region
   }
 }
 
@@ -41,7 +43,8 @@ export function relocateOnRegional(admission: Admission, regions: Regions, local
     const { drained } = regions
     if (drained.includes(localRegion) || (admission.isLimited && drained.includes(region))) return undefined
     if (admission.tryReserve()) return localRegion
-    return regions.availableServers().find(({ facts }) => facts.role === 'main' && facts.capacity !== 0)
-      ?.facts.region
+    return regions
+      .availableServers()
+      .find(({ metadata }) => metadata.role === 'main' && metadata.capacity !== 0)?.metadata.region
   }
 }

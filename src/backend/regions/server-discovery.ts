@@ -78,7 +78,7 @@ export class ServerDiscovery {
   #loops: readonly Promise<void>[] = []
   #mesh: Mesh | undefined
   /** The metadata that this server last advertised. */
-  #advertised: ServerMetadata | undefined
+  #advertisedMetadata: ServerMetadata | undefined
   /** The last heartbeat time of each registration in the registry, by lease name. */
   #heartbeatTimes = new Map<string, number>()
   #discoveryDeadlineMs = 0
@@ -107,8 +107,8 @@ export class ServerDiscovery {
   get isDiscovering(): boolean {
     if (this.#deps.runtime.monotonicNowMs() >= this.#discoveryDeadlineMs) return false
     if (!this.#leases) return true
-    const others = this.members().filter(({ isSelf }) => !isSelf)
-    if (others.length > 0) return others.some(({ status, facts }) => status === 'alive' && !facts)
+    const peers = this.members().filter(({ isSelf }) => !isSelf)
+    if (peers.length > 0) return peers.some(({ status, metadata }) => status === 'alive' && !metadata)
     return this.#leases.some(
       ({ name, meshAddress }) => meshAddress !== undefined && name !== this.#mesh?.name,
     )
@@ -158,7 +158,7 @@ export class ServerDiscovery {
     const { registry, runtime } = this.#deps
     await this.#withTimeout(REGISTRY_TIMEOUT_MS, registry.put(toDrainRow(region, isDrained)))
     this.#drainedAt = runtime.wallNowMs()
-    if (this.#mesh) this.#advertise(this.#mesh)
+    if (this.#mesh) this.#advertiseMetadata(this.#mesh)
     await this.readRegistry()
   }
 
@@ -175,7 +175,7 @@ export class ServerDiscovery {
     this.#leases = content.servers
     regionHealth.recordSnapshot(content, mesh.name)
     this.#importRegistrations(content, mesh)
-    this.#join(content, mesh)
+    this.#joinMesh(content, mesh)
   }
 
   async #syncRegistry(): Promise<void> {
@@ -222,16 +222,17 @@ export class ServerDiscovery {
       },
     })
     log.info('mesh node started', { name: mesh.name, address: mesh.address })
-    this.#advertise(mesh)
+    this.#advertiseMetadata(mesh)
     return mesh
   }
 
-  #onMemberChange({ name, address, status, isSelf, facts }: MeshMember): void {
+  #onMemberChange({ name, address, status, isSelf, metadata }: MeshMember): void {
     if (isSelf) return
-    if (facts?.hasFeeds && (status === 'alive' || status === 'suspect')) this.#peersWithSubscribers.add(name)
+    if (metadata?.hasFeeds && (status === 'alive' || status === 'suspect'))
+      this.#peersWithSubscribers.add(name)
     else this.#peersWithSubscribers.delete(name)
     const { servers, log } = this.#deps
-    const fields = { server: name, region: facts?.region }
+    const fields = { server: name, region: metadata?.region }
     if (status === 'dead' || status === 'left') this.#peerDrainedAt.delete(name)
     if (status === 'dead') {
       log.warn('a server in the mesh stopped responding', fields)
@@ -241,9 +242,9 @@ export class ServerDiscovery {
       log.info('a server left the mesh', fields)
       return servers.markLeft(name)
     }
-    if (!facts) return
-    servers.updateMember(name, this.#withReachableUrl(facts, parseAddress(address).host))
-    const { drainedAt } = facts
+    if (!metadata) return
+    servers.updateMember(name, this.#withReachableUrl(metadata, parseAddress(address).host))
+    const { drainedAt } = metadata
     if (drainedAt === undefined || drainedAt === this.#peerDrainedAt.get(name)) return
     this.#peerDrainedAt.set(name, drainedAt)
     this.readRegistry().catch(() => {
@@ -252,15 +253,15 @@ export class ServerDiscovery {
   }
 
   #currentMetadata(mesh: Mesh): ServerMetadata {
-    const facts = this.#deps.describe(mesh.origin)
-    return this.#drainedAt === undefined ? facts : { ...facts, drainedAt: this.#drainedAt }
+    const metadata = this.#deps.describe(mesh.origin)
+    return this.#drainedAt === undefined ? metadata : { ...metadata, drainedAt: this.#drainedAt }
   }
 
   #buildLease(mesh: Mesh): ServerLease {
     const { name, address: meshAddress } = mesh
     return {
       name,
-      facts: this.#currentMetadata(mesh),
+      metadata: this.#currentMetadata(mesh),
       meshAddress,
       renewedAt: this.#deps.runtime.wallNowMs(),
     }
@@ -269,36 +270,39 @@ export class ServerDiscovery {
   async #advertiseChanges(): Promise<void> {
     const mesh = this.#mesh
     if (!mesh) return
-    this.#advertise(mesh)
+    this.#advertiseMetadata(mesh)
     await this.#shareRegistrations(mesh)
   }
 
-  #advertise(mesh: Mesh): void {
-    const facts = this.#currentMetadata(mesh)
-    if (this.#advertised && !hasSignificantChange(this.#advertised, facts)) return
-    this.#advertised = facts
-    mesh.describe(facts)
-    this.#deps.servers.updateMember(mesh.name, facts)
+  #advertiseMetadata(mesh: Mesh): void {
+    const metadata = this.#currentMetadata(mesh)
+    if (this.#advertisedMetadata && !hasSignificantChange(this.#advertisedMetadata, metadata)) return
+    this.#advertisedMetadata = metadata
+    mesh.describe(metadata)
+    this.#deps.servers.updateMember(mesh.name, metadata)
   }
 
   /** Writes leases for registered servers outside the mesh, so that other main servers can find them. */
   async #shareRegistrations(mesh: Mesh): Promise<void> {
     const { servers, registry, log } = this.#deps
     const { host: at } = parseAddress(mesh.address)
-    for (const { facts: registration, atMs } of servers.takeRegistered(MAX_REGISTRATIONS_PER_ROUND)) {
-      const facts = { ...registration, intervalMs: Math.max(registration.intervalMs, MIN_SHARED_INTERVAL_MS) }
-      const name = `${facts.region}/${facts.instance}`
+    for (const { metadata: registration, atMs } of servers.takeRegistered(MAX_REGISTRATIONS_PER_ROUND)) {
+      const metadata = {
+        ...registration,
+        intervalMs: Math.max(registration.intervalMs, MIN_SHARED_INTERVAL_MS),
+      }
+      const name = `${metadata.region}/${metadata.instance}`
       if (
-        !facts.isProven &&
+        !metadata.isProven &&
         !this.#heartbeatTimes.has(name) &&
         this.#heartbeatTimes.size >= MAX_UNAUTHENTICATED_IN_REGISTRY
       )
         continue
-      const ttlMs = UNAVAILABLE_AFTER_MISSED_HEARTBEATS * facts.intervalMs
+      const ttlMs = UNAVAILABLE_AFTER_MISSED_HEARTBEATS * metadata.intervalMs
       try {
         await this.#withTimeout(
           REGISTRY_TIMEOUT_MS,
-          registry.renewLease({ name, facts, registered: { at, atMs } }, ttlMs),
+          registry.renewLease({ name, metadata, registered: { at, atMs } }, ttlMs),
         )
         this.#heartbeatTimes.set(name, atMs)
       } catch (error) {
@@ -311,27 +315,30 @@ export class ServerDiscovery {
   }
 
   #importRegistrations({ servers }: RegistryContent, mesh: Mesh): void {
-    const before = this.#heartbeatTimes
-    const now = new Map<string, number>()
-    for (const { name, facts, registered } of servers) {
+    const previousHeartbeatTimes = this.#heartbeatTimes
+    const currentHeartbeatTimes = new Map<string, number>()
+    for (const { name, metadata, registered } of servers) {
       if (!registered) continue
-      now.set(name, registered.atMs)
+      currentHeartbeatTimes.set(name, registered.atMs)
       if (
-        before.get(name) === registered.atMs ||
-        mesh.members().some((member) => isLiveMemberFor(member, facts))
+        previousHeartbeatTimes.get(name) === registered.atMs ||
+        mesh.members().some((member) => isLiveMemberFor(member, metadata))
       )
         continue
-      this.#deps.servers.addRemoteRegistration(this.#withReachableUrl(facts, registered.at), registered.atMs)
+      this.#deps.servers.addRemoteRegistration(
+        this.#withReachableUrl(metadata, registered.at),
+        registered.atMs,
+      )
     }
-    this.#heartbeatTimes = now
+    this.#heartbeatTimes = currentHeartbeatTimes
   }
 
   /** Joins the servers that the mesh does not know yet. The mesh reconnects to lost members by itself. */
-  #join({ servers }: RegistryContent, mesh: Mesh): void {
-    const known = new Set(mesh.members().map(({ address }) => address))
+  #joinMesh({ servers }: RegistryContent, mesh: Mesh): void {
+    const knownAddresses = new Set(mesh.members().map(({ address }) => address))
     const addresses = servers
       .flatMap(({ meshAddress }) => meshAddress ?? [])
-      .filter((address) => !known.has(address))
+      .filter((address) => !knownAddresses.has(address))
       .slice(0, MAX_JOIN_ADDRESSES)
     const nowMs = this.#deps.runtime.monotonicNowMs()
     if (addresses.length === 0 || nowMs < this.#nextJoinAtMs) return
@@ -355,13 +362,13 @@ export class ServerDiscovery {
   }
 
   /** Replaces a loopback address in a remote server's URL with `host`, so that this server can connect. */
-  #withReachableUrl(facts: ServerMetadata, host: string): ServerMetadata {
+  #withReachableUrl(metadata: ServerMetadata, host: string): ServerMetadata {
     const localHost = this.#mesh && parseAddress(this.#mesh.address).host
-    if (localHost === undefined || localHost === host || isLoopback(localHost)) return facts
-    const url = new URL(facts.baseUrl)
-    if (!isLoopback(url.hostname)) return facts
+    if (localHost === undefined || localHost === host || isLoopback(localHost)) return metadata
+    const url = new URL(metadata.baseUrl)
+    if (!isLoopback(url.hostname)) return metadata
     url.hostname = host.includes(':') ? `[${host}]` : host
-    return { ...facts, baseUrl: url.href.replace(/\/+$/, '') }
+    return { ...metadata, baseUrl: url.href.replace(/\/+$/, '') }
   }
 
   #withTimeout<T>(ms: number, work: Promise<T>): Promise<T> {
@@ -371,21 +378,25 @@ export class ServerDiscovery {
   }
 }
 
-function hasSignificantChange(advertised: ServerMetadata, now: ServerMetadata): boolean {
-  const { activeSessions: before = 0, countedAt: previousCountedAt = 0, ...previousFields } = advertised
-  const { activeSessions = 0, countedAt = 0, ...currentFields } = now
+function hasSignificantChange(advertised: ServerMetadata, current: ServerMetadata): boolean {
+  const {
+    activeSessions: previousCount = 0,
+    countedAt: previousCountedAt = 0,
+    ...previousFields
+  } = advertised
+  const { activeSessions = 0, countedAt = 0, ...currentFields } = current
   return (
-    Math.abs(activeSessions - before) > before * MIN_COUNT_CHANGE ||
+    Math.abs(activeSessions - previousCount) > previousCount * MIN_COUNT_CHANGE ||
     countedAt - previousCountedAt >= MAX_COUNT_AGE_MS ||
     JSON.stringify(currentFields) !== JSON.stringify(previousFields)
   )
 }
 
-function isLiveMemberFor({ status, facts }: MeshMember, server: ServerMetadata): boolean {
+function isLiveMemberFor({ status, metadata }: MeshMember, server: ServerMetadata): boolean {
   return (
     (status === 'alive' || status === 'suspect') &&
-    facts !== undefined &&
-    serverKey(facts) === serverKey(server)
+    metadata !== undefined &&
+    serverKey(metadata) === serverKey(server)
   )
 }
 

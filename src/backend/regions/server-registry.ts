@@ -19,11 +19,11 @@ export interface ServerMetadata extends RegionRegistration {
   readonly drainedAt?: number
 }
 
-/** A server's entry in the registry. Every field except `name` is stored as JSON and must not be renamed. */
+/** A server's entry in the registry. Stored as `StoredLease`, so its fields must not be renamed. */
 export interface ServerLease {
   /** The server's node name in the mesh. */
   readonly name: string
-  readonly facts: ServerMetadata
+  readonly metadata: ServerMetadata
   /** The address of the server's mesh node. Absent if the server is not a mesh member. */
   readonly meshAddress?: string
   /**
@@ -38,6 +38,9 @@ export interface ServerLease {
    */
   readonly registered?: { readonly at: string; readonly atMs: number }
 }
+
+/** The JSON of a lease row. The metadata is stored under the key `facts`, which existing clusters read. */
+type StoredLease = Omit<ServerLease, 'name' | 'metadata'> & { readonly facts: ServerMetadata }
 
 export interface RegistryContent {
   readonly servers: readonly ServerLease[]
@@ -73,7 +76,7 @@ export function withoutUnauthenticated(registry: ServerRegistry): ServerRegistry
       const content = await registry.read()
       return {
         ...content,
-        servers: content.servers.filter(({ facts, registered }) => !registered || facts.isProven),
+        servers: content.servers.filter(({ metadata, registered }) => !registered || metadata.isProven),
       }
     },
   }
@@ -102,8 +105,9 @@ export interface RegistryRow {
   readonly entry: string
 }
 
-export function toLeaseRow({ name, ...rest }: ServerLease): RegistryRow {
-  return { name, entry: JSON.stringify(rest) }
+export function toLeaseRow({ name, metadata, ...rest }: ServerLease): RegistryRow {
+  const storedLease: StoredLease = { facts: metadata, ...rest }
+  return { name, entry: JSON.stringify(storedLease) }
 }
 
 export function toDrainRow(region: string, isDrained: boolean): RegistryRow {
@@ -120,34 +124,36 @@ export function toOutageRow(region: string, outageMs: number): RegistryRow {
 
 /** Skips rows in an unknown format, which a newer version may have written. */
 export function parseRegistryRows(rows: readonly RegistryRow[]): RegistryContent {
-  const sorted = rows.toSorted((a, b) => (a.name < b.name ? -1 : 1))
+  const sortedRows = rows.toSorted((a, b) => (a.name < b.name ? -1 : 1))
   const byRegion = (prefix: string) =>
-    sorted
+    sortedRows
       .filter(({ name }) => name.startsWith(prefix))
       .map(({ name, entry }) => ({ region: name.slice(prefix.length), entry }))
-  const flagged = (prefix: string) =>
+  const regionsWithFlag = (prefix: string) =>
     byRegion(prefix).flatMap(({ region, entry }) => (entry === YES ? region : []))
   return {
-    servers: sorted.flatMap(parseLeaseRow),
-    drainedRegions: flagged(DRAINED),
-    authenticatedRegions: flagged(AUTHENTICATED),
+    servers: sortedRows.flatMap(parseLeaseRow),
+    drainedRegions: regionsWithFlag(DRAINED),
+    authenticatedRegions: regionsWithFlag(AUTHENTICATED),
     outagesMs: new Map(byRegion(OUTAGE).map(({ region, entry }) => [region, Number(entry) || 0])),
   }
 }
 
 function parseLeaseRow({ name, entry }: RegistryRow): ServerLease[] {
-  const server = tryParseJson(entry)
-  return isServerEntry(server) ? [{ ...server, name }] : []
+  const storedLease = tryParseJson(entry)
+  if (!isStoredLease(storedLease)) return []
+  const { facts: metadata, ...rest } = storedLease
+  return [{ ...rest, name, metadata }]
 }
 
 /** Parses another server's metadata from JSON, or returns undefined if the format is unknown. */
 export function parseServerMetadata(json: unknown): ServerMetadata | undefined {
-  const facts = typeof json === 'string' ? tryParseJson(json) : undefined
-  return isServerMetadata(facts) ? facts : undefined
+  const metadata = typeof json === 'string' ? tryParseJson(json) : undefined
+  return isServerMetadata(metadata) ? metadata : undefined
 }
 
 /** Builds a type guard. The compiler requires a check for every field of `T`. Unknown fields are allowed. */
-function shape<T>(checks: Record<keyof T, (value: unknown) => boolean>) {
+function createTypeGuard<T>(checks: Record<keyof T, (value: unknown) => boolean>) {
   const fields = Object.entries<(value: unknown) => boolean>(checks)
   return (value: unknown): value is T =>
     isObject(value) && fields.every(([name, check]) => check(value[name]))
@@ -159,12 +165,12 @@ const isString = (value: unknown) => typeof value === 'string'
 const isBoolean = (value: unknown) => typeof value === 'boolean'
 const isUrl = (value: unknown) => isString(value) && URL.canParse(value)
 const isCount = (value: unknown) => isInteger(value) && value >= 0 && value <= MAX_CAPACITY
-const hasCoordinates = shape<Location>({ latitude: Number.isFinite, longitude: Number.isFinite })
+const hasCoordinates = createTypeGuard<Location>({ latitude: Number.isFinite, longitude: Number.isFinite })
 /** Rejects extra fields, because a location is copied into API responses as is. */
 const isLocation = (value: unknown) =>
   hasCoordinates(value) && isValidLocation(value) && Object.keys(value).length === 2
 
-const isServerMetadata = shape<ServerMetadata>({
+const isServerMetadata = createTypeGuard<ServerMetadata>({
   role: (role) => role === 'main' || role === 'regional',
   region: (region) => isString(region) && isRegionName(region),
   instance: isString,
@@ -182,9 +188,9 @@ const isServerMetadata = shape<ServerMetadata>({
   drainedAt: optional(Number.isFinite),
 })
 
-const isServerEntry = shape<Omit<ServerLease, 'name'>>({
+const isStoredLease = createTypeGuard<StoredLease>({
   facts: isServerMetadata,
   meshAddress: optional(isString),
   renewedAt: optional(Number.isFinite),
-  registered: optional(shape({ at: isString, atMs: Number.isFinite })),
+  registered: optional(createTypeGuard({ at: isString, atMs: Number.isFinite })),
 })

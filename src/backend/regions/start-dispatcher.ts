@@ -21,7 +21,7 @@ import { regionLabel } from './region.ts'
 /** The maximum number of regional servers to try before the main server runs the session itself. */
 const MAX_FORWARD_ATTEMPTS = 5
 
-const AT_CAPACITY = 'no region has a free slot: add servers, or raise REGION_CAPACITY; see GET /api/regions'
+const AT_CAPACITY = 'every region is at capacity: add servers, or raise REGION_CAPACITY; see GET /api/regions'
 
 export type DispatchResult =
   | { readonly kind: 'session'; readonly result: StartResult }
@@ -58,17 +58,19 @@ export class StartDispatcher {
    * forwarding loop if a region is registered with the main server's own address.
    */
   start(request: PlacedStartRequest, forwarded: boolean, context: RequestContext): Promise<DispatchResult> {
-    if (!forwarded) return this.#place(request, context)
+    if (!forwarded) return this.#placeAndStart(request, context)
     return this.#runForwarded(request, context)
   }
 
   async #runForwarded(request: PlacedStartRequest, context: RequestContext): Promise<DispatchResult> {
     const { local, acceptsSessions } = this.#deps
     if (acceptsSessions) return { kind: 'session', result: await local.start(request, context) }
-    throw new NoRegionError('this server does not accept sessions, so it cannot run a forwarded start')
+    throw new NoRegionError(
+      'this server does not accept sessions, so it cannot handle a forwarded start request',
+    )
   }
 
-  async #place(request: PlacedStartRequest, context: RequestContext): Promise<DispatchResult> {
+  async #placeAndStart(request: PlacedStartRequest, context: RequestContext): Promise<DispatchResult> {
     const { placer, breakers, local, acceptsSessions } = this.#deps
     const lastRegion = await placer.findLastRegion(request.userId, context)
     const { ranked, hasFullRegion } = placer.place(request, lastRegion)
@@ -81,7 +83,7 @@ export class StartDispatcher {
       if (fullRegions.includes(region) || !breakers.tryAcquire(target.instance)) continue
       const attempt = { ...request, earlierAttempts: attempts }
       const undo = placer.recordStart(target)
-      const result = await this.#forward(target, attempt, context)
+      const result = await this.#forwardToServer(target, attempt, context)
       if (result.kind === 'failed' || result.response.status !== 201) undo()
       if (result.kind === 'answered') return { kind: 'relayed', response: result.response }
       // A full region does not count as an attempt, so that full regions cannot use up
@@ -107,7 +109,7 @@ export class StartDispatcher {
     }
   }
 
-  async #forward(
+  async #forwardToServer(
     { instance: target, why }: RankedServer,
     request: StartAttempt,
     context: RequestContext,
@@ -128,7 +130,7 @@ export class StartDispatcher {
     if (result.kind === 'answered') {
       breakers.succeeded(target)
       events.startForwarded(regionLabel(target), 'answered')
-      context.log.debug('start forwarded', {
+      context.log.debug('session start forwarded', {
         to_region: region,
         to_instance: instance,
         why: why(),
@@ -139,7 +141,7 @@ export class StartDispatcher {
     if (result.countsAsFailure) breakers.failed(target)
     events.startForwarded(regionLabel(target), result.reason)
     const isExpected = result.reason === 'region_full' || isCanceledByClient(context)
-    context.log[isExpected ? 'debug' : 'warn']('forwarding failed', {
+    context.log[isExpected ? 'debug' : 'warn']('failed to forward a session start', {
       to_region: region,
       to_instance: instance,
       reason: result.reason,
@@ -171,7 +173,10 @@ function impliesNoWrite(error: unknown): boolean {
 
 /** The main server wrote nothing, but a region whose response was lost may have created the session. */
 function outcomeUnknown(cause: unknown): OutcomeUnknownError {
-  return new OutcomeUnknownError('the start was forwarded to a region, which may have created the session', {
-    cause,
-  })
+  return new OutcomeUnknownError(
+    'the request was forwarded to a region, which may have created the session',
+    {
+      cause,
+    },
+  )
 }

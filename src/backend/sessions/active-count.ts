@@ -20,7 +20,7 @@ export class ActiveCount {
   #loop: Promise<void> | undefined
   #count: number | undefined
   #countedAtMs = 0
-  #added = 0
+  #addedCount = 0
   #baseline = { count: 0, added: 0 }
   /** Concurrent count queries are ordered by sequence number, because the wall clock can move backward. */
   #lastStartedQuery = 0
@@ -48,11 +48,11 @@ export class ActiveCount {
    * server has created or moved into the region since that refresh started.
    */
   get baseline(): { readonly count: number; readonly addedSince: number } {
-    return { count: this.#baseline.count, addedSince: this.#added - this.#baseline.added }
+    return { count: this.#baseline.count, addedSince: this.#addedCount - this.#baseline.added }
   }
 
   recordAdded(sessions = 1): void {
-    this.#added += sessions
+    this.#addedCount += sessions
   }
 
   /** Schedules an extra refresh unless one is already pending. It never rejects. */
@@ -95,7 +95,7 @@ export class ActiveCount {
 
   async refresh(): Promise<void> {
     const startedAtMs = this.#runtime.wallNowMs()
-    const added = this.#added
+    const addedAtStart = this.#addedCount
     const sequence = ++this.#lastStartedQuery
     // A heartbeat may have started a newer refresh that finished first.
     const isStale = () => sequence < this.#lastAppliedQuery
@@ -105,7 +105,7 @@ export class ActiveCount {
       )
       if (isStale()) return
       this.#lastAppliedQuery = sequence
-      this.#baseline = { count, added }
+      this.#baseline = { count, added: addedAtStart }
       this.#count = count
       this.#countedAtMs = startedAtMs
     } catch {

@@ -57,8 +57,8 @@ export interface StartState {
 }
 
 type StartDecision =
-  /** `ends` holds the user's previous session, if the same atomic write must end that session. */
-  | { readonly kind: 'create'; readonly session: ActiveSession; readonly ends?: EndedSession }
+  /** `sessionToEnd` holds the user's previous session, if the same atomic write must end that session. */
+  | { readonly kind: 'create'; readonly session: ActiveSession; readonly sessionToEnd?: EndedSession }
   | { readonly kind: 'repeat'; readonly session: Session }
   /** The request is a retry, but its session has expired and must be marked as ended. */
   | { readonly kind: 'expire'; readonly session: EndedSession }
@@ -83,16 +83,22 @@ export function decideStart(
   expiryNowMs: number,
   rules: SessionRules,
 ): StartDecision {
-  assert(isUserId(command.userId), 'a start must have a valid user ID')
+  assert(isUserId(command.userId), 'a start request must have a valid user ID')
   if (requested) {
-    const expired = expireIfDue(requested, expiryNowMs, rules)
-    return expired ? { kind: 'expire', session: expired } : { kind: 'repeat', session: requested.session }
+    const expiredSession = expireIfDue(requested, expiryNowMs, rules)
+    return expiredSession
+      ? { kind: 'expire', session: expiredSession }
+      : { kind: 'repeat', session: requested.session }
   }
   if (!active || rules.policy === 'allow') return { kind: 'create', session: newSession(command) }
-  const expired = expireIfDue(active, expiryNowMs, rules)
-  if (expired) return { kind: 'create', session: newSession(command), ends: expired }
+  const expiredSession = expireIfDue(active, expiryNowMs, rules)
+  if (expiredSession) return { kind: 'create', session: newSession(command), sessionToEnd: expiredSession }
   if (rules.policy === 'replace') {
-    return { kind: 'create', session: newSession(command), ends: exitSession(active.session, command.nowMs) }
+    return {
+      kind: 'create',
+      session: newSession(command),
+      sessionToEnd: exitSession(active.session, command.nowMs),
+    }
   }
   return { kind: rules.policy, session: active.session }
 }
@@ -130,9 +136,9 @@ export function decideExit(
   rules: SessionRules,
 ): ExitDecision {
   if (!isActive(tracked)) return { kind: 'repeat', session: asEnded(tracked.session) }
-  const expired = expireIfDue(tracked, expiryNowMs, rules)
-  return expired
-    ? { kind: 'expire', session: expired }
+  const expiredSession = expireIfDue(tracked, expiryNowMs, rules)
+  return expiredSession
+    ? { kind: 'expire', session: expiredSession }
     : { kind: 'end', session: exitSession(tracked.session, nowMs) }
 }
 
@@ -148,8 +154,8 @@ export function decideKeepAlive(
   rules: SessionRules,
 ): KeepAliveDecision {
   if (!isActive(tracked)) return { kind: 'ended', session: asEnded(tracked.session) }
-  const expired = expireIfDue(tracked, expiryNowMs, rules)
-  if (expired) return { kind: 'expire', session: expired }
+  const expiredSession = expireIfDue(tracked, expiryNowMs, rules)
+  if (expiredSession) return { kind: 'expire', session: expiredSession }
   const { session, lastSeenMs = session.startedAtMs } = tracked
   return { kind: 'alive', session, lastSeenMs: Math.max(lastSeenMs, nowMs) }
 }
@@ -176,14 +182,19 @@ export function decideMove(
   rules: SessionRules,
 ): MoveDecision {
   if (!isActive(tracked)) return { kind: 'ended', session: asEnded(tracked.session) }
-  const expired = expireIfDue(tracked, expiryNowMs, rules)
-  if (expired) return { kind: 'expire', session: expired }
+  const expiredSession = expireIfDue(tracked, expiryNowMs, rules)
+  if (expiredSession) return { kind: 'expire', session: expiredSession }
   const { session } = tracked
   const { region, epoch, version, startedAtMs, lastMove } = session
   if (region === to || (from !== undefined && region !== from)) return { kind: 'stay', session }
   const atMs = Math.max(nowMs, lastMove?.atMs ?? startedAtMs)
-  const moved = { region: to, epoch: epoch + 1, version: version + 1, lastMove: { from: region, to, atMs } }
-  return { kind: 'move', session: { ...session, ...moved } }
+  const movedFields = {
+    region: to,
+    epoch: epoch + 1,
+    version: version + 1,
+    lastMove: { from: region, to, atMs },
+  }
+  return { kind: 'move', session: { ...session, ...movedFields } }
 }
 
 /**

@@ -66,21 +66,23 @@ export class ExpirySweep {
 
   async #sweep(): Promise<void> {
     this.#round += 1
-    await this.#attempt(() => this.#sweepRegion(this.#region, SWEEP_GRACE_MS))
-    if (this.#round % ROUNDS_PER_REMOTE_SWEEP === 0) await this.#attempt(() => this.#sweepRemoteRegions())
+    await this.#runAndLogFailure(() => this.#sweepRegion(this.#region, SWEEP_GRACE_MS))
+    if (this.#round % ROUNDS_PER_REMOTE_SWEEP === 0)
+      await this.#runAndLogFailure(() => this.#sweepRemoteRegions())
   }
 
   async #sweepRemoteRegions(): Promise<void> {
     for (const region of await this.#withTimeout((deadline) => this.#store.activeRegions(deadline))) {
       if (this.#stop.signal.aborted) return
-      if (region !== this.#region) await this.#attempt(() => this.#sweepRegion(region, REMOTE_GRACE_MS))
+      if (region !== this.#region)
+        await this.#runAndLogFailure(() => this.#sweepRegion(region, REMOTE_GRACE_MS))
     }
   }
 
   /**
    * Logs and ignores errors, so that a store failure in one region does not block the sweep of other regions.
    */
-  async #attempt(work: () => Promise<void>): Promise<void> {
+  async #runAndLogFailure(work: () => Promise<void>): Promise<void> {
     try {
       await work()
     } catch (error) {
@@ -94,7 +96,7 @@ export class ExpirySweep {
     // Sessions that started after this time cannot have expired yet.
     const cutoffMs = this.#runtime.wallNowMs() - graceMs - this.#ttlMs
     let after: ListPosition | undefined = { startedAtMs: Math.max(0, cutoffMs + 1), sessionId: '' }
-    let ended = 0
+    let expiredCount = 0
     do {
       const query: ExpiryQuery = {
         region,
@@ -106,10 +108,10 @@ export class ExpirySweep {
       const { expired, next }: ExpiryStep = await this.#withTimeout((deadline) =>
         this.#store.expireDue(query, deadline),
       )
-      ended += expired
+      expiredCount += expired
       after = next
     } while (after && !this.#stop.signal.aborted)
-    if (ended > 0) this.#log.info('sessions expired', { of_region: region, sessions: ended })
+    if (expiredCount > 0) this.#log.info('sessions expired', { of_region: region, sessions: expiredCount })
   }
 
   #withTimeout<T>(work: (deadline: Deadline) => Promise<T>): Promise<T> {

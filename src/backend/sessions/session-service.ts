@@ -70,20 +70,20 @@ export class SessionService {
     const { sessionId, region: from, status } = result.session
     if (status !== 'active' || from === this.#region || !this.#knownRegions.isUnavailable(from)) return result
     if (isFull) throw new RegionFullError(this.#region)
-    const session = await this.#move(sessionId, { to: this.#region, from }, context)
+    const session = await this.#moveSession(sessionId, { to: this.#region, from }, context)
     // If the session ended before the move, return the original result, which was correct when it was read.
     return session?.status === 'active' ? { ...result, session } : result
   }
 
   /** Moves an active session to the region `to`. Does nothing if the session is already in that region. */
   async move(sessionId: string, to: string, context: RequestContext): Promise<Session> {
-    const session = await this.#move(sessionId, { to }, context)
+    const session = await this.#moveSession(sessionId, { to }, context)
     if (!session) throw notFound(sessionId)
     throwIfEnded(session)
     return session
   }
 
-  async #move(
+  async #moveSession(
     sessionId: string,
     regions: { readonly to: string; readonly from?: string },
     context: RequestContext,

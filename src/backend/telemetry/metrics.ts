@@ -53,12 +53,12 @@ export function createMetrics(region: string): Metrics {
     'Session exits handled by this server, by outcome. "repeated" means that the session had already ended.',
     'outcome',
   )
-  const replaced = counter(
+  const replacements = counter(
     'session_replacements_total',
-    'Sessions ended by a new start from the same user, under the "replace" policy.',
+    'Sessions ended because the same user started a new session, under the "replace" policy.',
   )
-  const moved = counter('session_moves_total', 'Sessions that this server moved to another region.')
-  const expired = counter('session_expiries_total', 'Expired sessions that this server ended.')
+  const moves = counter('session_moves_total', 'Sessions that this server moved to another region.')
+  const expiries = counter('session_expiries_total', 'Expired sessions that this server ended.')
   const forwards = counter(
     'forwarded_starts_total',
     'Attempts to forward a session start to a region, by result.',
@@ -83,9 +83,9 @@ export function createMetrics(region: string): Metrics {
       requestDuration.observe({ route, method, status }, seconds),
     sessionStarted: (outcome) => starts.inc({ outcome }),
     sessionExited: (outcome) => exits.inc({ outcome }),
-    sessionReplaced: () => replaced.inc(),
-    sessionMoved: () => moved.inc(),
-    sessionExpired: () => expired.inc(),
+    sessionReplaced: () => replacements.inc(),
+    sessionMoved: () => moves.inc(),
+    sessionExpired: () => expiries.inc(),
     startForwarded: (toRegion, result) => forwards.inc({ to_region: toRegion, result }),
     breakerChanged: (toRegion, state) => breakers.inc({ to_region: toRegion, state }),
     storeOperationFinished: (operation, outcome, seconds) =>

@@ -71,8 +71,8 @@ export function openTracing(
         shouldSample(isTracedByMain) ? startRequest(tracer, route, parent) : undefined,
     },
     async close() {
-      const flushed = sdk.shutdown().catch(() => {})
-      await Promise.race([flushed, sleep(FLUSH_TIMEOUT_MS, undefined, { ref: false })])
+      const flushPromise = sdk.shutdown().catch(() => {})
+      await Promise.race([flushPromise, sleep(FLUSH_TIMEOUT_MS, undefined, { ref: false })])
     },
   }
 }

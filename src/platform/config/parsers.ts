@@ -49,8 +49,8 @@ export const booleanValue: Parser<boolean> = (value) => {
 /** Matches one of the names, ignoring case. */
 export function oneOf<const N extends string>(names: readonly N[]): Parser<N> {
   return (value) => {
-    const found = names.find((name) => name.toLowerCase() === value.toLowerCase())
-    if (found !== undefined) return found
+    const matchingName = names.find((name) => name.toLowerCase() === value.toLowerCase())
+    if (matchingName !== undefined) return matchingName
     const expected = names.length === 1 ? 'valid; the only allowed value is' : 'one of'
     throw new Error(`${quote(value)} is not ${expected} ${names.join(', ')}`)
   }
@@ -162,6 +162,8 @@ const MAX_QUOTED_LENGTH = 80
 
 /** Quotes a value for an error message. Escapes newlines, truncates long values and masks credentials in URLs. */
 export function quote(value: string): string {
-  const masked = value.replace(/[^/,\s]*@/g, '***@')
-  return JSON.stringify(masked.length > MAX_QUOTED_LENGTH ? `${masked.slice(0, MAX_QUOTED_LENGTH)}…` : masked)
+  const maskedValue = value.replace(/[^/,\s]*@/g, '***@')
+  return JSON.stringify(
+    maskedValue.length > MAX_QUOTED_LENGTH ? `${maskedValue.slice(0, MAX_QUOTED_LENGTH)}…` : maskedValue,
+  )
 }

@@ -74,7 +74,7 @@ export class ConnectionLimit<C extends Connection> {
     this.#nodes.set(connection, node)
     node.moveToEnd(this.#idle)
     connection.on('close', () => this.release(connection))
-    if (this.#nodes.size > this.#max) this.#evict(node)
+    if (this.#nodes.size > this.#max) this.#evictConnection(node)
   }
 
   /** Call this for each request, when its headers have arrived. */
@@ -104,13 +104,13 @@ export class ConnectionLimit<C extends Connection> {
     })
   }
 
-  #evict(newest: ListNode<C>): void {
+  #evictConnection(newest: ListNode<C>): void {
     const oldestBusy = this.#busy.next.connection
     const isStalled = this.#idle.next === newest && oldestBusy !== undefined && oldestBusy.writableLength > 0
-    const evicted = isStalled ? oldestBusy : this.#idle.next.connection
-    if (!evicted) return
-    this.release(evicted)
-    evicted.destroy()
+    const evictedConnection = isStalled ? oldestBusy : this.#idle.next.connection
+    if (!evictedConnection) return
+    this.release(evictedConnection)
+    evictedConnection.destroy()
     this.#onEvicted()
   }
 }

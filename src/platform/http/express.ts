@@ -44,7 +44,7 @@ export const methodNotAllowed: RequestHandler = (req, res) => {
   const respondsToOptions = req.app.enabled(RESPOND_TO_OPTIONS)
   const allow = (respondsToOptions ? [...methods, 'OPTIONS'] : methods).join(', ')
   if (!respondsToOptions || req.method !== 'OPTIONS')
-    throw new RequestRejectedError('method_not_allowed', `this path supports ${allow}`, {
+    throw new RequestRejectedError('method_not_allowed', `this path supports only ${allow}`, {
       headers: { allow },
     })
   res.set({ allow }).status(204).end()

@@ -240,7 +240,10 @@ function createEvictionLogger(limit: number, log: Logger): () => void {
   return () => {
     closed += 1
     if (performance.now() - loggedAtMs < EVICTION_LOG_INTERVAL_MS) return
-    log.warn('too many connections; closing those that have been idle the longest', { closed, limit })
+    log.warn('too many connections; closing the connections that have been idle the longest', {
+      closed,
+      limit,
+    })
     closed = 0
     loggedAtMs = performance.now()
   }

@@ -19,10 +19,10 @@ export const MAX_DISCARDED_BYTES = 1024 * 1024
  */
 function discardUnreadBody(request: IncomingMessage): void {
   if (request.complete || request.isPaused()) return
-  let discarded = 0
+  let discardedBytes = 0
   request.on('data', (chunk: Buffer) => {
-    discarded += chunk.length
-    if (discarded > MAX_DISCARDED_BYTES) request.socket.destroy()
+    discardedBytes += chunk.length
+    if (discardedBytes > MAX_DISCARDED_BYTES) request.socket.destroy()
   })
   // Start reading explicitly. Otherwise, Node discards the body itself, with no size limit.
   request.read()

@@ -30,7 +30,8 @@ interface ProblemKind {
 }
 
 const RETRY = 'Nothing was changed; try again.'
-const RETRY_WITH_KEY = 'Try again. To avoid a second session, retry a start with the same Idempotency-Key.'
+const RETRY_WITH_KEY =
+  'Try again. When starting a session, reuse the same Idempotency-Key to avoid creating a duplicate.'
 
 /** The error codes of all servers. A test checks that docs/SPEC.md contains the output of `problemTable`. */
 export const PROBLEM_KINDS = {
@@ -48,9 +49,9 @@ export const PROBLEM_KINDS = {
   region_not_found: { status: 404, title: 'Region not found' },
   player_not_found: { status: 404, title: 'Player not found' },
   key_not_found: { status: 404, title: 'Key not found' },
-  unknown_member: { status: 404, title: 'Live member not found' },
+  unknown_member: { status: 404, title: 'Member not found' },
   method_not_allowed: { status: 405, title: 'Method not allowed' },
-  request_timeout: { status: 408, title: 'Request not received in time' },
+  request_timeout: { status: 408, title: 'Request timeout' },
   session_id_taken: { status: 409, title: 'Session ID already in use' },
   active_session_exists: { status: 409, title: 'User already has an active session' },
   session_ended: { status: 409, title: 'Session has ended' },
@@ -118,7 +119,7 @@ export const PROBLEM_KINDS = {
   player_key_missing: {
     status: 503,
     title: 'Player key not configured',
-    detail: 'The cluster is protected. Set PLAYER_KEY on this server and restart it.',
+    detail: 'The cluster requires authentication. Set PLAYER_KEY on this server and restart it.',
     retryAfterSeconds: 5,
   },
   login_unavailable: {

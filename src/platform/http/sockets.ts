@@ -40,7 +40,7 @@ export function guardSocket(
   socket: Pick<ClientSocket, 'close'>,
   work: () => unknown,
 ): void {
-  runGuarded(runtime, work, () => socket.close(INTERNAL_ERROR, 'internal server error; reconnect'))
+  runGuarded(runtime, work, () => socket.close(INTERNAL_ERROR, 'internal server error; try reconnecting'))
 }
 
 /** Applies `guardSocket` to the handshake and to every event of a WebSocket. */

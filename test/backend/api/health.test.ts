@@ -4,7 +4,7 @@ import { fixture, get } from './fixture.ts'
 describe('GET /health', () => {
   it('[HTTP-28] responds with exactly {"status":"ok"}, even if the store is down', async () => {
     const { app, fakes } = fixture()
-    fakes.checks = { store: 'does not respond' }
+    fakes.checks = { store: 'not responding' }
     const { status, text } = await get(app, '/health')
     expect([status, text]).toEqual([200, '{"status":"ok"}'])
   })
@@ -18,7 +18,7 @@ describe('GET /ready', () => {
 
   it('[HTTP-29] responds with 503 and Retry-After, and names the check that failed', async () => {
     const { app, fakes } = fixture()
-    fakes.checks = { store: 'does not respond', server: 'ok' }
+    fakes.checks = { store: 'not responding', server: 'ok' }
     const { status, headers, body } = await get(app, '/ready')
     expect([status, headers['retry-after']]).toEqual([503, '1'])
     expect(body).toEqual({ status: 'unready', checks: fakes.checks })

@@ -12,7 +12,7 @@ describe('GET /api/servers', () => {
         address: '10.0.0.1:7946',
         status: 'alive',
         isSelf: true,
-        facts: { ...eu, role: 'regional' },
+        metadata: { ...eu, role: 'regional' },
       },
       { name: 'b', address: '10.0.0.2:7946', status: 'suspect', isSelf: false },
     ]

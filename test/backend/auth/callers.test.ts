@@ -252,7 +252,7 @@ describe('a server that has not proved itself', () => {
     const servers = [regionServer('asia', { isProven: false }), regionServer('eu')].map(
       (server): ServerLease => ({
         name: `${server.region}/default`,
-        facts: { ...server, role: 'regional' },
+        metadata: { ...server, role: 'regional' },
         registered: { at: 'main', atMs: 0 },
       }),
     )

@@ -135,8 +135,8 @@ describe('the words of the console', () => {
     expect(ENGLISH.event(movedOn)).toBe('The player from eu reconnected; the longest interruption was 360 ms')
     expect(RUSSIAN.event(movedOn)).toMatch(/^Игрок из eu играет дальше/)
     expect(RUSSIAN.event({ atMs: 0, kind: 'went', players: 1 })).toBe('Ушёл 1 игрок')
-    expect(RUSSIAN.now.playing(1, '1 в eu')).toBe('Играет 1 игрок: 1 в eu.')
-    expect(RUSSIAN.now.downSome('eu', 2, 24, 'us', 22)).toBe(
+    expect(RUSSIAN.now.playersOnline(1, '1 в eu')).toBe('Играет 1 игрок: 1 в eu.')
+    expect(RUSSIAN.now.outageSomeMoved('eu', 2, 24, 'us', 22)).toBe(
       'eu не работает. 2 из 24 игроков играют дальше в us, ещё 22 в пути.',
     )
   })

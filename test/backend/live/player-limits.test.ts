@@ -19,7 +19,7 @@ describe('the sockets of one player', () => {
       await advance(0)
       clients.push(client)
     }
-    const replaced = { code: 4409, reason: expect.stringContaining('newer socket') }
+    const replaced = { code: 4409, reason: expect.stringContaining('newer connection') }
     expect(clients.map(({ closed }) => closed)).toEqual([replaced, replaced, ...Array.from({ length: 8 })])
     expect(feeds.size).toBe(8)
   })

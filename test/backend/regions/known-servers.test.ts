@@ -20,7 +20,7 @@ function registration(region: string, overrides: Partial<RegionRegistration> = {
 }
 
 /** What the node of a regional server says in the mesh. */
-function facts(region: string, overrides: Partial<RegionRegistration> = {}): ServerMetadata {
+function metadata(region: string, overrides: Partial<RegionRegistration> = {}): ServerMetadata {
   return { ...registration(region, overrides), role: 'regional' }
 }
 
@@ -127,7 +127,7 @@ describe('known servers', () => {
 
   it('[REG-5] takes a member of the mesh as available until the mesh has lost it, whatever its heartbeats', async () => {
     const { servers, advance } = newServers()
-    servers.updateMember('eu:1', facts('eu'))
+    servers.updateMember('eu:1', metadata('eu'))
     await advance(20 * INTERVAL_MS)
     expect(servers.list()[0]?.liveness).toBe('available')
     servers.markLost('eu:1')
@@ -136,40 +136,40 @@ describe('known servers', () => {
 
   it('[REG-5] a heartbeat after the loss makes the server available again, and so does the mesh', () => {
     const { servers } = newServers()
-    servers.updateMember('eu:1', facts('eu'))
+    servers.updateMember('eu:1', metadata('eu'))
     servers.markLost('eu:1')
     servers.register(registration('eu'))
     expect(servers.list()).toMatchObject([{ region: 'eu', liveness: 'available' }])
-    servers.updateMember('eu:1', facts('eu'))
+    servers.updateMember('eu:1', metadata('eu'))
     servers.markLost('eu:1')
-    servers.updateMember('eu:1', facts('eu', { activeSessions: 3 }))
+    servers.updateMember('eu:1', metadata('eu', { activeSessions: 3 }))
     expect(servers.list()).toMatchObject([{ liveness: 'available', activeSessions: 3 }])
   })
 
   it('[REG-5] a heartbeat from before the loss, heard later from another main, changes nothing', async () => {
     const { servers, advance } = newServers()
-    servers.updateMember('node', facts('eu'))
+    servers.updateMember('node', metadata('eu'))
     const [before] = servers.list()
     await advance(1_000)
     servers.markLost('node')
-    servers.addRemoteRegistration(facts('eu'), before?.lastSeenAtMs ?? 0)
+    servers.addRemoteRegistration(metadata('eu'), before?.lastSeenAtMs ?? 0)
     expect(servers.hasAvailable('eu', false)).toBe(false)
     await advance(1_000)
     const [lost] = servers.list()
-    servers.addRemoteRegistration(facts('eu'), (lost?.lastSeenAtMs ?? 0) + 1)
+    servers.addRemoteRegistration(metadata('eu'), (lost?.lastSeenAtMs ?? 0) + 1)
     expect(servers.hasAvailable('eu', false)).toBe(true)
   })
 
   it('[REG-5] a server that leaves the mesh is draining', () => {
     const { servers } = newServers()
-    servers.updateMember('eu:1', facts('eu'))
+    servers.updateMember('eu:1', metadata('eu'))
     servers.markLeft('eu:1')
     expect(servers.list()).toMatchObject([{ liveness: 'available', draining: true }])
   })
 
   it('[REG-5] goes by heartbeats alone once this server is no longer in the mesh', async () => {
     const { servers, advance } = newServers()
-    servers.updateMember('eu:1', facts('eu'))
+    servers.updateMember('eu:1', metadata('eu'))
     servers.markMeshStopped()
     await advance(3 * INTERVAL_MS)
     expect(servers.list()[0]?.liveness).toBe('unavailable')
@@ -177,8 +177,8 @@ describe('known servers', () => {
 
   it('[REG-6] keeps members of the mesh apart although they have one instance name', () => {
     const { servers } = newServers()
-    servers.updateMember('a:1', facts('eu', { baseUrl: 'http://a:1' }))
-    servers.updateMember('b:1', facts('eu', { baseUrl: 'http://b:1' }))
+    servers.updateMember('a:1', metadata('eu', { baseUrl: 'http://a:1' }))
+    servers.updateMember('b:1', metadata('eu', { baseUrl: 'http://b:1' }))
     servers.register(registration('eu', { baseUrl: 'http://a:1', activeSessions: 5 }))
     expect(servers.list()).toMatchObject([
       { baseUrl: 'http://a:1', activeSessions: 5 },
@@ -188,17 +188,17 @@ describe('known servers', () => {
 
   it('[REG-6] a server that comes back at another address replaces its earlier life', () => {
     const { servers } = newServers()
-    servers.updateMember('a:1', facts('eu', { baseUrl: 'http://a:1' }))
+    servers.updateMember('a:1', metadata('eu', { baseUrl: 'http://a:1' }))
     servers.markLost('a:1')
-    servers.updateMember('b:1', facts('eu', { baseUrl: 'http://b:1' }))
+    servers.updateMember('b:1', metadata('eu', { baseUrl: 'http://b:1' }))
     expect(servers.list().map(({ baseUrl }) => baseUrl)).toEqual(['http://b:1'])
-    servers.updateMember('b:1', facts('eu', { baseUrl: 'http://b.example' }))
+    servers.updateMember('b:1', metadata('eu', { baseUrl: 'http://b.example' }))
     expect(servers.list().map(({ baseUrl }) => baseUrl)).toEqual(['http://b.example'])
   })
 
   it('[ACC-11] a word that proves nothing never changes a member of the mesh', () => {
     const { servers } = newServers()
-    servers.updateMember('eu:1', facts('eu'))
+    servers.updateMember('eu:1', metadata('eu'))
     const unauthenticated = registration('eu', { isProven: false, capacity: 0 })
     expect(() => servers.register(unauthenticated)).toThrow(RegistrationRejectedError)
     servers.addRemoteRegistration({ ...unauthenticated, role: 'regional' }, 0)
@@ -208,7 +208,7 @@ describe('known servers', () => {
   it('[REG-7] a count that comes late replaces no newer one, unless the clock of the server was set back', () => {
     const { servers } = newServers()
     const report = (activeSessions: number, countedAt: number) => {
-      servers.updateMember('a', facts('eu', { activeSessions, countedAt }))
+      servers.updateMember('a', metadata('eu', { activeSessions, countedAt }))
       return servers.list()[0]?.activeSessions
     }
     expect(report(40, 1_000_000)).toBe(40)
@@ -220,7 +220,7 @@ describe('known servers', () => {
 
   it('does not list main servers as regions', () => {
     const { servers } = newServers()
-    servers.updateMember('main:1', { ...facts('main'), role: 'main' })
+    servers.updateMember('main:1', { ...metadata('main'), role: 'main' })
     expect(servers.list()).toEqual([])
   })
 })

@@ -57,7 +57,11 @@ describe('gone regions', () => {
 
   it('[BOOK-10] the region stays gone when its registration outlives its lease', async () => {
     const { world, main, eu } = await mainAndEu()
-    const registration = { name: 'eu/default', facts: eu.registration(), registered: { at: 'main', atMs: 0 } }
+    const registration = {
+      name: 'eu/default',
+      metadata: eu.registration(),
+      registered: { at: 'main', atMs: 0 },
+    }
     void main.registry.renewLease(registration, 3 * HEARTBEAT_MS)
     await world.play(3_000)
     eu.simProcess.kill()
@@ -87,7 +91,7 @@ describe('gone regions', () => {
     const { world, main, eu } = await mainAndEu()
     eu.simProcess.kill()
     await world.play(9_000)
-    const lease = { name: 'eu2:8080', facts: eu.registration(), meshAddress: 'eu2:7946' }
+    const lease = { name: 'eu2:8080', metadata: eu.registration(), meshAddress: 'eu2:7946' }
     void main.registry.renewLease(lease, 20_000)
     await world.play(4_000)
     expect(main.regionHealth.isUnavailable('eu')).toBe(false)
@@ -96,9 +100,9 @@ describe('gone regions', () => {
   it('[DRAIN-6] the last heartbeat of a server that shuts down does not delay its failover', async () => {
     const { world, main, eu } = await mainAndEu()
     main.regionHealth.watch(['eu'])
-    const facts = { ...eu.registration(), draining: true }
+    const metadata = { ...eu.registration(), draining: true }
     void main.registry.renewLease(
-      { name: 'eu/default', facts, registered: { at: 'main', atMs: 0 } },
+      { name: 'eu/default', metadata, registered: { at: 'main', atMs: 0 } },
       3 * HEARTBEAT_MS,
     )
     eu.simProcess.kill()
@@ -123,7 +127,11 @@ describe('gone regions', () => {
 
   it('[BOOK-10] a partitioned server of the previous version is not gone until its lease expires', async () => {
     const { world, main, eu } = await mainAndEu()
-    const lease = { name: 'us:8080', facts: { ...eu.registration(), region: 'us' }, meshAddress: 'us:7946' }
+    const lease = {
+      name: 'us:8080',
+      metadata: { ...eu.registration(), region: 'us' },
+      meshAddress: 'us:7946',
+    }
     void main.registry.renewLease(lease, 20_000)
     await world.play(19_000)
     expect(main.regionHealth.isUnavailable('us')).toBe(false)

@@ -3,9 +3,10 @@ import {
   parseRegistryRows,
   type ServerMetadata,
   parseServerMetadata,
+  toLeaseRow,
 } from '../../../src/backend/regions/server-registry.ts'
 
-const facts: ServerMetadata = {
+const metadata: ServerMetadata = {
   role: 'regional',
   region: 'eu',
   instance: 'default',
@@ -18,8 +19,8 @@ const facts: ServerMetadata = {
 const parseServers = (entry: object) =>
   parseRegistryRows([{ name: 'eu', entry: JSON.stringify(entry) }]).servers
 
-it('[BOOK-20] accepts facts with fields that a later version has added', () => {
-  const later = { ...facts, added: [1] }
+it('[BOOK-20] accepts metadata with fields that a later version has added', () => {
+  const later = { ...metadata, added: [1] }
   expect(parseServerMetadata(JSON.stringify(later))).toEqual(later)
   expect(parseServers({ facts: later, added: 1 })).toHaveLength(1)
 })
@@ -32,12 +33,25 @@ it.each([
   { location: { latitude: 1e308, longitude: 13 } },
   { location: { latitude: 52, longitude: 13, region: 'us' } },
   { playerUrl: 7 },
-])('[BOOK-20] ignores a server whose facts have %j', (invalid) => {
-  expect(parseServerMetadata(JSON.stringify({ ...facts, ...invalid }))).toBeUndefined()
-  expect(parseServers({ facts: { ...facts, ...invalid } })).toEqual([])
+])('[BOOK-20] ignores a server whose metadata has %j', (invalid) => {
+  expect(parseServerMetadata(JSON.stringify({ ...metadata, ...invalid }))).toBeUndefined()
+  expect(parseServers({ facts: { ...metadata, ...invalid } })).toEqual([])
 })
 
 it.each([{ meshAddress: 7 }, { registered: { at: 7, atMs: 1 } }])(
   '[BOOK-20] ignores a registry row with %j',
-  (invalid) => expect(parseServers({ facts, ...invalid })).toEqual([]),
+  (invalid) => expect(parseServers({ facts: metadata, ...invalid })).toEqual([]),
 )
+
+const STORED_METADATA =
+  '"facts":{"role":"regional","region":"eu","instance":"default","baseUrl":"http://eu:8081",' +
+  '"intervalMs":30000,"draining":false,"isProven":true}'
+
+it.each([
+  [{ meshAddress: 'eu:7946', renewedAt: 5 }, `{${STORED_METADATA},"meshAddress":"eu:7946","renewedAt":5}`],
+  [{ registered: { at: 'main', atMs: 7 } }, `{${STORED_METADATA},"registered":{"at":"main","atMs":7}}`],
+])('[BOOK-20] writes and reads a lease with %j in the stored JSON format', (fields, entry) => {
+  const lease = { name: 'eu', metadata, ...fields }
+  expect(toLeaseRow(lease)).toEqual({ name: 'eu', entry })
+  expect(parseRegistryRows([{ name: 'eu', entry }]).servers).toEqual([lease])
+})

@@ -235,14 +235,14 @@ describe('routing of starts', () => {
     }
     const { start, runtime } = createDispatcher({ eu: failing })
     await start({ ...requestContext(runtime), log })
-    expect(warnings).toEqual(['forwarding failed'])
+    expect(warnings).toEqual(['failed to forward a session start'])
 
     const left = createDispatcher({ eu: aborted })
     const context = { ...requestContext(left.runtime), log }
     const response = left.start(context)
     context.deadline.cancel('the client went away')
     await expect(response).rejects.toThrow(DeadlineExceededError)
-    expect(warnings).toEqual(['forwarding failed'])
+    expect(warnings).toEqual(['failed to forward a session start'])
   })
 
   it('[PLC-9] in a burst each start sees those before it, and failed ones do not count', async () => {

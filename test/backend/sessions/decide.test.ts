@@ -67,7 +67,7 @@ describe('the decision about a start', () => {
     expect(start({ active: { session: active } }, createRules('replace'))).toEqual({
       kind: 'create',
       session: created,
-      ends: { ...active, status: 'exited', exitedAtMs: 1_000, version: 2 },
+      sessionToEnd: { ...active, status: 'exited', exitedAtMs: 1_000, version: 2 },
     })
   })
 
@@ -96,7 +96,7 @@ describe('the decision about a start', () => {
       expect(start({ active: { session: active, lastSeenMs: 600 } }, createRules(policy, 400))).toEqual({
         kind: 'create',
         session: created,
-        ends: { ...active, status: 'expired', exitedAtMs: 1_000, version: 2 },
+        sessionToEnd: { ...active, status: 'expired', exitedAtMs: 1_000, version: 2 },
       })
     },
   )

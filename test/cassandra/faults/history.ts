@@ -53,9 +53,9 @@ export function violations(history: readonly Entry[], { sessions, isSingleSessio
 }
 
 function differences(returned: Session, now: Session): string[] {
-  const facts = ['userId', 'region', 'startedAtMs'] as const
-  const changed = facts.filter((fact) => returned[fact] !== now[fact])
-  const found = changed.map((fact) => `${fact} was ${returned[fact]} and is ${now[fact]}`)
+  const fields = ['userId', 'region', 'startedAtMs'] as const
+  const changed = fields.filter((field) => returned[field] !== now[field])
+  const found = changed.map((field) => `${field} was ${returned[field]} and is ${now[field]}`)
   if (returned.status === 'active') return found
   if (now.status === 'active') return [...found, 'it had ended and is active']
   if (returned.exitedAtMs !== now.exitedAtMs || returned.status !== now.status) {

@@ -99,14 +99,14 @@ function createEvacuation(store: SessionStore, moves: string[]): Evacuation {
 }
 
 function regionServer(region: string): ServerLease {
-  const facts = {
+  const metadata = {
     role: 'regional',
     region,
     instance: 'default',
     baseUrl: `http://${region}`,
     intervalMs: 30_000,
   } as const
-  return { name: region, facts: { ...facts, draining: false, isProven: true } }
+  return { name: region, metadata: { ...metadata, draining: false, isProven: true } }
 }
 
 async function readList(store: SessionStore, region: string): Promise<void> {

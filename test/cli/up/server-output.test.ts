@@ -22,7 +22,9 @@ describe('what a person sees of a log', () => {
   it('[CLI-4] everyday lines and empty ones are not', () => {
     expect(readableLine('{"level":"info","message":"serving"}')).toBeUndefined()
     expect(readableLine('{"level":"debug","message":"x"}')).toBeUndefined()
-    expect(readableLine('{"level":"warn","message":"forwarding failed","request_id":"1"}')).toBeUndefined()
+    expect(
+      readableLine('{"level":"warn","message":"failed to forward a session start","request_id":"1"}'),
+    ).toBeUndefined()
     expect(readableLine('')).toBeUndefined()
   })
 

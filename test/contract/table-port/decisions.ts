@@ -8,8 +8,8 @@ type ActiveRow = AuthorityRow & { session: ActiveSession }
 export function decisionRules({ call, newSession, newOperation }: Tables): void {
   const readView = ({ userId, sessionId }: ActiveSession, ...more: string[]) =>
     call((tables) => tables.readUserSessions(userId, [sessionId, ...more], 'serial'))
-  const take = (row: ActiveRow, seen = EMPTY_SLOT) =>
-    call((tables) => tables.decide({ to: row, slot: { kind: 'take', seen } }))
+  const take = (row: ActiveRow, expectedSlot = EMPTY_SLOT) =>
+    call((tables) => tables.decide({ to: row, slot: { kind: 'take', expectedSlot } }))
   const newRow = (overrides?: Partial<ActiveSession>): ActiveRow => ({
     session: newSession(overrides),
     startedBy: newOperation(),
@@ -66,9 +66,9 @@ export function decisionRules({ call, newSession, newOperation }: Tables): void 
     it('[SIM-10] a start of a session that exists is refused, whatever the slot', async () => {
       const row = await started()
       const { sessionId, userId } = row.session
-      const seen = { activeSessionId: sessionId, lastSessionId: sessionId }
+      const expectedSlot = { activeSessionId: sessionId, lastSessionId: sessionId }
       const again = { ...row, startedBy: newOperation() }
-      expect((await take(again, seen)).kind).toBe('rejected')
+      expect((await take(again, expectedSlot)).kind).toBe('rejected')
       expect((await call((tables) => tables.readUserSessions(userId, [sessionId], 'serial'))).rows).toEqual([
         row,
       ])
@@ -108,27 +108,27 @@ export function decisionRules({ call, newSession, newOperation }: Tables): void 
     it('[SIM-10] a start ends the holder of the slot in the same step', async () => {
       const row = await started()
       const { sessionId, userId } = row.session
-      const seen = { activeSessionId: sessionId, lastSessionId: sessionId }
+      const expectedSlot = { activeSessionId: sessionId, lastSessionId: sessionId }
       const next = newRow({ userId })
-      const ends = endedRow(row, newOperation())
-      const decision = { to: next, ends, slot: { kind: 'take' as const, seen } }
+      const sessionToEnd = endedRow(row, newOperation())
+      const decision = { to: next, sessionToEnd, slot: { kind: 'take' as const, expectedSlot } }
       expect(await call((tables) => tables.decide(decision))).toEqual({ kind: 'applied' })
       const { slot, rows } = await readView(next.session, sessionId)
       expect(slot?.activeSessionId).toBe(next.session.sessionId)
       expect(rows).toHaveLength(2)
-      expect(rows).toContainEqual(ends)
+      expect(rows).toContainEqual(sessionToEnd)
       expect(rows).toContainEqual(next)
     })
 
     it('[SIM-10] all of a decision or nothing: the holder is at another version', async () => {
       const row = await started()
       const { sessionId, userId } = row.session
-      const seen = { activeSessionId: sessionId, lastSessionId: sessionId }
+      const expectedSlot = { activeSessionId: sessionId, lastSessionId: sessionId }
       const next = newRow({ userId })
-      const ends = endedRow({ ...row, session: { ...row.session, version: 2 } }, newOperation())
-      const decision = { to: next, ends, slot: { kind: 'take' as const, seen } }
+      const sessionToEnd = endedRow({ ...row, session: { ...row.session, version: 2 } }, newOperation())
+      const decision = { to: next, sessionToEnd, slot: { kind: 'take' as const, expectedSlot } }
       expect((await call((tables) => tables.decide(decision))).kind).toBe('rejected')
-      expect(await readView(next.session, sessionId)).toEqual({ slot: seen, rows: [row] })
+      expect(await readView(next.session, sessionId)).toEqual({ slot: expectedSlot, rows: [row] })
     })
 
     it('[SIM-10] a marked session ends only by a decision that knows the mark', async () => {

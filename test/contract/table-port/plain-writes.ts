@@ -63,7 +63,10 @@ export function plainWriteRules({ call, newSession, newOperation }: Tables): voi
     it('[SIM-11] an unconditional insert after a conditional start of the same session changes nothing', async () => {
       const session = newSession()
       const decided = { session, startedBy: newOperation() }
-      const take = { kind: 'take', seen: { activeSessionId: undefined, lastSessionId: undefined } } as const
+      const take = {
+        kind: 'take',
+        expectedSlot: { activeSessionId: undefined, lastSessionId: undefined },
+      } as const
       await call((tables) => tables.decide({ to: decided, slot: take }))
       const inserted = {
         session: { ...session, region: 'elsewhere', startedAtMs: session.startedAtMs + 5 },

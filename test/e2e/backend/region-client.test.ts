@@ -40,7 +40,7 @@ describe('requests to other servers', () => {
     expect((await get('eu.example')).status).toBe(200)
     addresses = ['169.254.169.254', '0.0.0.0']
     await expect(get('eu.example')).rejects.toMatchObject({
-      message: expect.stringContaining('resolves only to forbidden addresses'),
+      message: expect.stringContaining('resolves only to blocked IP addresses'),
       stateChanged: 'no',
     })
     addresses = ['169.254.169.254', '127.0.0.1']

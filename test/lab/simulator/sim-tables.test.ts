@@ -29,7 +29,7 @@ const START: Decision = {
     },
     startedBy: 'operation',
   },
-  slot: { kind: 'take', seen: EMPTY_SLOT },
+  slot: { kind: 'take', expectedSlot: EMPTY_SLOT },
 }
 
 function world(fault?: DecisionFault) {

@@ -8,10 +8,10 @@ const everywhere = (atMs: number) => ALL_REPLICAS.map(() => atMs)
 const QUORUM = [0, 1, 3, 4]
 const PLAIN = [2, 5]
 
-function start(sessionId: string, seen = EMPTY_SLOT): Decision {
-  const facts = { userId: 'user', region: 'eu', startedAtMs: 1, epoch: 0, version: 1 }
-  const session: ActiveSession = { sessionId, status: 'active', ...facts }
-  return { to: { session, startedBy: 'operation' }, slot: { kind: 'take', seen } }
+function start(sessionId: string, expectedSlot = EMPTY_SLOT): Decision {
+  const sessionFields = { userId: 'user', region: 'eu', startedAtMs: 1, epoch: 0, version: 1 }
+  const session: ActiveSession = { sessionId, status: 'active', ...sessionFields }
+  return { to: { session, startedBy: 'operation' }, slot: { kind: 'take', expectedSlot } }
 }
 
 const toStatement = (decision: Decision) => ({ kind: 'decision', decision }) as const

@@ -13,15 +13,18 @@ export const placementExplanation = z
         server.extend({
           score: z.number().meta({
             description:
-              'Lower is better. The unit is milliseconds, except for `round-robin`, where it is the position in the rotation.',
+              'The placement score in milliseconds; lower is better. For `round-robin`, it is the position in the rotation.',
           }),
           why: z.string().meta({ example: 'latency: 24 ms (measured), load penalty: +12 ms (38% full)' }),
         }),
       )
-      .meta({ description: 'The servers in the order that main would try them.' }),
+      .meta({
+        description:
+          'The servers that could host the session, in the order that the main server would try them.',
+      }),
     excluded: z
       .array(server.extend({ why: z.string().meta({ example: 'missed heartbeats' }) }))
-      .meta({ description: 'The servers that main would skip.' }),
+      .meta({ description: 'The servers that the main server would skip when placing the session.' }),
   })
   .meta({ id: 'PlacementExplanation' })
 

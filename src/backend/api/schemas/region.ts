@@ -51,8 +51,8 @@ const HTTP_URL_SCHEMA = {
 } as const
 
 const httpUrl = boundedString(MAX_BASE_URL_LENGTH).transform((value, context) => {
-  const normalized = normalizeBaseUrl(value)
-  if (normalized !== undefined) return normalized
+  const normalizedUrl = normalizeBaseUrl(value)
+  if (normalizedUrl !== undefined) return normalizedUrl
   context.addIssue({
     code: 'custom',
     message: 'must be an http or https URL without credentials, query or fragment',
@@ -72,9 +72,9 @@ const baseUrl = httpUrl.meta({
     examples: ['http://localhost:8083', 'https://asia.game.example', 'http://[2001:db8::7]:8080/backend'],
   },
   description:
-    'The http or https URL that main uses to call the server, without credentials, query or fragment. ' +
-    'Link-local, multicast and metadata addresses are rejected. ' +
-    'If the host name contains a dot, it must be in that server’s PUBLIC_URL or ALLOWED_HOSTS.',
+    'The http or https URL at which the main server can reach this server. It must have no credentials, query or fragment. ' +
+    'Link-local, multicast and cloud metadata addresses are rejected. ' +
+    'If the host name contains a dot, it must appear in the regional server’s PUBLIC_URL or ALLOWED_HOSTS.',
 })
 
 const instance = z
@@ -112,7 +112,7 @@ export const registerRequest = z
     interval_seconds: withDefault(
       intervalSeconds,
       DEFAULT_INTERVAL_SECONDS,
-      'The time between registrations. Main uses it to detect missed heartbeats.',
+      'The time between registrations. The main server uses it to detect missed heartbeats.',
     ),
     capacity: count.optional().meta({
       description:
@@ -123,7 +123,7 @@ export const registerRequest = z
     }),
     counted_at: z.number('must be a number').optional().meta({
       description:
-        'When `active_sessions` was counted, in milliseconds since the Unix epoch on the server’s clock. It keeps a delayed count from overwriting a newer one.',
+        'When `active_sessions` was counted, in milliseconds since the Unix epoch on the server’s clock. It prevents a delayed count from overwriting a newer count.',
     }),
     draining: withDefault(
       z.boolean('must be true or false'),
@@ -134,7 +134,7 @@ export const registerRequest = z
     player_url: playerUrl.optional(),
     starts_per_batch: count.optional().meta({
       description:
-        'The maximum number of starts that main can forward in one request. Defaults to 1. Ignored unless the server is authenticated.',
+        'The maximum number of session starts that the main server can forward in one batch. Defaults to 1. Ignored unless the server is authenticated.',
     }),
   })
   .meta({ id: 'RegisterRequest' })
@@ -145,7 +145,9 @@ export const registerResponse = z
     instance: z.string(),
     base_url: z.string(),
     status: z.literal('registered'),
-    interval_seconds: z.number().meta({ description: 'Register again at least this often.' }),
+    interval_seconds: z
+      .number()
+      .meta({ description: 'The maximum time to wait before registering again, in seconds.' }),
   })
   .meta({ id: 'Registered' })
 
@@ -156,7 +158,7 @@ const regionView = z
     base_url: z.string(),
     status: z
       .enum(['available', 'draining', 'unavailable'])
-      .meta({ description: 'Only an available server gets new sessions.' }),
+      .meta({ description: 'Only servers in the `available` state receive new sessions.' }),
     last_seen: timestamp,
     interval_seconds: z.number(),
     capacity: count.optional(),
@@ -174,7 +176,8 @@ const serverView = z
   .strictObject({
     name: z.string().meta({ description: 'Host and port of the server.', example: '10.0.0.4:8081' }),
     status: z.enum(['alive', 'suspect', 'dead', 'left']).meta({
-      description: 'A `suspect` server is not responding. A `dead` server stays in the list for a while.',
+      description:
+        'A `suspect` server is not responding. A `dead` server is considered failed, and stays listed temporarily.',
     }),
     is_self: z.boolean().meta({ description: 'True for the server that handled this request.' }),
     mesh_address: z.string().meta({ description: 'The address that other servers use for mesh traffic.' }),

@@ -107,7 +107,7 @@ const latencies = z
     {
       error: ({ code }) =>
         code === 'invalid_key'
-          ? 'must be the name of a region: 1 to 32 lowercase letters, digits or hyphens'
+          ? 'must be a region name: 1 to 32 lowercase letters, digits or hyphens'
           : 'must be an object with a number for each region',
     },
   )
@@ -239,7 +239,7 @@ export const sessionPage = z
     sessions: z.array(sessionView),
     next_cursor: z.string().optional().meta({
       description:
-        'Pass this as `cursor` to get the next page. Absent on the last page. An empty page is not always the last one.',
+        'Pass this as `cursor` to get the next page. Absent on the last page. A page can be empty even if more pages follow.',
     }),
   })
   .meta({ id: 'SessionPage' })

@@ -40,8 +40,9 @@ export function parseStartBatch(bytes: Uint8Array): BatchedStart[] {
   while (offset < bytes.length) {
     const headersEnd = bytes.indexOf(NEWLINE, offset)
     const bodyEnd = bytes.indexOf(NEWLINE, headersEnd + 1)
-    if (headersEnd < 0 || bodyEnd < 0) throw malformed('it ends with an incomplete start')
-    if (starts.length === MAX_BATCH_STARTS) throw malformed(`it has more than ${MAX_BATCH_STARTS} starts`)
+    if (headersEnd < 0 || bodyEnd < 0) throw malformedBatchError('its last entry is incomplete')
+    if (starts.length === MAX_BATCH_STARTS)
+      throw malformedBatchError(`it has more than ${MAX_BATCH_STARTS} starts`)
     starts.push({
       headers: parseHeaders(bytes.subarray(offset, headersEnd)),
       body: bytes.subarray(headersEnd + 1, bodyEnd),
@@ -55,14 +56,15 @@ const utf8 = new TextDecoder()
 
 function parseHeaders(line: Uint8Array): Record<string, string> {
   const headers = parseLine(utf8.decode(line))
-  if (typeof headers !== 'object' || headers === null) throw malformed('a header line is not a JSON object')
+  if (typeof headers !== 'object' || headers === null)
+    throw malformedBatchError('a header line is not a JSON object')
   for (const value of Object.values(headers))
-    if (typeof value !== 'string') throw malformed('a header value is not a string')
+    if (typeof value !== 'string') throw malformedBatchError('a header value is not a string')
   return headers as Record<string, string>
 }
 
-function malformed(reason: string): RequestRejectedError {
-  return new RequestRejectedError('invalid_request', `the batch of starts is malformed: ${reason}`)
+function malformedBatchError(reason: string): RequestRejectedError {
+  return new RequestRejectedError('invalid_request', `the batch of session starts is malformed: ${reason}`)
 }
 
 /** The only response headers that the main server uses. */
@@ -70,12 +72,12 @@ const RELAYED_HEADERS = ['content-type', 'retry-after'] as const
 
 /** Encodes one response as two lines. `body` must not contain a newline. */
 export function encodeBatchResponse(start: number, { status, headers, body }: IncomingResponse): string {
-  const relayed: Record<string, string> = {}
+  const relayedHeaders: Record<string, string> = {}
   for (const name of RELAYED_HEADERS) {
     const value = headers[name]
-    if (value !== undefined) relayed[name] = value
+    if (value !== undefined) relayedHeaders[name] = value
   }
-  return `${JSON.stringify({ start, status, headers: relayed })}\n${body}\n`
+  return `${JSON.stringify({ start, status, headers: relayedHeaders })}\n${body}\n`
 }
 
 /** Parses the responses of a batch from a stream whose chunks can end in the middle of a line. */

@@ -14,40 +14,47 @@ export function overviewHeadline(
 ): string {
   if (demo && demo.down.length > 0) return outageHeadline(demo, messages)
   if (demo && demo.players.length > 0)
-    return messages.playing(demo.players.length, formatPlayersByRegion(demo, messages.inRegion))
+    return messages.playersOnline(demo.players.length, formatPlayersByRegion(demo, messages.playersInRegion))
   const regions = cluster.regions
   const sessions = totalSessions(regions)
   if (demo && !sessions) return messages.noPlayers(countAliveServers(cluster))
   if (regions.length === 0) return messages.noRegions
   const unavailable = regions.filter(({ status }) => status === 'away')
   if (unavailable.length > 0)
-    return messages.unavailable(
+    return messages.regionsUnavailable(
       unavailable.map(({ region }) => region).join(', '),
       totalSessions(unavailable),
     )
-  return messages.allUp(sessions, regions.length)
+  return messages.allRegionsAvailable(sessions, regions.length)
 }
 
 /** Returns the total number of sessions, or undefined if no region has reported a count yet. */
 export function totalSessions(regions: readonly ConsoleRegion[]): number | undefined {
-  const counted = regions.flatMap(({ sessions }) => sessions ?? [])
-  return counted.length === 0 ? undefined : counted.reduce((sum, one) => sum + one, 0)
+  const sessionCounts = regions.flatMap(({ sessions }) => sessions ?? [])
+  return sessionCounts.length === 0 ? undefined : sessionCounts.reduce((sum, count) => sum + count, 0)
 }
 
 function outageHeadline({ down, players, kill }: DemoState, messages: Messages['now']): string {
   const region = down.at(-1) ?? ''
-  if (kill?.region !== region) return messages.down(region)
-  if (kill.players.length === 0) return messages.downEmpty(region)
+  if (kill?.region !== region) return messages.outage(region)
+  if (kill.players.length === 0) return messages.outageNoPlayers(region)
   // Ignore players who have left since the region was killed.
-  const affected = players.filter(({ id }) => kill.players.includes(id))
-  if (affected.length === 0) return messages.down(region)
-  const moved = affected.filter((player) => !down.includes(player.region) && player.isLive)
-  const to = [...new Set(moved.map((player) => player.region))].join(', ')
-  if (moved.length === affected.length) return messages.downAll(region, moved.length, to)
-  return messages.downSome(region, moved.length, affected.length, to, affected.length - moved.length)
+  const affectedPlayers = players.filter(({ id }) => kill.players.includes(id))
+  if (affectedPlayers.length === 0) return messages.outage(region)
+  const movedPlayers = affectedPlayers.filter((player) => !down.includes(player.region) && player.isLive)
+  const to = [...new Set(movedPlayers.map((player) => player.region))].join(', ')
+  if (movedPlayers.length === affectedPlayers.length)
+    return messages.outageAllMoved(region, movedPlayers.length, to)
+  return messages.outageSomeMoved(
+    region,
+    movedPlayers.length,
+    affectedPlayers.length,
+    to,
+    affectedPlayers.length - movedPlayers.length,
+  )
 }
 
-function formatPlayersByRegion({ players }: DemoState, format: Messages['now']['inRegion']): string {
+function formatPlayersByRegion({ players }: DemoState, format: Messages['now']['playersInRegion']): string {
   const counts = new Map<string, number>()
   for (const { region } of players) counts.set(region, (counts.get(region) ?? 0) + 1)
   return [...counts]
@@ -61,16 +68,18 @@ export function countAliveServers({ servers }: Cluster): number {
 }
 
 export function meshHeadline(views: readonly MeshView[], messages: Messages['mesh']): string {
-  const responded = views.filter(({ answeredMs }) => answeredMs !== undefined)
-  const silent = views.filter(
-    (view) => !responded.includes(view) && responded.some(({ members }) => members[view.name] !== 'dead'),
+  const responsiveViews = views.filter(({ answeredMs }) => answeredMs !== undefined)
+  const unresponsiveViews = views.filter(
+    (view) =>
+      !responsiveViews.includes(view) && responsiveViews.some(({ members }) => members[view.name] !== 'dead'),
   )
-  if (silent.length > 0) return messages.silent(silent.map(({ name }) => name).join(', '))
-  for (const { name: other } of responded) {
-    const statuses = responded.map(({ name, members }) => [name, members[other]] as const)
+  if (unresponsiveViews.length > 0)
+    return messages.noResponse(unresponsiveViews.map(({ name }) => name).join(', '))
+  for (const { name: other } of responsiveViews) {
+    const statuses = responsiveViews.map(({ name, members }) => [name, members[other]] as const)
     const disagreement = statuses.find(([, status]) => status !== 'alive')
-    if (disagreement) return messages.differ(disagreement[0], other)
+    if (disagreement) return messages.disagreement(disagreement[0], other)
   }
-  const slowest = Math.max(...responded.map(({ answeredMs = 0 }) => answeredMs))
-  return messages.same(responded.length, slowest.toFixed(0))
+  const slowestMs = Math.max(...responsiveViews.map(({ answeredMs = 0 }) => answeredMs))
+  return messages.allAgree(responsiveViews.length, slowestMs.toFixed(0))
 }

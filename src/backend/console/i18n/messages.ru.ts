@@ -11,51 +11,54 @@ const sessions = (count: number) => pluralize(count, 'сессия', 'сесси
 export const RUSSIAN: Messages = {
   locale: 'ru',
   views: { now: 'Сейчас', sessions: 'Сессии', regions: 'Регионы', mesh: 'Сеть', lab: 'Лаборатория' },
-  link: {
+  connectionStatus: {
     connecting: () => 'подключение',
     live: (server) => `на связи ${server}`,
     lost: (server) => `нет связи с ${server}`,
     refused: () => 'нужен токен',
   },
-  lost: (seconds) => `Этот сервер не отвечает. Данным ${pluralize(seconds, 'секунда', 'секунды', 'секунд')}.`,
-  others: 'Другие серверы:',
+  staleDataWarning: (seconds) =>
+    `Этот сервер не отвечает. Данным ${pluralize(seconds, 'секунда', 'секунды', 'секунд')}.`,
+  otherServers: 'Другие серверы:',
   token: {
     title: 'Этот кластер защищён.',
     hint: 'Вставьте токен, который печатает «gamemesh token ИМЯ». Он останется в этой вкладке.',
-    use: 'Открыть консоль',
+    submit: 'Открыть консоль',
   },
   now: {
     noPlayers: (servers) => `${pluralize(servers, 'сервер', 'сервера', 'серверов')}, игроков пока нет.`,
     hint: 'Впустите игроков, затем остановите регион и смотрите, как они играют дальше.',
     mapHint:
       'Точка — игрок, цвет — регион, где он начал. Все серверы работают на этой машине; карта показывает, где они стояли бы.',
-    playing: (count, places) => `${pluralForm(count, 'Играет', 'Играют')} ${players(count)}: ${places}.`,
-    inRegion: (count, region) => `${count} в ${region}`,
-    down: (region) => `${region} не работает.`,
-    downEmpty: (region) => `${region} не работает. Игроков там не было.`,
-    downAll: (region, count, to) =>
+    playersOnline: (count, places) =>
+      `${pluralForm(count, 'Играет', 'Играют')} ${players(count)}: ${places}.`,
+    playersInRegion: (count, region) => `${count} в ${region}`,
+    outage: (region) => `${region} не работает.`,
+    outageNoPlayers: (region) => `${region} не работает. Игроков там не было.`,
+    outageAllMoved: (region, count, to) =>
       count === 1
         ? `${region} не работает. Его игрок играет дальше в ${to}.`
         : `${region} не работает. Все его игроки (${count}) играют дальше в ${to}.`,
-    downSome: (region, moved, count, to, left) =>
+    outageSomeMoved: (region, moved, count, to, left) =>
       moved === 0
         ? `${region} не работает. ${count === 1 ? 'Его игрок' : `Его игроки (${count})`} в пути.`
         : `${region} не работает. ${moved} из ${pluralize(count, 'игрока', 'игроков', 'игроков')} ${pluralForm(moved, 'играет', 'играют')} дальше в ${to}, ещё ${left} в пути.`,
-    allUp: (count, regions) => `${count === undefined ? 'Р' : `${sessions(count)}, р`}егионов: ${regions}.`,
-    unavailable: (regions, count) =>
+    allRegionsAvailable: (count, regions) =>
+      `${count === undefined ? 'Р' : `${sessions(count)}, р`}егионов: ${regions}.`,
+    regionsUnavailable: (regions, count) =>
       `Не отвечает: ${regions}.${count === undefined ? '' : ` Там ${sessions(count)}.`}`,
     noRegions: 'Региональных серверов пока нет.',
     addPlayers: (count) => `Впустить ${players(count)}`,
     removePlayers: 'Отпустить игроков',
-    kill: (region) => `Остановить ${region}`,
-    start: (region) => `Запустить ${region}`,
+    killRegion: (region) => `Остановить ${region}`,
+    restartRegion: (region) => `Запустить ${region}`,
     stats: {
-      lost: 'Потеряно сессий',
-      unanswered: 'Очки без ответа',
-      of: (answers) => `из ${answers}`,
-      moved: 'Перешли в другой регион',
-      pause: 'Дольше всего ждали',
-      answer: 'Время ответа, медиана',
+      sessionsLost: 'Потеряно сессий',
+      noResponse: 'Очки без ответа',
+      outOf: (answers) => `из ${answers}`,
+      sessionsMoved: 'Перешли в другой регион',
+      longestInterruption: 'Дольше всего ждали',
+      medianResponseTime: 'Время ответа, медиана',
       sessions: 'Активных сессий',
       regions: 'Регионов на связи',
       servers: 'Серверов в сети',
@@ -64,8 +67,8 @@ export const RUSSIAN: Messages = {
     noEvents: 'Пока ничего.',
     withCurl: 'Вручную',
     inGame: 'В игре',
-    longest: 'самое долгое',
-    answers: 'Сколько игроки ждут ответа',
+    maxResponseTime: 'самое долгое',
+    responseTimesTitle: 'Сколько игроки ждут ответа',
   },
   event(event) {
     switch (event.kind) {
@@ -99,46 +102,46 @@ export const RUSSIAN: Messages = {
   sessions: {
     find: 'Найти',
     placeholder: 'имя игрока или id сессии',
-    none: 'Такой сессии нет.',
-    first:
+    noResults: 'Такой сессии нет.',
+    defaultListHint:
       'Последние активные сессии регионов. Найдите игрока по имени, чтобы увидеть, где он и как туда попал.',
     columns: ['игрок', 'регион', 'начало', 'состояние'],
     state: { active: 'активна', exited: 'завершена', expired: 'истекла' },
-    started: (region) => `начало в ${region}`,
-    moved: (from, to) => `переход из ${from} в ${to}`,
-    over: { exited: 'завершена', expired: 'истекла' },
+    startedIn: (region) => `начало в ${region}`,
+    movedBetween: (from, to) => `переход из ${from} в ${to}`,
+    endReason: { exited: 'завершена', expired: 'истекла' },
     moveTo: 'Перевести в',
-    end: 'Завершить',
+    endSession: 'Завершить',
     confirmEnd: (user) => `Завершить сессию игрока ${user}? Он выйдет из игры.`,
   },
   regions: {
     columns: ['регион', 'состояние', 'сессии', 'серверы'],
     noLimit: 'без предела',
-    where: (region, policy) => `Следующий игрок попадёт в ${region}, по правилу «${policy}».`,
+    nextPlacement: (region, policy) => `Следующий игрок попадёт в ${region}, по правилу «${policy}».`,
     noPlacement: 'Следующего игрока не примет ни один регион.',
-    from: 'Игрок, у которого',
+    playerLatency: 'Игрок, у которого',
     preferredRegion: 'хочет в',
-    any: 'любой регион',
-    why: 'почему',
-    mainOnly: 'Куда попадёт следующий игрок, знает главный сервер; он же освобождает регионы:',
+    anyRegion: 'любой регион',
+    reasonColumn: 'почему',
+    mainOnlyHint: 'Куда попадёт следующий игрок, знает главный сервер; он же освобождает регионы:',
     drain: (region) => `Освободить ${region}`,
-    release: (region) => `Вернуть ${region}`,
+    stopDraining: (region) => `Вернуть ${region}`,
     confirmDrain: (region) =>
       `Освободить ${region}? Новых игроков он не примет, его сессии перейдут в другие регионы.`,
   },
   mesh: {
-    same: (servers, slowestMs) =>
+    allAgree: (servers, slowestMs) =>
       servers === 1
         ? 'На связи только этот сервер.'
         : `Все серверы (${servers}) видят одно и то же. Последний ответил через ${slowestMs} мс.`,
-    differ: (server, other) => `${server} видит ${other} не так, как другие.`,
-    silent: (servers) => `Нет ответа: ${servers}.`,
+    disagreement: (server, other) => `${server} видит ${other} не так, как другие.`,
+    noResponse: (servers) => `Нет ответа: ${servers}.`,
     loading: 'Спрашиваем серверы, кого они видят …',
     hint: 'Строки судят, столбцы — те, о ком судят.',
     status: { alive: 'работает', suspect: 'молчит', dead: 'пропал', left: 'вышел', unknown: '-' },
     responseTime: 'ответ через',
   },
-  yes: 'Да',
-  no: 'Отмена',
-  more: 'API',
+  confirm: 'Да',
+  cancel: 'Отмена',
+  apiLink: 'API',
 }

@@ -10,35 +10,43 @@ export interface Messages {
     readonly mesh: string
     readonly lab: string
   }
-  readonly link: Readonly<Record<'connecting' | 'live' | 'lost' | 'refused', (server: string) => string>>
-  readonly lost: (seconds: number) => string
-  readonly others: string
-  readonly token: { readonly title: string; readonly hint: string; readonly use: string }
+  readonly connectionStatus: Readonly<
+    Record<'connecting' | 'live' | 'lost' | 'refused', (server: string) => string>
+  >
+  readonly staleDataWarning: (seconds: number) => string
+  readonly otherServers: string
+  readonly token: { readonly title: string; readonly hint: string; readonly submit: string }
   readonly now: {
     readonly noPlayers: (servers: number) => string
     readonly hint: string
     readonly mapHint: string
-    readonly playing: (players: number, places: string) => string
-    readonly inRegion: (players: number, region: string) => string
-    readonly down: (region: string) => string
-    readonly downEmpty: (region: string) => string
-    readonly downAll: (region: string, players: number, to: string) => string
-    readonly downSome: (region: string, moved: number, players: number, to: string, left: number) => string
+    readonly playersOnline: (players: number, places: string) => string
+    readonly playersInRegion: (players: number, region: string) => string
+    readonly outage: (region: string) => string
+    readonly outageNoPlayers: (region: string) => string
+    readonly outageAllMoved: (region: string, players: number, to: string) => string
+    readonly outageSomeMoved: (
+      region: string,
+      moved: number,
+      players: number,
+      to: string,
+      left: number,
+    ) => string
     /** `sessions` is undefined until a server has reported a count. */
-    readonly allUp: (sessions: number | undefined, regions: number) => string
-    readonly unavailable: (regions: string, sessions: number | undefined) => string
+    readonly allRegionsAvailable: (sessions: number | undefined, regions: number) => string
+    readonly regionsUnavailable: (regions: string, sessions: number | undefined) => string
     readonly noRegions: string
     readonly addPlayers: (players: number) => string
     readonly removePlayers: string
-    readonly kill: (region: string) => string
-    readonly start: (region: string) => string
+    readonly killRegion: (region: string) => string
+    readonly restartRegion: (region: string) => string
     readonly stats: {
-      readonly lost: string
-      readonly unanswered: string
-      readonly of: (answers: string) => string
-      readonly moved: string
-      readonly pause: string
-      readonly answer: string
+      readonly sessionsLost: string
+      readonly noResponse: string
+      readonly outOf: (answers: string) => string
+      readonly sessionsMoved: string
+      readonly longestInterruption: string
+      readonly medianResponseTime: string
       readonly sessions: string
       readonly regions: string
       readonly servers: string
@@ -47,8 +55,8 @@ export interface Messages {
     readonly noEvents: string
     readonly withCurl: string
     readonly inGame: string
-    readonly longest: string
-    readonly answers: string
+    readonly maxResponseTime: string
+    readonly responseTimesTitle: string
   }
   readonly event: (event: ConsoleEvent) => string
   readonly copy: string
@@ -57,44 +65,44 @@ export interface Messages {
   readonly sessions: {
     readonly find: string
     readonly placeholder: string
-    readonly none: string
-    readonly first: string
+    readonly noResults: string
+    readonly defaultListHint: string
     readonly columns: readonly [user: string, region: string, started: string, state: string]
     readonly state: Readonly<Record<'active' | 'exited' | 'expired', string>>
-    readonly started: (region: string) => string
-    readonly moved: (from: string, to: string) => string
-    readonly over: Readonly<Record<'exited' | 'expired', string>>
+    readonly startedIn: (region: string) => string
+    readonly movedBetween: (from: string, to: string) => string
+    readonly endReason: Readonly<Record<'exited' | 'expired', string>>
     readonly moveTo: string
-    readonly end: string
+    readonly endSession: string
     readonly confirmEnd: (user: string) => string
   }
   readonly regions: {
     readonly columns: readonly [region: string, state: string, sessions: string, servers: string]
     readonly noLimit: string
-    readonly where: (region: string, policy: string) => string
+    readonly nextPlacement: (region: string, policy: string) => string
     readonly noPlacement: string
-    readonly from: string
+    readonly playerLatency: string
     readonly preferredRegion: string
-    readonly any: string
-    readonly why: string
-    readonly mainOnly: string
+    readonly anyRegion: string
+    readonly reasonColumn: string
+    readonly mainOnlyHint: string
     readonly drain: (region: string) => string
-    readonly release: (region: string) => string
+    readonly stopDraining: (region: string) => string
     readonly confirmDrain: (region: string) => string
   }
   readonly mesh: {
-    readonly same: (servers: number, slowestMs: string) => string
-    readonly differ: (server: string, other: string) => string
-    readonly silent: (servers: string) => string
+    readonly allAgree: (servers: number, slowestMs: string) => string
+    readonly disagreement: (server: string, other: string) => string
+    readonly noResponse: (servers: string) => string
     /** Shown until the first server responds. */
     readonly loading: string
     readonly hint: string
     readonly status: Readonly<Record<'alive' | 'suspect' | 'dead' | 'left' | 'unknown', string>>
     readonly responseTime: string
   }
-  readonly yes: string
-  readonly no: string
-  readonly more: string
+  readonly confirm: string
+  readonly cancel: string
+  readonly apiLink: string
 }
 
 const pluralize = (count: number, noun: string) =>
@@ -107,52 +115,53 @@ export function formatDuration(ms: number, milliseconds: string, seconds: string
 export const ENGLISH: Messages = {
   locale: 'en',
   views: { now: 'Now', sessions: 'Sessions', regions: 'Regions', mesh: 'Mesh', lab: 'Lab' },
-  link: {
+  connectionStatus: {
     connecting: () => 'connecting',
     live: (server) => `connected to ${server}`,
     lost: (server) => `disconnected from ${server}`,
     refused: () => 'token required',
   },
-  lost: (seconds) => `This server is not responding. The data shown is ${pluralize(seconds, 'second')} old.`,
-  others: 'Other servers:',
+  staleDataWarning: (seconds) =>
+    `This server is not responding. The data shown is ${pluralize(seconds, 'second')} old.`,
+  otherServers: 'Other servers:',
   token: {
     title: 'This cluster is protected.',
     hint: 'Run "gamemesh token NAME" and paste the token here. It is stored only in this tab.',
-    use: 'Open the console',
+    submit: 'Open the console',
   },
   now: {
     noPlayers: (servers) => `${pluralize(servers, 'server')}, no players yet.`,
     hint: 'Add some players, then kill a region and watch them keep playing.',
     mapHint:
       'Each dot is a player, colored by starting region. All servers run on this machine, so their locations are simulated.',
-    playing: (players, places) => `${pluralize(players, 'player')} online: ${places}.`,
-    inRegion: (players, region) => `${players} in ${region}`,
-    down: (region) => `${region} is unavailable.`,
-    downEmpty: (region) => `${region} is unavailable. It had no players.`,
-    downAll: (region, players, to) =>
+    playersOnline: (players, places) => `${pluralize(players, 'player')} online: ${places}.`,
+    playersInRegion: (players, region) => `${players} in ${region}`,
+    outage: (region) => `${region} is unavailable.`,
+    outageNoPlayers: (region) => `${region} is unavailable. It had no players.`,
+    outageAllMoved: (region, players, to) =>
       players === 1
         ? `${region} is unavailable. Its player moved to ${to}.`
         : `${region} is unavailable. All ${players} of its players moved to ${to}.`,
-    downSome: (region, moved, players, to, left) =>
+    outageSomeMoved: (region, moved, players, to, left) =>
       moved === 0
         ? `${region} is unavailable. Its ${players === 1 ? 'player is' : `${players} players are`} reconnecting.`
         : `${region} is unavailable. ${moved} of its ${players} players moved to ${to}, and ${left} ${left === 1 ? 'is' : 'are'} reconnecting.`,
-    allUp: (sessions, regions) =>
+    allRegionsAvailable: (sessions, regions) =>
       `${sessions === undefined ? '' : `${pluralize(sessions, 'session')} in `}${pluralize(regions, 'region')}.`,
-    unavailable: (regions, sessions) =>
+    regionsUnavailable: (regions, sessions) =>
       `${regions} ${regions.includes(',') ? 'are' : 'is'} unavailable${sessions === undefined ? '' : ` (${pluralize(sessions, 'session')} affected)`}.`,
     noRegions: 'No regional servers have joined yet.',
     addPlayers: (players) => `Add ${players} players`,
     removePlayers: 'Remove players',
-    kill: (region) => `Kill ${region}`,
-    start: (region) => `Restart ${region}`,
+    killRegion: (region) => `Kill ${region}`,
+    restartRegion: (region) => `Restart ${region}`,
     stats: {
-      lost: 'Sessions lost',
-      unanswered: 'Unacknowledged scores',
-      of: (answers) => `of ${answers}`,
-      moved: 'Moved to another region',
-      pause: 'Longest interruption',
-      answer: 'Median response time',
+      sessionsLost: 'Sessions lost',
+      noResponse: 'Unacknowledged scores',
+      outOf: (answers) => `of ${answers}`,
+      sessionsMoved: 'Moved to another region',
+      longestInterruption: 'Longest interruption',
+      medianResponseTime: 'Median response time',
       sessions: 'Active sessions',
       regions: 'Available regions',
       servers: 'Servers in the mesh',
@@ -161,8 +170,8 @@ export const ENGLISH: Messages = {
     noEvents: 'No events yet.',
     withCurl: 'With curl',
     inGame: 'In your game',
-    longest: 'Maximum response time',
-    answers: 'Player response times',
+    maxResponseTime: 'Maximum response time',
+    responseTimesTitle: 'Player response times',
   },
   event(event) {
     switch (event.kind) {
@@ -196,46 +205,46 @@ export const ENGLISH: Messages = {
   sessions: {
     find: 'Find',
     placeholder: 'User or session ID',
-    none: 'No sessions found.',
-    first:
+    noResults: 'No sessions found.',
+    defaultListHint:
       'These are the newest active sessions in each region. Search for a player to see their current region and move history.',
     columns: ['User', 'Region', 'Started', 'Status'],
     state: { active: 'active', exited: 'ended', expired: 'expired' },
-    started: (region) => `started in ${region}`,
-    moved: (from, to) => `moved from ${from} to ${to}`,
-    over: { exited: 'ended', expired: 'expired' },
+    startedIn: (region) => `started in ${region}`,
+    movedBetween: (from, to) => `moved from ${from} to ${to}`,
+    endReason: { exited: 'ended', expired: 'expired' },
     moveTo: 'Move to',
-    end: 'End',
+    endSession: 'End',
     confirmEnd: (user) => `End the session for ${user}? The player will be disconnected.`,
   },
   regions: {
     columns: ['Region', 'Status', 'Sessions', 'Servers'],
     noLimit: 'unlimited',
-    where: (region, policy) => `The next player goes to ${region} under the "${policy}" policy.`,
+    nextPlacement: (region, policy) => `The next player goes to ${region} under the "${policy}" policy.`,
     noPlacement: 'No region can accept the next player.',
-    from: 'Player latency:',
+    playerLatency: 'Player latency:',
     preferredRegion: 'Preferred region:',
-    any: 'any region',
-    why: 'Reason',
-    mainOnly: 'To preview placement or drain a region, open the main server:',
+    anyRegion: 'any region',
+    reasonColumn: 'Reason',
+    mainOnlyHint: 'To preview placement or drain a region, open the main server:',
     drain: (region) => `Drain ${region}`,
-    release: (region) => `Stop draining ${region}`,
+    stopDraining: (region) => `Stop draining ${region}`,
     confirmDrain: (region) =>
       `Drain ${region}? It will stop accepting players, and its sessions will move to other regions.`,
   },
   mesh: {
-    same: (servers, slowestMs) =>
+    allAgree: (servers, slowestMs) =>
       servers === 1
         ? 'This is the only server in the mesh.'
         : `All ${servers} servers agree on the membership. The slowest responded in ${slowestMs} ms.`,
-    differ: (server, other) => `${server} does not see ${other} as healthy.`,
-    silent: (servers) => `No response from ${servers}.`,
+    disagreement: (server, other) => `${server} does not see ${other} as healthy.`,
+    noResponse: (servers) => `No response from ${servers}.`,
     loading: 'Querying the servers…',
     hint: "Each row is one server's view.",
     status: { alive: 'healthy', suspect: 'suspect', dead: 'dead', left: 'left', unknown: '-' },
     responseTime: 'Response time',
   },
-  yes: 'Yes',
-  no: 'Cancel',
-  more: 'API',
+  confirm: 'Yes',
+  cancel: 'Cancel',
+  apiLink: 'API',
 }

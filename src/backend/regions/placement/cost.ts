@@ -69,11 +69,13 @@ function latencyCost(ms: number, source: () => string): Cost {
  * a region.
  */
 function fillWithAverage(costs: ReadonlyArray<Cost | undefined>): Cost[] {
-  const known = costs.filter((cost) => cost !== undefined)
-  if (known.length === costs.length) return known
-  const sum = known.reduce((total, { ms }) => total + ms, 0)
+  const knownCosts = costs.filter((cost) => cost !== undefined)
+  if (knownCosts.length === costs.length) return knownCosts
+  const sum = knownCosts.reduce((total, { ms }) => total + ms, 0)
   const average =
-    known.length === 0 ? NO_COST : latencyCost(sum / known.length, () => 'average of the other regions')
+    knownCosts.length === 0
+      ? NO_COST
+      : latencyCost(sum / knownCosts.length, () => 'average of the other regions')
   return costs.map((cost) => cost ?? average)
 }
 
@@ -83,12 +85,15 @@ const MAX_UTILIZATION = 0.99
 
 /** A penalty that grows slowly until the region is half full, and steeply after that. */
 export const load: CostTerm = (candidates) => {
-  const busiest = Math.max(...candidates.map(({ activeSessions }) => activeSessions))
+  const maxActiveSessions = Math.max(...candidates.map(({ activeSessions }) => activeSessions))
   return candidates.map(({ activeSessions, capacity }) => {
     if (capacity === undefined) {
       // A region with no session limit is compared with the busiest region, which counts as half full.
-      const utilization = busiest === 0 ? 0 : activeSessions / busiest / 2
-      return loadCost(utilization, () => `${activeSessions} active, ${busiest} in the busiest region`)
+      const utilization = maxActiveSessions === 0 ? 0 : activeSessions / maxActiveSessions / 2
+      return loadCost(
+        utilization,
+        () => `${activeSessions} active, ${maxActiveSessions} in the busiest region`,
+      )
     }
     const utilization = activeSessions / capacity
     return loadCost(utilization, () => `${Math.round(100 * utilization)}% full`)
@@ -96,8 +101,8 @@ export const load: CostTerm = (candidates) => {
 }
 
 function loadCost(utilization: number, detail: () => string): Cost {
-  const bounded = Math.min(utilization, MAX_UTILIZATION)
-  const ms = (HALF_FULL_PENALTY_MS * bounded) / (1 - bounded)
+  const cappedUtilization = Math.min(utilization, MAX_UTILIZATION)
+  const ms = (HALF_FULL_PENALTY_MS * cappedUtilization) / (1 - cappedUtilization)
   return { ms, reason: () => `load penalty: +${Math.round(ms)} ms (${detail()})` }
 }
 

@@ -92,14 +92,14 @@ export function place(
   }
   // Score the two groups separately, so that false data from an unauthenticated server cannot change the
   // scores of authenticated servers.
-  const authenticated = candidates.filter(({ isProven }) => isProven)
-  const unauthenticated = candidates.filter(({ isProven }) => !isProven)
-  const scored = [
-    ...scoreCandidates(authenticated, policy, request),
-    ...scoreCandidates(unauthenticated, policy, request),
+  const authenticatedCandidates = candidates.filter(({ isProven }) => isProven)
+  const unauthenticatedCandidates = candidates.filter(({ isProven }) => !isProven)
+  const scoredCandidates = [
+    ...scoreCandidates(authenticatedCandidates, policy, request),
+    ...scoreCandidates(unauthenticatedCandidates, policy, request),
   ]
   const ranked: RankedServer[] = []
-  for (const { candidate, score } of scored.sort(bestFirst)) {
+  for (const { candidate, score } of scoredCandidates.sort(bestFirst)) {
     const why = () => explain(candidate, request, score.why())
     const freeSlots = (candidate.capacity ?? Infinity) - candidate.activeSessions
     for (const instance of candidate.servers)
@@ -108,7 +108,7 @@ export function place(
   return { ranked, excluded, hasFullRegion: candidates.length < regions.length }
 }
 
-interface Scored {
+interface ScoredCandidate {
   readonly candidate: Candidate
   readonly score: Score
   readonly tier: number
@@ -118,7 +118,7 @@ function scoreCandidates(
   candidates: readonly Candidate[],
   policy: PlacementPolicy,
   request: PlacementRequest,
-): Scored[] {
+): ScoredCandidate[] {
   if (candidates.length === 0) return []
   const scores = policy.score(candidates, request)
   return candidates.map((candidate, index) => {
@@ -172,7 +172,7 @@ function priorityTier({ region, isProven }: Candidate, { preferredRegion }: Plac
   return (region === preferredRegion ? 0 : 2) + (isProven ? 0 : 1)
 }
 
-function bestFirst(a: Scored, b: Scored): number {
+function bestFirst(a: ScoredCandidate, b: ScoredCandidate): number {
   return (
     a.tier - b.tier || a.score.value - b.score.value || compareStrings(a.candidate.region, b.candidate.region)
   )

@@ -13,7 +13,7 @@ import { RecentStarts } from './recent-starts.ts'
 const LOOKUP_TIMEOUT_MS = 50
 
 const BREAKER_OPEN_REASON =
-  'circuit breaker is open after repeated failures; main will retry within 30 seconds'
+  'circuit breaker is open after repeated failures; the main server will retry within 30 seconds'
 
 interface PlacerDeps {
   readonly regions: { list(): readonly RegionInstance[] }
@@ -51,11 +51,14 @@ export class Placer {
       // failure.
       const lookup = sessions.listByUser({ userId, limit: 1 }, context)
       const page = await withDeadline(runtime, LOOKUP_TIMEOUT_MS, (deadline) =>
-        within(deadline, 'the last region lookup', lookup),
+        within(deadline, "looking up the player's last region", lookup),
       )
       return page.sessions[0]?.region
     } catch (error) {
-      context.log.debug('last region lookup failed; placing without affinity', { error: errorMessage(error) })
+      context.log.debug(
+        "failed to look up the player's last region; placing the session without region affinity",
+        { error: errorMessage(error) },
+      )
       return undefined
     }
   }
@@ -65,7 +68,7 @@ export class Placer {
    * requests will be placed using outdated load figures.
    */
   place(request: PlacedStartRequest, lastRegion: string | undefined): Placement {
-    const placement = this.#place(request, lastRegion)
+    const placement = this.#rankServers(request, lastRegion)
     this.#turn += 1
     return placement
   }
@@ -74,12 +77,15 @@ export class Placer {
   async explain(request: PlacedStartRequest, context: RequestContext): Promise<Explanation> {
     const { policy } = this.#deps
     const lastRegion = await this.findLastRegion(request.userId, context)
-    const { ranked, excluded } = this.#place(request, lastRegion)
-    const blocked = ranked.filter(({ instance }) => !this.isReachable(instance))
+    const { ranked, excluded } = this.#rankServers(request, lastRegion)
+    const blockedServers = ranked.filter(({ instance }) => !this.isReachable(instance))
     return {
       policy,
-      ranked: ranked.filter((server) => !blocked.includes(server)),
-      excluded: [...excluded, ...blocked.map(({ instance }) => ({ instance, why: BREAKER_OPEN_REASON }))],
+      ranked: ranked.filter((server) => !blockedServers.includes(server)),
+      excluded: [
+        ...excluded,
+        ...blockedServers.map(({ instance }) => ({ instance, why: BREAKER_OPEN_REASON })),
+      ],
     }
   }
 
@@ -96,7 +102,7 @@ export class Placer {
     return this.#starts.add(instance, siblings)
   }
 
-  #place(start: PlacedStartRequest, lastRegion: string | undefined): Placement {
+  #rankServers(start: PlacedStartRequest, lastRegion: string | undefined): Placement {
     const { regions, policy } = this.#deps
     const request = { ...start, lastRegion, turn: this.#turn }
     return place(regions.list(), PLACEMENT_POLICIES[policy], request, this.#starts)

@@ -25,9 +25,9 @@ export const PLACEMENT_POLICIES: Readonly<Record<PlacementPolicyName, PlacementP
 }
 
 function roundRobin(candidates: readonly Candidate[], { turn }: PlacementRequest): Score[] {
-  const next = turn % candidates.length
+  const nextIndex = turn % candidates.length
   return candidates.map((_, index) => {
-    const wait = (index - next + candidates.length) % candidates.length
+    const wait = (index - nextIndex + candidates.length) % candidates.length
     return {
       value: wait,
       why: () => (wait === 0 ? 'next in the rotation' : `position ${wait + 1} in the rotation`),

@@ -62,8 +62,8 @@ export class RecentStarts {
 
   #getOrCreateRegion(server: RegionInstance): RegionStarts {
     const key = groupKey(server)
-    const known = this.#regions.get(key)
-    if (known) return known
+    const existingRegion = this.#regions.get(key)
+    if (existingRegion) return existingRegion
     const starts = { countedAtMs: -Infinity, recent: { starts: 0 }, virtualTime: 0, nextTurns: new Map() }
     this.#regions.set(key, starts)
     const [oldest = ''] = this.#regions.keys()

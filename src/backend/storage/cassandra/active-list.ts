@@ -47,7 +47,7 @@ export class ActiveList {
   readonly #runtime: Runtime
   readonly #log: Logger
   /** The hours that this server has already added to the index. */
-  readonly #indexed = new Set<string>()
+  readonly #indexedHours = new Set<string>()
 
   constructor(tables: TablePort, runtime: Runtime, log: Logger) {
     this.#tables = tables
@@ -74,15 +74,15 @@ export class ActiveList {
     call: Call,
   ): Promise<ActiveEntry[]> {
     const startedMs = this.#runtime.wallNowMs()
-    const hours = await this.#hours(region, after, call)
-    const found: ActiveEntry[] = []
-    for (let at = 0; at < hours.length && found.length < limit;) {
+    const hours = await this.#readHours(region, after, call)
+    const foundEntries: ActiveEntry[] = []
+    for (let at = 0; at < hours.length && foundEntries.length < limit;) {
       const hourGroup = hours.slice(at, at === 0 ? 1 : at + HOURS_PER_READ)
       const buckets = bucketsForHours(region, hourGroup)
       const pages = await boundedMap(buckets, READ_CONCURRENCY, (bucket) =>
         call.read(() => this.#tables.readActivePage(bucket, limit, after)),
       )
-      found.push(...pages.flat().sort(newestFirst))
+      foundEntries.push(...pages.flat().sort(newestFirst))
       const inUse = new Set(buckets.filter((_, index) => pages[index]?.length).map(({ hour }) => hour))
       for (const hour of hourGroup) {
         const isFullyRead = !after || hour < toHour(after.startedAtMs)
@@ -90,7 +90,7 @@ export class ActiveList {
       }
       at += hourGroup.length
     }
-    return found.slice(0, limit)
+    return foundEntries.slice(0, limit)
   }
 
   regions(call: Call): Promise<readonly string[]> {
@@ -99,7 +99,7 @@ export class ActiveList {
 
   async count(region: string, call: Call): Promise<number> {
     const startedMs = this.#runtime.wallNowMs()
-    const hours = await this.#hours(region, undefined, call)
+    const hours = await this.#readHours(region, undefined, call)
     const countByHour = new Map(hours.map((hour) => [hour, 0]))
     await boundedMap(bucketsForHours(region, hours), READ_CONCURRENCY, async (bucket) => {
       const count = await call.read(() => this.#tables.countActive(bucket))
@@ -113,7 +113,7 @@ export class ActiveList {
     return total
   }
 
-  async #hours(region: string, after: ListPosition | undefined, call: Call): Promise<number[]> {
+  async #readHours(region: string, after: ListPosition | undefined, call: Call): Promise<number[]> {
     const hours = await call.read(() => this.#tables.readHours(region))
     return hours.filter((hour) => !after || hour <= toHour(after.startedAtMs))
   }
@@ -126,12 +126,12 @@ export class ActiveList {
     const key = `${hour} ${region}`
     const nowMs = this.#runtime.wallNowMs()
     const isRecent = hour >= toHour(nowMs) - 1
-    if (isRecent && this.#indexed.has(key)) return
+    if (isRecent && this.#indexedHours.has(key)) return
     const entry = { table: 'active_session_hours', region, hour, present: true } as const
     await this.#tables.write([entry], toMicroseconds(nowMs))
     if (!isRecent) return
-    if (this.#indexed.size >= MAX_CACHED_HOURS) this.#indexed.clear()
-    this.#indexed.add(key)
+    if (this.#indexedHours.size >= MAX_CACHED_HOURS) this.#indexedHours.clear()
+    this.#indexedHours.add(key)
   }
 
   /**
@@ -142,7 +142,7 @@ export class ActiveList {
     if (hour >= toHour(foundEmptyMs) - MIN_REMOVAL_AGE_HOURS) return
     const removal = { table: 'active_session_hours', region, hour, present: false } as const
     this.#tables.write([removal], toMicroseconds(foundEmptyMs - INDEX_GRACE_MS)).catch((error: unknown) => {
-      this.#log.debug('failed to remove an empty hour from the index', {
+      this.#log.debug('failed to remove an empty hourly bucket from the active session index', {
         region,
         hour,
         error: errorMessage(error),

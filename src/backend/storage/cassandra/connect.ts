@@ -45,9 +45,9 @@ export async function connect(options: CassandraOptions, runtime: Runtime, log: 
       const localDataCenter =
         options.localDataCenter ?? (await detectDataCenter(options, sslOptions, runtime, log))
       const policy = new LocalFirstPolicy(localDataCenter, () => runtime.monotonicNowMs())
-      const opened = await open(options, sslOptions, policy, deadline, log)
-      if ('connection' in opened) return opened.connection
-      reason = opened.reason ?? reason
+      const connectResult = await open(options, sslOptions, policy, deadline, log)
+      if ('connection' in connectResult) return connectResult.connection
+      reason = connectResult.reason ?? reason
       if (attempt === 0) log.info('waiting for Cassandra', { hosts: hostList, reason })
       await runtime.sleep(between(random, RETRY_MS / 2, RETRY_MS), deadline.signal)
     }
@@ -72,9 +72,9 @@ async function open(
   log: Logger,
 ): Promise<ConnectResult> {
   const client = newClient(options, sslOptions, policy, log)
-  const connecting = client.connect()
+  const connectPromise = client.connect()
   try {
-    await within(deadline, 'connecting', connecting)
+    await within(deadline, 'connecting', connectPromise)
     checkDataCenter(client, policy)
     const close = async () => {
       // Requesting a query plan refreshes the policy's list of replaced hosts.
@@ -85,7 +85,7 @@ async function open(
     }
     return { connection: { client, close } }
   } catch (error) {
-    discardClient(client, connecting)
+    discardClient(client, connectPromise)
     if (error instanceof CassandraStartError) throw error
     if (error instanceof DeadlineExceededError) return { reason: undefined }
     throwIfAuthFailed(error, options)
@@ -110,15 +110,15 @@ async function detectDataCenter(
   const probeDataCenter = async (contactPoint: string) => {
     const policy = new LocalFirstPolicy(undefined, () => runtime.monotonicNowMs())
     const client = newClient({ ...options, contactPoints: [contactPoint] }, sslOptions, policy, log)
-    const connecting = client.connect()
+    const connectPromise = client.connect()
     try {
-      await within(deadline, 'connecting', connecting)
+      await within(deadline, 'connecting', connectPromise)
       return policy.localDataCenter
     } catch {
       // The real connection attempt that follows reports the error.
       return undefined
     } finally {
-      discardClient(client, connecting)
+      discardClient(client, connectPromise)
     }
   }
   try {
@@ -189,21 +189,23 @@ function removeLogListeners(client: cassandra.Client): void {
  * Waits for the connection attempt to finish, then shuts down the client. The driver ignores `shutdown` while
  * it is connecting, and would stay connected.
  */
-function discardClient(client: cassandra.Client, connecting: Promise<void>): void {
+function discardClient(client: cassandra.Client, connectPromise: Promise<void>): void {
   removeLogListeners(client)
   const shutDown = () => client.shutdown()
-  connecting.then(shutDown, shutDown).catch(() => {})
+  connectPromise.then(shutDown, shutDown).catch(() => {})
 }
 
 function checkDataCenter(client: cassandra.Client, policy: LocalFirstPolicy): void {
-  const known = [...new Set(client.hosts.values().map((host) => host.datacenter))].filter(Boolean).sort()
+  const knownDataCenters = [...new Set(client.hosts.values().map((host) => host.datacenter))]
+    .filter(Boolean)
+    .sort()
   // A plain `Error` makes `connect` retry.
-  if (known.length === 0)
+  if (knownDataCenters.length === 0)
     throw new Error('Cassandra is still starting and has not reported its data centers yet')
-  const expected = policy.localDataCenter
-  if (expected !== undefined && known.includes(expected)) return
+  const expectedDataCenter = policy.localDataCenter
+  if (expectedDataCenter !== undefined && knownDataCenters.includes(expectedDataCenter)) return
   throw new CassandraStartError(
-    `Cassandra has no data center "${expected}" (found ${known.map((name) => `"${name}"`).join(', ')}); ` +
+    `Cassandra has no data center "${expectedDataCenter}" (found ${knownDataCenters.map((name) => `"${name}"`).join(', ')}); ` +
       'check CASSANDRA_LOCAL_DC',
   )
 }

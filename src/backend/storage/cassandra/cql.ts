@@ -33,7 +33,7 @@ export function statements(keyspace: string) {
   const bucket = 'region = ? AND hour = ? AND shard = ?'
   const byUser = `SELECT started_at, session_id FROM ${keyspace}.sessions_by_user WHERE user_id = ?`
   const activeInBucket = `SELECT started_at, session_id, user_id FROM ${active} WHERE ${bucket}`
-  const before = 'AND (started_at, session_id) < (?, ?)'
+  const beforeCursor = 'AND (started_at, session_id) < (?, ?)'
   return {
     // DISTINCT returns the static columns even if the partition has no rows.
     readSlot: `SELECT DISTINCT user_id, active_session_id, last_session_id FROM ${authority} WHERE user_id = ?`,
@@ -94,9 +94,9 @@ export function statements(keyspace: string) {
     removeMove: `DELETE FROM ${keyspace}.session_moves USING TIMESTAMP ? WHERE session_id = ? AND epoch = ?`,
 
     userPage: `${byUser} LIMIT ?`,
-    userPageAfter: `${byUser} ${before} LIMIT ?`,
+    userPageAfter: `${byUser} ${beforeCursor} LIMIT ?`,
     activePage: `${activeInBucket} LIMIT ?`,
-    activePageAfter: `${activeInBucket} ${before} LIMIT ?`,
+    activePageAfter: `${activeInBucket} ${beforeCursor} LIMIT ?`,
     countActive: `SELECT COUNT(*) AS members FROM ${active} WHERE ${bucket}`,
     putActive:
       `INSERT INTO ${active} (region, hour, shard, started_at, session_id, user_id) VALUES (?, ?, ?, ?, ?, ?) ` +
@@ -111,11 +111,12 @@ export function statements(keyspace: string) {
 
 /** Returns the statements of one conditional batch. */
 export function decisionStatements(cql: Cql, decision: Decision): Statement[] {
-  const { to, ifVersion, ends, slot } = decision
+  const { to, ifVersion, sessionToEnd, slot } = decision
   const row = ifVersion === undefined ? insertStatement(cql, to) : updateStatement(cql, to, ifVersion)
   const change = slotStatement(cql, to.session, slot)
-  const endOther = ends && updateStatement(cql, ends, ends.session.version - 1)
-  return [row, ...(change ? [change] : []), ...(endOther ? [endOther] : [])]
+  const endPreviousSession =
+    sessionToEnd && updateStatement(cql, sessionToEnd, sessionToEnd.session.version - 1)
+  return [row, ...(change ? [change] : []), ...(endPreviousSession ? [endPreviousSession] : [])]
 }
 
 export function markKeptStatement(cql: Cql, { session }: AuthorityRow, keptBy: string): Statement {
@@ -126,16 +127,16 @@ export function markKeptStatement(cql: Cql, { session }: AuthorityRow, keptBy: s
 function insertStatement(cql: Cql, { session, startedBy }: AuthorityRow): Statement {
   const { userId, sessionId, region, status, epoch } = session
   const startedAt = new Date(session.startedAtMs)
-  const decided = [status, exitedAtParam(session), epoch, BigInt(session.version), startedBy]
-  return { query: cql.insertDecided, params: [userId, sessionId, region, startedAt, ...decided] }
+  const stateParams = [status, exitedAtParam(session), epoch, BigInt(session.version), startedBy]
+  return { query: cql.insertDecided, params: [userId, sessionId, region, startedAt, ...stateParams] }
 }
 
 function updateStatement(cql: Cql, { session, endedBy, keptBy }: AuthorityRow, ifVersion: number): Statement {
   const { userId, sessionId, region, status, epoch, lastMove } = session
-  const changed = [region, status, exitedAtParam(session), epoch, BigInt(session.version), endedBy]
+  const updateParams = [region, status, exitedAtParam(session), epoch, BigInt(session.version), endedBy]
   const move = [lastMove?.from, lastMove && new Date(lastMove.atMs)]
   // Pass null to require that `kept_by` is empty. Passing undefined would leave the parameter unbound.
-  const params = [...changed, ...move, userId, sessionId, BigInt(ifVersion), keptBy ?? null]
+  const params = [...updateParams, ...move, userId, sessionId, BigInt(ifVersion), keptBy ?? null]
   return { query: cql.updateDecided, params }
 }
 
@@ -143,8 +144,11 @@ function slotStatement(cql: Cql, session: Session, slot: SlotChange): Statement 
   const { userId, sessionId } = session
   switch (slot.kind) {
     case 'take': {
-      const seen = [slot.seen.activeSessionId ?? null, slot.seen.lastSessionId ?? null]
-      return { query: cql.takeSlot, params: [sessionId, sessionId, userId, ...seen] }
+      const expectedSlotParams = [
+        slot.expectedSlot.activeSessionId ?? null,
+        slot.expectedSlot.lastSessionId ?? null,
+      ]
+      return { query: cql.takeSlot, params: [sessionId, sessionId, userId, ...expectedSlotParams] }
     }
     case 'free':
       return { query: cql.freeSlot, params: [userId, sessionId] }

@@ -55,11 +55,11 @@ export class DerivedRows {
   /** Resolves when all rows are written. The writes continue even if the caller's deadline expires. */
   write(session: Session): Promise<void> {
     const key = `${session.version} ${session.sessionId}`
-    const pending = this.#inFlight.get(key)
-    if (pending) return pending
-    const writing = this.#writeAll(session).finally(() => this.#inFlight.delete(key))
-    this.#inFlight.set(key, writing)
-    return writing
+    const pendingWrite = this.#inFlight.get(key)
+    if (pendingWrite) return pendingWrite
+    const writePromise = this.#writeAll(session).finally(() => this.#inFlight.delete(key))
+    this.#inFlight.set(key, writePromise)
+    return writePromise
   }
 
   /**

@@ -71,13 +71,13 @@ export class DriverTables implements TablePort {
   }
 
   async readSlot(userId: string, level: ReadLevel): Promise<Slot> {
-    const [row] = await this.#read(this.#cql.readSlot, [userId], this.#levels.read(level))
+    const [row] = await this.#readRows(this.#cql.readSlot, [userId], this.#levels.read(level))
     return row ? parseSlot(row) : EMPTY_SLOT
   }
 
   async readUserSessions(userId: string, sessionIds: readonly string[], level: ReadLevel): Promise<UserView> {
     const params = [userId, [...sessionIds]]
-    const rows = await this.#read(this.#cql.readUserSessions, params, this.#levels.read(level))
+    const rows = await this.#readRows(this.#cql.readUserSessions, params, this.#levels.read(level))
     const [first] = rows
     if (!first) return { rows: [] }
     return {
@@ -87,25 +87,25 @@ export class DriverTables implements TablePort {
   }
 
   async decide(decision: Decision): Promise<DecisionOutcome> {
-    return this.#conditional((options) =>
+    return this.#executeConditional((options) =>
       this.#client.batch(decisionStatements(this.#cql, decision), options),
     )
   }
 
   async markKept(row: AuthorityRow, keptBy: string): Promise<DecisionOutcome> {
     const { query, params } = markKeptStatement(this.#cql, row, keptBy)
-    return this.#conditional((options) => this.#client.execute(query, params, options))
+    return this.#executeConditional((options) => this.#client.execute(query, params, options))
   }
 
   async readPublicRow(sessionId: string, level: ReadLevel): Promise<PublicRow | undefined> {
     const consistency = level === 'plain' ? this.#levels.lookup : this.#levels.read(level)
-    const [row] = await this.#read(this.#cql.readPublicRow, [sessionId], consistency)
+    const [row] = await this.#readRows(this.#cql.readPublicRow, [sessionId], consistency)
     return row && parsePublicRow(row, sessionId)
   }
 
   async write(rows: readonly PlainWrite[], timestampUs: number): Promise<void> {
-    const written = rows.map((row) => plainWriteStatement(this.#cql, row, timestampUs))
-    await (rows.some(needsGlobalWrite) ? this.#globalWrites : this.#writes).write(written)
+    const writeStatements = rows.map((row) => plainWriteStatement(this.#cql, row, timestampUs))
+    await (rows.some(needsGlobalWrite) ? this.#globalWrites : this.#writes).write(writeStatements)
   }
 
   #createBatcher(consistency: cassandra.types.consistencies): WriteBatcher {
@@ -123,42 +123,46 @@ export class DriverTables implements TablePort {
   }
 
   async readKeepAlives(sessionIds: readonly string[], level: ReadLevel): Promise<Map<string, number>> {
-    const rows = await this.#read(this.#cql.readKeepAlives, [[...sessionIds]], this.#levels.read(level))
+    const rows = await this.#readRows(this.#cql.readKeepAlives, [[...sessionIds]], this.#levels.read(level))
     return new Map(
       rows.map((row) => [stringColumn(row, 'session_id') ?? '', timestampColumn(row, 'seen_at') ?? 0]),
     )
   }
 
   async readMoves(sessionId: string, limit: number): Promise<Move[]> {
-    const rows = await this.#read(this.#cql.readMoves, [sessionId, limit], this.#levels.read('plain'))
+    const rows = await this.#readRows(this.#cql.readMoves, [sessionId, limit], this.#levels.read('plain'))
     return rows.map(parseMove)
   }
 
   async readUserPage(userId: string, limit: number, after?: ListPosition): Promise<ListPosition[]> {
     const { userPage, userPageAfter } = this.#cql
-    const rows = await this.#page(userPage, userPageAfter, [userId], limit, after)
+    const rows = await this.#readPage(userPage, userPageAfter, [userId], limit, after)
     return rows.map(parsePosition)
   }
 
   async readActivePage(bucket: Bucket, limit: number, after?: ListPosition): Promise<ActiveEntry[]> {
     const { activePage, activePageAfter } = this.#cql
     const key = [bucket.region, bucket.hour, bucket.shard]
-    const rows = await this.#page(activePage, activePageAfter, key, limit, after)
+    const rows = await this.#readPage(activePage, activePageAfter, key, limit, after)
     return rows.map(parseActiveEntry)
   }
 
   async countActive({ region, hour, shard }: Bucket): Promise<number> {
-    const [row] = await this.#read(this.#cql.countActive, [region, hour, shard], this.#levels.read('plain'))
+    const [row] = await this.#readRows(
+      this.#cql.countActive,
+      [region, hour, shard],
+      this.#levels.read('plain'),
+    )
     return countColumn(row, 'members')
   }
 
   async readHours(region: string): Promise<number[]> {
-    const rows = await this.#read(this.#cql.readHours, [region], this.#levels.read('plain'))
+    const rows = await this.#readRows(this.#cql.readHours, [region], this.#levels.read('plain'))
     return rows.map((row) => countColumn(row, 'hour'))
   }
 
   async readRegions(): Promise<string[]> {
-    const rows = await this.#read(this.#cql.readRegions, [], this.#levels.read('plain'))
+    const rows = await this.#readRows(this.#cql.readRegions, [], this.#levels.read('plain'))
     return rows.map((row) => stringColumn(row, 'region') ?? '')
   }
 
@@ -181,7 +185,7 @@ export class DriverTables implements TablePort {
     await this.#connection.close()
   }
 
-  async #conditional(
+  async #executeConditional(
     send: (options: cassandra.QueryOptions) => Promise<cassandra.types.ResultSet>,
   ): Promise<DecisionOutcome> {
     try {
@@ -204,7 +208,7 @@ export class DriverTables implements TablePort {
     }
   }
 
-  #page(
+  #readPage(
     firstPage: string,
     laterPage: string,
     key: readonly unknown[],
@@ -212,11 +216,11 @@ export class DriverTables implements TablePort {
     after: ListPosition | undefined,
   ): Promise<cassandra.types.Row[]> {
     const level = this.#levels.read('plain')
-    if (!after) return this.#read(firstPage, [...key, limit], level)
-    return this.#read(laterPage, [...key, new Date(after.startedAtMs), after.sessionId, limit], level)
+    if (!after) return this.#readRows(firstPage, [...key, limit], level)
+    return this.#readRows(laterPage, [...key, new Date(after.startedAtMs), after.sessionId, limit], level)
   }
 
-  async #read(
+  async #readRows(
     query: string,
     params: Statement['params'],
     consistency: cassandra.types.consistencies,

@@ -49,8 +49,8 @@ export class KeepAlives {
    */
   async lastSeen(session: Session, atMs: number, call: Call): Promise<TrackedSession> {
     if (!this.#needsKeepAlive(session, atMs)) return { session }
-    const [seen = { session }] = await this.lastSeenAll([session], atMs, call)
-    return seen
+    const [tracked = { session }] = await this.lastSeenAll([session], atMs, call)
+    return tracked
   }
 
   /**
@@ -97,21 +97,21 @@ export class KeepAlives {
     const expiryMs = expiresAtMs(lastConfirmedKeepAlive(row, session), this.#rules) ?? Infinity
     if (writtenMs < expiryMs - this.marginMs) return true
     // The marker includes this keep-alive's time, which `lastConfirmedKeepAlive` reads back.
-    return this.#mark(row, `${this.#runtime.newId()}@${seenAtMs}`, call)
+    return this.#markKeptAlive(row, `${this.#runtime.newId()}@${seenAtMs}`, call)
   }
 
   /**
    * Sets the `kept_by` marker, so that a concurrent attempt to expire the session fails. Returns false if the
    * session has already ended.
    */
-  async #mark(row: AuthorityRow, keptBy: string, call: Call): Promise<boolean> {
+  async #markKeptAlive(row: AuthorityRow, keptBy: string, call: Call): Promise<boolean> {
     const { userId, sessionId } = row.session
     for (let current: AuthorityRow | undefined = row; ;) {
       assert(current, 'a session must never be deleted from user_sessions')
       if (current.session.status !== 'active') return false
       if (current.keptBy === keptBy) return true
-      const marked: AuthorityRow = current
-      const outcome = await call.decide(() => this.#tables.markKept(marked, keptBy))
+      const markedRow: AuthorityRow = current
+      const outcome = await call.decide(() => this.#tables.markKept(markedRow, keptBy))
       if (outcome.kind === 'applied') return true
       const { rows } = await call.read(() => this.#tables.readUserSessions(userId, [sessionId], 'serial'))
       current = rows[0]

@@ -21,7 +21,7 @@ export class LocalFirstPolicy extends policies.loadBalancing.LoadBalancingPolicy
   #localDataCenter: string | undefined
   #turn = 0
   #lastHosts: readonly cassandra.Host[] = []
-  readonly #replaced: cassandra.Host[] = []
+  readonly #replacedHosts: cassandra.Host[] = []
   #changedAtMs = 0
   readonly #nowMs: () => number
 
@@ -55,7 +55,7 @@ export class LocalFirstPolicy extends policies.loadBalancing.LoadBalancingPolicy
     const hosts = this.#currentHosts()
     // With a single node, there is no need to hash the key to find replicas.
     if (hosts.length === 1) return done(NO_ERROR, hosts.values())
-    const replicas = this.#replicas(options, keyspace)
+    const replicas = this.#findReplicas(options, keyspace)
     const [local, remote]: [cassandra.Host[], cassandra.Host[]] = [[], []]
     for (const host of hosts) {
       if (host.datacenter === this.#localDataCenter) local.push(host)
@@ -74,7 +74,7 @@ export class LocalFirstPolicy extends policies.loadBalancing.LoadBalancingPolicy
     done(NO_ERROR, plan.values())
   }
 
-  #replicas(options: cassandra.ExecutionOptions | undefined, keyspace: string): Set<string> {
+  #findReplicas(options: cassandra.ExecutionOptions | undefined, keyspace: string): Set<string> {
     const key: Buffer | Buffer[] | undefined = options?.getRoutingKey()
     if (!key || Array.isArray(key)) return NO_REPLICAS
     const hosts = this.#client?.getReplicas(options?.getKeyspace() ?? keyspace, key) ?? []
@@ -95,18 +95,20 @@ export class LocalFirstPolicy extends policies.loadBalancing.LoadBalancingPolicy
     const nowMs = this.#nowMs()
     // The driver returns the same array until a host changes.
     if (hosts !== this.#lastHosts) {
-      const present = new Map(hosts.map((host) => [host.address, host]))
-      const replaced = this.#lastHosts.filter((host) => (present.get(host.address) ?? host) !== host)
-      this.#replaced.push(...replaced)
+      const hostsByAddress = new Map(hosts.map((host) => [host.address, host]))
+      const replacedHosts = this.#lastHosts.filter(
+        (host) => (hostsByAddress.get(host.address) ?? host) !== host,
+      )
+      this.#replacedHosts.push(...replacedHosts)
       this.#changedAtMs = nowMs
       this.#lastHosts = hosts
     }
-    if (this.#replaced.length > 0 && nowMs - this.#changedAtMs > STABLE_HOSTS_MS) this.shutDownReplaced()
+    if (this.#replacedHosts.length > 0 && nowMs - this.#changedAtMs > STABLE_HOSTS_MS) this.shutDownReplaced()
     return hosts
   }
 
   shutDownReplaced(): void {
-    for (const host of this.#replaced.splice(0)) shutDown(host)
+    for (const host of this.#replacedHosts.splice(0)) shutDown(host)
   }
 
   override getOptions(): Map<string, object> {

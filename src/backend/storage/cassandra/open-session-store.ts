@@ -38,8 +38,8 @@ export async function openCassandraSessionStore(
   try {
     const schema = new Schema(client, options, levels, runtime, log)
     await schema.prepare(async () => checkRules(keyspace, await initRules(settings, rules), rules))
-    const known = client.hosts.values().map((host) => host.datacenter)
-    checkSerialLevel(options, replicaDataCenters((await schema.replication()) ?? {}, known))
+    const dataCenters = client.hosts.values().map((host) => host.datacenter)
+    checkSerialLevel(options, replicaDataCenters((await schema.replication()) ?? {}, dataCenters))
   } catch (error) {
     await connection.close()
     throw error
@@ -86,8 +86,8 @@ export function updateCassandraRules(
   readonly regionTable: boolean
 }> {
   return withKeyspace(options, runtime, log, async ({ settings }) => {
-    const found = await readRules(settings)
-    const before = found && { ...DEFAULT_RULES, ...found }
+    const storedRules = await readRules(settings)
+    const before = storedRules && { ...DEFAULT_RULES, ...storedRules }
     const now = { ...DEFAULT_RULES, ...before, ...change }
     if (!before || !sameRules(before, now)) await writeRules(settings, now)
     return { before, now, regionTable: await isRegionTableEnabled(settings) }

@@ -65,48 +65,55 @@ export class CassandraPlayerStore implements PlayerStore {
 
   write(id: string, write: PlayerWrite, nowNanos: bigint, deadline: Deadline): Promise<WriteResult> {
     const decide = async (call: Call) => {
-      const known = await call.read(async () => (await this.#stored([id])).get(id))
-      const player = decideWrite(known, write, nowNanos)
-      if (player === known) return writeResult(player, write)
+      const storedPlayer = await call.read(async () => (await this.#readStoredPlayers([id])).get(id))
+      const player = decideWrite(storedPlayer, write, nowNanos)
+      if (player === storedPlayer) return writeResult(player, write)
       const { state } = player
       await call.write(() => this.#insert(this.#cql.putEntry, rankingParams(id, state), state))
       await call.write(() => this.#insert(this.#cql.putPlayer, [id, serializePlayer(player)], state))
-      if (known) void this.#remove({ id, score: known.state.score, at: known.state.timestamp })
+      if (storedPlayer)
+        void this.#removeRankingEntry({
+          id,
+          score: storedPlayer.state.score,
+          at: storedPlayer.state.timestamp,
+        })
       return state
     }
     return this.#runCall('saving the score', deadline, (call) => this.#queue.run(id, () => decide(call)))
   }
 
   read(ids: readonly string[], deadline: Deadline): Promise<Map<string, PlayerState>> {
-    return this.#runCall('reading the players', deadline, (call) => this.#states(ids, call))
+    return this.#runCall('reading the players', deadline, (call) => this.#readStates(ids, call))
   }
 
   best(limit: number, deadline: Deadline): Promise<RankedPlayer[]> {
-    return this.#runCall('reading the ranking', deadline, (call) => this.#ranked(limit, call))
+    return this.#runCall('reading the ranking', deadline, (call) => this.#readLeaderboard(limit, call))
   }
 
   /** Runs `work` and rejects if the deadline expires first. A write that has already started continues. */
-  async #runCall<T>(what: string, deadline: Deadline, work: (call: Call) => Promise<T>): Promise<T> {
+  async #runCall<T>(operationName: string, deadline: Deadline, work: (call: Call) => Promise<T>): Promise<T> {
     const call = new Call(deadline, this.#deps.runtime)
     try {
-      return await within(deadline, what, work(call))
+      return await within(deadline, operationName, work(call))
     } catch (error) {
       throw call.translateError(error)
     }
   }
 
-  async #states(ids: readonly string[], call: Call): Promise<Map<string, PlayerState>> {
+  async #readStates(ids: readonly string[], call: Call): Promise<Map<string, PlayerState>> {
     const chunks = []
     for (let at = 0; at < ids.length; at += PLAYERS_PER_READ)
       chunks.push(ids.slice(at, at + PLAYERS_PER_READ))
-    const found = await boundedMap(chunks, READ_CONCURRENCY, (chunk) => call.read(() => this.#stored(chunk)))
-    return new Map(found.flatMap((players) => [...players].map(([id, { state }]) => [id, state])))
+    const playersByChunk = await boundedMap(chunks, READ_CONCURRENCY, (chunk) =>
+      call.read(() => this.#readStoredPlayers(chunk)),
+    )
+    return new Map(playersByChunk.flatMap((players) => [...players].map(([id, { state }]) => [id, state])))
   }
 
-  async #ranked(limit: number, call: Call): Promise<RankedPlayer[]> {
+  async #readLeaderboard(limit: number, call: Call): Promise<RankedPlayer[]> {
     for (let round = 1, fetchSize = limit + EXTRA_ENTRIES; ; round++, fetchSize *= 2) {
       const entries = await this.#bestEntries(fetchSize, call)
-      const states = await this.#states([...new Set(entries.map(({ id }) => id))], call)
+      const states = await this.#readStates([...new Set(entries.map(({ id }) => id))], call)
       const current = entries.filter(({ id, score, at }) => {
         const state = states.get(id)
         return state?.timestamp === at && state.score === score
@@ -114,9 +121,9 @@ export class CassandraPlayerStore implements PlayerStore {
       const isEnough = current.length >= limit || entries.length < fetchSize || round === MAX_ROUNDS
       // Delete only entries older than the player's row. A newer entry may belong to a write that is in
       // flight.
-      const outdated = entries.filter(({ id, at }) => (states.get(id)?.timestamp ?? 0n) > at)
-      const removed = outdated.map((entry) => this.#remove(entry))
-      if (!isEnough) await Promise.all(removed)
+      const outdatedEntries = entries.filter(({ id, at }) => (states.get(id)?.timestamp ?? 0n) > at)
+      const removals = outdatedEntries.map((entry) => this.#removeRankingEntry(entry))
+      if (!isEnough) await Promise.all(removals)
       else
         return leaderboard(
           current.flatMap(({ id }) => {
@@ -128,7 +135,7 @@ export class CassandraPlayerStore implements PlayerStore {
     }
   }
 
-  async #stored(ids: readonly string[]) {
+  async #readStoredPlayers(ids: readonly string[]) {
     const rows = await this.#select(this.#cql.readPlayers, [[...ids]])
     return new Map(
       rows.flatMap((row) => {
@@ -145,20 +152,21 @@ export class CassandraPlayerStore implements PlayerStore {
    */
   async #bestEntries(limit: number, call: Call): Promise<Entry[]> {
     const perShard = Math.ceil((OVERFETCH_FACTOR * limit) / SHARDS)
-    const read = (shard: number, count: number) => call.read(() => this.#entries(shard, count))
+    const read = (shard: number, count: number) => call.read(() => this.#readRankingEntries(shard, count))
     const pages = await Promise.all(SHARD_NUMBERS.map((shard) => read(shard, perShard)))
     const cutoff = pages.flat().sort(bestFirst)[limit - 1]
     const fullPages = await Promise.all(
       pages.map(async (page, shard) => {
-        const last = page[perShard - 1]
-        const mayHaveMore = last !== undefined && (cutoff === undefined || bestFirst(last, cutoff) < 0)
+        const lastEntry = page[perShard - 1]
+        const mayHaveMore =
+          lastEntry !== undefined && (cutoff === undefined || bestFirst(lastEntry, cutoff) < 0)
         return mayHaveMore ? read(shard, limit) : page
       }),
     )
     return fullPages.flat().sort(bestFirst).slice(0, limit)
   }
 
-  async #entries(shard: number, limit: number): Promise<Entry[]> {
+  async #readRankingEntries(shard: number, limit: number): Promise<Entry[]> {
     const rows = await this.#select(this.#cql.readEntries, [shard, limit])
     return rows.map((row) => ({
       id: String(row['player_id']),
@@ -171,7 +179,7 @@ export class CassandraPlayerStore implements PlayerStore {
    * Deletes a ranking entry and never rejects. If the delete fails, the next read that finds the entry
    * retries it.
    */
-  async #remove({ id, score, at }: Entry): Promise<void> {
+  async #removeRankingEntry({ id, score, at }: Entry): Promise<void> {
     try {
       const params = [at / NANOS_PER_MICROSECOND, ...rankingParams(id, { score, timestamp: at })]
       await this.#execute(this.#cql.removeEntry, params)

@@ -63,10 +63,10 @@ export class Repair {
 
   /** Repairs a `sessions` row that is missing, stale or inconsistent with `user_sessions`. */
   publicRow({ userId, sessionId }: Pick<PublicRow, 'userId' | 'sessionId'>): Promise<void> {
-    return this.#once(sessionId, async (call) => {
-      const known = await this.#deps.authority.confirm(userId, sessionId, call)
-      if (!known) return
-      const { session } = known
+    return this.#runDeduplicated(sessionId, async (call) => {
+      const confirmedRow = await this.#deps.authority.confirm(userId, sessionId, call)
+      if (!confirmedRow) return
+      const { session } = confirmedRow
       const present = await call.read(() => this.#deps.tables.readPublicRow(sessionId, 'quorum'))
       if (!present) return this.#deps.derived.write(session)
       // A normal write replaces only a row with a lower timestamp. A duplicate start may have left a higher
@@ -74,18 +74,18 @@ export class Repair {
       const canOverwrite = present.writtenAtUs < derivedTimestampUs(session)
       if (canOverwrite && isStale(present, session)) return this.#deps.derived.write(session)
       if (present.userId !== userId || !conflicts(present, session)) return
-      const raised = await this.#deps.authority.raiseVersionAbove(present, known, call)
-      if (raised) await this.#deps.derived.write(raised)
+      const raisedRow = await this.#deps.authority.raiseVersionAbove(present, confirmedRow, call)
+      if (raisedRow) await this.#deps.derived.write(raisedRow)
       const { region, startedAtMs } = present
       if (region === undefined || startedAtMs === undefined) return
-      await this.#remove({ userId, sessionId, region, startedAtMs }, session)
+      await this.#removeStrayEntry({ userId, sessionId, region, startedAtMs }, session)
     })
   }
 
   strayEntry(entry: StrayEntry): Promise<void> {
-    return this.#once(`${entry.startedAtMs} ${entry.sessionId}`, async (call) => {
-      const known = await this.#deps.authority.confirm(entry.userId, entry.sessionId, call)
-      if (known) await this.#remove(entry, known.session)
+    return this.#runDeduplicated(`${entry.startedAtMs} ${entry.sessionId}`, async (call) => {
+      const confirmedRow = await this.#deps.authority.confirm(entry.userId, entry.sessionId, call)
+      if (confirmedRow) await this.#removeStrayEntry(entry, confirmedRow.session)
     })
   }
 
@@ -94,7 +94,7 @@ export class Repair {
     while (this.#inFlight.size > 0) await Promise.allSettled(this.#inFlight.values())
   }
 
-  async #remove(entry: StrayEntry, session: Session): Promise<void> {
+  async #removeStrayEntry(entry: StrayEntry, session: Session): Promise<void> {
     const { userId, sessionId, startedAtMs, region } = entry
     const isOtherRegion = region !== undefined && region !== session.region
     const isOtherAttempt = startedAtMs !== session.startedAtMs
@@ -115,25 +115,28 @@ export class Repair {
     await this.#deps.tables.write(rows, derivedTimestampUs(latest))
   }
 
-  #once(key: string, work: (call: Call) => Promise<void>): Promise<void> {
-    const pending = this.#inFlight.get(key)
-    if (pending) return pending
+  #runDeduplicated(key: string, work: (call: Call) => Promise<void>): Promise<void> {
+    const pendingRepair = this.#inFlight.get(key)
+    if (pendingRepair) return pendingRepair
     if (this.#inFlight.size >= MAX_REPAIRS) return Promise.resolve()
-    const repairing = this.#run(work).finally(() => this.#inFlight.delete(key))
-    this.#inFlight.set(key, repairing)
-    return repairing
+    const repairPromise = this.#runRepair(work).finally(() => this.#inFlight.delete(key))
+    this.#inFlight.set(key, repairPromise)
+    return repairPromise
   }
 
-  async #run(work: (call: Call) => Promise<void>): Promise<void> {
+  async #runRepair(work: (call: Call) => Promise<void>): Promise<void> {
     try {
       await withDeadline(this.#deps.runtime, REPAIR_DEADLINE_MS, (deadline) =>
         work(new Call(deadline, this.#deps.runtime)),
       )
     } catch (error) {
       const isExpected = error instanceof OperatingError
-      this.#deps.log[isExpected ? 'debug' : 'error']('repair failed; the next read will retry it', {
-        error: errorMessage(error),
-      })
+      this.#deps.log[isExpected ? 'debug' : 'error'](
+        'failed to repair a session; the next read will retry the repair',
+        {
+          error: errorMessage(error),
+        },
+      )
     }
   }
 }
@@ -183,7 +186,7 @@ export class RepairSweep {
     await this.#deps.runtime.sleep(between(random, 0, passIntervalMs), signal)
     let after: ScanCursor | undefined
     while (!signal.aborted) {
-      const page = await this.#page(after)
+      const page = await this.#readPage(after)
       after = page.next
       await this.#deps.runtime.sleep(page.isLast ? passIntervalMs : pauseMs, signal)
     }
@@ -193,7 +196,7 @@ export class RepairSweep {
    * Checks one page and returns the next cursor. If the read fails, returns `after`, so that the page is
    * retried.
    */
-  async #page(after: ScanCursor | undefined) {
+  async #readPage(after: ScanCursor | undefined) {
     const { pageSize, concurrency } = this.#deps.pace
     try {
       return await withDeadline(this.#deps.runtime, PAGE_DEADLINE_MS, async (deadline) => {

@@ -43,21 +43,21 @@ export async function writeRules(settings: ClusterValues, { policy, ttlMs }: Ses
 }
 
 async function write(settings: ClusterValues, name: string, value: string): Promise<void> {
-  let stored = await settings.read(name)
-  while (stored !== value) stored = await settings.replace(name, stored, value)
+  let storedValue = await settings.read(name)
+  while (storedValue !== value) storedValue = await settings.replace(name, storedValue, value)
 }
 
-function parsePolicy(stored: string | undefined): SessionPolicy {
-  const policy = SESSION_POLICIES.find((known) => known === stored)
+function parsePolicy(storedValue: string | undefined): SessionPolicy {
+  const policy = SESSION_POLICIES.find((known) => known === storedValue)
   if (policy) return policy
   throw new CassandraStartError(
-    `the keyspace uses the session policy "${stored}", which this version does not support; upgrade Gamemesh`,
+    `the keyspace uses the session policy "${storedValue}", which this version does not support; upgrade Gamemesh`,
   )
 }
 
-export function checkRules(keyspace: string, stored: SessionRules, configured: SessionRules): void {
-  if (sameRules(stored, configured)) return
-  throw new RulesMismatchError(`keyspace ${keyspace}`, stored, configured)
+export function checkRules(keyspace: string, storedRules: SessionRules, configured: SessionRules): void {
+  if (sameRules(storedRules, configured)) return
+  throw new RulesMismatchError(`keyspace ${keyspace}`, storedRules, configured)
 }
 
 /** How often a running server checks whether the stored rules have changed. */
@@ -101,13 +101,13 @@ export class RulesWatcher {
   async check(): Promise<void> {
     if (this.#changedTo) return
     try {
-      const found = await this.#read()
-      if (!found || sameRules(found, this.#rules)) return
-      this.#changedTo = found
+      const storedRules = await this.#read()
+      if (!storedRules || sameRules(storedRules, this.#rules)) return
+      this.#changedTo = storedRules
       this.#log.error(
-        'the stored session rules have changed; this server rejects starts until it is restarted with the new rules',
+        'the stored session rules have changed; this server rejects new sessions until it is restarted with the new rules',
         {
-          stored: describeRules(found),
+          stored: describeRules(storedRules),
           own: describeRules(this.#rules),
         },
       )

@@ -200,8 +200,8 @@ export class Schema {
   async replication(): Promise<Record<string, string> | undefined> {
     const query = 'SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = ?'
     const { rows } = await this.#client.execute(query, [this.#keyspace], { prepare: true })
-    const found: Record<string, string> | undefined = rows[0]?.['replication']
-    return found
+    const storedReplication: Record<string, string> | undefined = rows[0]?.['replication']
+    return storedReplication
   }
 
   async #migrate(): Promise<void> {
@@ -214,7 +214,7 @@ export class Schema {
     for (const schemaStep of SCHEMA_STEPS) {
       const { step, name } = schemaStep
       if (done.has(step)) continue
-      for (const statement of schemaStep.statements(this.#keyspace)) await this.#change(statement)
+      for (const statement of schemaStep.statements(this.#keyspace)) await this.#applySchemaChange(statement)
       await this.#client.execute(
         `INSERT INTO ${this.#keyspace}.schema_steps (step, name, done_at) VALUES (?, ?, toTimestamp(now()))`,
         [step, name],
@@ -227,7 +227,9 @@ export class Schema {
   async #createKeyspace(): Promise<void> {
     const replication = replicationCql(this.#options.replication ?? DEFAULT_REPLICATION)
     try {
-      await this.#change(`CREATE KEYSPACE IF NOT EXISTS ${this.#keyspace} WITH replication = ${replication}`)
+      await this.#applySchemaChange(
+        `CREATE KEYSPACE IF NOT EXISTS ${this.#keyspace} WITH replication = ${replication}`,
+      )
     } catch (error) {
       const code = responseCode(error)
       if (code === unauthorized) {
@@ -246,7 +248,7 @@ export class Schema {
   }
 
   async #completedSteps(): Promise<Set<number>> {
-    for (const statement of metadataTables(this.#keyspace)) await this.#change(statement)
+    for (const statement of metadataTables(this.#keyspace)) await this.#applySchemaChange(statement)
     // Select by key instead of scanning, because Cassandra retries a slow replica's read on another replica
     // (speculative retry) only for key lookups.
     const { rows } = await this.#client.execute(
@@ -258,7 +260,7 @@ export class Schema {
   }
 
   /** Runs a schema change and resolves when all nodes agree on the new schema. */
-  async #change(statement: string): Promise<void> {
+  async #applySchemaChange(statement: string): Promise<void> {
     const [host] = this.#client.hosts
       .values()
       .filter((candidate) => candidate.isUp())

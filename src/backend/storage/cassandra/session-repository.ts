@@ -135,7 +135,7 @@ export class SessionRepository implements SessionStore {
 
   start(command: StartCommand, deadline: Deadline): Promise<StartResult> {
     return this.#runCall('starting the session', deadline, async (call) => {
-      assert(isUserId(command.userId), 'a start must have a valid user ID')
+      assert(isUserId(command.userId), 'a start request must have a valid user ID')
       this.#rulesWatcher?.throwIfChanged()
       const expiryNowMs = this.#expiryNowMs(command.nowMs)
       const isKnown =
@@ -144,17 +144,17 @@ export class SessionRepository implements SessionStore {
       if (this.#rules.policy === 'allow' && !mayRepeat) {
         return this.#insertUnconditionally(command, expiryNowMs, call)
       }
-      const starting = this.#queue.run(command.userId, () =>
+      const startPromise = this.#queue.run(command.userId, () =>
         this.#authority.start(command, expiryNowMs, call),
       )
-      const { result, decided } = await starting.catch(async (error: unknown) => {
+      const { result, changedSessions } = await startPromise.catch(async (error: unknown) => {
         // Make sure that the conflicting session can be looked up by ID, because the client may try to end it
         // next.
         if (error instanceof ActiveSessionExistsError) await this.#derived.ensure(error.session, call)
         throw error
       })
-      await this.#resolver.publish(decided)
-      if (decided.length === 0) await this.#derived.ensure(result.session, call)
+      await this.#resolver.publish(changedSessions)
+      if (changedSessions.length === 0) await this.#derived.ensure(result.session, call)
       return result
     })
   }
@@ -169,8 +169,8 @@ export class SessionRepository implements SessionStore {
       const row = await this.#publicRow(sessionId, owner, call)
       if (!row) return undefined
       const expiryNowMs = this.#expiryNowMs(nowMs)
-      const end = (seen: TrackedSession) => {
-        const decision = decideExit(seen, nowMs, expiryNowMs, this.#rules)
+      const end = (tracked: TrackedSession) => {
+        const decision = decideExit(tracked, nowMs, expiryNowMs, this.#rules)
         return decision.kind === 'repeat' ? undefined : decision.session
       }
       const { session, didChange } = await this.#queue.run(row.userId, () =>
@@ -195,9 +195,9 @@ export class SessionRepository implements SessionStore {
       if (!row) return undefined
       const expiryNowMs = this.#expiryNowMs(nowMs)
       const checkExpiryAtMs = nowMs + this.#keepAlives.marginMs
-      const end = (seen: TrackedSession) => expireIfDue(seen, expiryNowMs, this.#rules)
+      const end = (tracked: TrackedSession) => expireIfDue(tracked, expiryNowMs, this.#rules)
       const resolved = await this.#resolver.resolve(row, checkExpiryAtMs, end, call)
-      const decision = decideKeepAlive(resolved.seen, nowMs, expiryNowMs, this.#rules)
+      const decision = decideKeepAlive(resolved.tracked, nowMs, expiryNowMs, this.#rules)
       const { session } = decision
       const expiryMs = decision.kind === 'alive' ? expiresAtMs(decision, this.#rules) : undefined
       if (decision.kind !== 'alive' || expiryMs === undefined) return { session }
@@ -215,11 +215,11 @@ export class SessionRepository implements SessionStore {
       const row = await this.#publicRow(sessionId, undefined, call)
       if (!row) return undefined
       const expiryNowMs = this.#expiryNowMs(command.nowMs)
-      const move = async (seen: TrackedSession) => {
-        const { kind, session } = decideMove(seen, command, expiryNowMs, this.#rules)
+      const move = async (tracked: TrackedSession) => {
+        const { kind, session } = decideMove(tracked, command, expiryNowMs, this.#rules)
         // Finish writing the previous move's derived rows first. The session stores only its last move, so
         // those rows could not be rebuilt after another move.
-        if (kind === 'move' && seen.session.lastMove) await this.#derived.ensure(seen.session, call)
+        if (kind === 'move' && tracked.session.lastMove) await this.#derived.ensure(tracked.session, call)
         return kind === 'move' || kind === 'expire' ? session : undefined
       }
       const { session, didChange } = await this.#queue.run(row.userId, () =>
@@ -257,17 +257,17 @@ export class SessionRepository implements SessionStore {
     return this.#runCall('listing the active sessions', deadline, async (call) => {
       const { region, limit, after } = query
       const entries = await this.#active.page(region, limit + 1, after, call)
-      const listed = entries.slice(0, limit)
+      const pageEntries = entries.slice(0, limit)
       const sessions = await this.#resolver.resolveListed(
         region,
-        listed,
+        pageEntries,
         this.#expiryNowMs(query.nowMs),
         call,
       )
       const page = { sessions: sessions.filter((session) => session.status === 'active') }
-      const last = listed.at(-1)
-      if (entries.length <= limit || !last) return page
-      return { ...page, next: { startedAtMs: last.startedAtMs, sessionId: last.sessionId } }
+      const lastEntry = pageEntries.at(-1)
+      if (entries.length <= limit || !lastEntry) return page
+      return { ...page, next: { startedAtMs: lastEntry.startedAtMs, sessionId: lastEntry.sessionId } }
     })
   }
 
@@ -286,9 +286,9 @@ export class SessionRepository implements SessionStore {
       const entries = await this.#active.page(region, limit, after, call)
       const sessions = await this.#resolver.resolveListed(region, entries, expiryNowMs, call)
       const count = sessions.filter((session) => session.status === 'expired').length
-      const last = entries.at(-1)
-      if (entries.length < limit || !last) return { expired: count }
-      return { expired: count, next: { startedAtMs: last.startedAtMs, sessionId: last.sessionId } }
+      const lastEntry = entries.at(-1)
+      if (entries.length < limit || !lastEntry) return { expired: count }
+      return { expired: count, next: { startedAtMs: lastEntry.startedAtMs, sessionId: lastEntry.sessionId } }
     })
   }
 
@@ -306,25 +306,25 @@ export class SessionRepository implements SessionStore {
 
   async #close(): Promise<void> {
     this.#stop.abort()
-    const finished = Promise.allSettled([this.#loops, ...this.#inFlight])
+    const allFinished = Promise.allSettled([this.#loops, ...this.#inFlight])
       .then(() => this.#repair.idle())
       .then(() => this.#derived.idle())
     const timeout = new AbortController()
-    await Promise.race([finished, this.#runtime.sleep(CLOSE_WAIT_MS, timeout.signal)])
+    await Promise.race([allFinished, this.#runtime.sleep(CLOSE_WAIT_MS, timeout.signal)])
     timeout.abort()
     await this.#tables.close()
   }
 
   /** Runs `work` and rejects if the deadline expires first. Writes that have already started still complete. */
-  async #runCall<T>(what: string, deadline: Deadline, work: (call: Call) => Promise<T>): Promise<T> {
+  async #runCall<T>(operationName: string, deadline: Deadline, work: (call: Call) => Promise<T>): Promise<T> {
     if (this.#closing) throw new StoreUnavailableError('the session store is closed')
     const call = new Call(deadline, this.#runtime)
-    const working = work(call)
-    this.#inFlight.add(working)
-    const untrack = () => this.#inFlight.delete(working)
-    working.then(untrack, untrack)
+    const workPromise = work(call)
+    this.#inFlight.add(workPromise)
+    const untrack = () => this.#inFlight.delete(workPromise)
+    workPromise.then(untrack, untrack)
     try {
-      return await within(deadline, what, working)
+      return await within(deadline, operationName, workPromise)
     } catch (error) {
       throw call.translateError(error)
     }

@@ -34,10 +34,10 @@ export class SessionResolver {
   }
 
   /** Writes the derived rows of the sessions that this call changed, and emits an event for each expiry. */
-  async publish(decided: readonly Session[]): Promise<void> {
+  async publish(changedSessions: readonly Session[]): Promise<void> {
     const { events, derived } = this.#deps
-    for (const session of decided) if (session.status === 'expired') events.sessionExpired(session)
-    await Promise.all(decided.map((session) => derived.write(session)))
+    for (const session of changedSessions) if (session.status === 'expired') events.sessionExpired(session)
+    await Promise.all(changedSessions.map((session) => derived.write(session)))
   }
 
   /** Takes a `sessions` row, which may be stale, and returns the session's state from `user_sessions`. */
@@ -65,7 +65,7 @@ export class SessionResolver {
       resolved = await authority.resolve(request, call)
       assert(resolved, 'an imported session must exist in user_sessions')
     }
-    const { session } = resolved.seen
+    const { session } = resolved.tracked
     if (resolved.didChange) await this.publish([session])
     else if (conflicts(row, session)) void repair.publicRow(row)
     return { ...resolved, session }
@@ -75,18 +75,18 @@ export class SessionResolver {
   async listByUser(query: UserSessionsQuery, expiryNowMs: number, call: Call): Promise<SessionPage> {
     const { tables, keepAlives, rules } = this.#deps
     const { userId, status, limit, after } = query
-    const listed = await call.read(() => tables.readUserPage(userId, limit + 1, after))
-    const positions = listed.slice(0, limit)
+    const listedPositions = await call.read(() => tables.readUserPage(userId, limit + 1, after))
+    const positions = listedPositions.slice(0, limit)
     if (positions.length === 0) return { sessions: [] }
-    const known = await this.#loadSessions(userId, positions, call)
-    const seen = await keepAlives.lastSeenAll(known, expiryNowMs, call)
-    const resolved = await boundedMap(seen, EXPIRY_CONCURRENCY, async (tracked) => {
+    const loadedSessions = await this.#loadSessions(userId, positions, call)
+    const trackedSessions = await keepAlives.lastSeenAll(loadedSessions, expiryNowMs, call)
+    const resolved = await boundedMap(trackedSessions, EXPIRY_CONCURRENCY, async (tracked) => {
       if (!expireIfDue(tracked, expiryNowMs, rules)) return tracked.session
       return (await this.#resolveById(tracked.session, expiryNowMs, call)) ?? tracked.session
     })
     const sessions = resolved.filter((session) => status === undefined || session.status === status)
     const next = positions.at(-1)
-    return listed.length > limit && next ? { sessions, next } : { sessions }
+    return listedPositions.length > limit && next ? { sessions, next } : { sessions }
   }
 
   async #loadSessions(userId: string, positions: readonly ListPosition[], call: Call): Promise<Session[]> {
@@ -110,7 +110,7 @@ export class SessionResolver {
     call: Call,
   ): Promise<Session[]> {
     const { repair, derived } = this.#deps
-    const checked = await boundedMap(entries, CHECK_CONCURRENCY, async (entry) => {
+    const checkedSessions = await boundedMap(entries, CHECK_CONCURRENCY, async (entry) => {
       const { userId, sessionId } = entry
       const session = await this.#resolveById({ userId, sessionId }, expiryNowMs, call)
       if (!session) return []
@@ -125,7 +125,7 @@ export class SessionResolver {
       if (session.status !== 'active') derived.repair(session)
       return [session]
     })
-    return checked.flat()
+    return checkedSessions.flat()
   }
 
   /**
@@ -152,11 +152,11 @@ export class SessionResolver {
     const next = this.#expireAt(expiryNowMs)
     const request = { userId, sessionId, minVersion: version, checkExpiryAtMs: expiryNowMs, next }
     const resolved = await this.#deps.authority.resolve(request, call)
-    if (resolved?.didChange) await this.publish([resolved.seen.session])
-    return resolved?.seen.session
+    if (resolved?.didChange) await this.publish([resolved.tracked.session])
+    return resolved?.tracked.session
   }
 
   #expireAt(expiryNowMs: number): NextState {
-    return (seen) => expireIfDue(seen, expiryNowMs, this.#deps.rules)
+    return (tracked) => expireIfDue(tracked, expiryNowMs, this.#deps.rules)
   }
 }

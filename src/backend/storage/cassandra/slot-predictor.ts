@@ -22,14 +22,14 @@ const SAMPLE_WEIGHT = 1 / 32
  * its hit rate is high.
  */
 export class SlotPredictor {
-  readonly #seen = new Uint32Array(SEEN_USERS_SIZE)
+  readonly #seenUserHashes = new Uint32Array(SEEN_USERS_SIZE)
   /** Each user's last session ID, in the order in which the sessions ended. */
-  readonly #ended = new Map<string, string>()
+  readonly #endedSessionByUser = new Map<string, string>()
   #newUserHitRate = 0
   #returningUserHitRate = 0
 
   predict(userId: string): Slot | undefined {
-    const lastSessionId = this.#ended.get(userId)
+    const lastSessionId = this.#endedSessionByUser.get(userId)
     if (lastSessionId !== undefined)
       return this.#returningUserHitRate >= MIN_HIT_RATE
         ? { activeSessionId: undefined, lastSessionId }
@@ -39,29 +39,29 @@ export class SlotPredictor {
 
   /** Compares the user's actual slot with the prediction, and updates the hit rates. */
   record(userId: string, slot: Slot): void {
-    const lastSessionId = this.#ended.get(userId)
+    const lastSessionId = this.#endedSessionByUser.get(userId)
     const hash = fnv1a(userId)
     if (lastSessionId !== undefined) {
       const isUnchanged = slot.activeSessionId === undefined && slot.lastSessionId === lastSessionId
       this.#returningUserHitRate += SAMPLE_WEIGHT * (Number(isUnchanged) - this.#returningUserHitRate)
-      this.#ended.delete(userId)
+      this.#endedSessionByUser.delete(userId)
     } else if (!this.#hasSeen(hash)) {
       const isNew = slot.lastSessionId === undefined
       this.#newUserHitRate += SAMPLE_WEIGHT * (Number(isNew) - this.#newUserHitRate)
     }
-    this.#seen[hash % SEEN_USERS_SIZE] = hash
+    this.#seenUserHashes[hash % SEEN_USERS_SIZE] = hash
   }
 
   /** Records that this server ended the user's active session. */
   recordEnd(userId: string, sessionId: string): void {
-    this.#ended.delete(userId)
-    this.#ended.set(userId, sessionId)
-    if (this.#ended.size <= MAX_ENDED_SESSIONS) return
-    const [oldest] = this.#ended.keys()
-    if (oldest !== undefined) this.#ended.delete(oldest)
+    this.#endedSessionByUser.delete(userId)
+    this.#endedSessionByUser.set(userId, sessionId)
+    if (this.#endedSessionByUser.size <= MAX_ENDED_SESSIONS) return
+    const [oldest] = this.#endedSessionByUser.keys()
+    if (oldest !== undefined) this.#endedSessionByUser.delete(oldest)
   }
 
   #hasSeen(hash: number): boolean {
-    return this.#seen[hash % SEEN_USERS_SIZE] === hash
+    return this.#seenUserHashes[hash % SEEN_USERS_SIZE] === hash
   }
 }

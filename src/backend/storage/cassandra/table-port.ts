@@ -109,13 +109,13 @@ export interface Decision {
    * Another of the user's sessions to end in the same batch. The batch fails unless the stored row is exactly
    * one version older and has the same `keptBy`.
    */
-  readonly ends?: AuthorityRow
+  readonly sessionToEnd?: AuthorityRow
   readonly slot: SlotChange
 }
 
 export type SlotChange =
-  /** Points the slot at the session, provided that the slot still equals `seen`. */
-  | { readonly kind: 'take'; readonly seen: Slot }
+  /** Points the slot at the session, provided that the slot still equals `expectedSlot`. */
+  | { readonly kind: 'take'; readonly expectedSlot: Slot }
   /** Clears the slot, provided that the slot points at the session. */
   | { readonly kind: 'free' }
   | { readonly kind: 'keep' }

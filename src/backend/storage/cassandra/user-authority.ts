@@ -35,12 +35,12 @@ import {
 /** A session's current state. `didChange` is true if this call ended the session or changed its region. */
 export interface ResolvedSession {
   readonly row: AuthorityRow
-  readonly seen: TrackedSession
+  readonly tracked: TrackedSession
   readonly didChange: boolean
 }
 
 /** Returns an active session's new state after an exit, expiry or move, or undefined for no change. */
-export type NextState = (seen: TrackedSession) => Session | undefined | Promise<Session | undefined>
+export type NextState = (tracked: TrackedSession) => Session | undefined | Promise<Session | undefined>
 
 interface ResolveRequest {
   readonly userId: string
@@ -59,7 +59,7 @@ interface ResolveRequest {
 export interface StartChanges {
   readonly result: StartResult
   /** The sessions that this call created or ended. The caller must write their derived rows. */
-  readonly decided: readonly Session[]
+  readonly changedSessions: readonly Session[]
 }
 
 /** The user's state before a start. The start's conditional batch fails if `slot` has changed since. */
@@ -113,12 +113,12 @@ export class UserAuthority {
     const operation = this.#runtime.newId()
     // Try a cheap plain read first. It returns only committed changes, but may miss the latest change. The
     // loop falls back to a SERIAL read when that matters.
-    let view = await this.#view(userId, sessionId, 'plain', call)
+    let view = await this.#readUserView(userId, sessionId, 'plain', call)
     for (let isSerialRead = false; ; isSerialRead = true) {
       const [row] = view.rows
       if (row && (isSerialRead || (row.session.version >= minVersion && matchesStartTime(row)))) {
-        const seen = await this.#keepAlives.lastSeen(row.session, request.checkExpiryAtMs, call)
-        const session = isActive(seen) ? await request.next(seen) : undefined
+        const tracked = await this.#keepAlives.lastSeen(row.session, request.checkExpiryAtMs, call)
+        const session = isActive(tracked) ? await request.next(tracked) : undefined
         if (session) {
           const to = { ...row, session, endedBy: operation }
           const slot = this.#slotChange(session, view.slot, isSerialRead)
@@ -126,12 +126,12 @@ export class UserAuthority {
           const outcome = await call.decide(() => this.#tables.decide({ to, ifVersion, slot }))
           if (outcome.kind === 'applied') {
             if (slot.kind === 'free') this.#predictor.recordEnd(userId, sessionId)
-            return { row: to, seen: { session }, didChange: true }
+            return { row: to, tracked: { session }, didChange: true }
           }
-        } else if (isSerialRead || !isActive(seen) || !request.requireLatest)
-          return { row, seen, didChange: row.endedBy === operation }
+        } else if (isSerialRead || !isActive(tracked) || !request.requireLatest)
+          return { row, tracked, didChange: row.endedBy === operation }
       } else if (isSerialRead) return undefined
-      view = await this.#view(userId, sessionId, 'serial', call)
+      view = await this.#readUserView(userId, sessionId, 'serial', call)
     }
   }
 
@@ -148,7 +148,7 @@ export class UserAuthority {
 
   /** Reads the session's latest row at SERIAL consistency. Returns undefined if the row does not exist. */
   async confirm(userId: string, sessionId: string, call: Call): Promise<AuthorityRow | undefined> {
-    return (await this.#view(userId, sessionId, 'serial', call)).rows[0]
+    return (await this.#readUserView(userId, sessionId, 'serial', call)).rows[0]
   }
 
   /**
@@ -172,7 +172,7 @@ export class UserAuthority {
     return outcome.kind === 'applied' ? session : undefined
   }
 
-  #view(userId: string, sessionId: string, level: ReadLevel, call: Call): Promise<UserView> {
+  #readUserView(userId: string, sessionId: string, level: ReadLevel, call: Call): Promise<UserView> {
     return call.read(() => this.#tables.readUserSessions(userId, [sessionId], level))
   }
 
@@ -184,32 +184,39 @@ export class UserAuthority {
     for (;;) {
       const { requested } = snapshot
       if (requested?.startedBy === operation)
-        return await this.#recover(requested, operation, maybeEndedIds, call)
-      const seen = await this.#withKeepAlives(snapshot, expiryNowMs, call)
-      const decision = decideStart(seen, command, expiryNowMs, this.#rules)
+        return await this.#recoverStart(requested, operation, maybeEndedIds, call)
+      const startState = await this.#withKeepAlives(snapshot, expiryNowMs, call)
+      const decision = decideStart(startState, command, expiryNowMs, this.#rules)
       const { kind, session } = decision
       if (kind === 'reject') throw new ActiveSessionExistsError(session)
       if (kind === 'repeat' || kind === 'resume') {
         const didChange = kind === 'repeat' && requested?.endedBy === operation
-        return { result: { outcome: START_OUTCOMES[kind], session }, decided: didChange ? [session] : [] }
+        return {
+          result: { outcome: START_OUTCOMES[kind], session },
+          changedSessions: didChange ? [session] : [],
+        }
       }
-      const ends = kind === 'create' ? decision.ends : undefined
-      if (ends) maybeEndedIds.add(ends.sessionId)
-      const batch = this.#batch(snapshot, session, ends, operation)
+      const sessionToEnd = kind === 'create' ? decision.sessionToEnd : undefined
+      if (sessionToEnd) maybeEndedIds.add(sessionToEnd.sessionId)
+      const batch = this.#buildStartDecision(snapshot, session, sessionToEnd, operation)
       const outcome = await call.decide(() => this.#tables.decide(batch))
       if (outcome.kind === 'applied') {
         this.#predictor.record(command.userId, snapshot.slot)
-        const result = { outcome: START_OUTCOMES[kind], session, ...(ends && { ended: ends }) }
-        return { result, decided: ends ? [session, ends] : [session] }
+        const result = {
+          outcome: START_OUTCOMES[kind],
+          session,
+          ...(sessionToEnd && { ended: sessionToEnd }),
+        }
+        return { result, changedSessions: sessionToEnd ? [session, sessionToEnd] : [session] }
       }
       snapshot = await this.#nextSnapshot(command, snapshot, outcome, call)
     }
   }
 
-  #batch(
+  #buildStartDecision(
     snapshot: StartSnapshot,
     session: Session,
-    ends: EndedSession | undefined,
+    sessionToEnd: EndedSession | undefined,
     operation: string,
   ): Decision {
     const { requested, active, slot } = snapshot
@@ -223,8 +230,9 @@ export class UserAuthority {
     }
     return {
       to: { session, startedBy: operation },
-      ...(ends && active && { ends: { ...active, session: ends, endedBy: operation } }),
-      slot: this.#usesSlot ? { kind: 'take', seen: slot } : { kind: 'keep' },
+      ...(sessionToEnd &&
+        active && { sessionToEnd: { ...active, session: sessionToEnd, endedBy: operation } }),
+      slot: this.#usesSlot ? { kind: 'take', expectedSlot: slot } : { kind: 'keep' },
     }
   }
 
@@ -232,7 +240,7 @@ export class UserAuthority {
    * Rebuilds the result of a start whose batch was applied but not acknowledged. The result includes any
    * session that the start ended.
    */
-  async #recover(
+  async #recoverStart(
     requested: AuthorityRow,
     operation: string,
     maybeEndedIds: ReadonlySet<string>,
@@ -241,7 +249,7 @@ export class UserAuthority {
     const { session } = requested
     const ended = await this.#endedBy(operation, session.userId, [...maybeEndedIds], call)
     const result = { outcome: 'created' as const, session, ...(ended && { ended }) }
-    return { result, decided: ended ? [session, ended] : [session] }
+    return { result, changedSessions: ended ? [session, ended] : [session] }
   }
 
   async #endedBy(
@@ -261,9 +269,13 @@ export class UserAuthority {
     expiryNowMs: number,
     call: Call,
   ): Promise<StartState> {
-    const requestedSeen = requested && (await this.#keepAlives.lastSeen(requested.session, expiryNowMs, call))
-    const activeSeen = active && (await this.#keepAlives.lastSeen(active.session, expiryNowMs, call))
-    return { requested: requestedSeen, active: activeSeen && isActive(activeSeen) ? activeSeen : undefined }
+    const requestedState =
+      requested && (await this.#keepAlives.lastSeen(requested.session, expiryNowMs, call))
+    const activeState = active && (await this.#keepAlives.lastSeen(active.session, expiryNowMs, call))
+    return {
+      requested: requestedState,
+      active: activeState && isActive(activeState) ? activeState : undefined,
+    }
   }
 
   /**
@@ -276,8 +288,8 @@ export class UserAuthority {
     // An `existingOnly` start may send no conditional batch to verify a prediction, so read the actual state.
     if (command.existingOnly) return this.#readSnapshot(command, undefined, call)
     if (!this.#usesSlot) return NO_SESSIONS
-    const predicted = this.#predictor.predict(command.userId)
-    if (predicted) return { ...NO_SESSIONS, slot: predicted }
+    const predictedSlot = this.#predictor.predict(command.userId)
+    if (predictedSlot) return { ...NO_SESSIONS, slot: predictedSlot }
     const slot = await call.read(() => this.#tables.readSlot(command.userId, 'plain'))
     this.#predictor.record(command.userId, slot)
     if (slot.activeSessionId === undefined) return { ...NO_SESSIONS, slot }
@@ -335,14 +347,18 @@ export class UserAuthority {
   /** Imports a session that an external program wrote only to the public `sessions` table. */
   async importSession(row: PublicRow, call: Call): Promise<Session> {
     const operation = this.#runtime.newId()
-    const found = sessionFromPublicRow(row)
+    const importedSession = sessionFromPublicRow(row)
     for (;;) {
-      const { requested, active, slot: seen } = await this.#readSnapshot(found, undefined, call)
+      const {
+        requested,
+        active,
+        slot: expectedSlot,
+      } = await this.#readSnapshot(importedSession, undefined, call)
       if (requested) return requested.session
-      const isReplaced = found.status === 'active' && active !== undefined && this.#usesSlot
-      const session = isReplaced ? endedBySuccessor(found, active.session) : found
+      const isReplaced = importedSession.status === 'active' && active !== undefined && this.#usesSlot
+      const session = isReplaced ? endedBySuccessor(importedSession, active.session) : importedSession
       const takesSlot = session.status === 'active' && this.#usesSlot
-      const slot: SlotChange = takesSlot ? { kind: 'take', seen } : { kind: 'keep' }
+      const slot: SlotChange = takesSlot ? { kind: 'take', expectedSlot } : { kind: 'keep' }
       const outcome = await call.decide(() =>
         this.#tables.decide({ to: { session, startedBy: operation }, slot }),
       )

@@ -51,10 +51,13 @@ export class WriteBatcher {
 
   #takeBatch(): Write[] {
     let rows = 0
-    const next = this.#queue.findIndex((write) => (rows += write.rows.length) > MAX_BATCH_ROWS)
-    const taken = this.#queue.splice(0, next === -1 ? this.#queue.length : Math.max(1, next))
-    for (const write of taken) this.#queuedRows -= write.rows.length
-    return taken
+    const overflowIndex = this.#queue.findIndex((write) => (rows += write.rows.length) > MAX_BATCH_ROWS)
+    const batchWrites = this.#queue.splice(
+      0,
+      overflowIndex === -1 ? this.#queue.length : Math.max(1, overflowIndex),
+    )
+    for (const write of batchWrites) this.#queuedRows -= write.rows.length
+    return batchWrites
   }
 
   /**

@@ -18,15 +18,15 @@ export class EmbeddedClusterValues implements ClusterValues {
     expected: string | undefined,
     value: string | undefined,
   ): Promise<string | undefined> {
-    let stored = value
+    let storedValue = value
     await this.#environment.transact(() => {
       const { clusterValues } = this.#environment.tables
-      stored = clusterValues.get(name)
-      if (stored !== expected) return
-      stored = value
+      storedValue = clusterValues.get(name)
+      if (storedValue !== expected) return
+      storedValue = value
       if (value === undefined) clusterValues.removeSync(name)
       else clusterValues.putSync(name, value)
     })
-    return stored
+    return storedValue
   }
 }

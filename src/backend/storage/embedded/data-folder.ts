@@ -48,15 +48,15 @@ const environments = new Map<string, SharedEnvironment>()
 
 /** Opens the folder, creating it if needed. Errors explain to the operator how to fix the problem. */
 export async function openDataFolder(dataDir: string, rules: SessionRules, log: Logger): Promise<DataFolder> {
-  const shared = await openShared(dataDir, log)
-  const { environment } = shared
+  const sharedEnvironment = await openShared(dataDir, log)
+  const { environment } = sharedEnvironment
   try {
     checkHeader(environment.root, environment.path, rules)
   } catch (error) {
-    await release(shared)
+    await release(sharedEnvironment)
     throw error
   }
-  return { environment, close: () => release(shared) }
+  return { environment, close: () => release(sharedEnvironment) }
 }
 
 /** Opens the folder for the duration of `work`, without checking its session rules. */
@@ -65,11 +65,11 @@ export async function withDataFolder<T>(
   log: Logger,
   work: (environment: Environment) => T | Promise<T>,
 ): Promise<T> {
-  const shared = await openShared(dataDir, log)
+  const sharedEnvironment = await openShared(dataDir, log)
   try {
-    return await work(shared.environment)
+    return await work(sharedEnvironment.environment)
   } finally {
-    await release(shared)
+    await release(sharedEnvironment)
   }
 }
 
@@ -77,10 +77,10 @@ async function openShared(dataDir: string, log: Logger): Promise<SharedEnvironme
   const path = prepareDirectory(dataDir)
   await checkDataFile(path)
   restrictToOwner(join(path, DATA_FILE), log)
-  const shared = environments.get(path) ?? { environment: openEnvironment(path, log), refCount: 0 }
-  environments.set(path, shared)
-  shared.refCount += 1
-  return shared
+  const sharedEnvironment = environments.get(path) ?? { environment: openEnvironment(path, log), refCount: 0 }
+  environments.set(path, sharedEnvironment)
+  sharedEnvironment.refCount += 1
+  return sharedEnvironment
 }
 
 const WORLD_READABLE = 0o004
@@ -111,12 +111,12 @@ function openEnvironment(path: string, log: Logger): Environment {
   }
 }
 
-async function release(shared: SharedEnvironment): Promise<void> {
-  shared.refCount -= 1
-  assert(shared.refCount >= 0, 'each store must close its data folder only once')
-  if (shared.refCount > 0) return
-  environments.delete(shared.environment.path)
-  await shared.environment.close()
+async function release(sharedEnvironment: SharedEnvironment): Promise<void> {
+  sharedEnvironment.refCount -= 1
+  assert(sharedEnvironment.refCount >= 0, 'each store must close its data folder only once')
+  if (sharedEnvironment.refCount > 0) return
+  environments.delete(sharedEnvironment.environment.path)
+  await sharedEnvironment.environment.close()
 }
 
 function prepareDirectory(dataDir: string): string {
@@ -223,9 +223,9 @@ function inspect(file: number): DataFileState {
       : { damage: 'the file is not an LMDB database' }
   }
   const { pages, pageSize } = first.transaction > second.transaction ? first : second
-  const missing = pages - BigInt(Math.floor(size / pageSize))
-  if (missing > MAX_MISSING_PAGES)
-    return { damage: `the file is truncated (${missing} of ${pages} pages are missing)` }
+  const missingPages = pages - BigInt(Math.floor(size / pageSize))
+  if (missingPages > MAX_MISSING_PAGES)
+    return { damage: `the file is truncated (${missingPages} of ${pages} pages are missing)` }
   return 'usable'
 }
 
@@ -248,9 +248,9 @@ function checkHeader(root: RootDatabase<Header, string>, path: string, rules: Se
   const header =
     root.get(HEADER_KEY) ??
     root.transactionSync(() => {
-      const written = root.get(HEADER_KEY)
-      if (!written) root.putSync(HEADER_KEY, buildHeader(rules))
-      return written
+      const storedHeader = root.get(HEADER_KEY)
+      if (!storedHeader) root.putSync(HEADER_KEY, buildHeader(rules))
+      return storedHeader
     })
   if (!header) return
   ensureFormat(header, path)

@@ -115,15 +115,15 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
     this.#tables = new SessionTables(folder.environment)
     this.#header = headerBytes(folder.environment)
     this.#commits = new GroupCommit((work) => this.#transact(work), runtime, logger)
-    this.players = new EmbeddedPlayerStore(folder.environment, this.#commits, (what, deadline, read) =>
-      this.#read(what, deadline, read),
+    this.players = new EmbeddedPlayerStore(folder.environment, this.#commits, (name, deadline, read) =>
+      this.#read(name, deadline, read),
     )
     this.#commitTimeoutMs = commitTimeoutMs
     this.#runtime = runtime
   }
 
   async start(command: StartCommand, deadline: Deadline): Promise<StartResult> {
-    assert(isSessionId(command.sessionId), 'a start must have a valid session ID')
+    assert(isSessionId(command.sessionId), 'a start request must have a valid session ID')
     const decide = (): SessionDecision<StartResult> => {
       this.#ensureSameRules()
       const expiryNowMs = this.#expiryNowMs(command.nowMs)
@@ -132,7 +132,7 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
       const { kind, session } = decision
       if (kind === 'expire') return this.#expiryDecision({ outcome: 'repeated', session }, session)
       if (kind !== 'create') return { value: { outcome: START_OUTCOMES[kind], session } }
-      const { ends: ended } = decision
+      const { sessionToEnd: ended } = decision
       const value = { outcome: 'created', session, ...(ended && { ended }) } as const
       return {
         value,
@@ -158,9 +158,9 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
     owner?: string,
   ): Promise<ExitResult | undefined> {
     const decide = (): SessionDecision<ExitResult | undefined> => {
-      const seen = ownedBy(owner, this.#tables.find(sessionId))
-      if (!seen) return { value: undefined }
-      const { kind, session } = decideExit(seen, nowMs, this.#expiryNowMs(nowMs), this.#rules)
+      const tracked = ownedBy(owner, this.#tables.find(sessionId))
+      if (!tracked) return { value: undefined }
+      const { kind, session } = decideExit(tracked, nowMs, this.#expiryNowMs(nowMs), this.#rules)
       const value = { outcome: EXIT_OUTCOMES[kind], session }
       if (kind === 'expire') return this.#expiryDecision(value, session)
       return kind === 'end' ? { value, write: () => this.#tables.end(session) } : { value }
@@ -176,9 +176,9 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
   ): Promise<KeepAliveResult | undefined> {
     const decide = (): SessionDecision<KeepAliveResult | undefined> => {
       this.#ensureSameRules()
-      const seen = ownedBy(owner, this.#tables.find(sessionId))
-      if (!seen) return { value: undefined }
-      const decision = decideKeepAlive(seen, nowMs, this.#expiryNowMs(nowMs), this.#rules)
+      const tracked = ownedBy(owner, this.#tables.find(sessionId))
+      if (!tracked) return { value: undefined }
+      const decision = decideKeepAlive(tracked, nowMs, this.#expiryNowMs(nowMs), this.#rules)
       const { kind, session } = decision
       if (kind === 'expire') return this.#expiryDecision({ session }, session)
       const expiryMs = kind === 'alive' ? expiresAtMs(decision, this.#rules) : undefined
@@ -194,9 +194,9 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
   async move(sessionId: string, command: MoveCommand, deadline: Deadline): Promise<MoveResult | undefined> {
     const decide = (): SessionDecision<MoveResult | undefined> => {
       this.#ensureSameRules()
-      const seen = this.#tables.find(sessionId)
-      if (!seen) return { value: undefined }
-      const { kind, session } = decideMove(seen, command, this.#expiryNowMs(command.nowMs), this.#rules)
+      const tracked = this.#tables.find(sessionId)
+      if (!tracked) return { value: undefined }
+      const { kind, session } = decideMove(tracked, command, this.#expiryNowMs(command.nowMs), this.#rules)
       const value = { hasMoved: kind === 'move', session }
       if (kind === 'expire') return this.#expiryDecision(value, session)
       return kind === 'move' ? { value, write: () => this.#tables.move(session) } : { value }
@@ -215,9 +215,9 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
     owner?: string,
   ): Promise<Session | undefined> {
     const decide = (): SessionDecision<Session | undefined> => {
-      const seen = ownedBy(owner, this.#tables.find(sessionId))
-      const expired = this.#expireIfDue(seen, nowMs)
-      return expired ? this.#expiryDecision(expired, expired) : { value: seen?.session }
+      const tracked = ownedBy(owner, this.#tables.find(sessionId))
+      const expired = this.#expireIfDue(tracked, nowMs)
+      return expired ? this.#expiryDecision(expired, expired) : { value: tracked?.session }
     }
     return this.#decide('the session lookup', deadline, decide)
   }
@@ -226,8 +226,8 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
     if (!isUserId(query.userId)) return this.#read('the session list', deadline, () => ({ sessions: [] }))
     const { status, nowMs } = query
     const expiredIds: string[] = []
-    const select = (seen: TrackedSession) => {
-      const session = this.#currentState(seen, nowMs, expiredIds)
+    const select = (tracked: TrackedSession) => {
+      const session = this.#currentState(tracked, nowMs, expiredIds)
       return status === undefined || session.status === status ? session : undefined
     }
     const page = this.#read('the session list', deadline, () => this.#tables.listByUser(query, select))
@@ -243,8 +243,8 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
     deadline: Deadline,
   ): Promise<SessionPage & { sessions: readonly ActiveSession[] }> {
     const expiredIds: string[] = []
-    const select = (seen: TrackedSession) => {
-      const session = this.#currentState(seen, query.nowMs, expiredIds)
+    const select = (tracked: TrackedSession) => {
+      const session = this.#currentState(tracked, query.nowMs, expiredIds)
       return session.status === 'active' ? session : undefined
     }
     const page = this.#read('the session list', deadline, () => this.#tables.listByRegion(query, select))
@@ -264,7 +264,7 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
     const expiryNowMs = query.nowMs - query.graceMs
     const expiredIds: string[] = []
     const { next } = this.#read('the expiry sweep', deadline, () =>
-      this.#tables.listByRegion(query, (seen) => this.#currentState(seen, expiryNowMs, expiredIds)),
+      this.#tables.listByRegion(query, (tracked) => this.#currentState(tracked, expiryNowMs, expiredIds)),
     )
     const latest = [...(await this.#expireAll(expiredIds, expiryNowMs, deadline)).values()]
     const count = latest.filter((session) => session?.status === 'expired').length
@@ -294,11 +294,11 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
   }
 
   close(): Promise<void> {
-    this.#closing ??= this.#finish()
+    this.#closing ??= this.#flushAndClose()
     return this.#closing
   }
 
-  async #finish(): Promise<void> {
+  async #flushAndClose(): Promise<void> {
     const timeout = new AbortController()
     const timedOut = this.#runtime.sleep(this.#commitTimeoutMs, timeout.signal).then(() => 'stuck' as const)
     const outcome = await Promise.race([this.#commits.idle(), timedOut])
@@ -330,15 +330,15 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
     })
   }
 
-  #expireIfDue(seen: TrackedSession | undefined, nowMs: number): EndedSession | undefined {
-    return seen && expireIfDue(seen, this.#expiryNowMs(nowMs), this.#rules)
+  #expireIfDue(tracked: TrackedSession | undefined, nowMs: number): EndedSession | undefined {
+    return tracked && expireIfDue(tracked, this.#expiryNowMs(nowMs), this.#rules)
   }
 
   /** Returns the session's state at `nowMs`. If the session has expired, adds its ID to `expiredIds`. */
-  #currentState(seen: TrackedSession, nowMs: number, expiredIds: string[]): Session {
-    const expired = this.#expireIfDue(seen, nowMs)
+  #currentState(tracked: TrackedSession, nowMs: number, expiredIds: string[]): Session {
+    const expired = this.#expireIfDue(tracked, nowMs)
     if (expired) expiredIds.push(expired.sessionId)
-    return expired ?? seen.session
+    return expired ?? tracked.session
   }
 
   /** Expires each session unless it has just received a keep-alive. Returns the resulting states by ID. */
@@ -360,20 +360,20 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
    * Runs `decide` read-only first, so that a no-op needs no flush. If it needs to write, it runs again inside
    * a transaction.
    */
-  async #decide<T>(what: string, deadline: Deadline, decide: () => SessionDecision<T>): Promise<T> {
-    const { write, value } = this.#read(what, deadline, decide)
-    return write ? this.#submit(what, deadline, decide) : value
+  async #decide<T>(operationName: string, deadline: Deadline, decide: () => SessionDecision<T>): Promise<T> {
+    const { write, value } = this.#read(operationName, deadline, decide)
+    return write ? this.#submit(operationName, deadline, decide) : value
   }
 
-  async #submit<T>(what: string, deadline: Deadline, decide: () => SessionDecision<T>): Promise<T> {
-    const { value, expired } = await this.#commits.submit(what, deadline, decide)
+  async #submit<T>(operationName: string, deadline: Deadline, decide: () => SessionDecision<T>): Promise<T> {
+    const { value, expired } = await this.#commits.submit(operationName, deadline, decide)
     if (expired) this.#events.sessionExpired(expired)
     return value
   }
 
-  #read<T>(what: string, deadline: Deadline, read: () => T): T {
+  #read<T>(operationName: string, deadline: Deadline, read: () => T): T {
     if (this.#closing) throw new StoreUnavailableError('the session store is closed')
-    deadline.throwIfExpired(what)
+    deadline.throwIfExpired(operationName)
     try {
       this.#environment.refresh()
       return read()

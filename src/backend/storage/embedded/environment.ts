@@ -57,7 +57,7 @@ export class Environment {
   readonly path: string
   readonly #log: Logger
   #tables: Tables | undefined
-  #reopening: Promise<void> | undefined
+  #pendingReopen: Promise<void> | undefined
   #isClosed = false
 
   constructor(path: string, log: Logger) {
@@ -69,7 +69,7 @@ export class Environment {
   /** Throws while the files are being reopened. */
   get tables(): Tables {
     if (this.#tables) return this.#tables
-    if (!this.#isClosed && !this.#reopening) this.reopenIfPanicked(new Error(PANIC))
+    if (!this.#isClosed && !this.#pendingReopen) this.reopenIfPanicked(new Error(PANIC))
     throw new StoreUnavailableError(`the data in ${this.path} is being reopened after a disk failure`)
   }
 
@@ -101,23 +101,23 @@ export class Environment {
   /** Reopens the files if a read or write failed with MDB_PANIC. */
   reopenIfPanicked(error: unknown): void {
     if (!errorMessage(error).includes(PANIC) || this.#isClosed) return
-    this.#reopening ??= this.#reopen().finally(() => {
-      this.#reopening = undefined
+    this.#pendingReopen ??= this.#reopen().finally(() => {
+      this.#pendingReopen = undefined
     })
   }
 
   async close(): Promise<void> {
     this.#isClosed = true
-    await this.#reopening
+    await this.#pendingReopen
     await this.#tables?.root.close()
     this.#tables = undefined
   }
 
   async #reopen(): Promise<void> {
-    const broken = this.#tables
+    const brokenTables = this.#tables
     this.#tables = undefined
     try {
-      await broken?.root.close()
+      await brokenTables?.root.close()
     } catch (error) {
       this.#log.debug('failed to close the data folder after a disk failure', { error: errorMessage(error) })
     }

@@ -44,7 +44,7 @@ export class GroupCommit {
   readonly #transact: Transact
   readonly #runtime: Runtime
   readonly #log: Logger
-  #waiting: Operation[] = []
+  #queuedOperations: Operation[] = []
   /** When the next batch was scheduled, or undefined if no batch is waiting to start. */
   #scheduledAtMs: number | undefined
   #inFlight = 0
@@ -68,17 +68,17 @@ export class GroupCommit {
   }
 
   /** Runs `decide` and its write in the next batch. Resolves with the decision after the flush. */
-  submit<D extends Decision>(what: string, deadline: Deadline, decide: () => D): Promise<D> {
+  submit<D extends Decision>(operationName: string, deadline: Deadline, decide: () => D): Promise<D> {
     return new Promise<D>((resolve, reject) => {
-      if (this.#waiting.length >= MAX_QUEUE_LENGTH) {
+      if (this.#queuedOperations.length >= MAX_QUEUE_LENGTH) {
         throw new OverloadedError(
-          `${what} was not queued: ${MAX_QUEUE_LENGTH} writes are waiting for the disk`,
+          `${operationName} was not queued: ${MAX_QUEUE_LENGTH} writes are waiting for the disk`,
         )
       }
       let started = false
       let respond: () => void = () => {}
       const unsubscribe = deadline.onAbort((reason) =>
-        reject(started ? outcomeUnknown(what, reason) : canceledError(what)),
+        reject(started ? outcomeUnknown(operationName, reason) : canceledError(operationName)),
       )
       const settle = (finish: () => void) => {
         unsubscribe()
@@ -86,7 +86,7 @@ export class GroupCommit {
       }
       this.#enqueue({
         expired: () => {
-          if (!started && deadline.expired) settle(() => reject(canceledError(what)))
+          if (!started && deadline.expired) settle(() => reject(canceledError(operationName)))
           return deadline.expired
         },
         run: () => {
@@ -103,7 +103,7 @@ export class GroupCommit {
           respond = () => resolve(decision)
         },
         committed: () => settle(respond),
-        failed: (error) => settle(() => reject(outcomeUnknown(what, error))),
+        failed: (error) => settle(() => reject(outcomeUnknown(operationName, error))),
       })
     })
   }
@@ -117,54 +117,56 @@ export class GroupCommit {
   }
 
   #enqueue(operation: Operation): void {
-    this.#waiting.push(operation)
-    if (this.#scheduledAtMs === undefined) this.#schedule()
+    this.#queuedOperations.push(operation)
+    if (this.#scheduledAtMs === undefined) this.#scheduleBatch()
   }
 
-  #schedule(): void {
+  #scheduleBatch(): void {
     this.#scheduledAtMs = this.#runtime.monotonicNowMs()
     this.#inFlight += 1
     const batch: Batch = { started: false, operations: [] }
-    this.#transact(() => this.#run(batch)).then(
-      () => this.#committed(batch),
-      (error: unknown) => this.#failed(batch, error),
+    this.#transact(() => this.#runBatch(batch)).then(
+      () => this.#onBatchCommitted(batch),
+      (error: unknown) => this.#onBatchFailed(batch, error),
     )
   }
 
-  #run(batch: Batch): void {
-    this.#fill(batch)
+  #runBatch(batch: Batch): void {
+    this.#fillBatch(batch)
     for (const operation of batch.operations) operation.run()
   }
 
-  #fill(batch: Batch): void {
+  #fillBatch(batch: Batch): void {
     batch.started = true
     this.#scheduledAtMs = undefined
-    batch.operations = this.#waiting.splice(0, MAX_BATCH_SIZE).filter((operation) => !operation.expired())
+    batch.operations = this.#queuedOperations
+      .splice(0, MAX_BATCH_SIZE)
+      .filter((operation) => !operation.expired())
   }
 
-  #committed(batch: Batch): void {
+  #onBatchCommitted(batch: Batch): void {
     this.#lastFailure = undefined
     for (const operation of batch.operations) operation.committed()
-    this.#batchEnded()
+    this.#onBatchEnded()
   }
 
-  #failed(batch: Batch, error: unknown): void {
+  #onBatchFailed(batch: Batch, error: unknown): void {
     this.#lastFailure = errorMessage(error)
     // If the transaction never started, fail the operations that it would have run. Left in the queue, they
     // could be retried indefinitely.
-    if (!batch.started) this.#fill(batch)
+    if (!batch.started) this.#fillBatch(batch)
     this.#log.error('a commit to the data folder failed', {
       error: this.#lastFailure,
       writes: batch.operations.length,
     })
     for (const operation of batch.operations) operation.failed(error)
-    this.#batchEnded()
+    this.#onBatchEnded()
   }
 
-  #batchEnded(): void {
+  #onBatchEnded(): void {
     this.#inFlight -= 1
     // Start a new batch for the operations that did not fit in this batch.
-    if (this.#waiting.length > 0 && this.#scheduledAtMs === undefined) this.#schedule()
+    if (this.#queuedOperations.length > 0 && this.#scheduledAtMs === undefined) this.#scheduleBatch()
     this.#notifyIfIdle()
   }
 
@@ -174,12 +176,15 @@ export class GroupCommit {
   }
 }
 
-function canceledError(what: string): DeadlineExceededError {
-  return new DeadlineExceededError(`${what} was canceled before anything was written`)
+function canceledError(operationName: string): DeadlineExceededError {
+  return new DeadlineExceededError(`${operationName} was canceled before anything was written`)
 }
 
-function outcomeUnknown(what: string, cause: unknown): OutcomeUnknownError {
-  return new OutcomeUnknownError(`the outcome of ${what} is unknown because the write had already started`, {
-    cause,
-  })
+function outcomeUnknown(operationName: string, cause: unknown): OutcomeUnknownError {
+  return new OutcomeUnknownError(
+    `the outcome of ${operationName} is unknown because the write had already started`,
+    {
+      cause,
+    },
+  )
 }

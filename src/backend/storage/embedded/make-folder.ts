@@ -6,13 +6,13 @@ import { dirname, resolve } from 'node:path'
  * systems such as /proc that return ENOENT even though the parent exists.
  */
 export function makeFolder(path: string): void {
-  const full = resolve(path)
-  if (statSync(full, { throwIfNoEntry: false })?.isDirectory()) return
-  if (dirname(full) !== full) makeFolder(dirname(full))
+  const absolutePath = resolve(path)
+  if (statSync(absolutePath, { throwIfNoEntry: false })?.isDirectory()) return
+  if (dirname(absolutePath) !== absolutePath) makeFolder(dirname(absolutePath))
   try {
-    mkdirSync(full)
+    mkdirSync(absolutePath)
   } catch (error) {
     // Ignore the error if another server on this machine has just created the folder.
-    if (!statSync(full, { throwIfNoEntry: false })?.isDirectory()) throw error
+    if (!statSync(absolutePath, { throwIfNoEntry: false })?.isDirectory()) throw error
   }
 }

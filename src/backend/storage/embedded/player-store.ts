@@ -12,7 +12,7 @@ import {
 import type { Environment } from './environment.ts'
 import type { GroupCommit } from './group-commit.ts'
 
-type Read = <T>(what: string, deadline: Deadline, read: () => T) => T
+type Read = <T>(operationName: string, deadline: Deadline, read: () => T) => T
 
 const EMPTY_VALUE = Buffer.alloc(0)
 
@@ -33,15 +33,15 @@ export class EmbeddedPlayerStore implements PlayerStore {
     this.#read('the score update', deadline, () => {})
     const { player } = await this.#commits.submit('the score update', deadline, () => {
       const { players, ranking } = this.#environment.tables
-      const known = parseStoredPlayer(players.get(id))
-      const decided = decideWrite(known, write, nowNanos)
-      if (decided === known) return { player: decided }
+      const storedPlayer = parseStoredPlayer(players.get(id))
+      const updatedPlayer = decideWrite(storedPlayer, write, nowNanos)
+      if (updatedPlayer === storedPlayer) return { player: updatedPlayer }
       return {
-        player: decided,
+        player: updatedPlayer,
         write: () => {
-          if (known) ranking.removeSync(rankingKey(id, known.state))
-          ranking.putSync(rankingKey(id, decided.state), EMPTY_VALUE)
-          players.putSync(id, serializePlayer(decided))
+          if (storedPlayer) ranking.removeSync(rankingKey(id, storedPlayer.state))
+          ranking.putSync(rankingKey(id, updatedPlayer.state), EMPTY_VALUE)
+          players.putSync(id, serializePlayer(updatedPlayer))
         },
       }
     })
@@ -49,17 +49,17 @@ export class EmbeddedPlayerStore implements PlayerStore {
   }
 
   async read(ids: readonly string[], deadline: Deadline): Promise<Map<string, PlayerState>> {
-    return this.#read('the player lookup', deadline, () => this.#states(ids))
+    return this.#read('the player lookup', deadline, () => this.#readStates(ids))
   }
 
   async best(limit: number, deadline: Deadline): Promise<RankedPlayer[]> {
     return this.#read('the leaderboard query', deadline, () => {
       const keys = this.#environment.tables.ranking.getKeys({ limit })
-      return leaderboard(this.#states([...keys].map(decodePlayerId)), limit)
+      return leaderboard(this.#readStates([...keys].map(decodePlayerId)), limit)
     })
   }
 
-  #states(ids: readonly string[]): Map<string, PlayerState> {
+  #readStates(ids: readonly string[]): Map<string, PlayerState> {
     const states = new Map<string, PlayerState>()
     for (const id of ids) {
       const player = parseStoredPlayer(this.#environment.tables.players.get(id))

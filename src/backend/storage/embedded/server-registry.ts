@@ -34,7 +34,7 @@ export class EmbeddedServerRegistry implements ServerRegistry {
 
   async read(): Promise<RegistryContent> {
     this.#environment.refresh()
-    return parseRegistryRows([...this.#rows()].filter(isLive))
+    return parseRegistryRows([...this.#readRows()].filter(isLive))
   }
 
   async put({ name, entry }: RegistryRow): Promise<void> {
@@ -44,11 +44,11 @@ export class EmbeddedServerRegistry implements ServerRegistry {
   }
 
   #removeExpired(): void {
-    const expired = [...this.#rows()].filter((row) => !isLive(row))
-    for (const { name } of expired) this.#environment.tables.servers.removeSync(name)
+    const expiredRows = [...this.#readRows()].filter((row) => !isLive(row))
+    for (const { name } of expiredRows) this.#environment.tables.servers.removeSync(name)
   }
 
-  *#rows(): Generator<RegistryRow & ServerRow> {
+  *#readRows(): Generator<RegistryRow & ServerRow> {
     for (const { key: name, value } of this.#environment.tables.servers.getRange()) yield { name, ...value }
   }
 }

@@ -41,7 +41,7 @@ interface Bounds {
 /** Decodes a session from a list row. `owner` is the user ID or region that the list belongs to. */
 type ReadRow = (owner: string, position: ListPosition, row: Buffer) => Session
 
-type Select<T extends Session> = (seen: TrackedSession) => T | undefined
+type Select<T extends Session> = (tracked: TrackedSession) => T | undefined
 
 interface Page<T extends Session> {
   readonly sessions: readonly T[]
@@ -69,7 +69,7 @@ export class SessionTables {
 
   #readSession(userId: string, position: ListPosition): Session {
     const row = this.#environment.tables.users.get(listKey(userId, position))
-    assert(row, 'a pointer must refer to an existing session')
+    assert(row, 'an index entry must refer to an existing session')
     return decodeUserRow(userId, position, row)
   }
 
@@ -94,7 +94,7 @@ export class SessionTables {
     if (!slot) return { requested, active: undefined }
     const { startedAtMs, name: sessionId } = decodePointer(slot)
     const active = this.#readSession(command.userId, { startedAtMs, sessionId })
-    assert(active.status === 'active', 'the session in a slot must be active')
+    assert(active.status === 'active', 'the current session of a user must be active')
     return { requested, active: this.#withActivity(active) }
   }
 
@@ -159,7 +159,7 @@ export class SessionTables {
   move(session: ActiveSession): void {
     const { users, regions, moves } = this.#environment.tables
     const { sessionId, userId, region, epoch, lastMove } = session
-    assert(lastMove, 'a moved session must have a last move')
+    assert(lastMove, 'a moved session must have a record of its last move')
     void users.put(listKey(userId, session), encodeUserRow(session))
     void regions.remove(listKey(lastMove.from, session))
     this.#adjustCount(lastMove.from, -1)
@@ -203,17 +203,17 @@ export class SessionTables {
     { userId, limit, after }: Bounds & { userId: string },
     select: Select<T>,
   ): Page<T> {
-    return this.#page(this.#environment.tables.users, decodeUserRow, userId, { limit, after }, select)
+    return this.#readPage(this.#environment.tables.users, decodeUserRow, userId, { limit, after }, select)
   }
 
   listByRegion<T extends Session>(
     { region, limit, after }: Bounds & { region: string },
     select: Select<T>,
   ): Page<T> {
-    return this.#page(this.#environment.tables.regions, decodeRegionRow, region, { limit, after }, select)
+    return this.#readPage(this.#environment.tables.regions, decodeRegionRow, region, { limit, after }, select)
   }
 
-  #page<T extends Session>(
+  #readPage<T extends Session>(
     list: Environment['tables']['users'],
     read: ReadRow,
     owner: string,

@@ -28,8 +28,8 @@ const DECISION_BUGS: readonly PlantedBug[] = [
   ),
   decisionBug('two active sessions: the slot is taken whatever it holds', async (decision, tables) => {
     if (decision.slot.kind !== 'take') return tables.decide(decision)
-    const seen = await tables.readSlot(decision.to.session.userId, 'serial')
-    return tables.decide({ ...decision, slot: { kind: 'take', seen } })
+    const expectedSlot = await tables.readSlot(decision.to.session.userId, 'serial')
+    return tables.decide({ ...decision, slot: { kind: 'take', expectedSlot } })
   }),
   decisionBug('no look after an unknown outcome', async (decision, tables) => {
     const outcome = await tables.decide(decision)
@@ -44,8 +44,8 @@ const DECISION_BUGS: readonly PlantedBug[] = [
     if (!row || row.session.status === 'active') return outcome
     const session = { ...decision.to.session, version: row.session.version + 1 }
     const to = { ...decision.to, ...(row.keptBy !== undefined && { keptBy: row.keptBy }), session }
-    const seen = await tables.readSlot(userId, 'serial')
-    return tables.decide({ to, ifVersion: row.session.version, slot: { kind: 'take', seen } })
+    const expectedSlot = await tables.readSlot(userId, 'serial')
+    return tables.decide({ to, ifVersion: row.session.version, slot: { kind: 'take', expectedSlot } })
   }),
   decisionBug('an end is decided again by each exit', async (decision, tables) => {
     const outcome = await tables.decide(decision)
@@ -67,14 +67,14 @@ const DECISION_BUGS: readonly PlantedBug[] = [
       (decision, tables, { database }) => {
         const { slot, to } = decision
         if (slot.kind !== 'take') return tables.decide(decision)
-        const { activeSessionId } = slot.seen
-        const seen = {
+        const { activeSessionId } = slot.expectedSlot
+        const expectedSlot = {
           activeSessionId,
           get lastSessionId() {
             return database.user(to.session.userId).slot(ALL_REPLICAS, Infinity).lastSessionId
           },
         }
-        return tables.decide({ ...decision, slot: { kind: 'take', seen } })
+        return tables.decide({ ...decision, slot: { kind: 'take', expectedSlot } })
       },
     ),
     plan: {
@@ -95,7 +95,7 @@ const DECISION_BUGS: readonly PlantedBug[] = [
     return tables.decide({ ...decision, to: { ...decision.to, session: noticed } })
   }),
   decisionBug('a replaced session is not ended', (decision, tables) => {
-    const { ends: _, ...alone } = decision
+    const { sessionToEnd: _, ...alone } = decision
     return tables.decide(alone)
   }),
 ]

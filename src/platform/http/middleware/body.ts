@@ -153,9 +153,13 @@ function read(
  */
 function overBudget(req: Request): RequestRejectedError {
   req.pause()
-  return new RequestRejectedError('too_busy', 'the server is receiving too many bodies at once; try again', {
-    headers: { connection: 'close' },
-  })
+  return new RequestRejectedError(
+    'too_busy',
+    'the server is receiving too many request bodies at once; try again',
+    {
+      headers: { connection: 'close' },
+    },
+  )
 }
 
 function toRejection(error: unknown): unknown {
@@ -164,7 +168,10 @@ function toRejection(error: unknown): unknown {
     case 'entity.parse.failed':
       return invalidJson()
     case 'encoding.unsupported':
-      return new RequestRejectedError('unsupported_encoding', 'send the body without a Content-Encoding')
+      return new RequestRejectedError(
+        'unsupported_encoding',
+        'send the body uncompressed, without a Content-Encoding header',
+      )
     case 'request.aborted':
     case 'request.size.invalid':
       return endedEarly()
@@ -183,7 +190,7 @@ function notAnObject(): RequestRejectedError {
 }
 
 function endedEarly(): RequestRejectedError {
-  return new RequestRejectedError('invalid_request', 'the body ended early')
+  return new RequestRejectedError('invalid_request', 'the request body is incomplete')
 }
 
 function tooLarge(maxBytes: number): RequestRejectedError {

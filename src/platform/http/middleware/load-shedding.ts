@@ -65,7 +65,7 @@ export class LoadShedder {
   readonly middleware: RequestHandler = async (req, res, next) => {
     // Forwarded requests skip the queue, because they have already waited in the main server's queue.
     await (res.locals.isForwarded ? this.detectDisconnects() : this.#waitInQueue(res.locals))
-    if (res.closed || !req.socket.writable) this.#shed(res.locals, false)
+    if (res.closed || !req.socket.writable) this.#rejectRequest(res.locals, false)
     const release = this.acquire(res.locals)
     // Stop counting the request when the handler ends the response, without waiting for the client to read it.
     // Otherwise, clients that never read could exhaust the in-flight limit.
@@ -82,7 +82,7 @@ export class LoadShedder {
    * finishes.
    */
   acquire(locals: RequestLocals): (succeeded: boolean) => void {
-    if (this.#isFull()) this.#shed(locals)
+    if (this.#isFull()) this.#rejectRequest(locals)
     this.#inFlight += 1
     return (succeeded) => {
       this.#inFlight -= 1
@@ -109,18 +109,18 @@ export class LoadShedder {
 
   async #waitInQueue(locals: RequestLocals): Promise<void> {
     const { runtime, requestTimeoutMs } = this.#deps
-    if (this.#queue.length >= MAX_QUEUE_LENGTH || this.#isFull()) this.#shed(locals)
+    if (this.#queue.length >= MAX_QUEUE_LENGTH || this.#isFull()) this.#rejectRequest(locals)
     const queuedAtMs = runtime.monotonicNowMs()
     await new Promise<void>((resolve) => {
       this.#queue.push(resolve)
-      if (!this.#isDraining) void this.#drain()
+      if (!this.#isDraining) void this.#drainQueue()
     })
     const waitedMs = runtime.monotonicNowMs() - queuedAtMs
-    if (waitedMs > requestTimeoutMs * MAX_WAIT_RATIO) this.#shed(locals)
+    if (waitedMs > requestTimeoutMs * MAX_WAIT_RATIO) this.#rejectRequest(locals)
     locals.timeoutMs = requestTimeoutMs - waitedMs
   }
 
-  async #drain(): Promise<void> {
+  async #drainQueue(): Promise<void> {
     this.#isDraining = true
     while (this.#queue.length > 0) {
       await this.#nextTurn()
@@ -153,7 +153,7 @@ export class LoadShedder {
     return this.#inFlight >= this.#inFlightLimit
   }
 
-  #shed(locals: RequestLocals, isOverloaded = true): never {
+  #rejectRequest(locals: RequestLocals, isOverloaded = true): never {
     locals.wasShed = true
     if (isOverloaded && !this.#window.hasWarned) {
       this.#window.hasWarned = true

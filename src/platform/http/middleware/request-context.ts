@@ -77,14 +77,14 @@ export function openContext(
   let wasAborted = false
 
   function startDeadline(): Deadline {
-    const started = runtime.deadline(locals.timeoutMs ?? requestTimeoutMs)
-    if (wasAborted || isDisconnected()) started.cancel(DISCONNECTED)
+    const newDeadline = runtime.deadline(locals.timeoutMs ?? requestTimeoutMs)
+    if (wasAborted || isDisconnected()) newDeadline.cancel(DISCONNECTED)
     if (tracer && locals.logging === 'normal') {
       const isTracedByMain = locals.caller?.kind === 'main' && req.headers[TRACED_HEADER] !== undefined
       const route = { method: req.method, path: routeName(req, locals) }
-      started.span = locals.span = tracer.start(route, trace, isTracedByMain)
+      newDeadline.span = locals.span = tracer.start(route, trace, isTracedByMain)
     }
-    return started
+    return newDeadline
   }
 
   locals.caller = ANONYMOUS

@@ -86,14 +86,16 @@ export class FakeTables implements TablePort {
     return this.late.splice(0).map((decision) => this.apply(decision))
   }
 
-  apply({ to, ifVersion, ends, slot }: Decision): DecisionOutcome {
+  apply({ to, ifVersion, sessionToEnd, slot }: Decision): DecisionOutcome {
     const { userId, sessionId } = to.session
     const now = this.slots.get(userId) ?? EMPTY_SLOT
-    const endMatches = !ends || this.#slotMatches(ends, ends.session.version - 1)
+    const endMatches = !sessionToEnd || this.#slotMatches(sessionToEnd, sessionToEnd.session.version - 1)
     if (!this.#slotMatches(to, ifVersion) || !endMatches) return { kind: 'rejected', slot: now }
     if (slot.kind === 'take') {
-      const { seen } = slot
-      const isSame = seen.activeSessionId === now.activeSessionId && seen.lastSessionId === now.lastSessionId
+      const { expectedSlot } = slot
+      const isSame =
+        expectedSlot.activeSessionId === now.activeSessionId &&
+        expectedSlot.lastSessionId === now.lastSessionId
       if (!isSame) return { kind: 'rejected', slot: now }
       this.slots.set(userId, { activeSessionId: sessionId, lastSessionId: sessionId })
     }
@@ -102,7 +104,7 @@ export class FakeTables implements TablePort {
       this.slots.set(userId, { ...now, activeSessionId: undefined })
     }
     this.rows.set(sessionId, to)
-    if (ends) this.rows.set(ends.session.sessionId, ends)
+    if (sessionToEnd) this.rows.set(sessionToEnd.session.sessionId, sessionToEnd)
     return { kind: 'applied' }
   }
 

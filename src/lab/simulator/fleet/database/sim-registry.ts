@@ -27,7 +27,7 @@ export const FIRST_LEASE_MS = 500
 /** The regions that have never had a lease, or have a server that lacked one for a while. */
 export function lapsedRegions(table: RegistryTable, regions: readonly string[], nowMs: number): Set<string> {
   const listRegions = (rows: RegistryRow[]) =>
-    parseRegistryRows(rows).servers.map(({ facts }) => facts.region)
+    parseRegistryRows(rows).servers.map(({ metadata }) => metadata.region)
   const rows = [...table.values()]
   const registered = listRegions(rows)
   const lapsed = listRegions(rows.filter(({ endsAtMs, hadGap }) => hadGap || endsAtMs <= nowMs))

@@ -325,13 +325,13 @@ function isForAll({ table }: PlainWrite): boolean {
 
 function describeStatement(statement: Conditional): string {
   if (statement.kind === 'mark') return statement.row.session.sessionId
-  const { to, ifVersion, ends, slot } = statement.decision
+  const { to, ifVersion, sessionToEnd, slot } = statement.decision
   const { sessionId, status, version } = to.session
-  return `${sessionId} ${status} ${ifVersion ?? 'new'}->${version} ${slot.kind} ${ends?.session.sessionId ?? ''}`
+  return `${sessionId} ${status} ${ifVersion ?? 'new'}->${version} ${slot.kind} ${sessionToEnd?.session.sessionId ?? ''}`
 }
 
-function nameOfDecision({ to, ifVersion, ends }: Decision): StatementName {
-  if (ifVersion === undefined) return ends ? 'decide replacing start' : 'decide start'
+function nameOfDecision({ to, ifVersion, sessionToEnd }: Decision): StatementName {
+  if (ifVersion === undefined) return sessionToEnd ? 'decide replacing start' : 'decide start'
   return to.session.status === 'active' ? 'decide move' : 'decide end'
 }
 

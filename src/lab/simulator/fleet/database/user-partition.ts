@@ -96,19 +96,21 @@ export class UserPartition {
       const now = rowNow(session.sessionId)?.session
       return now?.status === 'active' && now.version === session.version ? undefined : { kind: 'rejected' }
     }
-    const { to, ifVersion, ends, slot } = statement.decision
+    const { to, ifVersion, sessionToEnd, slot } = statement.decision
     const isAt = (expected: AuthorityRow, version: number) => {
       const now = rowNow(expected.session.sessionId)
       return now?.session.version === version && now.keptBy === expected.keptBy
     }
     const isToAsSeen = ifVersion === undefined ? !rowNow(to.session.sessionId) : isAt(to, ifVersion)
-    const areRowsAsSeen = isToAsSeen && (!ends || isAt(ends, ends.session.version - 1))
+    const areRowsAsSeen =
+      isToAsSeen && (!sessionToEnd || isAt(sessionToEnd, sessionToEnd.session.version - 1))
     if (slot.kind === 'keep') return areRowsAsSeen ? undefined : { kind: 'rejected' }
     const now = this.slot(quorum, nowMs)
     const isSlotAsSeen =
       slot.kind === 'free'
         ? now.activeSessionId === to.session.sessionId
-        : now.activeSessionId === slot.seen.activeSessionId && now.lastSessionId === slot.seen.lastSessionId
+        : now.activeSessionId === slot.expectedSlot.activeSessionId &&
+          now.lastSessionId === slot.expectedSlot.lastSessionId
     if (areRowsAsSeen && isSlotAsSeen) return undefined
     return slot.kind === 'take' ? { kind: 'rejected', slot: now } : { kind: 'rejected' }
   }
@@ -120,13 +122,13 @@ export class UserPartition {
     this.#lastCommit = visibleAtMs
     if (statement.kind === 'mark')
       return put(this.#row(statement.row.session.sessionId), { keptBy: statement.keptBy })
-    const { to, ifVersion, ends, slot } = statement.decision
+    const { to, ifVersion, sessionToEnd, slot } = statement.decision
     const { sessionId } = to.session
     put(
       this.#row(sessionId),
       ifVersion === undefined ? { ...toCells(to.session), startedBy: to.startedBy } : changedCells(to),
     )
-    if (ends) put(this.#row(ends.session.sessionId), changedCells(ends))
+    if (sessionToEnd) put(this.#row(sessionToEnd.session.sessionId), changedCells(sessionToEnd))
     if (slot.kind === 'take') put(this.#slot, { activeSessionId: sessionId, lastSessionId: sessionId })
     if (slot.kind === 'free') put(this.#slot, { activeSessionId: null })
   }
@@ -166,7 +168,7 @@ function toAuthorityRow(userId: string, sessionId: string, cells: Cells): Author
   const version = number(cells['version'])
   if (region === undefined || startedAtMs === undefined || !status || !version) return undefined
   const [from, atMs = 0] = [asString(cells['movedFrom']), number(cells['movedAtMs'])]
-  const facts = {
+  const sessionFields = {
     sessionId,
     userId,
     region,
@@ -177,8 +179,8 @@ function toAuthorityRow(userId: string, sessionId: string, cells: Cells): Author
   }
   const session: Session =
     status === 'active'
-      ? { ...facts, status }
-      : { ...facts, status, exitedAtMs: number(cells['exitedAtMs']) ?? startedAtMs }
+      ? { ...sessionFields, status }
+      : { ...sessionFields, status, exitedAtMs: number(cells['exitedAtMs']) ?? startedAtMs }
   const [startedBy, endedBy, keptBy] = ['startedBy', 'endedBy', 'keptBy'].map((name) => asString(cells[name]))
   return {
     session,
