@@ -20,6 +20,7 @@ import { grouped, percent, short } from '../../src/lab/simulator/report/format.t
 import { readFields } from '../components/form-fields.ts'
 import { setAddress } from './address.ts'
 import { Choice, Field } from './fields.tsx'
+import { LATENCY_FIELDS, LATENCY_FORMATS } from './latency-fields.ts'
 import { NodePanel } from './node-panel.tsx'
 import { MessageStats } from './message-stats.tsx'
 import { MessageRun } from './message-run.ts'
@@ -273,32 +274,6 @@ function Curve({ run }: { readonly run: MessageRun }) {
       </p>
     </section>
   )
-}
-
-type LatencyField = readonly [name: keyof typeof strings.latencyField, start: number]
-
-/** What the numbers of each kind mean, and where they start. */
-const LATENCY_FIELDS: Readonly<Record<Latency['kind'], readonly LatencyField[]>> = {
-  constant: [['ms', 10]],
-  uniform: [
-    ['from', 5],
-    ['to', 50],
-  ],
-  exponential: [['mean', 20]],
-  'log-normal': [
-    ['median', 20],
-    ['sigma', 0.5],
-  ],
-  regions: [],
-}
-
-/** As a parameter has it. */
-const LATENCY_FORMATS: Readonly<Record<Latency['kind'], (first: string, second: string) => string>> = {
-  constant: (first) => first,
-  uniform: (first, second) => `${first}..${second}`,
-  exponential: (first) => `exponential:${first}`,
-  'log-normal': (first, second) => `log-normal:${first}/${second}`,
-  regions: () => 'regions',
 }
 
 interface SettingsProps {

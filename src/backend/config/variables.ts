@@ -67,7 +67,7 @@ const common = {
   }),
   FAILOVER_AFTER_SECONDS: failoverDelay({
     default: 300,
-    desc: 'How long a region must be unavailable before its sessions move to other regions. With 0, a session moves only when its player starts again.',
+    desc: 'How long a region must be unavailable before its sessions move to other regions. Set it to 0 to turn this off; a session then moves only when its player sends another start request.',
   }),
   MOVES_PER_SECOND: moveRate({
     default: 100,

@@ -241,7 +241,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
     }
   }
 
-  /** Charges the player's rate limit. If the limit is exceeded, closes the feed and returns false. */
+  /** Counts `units` against the player's rate limit. If the limit is exceeded, closes the feed and returns false. */
   #tryCharge(feed: Feed, units: number): boolean {
     if (feed.playerId === undefined || this.#deps.rateLimiter.tryCharge(feed.playerId, units)) return true
     feed.close(CLOSE.tooManyMessages, RATE_LIMIT_EXCEEDED)

@@ -5,6 +5,7 @@ import { parseAddress } from '../../mesh/transport/addresses.ts'
 import type { RegionHealth } from './region-health.ts'
 import { type KnownServers, UNAVAILABLE_AFTER_MISSED_HEARTBEATS } from './known-servers.ts'
 import type { Mesh, MeshMember, MeshView, OpenMesh } from './mesh-port.ts'
+import { hasSignificantChange } from './metadata-changes.ts'
 import { serverKey } from './region.ts'
 import {
   type RegistryContent,
@@ -31,13 +32,6 @@ const FINAL_LEASE_TTL_MS = 1_000
 const REGISTRY_TIMEOUT_MS = 4_000
 /** How often to advertise this server's metadata changes and write new registrations to the registry. */
 const ADVERTISE_INTERVAL_MS = 500
-/** The session count is advertised immediately only if it changes by more than this fraction. */
-const MIN_COUNT_CHANGE = 0.01
-/**
- * The session count is advertised at least this often. Between counts, main servers only add the sessions
- * that they start, so their estimate does not reflect sessions that have ended.
- */
-const MAX_COUNT_AGE_MS = 30_000
 /** Limits registry writes during a flood of unauthenticated registrations. */
 const MAX_REGISTRATIONS_PER_ROUND = 20
 /** Unauthenticated servers are no longer added once the registry holds this many registrations. */
@@ -376,20 +370,6 @@ export class ServerDiscovery {
       within(deadline, 'the server registry request', work),
     )
   }
-}
-
-function hasSignificantChange(advertised: ServerMetadata, current: ServerMetadata): boolean {
-  const {
-    activeSessions: previousCount = 0,
-    countedAt: previousCountedAt = 0,
-    ...previousFields
-  } = advertised
-  const { activeSessions = 0, countedAt = 0, ...currentFields } = current
-  return (
-    Math.abs(activeSessions - previousCount) > previousCount * MIN_COUNT_CHANGE ||
-    countedAt - previousCountedAt >= MAX_COUNT_AGE_MS ||
-    JSON.stringify(currentFields) !== JSON.stringify(previousFields)
-  )
 }
 
 function isLiveMemberFor({ status, metadata }: MeshMember, server: ServerMetadata): boolean {

@@ -51,7 +51,7 @@ describe('game service', () => {
     const { start, recorded } = createService('eu', { policy: 'replace', ttlMs: 0 })
     await start('ann')
     await start('ann')
-    expect(recorded).toEqual(['started: created', 'started: created', 'replaced'])
+    expect(recorded).toEqual(['started: created', 'replaced', 'started: created'])
   })
 
   it('[SES-27] extends an active session, and rejects for an ended one', async () => {

@@ -248,7 +248,7 @@ function readTlsFile(path: string): string {
   }
 }
 
-/** A driver internal that is missing from its type definitions. */
+/** An internal driver API that the driver's type definitions omit. */
 interface ControlConnection {
   _refresh(hosts?: unknown): Promise<void>
 }

@@ -14,9 +14,9 @@ import {
   type EndedSession,
   type Session,
   type SessionRules,
-  UNKNOWN_REGION,
 } from '../../sessions/session.ts'
 import type { Call } from './call.ts'
+import { endedBySuccessor, sessionFromPublicRow } from './imported-sessions.ts'
 import type { KeepAlives } from './keep-alives.ts'
 import { SlotPredictor } from './slot-predictor.ts'
 import {
@@ -374,36 +374,4 @@ export class UserAuthority {
 
 function isActiveRow(row: AuthorityRow): row is AuthorityRow & TrackedSession<ActiveSession> {
   return isActive(row)
-}
-
-/**
- * Builds a session from a `sessions` row that an external program wrote. The session's version determines its
- * write timestamp, so the version is set high enough to overwrite that row.
- */
-function sessionFromPublicRow(row: PublicRow): Session {
-  const writtenAtMs = Math.floor(row.writtenAtUs / 1000)
-  const startedAtMs = row.startedAtMs ?? writtenAtMs
-  const fields = {
-    sessionId: row.sessionId,
-    userId: row.userId,
-    region: row.region ?? UNKNOWN_REGION,
-    startedAtMs,
-    epoch: 0,
-    version: Math.max(1, (row.version ?? 0) + 1, row.writtenAtUs - startedAtMs * 1000 + 1),
-  }
-  if (row.status === 'active') return { ...fields, status: 'active' }
-  return {
-    ...fields,
-    status: row.status === 'expired' ? 'expired' : 'exited',
-    exitedAtMs: Math.max(startedAtMs, row.exitedAtMs ?? writtenAtMs),
-  }
-}
-
-/** Ends an imported session at the time the user's current session started, so that only one stays active. */
-function endedBySuccessor(session: ActiveSession, successor: ActiveSession): EndedSession {
-  return {
-    ...session,
-    status: 'exited',
-    exitedAtMs: Math.max(session.startedAtMs, successor.startedAtMs),
-  }
 }

@@ -147,13 +147,13 @@ function prepareDirectory(dataDir: string): string {
 }
 
 export const DATA_FILE = 'data.mdb'
-const UNFINISHED_POLL_MS = 50
-const UNFINISHED_POLLS = 40
+const PARTIAL_FILE_POLL_INTERVAL_MS = 50
+const MAX_PARTIAL_FILE_POLLS = 40
 
 async function checkDataFile(path: string): Promise<void> {
   let state = inspectDataFile(join(path, DATA_FILE))
-  for (let polls = 0; state === 'unfinished' && polls < UNFINISHED_POLLS; polls++) {
-    await delay(UNFINISHED_POLL_MS)
+  for (let polls = 0; state === 'unfinished' && polls < MAX_PARTIAL_FILE_POLLS; polls++) {
+    await delay(PARTIAL_FILE_POLL_INTERVAL_MS)
     state = inspectDataFile(join(path, DATA_FILE))
   }
   if (state === 'absent' || state === 'usable') return
