@@ -62,7 +62,7 @@ const CORS_OPTIONS: cors.CorsOptions = {
 }
 
 /** Lets games that run in a browser call the API. Requests without an `Origin` header get no CORS headers. */
-export const gameCors = cors<Request>((req, done) =>
+export const gameCors: RequestHandler = cors<Request>((req, done) =>
   done(null, req.headers.origin === undefined ? { origin: false } : CORS_OPTIONS),
 )
 

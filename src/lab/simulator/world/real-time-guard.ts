@@ -15,8 +15,8 @@ const SOURCES: ReadonlyArray<readonly [name: string, method?: string]> = [
 
 /** Of a stack trace: the caller and its caller. */
 const SHOWN_FRAMES = 2
-/** Node's own code, with the HTTP parser that it runs as WebAssembly. */
-const NODE_FRAME = /node:|wasm:/
+/** Node's own code, including the HTTP client behind `fetch`, which is the undici package once that has been imported. */
+const NODE_FRAME = /node:|wasm:|node_modules[\\/]undici[\\/]/
 const EXPRESS_ROUTER_FRAME = /node_modules[\\/]router[\\/]/
 
 /**
