@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { describe, expect, it } from '@jest/globals'
 import { signPlayerToken } from '../../../src/backend/auth/player-tokens.ts'
+import { readUsage, slowdown } from '../process-usage.ts'
 import { FeedClient, startSession } from './live-server.ts'
 import { startSingleServer } from './single-server.ts'
 
@@ -74,6 +75,7 @@ describe.each([
         })
         expect(response.status).toBe(200)
       }
+      const usageBefore = readUsage(target.pid)
       const startedAtMs = performance.now()
       const signal = AbortSignal.timeout(ATTACK_MS)
       const attacking = attack(target.url, message, signal)
@@ -88,7 +90,9 @@ describe.each([
       const budget = 100 + (50 * (performance.now() - startedAtMs)) / 1_000
       const metrics = await (await fetch(`${target.url}/metrics`)).text()
 
-      const late = times.filter(([attacked, calm]) => attacked > LATE_MS && calm < LATE_MS / 4)
+      // On a busy machine, the scheduler slows the attacked server more than the mostly idle control server.
+      const limitMs = LATE_MS * slowdown(readUsage(target.pid), usageBefore)
+      const late = times.filter(([attacked, calm]) => attacked > limitMs && calm < LATE_MS / 4)
       expect(late.length).toBeLessThanOrEqual(times.length / 100)
       expect(opened).toBeGreaterThan(8)
       expect(opened + saved).toBeLessThanOrEqual(budget)

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { readdirSync, statSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
@@ -8,6 +8,7 @@ import { MAX_PIPELINED } from '../../../src/platform/http/listen.ts'
 import { WEB_ROOT } from '../../../src/platform/http/web-files.ts'
 import { eventually } from '../gamemesh-process.ts'
 import { Wire } from '../http-wire.ts'
+import { readUsage, slowdown } from '../process-usage.ts'
 import { startSingleServer } from './single-server.ts'
 
 const KEY = 'the secret of the login service 01'
@@ -70,17 +71,6 @@ async function timeStart(port: number, userId: string): Promise<number> {
   return response?.status === 201 ? performance.now() - startedAtMs : Infinity
 }
 
-function readUsage(pid: number) {
-  const status = readFileSync(`/proc/${pid}/status`, 'utf8')
-  const [runningNs = 0, waitingNs = 0] = readFileSync(`/proc/${pid}/schedstat`, 'utf8').split(' ').map(Number)
-  return {
-    peakMb: Number(/VmHWM:\s+(\d+)/.exec(status)?.[1]) / 1024,
-    descriptors: readdirSync(`/proc/${pid}/fd`).length,
-    runningNs,
-    waitingNs,
-  }
-}
-
 async function expectUnharmed(environment: Record<string, string>, attack: Attack) {
   const server = await startSingleServer({ environment })
   const port = Number(new URL(server.url).port)
@@ -108,11 +98,6 @@ async function expectUnharmed(environment: Record<string, string>, attack: Attac
     stop?.()
     await server.close()
   }
-}
-
-/** How much longer the server's work took because it had to wait for a CPU. It is 1 on an idle machine. */
-function slowdown(usage: ReturnType<typeof readUsage>, since = { runningNs: 0, waitingNs: 0 }): number {
-  return 1 + (usage.waitingNs - since.waitingNs) / (usage.runningNs - since.runningNs)
 }
 
 describe('90% of starts take under a second, and memory and file descriptors stay bounded', () => {
