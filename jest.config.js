@@ -24,12 +24,12 @@ const PROJECTS = [
   { name: 'node', pattern: '', setup: 'global-setup.ts' },
 ]
 
-function createConfig(ignored) {
+function createConfig(ignored, extraWorkers) {
   const testFolder = `^${import.meta.dirname.replaceAll('\\', '/').replaceAll(/[^\w/-]/g, String.raw`\$&`)}/test/`
   return {
     rootDir: import.meta.dirname,
-    // One more than the number of cores, because many tests spend time waiting for servers.
-    maxWorkers: availableParallelism() + 1,
+    // More workers than cores, because many tests spend time waiting for servers.
+    maxWorkers: availableParallelism() + extraWorkers,
     globalTeardown: `${SUPPORT}/global-teardown.ts`,
     testSequencer: `${SUPPORT}/sequencer.js`,
     reporters: ['default', `${SUPPORT}/count-reporter.ts`, `${SUPPORT}/hang-reporter.ts`],
@@ -50,8 +50,8 @@ function createConfig(ignored) {
   }
 }
 
-export const deepConfig = createConfig([NOT_DEEP])
+export const deepConfig = createConfig([NOT_DEEP], 1)
 
 // Deep tests are slow, so they run only when the command line names one, as an editor does.
 const namesDeepTest = process.argv.some((arg) => /\.deep\\*\.test/.test(arg))
-export default createConfig(namesDeepTest ? [] : [DEEP])
+export default createConfig(namesDeepTest ? [] : [DEEP], 2)

@@ -20,7 +20,7 @@ const EDGES: readonly RegExp[] = [
   /^src\/mesh\/(transport|sdk)\//,
   /^src\/backend\/forwarding\/(undici-region-client|forbidden-addresses)\.ts$/,
   /^src\/backend\/live\/web-sockets\.ts$/,
-  /^src\/platform\/http\/(listen|static-files|web-files)\.ts$/,
+  /^src\/platform\/http\/(listen|reject-connection|static-files|web-files)\.ts$/,
   /^src\/backend\/api\/docs\.ts$/,
   /^src\/lab\/simulator\/(serve\/|world\/sim-http\.ts$)/,
 ]

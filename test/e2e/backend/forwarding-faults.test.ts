@@ -225,7 +225,7 @@ describe('what passes through', () => {
       expect(response).toMatchObject({ status: 409, body: problem(409) })
       expect(response.headers.get('retry-after')).toBe(passed)
       expect(response.headers.get('x-request-id')).toBe('caller-7')
-      expect(response.headers.get('content-type')).toBe(PROBLEM_TYPE['content-type'])
+      expect(response.headers.get('content-type')).toBe('application/problem+json; charset=utf-8')
       for (const name of ['set-cookie', 'server']) expect(response.headers.get(name)).toBeNull()
       expect(stub.requests[0]?.headers).toMatchObject({
         'x-request-id': 'caller-7',

@@ -58,5 +58,5 @@ it('[HTTP-4] a field with a long name is rejected with a valid problem document 
     .then(() => validate(startRequest, body))
     .catch((thrown: unknown) => thrown)
   const { detail } = problemDocument.parse(toProblem(error, 'request').document)
-  expect(detail).toContain('must be the name of a region')
+  expect(detail).toContain('must be a region name')
 })

@@ -4,21 +4,8 @@ import { createGossiperApp } from '../../src/gossiper/app.ts'
 import { createMeshApp } from '../../src/mesh-node/app.ts'
 import { fixture } from '../backend/api/fixture.ts'
 import { backend } from './backend.ts'
-import { fuzz } from './harness.ts'
 import { mesh } from './mesh.ts'
 import { peers } from './peers.ts'
-
-const campaign = {
-  title: '[FUZZ-1] survives each hostile value in each field of',
-  isExhaustive: true,
-  randomInputs: 0,
-  seed: 1,
-  minShare: 0.04,
-}
-
-fuzz(backend, campaign)
-fuzz(peers, campaign)
-fuzz(mesh, campaign)
 
 /** Lists the routes of a router and of the routers mounted on it, such as `PUT /keys/*key`. */
 function listRoutes({ stack }: Pick<IRouter, 'stack'>): string[] {

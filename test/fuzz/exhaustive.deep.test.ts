@@ -1,0 +1,16 @@
+import { backend } from './backend.ts'
+import { fuzz } from './harness.ts'
+import { mesh } from './mesh.ts'
+import { peers } from './peers.ts'
+
+const campaign = {
+  title: '[FUZZ-1] survives each hostile value in each field of',
+  isExhaustive: true,
+  randomInputs: 0,
+  seed: 1,
+  minShare: 0.04,
+}
+
+fuzz(backend, campaign)
+fuzz(peers, campaign)
+fuzz(mesh, campaign)
