@@ -96,3 +96,23 @@ describe('a connection that is closed before Express sees a request', () => {
     expect(lines).toMatchObject([{ client_ip: '127.0.0.1', ...fields }])
   })
 })
+
+describe('a rejected WebSocket handshake', () => {
+  it('[HTTP-22] is closed even if the client does not read the response', async () => {
+    const closed = Promise.withResolvers<boolean>()
+    const reject: RequestListener = (_req, res) => {
+      res.on('close', () => closed.resolve(true))
+      // More than the socket buffers of both ends can hold.
+      res.writeHead(400).end(Buffer.alloc(32 * 1024 * 1024))
+    }
+    const options = { host: '127.0.0.1', port: 0, log: silentLogger, shouldUpgrade: () => true }
+    const server = await listen(reject, options)
+    servers.push(server)
+    const { socket } = new Wire(server.port).write(
+      'GET / HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n',
+    )
+    socket.pause()
+    expect(await closed.promise).toBe(true)
+    socket.destroy()
+  })
+})

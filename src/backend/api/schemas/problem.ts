@@ -62,5 +62,3 @@ export const retryHeaders = z.object({
     .optional()
     .meta({ description: 'The number of seconds to wait before retrying.' }),
 })
-
-export type ProblemDocument = z.infer<typeof problemDocument>

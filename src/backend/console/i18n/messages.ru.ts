@@ -55,7 +55,7 @@ export const RUSSIAN: Messages = {
     stats: {
       sessionsLost: 'Потеряно сессий',
       noResponse: 'Очки без ответа',
-      outOf: (answers) => `из ${answers}`,
+      outOf: (total) => `из ${total}`,
       sessionsMoved: 'Перешли в другой регион',
       longestInterruption: 'Дольше всего ждали',
       medianResponseTime: 'Время ответа, медиана',

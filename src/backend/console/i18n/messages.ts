@@ -43,7 +43,7 @@ export interface Messages {
     readonly stats: {
       readonly sessionsLost: string
       readonly noResponse: string
-      readonly outOf: (answers: string) => string
+      readonly outOf: (total: string) => string
       readonly sessionsMoved: string
       readonly longestInterruption: string
       readonly medianResponseTime: string
@@ -158,7 +158,7 @@ export const ENGLISH: Messages = {
     stats: {
       sessionsLost: 'Sessions lost',
       noResponse: 'Unacknowledged scores',
-      outOf: (answers) => `of ${answers}`,
+      outOf: (total) => `of ${total}`,
       sessionsMoved: 'Moved to another region',
       longestInterruption: 'Longest interruption',
       medianResponseTime: 'Median response time',
