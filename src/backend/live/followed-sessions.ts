@@ -2,6 +2,7 @@ import { errorMessage } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import type { RequestContext } from '../../base/request-context.ts'
 import { runGuarded, type Deadline, type Runtime, withDeadline } from '../../base/runtime-port.ts'
+import { type CallOutcome, ConcurrencyLimit } from '../sessions/concurrency-limit.ts'
 import type { KnownRegions, SessionEvents, SessionStore } from '../sessions/ports.ts'
 import type { Session } from '../sessions/session.ts'
 import { guardSocket } from '../../platform/http/sockets.ts'
@@ -20,7 +21,6 @@ const POLLS_PER_TTL = 3
  * server has feeds, so this poll catches any changes made before then.
  */
 export const SECOND_POLL_MS = 2_000
-const MAX_CONCURRENT_POLLS = 32
 const CALL_TIMEOUT_MS = 5_000
 
 export interface FollowedSessionsDeps {
@@ -61,10 +61,11 @@ export class FollowedSessions {
   readonly #sessionsById = new Map<string, FollowedSession>()
   readonly #dueSessionIds = new Set<string>()
   readonly #pollIntervalMs: number
-  #pollsInFlight = 0
+  readonly #concurrency: ConcurrencyLimit
 
   constructor(deps: FollowedSessionsDeps) {
     this.#deps = deps
+    this.#concurrency = new ConcurrencyLimit(() => deps.runtime.monotonicNowMs())
     const ttlIntervalMs = deps.ttlMs === 0 ? Infinity : deps.ttlMs / POLLS_PER_TTL
     this.#pollIntervalMs = Math.min(MAX_POLL_INTERVAL_MS, ttlIntervalMs)
   }
@@ -145,7 +146,9 @@ export class FollowedSessions {
 
   #requestPoll(sessionId: string): void {
     this.#dueSessionIds.add(sessionId)
-    while (this.#pollsInFlight < MAX_CONCURRENT_POLLS && this.#dueSessionIds.size > 0) {
+    // Every session can become due in the same one-second tick, for example when a region fails.
+    const pollsPerSecond = this.#sessionsById.size
+    while (this.#dueSessionIds.size > 0 && this.#concurrency.hasCapacity(pollsPerSecond)) {
       const [next = ''] = this.#dueSessionIds
       this.#dueSessionIds.delete(next)
       const followedSession = this.#sessionsById.get(next)
@@ -156,7 +159,8 @@ export class FollowedSessions {
 
   async #pollSession(sessionId: string, followedSession: FollowedSession): Promise<void> {
     const { store, runtime, log, regions } = this.#deps
-    this.#pollsInFlight += 1
+    const release = this.#concurrency.acquire()
+    let outcome: CallOutcome = 'failed'
     followedSession.isPolling = true
     const nowMs = runtime.monotonicNowMs()
     // Reschedule only if this poll was due, so that a poll triggered by an event does not postpone the
@@ -169,11 +173,12 @@ export class FollowedSessions {
       const session = result?.session
       if (session) this.update(session)
       if (session?.status === 'active' && regions.isUnavailable(session.region)) await this.#failOver(session)
+      outcome = session?.status === 'active' ? 'succeeded' : 'skipped'
     } catch (error) {
       log.debug('failed to poll a session for live updates', { error: errorMessage(error) })
     }
     followedSession.isPolling = false
-    this.#pollsInFlight -= 1
+    release(outcome)
     const [next] = this.#dueSessionIds
     if (next !== undefined) this.#requestPoll(next)
   }

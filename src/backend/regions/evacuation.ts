@@ -1,6 +1,7 @@
 import { errorMessage } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import { type Deadline, every, type Runtime, withDeadline } from '../../base/runtime-port.ts'
+import { type CallOutcome, ConcurrencyLimit } from '../sessions/concurrency-limit.ts'
 import type { ListPosition, SessionEvents, SessionStore } from '../sessions/ports.ts'
 import { type Session, UNKNOWN_REGION } from '../sessions/session.ts'
 import type { RegionHealth } from './region-health.ts'
@@ -16,7 +17,8 @@ const ROUND_MS = 1_000
  */
 const POLL_INTERVAL_MS = 10_000
 const PAGE_SIZE = 200
-const MOVE_CONCURRENCY = 32
+/** A round spends part of its time reading the list, so its moves must run faster than the average rate. */
+const BURST_FACTOR = 2
 /**
  * The timeout for reading one page or moving one session. It is longer than the request timeout because no
  * client is waiting, and a slow store must not stall the evacuation.
@@ -68,6 +70,9 @@ export class Evacuation {
    * several seconds old and would miss the latest moves.
    */
   readonly #counts = new Map<string, { activeSessions: number; countedAtMs: number }>()
+  readonly #concurrency: ConcurrencyLimit
+  readonly #movesInFlight = new Set<Promise<void>>()
+  #onMoveFinished: (() => void) | undefined
   #countedAtMs = Number.NEGATIVE_INFINITY
   #loop: Promise<void> | undefined
   #regionsWithSessions: readonly string[] = []
@@ -75,6 +80,7 @@ export class Evacuation {
 
   constructor(deps: EvacuationDeps) {
     this.#deps = deps
+    this.#concurrency = new ConcurrencyLimit(() => deps.runtime.monotonicNowMs())
   }
 
   start(): void {
@@ -92,6 +98,7 @@ export class Evacuation {
   async stop(): Promise<void> {
     this.#stop.abort()
     await this.#loop
+    await Promise.all(this.#movesInFlight)
   }
 
   async #runRound(): Promise<void> {
@@ -134,7 +141,7 @@ export class Evacuation {
     )
   }
 
-  /** Moves up to `limit` sessions out of the region, and returns the number of attempted moves. */
+  /** Starts to move up to `limit` sessions out of the region, and returns the number of attempted moves. */
   async #evacuateRegion(region: string, limit: number): Promise<number> {
     const { store, runtime, log } = this.#deps
     const progress = this.#progressByRegion.get(region) ?? { moved: 0 }
@@ -151,9 +158,11 @@ export class Evacuation {
         break
       }
       progress.after = next
-      progress.moved += await this.#moveAll(sessions)
+      await this.#startMoves(sessions, progress)
       attemptCount += sessions.length
       if (next) continue
+      // The next pass starts at the top of the list, and must not find sessions that are still moving.
+      await Promise.all(this.#movesInFlight)
       if (!after && sessions.length === 0 && progress.moved > 0) {
         log.info('region evacuation complete', { of_region: region, sessions: progress.moved })
         progress.moved = 0
@@ -164,7 +173,7 @@ export class Evacuation {
   }
 
   /**
-   * Refreshes the session counts of the target regions. Call it only between batches of moves, so that each
+   * Refreshes the session counts of the target regions. It waits for the moves in flight, so that each
    * move is counted exactly once: either by the store or by `#starts`.
    */
   async #countTargets(): Promise<void> {
@@ -173,6 +182,7 @@ export class Evacuation {
     const serversWithCapacityLimit = regions
       .availableServers()
       .filter(({ metadata }) => metadata.isProven && metadata.capacity)
+    if (serversWithCapacityLimit.length > 0) await Promise.all(this.#movesInFlight)
     const count = async (region: string) => {
       const activeSessions = await this.#withTimeout((deadline) => store.countActive(region, deadline))
       this.#counts.set(region, { activeSessions, countedAtMs: runtime.wallNowMs() })
@@ -192,39 +202,42 @@ export class Evacuation {
     })
   }
 
-  async #moveAll(sessions: readonly Session[]): Promise<number> {
-    const remaining = sessions.values()
-    let moved = 0
-    const moveNext = async () => {
-      for (const session of remaining) {
-        if (this.#stop.signal.aborted) return
-        if (await this.#moveSession(session)) moved += 1
-      }
+  /** Resolves when the last move has started, so that reading the next page overlaps with the moves. */
+  async #startMoves(sessions: readonly Session[], progress: Progress): Promise<void> {
+    for (const session of sessions) {
+      while (!this.#concurrency.hasCapacity(BURST_FACTOR * this.#deps.movesPerSecond))
+        await new Promise<void>((resolve) => (this.#onMoveFinished = resolve))
+      if (this.#stop.signal.aborted) return
+      const targetServer = this.#pickTarget(session.region)
+      if (!targetServer) return
+      const release = this.#concurrency.acquire()
+      const move: Promise<void> = this.#moveSession(session, targetServer).then((outcome) => {
+        if (outcome === 'succeeded') progress.moved += 1
+        release(outcome)
+        this.#movesInFlight.delete(move)
+        return this.#onMoveFinished?.()
+      })
+      this.#movesInFlight.add(move)
     }
-    await Promise.all(Array.from({ length: MOVE_CONCURRENCY }, moveNext))
-    return moved
   }
 
-  async #moveSession({ sessionId, region: from }: Session): Promise<boolean> {
+  async #moveSession({ sessionId, region: from }: Session, targetServer: RankedServer): Promise<CallOutcome> {
     const { store, events, runtime, log } = this.#deps
-    const targetServer = this.#pickTarget(from)
-    if (!targetServer) return false
     const undo = this.#starts.add(targetServer.instance, targetServer.siblings)
     const command = { from, to: targetServer.instance.region, nowMs: runtime.wallNowMs() }
     try {
       const result = await this.#withTimeout((deadline) => store.move(sessionId, command, deadline))
-      if (result?.hasMoved) {
-        events.sessionMoved(result.session)
-        return true
-      }
+      if (result?.hasMoved) events.sessionMoved(result.session)
+      else undo()
+      return result?.hasMoved ? 'succeeded' : 'skipped'
     } catch (error) {
       log.debug('failed to move a session; retrying later', {
         session_id: sessionId,
         error: errorMessage(error),
       })
+      undo()
+      return 'failed'
     }
-    undo()
-    return false
   }
 
   /**

@@ -19,7 +19,8 @@ const INTERVAL_TTL_FRACTION = 1 / 4
 const MIN_INTERVAL_MS = 500
 const MAX_INTERVAL_MS = 30_000
 const BATCH_SIZE = 200
-const BATCH_DEADLINE_MS = 5_000
+/** A batch of expired sessions takes about 20 round trips to the store's replicas, which may be far away. */
+const BATCH_DEADLINE_MS = 15_000
 
 /**
  * Ends expired sessions in the background. Every round sweeps the local region, and some rounds also sweep

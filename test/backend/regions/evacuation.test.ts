@@ -14,7 +14,11 @@ const PER_SECOND = 10
 type Server = Awaited<ReturnType<typeof fleet>>['main']
 
 /** Four servers that move sessions, and asia, which starts later. */
-async function createFleet(sessions: Readonly<Record<string, number>>, failoverAfterMs = FAILOVER_MS) {
+async function createFleet(
+  sessions: Readonly<Record<string, number>>,
+  failoverAfterMs = FAILOVER_MS,
+  { movesPerSecond = PER_SECOND, roundTripMs = 0 } = {},
+) {
   const { world, main, other, eu, us } = await fleet()
   const data = new MemorySessionData()
   const moved: string[] = []
@@ -24,6 +28,9 @@ async function createFleet(sessions: Readonly<Record<string, number>>, failoverA
     new MemorySessionStore(data, DEFAULT_RULES, runtime, noStoreEvents)
   const moving = (server: Server) => {
     const store = createStore(server)
+    const roundTrips = async (count: number) => {
+      if (roundTripMs > 0) await server.runtime.sleep(count * roundTripMs)
+    }
     const evacuation = new Evacuation({
       store: {
         async activeRegions(deadline) {
@@ -32,10 +39,12 @@ async function createFleet(sessions: Readonly<Record<string, number>>, failoverA
         },
         async listActive(query, deadline) {
           if (unreadable.has(query.region)) throw new StoreUnavailableError('its replicas are down')
+          await roundTrips(4)
           return store.listActive(query, deadline)
         },
         countActive: (region, deadline) => store.countActive(region, deadline),
         async move(sessionId, command, deadline) {
+          await roundTrips(7)
           const result = await store.move(sessionId, command, deadline)
           if (result?.hasMoved) moved.push(sessionId)
           return result
@@ -43,7 +52,7 @@ async function createFleet(sessions: Readonly<Record<string, number>>, failoverA
       },
       regions: server.regionHealth,
       failoverAfterMs,
-      movesPerSecond: PER_SECOND,
+      movesPerSecond,
       events: { sessionMoved: () => {} },
       runtime: server.runtime,
       log: silentLogger,
@@ -122,6 +131,27 @@ describe('a drained region', () => {
     expect(await counts()).toEqual({ eu: 0, us: 60, asia: 50, main: 0 })
     expect(new Set(moved).size).toBe(100)
     expect(moved).toHaveLength(100)
+  })
+
+  it('[DRAIN-4] is emptied at the set rate when the store is 220 ms away', async () => {
+    const distant = { movesPerSecond: 100, roundTripMs: 220 }
+    const { world, main, moved } = await createFleet({ eu: 2_000 }, FAILOVER_MS, distant)
+    void main.discovery.drain('eu', true)
+    await world.play(8_000)
+    const movedBefore = moved.length
+    await world.play(10_000)
+    expect(moved.length - movedBefore).toBe(1_000)
+  })
+
+  it('[PLC-17] does not overfill another region when moves take longer than a round', async () => {
+    const distant = { movesPerSecond: PER_SECOND, roundTripMs: 220 }
+    const { world, main, counts, moving } = await createFleet({ eu: 200 }, FAILOVER_MS, distant)
+    moving(world.start('asia', 0, { capacity: 150 }))
+    await world.play(6_000)
+    void main.discovery.drain('us', true)
+    void main.discovery.drain('eu', true)
+    await world.play(35_000)
+    expect(await counts()).toEqual({ eu: 0, us: 0, asia: 150, main: 50 })
   })
 
   it('[DRAIN-1] [DRAIN-5] gets no new sessions until it is released; those that it gets directly move on', async () => {

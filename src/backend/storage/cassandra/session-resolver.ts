@@ -10,7 +10,8 @@ import type { AuthorityRow, PublicRow, TablePort } from './table-port.ts'
 import type { NextState, ResolvedSession, UserAuthority } from './user-authority.ts'
 
 const EXPIRY_CONCURRENCY = 8
-const CHECK_CONCURRENCY = 32
+/** Each check can take several round trips between sites, so a full page of 200 gets only two rounds. */
+const CHECK_CONCURRENCY = 100
 
 interface SessionResolverDeps {
   readonly tables: TablePort

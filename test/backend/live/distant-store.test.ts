@@ -1,0 +1,31 @@
+import { describe, expect, it } from '@jest/globals'
+import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
+import { createFeeds } from './feeds-fixture.ts'
+
+describe('live feeds on a distant store', () => {
+  it('[LIVE-4] keep 2,000 sessions with a 12 s TTL alive when each renewal takes 660 ms', async () => {
+    const rules = { ...DEFAULT_RULES, ttlMs: 12_000 }
+    const { store, runtime, connect, advance, withTimeout } = await createFeeds({}, rules)
+    const keepAlive = store.keepAlive.bind(store)
+    store.keepAlive = async (...args) => {
+      await runtime.sleep(660)
+      return keepAlive(...args)
+    }
+    const clients = []
+    for (let index = 0; index < 2_000; index++) {
+      const sessionId = runtime.newId()
+      const start = {
+        sessionId,
+        userId: sessionId,
+        region: 'asia',
+        idFrom: 'here',
+        mayRepeat: false,
+      } as const
+      await withTimeout((deadline) => store.start({ ...start, nowMs: runtime.wallNowMs() }, deadline))
+      clients.push(await connect({ sessionId }))
+    }
+    // This includes the second latency measurement, which briefly lowers the limit.
+    await advance(75_000)
+    expect(clients.filter(({ closed }) => closed).length).toBe(0)
+  })
+})
