@@ -1,3 +1,5 @@
+import type { ClusterAddresses } from './java/ports.ts'
+
 /** A real Cassandra that tests may use: any keyspace of their own, never one with a fixed name. */
 export interface CassandraCluster {
   /** `host:port`, as in `CASSANDRA_HOSTS`. */
@@ -27,6 +29,8 @@ export interface ClusterNode {
 export interface ClusterRequest {
   /** One node (the default), or several on neighbouring loopback addresses. */
   readonly nodes?: number
+  /** Where the nodes listen. By default, they use free ports. */
+  readonly addresses?: ClusterAddresses
   /** Where each node stands; by default all in data centre `main`, one rack each. */
   readonly locateNode?: (node: number) => NodeLocation
   /** Where drivers are to find each node, if that is not its own address. */

@@ -23,7 +23,7 @@ export async function ownCassandra(request: ClusterRequest): Promise<CassandraCl
     ? await acquireLock(join(lockFolder, 'own-cassandra.lock'), request.signal)
     : async () => {}
   try {
-    const outcome = await startOwnCassandra({ ...request, dedicated: true, ...(folder ? { folder } : {}) })
+    const outcome = await startOwnCassandra({ ...(folder ? { folder } : {}), ...request, dedicated: true })
     if (!outcome.ok) {
       const reasons = outcome.failures.map(({ provider, reason }) => `${provider}: ${reason}`)
       throw new Error(`Cannot start a Cassandra for this test: ${reasons.join('; ')}`)

@@ -21,7 +21,8 @@ interface JavaRuntime {
 export async function checkJava(request: ClusterRequest): Promise<JavaRuntime> {
   const javaHome = await findJava17()
   const jars = await cassandraJars(javaHome, request.signal)
-  return { java: join(javaHome, 'bin', 'java'), jars, addresses: await freeAddresses(request.nodes ?? 1) }
+  const addresses = request.addresses ?? (await freeAddresses(request.nodes ?? 1))
+  return { java: join(javaHome, 'bin', 'java'), jars, addresses }
 }
 
 /** Cassandra on the machine's own Java, in a data folder that lives as long as the cluster. */

@@ -77,12 +77,14 @@ function cassandraYaml(
   { settings: extra, addressForDrivers }: ClusterRequest,
 ): string {
   const host = addresses.hosts[node]
+  const { broadcastHosts = addresses.hosts } = addresses
   const settings = {
     cluster_name: 'gamemesh-tests',
     num_tokens: 1,
     initial_token: `'${initialToken(node, addresses.hosts.length)}'`,
     auto_bootstrap: false,
     listen_address: host,
+    broadcast_address: broadcastHosts[node],
     rpc_address: host,
     ...(addressForDrivers && { broadcast_rpc_address: addressForDrivers(node) }),
     storage_port: addresses.storagePort,
@@ -92,7 +94,7 @@ function cassandraYaml(
     ...extra,
   }
   const lines = Object.entries(settings).map(([name, value]) => `${name}: ${value}`)
-  const seed = `${addresses.hosts[0]}:${addresses.storagePort}`
+  const seed = `${broadcastHosts[0]}:${addresses.storagePort}`
   return [
     ...lines,
     'seed_provider:',

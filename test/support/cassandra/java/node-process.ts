@@ -94,7 +94,7 @@ export class NodeProcess implements ClusterNode {
  * On Linux, `setpriv` ties the node's life to ours, even if we are killed. It also takes from root the right to lock
  * memory: with it Cassandra would pin its whole heap.
  */
-async function setprivPrefix(): Promise<string[]> {
+export async function setprivPrefix(): Promise<string[]> {
   if (process.platform !== 'linux') return []
   const args = ['setpriv', '--pdeathsig', 'KILL']
   if (process.getuid?.() === 0) args.push('--bounding-set=-ipc_lock', '--inh-caps=-ipc_lock')

@@ -2,6 +2,8 @@ import { freePorts } from '../../ports.ts'
 
 export interface ClusterAddresses {
   readonly hosts: readonly string[]
+  /** The addresses at which the nodes reach each other, if a proxy runs between them. */
+  readonly broadcastHosts?: readonly string[]
   readonly nativePort: number
   readonly storagePort: number
   /** For `nodetool`. */

@@ -1,0 +1,233 @@
+import { spawn } from 'node:child_process'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { operator } from '../../cassandra/operator.ts'
+import type { CassandraCluster, ClusterNode } from '../cassandra/cluster.ts'
+import { ownCassandra, TEST_FOLDER } from '../cassandra/own.ts'
+import { freePorts } from '../ports.ts'
+import { addressOf, type Site, SITES } from './addresses.ts'
+import { Network } from './network.ts'
+import { SiteProcess } from './site-process.ts'
+
+/** Each site has a regional server with the site's name. Main runs in eu. */
+export const SERVERS = ['main', ...SITES] as const
+export type ServerName = (typeof SERVERS)[number]
+
+export type Env = Readonly<Record<string, string>>
+
+const ENTRY = join(import.meta.dirname, '../../../dist/cli/main.js')
+const WAIT_MS = 120_000
+const POLL_MS = 100
+
+/** The settings that docs/multi-region.md recommends, and Cassandra's default snitch behavior, which prefers the nearest replica. */
+const NODE_SETTINGS = {
+  paxos_state_purging: 'repaired',
+  inter_dc_tcp_nodelay: 'true',
+  dynamic_snitch: 'true',
+}
+
+/** Every site uses the same ports, as offsets from the first. A server's mesh port follows its HTTP port. */
+const PORTS = { native: 0, storage: 1, regional: 2, main: 4 }
+const PORT_COUNT = 6
+
+/**
+ * Three sites on one machine, each with a Cassandra data center of one node and a regional server. All traffic between the
+ * sites passes through `network`. Connections from the process that owns the rig are direct: they are neither delayed nor cut.
+ */
+export class Rig {
+  readonly network = new Network()
+  /** Holds the logs of all processes and Cassandra's data. */
+  readonly folder: string
+  readonly #firstPort: number
+  readonly #servers = new Map<ServerName, SiteProcess>()
+  readonly #killed = new Set<Site>()
+  #cluster: CassandraCluster | undefined
+  #env: Env = {}
+
+  /** Starts Cassandra without delays, because creating a schema takes many round trips. It starts no servers. */
+  static async start(): Promise<Rig> {
+    const hosts = SITES.flatMap((site) => [addressOf(site), addressOf(site, 'proxy')])
+    const firstPort = await freePorts(PORT_COUNT, hosts)
+    const rig = new Rig(
+      await mkdtemp(join(process.env[TEST_FOLDER] ?? tmpdir(), 'gamemesh-sites-')),
+      firstPort,
+    )
+    removeOnExit(rig.folder)
+    try {
+      await rig.#startCassandra()
+      return rig
+    } catch (error) {
+      await rig.stop()
+      throw error
+    }
+  }
+
+  private constructor(folder: string, firstPort: number) {
+    this.folder = folder
+    this.#firstPort = firstPort
+  }
+
+  url(name: ServerName): string {
+    return `http://${addressOf(siteOf(name))}:${this.#httpPort(name)}`
+  }
+
+  node(site: Site): ClusterNode {
+    const node = this.#cluster?.nodes[SITES.indexOf(site)]
+    if (!node) throw new Error('Cassandra has not been started')
+    return node
+  }
+
+  /** Replaces all servers with new ones, and waits until main lists every region. `env` overrides the rig's settings. */
+  async startServers(env: Env = {}): Promise<void> {
+    await this.stopServers()
+    this.#env = env
+    // Main starts alone, so that only one server creates the schema.
+    await this.startServer('main')
+    await Promise.all(SITES.map((site) => this.startServer(site)))
+    await this.#waitForRegions()
+  }
+
+  /** Starts or restarts one server, and waits until it is ready. */
+  async startServer(name: ServerName): Promise<void> {
+    await this.#servers.get(name)?.kill()
+    const server = await SiteProcess.spawn({
+      address: addressOf(siteOf(name), 'server'),
+      args: [ENTRY, 'start'],
+      env: { ...this.#defaultEnv(name), ...this.#env },
+      folder: this.folder,
+      logFile: join(this.folder, `${name}.log`),
+    })
+    this.#servers.set(name, server)
+    await waitUntil(`${name} is ready`, async () => {
+      if (!server.isRunning) throw new Error(`${name} exited during startup:\n${server.logTail()}`)
+      return (await this.#get(name, '/ready')) !== undefined
+    })
+  }
+
+  async stopServers(): Promise<void> {
+    await Promise.all([...this.#servers.values()].map((server) => server.kill()))
+    this.#servers.clear()
+  }
+
+  /** Sends SIGKILL to the site's servers and its Cassandra node. */
+  async kill(site: Site): Promise<void> {
+    this.#killed.add(site)
+    await Promise.all([this.node(site).kill(), ...this.#serversAt(site).map((server) => server.kill())])
+  }
+
+  /** Sends SIGSTOP to the site's servers and its Cassandra node. Their connections stay open. */
+  freeze(site: Site): void {
+    this.node(site).pause()
+    for (const server of this.#serversAt(site)) server.child.kill('SIGSTOP')
+  }
+
+  cutOff(site: Site): void {
+    this.network.cutOff(site)
+  }
+
+  /** Undoes `kill`, `freeze` and `cutOff`, and waits until every running server is ready and lists all regions. */
+  async heal(): Promise<void> {
+    this.network.heal()
+    for (const site of SITES) this.node(site).resume()
+    for (const server of this.#servers.values()) server.child.kill('SIGCONT')
+    await Promise.all([...this.#killed].map((site) => this.node(site).start()))
+    this.#killed.clear()
+    const killed = [...this.#servers].filter(([, server]) => !server.isRunning)
+    await Promise.all(killed.map(([name]) => this.startServer(name)))
+    await this.#waitForRegions()
+  }
+
+  async stop(): Promise<void> {
+    await this.stopServers()
+    await this.#cluster?.stop()
+    this.network.close()
+    await rm(this.folder, { recursive: true, force: true })
+  }
+
+  async #startCassandra(): Promise<void> {
+    for (const site of SITES)
+      for (let offset = 0; offset < PORT_COUNT; offset++)
+        await this.network.expose(site, this.#firstPort + offset)
+    this.#cluster = await ownCassandra({
+      nodes: SITES.length,
+      locateNode: (index) => ({ dataCenter: SITES[index] ?? '', rack: 'r1' }),
+      addresses: {
+        hosts: SITES.map((site) => addressOf(site)),
+        broadcastHosts: SITES.map((site) => addressOf(site, 'proxy')),
+        nativePort: this.#firstPort + PORTS.native,
+        storagePort: this.#firstPort + PORTS.storage,
+        jmxPort: 0,
+      },
+      settings: NODE_SETTINGS,
+      folder: this.folder,
+    })
+    await (await operator(this.#cluster.hosts)).shutdown()
+  }
+
+  #defaultEnv(name: ServerName): Env {
+    const site = siteOf(name)
+    const port = this.#httpPort(name)
+    const url = this.url(name)
+    return {
+      HOST: addressOf(site),
+      PORT: String(port),
+      MESH_ADDRESS: `${addressOf(site)}:${port + 1}`,
+      CASSANDRA_HOSTS: this.node(site).host,
+      CASSANDRA_LOCAL_DC: site,
+      CASSANDRA_REPLICATION: 'NetworkTopologyStrategy:eu=1,us=1,asia=1',
+      CASSANDRA_CONSISTENCY: 'LOCAL_QUORUM',
+      SESSION_TTL_SECONDS: '3600',
+      ...(name === 'main'
+        ? { PLACEMENT_POLICY: 'latency' }
+        : { REGION: name, MAIN_SERVER_URL: this.url('main'), PUBLIC_URL: url, PLAYER_URL: url }),
+    }
+  }
+
+  #httpPort(name: ServerName): number {
+    return this.#firstPort + (name === 'main' ? PORTS.main : PORTS.regional)
+  }
+
+  #serversAt(site: Site): SiteProcess[] {
+    return [...this.#servers].filter(([name]) => siteOf(name) === site).map(([, server]) => server)
+  }
+
+  async #waitForRegions(): Promise<void> {
+    for (const name of this.#servers.keys())
+      await waitUntil(`${name} lists every region`, async () => {
+        if ((await this.#get(name, '/ready')) === undefined) return false
+        const { regions = [] } = JSON.parse((await this.#get(name, '/game/regions')) ?? '{}')
+        return SITES.every((site) => regions.some(({ region }: { region: string }) => region === site))
+      })
+  }
+
+  /** Returns the body, or undefined if the request fails. */
+  async #get(name: ServerName, path: string): Promise<string | undefined> {
+    try {
+      const response = await fetch(this.url(name) + path, { signal: AbortSignal.timeout(WAIT_MS) })
+      const body = await response.text()
+      return response.ok ? body : undefined
+    } catch {
+      return undefined
+    }
+  }
+}
+
+export async function waitUntil(description: string, condition: () => Promise<boolean>): Promise<void> {
+  const deadlineMs = performance.now() + WAIT_MS
+  while (!(await condition())) {
+    if (performance.now() > deadlineMs) throw new Error(`timed out waiting until ${description}`)
+    await sleep(POLL_MS)
+  }
+}
+
+function siteOf(name: ServerName): Site {
+  return name === 'main' ? 'eu' : name
+}
+
+/** Works even after SIGKILL: the shell's input closes when this process dies, and the pause lets Cassandra die first. */
+function removeOnExit(folder: string): void {
+  const script = 'read _; [ ! -d "$0" ] || { sleep 1; rm -rf "$0"; }'
+  spawn('sh', ['-c', script, folder], { detached: true, stdio: ['pipe', 'ignore', 'ignore'] }).unref()
+}
