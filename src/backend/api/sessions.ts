@@ -80,7 +80,7 @@ export function sessionsRouter({ sessions, regionNames }: AppDeps, middleware: M
   async function sendSession(res: Response, session: Session): Promise<void> {
     res.locals.userId = session.userId
     // `epoch` counts the session's moves between regions. If it is 0, skip reading the move history.
-    const moves = session.epoch > 0 && (await sessions.listMoves(session.sessionId, res.locals.context))
+    const moves = session.epoch > 0 && (await sessions.listMoves(session, res.locals.context))
     res.json(moves ? movedSessionView(session, moves) : sessionView(session))
   }
 

@@ -12,7 +12,7 @@ import type {
   StartResult,
   UserSessionsQuery,
 } from './ports.ts'
-import type { EndedSession, Move, Session } from './session.ts'
+import { type EndedSession, MAX_MOVES_KEPT, type Move, type Session } from './session.ts'
 
 /** Runs before each session start. Throw an error to reject the request. */
 export type StartGuard = (userId: string, context: RequestContext) => Promise<void>
@@ -103,8 +103,11 @@ export class SessionService {
   }
 
   /** Returns the session's most recent moves between regions, newest first. */
-  listMoves(sessionId: string, context: RequestContext): Promise<readonly Move[]> {
-    return this.#store.listMoves(sessionId, context.deadline)
+  async listMoves({ sessionId, lastMove }: Session, context: RequestContext): Promise<readonly Move[]> {
+    const moves = await this.#store.listMoves(sessionId, context.deadline)
+    // The stored history can lag behind the session, for example after a move at another site.
+    const isCurrent = !lastMove || moves.some(({ to, atMs }) => to === lastMove.to && atMs === lastMove.atMs)
+    return isCurrent ? moves : [lastMove, ...moves].slice(0, MAX_MOVES_KEPT)
   }
 
   async exit(sessionId: string, context: RequestContext, owner?: string): Promise<EndedSession> {

@@ -47,6 +47,15 @@ describe('game service', () => {
     })
   })
 
+  it('[SITE-2] lists the last move even if the stored history lags', async () => {
+    const { service, start, context } = createService()
+    const { session } = await start('ann')
+    const moved = await service.move(session.sessionId, 'us', context())
+    expect(await service.listMoves(moved, context())).toEqual([moved.lastMove])
+    const lastMove = { from: 'us', to: 'asia', atMs: session.startedAtMs + 1 }
+    expect(await service.listMoves({ ...moved, lastMove }, context())).toEqual([lastMove, moved.lastMove])
+  })
+
   it('[SES-23] reports a replaced session to the metrics', async () => {
     const { start, recorded } = createService('eu', { policy: 'replace', ttlMs: 0 })
     await start('ann')

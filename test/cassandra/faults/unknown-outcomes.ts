@@ -37,8 +37,9 @@ export function unknownOutcomes(seeds: number) {
   describe.each(SESSION_POLICIES)('statements that end badly, policy %s', (policy: SessionPolicy) => {
     const rules = { policy, ttlMs: TTL_MS }
 
-    const server = async (faults: StatementFaults) => {
-      const options = { ...keyspace.options, rules }
+    const server = async (faults: StatementFaults, index = 0) => {
+      // One server uses each write path.
+      const options = { ...keyspace.options, rules, consistency: index ? 'LOCAL_QUORUM' : 'QUORUM' } as const
       const connection = faults.on(await connect(options, runtime, silentLogger))
       const tables = new DriverTables(connection, keyspace.name, consistencyLevels(options))
       return new SessionRepository({ tables, rules, runtime, events: noStoreEvents, log: silentLogger })

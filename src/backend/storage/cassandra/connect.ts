@@ -161,6 +161,8 @@ function newClient(
       ),
     },
     pooling: { coreConnectionsPerHost: CONNECTIONS },
+    // By default, the driver waits until every node has prepared a statement, including unreachable ones.
+    prepareOnAllHosts: false,
     socketOptions: { readTimeout: timeoutMs, connectTimeout: timeoutMs },
     encoding: { useBigIntAsLong: true },
     monitorReporting: { enabled: false },

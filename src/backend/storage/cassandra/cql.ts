@@ -61,6 +61,8 @@ export function statements(keyspace: string) {
       `INSERT INTO ${keyspace}.session_keep_alives (session_id, seen_at) VALUES (?, ?) ` +
       'USING TIMESTAMP ? AND TTL ?',
     readKeepAlives: `SELECT session_id, seen_at FROM ${keyspace}.session_keep_alives WHERE session_id IN ?`,
+    putOwner: `INSERT INTO ${keyspace}.session_owners (session_id, user_id) VALUES (?, ?) USING TIMESTAMP ?`,
+    readOwner: `SELECT user_id FROM ${keyspace}.session_owners WHERE session_id = ?`,
     takeSlot:
       `UPDATE ${authority} SET active_session_id = ?, last_session_id = ? WHERE user_id = ? ` +
       'IF active_session_id = ? AND last_session_id = ?',
@@ -162,6 +164,8 @@ export function plainWriteStatement(cql: Cql, row: PlainWrite, timestampUs: numb
   switch (row.table) {
     case 'user_sessions':
       return unconditionalInsertStatement(cql, row.inserted)
+    case 'session_owners':
+      return { query: cql.putOwner, params: [row.sessionId, row.userId, at] }
     case 'session_keep_alives': {
       const { sessionId, seenAtMs, ttlSeconds } = row
       const params = [sessionId, new Date(seenAtMs), BigInt(seenAtMs * 1_000), ttlSeconds]

@@ -6,6 +6,7 @@ import { StoreUnavailableError } from '../../sessions/errors.ts'
 import { MAX_MOVES_KEPT, type Session } from '../../sessions/session.ts'
 import { type ActiveList, bucketFor } from './active-list.ts'
 import { type Call, backoffMs } from './call.ts'
+import { writeOwners } from './session-owners.ts'
 import type { PlainWrite, TablePort } from './table-port.ts'
 
 /**
@@ -52,23 +53,31 @@ export class DerivedRows {
     this.#log = log
   }
 
-  /** Resolves when all rows are written. The writes continue even if the caller's deadline expires. */
+  /**
+   * Writes the rows for a change that the caller has just made, and for which it has written the owner row.
+   * The writes continue even if the caller's deadline expires.
+   */
   write(session: Session): Promise<void> {
-    const key = `${session.version} ${session.sessionId}`
-    const pendingWrite = this.#inFlight.get(key)
-    if (pendingWrite) return pendingWrite
-    const writePromise = this.#writeAll(session).finally(() => this.#inFlight.delete(key))
-    this.#inFlight.set(key, writePromise)
-    return writePromise
+    return this.#runOnce(session, () => this.#writeAll(session))
+  }
+
+  /** Writes the rows for another call's change. That call may have failed to write the owner row too. */
+  rewrite(session: Session): Promise<void> {
+    return this.#runOnce(session, async () => {
+      await this.#writeWithRetry(() => writeOwners(this.#tables, [session]), session)
+      await this.#writeAll(session)
+    })
   }
 
   /**
    * Writes the derived rows if the `sessions` row is missing or stale. The check reads at QUORUM, because a
-   * failed write may have reached only one replica.
+   * failed write may have reached only one replica. With LOCAL_QUORUM, one replica is enough, because the
+   * owner row keeps the session findable.
    */
   async ensure(session: Session, call: Call): Promise<void> {
-    const row = await call.read(() => this.#tables.readPublicRow(session.sessionId, 'quorum'))
-    if (row?.version === undefined || row.version < session.version) await this.write(session)
+    const level = this.#tables.usesLocalQuorum ? 'plain' : 'quorum'
+    const row = await call.read(() => this.#tables.readPublicRow(session.sessionId, level))
+    if (row?.version === undefined || row.version < session.version) await this.rewrite(session)
   }
 
   /** Rewrites the derived rows in the background. */
@@ -77,12 +86,21 @@ export class DerivedRows {
       session_id: session.sessionId,
       version: session.version,
     })
-    this.write(session).catch(() => {})
+    this.rewrite(session).catch(() => {})
   }
 
   /** Resolves when no writes are in flight. */
   async idle(): Promise<void> {
     while (this.#inFlight.size > 0) await Promise.allSettled(this.#inFlight.values())
+  }
+
+  #runOnce({ sessionId, version }: Session, write: () => Promise<void>): Promise<void> {
+    const key = `${version} ${sessionId}`
+    const pendingWrite = this.#inFlight.get(key)
+    if (pendingWrite) return pendingWrite
+    const writePromise = write().finally(() => this.#inFlight.delete(key))
+    this.#inFlight.set(key, writePromise)
+    return writePromise
   }
 
   async #writeAll(session: Session): Promise<void> {

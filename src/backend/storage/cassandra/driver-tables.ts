@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import cassandra from 'cassandra-driver'
 import type { ListPosition } from '../../sessions/ports.ts'
 import type { Move } from '../../sessions/session.ts'
@@ -45,6 +46,9 @@ const { policies } = cassandra
 /** The driver's page size. It is larger than any query's LIMIT, so each result arrives in a single page. */
 const FETCH_SIZE = 5_000
 
+/** Limits how long a write waits for a batch to fill. Requests to other sites stay in flight much longer. */
+const MAX_BATCH_DELAY_MS = 10
+
 const NO_RETRIES = new policies.retry.FallthroughRetryPolicy()
 
 /**
@@ -52,6 +56,7 @@ const NO_RETRIES = new policies.retry.FallthroughRetryPolicy()
  * the idempotent ones.
  */
 export class DriverTables implements TablePort {
+  readonly usesLocalQuorum: boolean
   readonly #client: cassandra.Client
   readonly #connection: Connection
   readonly #levels: ConsistencyLevels
@@ -65,9 +70,9 @@ export class DriverTables implements TablePort {
     this.#connection = connection
     this.#levels = levels
     this.#cql = statements(keyspace)
-    const { write, globalWrite } = levels
-    this.#writes = this.#createBatcher(write)
-    this.#globalWrites = write === globalWrite ? this.#writes : this.#createBatcher(globalWrite)
+    this.usesLocalQuorum = levels.write !== levels.global
+    this.#writes = this.#createBatcher(levels.write)
+    this.#globalWrites = this.usesLocalQuorum ? this.#createBatcher(levels.global) : this.#writes
   }
 
   async readSlot(userId: string, level: ReadLevel): Promise<Slot> {
@@ -103,6 +108,11 @@ export class DriverTables implements TablePort {
     return row && parsePublicRow(row, sessionId)
   }
 
+  async readOwner(sessionId: string): Promise<string | undefined> {
+    const [row] = await this.#readRows(this.#cql.readOwner, [sessionId], this.#levels.read('quorum'))
+    return row && stringColumn(row, 'user_id')
+  }
+
   async write(rows: readonly PlainWrite[], timestampUs: number): Promise<void> {
     const writeStatements = rows.map((row) => plainWriteStatement(this.#cql, row, timestampUs))
     await (rows.some(needsGlobalWrite) ? this.#globalWrites : this.#writes).write(writeStatements)
@@ -119,7 +129,11 @@ export class DriverTables implements TablePort {
         throw toUnavailableError(error)
       }
     }
-    return new WriteBatcher(send, () => this.#turn.end())
+    return new WriteBatcher(
+      send,
+      () => this.#turn.end(),
+      () => sleep(MAX_BATCH_DELAY_MS),
+    )
   }
 
   async readKeepAlives(sessionIds: readonly string[], level: ReadLevel): Promise<Map<string, number>> {
@@ -136,33 +150,36 @@ export class DriverTables implements TablePort {
 
   async readUserPage(userId: string, limit: number, after?: ListPosition): Promise<ListPosition[]> {
     const { userPage, userPageAfter } = this.#cql
-    const rows = await this.#readPage(userPage, userPageAfter, [userId], limit, after)
+    const rows = await this.#readPage(
+      userPage,
+      userPageAfter,
+      [userId],
+      limit,
+      after,
+      this.#levels.read('plain'),
+    )
     return rows.map(parsePosition)
   }
 
   async readActivePage(bucket: Bucket, limit: number, after?: ListPosition): Promise<ActiveEntry[]> {
     const { activePage, activePageAfter } = this.#cql
     const key = [bucket.region, bucket.hour, bucket.shard]
-    const rows = await this.#readPage(activePage, activePageAfter, key, limit, after)
+    const rows = await this.#readPage(activePage, activePageAfter, key, limit, after, this.#levels.global)
     return rows.map(parseActiveEntry)
   }
 
   async countActive({ region, hour, shard }: Bucket): Promise<number> {
-    const [row] = await this.#readRows(
-      this.#cql.countActive,
-      [region, hour, shard],
-      this.#levels.read('plain'),
-    )
+    const [row] = await this.#readRows(this.#cql.countActive, [region, hour, shard], this.#levels.global)
     return countColumn(row, 'members')
   }
 
   async readHours(region: string): Promise<number[]> {
-    const rows = await this.#readRows(this.#cql.readHours, [region], this.#levels.read('plain'))
+    const rows = await this.#readRows(this.#cql.readHours, [region], this.#levels.global)
     return rows.map((row) => countColumn(row, 'hour'))
   }
 
   async readRegions(): Promise<string[]> {
-    const rows = await this.#readRows(this.#cql.readRegions, [], this.#levels.read('plain'))
+    const rows = await this.#readRows(this.#cql.readRegions, [], this.#levels.global)
     return rows.map((row) => stringColumn(row, 'region') ?? '')
   }
 
@@ -214,8 +231,8 @@ export class DriverTables implements TablePort {
     key: readonly unknown[],
     limit: number,
     after: ListPosition | undefined,
+    level: cassandra.types.consistencies,
   ): Promise<cassandra.types.Row[]> {
-    const level = this.#levels.read('plain')
     if (!after) return this.#readRows(firstPage, [...key, limit], level)
     return this.#readRows(laterPage, [...key, new Date(after.startedAtMs), after.sessionId, limit], level)
   }
@@ -264,5 +281,5 @@ class EventLoopTurn {
 
 /** Returns whether other data centers must see the row when they read at QUORUM. See `ConsistencyLevels`. */
 function needsGlobalWrite({ table }: PlainWrite): boolean {
-  return table === 'user_sessions' || table === 'session_keep_alives' || table === 'sessions'
+  return table === 'user_sessions' || table === 'session_keep_alives' || table === 'session_owners'
 }

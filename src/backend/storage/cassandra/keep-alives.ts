@@ -1,7 +1,7 @@
 import { assert } from '../../../base/errors.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
-import { expiresAtMs, expireIfDue, type TrackedSession } from '../../sessions/decide.ts'
-import type { ActiveSession, Session, SessionRules } from '../../sessions/session.ts'
+import { expireIfDue, type TrackedSession } from '../../sessions/decide.ts'
+import type { Session, SessionRules } from '../../sessions/session.ts'
 import { boundedMap, type Call } from './call.ts'
 import type { AuthorityRow, TablePort } from './table-port.ts'
 
@@ -15,6 +15,8 @@ const MIN_ROW_TTL_SECONDS = 24 * 3_600
 const MICROSECONDS_PER_MS = 1_000
 const KEYS_PER_READ = 100
 const READ_CONCURRENCY = 4
+/** A session that is evicted from the cache only needs a marker sooner. */
+const MAX_CACHED_SESSIONS = 2 ** 17
 
 /**
  * Stores players' keep-alives. A keep-alive is normally an unconditional write, and a server reads it at
@@ -24,13 +26,16 @@ const READ_CONCURRENCY = 4
  * therefore also sets a marker (`kept_by`) in `user_sessions` with a conditional write. The write that
  * expires a session requires an unchanged marker, so it fails if the read missed the keep-alive.
  *
- * For this purpose, the expiry time is computed from the last marker, or from the session's start if there is
- * no marker. Keep-alives without a marker are ignored, because a concurrent expiry may have missed them.
+ * For this purpose, the expiry time is computed from the last confirmed keep-alive: the last marker, or the
+ * last keep-alive that this server acknowledged. Other keep-alives are ignored, because a concurrent expiry
+ * may have missed them. A player who keeps renewing through one server therefore needs no marker.
  */
 export class KeepAlives {
   readonly #tables: TablePort
   readonly #rules: SessionRules
   readonly #runtime: Runtime
+  /** The last keep-alive that this server acknowledged for each session, least recently renewed first. */
+  readonly #acknowledgedMs = new Map<string, number>()
 
   constructor(tables: TablePort, rules: SessionRules, runtime: Runtime) {
     this.#tables = tables
@@ -49,6 +54,13 @@ export class KeepAlives {
    */
   async lastSeen(session: Session, atMs: number, call: Call): Promise<TrackedSession> {
     if (!this.#needsKeepAlive(session, atMs)) return { session }
+    if (this.#tables.usesLocalQuorum) {
+      // Any recent keep-alive shows that the session is alive. Only an expiry needs the other sites.
+      const local = await call.read(() => this.#tables.readKeepAlives([session.sessionId], 'plain'))
+      const lastSeenMs = local.get(session.sessionId)
+      if (lastSeenMs !== undefined && !expireIfDue({ session, lastSeenMs }, atMs, this.#rules))
+        return { session, lastSeenMs }
+    }
     const [tracked = { session }] = await this.lastSeenAll([session], atMs, call)
     return tracked
   }
@@ -78,26 +90,40 @@ export class KeepAlives {
     return expireIfDue({ session }, atMs, this.#rules) !== undefined
   }
 
+  /** Writes a keep-alive. Call `confirm` before acknowledging it. */
+  async write(sessionId: string, seenAtMs: number, call: Call): Promise<void> {
+    const ttlSeconds = Math.max(MIN_ROW_TTL_SECONDS, Math.ceil((2 * this.#rules.ttlMs) / 1000))
+    const keepAlive = { table: 'session_keep_alives', sessionId, seenAtMs, ttlSeconds } as const
+    await call.write(() => this.#tables.write([keepAlive], seenAtMs * MICROSECONDS_PER_MS))
+  }
+
   /**
-   * Writes a keep-alive and returns false if the session has ended. `now` holds the same instant on the wall
-   * clock (`nowMs`) and on the monotonic clock (`startedMs`).
+   * Ensures that no expiry can miss the keep-alive that was just written. Returns false if the session has
+   * ended. `now` holds the same instant on the wall clock (`nowMs`) and on the monotonic clock (`startedMs`).
    */
-  async record(
+  async confirm(
     row: AuthorityRow,
-    session: ActiveSession,
     seenAtMs: number,
     now: { readonly nowMs: number; readonly startedMs: number },
     call: Call,
   ): Promise<boolean> {
-    const { sessionId } = session
-    const ttlSeconds = Math.max(MIN_ROW_TTL_SECONDS, Math.ceil((2 * this.#rules.ttlMs) / 1000))
-    const keepAlive = { table: 'session_keep_alives', sessionId, seenAtMs, ttlSeconds } as const
-    await call.write(() => this.#tables.write([keepAlive], seenAtMs * MICROSECONDS_PER_MS))
+    const { sessionId, status } = row.session
+    if (status !== 'active') return false
     const writtenMs = now.nowMs + this.#runtime.monotonicNowMs() - now.startedMs
-    const expiryMs = expiresAtMs(lastConfirmedKeepAlive(row, session), this.#rules) ?? Infinity
-    if (writtenMs < expiryMs - this.marginMs) return true
-    // The marker includes this keep-alive's time, which `lastConfirmedKeepAlive` reads back.
-    return this.#markKeptAlive(row, `${this.#runtime.newId()}@${seenAtMs}`, call)
+    const confirmedMs = Math.max(markedAtMs(row), this.#acknowledgedMs.get(sessionId) ?? 0)
+    const isAlive =
+      writtenMs < confirmedMs + this.#rules.ttlMs - this.marginMs ||
+      (await this.#markKeptAlive(row, `${this.#runtime.newId()}@${seenAtMs}`, call))
+    if (isAlive) this.#remember(sessionId, Math.max(confirmedMs, seenAtMs))
+    return isAlive
+  }
+
+  #remember(sessionId: string, seenAtMs: number): void {
+    this.#acknowledgedMs.delete(sessionId)
+    this.#acknowledgedMs.set(sessionId, seenAtMs)
+    if (this.#acknowledgedMs.size <= MAX_CACHED_SESSIONS) return
+    const [oldest = ''] = this.#acknowledgedMs.keys()
+    this.#acknowledgedMs.delete(oldest)
   }
 
   /**
@@ -119,10 +145,7 @@ export class KeepAlives {
   }
 }
 
-function lastConfirmedKeepAlive(
-  { keptBy }: AuthorityRow,
-  session: ActiveSession,
-): TrackedSession<ActiveSession> {
-  const markedMs = Number(keptBy?.split('@')[1] ?? Number.NaN)
-  return Number.isFinite(markedMs) ? { session, lastSeenMs: markedMs } : { session }
+/** Returns the keep-alive time in the row's marker, or the session's start time if there is no marker. */
+function markedAtMs({ keptBy, session }: AuthorityRow): number {
+  return Math.max(session.startedAtMs, Number(keptBy?.split('@')[1]) || 0)
 }

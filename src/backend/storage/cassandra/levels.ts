@@ -26,14 +26,16 @@ export interface ConsistencyLevels {
    */
   readonly write: cassandra.types.consistencies
   /**
-   * The level for writes that QUORUM reads in every data center must see. LOCAL_QUORUM is not enough, because
-   * a read from another data center may query different replicas.
+   * Like `write`, but at least QUORUM, for rows that every data center must see:
    *
-   * Keep-alives use this level because another data center may expire the session. Unconditional session
-   * inserts use it because a conditional start must detect those sessions. Writes to `sessions` use it
-   * because readers treat a missing row as a nonexistent session.
+   * - Keep-alives, because another data center may expire the session.
+   * - Unconditional session inserts, because a conditional start must detect those sessions.
+   * - Session owners, because a lookup treats a missing row as a nonexistent session.
+   *
+   * The lists of active sessions are read at this level. Cassandra discards their hints after seconds, so a
+   * data center that was cut off lacks some of their rows until a repair.
    */
-  readonly globalWrite: cassandra.types.consistencies
+  readonly global: cassandra.types.consistencies
   readonly serial: cassandra.types.consistencies
   /** The level for reads whose result is verified by a later statement. */
   readonly lookup: cassandra.types.consistencies
@@ -48,7 +50,7 @@ export function consistencyLevels(options: CassandraOptions): ConsistencyLevels 
   const reads = { plain: atLeastQuorum, quorum: consistencies.quorum, serial }
   return {
     write: atLeastQuorum,
-    globalWrite: atLeastQuorum === consistencies.localQuorum ? consistencies.quorum : atLeastQuorum,
+    global: atLeastQuorum === consistencies.localQuorum ? consistencies.quorum : atLeastQuorum,
     serial,
     // ANY is valid only for writes.
     lookup: consistency === 'ANY' ? consistencies.one : LEVELS[consistency],

@@ -209,7 +209,7 @@ export class CassandraPlayerStore implements PlayerStore {
   async #execute(query: string, params: unknown[]): Promise<void> {
     try {
       const { client, levels } = this.#deps
-      const options = { prepare: true, consistency: levels.globalWrite, isIdempotent: true }
+      const options = { prepare: true, consistency: levels.global, isIdempotent: true }
       await client.execute(query, params, options)
     } catch (error) {
       throw toUnavailableError(error)

@@ -68,11 +68,11 @@ export class Repair {
       if (!confirmedRow) return
       const { session } = confirmedRow
       const present = await call.read(() => this.#deps.tables.readPublicRow(sessionId, 'quorum'))
-      if (!present) return this.#deps.derived.write(session)
+      if (!present) return this.#deps.derived.rewrite(session)
       // A normal write replaces only a row with a lower timestamp. A duplicate start may have left a higher
       // one.
       const canOverwrite = present.writtenAtUs < derivedTimestampUs(session)
-      if (canOverwrite && isStale(present, session)) return this.#deps.derived.write(session)
+      if (canOverwrite && isStale(present, session)) return this.#deps.derived.rewrite(session)
       if (present.userId !== userId || !conflicts(present, session)) return
       const raisedRow = await this.#deps.authority.raiseVersionAbove(present, confirmedRow, call)
       if (raisedRow) await this.#deps.derived.write(raisedRow)

@@ -123,6 +123,14 @@ const SCHEMA_STEPS: readonly SchemaStep[] = [
         `WITH CLUSTERING ORDER BY (score DESC, at ASC, player_id ASC) AND ${FAST_TOMBSTONE_PURGE}`,
     ],
   },
+  {
+    step: 9,
+    name: 'session owners',
+    // Older sessions need no owner row, because their `sessions` rows were written at QUORUM.
+    statements: (keyspace) => [
+      `CREATE TABLE IF NOT EXISTS ${keyspace}.session_owners (session_id text PRIMARY KEY, user_id text)`,
+    ],
+  },
 ]
 
 /** The tables that record completed migrations and the settings that all servers share. */

@@ -30,7 +30,7 @@ export class CassandraServerRegistry implements ServerRegistry {
     const query = `INSERT INTO ${this.#table} (book, name, entry) VALUES (?, ?, ?) USING TTL ?`
     await this.#client.execute(query, [PARTITION, name, entry, Math.ceil(ttlMs / 1000)], {
       prepare: true,
-      consistency: this.#levels.globalWrite,
+      consistency: this.#levels.global,
       isIdempotent: true,
     })
   }
@@ -52,7 +52,7 @@ export class CassandraServerRegistry implements ServerRegistry {
     const query = `UPDATE ${this.#table} SET entry = ? WHERE book = ? AND name = ? IF entry != ?`
     await this.#client.execute(query, [entry, PARTITION, name, entry], {
       prepare: true,
-      consistency: this.#levels.globalWrite,
+      consistency: this.#levels.global,
       serialConsistency: this.#levels.serial,
       isIdempotent: true,
     })

@@ -45,15 +45,14 @@ import { KeepAlives } from './keep-alives.ts'
 import type { RegionTable } from './region-table.ts'
 import { isStale, Repair, RepairSweep, type SweepOptions } from './repair.ts'
 import { type ReadRules, RulesWatcher } from './rules.ts'
+import { writeOwners } from './session-owners.ts'
 import { SessionResolver } from './session-resolver.ts'
-import { type AuthorityRow, INSERT_TIMESTAMP_US, type PublicRow, type TablePort } from './table-port.ts'
+import { type AuthorityRow, INSERT_TIMESTAMP_US, type TablePort } from './table-port.ts'
 import { UserAuthority } from './user-authority.ts'
 import { UserQueue } from './user-queue.ts'
 
 /** How long `close` waits for calls and writes that are in flight. */
 const CLOSE_WAIT_MS = 10_000
-/** Longer session IDs are treated as not found without a query, because Cassandra rejects keys over 64 KiB. */
-const MAX_SESSION_ID_LENGTH = 256
 /** The readiness check reads this user ID, which is never written. */
 const READINESS_USER_ID = ' readiness check'
 
@@ -166,7 +165,7 @@ export class SessionRepository implements SessionStore {
     owner?: string,
   ): Promise<ExitResult | undefined> {
     return this.#runCall('ending the session', deadline, async (call) => {
-      const row = await this.#publicRow(sessionId, owner, call)
+      const row = await this.#resolver.findRow(sessionId, owner, call)
       if (!row) return undefined
       const expiryNowMs = this.#expiryNowMs(nowMs)
       const end = (tracked: TrackedSession) => {
@@ -191,9 +190,11 @@ export class SessionRepository implements SessionStore {
     return this.#runCall('keeping the session alive', deadline, async (call) => {
       this.#rulesWatcher?.throwIfChanged()
       const startedMs = this.#runtime.monotonicNowMs()
-      const row = await this.#publicRow(sessionId, owner, call)
+      const row = await this.#resolver.findRow(sessionId, owner, call)
       if (!row) return undefined
       const expiryNowMs = this.#expiryNowMs(nowMs)
+      if (this.#rules.ttlMs === 0)
+        return { session: await this.#resolver.currentState(row, expiryNowMs, call) }
       const checkExpiryAtMs = nowMs + this.#keepAlives.marginMs
       const end = (tracked: TrackedSession) => expireIfDue(tracked, expiryNowMs, this.#rules)
       const resolved = await this.#resolver.resolve(row, checkExpiryAtMs, end, call)
@@ -201,10 +202,14 @@ export class SessionRepository implements SessionStore {
       const { session } = decision
       const expiryMs = decision.kind === 'alive' ? expiresAtMs(decision, this.#rules) : undefined
       if (decision.kind !== 'alive' || expiryMs === undefined) return { session }
-      const { lastSeenMs, session: active } = decision
-      const now = { nowMs, startedMs }
-      const isAlive = await this.#keepAlives.record(resolved.row, active, lastSeenMs, now, call)
-      if (isAlive) return { session, expiresAtMs: expiryMs }
+      // A local read may have missed an exit or a move at another site. Check while the write is in flight.
+      const [, latest] = await Promise.all([
+        this.#keepAlives.write(sessionId, decision.lastSeenMs, call),
+        this.#tables.usesLocalQuorum ? this.#authority.confirm(row.userId, sessionId, call) : undefined,
+      ])
+      const current = latest ?? resolved.row
+      const isAlive = await this.#keepAlives.confirm(current, decision.lastSeenMs, { nowMs, startedMs }, call)
+      if (isAlive) return { session: current.session, expiresAtMs: expiryMs }
       return { session: await this.#resolver.currentState(row, expiryNowMs, call) }
     })
   }
@@ -212,7 +217,7 @@ export class SessionRepository implements SessionStore {
   move(sessionId: string, command: MoveCommand, deadline: Deadline): Promise<MoveResult | undefined> {
     return this.#runCall('moving the session', deadline, async (call) => {
       this.#rulesWatcher?.throwIfChanged()
-      const row = await this.#publicRow(sessionId, undefined, call)
+      const row = await this.#resolver.findRow(sessionId, undefined, call)
       if (!row) return undefined
       const expiryNowMs = this.#expiryNowMs(command.nowMs)
       const move = async (tracked: TrackedSession) => {
@@ -238,7 +243,7 @@ export class SessionRepository implements SessionStore {
 
   find(sessionId: string, nowMs: number, deadline: Deadline, owner?: string): Promise<Session | undefined> {
     return this.#runCall('looking up the session', deadline, async (call) => {
-      const row = await this.#publicRow(sessionId, owner, call)
+      const row = await this.#resolver.findRow(sessionId, owner, call)
       return row && (await this.#resolver.currentState(row, this.#expiryNowMs(nowMs), call))
     })
   }
@@ -349,7 +354,12 @@ export class SessionRepository implements SessionStore {
     assert(decision.kind === 'create', 'a start without a conflict must create a session')
     const { session } = decision
     const inserted = { session, startedBy: this.#runtime.newId() }
-    await call.write(() => this.#tables.write([{ table: 'user_sessions', inserted }], INSERT_TIMESTAMP_US))
+    await call.write(async () => {
+      await Promise.all([
+        this.#tables.write([{ table: 'user_sessions', inserted }], INSERT_TIMESTAMP_US),
+        writeOwners(this.#tables, [session]),
+      ])
+    })
     await this.#derived.write(session)
     return { outcome: 'created', session }
   }
@@ -363,14 +373,5 @@ export class SessionRepository implements SessionStore {
     }
     await this.#resolver.currentState(row, expiryNowMs, call)
     return true
-  }
-
-  /** Returns the `sessions` row, or undefined if the row is missing or `owner` is set to a different user. */
-  async #publicRow(sessionId: string, owner: string | undefined, call: Call): Promise<PublicRow | undefined> {
-    const hasValidLength = sessionId.length > 0 && sessionId.length <= MAX_SESSION_ID_LENGTH
-    if (!hasValidLength || !sessionId.isWellFormed()) return undefined
-    const read = (level: 'plain' | 'quorum') => call.read(() => this.#tables.readPublicRow(sessionId, level))
-    const row = (await read('plain')) ?? (await read('quorum'))
-    return owner === undefined || row?.userId === owner ? row : undefined
   }
 }

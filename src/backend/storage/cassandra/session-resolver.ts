@@ -3,12 +3,14 @@ import { expireIfDue } from '../../sessions/decide.ts'
 import type { ListPosition, SessionPage, StoreEvents, UserSessionsQuery } from '../../sessions/ports.ts'
 import type { Session, SessionRules } from '../../sessions/session.ts'
 import { boundedMap, type Call } from './call.ts'
-import type { DerivedRows } from './derived-rows.ts'
+import { type DerivedRows, derivedTimestampUs } from './derived-rows.ts'
 import type { KeepAlives } from './keep-alives.ts'
 import { conflicts, type Repair } from './repair.ts'
 import type { AuthorityRow, PublicRow, TablePort } from './table-port.ts'
 import type { NextState, ResolvedSession, UserAuthority } from './user-authority.ts'
 
+/** Longer session IDs are treated as not found without a query, because Cassandra rejects keys over 64 KiB. */
+const MAX_SESSION_ID_LENGTH = 256
 const EXPIRY_CONCURRENCY = 8
 /** Each check can take several round trips between sites, so a full page of 200 gets only two rounds. */
 const CHECK_CONCURRENCY = 100
@@ -41,9 +43,39 @@ export class SessionResolver {
     await Promise.all(changedSessions.map((session) => derived.write(session)))
   }
 
-  /** Takes a `sessions` row, which may be stale, and returns the session's state from `user_sessions`. */
+  /** Returns the `sessions` row, or undefined if there is no such session or `owner` is a different user. */
+  async findRow(sessionId: string, owner: string | undefined, call: Call): Promise<PublicRow | undefined> {
+    const hasValidLength = sessionId.length > 0 && sessionId.length <= MAX_SESSION_ID_LENGTH
+    if (!hasValidLength || !sessionId.isWellFormed()) return undefined
+    const { tables } = this.#deps
+    const row =
+      (await call.read(() => tables.readPublicRow(sessionId, 'plain'))) ??
+      (await this.#findRowAtAnySite(sessionId, call))
+    return owner === undefined || row?.userId === owner ? row : undefined
+  }
+
+  /** Also rebuilds the derived rows of a session if they never left the site that wrote them. */
+  async #findRowAtAnySite(sessionId: string, call: Call): Promise<PublicRow | undefined> {
+    const { tables, authority, derived } = this.#deps
+    const [row, userId] = await Promise.all([
+      call.read(() => tables.readPublicRow(sessionId, 'quorum')),
+      call.read(() => tables.readOwner(sessionId)),
+    ])
+    if (row || userId === undefined) return row
+    const session = (await authority.confirm(userId, sessionId, call))?.session
+    if (!session) return undefined
+    await derived.rewrite(session)
+    const exitedAtMs = session.status === 'active' ? undefined : session.exitedAtMs
+    return { ...session, exitedAtMs, writtenAtUs: derivedTimestampUs(session) }
+  }
+
+  /**
+   * Takes a `sessions` row, which may be stale, and returns the session's state from `user_sessions`. The
+   * result includes every acknowledged change.
+   */
   async currentState(row: PublicRow, expiryNowMs: number, call: Call): Promise<Session> {
-    return (await this.resolve(row, expiryNowMs, this.#expireAt(expiryNowMs), call)).session
+    const requireLatest = this.#deps.tables.usesLocalQuorum
+    return (await this.resolve(row, expiryNowMs, this.#expireAt(expiryNowMs), call, requireLatest)).session
   }
 
   /**

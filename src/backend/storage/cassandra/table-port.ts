@@ -9,6 +9,12 @@ import type { ActiveSession, Move, Session } from '../../sessions/session.ts'
  * take effect at any later time. Plain writes have explicit timestamps, so they are safe to retry.
  */
 export interface TablePort {
+  /**
+   * True if the local site alone acknowledges derived rows, commits conditional writes and serves `plain`
+   * reads. A `plain` read can then miss any change that another site has acknowledged.
+   */
+  readonly usesLocalQuorum: boolean
+
   readSlot(userId: string, level: ReadLevel): Promise<Slot>
   /** Reads the given sessions of one user, along with the user's slot, as one consistent snapshot. */
   readUserSessions(userId: string, sessionIds: readonly string[], level: ReadLevel): Promise<UserView>
@@ -21,6 +27,8 @@ export interface TablePort {
   markKept(row: AuthorityRow, keptBy: string): Promise<DecisionOutcome>
 
   readPublicRow(sessionId: string, level: ReadLevel): Promise<PublicRow | undefined>
+  /** Returns the user ID in `session_owners`. The read sees every acknowledged write from any site. */
+  readOwner(sessionId: string): Promise<string | undefined>
   /**
    * Writes each row independently. If the call fails, any of the rows may still be written, now or later.
    * When two writes touch the same cell, the higher timestamp wins regardless of arrival order.
@@ -33,6 +41,7 @@ export interface TablePort {
   readMoves(sessionId: string, limit: number): Promise<readonly Move[]>
   /** Returns the user's sessions newest first, starting after the cursor. */
   readUserPage(userId: string, limit: number, after?: ListPosition): Promise<readonly ListPosition[]>
+  /** This read and the next three use at least QUORUM. See `ConsistencyLevels.global`. */
   readActivePage(bucket: Bucket, limit: number, after?: ListPosition): Promise<readonly ActiveEntry[]>
   countActive(bucket: Bucket): Promise<number>
   /** Returns the hours in which the region may have active sessions, newest first. */
@@ -49,7 +58,7 @@ export interface TablePort {
  * A `plain` read may be stale.
  *
  * A `quorum` read sees every acknowledged write, except LOCAL_QUORUM writes from other data centers.
- * Keep-alives and unconditional session inserts never use LOCAL_QUORUM, so a `quorum` read always sees them.
+ * Keep-alives, owners and unconditional session inserts never use LOCAL_QUORUM, so a `quorum` read sees them.
  *
  * A `serial` read sees every acknowledged conditional write, and completes conditional writes in progress.
  */
@@ -163,6 +172,8 @@ export const INSERT_TIMESTAMP_US = 1
 export type PlainWrite =
   /** Inserts a session with the timestamp `INSERT_TIMESTAMP_US`. The user's slot is not changed. */
   | { readonly table: 'user_sessions'; readonly inserted: AuthorityRow }
+  /** See `writeOwners`. */
+  | { readonly table: 'session_owners'; readonly sessionId: string; readonly userId: string }
   /** The write timestamp is `seenAtMs` in microseconds, so the latest keep-alive wins. */
   | {
       readonly table: 'session_keep_alives'

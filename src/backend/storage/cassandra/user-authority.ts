@@ -18,6 +18,7 @@ import {
 import type { Call } from './call.ts'
 import { endedBySuccessor, sessionFromPublicRow } from './imported-sessions.ts'
 import type { KeepAlives } from './keep-alives.ts'
+import { writeOwners } from './session-owners.ts'
 import { SlotPredictor } from './slot-predictor.ts'
 import {
   type AuthorityRow,
@@ -123,7 +124,7 @@ export class UserAuthority {
           const to = { ...row, session, endedBy: operation }
           const slot = this.#slotChange(session, view.slot, isSerialRead)
           const ifVersion = row.session.version
-          const outcome = await call.decide(() => this.#tables.decide({ to, ifVersion, slot }))
+          const outcome = await this.#decide({ to, ifVersion, slot }, call)
           if (outcome.kind === 'applied') {
             if (slot.kind === 'free') this.#predictor.recordEnd(userId, sessionId)
             return { row: to, tracked: { session }, didChange: true }
@@ -168,8 +169,19 @@ export class UserAuthority {
       version: Math.max(version + 1, minOverwritingVersion, (conflicting.version ?? 0) + 1),
     }
     const decision = { to: { ...row, session }, ifVersion: version, slot: { kind: 'keep' } } as const
-    const outcome = await call.decide(() => this.#tables.decide(decision))
+    const outcome = await this.#decide(decision, call)
     return outcome.kind === 'applied' ? session : undefined
+  }
+
+  /** Sends a conditional batch. The owner rows are written in parallel, so they add no latency. */
+  async #decide(decision: Decision, call: Call): Promise<DecisionOutcome> {
+    const sessions = [decision.to, decision.sessionToEnd].flatMap((row) => row?.session ?? [])
+    const [outcome] = await Promise.all([
+      call.decide(() => this.#tables.decide(decision)),
+      // An owner row alone changes nothing that a client can see, so it is retried like a read.
+      this.#tables.usesLocalQuorum && call.read(() => writeOwners(this.#tables, sessions)),
+    ])
+    return outcome
   }
 
   #readUserView(userId: string, sessionId: string, level: ReadLevel, call: Call): Promise<UserView> {
@@ -199,7 +211,7 @@ export class UserAuthority {
       const sessionToEnd = kind === 'create' ? decision.sessionToEnd : undefined
       if (sessionToEnd) maybeEndedIds.add(sessionToEnd.sessionId)
       const batch = this.#buildStartDecision(snapshot, session, sessionToEnd, operation)
-      const outcome = await call.decide(() => this.#tables.decide(batch))
+      const outcome = await this.#decide(batch, call)
       if (outcome.kind === 'applied') {
         this.#predictor.record(command.userId, snapshot.slot)
         const result = {
@@ -288,7 +300,8 @@ export class UserAuthority {
     // An `existingOnly` start may send no conditional batch to verify a prediction, so read the actual state.
     if (command.existingOnly) return this.#readSnapshot(command, undefined, call)
     if (!this.#usesSlot) return NO_SESSIONS
-    const predictedSlot = this.#predictor.predict(command.userId)
+    // A wrong prediction costs a round trip between sites, whereas a local read costs almost nothing.
+    const predictedSlot = !this.#tables.usesLocalQuorum && this.#predictor.predict(command.userId)
     if (predictedSlot) return { ...NO_SESSIONS, slot: predictedSlot }
     const slot = await call.read(() => this.#tables.readSlot(command.userId, 'plain'))
     this.#predictor.record(command.userId, slot)
@@ -359,9 +372,7 @@ export class UserAuthority {
       const session = isReplaced ? endedBySuccessor(importedSession, active.session) : importedSession
       const takesSlot = session.status === 'active' && this.#usesSlot
       const slot: SlotChange = takesSlot ? { kind: 'take', expectedSlot } : { kind: 'keep' }
-      const outcome = await call.decide(() =>
-        this.#tables.decide({ to: { session, startedBy: operation }, slot }),
-      )
+      const outcome = await this.#decide({ to: { session, startedBy: operation }, slot }, call)
       if (outcome.kind === 'applied') return session
     }
   }

@@ -1,6 +1,6 @@
 import type { Statement } from './cql.ts'
 
-/** Once this many requests are in flight, further requests are sent only with full batches. */
+/** Once this many requests are in flight, a partial batch waits briefly for more rows. */
 const TARGET_CONCURRENCY = 4
 /** Cassandra logs a warning for batches that touch more than ten partitions. */
 const MAX_BATCH_ROWS = 10
@@ -19,15 +19,22 @@ interface Write {
 export class WriteBatcher {
   readonly #send: (rows: readonly Statement[]) => Promise<void>
   readonly #endOfTurn: () => Promise<void>
+  readonly #maxDelay: () => Promise<void>
   readonly #queue: Write[] = []
   #queuedRows = 0
   #inFlight = 0
+  #isDelaying = false
 
   /**
    * `endOfTurn` must resolve at the end of the current event loop turn, so that a turn's writes share a
-   * batch.
+   * batch. `maxDelay` resolves when a partial batch has waited long enough.
    */
-  constructor(send: (rows: readonly Statement[]) => Promise<void>, endOfTurn: () => Promise<void>) {
+  constructor(
+    send: (rows: readonly Statement[]) => Promise<void>,
+    endOfTurn: () => Promise<void>,
+    maxDelay: () => Promise<void>,
+  ) {
+    this.#maxDelay = maxDelay
     this.#send = send
     this.#endOfTurn = endOfTurn
   }
@@ -40,13 +47,21 @@ export class WriteBatcher {
     })
   }
 
-  /** Sends the queued writes. If too many requests are in flight, a partial batch stays in the queue. */
+  /** Sends the queued writes. If too many requests are in flight, a partial batch is delayed. */
   #flush(): void {
     while (
       this.#queue.length > 0 &&
       (this.#inFlight < TARGET_CONCURRENCY || this.#queuedRows >= MAX_BATCH_ROWS)
     )
       void this.#sendBatch(this.#takeBatch())
+    if (this.#queue.length > 0 && !this.#isDelaying) void this.#flushAfterDelay()
+  }
+
+  async #flushAfterDelay(): Promise<void> {
+    this.#isDelaying = true
+    await this.#maxDelay()
+    this.#isDelaying = false
+    while (this.#queue.length > 0) void this.#sendBatch(this.#takeBatch())
   }
 
   #takeBatch(): Write[] {

@@ -28,6 +28,8 @@ interface Timestamped<T> {
 
 /** The tables in memory, with faults on demand. A `late` decision waits until `deliver` brings it. */
 export class FakeTables implements TablePort {
+  usesLocalQuorum = false
+  readonly owners = new Map<string, string>()
   readonly faults: Fault[] = []
   readonly statements: string[] = []
   readonly rows = new Map<string, AuthorityRow>()
@@ -127,6 +129,11 @@ export class FakeTables implements TablePort {
     return { sessionId, userId, region, startedAtMs, status, exitedAtMs, version, writtenAtUs }
   }
 
+  async readOwner(sessionId: string): Promise<string | undefined> {
+    this.statements.push('owner')
+    return this.owners.get(sessionId)
+  }
+
   async write(rows: readonly PlainWrite[], timestampUs: number): Promise<void> {
     for (const row of rows) this.statements.push(`write ${row.table}`)
     if (this.failWrites > 0) {
@@ -138,6 +145,7 @@ export class FakeTables implements TablePort {
 
   #write(row: PlainWrite, timestampUs: number): void {
     this.written.push({ row, timestampUs })
+    if (row.table === 'session_owners') this.owners.set(row.sessionId, row.userId)
     if (row.table === 'session_keep_alives') {
       const present = this.keepAlives.get(row.sessionId) ?? 0
       this.keepAlives.set(row.sessionId, Math.max(present, row.seenAtMs))

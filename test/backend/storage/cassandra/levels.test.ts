@@ -22,7 +22,7 @@ describe('levels', () => {
   it('[CAS-31] rows that other data centres read at QUORUM are never written at a lower level', () => {
     for (const consistency of CONSISTENCIES) {
       const of = consistencyLevels({ ...options, consistency })
-      expect([consistencies.quorum, consistencies.eachQuorum, consistencies.all]).toContain(of.globalWrite)
+      expect([consistencies.quorum, consistencies.eachQuorum, consistencies.all]).toContain(of.global)
       expect(of.read('quorum')).toBe(consistencies.quorum)
     }
   })

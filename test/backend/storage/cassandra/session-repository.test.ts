@@ -213,7 +213,7 @@ describe('session repository', () => {
 
   it('[CAS-25] a lookup that misses is repeated at QUORUM', async () => {
     await runToCompletion(repository.find('s9', 1_000, runtime.deadline(DEADLINE_MS)))
-    expect(tables.statements).toEqual(['public plain', 'public quorum'])
+    expect(tables.statements).toEqual(['public plain', 'public quorum', 'owner'])
   })
 
   it('[SES-31] a move that changes nothing has read the present state, not a stale one', async () => {

@@ -10,6 +10,7 @@ describe('joint writes', () => {
   /** The rows of each request, and what answers it. */
   let requests: { readonly rows: readonly string[]; respond: (error?: Error) => void }[]
   let writes: WriteBatcher
+  let endDelay: () => void
 
   beforeEach(() => {
     requests = []
@@ -18,7 +19,11 @@ describe('joint writes', () => {
         const respond = (error?: Error) => (error ? reject(error) : resolve())
         requests.push({ rows: rows.map(({ query }) => query), respond })
       })
-    writes = new WriteBatcher(send, () => endOfTurn())
+    writes = new WriteBatcher(
+      send,
+      () => endOfTurn(),
+      () => new Promise((resolve) => (endDelay = resolve)),
+    )
   })
 
   const write = (...rows: string[]) => writes.write(rows.map((query) => ({ query, params: [] })))
@@ -63,6 +68,19 @@ describe('joint writes', () => {
     for (const { respond } of requests.splice(0, 2)) respond()
     await endOfTurn()
     expect(requests.at(-1)?.rows).toEqual(['row 9'])
+    await respondToAll()
+    await Promise.all(written)
+  })
+
+  it('[CAS-40] a partial batch does not wait for slow requests to another site', async () => {
+    const written: Promise<void>[] = []
+    for (const name of ['a', 'b', 'c', 'd', 'e', 'f']) {
+      written.push(write(name))
+      await endOfTurn()
+    }
+    endDelay()
+    await endOfTurn()
+    expect(requests.map(({ rows }) => rows)).toEqual([['a'], ['b'], ['c'], ['d'], ['e', 'f']])
     await respondToAll()
     await Promise.all(written)
   })

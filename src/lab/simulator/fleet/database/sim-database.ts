@@ -30,6 +30,7 @@ export class SimDatabase {
   readonly #active = new ReplicatedTable()
   readonly #hours = new ReplicatedTable()
   readonly #keepAlives = new ReplicatedTable()
+  readonly #owners = new ReplicatedTable()
   readonly #moves = new ReplicatedTable()
 
   user(userId: string): UserPartition {
@@ -60,6 +61,8 @@ export class SimDatabase {
         const expiry = { timestampUs: seenAtMs * MICROSECONDS, expiresAtMs: nowMs + ttlSeconds * 1000 }
         return this.#keepAlives.put(sessionId, ONLY, { ...expiry, cells: { seenAtMs }, visibleAtMs }, nowMs)
       }
+      case 'session_owners':
+        return put(this.#owners, row.sessionId, ONLY, { userId: row.userId })
       case 'sessions': {
         const { userId, sessionId } = row.session
         const cells = { ...toCells(row.session), userId, writtenAtUs: timestampUs }
@@ -136,6 +139,11 @@ export class SimDatabase {
         (cells) => `${partition} ${number(cells['startedAtMs'])} ${asString(cells['sessionId'])}`,
       ),
     )
+  }
+
+  owner(sessionId: string, { replicas, nowMs }: ReadView): string | undefined {
+    const userId = this.#owners.get(sessionId, ONLY, replicas, nowMs)?.['userId']
+    return typeof userId === 'string' ? userId : undefined
   }
 
   keepAlive(sessionId: string, { replicas, nowMs }: ReadView): number | undefined {

@@ -70,6 +70,10 @@ export class SimTables implements TablePort {
     this.#deps = deps
   }
 
+  get usesLocalQuorum(): boolean {
+    return this.#quorum === 'LOCAL_QUORUM'
+  }
+
   readSlot(userId: string, level: ReadLevel): Promise<Slot> {
     return this.#read('read slot', () => {
       const { replicas, nowMs } = this.#readView(userId, level)
@@ -102,6 +106,12 @@ export class SimTables implements TablePort {
       const replicas = level === 'plain' ? pickReplicas(random, consistency, dc) : this.#replicas(level)
       return database.publicRow(sessionId, this.#view(replicas))
     })
+  }
+
+  readOwner(sessionId: string): Promise<string | undefined> {
+    return this.#read('read public row', () =>
+      this.#deps.database.owner(sessionId, this.#view(this.#replicas('quorum'))),
+    )
   }
 
   write(rows: readonly PlainWrite[], timestampUs: number): Promise<void> {
@@ -320,7 +330,7 @@ export class SimTables implements TablePort {
 
 /** Rows that others read at QUORUM; `DriverTables` writes them at that level too. */
 function isForAll({ table }: PlainWrite): boolean {
-  return table === 'user_sessions' || table === 'session_keep_alives' || table === 'sessions'
+  return table === 'user_sessions' || table === 'session_keep_alives' || table === 'session_owners'
 }
 
 function describeStatement(statement: Conditional): string {
