@@ -1,6 +1,8 @@
 import { signal } from '@preact/signals'
+import type { TokenProblem } from '../../src/backend/console/i18n/messages.ts'
 import type { Cluster, ConsoleEvent, ConsoleMessage, DemoState } from '../../src/backend/console/state.ts'
 import type { MeshView } from '../../src/backend/regions/mesh-port.ts'
+import { strings } from './language.ts'
 
 /** What the server has told. All of it stays when the connection is lost, with its age. */
 export const cluster = signal<Cluster | undefined>(undefined)
@@ -10,12 +12,20 @@ export const views = signal<readonly MeshView[]>([])
 export const link = signal<'connecting' | 'live' | 'lost' | 'refused'>('connecting')
 export const lastMessageAtMs = signal(0)
 
+const TOKEN_KEY = 'gamemesh operator token'
+export const token = signal(sessionStorage.getItem(TOKEN_KEY) ?? '')
+/**
+ * Why the current view needs a different token. An open cluster accepts the WebSocket without a token, but still requires one
+ * for operator requests.
+ */
+export const tokenProblem = signal<TokenProblem | undefined>(undefined)
+window.addEventListener('hashchange', () => (tokenProblem.value = undefined))
+
 const INITIAL_BACKOFF_MS = 250
 const MAX_BACKOFF_MS = 4_000
 /** The server says something every five seconds at least. */
 const IDLE_TIMEOUT_MS = 12_000
 const UNAUTHORIZED_CLOSE_CODE = 4401
-const TOKEN_KEY = 'gamemesh operator token'
 
 let socket: WebSocket | undefined
 let backoffMs = INITIAL_BACKOFF_MS
@@ -30,7 +40,7 @@ export function connectToServer(): void {
   aliveAtMs = Date.now()
   opened.addEventListener('open', () => {
     // Also an empty one: a protected server then asks for it at once.
-    opened.send(JSON.stringify({ token: operatorToken() ?? '' }))
+    opened.send(JSON.stringify({ token: token.value }))
     opened.send(JSON.stringify({ views: wantsViews }))
     // The server tells all events again.
     events.value = []
@@ -74,30 +84,39 @@ function receive(message: ConsoleMessage): void {
   else events.value = [...events.value, ...message.events].slice(-500)
 }
 
-function operatorToken(): string | null {
-  return sessionStorage.getItem(TOKEN_KEY)
-}
-
-export function useToken(token: string): void {
-  sessionStorage.setItem(TOKEN_KEY, token.trim())
+export function saveToken(value: string): void {
+  sessionStorage.setItem(TOKEN_KEY, value)
+  token.value = value
+  tokenProblem.value = undefined
+  if (link.value !== 'refused') return
   link.value = 'connecting'
   connectToServer()
 }
 
-/** A refusal of the server, in its own words. */
+/** The server rejected a request. The message is the problem's `detail`. */
 export class Rejection extends Error {}
 
+/** @throws {Rejection} unless the token is the problem, which the token form reports instead. */
 export async function callApi<T>(method: string, path: string, body?: object): Promise<T> {
-  const token = operatorToken()
+  const sent = { token: token.value, view: location.hash }
   const response = await fetch(new URL(path, document.baseURI), {
     method,
     headers: {
       ...(body && { 'content-type': 'application/json' }),
-      ...(token !== null && { authorization: `Bearer ${token}` }),
+      ...(sent.token !== '' && { authorization: `Bearer ${sent.token}` }),
     },
     ...(body && { body: JSON.stringify(body) }),
   })
   const result = await response.json()
-  if (!response.ok) throw new Rejection(result.detail)
-  return result
+  if (response.ok) return result
+  const problem = findTokenProblem(response.status, sent.token)
+  if (problem === undefined) throw new Rejection(result.detail)
+  // The user may have entered another token or left the view while the request was in flight.
+  if (sent.token === token.value && sent.view === location.hash) tokenProblem.value = problem
+  throw new Error(strings.token.problems[problem])
+}
+
+function findTokenProblem(status: number, sentToken: string): TokenProblem | undefined {
+  if (status === 401) return sentToken === '' ? 'missing' : 'invalid'
+  return status === 403 && sentToken !== '' ? 'readOnly' : undefined
 }

@@ -4,12 +4,12 @@ import '../components/tokens.css'
 import '../components/base.css'
 import '../components/charts.css'
 import './console.css'
-import { cluster, connectToServer, lastMessageAtMs, link, useToken } from './connection.ts'
-import { readField } from '../components/form-fields.ts'
+import { cluster, connectToServer, lastMessageAtMs, link, token, tokenProblem } from './connection.ts'
 import { Mesh } from './mesh.tsx'
 import { Now } from './now.tsx'
 import { Regions } from './regions.tsx'
 import { Sessions } from './sessions.tsx'
+import { TokenForm } from './token-form.tsx'
 import { strings } from './language.ts'
 
 const VIEWS = { now: Now, sessions: Sessions, regions: Regions, mesh: Mesh } as const
@@ -48,11 +48,17 @@ function App() {
           {strings.connectionStatus[link.value](server?.region ?? location.host)}
         </span>
       </header>
-      {link.value === 'refused' && <TokenForm />}
+      {link.value === 'refused' && (
+        <main>
+          <TokenForm problem={token.value === '' ? 'missing' : 'invalid'} />
+        </main>
+      )}
       {link.value === 'lost' && cluster.value && <LostConnection />}
       {cluster.value && (
         <main class={link.value === 'live' ? undefined : 'stale'}>
-          <View argument={safeDecode(rest.join('/'))} />
+          {link.value === 'live' && tokenProblem.value && <TokenForm problem={tokenProblem.value} />}
+          {/* A new token remounts the view, which then repeats its requests. */}
+          <View key={token.value} argument={safeDecode(rest.join('/'))} />
         </main>
       )}
       <footer>
@@ -63,29 +69,6 @@ function App() {
         {server && <span>Gamemesh {server.version}</span>}
       </footer>
     </>
-  )
-}
-
-function TokenForm() {
-  return (
-    <main>
-      <form
-        class="panel stack"
-        onSubmit={(event) => {
-          event.preventDefault()
-          useToken(readField(event.currentTarget, 'token'))
-        }}
-      >
-        <h1>{strings.token.title}</h1>
-        <label>
-          {strings.token.hint}
-          <input name="token" autocomplete="off" required />
-        </label>
-        <div>
-          <button class="main">{strings.token.submit}</button>
-        </div>
-      </form>
-    </main>
   )
 }
 

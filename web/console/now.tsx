@@ -1,5 +1,5 @@
 import type { Point, Series, Stat, Tone } from '../../src/base/report.ts'
-import type { DemoCommand, DemoState } from '../../src/backend/console/state.ts'
+import type { Cluster, DemoCommand, DemoState } from '../../src/backend/console/state.ts'
 import { linearScale } from '../../src/base/scale.ts'
 import { LineChart } from '../components/charts.tsx'
 import { Action, Copyable } from '../components/controls.tsx'
@@ -46,6 +46,7 @@ export function Now() {
             <h2>{labels.eventsTitle}</h2>
             <EventList />
           </section>
+          {!played && <FailoverGuide cluster={known} />}
           <div class="panel stack">
             <Copyable title={labels.withCurl} text={curlCommand()} />
             <Copyable title={labels.inGame} text={CODE} />
@@ -81,6 +82,23 @@ function DemoButtons({ demo: played }: { readonly demo: DemoState }) {
           ))}
       {isPlaying && <Action act={() => command({ do: 'play', players: 0 })}>{labels.removePlayers}</Action>}
     </div>
+  )
+}
+
+/** Replaces the demo's buttons. A server could kill containers only with access to the Docker socket, which is root access. */
+function FailoverGuide({ cluster: { regions, server } }: { readonly cluster: Cluster }) {
+  // Killing the region that serves this page would disconnect the page.
+  const region = regions.find((one) => one.region !== server.region)?.region
+  if (region === undefined) return null
+  return (
+    <section class="panel stack">
+      <div>
+        <h2>{labels.failoverTitle}</h2>
+        <p>{labels.failoverHint}</p>
+      </div>
+      <Copyable title={labels.killRegion(region)} text={`docker-compose kill ${region}`} />
+      <Copyable title={labels.restartRegion(region)} text={`docker-compose start ${region}`} />
+    </section>
   )
 }
 

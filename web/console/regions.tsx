@@ -77,10 +77,9 @@ function OnlyAtMain({ regions }: { readonly regions: readonly ConsoleRegion[] })
     <>
       <p>
         {labels.mainOnlyHint}{' '}
+        {/* Without a PLAYER_URL, only the server's internal address is known, which a browser may not reach. */}
         {mains.map(({ name, url }) => (
-          <a key={name} href={`${url ?? `http://${name}`}/#regions`}>
-            {name}
-          </a>
+          <span key={name}>{url === undefined ? name : <a href={`${url}/#regions`}>{url}</a>} </span>
         ))}
       </p>
       <Table regions={regions} />

@@ -21,9 +21,16 @@ export const RUSSIAN: Messages = {
     `Этот сервер не отвечает. Данным ${pluralize(seconds, 'секунда', 'секунды', 'секунд')}.`,
   otherServers: 'Другие серверы:',
   token: {
-    title: 'Этот кластер защищён.',
-    hint: 'Вставьте токен, который печатает «gamemesh token ИМЯ». Он останется в этой вкладке.',
-    submit: 'Открыть консоль',
+    problems: {
+      missing: 'Нужен токен оператора.',
+      invalid: 'Токен недействителен или отозван.',
+      readOnly: 'Этот токен даёт доступ только для чтения.',
+    },
+    hint: 'Создайте токен одной из этих команд и вставьте его ниже. Он хранится только в этой вкладке.',
+    withCompose: 'В Docker Compose',
+    withoutCompose: 'На главном сервере',
+    field: 'Токен оператора',
+    submit: 'Применить',
   },
   now: {
     noPlayers: (servers) => `${pluralize(servers, 'сервер', 'сервера', 'серверов')}, игроков пока нет.`,
@@ -52,6 +59,9 @@ export const RUSSIAN: Messages = {
     removePlayers: 'Отпустить игроков',
     killRegion: (region) => `Остановить ${region}`,
     restartRegion: (region) => `Запустить ${region}`,
+    failoverTitle: 'Проверка отказоустойчивости',
+    failoverHint:
+      'Если Gamemesh запущен в Docker Compose, остановите регион из терминала. Подключённые игроки перейдут в другой регион и сохранят свои сессии.',
     stats: {
       sessionsLost: 'Потеряно сессий',
       noResponse: 'Очки без ответа',

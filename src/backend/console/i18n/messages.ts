@@ -1,5 +1,7 @@
 import type { ConsoleEvent, ConsoleRegion } from '../state.ts'
 
+export type TokenProblem = 'missing' | 'invalid' | 'readOnly'
+
 /** The console's UI strings. To add a language, implement this interface and add it to `messagesFor`. */
 export interface Messages {
   readonly locale: string
@@ -15,7 +17,14 @@ export interface Messages {
   >
   readonly staleDataWarning: (seconds: number) => string
   readonly otherServers: string
-  readonly token: { readonly title: string; readonly hint: string; readonly submit: string }
+  readonly token: {
+    readonly problems: Readonly<Record<TokenProblem, string>>
+    readonly hint: string
+    readonly withCompose: string
+    readonly withoutCompose: string
+    readonly field: string
+    readonly submit: string
+  }
   readonly now: {
     readonly noPlayers: (servers: number) => string
     readonly hint: string
@@ -40,6 +49,8 @@ export interface Messages {
     readonly removePlayers: string
     readonly killRegion: (region: string) => string
     readonly restartRegion: (region: string) => string
+    readonly failoverTitle: string
+    readonly failoverHint: string
     readonly stats: {
       readonly sessionsLost: string
       readonly noResponse: string
@@ -125,9 +136,16 @@ export const ENGLISH: Messages = {
     `This server is not responding. The data shown is ${pluralize(seconds, 'second')} old.`,
   otherServers: 'Other servers:',
   token: {
-    title: 'This cluster is protected.',
-    hint: 'Run "gamemesh token NAME" and paste the token here. It is stored only in this tab.',
-    submit: 'Open the console',
+    problems: {
+      missing: 'An operator token is required.',
+      invalid: 'This token is invalid or was revoked.',
+      readOnly: 'This token is read-only.',
+    },
+    hint: 'Create a token with one of these commands and paste it below. It is stored only in this tab.',
+    withCompose: 'With Docker Compose',
+    withoutCompose: 'On the main server',
+    field: 'Operator token',
+    submit: 'Use token',
   },
   now: {
     noPlayers: (servers) => `${pluralize(servers, 'server')}, no players yet.`,
@@ -155,6 +173,9 @@ export const ENGLISH: Messages = {
     removePlayers: 'Remove players',
     killRegion: (region) => `Kill ${region}`,
     restartRegion: (region) => `Restart ${region}`,
+    failoverTitle: 'Test a failover',
+    failoverHint:
+      'If you run Gamemesh with Docker Compose, kill a region from your terminal. Its connected players move to another region and keep their sessions.',
     stats: {
       sessionsLost: 'Sessions lost',
       noResponse: 'Unacknowledged scores',

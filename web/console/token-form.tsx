@@ -1,0 +1,47 @@
+import { useEffect, useRef } from 'preact/hooks'
+import type { TokenProblem } from '../../src/backend/console/i18n/messages.ts'
+import { Copyable } from '../components/controls.tsx'
+import { readField } from '../components/form-fields.ts'
+import { saveToken } from './connection.ts'
+import { strings } from './language.ts'
+
+const labels = strings.token
+const TOKEN_COMMAND = 'gamemesh token admin'
+/** Printable ASCII only, because `fetch` throws if a header contains other characters. */
+const TOKEN_PATTERN = String.raw`\s*[!-~]+\s*`
+
+/** Prompts for an operator token and shows how to create one. */
+export function TokenForm({ problem }: { readonly problem: TokenProblem }) {
+  const input = useRef<HTMLInputElement>(null)
+  // The button that needed the token may be far down the page.
+  useEffect(() => input.current?.focus(), [])
+  return (
+    <form
+      class="panel stack token"
+      onSubmit={(event) => {
+        event.preventDefault()
+        saveToken(readField(event.currentTarget, 'token'))
+      }}
+    >
+      <div>
+        <h1 aria-live="polite">{labels.problems[problem]}</h1>
+        <p class="quiet">{labels.hint}</p>
+      </div>
+      <Copyable title={labels.withCompose} text={`docker-compose exec main ${TOKEN_COMMAND}`} />
+      <Copyable title={labels.withoutCompose} text={TOKEN_COMMAND} />
+      <div class="fields">
+        <input
+          ref={input}
+          name="token"
+          type="password"
+          placeholder={labels.field}
+          aria-label={labels.field}
+          pattern={TOKEN_PATTERN}
+          autocomplete="off"
+          required
+        />
+        <button class="main">{labels.submit}</button>
+      </div>
+    </form>
+  )
+}
