@@ -63,8 +63,6 @@ async function onCassandra(options: Options): Promise<RoundReport[]> {
       },
       harms.includes('cut'),
     )
-    if (cluster.nodes.length === 0)
-      console.log(`${cluster.description}: its node cannot be killed, only servers are`)
     const stores = cluster.nodes.flatMap((node, index) =>
       harms.map((harm) => toVictim(node, `cassandra ${index + 1}`, harm, proxies[index]?.proxy)),
     )
