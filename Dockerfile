@@ -1,4 +1,4 @@
-# The official image of the Node line that package.json pins for development.
+# The same major version of Node that package.json pins for development.
 ARG NODE_IMAGE=node:26-slim
 
 FROM ${NODE_IMAGE} AS build
@@ -9,7 +9,7 @@ COPY tsconfig.json tsconfig.build.json ./
 COPY scripts/build-web.js ./scripts/
 COPY src ./src
 COPY web ./web
-# Without the set-up of a clone, which would install everything again.
+# Skips the prebuild script, which would install the dependencies again.
 RUN npm run build --ignore-scripts
 
 FROM ${NODE_IMAGE} AS dependencies
@@ -20,16 +20,19 @@ RUN npm ci --omit=dev --no-audit --no-fund && npm cache clean --force
 FROM ${NODE_IMAGE}
 ENV NODE_ENV=production
 WORKDIR /app
-# For STORAGE=embedded: mount a volume here. Everything else belongs to root, so the server cannot change itself.
+# With STORAGE=embedded, mount a volume here. Everything else belongs to root, so the server cannot modify its own code.
 RUN mkdir data && chown node:node data
+# The `gamemesh` command. `exec` makes Node process 1, so that it receives SIGTERM. src/cli/v8-flags.ts explains the flags.
+RUN printf '#!/bin/sh\nexec node %s /app/dist/cli/main.js "$@"\n' \
+  '--no-allocation-site-pretenuring --memory-reducer-delay-ms=300000 --gc-memory-reducer-start-delay-ms=300000' \
+  > /usr/local/bin/gamemesh && chmod 755 /usr/local/bin/gamemesh
 COPY package.json LICENSE ./
 COPY --from=dependencies /app/node_modules ./node_modules
 COPY --from=build /app/dist ./dist
 USER node
 EXPOSE 8080
+# Uses only Bash built-ins, because the image has no curl and starting Node costs more CPU than an idle server does.
 HEALTHCHECK --interval=5s --timeout=5s --start-period=60s --retries=3 \
-  CMD ["node", "-e", "fetch('http://127.0.0.1:' + (process.env.PORT || 8080) + '/health').then((answer) => process.exit(answer.ok ? 0 : 1), () => process.exit(1))"]
-# Exec form: the server itself is process 1 and gets SIGTERM.
-# The V8 flags are explained in src/cli/v8-flags.ts.
-ENTRYPOINT ["node", "--no-allocation-site-pretenuring", "--memory-reducer-delay-ms=300000", "--gc-memory-reducer-start-delay-ms=300000", "dist/cli/main.js"]
+  CMD ["bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/${PORT:-8080} && printf 'GET /health HTTP/1.1\\r\\nHost: localhost\\r\\nConnection: close\\r\\n\\r\\n' >&3 && mapfile -u 3 lines && [[ ${lines[0]} == 'HTTP/1.1 200 '* ]]"]
+ENTRYPOINT ["gamemesh"]
 CMD ["serve"]

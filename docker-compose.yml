@@ -1,46 +1,86 @@
 # The whole backend on one machine: Cassandra, the main server and two regions.
-#   docker compose up --detach --wait
+#   docker-compose up -d
 #   curl localhost:8080/health
 #
-# For players on the internet, with HTTPS; docs/operations.md says more:
-#   DOMAIN=game.example PLAYER_KEY=... docker compose --profile public up --detach --wait
+# Put your settings in an optional .env file. To serve players on the internet over HTTPS, add these lines to it:
+#   COMPOSE_PROFILES=public
+#   DOMAIN=game.example
+#   PLAYER_KEY=...
 #
-# Published ports are open on this machine only, because Docker's rules go around its firewall. BIND=0.0.0.0 opens those of the
-# servers to your network.
-name: gamemesh
+# docs/running.md has the details. This file must work with Compose 1.29, which has no top-level `name`, no optional
+# `env_file` and no conditional interpolation.
 
-# One image, built once (by main); the regions run the same one.
-x-server: &server
-  image: gamemesh:local
+x-service: &service
   restart: unless-stopped
-  # Longer than SHUTDOWN_TIMEOUT_SECONDS, so that a server always ends by itself.
-  stop_grace_period: 20s
+  logging:
+    driver: json-file
+    options:
+      max-size: 10m
+      max-file: "5"
 
+x-server: &server
+  <<: *service
+  # main builds this image, and the regions reuse it.
+  image: gamemesh:local
+  # Keep this 10 s longer than SHUTDOWN_TIMEOUT_SECONDS, so that a server exits before Docker kills it.
+  stop_grace_period: 20s
+  # A DOMAIN makes the servers public: they require PLAYER_KEY and advertise their URL behind Caddy. Players cannot
+  # connect to a wildcard address, so with such a BIND they use the address that they already have for main.
+  entrypoint:
+    - sh
+    - -c
+    - |
+      case "$$PLAYER_URL" in http://0.0.0.0:* | "http://[::]:"*) unset PLAYER_URL ;; esac
+      if [ -n "$$DOMAIN" ]; then export AUTH=required PLAYER_URL="$$DOMAIN_URL"; fi
+      exec gamemesh "$$@"
+    - entrypoint
+  command: [serve]
+
+# Compose takes a variable without a value from the shell or .env. Variables that describe one server or the connection
+# to Cassandra are never taken from there, so that a .env written for `npm start` cannot break the containers.
 x-server-environment: &server-environment
   HOST: 0.0.0.0
   STORAGE: cassandra
   CASSANDRA_HOSTS: cassandra:9042
-  CASSANDRA_KEYSPACE: game_backend
-  REGISTER_INTERVAL_SECONDS: "5"
-  # The secret that your login service signs players' tokens with. Without it everything is open, so a DOMAIN needs it.
-  PLAYER_KEY: ${PLAYER_KEY:-}
-  PLAYER_AUDIENCE: ${PLAYER_AUDIENCE:-}
-  AUTH: ${DOMAIN:+required}
-  # docs/configuration.md describes these and all others.
-  ACTIVE_SESSION_POLICY: ${ACTIVE_SESSION_POLICY:-}
-  SESSION_TTL_SECONDS: ${SESSION_TTL_SECONDS:-}
-  PLACEMENT_POLICY: ${PLACEMENT_POLICY:-}
-  # Where traces are sent; docs/operations.md explains them.
-  OTEL_EXPORTER_OTLP_ENDPOINT: ${OTEL_EXPORTER_OTLP_ENDPOINT:-}
-  OTEL_EXPORTER_OTLP_HEADERS: ${OTEL_EXPORTER_OTLP_HEADERS:-}
+  # A server that cannot start prints a fix that begins with this command.
+  GAMEMESH_COMMAND: docker-compose run --rm main
+  DOMAIN:
+  CASSANDRA_KEYSPACE: ${CASSANDRA_KEYSPACE:-game_backend}
+  PLACEMENT_POLICY: ${PLACEMENT_POLICY:-latency}
+  REGISTER_INTERVAL_SECONDS: ${REGISTER_INTERVAL_SECONDS:-5}
+  ACTIVE_SESSION_POLICY:
+  ALLOWED_HOSTS:
+  AUTH:
+  CASSANDRA_CONSISTENCY:
+  CASSANDRA_SERIAL_CONSISTENCY:
+  CASSANDRA_SERIAL_SINGLE_DC:
+  CASSANDRA_TIMEOUT_SECONDS:
+  FAILOVER_AFTER_SECONDS:
+  LOG_LEVEL:
+  MAIN_ACCEPTS_SESSIONS:
+  MOVES_PER_SECOND:
+  OTEL_EXPORTER_OTLP_ENDPOINT:
+  OTEL_EXPORTER_OTLP_HEADERS:
+  OTEL_EXPORTER_OTLP_PROTOCOL:
+  OTEL_EXPORTER_OTLP_TRACES_ENDPOINT:
+  OTEL_RESOURCE_ATTRIBUTES:
+  OTEL_SERVICE_NAME:
+  OTEL_TRACES_SAMPLER:
+  OTEL_TRACES_SAMPLER_ARG:
+  PLAYER_AUDIENCE:
+  PLAYER_KEY:
+  REQUEST_TIMEOUT_SECONDS:
+  SESSION_TTL_SECONDS:
+  SHUTDOWN_TIMEOUT_SECONDS:
 
+# Ports are published on 127.0.0.1 unless BIND is set, because Docker bypasses the machine's firewall.
 services:
   cassandra:
+    <<: *service
     image: cassandra:5.0
     container_name: game-cassandra
-    restart: unless-stopped
     stop_grace_period: 1m
-    # This Cassandra has no password: never open it to others.
+    # This node has no password, so BIND does not apply to it.
     ports:
       - "127.0.0.1:9042:9042" # CQL
       - "127.0.0.1:7000-7001:7000-7001" # between nodes
@@ -48,8 +88,8 @@ services:
       CASSANDRA_CLUSTER_NAME: gamemesh
       MAX_HEAP_SIZE: 1G
       HEAP_NEWSIZE: 256M
-      # The image passes only a few settings through its own variables. With this switch Cassandra takes any setting
-      # of cassandra.yaml from a JVM property; Paxos v2 needs half the round trips of v1.
+      # The image has variables for only a few settings, so the rest are passed as JVM properties. Paxos v2 needs half
+      # the round trips of v1.
       # Group commit syncs the commit log before a write is acknowledged. The default syncs every 10 s, so a power cut would
       # lose acknowledged sessions. Cassandra rejects group commit unless the image's sync period is cleared.
       JVM_EXTRA_OPTS: >-
@@ -61,16 +101,17 @@ services:
     volumes:
       - cassandra-data:/var/lib/cassandra
     healthcheck:
-      test: ["CMD", "cqlsh", "-e", "SELECT release_version FROM system.local"]
-      interval: 10s
-      timeout: 10s
-      retries: 12
+      # Cassandra opens the CQL port when it is ready for queries. cqlsh would start Python for every check.
+      test: ["CMD", "bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/9042"]
+      interval: 5s
+      timeout: 5s
+      retries: 24
       start_period: 2m
 
   main:
     <<: *server
     build: .
-    # An `up` after a change of the sources must not start the image of yesterday.
+    # Compose 2 rebuilds the image on every `up`. Compose 1.29 needs `up --build`.
     pull_policy: build
     ports:
       - "${BIND:-127.0.0.1}:8080:8080"
@@ -79,7 +120,8 @@ services:
       PORT: "8080"
       REGION: main
       IS_MAIN: "true"
-      ALLOWED_HOSTS: ${DOMAIN:-}
+      PLAYER_URL: http://${BIND:-localhost}:8080
+      DOMAIN_URL: https://${DOMAIN:-}
     depends_on:
       cassandra:
         condition: service_healthy
@@ -96,6 +138,10 @@ services:
       IS_MAIN: "false"
       MAIN_SERVER_URL: http://main:8080
       PUBLIC_URL: http://eu:8081
+      PLAYER_URL: http://${BIND:-localhost}:8081
+      DOMAIN_URL: https://${DOMAIN:-}/eu
+      REGION_LOCATION: "50.1,8.7" # Frankfurt
+      REGION_CAPACITY:
     depends_on: &after-main
       cassandra:
         condition: service_healthy
@@ -114,24 +160,28 @@ services:
       IS_MAIN: "false"
       MAIN_SERVER_URL: http://main:8080
       PUBLIC_URL: http://us:8082
+      PLAYER_URL: http://${BIND:-localhost}:8082
+      DOMAIN_URL: https://${DOMAIN:-}/us
+      REGION_LOCATION: "39,-77.5" # Virginia
+      REGION_CAPACITY:
     depends_on: *after-main
 
-  # Lets only /game/ through, and gets its certificates by itself.
+  # Terminates TLS with automatic certificates, and exposes only the routes for players.
   caddy:
+    <<: *service
     profiles: [public]
     image: caddy:2
-    restart: unless-stopped
     ports:
       - "80:80"
       - "443:443"
       - "443:443/udp"
     environment:
-      DOMAIN: ${DOMAIN:-}
-    # Only a DOMAIN makes the servers insist on PLAYER_KEY, so Caddy must not serve without one.
+      DOMAIN:
+    # The servers require PLAYER_KEY only if DOMAIN is set, so Caddy must not start without it.
     command:
       - sh
       - -c
-      - ': "$${DOMAIN:?set it and PLAYER_KEY for the profile public}" && exec caddy run --config /etc/caddy/Caddyfile'
+      - ': "$${DOMAIN:?set DOMAIN and PLAYER_KEY in .env to use the public profile}" && exec caddy run --config /etc/caddy/Caddyfile'
     volumes:
       - ./deploy/Caddyfile:/etc/caddy/Caddyfile:ro
       - caddy-data:/data

@@ -20,6 +20,7 @@ const PROJECTS = [
     pattern: String.raw`(cassandra/|.*\.cassandra\.(deep\.)?test\.ts$)`,
     setup: 'start-cassandra.ts',
   },
+  { name: 'compose', pattern: String.raw`deploy/compose\.deep\.`, setup: 'check-compose.ts' },
   { name: 'browser', pattern: 'browser/', setup: 'start-browser.ts' },
   { name: 'node', pattern: '', setup: 'global-setup.ts' },
 ]

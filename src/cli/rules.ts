@@ -1,6 +1,6 @@
 import { systemRuntime } from '../platform/system-runtime.ts'
 import { silentLogger } from '../base/logger-port.ts'
-import { type Environment, isSet } from '../platform/config/env.ts'
+import { type Environment, getOrDefault, isSet } from '../platform/config/env.ts'
 import { SECRET_VARIABLES, variableGroups } from '../backend/config/variables.ts'
 import { cassandraOptions, type ServerConfig } from '../backend/config/server-config.ts'
 import { describeRules, sameRules, type SessionRules } from '../backend/sessions/session.ts'
@@ -96,7 +96,8 @@ export function rulesCommand(
     `STORAGE=${storage.kind}`,
     ...assignments,
     ...(change === 'apply' ? [describeRules(config.rules)] : []),
-    shellQuote(SHELL_COMMAND),
+    // docker-compose.yml sets this, because you cannot open a shell in a container that exits at startup.
+    getOrDefault(environment, 'GAMEMESH_COMMAND', shellQuote(SHELL_COMMAND)),
     `rules --${change}`,
   ].join(' ')
 }

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { styleText } from 'node:util'
 import { ENV_FILE } from '../platform/config/env.ts'
@@ -13,8 +14,14 @@ export const ENTRY = join(import.meta.dirname, `main${import.meta.url.slice(-3)}
 const LAUNCHER = join(import.meta.dirname, '../../bin/gamemesh.js')
 const IN_PROJECT = './bin/gamemesh.js'
 
-/** How the reader of a message can call this program: `gamemesh` itself is not on the PATH. */
-export const SHELL_COMMAND = resolve(IN_PROJECT) === LAUNCHER ? IN_PROJECT : LAUNCHER
+/** The command that runs this program, for use in messages. */
+export const SHELL_COMMAND = findShellCommand()
+
+function findShellCommand(): string {
+  // The Docker image has no launcher. It is the only place where `gamemesh` is sure to be on the PATH.
+  if (!existsSync(LAUNCHER)) return 'gamemesh'
+  return resolve(IN_PROJECT) === LAUNCHER ? IN_PROJECT : LAUNCHER
+}
 
 /** Quotes a word where a shell would change it. */
 export function shellQuote(text: string): string {

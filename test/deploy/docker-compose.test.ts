@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { describe, expect, it } from '@jest/globals'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import { parse } from 'yaml'
+import { variables as serverVariables } from '../../src/backend/config/variables.ts'
 import { IMAGE_SETTINGS, settingsAsJvmFlags } from '../support/cassandra/settings.ts'
 import {
   PLAYER_KEY,
@@ -21,6 +22,8 @@ interface Service {
   readonly build?: string
   readonly pull_policy?: string
   readonly container_name?: string
+  readonly entrypoint?: readonly string[]
+  readonly logging: { readonly options: Readonly<Record<string, string>> }
   readonly command?: readonly string[]
   readonly restart: string
   readonly stop_grace_period: string
@@ -28,7 +31,6 @@ interface Service {
   readonly environment: Readonly<Record<string, string>>
   readonly volumes?: readonly string[]
   readonly profiles?: readonly string[]
-  readonly healthcheck?: { readonly test: readonly string[] }
   readonly depends_on?: Readonly<Record<string, { readonly condition: string }>>
 }
 
@@ -37,13 +39,32 @@ interface Compose {
   readonly volumes: Readonly<Record<string, unknown>>
 }
 
-/** The file as Compose reads it with these variables set: `${NAME:-default}` and `${NAME:+replacement}` within texts. */
+/** Resolves `${NAME:-default}` and variables without a value, as Compose does with these variables in `.env`. */
 function readCompose(variables: Readonly<Record<string, string>> = {}): Compose {
   const file = JSON.stringify(parse(read('docker-compose.yml'), { merge: true }))
-  const substitute = (_: string, name: string, form: string, fallback: string) =>
-    form === '+' ? (variables[name] ? fallback : '') : variables[name] || fallback
-  return JSON.parse(file.replaceAll(/\$\{(\w+):([-+])([^}]*)\}/g, substitute))
+  const substitute = (_: string, name: string, fallback: string) => variables[name] || fallback
+  return JSON.parse(file.replaceAll(/\$\{(\w+):-([^}]*)\}/g, substitute), (name, value) =>
+    value === null ? (variables[name] ?? (name.endsWith('-data') ? null : undefined)) : value,
+  )
 }
+
+/** Runs the service's entrypoint, and returns the variables that it would start the server with. */
+function serverEnvironment({ entrypoint = [], environment }: Service): Record<string, string> {
+  const [shell = '', flag = '', script = ''] = entrypoint
+  const printEnvironment = script.replaceAll('$$', '$').replace('exec gamemesh', 'exec env')
+  const env = { PATH: process.env['PATH'], ...environment }
+  const { stdout } = spawnSync(shell, [flag, printEnvironment], { env, encoding: 'utf8' })
+  return Object.fromEntries([...stdout.matchAll(/^(\w+)=(.*)$/gm)].map(([, name, value]) => [name, value]))
+}
+
+function playerUrls(variables: Readonly<Record<string, string>>): (string | undefined)[] {
+  const { services } = readCompose(variables)
+  return [services.main, services.eu, services.us].map((one) => parseConfig(serverEnvironment(one)).playerUrl)
+}
+
+/** These describe one server or its connection to the store, so they must never come from `.env`. */
+const CONTAINER_SPECIFIC =
+  /^(HOST|PORT|REGION|IS_MAIN|INSTANCE_ID|MESH_ADDRESS|STORAGE|DATA_DIR|\w+_URL|REGION_(LOCATION|TOKEN)|CASSANDRA_(HOSTS|USERNAME|PASSWORD|LOCAL_DC|REPLICATION|TLS\w*))$/
 
 const compose = readCompose()
 const { cassandra, main, eu, us, caddy } = compose.services
@@ -55,6 +76,12 @@ describe('docker-compose.yml', () => {
     validate(compose)
     expect(validate.errors).toBeNull()
     expect(validate({ services: { main: { ...main, port: '8080' } } })).toBe(false)
+  })
+
+  it('[OPS-9] uses nothing that Compose 1.29 rejects', () => {
+    expect(Object.keys(compose).filter((key) => !key.startsWith('x-'))).toEqual(['services', 'volumes'])
+    // `readCompose` has resolved the only form of interpolation that this file may use.
+    expect(JSON.stringify(compose).replaceAll('$$', '')).not.toContain('$')
   })
 
   it('runs Cassandra, main and two regions; Caddy only if asked', () => {
@@ -86,7 +113,6 @@ describe('docker-compose.yml', () => {
 
   it('starts the servers when Cassandra answers, and the regions when main does', () => {
     const healthy = { condition: 'service_healthy' }
-    expect(cassandra.healthcheck?.test[1]).toBe('cqlsh')
     expect(main.depends_on).toEqual({ cassandra: healthy })
     expect(eu.depends_on).toEqual({ cassandra: healthy, main: healthy })
     expect(us.depends_on).toEqual(eu.depends_on)
@@ -116,7 +142,7 @@ describe('docker-compose.yml', () => {
 
   it('sets only variables that the server knows, and all servers on one store', () => {
     for (const { environment } of [main, eu, us]) {
-      expect(unknownVariables(environment)).toEqual([])
+      expect(unknownVariables(environment)).toEqual(['GAMEMESH_COMMAND', 'DOMAIN_URL'])
       expect(environment).toMatchObject({
         STORAGE: 'cassandra',
         CASSANDRA_HOSTS: 'cassandra:9042',
@@ -125,8 +151,41 @@ describe('docker-compose.yml', () => {
     }
   })
 
-  it('brings everything back after a failure', () => {
-    for (const service of Object.values(compose.services)) expect(service.restart).toBe('unless-stopped')
+  it('[OPS-10] passes every variable from .env to the servers, except the container-specific ones', () => {
+    const tracing = read('docs/operations.md').match(/OTEL_\w+/g) ?? []
+    const names = [...new Set([...Object.keys(serverVariables), ...tracing])]
+    const { services } = readCompose(Object.fromEntries(names.map((name) => [name, 'from .env'])))
+    const passedTo = ({ environment }: Service) => names.filter((name) => environment[name] === 'from .env')
+    const expected = names.filter((name) => !CONTAINER_SPECIFIC.test(name))
+    expect(passedTo(services.eu)).toEqual(expected)
+    expect(passedTo(services.us)).toEqual(expected)
+    expect(passedTo(services.main)).toEqual(expected.filter((name) => name !== 'REGION_CAPACITY'))
+  })
+
+  it('[OPS-9] advertises URLs that players can reach', () => {
+    expect(playerUrls({})).toEqual([8080, 8081, 8082].map((port) => `http://localhost:${port}`))
+    expect(playerUrls({ BIND: '10.0.0.4' })).toEqual(
+      [8080, 8081, 8082].map((port) => `http://10.0.0.4:${port}`),
+    )
+    for (const BIND of ['0.0.0.0', '[::]'])
+      expect(playerUrls({ BIND })).toEqual([undefined, undefined, undefined])
+  })
+
+  it('[OPS-12] advertises only URLs on the DOMAIN if there is one', () => {
+    for (const BIND of ['', '0.0.0.0'])
+      expect(playerUrls({ DOMAIN: 'game.example', PLAYER_KEY, BIND })).toEqual([
+        'https://game.example',
+        'https://game.example/eu',
+        'https://game.example/us',
+      ])
+  })
+
+  it('restarts every service, rotates its log, and gives none the Docker socket', () => {
+    for (const { restart, logging, volumes = [] } of Object.values(compose.services)) {
+      expect(restart).toBe('unless-stopped')
+      expect(logging.options).toHaveProperty('max-size')
+      expect(volumes.join()).not.toContain('docker.sock')
+    }
   })
 
   it('gives a server more time to stop than the server takes', () => {
@@ -147,12 +206,12 @@ describe('docker-compose.yml', () => {
 
   it('[OPS-2] with a DOMAIN, no server runs without a key for players, and main knows its name', () => {
     const open = readCompose({ DOMAIN: 'game.example' }).services
-    for (const { environment } of [open.main, open.eu, open.us]) {
-      expect(wrongVariables(environment)).toEqual(['PLAYER_KEY'])
+    for (const service of [open.main, open.eu, open.us]) {
+      expect(wrongVariables(serverEnvironment(service))).toEqual(['PLAYER_KEY'])
     }
     const { services } = readCompose({ DOMAIN: 'game.example', PLAYER_KEY })
     expect(services.caddy.environment).toEqual({ DOMAIN: 'game.example' })
-    expect(parseConfig(services.main.environment).allowedHosts).toEqual(['game.example'])
+    expect(parseConfig(serverEnvironment(services.main)).allowedHosts).toEqual(['game.example'])
   })
 
   it('[OPS-2] Caddy does not start without a DOMAIN', () => {
@@ -161,17 +220,26 @@ describe('docker-compose.yml', () => {
     const args = [flag, script.replaceAll('$$', '$').replace('exec caddy', 'echo caddy')]
     const run = ({ environment }: Service) =>
       spawnSync(shell, args, { env: { PATH: process.env['PATH'], ...environment }, encoding: 'utf8' })
-    expect(run(caddy)).toMatchObject({ stdout: '', stderr: expect.stringContaining('DOMAIN: set it') })
+    expect(run(caddy)).toMatchObject({
+      stdout: '',
+      stderr: expect.stringContaining('set DOMAIN and PLAYER_KEY'),
+    })
     const withDomain = readCompose({ DOMAIN: 'game.example' }).services.caddy
     expect(run(withDomain)).toMatchObject({ status: 0, stdout: expect.stringContaining('caddy run') })
   })
 
   it('[OPS-2] Caddy lets only /game/ through', () => {
     expect(caddy.volumes).toContain('./deploy/Caddyfile:/etc/caddy/Caddyfile:ro')
-    const caddyfile = read('deploy/Caddyfile')
-    expect(caddyfile.match(/reverse_proxy .*/g)).toEqual(['reverse_proxy main:8080'])
-    expect(caddyfile).toMatch(
-      /handle \/game\/\* \{\s+reverse_proxy main:8080\s+\}\s+handle \{\s+respond 404\s+\}/,
-    )
+    const routes = read('deploy/Caddyfile').match(/(handle|reverse_proxy|respond) [^{\n]*/g)
+    expect(routes?.map((line) => line.trim())).toEqual([
+      'handle /game/*',
+      'reverse_proxy main:8080',
+      'handle /eu/game/*',
+      'reverse_proxy eu:8081',
+      'handle /us/game/*',
+      'reverse_proxy us:8082',
+      'handle',
+      'respond 404',
+    ])
   })
 })

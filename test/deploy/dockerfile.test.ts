@@ -1,5 +1,10 @@
-import { existsSync, readFileSync } from 'node:fs'
+import { execFile } from 'node:child_process'
+import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import { describe, expect, it } from '@jest/globals'
 import { SERVER_V8_FLAGS } from '../../src/cli/v8-flags.ts'
 
@@ -48,19 +53,30 @@ describe('the Dockerfile', () => {
     expect(one(runtime, 'ENV')).toBe('NODE_ENV=production')
   })
 
-  it('starts the server in exec form, so that signals reach it', () => {
-    const entry: string[] = JSON.parse(one(runtime, 'ENTRYPOINT'))
-    expect(entry).toEqual(['node', ...SERVER_V8_FLAGS, 'dist/cli/main.js'])
-    expect(JSON.parse(one(runtime, 'CMD'))).toEqual(['serve'])
-    expect(existsSync(join(ROOT, 'src/cli/main.ts'))).toBe(true)
+  it('runs the server with the V8 flags, in exec form so that signals reach it', () => {
+    expect(one(runtime, 'ENTRYPOINT')).toBe('["gamemesh"]')
+    expect(one(runtime, 'CMD')).toBe('["serve"]')
+    const launcher = of(runtime, 'RUN').find((rest) => rest.includes('/bin/gamemesh'))
+    expect(launcher).toContain('exec node')
+    expect(launcher).toContain(`'${SERVER_V8_FLAGS.join(' ')}'`)
   })
 
-  it('asks /health with Node itself, which the slim image has, on the port in use', () => {
+  it('passes its health check only if /health on PORT responds with 200', async () => {
     const check = one(runtime, 'HEALTHCHECK')
-    const command: string[] = JSON.parse(check.slice(check.indexOf('[')))
-    expect(command.slice(0, 2)).toEqual(['node', '-e'])
-    expect(command[2]).toContain('/health')
-    expect(command[2]).toContain('process.env.PORT')
+    const [program = '', ...args]: string[] = JSON.parse(check.slice(check.indexOf('[')))
+    let status = 200
+    const server = createServer((req, res) => res.writeHead(req.url === '/health' ? status : 404).end('{}'))
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    const env = { PATH: process.env['PATH'], PORT: String((server.address() as AddressInfo).port) }
+    const runCheck = () => promisify(execFile)(program, args, { env })
+    try {
+      await runCheck()
+      status = 503
+      await expect(runCheck()).rejects.toMatchObject({ code: 1 })
+    } finally {
+      server.close()
+    }
+    await expect(runCheck()).rejects.toMatchObject({ code: 1 })
   })
 
   it('gets every file that it copies, and nothing secret', () => {

@@ -105,6 +105,23 @@ describe('a Jest run', () => {
     })
   })
 
+  it('skips the Compose test without a Docker engine and says why, unless a Compose command is named', async () => {
+    const files = { stack: "it('starts', () => expect('Docker').toBe('available'))" }
+    const env = { DOCKER_HOST: 'tcp://127.0.0.1:1', CI: 'true' }
+    expect(await runJest('compose', files, env).result).toEqual({
+      stdout: expect.stringMatching(
+        /need a Docker engine and Compose:\n {2}docker version: [^]+\n0 passed, 0 failed\n$/,
+      ),
+      status: 0,
+    })
+    expect(
+      await runJest('compose', files, { ...env, GAMEMESH_TEST_COMPOSE: 'docker compose' }).result,
+    ).toEqual({
+      stdout: '0 passed, 1 failed\n',
+      status: 1,
+    })
+  })
+
   it.each(['SIGTERM', 'SIGKILL'] as const)(
     'stops the servers that its tests started after %s',
     async (signal) => {

@@ -8,17 +8,18 @@ export interface ProjectConfig {
   readonly testPathIgnorePatterns: readonly string[]
 }
 
-/** Skips the files of a project whose service cannot run on this machine. In CI they still run, and fail. */
+/** Skips the files of a project whose service cannot run on this machine. If they are required, as in CI, they run and fail. */
 export function skipProject(
   project: ProjectConfig,
   service: string,
   failures: readonly ProviderFailure[],
+  isRequired = Boolean(process.env['CI']),
 ): void {
   const reasons = failures.map(
     ({ provider, reason }) => `  ${provider}: ${reason.replaceAll('\n', '\n    ')}`,
   )
   const message = [`Cannot run the tests that need ${service}:`, ...reasons].join('\n')
-  if (process.env['CI']) return console.error(message)
+  if (isRequired) return console.error(message)
   const skipped = { include: project.testRegex, exclude: project.testPathIgnorePatterns, message }
   setEnv(SKIPPED_PROJECTS, JSON.stringify([...readSkippedProjects(), skipped]))
 }
