@@ -32,7 +32,7 @@ describe('the schema', () => {
 
   it('[CAS-1] is created once by three servers that start together on an empty Cassandra', async () => {
     const steps = await keyspace.cql('SELECT step FROM KS.schema_steps')
-    expect(new Set(steps.map((row) => row['step']))).toEqual(new Set([1, 2, 3, 4, 5, 6, 7, 8]))
+    expect(new Set(steps.map((row) => row['step']))).toEqual(new Set([1, 2, 3, 4, 5, 6, 7, 8, 9, 10]))
   })
 
   it('[CAS-1] does not change at the next start', async () => {

@@ -76,6 +76,37 @@ export function playerStoreContract(name: string, open: () => Promise<PlayersUnd
       expect((await read(0, 'late')).get('late')?.score).toBe(8n)
     })
 
+    it('[PLAYER-8] of a session’s concurrent writes, the highest number wins', async () => {
+      const sessionId = opened.runtime.newId()
+      const write = (at: 0 | 1, number: number, nowNanos: bigint) =>
+        put(at, 'racing', BigInt(number), { order: { sessionId, number } }, nowNanos)
+      await Promise.all([write(0, 8, NOW), write(1, 7, NOW + 300_000_000n)])
+      expect((await read(0, 'racing')).get('racing')?.score).toBe(8n)
+    })
+
+    it('[PLAYER-8] a score does not undo a concurrent change of the metadata', async () => {
+      await put(0, 'mixed', 1n, { metadata: { text: '{"team":"red"}' } })
+      const metadata = { text: '{"team":"blue"}' }
+      await Promise.all([put(0, 'mixed', 2n, { metadata }), put(1, 'mixed', 3n, {}, NOW + 300_000_000n)])
+      expect((await read(0, 'mixed')).get('mixed')?.metadata).toBe(metadata.text)
+    })
+
+    it('[PLAYER-4] sequence numbers order only the writes of their own session', async () => {
+      const [first, second] = [opened.runtime.newId(), opened.runtime.newId()]
+      const scores = []
+      for (const [score, more] of [
+        [1n, { order: { sessionId: first, number: Number.MAX_SAFE_INTEGER } }],
+        [2n, { order: { sessionId: second, number: 0 } }],
+        [3n, {}],
+        [4n, { order: { sessionId: second, number: 1 } }],
+        [5n, { order: { sessionId: first, number: 9 } }],
+      ] as const) {
+        await put(0, 'sessions', score, more)
+        scores.push((await read(1, 'sessions')).get('sessions')?.score)
+      }
+      expect(scores).toEqual([1n, 2n, 3n, 4n, 4n])
+    })
+
     it('[PLAYER-5] the best players come first, of equal ones the earlier; each with its last score only', async () => {
       const top = 1_000_000n
       const ids = Array.from({ length: 30 }, (_, index) => `best ${index}`)

@@ -1,3 +1,4 @@
+import { fnv1a } from '../../base/rng.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import type { PlayerState } from '../players/player.ts'
 import { playerJson } from '../api/schemas/player.ts'
@@ -19,9 +20,13 @@ export class WatchedPlayers {
   readonly #idsByFeed = new Map<Feed, readonly string[]>()
   /**
    * The timestamp of the newest state sent for each player, ordered from least to most recently updated.
-   * `isBroadcast` is false if the state was sent only as one feed's snapshot, and not to every watcher.
+   * `broadcastHash` identifies the state that every watcher received. It is absent if the state was sent only
+   * as one feed's snapshot.
    */
-  readonly #newestByPlayer = new Map<string, { readonly timestamp: bigint; readonly isBroadcast: boolean }>()
+  readonly #newestByPlayer = new Map<
+    string,
+    { readonly timestamp: bigint; readonly broadcastHash?: number }
+  >()
   readonly #pendingUpdates = new Map<string, string>()
   readonly #throttle: Throttle
 
@@ -72,24 +77,28 @@ export class WatchedPlayers {
       // Replace any queued state, or record the timestamp, so that an older state is never sent after this
       // snapshot.
       if (this.#pendingUpdates.has(id)) this.changed(id, state)
-      else if (timestamp < state.timestamp) this.#recordTimestamp(id, state, false)
+      else if (timestamp < state.timestamp) this.#recordTimestamp(id, state)
     }
     feed.sendPlayers(playersMessages(serializedPlayers))
   }
 
   changed(id: string, state: PlayerState): void {
     if (!this.#watchingAll.size && !this.#watchers.has(id)) return
-    const { timestamp, isBroadcast } = this.#newestByPlayer.get(id) ?? { timestamp: -1n, isBroadcast: false }
-    if (timestamp > state.timestamp || (timestamp === state.timestamp && isBroadcast)) return
-    this.#recordTimestamp(id, state, true)
+    const { timestamp, broadcastHash } = this.#newestByPlayer.get(id) ?? { timestamp: -1n }
+    if (timestamp > state.timestamp) return
+    // A write that reaches the store late can change a player without raising the timestamp.
+    const json = playerJson(id, state)
+    const hash = fnv1a(json)
+    if (hash === broadcastHash && timestamp === state.timestamp) return
+    this.#recordTimestamp(id, state, hash)
     this.#pendingUpdates.delete(id)
-    this.#pendingUpdates.set(id, playerJson(id, state))
+    this.#pendingUpdates.set(id, json)
     this.#throttle.schedule()
   }
 
-  #recordTimestamp(id: string, { timestamp }: PlayerState, isBroadcast: boolean): void {
+  #recordTimestamp(id: string, { timestamp }: PlayerState, broadcastHash?: number): void {
     this.#newestByPlayer.delete(id)
-    this.#newestByPlayer.set(id, { timestamp, isBroadcast })
+    this.#newestByPlayer.set(id, { timestamp, ...(broadcastHash !== undefined && { broadcastHash }) })
     const [oldest] = this.#newestByPlayer.keys()
     if (this.#newestByPlayer.size > MAX_TRACKED_PLAYERS && oldest !== undefined)
       this.#newestByPlayer.delete(oldest)

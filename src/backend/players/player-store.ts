@@ -52,7 +52,7 @@ export interface StoredPlayer {
 export const MAX_TRACKED_SESSIONS = 4
 
 /** Cassandra timestamps have microsecond precision. */
-const TIMESTAMP_STEP_NANOS = 1_000n
+export const TIMESTAMP_STEP_NANOS = 1_000n
 
 /**
  * Returns the player's record after the write. A duplicate or out-of-order write returns `current` unchanged.

@@ -230,6 +230,17 @@ describe('players in a live feed', () => {
     expect(scores(client)).toEqual(['bob 2'])
   })
 
+  it('[PLAYER-8] a watcher receives a change that kept the timestamp, and no duplicates', async () => {
+    const { connect, feeds, advance } = await createFeeds()
+    const client = await connect()
+    client.say({ type: 'watch', players: ['bob'] })
+    for (const score of [7n, 8n, 8n]) {
+      feeds.playerChanged('bob', { score, timestamp: 1n })
+      await advance(200)
+    }
+    expect(scores(client)).toEqual(['bob 7', 'bob 8'])
+  })
+
   it('[LIVE-8] a score is stored also if its client leaves while the one before is', async () => {
     const stored: bigint[] = []
     let finish = () => {}

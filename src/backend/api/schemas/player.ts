@@ -57,7 +57,7 @@ const playerFields = {
   timestamp: z.bigint().meta({
     override: INT64,
     description:
-      'The time of the last update, in nanoseconds since the Unix epoch. It increases with every update. JavaScript’s `JSON.parse` rounds it.',
+      'The time of the last update, in nanoseconds since the Unix epoch. It never decreases. JavaScript’s `JSON.parse` rounds it.',
   }),
   metadata: z
     .unknown()

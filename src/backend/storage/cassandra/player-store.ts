@@ -1,44 +1,40 @@
+import { isDeepStrictEqual } from 'node:util'
 import type cassandra from 'cassandra-driver'
-import { errorMessage } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
-import { fnv1a } from '../../../base/rng.ts'
 import { type Deadline, type Runtime, within } from '../../../base/runtime-port.ts'
-import { leaderboard, type PlayerState, type RankedPlayer } from '../../players/player.ts'
+import { msToNanos } from '../../../mesh/crdt/hlc.ts'
+import type { PlayerState, RankedPlayer } from '../../players/player.ts'
+import {
+  cellsOfWrite,
+  mergeCells,
+  obsoleteCells,
+  type PlayerCells,
+  resolvePlayer,
+} from '../../players/player-cells.ts'
 import {
   decideWrite,
-  parseStoredPlayer,
   type PlayerStore,
   type PlayerWrite,
+  type StoredPlayer,
+  TIMESTAMP_STEP_NANOS,
   type WriteResult,
   writeResult,
-  serializePlayer,
 } from '../../players/player-store.ts'
 import { boundedMap, Call } from './call.ts'
-import { toUnavailableError } from './driver-errors.ts'
 import type { ConsistencyLevels } from './levels.ts'
+import { entryFor, PlayerRanking } from './player-ranking.ts'
+import {
+  type Entry,
+  NO_ROW,
+  type PlayerRow,
+  PlayerTables,
+  type StateColumn,
+  stateCopy,
+} from './player-tables.ts'
 import { UserQueue } from './user-queue.ts'
 
-/** The shard count must never change, because it determines the partition of every stored row. */
-const SHARDS = 16
-const SHARD_NUMBERS = Array.from({ length: SHARDS }, (_, shard) => shard)
-/** The number of extra ranking entries to read, because some entries may be stale. */
-const EXTRA_ENTRIES = 20
-/** The first read of each shard fetches this multiple of the shard's even share (`limit / SHARDS`). */
-const OVERFETCH_FACTOR = 3
-/**
- * The maximum number of ranking reads per leaderboard query. If too many entries are stale, the query deletes
- * the outdated entries and reads twice as many in the next round.
- */
-const MAX_ROUNDS = 10
 const PLAYERS_PER_READ = 25
 const READ_CONCURRENCY = 8
-
-/** A row of `players_by_score`. The entry is stale if its score or timestamp differs from the `players` row. */
-interface Entry {
-  readonly id: string
-  readonly score: bigint
-  readonly at: bigint
-}
 
 interface PlayerStoreDeps {
   readonly client: cassandra.Client
@@ -50,36 +46,30 @@ interface PlayerStoreDeps {
 
 /**
  * Stores players in two tables: `players` is the source of truth, and `players_by_score` is the ranking. A
- * write adds the new ranking entry, updates the player and then deletes the old entry, so a player is never
- * missing from the ranking. Readers check each entry against `players`.
+ * player is a set of cells whose write timestamps are their versions, so Cassandra itself discards a late
+ * write. See docs/decisions/0027-live-sessions.md.
  */
 export class CassandraPlayerStore implements PlayerStore {
-  readonly #deps: PlayerStoreDeps
-  readonly #cql: ReturnType<typeof statements>
+  readonly #runtime: Runtime
+  readonly #tables: PlayerTables
+  readonly #ranking: PlayerRanking
   readonly #queue = new UserQueue()
 
-  constructor(deps: PlayerStoreDeps) {
-    this.#deps = deps
-    this.#cql = statements(deps.keyspace)
+  constructor({ client, keyspace, levels, runtime, log }: PlayerStoreDeps) {
+    this.#runtime = runtime
+    this.#tables = new PlayerTables(client, keyspace, levels)
+    const readStates = (ids: readonly string[], call: Call) => this.#readStates(ids, call)
+    this.#ranking = new PlayerRanking({ tables: this.#tables, readStates, runtime, log })
   }
 
   write(id: string, write: PlayerWrite, nowNanos: bigint, deadline: Deadline): Promise<WriteResult> {
-    const decide = async (call: Call) => {
-      const storedPlayer = await call.read(async () => (await this.#readStoredPlayers([id])).get(id))
-      const player = decideWrite(storedPlayer, write, nowNanos)
-      if (player === storedPlayer) return writeResult(player, write)
-      const { state } = player
-      await call.write(() => this.#insert(this.#cql.putEntry, rankingParams(id, state), state))
-      await call.write(() => this.#insert(this.#cql.putPlayer, [id, serializePlayer(player)], state))
-      if (storedPlayer)
-        void this.#removeRankingEntry({
-          id,
-          score: storedPlayer.state.score,
-          at: storedPlayer.state.timestamp,
-        })
-      return state
-    }
-    return this.#runCall('saving the score', deadline, (call) => this.#queue.run(id, () => decide(call)))
+    const receivedAtMs = this.#runtime.monotonicNowMs()
+    const clock = () => nowNanos + msToNanos(this.#runtime.monotonicNowMs() - receivedAtMs)
+    return this.#runCall('saving the score', deadline, (call) =>
+      this.#queue.run(id, async () =>
+        writeResult(await this.#write(id, write, nowNanos, clock, call), write),
+      ),
+    )
   }
 
   read(ids: readonly string[], deadline: Deadline): Promise<Map<string, PlayerState>> {
@@ -87,12 +77,82 @@ export class CassandraPlayerStore implements PlayerStore {
   }
 
   best(limit: number, deadline: Deadline): Promise<RankedPlayer[]> {
-    return this.#runCall('reading the ranking', deadline, (call) => this.#readLeaderboard(limit, call))
+    return this.#runCall('reading the ranking', deadline, (call) => this.#ranking.best(limit, call))
+  }
+
+  /**
+   * With LOCAL_QUORUM, the first read is local and can miss an acknowledged write. A QUORUM read runs in
+   * parallel with the write to detect that, so only a write that missed another needs a second round trip.
+   */
+  async #write(id: string, write: PlayerWrite, nowNanos: bigint, clock: () => bigint, call: Call) {
+    const local = await this.#readRow(id, 'plain', call)
+    const known = resolvePlayer(local)
+    const decided = decideWrite(known, write, nowNanos)
+    if (decided === known) return this.#ensureDurable(id, local, call)
+
+    const expected = mergeCells(local, cellsOfWrite(write, decided.state.timestamp))
+    const entry = await this.#addEntry(id, expected, call)
+    const [copy, latest] = await Promise.all([
+      this.#saveCells(id, expected, local, call),
+      this.#readRow(id, 'quorum', call),
+    ])
+    const merged = mergeCells(expected, latest)
+    const player = existingPlayer(merged)
+    const isCopyShadowed =
+      latest.stateColumn.writtenAtUs >= copy.writtenAtUs && latest.stateColumn.text !== copy.text
+    if (isSamePlayer(merged, expected) && !isCopyShadowed) return player
+
+    // A timestamp in the future comes from a clock that is ahead, and its write may have been acknowledged
+    // before this one began. Any other later timestamp belongs to a newer write, which must win.
+    const mustOvertake = merged.updatedAt > clock() && writeResult(player, write).supersededBy === undefined
+    const row = { ...latest, stateColumn: isCopyShadowed ? latest.stateColumn : copy }
+    const saved = await this.#saveMerged(id, merged, row, call, mustOvertake ? write : undefined)
+    void this.#ranking.remove(entry)
+    return saved
+  }
+
+  /** An ignored write acknowledges what the local read found, which may not have reached a quorum yet. */
+  async #ensureDurable(id: string, local: PlayerRow, call: Call): Promise<StoredPlayer> {
+    const latest = await this.#readRow(id, 'quorum', call)
+    const merged = mergeCells(latest, local)
+    return isSamePlayer(merged, latest) ? existingPlayer(merged) : this.#saveMerged(id, merged, latest, call)
+  }
+
+  /**
+   * Saves the result of concurrent writes with a new timestamp, so that the ranking, watchers and the `state`
+   * column all move on to it. If `winner` is given, that write gets the new timestamp too.
+   */
+  async #saveMerged(id: string, merged: PlayerCells, row: PlayerRow, call: Call, winner?: PlayerWrite) {
+    const updatedAt = merged.updatedAt + TIMESTAMP_STEP_NANOS
+    const cells = mergeCells(merged, winner ? cellsOfWrite(winner, updatedAt) : { cells: [], updatedAt })
+    await this.#addEntry(id, cells, call)
+    await this.#saveCells(id, cells, row, call)
+    return existingPlayer(cells)
+  }
+
+  /** Runs before `#saveCells`, so that a write that fails halfway leaves no player unranked. */
+  async #addEntry(id: string, cells: PlayerCells, call: Call): Promise<Entry> {
+    const entry = entryFor(id, existingPlayer(cells).state)
+    await call.write(() => this.#tables.putEntry(entry))
+    return entry
+  }
+
+  /** Writes the cells that `row` lacks and deletes its ranking entry. Resolves with the new `state` column. */
+  async #saveCells(id: string, player: PlayerCells, row: PlayerRow, call: Call): Promise<StateColumn> {
+    const remove = obsoleteCells(player)
+    const put = player.cells.filter((cell) => !row.storedCells.includes(cell) && !remove.includes(cell))
+    const stateColumn = stateCopy(existingPlayer(player), row.stateColumn)
+    await call.write(() =>
+      this.#tables.changeRow(id, { put, remove, updatedAt: player.updatedAt, stateColumn }),
+    )
+    const replaced = resolvePlayer(row)
+    if (replaced) void this.#ranking.remove(entryFor(id, replaced.state))
+    return stateColumn
   }
 
   /** Runs `work` and rejects if the deadline expires first. A write that has already started continues. */
   async #runCall<T>(operationName: string, deadline: Deadline, work: (call: Call) => Promise<T>): Promise<T> {
-    const call = new Call(deadline, this.#deps.runtime)
+    const call = new Call(deadline, this.#runtime)
     try {
       return await within(deadline, operationName, work(call))
     } catch (error) {
@@ -100,141 +160,32 @@ export class CassandraPlayerStore implements PlayerStore {
     }
   }
 
+  async #readRow(id: string, level: 'plain' | 'quorum', call: Call): Promise<PlayerRow> {
+    return (await call.read(() => this.#tables.readRows([id], level))).get(id) ?? NO_ROW
+  }
+
   async #readStates(ids: readonly string[], call: Call): Promise<Map<string, PlayerState>> {
     const chunks = []
     for (let at = 0; at < ids.length; at += PLAYERS_PER_READ)
       chunks.push(ids.slice(at, at + PLAYERS_PER_READ))
-    const playersByChunk = await boundedMap(chunks, READ_CONCURRENCY, (chunk) =>
-      call.read(() => this.#readStoredPlayers(chunk)),
+    const rowsByChunk = await boundedMap(chunks, READ_CONCURRENCY, (chunk) =>
+      call.read(() => this.#tables.readRows(chunk, 'quorum')),
     )
-    return new Map(playersByChunk.flatMap((players) => [...players].map(([id, { state }]) => [id, state])))
-  }
-
-  async #readLeaderboard(limit: number, call: Call): Promise<RankedPlayer[]> {
-    for (let round = 1, fetchSize = limit + EXTRA_ENTRIES; ; round++, fetchSize *= 2) {
-      const entries = await this.#bestEntries(fetchSize, call)
-      const states = await this.#readStates([...new Set(entries.map(({ id }) => id))], call)
-      const current = entries.filter(({ id, score, at }) => {
-        const state = states.get(id)
-        return state?.timestamp === at && state.score === score
-      })
-      const isEnough = current.length >= limit || entries.length < fetchSize || round === MAX_ROUNDS
-      // Delete only entries older than the player's row. A newer entry may belong to a write that is in
-      // flight.
-      const outdatedEntries = entries.filter(({ id, at }) => (states.get(id)?.timestamp ?? 0n) > at)
-      const removals = outdatedEntries.map((entry) => this.#removeRankingEntry(entry))
-      if (!isEnough) await Promise.all(removals)
-      else
-        return leaderboard(
-          current.flatMap(({ id }) => {
-            const state = states.get(id)
-            return state ? [[id, state] as const] : []
-          }),
-          limit,
-        )
+    const states = new Map<string, PlayerState>()
+    for (const [id, row] of rowsByChunk.flatMap((rows) => [...rows])) {
+      const player = resolvePlayer(row)
+      if (player) states.set(id, player.state)
     }
-  }
-
-  async #readStoredPlayers(ids: readonly string[]) {
-    const rows = await this.#select(this.#cql.readPlayers, [[...ids]])
-    return new Map(
-      rows.flatMap((row) => {
-        const player = parseStoredPlayer(row['state'])
-        return player ? [[String(row['player_id']), player] as const] : []
-      }),
-    )
-  }
-
-  /**
-   * Returns the top `limit` entries across all shards. Hashing spreads the top players evenly, so a few
-   * entries per shard are nearly always enough. If a shard may hold more top entries, it is read again with
-   * the full `limit`.
-   */
-  async #bestEntries(limit: number, call: Call): Promise<Entry[]> {
-    const perShard = Math.ceil((OVERFETCH_FACTOR * limit) / SHARDS)
-    const read = (shard: number, count: number) => call.read(() => this.#readRankingEntries(shard, count))
-    const pages = await Promise.all(SHARD_NUMBERS.map((shard) => read(shard, perShard)))
-    const cutoff = pages.flat().sort(bestFirst)[limit - 1]
-    const fullPages = await Promise.all(
-      pages.map(async (page, shard) => {
-        const lastEntry = page[perShard - 1]
-        const mayHaveMore =
-          lastEntry !== undefined && (cutoff === undefined || bestFirst(lastEntry, cutoff) < 0)
-        return mayHaveMore ? read(shard, limit) : page
-      }),
-    )
-    return fullPages.flat().sort(bestFirst).slice(0, limit)
-  }
-
-  async #readRankingEntries(shard: number, limit: number): Promise<Entry[]> {
-    const rows = await this.#select(this.#cql.readEntries, [shard, limit])
-    return rows.map((row) => ({
-      id: String(row['player_id']),
-      score: BigInt(row['score']),
-      at: BigInt(row['at']),
-    }))
-  }
-
-  /**
-   * Deletes a ranking entry and never rejects. If the delete fails, the next read that finds the entry
-   * retries it.
-   */
-  async #removeRankingEntry({ id, score, at }: Entry): Promise<void> {
-    try {
-      const params = [at / NANOS_PER_MICROSECOND, ...rankingParams(id, { score, timestamp: at })]
-      await this.#execute(this.#cql.removeEntry, params)
-    } catch (error) {
-      this.#deps.log.debug('failed to remove a stale ranking entry', { error: errorMessage(error) })
-    }
-  }
-
-  async #select(query: string, params: unknown[]): Promise<cassandra.types.Row[]> {
-    try {
-      const { client, levels } = this.#deps
-      const options = { prepare: true, consistency: levels.read('quorum'), isIdempotent: true }
-      return (await client.execute(query, params, options)).rows
-    } catch (error) {
-      throw toUnavailableError(error)
-    }
-  }
-
-  /**
-   * Uses the player's timestamp as the write timestamp, so that the newer state wins regardless of arrival
-   * order.
-   */
-  async #insert(query: string, params: unknown[], { timestamp }: PlayerState): Promise<void> {
-    await this.#execute(query, [...params, timestamp / NANOS_PER_MICROSECOND])
-  }
-
-  async #execute(query: string, params: unknown[]): Promise<void> {
-    try {
-      const { client, levels } = this.#deps
-      const options = { prepare: true, consistency: levels.global, isIdempotent: true }
-      await client.execute(query, params, options)
-    } catch (error) {
-      throw toUnavailableError(error)
-    }
+    return states
   }
 }
 
-const NANOS_PER_MICROSECOND = 1_000n
-
-function statements(keyspace: string) {
-  const ranking = `${keyspace}.players_by_score`
-  return {
-    readPlayers: `SELECT player_id, state FROM ${keyspace}.players WHERE player_id IN ?`,
-    putPlayer: `INSERT INTO ${keyspace}.players (player_id, state) VALUES (?, ?) USING TIMESTAMP ?`,
-    readEntries: `SELECT score, at, player_id FROM ${ranking} WHERE shard = ? LIMIT ?`,
-    putEntry: `INSERT INTO ${ranking} (shard, score, at, player_id) VALUES (?, ?, ?, ?) USING TIMESTAMP ?`,
-    removeEntry: `DELETE FROM ${ranking} USING TIMESTAMP ? WHERE shard = ? AND score = ? AND at = ? AND player_id = ?`,
-  }
+function existingPlayer(cells: PlayerCells): StoredPlayer {
+  const player = resolvePlayer(cells)
+  if (!player) throw new Error('a player who was written has no score cell')
+  return player
 }
 
-function rankingParams(id: string, { score, timestamp }: PlayerState): unknown[] {
-  return [fnv1a(id) % SHARDS, score, timestamp, id]
-}
-
-function bestFirst(a: Entry, b: Entry): number {
-  if (a.score !== b.score) return a.score > b.score ? -1 : 1
-  return a.at < b.at ? -1 : 1
+function isSamePlayer(a: PlayerCells, b: PlayerCells): boolean {
+  return isDeepStrictEqual(resolvePlayer(a), resolvePlayer(b))
 }

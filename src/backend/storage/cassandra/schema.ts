@@ -131,6 +131,17 @@ const SCHEMA_STEPS: readonly SchemaStep[] = [
       `CREATE TABLE IF NOT EXISTS ${keyspace}.session_owners (session_id text PRIMARY KEY, user_id text)`,
     ],
   },
+  {
+    step: 10,
+    name: 'separate cells for scores and metadata',
+    statements: (keyspace) => [
+      `ALTER TABLE ${keyspace}.players ADD IF NOT EXISTS (scores map<text, text>, metadata map<text, text>, ` +
+        'updated_at bigint)',
+      // Each of a player's sessions eventually leaves a tombstone in the row. A cell that reappears is
+      // harmless, so tombstones last only as long as Cassandra's default hint window.
+      `ALTER TABLE ${keyspace}.players WITH gc_grace_seconds = 10800`,
+    ],
+  },
 ]
 
 /** The tables that record completed migrations and the settings that all servers share. */

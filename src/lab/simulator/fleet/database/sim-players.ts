@@ -1,5 +1,13 @@
 import { leaderboard, type PlayerState, type RankedPlayer } from '../../../../backend/players/player.ts'
 import {
+  cellsOfWrite,
+  mergeCells,
+  NO_CELLS,
+  obsoleteCells,
+  type PlayerCells,
+  resolvePlayer,
+} from '../../../../backend/players/player-cells.ts'
+import {
   decideWrite,
   type PlayerStore,
   type PlayerWrite,
@@ -9,8 +17,8 @@ import {
 } from '../../../../backend/players/player-store.ts'
 import { UserQueue } from '../../../../backend/storage/cassandra/user-queue.ts'
 
-/** All states of each player by its id, the present one last. */
-export type PlayerTable = Map<string, StoredPlayer[]>
+/** Every state of each player, by player ID. The current state is last. */
+export type PlayerTable = Map<string, (StoredPlayer & PlayerCells)[]>
 
 /** Runs `execute` when a statement reaches the database. Rejects during an outage. */
 export type RunStatement = <T>(execute: () => T) => Promise<T>
@@ -26,7 +34,10 @@ export class SimPlayerStore implements PlayerStore {
     this.#statement = statement
   }
 
-  /** As the store on Cassandra does it: other servers may write between its two statements, and the latest timestamp stays. */
+  /**
+   * Reads and then merges cells, like the Cassandra store. Other servers can write between the two statements,
+   * and the result does not include their writes.
+   */
   write(id: string, write: PlayerWrite, nowNanos: bigint): Promise<WriteResult> {
     return this.#queue.run(id, async () => {
       const known = await this.#statement(() => this.#table.get(id)?.at(-1))
@@ -34,8 +45,10 @@ export class SimPlayerStore implements PlayerStore {
       if (player === known) return writeResult(player, write)
       await this.#statement(() => {
         const states = this.#table.get(id) ?? []
-        const { timestamp } = states.at(-1)?.state ?? { timestamp: -1n }
-        if (timestamp < player.state.timestamp) this.#table.set(id, [...states, player])
+        const merged = mergeCells(states.at(-1) ?? NO_CELLS, cellsOfWrite(write, player.state.timestamp))
+        const obsolete = obsoleteCells(merged)
+        const cells = merged.cells.filter((cell) => !obsolete.includes(cell))
+        this.#table.set(id, [...states, { ...(resolvePlayer(merged) ?? player), ...merged, cells }])
       })
       return player.state
     })

@@ -1,0 +1,128 @@
+import { compareStrings } from '../../mesh/crdt/encoding.ts'
+import { compareStates, type PlayerState } from './player.ts'
+import { MAX_TRACKED_SESSIONS, type PlayerWrite, type StoredPlayer } from './player-store.ts'
+
+/**
+ * What one writer last wrote to one field. A store without transactions keeps a player as a set of cells,
+ * because cells merge to the same result in any order:
+ *
+ * - Of two cells with the same field and writer, the one with the higher `cellVersion` replaces the other.
+ * - Of a field's remaining cells, the last by `compareStates` is the field's value.
+ *
+ * Each session is a separate writer, because clients choose their own sequence numbers, so the numbers of
+ * two sessions are not comparable.
+ */
+export interface Cell {
+  readonly field: Field
+  /** A session ID, or `UNNUMBERED`. */
+  readonly writer: string
+  /** The write's sequence number, or 0 if it has none. */
+  readonly number: number
+  /** Metadata cells also hold the score, so that both fields break a tie in favor of the same write. */
+  readonly state: PlayerState
+}
+
+export interface PlayerCells {
+  readonly cells: readonly Cell[]
+  /**
+   * The highest timestamp of any write, including replaced ones. This is the timestamp that clients see,
+   * so it never decreases.
+   */
+  readonly updatedAt: bigint
+}
+
+export const FIELDS = ['scores', 'metadata'] as const
+type Field = (typeof FIELDS)[number]
+
+/** The writer of all writes without a sequence number, such as those over HTTP. */
+const UNNUMBERED = '-'
+export const NO_CELLS: PlayerCells = { cells: [], updatedAt: 0n }
+
+/**
+ * How many session cells each field keeps. Score cells record the sequence numbers. Metadata is large, so it
+ * keeps just one spare cell, in case a concurrent write replaces the newest cell with an earlier timestamp.
+ */
+const SESSION_CELLS: Readonly<Record<Field, number>> = { scores: MAX_TRACKED_SESSIONS, metadata: 2 }
+
+export function toMicros(nanos: bigint): bigint {
+  return nanos / 1_000n
+}
+
+/** Orders the cells of one writer: by sequence number if there is one, and otherwise by time. */
+export function cellVersion({ writer, number, state }: Cell): bigint {
+  return writer === UNNUMBERED ? toMicros(state.timestamp) : BigInt(number)
+}
+
+/** Returns the cells that a write sets. They contain nothing but the write itself. */
+export function cellsOfWrite({ score, metadata, order }: PlayerWrite, timestamp: bigint): PlayerCells {
+  const origin = { writer: order?.sessionId ?? UNNUMBERED, number: order?.number ?? 0 }
+  const cells: Cell[] = [{ field: 'scores', ...origin, state: { score, timestamp } }]
+  if (metadata !== 'keep') {
+    const state = { score, timestamp, ...(metadata.text !== undefined && { metadata: metadata.text }) }
+    cells.push({ field: 'metadata', ...origin, state })
+  }
+  return { cells, updatedAt: timestamp }
+}
+
+/** Converts a whole record to cells. The record counts as one write of both fields. */
+export function cellsOfPlayer({ state: { score, timestamp, metadata }, writes }: StoredPlayer): PlayerCells {
+  return mergeCells(
+    cellsOfWrite({ score, metadata: { text: metadata } }, timestamp),
+    // These cells only carry the sequence numbers. Their timestamps keep the sessions in order.
+    ...writes.map((order, index) =>
+      cellsOfWrite({ score, metadata: 'keep', order }, timestamp - BigInt(index + 1)),
+    ),
+  )
+}
+
+export function mergeCells(...players: readonly PlayerCells[]): PlayerCells {
+  const merged = new Map<string, Cell>()
+  let updatedAt = 0n
+  for (const player of players) {
+    if (player.updatedAt > updatedAt) updatedAt = player.updatedAt
+    for (const cell of player.cells) {
+      const key = `${cell.field} ${cell.writer}`
+      const other = merged.get(key)
+      if (!other || replaces(cell, other)) merged.set(key, cell)
+    }
+  }
+  return { cells: [...merged.values()], updatedAt }
+}
+
+function replaces(cell: Cell, other: Cell): boolean {
+  const difference = cellVersion(cell) - cellVersion(other)
+  return difference === 0n ? compareStates(cell.state, other.state) > 0 : difference > 0n
+}
+
+/** Returns the player that the cells describe, or undefined if there is no score. */
+export function resolvePlayer({ cells, updatedAt }: PlayerCells): StoredPlayer | undefined {
+  const scores = newestFirst(cells, 'scores')
+  if (!scores[0]) return undefined
+  const metadata = newestFirst(cells, 'metadata')[0]?.state.metadata
+  return {
+    state: {
+      score: scores[0].state.score,
+      timestamp: updatedAt,
+      ...(metadata !== undefined && { metadata }),
+    },
+    writes: scores
+      .filter(isNumbered)
+      .slice(0, MAX_TRACKED_SESSIONS)
+      .map(({ writer, number }) => ({ sessionId: writer, number })),
+  }
+}
+
+/** Returns the cells of old sessions. Removing them does not change the resolved player. */
+export function obsoleteCells({ cells }: PlayerCells): Cell[] {
+  return FIELDS.flatMap((field) => newestFirst(cells, field).filter(isNumbered).slice(SESSION_CELLS[field]))
+}
+
+function isNumbered({ writer }: Cell): boolean {
+  return writer !== UNNUMBERED
+}
+
+function newestFirst(cells: readonly Cell[], field: Field): Cell[] {
+  return cells
+    .filter((cell) => cell.field === field)
+    .sort((a, b) => compareStates(b.state, a.state) || compareStrings(b.writer, a.writer))
+}

@@ -1,0 +1,131 @@
+import { errorMessage } from '../../../base/errors.ts'
+import type { Logger } from '../../../base/logger-port.ts'
+import type { Runtime } from '../../../base/runtime-port.ts'
+import { leaderboard, type PlayerState, type RankedPlayer } from '../../players/player.ts'
+import { resolvePlayer } from '../../players/player-cells.ts'
+import { boundedMap, type Call } from './call.ts'
+import { type Entry, type PlayerTables, SHARDS } from './player-tables.ts'
+
+const SHARD_NUMBERS = Array.from({ length: SHARDS }, (_, shard) => shard)
+/** The number of extra ranking entries to read, because some entries may be stale. */
+const EXTRA_ENTRIES = 20
+/** The first read of each shard fetches this multiple of the shard's even share (`limit / SHARDS`). */
+const OVERFETCH_FACTOR = 3
+/**
+ * The maximum number of ranking reads per leaderboard query. If too many entries are stale, the query deletes
+ * the outdated entries and reads twice as many in the next round.
+ */
+const MAX_ROUNDS = 10
+const SWEEP_INTERVAL_MS = 5_000
+const SWEEP_PAGE_SIZE = 100
+const SWEEP_CONCURRENCY = 4
+
+interface RankingDeps {
+  readonly tables: PlayerTables
+  readonly readStates: (ids: readonly string[], call: Call) => Promise<ReadonlyMap<string, PlayerState>>
+  readonly runtime: Runtime
+  readonly log: Logger
+}
+
+export function entryFor(id: string, { score, timestamp }: PlayerState): Entry {
+  return { id, score, at: timestamp }
+}
+
+/** Reads and repairs `players_by_score`. Its entries can be stale, so each is checked against `players`. */
+export class PlayerRanking {
+  readonly #deps: RankingDeps
+  /** Starts at a random position, so that servers sweep different players, even if they restart often. */
+  #sweptId: string | undefined
+  #sweepAtMs = -Infinity
+
+  constructor(deps: RankingDeps) {
+    this.#deps = deps
+    this.#sweptId = deps.runtime.newId()
+  }
+
+  async best(limit: number, call: Call): Promise<RankedPlayer[]> {
+    void this.#sweep()
+    for (let round = 1, fetchSize = limit + EXTRA_ENTRIES; ; round++, fetchSize *= 2) {
+      const entries = await this.#bestEntries(fetchSize, call)
+      const states = await this.#deps.readStates([...new Set(entries.map(({ id }) => id))], call)
+      const ranked = new Map<string, PlayerState>()
+      const repairs = []
+      for (const entry of entries) {
+        const state = states.get(entry.id)
+        if (state?.score === entry.score) ranked.set(entry.id, state)
+        // An entry that is not older than the player may belong to a write that is in flight.
+        if (state && entry.at < state.timestamp) repairs.push(this.#replace(entry, state))
+      }
+      if (ranked.size >= limit || entries.length < fetchSize || round === MAX_ROUNDS)
+        return leaderboard(ranked, limit)
+      await Promise.all(repairs)
+    }
+  }
+
+  /** Deletes an outdated entry and never rejects. If the delete fails, a query that finds the entry retries it. */
+  remove(entry: Entry): Promise<void> {
+    return this.#repair(() => this.#deps.tables.removeEntry(entry))
+  }
+
+  /** Writes the current entry first, because the outdated one may be the only entry that the player has. */
+  #replace(outdated: Entry, state: PlayerState): Promise<void> {
+    return this.#repair(async () => {
+      await this.#deps.tables.putEntry(entryFor(outdated.id, state))
+      await this.#deps.tables.removeEntry(outdated)
+    })
+  }
+
+  /**
+   * Rewrites the entries of the next page of players. An entry can be lost with a site that had not replicated
+   * it yet. Queries drive the sweep, so a ranking that nobody reads costs nothing.
+   */
+  async #sweep(): Promise<void> {
+    const { tables, runtime } = this.#deps
+    if (runtime.monotonicNowMs() < this.#sweepAtMs) return
+    this.#sweepAtMs = Infinity
+    await this.#repair(async () => {
+      const rows = [...(await tables.scanRows(this.#sweptId, SWEEP_PAGE_SIZE))]
+      await boundedMap(rows, SWEEP_CONCURRENCY, async ([id, row]) => {
+        const player = resolvePlayer(row)
+        if (player) await tables.putEntry(entryFor(id, player.state))
+      })
+      this.#sweptId = rows[SWEEP_PAGE_SIZE - 1]?.[0]
+    })
+    this.#sweepAtMs = runtime.monotonicNowMs() + SWEEP_INTERVAL_MS
+  }
+
+  async #repair(work: () => Promise<void>): Promise<void> {
+    try {
+      await work()
+    } catch (error) {
+      this.#deps.log.debug('failed to repair the ranking', { error: errorMessage(error) })
+    }
+  }
+
+  /**
+   * Returns the top `limit` entries across all shards. Hashing spreads the top players evenly, so a few
+   * entries per shard are nearly always enough. If a shard may hold more top entries, it is read again with
+   * the full `limit`.
+   */
+  async #bestEntries(limit: number, call: Call): Promise<Entry[]> {
+    const perShard = Math.ceil((OVERFETCH_FACTOR * limit) / SHARDS)
+    const read = (shard: number, count: number) =>
+      call.read(() => this.#deps.tables.readEntries(shard, count))
+    const pages = await Promise.all(SHARD_NUMBERS.map((shard) => read(shard, perShard)))
+    const cutoff = pages.flat().sort(bestFirst)[limit - 1]
+    const fullPages = await Promise.all(
+      pages.map(async (page, shard) => {
+        const lastEntry = page[perShard - 1]
+        const mayHaveMore =
+          lastEntry !== undefined && (cutoff === undefined || bestFirst(lastEntry, cutoff) < 0)
+        return mayHaveMore ? read(shard, limit) : page
+      }),
+    )
+    return fullPages.flat().sort(bestFirst).slice(0, limit)
+  }
+}
+
+function bestFirst(a: Entry, b: Entry): number {
+  if (a.score !== b.score) return a.score > b.score ? -1 : 1
+  return a.at < b.at ? -1 : 1
+}

@@ -1,0 +1,267 @@
+import cassandra from 'cassandra-driver'
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
+import { silentLogger } from '../../src/base/logger-port.ts'
+import { fnv1a, seededStream } from '../../src/base/rng.ts'
+import {
+  decideWrite,
+  parseStoredPlayer,
+  type PlayerWrite,
+  serializePlayer,
+} from '../../src/backend/players/player-store.ts'
+import { connect, type Connection } from '../../src/backend/storage/cassandra/connect.ts'
+import { consistencyLevels } from '../../src/backend/storage/cassandra/levels.ts'
+import { CassandraPlayerStore } from '../../src/backend/storage/cassandra/player-store.ts'
+import { StatementFaults } from '../support/cassandra/statement-faults.ts'
+import { inTime, runtime, testKeyspace, type TestKeyspace } from './keyspaces.ts'
+
+const DEADLINE_MS = 20_000
+const SHARDS = 16
+const SECOND = 1_000_000_000n
+const NOW = 1_700_000_000n * SECOND
+const HOUR_AHEAD = NOW + 3_600n * SECOND
+const RED = { text: '{"team":"red"}' }
+const BLUE = { text: '{"team":"blue"}' }
+
+let keyspace: TestKeyspace
+let connection: Connection
+
+beforeAll(async () => {
+  keyspace = await testKeyspace()
+  await (await keyspace.open()).close()
+  connection = await connect(keyspace.options, runtime, silentLogger)
+})
+afterAll(async () => {
+  await connection.close()
+  await keyspace.drop()
+})
+
+interface Statement {
+  readonly isRead: boolean
+  /** False if the statement has to wait for another site. */
+  readonly isLocal: boolean
+}
+type Intercept = (statement: Statement, send: () => Promise<unknown>) => Promise<unknown>
+
+/** Returns the player store of a server that runs with LOCAL_QUORUM. Its statements pass through `intercept`. */
+function server(intercept: Intercept = (_, send) => send(), { client: target } = connection) {
+  const wrap =
+    (method: 'execute' | 'batch') =>
+    (...args: unknown[]) => {
+      const { consistency } = args.at(-1) as cassandra.QueryOptions
+      const isLocal = consistency === cassandra.types.consistencies.localQuorum
+      const isRead = String(args[0]).startsWith('SELECT')
+      return intercept({ isRead, isLocal }, () => Reflect.apply(target[method], target, args))
+    }
+  let skippedMs = 0
+  const store = new CassandraPlayerStore({
+    client: { execute: wrap('execute'), batch: wrap('batch') } as unknown as cassandra.Client,
+    keyspace: keyspace.name,
+    levels: consistencyLevels({ ...keyspace.options, consistency: 'LOCAL_QUORUM' }),
+    runtime: { ...runtime, monotonicNowMs: () => runtime.monotonicNowMs() + skippedMs },
+    log: silentLogger,
+  })
+  const best = () => inTime(DEADLINE_MS, (deadline) => store.best(100, deadline))
+  return {
+    best,
+    skipTime: (ms: number) => (skippedMs += ms),
+    write: (id: string, score: bigint, more: Partial<PlayerWrite> = {}, now = NOW) =>
+      inTime(DEADLINE_MS, (deadline) => store.write(id, { score, metadata: 'keep', ...more }, now, deadline)),
+    read: async (id: string) => (await inTime(DEADLINE_MS, (deadline) => store.read([id], deadline))).get(id),
+    /** Returns the scores with which the ranking lists the player. */
+    ranked: async (id: string) =>
+      (await best()).filter((player) => player.id === id).map(({ state }) => state.score),
+  }
+}
+
+/** Returns a server whose writes reach the other sites only after `release`. */
+function distantServer() {
+  const [sent, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  const distant = server(async ({ isRead, isLocal }, send) => {
+    if (isRead || isLocal) return send()
+    sent.resolve()
+    return released.promise.then(send)
+  })
+  return { ...distant, sent: sent.promise, release: released.resolve }
+}
+
+/** Returns a server at a site that has not received any writes yet. */
+function laggingServer() {
+  return server(async ({ isRead, isLocal }, send) => (isRead && isLocal ? { rows: [] } : send()))
+}
+
+const numbered = (number: number, sessionId = 'session') => ({ order: { sessionId, number } })
+
+describe('writes from several sites', () => {
+  it('[PLAYER-4] an older score that is delayed does not replace a newer one', async () => {
+    const distant = distantServer()
+    const older = distant.write('delayed', 7n, { ...numbered(7), metadata: RED }, NOW + SECOND)
+    await distant.sent
+    await server().write('delayed', 8n, { ...numbered(8), metadata: BLUE })
+    distant.release()
+    await older
+    expect(await server().read('delayed')).toMatchObject({ score: 8n, metadata: BLUE.text })
+    expect(await server().ranked('delayed')).toEqual([8n])
+  })
+
+  it('[PLAYER-8] a score does not undo a concurrent change of the metadata', async () => {
+    await server().write('both', 1n, { metadata: RED })
+    const distant = distantServer()
+    const score = distant.write('both', 3n, {}, NOW + 2n * SECOND)
+    await distant.sent
+    await server().write('both', 2n, { metadata: BLUE }, NOW + SECOND)
+    distant.release()
+    await score
+    expect(await server().read('both')).toMatchObject({ score: 3n, metadata: BLUE.text })
+  })
+
+  it.each([
+    [1n, 2n],
+    [2n, -1n],
+  ])('[PLAYER-8] of scores %d and %d with the same timestamp, the higher one wins', async (late, early) => {
+    const id = `tie ${late}`
+    const distant = distantServer()
+    const write = distant.write(id, late, { metadata: late > early ? RED : BLUE })
+    await distant.sent
+    await server().write(id, early, { metadata: late > early ? BLUE : RED })
+    distant.release()
+    await write
+    expect(await server().read(id)).toMatchObject({ score: 2n, metadata: RED.text })
+  })
+
+  it('[PLAYER-4] a lagging site reports that a write was superseded', async () => {
+    await server().write('superseded', 8n, numbered(8))
+    const result = await laggingServer().write('superseded', 7n, numbered(7), NOW + SECOND)
+    expect(result).toMatchObject({ score: 8n, supersededBy: 8 })
+    expect(await server().ranked('superseded')).toEqual([8n])
+  })
+
+  it('[PLAYER-3] a lagging site overwrites a score from a clock that is an hour ahead', async () => {
+    const first = await server().write('clock', 2n, { metadata: RED }, HOUR_AHEAD)
+    const second = await laggingServer().write('clock', 1n)
+    expect(second).toMatchObject({ score: 1n, metadata: RED.text })
+    expect(second.timestamp).toBeGreaterThan(first.timestamp)
+    expect(await server().read('clock')).toEqual(second)
+  })
+
+  it('[PLAYER-8] a write without a number does not replace one that was received while it was in flight', async () => {
+    await server().write('overtaken', 2n, {}, NOW + 1_000n)
+    expect(await laggingServer().write('overtaken', 1n)).toMatchObject({ score: 2n })
+  })
+
+  it('[PLAYER-9] a write waits for one round trip to another site', async () => {
+    await server().write('fast', 1n, { metadata: RED })
+    // No other site responds until both statements are in flight, so sequential ones would time out.
+    const bothSent = Promise.withResolvers<void>()
+    let crossSite = 0
+    const counted = server(async ({ isLocal }, send) => {
+      if (isLocal) return send()
+      if (++crossSite === 2) bothSent.resolve()
+      return bothSent.promise.then(send)
+    })
+    await counted.write('fast', 2n, numbered(1))
+    expect(crossSite).toBe(2)
+  })
+
+  it('[PLAYER-4] a player’s row does not grow with the number of sessions', async () => {
+    for (let session = 0; session < 8; session++)
+      await server().write('veteran', 1n, { ...numbered(1, `session ${session}`), metadata: RED })
+    const [row] = await keyspace.cql("SELECT scores, metadata FROM KS.players WHERE player_id = 'veteran'")
+    expect([row?.['scores'], row?.['metadata']].map((cells) => Object.keys(cells).length)).toEqual([4, 2])
+    expect(await server().write('veteran', 2n, numbered(2, 'session 0'))).toEqual(
+      await server().read('veteran'),
+    )
+  })
+})
+
+describe('the ranking', () => {
+  it('[PLAYER-5] lists every stored player once after writes failed halfway', async () => {
+    const faults = new StatementFaults(seededStream(1, 'faults'), 0.6)
+    const faulty = server(undefined, faults.on(connection))
+    const ids = Array.from({ length: 20 }, (_, index) => `faulty ${index}`)
+    const failures: unknown[] = []
+    await Promise.all(
+      ids.map(async (id) => {
+        for (const score of [20n, 30n, 10n])
+          await faulty.write(id, score).catch((error) => failures.push(error))
+      }),
+    )
+    await faults.heal()
+    expect(failures.length).toBeGreaterThan(0)
+    const ranking = await server().best()
+    for (const id of ids) {
+      const state = await server().read(id)
+      expect(ranking.filter((player) => player.id === id)).toMatchObject(state ? [{ id, state }] : [])
+    }
+  })
+
+  it('[PLAYER-5] restores an entry that was lost with its site, without another write', async () => {
+    const lostSite = server(async ({ isRead, isLocal }, send) => (!isRead && isLocal ? {} : send()))
+    await lostSite.write('unranked', 5n)
+    const reader = server()
+    let ranked: bigint[] = []
+    for (let tries = 0; tries < 200 && ranked.length === 0; tries++) {
+      ranked = await reader.ranked('unranked')
+      reader.skipTime(5_000)
+    }
+    expect(ranked).toEqual([5n])
+  })
+})
+
+/** The statements of the previous version, which knows only the `state` column. */
+const previous = {
+  async read(id: string) {
+    const [row] = await keyspace.cql('SELECT player_id, state FROM KS.players WHERE player_id IN ?', [[id]])
+    return parseStoredPlayer(row?.['state'])
+  },
+  async write(id: string, score: bigint, more: Partial<PlayerWrite> = {}, now = NOW) {
+    const stored = await previous.read(id)
+    const player = decideWrite(stored, { score, metadata: 'keep', ...more }, now)
+    if (player === stored) return
+    const { timestamp } = player.state
+    const micros = String(timestamp / 1_000n)
+    await keyspace.cql(
+      'INSERT INTO KS.players_by_score (shard, score, at, player_id) VALUES (?, ?, ?, ?) USING TIMESTAMP ?',
+      [fnv1a(id) % SHARDS, String(score), String(timestamp), id, micros],
+    )
+    await keyspace.cql('INSERT INTO KS.players (player_id, state) VALUES (?, ?) USING TIMESTAMP ?', [
+      id,
+      serializePlayer(player),
+      micros,
+    ])
+  },
+}
+
+describe('a rolling upgrade', () => {
+  it('[PLAYER-10] both versions see and keep each other’s writes', async () => {
+    const current = server()
+    const steps = [
+      [previous, 1n, { metadata: RED, ...numbered(1) }, 1n, RED.text],
+      [current, 0n, numbered(0), 1n, RED.text],
+      [current, 2n, {}, 2n, RED.text],
+      [current, 3n, { metadata: BLUE, ...numbered(3) }, 3n, BLUE.text],
+      [previous, 2n, numbered(2), 3n, BLUE.text],
+      [previous, 5n, numbered(5), 5n, BLUE.text],
+      [current, 6n, {}, 6n, BLUE.text],
+      [current, 4n, numbered(4), 6n, BLUE.text],
+      [previous, 7n, { metadata: { text: undefined } }, 7n, undefined],
+      [current, 8n, numbered(8), 8n, undefined],
+    ] as const
+    for (const [writer, score, more, expectedScore, expectedMetadata] of steps) {
+      await writer.write('upgrade', score, more)
+      const state = await current.read('upgrade')
+      expect([state?.score, state?.metadata]).toEqual([expectedScore, expectedMetadata])
+      expect((await previous.read('upgrade'))?.state).toEqual(state)
+      expect(await current.ranked('upgrade')).toEqual([expectedScore])
+    }
+  })
+
+  it('[PLAYER-10] a lagging site keeps the metadata that either version wrote', async () => {
+    for (const [id, writer] of Object.entries({ previous, current: server() })) {
+      await writer.write(id, 9n, { metadata: RED })
+      const state = await laggingServer().write(id, 2n, {}, NOW + SECOND)
+      expect(state).toMatchObject({ score: 2n, metadata: RED.text })
+      expect(await server().read(id)).toEqual(state)
+      expect((await previous.read(id))?.state).toEqual(state)
+    }
+  })
+})
