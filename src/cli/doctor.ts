@@ -4,13 +4,15 @@ import { errorMessage } from '../base/errors.ts'
 import { silentLogger } from '../base/logger-port.ts'
 import { withDeadline } from '../base/runtime-port.ts'
 import { parseAddress } from '../mesh/transport/addresses.ts'
-import type { ServerLease } from '../backend/regions/server-registry.ts'
+import { hasRunningServer } from '../backend/regions/region-health.ts'
+import type { RegistryContent, ServerLease } from '../backend/regions/server-registry.ts'
 import { readEnvironment } from '../platform/config/env.ts'
 import { cassandraOptions, tryLoadConfig, type ServerConfig } from '../backend/config/server-config.ts'
 import { openStore, type OpenedStore } from '../backend/open-store.ts'
+import { UNKNOWN_REGION } from '../backend/sessions/session.ts'
 import { systemRuntime } from '../platform/system-runtime.ts'
 import { version } from '../platform/version.ts'
-import type { Durability } from '../backend/storage/cassandra/durability.ts'
+import type { Finding } from '../backend/storage/cassandra/findings.ts'
 import { type Command, runCommand } from './flags.ts'
 import { EXIT_FAILED, EXIT_OK, EXIT_USAGE, reportProblems } from './terminal.ts'
 import { hasSessions } from './up/checks.ts'
@@ -19,28 +21,21 @@ import { describedEnvironment } from './up/local-servers.ts'
 const DOCTOR = {
   name: 'doctor',
   description:
-    'Checks the configuration, the store and all running servers: whether they can be reached, their clocks and versions.\n' +
-    'Each fault and warning comes with its remedy. The exit status is 1 if there is a fault.',
+    "Checks the configuration, the store, Cassandra's replication and settings, and every region and server.\n" +
+    'Prints a fix for each error and warning. Exits with status 1 if it finds an error.',
   flags: {},
 } satisfies Command
 
 const RESPONSE_TIMEOUT_MS = 3_000
 const STORE_TIMEOUT_MS = 10_000
-/** The header has whole seconds. */
+/** The Date header has a resolution of one second. */
 const CLOCK_TOLERANCE_MS = 2_000
+const LABEL_WIDTH = 7
 
-interface Finding {
-  readonly what: string
-  /** What to do. Absent if all is well. */
-  readonly fix?: string
-  /** A risk that does not keep the servers from working, so it does not change the exit status. */
-  readonly isWarning?: boolean
-}
+const ok = (message: string): Finding => ({ severity: 'ok', message })
+const failure = (message: string, remedy: string): Finding => ({ severity: 'error', message, remedy })
 
-const NO_SERVER: Finding = {
-  what: 'no server of this store runs',
-  fix: 'start one, with the same store as here',
-}
+const NO_SERVER = failure('no server is running with this store', 'start one with the same configuration')
 
 export function doctor(argv: readonly string[]): Promise<number> {
   return runCommand(DOCTOR, argv, async () => {
@@ -50,89 +45,82 @@ export function doctor(argv: readonly string[]): Promise<number> {
       reportProblems(loaded.ok ? [] : loaded.problems, invalidLines)
       return EXIT_USAGE
     }
-    let isHealthy = true
-    const show = ({ what, fix, isWarning }: Finding) => {
-      if (fix !== undefined && !isWarning) isHealthy = false
-      const label = isWarning ? 'warn ' : 'fault'
-      process.stdout.write(fix === undefined ? `ok     ${what}\n` : `${label}  ${what}\n       ${fix}\n`)
+    let status = EXIT_OK
+    for await (const { severity, message, remedy } of diagnose(loaded.config)) {
+      if (severity === 'error') status = EXIT_FAILED
+      process.stdout.write(`${severity.padEnd(LABEL_WIDTH)}${message}\n`)
+      if (remedy !== undefined) process.stdout.write(`${' '.repeat(LABEL_WIDTH)}${remedy}\n`)
     }
-    show({ what: 'the configuration is valid' })
-    const { storage } = loaded.config
-    // To open the store would make it, and keep the session rules of this environment.
-    if (storage.kind === 'embedded' && !hasSessions(storage.dataDir)) {
-      show(NO_SERVER)
-      return EXIT_FAILED
-    }
-    const store = await tryStore(() =>
-      openStore(loaded.config, systemRuntime(), { sessionExpired() {} }, silentLogger),
-    )
-    if (typeof store === 'string') show({ what: 'the store cannot be used', fix: store })
-    else {
-      try {
-        for await (const finding of diagnose(store, loaded.config)) show(finding)
-      } finally {
-        await store.close()
-      }
-    }
-    return isHealthy ? EXIT_OK : EXIT_FAILED
+    return status
   })
 }
 
-/** The messages of the stores say what to do. */
-async function tryStore(open: () => Promise<OpenedStore>): Promise<OpenedStore | string> {
+async function* diagnose(config: ServerConfig): AsyncGenerator<Finding> {
+  const { storage } = config
+  yield ok('the configuration is valid')
+  // Opening the store would create it, and would save this environment's session rules in it.
+  if (storage.kind === 'embedded' && !hasSessions(storage.dataDir)) {
+    yield NO_SERVER
+    return
+  }
+  let store: OpenedStore | undefined
   try {
-    return await open()
+    // These checks come first, because they can explain why the store does not open.
+    if (storage.kind === 'cassandra') {
+      const { checkCluster } = await import('../backend/storage/cassandra/cluster-check.ts')
+      yield* await checkCluster(cassandraOptions(storage, config), systemRuntime())
+    }
+    store = await openStore(config, systemRuntime(), { sessionExpired() {} }, silentLogger)
+    yield* checkDeployment(store, config)
   } catch (error) {
-    return errorMessage(error)
+    // Store errors include their own remedy.
+    yield failure('the store is unavailable', errorMessage(error))
+  } finally {
+    await store?.close()
   }
 }
 
-async function* diagnose(store: OpenedStore, config: ServerConfig): AsyncGenerator<Finding> {
+async function* checkDeployment(store: OpenedStore, config: ServerConfig): AsyncGenerator<Finding> {
   const { storage } = config
   const name = storage.kind === 'embedded' ? storage.dataDir : `Cassandra, keyspace ${storage.keyspace}`
-  await withDeadline(systemRuntime(), STORE_TIMEOUT_MS, (deadline) => store.check(deadline))
-  yield { what: `the store answers, and its schema is current (${name})` }
-  if (storage.kind === 'cassandra') {
-    const { readDurability } = await import('../backend/storage/cassandra/durability.ts')
-    const durability = await readDurability(cassandraOptions(storage, config), systemRuntime())
-    yield* checkDurability(durability, storage.username)
-  }
-  const { servers, drainedRegions } = await store.serverRegistry.read()
+  const regionsWithSessions = await withDeadline(systemRuntime(), STORE_TIMEOUT_MS, async (deadline) => {
+    await store.check(deadline)
+    return store.activeRegions(deadline)
+  })
+  yield ok(`the store is available and its schema is up to date (${name})`)
+  const registry = await store.serverRegistry.read()
   if (config.role === 'regional') yield await checkMain(config.mainServerUrl)
-  if (servers.length === 0) yield NO_SERVER
-  for (const region of drainedRegions)
-    yield { what: `the region ${region} is drained: it takes no sessions until it is released` }
-  for (const findings of await Promise.all(servers.map(checkServer))) yield* findings
+  if (registry.servers.length === 0) yield NO_SERVER
+  else yield* findUnavailableRegions(registry, regionsWithSessions)
+  for (const region of registry.drainedRegions)
+    yield { severity: 'note', message: `region ${region} is drained and accepts no sessions` }
+  for (const findings of await Promise.all(registry.servers.map(checkServer))) yield* findings
 }
 
-function checkDurability({ replicas, nodes }: Durability, username = 'anonymous'): Finding[] {
-  if (replicas > 1) return [{ what: `the keyspace has ${replicas} replicas` }]
-  return nodes.map((mode) => {
-    const subject = `the keyspace has a single replica, and Cassandra at ${mode.node}`
-    if ('error' in mode)
-      return {
-        what: `${subject} did not report its commit log mode: ${mode.error}`,
-        fix: `check that commitlog_sync is group or batch, or let doctor read it: GRANT SELECT ON system_views.settings TO '${username}'`,
-        isWarning: true,
-      }
-    if (mode.sync === 'group' || mode.sync === 'batch')
-      return { what: `${subject} syncs each write to disk before it acknowledges it` }
-    return {
-      what: `${subject} has commitlog_sync: ${mode.sync}, so a power cut loses acknowledged sessions`,
-      fix: 'in cassandra.yaml, set commitlog_sync: group and commitlog_sync_group_window: 2ms, remove commitlog_sync_period, and restart the node',
-      isWarning: true,
-    }
-  })
+/**
+ * A dead server's lease expires within seconds, so the leases alone cannot reveal a dead region. The registry
+ * remembers every region that has had an authenticated server, and a drain marks its absence as intended.
+ */
+function findUnavailableRegions(
+  registry: RegistryContent,
+  regionsWithSessions: readonly string[],
+): Finding[] {
+  return [...new Set([...registry.authenticatedRegions, ...regionsWithSessions])]
+    .filter((region) => region !== UNKNOWN_REGION && !registry.drainedRegions.includes(region))
+    .filter((region) => !hasRunningServer(registry, region))
+    .map((region) =>
+      failure(
+        `region ${region} is unavailable: none of its servers is running`,
+        `start a server for ${region}, or, if you removed the region on purpose, drain it with an operator token: POST /api/regions/${region}/drain`,
+      ),
+    )
 }
 
 async function checkMain(url: string): Promise<Finding> {
   const serverInfo = await fetchServerInfo(url)
   return typeof serverInfo === 'string'
-    ? {
-        what: `the main server does not answer at ${url}: ${serverInfo}`,
-        fix: 'start it, or correct MAIN_SERVER_URL',
-      }
-    : { what: `the main server answers at ${url}` }
+    ? failure(`the main server at ${url} is unreachable: ${serverInfo}`, 'start it, or fix MAIN_SERVER_URL')
+    : ok(`the main server at ${url} is reachable`)
 }
 
 async function checkServer({ metadata, meshAddress }: ServerLease): Promise<Finding[]> {
@@ -141,28 +129,34 @@ async function checkServer({ metadata, meshAddress }: ServerLease): Promise<Find
   const serverInfo = await fetchServerInfo(baseUrl)
   if (typeof serverInfo === 'string')
     return [
-      {
-        what: `${server} does not answer: ${serverInfo}`,
-        fix: 'see whether it runs, and whether this machine may reach its port',
-      },
+      failure(
+        `${server} is unreachable: ${serverInfo}`,
+        'check that the server is running and that this machine can reach its port',
+      ),
     ]
-  const findings: Finding[] = [{ what: `${server} answers` }]
-  const aheadMs = Date.parse(serverInfo.date) - Date.now()
-  if (Math.abs(aheadMs) > CLOCK_TOLERANCE_MS)
-    findings.push({
-      what: `the clocks of ${server} and of this machine differ by ${Math.round(Math.abs(aheadMs) / 1000)} s`,
-      fix: 'let both follow a time server (NTP)',
-    })
+  const findings = [ok(`${server} is reachable`)]
+  const skewMs = Math.abs(Date.parse(serverInfo.date) - Date.now())
+  if (skewMs > CLOCK_TOLERANCE_MS)
+    findings.push(
+      failure(
+        `the clock of ${server} differs from this machine's clock by ${Math.round(skewMs / 1000)} s`,
+        'synchronize both clocks with NTP',
+      ),
+    )
   if (serverInfo.version !== version())
-    findings.push({
-      what: `${server} runs version ${serverInfo.version}, and this is ${version()}`,
-      fix: 'update one server after the other; both versions work together meanwhile',
-    })
+    findings.push(
+      failure(
+        `${server} runs version ${serverInfo.version}, but this command is version ${version()}`,
+        'upgrade the servers one at a time; consecutive versions work together during the upgrade',
+      ),
+    )
   if (meshAddress !== undefined && !(await canConnect(meshAddress)))
-    findings.push({
-      what: `${server} cannot be reached in the mesh, at ${meshAddress}`,
-      fix: 'open that port between the servers, or set MESH_ADDRESS to an address that they reach',
-    })
+    findings.push(
+      failure(
+        `the mesh address of ${server} is unreachable (${meshAddress})`,
+        'open that port between the servers, or set MESH_ADDRESS to an address that the other servers can reach',
+      ),
+    )
   return findings
 }
 
@@ -171,20 +165,21 @@ interface ServerInfo {
   readonly version: string
 }
 
-/** The description of its API, or a problem. */
+/** The server's OpenAPI document, or a problem document. */
 interface ServerDocument {
   readonly info?: { readonly version?: string }
   readonly detail?: string
 }
 
-/** What a server says about itself, or why it does not. */
+/** Returns the server's time and version, or an error message. */
 async function fetchServerInfo(url: string): Promise<ServerInfo | string> {
   try {
     const response = await fetch(`${url}/openapi.json`, { signal: AbortSignal.timeout(RESPONSE_TIMEOUT_MS) })
     const document: ServerDocument | null = await response.json().catch(() => null)
-    const found = document?.info?.version
-    if (found !== undefined) return { date: response.headers.get('date') ?? '', version: found }
-    return document?.detail ?? `another program is there (status ${response.status})`
+    const serverVersion = document?.info?.version
+    if (serverVersion !== undefined)
+      return { date: response.headers.get('date') ?? '', version: serverVersion }
+    return document?.detail ?? `another program is using the port (status ${response.status})`
   } catch (error) {
     const cause = error instanceof Error && error.cause !== undefined ? error.cause : error
     return errorMessage(cause)

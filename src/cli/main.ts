@@ -52,7 +52,7 @@ Commands:
   serve    run the one server that the environment (or .env) describes
   start    "serve" if IS_MAIN, REGION, MAIN_SERVER_URL or CASSANDRA_HOSTS is set, else "up"
   top      show the cluster in the terminal, as the first page of a server does
-  doctor   check configuration, store, servers, clocks and versions
+  doctor   check the configuration, the store, regions and servers
   rules    show by which policy and time limit the store keeps sessions, or change them
   backup   copy the sessions of an embedded store to a folder, while servers run
   token    print a token for an operator, or for a region without access to the store

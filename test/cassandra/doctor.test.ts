@@ -1,7 +1,11 @@
 import { tmpdir } from 'node:os'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
+import { checkCluster } from '../../src/backend/storage/cassandra/cluster-check.ts'
+import { openCassandraSessionStore } from '../../src/backend/storage/cassandra/open-session-store.ts'
 import { runGamemesh } from '../e2e/gamemesh-process.ts'
-import { testHosts, testKeyspace, type TestKeyspace } from './keyspaces.ts'
+import { noStoreEvents } from '../support/no-events.ts'
+import { recordingLogger } from '../support/recording-logger.ts'
+import { runtime, testHosts, testKeyspace, type TestKeyspace } from './keyspaces.ts'
 
 let keyspace: TestKeyspace
 
@@ -11,9 +15,31 @@ beforeAll(async () => {
 afterAll(() => keyspace.drop())
 
 // own-node/credentials.deep.test.ts covers a periodic commit log and a missing permission.
-it('[CLI-22] doctor accepts a single replica with group commit', async () => {
+it('[CLI-22] doctor accepts a single node with group commit', async () => {
   const environment = { CASSANDRA_HOSTS: testHosts().join(','), CASSANDRA_KEYSPACE: keyspace.name }
   const { stdout } = await runGamemesh(['doctor'], { folder: tmpdir(), environment }).finished
-  expect(stdout).toMatch(/^ok +the keyspace has a single replica, and Cassandra at \S+ syncs each write/m)
+  expect(stdout).toMatch(/^note +the keyspace \(SimpleStrategy:1 on 1 node, QUORUM\) does not survive/m)
+  expect(stdout).toMatch(/^ok +every Cassandra node has suitable settings \(commitlog_sync\)/m)
   expect(stdout).not.toMatch(/^warn/m)
+})
+
+it('[SITE-21] startup logs one line about the losses that the keyspace survives', async () => {
+  const { log, lines } = recordingLogger()
+  await (await openCassandraSessionStore(keyspace.options, runtime, noStoreEvents, log)).close()
+  expect(lines.filter((line) => line.includes('survive')).map((line) => JSON.parse(line))).toEqual([
+    { level: 'info', message: expect.stringContaining('the loss of its only node') },
+  ])
+})
+
+it('[SITE-22] the stored replication is checked instead of the configured one, even without a quorum', async () => {
+  const other = await testKeyspace()
+  try {
+    const replication = "{'class': 'SimpleStrategy', 'replication_factor': 3}"
+    await other.cql(`CREATE KEYSPACE ${other.name} WITH replication = ${replication}`)
+    expect(await checkCluster(other.options, runtime)).toContainEqual(
+      expect.objectContaining({ message: expect.stringContaining('1 node for a replication factor of 3') }),
+    )
+  } finally {
+    await other.drop()
+  }
 })

@@ -260,7 +260,7 @@ function countsForRegion(content: RegistryContent, { metadata }: ServerLease): b
  * Returns whether the region has a lease from a running server. A server that has shut down does not count,
  * although its final heartbeat stays in the registry for three intervals.
  */
-function hasRunningServer(content: RegistryContent, region: string): boolean {
+export function hasRunningServer(content: RegistryContent, region: string): boolean {
   return regionLeases(content, region).some(
     ({ metadata, registered }) => !(registered && metadata.isProven && metadata.draining),
   )

@@ -13,8 +13,8 @@ interface RegionNamesDeps {
 }
 
 /**
- * Validates the region names that operators send. A region is known if it has a server, has active sessions
- * or is drained.
+ * Validates the region names that operators send. A region is known if it has a server, has ever had an
+ * authenticated server, has active sessions or is drained.
  */
 export class RegionNames {
   readonly #deps: RegionNamesDeps
@@ -40,10 +40,15 @@ export class RegionNames {
     const content = registry.read().catch((cause: unknown) => {
       throw new StoreUnavailableError('the server registry could not be read', { cause })
     })
-    const [{ servers, drainedRegions }, regionsWithSessions] = await Promise.all([
+    const [{ servers, drainedRegions, authenticatedRegions }, regionsWithSessions] = await Promise.all([
       within(deadline, 'reading the server registry', content),
       store.activeRegions(deadline),
     ])
-    return [...servers.map(({ metadata }) => metadata.region), ...drainedRegions, ...regionsWithSessions]
+    return [
+      ...servers.map(({ metadata }) => metadata.region),
+      ...drainedRegions,
+      ...authenticatedRegions,
+      ...regionsWithSessions,
+    ]
   }
 }

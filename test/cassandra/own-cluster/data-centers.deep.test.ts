@@ -3,6 +3,7 @@ import { inTime, runtime } from '../keyspaces.ts'
 import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
 import type { Session } from '../../../src/backend/sessions/session.ts'
 import { Workload } from '../faults/workload.ts'
+import { commitLevelTests } from './commit-level.ts'
 import { evacuationTests } from './evacuation.ts'
 import { DEADLINE_MS, find, FAULT_TIMEOUTS, Play, start, until } from './play.ts'
 import { hostIn, READ_ATTEMPTS, nodeIn, open, RULES, usedBy } from './three-data-centers.ts'
@@ -105,6 +106,8 @@ describe('a keep-alive in one data centre', () => {
     }
   })
 })
+
+describe('the commit level of conditional writes', commitLevelTests)
 
 describe('a region that is emptied', evacuationTests)
 

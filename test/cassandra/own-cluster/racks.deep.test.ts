@@ -2,7 +2,7 @@ import { expect, it } from '@jest/globals'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
 import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
-import { readDurability } from '../../../src/backend/storage/cassandra/durability.ts'
+import { checkCluster } from '../../../src/backend/storage/cassandra/cluster-check.ts'
 import { openCassandraSessionStore } from '../../../src/backend/storage/cassandra/open-session-store.ts'
 import { ownCassandra } from '../../support/cassandra/own.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
@@ -37,11 +37,13 @@ it('[CAS-37] one of three racks that dies and another that stands still stop no 
     const [, second, third] = cluster.nodes
     if (!second || !third) throw new Error('the nodes of an own cluster can be killed')
     workload = new Workload([await open(), await open()], 'crowd')
-    const nodes = cluster.hosts.map((node) => ({ node, sync: 'group' }))
-    expect(await readDurability(options, runtime)).toEqual({
-      replicas: 3,
-      nodes: expect.arrayContaining(nodes),
-    })
+    expect(await checkCluster(options, runtime)).toMatchObject([
+      {
+        severity: 'ok',
+        message: expect.stringMatching(/main=3 on 3 nodes.* survives the loss of any one node/),
+      },
+      { severity: 'ok', message: expect.stringContaining('(commitlog_sync, paxos_variant)') },
+    ])
     await workload.waitForResponses(MIN_RESPONSES)
     await third.kill()
     await workload.waitForResponses(MIN_RESPONSES)

@@ -25,6 +25,7 @@ beforeAll(async () => {
   cluster = await ownCassandra({
     nodes: DATA_CENTERS.length,
     locateNode: (node) => ({ dataCenter: DATA_CENTERS[node] ?? '', rack: 'r1' }),
+    settings: { paxos_state_purging: 'repaired' },
   })
   admin = await operator(cluster.hosts)
   await (await open({})).close()
@@ -45,7 +46,7 @@ export function nodeIn(dataCenter: DataCenter) {
   return node
 }
 
-export function open(changed: Partial<CassandraOptions>): Promise<SessionStore> {
+export function open(changed: Partial<CassandraOptions>, log = silentLogger): Promise<SessionStore> {
   const options: CassandraOptions = {
     contactPoints: cluster.hosts,
     keyspace: KEYSPACE,
@@ -55,7 +56,7 @@ export function open(changed: Partial<CassandraOptions>): Promise<SessionStore> 
     rules: RULES,
     ...changed,
   }
-  return openCassandraSessionStore(options, runtime, noStoreEvents, silentLogger)
+  return openCassandraSessionStore(options, runtime, noStoreEvents, log)
 }
 
 /** How many requests each node has had over the servers' connections that are open now, as it tells itself. */

@@ -238,13 +238,11 @@ describe('commands on a Cassandra that asks for credentials', () => {
         return (await fetch(`http://127.0.0.1:${port}/ready`)).ok || undefined
       })
       const denied = await doctor()
-      expect(denied.stdout).toMatch(/^warn .* did not report its commit log mode: .*permission/m)
+      expect(denied.stdout).toMatch(/^warn .* cannot be read: .*permission/m)
       const [grant = ''] = /GRANT .*/.exec(denied.stdout) ?? []
       await admin.execute(grant)
       const periodic = await doctor()
-      expect(periodic.stdout).toMatch(
-        /^warn .*single replica.*commitlog_sync: periodic.*\n.*commitlog_sync: group/m,
-      )
+      expect(periodic.stdout).toMatch(/^warn +commitlog_sync is periodic.*\n.*commitlog_sync: group/m)
       expect([denied.status, periodic.status]).toEqual([0, 0])
     } finally {
       server.signal('SIGTERM')

@@ -5,6 +5,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
+import { toAuthenticatedRow } from '../../../src/backend/regions/server-registry.ts'
+import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
+import { openEmbeddedSessionStore } from '../../../src/backend/storage/embedded/embedded-session-store.ts'
+import { silentLogger } from '../../../src/base/logger-port.ts'
+import { systemRuntime } from '../../../src/platform/system-runtime.ts'
+import { noStoreEvents } from '../../support/no-events.ts'
 import { eventually, type Finished, runGamemesh } from '../gamemesh-process.ts'
 import { type LocalCluster, startCluster } from '../backend/live-server.ts'
 
@@ -40,20 +46,39 @@ it('[CLI-20] top shows its first line in bold where there are colours', async ()
   expect(output.stdout.startsWith('\u001B[1m')).toBe(true)
 })
 
-it('[CLI-21] doctor finds no fault in running servers, and names the remedy where none runs', async () => {
+it('[CLI-21] doctor passes a healthy cluster, and fails if no server is running', async () => {
   const healthy = await run(cluster.folder, 'doctor')
-  expect(healthy.stdout).not.toContain('fault')
+  expect(healthy.stdout).not.toMatch(/^(error|warn)/m)
   for (const region of ['main', 'eu', 'us'])
     expect(healthy.stdout).toMatch(new RegExp(`^ok +${region} at http`, 'm'))
   expect(healthy.status).toBe(0)
   const alone = await run(empty, 'doctor')
-  expect(alone.stdout).toMatch(/^fault +no server of this store runs\n +start one/m)
+  expect(alone.stdout).toMatch(/^error +no server is running with this store\n +start one/m)
   expect(alone.status).toBe(1)
-  // A store would keep the session rules of this environment.
+  // Creating a store would save this environment's session rules.
   expect(readdirSync(empty)).toEqual([])
 })
 
-it('[CLI-21] doctor is not misled by another program on the port of a server', async () => {
+it('[CLI-24] doctor fails while a region has no server, until the region is drained', async () => {
+  // This row is all that remains of a dead region once its leases have expired, which takes 20 s.
+  const options = { dataDir: join(cluster.folder, 'data'), rules: DEFAULT_RULES }
+  const store = await openEmbeddedSessionStore(options, systemRuntime(), noStoreEvents, silentLogger)
+  await store.serverRegistry.put(toAuthenticatedRow('asia'))
+  await store.close()
+  const dead = await run(cluster.folder, 'doctor')
+  expect(dead.stdout).toMatch(/^error +region asia is unavailable/m)
+  expect(dead.status).toBe(1)
+
+  const [, path] = /POST (\S+)/.exec(dead.stdout) ?? []
+  const token = (await run(cluster.folder, 'token', 'ann')).stdout.trim()
+  const headers = { authorization: `Bearer ${token}` }
+  expect((await fetch(`${cluster.url}${path}`, { method: 'POST', headers })).status).toBe(200)
+  const drained = await run(cluster.folder, 'doctor')
+  expect(drained.stdout).toMatch(/^note +region asia is drained/m)
+  expect(drained.stdout).not.toContain('region asia is unavailable')
+})
+
+it("[CLI-21] doctor detects another program on a server's port", async () => {
   cluster.kill('eu')
   const url = `http://127.0.0.1:${cluster.port + 1}`
   const other = createServer((_request, response) => response.end('<html>'))
@@ -67,7 +92,7 @@ it('[CLI-21] doctor is not misled by another program on the port of a server', a
   other.close()
   cluster.release('eu')
   expect(checked).toMatchObject({ status: 1, stderr: '' })
-  expect(checked.stdout).toMatch(/^fault +eu at \S+ does not answer: another program is there/m)
-  expect(checked.stdout).toMatch(/^ok +us at \S+ answers/m)
-  expect(ofRegion.stdout).toMatch(/^fault +the main server does not answer at .*: another program is there/m)
+  expect(checked.stdout).toMatch(/^error +eu at \S+ is unreachable: another program is using the port/m)
+  expect(checked.stdout).toMatch(/^ok +us at \S+ is reachable/m)
+  expect(ofRegion.stdout).toMatch(/^error +the main server at \S+ is unreachable: another program/m)
 })

@@ -19,8 +19,8 @@ export interface ClusterNode {
   readonly host: string
   /** At once, as a loss of power would; what was acknowledged stays on disk. */
   kill(): Promise<void>
-  /** Starts a killed node on the data that it had. */
-  start(): Promise<void>
+  /** Restarts a killed node with its data. `settings` override `cassandra.yaml` until the next restart. */
+  start(settings?: Readonly<Record<string, string>>): Promise<void>
   /** Stands still from now on, connections and all, until it is resumed. */
   pause(): void
   resume(): void

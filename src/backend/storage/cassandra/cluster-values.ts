@@ -31,11 +31,10 @@ export class CassandraClusterValues implements ClusterValues {
     // Cassandra treats a missing row as a null value, so this one statement can create, update or clear a
     // value.
     const query = `UPDATE ${this.#table} SET value = ? WHERE name = ? IF value = ?`
-    const { write: consistency, serial: serialConsistency } = this.#levels
     const result = await this.#client.execute(query, [value ?? null, name, expected ?? null], {
       prepare: true,
-      consistency,
-      serialConsistency,
+      consistency: this.#levels.commit(),
+      serialConsistency: this.#levels.serial,
     })
     return result.wasApplied() ? value : (result.first()['value'] ?? undefined)
   }

@@ -209,7 +209,7 @@ export class DriverTables implements TablePort {
       await this.#turn.end()
       const result = await send({
         prepare: true,
-        consistency: this.#levels.write,
+        consistency: this.#levels.commit(),
         serialConsistency: this.#levels.serial,
         // Disable driver retries. If the first attempt was applied, a retry would fail its condition and
         // wrongly report a rejection.

@@ -37,21 +37,46 @@ export interface ConsistencyLevels {
    */
   readonly global: cassandra.types.consistencies
   readonly serial: cassandra.types.consistencies
+  /**
+   * Returns the commit level for the next conditional write. It can change while the server runs; see
+   * `LocalCommitGuard`.
+   */
+  commit(): cassandra.types.consistencies
   /** The level for reads whose result is verified by a later statement. */
   readonly lookup: cassandra.types.consistencies
   read(level: ReadLevel): cassandra.types.consistencies
 }
 
-export function consistencyLevels(options: CassandraOptions): ConsistencyLevels {
+type LevelOptions = Pick<CassandraOptions, 'consistency' | 'serialConsistency'>
+
+/** Returns whether writes use LOCAL_QUORUM, which also replaces every weaker level. */
+export function usesLocalQuorum({ consistency }: LevelOptions): boolean {
+  return consistency === 'LOCAL_QUORUM' || BELOW_QUORUM.includes(consistency)
+}
+
+/**
+ * Returns whether conditional writes would commit on fewer replicas than Paxos decides on, which is safe only
+ * with certain node settings. With LOCAL_SERIAL, both steps use the same local quorum.
+ */
+export function prefersLocalCommit(options: LevelOptions): boolean {
+  return usesLocalQuorum(options) && options.serialConsistency === 'SERIAL'
+}
+
+export function consistencyLevels(
+  options: CassandraOptions,
+  isLocalCommitSafe: () => boolean = () => false,
+): ConsistencyLevels {
   const { consistency } = options
-  const atLeastQuorum = BELOW_QUORUM.includes(consistency) ? consistencies.localQuorum : LEVELS[consistency]
+  const atLeastQuorum = usesLocalQuorum(options) ? consistencies.localQuorum : LEVELS[consistency]
   const serial =
     options.serialConsistency === 'LOCAL_SERIAL' ? consistencies.localSerial : consistencies.serial
   const reads = { plain: atLeastQuorum, quorum: consistencies.quorum, serial }
   return {
     write: atLeastQuorum,
-    global: atLeastQuorum === consistencies.localQuorum ? consistencies.quorum : atLeastQuorum,
+    global: usesLocalQuorum(options) ? consistencies.quorum : atLeastQuorum,
     serial,
+    commit: () =>
+      prefersLocalCommit(options) && !isLocalCommitSafe() ? consistencies.quorum : atLeastQuorum,
     // ANY is valid only for writes.
     lookup: consistency === 'ANY' ? consistencies.one : LEVELS[consistency],
     read: (level) => reads[level],

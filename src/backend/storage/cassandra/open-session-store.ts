@@ -6,10 +6,13 @@ import { DEFAULT_RULES, sameRules, type SessionRules } from '../../sessions/sess
 import type { ClusterValues, HasClusterValues } from '../../regions/cluster-secret.ts'
 import type { HasPlayerStore } from '../../players/player-store.ts'
 import type { HasServerRegistry } from '../../regions/server-registry.ts'
+import { describeCluster, logClusterFindings } from './cluster-check.ts'
 import { CassandraClusterValues } from './cluster-values.ts'
 import { connect, type Connection } from './connect.ts'
 import { DriverTables } from './driver-tables.ts'
-import { checkSerialLevel, replicaDataCenters, consistencyLevels } from './levels.ts'
+import { checkSerialLevel, replicaDataCenters, consistencyLevels, prefersLocalCommit } from './levels.ts'
+import { LocalCommitGuard } from './local-commit.ts'
+import { readNodes } from './node-settings.ts'
 import { type CassandraOptions, keyspaceName } from './options.ts'
 import { isRegionTableEnabled, RegionTable, disableRegionTable, enableRegionTable } from './region-table.ts'
 import { SLOW_SWEEP } from './repair.ts'
@@ -31,11 +34,28 @@ export async function openCassandraSessionStore(
 ): Promise<SessionStore & HasClusterValues & HasServerRegistry & HasPlayerStore> {
   const { rules } = options
   const keyspace = keyspaceName(options)
-  const levels = consistencyLevels(options)
-  const connection = await connect(options, runtime, log)
-  const { client } = connection
+  const driver = await connect(options, runtime, log)
+  const { client } = driver
+  const localCommit = new LocalCommitGuard({
+    hosts: () => client.hosts.values(),
+    readNodes: (signal) => readNodes(client, runtime, signal),
+    runtime,
+    log,
+  })
+  const connection: Connection = {
+    client,
+    close() {
+      localCommit.stop()
+      return driver.close()
+    },
+  }
+  const levels = consistencyLevels(options, () => localCommit.isSafe())
   const { settings, clusterValues } = sharedValues(client, options)
   try {
+    // This comes first, because the migration cannot finish if the replication does not match the cluster.
+    const cluster = await describeCluster(client, options, runtime)
+    logClusterFindings(cluster, log)
+    if (prefersLocalCommit(options)) localCommit.start(cluster.nodes)
     const schema = new Schema(client, options, levels, runtime, log)
     await schema.prepare(async () => checkRules(keyspace, await initRules(settings, rules), rules))
     const dataCenters = client.hosts.values().map((host) => host.datacenter)

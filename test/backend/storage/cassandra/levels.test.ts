@@ -28,6 +28,22 @@ describe('levels', () => {
   })
 })
 
+describe('[SITE-20] the commit level of conditional writes', () => {
+  it.each([
+    ['LOCAL_QUORUM', 'SERIAL', 'localQuorum', 'quorum'],
+    ['ONE', 'SERIAL', 'localQuorum', 'quorum'],
+    ['QUORUM', 'SERIAL', 'quorum', 'quorum'],
+    ['LOCAL_QUORUM', 'LOCAL_SERIAL', 'localQuorum', 'localQuorum'],
+  ] as const)(
+    'with %s and %s is %s if a local commit is safe, else %s',
+    (consistency, serial, safe, unsafe) => {
+      const configured = { ...options, consistency, serialConsistency: serial }
+      expect(consistencyLevels(configured, () => true).commit()).toBe(consistencies[safe])
+      expect(consistencyLevels(configured, () => false).commit()).toBe(consistencies[unsafe])
+    },
+  )
+})
+
 describe('LOCAL_SERIAL', () => {
   it('[CAS-9] is refused in a keyspace with replicas in two data centres', () => {
     const holders = replicaDataCenters(

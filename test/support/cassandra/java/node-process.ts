@@ -5,6 +5,7 @@ import { connect } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { type ClusterNode, ProviderUnavailableError } from '../cluster.ts'
+import { settingsAsJvmFlags } from '../settings.ts'
 
 const POLL_MS = 100
 const READY_TIMEOUT_MS = 600_000
@@ -34,13 +35,14 @@ export class NodeProcess implements ClusterNode {
     return `${host}:${port}`
   }
 
-  async start(): Promise<void> {
-    await this.spawn()
+  async start(settings?: Readonly<Record<string, string>>): Promise<void> {
+    await this.spawn(settings && settingsAsJvmFlags(settings))
     await this.ready()
   }
 
-  async spawn(): Promise<void> {
-    const [program = '', ...args] = [...(await setprivPrefix()), ...this.#launch.command]
+  async spawn(jvmFlags: readonly string[] = []): Promise<void> {
+    const command = this.#launch.command.toSpliced(1, 0, ...jvmFlags)
+    const [program = '', ...args] = [...(await setprivPrefix()), ...command]
     const output = await open(this.#launch.output, 'a')
     try {
       const stdio: StdioOptions = ['ignore', output.fd, output.fd]
