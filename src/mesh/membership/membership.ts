@@ -165,7 +165,8 @@ export class Membership {
 
   /** Merges another node's claim about a member. */
   applyClaim(row: MemberRow, nowMs: number): MembershipCommand[] {
-    if (this.suspicions.mayStillRefute(row, this.table.get(row.name)?.row)) return []
+    const pingTimeoutMs = probeTimeoutMs(this.#timing, this.#boundMs(row.name), 0)
+    if (this.suspicions.deferDeath(row, this.table.get(row.name)?.row, pingTimeoutMs, nowMs)) return []
     return this.#handleMerge(merge(this.table, row, nowMs), nowMs)
   }
 
@@ -234,7 +235,9 @@ export class Membership {
       this.#startSuspicion(name, false, nowMs)
       this.suspicions.confirm(name, REPORTED_SUSPICION)
     }
-    return this.#handleProbes(this.#cycle.start(name, this.#plan(name, false), nowMs), nowMs)
+    const probe = this.#cycle.start(name, this.#plan(name, false), nowMs)
+    // A probe that is already running did not carry the suspicion.
+    return probe.length > 0 ? this.#handleProbes(probe, nowMs) : this.ping(name, nowMs)
   }
 
   #startSuspicion(name: string, local: boolean, nowMs: number): void {

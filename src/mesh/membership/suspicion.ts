@@ -38,13 +38,20 @@ export class Suspicions {
     return this.#suspicions.get(name)?.local === true
   }
 
-  /** A member that others have declared dead keeps its time for one refutation when the claim is repeated. */
-  mayStillRefute(
-    { name, status, generation, incarnation }: MemberRow,
-    known: MemberRow | undefined,
-  ): boolean {
-    if (status !== 'dead' || this.#suspicions.get(name)?.short !== true) return false
-    return known?.generation === generation && known.incarnation === incarnation
+  /**
+   * Returns true if a report of a suspect's death must not be applied yet. It may be stale: when a partition heals, the other side's
+   * suspicion and death notice arrive together. A short suspicion runs to its end. Any other reported suspicion now ends when this
+   * node's first ping times out, unless the member refutes it.
+   */
+  deferDeath(claim: MemberRow, known: MemberRow | undefined, pingTimeoutMs: number, nowMs: number): boolean {
+    const suspicion = this.#suspicions.get(claim.name)
+    if (claim.status !== 'dead' || !suspicion || known?.generation !== claim.generation) return false
+    if (claim.incarnation < known.incarnation || suspicion.local) return false
+    if (suspicion.short && claim.incarnation === known.incarnation) return true
+    const pingDeadlineMs = (suspicion.firstPingMs ?? nowMs) + pingTimeoutMs
+    if (pingDeadlineMs <= nowMs) return false
+    this.#deadlines.set(claim.name, pingDeadlineMs)
+    return true
   }
 
   names(): string[] {

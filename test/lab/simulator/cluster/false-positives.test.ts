@@ -42,12 +42,18 @@ describe('a node that others declare dead', () => {
     expect(getStatus(membership)).toBe('dead')
   })
 
-  it('[CLU-25] is dead at once by a later incarnation or generation that others know to be dead', () => {
-    for (const later of [{ incarnation: 1 }, { generation: 2 }]) {
-      const membership = createMembership()
-      membership.applyClaim(row('a', { status: 'dead', ...later }), 20)
-      expect(getStatus(membership)).toBe('dead')
-    }
+  it('[CLU-25] is dead at once if a later generation is reported dead', () => {
+    const membership = createMembership()
+    membership.applyClaim(row('a', { status: 'dead', generation: 2 }), 20)
+    expect(getStatus(membership)).toBe('dead')
+  })
+
+  it("[MEMB-63] is dead if a later incarnation is reported dead, but only after this node's ping has timed out", () => {
+    const membership = createMembership()
+    membership.applyClaim(row('a', { status: 'dead', incarnation: 1 }), 20)
+    expect(getStatus(membership)).toBe('suspect')
+    membership.applyClaim(row('a', { status: 'dead', incarnation: 1 }), 10 + membership.ackTimeoutMs('a'))
+    expect(getStatus(membership)).toBe('dead')
   })
 
   it('[CLU-25] the halves of a healed partition declare hardly any of their own nodes dead', () => {
