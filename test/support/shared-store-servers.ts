@@ -7,6 +7,7 @@ import type { ServerMetadata } from '../../src/backend/regions/server-registry.t
 import { ServerDiscovery } from '../../src/backend/regions/server-discovery.ts'
 import { openMeshNode } from '../../src/backend/mesh-node.ts'
 import { DatabaseHealth } from '../../src/lab/simulator/fleet/database/faults.ts'
+import type { DataCenter } from '../../src/lab/simulator/fleet/database/replicas.ts'
 import { type RegistryTable, SimServerRegistry } from '../../src/lab/simulator/fleet/database/sim-registry.ts'
 import { MeshLinks } from '../../src/lab/simulator/fleet/mesh-links.ts'
 import { GOOD_LINKS, Links } from '../../src/lab/simulator/world/links.ts'
@@ -37,7 +38,7 @@ export class Servers {
   #lives = 0
 
   /** Main servers are called `main…`; the others have a region of their name. */
-  start(name: string, clockOffsetMs = 0, metadata: Partial<ServerMetadata> = {}) {
+  start(name: string, clockOffsetMs = 0, metadata: Partial<ServerMetadata> = {}, dc: DataCenter = 'dc1') {
     const { scheduler, health } = this
     const simProcess = new SimProcess(name, scheduler, this.#lives++)
     const runtime = simRuntime({
@@ -60,7 +61,7 @@ export class Servers {
       isProven: true,
       ...metadata,
     })
-    const registry = new SimServerRegistry({ table: this.#table, scheduler, health, dc: 'dc1', simProcess })
+    const registry = new SimServerRegistry({ table: this.#table, scheduler, health, dc, simProcess })
     const discovery = new ServerDiscovery({
       registry,
       openMesh: (events) =>

@@ -151,10 +151,13 @@ export class KnownServers {
 
   /**
    * Returns true if the lease holder is known to be draining or unavailable, and false for an unknown server.
+   * A server that the mesh declared dead counts only if that happened after `lostAfterMs`.
    */
-  isKnownUnavailable({ name, metadata, registered }: ServerLease): boolean {
+  isKnownUnavailable({ name, metadata, registered }: ServerLease, lostAfterMs: number): boolean {
     const entry = registered ? this.#entries.get(serverKey(metadata)) : this.#findByNode(name)
-    return entry !== undefined && (entry.metadata.draining || !this.#isAvailable(entry))
+    if (!entry) return false
+    if (entry.metadata.draining) return true
+    return entry.state === 'lost' ? entry.seenAtMs > lostAfterMs : !this.#isAvailable(entry)
   }
 
   #replaceRegistration(metadata: ServerMetadata): Entry {

@@ -23,6 +23,10 @@ const MESH_SILENCE_MS = 2_000
  * dead.
  */
 const STALE_AFTER_RENEWALS = 3
+/** After this long without a registry read, this server assumes that it may be cut off from the other sites. */
+const STORE_SILENCE_MS = 5_000
+/** A healthy server can miss one renewal of the local lease, because the two intervals drift. */
+const CONFIRMED_AFTER_RENEWALS = 2
 
 interface Snapshot {
   readonly content: RegistryContent
@@ -43,6 +47,7 @@ export class RegionHealth {
   readonly #runtime: Runtime
   #snapshot: Snapshot | undefined
   #meshResponseAtMs = Number.NEGATIVE_INFINITY
+  #storeRecoveredAtMs = Number.NEGATIVE_INFINITY
   #watchedRegions: readonly string[] = []
   /** When each watched region's outage started, on this server's monotonic clock. */
   #outageStartsMs = new Map<string, number>()
@@ -55,6 +60,7 @@ export class RegionHealth {
   recordSnapshot(content: RegistryContent, localName: string): void {
     this.#servers.drainedRegions = content.drainedRegions
     const previous = this.#freshSnapshot()
+    if (this.#isStoreSilent()) this.#storeRecoveredAtMs = this.#runtime.monotonicNowMs()
     const localLease = content.servers.find(({ name }) => name === localName)
     this.#snapshot = localLease && {
       content,
@@ -182,15 +188,34 @@ export class RegionHealth {
    */
   #isServerUnavailable(server: ServerLease): boolean {
     const canTrustFailure = this.#isMeshResponsive() || server.registered !== undefined
-    return (canTrustFailure && this.#servers.isKnownUnavailable(server)) || this.#isStale(server)
+    if (this.#isStale(server)) return true
+    return canTrustFailure && this.#servers.isKnownUnavailable(server, this.#trustMeshAfterMs(server))
   }
 
   /**
-   * Looks up staleness by server, not by lease. A server that registered before it joined the mesh has a
+   * Returns the time after which the mesh's report of this server's death is trusted. A site that is cut off
+   * loses the store and declares all other sites dead, and the store can return before the mesh has reunited.
+   * Reports from before the store returned therefore count only if the lease confirms them.
+   */
+  #trustMeshAfterMs(server: ServerLease): number {
+    if (this.#missedRenewals(server) >= CONFIRMED_AFTER_RENEWALS) return Number.NEGATIVE_INFINITY
+    return this.#isStoreSilent() ? Number.POSITIVE_INFINITY : this.#storeRecoveredAtMs
+  }
+
+  #isStoreSilent(): boolean {
+    return !this.#snapshot || this.#runtime.monotonicNowMs() - this.#snapshot.atMs >= STORE_SILENCE_MS
+  }
+
+  #isStale(server: ServerLease): boolean {
+    return this.#missedRenewals(server) >= STALE_AFTER_RENEWALS
+  }
+
+  /**
+   * Looks up the count by server, not by lease. A server that registered before it joined the mesh has a
    * second lease, written by a main server, and both leases must become stale together.
    */
-  #isStale({ metadata }: ServerLease): boolean {
-    return (this.#snapshot?.missedRenewals.get(serverKey(metadata)) ?? 0) >= STALE_AFTER_RENEWALS
+  #missedRenewals({ metadata }: ServerLease): number {
+    return this.#snapshot?.missedRenewals.get(serverKey(metadata)) ?? 0
   }
 
   #isMeshResponsive(): boolean {

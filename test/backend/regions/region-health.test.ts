@@ -5,7 +5,7 @@ import { KnownServers } from '../../../src/backend/regions/known-servers.ts'
 import { type RegistryRow, parseRegistryRows } from '../../../src/backend/regions/server-registry.ts'
 import { ServerDiscovery } from '../../../src/backend/regions/server-discovery.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
-import { fleet, HEARTBEAT_MS, MESH_OF_ONE, mainAndEu } from '../../support/shared-store-servers.ts'
+import { fleet, HEARTBEAT_MS, MESH_OF_ONE, mainAndEu, Servers } from '../../support/shared-store-servers.ts'
 
 describe('gone regions', () => {
   it('[BOOK-7] a killed region is gone within 5 s; a drained, a living and the own one are not', async () => {
@@ -124,6 +124,29 @@ describe('gone regions', () => {
       ])
     }
   })
+
+  it.each([10_000, 30_000])(
+    '[BOOK-11] a site that was cut off for %d ms reports no healthy region when the store returns before the mesh',
+    async (cutMs) => {
+      const world = new Servers()
+      const main = world.start('main', 0, {}, 'dc2')
+      world.start('eu', 0, {}, 'dc2')
+      world.start('us')
+      const asia = world.start('asia')
+      await world.play(10_000)
+      for (const name of ['main', 'eu']) world.cut(name, ['us', 'asia'])
+      world.health.out.add('dc2')
+      await world.play(cutMs)
+      asia.simProcess.kill()
+      world.health.out.delete('dc2')
+      for (let step = 0; step < 16; step++) {
+        expect([step, main.regionHealth.isUnavailable('us')]).toEqual([step, false])
+        await world.play(500)
+      }
+      expect(main.seen()).toContain('us unavailable')
+      expect(main.regionHealth.isUnavailable('asia')).toBe(true)
+    },
+  )
 
   it('[BOOK-10] a partitioned server of the previous version is not gone until its lease expires', async () => {
     const { world, main, eu } = await mainAndEu()
