@@ -42,6 +42,16 @@ describe('the schema', () => {
     expect(await keyspace.cql(query, [keyspace.name])).toEqual(before)
   })
 
+  it('[CAS-1] is completed by the next start if a migration was interrupted', async () => {
+    const readSteps = async () => (await keyspace.cql('SELECT step FROM KS.schema_steps')).length
+    const stepCount = await readSteps()
+    await keyspace.cql('DROP TABLE KS.session_moves')
+    await keyspace.cql('DELETE FROM KS.schema_steps WHERE step IN (4, 7)')
+    await closed(keyspace.open())
+    expect(await keyspace.cql('SELECT * FROM KS.session_moves')).toEqual([])
+    expect(await readSteps()).toBe(stepCount)
+  })
+
   it('[CAS-2] has one copy by SimpleStrategy unless told otherwise', async () => {
     const [row] = await keyspace.cql(
       'SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = ?',

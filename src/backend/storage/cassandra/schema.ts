@@ -162,7 +162,8 @@ const GRANT_HINT = 'grant CREATE, ALTER, SELECT and MODIFY on the keyspace'
 
 /**
  * Migrates the schema to the current version. Several servers can migrate at once: every statement is
- * idempotent, all servers send their statements to the same node, and failed statements are retried.
+ * idempotent, all servers send their statements to the same node, and failed statements are retried. A
+ * server that finds the schema up to date sends no schema change, so it can start while a site is down.
  */
 export class Schema {
   readonly #client: cassandra.Client
@@ -224,30 +225,42 @@ export class Schema {
   }
 
   async #migrate(): Promise<void> {
-    if (!(await this.replication())) await this.#createKeyspace()
     const done = await this.#completedSteps()
-    if (done.size === 0) {
-      const settings = new CassandraClusterValues(this.#client, `${this.#keyspace}.settings`, this.#levels)
-      await disableRegionTable(settings)
-    }
-    for (const schemaStep of SCHEMA_STEPS) {
-      const { step, name } = schemaStep
-      if (done.has(step)) continue
-      for (const statement of schemaStep.statements(this.#keyspace)) await this.#applySchemaChange(statement)
-      await this.#client.execute(
-        `INSERT INTO ${this.#keyspace}.schema_steps (step, name, done_at) VALUES (?, ?, toTimestamp(now()))`,
-        [step, name],
-        { prepare: true, consistency: this.#levels.write },
-      )
-      this.#log.info('schema migration applied', { step, name, keyspace: this.#keyspace })
-    }
+    const pending = SCHEMA_STEPS.filter(({ step }) => !done.has(step))
+    if (pending.length === 0) return
+    const keyspace = this.#keyspace
+    const node = this.#schemaNode()
+    // An interrupted migration may have used another node. Creating its tables again would give them two IDs.
+    await this.#waitForAgreement(node)
+    if (!(await this.replication())) await this.#createKeyspace(node)
+    const statements = [...metadataTables(keyspace), ...pending.flatMap((step) => step.statements(keyspace))]
+    for (const statement of statements) await this.#client.execute(statement, [], node)
+    // Agreement spreads by gossip and takes seconds, so wait only once. Until then, no step counts as done.
+    await this.#waitForAgreement(node)
+    if (done.size === 0)
+      await disableRegionTable(new CassandraClusterValues(this.#client, `${keyspace}.settings`, this.#levels))
+    await Promise.all(pending.map((step) => this.#recordStep(step)))
+    this.#log.info('schema migration applied', {
+      steps: pending.map(({ step }) => step).join(', '),
+      keyspace,
+    })
   }
 
-  async #createKeyspace(): Promise<void> {
+  async #recordStep({ step, name }: SchemaStep): Promise<void> {
+    await this.#client.execute(
+      `INSERT INTO ${this.#keyspace}.schema_steps (step, name, done_at) VALUES (?, ?, toTimestamp(now()))`,
+      [step, name],
+      { prepare: true, consistency: this.#levels.write },
+    )
+  }
+
+  async #createKeyspace(node: cassandra.QueryOptions): Promise<void> {
     const replication = replicationCql(this.#options.replication ?? DEFAULT_REPLICATION)
     try {
-      await this.#applySchemaChange(
+      await this.#client.execute(
         `CREATE KEYSPACE IF NOT EXISTS ${this.#keyspace} WITH replication = ${replication}`,
+        [],
+        node,
       )
     } catch (error) {
       const code = responseCode(error)
@@ -267,7 +280,12 @@ export class Schema {
   }
 
   async #completedSteps(): Promise<Set<number>> {
-    for (const statement of metadataTables(this.#keyspace)) await this.#applySchemaChange(statement)
+    const tables = await this.#client.execute(
+      "SELECT table_name FROM system_schema.tables WHERE keyspace_name = ? AND table_name = 'schema_steps'",
+      [this.#keyspace],
+      { prepare: true },
+    )
+    if (tables.rows.length === 0) return new Set()
     // Select by key instead of scanning, because Cassandra retries a slow replica's read on another replica
     // (speculative retry) only for key lookups.
     const { rows } = await this.#client.execute(
@@ -278,20 +296,28 @@ export class Schema {
     return new Set(rows.map((row): number => row['step']))
   }
 
-  /** Runs a schema change and resolves when all nodes agree on the new schema. */
-  async #applySchemaChange(statement: string): Promise<void> {
+  /** Returns the options that send a statement to the node that every server chooses for schema changes. */
+  #schemaNode(): cassandra.QueryOptions {
     const [host] = this.#client.hosts
       .values()
       .filter((candidate) => candidate.isUp())
       .sort((a, b) => (a.address < b.address ? -1 : 1))
-    await this.#client.execute(statement, [], {
-      readTimeout: CHANGE_TIMEOUT_MS,
-      ...(host ? { host } : {}),
-    })
+    return { readTimeout: CHANGE_TIMEOUT_MS, ...(host && { host }) }
+  }
+
+  /**
+   * Resolves when all nodes have the same schema as `node`. Any other node could report agreement just because
+   * it has not received the change yet.
+   */
+  async #waitForAgreement(node: cassandra.QueryOptions): Promise<void> {
     const deadlineMs = this.#runtime.monotonicNowMs() + CHANGE_TIMEOUT_MS
-    while (!(await schemaMetadata(this.#client).checkSchemaAgreement())) {
+    const readVersions = async (table: string) => {
+      const { rows } = await this.#client.execute(`SELECT schema_version FROM system.${table}`, [], node)
+      return rows.flatMap((row): string | never[] => row['schema_version']?.toString() ?? [])
+    }
+    while (new Set((await Promise.all(['local', 'peers_v2'].map(readVersions))).flat()).size > 1) {
       if (this.#runtime.monotonicNowMs() > deadlineMs)
-        throw new Error('timed out waiting for schema agreement')
+        throw new Error('timed out waiting for schema agreement, which requires every node to be up')
       await this.#runtime.sleep(AGREEMENT_POLL_MS)
     }
   }
@@ -317,11 +343,6 @@ export class Schema {
       { cause: error },
     )
   }
-}
-
-/** `checkSchemaAgreement` is missing from the driver's type definitions. */
-function schemaMetadata(client: cassandra.Client): { checkSchemaAgreement(): Promise<boolean> } {
-  return client.metadata as cassandra.metadata.Metadata & { checkSchemaAgreement(): Promise<boolean> }
 }
 
 const REPLICATION_OPTION = /^[A-Za-z0-9][A-Za-z0-9_.-]*$/
