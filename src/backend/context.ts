@@ -12,7 +12,7 @@ import { LiveFeeds } from './live/live-feeds.ts'
 import { ChangePublisher, dispatchChanges } from './live/change-events.ts'
 import { PlayerRateLimiter } from './auth/player-rate-limiter.ts'
 import { gameRegionsView } from './api/views.ts'
-import type { AppDeps, PlacementPort, RegionDirectory, StartPort } from './api/deps.ts'
+import type { AppDeps, RegionDirectory } from './api/deps.ts'
 import { MAX_BATCH_STARTS } from './api/schemas/start-batch.ts'
 import { PlayerService } from './players/player-service.ts'
 import type { PlayerStore } from './players/player-store.ts'
@@ -23,9 +23,11 @@ import { RegionHealth } from './regions/region-health.ts'
 import { KnownServers } from './regions/known-servers.ts'
 import type { OpenMesh } from './regions/mesh-port.ts'
 import { Placer } from './regions/placement/placer.ts'
+import { CENTRAL_POLICIES } from './regions/placement/policies.ts'
 import type { RegionClient } from './regions/ports.ts'
 import { MAIN_REGION, type RegionRegistration } from './regions/region.ts'
 import { RegionNames } from './regions/region-names.ts'
+import { RegionProbe } from './regions/region-probe.ts'
 import { type Relocate, relocateOnMain, relocateOnRegional } from './regions/relocation.ts'
 import { type ServerRegistry, withoutUnauthenticated } from './regions/server-registry.ts'
 import { ServerDiscovery } from './regions/server-discovery.ts'
@@ -103,6 +105,7 @@ export function composeMain(deps: ComposeDeps): ComposedServer {
       return {
         starts,
         placement,
+        routingHints: CENTRAL_POLICIES.includes(policy) ? { central_placement: true } : {},
         chooseRegion: relocateOnMain(
           placement,
           regionHealth,
@@ -148,7 +151,8 @@ export function composeRegional(deps: RegionalDeps): ComposedServer {
             result: await admission.start(request, forwarded, context),
           }),
         },
-        chooseRegion: relocateOnRegional(admission, regionHealth, region),
+        routingHints: { server_region: region },
+        chooseRegion: relocateOnRegional(admission, servers, regionHealth, region),
       }
     },
   }
@@ -196,11 +200,7 @@ interface Role {
     local: SessionService,
     regionHealth: RegionHealth,
     activeCount: ActiveCount,
-  ) => {
-    readonly starts: StartPort
-    readonly placement?: PlacementPort
-    readonly chooseRegion: Relocate
-  }
+  ) => Pick<AppDeps, 'starts' | 'placement' | 'routingHints'> & { readonly chooseRegion: Relocate }
   readonly regions?: RegionDirectory
   readonly regionsAlive?: () => number
   readonly breakersOpen?: () => ReadonlyMap<string, number>
@@ -304,12 +304,14 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
     deps.playerTokens &&
     ((token: string) => access.identify({ headers: { authorization: `Bearer ${token}` } }))
   const rateLimiter = new PlayerRateLimiter(runtime)
+  const probe = new RegionProbe({ servers, client: deps.client, runtime })
   const feeds: LiveFeeds = new LiveFeeds({
     store,
     players,
     rateLimiter,
     regions: regionHealth,
     chooseRegion,
+    isSilent: (region) => probe.isSilent(region),
     regionUrl: (region) => gameRegionsView(servers.list()).regions.find((one) => one.region === region)?.url,
     ...(identify && { identify }),
     ttlMs: config.rules.ttlMs,

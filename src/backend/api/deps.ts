@@ -19,6 +19,7 @@ import type { RegionNames } from '../regions/region-names.ts'
 import type { RegionInstance, RegionRegistration } from '../regions/region.ts'
 import type { DispatchResult } from '../regions/start-dispatcher.ts'
 import type { SessionService } from '../sessions/session-service.ts'
+import type { GameRegionsView } from './schemas/player.ts'
 
 /** Everything that the Express app needs. `context.ts` provides it. */
 export interface AppDeps {
@@ -45,6 +46,8 @@ export interface AppDeps {
   readonly regionNames: Pick<RegionNames, 'assertKnown'>
   /** All regional servers that this server knows. */
   readonly gameRegions: Pick<RegionDirectory, 'list'>
+  /** The fields of `GET /game/regions` that describe this server. */
+  readonly routingHints?: Omit<GameRegionsView, 'regions'>
   readonly servers: ServerDirectory
   /** Set only on the main server. */
   readonly regions?: RegionDirectory | undefined

@@ -89,7 +89,7 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
         'The user already has an active session and the policy is `reject` (`active_session_exists`), or the session ID is taken.',
       ),
       429: retryableResponse(
-        'The player exceeded the rate limit, or the request was sent directly to a region that is at capacity (`region_full`).',
+        'The player exceeded the rate limit, or the request was sent directly to a region that is at capacity (`region_full`) or draining (`region_draining`).',
       ),
       '4XX': problemResponse(
         'The `beforeStart` hook rejected the request (`rejected`). The hook sets the HTTP status.',

@@ -26,7 +26,10 @@ export function regionsRouter(deps: AppDeps, { allow, json, shedLoad }: Middlewa
   // This route needs no token, because a game measures its latency to each region before the player logs in.
   router
     .route('/game/regions')
-    .get(logQuietly, (_req, res) => void res.json(gameRegionsView(gameRegions.list())))
+    .get(
+      logQuietly,
+      (_req, res) => void res.json({ ...gameRegionsView(gameRegions.list()), ...deps.routingHints }),
+    )
     .all(methodNotAllowed)
 
   if (!regions) return router

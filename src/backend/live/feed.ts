@@ -1,6 +1,13 @@
 import type { Caller } from '../../platform/http/callers.ts'
 import type { ClientSocket } from '../../platform/http/sockets.ts'
-import { CLOSE, type PlayersMessage, playersMessages, type ScoreMessage } from './protocol.ts'
+import {
+  CLOSE,
+  type FeedQuery,
+  type PlayersMessage,
+  playersMessages,
+  PONG_MESSAGE,
+  type ScoreMessage,
+} from './protocol.ts'
 
 /**
  * While the send buffer exceeds this size, new messages go to a backlog. The backlog keeps only the latest
@@ -32,6 +39,10 @@ export class Feed {
   authentication: Promise<void> | undefined
   /** The latest session version that the client has seen. */
   sentVersion: number
+  /** The regions in order of the player's latency, or an empty list if the client has sent none. */
+  nearest: readonly string[]
+  /** The region that the client failed to reach before it connected to this server. */
+  readonly unreachable: string | undefined
   isOpen = true
   lastReceivedAtMs: number
   /**
@@ -49,11 +60,13 @@ export class Feed {
   readonly #queuedPlayers = new Map<string, string>()
   #closeAfterFlush: (() => void) | undefined
 
-  constructor(socket: ClientSocket, sessionId: string, caller: Caller, knownVersion: number, nowMs: number) {
+  constructor(socket: ClientSocket, sessionId: string, caller: Caller, query: FeedQuery, nowMs: number) {
     this.socket = socket
     this.sessionId = sessionId
     this.caller = caller
-    this.sentVersion = knownVersion
+    this.sentVersion = query.after
+    this.nearest = query.nearest ?? []
+    this.unreachable = query.unreachable
     this.lastReceivedAtMs = this.#pingedAtMs = nowMs
   }
 
@@ -63,6 +76,11 @@ export class Feed {
     if (nowMs - this.#windowStartMs >= 1_000) [this.#windowStartMs, this.#messageCount] = [nowMs, 0]
     this.#messageCount += 1
     return this.#messageCount <= MAX_MESSAGES_PER_SECOND
+  }
+
+  handlePing(nearest: readonly string[] | undefined): void {
+    if (nearest) this.nearest = nearest
+    this.send('pong', PONG_MESSAGE)
   }
 
   send(kind: 'session' | 'saved' | 'pong', text: string): void {

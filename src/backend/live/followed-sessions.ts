@@ -1,11 +1,10 @@
 import { errorMessage } from '../../base/errors.ts'
-import type { Logger } from '../../base/logger-port.ts'
-import type { RequestContext } from '../../base/request-context.ts'
-import { runGuarded, type Deadline, type Runtime, withDeadline } from '../../base/runtime-port.ts'
+import { runGuarded, type Deadline, withDeadline } from '../../base/runtime-port.ts'
 import { type CallOutcome, ConcurrencyLimit } from '../sessions/concurrency-limit.ts'
-import type { KnownRegions, SessionEvents, SessionStore } from '../sessions/ports.ts'
+import type { KnownRegions, SessionStore } from '../sessions/ports.ts'
 import type { Session } from '../sessions/session.ts'
 import { guardSocket } from '../../platform/http/sockets.ts'
+import { Failover, type FailoverDeps } from './failover.ts'
 import type { Feed } from './feed.ts'
 import { CLOSE, sessionMessage } from './protocol.ts'
 
@@ -23,20 +22,12 @@ const POLLS_PER_TTL = 3
 export const SECOND_POLL_MS = 2_000
 const CALL_TIMEOUT_MS = 5_000
 
-export interface FollowedSessionsDeps {
+export interface FollowedSessionsDeps extends FailoverDeps {
   readonly store: Pick<SessionStore, 'keepAlive' | 'move'>
   readonly regions: KnownRegions
-  /**
-   * Chooses a new region for a session whose region is unavailable. Resolves with undefined if no region can
-   * accept the session.
-   */
-  readonly chooseRegion: (session: Session, context: RequestContext) => Promise<string | undefined>
   /** Returns the URL that players use to reach a region, or undefined if the region has no such URL. */
   readonly regionUrl: (region: string) => string | undefined
   readonly ttlMs: number
-  readonly events: Pick<SessionEvents, 'sessionMoved'>
-  readonly runtime: Runtime
-  readonly log: Logger
 }
 
 interface FollowedSession {
@@ -61,10 +52,12 @@ export class FollowedSessions {
   readonly #sessionsById = new Map<string, FollowedSession>()
   readonly #dueSessionIds = new Set<string>()
   readonly #pollIntervalMs: number
+  readonly #failover: Failover
   readonly #concurrency: ConcurrencyLimit
 
   constructor(deps: FollowedSessionsDeps) {
     this.#deps = deps
+    this.#failover = new Failover(deps, (session) => this.update(session))
     this.#concurrency = new ConcurrencyLimit(() => deps.runtime.monotonicNowMs())
     const ttlIntervalMs = deps.ttlMs === 0 ? Infinity : deps.ttlMs / POLLS_PER_TTL
     this.#pollIntervalMs = Math.min(MAX_POLL_INTERVAL_MS, ttlIntervalMs)
@@ -99,6 +92,7 @@ export class FollowedSessions {
     // A newer version may have arrived while `session` was being read, so send the newest known state.
     if (followedSession) this.#sendUpdate(feed, followedSession.session)
     this.#requestPoll(sessionId)
+    runGuarded(this.#deps.runtime, () => this.#failover.handleReport(session, feed))
   }
 
   remove(feed: Feed): void {
@@ -172,7 +166,8 @@ export class FollowedSessions {
       )
       const session = result?.session
       if (session) this.update(session)
-      if (session?.status === 'active' && regions.isUnavailable(session.region)) await this.#failOver(session)
+      if (session?.status === 'active' && regions.isUnavailable(session.region))
+        await this.#failover.move(session, followedSession.feeds)
       outcome = session?.status === 'active' ? 'succeeded' : 'skipped'
     } catch (error) {
       log.debug('failed to poll a session for live updates', { error: errorMessage(error) })
@@ -181,22 +176,6 @@ export class FollowedSessions {
     release(outcome)
     const [next] = this.#dueSessionIds
     if (next !== undefined) this.#requestPoll(next)
-  }
-
-  /**
-   * Moves the session out of its unavailable region. The destination is chosen in the same way as for a new
-   * session.
-   */
-  async #failOver(session: Session): Promise<void> {
-    const { store, chooseRegion, events, runtime, log } = this.#deps
-    const { sessionId, region: from } = session
-    const result = await this.#withTimeout(async (deadline) => {
-      const to = await chooseRegion(session, { requestId: runtime.newId(), deadline, log })
-      if (to === undefined || to === from) return undefined
-      return store.move(sessionId, { from, to, nowMs: runtime.wallNowMs() }, deadline)
-    })
-    if (result?.hasMoved) events.sessionMoved(result.session)
-    if (result) this.update(result.session)
   }
 
   #withTimeout<T>(work: (deadline: Deadline) => Promise<T>): Promise<T> {

@@ -4,9 +4,8 @@ import { type Deadline, every, withDeadline } from '../../base/runtime-port.ts'
 import type { PlayerState } from '../players/player.ts'
 import type { SessionStore } from '../sessions/ports.ts'
 import type { Session } from '../sessions/session.ts'
-import { type Caller, hasTokenExpired } from '../../platform/http/callers.ts'
-import { sessionOwner } from '../../platform/http/callers.ts'
-import type { AcceptSocket, SocketListener } from '../../platform/http/sockets.ts'
+import { type Caller, hasTokenExpired, sessionOwner } from '../../platform/http/callers.ts'
+import { type AcceptSocket, guardSocket, type SocketListener } from '../../platform/http/sockets.ts'
 import {
   parsingCost,
   type PlayerRateLimiter,
@@ -16,14 +15,13 @@ import {
 import { problemCode, RequestRejectedError } from '../../platform/http/problems.ts'
 import type { PlayerService } from '../players/player-service.ts'
 import { MAX_BEST_PLAYERS } from '../api/schemas/player.ts'
-import { guardSocket } from '../../platform/http/sockets.ts'
 import { Feed } from './feed.ts'
 import { FollowedSessions, type FollowedSessionsDeps, SECOND_POLL_MS } from './followed-sessions.ts'
 import type { ChangeListener } from './change-events.ts'
 import { MAX_SOCKETS_PER_PLAYER, PlayerSockets } from './player-sockets.ts'
 import {
   CLOSE,
-  PONG_MESSAGE,
+  type FeedQuery,
   parseClientMessage,
   parseTokenMessage,
   savedMessage,
@@ -109,13 +107,10 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
     }
   }
 
-  /**
-   * Checks that a client may subscribe to a session, and returns the callback that accepts its WebSocket.
-   * `after` is the latest session version that the client has seen.
-   */
+  /** Checks that a client may subscribe to a session, and returns the callback that accepts its WebSocket. */
   async admit(
     sessionId: string,
-    after: number,
+    query: FeedQuery,
     caller: Caller,
     context: RequestContext,
   ): Promise<AcceptSocket> {
@@ -127,6 +122,8 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
         'overloaded',
         `All ${maxFeeds} live feeds are in use. Try another server.`,
       )
+    // Start the probe now, so that it runs while the session is read.
+    if (query.unreachable) void this.#deps.isSilent(query.unreachable)
     const isAllowed = !this.#needsToken(caller)
     const foundSession = isAllowed ? await this.#findSession(sessionId, caller, context.deadline) : undefined
     // Without a token, the middleware could not tell whose rate limit to charge, so charge the session's
@@ -135,7 +132,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
     return (socket) => {
       const nowMs = this.#deps.runtime.monotonicNowMs()
       if (this.#feeds.size === 0) this.#pollPlayersAtMs = nowMs + SECOND_POLL_MS
-      const feed = new Feed(socket, sessionId, caller, after, nowMs)
+      const feed = new Feed(socket, sessionId, caller, query, nowMs)
       this.#feeds.add(feed)
       if (foundSession) guardSocket(this.#deps.runtime, feed, () => this.#followSession(feed, foundSession))
       else guardSocket(this.#deps.runtime, feed, () => this.#waitForToken(feed))
@@ -230,7 +227,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
       case 'token':
         return this.#authenticate(feed, message.token)
       case 'ping':
-        return feed.send('pong', PONG_MESSAGE)
+        return feed.handlePing(message.nearest)
       case 'watch':
         return this.#watchPlayers(feed, message.players)
       default:

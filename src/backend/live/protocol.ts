@@ -4,7 +4,7 @@ import type { PlayerUpdate } from '../players/player.ts'
 import type { Session } from '../sessions/session.ts'
 import { boundedArray } from '../../platform/http/bounded.ts'
 import { playerRequest } from '../api/schemas/player.ts'
-import { userId } from '../api/schemas/session.ts'
+import { type liveQuery, nearestRegions, userId } from '../api/schemas/session.ts'
 
 /**
  * The live feed protocol, which is documented in docs/client.md. The server always sends complete state
@@ -64,12 +64,16 @@ const clientMessage = z.discriminatedUnion(
         'must be "all" or an array of user IDs',
       ),
     }),
-    /** Checks that the connection still works. */
-    z.object({ type: z.literal('ping') }),
+    /**
+     * Checks that the connection still works. `nearest` is a field instead of a message type, because older servers
+     * ignore unknown fields but close the socket on an unknown type.
+     */
+    z.object({ type: z.literal('ping'), nearest: nearestRegions.optional() }),
   ],
   'must be a JSON object whose type is token, score, watch or ping',
 )
 
+export type FeedQuery = z.infer<typeof liveQuery>
 export type ClientMessage = z.infer<typeof clientMessage>
 export type ScoreMessage = Extract<ClientMessage, { type: 'score' }>
 

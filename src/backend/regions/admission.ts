@@ -4,6 +4,7 @@ import type { StartRequest } from '../sessions/decide.ts'
 import { OutcomeUnknownError, RegionFullError } from '../sessions/errors.ts'
 import type { SessionService } from '../sessions/session-service.ts'
 import type { StartResult } from '../sessions/ports.ts'
+import { RegionDrainingError } from './errors.ts'
 import type { RegionInstance } from './region.ts'
 import { totalCapacity, acceptsSessions } from './region-load.ts'
 
@@ -13,11 +14,11 @@ interface AdmissionDeps {
   readonly capacity: number | undefined
   readonly sessions: Pick<SessionService, 'start'>
   readonly activeCount: ActiveCount
-  readonly servers: { list(): readonly RegionInstance[] }
+  readonly servers: { list(): readonly RegionInstance[]; readonly drainedRegions: readonly string[] }
 }
 
 /**
- * Enforces REGION_CAPACITY on a regional server. A main server cannot enforce the limit, because it does not
+ * Enforces REGION_CAPACITY and drains on a regional server. A main server cannot enforce them, because it does not
  * see requests from other main servers or from clients that connect directly.
  *
  * A slot is the capacity for one session. Each time the region's sessions are counted, this server gets a
@@ -37,11 +38,16 @@ export class Admission {
   }
 
   /**
-   * Starts a session. Throws `RegionFullError` if the server is full, unless a direct request finds an
-   * existing session.
+   * Starts a session. Throws `RegionFullError` if the server is full and `RegionDrainingError` if its
+   * region is drained, unless a direct request finds an existing session.
    */
   async start(request: StartRequest, isForwarded: boolean, context: RequestContext): Promise<StartResult> {
-    const { region, sessions, activeCount } = this.#deps
+    const { region, sessions, activeCount, servers } = this.#deps
+    // The main server applies drains to the requests that it forwards, and is the first to know when one ends.
+    if (!isForwarded && servers.drainedRegions.includes(region))
+      return sessions.start({ ...request, existingOnly: true }, context).catch((error: unknown) => {
+        throw error instanceof RegionFullError ? new RegionDrainingError(region) : error
+      })
     if (!this.#hasFreeSlot()) {
       // Reject without looking for an existing session. The main server tries another server, which can find
       // it.

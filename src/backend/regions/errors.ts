@@ -5,6 +5,15 @@ export class NoRegionError extends OperatingError {
   readonly code = 'no_region'
 }
 
+/** An operator has drained the region, so it accepts no new sessions. Nothing was written. */
+export class RegionDrainingError extends OperatingError {
+  readonly code = 'region_draining'
+
+  constructor(region: string) {
+    super(`Region ${region} is draining. Send the request to another region or to the main server.`)
+  }
+}
+
 /** A move or drain request names a region that does not exist in this cluster. */
 export class RegionNotFoundError extends OperatingError {
   readonly code = 'region_not_found'

@@ -16,6 +16,11 @@ const ROUND_MS = 1_000
  * normally starts minutes into an outage.
  */
 const POLL_INTERVAL_MS = 10_000
+/**
+ * A drain waits this long for the region's servers to move their connected players, because only those servers know
+ * the players' latencies.
+ */
+const CONNECTED_PLAYERS_HEAD_START_MS = 5_000
 const PAGE_SIZE = 200
 /** A round spends part of its time reading the list, so its moves must run faster than the average rate. */
 const BURST_FACTOR = 2
@@ -29,7 +34,7 @@ interface EvacuationDeps {
   readonly store: Pick<SessionStore, 'activeRegions' | 'listActive' | 'countActive' | 'move'>
   readonly regions: Pick<
     RegionHealth,
-    'drained' | 'watch' | 'outageMs' | 'isAssignedHere' | 'availableServers'
+    'drained' | 'watch' | 'outageMs' | 'isAssignedHere' | 'availableServers' | 'hasFeeds'
   >
   /** How long a region must be unavailable before its sessions are moved. 0 disables failover. */
   readonly failoverAfterMs: number
@@ -41,6 +46,7 @@ interface EvacuationDeps {
 
 /** The progress of one region's evacuation. */
 interface Progress {
+  readonly startedAtMs: number
   moved: number
   /**
    * The pagination cursor. It is kept between rounds, so that sessions that fail to move do not block later
@@ -143,9 +149,11 @@ export class Evacuation {
 
   /** Starts to move up to `limit` sessions out of the region, and returns the number of attempted moves. */
   async #evacuateRegion(region: string, limit: number): Promise<number> {
-    const { store, runtime, log } = this.#deps
-    const progress = this.#progressByRegion.get(region) ?? { moved: 0 }
+    const { store, regions, runtime, log } = this.#deps
+    const nowMs = runtime.monotonicNowMs()
+    const progress = this.#progressByRegion.get(region) ?? { startedAtMs: nowMs, moved: 0 }
     this.#progressByRegion.set(region, progress)
+    if (nowMs - progress.startedAtMs < CONNECTED_PLAYERS_HEAD_START_MS && regions.hasFeeds(region)) return 0
     let attemptCount = 0
     while (attemptCount < limit && !this.#stop.signal.aborted) {
       const { after } = progress

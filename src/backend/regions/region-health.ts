@@ -140,6 +140,11 @@ export class RegionHealth {
     return this.#servers.drainedRegions
   }
 
+  /** Returns whether players are connected to a running server of the region. */
+  hasFeeds(region: string): boolean {
+    return this.#runningServers().some(({ metadata }) => metadata.region === region && metadata.hasFeeds)
+  }
+
   /** Returns the servers that accept sessions and can reach the store. */
   availableServers(): ServerLease[] {
     const content = this.#freshSnapshot()?.content

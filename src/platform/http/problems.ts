@@ -64,6 +64,7 @@ export const PROBLEM_KINDS = {
   upgrade_required: { status: 426, title: 'WebSocket required' },
   registry_full: { status: 429, title: 'Region registry is full', retryAfterSeconds: 30 },
   region_full: { status: 429, title: 'Region is at capacity', retryAfterSeconds: 5 },
+  region_draining: { status: 429, title: 'Region is draining', retryAfterSeconds: 5 },
   too_many_players: { status: 429, title: 'Player limit reached', retryAfterSeconds: 30 },
   too_many_streams: { status: 429, title: 'Too many open streams', retryAfterSeconds: 1 },
   rate_limited: { status: 429, title: 'Rate limit exceeded', retryAfterSeconds: 1 },

@@ -1,6 +1,7 @@
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { withDeadline } from '../../../src/base/runtime-port.ts'
 import { LiveFeeds, type LiveFeedsDeps } from '../../../src/backend/live/live-feeds.ts'
+import type { FeedQuery } from '../../../src/backend/live/protocol.ts'
 import type { ClientSocket, SocketListener } from '../../../src/platform/http/sockets.ts'
 import { PlayerRateLimiter } from '../../../src/backend/auth/player-rate-limiter.ts'
 import { type Caller, ANONYMOUS } from '../../../src/platform/http/callers.ts'
@@ -64,6 +65,7 @@ export async function createFeeds(deps: Partial<LiveFeedsDeps> = {}, rules: Sess
     rateLimiter: new PlayerRateLimiter(runtime),
     regions: { isUnavailable: (region) => unavailable.has(region) },
     chooseRegion: async () => 'us',
+    isSilent: async () => false,
     regionUrl: (region) => `http://${region}`,
     ttlMs: rules.ttlMs,
     events: { sessionMoved: () => {} },
@@ -87,11 +89,11 @@ export async function createFeeds(deps: Partial<LiveFeedsDeps> = {}, rules: Sess
     ),
   )
   const { sessionId } = session
-  const connect = async (args: { after?: number; caller?: Caller; sessionId?: string } = {}) => {
-    const { after = 0, caller = ANONYMOUS } = args
+  const connect = async (args: Partial<FeedQuery> & { caller?: Caller; sessionId?: string } = {}) => {
+    const { after = 0, nearest, unreachable, caller = ANONYMOUS } = args
     const client = new Client()
     const accept = await withTimeout((deadline) =>
-      feeds.admit(args.sessionId ?? sessionId, after, caller, {
+      feeds.admit(args.sessionId ?? sessionId, { after, nearest, unreachable }, caller, {
         requestId: 'test',
         deadline,
         log: silentLogger,

@@ -133,6 +133,17 @@ describe('a drained region', () => {
     expect(moved).toHaveLength(100)
   })
 
+  it('[SITE-34] leaves the first 5 s to the server that its players are connected to', async () => {
+    const { world, main, moved, moving } = await createFleet({ asia: 10 })
+    moving(world.start('asia', 0, { hasFeeds: true }))
+    await world.play(6_000)
+    void main.discovery.drain('asia', true)
+    await world.play(4_500)
+    expect(moved).toHaveLength(0)
+    await world.play(3_000)
+    expect(moved).toHaveLength(10)
+  })
+
   it('[DRAIN-4] is emptied at the set rate when the store is 220 ms away', async () => {
     const distant = { movesPerSecond: 100, roundTripMs: 220 }
     const { world, main, moved } = await createFleet({ eu: 2_000 }, FAILOVER_MS, distant)

@@ -88,6 +88,7 @@ function createEvacuation(store: SessionStore, moves: string[]): Evacuation {
       watch: () => {},
       outageMs: () => 0,
       isAssignedHere: () => true,
+      hasFeeds: () => false,
       availableServers: () => TO.map(regionServer),
     },
     failoverAfterMs: 0,

@@ -115,6 +115,13 @@ export const gameRegions = z
         }),
       }),
     ),
+    server_region: regionName.optional().meta({
+      description: 'The region of the server that responded. Absent on a main server.',
+    }),
+    central_placement: z.literal(true).optional().meta({
+      description:
+        'Present on a main server whose placement policy does not go by distance. Clients should then send starts to this server.',
+    }),
   })
   .meta({ id: 'GameRegions' })
 

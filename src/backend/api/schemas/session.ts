@@ -161,6 +161,14 @@ export const startHeaders = z.object({
 
 export const sessionParams = z.object({ session_id: sessionIdInput })
 
+const REGION_LIST = new RegExp(`^[a-z0-9-]{1,32}(,[a-z0-9-]{1,32}){0,${MAX_MEASURED_REGIONS - 1}}$`)
+const REGION_LIST_ERROR = `must be 1 to ${MAX_MEASURED_REGIONS} region names, separated by commas`
+
+export const nearestRegions = z
+  .string(REGION_LIST_ERROR)
+  .regex(REGION_LIST, REGION_LIST_ERROR)
+  .transform((names) => names.split(','))
+
 export const liveQuery = z.object({
   after: z
     .string('must appear only once')
@@ -172,6 +180,15 @@ export const liveQuery = z.object({
       description:
         'The last session `version` that the client received. The server does not send that version again.',
     }),
+  nearest: nearestRegions.optional().meta({
+    description:
+      'The regions in order of the player’s latency, nearest first. A failover or drain moves the session to the first one that can accept it.',
+    example: 'us,eu,asia',
+  }),
+  unreachable: baseRegionName.optional().meta({
+    description:
+      'The session’s region, if the client cannot reach it. If this server cannot reach it either, the session moves at once.',
+  }),
 })
 
 /** Describes the WebSocket handshake for the OpenAPI document. The `ws` package validates it. */

@@ -13,6 +13,12 @@ export const PLACEMENT_POLICY_NAMES = [
 ] as const
 export type PlacementPolicyName = (typeof PLACEMENT_POLICY_NAMES)[number]
 
+/**
+ * The policies that only a main server can apply, because they do not go by distance. Under the other policies, the
+ * client starts sessions directly in the nearest region.
+ */
+export const CENTRAL_POLICIES: readonly PlacementPolicyName[] = ['round-robin', 'load', 'history']
+
 export const PLACEMENT_POLICIES: Readonly<Record<PlacementPolicyName, PlacementPolicy>> = {
   // All scores are equal, so regions are ordered by name and every main server makes the same choice.
   first: byCost(),

@@ -55,7 +55,8 @@ export function toOutput({ status, body }: IncomingResponse): Output {
     return { kind: 'unknown', why: `no JSON: ${errorMessage(error)}` }
   }
   const code = asString(json['code']) ?? 'no code'
-  if (status === UNKNOWN_OUTCOME) return { kind: 'unknown', why: code }
+  // A client retries a start at another server when the region is draining, as it does after a 503.
+  if (status === UNKNOWN_OUTCOME || code === 'region_draining') return { kind: 'unknown', why: code }
   if (status === 200 || status === 201) return sessionOutput(status, json)
   return {
     kind: 'refused',

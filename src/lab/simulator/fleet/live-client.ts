@@ -45,6 +45,8 @@ export class LiveClient {
   readonly #servers: readonly FleetServer[]
   #sessionId: string | undefined
   #version = 0
+  /** The session's region, as of the last session message. */
+  #region: string | undefined
   #socket: SimSocket | undefined
   #feed: Feed | undefined
   #lastMessageAtMs = 0
@@ -79,6 +81,7 @@ export class LiveClient {
     this.#leave()
     this.#sessionId = sessionId
     this.#version = 0
+    this.#region = undefined
     this.#unsaved = undefined
     this.#open()
   }
@@ -105,7 +108,7 @@ export class LiveClient {
       this.#leave()
       return this.#openSoon()
     }
-    if (silentMs > PING_AFTER_MS) this.#sendMessage({ type: 'ping' })
+    if (silentMs > PING_AFTER_MS) this.#sendMessage({ type: 'ping', nearest: this.#nearestRegions() })
     if (!this.#isFinishing && this.#random.next() < SCORE_SHARE) this.#score()
   }
 
@@ -154,11 +157,23 @@ export class LiveClient {
     })
     this.#feed = feed
     const url = new URL(`/game/sessions/${sessionId}/live?after=${after}`, server.origin)
+    url.searchParams.set('nearest', this.#nearestRegions())
+    // Most of these reports are false, and must not move the session. Request faults can also fail the server's probe.
+    if (this.#region !== undefined && this.#region !== server.region) {
+      url.searchParams.set('unreachable', this.#region)
+      if (Object.values(network.faults).some(Boolean)) this.#world.unavailableRegions.add(this.#region)
+    }
     this.#socket = new SimSocket(network, this.#random, this.#simProcess, url, {
       opened: () => this.#opened(feed),
       message: (text) => this.#receive(feed, text),
       closed: (code) => this.#closed(feed, code),
     })
+  }
+
+  /** Returns one or two random regions, as if only their latencies had been measured. */
+  #nearestRegions(): string {
+    const regions = [pick(this.#random, this.#servers).region, pick(this.#random, this.#servers).region]
+    return [...new Set(regions)].join()
   }
 
   #opened(feed: Feed): void {
@@ -183,6 +198,7 @@ export class LiveClient {
         this.#version = Number(message.version)
         {
           const { status, region } = message
+          this.#region = region
           feed.updates.push({ atMs: this.#world.trueMs, version: this.#version, status, region })
         }
         break

@@ -65,7 +65,12 @@ function* checkKeys(history: HistoryIndex, userId: string): Findings {
 }
 
 /** Codes that promise that nothing was written and nothing will be. */
-const NOTHING_HAPPENED: readonly string[] = ['store_unavailable', 'deadline_exceeded', 'overloaded']
+const NOTHING_HAPPENED: readonly string[] = [
+  'store_unavailable',
+  'deadline_exceeded',
+  'overloaded',
+  'region_draining',
+]
 /** The same from main, which may have asked a region. */
 const NOTHING_HAPPENED_ANYWHERE: readonly string[] = ['store_unavailable', 'no_region', 'overloaded']
 

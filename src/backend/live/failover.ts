@@ -1,0 +1,74 @@
+import { errorMessage } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger-port.ts'
+import { type Runtime, withDeadline } from '../../base/runtime-port.ts'
+import type { Relocate } from '../regions/relocation.ts'
+import type { SessionEvents, SessionStore } from '../sessions/ports.ts'
+import type { Session } from '../sessions/session.ts'
+import type { Feed } from './feed.ts'
+
+const MOVE_TIMEOUT_MS = 5_000
+/** A report cannot move a session again this soon, so a session cannot flap between two partitioned regions. */
+const MOVE_COOLDOWN_MS = 10_000
+/** Further reports are dropped. Their sessions move once the mesh finds the region unavailable. */
+const MAX_MOVES_IN_FLIGHT = 512
+
+export interface FailoverDeps {
+  readonly store: Pick<SessionStore, 'move'>
+  readonly chooseRegion: Relocate
+  /** Resolves with true if this server cannot reach the region. */
+  readonly isSilent: (region: string) => Promise<boolean>
+  readonly events: Pick<SessionEvents, 'sessionMoved'>
+  readonly runtime: Runtime
+  readonly log: Logger
+}
+
+/** Moves the sessions of connected players to the nearest remaining region. */
+export class Failover {
+  readonly #deps: FailoverDeps
+  readonly #onUpdate: (session: Session) => void
+  readonly #movingSessionIds = new Set<string>()
+
+  constructor(deps: FailoverDeps, onUpdate: (session: Session) => void) {
+    this.#deps = deps
+    this.#onUpdate = onUpdate
+  }
+
+  /** Moves the session out of its region, unless it is already moving or no other region can accept it. */
+  async move(session: Session, feeds: Iterable<Feed>): Promise<void> {
+    const { store, chooseRegion, events, runtime, log } = this.#deps
+    const { sessionId, region: from } = session
+    if (this.#movingSessionIds.has(sessionId)) return
+    const nearest = [...feeds].findLast((feed) => feed.nearest.length > 0)?.nearest ?? []
+    this.#movingSessionIds.add(sessionId)
+    try {
+      const result = await withDeadline(runtime, MOVE_TIMEOUT_MS, async (deadline) => {
+        const to = await chooseRegion(session, nearest, { requestId: runtime.newId(), deadline, log })
+        if (to === undefined || to === from) return undefined
+        return store.move(sessionId, { from, to, nowMs: runtime.wallNowMs() }, deadline)
+      })
+      if (result?.hasMoved) events.sessionMoved(result.session)
+      if (result) this.#onUpdate(result.session)
+    } finally {
+      this.#movingSessionIds.delete(sessionId)
+    }
+  }
+
+  /**
+   * Moves the session if its player reports that the region is unreachable and this server cannot reach it either. A
+   * report affects only the player's own session.
+   */
+  async handleReport(session: Session, feed: Feed): Promise<void> {
+    const { isSilent, runtime, log } = this.#deps
+    const { region, status, lastMove } = session
+    if (status !== 'active' || feed.unreachable !== region) return
+    if (feed.caller.kind === 'operator' && feed.caller.readOnly) return
+    if (lastMove && runtime.wallNowMs() - lastMove.atMs < MOVE_COOLDOWN_MS) return
+    if (!(await isSilent(region)) || !feed.isOpen || this.#movingSessionIds.size >= MAX_MOVES_IN_FLIGHT)
+      return
+    try {
+      await this.move(session, [feed])
+    } catch (error) {
+      log.debug('failed to move a session out of a silent region', { error: errorMessage(error) })
+    }
+  }
+}

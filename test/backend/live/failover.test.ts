@@ -1,0 +1,41 @@
+import { describe, expect, it } from '@jest/globals'
+import { createFeeds } from './feeds-fixture.ts'
+
+const toNearest = async ({ region }: { region: string }, nearest: readonly string[]) =>
+  nearest.find((name) => name !== region)
+
+describe('a report that a region is unreachable', () => {
+  it.each([
+    ['moves the session if the server cannot reach the region either', 'eu', true, 'asia'],
+    ['is ignored if the server reaches the region', 'eu', false, 'eu'],
+    ['is ignored if the session is in another region', 'us', true, 'eu'],
+  ])('[SITE-33] %s', async (_title, unreachable, isSilent, expected) => {
+    const { connect, find } = await createFeeds({ chooseRegion: toNearest, isSilent: async () => isSilent })
+    await connect({ unreachable, nearest: ['eu', 'asia', 'us'] })
+    expect((await find())?.region).toBe(expected)
+  })
+
+  it('[SITE-33] does not move a session that has just moved', async () => {
+    const { connect, find, advance } = await createFeeds({
+      chooseRegion: toNearest,
+      isSilent: async () => true,
+    })
+    const nearest = ['eu', 'us']
+    await connect({ unreachable: 'eu', nearest })
+    await connect({ unreachable: 'us', nearest })
+    expect((await find())?.region).toBe('us')
+    await advance(10_000)
+    await connect({ unreachable: 'us', nearest })
+    expect((await find())?.region).toBe('eu')
+  })
+})
+
+it('[SITE-34] a failover uses the latest order of regions that the player has sent', async () => {
+  const { connect, find, advance, unavailable } = await createFeeds({ chooseRegion: toNearest })
+  const client = await connect({ nearest: ['eu', 'us'] })
+  client.say({ type: 'ping', nearest: 'eu,asia,us' })
+  client.say({ type: 'ping' })
+  unavailable.add('eu')
+  await advance(1_000)
+  expect((await find())?.region).toBe('asia')
+})
