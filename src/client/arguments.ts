@@ -3,6 +3,7 @@
 // sync.
 import { GamemeshError } from './errors.ts'
 
+const MAX_URLS = 32
 const MAX_MESSAGE_BYTES = 16 * 1024
 const MAX_WATCHED_PLAYERS = 100
 const MAX_METADATA_LENGTH = 4096
@@ -20,15 +21,21 @@ export function check(isValid: boolean, name: string, requirement: string): asse
   if (!isValid) throw new GamemeshError(INVALID_ARGUMENT, `${name} must ${requirement}`)
 }
 
+export function checkUrls(urls: unknown): string[] {
+  if (!Array.isArray(urls)) return [checkUrl(urls, 'url')]
+  check(urls.length > 0 && urls.length <= MAX_URLS, 'urls', `have 1 to ${MAX_URLS} entries`)
+  return Array.from(urls, (url, index) => checkUrl(url, `urls[${index}]`))
+}
+
 /** Returns the normalized URL without a trailing slash. */
-export function checkUrl(url: unknown): string {
+function checkUrl(url: unknown, name: string): string {
   const parsedUrl = parseUrl(url)
   check(
     // `href` differs from `origin + pathname` if the URL has credentials, a query or a fragment.
     !!parsedUrl &&
       /^https?:$/.test(parsedUrl.protocol) &&
       parsedUrl.href === parsedUrl.origin + parsedUrl.pathname,
-    'url',
+    name,
     'start with http:// or https:// and have no credentials, query or fragment',
   )
   return parsedUrl.href.replace(/\/+$/, '')

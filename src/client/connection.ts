@@ -1,21 +1,35 @@
-import { retryDelayMs, type Servers } from './servers.ts'
+import { ATTEMPT_TIMEOUT_MS, retryDelayMs } from './http.ts'
+import { markFailed, type Server, type Servers, silenceMs } from './servers.ts'
 
-const TICK_MS = 1_000
+const TICK_MS = 500
 /**
  * The client pings the server after this many ticks without a message. Counting ticks instead of elapsed time excludes
  * any time that the device spends asleep.
  */
-const PING_AFTER_TICKS = 5
-/** The client reconnects after this many ticks without a message. */
-const RECONNECT_AFTER_TICKS = 10
-const CONNECT_TIMEOUT_MS = 4_000
+const PING_AFTER_TICKS = 3
+const HIDDEN_PING_AFTER_TICKS = 10
+/**
+ * The last part of the wait for a pong has its own timer. If the page was blocked or its timers were throttled, a pong
+ * that has already arrived is then read before the server is blamed.
+ */
+const PONG_GRACE_MS = 250
+/** How long a silent socket stays open while the client looks for another server. */
+const SILENT_SOCKET_MS = 3_000
+/**
+ * A server that is cut off from its store responds to pings, but saves no scores. The client tries another server after
+ * this many ticks without a saved score, and then every `UNSAVED_RETRY_TICKS`.
+ */
+const UNSAVED_TICKS = 5
+const UNSAVED_RETRY_TICKS = 20
+/** If a connection attempt takes this long, the client also tries the next server. */
+const NEXT_SERVER_AFTER_MS = 1_500
 /** The minimum time between token renewals, including retries after a failed one. */
 const MIN_RENEWAL_INTERVAL_MS = 5_000
 /**
  * The probability, per tick, that a client on a fallback server tries to reconnect to the session's region. This
  * averages two attempts per minute.
  */
-const RETURN_PROBABILITY = 1 / 30
+const RETURN_PROBABILITY = 1 / 60
 
 /** The time the server takes to refill a player's rate limit budget. */
 const RATE_LIMIT_PAUSE_MS = 2_000
@@ -30,17 +44,30 @@ const RATE_LIMITED = 4429
 const UNAUTHORIZED = 4401
 /** The server is shutting down or full. */
 const RESTART = 1012
+/** The connection failed or closed without a closing handshake. */
+const ABNORMAL = 1006
 
-const PING = { type: 'ping' }
+type Timer = ReturnType<typeof setTimeout>
+
+interface Link {
+  readonly socket: WebSocket
+  readonly server: Server
+  /** The order of regions that this server last received. */
+  nearest: string
+  /** The timeout of the connection attempt, or of the ping that is in flight. */
+  timer?: Timer | undefined
+}
 
 interface ConnectionHooks {
-  /** Returns the server URLs in order of preference. */
-  urls(): readonly string[]
+  /** Returns the region that hosts the session. */
+  region(): string
   /** Returns the path of the live feed, including the last session version that the client has seen. */
   path(): string
+  hasUnsavedScore(): boolean
   opened(): void
   message(text: string): void
-  dropped(): void
+  /** `atMs` is when the connection stopped working, which can be earlier than now. */
+  dropped(atMs: number): void
   /**
    * Called after several failed connection attempts. The cause is unknown, because browsers report an unreachable
    * server and a rejected handshake in the same way.
@@ -51,18 +78,20 @@ interface ConnectionHooks {
 }
 
 /**
- * A WebSocket that reconnects automatically. It retries the preferred server immediately, and then tries each
- * known server in turn.
+ * A WebSocket that reconnects automatically: to the session's region if possible, and otherwise to the nearest healthy
+ * server. A silent socket stays open until its replacement is ready, so a false alarm costs the player nothing.
  */
 export class Connection {
   readonly #servers: Servers
   readonly #hooks: ConnectionHooks
   readonly #ticker = setInterval(() => this.#tick(), TICK_MS)
-  #socket: WebSocket | undefined
-  /** A socket that is still connecting. It replaces the current socket when its first message arrives. */
-  #pendingSocket: WebSocket | undefined
-  /** The timeout of the current connection attempt, or the delay before the next one. */
-  #timer: ReturnType<typeof setTimeout> | undefined
+  #link: Link | undefined
+  /** The sockets that are still connecting. The first one to receive a message replaces the current socket. */
+  readonly #pending = new Set<Link>()
+  /** The servers that were tried since the connection last worked. */
+  readonly #tried = new Set<Server>()
+  /** The delay before the next connection attempt. */
+  #timer: Timer | undefined
   #attempt = 0
   /**
    * True once the connection has stayed open until the next tick. If an unstable connection drops, the client backs off
@@ -70,6 +99,9 @@ export class Connection {
    */
   #isStable = false
   #idleTicks = 0
+  #unsavedTicks = 0
+  /** When the client sent the ping that is now overdue, or undefined if no ping is overdue. */
+  #silentSinceMs: number | undefined
   #renewTokenAtMs = Infinity
   #wasTokenRejected = false
 
@@ -78,75 +110,136 @@ export class Connection {
     this.#hooks = hooks
     globalThis.addEventListener?.('online', this.#checkConnection)
     globalThis.document?.addEventListener('visibilitychange', this.#checkConnection)
-    this.#openSocket()
+    this.#connectToNext()
   }
 
   /** Returns false without sending if there is no connection. */
   send(message: object): boolean {
-    this.#socket?.send(JSON.stringify(message))
-    return this.#socket !== undefined
+    this.#link?.socket.send(JSON.stringify(message))
+    return this.#link !== undefined
   }
 
-  /** Switches to another server. The current socket stays open until the new one is ready. */
-  moveTo(url: string): void {
-    // `WebSocket.url` is normalized, so normalize this URL before comparing them.
-    const { href } = new URL(`${socketUrl(url)}/game/`)
-    if (!this.#pendingSocket && !this.#socket?.url.startsWith(href)) this.#openSocket(url)
+  scoreSaved(): void {
+    this.#unsavedTicks = 0
+  }
+
+  /** Switches to a server of the session's region. The current socket stays open until the new one is ready. */
+  moveToRegion(): void {
+    const server = this.#regionServer()
+    const links = [this.#link, ...this.#pending]
+    if (server && !links.some((link) => link?.server.region === server.region)) this.#connectTo(server)
   }
 
   close(): void {
     clearInterval(this.#ticker)
-    clearTimeout(this.#timer)
     globalThis.removeEventListener?.('online', this.#checkConnection)
     globalThis.document?.removeEventListener('visibilitychange', this.#checkConnection)
-    const sockets = [this.#socket, this.#pendingSocket]
-    this.#socket = this.#pendingSocket = undefined
-    for (const socket of sockets) socket?.close()
+    this.#cancelAttempts()
+    const link = this.#link
+    this.#link = undefined
+    closeLink(link)
   }
 
-  #openSocket(to?: string): void {
-    const urls = this.#hooks.urls()
-    const url = to ?? urls[this.#attempt % urls.length] ?? ''
-    const socket = createSocket(socketUrl(url) + this.#hooks.path())
-    if (!socket) return this.#reopenAfter(retryDelayMs(this.#attempt++))
-    this.#pendingSocket = socket
+  get #needsServer(): boolean {
+    return !this.#link || this.#silentSinceMs !== undefined
+  }
+
+  #regionServer(): Server | undefined {
+    return this.#servers.ranked().find(({ region }) => region === this.#hooks.region())
+  }
+
+  #nearestRegions(): string {
+    return this.#servers.latencies.map(([region]) => region).join()
+  }
+
+  #connectToNext(): void {
+    const servers = this.#servers
+      .ranked(this.#hooks.region())
+      .filter((server) => ![...this.#pending].some((link) => link.server === server))
+    if (servers.every((server) => this.#tried.has(server))) this.#tried.clear()
+    const server = servers.find((candidate) => !this.#tried.has(candidate))
+    if (!server) return
+    this.#tried.add(server)
+    if (!this.#connectTo(server)) return this.#connectAfter(retryDelayMs(this.#attempt++))
+    this.#connectAfter(NEXT_SERVER_AFTER_MS + 2 * (server.latencyMs ?? 0))
+  }
+
+  #connectAfter(ms: number): void {
     clearTimeout(this.#timer)
-    this.#timer = setTimeout(() => this.#handleClose(socket), CONNECT_TIMEOUT_MS)
+    this.#timer = setTimeout(() => this.#needsServer && this.#connectToNext(), ms)
+  }
+
+  /** Returns false if the runtime forbids the server's URL. */
+  #connectTo(server: Server): boolean {
+    const region = this.#hooks.region()
+    const nearest = this.#nearestRegions()
+    // The server moves the session only if it cannot reach the reported region either.
+    const report = server.region !== region && this.#regionServer() ? `&unreachable=${region}` : ''
+    const query = (nearest && `&nearest=${nearest}`) + report
+    const socket = createSocket(server.url.replace(/^http/, 'ws') + this.#hooks.path() + query)
+    if (!socket) return false
+    const link: Link = { socket, server, nearest }
+    link.timer = setTimeout(() => this.#handleClose(link), ATTEMPT_TIMEOUT_MS)
+    this.#pending.add(link)
     socket.addEventListener('open', () => {
       this.#sendToken(socket).then(
-        () => socket.send(JSON.stringify(PING)),
-        () => this.#handleClose(socket),
+        () => socket.send('{"type":"ping"}'),
+        () => this.#handleClose(link, 0),
       )
     })
     socket.addEventListener('message', ({ data }) => {
-      if (socket === this.#pendingSocket) this.#replaceSocket(socket)
-      if (socket !== this.#socket) return
+      if (this.#pending.has(link)) this.#switchTo(link)
+      if (link !== this.#link) return
+      if (this.#silentSinceMs !== undefined) {
+        this.#cancelAttempts()
+        server.failedAtMs = undefined
+      }
+      clearTimeout(link.timer)
+      link.timer = this.#silentSinceMs = undefined
       this.#idleTicks = 0
       this.#hooks.message(data)
     })
-    socket.addEventListener('close', ({ code }) => this.#handleClose(socket, code))
+    socket.addEventListener('close', ({ code }) => this.#handleClose(link, code))
+    return true
   }
 
-  #replaceSocket(socket: WebSocket): void {
-    clearTimeout(this.#timer)
-    const previous = this.#socket
-    this.#socket = socket
-    this.#pendingSocket = undefined
-    this.#isStable = false
-    this.#wasTokenRejected = false
-    previous?.close()
+  #switchTo(link: Link): void {
+    // The attempts that started earlier have been overtaken.
+    for (const other of this.#pending) {
+      if (other === link) break
+      markFailed(other.server)
+    }
+    this.#pending.delete(link)
+    this.#cancelAttempts()
+    const previous = this.#link
+    this.#link = link
+    closeLink(previous)
+    const isStalled = this.#unsavedTicks >= UNSAVED_TICKS
+    if (previous && (isStalled || this.#silentSinceMs !== undefined))
+      this.#hooks.dropped(this.#silentSinceMs ?? Date.now() - UNSAVED_TICKS * TICK_MS)
+    link.server.failedAtMs = this.#silentSinceMs = undefined
+    this.#isStable = this.#wasTokenRejected = false
+    // Keep counting after a switch that unsaved scores caused, so that a slow store does not cause a switch every time.
+    if (!isStalled) this.#unsavedTicks = 0
     this.#hooks.opened()
   }
 
+  #cancelAttempts(): void {
+    clearTimeout(this.#timer)
+    const links = [...this.#pending]
+    this.#pending.clear()
+    links.forEach(closeLink)
+  }
+
   /**
-   * Handles a closed or failed socket. Sockets that the client has already replaced or closed are ignored.
+   * Handles a closed or failed socket. `code` is undefined after a timeout. Sockets that the client has already replaced
+   * or closed are ignored.
    */
-  #handleClose(socket: WebSocket, code?: number): void {
-    const wasOpen = socket === this.#socket
-    if (wasOpen) this.#socket = undefined
-    else if (socket === this.#pendingSocket) this.#pendingSocket = undefined
-    else return
-    socket.close()
+  #handleClose(link: Link, code?: number): void {
+    const wasOpen = link === this.#link
+    if (wasOpen) this.#link = undefined
+    else if (!this.#pending.delete(link)) return
+    closeLink(link)
     // Stop on a final close code, or on the second token rejection in a row. The first rejection is retried with a
     // fresh token.
     if (FINAL_CODES.includes(code ?? 0) || (code === UNAUTHORIZED && this.#wasTokenRejected)) {
@@ -154,40 +247,67 @@ export class Connection {
       return this.#hooks.ended(code ?? 0)
     }
     this.#wasTokenRejected = code === UNAUTHORIZED
+    // If an open connection breaks, the network may be at fault, so its server gets another chance.
+    if (code === undefined || code === RESTART || (code === ABNORMAL && !wasOpen)) markFailed(link.server)
     const wasStable = wasOpen && this.#isStable
-    // If the server timed out or is shutting down, skip the preferred server and try the next URL first.
-    if (wasStable) this.#attempt = code === undefined || code === RESTART ? 1 : 0
-    if (wasOpen) this.#hooks.dropped()
-    if (this.#socket || this.#pendingSocket) return
+    if (wasOpen) {
+      this.#hooks.dropped(this.#silentSinceMs ?? Date.now())
+      this.#silentSinceMs = undefined
+    }
+    if (wasStable) this.#resetBackoff()
+    if (!this.#needsServer || (wasOpen && this.#pending.size > 0))
+      return this.#connectAfter(NEXT_SERVER_AFTER_MS)
     const backoffMs = wasStable ? 0 : retryDelayMs(this.#attempt++)
-    this.#reopenAfter(backoffMs + (code === RATE_LIMITED ? RATE_LIMIT_PAUSE_MS : 0))
+    this.#connectAfter(backoffMs + (code === RATE_LIMITED ? RATE_LIMIT_PAUSE_MS : 0))
     if (!wasOpen && this.#attempt % 8 === 4) this.#hooks.failing()
   }
 
-  #reopenAfter(ms: number): void {
-    clearTimeout(this.#timer)
-    if (!this.#socket) this.#timer = setTimeout(() => this.#openSocket(), ms)
+  #resetBackoff(): void {
+    this.#attempt = 0
+    this.#tried.clear()
   }
 
-  /**
-   * Runs when the device comes online or the page's visibility changes. Pings the server, or reconnects
-   * immediately.
-   */
+  /** Runs when the device comes online or the page's visibility changes. */
   readonly #checkConnection = () => {
-    this.#attempt = 0
-    this.#idleTicks = Math.max(this.#idleTicks, PING_AFTER_TICKS)
-    if (this.#socket) this.send(PING)
-    else if (!this.#pendingSocket) this.#openSocket()
+    this.#resetBackoff()
+    if (this.#link) this.#ping(this.#link)
+    else if (this.#pending.size === 0) this.#connectToNext()
+  }
+
+  /** Sends a ping unless one is in flight. It carries the order of the regions if that has changed. */
+  #ping(link: Link): void {
+    if (link.timer) return
+    const nearest = this.#nearestRegions()
+    this.send({ type: 'ping', ...(nearest !== link.nearest && { nearest }) })
+    link.nearest = nearest
+    const sentAtMs = Date.now()
+    const handleSilence = () => {
+      this.#silentSinceMs = sentAtMs
+      link.timer = setTimeout(() => this.#handleClose(link), SILENT_SOCKET_MS)
+      markFailed(link.server)
+      this.#resetBackoff()
+      this.#connectToNext()
+    }
+    link.timer = setTimeout(
+      () => (link.timer = setTimeout(handleSilence, PONG_GRACE_MS)),
+      silenceMs(link.server) - PONG_GRACE_MS,
+    )
   }
 
   #tick(): void {
-    if (!this.#socket) return
+    const link = this.#link
+    if (!link) return
     this.#isStable = true
-    this.#idleTicks += 1
-    if (this.#idleTicks > RECONNECT_AFTER_TICKS) return this.#handleClose(this.#socket)
-    if (this.#idleTicks > PING_AFTER_TICKS) this.send(PING)
-    if (Date.now() > this.#renewTokenAtMs) this.#sendToken(this.#socket).catch(() => {})
-    if (Math.random() < RETURN_PROBABILITY) this.moveTo(this.#hooks.urls()[0] ?? '')
+    const pingAfterTicks = globalThis.document?.hidden ? HIDDEN_PING_AFTER_TICKS : PING_AFTER_TICKS
+    if (++this.#idleTicks >= pingAfterTicks || this.#nearestRegions() !== link.nearest) this.#ping(link)
+    if (Date.now() > this.#renewTokenAtMs) this.#sendToken(link.socket).catch(() => {})
+    if (this.#hooks.hasUnsavedScore()) this.#unsavedTicks += 1
+    if (this.#pending.size > 0 || this.#needsServer) return
+    if (this.#unsavedTicks % UNSAVED_RETRY_TICKS === UNSAVED_TICKS) {
+      markFailed(link.server)
+      const other = this.#servers.ranked().find((server) => server !== link.server)
+      if (other) this.#connectTo(other)
+    } else if (Math.random() < RETURN_PROBABILITY) this.moveToRegion()
   }
 
   async #sendToken(socket: WebSocket): Promise<void> {
@@ -208,8 +328,9 @@ function createSocket(url: string): WebSocket | undefined {
   }
 }
 
-function socketUrl(url: string): string {
-  return url.replace(/^http/, 'ws')
+function closeLink(link: Link | undefined): void {
+  clearTimeout(link?.timer)
+  link?.socket.close()
 }
 
 /**

@@ -1,6 +1,7 @@
 /// <reference lib="dom" />
-import { checkOptions, checkStart, checkToken, checkUrl } from './arguments.ts'
+import { checkOptions, checkStart, checkToken, checkUrls } from './arguments.ts'
 import { GamemeshError } from './errors.ts'
+import { retry } from './http.ts'
 import { GameSession, type SessionState } from './session.ts'
 import { type Region, Servers, type TokenSource } from './servers.ts'
 
@@ -19,29 +20,34 @@ export interface ConnectOptions {
 }
 
 export interface StartOptions {
-  /** The preferred region. If you omit it or the region is full, the server chooses one. */
+  /** The preferred region. If you omit it, or if the region is full or unavailable, the nearest one is used. */
   readonly region?: string
   /** Cancels the call when aborted. */
   readonly signal?: AbortSignal
 }
 
-/** The server accepts latencies for at most this many regions. */
-const MAX_MEASURED_REGIONS = 32
-
-/** Connects to the Gamemesh cluster at `url` and measures the latency to each of its regions. */
-export async function connect(url: string, options: ConnectOptions = {}): Promise<Gamemesh> {
+/**
+ * Connects to a Gamemesh cluster and finds its nearest region. Pass the addresses of servers at several sites, so that
+ * players can connect while a site is down. One reachable address is enough.
+ */
+export async function connect(
+  urls: string | readonly string[],
+  options: ConnectOptions = {},
+): Promise<Gamemesh> {
   // Check for WebSocket support now, because failing later in `start` would leave an orphaned session on the server.
   if (typeof WebSocket === 'undefined')
     throw new GamemeshError(
       'unsupported_runtime',
       'This runtime has no global WebSocket. Use Node 22 or later, or run Node 20 with --experimental-websocket.',
     )
-  const base = checkUrl(url)
+  const addresses = checkUrls(urls)
   checkOptions(options)
   const { token, signal } = options
   if (token !== undefined && typeof token !== 'function') checkToken(token)
-  const servers = new Servers(base, token)
-  await servers.measure(signal)
+  const servers = new Servers(addresses, token)
+  // Measuring needs no token, but a broken token function should fail here instead of in `start`.
+  await retry(() => servers.token(), signal)
+  await retry(() => servers.measure(signal), signal)
   return new Gamemesh(servers)
 }
 
@@ -67,21 +73,16 @@ export class Gamemesh {
     checkOptions(options)
     const { region, signal } = options
     checkStart(userId, region)
-    const latencyEntries = this.regions.flatMap((entry) =>
-      entry.latencyMs ? [[entry.region, entry.latencyMs]] : [],
-    )
-    const body = {
-      user_id: userId,
-      region,
-      latencies_ms: Object.fromEntries(latencyEntries.slice(0, MAX_MEASURED_REGIONS)),
-    }
+    await this.#servers.refresh(signal)
+    const body = { user_id: userId, region, latencies_ms: Object.fromEntries(this.#servers.latencies) }
+    const order = () => this.#servers.ranked(region, true)
     const storage = getSessionStorage()
     const storageKey = `gamemesh ${userId}`
     // Save the idempotency key before sending the request, so that a reloaded page gets the same session
     // back.
     const start = (key: string) => {
       storage?.setItem(storageKey, key)
-      return this.#servers.request<SessionState>('POST', '/game/start', { body, key, signal })
+      return this.#servers.request<SessionState>('POST', '/game/start', { body, key, signal, order })
     }
     let state = await start(storage?.getItem(storageKey) ?? newIdempotencyKey())
     if (state.status !== 'active') state = await start(newIdempotencyKey())

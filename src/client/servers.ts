@@ -1,13 +1,22 @@
-import { checkToken, INVALID_ARGUMENT } from './arguments.ts'
+import { checkToken } from './arguments.ts'
 import { GamemeshError } from './errors.ts'
+import {
+  ATTEMPT_TIMEOUT_MS,
+  fetchJson,
+  isTemporary,
+  retry,
+  sleep,
+  UNEXPECTED_ANSWER,
+  withTimeout,
+} from './http.ts'
 
 /** A region that accepts sessions. */
 export interface Region {
   /** The region's name, such as `eu`. */
   readonly region: string
-  /** The region's public URL. If it is undefined, the client uses the URL that you passed to `connect()`. */
+  /** The region's public URL. If it is undefined, the client starts sessions there through the main server. */
   readonly url?: string
-  /** The round-trip time from this client, in milliseconds. Omitted if it could not be measured. */
+  /** The round-trip time from this client, in milliseconds. Omitted until it has been measured. */
   readonly latencyMs?: number
 }
 
@@ -16,140 +25,270 @@ export interface Region {
  */
 export type TokenSource = string | (() => string | Promise<string>)
 
+export interface Server {
+  readonly url: string
+  /** Undefined for a main server, and for an address that has not been identified yet. */
+  region?: string | undefined
+  latencyMs?: number
+  /** When the server last failed, or undefined if it is healthy. Failed servers are tried last. */
+  failedAtMs?: number | undefined
+}
+
+interface RegionsResponse {
+  readonly regions: readonly Region[]
+  readonly server_region?: string
+  readonly central_placement?: boolean
+}
+
 interface RequestOptions {
   readonly body?: unknown
   readonly key?: string
   readonly signal?: AbortSignal | undefined
+  /** Returns the servers in order of preference. It is called again before each attempt. */
+  readonly order?: () => readonly Server[]
 }
 
-const ATTEMPT_TIMEOUT_MS = 5_000
-export const RETRY_BUDGET_MS = 30_000
-const BASE_BACKOFF_MS = 100
-const MAX_BACKOFF_MS = 5_000
-const PING_TIMEOUT_MS = 2_000
+const REGIONS_PATH = '/game/regions'
+/** The server accepts latencies for at most this many regions. */
+const MAX_MEASURED_REGIONS = 32
+/** A measurement takes up to four round trips: TCP, TLS and two requests. */
+const MEASUREMENT_ROUND_TRIPS = 4
+const MEASUREMENT_SLACK_MS = 50
+/** The longest wait for the first measurement of a region. */
+const MAX_MEASUREMENT_WAIT_MS = 1_500
+/** Measurements and failures are trusted for this long. */
+const MEMORY_MS = 15_000
+/** After this long without a response, the client checks whether the server is slow or silent. */
+const CHECK_AFTER_MS = 500
+const SILENCE_MS = 1_000
+/** The extra time that a slow server gets. Duplicate requests would contend in the store and add load. */
+const SLOW_SERVER_MS = 2_500
 
-/** Uses exponential backoff with jitter, so that players do not all reconnect at once when a server fails. */
-export function retryDelayMs(attempt: number): number {
-  return Math.min(MAX_BACKOFF_MS, BASE_BACKOFF_MS * 2 ** attempt) * (0.5 + Math.random() / 2)
+export function markFailed(server: Server): void {
+  server.failedAtMs = performance.now()
 }
 
-/** Rejects if the promise does not settle within `ms`. */
-export function withTimeout<T>(ms: number, promise: Promise<T>): Promise<T> {
-  let timer: ReturnType<typeof setTimeout>
-  const timeout = new Promise<never>((_resolve, reject) => {
-    timer = setTimeout(() => reject(new GamemeshError('unreachable', `No response within ${ms} ms.`)), ms)
-  })
-  return Promise.race([promise, timeout]).finally(() => clearTimeout(timer))
+/** Returns how long a healthy server can take to respond to a ping. */
+export function silenceMs({ latencyMs = 0 }: Server): number {
+  return SILENCE_MS + 2 * latencyMs
 }
 
-/** Resolves early if the signal aborts. */
-function sleep(ms: number, signal: AbortSignal | undefined): Promise<void> {
-  return new Promise((resolve) => {
-    const wake = () => {
-      clearTimeout(timer)
-      signal?.removeEventListener('abort', wake)
-      resolve()
-    }
-    const timer = setTimeout(wake, ms)
-    signal?.addEventListener('abort', wake)
-  })
+function byLatency(a: { readonly latencyMs?: number }, b: { readonly latencyMs?: number }): number {
+  return (a.latencyMs ?? Infinity) - (b.latencyMs ?? Infinity) || 0
 }
 
 /** The servers that this client knows about. Any of them can handle any request. */
 export class Servers {
-  readonly #baseUrl: string
+  readonly #servers: Server[] = []
   readonly #token: TokenSource | undefined
-  regions: readonly Region[] = []
+  /** The regions that any server listed during the last measurement. */
+  #listed = new Map<string, Region>()
+  /** True if the main server's placement policy does not go by distance, so the client cannot apply it. */
+  #isPlacementCentral = false
+  #measuredAtMs = 0
 
-  constructor(baseUrl: string, token: TokenSource | undefined) {
-    this.#baseUrl = baseUrl
+  constructor(urls: readonly string[], token: TokenSource | undefined) {
+    for (const url of urls) this.add(url)
     this.#token = token
   }
 
-  /** All server URLs, starting with the one passed to `connect()`. */
-  get urls(): string[] {
-    return [...new Set([this.#baseUrl, ...this.regions.flatMap(({ url }) => url ?? [])])]
+  /** The available regions, nearest first. */
+  get regions(): Region[] {
+    const servers = [...this.#servers].sort(byLatency)
+    const regions = [...this.#listed.values()].map((entry) => {
+      const latencyMs = servers.find(({ region }) => region === entry.region)?.latencyMs
+      return latencyMs ? { ...entry, latencyMs } : entry
+    })
+    return regions.sort(byLatency)
   }
 
-  async token(): Promise<string | undefined> {
-    return typeof this.#token === 'function' ? checkToken(await this.#token()) : this.#token
+  /** The latency of each measured region, nearest first. It includes regions that are no longer listed. */
+  get latencies(): [region: string, latencyMs: number][] {
+    const latencies = new Map<string, number>()
+    for (const { region, latencyMs } of [...this.#servers].sort(byLatency))
+      if (region && latencyMs && !latencies.has(region)) latencies.set(region, latencyMs)
+    return [...latencies].slice(0, MAX_MEASURED_REGIONS)
+  }
+
+  /** Returns the server at `url`, and adds it if it is new. */
+  add(url: string, region?: string): Server {
+    const server = this.#servers.find((known) => known.url === url) ?? { url }
+    if (!this.#servers.includes(server)) this.#servers.push(server)
+    server.region ??= region
+    return server
   }
 
   /**
-   * Sends a request, and retries on the next server after a temporary failure. Retries are safe because all requests
-   * are idempotent.
+   * Returns the servers in order of preference: those of the `preferred` region, the other available regions by
+   * latency, and then the main server. The main server ranks low because it may place a start far away, and because it
+   * usually fails together with the region at its site.
    */
-  async request<T>(method: string, path: string, options: RequestOptions = {}): Promise<T> {
-    const { signal } = options
-    const deadlineMs = Date.now() + RETRY_BUDGET_MS
-    for (let attempt = 0; ; attempt++) {
-      const url = this.urls[attempt % this.urls.length] ?? this.#baseUrl
-      let failure: GamemeshError
-      try {
-        return await this.#send(url + path, method, options)
-      } catch (error) {
-        signal?.throwIfAborted()
-        failure =
-          error instanceof GamemeshError ? error : new GamemeshError('unreachable', `${url} did not respond.`)
-      }
-      const { code, status = 503 } = failure
-      const isRetryable = code !== INVALID_ARGUMENT && (status >= 500 || status === 429)
-      if (!isRetryable || Date.now() > deadlineMs) throw failure
-      await sleep(retryDelayMs(attempt), signal)
+  ranked(preferred?: string, isStart = false): Server[] {
+    const hasServer = (region: string) =>
+      this.#servers.some((server) => server.region === region && !server.failedAtMs)
+    const needsMain = isStart && (preferred ? !hasServer(preferred) : this.#isPlacementCentral)
+    const hasIndirectRegion = this.regions.some(({ url, latencyMs }) => !url && !latencyMs)
+    const tier = ({ region }: Server) => {
+      if (!region) return needsMain ? 1 : hasIndirectRegion ? 2 : 3
+      if (region === preferred) return 0
+      return this.#listed.has(region) ? 2 : 4
     }
-  }
-
-  /** Fetches the list of regions, measures the latency to each, and sorts them by latency. */
-  async measure(signal?: AbortSignal): Promise<void> {
-    const { regions } = await this.request<{ regions: Region[] }>('GET', '/game/regions', { signal })
-    const measuredRegions = await Promise.all(
-      regions.map(async (region) => {
-        const latencyMs = region.url && (await roundTripMs(region.url))
-        return latencyMs ? { ...region, latencyMs } : region
-      }),
+    return [...this.#servers].sort(
+      (a, b) => Number(!b.failedAtMs) - Number(!a.failedAtMs) || tier(a) - tier(b) || byLatency(a, b),
     )
-    this.regions = measuredRegions.sort((a, b) => (a.latencyMs ?? Infinity) - (b.latencyMs ?? Infinity) || 0)
   }
 
-  async #send<T>(url: string, method: string, { body, key, signal }: RequestOptions): Promise<T> {
-    const token = await withTimeout(ATTEMPT_TIMEOUT_MS, this.token())
-    const timeout = AbortSignal.timeout(ATTEMPT_TIMEOUT_MS)
-    const response = await fetch(url, {
-      method,
-      headers: {
+  async token(): Promise<string | undefined> {
+    if (typeof this.#token !== 'function') return this.#token
+    return checkToken(await withTimeout(ATTEMPT_TIMEOUT_MS, Promise.resolve(this.#token())))
+  }
+
+  /** Sends a request to the best server that responds. Retries are safe because all requests are idempotent. */
+  request<T>(method: string, path: string, options: RequestOptions = {}): Promise<T> {
+    const { body, key, signal, order = () => this.ranked() } = options
+    return retry(async () => {
+      const token = await this.token()
+      const headers = {
         ...(body !== undefined && { 'content-type': 'application/json' }),
         ...(key !== undefined && { 'idempotency-key': key }),
         ...(token !== undefined && { authorization: `Bearer ${token}` }),
-      },
-      ...(body !== undefined && { body: JSON.stringify(body) }),
-      signal: signal ? AbortSignal.any([signal, timeout]) : timeout,
-    })
-    const json = tryParseJson(await response.text())
-    if (response.ok && json) return json
-    const { code = 'unexpected_answer', detail = `${url} is not a Gamemesh server.`, request_id } = json ?? {}
-    throw new GamemeshError(code, detail, response.status, request_id)
+      }
+      const init = { method, headers, ...(body !== undefined && { body: JSON.stringify(body) }) }
+      return sendToFirstResponder<T>(order, path, init, signal)
+    }, signal)
+  }
+
+  /**
+   * Repeats an outdated measurement. It waits for the result only if a server has failed, because that server may
+   * have recovered and be the nearest again.
+   */
+  async refresh(signal: AbortSignal | undefined): Promise<void> {
+    if (performance.now() - this.#measuredAtMs < MEMORY_MS) return
+    const measurement = withTimeout(MAX_MEASUREMENT_WAIT_MS, this.measure(signal)).catch(() => {})
+    if (this.#servers.some(({ failedAtMs }) => failedAtMs)) await measurement
+  }
+
+  /**
+   * Fetches the list of regions from all servers at once, and measures the latency to each server. Resolves as soon as
+   * the nearest region is known, while the other measurements continue. Rejects if no server responds.
+   */
+  measure(signal: AbortSignal | undefined): Promise<void> {
+    this.#measuredAtMs = performance.now()
+    // The lists are merged, because a server that is starting or cut off knows only some of the regions.
+    const listed = new Map<string, Region>()
+    const probed = new Set<Server>()
+    const done = new AbortController()
+    let inFlight = 0
+    let listedAtMs = 0
+    let failure: GamemeshError | undefined
+    return new Promise<void>((resolve, reject) => {
+      const resolveAfter = (ms: number) =>
+        void sleep(listedAtMs + ms - performance.now(), done.signal).then(resolve)
+      const probe = async (server: Server) => {
+        if (probed.has(server)) return
+        probed.add(server)
+        inFlight += 1
+        try {
+          const response = await fetchJson<RegionsResponse>(server.url + REGIONS_PATH, {})
+          for (const entry of response.regions) {
+            if (!listed.get(entry.region)?.url) listed.set(entry.region, entry)
+            if (entry.url) void probe(this.add(entry.url, entry.region))
+          }
+          this.#listed = listed
+          server.region ??= response.server_region
+          if (!server.region) this.#isPlacementCentral = !!response.central_placement
+          // A server that has lost its store still responds here, so a recent failure stands.
+          if (performance.now() - (server.failedAtMs ?? 0) > MEMORY_MS) server.failedAtMs = undefined
+          listedAtMs ||= performance.now()
+          resolveAfter(MAX_MEASUREMENT_WAIT_MS)
+          if (server.region || probed.size > 1) server.latencyMs = await roundTripMs(server)
+          if (listed.has(server.region ?? '') || !this.regions.some(({ url }) => url))
+            resolveAfter(MEASUREMENT_ROUND_TRIPS * (server.latencyMs ?? 0) + MEASUREMENT_SLACK_MS)
+        } catch (error) {
+          markFailed(server)
+          const notGamemesh = new GamemeshError(
+            UNEXPECTED_ANSWER,
+            `${server.url} is not a Gamemesh server.`,
+            200,
+          )
+          failure = errorToReport(failure, error instanceof GamemeshError ? error : notGamemesh)
+        }
+        if (--inFlight > 0) return
+        if (listedAtMs) resolve()
+        else reject(failure)
+      }
+      signal?.throwIfAborted()
+      signal?.addEventListener('abort', reject, { signal: done.signal })
+      for (const server of this.#servers) void probe(server)
+    }).finally(() => done.abort())
   }
 }
 
-/** Returns undefined if the body is not JSON, such as an error page from a proxy. */
-function tryParseJson(text: string) {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
-  }
+/** Prefers a temporary error, so that one wrong address does not stop the retries on the others. */
+function errorToReport(previous: GamemeshError | undefined, error: GamemeshError): GamemeshError {
+  return previous && isTemporary(previous) && !(error.status && isTemporary(error)) ? previous : error
 }
 
-/** Sends two requests and times the second, because the first includes connection setup. */
-async function roundTripMs(url: string): Promise<number | undefined> {
-  try {
-    const send = () => fetch(`${url}/game/regions`, { signal: AbortSignal.timeout(PING_TIMEOUT_MS) })
-    await (await send()).text()
-    const startMs = performance.now()
-    await (await send()).text()
-    // Browsers reduce timer precision, so the measured time can be 0.
-    return Math.max(0.1, Math.round((performance.now() - startMs) * 10) / 10)
-  } catch {
-    return undefined
-  }
+/**
+ * Tries each server once, and returns the first result. It moves on when a server fails or stalls. A stalled request
+ * stays in flight, so that a client on a slow network still gets its response.
+ */
+function sendToFirstResponder<T>(
+  order: () => readonly Server[],
+  path: string,
+  init: RequestInit,
+  callerSignal: AbortSignal | undefined,
+): Promise<T> {
+  const tried = new Set<Server>()
+  const done = new AbortController()
+  const signal = callerSignal ? AbortSignal.any([callerSignal, done.signal]) : done.signal
+  let inFlight = 0
+  let failure: GamemeshError | undefined
+  return new Promise<T>((resolve, reject) => {
+    const tryNext = async () => {
+      const server = order().find((candidate) => !tried.has(candidate))
+      if (!server) return inFlight > 0 || reject(failure)
+      tried.add(server)
+      inFlight += 1
+      let isWaiting = true
+      void waitForStall(server, signal, () => isWaiting).then(() => {
+        if (!isWaiting || signal.aborted) return
+        markFailed(server)
+        void tryNext()
+      })
+      try {
+        resolve(await fetchJson<T>(server.url + path, { ...init, signal }))
+        server.failedAtMs = undefined
+      } catch (thrown) {
+        const error = thrown as GamemeshError
+        if (signal.aborted || (!isTemporary(error) && error.code !== UNEXPECTED_ANSWER)) return reject(error)
+        // 429 comes from a healthy server whose region is full or draining, or that limits this player.
+        if (error.status !== 429) markFailed(server)
+        failure = errorToReport(failure, error)
+        inFlight -= 1
+        void tryNext()
+      } finally {
+        isWaiting = false
+      }
+    }
+    void tryNext()
+  }).finally(() => done.abort())
+}
+
+/** Resolves when a request has taken too long, which is sooner if the server does not even respond to a ping. */
+async function waitForStall(server: Server, signal: AbortSignal, isWaiting: () => boolean): Promise<void> {
+  await sleep(CHECK_AFTER_MS + (server.latencyMs ?? 0), signal)
+  if (signal.aborted || !isWaiting()) return
+  await fetchJson(server.url + REGIONS_PATH, { signal }, Math.ceil(silenceMs(server))).then(
+    () => sleep(SLOW_SERVER_MS, signal),
+    () => {},
+  )
+}
+
+/** Call it after another request to the server, because the first request includes connection setup. */
+async function roundTripMs({ url }: Server): Promise<number> {
+  const startMs = performance.now()
+  await fetchJson(url + REGIONS_PATH, {})
+  // Browsers reduce timer precision, so the measured time can be 0.
+  return Math.max(0.1, Math.round((performance.now() - startMs) * 10) / 10)
 }

@@ -1,8 +1,9 @@
 import { check, checkMetadata, checkPlayers } from './arguments.ts'
 import { Connection } from './connection.ts'
 import { GamemeshError } from './errors.ts'
+import { RETRY_BUDGET_MS, withTimeout } from './http.ts'
 import { Outbox, type ScoreMessage, type WatchMessage } from './outbox.ts'
-import { RETRY_BUDGET_MS, type Servers, withTimeout } from './servers.ts'
+import type { Servers } from './servers.ts'
 
 /** A player's score and metadata. Scores above 2^53 are rounded, like any JavaScript number. */
 export interface Player {
@@ -93,7 +94,7 @@ export class GameSession {
   }
   #state: SessionState
   #isLive = false
-  #isStopped = false
+  readonly #stop = new AbortController()
   #watch: WatchMessage | undefined
   /** The latest score, kept until the server acknowledges it. */
   #pendingScore: ScoreMessage | undefined
@@ -113,13 +114,14 @@ export class GameSession {
     this.id = state.session_id
     this.userId = state.user_id
     this.#connection = new Connection(servers, {
-      urls: () => [...new Set([this.#regionUrl(this.#state) ?? [], servers.urls].flat())],
+      region: () => this.region,
       path: () => `/game/sessions/${this.id}/live?after=${this.#state.version ?? 0}`,
+      hasUnsavedScore: () => this.#pendingScore !== undefined,
       opened: () => this.#handleOpen(),
       message: (text) => this.#handleMessage(JSON.parse(text)),
-      dropped: () => {
+      dropped: (atMs) => {
         this.#isLive = false
-        this.#disconnectedAtMs = Date.now()
+        this.#disconnectedAtMs = atMs
         this.#emit('state', { now: 'reconnecting' })
       },
       failing: () => void this.#checkSessionExists(),
@@ -207,7 +209,7 @@ export class GameSession {
   disconnect(): void {
     if (this.#isStopped) return
     this.#outbox.flush()
-    this.#isStopped = true
+    this.#stop.abort()
     this.#connection.close()
     this.#wakeSaveWaiters()
   }
@@ -218,6 +220,10 @@ export class GameSession {
    */
   async [Symbol.asyncDispose](): Promise<void> {
     if (!this.#isStopped) await this.exit()
+  }
+
+  get #isStopped(): boolean {
+    return this.#stop.signal.aborted
   }
 
   #handleOpen(): void {
@@ -233,8 +239,9 @@ export class GameSession {
     if (message.type === 'session') this.#applyState(message)
     else if (message.type === 'players')
       for (const player of message.players ?? []) this.#emit('player', player)
-    else if (message.superseded_by !== undefined) this.#resendScore(message.superseded_by)
     else if (message.type === 'saved') {
+      this.#connection.scoreSaved()
+      if (message.superseded_by !== undefined) return this.#resendScore(message.superseded_by)
       this.#savedSequence = message.write ?? 0
       if (this.#savedSequence === this.#sequence) this.#pendingScore = undefined
       if (this.#metadata && this.#savedSequence >= this.#metadata.write) this.#metadata = undefined
@@ -259,6 +266,7 @@ export class GameSession {
     this.#state = state
     const { region: to, status } = state
     if (status !== 'active') return this.#markEnded(status)
+    if (state.url) this.#servers.add(state.url, to)
     if (to === from) return
     const causedDisconnect = this.#disconnectedAtMs > 0 && Date.now() - this.#reconnectedAtMs < MOVE_WINDOW_MS
     this.#emit('moved', {
@@ -266,18 +274,13 @@ export class GameSession {
       to,
       pausedMs: causedDisconnect ? this.#reconnectedAtMs - this.#disconnectedAtMs : 0,
     })
-    const url = this.#regionUrl(state)
-    if (url !== undefined) this.#connection.moveTo(url)
-  }
-
-  #regionUrl({ region, url }: SessionState): string | undefined {
-    return url ?? this.#servers.regions.find((entry) => entry.region === region)?.url
+    this.#connection.moveToRegion()
   }
 
   /** Checks over HTTP whether the session still exists, and stops the client if it does not. */
   async #checkSessionExists(): Promise<void> {
     try {
-      const signal = AbortSignal.timeout(CHECK_TIMEOUT_MS)
+      const signal = AbortSignal.any([this.#stop.signal, AbortSignal.timeout(CHECK_TIMEOUT_MS)])
       await this.#servers.request('GET', `/game/sessions/${this.id}`, { signal })
     } catch (error) {
       // Check the error code, not the status, because a proxy can also return 404.

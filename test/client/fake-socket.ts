@@ -51,7 +51,7 @@ export function useFakeSockets(): void {
 
 export function connectedSession(): { session: GameSession; socket: FakeSocket } {
   const state = { session_id: 'a-session', user_id: 'ann', region: 'eu', status: 'active' } as const
-  const session = new GameSession(new Servers('http://game.example', undefined), state)
+  const session = new GameSession(new Servers(['http://game.example'], undefined), state)
   const socket = FakeSocket.newest
   socket.receive()
   return { session, socket }

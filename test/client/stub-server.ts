@@ -21,6 +21,12 @@ export class StubServer {
   }
   /** As for a session that does not exist, in an open cluster. */
   rejectsSockets = false
+  /** Delays HTTP responses. */
+  delayMs = 0
+  /** A frozen server accepts connections, but responds to nothing. */
+  isFrozen = false
+  /** The idempotency key of each start. */
+  readonly keys: unknown[] = []
   readonly #server = createServer((request, response) => this.#respond(request, response))
   readonly #sockets = new WebSocketServer({ noServer: true })
 
@@ -30,7 +36,8 @@ export class StubServer {
       stub.requests.push(`LIVE ${request.url}`)
       // A client that has gone resets its connection.
       socket.on('error', () => {})
-      if (stub.rejectsSockets) socket.end('HTTP/1.1 404 Not Found\r\n\r\n')
+      if (stub.isFrozen) socket.resume().on('end', () => socket.destroy())
+      else if (stub.rejectsSockets) socket.end('HTTP/1.1 404 Not Found\r\n\r\n')
       else stub.#sockets.handleUpgrade(request, socket, head, (accepted) => stub.#listen(accepted))
     })
     await once(stub.#server.listen(0, '127.0.0.1'), 'listening')
@@ -65,17 +72,21 @@ export class StubServer {
     socket.on('message', (data: Buffer) => {
       const message = JSON.parse(data.toString()) as Message
       this.messages.push(message)
-      this.onMessage(socket, message)
+      if (!this.isFrozen) this.onMessage(socket, message)
     })
   }
 
-  #respond({ method, url }: IncomingMessage, response: ServerResponse): void {
+  #respond({ method, url, headers }: IncomingMessage, response: ServerResponse): void {
     const request = `${method} ${url}`
     this.requests.push(request)
+    if (url === '/game/start') this.keys.push(headers['idempotency-key'])
+    if (this.isFrozen) return
     const [status, body] = this.responses[request]?.() ?? [
       404,
       { code: 'not_found', detail: 'nothing is here' },
     ]
-    response.writeHead(status).end(typeof body === 'string' ? body : JSON.stringify(body))
+    const send = () => response.writeHead(status).end(typeof body === 'string' ? body : JSON.stringify(body))
+    if (this.delayMs > 0) setTimeout(send, this.delayMs).unref()
+    else send()
   }
 }

@@ -48,12 +48,13 @@ async function stored(userId: string): Promise<unknown> {
   return (await fetch(`${cluster.url}/game/players/${userId}`)).json()
 }
 
-/** After the loss of one. */
-function bothRegions() {
-  return eventually('both regions are there', async () => {
-    const { regions } = (await (await fetch(`${cluster.url}/game/regions`)).json()) as { regions: unknown[] }
-    return regions.length === 2 || undefined
-  })
+/** Waits until a lost region is back. A session can move before the main server notices the loss. */
+async function bothRegions(): Promise<void> {
+  for (const port of [cluster.port + 1, cluster.port + 2, cluster.port, cluster.port + 1])
+    await eventually('the server lists both regions', async () => {
+      const response = await fetch(`http://127.0.0.1:${port}/game/regions`)
+      return ((await response.json()) as { regions: unknown[] }).regions.length === 2 || undefined
+    })
 }
 
 const otherThan = (region: string) => (region === 'eu' ? 'us' : 'eu')

@@ -80,7 +80,7 @@ export class FaultyProxy {
       if (isMessage) this.#feeds.add(from).add(to)
       const cuts = this.#cutsNextFrame && isMessage
       if (cuts) this.#cutsNextFrame = false
-      const delay = this.#delayMs > 0 && sleep(this.#delayMs)
+      const delay = this.#delayMs > 0 && sleep(this.#delayMs, true, { ref: false })
       before = before.then(async () => {
         await delay
         if (cuts) to.end(data.subarray(0, data.length / 2))

@@ -1,0 +1,91 @@
+import { INVALID_ARGUMENT } from './arguments.ts'
+import { GamemeshError } from './errors.ts'
+
+export const ATTEMPT_TIMEOUT_MS = 5_000
+export const RETRY_BUDGET_MS = 30_000
+const BASE_BACKOFF_MS = 100
+const MAX_BACKOFF_MS = 5_000
+
+export const UNEXPECTED_ANSWER = 'unexpected_answer'
+
+/** Uses exponential backoff with jitter, so that players do not all reconnect at once when a server fails. */
+export function retryDelayMs(attempt: number): number {
+  return Math.min(MAX_BACKOFF_MS, BASE_BACKOFF_MS * 2 ** attempt) * (0.5 + Math.random() / 2)
+}
+
+/** Rejects if the promise does not settle within `ms`. */
+export function withTimeout<T>(ms: number, promise: Promise<T>): Promise<T> {
+  let timer: ReturnType<typeof setTimeout>
+  const timeout = new Promise<never>((_resolve, reject) => {
+    timer = setTimeout(() => reject(new GamemeshError('unreachable', `No response within ${ms} ms.`)), ms)
+  })
+  return Promise.race([promise, timeout]).finally(() => clearTimeout(timer))
+}
+
+/** Resolves early if the signal aborts. */
+export function sleep(ms: number, signal: AbortSignal | undefined): Promise<void> {
+  return new Promise((resolve) => {
+    const wake = () => {
+      clearTimeout(timer)
+      signal?.removeEventListener('abort', wake)
+      resolve()
+    }
+    const timer = setTimeout(wake, ms)
+    signal?.addEventListener('abort', wake)
+    if (signal?.aborted) wake()
+  })
+}
+
+export function isTemporary({ code, status = 503 }: GamemeshError): boolean {
+  return code !== INVALID_ARGUMENT && (status >= 500 || status === 429)
+}
+
+/** Repeats `work` after temporary failures, until the retry budget is spent or the signal aborts. */
+export async function retry<T>(work: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  const deadlineMs = Date.now() + RETRY_BUDGET_MS
+  for (let attempt = 0; ; attempt++) {
+    try {
+      return await work()
+    } catch (error) {
+      signal?.throwIfAborted()
+      // Only the game's token function can throw other errors.
+      const failure =
+        error instanceof GamemeshError
+          ? error
+          : new GamemeshError('unreachable', 'The token function failed.')
+      if (!isTemporary(failure) || Date.now() > deadlineMs) throw failure
+    }
+    await sleep(retryDelayMs(attempt), signal)
+  }
+}
+
+/** Sends one request. Every failure is a `GamemeshError`. */
+export async function fetchJson<T>(
+  url: string,
+  init: RequestInit,
+  timeoutMs = ATTEMPT_TIMEOUT_MS,
+): Promise<T> {
+  const timeout = AbortSignal.timeout(timeoutMs)
+  const signal = init.signal ? AbortSignal.any([init.signal, timeout]) : timeout
+  let response: Response
+  let json
+  try {
+    response = await fetch(url, { ...init, signal })
+    json = tryParseJson(await response.text())
+  } catch {
+    // Reading `timeout` here also keeps it from being garbage collected, which would stop its timer.
+    throw new GamemeshError('unreachable', `${url} ${timeout.aborted ? 'timed out' : 'did not respond'}.`)
+  }
+  if (response.ok && json) return json
+  const { code = UNEXPECTED_ANSWER, detail = `${url} is not a Gamemesh server.`, request_id } = json ?? {}
+  throw new GamemeshError(code, detail, response.status, request_id)
+}
+
+/** Returns undefined if the body is not JSON, such as an error page from a proxy. */
+function tryParseJson(text: string) {
+  try {
+    return JSON.parse(text)
+  } catch {
+    return undefined
+  }
+}

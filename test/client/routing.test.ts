@@ -1,0 +1,143 @@
+// Which server the client chooses, on real sockets.
+import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals'
+import { connect, type Gamemesh, type GameSession, type StartOptions } from '../../src/client/index.ts'
+import { eventually } from '../e2e/gamemesh-process.ts'
+import { StubServer } from './stub-server.ts'
+
+const REGIONS = 'GET /game/regions'
+const START = 'POST /game/start'
+const EXIT = 'POST /game/exit'
+
+let main: StubServer
+let eu: StubServer
+let us: StubServer
+let regions: { region: string; url?: string }[]
+const sessions: GameSession[] = []
+
+/** The main server is as near as eu, and us is far away. */
+beforeEach(async () => {
+  ;[main, eu, us] = await Promise.all([StubServer.open(), StubServer.open(), StubServer.open()])
+  us.delayMs = 400
+  regions = [
+    { region: 'us', url: us.url },
+    { region: 'eu', url: eu.url },
+  ]
+  for (const [region, server] of Object.entries({ main, eu, us })) {
+    server.responses = {
+      [REGIONS]: () => [200, { regions, ...(server !== main && { server_region: region }) }],
+      [START]: () => [201, { session_id: 'a-session', user_id: 'ann', region, status: 'active' }],
+      [EXIT]: () => [200, { status: 'exited' }],
+    }
+  }
+})
+
+afterEach(() => {
+  for (const session of sessions.splice(0)) session.disconnect()
+  for (const server of [main, eu, us]) server.close()
+  jest.restoreAllMocks()
+})
+
+async function start(mesh: Gamemesh, options: StartOptions = {}): Promise<GameSession> {
+  const session = await mesh.start('ann', options)
+  sessions.push(session)
+  return session
+}
+
+async function connectAndMeasure(): Promise<Gamemesh> {
+  const mesh = await connect(main.url)
+  await eventually('all latencies', () => mesh.regions.every(({ latencyMs }) => latencyMs) || undefined)
+  return mesh
+}
+
+describe('connect', () => {
+  it('[SITE-30] needs only one address that responds', async () => {
+    const dead = await StubServer.open()
+    const deadUrl = dead.url
+    dead.close()
+    main.isFrozen = eu.isFrozen = true
+    const startMs = performance.now()
+    const mesh = await connect([deadUrl, main.url, `${us.url}/wrong-path`, eu.url, us.url])
+    expect(performance.now() - startMs).toBeLessThan(4_500)
+    expect((await start(mesh)).region).toBe('us')
+    expect(eu.keys).toEqual([])
+  })
+
+  it('[SITE-30] does not wait for the slowest region, whose latency reaches the server later', async () => {
+    us.delayMs = 1_200
+    const mesh = await connect(main.url)
+    expect(mesh.regions).toEqual([
+      { region: 'eu', url: eu.url, latencyMs: expect.any(Number) },
+      { region: 'us', url: us.url },
+    ])
+    await start(mesh)
+    await eventually('the new order', () => eu.messages.find(({ nearest }) => nearest === 'eu,us'))
+  })
+
+  it.each([[[]], [['http://game.example', 'game.example']]])('[CLIENT-10] rejects the addresses %j', (urls) =>
+    expect(connect(urls)).rejects.toMatchObject({ code: 'invalid_argument' }),
+  )
+
+  it('[SITE-30] stops waiting for silent servers when it is aborted', async () => {
+    main.isFrozen = true
+    const signal = AbortSignal.timeout(50)
+    await expect(connect(main.url, { signal })).rejects.toMatchObject({ name: 'TimeoutError' })
+  })
+})
+
+describe('a request', () => {
+  it('[SITE-31] goes to the nearest region, not to the main server', async () => {
+    await (await start(await connect(main.url))).exit()
+    expect(eu.requests).toEqual(expect.arrayContaining([START, EXIT]))
+    expect(new Set([...main.requests, ...us.requests])).toEqual(new Set([REGIONS]))
+  })
+
+  it('[SITE-31] leaves a silent site, remembers it, and returns after it has recovered', async () => {
+    const mesh = await connectAndMeasure()
+    main.isFrozen = eu.isFrozen = true
+    const startMs = performance.now()
+    const session = await start(mesh)
+    expect(performance.now() - startMs).toBeLessThan(4_500)
+    expect(us.keys).toEqual(eu.keys)
+    await session.exit()
+    expect((await start(mesh)).region).toBe('us')
+    expect([eu.keys.length, main.keys.length, eu.requests.includes(EXIT)]).toEqual([1, 0, false])
+
+    eu.isFrozen = false
+    const now = performance.now.bind(performance)
+    jest.spyOn(performance, 'now').mockImplementation(() => now() + 16_000)
+    expect((await start(mesh)).region).toBe('eu')
+  })
+
+  it.each(['region_full', 'region_draining'])('[SITE-31] goes to the next region after %s', async (code) => {
+    const mesh = await connect(main.url)
+    eu.responses[START] = () => [429, { code }]
+    expect((await start(mesh, { region: 'eu' })).region).toBe('us')
+    us.responses[START] = () => [429, { code }]
+    expect((await start(mesh)).region).toBe('main')
+  })
+
+  it('[SITE-31] is not repeated elsewhere after a rejection', async () => {
+    eu.responses[START] = () => [403, { code: 'rejected' }]
+    await expect(start(await connect(main.url))).rejects.toMatchObject({ code: 'rejected' })
+    expect([...main.keys, ...us.keys]).toEqual([])
+  })
+})
+
+describe('a start', () => {
+  it('[SITE-32] goes to the requested region, through the main server if necessary', async () => {
+    regions.push({ region: 'asia' })
+    const mesh = await connect([eu.url, main.url])
+    expect((await start(mesh, { region: 'us' })).region).toBe('us')
+    expect((await start(mesh, { region: 'asia' })).region).toBe('main')
+    us.close()
+    expect((await start(mesh, { region: 'us' })).region).toBe('main')
+  })
+
+  it('[SITE-32] goes to the main server if its policy does not go by distance', async () => {
+    main.responses[REGIONS] = () => [200, { regions, central_placement: true }]
+    const mesh = await connect(main.url)
+    expect((await start(mesh)).region).toBe('main')
+    main.close()
+    expect((await start(mesh)).region).toBe('eu')
+  })
+})

@@ -1,0 +1,97 @@
+// How the client notices a silent server, on virtual time.
+import { afterEach, beforeEach, expect, it, jest } from '@jest/globals'
+import { mock } from 'node:test'
+import { Servers } from '../../src/client/servers.ts'
+import { GameSession } from '../../src/client/session.ts'
+import { FakeSocket, useFakeSockets } from './fake-socket.ts'
+
+useFakeSockets()
+
+let session: GameSession
+let home: FakeSocket
+let states: string[]
+
+beforeEach(() => {
+  mock.timers.enable({ apis: ['setInterval', 'setTimeout', 'Date'], now: 1_000_000 })
+  jest.spyOn(Math, 'random').mockReturnValue(0.5)
+  const servers = new Servers([], undefined)
+  for (const [region, latencyMs] of Object.entries({ asia: 150, us: 20, eu: 80 }))
+    servers.add(`http://${region}`, region).latencyMs = latencyMs
+  session = new GameSession(servers, { session_id: 'id', user_id: 'ann', region: 'us', status: 'active' })
+  home = FakeSocket.newest
+  home.receive()
+  states = []
+  session.on('state', ({ now }) => states.push(now))
+})
+
+afterEach(() => {
+  session.disconnect()
+  mock.timers.reset()
+  jest.restoreAllMocks()
+})
+
+/** Lets time pass, while `responder` responds to each message with a pong. */
+async function pass(ms: number, responder?: FakeSocket): Promise<void> {
+  for (let passedMs = 0; passedMs < ms; passedMs += 10) {
+    const sent = responder?.sent.length
+    mock.timers.tick(10)
+    if (responder?.sent.length !== sent) responder?.receive()
+  }
+  await Promise.resolve()
+}
+
+const hosts = () => FakeSocket.all.map(({ url }) => new URL(url).host)
+
+it('[SITE-33] an idle client sends 40 pings per minute', async () => {
+  await pass(60_000, home)
+  expect(home.sent).toHaveLength(40)
+  expect(hosts()).toEqual(['us'])
+})
+
+it('[SITE-33] a silent server is reported to the nearest other one, and then to the next', async () => {
+  await pass(2_600)
+  expect(FakeSocket.newest.url).toBe(
+    'ws://eu/game/sessions/id/live?after=0&nearest=us,eu,asia&unreachable=us',
+  )
+  await pass(1_700)
+  expect(hosts()).toEqual(['us', 'eu', 'asia'])
+  const moved = jest.fn()
+  session.on('moved', moved)
+  FakeSocket.newest.receive({ type: 'session', version: 2, region: 'asia', status: 'active' })
+  await pass(10)
+  expect(states).toEqual(['reconnecting', 'live'])
+  expect(moved).toHaveBeenCalledWith({ from: 'us', to: 'asia', pausedMs: 2_800 })
+})
+
+it('[SITE-33] a late pong ends the search, and the game notices nothing', async () => {
+  await pass(2_600)
+  home.receive()
+  FakeSocket.newest.receive()
+  await pass(20_000, home)
+  session.score(1)
+  await pass(10)
+  expect(home.sent.at(-1)?.text).toContain('"score":1')
+  expect([hosts(), states]).toEqual([['us', 'eu'], []])
+})
+
+it('[SITE-33] a page whose timers were suspended reads the pong before it blames the server', async () => {
+  await pass(1_500)
+  mock.timers.setTime(Date.now() + 60_000)
+  mock.timers.tick(0)
+  home.receive()
+  await pass(5_000, home)
+  expect(hosts()).toEqual(['us'])
+})
+
+it('[SITE-33] a server that responds to pings but saves no score is left', async () => {
+  session.score(7)
+  await pass(2_600, home)
+  const other = FakeSocket.newest
+  other.receive()
+  await pass(5_000, other)
+  expect(other.sent[0]?.text).toContain('"score":7')
+  expect([hosts(), states]).toEqual([
+    ['us', 'eu'],
+    ['reconnecting', 'live'],
+  ])
+})
