@@ -43,14 +43,15 @@ interface Statement {
 type Intercept = (statement: Statement, send: () => Promise<unknown>) => Promise<unknown>
 
 /** Returns the player store of a server that runs with LOCAL_QUORUM. Its statements pass through `intercept`. */
-function server(intercept: Intercept = (_, send) => send(), { client: target } = connection) {
+function server(intercept: Intercept = (_, send) => send(), forWrites = connection) {
   const wrap =
     (method: 'execute' | 'batch') =>
     (...args: unknown[]) => {
       const { consistency } = args.at(-1) as cassandra.QueryOptions
       const isLocal = consistency === cassandra.types.consistencies.localQuorum
       const isRead = String(args[0]).startsWith('SELECT')
-      return intercept({ isRead, isLocal }, () => Reflect.apply(target[method], target, args))
+      const { client } = isRead ? connection : forWrites
+      return intercept({ isRead, isLocal }, () => Reflect.apply(client[method], client, args))
     }
   let skippedMs = 0
   const store = new CassandraPlayerStore({
@@ -84,9 +85,15 @@ function distantServer() {
   return { ...distant, sent: sent.promise, release: released.resolve }
 }
 
-/** Returns a server at a site that has not received any writes yet. */
+/**
+ * Returns a server at a site that has not received any writes yet. Its statements run in order, so a write
+ * is applied before the read that was sent in parallel with it.
+ */
 function laggingServer() {
-  return server(async ({ isRead, isLocal }, send) => (isRead && isLocal ? { rows: [] } : send()))
+  let last: Promise<unknown> = Promise.resolve()
+  return server(async ({ isRead, isLocal }, send) =>
+    isRead && isLocal ? { rows: [] } : (last = last.then(send)),
+  )
 }
 
 const numbered = (number: number, sessionId = 'session') => ({ order: { sessionId, number } })
@@ -175,14 +182,13 @@ describe('writes from several sites', () => {
 
 describe('the ranking', () => {
   it('[PLAYER-5] lists every stored player once after writes failed halfway', async () => {
-    const faults = new StatementFaults(seededStream(1, 'faults'), 0.6)
+    const faults = new StatementFaults(seededStream(1, 'faults'), 0.8)
     const faulty = server(undefined, faults.on(connection))
-    const ids = Array.from({ length: 20 }, (_, index) => `faulty ${index}`)
+    const ids = Array.from({ length: 70 }, (_, index) => `faulty ${index}`)
     const failures: unknown[] = []
     await Promise.all(
       ids.map(async (id) => {
-        for (const score of [20n, 30n, 10n])
-          await faulty.write(id, score).catch((error) => failures.push(error))
+        for (const score of [20n, 10n]) await faulty.write(id, score).catch((error) => failures.push(error))
       }),
     )
     await faults.heal()
