@@ -1,8 +1,11 @@
-import { globSync, readFileSync } from 'node:fs'
-import { basename, join } from 'node:path'
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { describe, expect, it } from '@jest/globals'
 import { Ajv2020 } from 'ajv/dist/2020.js'
-import { parseAllDocuments } from 'yaml'
+import { meshAddresses } from '../../src/backend/mesh-node.ts'
+import { post } from '../backend/api/fixture.ts'
+import { newMain } from '../backend/composed-main.ts'
+import { kustomize, type Resource } from './kustomize.ts'
 import {
   PLAYER_KEY,
   parseConfig,
@@ -11,13 +14,17 @@ import {
   wrongVariables,
 } from './server-environment.ts'
 
-const FOLDER = join(import.meta.dirname, '../../deploy/kubernetes')
+const OVERLAYS = join(import.meta.dirname, '../../deploy/kubernetes/overlays')
+const POD_NAME = 'gamemesh-7d9c6b5f4d-x2x7k'
+const POD_IP = '10.2.0.7'
+const POD_FIELDS: Readonly<Record<string, string>> = { 'metadata.name': POD_NAME, 'status.podIP': POD_IP }
 
 interface Probe {
   readonly httpGet: { readonly path: string }
 }
 
 interface Container {
+  readonly envFrom: ReadonlyArray<{ readonly configMapRef?: { readonly name: string } }>
   readonly env: ReadonlyArray<{
     readonly name: string
     readonly value?: string
@@ -25,117 +32,157 @@ interface Container {
   }>
   readonly livenessProbe: Probe
   readonly readinessProbe: Probe
-  readonly lifecycle?: { readonly preStop: { readonly sleep: { readonly seconds: number } } }
+  readonly lifecycle: { readonly preStop: { readonly sleep: { readonly seconds: number } } }
 }
 
-interface Manifest {
-  readonly kind: string
-  readonly metadata: { readonly name: string }
-  readonly data?: Readonly<Record<string, string>>
-  readonly stringData?: Readonly<Record<string, string>>
+interface Manifest extends Resource {
   readonly spec: {
-    readonly replicas: number
+    readonly type?: string
+    readonly loadBalancerSourceRanges?: readonly string[]
     readonly template: {
+      readonly metadata: { readonly labels: object }
       readonly spec: {
+        readonly nodeSelector?: Readonly<Record<string, string>>
         readonly terminationGracePeriodSeconds: number
         readonly containers: readonly [Container]
       }
     }
-    readonly rules: ReadonlyArray<{
-      readonly http: { readonly paths: ReadonlyArray<{ readonly path: string }> }
-    }>
   }
 }
 
-const manifests = globSync('*.yml', { cwd: FOLDER })
-  .toSorted()
-  .flatMap((file) =>
-    parseAllDocuments(readFileSync(join(FOLDER, file), 'utf8')).map((document) => {
-      const manifest: Manifest = document.toJS()
-      return { name: `${basename(file)}: ${manifest.kind}`, manifest }
-    }),
-  )
+const sites = readdirSync(OVERLAYS).map((site) => ({
+  site,
+  manifests: kustomize(join(OVERLAYS, site)) as Manifest[],
+}))
 
-function named(kind: string, name: string): Manifest {
-  const found = manifests.find(({ manifest }) => manifest.kind === kind && manifest.metadata.name === name)
+function find(manifests: readonly Manifest[], kind: string, name: string): Manifest {
+  const found = manifests.find((manifest) => manifest.kind === kind && manifest.metadata.name === name)
   if (!found) throw new Error(`there is no ${kind} ${name}`)
-  return found.manifest
+  return found
 }
+
+/** Resolves a container's environment as the kubelet does. The operator's Secret supplies PLAYER_KEY. */
+function resolveEnvironment(manifests: readonly Manifest[], { envFrom, env }: Container) {
+  const environment: Record<string, string> = {}
+  for (const { configMapRef } of envFrom)
+    Object.assign(
+      environment,
+      configMapRef ? find(manifests, 'ConfigMap', configMapRef.name).data : { PLAYER_KEY },
+    )
+  for (const { name, value, valueFrom } of env)
+    environment[name] =
+      value?.replaceAll(/\$\((\w+)\)/g, (reference, other) => environment[other] ?? reference) ??
+      POD_FIELDS[valueFrom?.fieldRef.fieldPath ?? ''] ??
+      ''
+  return environment
+}
+
+const servers = sites.flatMap(({ site, manifests }) =>
+  manifests
+    .filter(({ kind }) => kind === 'Deployment')
+    .map(({ metadata: { name }, spec: { template } }) => {
+      const environment = resolveEnvironment(manifests, template.spec.containers[0])
+      return { site, name, manifests, template, environment, config: parseConfig(environment) }
+    }),
+)
+const regions = servers.filter(({ config }) => config.role === 'regional')
+const main = servers.find(({ config }) => config.role === 'main')
+if (!main) throw new Error('no overlay runs the main server')
 
 const schema = JSON.parse(readFileSync(join(import.meta.dirname, 'schemas/kubernetes.schema.json'), 'utf8'))
-const ajv = new Ajv2020({ strict: false, allErrors: true, validateFormats: false })
+const ajv = new Ajv2020({ strict: false, allErrors: true, validateFormats: false }).addSchema(schema, 'api')
 
-function schemaErrors(manifest: Manifest): unknown {
-  const validate = ajv.compile({ ...schema, $ref: `#/$defs/${manifest.kind}` })
-  return validate(manifest) ? [] : validate.errors
+function schemaErrors(manifest: Resource): unknown[] {
+  return ajv.validate(`api#/$defs/${manifest.kind}`, manifest) ? [] : (ajv.errors ?? [])
 }
 
-/** The environment of a server as its pod gives it, with the values that the operator fills in. */
-function resolveEnvironment(deployment: Manifest, podName: string): Record<string, string> {
-  const [{ env }] = deployment.spec.template.spec.containers
-  const fields: Readonly<Record<string, string>> = { 'metadata.name': podName }
-  const declared = env.map(({ name, value, valueFrom }) => [
-    name,
-    value ?? fields[valueFrom?.fieldRef.fieldPath ?? ''] ?? '',
-  ])
-  return {
-    ...named('ConfigMap', 'gamemesh').data,
-    ...named('Secret', 'gamemesh').stringData,
-    PLAYER_KEY,
-    ...(Object.fromEntries(declared) as Record<string, string>),
-  }
-}
-
-const main = named('Deployment', 'gamemesh-main')
-const eu = named('Deployment', 'gamemesh-eu')
-const servers = [
-  { name: 'main', deployment: main, podName: 'gamemesh-main-6c5f7b8d9-hx2lq' },
-  { name: 'eu', deployment: eu, podName: 'gamemesh-eu-7d9c6b5f4d-x2x7k' },
-]
-
-describe('the Kubernetes manifests', () => {
-  it.each(manifests)('[OPS-3] $name is valid by the API of Kubernetes', ({ manifest }) => {
-    expect(schemaErrors(manifest)).toEqual([])
+describe('the Kubernetes overlays', () => {
+  it.each(sites)('[OPS-3] $site is valid for the Kubernetes API and contains no Secret', ({ manifests }) => {
+    expect(manifests.map(({ kind }) => kind)).not.toContain('Secret')
+    expect(manifests.flatMap(schemaErrors)).toEqual([])
   })
 
-  it('[OPS-3] a misspelt field is found', () => {
-    expect(schemaErrors({ ...main, spec: { ...main.spec, replica: 1 } } as Manifest)).toHaveLength(1)
+  it('[OPS-3] a misspelled field is detected', () => {
+    const deployment = find(main.manifests, 'Deployment', main.name)
+    const misspelled = { ...deployment, spec: { ...deployment.spec, replica: 1 } }
+    expect(schemaErrors(misspelled)).toHaveLength(1)
   })
 
-  it.each(servers)(
-    '[OPS-3] give $name a valid environment, named after its pod',
-    ({ name, deployment, podName }) => {
-      const environment = resolveEnvironment(deployment, podName)
-      expect(unknownVariables(environment)).toEqual([])
-      const role = name === 'main' ? 'main' : 'regional'
-      expect(parseConfig(environment)).toMatchObject({ role, region: name, instance: podName, port: 8080 })
-    },
-  )
+  it('[OPS-13] run one region per site, and a main server in eu that places by latency', () => {
+    expect(servers.map(({ site, config }) => `${site}: ${config.region}`).toSorted()).toEqual([
+      'asia: asia',
+      'eu: eu',
+      'eu: main',
+      'us: us',
+    ])
+    expect(main.config.placementPolicy).toBe('latency')
+    expect(new Set(regions.map(({ config }) => config.location?.longitude)).size).toBe(sites.length)
+  })
 
-  it.each(servers)(
-    '[OPS-3] do not let $name run without a key for players, and bring none along',
-    ({ deployment, podName }) => {
-      const { PLAYER_KEY: shipped } = named('Secret', 'gamemesh').stringData ?? {}
-      expect(shipped).toBe('')
-      expect(wrongVariables({ ...resolveEnvironment(deployment, podName), PLAYER_KEY: '' })).toEqual([
-        'PLAYER_KEY',
-      ])
-    },
-  )
+  it('[OPS-13] select different nodes at each site', () => {
+    const nodeRegions = servers.map(
+      ({ template }) => template.spec.nodeSelector?.['topology.kubernetes.io/region'],
+    )
+    expect(nodeRegions).not.toContain(undefined)
+    expect(new Set(nodeRegions).size).toBe(sites.length)
+  })
 
-  it.each(servers)('[OPS-3] ask $name how it is, and give it time to stop', ({ deployment, podName }) => {
-    const { containers, terminationGracePeriodSeconds } = deployment.spec.template.spec
-    const [{ livenessProbe, readinessProbe, lifecycle }] = containers
+  it.each(regions)('[OPS-13] let $site register its pod address with main', async ({ config }) => {
+    const { app } = newMain({ allowedHosts: main.config.allowedHosts })
+    const registration = { region: config.region, base_url: config.publicUrl }
+    const { host } = new URL(config.mainServerUrl ?? '')
+    expect(await post(app, '/api/regions/register', registration, { host })).toMatchObject({
+      status: 200,
+      body: { base_url: `http://${POD_IP}:8080` },
+    })
+  })
+
+  it('[OPS-13] expose the private routes of main to private networks only', () => {
+    const exposed = sites.flatMap(({ manifests }) =>
+      manifests.filter((each) => each.kind === 'Service' && each.spec.type),
+    )
+    expect(exposed.map(({ spec }) => spec)).toMatchObject([
+      {
+        type: 'LoadBalancer',
+        selector: main.template.metadata.labels,
+        loadBalancerSourceRanges: ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16'],
+      },
+    ])
+  })
+})
+
+describe.each(servers)('$name in $site', ({ site, name, manifests, template, environment, config }) => {
+  it('[OPS-3] has a valid environment and is named after its pod', () => {
+    expect(unknownVariables(environment)).toEqual(['POD_IP'])
+    expect(config).toMatchObject({ instance: POD_NAME, port: 8080 })
+  })
+
+  it('[OPS-3] does not start without PLAYER_KEY', () => {
+    expect(wrongVariables({ ...environment, PLAYER_KEY: '' })).toEqual(['PLAYER_KEY'])
+  })
+
+  it('[OPS-3] has probes and enough time to shut down', () => {
+    const [{ livenessProbe, readinessProbe, lifecycle }] = template.spec.containers
     expect([livenessProbe, readinessProbe].map(({ httpGet }) => httpGet.path)).toEqual(['/health', '/ready'])
-    const sleepMs = (lifecycle?.preStop.sleep.seconds ?? 0) * 1000
-    const longestMs = sleepMs + longestStopMs(resolveEnvironment(deployment, podName))
-    expect(terminationGracePeriodSeconds * 1000).toBeGreaterThan(longestMs)
+    const longestMs = lifecycle.preStop.sleep.seconds * 1000 + longestStopMs(environment)
+    expect(template.spec.terminationGracePeriodSeconds * 1000).toBeGreaterThan(longestMs)
   })
 
-  it('[OPS-3] run two main servers, and let players reach /game/ alone, by a name that main knows', () => {
-    expect(main.spec.replicas).toBe(2)
-    const { rules } = named('Ingress', 'gamemesh').spec
-    expect(rules).toMatchObject([{ host: 'game.example', http: { paths: [{ path: '/game/' }] } }])
-    expect(parseConfig(resolveEnvironment(main, 'main-1')).allowedHosts).toContain('game.example')
+  it('[OPS-13] uses the local data center of a keyspace that is replicated to every site', () => {
+    expect(config.storage).toMatchObject({ consistency: 'LOCAL_QUORUM', localDataCenter: site })
+    for (const other of sites) expect(config.storage).toHaveProperty(['replication', other.site])
+  })
+
+  it('[OPS-13] joins the mesh at its pod address, on a fixed port', () => {
+    expect(meshAddresses(config)).toEqual({ listen: '0.0.0.0:7946', advertise: `${POD_IP}:7946` })
+  })
+
+  it('[OPS-13] serves players only /game/, over TLS, at a host that it accepts and advertises', () => {
+    const host = config.role === 'main' ? config.allowedHosts[0] : new URL(config.playerUrl ?? '').host
+    expect(find(manifests, 'Ingress', name).spec).toMatchObject({
+      tls: [{ hosts: [host] }],
+      rules: [{ host, http: { paths: [{ path: '/game/', backend: { service: { name } } }] } }],
+    })
+    expect(find(manifests, 'Service', name).spec).toMatchObject({ selector: template.metadata.labels })
   })
 })

@@ -1,0 +1,19 @@
+# What every site runs: the servers of one region. Apply an overlay, not this folder. See docs/kubernetes.md.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+resources:
+  - region.yaml
+configMapGenerator:
+  # Read by every server, including main. Each overlay adds its Cassandra data center.
+  - name: gamemesh
+    literals:
+      - STORAGE=cassandra
+      - CASSANDRA_CONSISTENCY=LOCAL_QUORUM
+      # The names must match the data centers in `nodetool status`.
+      - CASSANDRA_REPLICATION=NetworkTopologyStrategy:eu=3,us=3,asia=3
+      - AUTH=required
+  # Read by regional servers. Each overlay adds its name, location and public URL.
+  - name: gamemesh-region
+    literals:
+      # A private DNS name for the load balancer of the Service gamemesh-main-internal.
+      - MAIN_SERVER_URL=http://main.gamemesh.internal:8080

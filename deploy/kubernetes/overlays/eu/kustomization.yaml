@@ -1,0 +1,33 @@
+# The eu site, which also runs the main server. Apply it to that site's own cluster. See docs/kubernetes.md.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+namespace: gamemesh
+resources:
+  - ../../base
+  - ../../main
+images:
+  - { name: gamemesh, newName: registry.example/gamemesh, newTag: 0.1.0 }
+configMapGenerator:
+  - name: gamemesh
+    behavior: merge
+    literals:
+      - CASSANDRA_HOSTS=cassandra.eu.gamemesh.internal:9042
+      - CASSANDRA_LOCAL_DC=eu
+  - name: gamemesh-region
+    behavior: merge
+    literals:
+      - REGION=eu
+      - REGION_LOCATION=50.1,8.7
+      - PLAYER_URL=https://eu.game.example
+patches:
+  # The host in PLAYER_URL.
+  - target: { kind: Ingress, name: gamemesh-region }
+    patch: |
+      - { op: replace, path: /spec/rules/0/host, value: eu.game.example }
+      - { op: replace, path: /spec/tls/0/hosts/0, value: eu.game.example }
+  # If this overlay is applied to the wrong cluster, its pods stay pending.
+  - target: { kind: Deployment }
+    patch: |
+      - op: add
+        path: /spec/template/spec/nodeSelector
+        value: { topology.kubernetes.io/region: eu-central-1 }
