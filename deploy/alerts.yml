@@ -1,4 +1,5 @@
-# Prometheus alerts for Gamemesh servers: name this file under `rule_files`. docs/runbook.md says what to do about each.
+# Prometheus alerts for Gamemesh. List this file under `rule_files` in a Prometheus that scrapes every server.
+# docs/runbook.md explains each alert. To test a change: promtool test rules test/deploy/alerts.promtool.yml
 groups:
   - name: gamemesh
     rules:
@@ -8,7 +9,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Prometheus reaches no main server
+          summary: Prometheus cannot reach any main server
 
       - alert: GamemeshNoRegionAlive
         expr: max(gamemesh_regions_alive) == 0
@@ -17,6 +18,15 @@ groups:
           severity: critical
         annotations:
           summary: Main has no regional server to send sessions to
+
+      # Every server reports on every region, so this fires even if main was lost with the region.
+      - alert: GamemeshRegionUnavailable
+        expr: max by (to_region) (gamemesh_region_available{to_region!="main"}) == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Region {{ $labels.to_region }} has no available server'
 
       - alert: GamemeshStartsFailing
         expr: >-
@@ -27,9 +37,20 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: '{{ $value | humanizePercentage }} of the starts at {{ $labels.server_region }} fail'
+          summary: '{{ $value | humanizePercentage }} of session starts in {{ $labels.server_region }} are failing'
 
-      # Counts slow calls too. Prometheus 3 writes whole bounds differently (le="1.0"), so the bound has a fraction.
+      # Servers query the store every 10 seconds, so this also fires when no one is playing.
+      - alert: GamemeshStoreUnavailable
+        expr: >-
+          sum by (server_region) (rate(gamemesh_store_duration_seconds_count{outcome=~"unavailable|unknown"}[2m])) > 0
+          unless sum by (server_region) (rate(gamemesh_store_duration_seconds_count{outcome="ok"}[2m])) > 0
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Cassandra (or the embedded store) is unavailable: every query from {{ $labels.server_region }} is failing'
+
+      # Includes slow queries. The bound is not an integer, because Prometheus 2 and 3 format those differently (le="1.0").
       - alert: GamemeshStoreFailing
         expr: >-
           1 - sum by (server_region) (rate(gamemesh_store_duration_seconds_bucket{le="2.5",outcome=~"ok|refused"}[5m]))
@@ -39,15 +60,20 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the store's calls at {{ $labels.server_region }} fail or take over 2.5 s"
+          summary: '{{ $value | humanizePercentage }} of queries from {{ $labels.server_region }} to Cassandra (or the embedded store) fail or take over 2.5 s'
 
+      # A store outage also opens breakers, and has its own alerts. A breaker closes only when a start succeeds, so
+      # an open breaker without recent failures is not a problem.
       - alert: GamemeshBreakerOpen
-        expr: gamemesh_breakers_open > 0
+        expr: >-
+          max by (to_region) (gamemesh_breakers_open) > 0
+          and sum by (to_region) (rate(gamemesh_forwarded_starts_total{result=~"unreachable|timeout|refused|invalid_answer"}[3m])) > 0
+          unless on () ALERTS{alertname=~"GamemeshStoreUnavailable|GamemeshStoreFailing"}
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: 'Main gets no answers from {{ $value }} server(s) of {{ $labels.to_region }}, which still send heartbeats'
+          summary: 'Main cannot forward session starts to {{ $value }} running server(s) in {{ $labels.to_region }}'
 
       - alert: GamemeshEventLoopLate
         expr: nodejs_eventloop_lag_p99_seconds{server_region!=""} > 0.2
@@ -56,6 +82,16 @@ groups:
           severity: warning
         annotations:
           summary: 'The event loop of {{ $labels.instance }} ({{ $labels.server_region }}) is {{ $value | humanizeDuration }} late'
+
+      # A server that fails before it listens exports no metrics, so this uses the labels of the scrape target: a job
+      # name that starts with "gamemesh", or the `app` label of the Kubernetes pods.
+      - alert: GamemeshServerDown
+        expr: up{job=~"gamemesh.*"} == 0 or up{app=~"gamemesh-.*"} == 0
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.instance }} is down or fails at startup'
 
       - alert: GamemeshRestarting
         expr: changes(process_start_time_seconds{server_region!=""}[30m]) > 2

@@ -243,6 +243,7 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
   metrics.observe({
     activeSessions: () => activeCount.current,
     liveFeeds: () => feeds.size,
+    regionAvailability: () => regionHealth.availabilityByRegion(),
     ...(role.regionsAlive && { regionsAlive: role.regionsAlive }),
     ...(role.breakersOpen && { breakersOpen: role.breakersOpen }),
   })

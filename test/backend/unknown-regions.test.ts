@@ -5,6 +5,7 @@ import { problemDocument } from '../../src/backend/api/schemas/problem.ts'
 import {
   type RegistryRow,
   parseRegistryRows,
+  toAuthenticatedRow,
   toDrainRow,
   toLeaseRow,
 } from '../../src/backend/regions/server-registry.ts'
@@ -64,6 +65,12 @@ describe('a request that names a region', () => {
     expect((await drain('eu')).body).toEqual({ region: 'eu', drained: true, active_sessions: 1 })
     await move('us')
     expect((await drain('eu')).body).toEqual({ region: 'eu', drained: true, active_sessions: 0 })
+  })
+
+  it('[DRAIN-8] drains a retired region that has neither servers nor sessions', async () => {
+    const { registry, drain } = await cluster()
+    await registry.put(toAuthenticatedRow('retired'))
+    expect((await drain('retired')).body).toEqual({ region: 'retired', drained: true, active_sessions: 0 })
   })
 
   it('[DRAIN-8] releases a drained name that has neither servers nor sessions', async () => {

@@ -3,8 +3,15 @@ import { join } from 'node:path'
 import { beforeAll, describe, expect, it } from '@jest/globals'
 import { parse } from 'yaml'
 import { StoreUnavailableError } from '../../src/backend/sessions/errors.ts'
+import {
+  parseRegistryRows,
+  toAuthenticatedRow,
+  type ServerLease,
+  toLeaseRow,
+} from '../../src/backend/regions/server-registry.ts'
 import { get, post } from '../backend/api/fixture.ts'
 import { newMain } from '../backend/composed-main.ts'
+import { MESH_OF_ONE } from '../support/shared-store-servers.ts'
 import { parsePromql, selects, type Series, parseSeries } from './promql.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
@@ -31,6 +38,12 @@ const runbook = read('docs/runbook.md')
 /** Prometheus adds these to each series that it reads. */
 const ADDED_LABELS = ['instance', 'job']
 
+/** Prometheus generates these series itself. */
+const PROMETHEUS_SERIES: readonly Series[] = [
+  { name: 'up', labels: { job: 'gamemesh', app: 'gamemesh-region' } },
+  ...alerts.map(({ alert }) => ({ name: 'ALERTS', labels: { alertname: alert, to_region: 'eu' } })),
+]
+
 /** Grafana replaces its variables before Prometheus gets the query. */
 function withoutVariables(query: string): string {
   return query.replaceAll('$__rate_interval', '5m').replaceAll('$region', '.+')
@@ -47,23 +60,33 @@ const queries = [
   ),
 ]
 
-/** The metrics of a main server that has met every kind of trouble. */
+/** The metrics of a main server after every kind of failure. */
 async function metricsAfterFailures(): Promise<Series[]> {
-  const { app, store } = newMain()
+  const rows = [toAuthenticatedRow('eu')]
+  const registry = {
+    renewLease: async (lease: ServerLease) => void rows.push(toLeaseRow(lease)),
+    read: async () => parseRegistryRows(rows),
+    put: async () => {},
+  }
+  const main = newMain({}, undefined, { registry, openMesh: async () => MESH_OF_ONE })
+  const { app, store } = main
+  main.start()
   await post(app, '/api/regions/register', { region: 'eu', base_url: 'http://127.0.0.1:1' })
   await post(app, '/game/start', { user_id: 'user123' })
   store.start = () => Promise.reject(new StoreUnavailableError('gone'))
   await post(app, '/game/start', { user_id: 'user456' })
-  return parseSeries((await get(app, '/metrics')).text)
+  const { text } = await get(app, '/metrics')
+  await main.stop()
+  return parseSeries(text)
 }
 
 describe('alerts and dashboard', () => {
   let series: Series[] = []
   beforeAll(async () => {
-    series = await metricsAfterFailures()
+    series = [...(await metricsAfterFailures()), ...PROMETHEUS_SERIES]
   })
 
-  it.each(queries)('[OPS-1] $where asks for series that a server has', ({ query, shownLabels }) => {
+  it.each(queries)('[OPS-1] $where selects series that exist', ({ query, shownLabels }) => {
     const { errors, selectors, groupedBy } = parsePromql(query)
     expect(errors).toEqual([])
     expect(selectors).not.toEqual([])
@@ -75,13 +98,13 @@ describe('alerts and dashboard', () => {
     }
   })
 
-  it('[OPS-1] a query for what no server has is found', () => {
+  it('[OPS-1] a query for a series that does not exist is detected', () => {
     const { selectors } = parsePromql('rate(gamemesh_session_starts_total{outcome="lost"}[5m])')
     expect(selectors.map((selector) => series.some((each) => selects(selector, each)))).toEqual([false])
     expect(parsePromql('sum(rate(up[5m])').errors).toHaveLength(1)
   })
 
-  it('[OPS-1] each alert has its paragraph in the runbook, which has no other', () => {
+  it('[OPS-1] the runbook has exactly one section per alert', () => {
     const titles = [...runbook.matchAll(/^## (.*)$/gm)].map(([, title]) => title)
     expect(titles).toEqual(alerts.map(({ alert }) => alert))
     for (const { labels, annotations } of alerts) {

@@ -94,6 +94,20 @@ export class RegionHealth {
     return leases.every((server) => this.#isServerUnavailable(server))
   }
 
+  /**
+   * Returns whether each region is available, for every region that has ever had an authenticated server and
+   * is not drained. The names come from the registry, so restarts do not hide an outage. The result is empty
+   * while this server cannot reach the store.
+   */
+  availabilityByRegion(): ReadonlyMap<string, boolean> {
+    const regions = this.#freshSnapshot()?.content.authenticatedRegions ?? []
+    return new Map(
+      regions
+        .filter((region) => !this.drained.includes(region))
+        .map((region) => [region, !this.isUnavailable(region)]),
+    )
+  }
+
   /** Sets the regions whose outages are tracked. */
   watch(regions: readonly string[]): void {
     this.#watchedRegions = regions

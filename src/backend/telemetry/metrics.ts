@@ -26,6 +26,7 @@ interface GaugeSources {
   /** Returns the number of active sessions in this region, or undefined if the last count query failed. */
   readonly activeSessions: () => number | undefined
   readonly liveFeeds: () => number
+  readonly regionAvailability: () => ReadonlyMap<string, boolean>
   /** The number of regions with an available server. Absent on a regional server. */
   readonly regionsAlive?: () => number
   /** The number of open circuit breakers by region. Absent on a regional server. */
@@ -90,12 +91,18 @@ export function createMetrics(region: string): Metrics {
     breakerChanged: (toRegion, state) => breakers.inc({ to_region: toRegion, state }),
     storeOperationFinished: (operation, outcome, seconds) =>
       storeDuration.observe({ operation, outcome }, seconds),
-    observe({ activeSessions, liveFeeds, regionsAlive, breakersOpen }) {
+    observe({ activeSessions, liveFeeds, regionAvailability, regionsAlive, breakersOpen }) {
       gauge('live_feeds', 'Open WebSockets that stream session updates from this server.', liveFeeds)
       gauge(
         'active_sessions',
         "Active sessions in this server's region, or NaN if the count is unavailable.",
         () => activeSessions() ?? Number.NaN,
+      )
+      gauges(
+        'region_available',
+        'Whether a region has an available server (1) or not (0), as seen by this server. Omits drained regions.',
+        'to_region',
+        () => [...regionAvailability()].map(([name, isAvailable]) => [name, Number(isAvailable)] as const),
       )
       if (breakersOpen)
         gauges(

@@ -48,6 +48,7 @@ describe('metrics', () => {
     metrics.observe({
       activeSessions: () => active,
       liveFeeds: () => 3,
+      regionAvailability: () => new Map([['us', false]]),
       regionsAlive: () => 2,
       breakersOpen: () => new Map([['us', 1]]),
     })
@@ -57,6 +58,7 @@ describe('metrics', () => {
     expect(text).toContain('gamemesh_active_sessions{server_region="main"} 5')
     expect(text).toContain('gamemesh_breakers_open{to_region="us",server_region="main"} 1')
     expect(text).toContain('gamemesh_live_feeds{server_region="main"} 3')
+    expect(text).toContain('gamemesh_region_available{to_region="us",server_region="main"} 0')
     expect(text).toContain('gamemesh_regions_alive{server_region="main"} 2')
   })
 })

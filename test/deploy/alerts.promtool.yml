@@ -1,0 +1,93 @@
+# Run with: promtool test rules test/deploy/alerts.promtool.yml
+# Series have one sample per minute. Each scenario lists every alert that is firing.
+rule_files: [../../deploy/alerts.yml]
+tests:
+  - name: a region dies while main forwards starts to it
+    input_series:
+      - { series: 'gamemesh_regions_alive{server_region="main"}', values: 2 1x20 }
+      - { series: 'gamemesh_region_available{server_region="main",to_region="eu"}', values: 1x20 }
+      - { series: 'gamemesh_region_available{server_region="main",to_region="us"}', values: 1 0x20 }
+      - { series: 'gamemesh_breakers_open{to_region="us"}', values: 0 1x20 }
+      - { series: 'gamemesh_forwarded_starts_total{to_region="us",result="unreachable"}', values: 0 5x20 }
+    promql_expr_test:
+      - expr: &firing count by (alertname, to_region, server_region, instance) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples: &us [{ labels: '{alertname="GamemeshRegionUnavailable",to_region="us"}', value: 1 }]
+      - { expr: *firing, eval_time: 15m, exp_samples: *us }
+
+  - name: the site with the main server is lost
+    input_series:
+      - { series: 'gamemesh_regions_alive{server_region="main"}', values: 3 stale }
+      - { series: 'gamemesh_region_available{server_region="us",to_region="eu"}', values: 1 0x20 }
+      - { series: 'gamemesh_region_available{server_region="us",to_region="main"}', values: 1 0x20 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 3m
+        exp_samples:
+          - { labels: '{alertname="GamemeshMainMissing"}', value: 1 }
+          - { labels: '{alertname="GamemeshRegionUnavailable",to_region="eu"}', value: 1 }
+
+  - name: only one server considers a region unavailable
+    input_series:
+      - &main { series: 'gamemesh_regions_alive{server_region="main"}', values: 2x20 }
+      - { series: 'gamemesh_region_available{server_region="main",to_region="us"}', values: 1x20 }
+      - { series: 'gamemesh_region_available{server_region="asia",to_region="us"}', values: 0x20 }
+    promql_expr_test:
+      - { expr: *firing, eval_time: 10m, exp_samples: [] }
+
+  - name: servers fail before they listen
+    input_series:
+      - *main
+      - { series: 'up{job="gamemesh",instance="eu:8081"}', values: 0x20 }
+      - { series: 'up{job="kubernetes-pods",app="gamemesh-region",instance="10.2.0.7:8080"}', values: 0x20 }
+      - { series: 'up{job="gamemesh",instance="slow-start:8082"}', values: 0 0 1x20 }
+      - { series: 'up{job="node",instance="unrelated:9100"}', values: 0x20 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 3m
+        exp_samples:
+          - { labels: '{alertname="GamemeshServerDown",instance="eu:8081"}', value: 1 }
+          - { labels: '{alertname="GamemeshServerDown",instance="10.2.0.7:8080"}', value: 1 }
+
+  - name: a server keeps crashing after it listens
+    input_series:
+      - *main
+      - { series: 'process_start_time_seconds{server_region="eu",instance="eu:8081"}', values: 0+60x20 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 3m
+        exp_samples:
+          - { labels: '{alertname="GamemeshRestarting",server_region="eu",instance="eu:8081"}', value: 1 }
+
+  - name: main cannot reach a running server
+    input_series:
+      - *main
+      - &open { series: 'gamemesh_breakers_open{to_region="eu"}', values: 0 1x30 }
+      - { series: 'gamemesh_forwarded_starts_total{to_region="eu",result="unreachable"}', values: 0+2x20 }
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 7m
+        exp_samples: [{ labels: '{alertname="GamemeshBreakerOpen",to_region="eu"}', value: 1 }]
+
+  - name: Cassandra is down for ten minutes, and no start closes the breaker afterward
+    input_series:
+      - { series: 'gamemesh_regions_alive{server_region="main"}', values: 2x30 }
+      - *open
+      - series: 'gamemesh_forwarded_starts_total{to_region="eu",result="refused"}'
+        values: 0+2x10 20x20
+      - series: 'gamemesh_store_duration_seconds_count{server_region="eu",outcome="unavailable"}'
+        values: 0+6x10 60x20
+      - series: 'gamemesh_store_duration_seconds_count{server_region="eu",outcome="ok"}'
+        values: 0x10 6+6x20
+      - series: 'gamemesh_store_duration_seconds_bucket{server_region="eu",outcome="ok",le="2.5"}'
+        values: 0x10 6+6x20
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 2m
+        exp_samples: [{ labels: '{alertname="GamemeshStoreUnavailable",server_region="eu"}', value: 1 }]
+      - expr: *firing
+        eval_time: 9m
+        exp_samples:
+          - { labels: '{alertname="GamemeshStoreUnavailable",server_region="eu"}', value: 1 }
+          - { labels: '{alertname="GamemeshStoreFailing",server_region="eu"}', value: 1 }
+      - { expr: *firing, eval_time: 25m, exp_samples: [] }
