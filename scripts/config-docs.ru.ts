@@ -123,7 +123,7 @@ export const RUSSIAN: Readonly<Record<VariableName, Russian>> = {
   },
   CASSANDRA_REPLICATION: {
     description:
-      'Репликация создаваемого keyspace: `SimpleStrategy:3`, `NetworkTopologyStrategy:eu=3,us=3` или map, как в CQL',
+      'Репликация создаваемого keyspace: `SimpleStrategy:3`, `NetworkTopologyStrategy:eu=3,us=3,asia=3` или map, как в CQL. Чтобы пережить потерю площадки, нужны три дата-центра: см. docs/multi-region.md',
   },
   CASSANDRA_SERIAL_CONSISTENCY: {
     description:

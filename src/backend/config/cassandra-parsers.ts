@@ -36,9 +36,9 @@ export const keyspace: Parser<string> = (value) => {
   )
 }
 
-const REPLICATION_HINT = 'use a value such as SimpleStrategy:3 or NetworkTopologyStrategy:eu=3,us=3'
+const REPLICATION_HINT = 'use a value such as SimpleStrategy:3 or NetworkTopologyStrategy:eu=3,us=3,asia=3'
 
-/** Parses `SimpleStrategy:3`, `NetworkTopologyStrategy:eu=3,us=3` or a CQL replication map. */
+/** Parses `SimpleStrategy:3`, `NetworkTopologyStrategy:eu=3,us=3,asia=3` or a CQL replication map. */
 export const replication: Parser<Replication> = (value) => {
   const pairs = value.startsWith('{') ? parseCqlMap(value) : parseShortForm(value)
   const options = new Map(pairs.map(([name, option]) => [name.trim(), option.trim()]))

@@ -186,7 +186,7 @@ const cassandra = {
   CASSANDRA_REPLICATION: replication({
     default: { class: 'SimpleStrategy', replication_factor: 1 },
     example: 'SimpleStrategy:1',
-    desc: 'Replication for a new keyspace: `SimpleStrategy:3`, `NetworkTopologyStrategy:eu=3,us=3` or a CQL map.',
+    desc: 'Replication for a new keyspace: `SimpleStrategy:3`, `NetworkTopologyStrategy:eu=3,us=3,asia=3` or a CQL map. Surviving the loss of a site takes three data centers; see docs/multi-region.md.',
   }),
   CASSANDRA_SERIAL_CONSISTENCY: oneOf(['SERIAL', 'LOCAL_SERIAL'])({
     default: 'SERIAL',
