@@ -183,7 +183,7 @@ export class Servers {
     let failure: GamemeshError | undefined
     return new Promise<void>((resolve, reject) => {
       const resolveAfter = (ms: number) =>
-        void sleep(listedAtMs + ms - performance.now(), done.signal).then(resolve)
+        void sleep(Math.max(0, listedAtMs + ms - performance.now()), done.signal).then(resolve)
       const probe = async (server: Server) => {
         if (probed.has(server)) return
         probed.add(server)

@@ -129,11 +129,11 @@ const regional = {
   }),
   PUBLIC_URL: url({
     default: undefined,
-    desc: 'URL where the main server reaches this server. Default: HOST if it is a specific address, `http://localhost:PORT` if the main server is on this machine, and otherwise the local address used to connect to the main server',
+    desc: 'URL where the other servers reach this server. Default: HOST if it is a specific address, `http://localhost:PORT` if the main server is on this machine, and otherwise the local address used to connect to the main server',
   }),
   PLAYER_URL: url({
     default: undefined,
-    desc: 'URL where players reach this server, such as `https://eu.game.example`. Default: players connect through the main server',
+    desc: 'URL where players reach this server, such as `https://eu.game.example`. The client starts sessions directly in the nearest region that has one. Default: players connect through the main server',
   }),
   REGISTER_INTERVAL_SECONDS: heartbeatInterval({
     default: 30,

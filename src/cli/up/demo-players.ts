@@ -94,7 +94,12 @@ export class DemoPlayers {
     const userId = `player-${crypto.randomUUID().slice(0, 8)}`
     const token = this.#token?.(userId)
     const mesh: Gamemesh = await connect(this.#url, token === undefined ? {} : { token })
-    const player = new Player(await mesh.start(userId), () => (this.#moved += 1))
+    // On one machine all regions are equally near, so each player pretends to live in a random one.
+    const home = mesh.regions[Math.floor(Math.random() * mesh.regions.length)]
+    const player = new Player(
+      await mesh.start(userId, home && { region: home.region }),
+      () => (this.#moved += 1),
+    )
     player.session.on('ended', ({ why }) => {
       if (why === 'not_found') this.#lost += 1
       this.#players.delete(player)
