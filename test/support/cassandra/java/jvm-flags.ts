@@ -77,8 +77,8 @@ const QUICK_START = [
 
 /** Code is compiled quickly rather than well: a node of tests does not live long enough for more to pay. */
 const FAST_JIT = ['-XX:TieredStopAtLevel=1']
-/** For a node that is never killed: a change of the schema need not be on disk, and takes a third of the time. */
-const NEVER_KILLED = ['-Dcassandra.unsafesystem=true']
+/** A node that is never killed need not flush schema changes to disk, which takes most of their time. */
+const NEVER_KILLED = ['-Dcassandra.unsafesystem=true', '-Dcassandra.test.flush_local_schema_changes=false']
 
 export function cassandraArguments(
   jars: string,
