@@ -34,6 +34,7 @@ export function statements(keyspace: string) {
   const byUser = `SELECT started_at, session_id FROM ${keyspace}.sessions_by_user WHERE user_id = ?`
   const activeInBucket = `SELECT started_at, session_id, user_id FROM ${active} WHERE ${bucket}`
   const beforeCursor = 'AND (started_at, session_id) < (?, ?)'
+  const atPosition = 'AND started_at = ? AND session_id = ?'
   return {
     // DISTINCT returns the static columns even if the partition has no rows.
     readSlot: `SELECT DISTINCT user_id, active_session_id, last_session_id FROM ${authority} WHERE user_id = ?`,
@@ -95,6 +96,11 @@ export function statements(keyspace: string) {
       'VALUES (?, ?, ?, ?, ?) USING TIMESTAMP ?',
     removeMove: `DELETE FROM ${keyspace}.session_moves USING TIMESTAMP ? WHERE session_id = ? AND epoch = ?`,
 
+    readUserEntry: `${byUser} ${atPosition}`,
+    readActiveEntry: `${activeInBucket} ${atPosition}`,
+    readRegionRow:
+      `SELECT version FROM ${keyspace}.sessions_by_region_and_user ` +
+      'WHERE region = ? AND user_id = ? AND session_id = ?',
     userPage: `${byUser} LIMIT ?`,
     userPageAfter: `${byUser} ${beforeCursor} LIMIT ?`,
     activePage: `${activeInBucket} LIMIT ?`,

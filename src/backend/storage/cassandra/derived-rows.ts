@@ -28,6 +28,9 @@ export function derivedTimestampUs(session: Session): number {
  * Writes the denormalized rows that are derived from `user_sessions`. The `sessions` row is written last, so
  * if it is up to date, all other derived rows are too. A reader that finds a stale `sessions` row rewrites
  * all of the session's derived rows.
+ *
+ * With LOCAL_QUORUM, that order holds only at the site that wrote the rows. Another site can get the `sessions`
+ * row and never get the list rows, so the repair sweep also checks the lists.
  */
 export class DerivedRows {
   readonly #tables: TablePort
@@ -78,6 +81,16 @@ export class DerivedRows {
     const level = this.#tables.usesLocalQuorum ? 'plain' : 'quorum'
     const row = await call.read(() => this.#tables.readPublicRow(session.sessionId, level))
     if (row?.version === undefined || row.version < session.version) await this.rewrite(session)
+  }
+
+  /** Returns whether this site's list rows match the session. */
+  async areListsCurrent(session: Session, call: Call): Promise<boolean> {
+    const rows = await call.read(() => this.#tables.readListRows(session, bucketFor(session)))
+    return (
+      rows.isInUserList &&
+      rows.isInActiveList === (session.status === 'active') &&
+      (!this.#regionTable.isEnabled || (rows.regionRowVersion ?? 0) >= session.version)
+    )
   }
 
   /** Rewrites the derived rows in the background. */

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import cassandra from 'cassandra-driver'
 import type { ListPosition } from '../../sessions/ports.ts'
-import type { Move } from '../../sessions/session.ts'
+import type { Move, Session } from '../../sessions/session.ts'
 import type { Connection } from './connect.ts'
 import { toUnavailableError, classifyWriteFailure } from './driver-errors.ts'
 import { WriteBatcher } from './write-batcher.ts'
@@ -32,6 +32,8 @@ import {
   type Decision,
   type DecisionOutcome,
   EMPTY_SLOT,
+  type ListRows,
+  needsGlobalWrite,
   type PlainWrite,
   type PublicRow,
   type ScanCursor,
@@ -141,6 +143,22 @@ export class DriverTables implements TablePort {
     return new Map(
       rows.map((row) => [stringColumn(row, 'session_id') ?? '', timestampColumn(row, 'seen_at') ?? 0]),
     )
+  }
+
+  async readListRows(session: Session, { region, hour, shard }: Bucket): Promise<ListRows> {
+    const { userId, sessionId } = session
+    const position = [new Date(session.startedAtMs), sessionId]
+    const level = this.#levels.read('plain')
+    const [userEntries, activeEntries, [regionRow]] = await Promise.all([
+      this.#readRows(this.#cql.readUserEntry, [userId, ...position], level),
+      this.#readRows(this.#cql.readActiveEntry, [region, hour, shard, ...position], level),
+      this.#readRows(this.#cql.readRegionRow, [region, userId, sessionId], level),
+    ])
+    return {
+      isInUserList: userEntries.length > 0,
+      isInActiveList: activeEntries.length > 0,
+      regionRowVersion: regionRow && countColumn(regionRow, 'version'),
+    }
   }
 
   async readMoves(sessionId: string, limit: number): Promise<Move[]> {
@@ -277,9 +295,4 @@ class EventLoopTurn {
     })
     return this.#end
   }
-}
-
-/** Returns whether other data centers must see the row when they read at QUORUM. See `ConsistencyLevels`. */
-function needsGlobalWrite({ table }: PlainWrite): boolean {
-  return table === 'user_sessions' || table === 'session_keep_alives' || table === 'session_owners'
 }

@@ -82,6 +82,14 @@ export class Repair {
     })
   }
 
+  /** Rewrites a session's derived rows even if its `sessions` row is up to date. */
+  listRows({ userId, sessionId }: Session): Promise<void> {
+    return this.#runDeduplicated(`lists ${sessionId}`, async (call) => {
+      const confirmedRow = await this.#deps.authority.confirm(userId, sessionId, call)
+      if (confirmedRow) await this.#deps.derived.rewrite(confirmedRow.session)
+    })
+  }
+
   strayEntry(entry: StrayEntry): Promise<void> {
     return this.#runDeduplicated(`${entry.startedAtMs} ${entry.sessionId}`, async (call) => {
       const confirmedRow = await this.#deps.authority.confirm(entry.userId, entry.sessionId, call)

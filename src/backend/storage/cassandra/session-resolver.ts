@@ -161,16 +161,14 @@ export class SessionResolver {
     return checkedSessions.flat()
   }
 
-  /**
-   * Expires the session if it is overdue, and repairs its `sessions` row if needed. The repair sweep calls
-   * this.
-   */
+  /** Expires the session if it is overdue, and repairs its derived rows. The repair sweep calls this. */
   async check({ session }: AuthorityRow, expiryNowMs: number, call: Call): Promise<void> {
-    const { tables, repair } = this.#deps
+    const { tables, repair, derived } = this.#deps
     const current = (await this.#resolveById(session, expiryNowMs, call)) ?? session
     const row = await call.read(() => tables.readPublicRow(session.sessionId, 'plain'))
-    if (row && !conflicts(row, current)) return
-    await repair.publicRow(row ?? { sessionId: session.sessionId, userId: session.userId })
+    if (!row || conflicts(row, current)) return repair.publicRow(row ?? session)
+    if (tables.usesLocalQuorum && !(await derived.areListsCurrent(current, call)))
+      await repair.listRows(current)
   }
 
   /**

@@ -37,6 +37,8 @@ export interface TablePort {
   /** Returns the time of each session's last keep-alive. Sessions with no keep-alive are omitted. */
   readKeepAlives(sessionIds: readonly string[], level: ReadLevel): Promise<ReadonlyMap<string, number>>
 
+  /** Looks up one session in each list table, at the `plain` level. `bucket` is the session's own bucket. */
+  readListRows(session: Session, bucket: Bucket): Promise<ListRows>
   /** Returns the session's moves between regions, newest first. */
   readMoves(sessionId: string, limit: number): Promise<readonly Move[]>
   /** Returns the user's sessions newest first, starting after the cursor. */
@@ -159,6 +161,13 @@ export interface Bucket {
   readonly shard: number
 }
 
+export interface ListRows {
+  readonly isInUserList: boolean
+  readonly isInActiveList: boolean
+  /** The version in `sessions_by_region_and_user`, or undefined if that table has no row for the session. */
+  readonly regionRowVersion: number | undefined
+}
+
 export interface ActiveEntry extends ListPosition {
   readonly userId: string
 }
@@ -204,3 +213,16 @@ export type PlainWrite =
       readonly hour: number
       readonly present: boolean
     }
+
+const GLOBAL_TABLES: ReadonlySet<PlainWrite['table']> = new Set([
+  'user_sessions',
+  'session_keep_alives',
+  'session_owners',
+  'session_moves',
+  'active_session_hours',
+])
+
+/** Returns whether a write that includes the row needs a majority of all sites. See `ConsistencyLevels`. */
+export function needsGlobalWrite({ table }: PlainWrite): boolean {
+  return GLOBAL_TABLES.has(table)
+}

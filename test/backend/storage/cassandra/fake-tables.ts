@@ -11,6 +11,7 @@ import {
   type Decision,
   type DecisionOutcome,
   EMPTY_SLOT,
+  type ListRows,
   type PlainWrite,
   type PublicRow,
   type Slot,
@@ -113,6 +114,11 @@ export class FakeTables implements TablePort {
   #slotMatches({ session, keptBy }: AuthorityRow, version: number | undefined): boolean {
     const present = this.rows.get(session.sessionId)
     return present?.session.version === version && present?.keptBy === (present && keptBy)
+  }
+
+  async readListRows(session: Session): Promise<ListRows> {
+    const isInActiveList = session.status === 'active'
+    return { isInUserList: true, isInActiveList, regionRowVersion: session.version }
   }
 
   async readMoves(): Promise<readonly Move[]> {
