@@ -10,27 +10,28 @@ import { tablePortContract } from './table-port-contract.ts'
 /** Longer than any statement takes without faults, and than the replicas lag behind. */
 const MAX_CALL_MS = 100
 
-tablePortContract('the simulated tables', async () => {
-  const scheduler = new Scheduler()
-  const tables = new SimTables({
-    database: new SimDatabase(),
-    health: new DatabaseHealth(),
-    scheduler,
-    simProcess: new SimProcess('server', scheduler),
-    dc: 'dc1',
-    consistency: 'QUORUM',
-    random: seededStream(1, 'tables'),
-    crashes: new CrashPlan(new Tally()),
-    injectedFaults: new Tally(),
+for (const consistency of ['QUORUM', 'LOCAL_QUORUM'] as const)
+  tablePortContract(`the simulated tables with ${consistency}`, async () => {
+    const scheduler = new Scheduler()
+    const tables = new SimTables({
+      database: new SimDatabase(),
+      health: new DatabaseHealth(),
+      scheduler,
+      simProcess: new SimProcess('server', scheduler),
+      dc: 'dc1',
+      consistency,
+      random: seededStream(1, 'tables'),
+      crashes: new CrashPlan(new Tally()),
+      injectedFaults: new Tally(),
+    })
+    const advanceTime = (ms: number) => scheduler.runUntil(scheduler.nowMs + ms)
+    return {
+      call: async (work) => {
+        const working = work(tables)
+        await advanceTime(MAX_CALL_MS)
+        return working
+      },
+      advanceTime,
+      dispose: async () => {},
+    }
   })
-  const advanceTime = (ms: number) => scheduler.runUntil(scheduler.nowMs + ms)
-  return {
-    call: async (work) => {
-      const working = work(tables)
-      await advanceTime(MAX_CALL_MS)
-      return working
-    },
-    advanceTime,
-    dispose: async () => {},
-  }
-})

@@ -7,7 +7,7 @@ import type { ServerMetadata } from '../../src/backend/regions/server-registry.t
 import { ServerDiscovery } from '../../src/backend/regions/server-discovery.ts'
 import { openMeshNode } from '../../src/backend/mesh-node.ts'
 import { DatabaseHealth } from '../../src/lab/simulator/fleet/database/faults.ts'
-import type { DataCenter } from '../../src/lab/simulator/fleet/database/replicas.ts'
+import type { DataCenter } from '../../src/lab/simulator/fleet/database/sites.ts'
 import { type RegistryTable, SimServerRegistry } from '../../src/lab/simulator/fleet/database/sim-registry.ts'
 import { MeshLinks } from '../../src/lab/simulator/fleet/mesh-links.ts'
 import { GOOD_LINKS, Links } from '../../src/lab/simulator/world/links.ts'

@@ -1,8 +1,9 @@
 import { describe, expect, it } from '@jest/globals'
 import type { ListPosition } from '../../../src/backend/sessions/ports.ts'
 import type { ActiveSession } from '../../../src/backend/sessions/session.ts'
-import type { Bucket } from '../../../src/backend/storage/cassandra/table-port.ts'
-import type { Tables } from './tables.ts'
+import { bucketFor } from '../../../src/backend/storage/cassandra/active-list.ts'
+import type { Bucket, PlainWrite } from '../../../src/backend/storage/cassandra/table-port.ts'
+import { ended, type Tables } from './tables.ts'
 
 function positions(sessions: readonly ListPosition[]): ListPosition[] {
   return sessions
@@ -20,6 +21,28 @@ export function listRules({ call, newSession }: Tables): void {
   }
 
   describe('lists', () => {
+    it("[SIM-11] each of a session's list rows is found on its own", async () => {
+      const session = newSession()
+      const bucket = bucketFor(session)
+      const writeAndRead = async (row: PlainWrite, timestampUs = 100) => {
+        await call((tables) => tables.write([row], timestampUs))
+        return call((tables) => tables.readListRows(session, bucket))
+      }
+      const neighbor = { ...session, sessionId: newSession().sessionId }
+      const none = { isInUserList: false, isInActiveList: false, regionRowVersion: undefined }
+      expect(await writeAndRead({ table: 'sessions_by_user', session: neighbor })).toEqual(none)
+      expect(await writeAndRead({ table: 'active_sessions', bucket, session: neighbor })).toEqual(none)
+      const listed = { ...none, isInUserList: true }
+      expect(await writeAndRead({ table: 'sessions_by_user', session })).toEqual(listed)
+      const active = { ...listed, isInActiveList: true }
+      expect(await writeAndRead({ table: 'active_sessions', bucket, session })).toEqual(active)
+      expect(await writeAndRead({ table: 'active_sessions', bucket, deleted: session }, 101)).toEqual(listed)
+      expect(await writeAndRead({ table: 'sessions_by_region_and_user', session: ended(session) })).toEqual({
+        ...listed,
+        regionRowVersion: 2,
+      })
+    })
+
     it('[SIM-11] the moves of a session are listed newest first, without removed ones', async () => {
       const { sessionId } = newSession()
       const moves = [1, 2, 3].map((epoch) => ({

@@ -24,6 +24,15 @@ export function plainWriteRules({ call, newSession, newOperation }: Tables): voi
       expect(await call((tables) => tables.readPublicRow(sessionId, 'plain'))).toBeDefined()
     })
 
+    it('[SIM-11] an owner row names the user of a session, without creating the session', async () => {
+      const { sessionId, userId } = newSession()
+      const owner = () => call((tables) => tables.readOwner(sessionId))
+      expect(await owner()).toBeUndefined()
+      await call((tables) => tables.write([{ table: 'session_owners', sessionId, userId }], 1_000))
+      expect(await owner()).toBe(userId)
+      expect(await publicRow(sessionId)).toBeUndefined()
+    })
+
     it('[SIM-11] of two writes the higher timestamp stays, in any order', async () => {
       for (const order of [
         [1, 2],

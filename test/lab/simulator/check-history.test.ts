@@ -13,7 +13,7 @@ import { DEFAULT_RULES, type Session, type SessionRules } from '../../../src/bac
 const EXACT: Tolerance = {
   skewMs: 0,
   jumpMs: 0,
-  areReadsStale: false,
+  mayListsLag: false,
   requestMs: 10,
   unavailableRegions: new Set(),
   lapsedRegions: new Set(),
@@ -104,6 +104,34 @@ const TTL = 50
 const expiring: SessionRules = { policy: 'resume', ttlMs: TTL }
 
 describe('the check of a history', () => {
+  it('[SIM-24] lets only lists lag with LOCAL_QUORUM', () => {
+    const lagging = { ...EXACT, mayListsLag: true }
+    const check = (write: Step, final: Session, input: Input, response: Output, tolerance = lagging) =>
+      broken(
+        [[0, 5, START, output(a, 201)], write, [10, 12, input, response]],
+        [final],
+        DEFAULT_RULES,
+        tolerance,
+      )
+    const end = exited(a, 7)
+    const exitStep: Step = [6, 9, exit('a'), output(end)]
+    const moveStep: Step = [6, 9, move, output(moved(a, 7))]
+    for (const input of [find('a'), heartbeat('a')]) {
+      expect(check(exitStep, end, input, output(a))).toEqual(['an ended session was told to be active'])
+      expect(check(moveStep, moved(a, 7), input, output(a))).toEqual([
+        'a session was told to be in a region that it had left',
+      ])
+      expect(check(exitStep, end, input, rejected(404, 'session_not_found'))).toEqual([
+        'an acknowledged session was not found',
+      ])
+    }
+    for (const sessions of [[], [shown(a)]]) {
+      const staleList: Output = { kind: 'sessions', sessions, isWhole: true }
+      expect(check(exitStep, end, LIST, staleList)).toEqual([])
+      expect(check(exitStep, end, LIST, staleList, EXACT)).toHaveLength(1)
+    }
+  })
+
   it('[SIM-17] accepts a session that is started, resumed, kept alive, read, ended twice and started again', () => {
     const end = exited(a, 15)
     const steps: Step[] = [

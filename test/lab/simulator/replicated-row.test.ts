@@ -14,7 +14,7 @@ function buildRow(...mutations: [timestampUs: number, cells: Cells | undefined, 
   return row
 }
 
-describe('a row on six replicas', () => {
+describe('a replicated row', () => {
   it('[SIM-16] keeps the value with the higher timestamp of each cell', () => {
     const row = buildRow([2, { a: 'new' }], [1, { a: 'old', b: 'kept' }])
     expect(row.read(ALL, 1)).toEqual({ a: 'new', b: 'kept' })

@@ -1,11 +1,11 @@
 import { describe, expect, it } from '@jest/globals'
 import type { ActiveSession } from '../../../src/backend/sessions/session.ts'
 import { type Decision, EMPTY_SLOT } from '../../../src/backend/storage/cassandra/table-port.ts'
-import { ALL_REPLICAS } from '../../../src/lab/simulator/fleet/database/replicas.ts'
+import { ALL_REPLICAS } from '../../../src/lab/simulator/fleet/database/sites.ts'
 import { nowhere, UserPartition } from '../../../src/lab/simulator/fleet/database/user-partition.ts'
 
 const everywhere = (atMs: number) => ALL_REPLICAS.map(() => atMs)
-const QUORUM = [0, 1, 3, 4]
+const QUORUM = [0, 1, 3, 4, 6]
 const PLAIN = [2, 5]
 
 function start(sessionId: string, expectedSlot = EMPTY_SLOT): Decision {

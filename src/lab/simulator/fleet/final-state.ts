@@ -6,7 +6,6 @@ import {
 } from '../../../backend/sessions/session.ts'
 import { bucketFor } from '../../../backend/storage/cassandra/active-list.ts'
 import type { Violation } from '../world/trace.ts'
-import { ALL_REPLICAS } from './database/replicas.ts'
 import type { ReadView, SimDatabase } from './database/sim-database.ts'
 import type { UserPartition } from './database/user-partition.ts'
 import type { Findings } from './history/history.ts'
@@ -25,10 +24,10 @@ export class FinalState {
   /** The history of each session, newest first. */
   readonly moves = new Map<string, readonly Move[]>()
 
-  constructor(database: SimDatabase, rules: SessionRules, nowMs: number, trueMs: number) {
+  constructor(database: SimDatabase, rules: SessionRules, view: ReadView, trueMs: number) {
     this.#database = database
     this.#rules = rules
-    this.#view = { replicas: ALL_REPLICAS, nowMs }
+    this.#view = view
     this.#trueMs = trueMs
     for (const user of database.users()) {
       for (const session of this.#findSessions(user)) {

@@ -29,6 +29,7 @@ const MAIN_SHARE = 0.6
 const LAST_MOMENT_MS = 400
 const READS = 4
 const LONGEST_WAIT_MS = 6_000
+const READ_BACK_SHARE = 0.5
 const KEYED_SHARE = 0.5
 /** With a live feed a player mostly plays: sessions then last for several scores. */
 const PLAYS_SHARE = 0.7
@@ -115,6 +116,11 @@ export class FleetClient {
       deadline.dispose()
     }
     operation.endedMs = world.trueMs
+    const writer = writerOf(operation)
+    if (writer !== undefined) {
+      for (const listener of world.writeListeners) listener(writer, input.kind)
+      this.#readBack(operation)
+    }
     return operation
   }
 
@@ -198,6 +204,14 @@ export class FleetClient {
     }
   }
 
+  /** Reads a session right after a write, at any server, while other sites may still lack the write. */
+  #readBack({ input, output }: Operation): void {
+    if (output.kind !== 'session' || input.kind === 'heartbeat' || this.#isFinishing) return
+    if (this.#random.next() >= READ_BACK_SHARE) return
+    const kind = this.#random.next() < 0.5 ? 'find' : 'heartbeat'
+    void this.request({ kind, sessionId: output.session.sessionId }, pick(this.#random, this.#servers))
+  }
+
   #server(): FleetServer {
     const [main] = this.#servers
     return main && this.#random.next() < MAIN_SHARE ? main : pick(this.#random, this.#servers)
@@ -224,6 +238,16 @@ export class FleetClient {
     const longestMs = this.#random.next() < OFFLINE_SHARE ? MAX_OFFLINE_MS : LONGEST_PAUSE_MS
     return this.#runtime.sleep(between(this.#random, SHORTEST_PAUSE_MS, longestMs))
   }
+}
+
+/** Returns the name of the server that made the operation's write, if the write was acknowledged. */
+function writerOf({ input, output, server, isMain }: Operation): string | undefined {
+  if (output.kind !== 'session' || input.kind === 'find') return undefined
+  if (input.kind !== 'start') return server
+  if (output.status !== 201) return undefined
+  // Main forwards starts, and each regional server is named after its region.
+  const { region = 'main' } = output.session
+  return isMain && region !== 'main' ? region : server
 }
 
 function remember(ids: string[], id: string): void {

@@ -60,7 +60,7 @@ export class FleetOperator {
   async #drain(region: string, isDrained: boolean): Promise<boolean> {
     const main = pick(
       this.#random,
-      this.#servers.filter((server) => server.isMain),
+      this.#servers.filter((server) => server.isMain && !server.isLost),
     )
     const { output } = await this.#client.request({ kind: 'drain', region, isDrained }, main)
     return output.kind === 'done'

@@ -9,7 +9,7 @@ import {
   READ_FAULTS,
   WRITE_FAULTS,
 } from './database/faults.ts'
-import type { Consistency } from './database/replicas.ts'
+import { type Consistency, DATA_CENTERS, type DataCenter } from './database/sites.ts'
 
 /** Faults of processes, clocks, links and the whole database. */
 export const WORLD_FAULTS = [
@@ -20,9 +20,10 @@ export const WORLD_FAULTS = [
   'partition',
   'one-way partition',
   'database outage',
-  'data centre outage',
+  'data center outage',
   'client cut off',
   'split',
+  'site cut off',
 ] as const
 export type WorldFault = (typeof WORLD_FAULTS)[number]
 
@@ -31,6 +32,12 @@ interface PlannedCrash {
   readonly atMs: number
   readonly point: string
   readonly passes: number
+}
+
+/** The permanent loss of a whole site or, if `site` is absent, of the last region's server. */
+export interface PlannedLoss {
+  readonly atMs: number
+  readonly site?: DataCenter
 }
 
 export interface FleetPlan {
@@ -48,19 +55,20 @@ export interface FleetPlan {
   /** The mean time between two of one kind. */
   readonly worldFaultEveryMs: number
   readonly crashes: readonly PlannedCrash[]
-  /** When the server of the last region dies for good. */
-  readonly lossAtMs?: number
+  readonly loss?: PlannedLoss
 }
 
 /** The share of seeds that have each kind of fault: a fault that is always present hides others. */
 const SHARE_OF_SEEDS = 0.4
 const QUIET_SEEDS = 0.05
-const SHARE_WITH_LOSS = 0.25
+const SHARE_WITH_LOSS = 0.35
+const SHARE_OF_LOSSES_WITH_SITE = 0.6
 /** Early enough for a fail-over before the end of the run. */
 const LOSS_BEFORE = 0.7
 const TIMES_TO_LIVE_MS = [0, 0, 4_000, 12_000]
 const SKEWS_MS = [0, 40, 400]
-const CONSISTENCIES: readonly Consistency[] = ['QUORUM', 'QUORUM', 'LOCAL_QUORUM', 'ONE']
+const CONSISTENCIES: readonly Consistency[] = ['QUORUM', 'QUORUM', 'LOCAL_QUORUM', 'LOCAL_QUORUM', 'ONE']
+const SITE_LATENCIES_MS = [0, 40, 160]
 const MAX_CRASHES = 8
 const MAX_PASSES = 4
 
@@ -73,12 +81,13 @@ export function drawPlan(seed: number, faultyMs: number): FleetPlan {
   const hasLoss = loss.next() < SHARE_WITH_LOSS && !isQuiet
   const clientsPerUser = 1 + integerBelow(random, 3)
   const rules = { policy: pick(random, SESSION_POLICIES), ttlMs: pick(random, TIMES_TO_LIVE_MS) }
+  const consistency = pick(random, CONSISTENCIES)
   return {
     rules,
     regionCount: 2 + integerBelow(random, 2),
     clientCount: clientsPerUser * (3 + integerBelow(random, 4)),
     clientsPerUser,
-    consistency: pick(random, CONSISTENCIES),
+    consistency,
     skewMs: pick(random, SKEWS_MS),
     links: drawLinks(random, isOn),
     requests: shares(random, REQUEST_FAULTS, isOn, 0.06) satisfies RequestFaults,
@@ -88,13 +97,19 @@ export function drawPlan(seed: number, faultyMs: number): FleetPlan {
       writes: shares(random, WRITE_FAULTS, isOn, 0.08),
       slowShare: isOn() ? 0.03 : 0,
       lag: isOn() ? { localMs: 2_000, remoteMs: 6_000 } : { localMs: 10, remoteMs: 100 },
+      siteLatencyMs: pick(random, SITE_LATENCIES_MS),
       latestMs: pick(random, [4_000, 20_000]),
     },
     worldFaults: WORLD_FAULTS.filter(() => isOn()),
     worldFaultEveryMs: between(random, 3_000, 12_000),
-    crashes: isOn() || isOn() ? drawCrashes(random, pointsOn(rules), faultyMs) : [],
-    ...(hasLoss && { lossAtMs: loss.next() * LOSS_BEFORE * faultyMs }),
+    crashes: isOn() || isOn() ? drawCrashes(random, pointsOn(rules, consistency), faultyMs) : [],
+    ...(hasLoss && { loss: drawLoss(loss, faultyMs) }),
   }
+}
+
+function drawLoss(random: RandomStream, faultyMs: number): PlannedLoss {
+  const atMs = random.next() * LOSS_BEFORE * faultyMs
+  return random.next() < SHARE_OF_LOSSES_WITH_SITE ? { atMs, site: pick(random, DATA_CENTERS) } : { atMs }
 }
 
 function drawLinks(random: RandomStream, isOn: () => boolean): LinkQuality {
@@ -107,9 +122,10 @@ function drawLinks(random: RandomStream, isOn: () => boolean): LinkQuality {
   }
 }
 
-/** The crash points that servers can reach under these rules. */
-function pointsOn({ policy, ttlMs }: SessionRules): readonly string[] {
+/** The crash points that servers can reach with these settings. */
+function pointsOn({ policy, ttlMs }: SessionRules, consistency: Consistency): readonly string[] {
   const never = [
+    ...(consistency === 'QUORUM' ? ['read owner', 'write owner', 'read list rows'] : []),
     ...(policy === 'allow' ? ['read slot', 'decide replacing start'] : ['write birth']),
     ...(ttlMs === 0 ? ['mark kept', 'read keep-alives', 'write keep-alive', 'read regions'] : []),
     ...(ttlMs === 0 && policy !== 'replace' ? ['decide replacing start'] : []),

@@ -18,12 +18,15 @@ export interface FleetSeedOptions {
 /** Every kind of fault by the name under which it is counted. */
 export const FAULT_KINDS: readonly string[] = [
   ...WORLD_FAULTS,
+  'server lost',
+  'site lost',
   ...REQUEST_FAULTS.map((kind) => `request ${kind}`),
   ...DECISION_FAULTS.map((kind) => `decision ${kind}`),
   ...READ_FAULTS.map((kind) => `read ${kind}`),
   ...WRITE_FAULTS.map((kind) => `write ${kind}`),
   'message lost or walled off',
   'statement during an outage',
+  'statement without a quorum',
 ]
 
 /** So many seeds meet every fault and every crash point. */

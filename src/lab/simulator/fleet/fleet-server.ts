@@ -25,10 +25,10 @@ import type { TablePort } from '../../../backend/storage/cassandra/table-port.ts
 import { SimClock } from '../world/scheduler.ts'
 import { acceptSimSocket, serveInMemory, type SimHttpServer, type SimRequest } from '../world/sim-http.ts'
 import { SimProcess, simRuntime } from '../world/sim-process.ts'
-import type { DataCenter } from './database/replicas.ts'
 import { runStatement, SimServerRegistry } from './database/sim-registry.ts'
 import type { SimDatabase } from './database/sim-database.ts'
 import { SimPlayerStore } from './database/sim-players.ts'
+import type { DataCenter } from './database/sites.ts'
 import { SimTables } from './database/sim-tables.ts'
 import type { FleetWorld } from './fleet-world.ts'
 
@@ -75,6 +75,7 @@ export class FleetServer {
   readonly #random: RandomStream
   #running: Running | undefined
   #incarnations = 0
+  #isLost = false
   upSinceMs = 0
 
   constructor(world: FleetWorld, location: ServerLocation, sabotage: Sabotage) {
@@ -97,6 +98,14 @@ export class FleetServer {
     return this.#location.region
   }
 
+  get dc(): DataCenter {
+    return this.#location.dc
+  }
+
+  get isLost(): boolean {
+    return this.#isLost
+  }
+
   get simProcess(): SimProcess | undefined {
     return this.#running?.simProcess
   }
@@ -106,16 +115,15 @@ export class FleetServer {
     return this.#incarnations % OLD_EVERY === 0
   }
 
-  /** The machine is gone. */
+  /** Destroys the machine, so the server never restarts. */
   lose(): void {
-    const { name, region } = this
-    this.#world.lost = { server: name, region, atMs: this.#world.scheduler.nowMs }
+    this.#isLost = true
     this.#running?.simProcess.kill()
   }
 
   start(): void {
     const world = this.#world
-    if (world.lost?.server === this.name) return
+    if (this.#isLost) return
     // A server cannot detect a clock that was wrong from the start.
     this.clock.synchronize()
     const simProcess = new SimProcess(this.name, world.scheduler, this.#incarnations++)
@@ -314,7 +322,7 @@ export interface SabotagedServer {
 /** Wrappers around the parts of each server that make them behave as if they had a bug. */
 export interface Sabotage {
   runtime?(runtime: Runtime): Runtime
-  tables?(tables: TablePort, server: SabotagedServer): TablePort
+  tables?(tables: SimTables, server: SabotagedServer): TablePort
   store?(store: SessionStore, server: SabotagedServer): SessionStore
   client?(client: RegionClient, server: SabotagedServer): RegionClient
   players?(players: PlayerStore, server: SabotagedServer): PlayerStore

@@ -13,7 +13,7 @@ import type { PlayerTable } from './database/sim-players.ts'
 import { SimDatabase } from './database/sim-database.ts'
 import type { FleetPlan } from './fleet-plan.ts'
 import { LiveHistory } from './history/feeds.ts'
-import { History } from './history/history.ts'
+import { History, type Input } from './history/history.ts'
 import { MeshLinks } from './mesh-links.ts'
 
 /** The request id carries the number of the operation, also when main forwards the request. */
@@ -56,8 +56,10 @@ export class FleetWorld {
   readonly live = new LiveHistory()
   readonly injectedFaults = new Tally()
   readonly crashPointsHit = new Tally()
-  /** The server that has died for good, and when. */
-  lost: { readonly server: string; readonly region: string; readonly atMs: number } | undefined
+  /** The region that has permanently lost its only server, and when. */
+  lost: { readonly region: string; readonly atMs: number } | undefined
+  /** Called when a client receives an acknowledgment, with the name of the server that made the write. */
+  readonly writeListeners = new Set<(server: string, kind: Input['kind']) => void>()
   /** Regions whose servers were dead, suspended or cut off at some time. */
   readonly unavailableRegions = new Set<string>()
   readonly crashes = new CrashPlan(this.crashPointsHit)

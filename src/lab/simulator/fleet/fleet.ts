@@ -1,7 +1,7 @@
 import { RealTimeGuard } from '../world/real-time-guard.ts'
 import type { Counts, Violation } from '../world/trace.ts'
-import { ALL_REPLICAS } from './database/replicas.ts'
 import { FIRST_LEASE_MS, lapsedRegions } from './database/sim-registry.ts'
+import type { DataCenter } from './database/sites.ts'
 import { FinalState } from './final-state.ts'
 import { FleetClient } from './fleet-client.ts'
 import { FleetOperator } from './fleet-operator.ts'
@@ -52,6 +52,8 @@ const STATEMENT_MS = 2_000
 const CLOCK_TOLERANCE_MS = 60
 /** One client of each. */
 const USERS_WITH_FEEDS = 2
+/** The main servers run in dc1 and dc2, so with this order every site has a server. */
+const REGION_SITES: readonly DataCenter[] = ['dc3', 'dc2', 'dc1']
 
 /**
  * The whole backend in one process and virtual time: main, regions and clients with production composition and session
@@ -93,9 +95,8 @@ class Fleet {
     const world = this.#world
     const main = new FleetServer(world, { name: 'main', region: 'main', dc: 'dc1' }, sabotage)
     const secondMain = new FleetServer(world, { name: 'main2', region: 'main', dc: 'dc2' }, sabotage)
-    const regions = Array.from({ length: plan.regionCount }, (_, index) => {
+    const regions = REGION_SITES.slice(0, plan.regionCount).map((dc, index) => {
       const name = `region${index}`
-      const dc = index % 2 === 0 ? 'dc2' : 'dc1'
       return new FleetServer(world, { name, region: name, dc, mainUrl: main.origin }, sabotage)
     })
     this.#servers = [main, secondMain, ...regions]
@@ -118,8 +119,6 @@ class Fleet {
     for (const client of this.#clients) client.play()
     scheduler.after(FIRST_LEASE_MS, () => this.#operator.begin())
     this.#faults.begin()
-    const { lossAtMs } = this.#world.plan
-    if (lossAtMs !== undefined) scheduler.after(lossAtMs, () => this.#servers.at(-1)?.lose())
     await scheduler.runUntil(this.#options.seconds * 1000)
     this.#faults.heal()
     this.#healedMs = this.#world.trueMs
@@ -131,14 +130,17 @@ class Fleet {
     return this.#report()
   }
 
+  get #survivors(): FleetServer[] {
+    return this.#servers.filter(({ isLost }) => !isLost)
+  }
+
   /** Every user starts again, at servers that know of the loss: they were there when it happened. */
   async #startAgain(): Promise<void> {
     const { scheduler, lost } = this.#world
     if (!lost) return
     await scheduler.runUntil(scheduler.nowMs + LOSS_KNOWN_MS)
-    const left = this.#servers.filter(
-      ({ name, isMain, isOld, upSinceMs }) =>
-        !isMain && !isOld && name !== lost.server && upSinceMs < lost.atMs - OTHERS_KNOWN_MS,
+    const left = this.#survivors.filter(
+      ({ isMain, isOld, upSinceMs }) => !isMain && !isOld && upSinceMs < lost.atMs - OTHERS_KNOWN_MS,
     )
     this.#startsAgainMs = this.#world.trueMs
     this.#knowLoss = new Set(left.map(({ name }) => name))
@@ -157,9 +159,10 @@ class Fleet {
   }
 
   async #settle(): Promise<void> {
-    const { scheduler, database } = this.#world
-    // As Cassandra's Paxos repair does for partitions without requests.
-    for (const user of database.users()) user.settle(ALL_REPLICAS, scheduler.nowMs)
+    const { scheduler, database, health } = this.#world
+    // Cassandra's Paxos repair completes the rounds of partitions that get no more requests.
+    for (const user of database.users()) user.settle(health.sites.survivingReplicas, scheduler.nowMs)
+    health.sites.repair(scheduler.nowMs)
     await scheduler.runUntil(scheduler.nowMs + SETTLE_MS)
     await this.#readAllLists()
     await this.#readAllLists()
@@ -170,14 +173,13 @@ class Fleet {
 
   /** Heartbeats go to the first main. The others know a region by the mesh, or by the first main if it is no member. */
   async #checkMains(): Promise<void> {
-    const mains = this.#servers.filter(({ isMain }) => isMain)
-    const [first] = mains
-    for (const main of mains) {
+    const [first] = this.#servers
+    const canRelay = first && !first.isOld && !first.isLost
+    for (const main of this.#survivors.filter(({ isMain }) => isMain)) {
       const known = await main.availableRegions()
-      const isAvailable = ({ isMain, name, region }: FleetServer) =>
-        !isMain && name !== this.#world.lost?.server && region !== this.#operator.drained
-      for (const server of this.#servers.filter(isAvailable)) {
-        const isNotified = main === first || (!main.isOld && !(server.isOld && first?.isOld))
+      const isAvailable = ({ isMain, region }: FleetServer) => !isMain && region !== this.#operator.drained
+      for (const server of this.#survivors.filter(isAvailable)) {
+        const isNotified = main === first || (!main.isOld && (!server.isOld || canRelay))
         if (isNotified && !known.includes(server.region))
           this.#addViolation('a main server does not know a region', `${main.name}: ${server.name}`)
       }
@@ -188,7 +190,7 @@ class Fleet {
   async #readAllLists(): Promise<void> {
     const { scheduler } = this.#world
     const ofUsers = new Map(this.#clients.map((client) => [client.userId, client]))
-    for (const server of this.#servers) {
+    for (const server of this.#survivors) {
       for (const client of ofUsers.values()) void client.request({ kind: 'list of user' }, server)
       const [client] = this.#clients
       for (const { region } of this.#servers) void client?.request({ kind: 'active list', region }, server)
@@ -202,11 +204,12 @@ class Fleet {
 
   #report(): FleetReport {
     const { scheduler, database, plan, history, trace, trueMs, registry, lost, live, players } = this.#world
-    const final = new FinalState(database, plan.rules, scheduler.nowMs, trueMs)
+    const view = { replicas: this.#world.health.sites.survivingReplicas, nowMs: scheduler.nowMs }
+    const final = new FinalState(database, plan.rules, view, trueMs)
     const regions = this.#servers.map(({ region }) => region)
     for (const region of [this.#operator.drained, lost?.region]) {
       // Servers of earlier versions move no sessions, and may be unknown to those that do.
-      const left = this.#servers.filter((server) => !server.isOld && server.name !== lost?.server)
+      const left = this.#survivors.filter(({ isOld }) => !isOld)
       if (left.every((server) => server.region === region || server.region === this.#operator.drained))
         continue
       for (const { sessionId } of final.activeIn(region))
@@ -225,11 +228,11 @@ class Fleet {
         tolerance: {
           skewMs: plan.skewMs + CLOCK_TOLERANCE_MS,
           jumpMs: this.#faults.jumpedMs,
-          areReadsStale: plan.consistency !== 'QUORUM',
+          mayListsLag: plan.consistency !== 'QUORUM',
           requestMs: REQUEST_MS + STATEMENT_MS,
           unavailableRegions: this.#unavailableRegions(),
           lapsedRegions: lapsedRegions(registry, regions, scheduler.nowMs),
-          hasFeeds: this.#servers.some((server) => !server.isOld && server.name !== lost?.server),
+          hasFeeds: this.#survivors.some(({ isOld }) => !isOld),
           healedMs: this.#healedMs,
           ...(lost && {
             lost: { region: lost.region, knownFromMs: this.#startsAgainMs, knownAt: this.#knowLoss },

@@ -146,6 +146,7 @@ export class LiveClient {
     const { trueMs, live, network } = this.#world
     const sessionId = this.#sessionId ?? ''
     const server = pick(this.#random, this.#servers)
+    const serverProcess = server.simProcess
     const after = this.#version
     const feed = live.open({
       client: this.#simProcess.name,
@@ -166,7 +167,11 @@ export class LiveClient {
     this.#socket = new SimSocket(network, this.#random, this.#simProcess, url, {
       opened: () => this.#opened(feed),
       message: (text) => this.#receive(feed, text),
-      closed: (code) => this.#closed(feed, code),
+      closed: (code) => {
+        // An earlier version responds with 404 because it has no feeds.
+        feed.wasNotFound = code === 404 && server.simProcess === serverProcess && !server.isOld
+        this.#closed(feed, code)
+      },
     })
   }
 

@@ -1,8 +1,8 @@
 import { between, type RandomStream } from '../../../base/rng.ts'
 import { GOOD_LINKS } from '../world/links.ts'
 import { HEALTHY_DATABASE } from './database/faults.ts'
-import { DATA_CENTERS, type DataCenter } from './database/replicas.ts'
-import { pick, type WorldFault } from './fleet-plan.ts'
+import { DATA_CENTERS, type DataCenter } from './database/sites.ts'
+import { pick, type PlannedLoss, type WorldFault } from './fleet-plan.ts'
 import type { FleetServer } from './fleet-server.ts'
 import type { FleetWorld } from './fleet-world.ts'
 import type { LiveClient } from './live-client.ts'
@@ -13,6 +13,9 @@ const LONGEST_MS = 8_000
 const TUNNEL_SHARE = 0.3
 /** Long enough for each half to take the other for dead, and for a fail-over. */
 const LONGEST_SPLIT_MS = 20_000
+/** How long a site fault waits for the site to acknowledge a write. */
+const WRITE_WAIT_MS = 3_000
+const WRITE_KINDS = ['start', 'start', 'exit', 'move', 'heartbeat'] as const
 const JUMPS_MS = [-HOUR_MS, HOUR_MS, -HOUR_MS, HOUR_MS, 5_000, -5_000]
 
 /** Injects the faults of the plan into processes, clocks, links and the database, and ends them. */
@@ -44,6 +47,14 @@ export class WorldFaults {
       })
     }
     for (const fault of plan.worldFaults) this.#next(fault)
+    const { loss } = plan
+    if (loss) scheduler.after(loss.atMs, () => this.#lose(loss))
+    // Clients belong to no site, so they still reach the servers of a site that is cut off.
+    const siteOf = new Map(this.#servers.map(({ name, dc }) => [name, dc]))
+    links.cutOff = (from, to) => {
+      const [one, other] = [siteOf.get(from), siteOf.get(to)]
+      return one !== undefined && other !== undefined && !health.sites.areConnected(one, other)
+    }
   }
 
   /** Ends all faults. Servers whose clock was set restart, which synchronizes it. */
@@ -88,6 +99,8 @@ export class WorldFaults {
         return this.#cutOff(pick(this.#random, this.#clients))
       case 'split':
         return this.#split()
+      case 'site cut off':
+        return this.#afterNextWrite(server.dc, () => this.#cutOffSite(server.dc))
       case 'database outage':
         return this.#outage(fault, DATA_CENTERS)
       default:
@@ -162,6 +175,54 @@ export class WorldFaults {
     this.#later(() => {
       for (const [from, to] of directions) links.unblock(from, to)
     }, longestMs)
+  }
+
+  /** Isolates a site's servers and replicas from those of the other sites. */
+  #cutOffSite(site: DataCenter): void {
+    const { health, scheduler, unavailableRegions } = this.#world
+    if (health.sites.isIsolated(site)) return
+    this.#world.fault('site cut off', site)
+    // From inside the site, all other regions look unavailable.
+    for (const { region } of this.#servers) unavailableRegions.add(region)
+    health.sites.cutOff(site, scheduler.nowMs)
+    const hintDelayMs = () => this.#random.next() * health.faults.lag.remoteMs
+    this.#later(() => health.sites.reconnect(site, scheduler.nowMs, hintDelayMs), LONGEST_SPLIT_MS)
+  }
+
+  #lose({ site }: PlannedLoss): void {
+    const { health, scheduler } = this.#world
+    if (site === undefined) {
+      this.#world.fault('server lost')
+      return this.#loseServers(this.#servers.slice(-1))
+    }
+    this.#afterNextWrite(site, () => {
+      this.#world.fault('site lost', site)
+      health.sites.lose(site, scheduler.nowMs)
+      this.#loseServers(this.#servers.filter(({ dc }) => dc === site))
+    })
+  }
+
+  /** No site has both main servers or two regional servers, so at most one region is lost. */
+  #loseServers(servers: readonly FleetServer[]): void {
+    for (const server of servers) {
+      if (!server.isMain) this.#world.lost = { region: server.region, atMs: this.#world.scheduler.nowMs }
+      server.lose()
+    }
+  }
+
+  /** Injects a fault at the worst moment: when the site has acknowledged a write that may exist only there. */
+  #afterNextWrite(site: DataCenter, inject: () => void): void {
+    const { writeListeners, scheduler } = this.#world
+    const injectOnce = () => {
+      if (writeListeners.delete(onWrite) && !this.#isHealed) inject()
+    }
+    const awaitedKind = pick(this.#random, WRITE_KINDS)
+    const onWrite = (writer: string, kind: string) => {
+      if (kind === awaitedKind && this.#servers.some(({ name, dc }) => name === writer && dc === site))
+        injectOnce()
+    }
+    writeListeners.add(onWrite)
+    scheduler.after(WRITE_WAIT_MS, injectOnce)
   }
 
   #outage(fault: WorldFault, centers: readonly DataCenter[]): void {

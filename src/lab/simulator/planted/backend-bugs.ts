@@ -5,11 +5,12 @@ import { ActiveSessionExistsError } from '../../../backend/sessions/errors.ts'
 import type { ActiveSession } from '../../../backend/sessions/session.ts'
 import type { Decision, PlainWrite, TablePort } from '../../../backend/storage/cassandra/table-port.ts'
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
-import { ALL_REPLICAS } from '../fleet/database/replicas.ts'
+import { ALL_REPLICAS } from '../fleet/database/sites.ts'
 import type { SabotagedServer } from '../fleet/fleet-server.ts'
 import { LIVE_BUGS } from './live-bugs.ts'
 import { MOVE_BUGS } from './move-bugs.ts'
 import { decisionBug, type PlantedBug, tableBug, withMethods } from './planted-bug.ts'
+import { SITE_BUGS } from './site-bugs.ts'
 
 const TRIGGER_SHARE = 0.1
 
@@ -189,7 +190,7 @@ const BATCH_BUGS: readonly PlantedBug[] = [
     plan: {
       clientsPerUser: 1,
       clientCount: 18,
-      worldFaults: ['data centre outage', 'database outage'],
+      worldFaults: ['data center outage', 'database outage'],
       worldFaultEveryMs: 3_000,
     },
   },
@@ -303,4 +304,5 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...SERVER_BUGS,
   ...BATCH_BUGS,
   ...LIVE_BUGS,
+  ...SITE_BUGS,
 ]

@@ -1,4 +1,5 @@
 import type { Decision, DecisionOutcome, TablePort } from '../../../backend/storage/cassandra/table-port.ts'
+import type { SimTables } from '../fleet/database/sim-tables.ts'
 import type { FleetPlan } from '../fleet/fleet-plan.ts'
 import type { Sabotage, SabotagedServer } from '../fleet/fleet-server.ts'
 
@@ -32,7 +33,7 @@ export function decisionBug(name: string, decide: Decide): PlantedBug {
 
 export function tableBug(
   name: string,
-  createMethods: (tables: TablePort, server: SabotagedServer) => Partial<TablePort>,
+  createMethods: (tables: SimTables, server: SabotagedServer) => Partial<TablePort>,
 ): PlantedBug {
   return {
     name,

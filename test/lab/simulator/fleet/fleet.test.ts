@@ -7,7 +7,7 @@ import { GOOD_LINKS } from '../../../../src/lab/simulator/world/links.ts'
 
 const SECONDS = 20
 
-const { lossAtMs: _, ...drawn } = drawPlan(1, SECONDS * 1000)
+const { loss: _, ...drawn } = drawPlan(1, SECONDS * 1000)
 const noFaults: FleetPlan = {
   ...drawn,
   rules: { policy: 'resume', ttlMs: 0 },

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { ActiveSessionExistsError } from '../../../../src/backend/sessions/errors.ts'
-import { ALL_REPLICAS } from '../../../../src/lab/simulator/fleet/database/replicas.ts'
+import { ALL_REPLICAS } from '../../../../src/lab/simulator/fleet/database/sites.ts'
 import { derivedTimestampUs } from '../../../../src/backend/storage/cassandra/derived-rows.ts'
 import { repositoryOnTables } from './repository-on-tables.ts'
 
@@ -21,10 +21,10 @@ describe('regressions that random seeds have found', () => {
     expect(await other.exit(LOCAL_ID)).toMatchObject({ outcome: 'ended' })
   })
 
-  it('[CAS-25] a row of sessions that only one replica has is repaired before it is used', async () => {
+  it('[CAS-25] a repeated start leaves the session findable even if only one replica has its sessions row', async () => {
     const { open, database, scheduler } = repositoryOnTables({ policy: 'resume', ttlMs: 0 }, 'ONE')
-    const other = open('other')
-    // Which replica is asked is chance: some of these look-ups meet the one that has the row.
+    const [other, far] = [open('other'), open('far', 'dc2')]
+    // Each read picks a random replica, so some of these starts see the row and skip the repair.
     for (let number = 0; number < 12; number++) {
       const userId = `user-${number}`
       const sessionId = LOCAL_ID.replace('1111', String(1_000 + number))
@@ -36,8 +36,7 @@ describe('regressions that random seeds have found', () => {
       const { session } = row
       database.write({ table: 'sessions', session }, derivedTimestampUs(session), onlyAt(0), scheduler.nowMs)
       expect(await other.start(sessionId, { userId })).toMatchObject({ outcome: 'repeated' })
-      const view = { replicas: [1, 2, 4, 5], nowMs: scheduler.nowMs }
-      expect(database.publicRow(sessionId, view)).toBeDefined()
+      expect(await far.find(sessionId)).toEqual(session)
     }
   })
 

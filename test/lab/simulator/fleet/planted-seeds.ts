@@ -41,4 +41,10 @@ export const PLANTED_SEEDS: Readonly<Record<string, number>> = {
   'a feed sends an older version after a newer one': 1,
   'news are lost and no look replaces them': 1,
   'a late score replaces a newer one': 8,
+  'the authority is read at QUORUM instead of SERIAL': 1,
+  'a lookup trusts the local sessions row': 1,
+  'the owner row is not written': 1,
+  'the owner row is written only locally': 2,
+  'a keep-alive is written only locally': 1,
+  'an expiry reads only the local keep-alives': 1,
 }

@@ -2,23 +2,33 @@ import { describe, expect, it } from '@jest/globals'
 import { checkFleetSeed } from '../../../../src/lab/simulator/fleet/fleet-seeds.ts'
 import { findBug } from '../../../../src/lab/simulator/planted/find-bug.ts'
 import { PLANTED_BUGS } from '../../../../src/lab/simulator/planted/backend-bugs.ts'
+import type { PlantedBug } from '../../../../src/lab/simulator/planted/planted-bug.ts'
 import { PLANTED_SEEDS } from './planted-seeds.ts'
 
 const SECONDS = 20
 /**
- * A change of the servers changes the courses of all seeds. Then the bug is found at a seed near by, until
- * `gamemesh sim planted` has been run again.
+ * Any change to the servers changes what each seed does. Until `gamemesh sim planted` updates the pinned
+ * seeds, the test searches this many seeds for the bug.
  */
-const SEEDS_NEAR_BY = 120
+const SEARCHED_SEEDS = 120
+
+/** Many bugs share a seed and a plan, so they also share the run without a bug. */
+const cleanRuns = new Map<string, ReturnType<typeof checkFleetSeed>>()
+
+function cleanRun(seed: number, plan: PlantedBug['plan']) {
+  const key = JSON.stringify([seed, plan])
+  const run = cleanRuns.get(key) ?? checkFleetSeed(seed, { seconds: SECONDS, twice: false, plan })
+  cleanRuns.set(key, run)
+  return run
+}
 
 describe('the history checker', () => {
   it.each(PLANTED_BUGS.map((bug) => [bug.name, bug] as const))('[SIM-13] finds: %s', async (name, bug) => {
     const { seed, rules } = await findBug(bug, SECONDS, {
       from: PLANTED_SEEDS[name] ?? 1,
-      seeds: SEEDS_NEAR_BY,
+      seeds: SEARCHED_SEEDS,
     })
     expect(rules).not.toEqual([])
-    const clean = await checkFleetSeed(seed ?? 1, { seconds: SECONDS, twice: false, plan: bug.plan })
-    expect(clean.violations).toEqual([])
+    expect((await cleanRun(seed ?? 1, bug.plan)).violations).toEqual([])
   })
 })

@@ -1,13 +1,16 @@
 import { describe, expect, it } from '@jest/globals'
+import { HEALTHY_DATABASE } from '../../../../src/lab/simulator/fleet/database/faults.ts'
 import { checkFleetSeed } from '../../../../src/lab/simulator/fleet/fleet-seeds.ts'
 import { PLANTED_BUGS } from '../../../../src/lab/simulator/planted/backend-bugs.ts'
 import { PLANTED_SEEDS } from './planted-seeds.ts'
 
 const SECONDS = 20
-/** One short run finds them. `planted.deep.test.ts` finds every planted bug. */
 const SEED = 1
+/** Most requests succeed, so that one run finds the bugs below whatever the seed does. */
+const FEW_FAULTS = { database: HEALTHY_DATABASE, requests: {}, worldFaults: [], crashes: [] }
+/** `planted.deep.test.ts` finds every planted bug. */
 const FOUND = [
-  'a start is acknowledged and lost',
+  'an end is acknowledged and lost',
   'the public row is left behind',
   'each exit answers its own time',
 ]
@@ -19,7 +22,7 @@ describe('the history checker', () => {
   })
 
   it('[SIM-13] finds planted bugs, and nothing without them', async () => {
-    const run = { seconds: SECONDS, twice: false }
+    const run = { seconds: SECONDS, twice: false, plan: FEW_FAULTS }
     expect((await checkFleetSeed(SEED, run)).violations).toEqual([])
     for (const { name, plant } of PLANTED_BUGS.filter((bug) => FOUND.includes(bug.name))) {
       const { violations } = await checkFleetSeed(SEED, { ...run, sabotage: plant })

@@ -3,7 +3,7 @@ import { seededStream } from '../../../../src/base/rng.ts'
 import type { StartCommand } from '../../../../src/backend/sessions/decide.ts'
 import type { SessionRules } from '../../../../src/backend/sessions/session.ts'
 import { CrashPlan, DatabaseHealth } from '../../../../src/lab/simulator/fleet/database/faults.ts'
-import type { Consistency } from '../../../../src/lab/simulator/fleet/database/replicas.ts'
+import type { Consistency, DataCenter } from '../../../../src/lab/simulator/fleet/database/sites.ts'
 import { SimDatabase } from '../../../../src/lab/simulator/fleet/database/sim-database.ts'
 import { SimTables } from '../../../../src/lab/simulator/fleet/database/sim-tables.ts'
 import { Scheduler, SimClock } from '../../../../src/lab/simulator/world/scheduler.ts'
@@ -12,29 +12,24 @@ import { Tally } from '../../../../src/lab/simulator/world/trace.ts'
 import { SessionRepository } from '../../../../src/backend/storage/cassandra/session-repository.ts'
 
 const CALL_MS = 5_000
+const SWEEP = { pageSize: 100, concurrency: 8, pauseMs: 100, passIntervalMs: CALL_MS / 2 }
 
 /** Production repositories on one simulated database, to put into regressions that random seeds have found. */
 export function repositoryOnTables(rules: SessionRules, consistency: Consistency) {
   const scheduler = new Scheduler()
   const database = new SimDatabase()
+  const health = new DatabaseHealth()
   const clock = new SimClock(scheduler)
   const events = { sessionExpired: () => {} }
 
-  const open = (name: string) => {
+  const open = (name: string, dc: DataCenter = 'dc1') => {
     const simProcess = new SimProcess(name, scheduler)
     const crashes = new CrashPlan(new Tally())
     const runtime = simRuntime({ scheduler, seed: 1, simProcess, clock })
     const random = seededStream(1, name)
-    const deps = {
-      database,
-      health: new DatabaseHealth(),
-      scheduler,
-      simProcess,
-      dc: 'dc1',
-      consistency,
-    } as const
+    const deps = { database, health, scheduler, simProcess, dc, consistency }
     const tables = new SimTables({ ...deps, random, crashes, injectedFaults: new Tally() })
-    const store = new SessionRepository({ tables, rules, runtime, events, log: silentLogger })
+    const store = new SessionRepository({ tables, rules, runtime, events, log: silentLogger, sweep: SWEEP })
     const play = async <T>(work: Promise<T>) => {
       const outcome = work.catch((error: unknown) => error)
       await scheduler.runUntil(scheduler.nowMs + CALL_MS)
@@ -51,6 +46,12 @@ export function repositoryOnTables(rules: SessionRules, consistency: Consistency
     })
     return {
       crashes,
+      tables,
+      play,
+      /** Starts the repair sweep and lets it finish a pass. */
+      sweep: () => play(Promise.resolve(store.run())),
+      move: (sessionId: string, to: string) =>
+        play(store.move(sessionId, { to, nowMs: runtime.wallNowMs() }, runtime.deadline(CALL_MS))),
       start: (sessionId: string, overrides?: Partial<StartCommand>) =>
         play(store.start(command(sessionId, overrides), runtime.deadline(CALL_MS))),
       exit: (sessionId: string) =>
@@ -59,5 +60,5 @@ export function repositoryOnTables(rules: SessionRules, consistency: Consistency
         play(store.find(sessionId, runtime.wallNowMs(), runtime.deadline(CALL_MS))),
     }
   }
-  return { scheduler, database, open }
+  return { scheduler, database, health, open }
 }

@@ -1,6 +1,6 @@
 import type { SimProcess } from '../../world/sim-process.ts'
 import type { Tally } from '../../world/trace.ts'
-import type { DataCenter, Lag } from './replicas.ts'
+import { type DataCenter, type Lag, Sites } from './sites.ts'
 
 /** Faults of conditional statements. */
 export const DECISION_FAULTS = [
@@ -27,6 +27,8 @@ export interface DatabaseFaults {
   readonly writes: Readonly<Partial<Record<WriteFault, number>>>
   readonly slowShare: number
   readonly lag: Lag
+  /** The maximum one-way latency of a statement that waits for other sites. */
+  readonly siteLatencyMs: number
   readonly latestMs: number
 }
 
@@ -36,14 +38,16 @@ export const HEALTHY_DATABASE: DatabaseFaults = {
   writes: {},
   slowShare: 0,
   lag: { localMs: 5, remoteMs: 50 },
+  siteLatencyMs: 0,
   latestMs: 0,
 }
 
 /** The current faults of the database, shared by all servers. */
 export class DatabaseHealth {
   faults: DatabaseFaults = HEALTHY_DATABASE
-  /** Data centres whose servers reach no database node. */
+  /** The sites whose servers cannot reach any database node. */
   readonly out = new Set<DataCenter>()
+  readonly sites = new Sites()
 }
 
 const STATEMENTS = [
@@ -55,12 +59,15 @@ const STATEMENTS = [
   'decide move',
   'mark kept',
   'read public row',
+  'read owner',
+  'write owner',
   'write birth',
   'write keep-alive',
   'write lists',
   'write sessions',
   'write hour',
   'read keep-alives',
+  'read list rows',
   'read moves',
   'read page of user',
   'read active page',
@@ -98,6 +105,7 @@ export class CrashPlan {
 
   /** Called at each point; returns whether the process died there. */
   pass(simProcess: SimProcess, moment: Moment, statement: StatementName): boolean {
+    if (this.#armed.size === 0) return false
     const point = `${moment} ${statement}`
     const left = this.#armed.get(point)
     if (left === undefined) return false

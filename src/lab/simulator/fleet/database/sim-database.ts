@@ -1,11 +1,12 @@
 import { fnv1a } from '../../../../base/rng.ts'
 import type { ListPosition } from '../../../../backend/sessions/ports.ts'
-import type { Move } from '../../../../backend/sessions/session.ts'
+import type { Move, Session } from '../../../../backend/sessions/session.ts'
 import type {
   ActiveEntry,
   AuthorityPage,
   AuthorityRow,
   Bucket,
+  ListRows,
   PlainWrite,
   PublicRow,
 } from '../../../../backend/storage/cassandra/table-port.ts'
@@ -121,6 +122,17 @@ export class SimDatabase {
     return this.#byRegionAndUser.get(`${region} ${userId}`, sessionId, replicas, nowMs)
   }
 
+  listRows(session: Session, bucket: Bucket, view: ReadView): ListRows {
+    const { replicas, nowMs } = view
+    const { region, userId, sessionId } = session
+    const key = positionKey(session)
+    return {
+      isInUserList: this.#byUser.get(userId, key, replicas, nowMs) !== undefined,
+      isInActiveList: this.#active.get(bucketKey(bucket), key, replicas, nowMs) !== undefined,
+      regionRowVersion: number(this.productionRow(region, userId, sessionId, view)?.['version']),
+    }
+  }
+
   /** `region user session` of each row. */
   productionEntries({ replicas, nowMs }: ReadView): string[] {
     return [...this.#byRegionAndUser.partitions()].flatMap((partition) =>
@@ -142,8 +154,7 @@ export class SimDatabase {
   }
 
   owner(sessionId: string, { replicas, nowMs }: ReadView): string | undefined {
-    const userId = this.#owners.get(sessionId, ONLY, replicas, nowMs)?.['userId']
-    return typeof userId === 'string' ? userId : undefined
+    return asString(this.#owners.get(sessionId, ONLY, replicas, nowMs)?.['userId'])
   }
 
   keepAlive(sessionId: string, { replicas, nowMs }: ReadView): number | undefined {

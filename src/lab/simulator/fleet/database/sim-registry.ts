@@ -10,7 +10,7 @@ import {
 import type { Scheduler } from '../../world/scheduler.ts'
 import type { SimProcess } from '../../world/sim-process.ts'
 import type { DatabaseHealth } from './faults.ts'
-import type { DataCenter } from './replicas.ts'
+import type { DataCenter } from './sites.ts'
 
 interface TimedRow extends RegistryRow {
   readonly endsAtMs: number
@@ -18,7 +18,7 @@ interface TimedRow extends RegistryRow {
   readonly hadGap: boolean
 }
 
-/** The rows of the book by name. */
+/** The registry's rows by name. */
 export type RegistryTable = Map<string, TimedRow>
 
 /** Without faults, every server has its lease this soon after the run begins. */
@@ -43,7 +43,7 @@ export interface StatementDeps {
   readonly simProcess: SimProcess
 }
 
-/** A statement of one server that the whole database answers, or nothing of it. */
+/** Runs a QUORUM statement, which either takes effect everywhere or fails. */
 export function runStatement<T>(
   { scheduler, health, dc, simProcess }: StatementDeps,
   execute: (nowMs: number) => T,
@@ -51,7 +51,7 @@ export function runStatement<T>(
   return new Promise((resolve, reject) => {
     if (!simProcess.isAlive) return
     scheduler.after(RESPONSE_MS, () => {
-      if (health.out.has(dc)) {
+      if (health.out.has(dc) || !health.sites.hasQuorum(dc)) {
         const error = new StoreUnavailableError('no node can be reached')
         return simProcess.deliver(() => reject(error))
       }
@@ -65,7 +65,7 @@ interface SimRegistryDeps extends StatementDeps {
   readonly table: RegistryTable
 }
 
-/** The book as one server sees it. During an outage of its data centre it cannot be used. */
+/** The registry as one server sees it. It is unavailable while the server cannot reach a quorum. */
 export class SimServerRegistry implements ServerRegistry {
   readonly #deps: SimRegistryDeps
 

@@ -6,7 +6,8 @@ import type {
   Slot,
   UserView,
 } from '../../../../backend/storage/cassandra/table-port.ts'
-import { ALL_REPLICAS, type Cell, type Cells, deliverTo, ReplicatedRow } from './replicas.ts'
+import { type Cell, type Cells, deliverTo, ReplicatedRow } from './replicas.ts'
+import { ALL_REPLICAS } from './sites.ts'
 
 /** A conditional statement on the partition. */
 export type Conditional =
@@ -25,7 +26,11 @@ interface PendingProposal {
 /** Ballots are timestamps of the nodes' clocks: far above the timestamp of an unconditional insert. */
 const FIRST_BALLOT_US = 1_000_000_000_000_000
 
-/** The authority partition of one user, with Paxos: conditional statements have one order, and each sees those before it. */
+/**
+ * One user's partition of `user_sessions`, with Paxos v2. A majority of all sites accepts each round, but
+ * the commit may reach only the coordinator's site. Plain and QUORUM reads see only commits, so they can miss
+ * the round until the next serial statement completes it.
+ */
 export class UserPartition {
   readonly userId: string
   readonly rows = new Map<string, ReplicatedRow>()
@@ -57,7 +62,7 @@ export class UserPartition {
     return found.length === 0 ? { rows: found } : { rows: found, slot: this.slot(replicas, nowMs) }
   }
 
-  /** The first step of every serial statement: a quorum completes or drops the hanging proposal and learns of the last commit. */
+  /** Begins a serial statement: completes or drops the pending proposal, and sends the last commit to `quorum`. */
   settle(quorum: readonly number[], nowMs: number): void {
     const pendingProposal = this.#pendingProposal
     this.#pendingProposal = undefined

@@ -120,7 +120,7 @@ function* checkLists(history: HistoryIndex): Findings {
       if (unexpected.length > 0)
         yield ['an active list shows what does not belong there', describe(operation)]
     }
-    if (input.kind === 'list of user' && !history.tolerance.areReadsStale)
+    if (input.kind === 'list of user' && !history.tolerance.mayListsLag)
       yield* checkComplete(history, operation, new Set(ids))
   }
 }

@@ -11,7 +11,9 @@ export function* checkFeeds(history: HistoryIndex): Findings {
       yield ['a feed followed a session that does not exist', describe(feed)]
       continue
     }
-    yield* checkVersions(history, feed, session)
+    // Clients follow only sessions that a start has returned.
+    if (feed.wasNotFound) yield ['a feed did not find an acknowledged session', describe(feed)]
+    yield* checkVersions(feed, session)
     yield* checkKeptAlive(history, feed, session)
     yield* checkLeftLostRegion(history, feed)
     yield* checkPlayers(history, feed)
@@ -20,8 +22,8 @@ export function* checkFeeds(history: HistoryIndex): Findings {
   yield* checkScores(history)
 }
 
-function* checkVersions({ tolerance }: HistoryIndex, feed: Feed, session: Session): Findings {
-  let known = tolerance.areReadsStale ? 0 : feed.after
+function* checkVersions(feed: Feed, session: Session): Findings {
+  let known = feed.after
   for (const { version, status, region } of feed.updates) {
     if (version <= known) yield ['a feed told an older version after a newer one', describe(feed)]
     known = version

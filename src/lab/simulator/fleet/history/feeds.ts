@@ -23,6 +23,8 @@ export interface Feed {
   openedMs: number
   /** Infinity while the client believes in it. */
   closedMs: number
+  /** Whether a server that supports feeds responded that the session does not exist. */
+  wasNotFound?: boolean
   readonly updates: SessionUpdate[]
   /** The timestamps of each watched player, in the order of the messages. */
   readonly players: Map<string, bigint[]>

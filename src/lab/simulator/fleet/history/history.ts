@@ -87,8 +87,8 @@ export interface Tolerance {
   readonly skewMs: number
   /** The largest clock jump under a running server. */
   readonly jumpMs: number
-  /** Reads that decide nothing may be stale. */
-  readonly areReadsStale: boolean
+  /** Whether lists may be stale, as with LOCAL_QUORUM. Responses about one session never may. */
+  readonly mayListsLag: boolean
   /** How long a server may work on a request; it reads the clock at the beginning. */
   readonly requestMs: number
   /** Servers may have reason to think that these regions are gone. */
@@ -219,6 +219,11 @@ export function indexHistory(deps: HistoryDeps) {
     knownStartedMs,
     mayEndFromMs,
   }
+}
+
+/** Returns whether the response must reflect every write that was acknowledged before the request. */
+export function mustBeCurrent({ output }: Operation, { mayListsLag }: Tolerance): boolean {
+  return output.kind !== 'sessions' || !mayListsLag
 }
 
 function extractSessions({ output }: Operation): readonly ShownSession[] {

@@ -1,4 +1,11 @@
-import { type Tolerance, describe, type Findings, type HistoryIndex, type Operation } from './history.ts'
+import {
+  type Tolerance,
+  describe,
+  type Findings,
+  type HistoryIndex,
+  mustBeCurrent,
+  type Operation,
+} from './history.ts'
 
 /** A session moves for a reason, and no answer shows it in a region that it had left. */
 export function* checkMoves(history: HistoryIndex): Findings {
@@ -72,8 +79,7 @@ function* checkRegions(history: HistoryIndex, sessionId: string): Findings {
   const stays = history.regionHistory(sessionId)
   const observations = history.observations(sessionId)
   for (const { operation, session } of observations) {
-    const isFresh = ['start', 'move'].includes(operation.input.kind) || !history.tolerance.areReadsStale
-    if (session.region === undefined || !isFresh) continue
+    if (session.region === undefined || !mustBeCurrent(operation, history.tolerance)) continue
     const before = observations.filter((other) => other.operation.endedMs < operation.startedMs)
     const minEpoch = Math.max(0, ...before.map((other) => other.session.epoch ?? 0))
     const isPossible = stays.some(({ region, epoch }) => region === session.region && epoch >= minEpoch)

@@ -1,5 +1,5 @@
 import type { Session } from '../../../../backend/sessions/session.ts'
-import { describe, endTime, type Findings, type HistoryIndex } from './history.ts'
+import { describe, endTime, type Findings, type HistoryIndex, mustBeCurrent } from './history.ts'
 
 /** An acknowledged session exists, unchanged, was created once, and has the id of its key. */
 export function* checkCreation(history: HistoryIndex): Findings {
@@ -152,9 +152,8 @@ function* checkEndIsFinal(history: HistoryIndex, sessionId: string): Findings {
   const endedMs = history.knownEndedMs(sessionId)
   for (const { operation, session } of history.observations(sessionId)) {
     const isLate = session.status === 'active' && operation.startedMs > endedMs
-    // The answers to decisions are never stale.
-    const isFresh = ['start', 'exit'].includes(operation.input.kind) || !history.tolerance.areReadsStale
-    if (isLate && isFresh) yield ['an ended session was told to be active', describe(operation)]
+    if (isLate && mustBeCurrent(operation, history.tolerance))
+      yield ['an ended session was told to be active', describe(operation)]
   }
 }
 

@@ -1,0 +1,244 @@
+import { type RandomStream, between } from '../../../../base/rng.ts'
+import { StoreUnavailableError } from '../../../../backend/sessions/errors.ts'
+import type { DecisionOutcome, PlainWrite } from '../../../../backend/storage/cassandra/table-port.ts'
+import type { Scheduler } from '../../world/scheduler.ts'
+import { drawFault } from '../../world/sim-network.ts'
+import type { SimProcess } from '../../world/sim-process.ts'
+import type { Tally, Trace } from '../../world/trace.ts'
+import {
+  type CrashPlan,
+  type DatabaseHealth,
+  DECISION_FAULTS,
+  type DecisionFault,
+  READ_FAULTS,
+  type StatementName,
+  WRITE_FAULTS,
+  type WriteFault,
+} from './faults.ts'
+import type { ReadView, SimDatabase } from './sim-database.ts'
+import { type Consistency, type DataCenter, deliveryTimes, hintedDeliveryTimes } from './sites.ts'
+import { type Conditional, type Delivery, nowhere } from './user-partition.ts'
+
+const FASTEST_MS = 0.3
+const SLOWEST_MS = 6
+const SLOWED_MS = 1_500
+/** A statement times out in the driver, or earlier in the coordinator. */
+const SOONEST_TIMEOUT_MS = 200
+const LATEST_TIMEOUT_MS = 2_000
+/** Shorter than the real 10 seconds, so that most simulated cuts outlast the hints of `active_sessions`. */
+const ACTIVE_LIST_HINT_TTL_MS = 3_000
+
+export interface CoordinatorDeps {
+  readonly database: SimDatabase
+  readonly health: DatabaseHealth
+  readonly scheduler: Scheduler
+  readonly simProcess: SimProcess
+  readonly dc: DataCenter
+  readonly random: RandomStream
+  readonly crashes: CrashPlan
+  readonly injectedFaults: Tally
+  readonly trace?: Trace
+}
+
+/** Runs one server's statements on the replicas that its site can reach, with delays and injected faults. */
+export class Coordinator {
+  readonly #deps: CoordinatorDeps
+
+  constructor(deps: CoordinatorDeps) {
+    this.#deps = deps
+  }
+
+  read<T>(name: StatementName, consistency: Consistency, evaluate: (view: ReadView) => T): Promise<T> {
+    return this.#send(name, (resolve, reject) => {
+      const { random, health, dc, injectedFaults, scheduler, trace, simProcess } = this.#deps
+      const isOut = health.out.has(dc)
+      const fault = isOut ? 'fails' : drawFault(random, health.faults.reads, READ_FAULTS)
+      const fail = (ms: number) => this.#respond(ms, () => reject(unavailable(isOut)))
+      trace?.add(simProcess.name, `${name} ${fault ?? ''}`)
+      if (fault) {
+        injectedFaults.add(isOut ? 'statement during an outage' : `read ${fault}`)
+        return fail(fault === 'fails' ? this.#travelMs(consistency) : this.#timeoutMs())
+      }
+      scheduler.after(this.#travelMs(consistency), () => {
+        const replicas = this.#pickReplicas(consistency)
+        if (!replicas) return fail(this.#timeoutMs())
+        try {
+          const value = evaluate({ replicas, nowMs: scheduler.nowMs })
+          this.#respond(this.#travelMs(consistency), () => resolve(value))
+        } catch (error) {
+          this.#respond(0, () => reject(error))
+        }
+      })
+    })
+  }
+
+  /** The rows of one write fail independently of each other. */
+  write(
+    name: StatementName,
+    consistency: Consistency,
+    rows: readonly PlainWrite[],
+    timestampUs: number,
+  ): Promise<void> {
+    return this.#send(name, (resolve, reject) => {
+      const { random, health, dc, trace, simProcess, scheduler, injectedFaults } = this.#deps
+      const isOut = health.out.has(dc)
+      const faults = rows.map((): WriteFault | undefined =>
+        isOut ? 'fails, not written' : drawFault(random, health.faults.writes, WRITE_FAULTS),
+      )
+      for (const fault of faults) {
+        if (fault) injectedFaults.add(isOut ? 'statement during an outage' : `write ${fault}`)
+      }
+      trace?.add(simProcess.name, `${name} ${timestampUs} ${faults.join(',')}`)
+      const { latestMs } = health.faults
+      scheduler.after(this.#travelMs(consistency), () => {
+        const acknowledged = rows.map((row, index) =>
+          this.#writeRow(row, timestampUs, consistency, faults[index], latestMs),
+        )
+        if (acknowledged.every(Boolean)) this.#respond(this.#travelMs(consistency), resolve)
+        else this.#respond(this.#timeoutMs(), () => reject(unavailable(isOut)))
+      })
+    })
+  }
+
+  /** Runs a Paxos round on a majority of all sites, and commits it at the `commit` level. */
+  decide(
+    name: StatementName,
+    commit: Consistency,
+    userId: string,
+    statement: Conditional,
+  ): Promise<DecisionOutcome> {
+    return this.#send(name, (resolve) => {
+      const { random, health, dc, injectedFaults, trace, simProcess } = this.#deps
+      const isOut = health.out.has(dc)
+      const outage = () => (random.next() < 0.5 ? 'not sent' : 'unknown, not applied')
+      const fault = isOut ? outage() : drawFault(random, health.faults.decisions, DECISION_FAULTS)
+      if (fault) injectedFaults.add(isOut ? 'statement during an outage' : `decision ${fault}`)
+      trace?.add(simProcess.name, `${name} ${fault ?? ''} ${describeStatement(statement)}`)
+      this.#runPaxos(userId, statement, commit, fault, resolve)
+    })
+  }
+
+  /** The process may crash right before or right after it sends the statement, and then gets no response. */
+  #send<T>(
+    name: StatementName,
+    run: (resolve: (value: T) => void, reject: (error: unknown) => void) => void,
+  ): Promise<T> {
+    const { simProcess, crashes } = this.#deps
+    return new Promise((resolve, reject) => {
+      if (!simProcess.isAlive || crashes.pass(simProcess, 'before', name)) return
+      run(resolve, reject)
+      if (simProcess.isAlive) crashes.pass(simProcess, 'after', name)
+    })
+  }
+
+  #runPaxos(
+    userId: string,
+    statement: Conditional,
+    commit: Consistency,
+    fault: DecisionFault | undefined,
+    resolve: (outcome: DecisionOutcome) => void,
+  ): void {
+    const { scheduler, database, random, health } = this.#deps
+    const reason = fault ?? 'no quorum'
+    const requestMs = this.#travelMs('QUORUM')
+    const commitAt: Delivery = () => this.#replicate(this.#pickReplicas(commit) ?? [])
+    const decide = (delivery = commitAt) => {
+      const quorum = this.#pickReplicas('QUORUM')
+      return quorum && database.user(userId).decide(statement, quorum, scheduler.nowMs, delivery)
+    }
+    const respondUnknown = () => this.#respond(this.#timeoutMs(), () => resolve({ kind: 'unknown', reason }))
+    switch (fault) {
+      case 'not sent':
+        return this.#respond(requestMs, () => resolve({ kind: 'not-sent', reason }))
+      case 'unknown, not applied':
+        return respondUnknown()
+      case 'unknown, applied': {
+        const delivery = random.next() < 0.5 ? nowhere : undefined
+        scheduler.after(requestMs, () => void decide(delivery))
+        return respondUnknown()
+      }
+      case 'unknown, hanging': {
+        const isAccepted = random.next() < 0.5
+        scheduler.after(requestMs, () => {
+          const quorum = this.#pickReplicas('QUORUM')
+          if (quorum) database.user(userId).hang(statement, quorum, scheduler.nowMs, isAccepted)
+        })
+        return respondUnknown()
+      }
+      case 'unknown, applied late':
+        scheduler.after(requestMs + random.next() * health.faults.latestMs, () => void decide())
+        return respondUnknown()
+      default:
+        scheduler.after(requestMs, () => {
+          const outcome = decide()
+          if (!outcome) return respondUnknown()
+          const isHidden = fault === 'applied, told as refused' && outcome.kind === 'applied'
+          this.#respond(this.#travelMs('QUORUM'), () => resolve(isHidden ? { kind: 'rejected' } : outcome))
+        })
+    }
+  }
+
+  /** Returns whether enough replicas acknowledged the row. */
+  #writeRow(
+    row: PlainWrite,
+    timestampUs: number,
+    consistency: Consistency,
+    fault: WriteFault | undefined,
+    latestMs: number,
+  ): boolean {
+    const { scheduler, database, random, dc, health } = this.#deps
+    const store = (visibleAtMs: number[]) => database.write(row, timestampUs, visibleAtMs, scheduler.nowMs)
+    const hintTtlMs = row.table === 'active_sessions' ? ACTIVE_LIST_HINT_TTL_MS : Infinity
+    const write = () => {
+      // Without a quorum the write fails, but the local replicas still store it.
+      const acknowledging = this.#pickReplicas(consistency)
+      store(this.#replicate(acknowledging ?? [], hintTtlMs))
+      return acknowledging !== undefined
+    }
+    if (fault === 'fails, written late') scheduler.after(random.next() * latestMs, write)
+    if (fault === 'fails, on one replica') {
+      store(health.sites.replicate(dc, hintedDeliveryTimes(random, scheduler.nowMs, latestMs)))
+    }
+    return fault === undefined && write()
+  }
+
+  #replicate(acknowledging: readonly number[], hintTtlMs = Infinity): number[] {
+    const { scheduler, random, dc, health } = this.#deps
+    const visibleAtMs = deliveryTimes(random, acknowledging, dc, scheduler.nowMs, health.faults.lag)
+    return health.sites.replicate(dc, visibleAtMs, scheduler.nowMs + hintTtlMs)
+  }
+
+  #pickReplicas(consistency: Consistency): number[] | undefined {
+    const { random, dc, health, injectedFaults } = this.#deps
+    const replicas = health.sites.pickReplicas(random, consistency, dc)
+    if (!replicas) injectedFaults.add('statement without a quorum')
+    return replicas
+  }
+
+  #respond(ms: number, settle: () => void): void {
+    const { scheduler, simProcess } = this.#deps
+    scheduler.after(ms, () => simProcess.deliver(settle))
+  }
+
+  #travelMs(consistency: Consistency): number {
+    const { random, health } = this.#deps
+    const { slowShare, siteLatencyMs } = health.faults
+    const ms = between(random, FASTEST_MS, SLOWEST_MS + (consistency === 'QUORUM' ? siteLatencyMs : 0))
+    return random.next() < slowShare ? ms + random.next() * SLOWED_MS : ms
+  }
+
+  #timeoutMs(): number {
+    return between(this.#deps.random, SOONEST_TIMEOUT_MS, LATEST_TIMEOUT_MS)
+  }
+}
+
+function describeStatement(statement: Conditional): string {
+  if (statement.kind === 'mark') return statement.row.session.sessionId
+  const { to, ifVersion, sessionToEnd, slot } = statement.decision
+  const { sessionId, status, version } = to.session
+  return `${sessionId} ${status} ${ifVersion ?? 'new'}->${version} ${slot.kind} ${sessionToEnd?.session.sessionId ?? ''}`
+}
+
+function unavailable(isOut: boolean): StoreUnavailableError {
+  return new StoreUnavailableError(isOut ? 'no node can be reached' : 'the statement failed')
+}
