@@ -178,6 +178,15 @@ describe('writes from several sites', () => {
       await server().read('veteran'),
     )
   })
+
+  it('[PLAYER-4] a late score of an evicted session changes neither the score nor the ranking', async () => {
+    const store = server()
+    await store.best()
+    for (let session = 0; session < 5; session++)
+      await store.write('evicted', 1n, numbered(100, `session ${session}`))
+    expect(await store.write('evicted', 999n, numbered(50, 'session 0'))).toMatchObject({ score: 1n })
+    expect(await store.ranked('evicted')).toEqual([1n])
+  })
 })
 
 describe('the ranking', () => {

@@ -13,6 +13,7 @@ import {
 } from '../../players/player-cells.ts'
 import {
   decideWrite,
+  MAX_TRACKED_SESSIONS,
   type PlayerStore,
   type PlayerWrite,
   type StoredPlayer,
@@ -96,6 +97,8 @@ export class CassandraPlayerStore implements PlayerStore {
       this.#saveCells(id, expected, local, call),
       this.#readRow(id, 'quorum', call),
     ])
+    const current = await this.#readIfDiscarded(id, write, known, call)
+    if (current) return this.#saveMerged(id, current, current, call)
     const merged = mergeCells(expected, latest)
     const player = existingPlayer(merged)
     const isCopyShadowed =
@@ -109,6 +112,20 @@ export class CassandraPlayerStore implements PlayerStore {
     const saved = await this.#saveMerged(id, merged, row, call, mustOvertake ? write : undefined)
     void this.#ranking.remove(entry)
     return saved
+  }
+
+  /**
+   * Returns the current row if Cassandra may have discarded the write. That happens to a late write of a session
+   * whose cell was evicted, because the cell's tombstone has a higher number.
+   */
+  async #readIfDiscarded(id: string, { order }: PlayerWrite, known: StoredPlayer | undefined, call: Call) {
+    const writes = known?.writes ?? []
+    const isTracked = writes.some(({ sessionId }) => sessionId === order?.sessionId)
+    if (!order || isTracked || writes.length < MAX_TRACKED_SESSIONS) return undefined
+    const { cells } = await this.#readRow(id, 'plain', call)
+    return cells.some(({ writer }) => writer === order.sessionId)
+      ? undefined
+      : this.#readRow(id, 'quorum', call)
   }
 
   /** An ignored write acknowledges what the local read found, which may not have reached a quorum yet. */

@@ -137,9 +137,9 @@ const SCHEMA_STEPS: readonly SchemaStep[] = [
     statements: (keyspace) => [
       `ALTER TABLE ${keyspace}.players ADD IF NOT EXISTS (scores map<text, text>, metadata map<text, text>, ` +
         'updated_at bigint)',
-      // Each of a player's sessions eventually leaves a tombstone in the row. A cell that reappears is
-      // harmless, so tombstones last only as long as Cassandra's default hint window.
-      `ALTER TABLE ${keyspace}.players WITH gc_grace_seconds = 10800`,
+      // Each of a player's sessions eventually leaves a tombstone in the row, and too many of them make the
+      // row unreadable. A short grace period is safe, because a cell that reappears is harmless.
+      `ALTER TABLE ${keyspace}.players WITH gc_grace_seconds = 60`,
     ],
   },
 ]
@@ -230,6 +230,7 @@ export class Schema {
     if (pending.length === 0) return
     const keyspace = this.#keyspace
     const node = this.#schemaNode()
+    if (done.size > 0) await this.#requireAllReplicas()
     // An interrupted migration may have used another node. Creating its tables again would give them two IDs.
     await this.#waitForAgreement(node)
     if (!(await this.replication())) await this.#createKeyspace(node)
@@ -244,6 +245,19 @@ export class Schema {
       steps: pending.map(({ step }) => step).join(', '),
       keyspace,
     })
+  }
+
+  /**
+   * Rejects if a replica is down. The migration could not finish, and servers of the previous version cannot
+   * restart while the nodes disagree on the schema.
+   */
+  async #requireAllReplicas(): Promise<void> {
+    const options = { consistency: cassandra.types.consistencies.all }
+    try {
+      await this.#client.execute(`SELECT step FROM ${this.#keyspace}.schema_steps`, [], options)
+    } catch (error) {
+      throw new Error(`an upgrade requires every node to be up: ${describeError(error)}`, { cause: error })
+    }
   }
 
   async #recordStep({ step, name }: SchemaStep): Promise<void> {
