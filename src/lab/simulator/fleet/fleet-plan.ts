@@ -7,6 +7,7 @@ import {
   type DatabaseFaults,
   DECISION_FAULTS,
   READ_FAULTS,
+  type StatementName,
   WRITE_FAULTS,
 } from './database/faults.ts'
 import { type Consistency, DATA_CENTERS, type DataCenter } from './database/sites.ts'
@@ -69,8 +70,17 @@ const TIMES_TO_LIVE_MS = [0, 0, 4_000, 12_000]
 const SKEWS_MS = [0, 40, 400]
 const CONSISTENCIES: readonly Consistency[] = ['QUORUM', 'QUORUM', 'LOCAL_QUORUM', 'LOCAL_QUORUM', 'ONE']
 const SITE_LATENCIES_MS = [0, 40, 160]
-const MAX_CRASHES = 8
+const MAX_CRASHES = 10
 const MAX_PASSES = 4
+/** Few runs send these statements often, so their crash points are drawn four times as often as the others. */
+const RARE_STATEMENTS: readonly StatementName[] = [
+  'decide replacing start',
+  'mark kept',
+  'write birth',
+  'read owner',
+  'read regions',
+  'read page of user',
+]
 
 /** The configuration and faults of a seed. */
 export function drawPlan(seed: number, faultyMs: number): FleetPlan {
@@ -130,7 +140,11 @@ function pointsOn({ policy, ttlMs }: SessionRules, consistency: Consistency): re
     ...(ttlMs === 0 ? ['mark kept', 'read keep-alives', 'write keep-alive', 'read regions'] : []),
     ...(ttlMs === 0 && policy !== 'replace' ? ['decide replacing start'] : []),
   ]
-  return CRASH_POINTS.filter((point) => !never.some((statement) => point.endsWith(statement)))
+  const isAt = (point: string, statements: readonly string[]) =>
+    statements.some((name) => point.endsWith(name))
+  return CRASH_POINTS.filter((point) => !isAt(point, never)).flatMap((point) =>
+    isAt(point, RARE_STATEMENTS) ? [point, point, point, point] : point,
+  )
 }
 
 function drawCrashes(random: RandomStream, points: readonly string[], faultyMs: number): PlannedCrash[] {

@@ -7,6 +7,7 @@ import type { Decision, PlainWrite, TablePort } from '../../../backend/storage/c
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
 import { ALL_REPLICAS } from '../fleet/database/sites.ts'
 import type { SabotagedServer } from '../fleet/fleet-server.ts'
+import { GOOD_LINKS } from '../world/links.ts'
 import { LIVE_BUGS } from './live-bugs.ts'
 import { MOVE_BUGS } from './move-bugs.ts'
 import { decisionBug, type PlantedBug, tableBug, withMethods } from './planted-bug.ts'
@@ -125,7 +126,19 @@ const TABLE_BUGS: readonly PlantedBug[] = [
     ...tableBug('a keep-alive in the last moment is not marked', () => ({
       markKept: async () => ({ kind: 'applied' }),
     })),
-    plan: { rules: { policy: 'resume', ttlMs: 4_000 }, clientsPerUser: 1, clientCount: 18 },
+    // Slow statements and skewed clocks widen the race between a keep-alive and an expiry.
+    plan: {
+      rules: { policy: 'resume', ttlMs: 4_000 },
+      clientsPerUser: 1,
+      clientCount: 18,
+      consistency: 'QUORUM',
+      skewMs: 400,
+      database: { ...HEALTHY_DATABASE, siteLatencyMs: 40, slowShare: 0.03 },
+      links: GOOD_LINKS,
+      requests: {},
+      worldFaults: [],
+      crashes: [],
+    },
   },
   tableBug('derived rows are not repaired', () => ({ readAuthorityPage: async () => ({ rows: [] }) })),
   tableBug('ended sessions stay in the list', (tables) =>
@@ -147,9 +160,6 @@ const TABLE_BUGS: readonly PlantedBug[] = [
   tableBug('a stale look becomes the answer', (tables) => ({
     readSlot: (userId) => tables.readSlot(userId, 'plain'),
     readUserSessions: (userId, ids) => tables.readUserSessions(userId, ids, 'plain'),
-  })),
-  tableBug('a look-up that finds nothing is not repeated', (tables) => ({
-    readPublicRow: (sessionId) => tables.readPublicRow(sessionId, 'plain'),
   })),
 ]
 

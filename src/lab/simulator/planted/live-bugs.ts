@@ -54,6 +54,15 @@ export const LIVE_BUGS: readonly PlantedBug[] = [
   },
   {
     name: 'a late score replaces a newer one',
+    // A score must be stuck on its way to one server while the client sends newer ones to another.
+    plan: {
+      rules: { policy: 'resume', ttlMs: 0 },
+      clientsPerUser: 1,
+      clientCount: 2,
+      worldFaults: ['pause', 'client cut off'],
+      worldFaultEveryMs: 2_000,
+      crashes: [],
+    },
     plant: () => ({
       players: (players) =>
         withMethods(players, {

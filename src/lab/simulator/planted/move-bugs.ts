@@ -83,6 +83,7 @@ export const MOVE_BUGS: readonly PlantedBug[] = [
   },
   {
     name: 'the next move does not wait for the rows of the last one',
+    plan: { consistency: 'QUORUM' },
     plant: () => {
       /** By server and session. */
       const moving = new Set<string>()

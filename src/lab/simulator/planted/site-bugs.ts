@@ -71,6 +71,10 @@ const BUGS: readonly PlantedBug[] = [
       }
     },
   },
+  tableBug('a lookup that misses locally skips the other sites', (tables) => ({
+    readPublicRow: (sessionId) => tables.readPublicRow(sessionId, 'plain'),
+    readOwner: async () => undefined,
+  })),
   tableBug('the owner row is not written', (tables) => ({
     write: async (rows, timestampUs) =>
       writesTo('session_owners', rows) ? undefined : tables.write(rows, timestampUs),
@@ -80,7 +84,20 @@ const BUGS: readonly PlantedBug[] = [
   tableBug('an expiry reads only the local keep-alives', (tables) => ({
     readKeepAlives: (sessionIds) => tables.readKeepAlives(sessionIds, 'plain'),
   })),
+  {
+    ...tableBug('the repair sweep does not check the lists', () => ({
+      readListRows: async ({ status, version }) => ({
+        isInUserList: true,
+        isInActiveList: status === 'active',
+        regionRowVersion: version,
+      }),
+    })),
+    plan: { loss: { atMs: 15_000, site: 'dc1' }, worldFaults: [] },
+  },
 ]
 
 /** Bugs in the LOCAL_QUORUM write path, each of which lets one site decide without the others. */
-export const SITE_BUGS: readonly PlantedBug[] = BUGS.map((bug) => ({ ...bug, plan: DISTANT_SITES }))
+export const SITE_BUGS: readonly PlantedBug[] = BUGS.map((bug) => ({
+  ...bug,
+  plan: { ...DISTANT_SITES, ...bug.plan },
+}))
