@@ -305,7 +305,7 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
     deps.playerTokens &&
     ((token: string) => access.identify({ headers: { authorization: `Bearer ${token}` } }))
   const rateLimiter = new PlayerRateLimiter(runtime)
-  const probe = new RegionProbe({ servers, client: deps.client, runtime })
+  const probe = new RegionProbe({ mesh: discovery, runtime })
   const feeds: LiveFeeds = new LiveFeeds({
     store,
     players,

@@ -117,6 +117,15 @@ export async function openMeshNode(deps: MeshNodeDeps): Promise<Mesh> {
       }
       return [...views.values()]
     },
+    async ping(names) {
+      const to = node
+        .members()
+        .filter(({ name, status }) => names.includes(name) && (status === 'alive' || status === 'suspect'))
+        .map(({ name }) => name)
+      // Servers of the previous version also respond to this query.
+      const responses = node.query(VIEWS_QUERY, undefined, { to, timeoutMs: VIEWS_TIMEOUT_MS })
+      return !(await responses[Symbol.asyncIterator]().next()).done
+    },
     broadcast(text) {
       if (!isOpen) return
       node.broadcast(BROADCAST_NAME, new TextEncoder().encode(text)).catch((error: unknown) => {

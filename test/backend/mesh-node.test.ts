@@ -1,6 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import { createNode } from '../../src/mesh/sdk/create-node.ts'
+import type { AnswerHandler } from '../../src/mesh/sdk/messages.ts'
 import { MemoryHub } from '../../src/mesh/transport/memory.ts'
 import { type Transport, Traffic, type TransportHandler } from '../../src/mesh/transport/transport.ts'
 import { encodeFrame } from '../../src/mesh/wire/frame.ts'
@@ -69,7 +70,7 @@ describe('the mesh node of a server', () => {
     expect(changes).toEqual(['alive', 'suspect', 'dead'])
   })
 
-  it.each([null, { peer: 7 }])('[CON-7] treats the view %j of a member as no response', async (view) => {
+  async function openWithPeer(view: AnswerHandler) {
     const hub = new MemoryHub()
     const clock = new Clock()
     const timers = { monotonicNowMs: () => clock.nowMs, arm: clock.arm }
@@ -87,8 +88,23 @@ describe('the mesh node of a server', () => {
     })
     const options = { name: PEER.name, cluster: 'gamemesh-servers' }
     const peer = await createNode(options, { transport: hub.transport(PEER.address), timers })
-    peer.answer('views', () => view)
+    peer.answer('views', view)
     await peer.join([ADDRESS])
+    return { mesh, clock }
+  }
+
+  it.each([null, { peer: 7 }])('[CON-7] treats the view %j of a member as no response', async (view) => {
+    const { mesh } = await openWithPeer(() => view)
     expect(await mesh.queryViews()).toContainEqual({ name: PEER.name, members: {} })
+  })
+
+  it('[SITE-33] pings the given members, and waits at most 1 s', async () => {
+    let isFrozen = false
+    const { mesh, clock } = await openWithPeer(() => (isFrozen ? new Promise(() => {}) : {}))
+    expect([await mesh.ping(['gone', PEER.name]), await mesh.ping(['gone'])]).toEqual([true, false])
+    isFrozen = true
+    const ping = mesh.ping([PEER.name])
+    clock.play(1_000)
+    expect(await ping).toBe(false)
   })
 })

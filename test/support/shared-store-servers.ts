@@ -23,6 +23,7 @@ export const MESH_OF_ONE: Mesh = {
   members: () => [],
   describe: () => {},
   queryViews: async () => [],
+  ping: async () => false,
   broadcast: () => {},
   join: async () => {},
   close: async () => {},

@@ -61,17 +61,15 @@ export function sessionPageView({ sessions, next }: SessionPage): SessionPageVie
 }
 
 /**
- * Lists the available regions and their player URLs. Servers that registered with a credential take
- * precedence, so that an anonymous registration cannot redirect their region's players.
+ * Lists the available regions and their player URLs. The client sends its token to the nearest URL, so the URLs
+ * of unauthenticated servers are omitted if any server is authenticated, even one that is unavailable.
  */
 export function gameRegionsView(servers: readonly RegionInstance[]): GameRegionsView {
-  const available = servers.filter(({ liveness, draining }) => liveness === 'available' && !draining)
-  const authenticatedRegions = new Set(
-    available.filter(({ isProven }) => isProven).map(({ region }) => region),
-  )
+  const hasAuthenticatedServer = servers.some(({ isProven }) => isProven)
   const urls = new Map<string, string | undefined>()
-  for (const { region, playerUrl, isProven } of available)
-    if (isProven || !authenticatedRegions.has(region)) urls.set(region, urls.get(region) ?? playerUrl)
+  for (const { region, playerUrl, isProven, liveness, draining } of servers)
+    if (liveness === 'available' && !draining)
+      urls.set(region, urls.get(region) ?? (isProven || !hasAuthenticatedServer ? playerUrl : undefined))
   return { regions: [...urls].map(([region, url]) => ({ region, ...(url !== undefined && { url }) })) }
 }
 

@@ -34,6 +34,8 @@ export interface Mesh {
   describe(metadata: ServerMetadata): void
   /** Queries every member, including this one, for its view of the membership. */
   queryViews(): Promise<readonly MeshView[]>
+  /** Resolves with true if any of the members responds within a second. Dead members are not queried. */
+  ping(names: readonly string[]): Promise<boolean>
   /** Sends a message to all members. */
   broadcast(message: string): void
   /** Joins the mesh through any of the addresses. If every address fails, rejects with all of the errors. */

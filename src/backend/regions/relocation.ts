@@ -12,9 +12,9 @@ import type { RegionInstance } from './region.ts'
  * Chooses a new region for a connected player whose region is draining or unavailable, or returns undefined
  * if the session should stay where it is for now.
  *
- * The first choice is the first region in `nearest` that has room. `Evacuation` gives these moves a head start
- * during a drain. Any other move into a region with a session limit is left to `Evacuation`, because the two
- * together could exceed the limit.
+ * The first choice is the first region in `nearest` that this server may fill. Servers do not see each other's
+ * moves, so together they could exceed a session limit. A drain therefore leaves regions that have a limit to
+ * `Evacuation`, and a failover uses them only on the servers that also admit their new sessions.
  */
 export type Relocate = (
   session: Session,
@@ -36,14 +36,13 @@ export function relocateOnMain(placer: Placer, regions: Regions, localRegion: st
       ({ instance, freeSlots }) =>
         instance.region !== region && freeSlots > 0 && placer.isReachable(instance),
     )
-    const nearestServer = nearest.map((name) => findServer(candidates, name, regions)).find(Boolean)
-    const targetServer = nearestServer ?? candidates[0]
+    const allowed = regions.drained.includes(region) ? candidates.filter(isUnlimited) : candidates
+    const targetServer =
+      nearest.map((name) => findServer(allowed, name, regions)).find(Boolean) ?? candidates[0]
     // Prefer the main server to an unauthenticated server, because a move never checks that its target works.
     if (!targetServer?.instance.isProven && localRegion !== undefined && localRegion !== region)
       return localRegion
-    if (!targetServer) return undefined
-    if (!nearestServer && targetServer.freeSlots !== Infinity && regions.drained.includes(region))
-      return undefined
+    if (!targetServer || !allowed.includes(targetServer)) return undefined
     placer.recordStart(targetServer)
     return targetServer.instance.region
   }
@@ -56,22 +55,17 @@ export function relocateOnRegional(
   regions: Regions,
   localRegion: string,
 ): Relocate {
-  const moves = new RecentStarts()
   return async ({ region }, nearest) => {
     const { drained } = regions
-    const { ranked } = place(servers.list(), PLACEMENT_POLICIES.first, { turn: 0 }, moves)
+    const mayUseLocal = !drained.includes(localRegion) && !(admission.isLimited && drained.includes(region))
+    const { ranked } = place(servers.list(), PLACEMENT_POLICIES.first, { turn: 0 }, new RecentStarts())
+    const unlimited = ranked.filter(isUnlimited)
     for (const name of nearest) {
       if (name === region || drained.includes(name)) continue
-      if (name === localRegion) {
-        if (admission.tryReserve()) return name
-        continue
-      }
-      const server = findServer(ranked, name, regions)
-      if (!server) continue
-      moves.add(server.instance, server.siblings)
-      return name
+      if (name === localRegion ? mayUseLocal && admission.tryReserve() : findServer(unlimited, name, regions))
+        return name
     }
-    if (drained.includes(localRegion) || (admission.isLimited && drained.includes(region))) return undefined
+    if (!mayUseLocal) return undefined
     if (admission.tryReserve()) return localRegion
     return regions
       .availableServers()
@@ -79,14 +73,16 @@ export function relocateOnRegional(
   }
 }
 
-/** Returns an authenticated server of the region, if the region is available and has room. */
+function isUnlimited({ freeSlots }: RankedServer): boolean {
+  return freeSlots === Infinity
+}
+
+/** Returns an authenticated server of the region, if the region is available. */
 function findServer(
   ranked: readonly RankedServer[],
   region: string,
   regions: Regions,
 ): RankedServer | undefined {
-  const server = ranked.find(
-    ({ instance, freeSlots }) => instance.region === region && instance.isProven && freeSlots > 0,
-  )
+  const server = ranked.find(({ instance }) => instance.region === region && instance.isProven)
   return server && !regions.isUnavailable(region) ? server : undefined
 }

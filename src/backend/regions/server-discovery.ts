@@ -116,6 +116,10 @@ export class ServerDiscovery {
     return (await this.#mesh?.queryViews()) ?? []
   }
 
+  async ping(names: readonly string[]): Promise<boolean> {
+    return (await this.#mesh?.ping(names)) ?? false
+  }
+
   start(): void {
     const { runtime } = this.#deps
     this.#discoveryDeadlineMs = runtime.monotonicNowMs() + DISCOVERY_TIMEOUT_MS

@@ -221,7 +221,7 @@ describe('a region', () => {
 })
 
 describe('a server that has not proved itself', () => {
-  it('[ACC-11] is named to players only in a region without one that has', async () => {
+  it('[ACC-11] has its URL listed only while no regional server is authenticated', async () => {
     const { app } = newMain()
     for (const region of ['asia', 'eu', 'us']) {
       const unauthenticated = {
@@ -232,16 +232,15 @@ describe('a server that has not proved itself', () => {
       }
       expect((await post(app, '/api/regions/register', unauthenticated)).status).toBe(200)
     }
+    expect((await get(app, '/game/regions')).body).toMatchObject({
+      regions: Array.from({ length: 3 }, () => ({ url: 'https://stranger.example' })),
+    })
     for (const authenticated of [{ region: 'eu', player_url: 'https://eu.example' }, { region: 'us' }]) {
       const headers = { authorization: `Bearer ${credentials.issue('register', authenticated.region)}` }
       await post(app, '/api/regions/register', { ...authenticated, base_url: 'http://localhost:1' }, headers)
     }
     expect((await get(app, '/game/regions')).body).toEqual({
-      regions: [
-        { region: 'asia', url: 'https://stranger.example' },
-        { region: 'eu', url: 'https://eu.example' },
-        { region: 'us' },
-      ],
+      regions: [{ region: 'asia' }, { region: 'eu', url: 'https://eu.example' }, { region: 'us' }],
     })
   })
 

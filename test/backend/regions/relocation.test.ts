@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { KnownServers } from '../../../src/backend/regions/known-servers.ts'
+import type { MeshMember } from '../../../src/backend/regions/mesh-port.ts'
 import { Placer } from '../../../src/backend/regions/placement/placer.ts'
-import type { OutgoingRequest } from '../../../src/backend/regions/ports.ts'
 import { RegionProbe } from '../../../src/backend/regions/region-probe.ts'
 import { relocateOnMain, relocateOnRegional } from '../../../src/backend/regions/relocation.ts'
 import type { Session } from '../../../src/backend/sessions/session.ts'
@@ -20,7 +20,7 @@ const SESSION: Session = {
 
 /** Only eu has a session limit. */
 function createCluster() {
-  const { runtime, advance } = manualRuntime()
+  const { runtime } = manualRuntime()
   const servers = new KnownServers(runtime)
   const add = (region: string, fields = {}) =>
     servers.register({
@@ -34,7 +34,7 @@ function createCluster() {
     })
   for (const region of ['asia', 'sa', 'us']) add(region)
   add('eu', { capacity: 2, activeSessions: 0 })
-  return { runtime, advance, servers, add }
+  return { runtime, servers, add }
 }
 
 describe.each(['main', 'regional'])('a %s server', (role) => {
@@ -54,14 +54,17 @@ describe.each(['main', 'regional'])('a %s server', (role) => {
     return { add, choose: (...nearest: string[]) => relocate(SESSION, nearest, context) }
   }
 
-  it.each([[[]], [['us']]])(
-    '[SITE-34] chooses the nearest region until it is full (drained: %j)',
-    async (drained) => {
-      const { choose } = createRelocation(drained)
-      const next = () => choose('us', 'eu', 'sa', 'asia')
-      expect([await next(), await next(), await next()]).toEqual(['eu', 'eu', 'sa'])
-    },
-  )
+  it('[SITE-34] leaves regions with a limit to the evacuation during a drain', async () => {
+    const { choose } = createRelocation(['us'])
+    expect(await choose('us', 'eu', 'sa', 'asia')).toBe('sa')
+  })
+
+  it('[SITE-34] fails over into a region with a limit only if it admits sessions to that region', async () => {
+    const { choose } = createRelocation()
+    const next = () => choose('us', 'eu', 'sa', 'asia')
+    const expected = role === 'main' ? ['eu', 'eu', 'sa'] : ['sa', 'sa', 'sa']
+    expect([await next(), await next(), await next()]).toEqual(expected)
+  })
 
   it('[SITE-34] skips regions that are unknown, unauthenticated, draining or unavailable', async () => {
     const { choose, add } = createRelocation(['eu'], ['sa'])
@@ -70,34 +73,51 @@ describe.each(['main', 'regional'])('a %s server', (role) => {
   })
 })
 
+it.each([
+  ['a failover uses its free slots', [], ['eu', 'sa']],
+  ['a drain does not', ['us'], ['sa', 'sa']],
+])('[SITE-34] if the local region has a limit, %s', async (_title, drained: string[], expected) => {
+  const { runtime, servers } = createCluster()
+  let freeSlots = 1
+  const admission = { isLimited: true, tryReserve: () => freeSlots-- > 0 }
+  const regions = { drained, isUnavailable: () => false, availableServers: () => [] }
+  const relocate = relocateOnRegional(admission, servers, regions, 'eu')
+  const context = { requestId: 'test', deadline: runtime.deadline(1_000), log: silentLogger }
+  const next = () => relocate(SESSION, ['eu', 'sa'], context)
+  expect([await next(), await next()]).toEqual(expected)
+})
+
 describe('the probe of a region', () => {
-  function createProbe(statusByHost: Record<string, number>) {
-    const { runtime, advance, servers, add } = createCluster()
-    const urls: string[] = []
-    const send = async ({ url, signal }: OutgoingRequest) => {
-      urls.push(url)
-      const status = statusByHost[new URL(url).host]
-      if (status) return { status, headers: {}, body: '' }
-      return new Promise<never>((_resolve, reject) => signal.addEventListener('abort', reject))
+  function createProbe(responding: string[]) {
+    const { runtime, advance } = manualRuntime()
+    const members = ['eu-1', 'eu-2', 'us-1', 'sa-1'].map(
+      (name) =>
+        ({
+          name,
+          status: name === 'sa-1' ? 'left' : 'alive',
+          metadata: { region: name.slice(0, 2) },
+        }) as MeshMember,
+    )
+    const pinged: string[] = []
+    const ping = async (names: readonly string[]) => {
+      pinged.push(...names)
+      return names.some((name) => responding.includes(name))
     }
-    return { probe: new RegionProbe({ servers, client: { send }, runtime }), advance, add, urls }
+    return { probe: new RegionProbe({ mesh: { members: () => members, ping }, runtime }), advance, pinged }
   }
 
-  it('[SITE-33] finds a region silent only if none of its authenticated servers responds', async () => {
-    const { probe, advance, add } = createProbe({ eu2: 200, asia: 502, fake: 200 })
-    add('eu', { instance: 'second', baseUrl: 'http://eu2' })
-    add('us', { instance: 'fake', baseUrl: 'http://fake', isProven: false })
-    const results = Promise.all(['eu', 'us', 'asia', 'mars'].map((region) => probe.isSilent(region)))
-    await advance(1_000)
-    expect(await results).toEqual([false, true, true, false])
+  it('[SITE-33] finds a region silent only if it has servers in the mesh and none responds', async () => {
+    const { probe } = createProbe(['eu-2'])
+    const results = await Promise.all(['eu', 'us', 'sa', 'mars'].map((region) => probe.isSilent(region)))
+    expect(results).toEqual([false, true, false, false])
   })
 
   it('[SITE-33] is shared by all reports for 2 s', async () => {
-    const { probe, advance, urls } = createProbe({ us: 200 })
+    const { probe, advance, pinged } = createProbe(['us-1'])
     for (let report = 0; report < 30; report++) {
       await Promise.all([probe.isSilent('us'), probe.isSilent('us')])
       await advance(100)
     }
-    expect(urls).toEqual(['http://us/health', 'http://us/health'])
+    expect(pinged).toEqual(['us-1', 'us-1'])
   })
 })
