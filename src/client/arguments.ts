@@ -29,16 +29,22 @@ export function checkUrls(urls: unknown): string[] {
 
 /** Returns the normalized URL without a trailing slash. */
 function checkUrl(url: unknown, name: string): string {
-  const parsedUrl = parseUrl(url)
-  check(
+  check(isUrl(url), name, 'start with http:// or https:// and have no credentials, query or fragment')
+  return new URL(url).href.replace(/\/+$/, '')
+}
+
+export function isUrl(url: unknown): url is string {
+  try {
+    const { protocol, href, origin, pathname } = new URL(String(url))
     // `href` differs from `origin + pathname` if the URL has credentials, a query or a fragment.
-    !!parsedUrl &&
-      /^https?:$/.test(parsedUrl.protocol) &&
-      parsedUrl.href === parsedUrl.origin + parsedUrl.pathname,
-    name,
-    'start with http:// or https:// and have no credentials, query or fragment',
-  )
-  return parsedUrl.href.replace(/\/+$/, '')
+    return /^https?:$/.test(protocol) && href === origin + pathname
+  } catch {
+    return false
+  }
+}
+
+export function isRegion(name: unknown): name is string {
+  return matches(name, REGION)
 }
 
 export function checkOptions(options: { readonly signal?: unknown }): void {
@@ -58,7 +64,7 @@ export function checkToken(token: unknown): string {
 
 export function checkStart(userId: unknown, region: unknown): void {
   check(checkUserId(userId, 'userId').trim() !== '', 'userId', 'not be blank')
-  check(region === undefined || matches(region, REGION), 'region', 'be 1 to 32 characters: a-z, 0-9 or -')
+  check(region === undefined || isRegion(region), 'region', 'be 1 to 32 characters: a-z, 0-9 or -')
 }
 
 /** Returns a copy, so that the caller cannot change the list after it is validated. */
@@ -125,14 +131,6 @@ function checkUserId(id: unknown, name: string): string {
     'be a string of 1 to 128 characters without control characters or lone surrogates',
   )
   return id
-}
-
-function parseUrl(url: unknown): URL | undefined {
-  try {
-    return new URL(String(url))
-  } catch {
-    return undefined
-  }
 }
 
 function matches(value: unknown, pattern: RegExp): value is string {

@@ -16,11 +16,11 @@ const PONG_GRACE_MS = 250
 /** How long a silent socket stays open while the client looks for another server. */
 const SILENT_SOCKET_MS = 3_000
 /**
- * A server that is cut off from its store responds to pings, but saves no scores. The client tries another server after
- * this many ticks without a saved score, and then every `UNSAVED_RETRY_TICKS`.
+ * A server that is cut off from its store responds to pings, but saves no scores. The client also sends the score to
+ * other servers after this many ticks without a saved score. The jitter spreads the attempts of a server's players.
  */
-const UNSAVED_TICKS = 5
-const UNSAVED_RETRY_TICKS = 20
+const MIN_UNSAVED_TICKS = 4
+const UNSAVED_JITTER_TICKS = 3
 /** If a connection attempt takes this long, the client also tries the next server. */
 const NEXT_SERVER_AFTER_MS = 1_500
 /** The minimum time between token renewals, including retries after a failed one. */
@@ -54,6 +54,13 @@ interface Link {
   readonly server: Server
   /** The order of regions that this server last received. */
   nearest: string
+  /**
+   * True if the socket was sent a score that the current server has not saved. It replaces the current socket only by
+   * saving that score first, so a store that stalls everywhere causes no switch.
+   */
+  isTrial?: boolean
+  /** The messages that arrived during the trial. */
+  readonly inbox: string[]
   /** The timeout of the connection attempt, or of the ping that is in flight. */
   timer?: Timer | undefined
 }
@@ -63,7 +70,7 @@ interface ConnectionHooks {
   region(): string
   /** Returns the path of the live feed, including the last session version that the client has seen. */
   path(): string
-  hasUnsavedScore(): boolean
+  unsavedScore(): object | undefined
   opened(): void
   message(text: string): void
   /** `atMs` is when the connection stopped working, which can be earlier than now. */
@@ -86,7 +93,7 @@ export class Connection {
   readonly #hooks: ConnectionHooks
   readonly #ticker = setInterval(() => this.#tick(), TICK_MS)
   #link: Link | undefined
-  /** The sockets that are still connecting. The first one to receive a message replaces the current socket. */
+  /** The sockets that are still connecting or on trial. The first one that is ready replaces the current socket. */
   readonly #pending = new Set<Link>()
   /** The servers that were tried since the connection last worked. */
   readonly #tried = new Set<Server>()
@@ -100,6 +107,7 @@ export class Connection {
   #isStable = false
   #idleTicks = 0
   #unsavedTicks = 0
+  readonly #stalledAfterTicks = MIN_UNSAVED_TICKS + Math.floor(Math.random() * UNSAVED_JITTER_TICKS)
   /** When the client sent the ping that is now overdue, or undefined if no ping is overdue. */
   #silentSinceMs: number | undefined
   #renewTokenAtMs = Infinity
@@ -120,6 +128,7 @@ export class Connection {
   }
 
   scoreSaved(): void {
+    if (this.#isStalled) this.#cancelAttempts()
     this.#unsavedTicks = 0
   }
 
@@ -140,8 +149,16 @@ export class Connection {
     closeLink(link)
   }
 
+  get #isResponsive(): boolean {
+    return !!this.#link && this.#silentSinceMs === undefined
+  }
+
+  get #isStalled(): boolean {
+    return this.#isResponsive && this.#unsavedTicks >= this.#stalledAfterTicks
+  }
+
   get #needsServer(): boolean {
-    return !this.#link || this.#silentSinceMs !== undefined
+    return !this.#isResponsive || this.#isStalled
   }
 
   #regionServer(): Server | undefined {
@@ -153,9 +170,10 @@ export class Connection {
   }
 
   #connectToNext(): void {
+    const inUse = [...this.#pending, this.#isStalled ? this.#link : undefined]
     const servers = this.#servers
       .ranked(this.#hooks.region())
-      .filter((server) => ![...this.#pending].some((link) => link.server === server))
+      .filter((server) => !inUse.some((link) => link?.server === server))
     if (servers.every((server) => this.#tried.has(server))) this.#tried.clear()
     const server = servers.find((candidate) => !this.#tried.has(candidate))
     if (!server) return
@@ -178,27 +196,35 @@ export class Connection {
     const query = (nearest && `&nearest=${nearest}`) + report
     const socket = createSocket(server.url.replace(/^http/, 'ws') + this.#hooks.path() + query)
     if (!socket) return false
-    const link: Link = { socket, server, nearest }
+    const link: Link = { socket, server, nearest, inbox: [] }
     link.timer = setTimeout(() => this.#handleClose(link), ATTEMPT_TIMEOUT_MS)
     this.#pending.add(link)
     socket.addEventListener('open', () => {
       this.#sendToken(socket).then(
-        () => socket.send('{"type":"ping"}'),
+        () => {
+          link.isTrial = this.#isStalled
+          socket.send(JSON.stringify(link.isTrial ? this.#hooks.unsavedScore() : { type: 'ping' }))
+        },
         () => this.#handleClose(link, 0),
       )
     })
     socket.addEventListener('message', ({ data }) => {
-      if (this.#pending.has(link)) this.#switchTo(link)
+      link.inbox.push(data)
+      if (this.#pending.has(link) && (!link.isTrial || !this.#isStalled || JSON.parse(data).type === 'saved'))
+        this.#switchTo(link)
       if (link !== this.#link) return
-      if (this.#silentSinceMs !== undefined) {
-        this.#cancelAttempts()
-        server.failedAtMs = undefined
-      }
+      const wasSilent = !this.#isResponsive
       clearTimeout(link.timer)
       link.timer = this.#silentSinceMs = undefined
       this.#idleTicks = 0
-      this.#hooks.message(data)
+      if (wasSilent) {
+        server.failedAtMs = undefined
+        if (!this.#isStalled) this.#cancelAttempts()
+      }
+      for (const text of link.inbox.splice(0)) this.#hooks.message(text)
     })
+    // Node 20 fires no `close` event if the connection is refused.
+    socket.addEventListener('error', () => this.#pending.has(link) && this.#handleClose(link, ABNORMAL))
     socket.addEventListener('close', ({ code }) => this.#handleClose(link, code))
     return true
   }
@@ -212,15 +238,14 @@ export class Connection {
     this.#pending.delete(link)
     this.#cancelAttempts()
     const previous = this.#link
+    if (previous && link.isTrial) markFailed(previous.server)
+    if (previous && this.#needsServer)
+      this.#hooks.dropped(this.#silentSinceMs ?? Date.now() - this.#unsavedTicks * TICK_MS)
     this.#link = link
     closeLink(previous)
-    const isStalled = this.#unsavedTicks >= UNSAVED_TICKS
-    if (previous && (isStalled || this.#silentSinceMs !== undefined))
-      this.#hooks.dropped(this.#silentSinceMs ?? Date.now() - UNSAVED_TICKS * TICK_MS)
     link.server.failedAtMs = this.#silentSinceMs = undefined
     this.#isStable = this.#wasTokenRejected = false
-    // Keep counting after a switch that unsaved scores caused, so that a slow store does not cause a switch every time.
-    if (!isStalled) this.#unsavedTicks = 0
+    this.#unsavedTicks = 0
     this.#hooks.opened()
   }
 
@@ -248,7 +273,9 @@ export class Connection {
     }
     this.#wasTokenRejected = code === UNAUTHORIZED
     // If an open connection breaks, the network may be at fault, so its server gets another chance.
-    if (code === undefined || code === RESTART || (code === ABNORMAL && !wasOpen)) markFailed(link.server)
+    // No server is blamed during a stall, because the store may have stalled everywhere.
+    if (!this.#isStalled && (code === undefined || code === RESTART || (code === ABNORMAL && !wasOpen)))
+      markFailed(link.server)
     const wasStable = wasOpen && this.#isStable
     if (wasOpen) {
       this.#hooks.dropped(this.#silentSinceMs ?? Date.now())
@@ -301,13 +328,16 @@ export class Connection {
     const pingAfterTicks = globalThis.document?.hidden ? HIDDEN_PING_AFTER_TICKS : PING_AFTER_TICKS
     if (++this.#idleTicks >= pingAfterTicks || this.#nearestRegions() !== link.nearest) this.#ping(link)
     if (Date.now() > this.#renewTokenAtMs) this.#sendToken(link.socket).catch(() => {})
-    if (this.#hooks.hasUnsavedScore()) this.#unsavedTicks += 1
-    if (this.#pending.size > 0 || this.#needsServer) return
-    if (this.#unsavedTicks % UNSAVED_RETRY_TICKS === UNSAVED_TICKS) {
-      markFailed(link.server)
-      const other = this.#servers.ranked().find((server) => server !== link.server)
-      if (other) this.#connectTo(other)
-    } else if (Math.random() < RETURN_PROBABILITY) this.moveToRegion()
+    if (
+      this.#hooks.unsavedScore() &&
+      ++this.#unsavedTicks === this.#stalledAfterTicks &&
+      this.#isResponsive
+    ) {
+      this.#resetBackoff()
+      this.#connectToNext()
+    }
+    if (this.#pending.size === 0 && !this.#needsServer && Math.random() < RETURN_PROBABILITY)
+      this.moveToRegion()
   }
 
   async #sendToken(socket: WebSocket): Promise<void> {

@@ -1,4 +1,4 @@
-import { checkToken } from './arguments.ts'
+import { checkToken, isRegion, isUrl } from './arguments.ts'
 import { GamemeshError } from './errors.ts'
 import {
   ATTEMPT_TIMEOUT_MS,
@@ -49,6 +49,8 @@ interface RequestOptions {
 }
 
 const REGIONS_PATH = '/game/regions'
+/** Limits the requests that a faulty server can cause by listing more and more URLs. */
+const MAX_SERVERS = 64
 /** The server accepts latencies for at most this many regions. */
 const MAX_MEASURED_REGIONS = 32
 /** A measurement takes up to four round trips: TCP, TLS and two requests. */
@@ -86,6 +88,7 @@ export class Servers {
   /** True if the main server's placement policy does not go by distance, so the client cannot apply it. */
   #isPlacementCentral = false
   #measuredAtMs = 0
+  #refresh: Promise<void> | undefined
 
   constructor(urls: readonly string[], token: TokenSource | undefined) {
     for (const url of urls) this.add(url)
@@ -116,6 +119,11 @@ export class Servers {
     if (!this.#servers.includes(server)) this.#servers.push(server)
     server.region ??= region
     return server
+  }
+
+  /** Adds a server that another server has named, unless the URL is invalid or the client knows too many. */
+  discover(url: string | undefined, region: string): void {
+    if (isUrl(url) && this.#servers.length < MAX_SERVERS) this.add(url, region)
   }
 
   /**
@@ -158,14 +166,11 @@ export class Servers {
     }, signal)
   }
 
-  /**
-   * Repeats an outdated measurement. It waits for the result only if a server has failed, because that server may
-   * have recovered and be the nearest again.
-   */
+  /** Repeats an outdated measurement. Concurrent calls wait for the same one. */
   async refresh(signal: AbortSignal | undefined): Promise<void> {
-    if (performance.now() - this.#measuredAtMs < MEMORY_MS) return
-    const measurement = withTimeout(MAX_MEASUREMENT_WAIT_MS, this.measure(signal)).catch(() => {})
-    if (this.#servers.some(({ failedAtMs }) => failedAtMs)) await measurement
+    if (performance.now() - this.#measuredAtMs >= MEMORY_MS)
+      this.#refresh = withTimeout(MAX_MEASUREMENT_WAIT_MS, this.measure(signal)).catch(() => {})
+    await this.#refresh
   }
 
   /**
@@ -173,6 +178,7 @@ export class Servers {
    * the nearest region is known, while the other measurements continue. Rejects if no server responds.
    */
   measure(signal: AbortSignal | undefined): Promise<void> {
+    const isRepeat = this.#measuredAtMs > 0
     this.#measuredAtMs = performance.now()
     // The lists are merged, because a server that is starting or cut off knows only some of the regions.
     const listed = new Map<string, Region>()
@@ -191,15 +197,23 @@ export class Servers {
         try {
           const response = await fetchJson<RegionsResponse>(server.url + REGIONS_PATH, {})
           for (const entry of response.regions) {
+            if (!isRegion(entry.region) || (entry.url && !isUrl(entry.url))) continue
             if (!listed.get(entry.region)?.url) listed.set(entry.region, entry)
-            if (entry.url) void probe(this.add(entry.url, entry.region))
+            this.discover(entry.url, entry.region)
           }
+          for (const known of this.#servers) void probe(known)
           this.#listed = listed
-          server.region ??= response.server_region
+          if (isRegion(response.server_region)) server.region ??= response.server_region
           if (!server.region) this.#isPlacementCentral = !!response.central_placement
           // A server that has lost its store still responds here, so a recent failure stands.
           if (performance.now() - (server.failedAtMs ?? 0) > MEMORY_MS) server.failedAtMs = undefined
           listedAtMs ||= performance.now()
+          // The previous latencies are good enough, unless a server is new or may have recovered.
+          if (
+            isRepeat &&
+            !this.#servers.some(({ region, latencyMs, failedAtMs }) => failedAtMs || (region && !latencyMs))
+          )
+            resolve()
           resolveAfter(MAX_MEASUREMENT_WAIT_MS)
           if (server.region || probed.size > 1) server.latencyMs = await roundTripMs(server)
           if (listed.has(server.region ?? '') || !this.regions.some(({ url }) => url))
@@ -219,7 +233,7 @@ export class Servers {
       }
       signal?.throwIfAborted()
       signal?.addEventListener('abort', reject, { signal: done.signal })
-      for (const server of this.#servers) void probe(server)
+      for (const known of this.#servers) void probe(known)
     }).finally(() => done.abort())
   }
 }

@@ -116,7 +116,7 @@ export class GameSession {
     this.#connection = new Connection(servers, {
       region: () => this.region,
       path: () => `/game/sessions/${this.id}/live?after=${this.#state.version ?? 0}`,
-      hasUnsavedScore: () => this.#pendingScore !== undefined,
+      unsavedScore: () => this.#pendingScore,
       opened: () => this.#handleOpen(),
       message: (text) => this.#handleMessage(JSON.parse(text)),
       dropped: (atMs) => {
@@ -266,7 +266,7 @@ export class GameSession {
     this.#state = state
     const { region: to, status } = state
     if (status !== 'active') return this.#markEnded(status)
-    if (state.url) this.#servers.add(state.url, to)
+    this.#servers.discover(state.url, to)
     if (to === from) return
     const causedDisconnect = this.#disconnectedAtMs > 0 && Date.now() - this.#reconnectedAtMs < MOVE_WINDOW_MS
     this.#emit('moved', {

@@ -27,6 +27,12 @@ export class FakeSocket extends EventTarget {
 
   close(): void {}
 
+  /** Resolves after the client has sent its first messages. */
+  async open(): Promise<void> {
+    this.dispatchEvent(new Event('open'))
+    await new Promise(setImmediate)
+  }
+
   /** The first message also completes the client's connection attempt. */
   receive(message: object = { type: 'pong' }): void {
     this.dispatchEvent(Object.assign(new Event('message'), { data: JSON.stringify(message) }))

@@ -1,5 +1,6 @@
 // Which server the client chooses, on real sockets.
 import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals'
+import { mock } from 'node:test'
 import { connect, type Gamemesh, type GameSession, type StartOptions } from '../../src/client/index.ts'
 import { eventually } from '../e2e/gamemesh-process.ts'
 import { StubServer } from './stub-server.ts'
@@ -34,6 +35,7 @@ beforeEach(async () => {
 afterEach(() => {
   for (const session of sessions.splice(0)) session.disconnect()
   for (const server of [main, eu, us]) server.close()
+  mock.timers.reset()
   jest.restoreAllMocks()
 })
 
@@ -47,6 +49,11 @@ async function connectAndMeasure(): Promise<Gamemesh> {
   const mesh = await connect(main.url)
   await eventually('all latencies', () => mesh.regions.every(({ latencyMs }) => latencyMs) || undefined)
   return mesh
+}
+
+function outdateMeasurement(): void {
+  const now = performance.now.bind(performance)
+  jest.spyOn(performance, 'now').mockImplementation(() => now() + 16_000)
 }
 
 describe('connect', () => {
@@ -71,6 +78,30 @@ describe('connect', () => {
     ])
     await start(mesh)
     await eventually('the new order', () => eu.messages.find(({ nearest }) => nearest === 'eu,us'))
+  })
+
+  it('[SITE-30] ignores invalid names and URLs in responses', async () => {
+    us.delayMs = 0
+    regions = [
+      { region: 'BAD NAME', url: us.url },
+      { region: 'sa', url: `${us.url}/?query` },
+      { region: 'eu', url: eu.url },
+    ]
+    main.responses[REGIONS] = () => [200, { regions, server_region: 'BAD NAME' }]
+    const mesh = await connectAndMeasure()
+    expect(mesh.regions.map(({ region }) => region)).toEqual(['eu'])
+    await start(mesh)
+    expect(await eventually('a socket', () => eu.requests.find((line) => line.startsWith('LIVE')))).toMatch(
+      /nearest=eu$/,
+    )
+    expect(us.requests).toEqual([])
+  })
+
+  it('[SITE-30] contacts at most 64 servers', async () => {
+    regions = Array.from({ length: 100 }, (_, index) => ({ region: 'eu', url: `${eu.url}/${index}` }))
+    await connect(main.url)
+    await eventually('the requests', () => eu.requests.length >= 63 || undefined)
+    expect(eu.requests).toHaveLength(63)
   })
 
   it.each([[[]], [['http://game.example', 'game.example']]])('[CLIENT-10] rejects the addresses %j', (urls) =>
@@ -103,8 +134,7 @@ describe('a request', () => {
     expect([eu.keys.length, main.keys.length, eu.requests.includes(EXIT)]).toEqual([1, 0, false])
 
     eu.isFrozen = false
-    const now = performance.now.bind(performance)
-    jest.spyOn(performance, 'now').mockImplementation(() => now() + 16_000)
+    outdateMeasurement()
     expect((await start(mesh)).region).toBe('eu')
   })
 
@@ -124,6 +154,24 @@ describe('a request', () => {
 })
 
 describe('a start', () => {
+  it('[SITE-30] finds a nearer region that was drained during the last measurement', async () => {
+    const drained = regions.splice(1)
+    const mesh = await connectAndMeasure()
+    regions.push(...drained)
+    outdateMeasurement()
+    const started = await Promise.all([start(mesh), start(mesh)])
+    expect(started.map(({ region }) => region)).toEqual(['eu', 'eu'])
+  })
+
+  it('[SITE-30] waits only for the first list of regions if it has no new servers', async () => {
+    const mesh = await connectAndMeasure()
+    us.isFrozen = true
+    outdateMeasurement()
+    // Without timers, a wait for the complete measurement would never end.
+    mock.timers.enable({ apis: ['setTimeout'] })
+    expect((await start(mesh)).region).toBe('eu')
+  })
+
   it('[SITE-32] goes to the requested region, through the main server if necessary', async () => {
     regions.push({ region: 'asia' })
     const mesh = await connect([eu.url, main.url])

@@ -1,5 +1,5 @@
 // How the client notices a silent server, on virtual time.
-import { afterEach, beforeEach, expect, it, jest } from '@jest/globals'
+import { afterEach, beforeEach, describe, expect, it, jest } from '@jest/globals'
 import { mock } from 'node:test'
 import { Servers } from '../../src/client/servers.ts'
 import { GameSession } from '../../src/client/session.ts'
@@ -7,6 +7,9 @@ import { FakeSocket, useFakeSockets } from './fake-socket.ts'
 
 useFakeSockets()
 
+const STATE = { session_id: 'id', user_id: 'ann', region: 'us', status: 'active' } as const
+
+let servers: Servers
 let session: GameSession
 let home: FakeSocket
 let states: string[]
@@ -14,10 +17,10 @@ let states: string[]
 beforeEach(() => {
   mock.timers.enable({ apis: ['setInterval', 'setTimeout', 'Date'], now: 1_000_000 })
   jest.spyOn(Math, 'random').mockReturnValue(0.5)
-  const servers = new Servers([], undefined)
+  servers = new Servers([], undefined)
   for (const [region, latencyMs] of Object.entries({ asia: 150, us: 20, eu: 80 }))
     servers.add(`http://${region}`, region).latencyMs = latencyMs
-  session = new GameSession(servers, { session_id: 'id', user_id: 'ann', region: 'us', status: 'active' })
+  session = new GameSession(servers, STATE)
   home = FakeSocket.newest
   home.receive()
   states = []
@@ -83,15 +86,67 @@ it('[SITE-33] a page whose timers were suspended reads the pong before it blames
   expect(hosts()).toEqual(['us'])
 })
 
-it('[SITE-33] a server that responds to pings but saves no score is left', async () => {
-  session.score(7)
-  await pass(2_600, home)
-  const other = FakeSocket.newest
-  other.receive()
-  await pass(5_000, other)
-  expect(other.sent[0]?.text).toContain('"score":7')
-  expect([hosts(), states]).toEqual([
-    ['us', 'eu'],
-    ['reconnecting', 'live'],
-  ])
+it('[SITE-33] a refused socket that fires only `error`, as in Node 20, does not delay the next server', async () => {
+  await pass(2_600)
+  FakeSocket.newest.dispatchEvent(new Event('error'))
+  await pass(100)
+  expect(hosts()).toEqual(['us', 'eu', 'asia'])
+})
+
+describe('a server that responds to pings but saves no score', () => {
+  const failed = () => servers.ranked().flatMap(({ region, failedAtMs }) => (failedAtMs ? [region] : []))
+
+  /** Waits for the next socket, which opens and responds. */
+  async function nextSocket(ms: number): Promise<FakeSocket> {
+    await pass(ms, home)
+    const socket = FakeSocket.newest
+    await socket.open()
+    socket.receive()
+    return socket
+  }
+
+  it('[SITE-33] is left for the first server that saves the score', async () => {
+    const write = Date.now()
+    session.score(7)
+    await nextSocket(2_600)
+    const asia = await nextSocket(1_700)
+    expect(hosts()).toEqual(['us', 'eu', 'asia'])
+    expect(asia.sent.at(-1)?.text).toContain('"score":7')
+    asia.receive({ type: 'session', version: 2, region: 'asia', status: 'active' })
+    asia.receive({ type: 'saved', write })
+    await pass(20_000, asia)
+    expect([hosts().length, session.region, await session.saved()]).toEqual([3, 'asia', true])
+    expect([states, failed()]).toEqual([
+      ['reconnecting', 'live'],
+      ['us', 'eu'],
+    ])
+  })
+
+  it('[SITE-33] is kept, and no server is blamed, if the store has stalled everywhere', async () => {
+    const write = Date.now()
+    session.score(7)
+    await nextSocket(2_600)
+    await nextSocket(1_700)
+    await pass(4_000, home)
+    home.receive({ type: 'saved', write })
+    const socketCount = FakeSocket.all.length
+    await pass(20_000, home)
+    expect([FakeSocket.all.length, states, failed()]).toEqual([socketCount, [], []])
+  })
+
+  it.each([
+    [0, 2_000],
+    [0.99, 3_000],
+  ])('[SITE-33] causes a search after a random delay (%d: %d ms)', async (random, delayMs) => {
+    session.disconnect()
+    jest.spyOn(Math, 'random').mockReturnValue(random)
+    session = new GameSession(servers, STATE)
+    home = FakeSocket.newest
+    home.receive()
+    session.score(7)
+    await pass(delayMs - 10, home)
+    expect(FakeSocket.newest).toBe(home)
+    await pass(10, home)
+    expect(hosts().at(-1)).toBe('eu')
+  })
 })
