@@ -203,8 +203,8 @@ export class Schema {
           await this.#runtime.sleep(between(random, RETRY_MS / 2, RETRY_MS), deadline.signal)
           if (!deadline.expired) continue
           throw new CassandraStartError(
-            `the schema in keyspace ${this.#keyspace} could not be migrated within ` +
-              `${SCHEMA_TIMEOUT_MS / 1000} s (${describeError(error)}); check the Cassandra log`,
+            `keyspace ${this.#keyspace} could not be opened within ${SCHEMA_TIMEOUT_MS / 1000} s ` +
+              `(${describeError(error)}); check nodetool status and the Cassandra log`,
             { cause: error },
           )
         }
