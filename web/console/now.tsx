@@ -9,6 +9,7 @@ import { callApi, cluster, demo, events } from './connection.ts'
 import { formatTime, strings } from './language.ts'
 import {
   countAliveServers,
+  failoverGuideRegion,
   overviewHeadline,
   totalSessions,
 } from '../../src/backend/console/i18n/headlines.ts'
@@ -37,16 +38,18 @@ export function Now() {
       </div>
       <Stats stats={isPlaying ? statsOfPlayers(played) : statsOfCluster()} />
       <div class="beside">
-        <div class="panel stack">
-          <WorldMap regions={regionsOnMap(played)} players={played?.players ?? []} label={sentence} />
-          {isPlaying && <ResponseTimes demo={played} />}
+        <div class="stack">
+          <div class="panel stack">
+            <WorldMap regions={regionsOnMap(played)} players={played?.players ?? []} label={sentence} />
+            {isPlaying && <ResponseTimes demo={played} />}
+          </div>
+          {!played && <FailoverGuide cluster={known} />}
         </div>
         <div class="stack">
           <section class="panel">
             <h2>{labels.eventsTitle}</h2>
             <EventList />
           </section>
-          {!played && <FailoverGuide cluster={known} />}
           <div class="panel stack">
             <Copyable title={labels.withCurl} text={curlCommand()} />
             <Copyable title={labels.inGame} text={CODE} />
@@ -86,9 +89,8 @@ function DemoButtons({ demo: played }: { readonly demo: DemoState }) {
 }
 
 /** Replaces the demo's buttons. A server could kill containers only with access to the Docker socket, which is root access. */
-function FailoverGuide({ cluster: { regions, server } }: { readonly cluster: Cluster }) {
-  // Killing the region that serves this page would disconnect the page.
-  const region = regions.find((one) => one.region !== server.region)?.region
+function FailoverGuide({ cluster: known }: { readonly cluster: Cluster }) {
+  const region = failoverGuideRegion(known, events.value)
   if (region === undefined) return null
   return (
     <section class="panel stack">
@@ -131,11 +133,13 @@ function statsOfCluster(): Stat[] {
   const known = cluster.value
   if (!known) return []
   const { regions, servers } = known
-  const up = regions.filter(({ status }) => status !== 'away').length
+  // An unavailable region's last count includes sessions that have since moved, which would be counted twice.
+  const available = regions.filter(({ status }) => status !== 'away')
+  const up = available.length
   return [
     {
       name: stats.sessions,
-      value: totalSessions(regions)?.toLocaleString(strings.locale) ?? '-',
+      value: totalSessions(available)?.toLocaleString(strings.locale) ?? '-',
     },
     {
       name: stats.regions,

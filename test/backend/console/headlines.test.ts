@@ -1,7 +1,11 @@
 import { describe, expect, it } from '@jest/globals'
 import type { Cluster, ConsoleEvent, DemoPlayer, DemoState } from '../../../src/backend/console/state.ts'
 import { NO_DEMO } from '../../../src/backend/supervisor-link.ts'
-import { meshHeadline, overviewHeadline } from '../../../src/backend/console/i18n/headlines.ts'
+import {
+  failoverGuideRegion,
+  meshHeadline,
+  overviewHeadline,
+} from '../../../src/backend/console/i18n/headlines.ts'
 import { RUSSIAN } from '../../../src/backend/console/i18n/messages.ru.ts'
 import { ENGLISH } from '../../../src/backend/console/i18n/messages.ts'
 
@@ -150,5 +154,19 @@ describe('the words of the console', () => {
           : []
     const others = collectStrings(RUSSIAN).filter((text) => !/[а-я]/i.test(text))
     expect(others).toEqual(['ru', '-', 'API'])
+  })
+})
+
+describe('the failover guide', () => {
+  const euFailed: ConsoleEvent[] = [{ kind: 'away', region: 'eu', atMs: 1 }]
+
+  it('[CON-12] names a region other than the one that serves the page', () => {
+    expect(failoverGuideRegion(CLUSTER, [])).toBe('eu')
+    const atEu: Cluster = { ...CLUSTER, server: { ...CLUSTER.server, region: 'eu', role: 'regional' } }
+    expect(failoverGuideRegion(atEu, euFailed)).toBe('us')
+  })
+
+  it('[CON-12] keeps naming a failed region that the cluster no longer lists', () => {
+    expect(failoverGuideRegion({ ...CLUSTER, regions: [region('us')] }, euFailed)).toBe('eu')
   })
 })

@@ -1,4 +1,4 @@
-import type { Cluster, ConsoleRegion, DemoState } from '../state.ts'
+import type { Cluster, ConsoleEvent, ConsoleRegion, DemoState } from '../state.ts'
 import type { MeshView } from '../../regions/mesh-port.ts'
 import type { Messages } from './messages.ts'
 
@@ -32,6 +32,24 @@ export function overviewHeadline(
 export function totalSessions(regions: readonly ConsoleRegion[]): number | undefined {
   const sessionCounts = regions.flatMap(({ sessions }) => sessions ?? [])
   return sessionCounts.length === 0 ? undefined : sessionCounts.reduce((sum, count) => sum + count, 0)
+}
+
+/**
+ * Returns the region to name in the commands that kill and restart one. A region that has failed takes
+ * precedence, and it is taken from the events because it soon drops out of the cluster's list.
+ */
+export function failoverGuideRegion(
+  { regions, server }: Cluster,
+  events: readonly ConsoleEvent[],
+): string | undefined {
+  const isRunning = (name: string) =>
+    regions.some(({ region, status }) => region === name && status !== 'away')
+  const failed = events.flatMap((event) => (event.kind === 'away' ? event.region : []))
+  return (
+    failed.findLast((region) => !isRunning(region)) ??
+    // Killing the region that serves the page would disconnect the page.
+    regions.find(({ region }) => region !== server.region)?.region
+  )
 }
 
 function outageHeadline({ down, players, kill }: DemoState, messages: Messages['now']): string {
