@@ -32,7 +32,7 @@ COPY --from=build /app/dist ./dist
 USER node
 EXPOSE 8080
 # Uses only Bash built-ins, because the image has no curl and starting Node costs more CPU than an idle server does.
-HEALTHCHECK --interval=5s --timeout=5s --start-period=60s --retries=3 \
+HEALTHCHECK --interval=10s --timeout=5s --start-period=60s --retries=3 \
   CMD ["bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/${PORT:-8080} && printf 'GET /health HTTP/1.1\\r\\nHost: localhost\\r\\nConnection: close\\r\\n\\r\\n' >&3 && mapfile -u 3 lines && [[ ${lines[0]} == 'HTTP/1.1 200 '* ]]"]
 ENTRYPOINT ["gamemesh"]
 CMD ["serve"]

@@ -103,9 +103,9 @@ services:
     healthcheck:
       # Cassandra opens the CQL port when it is ready for queries. cqlsh would start Python for every check.
       test: ["CMD", "bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/9042"]
-      interval: 5s
+      interval: 10s
       timeout: 5s
-      retries: 24
+      retries: 12
       start_period: 2m
 
   main:
