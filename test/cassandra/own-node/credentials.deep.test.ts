@@ -141,7 +141,7 @@ describe('a Cassandra that asks for credentials', () => {
 
   it('[CAS-27] without credentials a start fails at once, naming the variables to set', async () => {
     const message = await rejectionOf(open({}))
-    expect(message).toMatch(/^Cassandra at 127\.0\.0\.1:\d+ /)
+    expect(message).toMatch(/^Cassandra at \S+:\d+ /)
     expect(message).toContain('CASSANDRA_USERNAME and CASSANDRA_PASSWORD')
     expect(message).not.toContain('\n')
   })

@@ -4,7 +4,7 @@ import type { ClusterAddresses } from './java/ports.ts'
 export interface CassandraCluster {
   /** `host:port`, as in `CASSANDRA_HOSTS`. */
   readonly hosts: readonly string[]
-  /** The nodes, where they can be killed and started again one by one; else none. */
+  /** The nodes that tests can kill and restart. Empty for an external cluster. */
   readonly nodes: readonly ClusterNode[]
   /** Runs a shell script on the first node, as its administrator would. Only if `nodetool` was requested. */
   readonly shell?: (script: string) => Promise<string>
