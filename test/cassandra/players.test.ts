@@ -39,6 +39,7 @@ interface Statement {
   readonly isRead: boolean
   /** False if the statement has to wait for another site. */
   readonly isLocal: boolean
+  readonly isQuorum: boolean
 }
 type Intercept = (statement: Statement, send: () => Promise<unknown>) => Promise<unknown>
 
@@ -51,7 +52,10 @@ function server(intercept: Intercept = (_, send) => send(), forWrites = connecti
       const isLocal = consistency === cassandra.types.consistencies.localQuorum
       const isRead = String(args[0]).startsWith('SELECT')
       const { client } = isRead ? connection : forWrites
-      return intercept({ isRead, isLocal }, () => Reflect.apply(client[method], client, args))
+      return intercept(
+        { isRead, isLocal, isQuorum: consistency === cassandra.types.consistencies.quorum },
+        () => Reflect.apply(client[method], client, args),
+      )
     }
   let skippedMs = 0
   const store = new CassandraPlayerStore({
@@ -167,6 +171,14 @@ describe('writes from several sites', () => {
     })
     await counted.write('fast', 2n, numbered(1))
     expect(crossSite).toBe(2)
+  })
+
+  it('[PLAYER-9] a write and its retry do not wait for a QUORUM read that went to a silent site', async () => {
+    const store = server(({ isRead, isQuorum }, send) =>
+      isRead && isQuorum ? new Promise(() => {}) : send(),
+    )
+    expect(await store.write('hedged', 5n, numbered(1))).toMatchObject({ score: 5n })
+    expect(await store.write('hedged', 5n, numbered(1))).toMatchObject({ score: 5n })
   })
 
   it('[PLAYER-4] a player’s row does not grow with the number of sessions', async () => {

@@ -32,10 +32,13 @@ import {
   type StateColumn,
   stateCopy,
 } from './player-tables.ts'
+import type { ReadLevel } from './table-port.ts'
 import { UserQueue } from './user-queue.ts'
 
 const PLAYERS_PER_READ = 25
 const READ_CONCURRENCY = 8
+/** How far a read may fall behind the write that it accompanies before it is hedged. */
+const HEDGE_AFTER_MS = 300
 
 interface PlayerStoreDeps {
   readonly client: cassandra.Client
@@ -93,10 +96,7 @@ export class CassandraPlayerStore implements PlayerStore {
 
     const expected = mergeCells(local, cellsOfWrite(write, decided.state.timestamp))
     const entry = await this.#addEntry(id, expected, call)
-    const [copy, latest] = await Promise.all([
-      this.#saveCells(id, expected, local, call),
-      this.#readRow(id, 'quorum', call),
-    ])
+    const [copy, latest] = await this.#readDuring(this.#saveCells(id, expected, local, call), id, call)
     const current = await this.#readIfDiscarded(id, write, known, call)
     if (current) return this.#saveMerged(id, current, current, call)
     const merged = mergeCells(expected, latest)
@@ -130,9 +130,32 @@ export class CassandraPlayerStore implements PlayerStore {
 
   /** An ignored write acknowledges what the local read found, which may not have reached a quorum yet. */
   async #ensureDurable(id: string, local: PlayerRow, call: Call): Promise<StoredPlayer> {
-    const latest = await this.#readRow(id, 'quorum', call)
+    const { storedCells, updatedAt, stateColumn } = local
+    const change = { put: storedCells, remove: [], updatedAt, stateColumn }
+    const [, latest] = await this.#readDuring(
+      call.write(() => this.#tables.changeRow(id, change)),
+      id,
+      call,
+    )
     const merged = mergeCells(latest, local)
     return isSamePlayer(merged, latest) ? existingPlayer(merged) : this.#saveMerged(id, merged, latest, call)
+  }
+
+  /**
+   * Reads the row from a majority while `write` is in flight. Cassandra sends a QUORUM read to only some replicas,
+   * so the read stalls if their site goes silent. A SERIAL read costs more, but goes to all replicas, as a write does.
+   */
+  async #readDuring<T>(write: Promise<T>, id: string, call: Call): Promise<[T, PlayerRow]> {
+    const done = new AbortController()
+    const read = this.#readRow(id, 'quorum', call)
+    const hedge = write
+      .then(() => this.#runtime.sleep(HEDGE_AFTER_MS, done.signal))
+      .then(() => (done.signal.aborted ? read : this.#readRow(id, 'serial', call)))
+    try {
+      return await Promise.all([write, Promise.race([read, hedge])])
+    } finally {
+      done.abort()
+    }
   }
 
   /**
@@ -177,7 +200,7 @@ export class CassandraPlayerStore implements PlayerStore {
     }
   }
 
-  async #readRow(id: string, level: 'plain' | 'quorum', call: Call): Promise<PlayerRow> {
+  async #readRow(id: string, level: ReadLevel, call: Call): Promise<PlayerRow> {
     return (await call.read(() => this.#tables.readRows([id], level))).get(id) ?? NO_ROW
   }
 

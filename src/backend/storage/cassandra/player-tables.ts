@@ -14,6 +14,7 @@ import {
 import { parseStoredPlayer, serializePlayer, type StoredPlayer } from '../../players/player-store.ts'
 import { toUnavailableError } from './driver-errors.ts'
 import type { ConsistencyLevels } from './levels.ts'
+import type { ReadLevel } from './table-port.ts'
 
 /** The shard count must never change, because it determines the partition of every stored row. */
 export const SHARDS = 16
@@ -76,7 +77,7 @@ export class PlayerTables {
     this.#cql = statements(keyspace)
   }
 
-  async readRows(ids: readonly string[], level: 'plain' | 'quorum'): Promise<Map<string, PlayerRow>> {
+  async readRows(ids: readonly string[], level: ReadLevel): Promise<Map<string, PlayerRow>> {
     return parseRows(await this.#execute(this.#cql.readPlayers, [[...ids]], this.#levels.read(level)))
   }
 
