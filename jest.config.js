@@ -11,8 +11,18 @@ const NOT_DEEP = String.raw`(?<!\.deep)\.test\.ts$`
 /**
  * The tests that need a service, as patterns relative to `test/`. A file belongs to the first project that matches it. Jest runs a
  * project's `globalSetup` only if one of its files is selected.
+ *
+ * The site tests measure real failovers, so they run in a separate phase, in which only low-priority simulations share the machine.
  */
 const PROJECTS = [
+  { name: 'sites', pattern: 'cassandra/own-cluster/sites', setup: 'check-own-cluster.ts', phase: 'sites' },
+  {
+    name: 'simulations',
+    pattern: `lab/simulator/.*${DEEP}`,
+    setup: 'global-setup.ts',
+    phase: 'sites',
+    setupFiles: [`${SUPPORT}/lower-priority.ts`],
+  },
   { name: 'own-node', pattern: 'cassandra/own-node/', setup: 'check-own-node.ts' },
   { name: 'own-cluster', pattern: 'cassandra/own-cluster/', setup: 'check-own-cluster.ts' },
   {
@@ -34,11 +44,12 @@ function createConfig(ignored, extraWorkers) {
     globalTeardown: `${SUPPORT}/global-teardown.ts`,
     testSequencer: `${SUPPORT}/sequencer.js`,
     reporters: ['default', `${SUPPORT}/count-reporter.ts`, `${SUPPORT}/hang-reporter.ts`],
-    projects: PROJECTS.map(({ name, pattern, setup }, index) => ({
+    projects: PROJECTS.map(({ name, pattern, setup, phase = 'main', setupFiles = [] }, index) => ({
       displayName: name,
       rootDir: import.meta.dirname,
       // Runs test files in ordinary Node processes, which strip types themselves and load each module only once.
-      runner: ['jest-light-runner', { runtime: 'child_process' }],
+      // Jest runs projects with different runner options one after the other.
+      runner: ['jest-light-runner', { runtime: 'child_process', phase }],
       transform: {},
       testRegex: String.raw`${testFolder}(?=${pattern}).*\.test\.ts$`,
       testPathIgnorePatterns: [
@@ -46,7 +57,7 @@ function createConfig(ignored, extraWorkers) {
         ...PROJECTS.slice(0, index).map((other) => testFolder + other.pattern),
       ],
       globalSetup: `${SUPPORT}/${setup}`,
-      setupFiles: [`${SUPPORT}/setup-worker.ts`],
+      setupFiles: [`${SUPPORT}/setup-worker.ts`, ...setupFiles],
     })),
   }
 }
