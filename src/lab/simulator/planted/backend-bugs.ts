@@ -86,10 +86,19 @@ const DECISION_BUGS: readonly PlantedBug[] = [
       database: { ...HEALTHY_DATABASE, decisions: { 'unknown, applied late': 0.3 }, latestMs: 20_000 },
     },
   },
-  decisionBug('the id of the operation is forgotten', (decision, tables) => {
-    const { startedBy: _, endedBy: __, ...to } = decision.to
-    return tables.decide({ ...decision, to })
-  }),
+  {
+    ...decisionBug('the id of the operation is forgotten', (decision, tables) => {
+      const { startedBy: _, endedBy: __, ...to } = decision.to
+      return tables.decide({ ...decision, to })
+    }),
+    plan: {
+      rules: { policy: 'replace', ttlMs: 0 },
+      database: { ...HEALTHY_DATABASE, decisions: { 'unknown, applied': 0.3 } },
+      requests: {},
+      worldFaults: [],
+      crashes: [],
+    },
+  },
   decisionBug('an expired session ends when it is noticed', (decision, tables, { runtime }) => {
     const { session } = decision.to
     if (session.status !== 'expired') return tables.decide(decision)
