@@ -3,7 +3,7 @@ import cassandra from 'cassandra-driver'
 import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
 import { recordingLogger } from '../../support/recording-logger.ts'
 import { start, until } from './play.ts'
-import { hostIn, nodeIn, open } from './three-data-centers.ts'
+import { open, rig } from './shared-rig.ts'
 
 const { quorum, localQuorum } = cassandra.types.consistencies
 
@@ -21,11 +21,11 @@ async function commitLevel(store: SessionStore): Promise<number | undefined> {
 
 export function commitLevelTests(): void {
   it('[SITE-20] is LOCAL_QUORUM only while every node is up and has safe settings', async () => {
-    const us = nodeIn('us')
+    const us = rig.node('us')
     const stores: SessionStore[] = []
     const openInEu = async () => {
       const { log, lines } = recordingLogger()
-      const store = await open({ contactPoints: [hostIn('eu')], consistency: 'LOCAL_QUORUM' }, log)
+      const store = await open({ contactPoints: [rig.node('eu').host], consistency: 'LOCAL_QUORUM' }, log)
       stores.push(store)
       return { store, log: lines.filter((line) => !line.includes('"debug"')).join('\n') }
     }
@@ -36,14 +36,14 @@ export function commitLevelTests(): void {
 
       await us.kill()
       const duringOutage = await openInEu()
-      expect(duringOutage.log).toContain(`${hostIn('us')} (us) did not respond`)
+      expect(duringOutage.log).toContain(`${us.host} (us) did not respond`)
       expect(await commitLevel(duringOutage.store)).toBe(quorum)
       expect(await commitLevel(store)).toBe(quorum)
 
       await us.start({ paxos_state_purging: 'gc_grace' })
       await until('a new store reads the new settings', async () => {
         const afterRestart = await openInEu()
-        return afterRestart.log.includes(`paxos_state_purging is gc_grace on Cassandra node ${hostIn('us')}`)
+        return afterRestart.log.includes(`paxos_state_purging is gc_grace on Cassandra node ${us.host}`)
       })
       for (const each of stores) expect(await commitLevel(each)).toBe(quorum)
 

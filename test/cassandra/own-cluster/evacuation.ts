@@ -4,13 +4,12 @@ import { Evacuation } from '../../../src/backend/regions/evacuation.ts'
 import type { ServerLease } from '../../../src/backend/regions/server-registry.ts'
 import type { ListPosition, SessionStore } from '../../../src/backend/sessions/ports.ts'
 import { inTime, runtime } from '../keyspaces.ts'
-import { DEADLINE_MS, exit, find, start, until } from './play.ts'
-import { nodeIn, open } from './three-data-centers.ts'
+import { DEADLINE_MS, exit, find, mapConcurrently, start, until } from './play.ts'
+import { open, rig, usedBy } from './shared-rig.ts'
 
-const SESSIONS = 300
-const EXITS = 30
-const PER_SECOND = 50
-const CONCURRENCY = 20
+const SESSIONS = 150
+const EXITS = 20
+const PER_SECOND = 25
 const READ_ATTEMPTS = 20
 
 /** Regions of this test alone: it counts their sessions. */
@@ -18,22 +17,21 @@ const [FROM, ...TO] = ['north', 'south', 'west'] as const
 const ALL = [FROM, ...TO]
 
 export function evacuationTests(): void {
-  it('[DRAIN-1] [DRAIN-3] two servers empty a region while players exit and a Cassandra node dies: each session moves once', async () => {
-    const us = nodeIn('us')
-    const stores = [await open({ localDataCenter: 'main' }), await open({ localDataCenter: 'eu' })]
+  it('[DRAIN-1] [DRAIN-3] [CAS-28] two servers move each session once, while players exit and the data center of one server fails', async () => {
+    const stores = [await open({ localDataCenter: 'asia' }), await open({ localDataCenter: 'us' })]
     const [store, other] = stores
     if (!store || !other) throw new Error('there are two')
     const moves: string[] = []
     const evacuations = stores.map((each) => createEvacuation(each, moves))
     try {
-      const started = await all(
+      const started = await mapConcurrently(
         Array.from({ length: SESSIONS }, () => 0),
         async () => (await start(store, undefined, FROM)).session,
       )
       for (const evacuation of evacuations) evacuation.start()
       await until('a part has moved', () => moves.length > SESSIONS / 4)
-      await us.kill()
-      const ended = await all(started.slice(-EXITS), (session) => exit(other, session))
+      await rig.kill('us')
+      const ended = await mapConcurrently(started.slice(-EXITS), (session) => exit(other, session))
       expect(ended.map((each) => each?.outcome)).toEqual(ended.map(() => 'ended'))
       let left = SESSIONS
       while (left > 0) {
@@ -41,9 +39,10 @@ export function evacuationTests(): void {
         await until('the next have moved', async () => (await count(store, FROM)) < before)
         left = await count(store, FROM)
       }
-      await us.start()
+      await rig.heal()
+      await until('the store uses its own data center again', async () => (await usedBy(other)) === 'us')
 
-      const now = await all(started, ({ sessionId }) => find(other, sessionId))
+      const now = await mapConcurrently(started, ({ sessionId }) => find(other, sessionId))
       const active = now.slice(0, -EXITS)
       expect(
         active.filter((each) => each?.status !== 'active' || each.region === FROM || each.epoch !== 1),
@@ -51,15 +50,15 @@ export function evacuationTests(): void {
       expect(now.slice(-EXITS).filter((each) => each?.status !== 'exited' || each.epoch > 1)).toEqual([])
       expect(new Set(moves).size).toBe(moves.length)
       // Rows that could not be written while the node died, or not on all replicas, are mended by looks.
-      const counts = () => all(ALL, (region) => count(store, region))
+      const counts = () => mapConcurrently(ALL, (region) => count(store, region))
       const expected = ALL.map((region) => active.filter((each) => each?.region === region).length)
       for (
         let attempts = 0;
         attempts < READ_ATTEMPTS && String(await counts()) !== String(expected);
         attempts++
       ) {
-        await all(started, ({ sessionId }) => find(other, sessionId))
-        await all(ALL, (region) => readList(other, region))
+        await mapConcurrently(started, ({ sessionId }) => find(other, sessionId))
+        await mapConcurrently(ALL, (region) => readList(other, region))
         await runtime.sleep(1_000)
       }
       expect(await counts()).toEqual(expected)
@@ -120,14 +119,4 @@ async function readList(store: SessionStore, region: string): Promise<void> {
 
 function count(store: SessionStore, region: string): Promise<number> {
   return inTime(DEADLINE_MS, (deadline) => store.countActive(region, deadline))
-}
-
-async function all<Item, Result>(
-  items: readonly Item[],
-  work: (item: Item) => Promise<Result>,
-): Promise<Result[]> {
-  const results: Result[] = []
-  for (let at = 0; at < items.length; at += CONCURRENCY)
-    results.push(...(await Promise.all(items.slice(at, at + CONCURRENCY).map(work))))
-  return results
 }

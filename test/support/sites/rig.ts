@@ -3,6 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import cassandra from 'cassandra-driver'
 import { operator } from '../../cassandra/operator.ts'
 import type { CassandraCluster, ClusterNode } from '../cassandra/cluster.ts'
 import { ownCassandra, TEST_FOLDER } from '../cassandra/own.ts'
@@ -20,6 +21,8 @@ export type Env = Readonly<Record<string, string>>
 const ENTRY = join(import.meta.dirname, '../../../dist/cli/main.js')
 const WAIT_MS = 120_000
 const POLL_MS = 100
+const READ_FROM_THREE_REPLICAS =
+  "SELECT * FROM system_distributed.view_build_status WHERE keyspace_name = 'none' AND view_name = 'none'"
 
 /** The settings that docs/multi-region.md recommends, and Cassandra's default snitch behavior, which prefers the nearest replica. */
 const NODE_SETTINGS = {
@@ -134,6 +137,7 @@ export class Rig {
     for (const server of this.#servers.values()) server.child.kill('SIGCONT')
     await Promise.all([...this.#killed].map((site) => this.node(site).start()))
     this.#killed.clear()
+    await this.#waitForNodes()
     const killed = [...this.#servers].filter(([, server]) => !server.isRunning)
     await Promise.all(killed.map(([name]) => this.startServer(name)))
     await this.#waitForRegions()
@@ -163,7 +167,25 @@ export class Rig {
       settings: NODE_SETTINGS,
       folder: this.folder,
     })
-    await (await operator(this.#cluster.hosts)).shutdown()
+    await this.#waitForNodes()
+  }
+
+  /** A read at ALL succeeds only if its coordinator considers every node to be up. */
+  async #waitForNodes(): Promise<void> {
+    const client = await operator(SITES.map((site) => this.node(site).host))
+    try {
+      for (const host of client.hosts.values())
+        await waitUntil(`Cassandra in ${host.datacenter} reaches every site`, () =>
+          client
+            .execute(READ_FROM_THREE_REPLICAS, [], { host, consistency: cassandra.types.consistencies.all })
+            .then(
+              () => true,
+              () => false,
+            ),
+        )
+    } finally {
+      await client.shutdown()
+    }
   }
 
   #defaultEnv(name: ServerName): Env {

@@ -1,0 +1,103 @@
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
+import { median } from '../../../bench/statistics.ts'
+import type { Site } from '../../support/sites/addresses.ts'
+import { type Outage, recoveryMs, runOutage, type Scenario } from './outage.ts'
+import { rig } from './shared-rig.ts'
+
+/** The target is 6 s, and the log shows the measured time. This bound also holds on a busy machine. */
+const MAX_RECOVERY_MS = 9_500
+
+const SCENARIOS: readonly (readonly [string, Scenario])[] = [
+  ["main's site is cut off", { fault: 'cutOff', lost: 'eu', nearest: 'us' }],
+  ['us is frozen', { fault: 'freeze', lost: 'us', nearest: 'eu' }],
+  ["main's site is killed", { fault: 'kill', lost: 'eu', nearest: 'us' }],
+]
+
+export function siteLossTests(): void {
+  beforeAll(() => rig.startServers())
+  afterAll(() => rig.stopServers())
+
+  describe.each(SCENARIOS)('when %s', (title, scenario) => {
+    const { lost, nearest } = scenario
+    let outage: Outage
+
+    beforeAll(async () => {
+      outage = await runOutage(rig, scenario)
+      console.log(summarize(title, lost, outage))
+    })
+    afterAll(() => rig.heal())
+
+    it('[LOSS-1] both remaining sites return every acknowledged start and exit', () => {
+      expect(wrongLookups(outage)).toEqual([])
+    })
+
+    it('[LOSS-2] new players can connect from everywhere', () => {
+      expect(outage.visits.filter(({ error }) => error)).toEqual([])
+      expect(newVisits(outage).length).toBeGreaterThan(0)
+    })
+
+    it(`[LOSS-3] its players continue in ${nearest}, and the other players stay where they are`, () => {
+      const { residents, lostAtMs } = outage
+      expect(
+        residents.map(({ site, region, ended, scores }) => ({
+          site,
+          region,
+          ended,
+          isPlaying: recoveryMs(scores, lostAtMs) < Infinity,
+        })),
+      ).toEqual(
+        residents.map(({ site }) => ({ site, region: site === lost ? nearest : site, isPlaying: true })),
+      )
+      expect(median(recoveryTimes(outage, lost))).toBeLessThan(MAX_RECOVERY_MS)
+    })
+
+    it('[LOSS-1] it never reports a session as active that was exited at another site', () => {
+      const { during, after } = outage.exitedElsewhere
+      expect(during.filter((found) => !found.startsWith('5'))).toEqual([])
+      expect(new Set(after)).toEqual(new Set(['exited']))
+    })
+
+    it('[LOSS-4] a user who starts at all three sites gets one session', () => {
+      expect(outage.races.filter((ids) => new Set(ids).size !== 1 || ids.includes('none'))).toEqual([])
+    })
+
+    it('[LOSS-5] a server that starts during the outage serves requests', () => {
+      expect(outage.startAtNewServer).toMatchObject({ status: 201 })
+    })
+  })
+}
+
+function wrongLookups({ lookups }: Outage): Outage['lookups'] {
+  return lookups.filter(({ status, found }) => !(status ? [status] : ['active', 'exited']).includes(found))
+}
+
+function newVisits({ visits, lostAtMs }: Outage): Outage['visits'] {
+  return visits.filter(({ beganAtMs }) => beganAtMs > lostAtMs)
+}
+
+function recoveryTimes({ residents, lostAtMs }: Outage, lost: Site): number[] {
+  return residents.filter(({ site }) => site === lost).map(({ scores }) => recoveryMs(scores, lostAtMs))
+}
+
+function summarize(title: string, lost: Site, outage: Outage): string {
+  const { lookups, residents, lostAtMs, races, exitedElsewhere } = outage
+  const range = (values: number[]) =>
+    `${(Math.min(...values) / 1_000).toFixed(1)} to ${(Math.max(...values) / 1_000).toFixed(1)} s`
+  const count = <T>(items: readonly T[], predicate: (item: T) => unknown) =>
+    `${items.filter(predicate).length} of ${items.length}`
+  const wrongIds = new Set(wrongLookups(outage).map(({ sessionId }) => sessionId))
+  const sessionIds = [...new Set(lookups.map(({ sessionId }) => sessionId))]
+  const visits = newVisits(outage)
+  const displaced = residents.filter(({ site }) => site === lost)
+  const otherScores = residents.flatMap(({ site, scores }) => (site === lost ? [] : scores))
+  return [
+    `When ${title}:`,
+    `${count(sessionIds, (id) => !wrongIds.has(id))} acknowledged sessions were correct at both remaining sites`,
+    `${count(visits, ({ error }) => !error)} new players connected, in ${range(visits.map(({ beganAtMs, liveAtMs = Infinity }) => liveAtMs - beganAtMs))}`,
+    `its players saved scores again after ${range(recoveryTimes(outage, lost))} (target: 6 s)`,
+    `their sessions moved to ${[...new Set(displaced.map(({ region }) => region))].join(' and ')} after ${range(displaced.map(({ movedAtMs = Infinity }) => movedAtMs - lostAtMs))}`,
+    `the other players' scores were saved in ${range(otherScores.map(({ sentAtMs, savedAtMs }) => savedAtMs - sentAtMs))}`,
+    `${count(races, (ids) => new Set(ids).size > 1)} racing users got two sessions`,
+    `${count([...exitedElsewhere.during, ...exitedElsewhere.after], (found) => found === 'active')} lookups at the lost site reported an exited session as active`,
+  ].join('\n  ')
+}

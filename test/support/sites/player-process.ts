@@ -1,0 +1,127 @@
+// The players who live near one site, each with a real SDK client. `players.ts` starts this process and calls its commands.
+import { randomUUID } from 'node:crypto'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Agent, setGlobalDispatcher } from 'undici'
+import { errorMessage } from '../../../src/base/errors.ts'
+import { connect, type GameSession } from '../../../src/client/index.ts'
+
+const SCORE_INTERVAL_MS = 250
+const VISIT_INTERVAL_MS = 1_000
+const JOIN_CONCURRENCY = 20
+const LIVE_TIMEOUT_MS = 60_000
+
+/** A player who stays connected. All times are from `Date.now()`, which the processes share. */
+export interface Resident {
+  readonly sessionId: string
+  region: string
+  movedAtMs?: number
+  /** The reason from the SDK's `ended` event. */
+  ended?: string
+  readonly scores: { readonly sentAtMs: number; readonly savedAtMs: number }[]
+}
+
+/** A new player who connects, starts a session, and leaves as soon as it is live. */
+export interface Visit {
+  readonly beganAtMs: number
+  liveAtMs?: number
+  sessionId?: string
+  /** The last acknowledged status. It is undefined while an exit is unacknowledged, because either status is then correct. */
+  status?: 'active' | 'exited' | undefined
+  error?: string
+}
+
+const urls = process.argv.slice(2)
+const residents = new Map<GameSession, Resident>()
+const visits: Promise<Visit>[] = []
+let visitTimer: NodeJS.Timeout | undefined
+
+const commands = {
+  /** Connects residents to a region, and resolves when all of them are live. */
+  async join(count: number, region: string): Promise<void> {
+    let gamemesh = await connect(urls)
+    let remaining = count
+    const joinInTurn = async () => {
+      while (remaining-- > 0) {
+        let session = await gamemesh.start(randomUUID(), { region })
+        // On a busy machine, the SDK can mistake the region for a silent one, and then avoids it for a while.
+        while (session.region !== region) {
+          session.disconnect()
+          gamemesh = await connect(urls)
+          session = await gamemesh.start(randomUUID(), { region })
+        }
+        const resident: Resident = { sessionId: session.id, region: session.region, scores: [] }
+        residents.set(session, resident)
+        session.on('moved', ({ to }) => Object.assign(resident, { region: to, movedAtMs: Date.now() }))
+        session.on('ended', ({ why }) => (resident.ended = why))
+        await waitUntilLive(session)
+      }
+    }
+    await Promise.all(Array.from({ length: JOIN_CONCURRENCY }, joinInTurn))
+  },
+
+  /** From now on, the residents send scores and visitors keep arriving. */
+  startLoad(): void {
+    for (const [session, resident] of residents) void sendScores(session, resident)
+    visitTimer = setInterval(() => visits.push(visit(visits.length % 2 === 0)), VISIT_INTERVAL_MS)
+  },
+
+  /** Disconnects the residents, and waits for the visits that are still in progress. */
+  stopLoad(): Promise<Visit[]> {
+    clearInterval(visitTimer)
+    for (const session of residents.keys()) session.disconnect()
+    return Promise.all(visits)
+  },
+
+  residents: (): Resident[] => [...residents.values()],
+  visit,
+}
+
+export type Commands = typeof commands
+
+async function sendScores(session: GameSession, { scores }: Resident): Promise<void> {
+  for (;;) {
+    const sentAtMs = Date.now()
+    session.score(scores.length)
+    if (!(await session.saved())) return
+    scores.push({ sentAtMs, savedAtMs: Date.now() })
+    await sleep(SCORE_INTERVAL_MS)
+  }
+}
+
+async function visit(exits: boolean): Promise<Visit> {
+  // A new player has no open connections to reuse.
+  setGlobalDispatcher(new Agent())
+  const result: Visit = { beganAtMs: Date.now() }
+  let session: GameSession | undefined
+  try {
+    session = await (await connect(urls)).start(randomUUID())
+    result.sessionId = session.id
+    result.status = 'active'
+    await waitUntilLive(session)
+    result.liveAtMs = Date.now()
+    if (exits) {
+      result.status = undefined
+      await session.exit()
+      result.status = 'exited'
+    }
+  } catch (error) {
+    result.error = errorMessage(error)
+  }
+  session?.disconnect()
+  return result
+}
+
+function waitUntilLive(session: GameSession): Promise<void> {
+  return new Promise((resolve, reject) => {
+    session.on('state', ({ now }) => now === 'live' && resolve())
+    session.on('ended', ({ why }) => reject(new Error(`the session ended before it was live: ${why}`)))
+    setTimeout(() => reject(new Error('the session did not become live')), LIVE_TIMEOUT_MS)
+  })
+}
+
+process.on('message', ({ id, name, args }: { id: number; name: keyof Commands; args: unknown[] }) => {
+  Promise.resolve(Reflect.apply(commands[name], undefined, args)).then(
+    (result) => process.send?.({ id, result }),
+    (error: unknown) => process.send?.({ id, error: errorMessage(error) }),
+  )
+})
