@@ -6,8 +6,9 @@ import { errorMessage } from '../src/base/errors.ts'
 import { embedded } from './embedded/part.ts'
 import { type BenchOptions, HELP, parseOptions, type PartName, STANDALONE } from './options.ts'
 import type { Part } from './part.ts'
+import { sites } from './sites/part.ts'
 
-const PARTS: Readonly<Record<PartName, Part>> = { embedded }
+const PARTS: Readonly<Record<PartName, Part>> = { embedded, sites }
 
 async function run({ parts, rounds, seconds, json }: BenchOptions): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'gamemesh-bench-'))
@@ -21,7 +22,7 @@ async function run({ parts, rounds, seconds, json }: BenchOptions): Promise<void
   for (const name of parts) {
     const result = await PARTS[name]({ directory, rounds, seconds })
     console.log(`\n${result.markdown}`)
-    results[name] = result.json
+    Object.assign(results, { [name]: result.json }, result.topLevelJson)
     if (!result.meetsTargets) process.exitCode = 1
   }
   if (json !== undefined) writeFileSync(json, `${JSON.stringify(results, null, 2)}\n`)

@@ -9,6 +9,8 @@ export interface PartResult {
   readonly markdown: string
   /** Written to the `--json` file under the part's name. */
   readonly json: object
+  /** Merged into the top level of the `--json` file. */
+  readonly topLevelJson?: object
   readonly meetsTargets: boolean
 }
 

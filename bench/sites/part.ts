@@ -1,0 +1,64 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { SITES } from '../../test/support/sites/addresses.ts'
+import { REALISTIC_ROUND_TRIPS, uniformRoundTrips } from '../../test/support/sites/network.ts'
+import { Players } from '../../test/support/sites/players.ts'
+import { Rig } from '../../test/support/sites/rig.ts'
+import type { Part } from '../part.ts'
+import { Client } from './client.ts'
+import { createReport, ROUND_TRIP_MS, type Sample } from './report.ts'
+
+const TTL_SECONDS = 30
+const CLIENTS_PER_SITE = 2
+const WARM_UP_ROUNDS = 25
+
+/** Counts the round trips between sites that each operation takes, and measures its latency with realistic delays. */
+export const sites: Part = async ({ rounds }) => {
+  console.log('\nStarting three sites, each with a Cassandra data center.')
+  const rig = await Rig.start()
+  try {
+    await rig.startServers({
+      CASSANDRA_CONSISTENCY: 'LOCAL_QUORUM',
+      SESSION_TTL_SECONDS: String(TTL_SECONDS),
+    })
+    await measure(rig, (client) => client.warmUp(WARM_UP_ROUNDS))
+
+    console.log('Measuring with realistic delays.')
+    rig.network.roundTrips = REALISTIC_ROUND_TRIPS
+    // Cassandra needs some traffic to learn which replica is nearest.
+    await measure(rig, (client) => client.playNewSessions(rounds))
+    const realistic = await measure(rig, (client) => client.playNewSessions(rounds))
+    realistic.push(...(await measureSdk(rig, rounds)))
+
+    console.log(`Measuring with ${ROUND_TRIP_MS} ms between all sites.`)
+    rig.network.roundTrips = uniformRoundTrips(ROUND_TRIP_MS)
+    const fresh = await measure(rig, (client) => client.playNewSessions(rounds))
+    const aged = await measure(rig, (client) => client.playOldSession(rounds, TTL_SECONDS * 1_000))
+    return createReport({ fresh, aged, realistic })
+  } finally {
+    await rig.stop()
+  }
+}
+
+async function measure(rig: Rig, play: (client: Client) => Promise<void>): Promise<Sample[]> {
+  const clients = SITES.flatMap((site) =>
+    Array.from({ length: CLIENTS_PER_SITE }, () => new Client(site, rig.url(site))),
+  )
+  // Clients that ran in step would queue for the CPU, which all sites share here.
+  const staggerMs = rig.network.roundTripMs('eu', 'us') / clients.length
+  await Promise.all(clients.map((client, index) => sleep(index * staggerMs).then(() => play(client))))
+  return clients.flatMap(({ samples }) => samples)
+}
+
+async function measureSdk(rig: Rig, rounds: number): Promise<Sample[]> {
+  const samples: Sample[] = []
+  for (const site of SITES) {
+    await using players = await Players.start(rig, site)
+    // The first visit warms up the process.
+    for (let round = 0; round <= rounds; round++) {
+      const { beganAtMs, liveAtMs, error } = await players.call('visit', true)
+      if (liveAtMs === undefined) throw new Error(`a player in ${site} could not connect: ${error}`)
+      if (round > 0) samples.push({ operation: 'connect_to_live', site, ms: liveAtMs - beganAtMs })
+    }
+  }
+  return samples
+}
