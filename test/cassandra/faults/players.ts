@@ -28,12 +28,12 @@ export interface GameUnderFaults {
 export async function play(
   game: GameUnderFaults,
   history: Entry[],
-  shouldContinue: (calls: number) => boolean,
+  shouldContinue: (calls: number) => boolean | Promise<boolean>,
 ): Promise<void> {
   const ids: string[] = []
   let nowMs = game.startedMs
   const player = async () => {
-    for (let calls = 0; shouldContinue(calls); calls++) {
+    for (let calls = 0; await shouldContinue(calls); calls++) {
       nowMs += STEP_MS
       history.push(await oneCall(game, ids, nowMs))
     }

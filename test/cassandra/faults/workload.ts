@@ -11,6 +11,11 @@ const USERS = 8
 const DEADLINES_MS = [1_000, 4_000]
 const MAX_WAIT_MS = 90_000
 const POLL_MS = 50
+/**
+ * The pause between a player's calls while the test is not counting responses. At full speed, the players would starve a
+ * restarting node of CPU and build up thousands of calls to verify.
+ */
+const BACKGROUND_PAUSE_MS = 1_000
 
 export interface Count {
   readonly succeeded: number
@@ -22,6 +27,7 @@ export class Workload {
   readonly #histories = new Map<string, Entry[]>()
   readonly #playing: Promise<unknown>
   #isOver = false
+  #isCounting = false
 
   constructor(stores: readonly SessionStore[], name: string) {
     const users = Array.from({ length: USERS }, (_, index) => `${name}-${index + 1}-${runtime.newId()}`)
@@ -39,7 +45,10 @@ export class Workload {
         startedMs,
         deadlinesMs: DEADLINES_MS,
       }
-      return play(game, history, () => !this.#isOver)
+      return play(game, history, async () => {
+        if (!this.#isCounting) await runtime.sleep(BACKGROUND_PAUSE_MS)
+        return !this.#isOver
+      })
     })
     this.#playing = Promise.all(games)
     this.#playing.catch(() => (this.#isOver = true))
@@ -55,11 +64,13 @@ export class Workload {
   async waitForResponses(responses: number): Promise<void> {
     const wanted = this.count.succeeded + responses
     const endMs = performance.now() + MAX_WAIT_MS
+    this.#isCounting = true
     while (this.count.succeeded < wanted) {
       if (this.#isOver) await this.#playing
       if (performance.now() > endMs) throw new Error(`no ${responses} answers within ${MAX_WAIT_MS} ms`)
       await runtime.sleep(POLL_MS)
     }
+    this.#isCounting = false
   }
 
   async end(): Promise<Count> {
@@ -70,9 +81,10 @@ export class Workload {
 
   /** Nothing that was answered is lost or changed; `store` has seen nothing of it. */
   async expectConsistentHistory(store: SessionStore): Promise<void> {
-    for (const [userId, history] of this.#histories) {
+    const checks = [...this.#histories].map(async ([userId, history]) => {
       const sessions = await expectConsistentHistory(store, userId, history, true)
       expect(sessions.size).toBeGreaterThan(0)
-    }
+    })
+    await Promise.all(checks)
   }
 }
