@@ -46,6 +46,8 @@ jobs:
         env:
           # Naming the command makes a missing engine a failure instead of a skipped test.
           GAMEMESH_TEST_COMPOSE: docker compose
+      # With an engine running, the tests start Cassandra through testcontainers.
+      - run: npm test -- test/cassandra/schema
 
   # Checks the deployment files with the real tools, which `npm test` does not require.
   deploy:

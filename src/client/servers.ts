@@ -85,7 +85,7 @@ export class Servers {
   readonly #token: TokenSource | undefined
   /** The regions that any server listed during the last measurement. */
   #listed = new Map<string, Region>()
-  /** True if the main server's placement policy does not go by distance, so the client cannot apply it. */
+  /** True if the main server's placement policy is not based on latency, so the client cannot apply it. */
   #isPlacementCentral = false
   #measuredAtMs = 0
   #refresh: Promise<void> | undefined
@@ -289,7 +289,7 @@ function sendToFirstResponder<T>(
   }).finally(() => done.abort())
 }
 
-/** Resolves when a request has taken too long, which is sooner if the server does not even respond to a ping. */
+/** Resolves when a request stalls. A server that responds to a ping gets extra time. */
 async function waitForStall(server: Server, signal: AbortSignal, isWaiting: () => boolean): Promise<void> {
   await sleep(CHECK_AFTER_MS + (server.latencyMs ?? 0), signal)
   if (signal.aborted || !isWaiting()) return

@@ -109,8 +109,10 @@ describe('without the demo', () => {
     await page.close()
   })
 
-  it("[CON-12] a region's console does not link to the internal address of main", async () => {
+  it("[CON-12] a region's console links neither to an internal address nor to a public proxy", async () => {
+    const proxiedUrl = await serve({ ...OPEN, PLAYER_URL: 'https://game.example' })
     const page = await open(`${euUrl}/#regions`)
+    await page.getByText(new URL(proxiedUrl).host).waitFor()
     await page.getByText(new URL(mainUrl).host).waitFor()
     expect(await page.locator('main a').count()).toBe(0)
     await page.close()

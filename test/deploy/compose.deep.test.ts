@@ -4,6 +4,7 @@ import type { IncomingMessage } from 'node:http'
 import { request } from 'node:https'
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
+import { WebSocket } from 'ws'
 import { SERVER_V8_FLAGS } from '../../src/cli/v8-flags.ts'
 import { connect } from '../../src/client/index.ts'
 import { eventually } from '../e2e/gamemesh-process.ts'
@@ -43,6 +44,19 @@ async function callCaddy(path: string, body?: object, token?: string) {
   }).end(body && JSON.stringify(body))
   const [response] = (await once(outgoing, 'response')) as [IncomingMessage]
   return { status: response.statusCode, text: await text(response) }
+}
+
+/** Opens a live feed through Caddy, and returns its first message. */
+async function readFeedThroughCaddy(path: string, token: string): Promise<unknown> {
+  const options = { servername: DOMAIN, rejectUnauthorized: false, headers: { host: DOMAIN } }
+  const socket = new WebSocket(`wss://127.0.0.1:${stack.httpsPort}${path}`, options)
+  try {
+    await once(socket, 'open')
+    socket.send(JSON.stringify({ type: 'token', token }))
+    return JSON.parse(String((await once(socket, 'message', { signal: AbortSignal.timeout(30_000) }))[0]))
+  } finally {
+    socket.terminate()
+  }
 }
 
 /** Runs `up -d` with a `.env` that main rejects, and returns the first match in main's log. */
@@ -189,6 +203,8 @@ describe('with the public profile', () => {
     await stack.run('docker-compose kill main')
     const started = await callCaddy('/us/game/start', { user_id: 'cat' }, token)
     expect(JSON.parse(started.text)).toMatchObject({ region: 'us', status: 'active' })
+    const feedPath = `/us/game/sessions/${JSON.parse(started.text).session_id}/live`
+    expect(await readFeedThroughCaddy(feedPath, token)).toMatchObject({ type: 'session', region: 'us' })
 
     await stack.run('docker-compose down')
     expect(await stack.containers()).toEqual({})

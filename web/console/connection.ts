@@ -120,3 +120,8 @@ function findTokenProblem(status: number, sentToken: string): TokenProblem | und
   if (status === 401) return sentToken === '' ? 'missing' : 'invalid'
   return status === 403 && sentToken !== '' ? 'readOnly' : undefined
 }
+
+/** A player URL with another protocol than this page belongs to a public proxy, which does not expose the console. */
+export function servesConsole(playerUrl: string | undefined): boolean {
+  return playerUrl?.startsWith(location.protocol) ?? false
+}

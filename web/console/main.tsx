@@ -4,7 +4,15 @@ import '../components/tokens.css'
 import '../components/base.css'
 import '../components/charts.css'
 import './console.css'
-import { cluster, connectToServer, lastMessageAtMs, link, token, tokenProblem } from './connection.ts'
+import {
+  cluster,
+  connectToServer,
+  lastMessageAtMs,
+  link,
+  servesConsole,
+  token,
+  tokenProblem,
+} from './connection.ts'
 import { Mesh } from './mesh.tsx'
 import { Now } from './now.tsx'
 import { Regions } from './regions.tsx'
@@ -77,7 +85,8 @@ setInterval(() => link.value === 'lost' && (nowMs.value = Date.now()), 1_000)
 
 function LostConnection() {
   const others = (cluster.value?.servers ?? []).filter(
-    ({ isSelf, status, url }) => !isSelf && (status === 'alive' || status === 'suspect') && url !== undefined,
+    ({ isSelf, status, url }) =>
+      !isSelf && (status === 'alive' || status === 'suspect') && servesConsole(url),
   )
   const seconds = Math.max(1, Math.round((nowMs.value - lastMessageAtMs.value) / 1000))
   return (

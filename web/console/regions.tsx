@@ -2,7 +2,7 @@ import { signal, useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import type { ConsoleRegion } from '../../src/backend/console/state.ts'
 import { Action } from '../components/controls.tsx'
-import { callApi, cluster, Rejection } from './connection.ts'
+import { callApi, cluster, Rejection, servesConsole } from './connection.ts'
 import { strings } from './language.ts'
 
 const labels = strings.regions
@@ -79,7 +79,7 @@ function OnlyAtMain({ regions }: { readonly regions: readonly ConsoleRegion[] })
         {labels.mainOnlyHint}{' '}
         {/* Without a PLAYER_URL, only the server's internal address is known, which a browser may not reach. */}
         {mains.map(({ name, url }) => (
-          <span key={name}>{url === undefined ? name : <a href={`${url}/#regions`}>{url}</a>} </span>
+          <span key={name}>{servesConsole(url) ? <a href={`${url}/#regions`}>{url}</a> : name} </span>
         ))}
       </p>
       <Table regions={regions} />

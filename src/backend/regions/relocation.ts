@@ -12,9 +12,9 @@ import type { RegionInstance } from './region.ts'
  * Chooses a new region for a connected player whose region is draining or unavailable, or returns undefined
  * if the session should stay where it is for now.
  *
- * The first choice is the first region in `nearest` that this server may fill. Servers do not see each other's
- * moves, so together they could exceed a session limit. A drain therefore leaves regions that have a limit to
- * `Evacuation`, and a failover uses them only on the servers that also admit their new sessions.
+ * It prefers the player's nearest region. Regions with a session limit are an exception, because concurrent moves
+ * by several servers could exceed the limit. During a drain, only `Evacuation` moves sessions to such a region.
+ * During a failover, only main and the region's own servers do.
  */
 export type Relocate = (
   session: Session,

@@ -236,7 +236,7 @@ export class Membership {
       this.suspicions.confirm(name, REPORTED_SUSPICION)
     }
     const probe = this.#cycle.start(name, this.#plan(name, false), nowMs)
-    // A probe that is already running did not carry the suspicion.
+    // If a probe is already in flight, it predates the suspicion, so send a new ping.
     return probe.length > 0 ? this.#handleProbes(probe, nowMs) : this.ping(name, nowMs)
   }
 

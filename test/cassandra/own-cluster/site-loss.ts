@@ -4,7 +4,8 @@ import type { Site } from '../../support/sites/addresses.ts'
 import { type Outage, recoveryMs, runOutage, type Scenario } from './outage.ts'
 import { rig } from './shared-rig.ts'
 
-/** The target is 6 s, and the log shows the measured time. This bound also holds on a busy machine. */
+/** The median player must meet the target. The slowest one gets more time, to allow for a busy machine. */
+const TARGET_RECOVERY_MS = 6_000
 const MAX_RECOVERY_MS = 9_500
 
 const SCENARIOS: readonly (readonly [string, Scenario])[] = [
@@ -48,7 +49,8 @@ export function siteLossTests(): void {
       ).toEqual(
         residents.map(({ site }) => ({ site, region: site === lost ? nearest : site, isPlaying: true })),
       )
-      expect(median(recoveryTimes(outage, lost))).toBeLessThan(MAX_RECOVERY_MS)
+      expect(median(recoveryTimes(outage, lost))).toBeLessThan(TARGET_RECOVERY_MS)
+      expect(Math.max(...recoveryTimes(outage, lost))).toBeLessThan(MAX_RECOVERY_MS)
     })
 
     it('[LOSS-1] it never reports a session as active that was exited at another site', () => {

@@ -120,7 +120,7 @@ export const gameRegions = z
     }),
     central_placement: z.literal(true).optional().meta({
       description:
-        'Present on a main server whose placement policy does not go by distance. Clients should then send starts to this server.',
+        'Present on a main server whose placement policy is not based on latency. Clients should then send starts to this server.',
     }),
   })
   .meta({ id: 'GameRegions' })

@@ -11,10 +11,7 @@ const SHARD_NUMBERS = Array.from({ length: SHARDS }, (_, shard) => shard)
 const EXTRA_ENTRIES = 20
 /** The first read of each shard fetches this multiple of the shard's even share (`limit / SHARDS`). */
 const OVERFETCH_FACTOR = 3
-/**
- * The maximum number of ranking reads per leaderboard query. If too many entries are stale, the query deletes
- * the outdated entries and reads twice as many in the next round.
- */
+/** The maximum number of reads per query. Each retry deletes stale entries and doubles the page size. */
 const MAX_ROUNDS = 10
 const SWEEP_INTERVAL_MS = 5_000
 const SWEEP_PAGE_SIZE = 100

@@ -222,7 +222,7 @@ export class CassandraPlayerStore implements PlayerStore {
 
 function existingPlayer(cells: PlayerCells): StoredPlayer {
   const player = resolvePlayer(cells)
-  if (!player) throw new Error('a player who was written has no score cell')
+  if (!player) throw new Error('the player has no score cell after the write')
   return player
 }
 

@@ -119,8 +119,8 @@ export class Sites {
 }
 
 /**
- * Returns when each replica receives a write that `acknowledging` have at `atMs`. As in Cassandra, the
- * coordinator sends one message to each other site, so a whole site can lag.
+ * Returns when each replica receives a write. The `acknowledging` replicas receive it at `atMs`. As in Cassandra,
+ * the coordinator sends one message to each other site, so a whole site can lag.
  */
 export function deliveryTimes(
   random: RandomStream,
