@@ -1,5 +1,5 @@
 import type { Version } from '../state/versions.ts'
-import type { Digest, MemberRow, Piece } from '../wire/messages.ts'
+import type { Digest, DigestRow, MemberRow, Piece } from '../wire/messages.ts'
 
 interface History {
   readonly generation: number
@@ -15,18 +15,24 @@ export class BroadcastHistory {
   readonly #histories = new Map<string, History>()
   /** Owners whose end of history is not known yet. */
   readonly #open = new Set<string>()
+  /** The first complete digest during the join. If the seed's response is lost, it can arrive before its owners are known. */
+  #firstDigest: ReadonlyMap<string, DigestRow> | undefined
 
   /** true while this node joins. Members that it learns of now were there before. */
   joining = false
 
   addMember({ name, generation }: MemberRow): void {
     if (!this.joining) return
-    this.#histories.set(name, { generation, to: undefined })
-    this.#open.add(name)
+    const row = this.#firstDigest?.get(name)
+    const to = row?.generation === generation ? row.max : undefined
+    this.#histories.set(name, { generation, to })
+    if (to === undefined) this.#open.add(name)
   }
 
   /** An owner that is missing in a complete digest has no history. */
   applyDigest({ rows, partial }: Digest): void {
+    if (!this.joining) this.#firstDigest = undefined
+    else if (!partial) this.#firstDigest ??= new Map(rows.map((row) => [row.name, row]))
     if (this.#open.size === 0) return
     for (const { name, generation, max } of rows) {
       const history = this.#open.has(name) ? this.#histories.get(name) : undefined

@@ -72,7 +72,7 @@ describe('broadcasts', () => {
   })
 
   it('[MESH-34] a new node misses no broadcast after its first exchange', () => {
-    for (let seed = 1; seed <= 6; seed++) {
+    for (let seed = 1; seed <= 20; seed++) {
       const mesh = new ObservedMesh({ nodes: 6, seed, links: { ...NO_DELAY, slowestMs: 40, lossShare: 0.2 } })
       mesh.world.form(100, 5_000)
       broadcast(mesh.node(1), 'old')
