@@ -8,10 +8,10 @@ const seed = Number(process.env['FUZZ_SEED'] ?? randomInt(2 ** 31))
 const campaign = {
   title: `[FUZZ-1] survives random inputs (FUZZ_SEED=${seed}) in`,
   isExhaustive: false,
-  randomInputs: 250,
+  randomInputs: 400,
   seed,
   // Low enough that chance cannot fail the strictest target, which accepts about 5%.
-  minShare: 0.003,
+  minShare: 0.005,
 }
 
 fuzz(backend, campaign)

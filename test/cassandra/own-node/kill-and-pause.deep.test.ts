@@ -9,7 +9,7 @@ import { Workload } from '../faults/workload.ts'
 import { runtime } from '../keyspaces.ts'
 import { operator } from '../operator.ts'
 
-const MIN_RESPONSES = 100
+const MIN_RESPONSES = 200
 const PAUSE_MS = 3_000
 
 let cluster: CassandraCluster

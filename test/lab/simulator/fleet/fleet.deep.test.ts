@@ -3,7 +3,7 @@ import { gamemeshSim } from '../../../e2e/simulator/sim-commands.ts'
 
 it.each([
   ['300 seeds, which meet every kind of fault', ['--seeds', '300', '--once']],
-  ['10 more, each of which has the same course twice', ['--from', '301', '--seeds', '10']],
+  ['30 more, each of which has the same course twice', ['--from', '301', '--seeds', '30']],
 ])('[SIM-12] all guarantees hold under the faults of %s', (_seeds, args) => {
   const { status, stdout, stderr } = gamemeshSim('fleet', ...args, '--jobs', '2')
   expect({ status, outcome: status === 0 ? '' : stdout + stderr }).toEqual({ status: 0, outcome: '' })
