@@ -13,7 +13,8 @@ export const CASSANDRA_VERSION = release.cassandra
 export const CASSANDRA_IMAGE = `cassandra:${line}`
 /** Measures objects; on Java 17 Cassandra 4.1 cannot do it without. */
 export const AGENT_JAR = `jamm-${release.jamm}.jar`
-export const HEAP = '512M'
+/** The shared node keeps the keyspaces of all test files. With the Docker image's settings, they exhaust 512 MB. */
+export const HEAP = '1G'
 
 /**
  * What every test cluster changes from Cassandra's defaults, whatever starts it. Paxos v2 is what the compose file
