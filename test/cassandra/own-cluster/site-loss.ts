@@ -11,6 +11,7 @@ const MAX_RECOVERY_MS = 9_500
 const SCENARIOS: readonly (readonly [string, Scenario])[] = [
   ["main's site is cut off", { fault: 'cutOff', lost: 'eu', nearest: 'us' }],
   ['us is frozen', { fault: 'freeze', lost: 'us', nearest: 'eu' }],
+  ['asia is cut off', { fault: 'cutOff', lost: 'asia', nearest: 'us' }],
   ["main's site is killed", { fault: 'kill', lost: 'eu', nearest: 'us' }],
 ]
 
