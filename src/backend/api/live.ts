@@ -20,7 +20,7 @@ export function liveRouter(deps: AppDeps, { allowSocket, shedLoad }: Middleware)
   router
     .route('/game/sessions/:session_id/live')
     .head(methodNotAllowed)
-    .get(allowSocket('player', 'operator'), requireWebSocket, shedLoad, async (req, res) => {
+    .get(allowSocket('player', 'game-server', 'operator'), requireWebSocket, shedLoad, async (req, res) => {
       const id = (res.locals.sessionId = validate(sessionParams, req.params).session_id)
       const query = validate(liveQuery, req.query)
       const accept = await feeds.admit(id, query, res.locals.caller, res.locals.context)

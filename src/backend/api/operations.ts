@@ -75,7 +75,7 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
   {
     method: 'post',
     path: '/game/start',
-    roles: ['player', 'main', 'operator'],
+    roles: ['player', 'game-server', 'main', 'operator'],
     operationId: 'startSession',
     summary: 'Start or resume a session',
     tags: ['sessions'],
@@ -100,7 +100,7 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
   {
     method: 'post',
     path: '/game/exit',
-    roles: ['player', 'operator'],
+    roles: ['player', 'game-server', 'operator'],
     operationId: 'exitSession',
     summary: 'End a session',
     description: 'Safe to retry: a repeated request gets the same response.',
@@ -116,7 +116,7 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
   {
     method: 'post',
     path: '/game/sessions/{session_id}/heartbeat',
-    roles: ['player', 'operator'],
+    roles: ['player', 'game-server', 'operator'],
     operationId: 'keepSessionAlive',
     summary: 'Send a heartbeat to keep a session alive',
     tags: ['sessions'],
@@ -151,7 +151,7 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
   {
     method: 'get',
     path: '/game/sessions/{session_id}',
-    roles: ['player', 'operator'],
+    roles: ['player', 'game-server', 'operator'],
     operationId: 'getSession',
     summary: 'Get a session',
     tags: ['sessions'],
@@ -166,7 +166,7 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
   {
     method: 'get',
     path: '/game/sessions',
-    roles: ['player', 'operator'],
+    roles: ['player', 'game-server', 'operator'],
     operationId: 'listSessions',
     summary: 'List a user’s sessions or a region’s active sessions',
     // This rule is stated only in the description. Expressing it with `oneOf` needs an object parameter,
@@ -184,7 +184,7 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
   {
     method: 'get',
     path: '/game/sessions/{session_id}/live',
-    roles: ['player', 'operator'],
+    roles: ['player', 'game-server', 'operator'],
     operationId: 'followSession',
     summary: 'Stream session and score updates over a WebSocket',
     description:
@@ -202,7 +202,7 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
   {
     method: 'put',
     path: '/game/players/{player_id}',
-    roles: ['player', 'operator'],
+    roles: ['player', 'game-server', 'operator'],
     operationId: 'putPlayer',
     summary: 'Set a player’s score and metadata',
     tags: ['players'],
@@ -217,7 +217,7 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
   {
     method: 'get',
     path: '/game/players/{player_id}',
-    roles: ['player', 'operator'],
+    roles: ['player', 'game-server', 'operator'],
     operationId: 'getPlayer',
     summary: 'Get a player’s score and metadata',
     tags: ['players'],
@@ -232,7 +232,7 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
   {
     method: 'get',
     path: '/game/players',
-    roles: ['player', 'operator'],
+    roles: ['player', 'game-server', 'operator'],
     operationId: 'listBestPlayers',
     summary: 'List the players with the highest scores',
     tags: ['players'],

@@ -28,7 +28,7 @@ export function playersRouter(
 
   router
     .route('/game/players')
-    .get(allow('player', 'operator'), shedLoad, async (req, res) => {
+    .get(allow('player', 'game-server', 'operator'), shedLoad, async (req, res) => {
       const { limit } = validate(bestPlayersQuery, req.query)
       charge(res.locals.caller, readingCost(limit))
       res.type('json').send(rankingJson(await players.best(limit, res.locals.context)))
@@ -37,7 +37,7 @@ export function playersRouter(
 
   router
     .route('/game/players/:player_id')
-    .put(allow('player', 'operator'), exactJson, shedLoad, async (req, res) => {
+    .put(allow('player', 'game-server', 'operator'), exactJson, shedLoad, async (req, res) => {
       const id = (res.locals.userId = validate(newPlayerParams, req.params).player_id)
       checkUser(res.locals.caller, id)
       checkJsonObject(req.body)
@@ -46,7 +46,7 @@ export function playersRouter(
       const state = await players.write(id, { score: update.score, metadata }, res.locals.context)
       res.type('json').send(playerJson(id, state))
     })
-    .get(allow('player', 'operator'), shedLoad, async (req, res) => {
+    .get(allow('player', 'game-server', 'operator'), shedLoad, async (req, res) => {
       const id = (res.locals.userId = validate(playerParams, req.params).player_id)
       const state = (await players.read([id], res.locals.context)).get(id)
       if (!state) throw new RequestRejectedError('player_not_found', `the player "${id}" has no score`)

@@ -18,7 +18,7 @@ export function sessionsRouter({ sessions, regionNames }: AppDeps, middleware: M
 
   router
     .route('/game/exit')
-    .post(allow('player', 'operator'), json, shedLoad, async (req, res) => {
+    .post(allow('player', 'game-server', 'operator'), json, shedLoad, async (req, res) => {
       const { context, caller } = res.locals
       const id = (res.locals.sessionId = validate(exitRequest, req.body).session_id)
       const session = await sessions.exit(id, context, sessionOwner(caller))
@@ -29,7 +29,7 @@ export function sessionsRouter({ sessions, regionNames }: AppDeps, middleware: M
 
   router
     .route('/game/sessions/:session_id/heartbeat')
-    .post(logQuietly, allow('player', 'operator'), shedLoad, async (req, res) => {
+    .post(logQuietly, allow('player', 'game-server', 'operator'), shedLoad, async (req, res) => {
       const { context, caller } = res.locals
       const id = (res.locals.sessionId = validate(sessionParams, req.params).session_id)
       const result = await sessions.keepAlive(id, context, sessionOwner(caller))
@@ -51,7 +51,7 @@ export function sessionsRouter({ sessions, regionNames }: AppDeps, middleware: M
 
   router
     .route('/game/sessions/:session_id')
-    .get(allow('player', 'operator'), shedLoad, async (req, res) => {
+    .get(allow('player', 'game-server', 'operator'), shedLoad, async (req, res) => {
       const { context, caller } = res.locals
       const id = (res.locals.sessionId = validate(sessionParams, req.params).session_id)
       await sendSession(res, await sessions.find(id, context, sessionOwner(caller)))
@@ -60,7 +60,7 @@ export function sessionsRouter({ sessions, regionNames }: AppDeps, middleware: M
 
   router
     .route('/game/sessions')
-    .get(allow('player', 'operator'), shedLoad, async (req, res) => {
+    .get(allow('player', 'game-server', 'operator'), shedLoad, async (req, res) => {
       const { context, caller } = res.locals
       const { user_id: userId = '', region, status, limit, cursor } = validate(sessionListQuery, req.query)
       charge(caller, readingCost(limit))

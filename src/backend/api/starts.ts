@@ -24,10 +24,16 @@ export function startsRouter(deps: AppDeps, { allow, json, shedLoad }: Middlewar
   }
   router
     .route('/game/start')
-    .post(allow('player', 'main', 'operator'), markForwarded, json, shedLoad, async (req, res) => {
-      const { status, headers, body } = await start(req, res.locals)
-      res.status(status).set(headers).json(body)
-    })
+    .post(
+      allow('player', 'game-server', 'main', 'operator'),
+      markForwarded,
+      json,
+      shedLoad,
+      async (req, res) => {
+        const { status, headers, body } = await start(req, res.locals)
+        res.status(status).set(headers).json(body)
+      },
+    )
     .all(methodNotAllowed)
 
   // Unlike `allow('main')`, this middleware requires the main server's credential even when authentication is

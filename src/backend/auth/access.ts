@@ -82,6 +82,7 @@ export class Access implements Authenticator {
     // could reconnect without a token.
     const isRevoked = () => players !== undefined && !credentials.verify(token)
     if (role === 'register') return { kind: 'region', region: name, isRevoked }
+    if (role === 'game-server') return { kind: 'game-server', name, isRevoked }
     return { kind: 'operator', name, readOnly: role === 'reader', isRevoked }
   }
 }

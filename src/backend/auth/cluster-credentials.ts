@@ -24,16 +24,17 @@ export interface CredentialSecrets {
 /**
  * - `register`: a regional server can register under the named region.
  * - `forward`: a main server can forward session starts to the named region.
+ * - `game-server`: a game server can manage sessions and players.
  * - `operator` and `reader`: a person has full or read-only access.
  */
-export type AuthenticatedRole = 'register' | 'forward' | 'operator' | 'reader'
+export type AuthenticatedRole = 'register' | 'forward' | 'operator' | 'reader' | 'game-server'
 
 export interface AuthenticatedClaim {
   readonly role: AuthenticatedRole
   readonly name: string
 }
 
-const CREDENTIAL = /^(register|forward|operator|reader)-([A-Za-z0-9_-]{1,64})\.([\w-]{43})$/
+const CREDENTIAL = /^(register|forward|operator|reader|game-server)-([A-Za-z0-9_-]{1,64})\.([\w-]{43})$/
 export const REGION_TOKEN = /^register-([a-z0-9-]{1,32})\.[\w-]{43},forward-\1\.[\w-]{43}$/
 
 export type Credentials = Pick<ClusterCredentials, 'issue' | 'verify'>
@@ -56,7 +57,7 @@ export class ClusterCredentials {
     if (!isRole(role)) return undefined
     const actual = Buffer.from(mac, 'base64url')
     const excludedSecret =
-      role === 'operator' || role === 'reader' ? this.#secrets.serverOnlySecret : undefined
+      role === 'register' || role === 'forward' ? undefined : this.#secrets.serverOnlySecret
     const isValid = this.#secrets.accepted.some(
       (secret) => secret !== excludedSecret && timingSafeEqual(hmac(secret, `${role}-${name}`), actual),
     )
@@ -69,7 +70,13 @@ function hmac(secret: Uint8Array, claim: string): Buffer {
 }
 
 function isRole(value: string | undefined): value is AuthenticatedRole {
-  return value === 'register' || value === 'forward' || value === 'operator' || value === 'reader'
+  return (
+    value === 'register' ||
+    value === 'forward' ||
+    value === 'operator' ||
+    value === 'reader' ||
+    value === 'game-server'
+  )
 }
 
 /**

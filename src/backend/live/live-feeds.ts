@@ -4,7 +4,7 @@ import { type Deadline, every, withDeadline } from '../../base/runtime-port.ts'
 import type { PlayerState } from '../players/player.ts'
 import type { SessionStore } from '../sessions/ports.ts'
 import type { Session } from '../sessions/session.ts'
-import { type Caller, hasTokenExpired, sessionOwner } from '../../platform/http/callers.ts'
+import { actsForAnyUser, type Caller, hasTokenExpired, sessionOwner } from '../../platform/http/callers.ts'
 import { type AcceptSocket, guardSocket, type SocketListener } from '../../platform/http/sockets.ts'
 import {
   parsingCost,
@@ -167,7 +167,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
   }
 
   #followSession(feed: Feed, session: Session): void {
-    const oldest = feed.caller.kind === 'operator' ? undefined : this.#playerSockets.add(session.userId, feed)
+    const oldest = actsForAnyUser(feed.caller) ? undefined : this.#playerSockets.add(session.userId, feed)
     this.#sessions.add(feed, session)
     if (oldest)
       this.#evictFeed(
@@ -262,8 +262,8 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
     if (!identify) return
     try {
       const caller = await identify(token)
-      if (caller.kind !== 'player' && caller.kind !== 'operator')
-        throw new RequestRejectedError('unauthorized', 'A player or operator token is required.')
+      if (caller.kind !== 'player' && !actsForAnyUser(caller))
+        throw new RequestRejectedError('unauthorized', 'A player, game server or operator token is required.')
       const isFirstToken = this.#needsToken(feed.caller)
       if (isFirstToken && caller.kind === 'player') this.#deps.rateLimiter.charge(caller.userId, 1)
       const session = await this.#withTimeout((deadline) =>

@@ -10,6 +10,8 @@ export type Caller =
       /** When the token expires, in wall-clock time. */
       readonly expiresAtMs: number
     }
+  /** The studio's game server. It can act for any user, but it cannot manage regions or the cluster. */
+  | ({ readonly kind: 'game-server'; readonly name: string } & Revocable)
   /** A regional server. It can register only the region named in `region`. */
   | ({ readonly kind: 'region'; readonly region: string } & Revocable)
   /** A main server. It can forward session start requests to this server. */
@@ -29,6 +31,11 @@ export const ANONYMOUS: Caller = { kind: 'anonymous' }
 export function hasTokenExpired(caller: Caller, wallMs: number): boolean {
   if (caller.kind === 'player') return caller.expiresAtMs <= wallMs
   return 'isRevoked' in caller && caller.isRevoked()
+}
+
+/** Returns true for game servers and operators, which can act for any user. */
+export function actsForAnyUser(caller: Caller): boolean {
+  return caller.kind === 'game-server' || caller.kind === 'operator'
 }
 
 /** Throws if a player tries to act as another user. */

@@ -35,6 +35,7 @@ const CALLERS: ReadonlyArray<readonly [who: string, token: string | undefined, k
   ['an operator of another cluster', clusterCredentials('another').issue('operator', 'eve'), undefined],
   ['main of another region', credentials.issue('forward', 'us'), undefined],
   ['a player', player({}), 'player'],
+  ['a game server', credentials.issue('game-server', 'arena'), 'game-server'],
   ['a region', credentials.issue('register', 'eu'), 'region'],
   ['main', credentials.issue('forward', 'main'), 'main'],
   ['an operator', credentials.issue('operator', 'bob'), 'operator'],
@@ -89,7 +90,7 @@ describe('every route of a protected server', () => {
       const callers = operation['x-callers']?.join(', ') ?? 'everyone'
       return `| \`${method.toUpperCase()} ${path}\` | ${callers} |`
     })
-    const listed = page.match(/^\| `[A-Z]+ \/\S*` \| [a-z, ]+ \|$/gm) ?? []
+    const listed = page.match(/^\| `[A-Z]+ \/\S*` \| [a-z, -]+ \|$/gm) ?? []
     expect(listed.toSorted()).toEqual(rows.toSorted())
   })
 

@@ -22,6 +22,7 @@ export interface Auth {
 
 const ROLE_NAMES: Readonly<Record<Role, string>> = {
   player: 'a player',
+  'game-server': 'a game server',
   region: 'a regional server',
   main: 'a main server',
   operator: 'an operator',
