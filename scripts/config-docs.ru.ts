@@ -91,6 +91,10 @@ export const RUSSIAN: Readonly<Record<VariableName, Russian>> = {
   PLAYER_AUDIENCE: {
     description: 'Аудитория (`aud`) токенов игроков; обязательна, если PLAYER_KEY — адрес',
   },
+  PLAYER_ISSUER: {
+    description: 'Издатель (`iss`) токенов игроков; сравнивается точно. Требует PLAYER_KEY',
+    whenUnset: 'любой издатель',
+  },
   AUTH: {
     description:
       '`required`: без PLAYER_KEY сервер не запустится. Задайте в продакшене — это защита от опечаток',

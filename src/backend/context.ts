@@ -1,6 +1,6 @@
 import type { Logger } from '../base/logger-port.ts'
 import type { Runtime } from '../base/runtime-port.ts'
-import { Access } from './auth/access.ts'
+import { Access, type AccessDeps } from './auth/access.ts'
 import type { Credentials } from './auth/cluster-credentials.ts'
 import type { PlayerTokens } from './auth/player-tokens.ts'
 import { LoadShedder } from '../platform/http/middleware/load-shedding.ts'
@@ -55,6 +55,7 @@ export interface ComposeDeps extends Pick<AppDeps, 'acceptWebSocket' | 'tracer'>
   readonly registry: ServerRegistry
   readonly openMesh: OpenMesh
   readonly credentials: Credentials
+  readonly tokens?: AccessDeps['tokens']
   /** Verifies player tokens. Undefined if authentication is off. */
   readonly playerTokens?: PlayerTokens
   /** Returns true if the cluster requires authentication but this server has no PLAYER_KEY. */
@@ -295,6 +296,8 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
   })
   const access = new Access({
     credentials: deps.credentials,
+    tokens: deps.tokens,
+    clock: runtime,
     region: config.region,
     isLocal: isLoopback(config.host),
     hostNames: config.allowedHosts,

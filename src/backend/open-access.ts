@@ -4,6 +4,7 @@ import type { Logger } from '../base/logger-port.ts'
 import type { Runtime } from '../base/runtime-port.ts'
 import { ClusterCredentials, RegionToken } from './auth/cluster-credentials.ts'
 import type { PlayerTokens } from './auth/player-tokens.ts'
+import { TokenCache } from './auth/token-store.ts'
 import { ClusterSecret, type ClusterValues, isProtected, setProtected } from './regions/cluster-secret.ts'
 import { ClusterProtectedError } from './regions/errors.ts'
 import type { RegionClient } from './regions/ports.ts'
@@ -26,12 +27,14 @@ export function generateSecret(): string {
   return randomBytes(SECRET_BYTES).toString('base64url')
 }
 
-/** Sets up authentication: loads the cluster secret and, if PLAYER_KEY is set, the keys for player tokens. */
+/** Sets up authentication: loads the cluster secret, the token list and, if PLAYER_KEY is set, the keys for player tokens. */
 export async function openAccess(
   config: ServerConfig,
   { values, client, runtime, log, lifecycle }: OpenAccessDeps,
 ): Promise<
-  Pick<ComposeDeps, 'credentials' | 'playerTokens' | 'isLocked'> & { readonly secret: ClusterSecret }
+  Pick<ComposeDeps, 'credentials' | 'tokens' | 'playerTokens' | 'isLocked'> & {
+    readonly secret: ClusterSecret
+  }
 > {
   const { playerKey, regionToken } = config.getSecrets()
   if (playerKey) await setProtected(values, true)
@@ -41,31 +44,35 @@ export async function openAccess(
   await secret.joinRenewal()
   secret.start()
   lifecycle.opened('cluster secret', () => secret.stop())
+  const tokens = await TokenCache.open(values, runtime, log)
+  tokens.start()
+  lifecycle.opened('token list', () => tokens.stop())
   const local = new ClusterCredentials(secret)
   const credentials = regionToken === undefined ? local : new RegionToken(regionToken).extend(local)
   if (playerKey)
     return {
       credentials,
+      tokens,
       secret,
       playerTokens: await openPlayerTokens(playerKey, config, client, runtime, log),
     }
   log.warn('authentication is off: anyone who can reach this server can start and end sessions', {
     remedy: 'set PLAYER_KEY before you expose this server; see docs/access.md',
   })
-  return { credentials, secret, isLocked: () => secret.isProtected }
+  return { credentials, tokens, secret, isLocked: () => secret.isProtected }
 }
 
 /** Imports the JWT library lazily, because a server without PLAYER_KEY does not need it. */
 async function openPlayerTokens(
   key: PlayerKey,
-  { playerAudience: audience }: ServerConfig,
+  { playerAudience: audience, playerIssuer: issuer }: ServerConfig,
   client: RegionClient,
   runtime: Runtime,
   log: Logger,
 ): Promise<PlayerTokens> {
   const { PlayerTokens: Tokens, sharedSecretKeys } = await import('./auth/player-tokens.ts')
   const now = () => runtime.wallNowMs()
-  if (key.kind === 'secrets') return new Tokens(sharedSecretKeys(key.secrets, audience), now)
+  if (key.kind === 'secrets') return new Tokens(sharedSecretKeys(key.secrets, audience), now, issuer)
   const { LoginServiceKeys } = await import('./auth/login-service-keys.ts')
   const load = async (url: string, signal: AbortSignal) => {
     const { status, body } = await client.send({
@@ -78,5 +85,5 @@ async function openPlayerTokens(
     if (status !== 200) throw new Error(`the login service responded with status ${status}`)
     return body
   }
-  return new Tokens(new LoginServiceKeys({ address: key.address, audience, load, runtime, log }), now)
+  return new Tokens(new LoginServiceKeys({ address: key.address, audience, load, runtime, log }), now, issuer)
 }

@@ -27,7 +27,7 @@ const COMMANDS: Readonly<Record<string, () => Promise<RunCommand>>> = {
   backup: async () => (await import('./backup.ts')).backup,
   rules: async () => (await import('./rules.ts')).rules,
   secret: async () => (await import('./access.ts')).secret,
-  token: async () => (await import('./access.ts')).token,
+  token: async () => (await import('./token.ts')).token,
   gossiper: async () => (await import('./gossiper.ts')).gossiper,
   node: async () => (await import('./mesh/node.ts')).node,
   sim: async () => (await import('./sim/sim.ts')).sim,
@@ -55,7 +55,7 @@ Commands:
   doctor   check the configuration, the store, regions and servers
   rules    show by which policy and time limit the store keeps sessions, or change them
   backup   copy the sessions of an embedded store to a folder, while servers run
-  token    print a token for an operator, or for a region without access to the store
+  token    issue, list and revoke tokens for game servers and operators
   secret   renew the secret by which servers and operators prove themselves
 
   gossiper  share players' scores between nodes by gossip, over HTTP

@@ -24,11 +24,11 @@ const token = createSigner({ key, algorithm: 'ES256', kid: 'k1', expiresIn: 3_60
 const KEY_SET = JSON.stringify({ keys: [{ ...publicKey.export({ format: 'jwk' }), kid: 'k1' }] })
 
 /** Checks a token against a login service that behaves like this. */
-async function checkWith(handler: RequestListener) {
+async function checkWith(handler: RequestListener, environment = {}) {
   const service = createServer(handler).listen(0, '127.0.0.1')
   await once(service, 'listening')
   const address = `http://127.0.0.1:${(service.address() as AddressInfo).port}/keys`
-  const loaded = tryLoadConfig({ PLAYER_KEY: address, PLAYER_AUDIENCE: 'game' })
+  const loaded = tryLoadConfig({ PLAYER_KEY: address, PLAYER_AUDIENCE: 'game', ...environment })
   if (!loaded.ok) throw new Error(JSON.stringify(loaded.problems))
   const lines: LogLine[] = []
   const log = recordingLog(lines)
@@ -54,6 +54,12 @@ describe('a login service', () => {
     const { result, warnings } = await checkWith((_request, response) => response.end(KEY_SET))
     expect(result).toMatchObject({ ok: true, userId: 'alice' })
     expect(warnings).toEqual([])
+  })
+
+  it('[ACC-37] has its tokens rejected if they lack the configured issuer', async () => {
+    const environment = { PLAYER_ISSUER: 'https://login.example' }
+    const { result } = await checkWith((_request, response) => response.end(KEY_SET), environment)
+    expect(result).toEqual({ ok: false, reason: 'it has no issuer (iss)' })
   })
 
   it.each<[string, RequestListener]>([

@@ -1,15 +1,21 @@
 import type { IncomingHttpHeaders } from 'node:http'
+import type { Runtime } from '../../base/runtime-port.ts'
 import { ANONYMOUS, type Caller, forbidden, type Role, unauthorized } from '../../platform/http/callers.ts'
 import type { Authenticator } from '../../platform/http/middleware/auth.ts'
 import { isForeignOrigin } from '../../platform/http/origins.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
-import type { ClusterCredentials } from './cluster-credentials.ts'
+import { type AuthenticatedClaim, type ClusterCredentials, isClusterToken } from './cluster-credentials.ts'
 import type { PlayerTokens, TokenResult } from './player-tokens.ts'
+import { hasExpired } from './token-list.ts'
+import type { TokenCache } from './token-store.ts'
 
 const BEARER_PREFIX = /^bearer +/i
 
 export interface AccessDeps {
   readonly credentials: Pick<ClusterCredentials, 'verify'>
+  /** The token list. Undefined in simulations, which issue no listed tokens. */
+  readonly tokens?: Pick<TokenCache, 'catchUp' | 'isRevoked'> | undefined
+  readonly clock: Pick<Runtime, 'wallNowMs'>
   /**
    * This server's region. A forwarded request is accepted only if its credential was issued for this region.
    */
@@ -49,7 +55,7 @@ export class Access implements Authenticator {
    * an invalid token is ignored, and requests from web pages on other hosts are rejected to prevent CSRF.
    */
   identify({ headers }: { readonly headers: IncomingHttpHeaders }): Caller | Promise<Caller> {
-    const { players, hostNames = [], isLocked } = this.#deps
+    const { credentials, tokens, players, region, hostNames = [], isLocked } = this.#deps
     if (isLocked?.())
       throw new RequestRejectedError('player_key_missing', 'set PLAYER_KEY on this server, and restart it')
     if (!players && isForeignOrigin(headers, hostNames))
@@ -57,33 +63,45 @@ export class Access implements Authenticator {
     const { authorization } = headers
     if (authorization === undefined) return ANONYMOUS
     const token = authorization.replace(BEARER_PREFIX, '')
-    const clusterCaller = this.#identifyClusterCaller(token)
-    if (clusterCaller) return clusterCaller
+    const claim = credentials.verify(token)
+    if (claim?.role === 'forward') {
+      if (claim.name === region) return { kind: 'main' }
+    } else if (claim) {
+      const catchingUp = tokens?.catchUp(claim)
+      return catchingUp ? catchingUp.then(() => this.#toCaller(token, claim)) : this.#toCaller(token, claim)
+    }
     if (!players) return ANONYMOUS
     // Require exactly one Bearer header. Tokens contain no commas, so a comma means that a proxy merged
     // repeated headers.
     if (token === authorization || token.includes(','))
       throw unauthorized('the request must have exactly one "Authorization: Bearer TOKEN" header')
+    if (isClusterToken(token))
+      throw unauthorized(
+        'the token is invalid: it was issued for another cluster or region, or the cluster secret was renewed',
+      )
     const result = players.check(token)
     return result instanceof Promise ? result.then(toPlayer) : toPlayer(result)
   }
 
-  /**
-   * Returns the server or operator that the token identifies, or undefined if the token is not a valid
-   * cluster credential.
-   */
-  #identifyClusterCaller(token: string): Caller | undefined {
-    const { credentials, region, players } = this.#deps
-    const claim = credentials.verify(token)
-    if (!claim) return undefined
+  #toCaller(token: string, claim: AuthenticatedClaim): Caller {
+    const { credentials, players } = this.#deps
+    const reason = this.#rejectionReason(claim)
+    if (reason !== undefined) {
+      if (players) throw unauthorized(`the token is invalid: ${reason}`)
+      return ANONYMOUS
+    }
     const { role, name } = claim
-    if (role === 'forward') return name === region ? { kind: 'main' } : undefined
-    // Revoking a token closes its WebSockets. Skip the check when authentication is off, because the client
-    // could reconnect without a token.
-    const isRevoked = () => players !== undefined && !credentials.verify(token)
+    const isRevoked = () => !credentials.verify(token) || this.#rejectionReason(claim) !== undefined
     if (role === 'register') return { kind: 'region', region: name, isRevoked }
     if (role === 'game-server') return { kind: 'game-server', name, isRevoked }
     return { kind: 'operator', name, readOnly: role === 'reader', isRevoked }
+  }
+
+  #rejectionReason(claim: AuthenticatedClaim): string | undefined {
+    // Revoking an operator must not affect a region with the same name.
+    if (claim.role === 'register') return undefined
+    if (hasExpired(claim, this.#deps.clock.wallNowMs())) return 'it has expired'
+    return this.#deps.tokens?.isRevoked(claim) ? 'it has been revoked' : undefined
   }
 }
 

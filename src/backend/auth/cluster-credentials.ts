@@ -1,9 +1,13 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
 
 /**
- * Servers and operators authenticate with a bearer token of the form `ROLE-NAME.MAC`, where the MAC is derived from
- * the cluster secret. The secret itself is never sent, and a credential is valid for only one role and name.
- * Credentials do not expire, because clocks can be wrong. Rotating the secret revokes them.
+ * Servers, game servers and operators authenticate with a bearer token of the form `CLAIM.MAC`, where the MAC is
+ * derived from the cluster secret. The secret itself is never sent. There are two kinds of claims:
+ *
+ * - `ROLE-NAME` is for servers. It does not expire, because clocks can be wrong. Earlier versions also issued it
+ *   to operators.
+ * - `ROLE-NAME.ID.EXPIRATION` is for game servers and operators, with 0 for a missing value. Earlier versions reject
+ *   this form, so they never accept a token whose expiration or revocation they would ignore.
  */
 
 export interface CredentialSecrets {
@@ -15,8 +19,8 @@ export interface CredentialSecrets {
    */
   readonly accepted: readonly Uint8Array[]
   /**
-   * If set, this entry of `accepted` verifies only server credentials. Operator tokens signed with it are
-   * rejected.
+   * If set, this entry of `accepted` verifies only server credentials. Game server and operator tokens
+   * signed with it are rejected.
    */
   readonly serverOnlySecret?: Uint8Array | undefined
 }
@@ -29,12 +33,22 @@ export interface CredentialSecrets {
  */
 export type AuthenticatedRole = 'register' | 'forward' | 'operator' | 'reader' | 'game-server'
 
-export interface AuthenticatedClaim {
+export interface TokenTerms {
+  /** The token's ID in the token list. */
+  readonly id?: number | undefined
+  readonly expiresAtMs?: number | undefined
+}
+
+export interface AuthenticatedClaim extends TokenTerms {
   readonly role: AuthenticatedRole
   readonly name: string
 }
 
-const CREDENTIAL = /^(register|forward|operator|reader|game-server)-([A-Za-z0-9_-]{1,64})\.([\w-]{43})$/
+export const TOKEN_NAME = /^[\w-]{1,64}$/
+const CREDENTIAL =
+  /^(?<claim>(?<role>register|forward|operator|reader|game-server)-(?<name>[\w-]{1,64})(?:\.(?<id>\d{1,16})\.(?<expiration>\d{1,16}))?)\.(?<mac>[\w-]{43})$/
+/** Long enough to tolerate clock skew between a command and a server. */
+const TEMPORARY_LIFETIME_MS = 300_000
 export const REGION_TOKEN = /^register-([a-z0-9-]{1,32})\.[\w-]{43},forward-\1\.[\w-]{43}$/
 
 export type Credentials = Pick<ClusterCredentials, 'issue' | 'verify'>
@@ -46,23 +60,34 @@ export class ClusterCredentials {
     this.#secrets = secrets
   }
 
-  issue(role: AuthenticatedRole, name: string): string {
-    const claim = `${role}-${name}`
+  issue(role: AuthenticatedRole, name: string, terms?: TokenTerms): string {
+    const claim = terms ? `${role}-${name}.${terms.id ?? 0}.${terms.expiresAtMs ?? 0}` : `${role}-${name}`
     return `${claim}.${hmac(this.#secrets.proving, claim).toString('base64url')}`
   }
 
-  /** Returns the role and name in the token, or undefined if the token is invalid. */
+  /** Issues a short-lived token for a command's own requests. It is not added to the token list. */
+  issueTemporary(role: 'operator' | 'reader', name: string, nowMs: number): string {
+    return this.issue(role, name, { expiresAtMs: nowMs + TEMPORARY_LIFETIME_MS })
+  }
+
+  /** Returns the token's claim, or undefined if its MAC is invalid. Does not check expiration or revocation. */
   verify(token: string): AuthenticatedClaim | undefined {
-    const [, role, name = '', mac = ''] = CREDENTIAL.exec(token) ?? []
+    const { claim = '', role, name = '', id, expiration, mac = '' } = CREDENTIAL.exec(token)?.groups ?? {}
     if (!isRole(role)) return undefined
     const actual = Buffer.from(mac, 'base64url')
     const excludedSecret =
       role === 'register' || role === 'forward' ? undefined : this.#secrets.serverOnlySecret
     const isValid = this.#secrets.accepted.some(
-      (secret) => secret !== excludedSecret && timingSafeEqual(hmac(secret, `${role}-${name}`), actual),
+      (secret) => secret !== excludedSecret && timingSafeEqual(hmac(secret, claim), actual),
     )
-    return isValid ? { role, name } : undefined
+    if (!isValid) return undefined
+    return { role, name, id: Number(id) || undefined, expiresAtMs: Number(expiration) || undefined }
   }
+}
+
+/** Returns true if the token has the form of a cluster credential, whether or not it is valid. */
+export function isClusterToken(token: string): boolean {
+  return CREDENTIAL.test(token)
 }
 
 function hmac(secret: Uint8Array, claim: string): Buffer {
@@ -101,7 +126,7 @@ export class RegionToken {
   /** Combines this token with the credentials derived from the region's own store. */
   extend(local: Credentials): Credentials {
     return {
-      issue: (role, name) => (role === 'register' ? this.#register : local.issue(role, name)),
+      issue: (role, name, terms) => (role === 'register' ? this.#register : local.issue(role, name, terms)),
       verify: (token) =>
         isEqual(token, this.#forward)
           ? { role: 'forward', name: parseRegion(this.#forward) }
@@ -116,5 +141,5 @@ function isEqual(a: string, b: string): boolean {
 }
 
 function parseRegion(forwardCredential: string): string {
-  return CREDENTIAL.exec(forwardCredential)?.[2] ?? ''
+  return CREDENTIAL.exec(forwardCredential)?.groups?.['name'] ?? ''
 }

@@ -29,10 +29,12 @@ const CLOCK_TOLERANCE_MS = 60_000
 export class PlayerTokens {
   readonly #keys: PlayerKeys
   readonly #nowMs: () => number
+  readonly #issuer: string | undefined
 
-  constructor(keys: PlayerKeys, wallNowMs: () => number) {
+  constructor(keys: PlayerKeys, wallNowMs: () => number, issuer?: string) {
     this.#keys = keys
     this.#nowMs = wallNowMs
+    this.#issuer = issuer
   }
 
   check(token: string): TokenResult | Promise<TokenResult> {
@@ -57,7 +59,9 @@ export class PlayerTokens {
 
   /** Runs on every request, including cache hits, so a cached token still expires on time. */
   #checkClaims(claims: unknown): TokenResult {
-    const { exp, nbf, sub } = claims as { exp?: unknown; nbf?: unknown; sub?: unknown }
+    const { exp, nbf, sub, iss } = claims as Record<string, unknown>
+    if (this.#issuer !== undefined && iss !== this.#issuer)
+      return rejected(iss === undefined ? 'it has no issuer (iss)' : 'it has the wrong issuer (iss)')
     const nowMs = this.#nowMs()
     if (typeof exp !== 'number') return rejected('it has no expiration time (exp)')
     const expiresAtMs = exp * 1000 + CLOCK_TOLERANCE_MS
@@ -121,7 +125,7 @@ export function createTokenVerifier(
 const TEST_TOKEN_TTL_MS = 3_600_000
 
 /** Signs a player token, so that developers can try a protected cluster without a login service. */
-export function signPlayerToken(key: string, userId: string, audience?: string): string {
-  const claims = { sub: userId, ...(audience !== undefined && { aud: audience }) }
+export function signPlayerToken(key: string, userId: string, audience?: string, issuer?: string): string {
+  const claims = { sub: userId, aud: audience, iss: issuer }
   return createSigner({ key, algorithm: 'HS256', expiresIn: TEST_TOKEN_TTL_MS })(claims)
 }

@@ -45,6 +45,8 @@ export function checkCrossVariableRules(
       'PLAYER_AUDIENCE',
       'is required when PLAYER_KEY is a URL; set it to the audience (aud) of your player tokens',
     )
+  if (env.PLAYER_ISSUER !== undefined && env.PLAYER_KEY === undefined && env.AUTH === undefined)
+    report('PLAYER_KEY', 'is required when PLAYER_ISSUER is set; without it, tokens are not checked at all')
   for (const [required, other] of REQUIRED_TOGETHER) {
     if (env[required] === undefined && env[other] !== undefined)
       report(required, `is required when ${other} is set`)

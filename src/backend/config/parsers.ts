@@ -38,6 +38,16 @@ export const regionToken: Parser<string> = (value) => {
   )
 }
 
+const MAX_ISSUER_LENGTH = 512
+
+/** The value is not normalized, because `iss` claims are compared exactly (RFC 7519, section 4.1.1). */
+export const issuer: Parser<string> = (value) => {
+  if (value.length <= MAX_ISSUER_LENGTH && !/\p{Cc}/u.test(value)) return value
+  throw new Error(
+    `${quote(value)} is not a valid issuer: use at most ${MAX_ISSUER_LENGTH} characters and no control characters`,
+  )
+}
+
 /** HS256 requires a key at least as long as its hash output (RFC 7518, section 3.2). */
 const MIN_SECRET_LENGTH = 32
 

@@ -133,6 +133,7 @@ function commonConfig(env: CleanEnv) {
       /** If absent, the mesh listens on any free port. */
       meshAddress: env.MESH_ADDRESS,
       playerAudience: env.PLAYER_AUDIENCE,
+      playerIssuer: env.PLAYER_ISSUER,
     }),
     registerIntervalMs: toMs(env.REGISTER_INTERVAL_SECONDS),
     failoverAfterMs: toMs(env.FAILOVER_AFTER_SECONDS),

@@ -29,6 +29,7 @@ export const oneOf = <const Name extends string>(names: readonly Name[]) =>
 export const hostAndPort = makeExactValidator(common.peerAddress)
 export const hosts = makeExactValidator(backend.hosts)
 export const instanceId = makeExactValidator(backend.instanceId)
+export const issuer = makeExactValidator(backend.issuer)
 export const location = makeExactValidator(backend.location)
 export const playerKey = makeExactValidator(backend.playerKey)
 export const regionName = makeExactValidator(backend.regionName)

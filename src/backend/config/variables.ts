@@ -13,6 +13,7 @@ import {
   instanceId,
   integer,
   keyspace,
+  issuer,
   location,
   oneOf,
   playerKey,
@@ -88,6 +89,10 @@ const common = {
   PLAYER_AUDIENCE: str({
     default: undefined,
     desc: 'Audience (`aud`) that player tokens must have. Required if PLAYER_KEY is a URL.',
+  }),
+  PLAYER_ISSUER: issuer({
+    default: undefined,
+    desc: 'Issuer (`iss`) that player tokens must have, compared exactly. Requires PLAYER_KEY. Default: any issuer',
   }),
   AUTH: oneOf(['required'])({
     default: undefined,

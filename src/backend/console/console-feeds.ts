@@ -189,7 +189,7 @@ export class ConsoleFeeds {
     for (const page of this.#pages) {
       if (hasTokenExpired(page.caller, wallMs)) {
         this.#pages.delete(page)
-        page.socket.close(4401, 'the token was revoked')
+        page.socket.close(4401, 'the token expired or was revoked')
       } else if (page.isAdmitted)
         guardSocket(this.#deps.runtime, page.socket, () => this.#sendUpdates(page, cluster))
     }

@@ -1,5 +1,6 @@
 import type { ControlCommand } from './commands.ts'
 import { printable } from '../terminal.ts'
+import { formatTable } from '../table.ts'
 
 export interface ShowOptions {
   readonly json: boolean
@@ -104,17 +105,7 @@ function fields(value: unknown, before = ''): string {
 }
 
 function table(headers: readonly string[], rows: ReadonlyArray<readonly string[]>): string {
-  const all = [headers, ...rows]
-  const widths = headers.map((_, column) => Math.max(...all.map((row) => row[column]?.length ?? 0)))
-  return all
-    .map(
-      (row) =>
-        `${row
-          .map((cell, column) => cell.padEnd(widths[column] ?? 0))
-          .join('  ')
-          .trimEnd()}\n`,
-    )
-    .join('')
+  return `${formatTable(headers, rows)}\n`
 }
 
 function getRows(response: unknown, name: string): readonly Row[] {

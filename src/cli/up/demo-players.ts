@@ -175,7 +175,9 @@ export async function demoPlayers([url = '']: readonly string[]): Promise<number
   const players = new DemoPlayers(
     url,
     (state) => process.send?.(state),
-    tokens && ((userId) => tokens.signPlayerToken(secret, userId, environment['PLAYER_AUDIENCE'])),
+    tokens &&
+      ((userId) =>
+        tokens.signPlayerToken(secret, userId, environment['PLAYER_AUDIENCE'], environment['PLAYER_ISSUER'])),
   )
   process.on('message', (message: PlayersCommand) => {
     if ('forgetPauses' in message) players.forgetPauses()

@@ -124,10 +124,10 @@ export function peerAddresses(limit: number): Parser<readonly string[]> {
   }
 }
 
-/** Parses a Go-style duration such as 500ms, 2s or 1m30s, and returns milliseconds. */
+/** Parses a duration such as 500ms, 1m30s or 30d, and returns milliseconds. */
 export function duration(minMs: number, maxMs: number): Parser<number> {
   return (value) => {
-    const parts = [...value.matchAll(/(?<amount>\d+(?:\.\d+)?)(?<unit>ms|s|m|h)/g)]
+    const parts = [...value.matchAll(/(?<amount>\d+(?:\.\d+)?)(?<unit>ms|s|m|h|d)/g)]
     const ms = parts.reduce((sum, { groups }) => {
       return sum + Number(groups?.['amount']) * (UNIT_MS[groups?.['unit'] ?? ''] ?? 0)
     }, 0)
@@ -139,7 +139,7 @@ export function duration(minMs: number, maxMs: number): Parser<number> {
   }
 }
 
-const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 }
+const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }
 
 /** Parses the value as JSON, or returns it as a string if it is not valid JSON. */
 export const jsonOrString: Parser<Json> = (value) => {

@@ -19,7 +19,7 @@ export type Caller =
   | ({ readonly kind: 'operator'; readonly name: string; readonly readOnly: boolean } & Revocable)
 
 interface Revocable {
-  /** Returns true if the credential was signed with a cluster secret that is no longer accepted. */
+  /** Returns true if the token has expired or been revoked since the caller was identified. */
   readonly isRevoked?: () => boolean
 }
 

@@ -159,7 +159,7 @@ export class FakeDeps {
       version: '0.0.0',
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
       allowedHosts: [],
-      access: new Access({ credentials: clusterCredentials(), region, isLocal: true }),
+      access: new Access({ credentials: clusterCredentials(), clock: runtime, region, isLocal: true }),
       rateLimiter: new PlayerRateLimiter(runtime),
       loadShedder: new LoadShedder({ runtime, log, requestTimeoutMs: REQUEST_TIMEOUT_MS }),
       acceptWebSocket: acceptSimSocket,

@@ -11,6 +11,7 @@ import { manualRuntime } from '../../support/manual-runtime.ts'
 import { type LogLine, recordingLog } from '../api/fixture.ts'
 
 const SECRET = 'a-secret-of-the-login-service-0123'
+const clock = { wallNowMs: () => 0 }
 const bytes = (text: string) => Buffer.from(text.padEnd(32, '.'))
 
 describe('proofs of servers and operators', () => {
@@ -103,6 +104,18 @@ describe('tokens of players', () => {
     expect(tokens('game').check(token({ aud: 'game' }))).toMatchObject({ ok: true })
     expect(tokens('game').check(token({ aud: 'shop' }))).toMatchObject({ ok: false })
     expect(tokens('game').check(token({}))).toMatchObject({ ok: false })
+  })
+
+  it.each([
+    ['https://login.example', { ok: true }],
+    ['https://login.example/', { reason: 'it has the wrong issuer (iss)' }],
+    [['https://login.example'], { reason: 'it has the wrong issuer (iss)' }],
+    [undefined, { reason: 'it has no issuer (iss)' }],
+  ])('[ACC-37] are checked against the configured issuer: %j', (iss, result) => {
+    const keys = sharedSecretKeys([SECRET], undefined)
+    const withIssuer = new PlayerTokens(keys, () => runtime.wallNowMs(), 'https://login.example')
+    expect(withIssuer.check(token({ iss }))).toMatchObject(result)
+    expect(tokens().check(token({ iss }))).toMatchObject({ ok: true })
   })
 
   it('[ACC-5] end with their expiry, also when they were checked before', async () => {
@@ -223,7 +236,7 @@ describe('identifying callers', () => {
   })
 
   it('[ACC-8] an open cluster ignores tokens that prove nothing', () => {
-    const open = new Access({ credentials, region: 'eu' })
+    const open = new Access({ credentials, clock, region: 'eu' })
     expect(open.identify({ headers: {} })).toEqual({ kind: 'anonymous' })
     expect(open.identify({ headers: { authorization: 'Bearer nonsense' } })).toEqual({ kind: 'anonymous' })
     expect(
@@ -234,7 +247,7 @@ describe('identifying callers', () => {
   })
 
   it('[ACC-9] a protected one refuses them', () => {
-    const protectedAccess = new Access({ credentials, players, region: 'eu' })
+    const protectedAccess = new Access({ credentials, players, clock, region: 'eu' })
     expect(protectedAccess.identify({ headers: {} })).toEqual({ kind: 'anonymous' })
     expect(protectedAccess.identify({ headers: { authorization: `bearer ${player}` } })).toMatchObject({
       kind: 'player',
@@ -250,21 +263,25 @@ describe('identifying callers', () => {
   })
 
   it.each(['operator', 'reader', 'register'] as const)(
-    '[ACC-22] the token of a known %s ends with the secret that it was made with',
+    '[ACC-22] a renewal revokes the token of a connected %s, in a protected or an open cluster',
     async (role) => {
       const secrets = { proving: bytes('old'), accepted: [bytes('old')] }
       const changing = new ClusterCredentials(secrets)
       const headers = { authorization: `Bearer ${changing.issue(role, 'ann')}` }
-      const caller = await new Access({ credentials: changing, players, region: 'eu' }).identify({ headers })
-      const inOpenCluster = await new Access({ credentials: changing, region: 'eu' }).identify({ headers })
+      const caller = await new Access({ credentials: changing, players, clock, region: 'eu' }).identify({
+        headers,
+      })
+      const inOpenCluster = await new Access({ credentials: changing, clock, region: 'eu' }).identify({
+        headers,
+      })
       expect(hasTokenExpired(caller, 0)).toBe(false)
       secrets.accepted = [bytes('new')]
-      expect([hasTokenExpired(caller, 0), hasTokenExpired(inOpenCluster, 0)]).toEqual([true, false])
+      expect([hasTokenExpired(caller, 0), hasTokenExpired(inOpenCluster, 0)]).toEqual([true, true])
     },
   )
 
   it('[ACC-10] recognizes main only by the credential for this region', () => {
-    const protectedAccess = new Access({ credentials, players, region: 'eu' })
+    const protectedAccess = new Access({ credentials, players, clock, region: 'eu' })
     const identify = (region: string) =>
       protectedAccess.identify({
         headers: { authorization: `Bearer ${credentials.issue('forward', region)}` },

@@ -74,6 +74,14 @@ describe('the key of players', () => {
     expect(findProblems({ PLAYER_KEY: address, PLAYER_AUDIENCE: 'game' })).toEqual({})
   })
 
+  it.each([
+    [{ PLAYER_ISSUER: 'https://login.example' }, 'PLAYER_KEY'],
+    [{ PLAYER_KEY: 'x'.repeat(32), PLAYER_ISSUER: 'first\nsecond' }, 'PLAYER_ISSUER'],
+    [{ PLAYER_KEY: 'x'.repeat(32), PLAYER_ISSUER: 'x'.repeat(513) }, 'PLAYER_ISSUER'],
+  ])('[ACC-37] rejects an issuer that is invalid or has no key (%#)', (environment, variable) => {
+    expect(Object.keys(findProblems(environment))).toEqual([variable])
+  })
+
   // As a secret it would let everyone who knows the address sign tokens.
   it.each([
     'htps://login.example/.well-known/jwks.json',

@@ -76,6 +76,7 @@ export function startRecording(
       user_id: caller.kind === 'player' ? caller.userId : locals.userId,
       session_id: locals.sessionId,
       operator,
+      game_server: caller.kind === 'game-server' ? caller.name : undefined,
       client_ip: isRejected ? remoteAddress : undefined,
       // Keep the end of the header, which proxies append. A client can forge the beginning.
       forwarded_for: isRejected

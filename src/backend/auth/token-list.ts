@@ -1,0 +1,130 @@
+import { z } from 'zod'
+import type { AuthenticatedClaim, TokenTerms } from './cluster-credentials.ts'
+
+/**
+ * The list of game server and operator tokens. It is an allowlist: a token with an ID is valid only while it is
+ * listed. The list holds no MACs, so a token cannot be rebuilt from it without the cluster secret.
+ */
+
+/** Every server reads the whole list on each poll, so these limits bound the size of that read. */
+export const MAX_TOKENS = 500
+export const MAX_REVOKED_NAMES = 1_000
+/** An expired token stays listed this long, so that an operator can see why it stopped working. */
+const KEEP_EXPIRED_MS = 86_400_000
+
+// Loose objects and a string role let this version read and rewrite a list that a later version has extended.
+const tokenSchema = z.looseObject({
+  id: z.number(),
+  name: z.string(),
+  role: z.string(),
+  createdAtMs: z.number(),
+  expiresAtMs: z.number().optional(),
+})
+
+const generationSchema = z.looseObject({
+  /** Identifies the cluster secret that signed these tokens. */
+  secretId: z.string(),
+  tokens: z.array(tokenSchema),
+  /** Earlier versions issued tokens without an ID and did not record them, so those are revoked by name. */
+  revokedNames: z.array(z.string()),
+})
+
+export const tokenListSchema = z.looseObject({
+  /** The highest ID so far. A token with a higher ID is newer than this copy of the list. */
+  lastId: z.number(),
+  current: generationSchema,
+  /** The entries from before the last secret renewal. Servers still accept that secret for a minute. */
+  previous: generationSchema,
+})
+
+export type ListedToken = z.infer<typeof tokenSchema>
+export type TokenList = z.infer<typeof tokenListSchema>
+type Generation = TokenList['current']
+
+const NO_GENERATION: Generation = { secretId: '', tokens: [], revokedNames: [] }
+export const EMPTY_TOKEN_LIST: TokenList = { lastId: 0, current: NO_GENERATION, previous: NO_GENERATION }
+
+/** Starts a new generation if the cluster secret has been renewed since the list was last written. */
+export function forSecret(list: TokenList, secretId: string): TokenList {
+  if (list.current.secretId === secretId) return list
+  return { ...list, current: { ...NO_GENERATION, secretId }, previous: list.current }
+}
+
+export function hasExpired({ expiresAtMs }: TokenTerms, nowMs: number): boolean {
+  return expiresAtMs !== undefined && expiresAtMs <= nowMs
+}
+
+export interface TokenRequest {
+  readonly name: string
+  readonly role: 'game-server' | 'operator' | 'reader'
+  readonly lifetimeMs?: number | undefined
+}
+
+export interface AddResult {
+  readonly list: TokenList
+  readonly token: ListedToken
+  readonly isNew: boolean
+}
+
+/**
+ * Adds a token. Other tokens with the same name stay valid. A repeated request for a token that never expires
+ * returns the existing entry, so that scripts can call `gamemesh token NAME` on every run.
+ */
+export function addToken(
+  list: TokenList,
+  { name, role, lifetimeMs }: TokenRequest,
+  nowMs: number,
+): AddResult {
+  const listed = list.current.tokens
+  const existing = listed.find(
+    (token) => token.name === name && token.role === role && token.expiresAtMs === undefined,
+  )
+  if (existing && lifetimeMs === undefined) return { list, token: existing, isNew: false }
+
+  const cutoffMs = listed.length < MAX_TOKENS ? nowMs - KEEP_EXPIRED_MS : nowMs
+  const kept = listed.filter((token) => !hasExpired(token, cutoffMs))
+  if (kept.length >= MAX_TOKENS)
+    throw new Error(
+      `the cluster has reached its limit of ${MAX_TOKENS} tokens; revoke one with \`gamemesh token --revoke NAME\``,
+    )
+  // Restoring a backup rolls back `lastId`. Using the time as well keeps an ID from being issued twice.
+  const id = Math.max(list.lastId + 1, nowMs)
+  const expiry = lifetimeMs === undefined ? {} : { expiresAtMs: nowMs + lifetimeMs }
+  const token = { id, name, role, createdAtMs: nowMs, ...expiry }
+  const current = { ...list.current, tokens: [...kept, token] }
+  return { list: { ...list, lastId: id, current }, token, isNew: true }
+}
+
+export interface RevokeResult {
+  readonly list: TokenList
+  readonly revoked: readonly ListedToken[]
+  /** False if there was no room to record the name. Unlisted tokens with that name then stay valid. */
+  readonly isNameRecorded: boolean
+}
+
+/** Revokes every token with this name. Listed tokens can always be revoked, even if the list is full. */
+export function revokeTokens(list: TokenList, name: string): RevokeResult {
+  const withoutName = (generation: Generation) => ({
+    ...generation,
+    tokens: generation.tokens.filter((token) => token.name !== name),
+  })
+  const names = new Set(list.current.revokedNames)
+  if (names.size < MAX_REVOKED_NAMES) names.add(name)
+  const current = { ...withoutName(list.current), revokedNames: [...names] }
+  return {
+    list: { ...list, current, previous: withoutName(list.previous) },
+    revoked: list.current.tokens.filter((token) => token.name === name),
+    isNameRecorded: names.has(name),
+  }
+}
+
+/** Returns a function that checks a token against the list in constant time. */
+export function revocationCheck({ current, previous }: TokenList): (claim: AuthenticatedClaim) => boolean {
+  const ids = new Set([...current.tokens, ...previous.tokens].map(({ id }) => id))
+  const revokedNames = new Set([...current.revokedNames, ...previous.revokedNames])
+  return ({ id, name, expiresAtMs }) => {
+    if (id !== undefined) return !ids.has(id)
+    // A temporary token has an expiration time but no ID. It cannot be revoked.
+    return expiresAtMs === undefined && revokedNames.has(name)
+  }
+}

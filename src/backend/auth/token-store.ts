@@ -1,0 +1,189 @@
+import { createHash } from 'node:crypto'
+import { errorMessage } from '../../base/errors.ts'
+import { tryParseJson } from '../../base/exact-json.ts'
+import type { Logger } from '../../base/logger-port.ts'
+import { every, type Runtime, withDeadline, within } from '../../base/runtime-port.ts'
+import { RequestRejectedError } from '../../platform/http/problems.ts'
+import type { ClusterValues } from '../regions/cluster-secret.ts'
+import { type AuthenticatedClaim, ClusterCredentials, type CredentialSecrets } from './cluster-credentials.ts'
+import {
+  addToken,
+  type AddResult,
+  EMPTY_TOKEN_LIST,
+  forSecret,
+  type ListedToken,
+  revocationCheck,
+  type RevokeResult,
+  revokeTokens,
+  type TokenList,
+  tokenListSchema,
+  type TokenRequest,
+} from './token-list.ts'
+
+const TOKENS_NAME = 'tokens'
+const MAX_WRITE_ATTEMPTS = 20
+const MAX_WRITE_BACKOFF_MS = 200
+
+function parseTokenList(stored: string | undefined): TokenList {
+  if (stored === undefined) return EMPTY_TOKEN_LIST
+  const list = tokenListSchema.safeParse(tryParseJson(stored)).data
+  if (list) return list
+  throw new Error(
+    `the token list is corrupt; run \`gamemesh secret --renew\`, then delete the row "${TOKENS_NAME}" from the table cluster_values`,
+  )
+}
+
+/** Issues, lists and revokes tokens. Concurrent commands are serialized with compare-and-set. */
+export class TokenStore {
+  readonly #values: ClusterValues
+  readonly #readSecrets: () => Promise<CredentialSecrets>
+  readonly #runtime: Runtime
+
+  constructor(values: ClusterValues, readSecrets: () => Promise<CredentialSecrets>, runtime: Runtime) {
+    this.#values = values
+    this.#readSecrets = readSecrets
+    this.#runtime = runtime
+  }
+
+  async issue(request: TokenRequest): Promise<AddResult & { readonly bearerToken: string }> {
+    return this.#update((list, credentials) => {
+      const added = addToken(list, request, this.#runtime.wallNowMs())
+      return { ...added, bearerToken: credentials.issue(request.role, request.name, added.token) }
+    })
+  }
+
+  async list(): Promise<readonly ListedToken[]> {
+    return (await this.#read()).list.current.tokens
+  }
+
+  revoke(name: string): Promise<RevokeResult> {
+    return this.#update((list) => revokeTokens(list, name))
+  }
+
+  async #read() {
+    const stored = await this.#values.read(TOKENS_NAME)
+    // Read the secret after the list, so that the secret is never older than the list.
+    const secrets = await this.#readSecrets()
+    const secretId = createHash('sha256').update(secrets.proving).digest('base64url').slice(0, 12)
+    return { stored, secrets, list: forSecret(parseTokenList(stored), secretId) }
+  }
+
+  /** Writes even if the list is unchanged, because only the compare-and-set detects a stale read. */
+  async #update<Result extends { readonly list: TokenList }>(
+    change: (list: TokenList, credentials: ClusterCredentials) => Result,
+  ): Promise<Result> {
+    const random = this.#runtime.random('token list')
+    for (let attempt = 0; attempt < MAX_WRITE_ATTEMPTS; attempt++) {
+      const { stored, secrets, list } = await this.#read()
+      const result = change(list, new ClusterCredentials(secrets))
+      const next = JSON.stringify(result.list)
+      if ((await this.#values.replace(TOKENS_NAME, stored, next)) === next) return result
+      await this.#runtime.sleep(random.next() * MAX_WRITE_BACKOFF_MS)
+    }
+    throw new Error('too many commands are changing tokens at the same time; try again')
+  }
+}
+
+const POLL_INTERVAL_MS = 2_000
+/** Requests with a token that is newer than the cached list cause at most one read per interval. */
+const MIN_READ_INTERVAL_MS = 100
+const REFRESH_TIMEOUT_MS = 3_000
+
+/** A server's copy of the token list. If the store is unreachable, the last copy stays in use. */
+export class TokenCache {
+  readonly #values: ClusterValues
+  readonly #runtime: Runtime
+  readonly #log: Logger
+  readonly #stop = new AbortController()
+  #loop: Promise<void> | undefined
+  #stored: string | undefined
+  #lastId = 0
+  #isRevoked = revocationCheck(EMPTY_TOKEN_LIST)
+  /** Resolves when the next read may start. */
+  #readSlot: Promise<void> = Promise.resolve()
+  #nextRead: Promise<void> | undefined
+  #hasFailed = false
+
+  private constructor(values: ClusterValues, runtime: Runtime, log: Logger) {
+    this.#values = values
+    this.#runtime = runtime
+    this.#log = log
+  }
+
+  /** Loads the list before the server accepts requests, so that a restart never lets a revoked token in. */
+  static async open(values: ClusterValues, runtime: Runtime, log: Logger): Promise<TokenCache> {
+    const cache = new TokenCache(values, runtime, log)
+    await cache.#read()
+    return cache
+  }
+
+  start(): void {
+    this.#loop = every(
+      this.#runtime,
+      this.#stop.signal,
+      () => this.#poll(),
+      () => POLL_INTERVAL_MS,
+    )
+  }
+
+  async stop(): Promise<void> {
+    this.#stop.abort()
+    await this.#loop
+    await this.#readSlot
+  }
+
+  isRevoked(claim: AuthenticatedClaim): boolean {
+    return this.#isRevoked(claim)
+  }
+
+  /**
+   * Reloads the list if the token was issued after the last read, so that a new token works immediately.
+   * Returns undefined if the cached list is recent enough.
+   */
+  catchUp({ id = 0 }: AuthenticatedClaim): Promise<void> | undefined {
+    if (id <= this.#lastId) return undefined
+    return withDeadline(this.#runtime, REFRESH_TIMEOUT_MS, (deadline) =>
+      within(deadline, 'reading the token list', this.#refresh()),
+    ).catch(() => {
+      throw new RequestRejectedError(
+        'store_unavailable',
+        'the server cannot verify this token yet; try again',
+      )
+    })
+  }
+
+  async #poll(): Promise<void> {
+    try {
+      await this.#refresh()
+      if (this.#hasFailed) this.#log.info('the token list is readable again')
+      this.#hasFailed = false
+    } catch (error) {
+      if (!this.#hasFailed)
+        this.#log.warn('failed to read the token list; revocations are delayed on this server', {
+          error: errorMessage(error),
+        })
+      this.#hasFailed = true
+    }
+  }
+
+  /** Resolves after a read that starts after this call. Callers share that read, and reads never overlap. */
+  #refresh(): Promise<void> {
+    if (this.#nextRead) return this.#nextRead
+    const read = this.#readSlot.then(() => {
+      this.#nextRead = undefined
+      return this.#read()
+    })
+    const pause = () => this.#runtime.sleep(MIN_READ_INTERVAL_MS, this.#stop.signal)
+    this.#readSlot = read.then(pause, pause)
+    return (this.#nextRead = read)
+  }
+
+  async #read(): Promise<void> {
+    const stored = await this.#values.read(TOKENS_NAME)
+    if (stored === this.#stored) return
+    const list = parseTokenList(stored)
+    this.#stored = stored
+    this.#lastId = list.lastId
+    this.#isRevoked = revocationCheck(list)
+  }
+}
