@@ -233,10 +233,7 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
     deps.emitSessionEvent?.(type, session)
   })
   const sessions = new SessionService(store, runtime, config.region, events, regionHealth, deps.guardStart)
-  const players = new PlayerService(deps.players, runtime, (id, state) => {
-    feeds.playerChanged(id, state)
-    changes.playerChanged(id, state)
-  })
+  const players = new PlayerService(deps.players, runtime, () => [feeds, changes])
   const activeCount = new ActiveCount(store, runtime, config.region)
   const { chooseRegion, ...startDeps } = role.serve(sessions, regionHealth, activeCount)
   const sweep =
@@ -279,6 +276,7 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
       dispatchChanges(text, {
         sessionChanged: (id, version) => feeds.sessionChanged(id, version),
         playerChanged: (id, state) => feeds.playerChanged(id, state),
+        playerRemoved: (id, timestamp) => feeds.playerRemoved(id, timestamp),
         sessionsMoved,
       }),
     runtime,

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
+import { SCHEMA_STEPS } from '../../src/backend/storage/cassandra/schema-steps.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import type { SessionStore } from '../../src/backend/sessions/ports.ts'
 import { DEFAULT_RULES, describeRules } from '../../src/backend/sessions/session.ts'
@@ -32,7 +33,7 @@ describe('the schema', () => {
 
   it('[CAS-1] is created once by three servers that start together on an empty Cassandra', async () => {
     const steps = await keyspace.cql('SELECT step FROM KS.schema_steps')
-    expect(new Set(steps.map((row) => row['step']))).toEqual(new Set([1, 2, 3, 4, 5, 6, 7, 8, 9, 10]))
+    expect(new Set(steps.map((row) => row['step']))).toEqual(new Set(SCHEMA_STEPS.map(({ step }) => step)))
   })
 
   it('[CAS-1] does not change at the next start', async () => {

@@ -2,6 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { fnv1a } from '../../src/base/rng.ts'
 import { type Deadline, type Runtime, withDeadline } from '../../src/base/runtime-port.ts'
 import { MAX_SCORE, MIN_SCORE } from '../../src/backend/players/player.ts'
+import { RemovedWriteError } from '../../src/backend/players/player-removal.ts'
 import type { PlayerStore, PlayerWrite } from '../../src/backend/players/player-store.ts'
 
 interface PlayersUnderTest {
@@ -14,6 +15,9 @@ interface PlayersUnderTest {
 const CASSANDRA_SHARDS = 16
 const CALL_TIMEOUT_MS = 20_000
 const NOW = 1_700_000_000_000_000_000n
+const HOUR = 3_600_000_000_000n
+const RED = { text: '{"team":"red"}' }
+const BANNED = { text: '{"banned":true}' }
 
 /** What every store must do with the players. */
 export function playerStoreContract(name: string, open: () => Promise<PlayersUnderTest>): void {
@@ -26,11 +30,21 @@ export function playerStoreContract(name: string, open: () => Promise<PlayersUnd
 
     const call = <T>(work: (deadline: Deadline) => Promise<T>) =>
       withDeadline(opened.runtime, CALL_TIMEOUT_MS, work)
-    const put = (at: 0 | 1, id: string, score: bigint, more: Partial<PlayerWrite> = {}, nowNanos = NOW) =>
+    const put = (
+      at: 0 | 1,
+      id: string,
+      score: bigint | 'keep',
+      more: Partial<PlayerWrite> = {},
+      nowNanos = NOW,
+    ) =>
       call((deadline) =>
         opened.stores[at].write(id, { score, metadata: 'keep', ...more }, nowNanos, deadline),
       )
     const read = (at: 0 | 1, ...ids: string[]) => call((deadline) => opened.stores[at].read(ids, deadline))
+    const remove = (at: 0 | 1, id: string, endedSessionIds: string[] = [], nowNanos = NOW) =>
+      call((deadline) => opened.stores[at].remove(id, endedSessionIds, nowNanos, deadline))
+    const readOne = async (id: string) => (await read(0, id)).get(id)
+    const numbered = (sessionId: string, number: number) => ({ order: { sessionId, number } })
     const best = async (at: 0 | 1, limit: number) => {
       const ranked = await call((deadline) => opened.stores[at].best(limit, deadline))
       return ranked.map(({ rank, id, state }) => `${rank} ${id} ${state.score}`)
@@ -105,6 +119,74 @@ export function playerStoreContract(name: string, open: () => Promise<PlayersUnd
         scores.push((await read(1, 'sessions')).get('sessions')?.score)
       }
       expect(scores).toEqual([1n, 2n, 3n, 4n, 4n])
+    })
+
+    it('[PLAYER-11] a removed player is missing from reads and from the ranking', async () => {
+      const written = await put(0, 'cheater', MAX_SCORE, { metadata: RED, serverMetadata: BANNED })
+      expect(await best(1, 1)).toEqual([`1 cheater ${MAX_SCORE}`])
+      expect(await remove(1, 'cheater')).toBeGreaterThanOrEqual(written.timestamp)
+      expect(await readOne('cheater')).toBeUndefined()
+      expect((await best(0, 100)).join()).not.toContain('cheater')
+      expect([await remove(0, 'cheater'), await remove(0, 'never existed')]).toEqual([undefined, undefined])
+    })
+
+    it.each([
+      ['without a session', {}],
+      ['from the same session', numbered('first', 6)],
+      ['from a new session', numbered('second', 0)],
+    ])(
+      '[PLAYER-12] a removed player can save a score %s, even if the clocks were ahead',
+      async (id, more) => {
+        await put(0, id, 1n, { metadata: RED, serverMetadata: BANNED }, NOW + HOUR)
+        await put(0, id, 2n, { metadata: RED, ...numbered('first', 5) })
+        const removedAt = await remove(1, id, [], NOW + 2n * HOUR)
+        const { timestamp } = await put(0, id, -3n, more)
+        expect(timestamp).toBeGreaterThan(removedAt ?? timestamp)
+        expect(await readOne(id)).toEqual({ score: -3n, timestamp })
+      },
+    )
+
+    it('[PLAYER-12] a delayed duplicate does not restore a removed score', async () => {
+      const write = (number: number) => put(0, 'duplicate', 9n, numbered('old', number), NOW + HOUR)
+      await write(5)
+      await remove(1, 'duplicate')
+      await remove(1, 'duplicate')
+      await expect(write(5)).rejects.toBeInstanceOf(RemovedWriteError)
+      await expect(write(4)).rejects.toMatchObject({ supersededBy: 5 })
+      expect(await readOne('duplicate')).toBeUndefined()
+      await put(1, 'duplicate', 1n, numbered('new', 1))
+      await expect(write(5)).rejects.toBeInstanceOf(RemovedWriteError)
+      expect((await readOne('duplicate'))?.score).toBe(1n)
+    })
+
+    it('[PLAYER-12] a session that ended with the removal can never write again', async () => {
+      await remove(0, 'erased', ['ended'])
+      for (const more of [numbered('ended', 7), { sessionId: 'ended' }])
+        await expect(put(1, 'erased', 1n, more, NOW + HOUR)).rejects.toBeInstanceOf(RemovedWriteError)
+      expect(await readOne('erased')).toBeUndefined()
+    })
+
+    it('[PLAYER-14] server metadata and scores are written independently', async () => {
+      expect(await put(0, 'flagged', 'keep', { serverMetadata: BANNED })).toMatchObject({ score: 0n })
+      await put(1, 'flagged', 7n, { metadata: RED, ...numbered('session', 1) })
+      expect(await readOne('flagged')).toMatchObject({ score: 7n, serverMetadata: BANNED.text })
+      const { timestamp } = await put(0, 'flagged', 'keep', { serverMetadata: { text: undefined } })
+      expect(await readOne('flagged')).toEqual({ score: 7n, metadata: RED.text, timestamp })
+    })
+
+    it('[PLAYER-14] a concurrent score and server metadata both survive', async () => {
+      for (const [index, skew] of [-HOUR, 0n, HOUR].entries()) {
+        const id = `independent ${index}`
+        await Promise.all([
+          put(0, id, 'keep', { serverMetadata: BANNED }),
+          put(1, id, 7n, { metadata: RED }, NOW + skew),
+        ])
+        expect(await readOne(id)).toMatchObject({
+          score: 7n,
+          metadata: RED.text,
+          serverMetadata: BANNED.text,
+        })
+      }
     })
 
     it('[PLAYER-5] the best players come first, of equal ones the earlier; each with its last score only', async () => {

@@ -1,6 +1,6 @@
-import { SimPlayerStore } from '../../src/lab/simulator/fleet/database/sim-players.ts'
+import { PlayerTable, SimPlayerStore } from '../../src/lab/simulator/fleet/database/sim-players.ts'
 
 /** Players in memory, answered at once. */
 export function memoryPlayers(): SimPlayerStore {
-  return new SimPlayerStore(new Map(), async (execute) => execute())
+  return new SimPlayerStore(new PlayerTable(), async (execute) => execute())
 }

@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { tryParseJson } from '../../base/exact-json.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import type { PlayerState } from '../players/player.ts'
+import type { PlayerListener } from '../players/player-service.ts'
 import { parseStoredPlayer, serializePlayer } from '../players/player-store.ts'
 import type { Session } from '../sessions/session.ts'
 import { Throttle } from './throttle.ts'
@@ -19,10 +20,9 @@ const MAX_PENDING = 10_000
 const MAX_MOVES_PER_BATCH = 100
 
 /** Receives change events from any server in the cluster. */
-export interface ChangeListener {
+export interface ChangeListener extends PlayerListener {
   /** The session is now at `version` or later. */
   sessionChanged(sessionId: string, version: number): void
-  playerChanged(id: string, state: PlayerState): void
   sessionsMoved(from: string, to: string, sessions: number): void
 }
 
@@ -30,6 +30,8 @@ const changeBatch = z.object({
   sessions: z.array(z.tuple([z.string(), z.int()])),
   /** Pairs of a player ID and the output of `serializePlayer`. */
   players: z.array(z.tuple([z.string(), z.string()])),
+  /** Pairs of a player ID and the timestamp of its removal. */
+  removed: z.array(z.tuple([z.string(), z.string().regex(/^\d{1,20}$/)])).default([]),
   /** The source region, the destination region, and the number of sessions that moved. */
   moves: z.array(z.tuple([z.string(), z.string(), z.int().positive()])).default([]),
 })
@@ -38,11 +40,12 @@ const changeBatch = z.object({
  * Broadcasts local changes to the other servers, so that those servers can update their WebSocket clients.
  * Delivery is best effort, because every server also polls the store.
  */
-export class ChangePublisher {
+export class ChangePublisher implements PlayerListener {
   readonly #send: (json: string, toAllServers: boolean) => void
   readonly #throttle: Throttle
   readonly #sessions = new Map<string, number>()
   readonly #players = new Map<string, string>()
+  readonly #removed = new Map<string, string>()
   readonly #moves = new Map<string, [from: string, to: string, sessions: number]>()
 
   /** `send` broadcasts to the servers that have live feeds, or to every server if `toAllServers` is true. */
@@ -66,6 +69,12 @@ export class ChangePublisher {
     this.#throttle.schedule()
   }
 
+  playerRemoved(id: string, timestamp: bigint): void {
+    this.#players.delete(id)
+    if (this.#removed.size < MAX_PENDING) this.#removed.set(id, String(timestamp))
+    this.#throttle.schedule()
+  }
+
   #sendBatch(): void {
     let bytes = 0
     const take = <V>(from: Map<string, V>, estimateBytes: (value: V) => number) => {
@@ -80,20 +89,27 @@ export class ChangePublisher {
     }
     const batch: z.infer<typeof changeBatch> = {
       sessions: take(this.#sessions, () => 20),
+      removed: take(this.#removed, () => 30),
       players: take(this.#players, (json) => 2 * Buffer.byteLength(json)),
       moves: [...this.#moves.values()].slice(0, MAX_MOVES_PER_BATCH),
     }
     this.#moves.clear()
     this.#send(JSON.stringify(batch), batch.moves.length > 0)
-    if (this.#sessions.size > 0 || this.#players.size > 0) this.#throttle.schedule()
+    if (this.#sessions.size + this.#removed.size + this.#players.size > 0) this.#throttle.schedule()
   }
 }
 
 /** Parses a batch from another server and passes its changes to `listener`. Malformed batches are ignored. */
 export function dispatchChanges(json: string, listener: ChangeListener): void {
-  const { sessions = [], players = [], moves = [] } = changeBatch.safeParse(tryParseJson(json)).data ?? {}
+  const {
+    sessions = [],
+    players = [],
+    removed = [],
+    moves = [],
+  } = changeBatch.safeParse(tryParseJson(json)).data ?? {}
   for (const [id, version] of sessions) listener.sessionChanged(id, version)
   for (const [from, to, count] of moves) listener.sessionsMoved(from, to, count)
+  for (const [id, timestamp] of removed) listener.playerRemoved(id, BigInt(timestamp))
   for (const [id, stored] of players) {
     // Ignore a player whose JSON is invalid. The metadata is later inserted into client messages without
     // escaping.

@@ -57,7 +57,7 @@ export class Feed {
   #slowSinceMs: number | undefined
   /** The backlog for a slow client: the latest message of each type, and the latest state of each player. */
   readonly #queuedMessages = new Map<string, string>()
-  readonly #queuedPlayers = new Map<string, string>()
+  readonly #queuedPlayers = new Map<string, string | undefined>()
   #closeAfterFlush: (() => void) | undefined
 
   constructor(socket: ClientSocket, sessionId: string, caller: Caller, query: FeedQuery, nowMs: number) {
@@ -137,7 +137,7 @@ export class Feed {
     )
   }
 
-  #queuePlayer(id: string, text: string): void {
+  #queuePlayer(id: string, text: string | undefined): void {
     this.#queuedPlayers.delete(id)
     this.#queuedPlayers.set(id, text)
     const [oldest] = this.#queuedPlayers.keys()

@@ -19,15 +19,8 @@ import { Feed } from './feed.ts'
 import { FollowedSessions, type FollowedSessionsDeps, SECOND_POLL_MS } from './followed-sessions.ts'
 import type { ChangeListener } from './change-events.ts'
 import { MAX_SOCKETS_PER_PLAYER, PlayerSockets } from './player-sockets.ts'
-import {
-  CLOSE,
-  type FeedQuery,
-  parseClientMessage,
-  parseTokenMessage,
-  savedMessage,
-  type ScoreMessage,
-  toPlayerUpdate,
-} from './protocol.ts'
+import { CLOSE, type FeedQuery, parseClientMessage, parseTokenMessage } from './protocol.ts'
+import { ScoreSaver, type ScoreSaverDeps } from './score-saver.ts'
 import { WatchedPlayers } from './watched-players.ts'
 
 const MAX_FEEDS = 10_000
@@ -42,7 +35,7 @@ const TOKEN_TIMEOUT_MS = 5_000
 const DRAIN_DURATION_MS = 2_000
 const DRAIN_STEP_MS = 100
 
-export interface LiveFeedsDeps extends FollowedSessionsDeps {
+export interface LiveFeedsDeps extends FollowedSessionsDeps, ScoreSaverDeps {
   readonly store: Pick<SessionStore, 'find' | 'keepAlive' | 'move'>
   readonly players: Pick<PlayerService, 'write' | 'read' | 'best'>
   readonly rateLimiter: PlayerRateLimiter
@@ -57,10 +50,13 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
   readonly #feeds = new Set<Feed>()
   readonly #playerSockets = new PlayerSockets()
   readonly #sessions: FollowedSessions
+  readonly #scores: ScoreSaver
   readonly #watchedPlayers: WatchedPlayers
   /** The next leaderboard read, or undefined if no read is waiting to start. */
   #nextLeaderboard: ReturnType<PlayerService['best']> | undefined
   #leaderboardReadAtMs = Number.NEGATIVE_INFINITY
+  /** The players that were on the leaderboard at or since the last poll. */
+  #rankedIds = new Set<string>()
   #pollCursor = 0
   #pollPlayersAtMs = 0
   readonly #stop = new AbortController()
@@ -69,6 +65,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
   constructor(deps: LiveFeedsDeps) {
     this.#deps = deps
     this.#sessions = new FollowedSessions(deps)
+    this.#scores = new ScoreSaver(deps, this.#stop.signal)
     this.#watchedPlayers = new WatchedPlayers(deps.runtime)
   }
 
@@ -145,7 +142,11 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
   }
 
   playerChanged(id: string, state: PlayerState): void {
-    this.#watchedPlayers.changed(id, state)
+    this.#watchedPlayers.playerChanged(id, state)
+  }
+
+  playerRemoved(id: string, timestamp: bigint): void {
+    this.#watchedPlayers.playerRemoved(id, timestamp)
   }
 
   /** Notifies the session's feeds of a change that this server made. */
@@ -231,10 +232,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
       case 'watch':
         return this.#watchPlayers(feed, message.players)
       default:
-        if (feed.caller.kind === 'operator' && feed.caller.readOnly)
-          return feed.close(CLOSE.forbidden, 'a read-only token cannot write scores')
-        feed.score = feed.score && !('metadata' in message) ? { ...feed.score, ...message } : message
-        return this.#storeScore(feed)
+        return this.#scores.receive(feed, this.#sessions.activeUserId(feed), message)
     }
   }
 
@@ -317,35 +315,9 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
     await runtime.sleep(waitMs, this.#stop.signal)
     this.#nextLeaderboard = undefined
     this.#leaderboardReadAtMs = runtime.monotonicNowMs()
-    return this.#withContext((context) => players.best(MAX_BEST_PLAYERS, context))
-  }
-
-  /**
-   * Saves one score at a time, so that an older score cannot overwrite a newer one. A failed write is retried
-   * while the client is connected.
-   */
-  async #storeScore(feed: Feed): Promise<void> {
-    const userId = this.#sessions.activeUserId(feed)
-    if (feed.isStoring || userId === undefined) return
-    feed.isStoring = true
-    while (feed.score) {
-      const message: ScoreMessage = feed.score
-      const { write } = message
-      const order = write === undefined ? {} : { order: { sessionId: feed.sessionId, number: write } }
-      try {
-        const { supersededBy } = await this.#withContext((context) =>
-          this.#deps.players.write(userId, { ...toPlayerUpdate(message), ...order }, context),
-        )
-        if (feed.score === message) feed.score = undefined
-        if (write !== undefined) feed.send('saved', savedMessage(write, supersededBy))
-      } catch (error) {
-        this.#logStoreFailure('failed to save a score', error)
-        // The client will resend the score after it reconnects.
-        if (!feed.isOpen || this.#stop.signal.aborted) break
-        await this.#deps.runtime.sleep(TICK_MS, this.#stop.signal)
-      }
-    }
-    feed.isStoring = false
+    const best = await this.#withContext((context) => players.best(MAX_BEST_PLAYERS, context))
+    for (const { id } of best) if (this.#rankedIds.size < MAX_PLAYERS_PER_POLL) this.#rankedIds.add(id)
+    return best
   }
 
   // --- Background tasks
@@ -366,17 +338,31 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
     if (!this.#watchedPlayers.hasWatchers || nowMs < this.#pollPlayersAtMs) return
     this.#pollPlayersAtMs = nowMs + PLAYERS_POLL_INTERVAL_MS
     try {
-      if (this.#watchedPlayers.isAllWatched)
-        for (const { id, state } of await this.#getLeaderboard()) this.#watchedPlayers.changed(id, state)
+      if (this.#watchedPlayers.isAllWatched) await this.#pollLeaderboard()
       const watchedIds = this.#watchedPlayers.watchedIds
       if (this.#pollCursor >= watchedIds.length) this.#pollCursor = 0
       const batch = watchedIds.slice(this.#pollCursor, this.#pollCursor + MAX_PLAYERS_PER_POLL)
       this.#pollCursor += batch.length
-      const states = await this.#withContext((context) => this.#deps.players.read(batch, context))
-      for (const [id, state] of states) this.#watchedPlayers.changed(id, state)
+      await this.#refreshPlayers(batch)
     } catch (error) {
       this.#logStoreFailure('failed to read watched players', error)
     }
+  }
+
+  async #pollLeaderboard(): Promise<void> {
+    const best = await this.#getLeaderboard()
+    for (const { id, state } of best) this.#watchedPlayers.playerChanged(id, state)
+    // A player that has left the leaderboard may have been removed.
+    const ranked = new Set(best.map(({ id }) => id))
+    const unranked = [...this.#rankedIds].filter((id) => !ranked.has(id))
+    if (unranked.length > 0) await this.#refreshPlayers(unranked)
+    this.#rankedIds = ranked
+  }
+
+  #refreshPlayers(ids: readonly string[]): Promise<void> {
+    return this.#watchedPlayers.refresh(ids, () =>
+      this.#withContext((context) => this.#deps.players.read(ids, context)),
+    )
   }
 
   /** Logs a store failure. Unexpected errors are rethrown, because retrying would hide the bug. */

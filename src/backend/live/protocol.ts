@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { parseBigIntJson, tryParseJson } from '../../base/exact-json.ts'
-import type { PlayerUpdate } from '../players/player.ts'
+import type { PlayerWrite } from '../players/player-store.ts'
 import type { Session } from '../sessions/session.ts'
 import { boundedArray } from '../../platform/http/bounded.ts'
 import { playerRequest } from '../api/schemas/player.ts'
@@ -100,8 +100,10 @@ export function parseTokenMessage(text: string): string | undefined {
   return tokenMessage.safeParse(tryParseJson(text)).data?.token
 }
 
-export function toPlayerUpdate(message: ScoreMessage): PlayerUpdate {
-  return { score: message.score, metadata: 'metadata' in message ? { text: message.metadata } : 'keep' }
+export function toPlayerWrite(message: ScoreMessage, sessionId: string): PlayerWrite {
+  const { score, write: number } = message
+  const metadata = 'metadata' in message ? { text: message.metadata } : 'keep'
+  return { score, metadata, ...(number === undefined ? { sessionId } : { order: { sessionId, number } }) }
 }
 
 /** `url` is the address that players use to reach the session's region. */
@@ -119,8 +121,8 @@ export function sessionMessage(session: Session, url: string | undefined): strin
   })
 }
 
-/** Maps player IDs to their JSON, in the format of `GET /game/players/{id}`. */
-export type SerializedPlayers = ReadonlyMap<string, string>
+/** Maps player IDs to their JSON, in the format of `GET /game/players/{id}`, or to undefined if removed. */
+export type SerializedPlayers = ReadonlyMap<string, string | undefined>
 
 export interface PlayersMessage {
   readonly players: SerializedPlayers
@@ -133,20 +135,29 @@ const MAX_PLAYERS_MESSAGE_LENGTH = 16 * 1024
 /** Splits the players into as many messages as the size limit requires. */
 export function playersMessages(players: SerializedPlayers): PlayersMessage[] {
   const messages: PlayersMessage[] = []
-  let batch = new Map<string, string>()
+  let batch = new Map<string, string | undefined>()
   let length = 0
   const flushBatch = () => {
-    messages.push({ players: batch, text: `{"type":"players","players":[${[...batch.values()].join(',')}]}` })
+    messages.push({ players: batch, text: playersText(batch) })
     batch = new Map()
     length = 0
   }
   for (const [id, text] of players) {
-    if (batch.size > 0 && length + text.length > MAX_PLAYERS_MESSAGE_LENGTH) flushBatch()
+    const added = (text ?? id).length
+    if (batch.size > 0 && length + added > MAX_PLAYERS_MESSAGE_LENGTH) flushBatch()
     batch.set(id, text)
-    length += text.length
+    length += added
   }
   if (batch.size > 0) flushBatch()
   return messages
+}
+
+/** Removed players have their own field, which older clients ignore. */
+function playersText(players: SerializedPlayers): string {
+  const changed = [...players.values()].filter((text) => text !== undefined)
+  const removed = [...players.keys()].filter((id) => players.get(id) === undefined)
+  const removedField = removed.length > 0 ? `,"removed":${JSON.stringify(removed)}` : ''
+  return `{"type":"players","players":[${changed.join(',')}]${removedField}}`
 }
 
 export function savedMessage(write: number, supersededBy: number | undefined): string {

@@ -1,6 +1,7 @@
 import { fnv1a } from '../../base/rng.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import type { PlayerState } from '../players/player.ts'
+import type { PlayerListener } from '../players/player-service.ts'
 import { playerJson } from '../api/schemas/player.ts'
 import type { Feed } from './feed.ts'
 import { Throttle } from './throttle.ts'
@@ -11,23 +12,24 @@ const BATCH_INTERVAL_MS = 50
 const MAX_PLAYERS_PER_MESSAGE = 100
 const MAX_TRACKED_PLAYERS = 10_000
 
+/** The newest state or removal that was sent for a player. */
+interface NewestState {
+  readonly timestamp: bigint
+  /** Identifies the state that every watcher received. Absent if the state was only in one feed's snapshot. */
+  readonly broadcastHash?: number
+  readonly isRemoved?: boolean
+}
+
 /**
  * Sends player updates to the feeds that watch those players. Duplicate and out-of-order updates are dropped.
  */
-export class WatchedPlayers {
+export class WatchedPlayers implements PlayerListener {
   readonly #watchers = new Map<string, Set<Feed>>()
   readonly #watchingAll = new Set<Feed>()
   readonly #idsByFeed = new Map<Feed, readonly string[]>()
-  /**
-   * The timestamp of the newest state sent for each player, ordered from least to most recently updated.
-   * `broadcastHash` identifies the state that every watcher received. It is absent if the state was sent only
-   * as one feed's snapshot.
-   */
-  readonly #newestByPlayer = new Map<
-    string,
-    { readonly timestamp: bigint; readonly broadcastHash?: number }
-  >()
-  readonly #pendingUpdates = new Map<string, string>()
+  /** Ordered from least to most recently updated. */
+  readonly #newestByPlayer = new Map<string, NewestState>()
+  readonly #pendingUpdates = new Map<string, string | undefined>()
   readonly #throttle: Throttle
 
   constructor(runtime: Runtime) {
@@ -71,34 +73,69 @@ export class WatchedPlayers {
   sendSnapshot(feed: Feed, players: Iterable<readonly [string, PlayerState]>): void {
     const serializedPlayers = new Map<string, string>()
     for (const [id, state] of players) {
+      if (this.#isOutdated(id, state)) continue
       const { timestamp } = this.#newestByPlayer.get(id) ?? { timestamp: -1n }
-      if (timestamp > state.timestamp) continue
       serializedPlayers.set(id, playerJson(id, state))
       // Replace any queued state, or record the timestamp, so that an older state is never sent after this
       // snapshot.
-      if (this.#pendingUpdates.has(id)) this.changed(id, state)
-      else if (timestamp < state.timestamp) this.#recordTimestamp(id, state)
+      if (this.#pendingUpdates.has(id)) this.playerChanged(id, state)
+      else if (timestamp < state.timestamp) this.#record(id, { timestamp: state.timestamp })
     }
     feed.sendPlayers(playersMessages(serializedPlayers))
   }
 
-  changed(id: string, state: PlayerState): void {
+  playerChanged(id: string, state: PlayerState): void {
     if (!this.#watchingAll.size && !this.#watchers.has(id)) return
     const { timestamp, broadcastHash } = this.#newestByPlayer.get(id) ?? { timestamp: -1n }
-    if (timestamp > state.timestamp) return
+    if (this.#isOutdated(id, state)) return
     // A write that reaches the store late can change a player without raising the timestamp.
     const json = playerJson(id, state)
     const hash = fnv1a(json)
     if (hash === broadcastHash && timestamp === state.timestamp) return
-    this.#recordTimestamp(id, state, hash)
+    this.#record(id, { timestamp: state.timestamp, broadcastHash: hash })
+    this.#queueUpdate(id, json)
+  }
+
+  playerRemoved(id: string, timestamp: bigint): void {
+    const newest = this.#newestByPlayer.get(id)
+    if (newest && newest.timestamp > timestamp) return
+    // Record the removal even without watchers, because a new watcher's snapshot may have been read before it.
+    this.#record(id, { timestamp, isRemoved: true })
+    if (!newest?.isRemoved && (this.isAllWatched || this.#watchers.has(id))) this.#queueUpdate(id, undefined)
+  }
+
+  /** Reads the players and sends their changes and removals. This makes up for lost change events. */
+  async refresh(
+    ids: readonly string[],
+    read: () => Promise<ReadonlyMap<string, PlayerState>>,
+  ): Promise<void> {
+    // A missing player counts as removed only if it existed before the read began.
+    const known = new Map(ids.map((id) => [id, this.#newestByPlayer.get(id)]))
+    const states = await read()
+    for (const [id, newest] of known) {
+      const state = states.get(id)
+      if (state) this.playerChanged(id, state)
+      else if (newest) this.playerRemoved(id, newest.timestamp)
+    }
+  }
+
+  #isOutdated(id: string, { timestamp }: PlayerState): boolean {
+    const newest = this.#newestByPlayer.get(id)
+    return (
+      newest !== undefined &&
+      (newest.isRemoved ? timestamp <= newest.timestamp : timestamp < newest.timestamp)
+    )
+  }
+
+  #queueUpdate(id: string, json: string | undefined): void {
     this.#pendingUpdates.delete(id)
     this.#pendingUpdates.set(id, json)
     this.#throttle.schedule()
   }
 
-  #recordTimestamp(id: string, { timestamp }: PlayerState, broadcastHash?: number): void {
+  #record(id: string, newest: NewestState): void {
     this.#newestByPlayer.delete(id)
-    this.#newestByPlayer.set(id, { timestamp, ...(broadcastHash !== undefined && { broadcastHash }) })
+    this.#newestByPlayer.set(id, newest)
     const [oldest] = this.#newestByPlayer.keys()
     if (this.#newestByPlayer.size > MAX_TRACKED_PLAYERS && oldest !== undefined)
       this.#newestByPlayer.delete(oldest)
@@ -112,10 +149,10 @@ export class WatchedPlayers {
       const messages = playersMessages(batch)
       for (const feed of this.#watchingAll) feed.sendPlayers(messages)
     }
-    const byFeed = new Map<Feed, Map<string, string>>()
+    const byFeed = new Map<Feed, Map<string, string | undefined>>()
     for (const [id, json] of batch)
       for (const feed of this.#watchers.get(id) ?? []) {
-        const serializedPlayers = byFeed.get(feed) ?? new Map<string, string>()
+        const serializedPlayers = byFeed.get(feed) ?? new Map<string, string | undefined>()
         byFeed.set(feed, serializedPlayers.set(id, json))
       }
     for (const [feed, serializedPlayers] of byFeed) feed.sendPlayers(playersMessages(serializedPlayers))

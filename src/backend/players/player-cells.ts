@@ -1,5 +1,6 @@
 import { compareStrings } from '../../mesh/crdt/encoding.ts'
 import { compareStates, type PlayerState } from './player.ts'
+import { lastRemovedNumber, type Removal } from './player-removal.ts'
 import { MAX_TRACKED_SESSIONS, type PlayerWrite, type StoredPlayer } from './player-store.ts'
 
 /**
@@ -31,18 +32,22 @@ export interface PlayerCells {
   readonly updatedAt: bigint
 }
 
-export const FIELDS = ['scores', 'metadata'] as const
+export const FIELDS = ['scores', 'metadata', 'server_metadata'] as const
 type Field = (typeof FIELDS)[number]
 
 /** The writer of all writes without a sequence number, such as those over HTTP. */
-const UNNUMBERED = '-'
+export const UNNUMBERED = '-'
 export const NO_CELLS: PlayerCells = { cells: [], updatedAt: 0n }
 
 /**
  * How many session cells each field keeps. Score cells record the sequence numbers. Metadata is large, so it
  * keeps just one spare cell, in case a concurrent write replaces the newest cell with an earlier timestamp.
  */
-const SESSION_CELLS: Readonly<Record<Field, number>> = { scores: MAX_TRACKED_SESSIONS, metadata: 2 }
+const SESSION_CELLS: Readonly<Record<Field, number>> = {
+  scores: MAX_TRACKED_SESSIONS,
+  metadata: 2,
+  server_metadata: 0,
+}
 
 export function toMicros(nanos: bigint): bigint {
   return nanos / 1_000n
@@ -54,14 +59,24 @@ export function cellVersion({ writer, number, state }: Cell): bigint {
 }
 
 /** Returns the cells that a write sets. They contain nothing but the write itself. */
-export function cellsOfWrite({ score, metadata, order }: PlayerWrite, timestamp: bigint): PlayerCells {
-  const origin = { writer: order?.sessionId ?? UNNUMBERED, number: order?.number ?? 0 }
-  const cells: Cell[] = [{ field: 'scores', ...origin, state: { score, timestamp } }]
-  if (metadata !== 'keep') {
-    const state = { score, timestamp, ...(metadata.text !== undefined && { metadata: metadata.text }) }
-    cells.push({ field: 'metadata', ...origin, state })
-  }
+export function cellsOfWrite(write: PlayerWrite, timestamp: bigint): PlayerCells {
+  const { score, metadata, serverMetadata, order } = write
+  const cell = (field: Field, text?: string): Cell => ({
+    field,
+    writer: order?.sessionId ?? UNNUMBERED,
+    number: order?.number ?? 0,
+    state: { score: score === 'keep' ? 0n : score, timestamp, ...(text !== undefined && { metadata: text }) },
+  })
+  const cells = score === 'keep' ? [] : [cell('scores')]
+  if (metadata !== 'keep') cells.push(cell('metadata', metadata.text))
+  // Players choose sequence numbers, so those must not affect the server metadata.
+  if (serverMetadata)
+    cells.push({ ...cell('server_metadata', serverMetadata.text), writer: UNNUMBERED, number: 0 })
   return { cells, updatedAt: timestamp }
+}
+
+export function isRemovedCell({ writer, number, state }: Cell, removal: Removal): boolean {
+  return state.timestamp <= removal.at || number <= lastRemovedNumber(removal, writer)
 }
 
 /** Converts a whole record to cells. The record counts as one write of both fields. */
@@ -94,16 +109,18 @@ function replaces(cell: Cell, other: Cell): boolean {
   return difference === 0n ? compareStates(cell.state, other.state) > 0 : difference > 0n
 }
 
-/** Returns the player that the cells describe, or undefined if there is no score. */
+/** Returns the player that the cells describe, or undefined if there are no cells. */
 export function resolvePlayer({ cells, updatedAt }: PlayerCells): StoredPlayer | undefined {
+  if (cells.length === 0) return undefined
   const scores = newestFirst(cells, 'scores')
-  if (!scores[0]) return undefined
+  const serverMetadata = newestFirst(cells, 'server_metadata')[0]?.state.metadata
   const metadata = newestFirst(cells, 'metadata')[0]?.state.metadata
   return {
     state: {
-      score: scores[0].state.score,
+      score: scores[0]?.state.score ?? 0n,
       timestamp: updatedAt,
       ...(metadata !== undefined && { metadata }),
+      ...(serverMetadata !== undefined && { serverMetadata }),
     },
     writes: scores
       .filter(isNumbered)

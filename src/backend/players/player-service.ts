@@ -2,27 +2,45 @@ import type { RequestContext } from '../../base/request-context.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import { msToNanos } from '../../mesh/crdt/hlc.ts'
 import type { PlayerState, RankedPlayer } from './player.ts'
-import type { PlayerStore, PlayerWrite, WriteResult } from './player-store.ts'
+import type { PlayerRecord, PlayerStore, PlayerWrite, WriteResult } from './player-store.ts'
 
-/** Reads and writes players' scores and metadata. */
+export interface PlayerListener {
+  playerChanged(id: string, state: PlayerState): void
+  /** The player's states up to `timestamp` no longer exist. */
+  playerRemoved(id: string, timestamp: bigint): void
+}
+
+/** Reads, writes and removes players' scores and metadata. */
 export class PlayerService {
   readonly #store: PlayerStore
   readonly #runtime: Runtime
-  readonly #onWritten: (id: string, state: PlayerState) => void
+  readonly #listeners: () => readonly PlayerListener[]
 
-  constructor(store: PlayerStore, runtime: Runtime, onWritten: (id: string, state: PlayerState) => void) {
+  /** `listeners` is a function because the live feeds both depend on this service and listen to it. */
+  constructor(store: PlayerStore, runtime: Runtime, listeners: () => readonly PlayerListener[]) {
     this.#store = store
     this.#runtime = runtime
-    this.#onWritten = onWritten
+    this.#listeners = listeners
   }
 
   async write(id: string, write: PlayerWrite, { deadline }: RequestContext): Promise<WriteResult> {
     const state = await this.#store.write(id, write, msToNanos(this.#runtime.wallNowMs()), deadline)
-    this.#onWritten(id, state)
+    for (const listener of this.#listeners()) listener.playerChanged(id, state)
     return state
   }
 
-  read(ids: readonly string[], { deadline }: RequestContext): Promise<ReadonlyMap<string, PlayerState>> {
+  /**
+   * Deletes the player's score, metadata and ranking entries. Safe to retry. The sessions in `endedSessionIds`
+   * can never write again, so a socket that has not yet learned of its session's end cannot restore the player.
+   */
+  async remove(id: string, context: RequestContext, endedSessionIds: readonly string[] = []): Promise<void> {
+    const nowNanos = msToNanos(this.#runtime.wallNowMs())
+    const timestamp = await this.#store.remove(id, endedSessionIds, nowNanos, context.deadline)
+    if (timestamp !== undefined)
+      for (const listener of this.#listeners()) listener.playerRemoved(id, timestamp)
+  }
+
+  read(ids: readonly string[], { deadline }: RequestContext): Promise<ReadonlyMap<string, PlayerRecord>> {
     return this.#store.read(ids, deadline)
   }
 

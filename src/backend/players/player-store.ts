@@ -1,13 +1,30 @@
 import { tryParseJson } from '../../base/exact-json.ts'
 import type { Deadline } from '../../base/runtime-port.ts'
 import { type PlayerState, type PlayerUpdate, type RankedPlayer, stateJsonFields } from './player.ts'
+import {
+  extendRemoval,
+  lastRemovedNumber,
+  type Removal,
+  RemovedWriteError,
+  SESSION_ENDED,
+} from './player-removal.ts'
 
 /** Stores players' scores and metadata. All servers share the store and see the same data. */
 export interface PlayerStore {
   /** Applies the write with `decideWrite`. Resolves with the player's current state once it is durable. */
   write(id: string, write: PlayerWrite, nowNanos: bigint, deadline: Deadline): Promise<WriteResult>
+  /**
+   * Deletes the player and its ranking entries, and leaves a `Removal`. Safe to retry. Resolves with the removal's
+   * timestamp, or with undefined if there was nothing to delete.
+   */
+  remove(
+    id: string,
+    endedSessionIds: readonly string[],
+    nowNanos: bigint,
+    deadline: Deadline,
+  ): Promise<bigint | undefined>
   /** Returns the players with the given IDs. Unknown IDs are skipped. */
-  read(ids: readonly string[], deadline: Deadline): Promise<ReadonlyMap<string, PlayerState>>
+  read(ids: readonly string[], deadline: Deadline): Promise<ReadonlyMap<string, PlayerRecord>>
   /** Returns the highest-scoring players, in the same order as `leaderboard`. */
   best(limit: number, deadline: Deadline): Promise<readonly RankedPlayer[]>
 }
@@ -17,7 +34,19 @@ export interface HasPlayerStore {
   readonly players: PlayerStore
 }
 
-export interface PlayerWrite extends PlayerUpdate {
+/** A player's state, including the part that other players must not see. */
+export interface PlayerRecord extends PlayerState {
+  /** Canonical JSON, like `metadata`. `serializePlayer` and `stateJsonFields` omit it. */
+  readonly serverMetadata?: string
+}
+
+export interface PlayerWrite extends Pick<PlayerUpdate, 'metadata'> {
+  /** 'keep' leaves the score unchanged, and gives a new player a score of 0. It requires `serverMetadata`. */
+  readonly score: bigint | 'keep'
+  /** The new server metadata, in the same form as `metadata`. If absent, the stored value is kept. */
+  readonly serverMetadata?: { readonly text: string | undefined }
+  /** The session whose socket sent the write. Needed only if the write has no `order`. */
+  readonly sessionId?: string
   readonly order?: WriteOrder
 }
 
@@ -30,7 +59,7 @@ export interface WriteOrder {
   readonly number: number
 }
 
-export interface WriteResult extends PlayerState {
+export interface WriteResult extends PlayerRecord {
   /**
    * The sequence number of the newer write that caused this write to be ignored, or undefined if there was no
    * newer write.
@@ -40,7 +69,7 @@ export interface WriteResult extends PlayerState {
 
 /** A player's record in the store. */
 export interface StoredPlayer {
-  readonly state: PlayerState
+  readonly state: PlayerRecord
   /** The last write from each recent session, newest first. */
   readonly writes: readonly WriteOrder[]
 }
@@ -54,27 +83,70 @@ export const MAX_TRACKED_SESSIONS = 4
 /** Cassandra timestamps have microsecond precision. */
 export const TIMESTAMP_STEP_NANOS = 1_000n
 
+/** Rounds a time down to the precision of stored timestamps. */
+export function toTimestamp(nanos: bigint): bigint {
+  return nanos - (nanos % TIMESTAMP_STEP_NANOS)
+}
+
+export function latest(...timestamps: readonly bigint[]): bigint {
+  return timestamps.reduce((a, b) => (a > b ? a : b), 0n)
+}
+
+/** Returns the error to throw if `removal` covers the write. */
+export function removedWriteError(
+  write: PlayerWrite,
+  removal: Removal | undefined,
+): RemovedWriteError | undefined {
+  const { order, sessionId = order?.sessionId } = write
+  const removedNumber = sessionId === undefined ? -1 : lastRemovedNumber(removal, sessionId)
+  if (removedNumber === SESSION_ENDED) return new RemovedWriteError()
+  if (!order || order.number > removedNumber) return undefined
+  return new RemovedWriteError(order.number < removedNumber ? removedNumber : undefined)
+}
+
+/** Returns the last possible write of each session. Removing that write removes all of the session's writes. */
+export function endedWrites(sessionIds: readonly string[]): WriteOrder[] {
+  return sessionIds.map((sessionId) => ({ sessionId, number: SESSION_ENDED }))
+}
+
+/** Returns the marker that replaces the player in a store with transactions. */
+export function decideRemoval(
+  current: StoredPlayer | undefined,
+  previous: Removal | undefined,
+  endedSessionIds: readonly string[],
+  nowNanos: bigint,
+): Removal {
+  const at = latest(toTimestamp(nowNanos), current?.state.timestamp ?? 0n)
+  return extendRemoval(previous, at, [...endedWrites(endedSessionIds), ...(current?.writes ?? [])])
+}
+
 /**
  * Returns the player's record after the write. A duplicate or out-of-order write returns `current` unchanged.
+ * Throws `RemovedWriteError` if `removal` covers the write.
  */
 export function decideWrite(
   current: StoredPlayer | undefined,
-  { score, metadata, order }: PlayerWrite,
+  write: PlayerWrite,
   nowNanos: bigint,
+  removal?: Removal,
 ): StoredPlayer {
+  const { score, metadata, serverMetadata, order } = write
   const writes = current?.writes ?? []
   const lastWrite = writes.find(({ sessionId }) => sessionId === order?.sessionId)
   if (current && lastWrite && order && order.number <= lastWrite.number) return current
-  const now = nowNanos - (nowNanos % TIMESTAMP_STEP_NANOS)
-  const earliestTimestamp = current ? current.state.timestamp + TIMESTAMP_STEP_NANOS : 0n
+  const error = removedWriteError(write, removal)
+  if (error) throw error
+  const earlier = [current?.state.timestamp, removal?.at].filter((timestamp) => timestamp !== undefined)
   const text = metadata === 'keep' ? current?.state.metadata : metadata.text
+  const serverText = serverMetadata ? serverMetadata.text : current?.state.serverMetadata
   const state = {
-    score,
+    score: score === 'keep' ? (current?.state.score ?? 0n) : score,
     // Timestamps must increase, even if the previous write came from a server whose clock is ahead.
-    timestamp: now > earliestTimestamp ? now : earliestTimestamp,
+    timestamp: latest(toTimestamp(nowNanos), ...earlier.map((timestamp) => timestamp + TIMESTAMP_STEP_NANOS)),
     ...(text !== undefined && { metadata: text }),
+    ...(serverText !== undefined && { serverMetadata: serverText }),
   }
-  const otherWrites = writes.filter((write) => write !== lastWrite)
+  const otherWrites = writes.filter((other) => other !== lastWrite)
   return { state, writes: order ? [order, ...otherWrites].slice(0, MAX_TRACKED_SESSIONS) : writes }
 }
 

@@ -176,7 +176,7 @@ export class FakeDeps {
         members: () => this.members,
         drain: (...args) => this.drain(...args),
       },
-      players: new PlayerService(memoryPlayers(), runtime, () => {}),
+      players: new PlayerService(memoryPlayers(), runtime, () => []),
       feeds: {
         admit: async () => {
           throw new SessionNotFoundError('there are no feeds')

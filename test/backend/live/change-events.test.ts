@@ -23,6 +23,7 @@ it('[LIVE-3] changes travel together, in messages that the mesh can carry', asyn
     dispatchChanges(text, {
       sessionChanged: (id, version) => received.sessions.push([id, version]),
       sessionsMoved: () => {},
+      playerRemoved: () => {},
       playerChanged: (id, state) => received.players.set(id, state),
     })
   }
@@ -38,7 +39,12 @@ it.each(['', '7', 'null', '{}', '{"sessions":[["x",1],["",null]],"players":[["a"
       throw new Error('this is no news')
     }
     expect(() =>
-      dispatchChanges(text, { sessionChanged: fail, playerChanged: fail, sessionsMoved: fail }),
+      dispatchChanges(text, {
+        sessionChanged: fail,
+        playerChanged: fail,
+        playerRemoved: fail,
+        sessionsMoved: fail,
+      }),
     ).not.toThrow()
   },
 )

@@ -1,9 +1,10 @@
 import { errorMessage } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
-import type { Runtime } from '../../../base/runtime-port.ts'
+import { type Runtime, withDeadline } from '../../../base/runtime-port.ts'
 import { leaderboard, type PlayerState, type RankedPlayer } from '../../players/player.ts'
 import { resolvePlayer } from '../../players/player-cells.ts'
-import { boundedMap, type Call } from './call.ts'
+import { boundedMap, Call } from './call.ts'
+import { NO_ROW, type PlayerRow } from './player-rows.ts'
 import { type Entry, type PlayerTables, SHARDS } from './player-tables.ts'
 
 const SHARD_NUMBERS = Array.from({ length: SHARDS }, (_, shard) => shard)
@@ -14,12 +15,13 @@ const OVERFETCH_FACTOR = 3
 /** The maximum number of reads per query. Each retry deletes stale entries and doubles the page size. */
 const MAX_ROUNDS = 10
 const SWEEP_INTERVAL_MS = 5_000
+const SWEEP_TIMEOUT_MS = 10_000
 const SWEEP_PAGE_SIZE = 100
 const SWEEP_CONCURRENCY = 4
 
 interface RankingDeps {
   readonly tables: PlayerTables
-  readonly readStates: (ids: readonly string[], call: Call) => Promise<ReadonlyMap<string, PlayerState>>
+  readonly readRows: (ids: readonly string[], call: Call) => Promise<ReadonlyMap<string, PlayerRow>>
   readonly runtime: Runtime
   readonly log: Logger
 }
@@ -44,14 +46,16 @@ export class PlayerRanking {
     void this.#sweep()
     for (let round = 1, fetchSize = limit + EXTRA_ENTRIES; ; round++, fetchSize *= 2) {
       const entries = await this.#bestEntries(fetchSize, call)
-      const states = await this.#deps.readStates([...new Set(entries.map(({ id }) => id))], call)
+      const rows = await this.#deps.readRows([...new Set(entries.map(({ id }) => id))], call)
       const ranked = new Map<string, PlayerState>()
       const repairs = []
       for (const entry of entries) {
-        const state = states.get(entry.id)
+        const row = rows.get(entry.id) ?? NO_ROW
+        const state = resolvePlayer(row)?.state
         if (state?.score === entry.score) ranked.set(entry.id, state)
         // An entry that is not older than the player may belong to a write that is in flight.
         if (state && entry.at < state.timestamp) repairs.push(this.#replace(entry, state))
+        else if (row.removal && entry.at <= row.removal.at) repairs.push(this.remove(entry))
       }
       if (ranked.size >= limit || entries.length < fetchSize || round === MAX_ROUNDS)
         return leaderboard(ranked, limit)
@@ -62,6 +66,21 @@ export class PlayerRanking {
   /** Deletes an outdated entry and never rejects. If the delete fails, a query that finds the entry retries it. */
   remove(entry: Entry): Promise<void> {
     return this.#repair(() => this.#deps.tables.removeEntry(entry))
+  }
+
+  /**
+   * Deletes what remains of a removed player, and never rejects. A crash leaves such data, and so does a replica
+   * that missed the delete for longer than `gc_grace_seconds`.
+   */
+  async deleteLeftovers(id: string, { cells, leftovers, removal }: PlayerRow): Promise<void> {
+    if (!leftovers || !removal) return
+    const { tables } = this.#deps
+    const removed = resolvePlayer(leftovers)
+    const hasReturned = cells.length > 0
+    await this.#repair(async () => {
+      if (removed && !hasReturned) await tables.removeEntry(entryFor(id, removed.state))
+      await tables.deleteCells(id, hasReturned ? { ...leftovers, updatedAt: removal.at } : leftovers, removal)
+    })
   }
 
   /** Writes the current entry first, because the outdated one may be the only entry that the player has. */
@@ -77,16 +96,19 @@ export class PlayerRanking {
    * it yet. Queries drive the sweep, so a ranking that nobody reads costs nothing.
    */
   async #sweep(): Promise<void> {
-    const { tables, runtime } = this.#deps
+    const { tables, readRows, runtime } = this.#deps
     if (runtime.monotonicNowMs() < this.#sweepAtMs) return
     this.#sweepAtMs = Infinity
     await this.#repair(async () => {
-      const rows = [...(await tables.scanRows(this.#sweptId, SWEEP_PAGE_SIZE))]
-      await boundedMap(rows, SWEEP_CONCURRENCY, async ([id, row]) => {
+      const ids = await tables.scanIds(this.#sweptId, SWEEP_PAGE_SIZE)
+      const rows = await withDeadline(runtime, SWEEP_TIMEOUT_MS, (deadline) =>
+        readRows(ids, new Call(deadline, runtime)),
+      )
+      await boundedMap([...rows], SWEEP_CONCURRENCY, async ([id, row]) => {
         const player = resolvePlayer(row)
         if (player) await tables.putEntry(entryFor(id, player.state))
       })
-      this.#sweptId = rows[SWEEP_PAGE_SIZE - 1]?.[0]
+      this.#sweptId = ids[SWEEP_PAGE_SIZE - 1]
     })
     this.#sweepAtMs = runtime.monotonicNowMs() + SWEEP_INTERVAL_MS
   }

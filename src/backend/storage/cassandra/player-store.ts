@@ -3,7 +3,7 @@ import type cassandra from 'cassandra-driver'
 import type { Logger } from '../../../base/logger-port.ts'
 import { type Deadline, type Runtime, within } from '../../../base/runtime-port.ts'
 import { msToNanos } from '../../../mesh/crdt/hlc.ts'
-import type { PlayerState, RankedPlayer } from '../../players/player.ts'
+import type { RankedPlayer } from '../../players/player.ts'
 import {
   cellsOfWrite,
   mergeCells,
@@ -11,9 +11,13 @@ import {
   type PlayerCells,
   resolvePlayer,
 } from '../../players/player-cells.ts'
+import { RemovedWriteError } from '../../players/player-removal.ts'
 import {
   decideWrite,
+  latest as latestTimestamp,
   MAX_TRACKED_SESSIONS,
+  type PlayerRecord,
+  removedWriteError,
   type PlayerStore,
   type PlayerWrite,
   type StoredPlayer,
@@ -24,14 +28,9 @@ import {
 import { boundedMap, Call } from './call.ts'
 import type { ConsistencyLevels } from './levels.ts'
 import { entryFor, PlayerRanking } from './player-ranking.ts'
-import {
-  type Entry,
-  NO_ROW,
-  type PlayerRow,
-  PlayerTables,
-  type StateColumn,
-  stateCopy,
-} from './player-tables.ts'
+import { NO_ROW, type PlayerRow, type StateColumn, stateCopy } from './player-rows.ts'
+import { type Entry, PlayerTables } from './player-tables.ts'
+import { removePlayer } from './remove-player.ts'
 import type { ReadLevel } from './table-port.ts'
 import { UserQueue } from './user-queue.ts'
 
@@ -62,13 +61,12 @@ export class CassandraPlayerStore implements PlayerStore {
   constructor({ client, keyspace, levels, runtime, log }: PlayerStoreDeps) {
     this.#runtime = runtime
     this.#tables = new PlayerTables(client, keyspace, levels)
-    const readStates = (ids: readonly string[], call: Call) => this.#readStates(ids, call)
-    this.#ranking = new PlayerRanking({ tables: this.#tables, readStates, runtime, log })
+    const readRows = (ids: readonly string[], call: Call) => this.#readRows(ids, call)
+    this.#ranking = new PlayerRanking({ tables: this.#tables, readRows, runtime, log })
   }
 
   write(id: string, write: PlayerWrite, nowNanos: bigint, deadline: Deadline): Promise<WriteResult> {
-    const receivedAtMs = this.#runtime.monotonicNowMs()
-    const clock = () => nowNanos + msToNanos(this.#runtime.monotonicNowMs() - receivedAtMs)
+    const clock = this.#clockFrom(nowNanos)
     return this.#runCall('saving the score', deadline, (call) =>
       this.#queue.run(id, async () =>
         writeResult(await this.#write(id, write, nowNanos, clock, call), write),
@@ -76,8 +74,26 @@ export class CassandraPlayerStore implements PlayerStore {
     )
   }
 
-  read(ids: readonly string[], deadline: Deadline): Promise<Map<string, PlayerState>> {
-    return this.#runCall('reading the players', deadline, (call) => this.#readStates(ids, call))
+  remove(
+    id: string,
+    endedSessionIds: readonly string[],
+    nowNanos: bigint,
+    deadline: Deadline,
+  ): Promise<bigint | undefined> {
+    const deps = { tables: this.#tables, runtime: this.#runtime, clock: this.#clockFrom(nowNanos) }
+    return this.#runCall('removing the player', deadline, (call) =>
+      this.#queue.run(id, () => removePlayer(id, endedSessionIds, { ...deps, call })),
+    )
+  }
+
+  async read(ids: readonly string[], deadline: Deadline): Promise<Map<string, PlayerRecord>> {
+    const rows = await this.#runCall('reading the players', deadline, (call) => this.#readRows(ids, call))
+    const states = new Map<string, PlayerRecord>()
+    for (const [id, row] of rows) {
+      const player = resolvePlayer(row)
+      if (player) states.set(id, player.state)
+    }
+    return states
   }
 
   best(limit: number, deadline: Deadline): Promise<RankedPlayer[]> {
@@ -91,13 +107,17 @@ export class CassandraPlayerStore implements PlayerStore {
   async #write(id: string, write: PlayerWrite, nowNanos: bigint, clock: () => bigint, call: Call) {
     const local = await this.#readRow(id, 'plain', call)
     const known = resolvePlayer(local)
-    const decided = decideWrite(known, write, nowNanos)
+    const decided = decideWrite(known, write, nowNanos, local.removal)
     if (decided === known) return this.#ensureDurable(id, local, call)
 
     const expected = mergeCells(local, cellsOfWrite(write, decided.state.timestamp))
     const entry = await this.#addEntry(id, expected, call)
     const [copy, latest] = await this.#readDuring(this.#saveCells(id, expected, local, call), id, call)
     const current = await this.#readIfDiscarded(id, write, known, call)
+    if (hasNewRemoval(current ?? latest, local)) {
+      void this.#ranking.remove(entry)
+      return this.#writeAfterRemoval(id, write, expected.updatedAt, current ?? latest, call)
+    }
     if (current) return this.#saveMerged(id, current, current, call)
     const merged = mergeCells(expected, latest)
     const player = existingPlayer(merged)
@@ -112,6 +132,17 @@ export class CassandraPlayerStore implements PlayerStore {
     const saved = await this.#saveMerged(id, merged, row, call, mustOvertake ? write : undefined)
     void this.#ranking.remove(entry)
     return saved
+  }
+
+  /** Repeats a write whose first read missed a removal. Its timestamp may be below the removal's. */
+  async #writeAfterRemoval(id: string, write: PlayerWrite, writtenAt: bigint, row: PlayerRow, call: Call) {
+    const error = removedWriteError(write, row.removal)
+    if (error) {
+      await this.#ranking.deleteLeftovers(id, await this.#readRow(id, 'quorum', call))
+      throw error
+    }
+    const updatedAt = latestTimestamp(writtenAt, row.updatedAt, row.removal?.at ?? 0n)
+    return this.#saveMerged(id, { cells: row.cells, updatedAt }, row, call, write)
   }
 
   /**
@@ -137,6 +168,7 @@ export class CassandraPlayerStore implements PlayerStore {
       id,
       call,
     )
+    if (hasNewRemoval(latest, local)) throw new RemovedWriteError()
     const merged = mergeCells(latest, local)
     return isSamePlayer(merged, latest) ? existingPlayer(merged) : this.#saveMerged(id, merged, latest, call)
   }
@@ -190,6 +222,11 @@ export class CassandraPlayerStore implements PlayerStore {
     return stateColumn
   }
 
+  #clockFrom(nowNanos: bigint): () => bigint {
+    const startMs = this.#runtime.monotonicNowMs()
+    return () => nowNanos + msToNanos(this.#runtime.monotonicNowMs() - startMs)
+  }
+
   /** Runs `work` and rejects if the deadline expires first. A write that has already started continues. */
   async #runCall<T>(operationName: string, deadline: Deadline, work: (call: Call) => Promise<T>): Promise<T> {
     const call = new Call(deadline, this.#runtime)
@@ -204,25 +241,26 @@ export class CassandraPlayerStore implements PlayerStore {
     return (await call.read(() => this.#tables.readRows([id], level))).get(id) ?? NO_ROW
   }
 
-  async #readStates(ids: readonly string[], call: Call): Promise<Map<string, PlayerState>> {
+  async #readRows(ids: readonly string[], call: Call): Promise<Map<string, PlayerRow>> {
     const chunks = []
     for (let at = 0; at < ids.length; at += PLAYERS_PER_READ)
       chunks.push(ids.slice(at, at + PLAYERS_PER_READ))
     const rowsByChunk = await boundedMap(chunks, READ_CONCURRENCY, (chunk) =>
       call.read(() => this.#tables.readRows(chunk, 'quorum')),
     )
-    const states = new Map<string, PlayerState>()
-    for (const [id, row] of rowsByChunk.flatMap((rows) => [...rows])) {
-      const player = resolvePlayer(row)
-      if (player) states.set(id, player.state)
-    }
-    return states
+    const rows = new Map(rowsByChunk.flatMap((chunk) => [...chunk]))
+    for (const [id, row] of rows) if (row.leftovers) void this.#ranking.deleteLeftovers(id, row)
+    return rows
   }
+}
+
+function hasNewRemoval(row: PlayerRow, earlier: PlayerRow): boolean {
+  return (row.removal?.at ?? -1n) > (earlier.removal?.at ?? -1n)
 }
 
 function existingPlayer(cells: PlayerCells): StoredPlayer {
   const player = resolvePlayer(cells)
-  if (!player) throw new Error('the player has no score cell after the write')
+  if (!player) throw new Error('the player has no cells after the write')
   return player
 }
 

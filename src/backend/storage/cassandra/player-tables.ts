@@ -1,19 +1,17 @@
 import type cassandra from 'cassandra-driver'
 import { fnv1a } from '../../../base/rng.ts'
-import { MIN_SCORE } from '../../players/player.ts'
 import {
   type Cell,
-  cellsOfPlayer,
   cellVersion,
   FIELDS,
-  mergeCells,
-  NO_CELLS,
   type PlayerCells,
   toMicros,
+  UNNUMBERED,
 } from '../../players/player-cells.ts'
-import { parseStoredPlayer, serializePlayer, type StoredPlayer } from '../../players/player-store.ts'
+import { type Removal, REMOVAL_TTL_SECONDS, serializeRemoval } from '../../players/player-removal.ts'
 import { toUnavailableError } from './driver-errors.ts'
 import type { ConsistencyLevels } from './levels.ts'
+import { parseRow, type PlayerRow, removalKey, serializeCell, type StateColumn } from './player-rows.ts'
 import type { ReadLevel } from './table-port.ts'
 
 /** The shard count must never change, because it determines the partition of every stored row. */
@@ -26,43 +24,12 @@ export interface Entry {
   readonly at: bigint
 }
 
-/**
- * The `state` column, which holds a whole player as JSON. Servers of the previous version read and write
- * nothing else, so every write also stores a copy of the player there.
- */
-export interface StateColumn {
-  readonly text: string
-  readonly writtenAtUs: bigint
-}
-
-/** A row of `players`. */
-export interface PlayerRow extends PlayerCells {
-  /** The cells that have their own columns. `cells` also includes a `state` from the previous version. */
-  readonly storedCells: readonly Cell[]
-  readonly stateColumn: StateColumn
-}
-
-export const NO_ROW: PlayerRow = { ...NO_CELLS, storedCells: [], stateColumn: { text: '', writtenAtUs: 0n } }
-
 /** Changes to one row, which Cassandra applies atomically. */
 export interface RowChange {
   readonly put: readonly Cell[]
   readonly remove: readonly Cell[]
   readonly updatedAt: bigint
   readonly stateColumn: StateColumn
-}
-
-/** The previous version skips this last item of `writes`, and drops it when it writes the player. */
-const COPY_SUFFIX = '"copy"]}'
-
-/**
- * Returns the copy of `player` that replaces `replaced`. Its write timestamp is the lowest that does so. The
- * previous version writes with the current time, so a copy does not erase a write that we have not read.
- */
-export function stateCopy(player: StoredPlayer, replaced: StateColumn): StateColumn {
-  const json = serializePlayer(player)
-  const prefix = player.writes.length > 0 ? `${json.slice(0, -2)},` : `${json.slice(0, -1)},"writes":[`
-  return { text: prefix + COPY_SUFFIX, writtenAtUs: replaced.writtenAtUs + 1n }
 }
 
 /** Runs the statements on `players` and `players_by_score`. */
@@ -77,20 +44,29 @@ export class PlayerTables {
     this.#cql = statements(keyspace)
   }
 
+  /** Returns a row for every ID. The row of an unknown player has no cells. */
   async readRows(ids: readonly string[], level: ReadLevel): Promise<Map<string, PlayerRow>> {
-    return parseRows(await this.#execute(this.#cql.readPlayers, [[...ids]], this.#levels.read(level)))
+    const pairs = ids.map((id) => [id, removalKey(id)] as const)
+    // A SERIAL read is limited to one partition.
+    const keyLists = level === 'serial' ? pairs.flat().map((key) => [key]) : [pairs.flat()]
+    const results = await Promise.all(
+      keyLists.map((keys) => this.#execute(this.#cql.readPlayers, [keys], this.#levels.read(level))),
+    )
+    const rows = new Map(results.flat().map((row) => [String(row['player_id']), row]))
+    return new Map(pairs.map(([id, key]) => [id, parseRow(rows.get(id), rows.get(key))]))
   }
 
-  /** Returns rows in token order, starting after `afterId` or at the beginning of the table. */
-  async scanRows(afterId: string | undefined, limit: number): Promise<Map<string, PlayerRow>> {
+  /** Returns keys in token order, starting after `afterId` or at the beginning of the table. */
+  async scanIds(afterId: string | undefined, limit: number): Promise<string[]> {
     const [query, params] =
       afterId === undefined ? [this.#cql.firstPlayers, [limit]] : [this.#cql.nextPlayers, [afterId, limit]]
-    return parseRows(await this.#execute(query, params, this.#levels.read('quorum')))
+    const rows = await this.#execute(query, params, this.#levels.read('quorum'))
+    return rows.map((row) => String(row['player_id']))
   }
 
   async changeRow(id: string, { put, remove, updatedAt, stateColumn }: RowChange): Promise<void> {
     const cql = this.#cql
-    const queries = [
+    await this.#batch([
       { query: cql.putUpdatedAt, params: [toMicros(updatedAt), updatedAt, id] },
       { query: cql.putState, params: [stateColumn.writtenAtUs, stateColumn.text, id] },
       ...put.map((cell) => ({
@@ -102,7 +78,42 @@ export class PlayerTables {
         query: cql.removeCell(cell),
         params: [cell.writer, cellVersion(cell), id],
       })),
-    ]
+    ])
+  }
+
+  async putRemoval(id: string, removal: Removal): Promise<void> {
+    const params = [toMicros(removal.at), serializeRemoval(removal), removalKey(id)]
+    await this.#execute(this.#cql.putRemoval, params, this.#levels.global)
+  }
+
+  /**
+   * Deletes `cells`, and every column that is ordered by time up to the removal. A row tombstone would hide all
+   * later writes from sockets, because their write timestamps are sequence numbers.
+   */
+  async deleteCells(id: string, { cells, updatedAt }: PlayerCells, { at }: Removal): Promise<void> {
+    const cql = this.#cql
+    const unnumbered = FIELDS.map((field): Cell => ({
+      field,
+      writer: UNNUMBERED,
+      number: 0,
+      state: { score: 0n, timestamp: at },
+    }))
+    await this.#batch([
+      { query: cql.removeUpdatedAt, params: [toMicros(updatedAt), id] },
+      { query: cql.removeState, params: [toMicros(at), id] },
+      ...[...cells, ...unnumbered].map((cell) => ({
+        query: cql.removeCell(cell),
+        params: [cell.writer, cellVersion(cell), id],
+      })),
+    ])
+  }
+
+  /** Makes a row that has only a primary key disappear within a second, without a row tombstone. */
+  async expireKey(id: string, at: bigint): Promise<void> {
+    await this.#execute(this.#cql.expireKey, [id, toMicros(at)], this.#levels.global)
+  }
+
+  async #batch(queries: { query: string; params: unknown[] }[]): Promise<void> {
     const options = {
       prepare: true,
       logged: false,
@@ -118,11 +129,13 @@ export class PlayerTables {
 
   async readEntries(shard: number, limit: number): Promise<Entry[]> {
     const rows = await this.#execute(this.#cql.readEntries, [shard, limit], this.#levels.read('quorum'))
-    return rows.map((row) => ({
-      id: String(row['player_id']),
-      score: BigInt(row['score']),
-      at: BigInt(row['at']),
-    }))
+    return rows.map(parseEntry)
+  }
+
+  /** Returns the player's entries, including stale ones. Cassandra scans the player's shard to find them. */
+  async findEntries(id: string): Promise<Entry[]> {
+    const rows = await this.#execute(this.#cql.findEntries, [shardOf(id), id], this.#levels.read('quorum'))
+    return rows.map(parseEntry)
   }
 
   /** With LOCAL_QUORUM, Cassandra sends the entry to the other sites without waiting for them. */
@@ -130,8 +143,8 @@ export class PlayerTables {
     await this.#execute(this.#cql.putEntry, [...entryKey(entry), toMicros(entry.at)], this.#levels.write)
   }
 
-  async removeEntry(entry: Entry): Promise<void> {
-    await this.#execute(this.#cql.removeEntry, [toMicros(entry.at), ...entryKey(entry)], this.#levels.write)
+  async removeEntry(entry: Entry, level: 'write' | 'global' = 'write'): Promise<void> {
+    await this.#execute(this.#cql.removeEntry, [toMicros(entry.at), ...entryKey(entry)], this.#levels[level])
   }
 
   async #execute(query: string, params: unknown[], consistency: cassandra.types.consistencies) {
@@ -147,66 +160,36 @@ export class PlayerTables {
 function statements(keyspace: string) {
   const players = `${keyspace}.players`
   const ranking = `${keyspace}.players_by_score`
-  const select = `SELECT player_id, scores, metadata, updated_at, state, WRITETIME(state) AS state_us FROM ${players}`
+  const columns = `player_id, ${FIELDS.join(', ')}, removal, updated_at, state, WRITETIME(state) AS state_us`
+  const unset = (column: string) => `DELETE ${column} FROM ${players} USING TIMESTAMP ? WHERE player_id = ?`
   const set = (column: string) => `UPDATE ${players} USING TIMESTAMP ? SET ${column} = ? WHERE player_id = ?`
   return {
-    readPlayers: `${select} WHERE player_id IN ?`,
-    firstPlayers: `${select} LIMIT ?`,
-    nextPlayers: `${select} WHERE token(player_id) > token(?) LIMIT ?`,
+    readPlayers: `SELECT ${columns} FROM ${players} WHERE player_id IN ?`,
+    firstPlayers: `SELECT player_id FROM ${players} LIMIT ?`,
+    nextPlayers: `SELECT player_id FROM ${players} WHERE token(player_id) > token(?) LIMIT ?`,
     putUpdatedAt: set('updated_at'),
     putState: set('state'),
     putCell: ({ field }: Cell) => set(`${field}[?]`),
-    removeCell: ({ field }: Cell) =>
-      `DELETE ${field}[?] FROM ${players} USING TIMESTAMP ? WHERE player_id = ?`,
+    removeCell: ({ field }: Cell) => unset(`${field}[?]`),
+    removeUpdatedAt: unset('updated_at'),
+    removeState: unset('state'),
+    expireKey: `INSERT INTO ${players} (player_id) VALUES (?) USING TIMESTAMP ? AND TTL 1`,
+    putRemoval: `UPDATE ${players} USING TIMESTAMP ? AND TTL ${REMOVAL_TTL_SECONDS} SET removal = ? WHERE player_id = ?`,
+    findEntries: `SELECT score, at, player_id FROM ${ranking} WHERE shard = ? AND player_id = ? ALLOW FILTERING`,
     readEntries: `SELECT score, at, player_id FROM ${ranking} WHERE shard = ? LIMIT ?`,
     putEntry: `INSERT INTO ${ranking} (shard, score, at, player_id) VALUES (?, ?, ?, ?) USING TIMESTAMP ?`,
     removeEntry: `DELETE FROM ${ranking} USING TIMESTAMP ? WHERE shard = ? AND score = ? AND at = ? AND player_id = ?`,
   }
 }
 
+function shardOf(id: string): number {
+  return fnv1a(id) % SHARDS
+}
+
 function entryKey({ id, score, at }: Entry): unknown[] {
-  return [fnv1a(id) % SHARDS, score, at, id]
+  return [shardOf(id), score, at, id]
 }
 
-function parseRows(rows: readonly cassandra.types.Row[]): Map<string, PlayerRow> {
-  return new Map(rows.map((row) => [String(row['player_id']), parseRow(row)]))
-}
-
-function parseRow(row: cassandra.types.Row): PlayerRow {
-  const storedCells = FIELDS.flatMap((field) =>
-    Object.entries<string>(row[field] ?? {}).flatMap(([writer, text]) => parseCell(field, writer, text)),
-  )
-  const text: string = row['state'] ?? ''
-  const fromPreviousVersion = text.endsWith(COPY_SUFFIX) ? undefined : parseStoredPlayer(text)
-  return {
-    ...mergeCells(
-      { cells: storedCells, updatedAt: BigInt(row['updated_at'] ?? 0) },
-      fromPreviousVersion ? cellsOfPlayer(fromPreviousVersion) : NO_CELLS,
-    ),
-    storedCells,
-    stateColumn: { text, writtenAtUs: BigInt(row['state_us'] ?? 0) },
-  }
-}
-
-const CELL_PREFIX = /^(\d{20}) (\d{20}) (\d{1,16}) /
-
-/**
- * If two write timestamps are equal, Cassandra keeps the greater value. The numbers are unsigned and padded,
- * so that the values sort like `compareStates`.
- */
-function serializeCell({ number, state: { timestamp, score, metadata = '' } }: Cell): string {
-  const pad = (value: bigint) => String(value).padStart(20, '0')
-  return `${pad(timestamp)} ${pad(score - MIN_SCORE)} ${number} ${metadata}`
-}
-
-function parseCell(field: Cell['field'], writer: string, text: string): Cell | [] {
-  const [prefix, timestamp, score, number] = CELL_PREFIX.exec(text) ?? []
-  if (!prefix || !timestamp || !score) return []
-  const metadata = text.slice(prefix.length)
-  const state = {
-    score: BigInt(score) + MIN_SCORE,
-    timestamp: BigInt(timestamp),
-    ...(metadata !== '' && { metadata }),
-  }
-  return { field, writer, number: Number(number), state }
+function parseEntry(row: cassandra.types.Row): Entry {
+  return { id: String(row['player_id']), score: BigInt(row['score']), at: BigInt(row['at']) }
 }

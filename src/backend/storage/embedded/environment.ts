@@ -39,6 +39,10 @@ interface Tables {
   readonly servers: Database<ServerRow, string>
   /** Maps a player ID to the serialized player. */
   readonly players: Database<string, string>
+  /** Maps a player ID to its server metadata. Older servers rewrite `players` and would drop or expose it there. */
+  readonly serverMetadata: Database<string, string>
+  /** Maps the hash of a removed player's ID to its marker. */
+  readonly playerRemovals: Database<string, string>
   /** The leaderboard index, best player first. The keys come from `rankingKey` and the values are empty. */
   readonly ranking: Database<Buffer, Buffer>
 }
@@ -149,6 +153,7 @@ function openTables(path: string): Tables {
   const options = {
     path,
     noSubdir: false,
+    maxDbs: 32,
     overlappingSync: false,
     eventTurnBatching: false,
     encoding: 'json',
@@ -166,6 +171,8 @@ function openTables(path: string): Tables {
     clusterValues: root.openDB<string, string>('cluster', { encoding: 'string' }),
     servers: root.openDB<ServerRow, string>('servers', { encoding: 'json' }),
     players: root.openDB<string, string>('players', { encoding: 'string' }),
+    serverMetadata: root.openDB<string, string>('server-metadata', { encoding: 'string' }),
+    playerRemovals: root.openDB<string, string>('player-removals', { encoding: 'string' }),
     ranking: root.openDB<Buffer, Buffer>('ranking', { encoding: 'binary', keyEncoding: 'binary' }),
   }
 }

@@ -1,7 +1,10 @@
 import type { Deadline } from '../../../base/runtime-port.ts'
 import { leaderboard, MAX_SCORE, type PlayerState, type RankedPlayer } from '../../players/player.ts'
 import {
+  decideRemoval,
   decideWrite,
+  type PlayerRecord,
+  type StoredPlayer,
   parseStoredPlayer,
   type PlayerStore,
   type PlayerWrite,
@@ -11,6 +14,7 @@ import {
 } from '../../players/player-store.ts'
 import type { Environment } from './environment.ts'
 import type { GroupCommit } from './group-commit.ts'
+import { PlayerRemovals } from './player-removals.ts'
 
 type Read = <T>(operationName: string, deadline: Deadline, read: () => T) => T
 
@@ -21,20 +25,22 @@ export class EmbeddedPlayerStore implements PlayerStore {
   readonly #environment: Environment
   readonly #commits: GroupCommit
   readonly #read: Read
+  readonly #removals: PlayerRemovals
 
   constructor(environment: Environment, commits: GroupCommit, read: Read) {
     this.#environment = environment
     this.#commits = commits
     this.#read = read
+    this.#removals = new PlayerRemovals(environment)
   }
 
   async write(id: string, write: PlayerWrite, nowNanos: bigint, deadline: Deadline): Promise<WriteResult> {
     // This empty read throws if the store is closed.
     this.#read('the score update', deadline, () => {})
     const { player } = await this.#commits.submit('the score update', deadline, () => {
-      const { players, ranking } = this.#environment.tables
-      const storedPlayer = parseStoredPlayer(players.get(id))
-      const updatedPlayer = decideWrite(storedPlayer, write, nowNanos)
+      const { players, ranking, serverMetadata } = this.#environment.tables
+      const storedPlayer = this.#readPlayer(id)
+      const updatedPlayer = decideWrite(storedPlayer, write, nowNanos, this.#removals.get(id))
       if (updatedPlayer === storedPlayer) return { player: updatedPlayer }
       return {
         player: updatedPlayer,
@@ -42,13 +48,41 @@ export class EmbeddedPlayerStore implements PlayerStore {
           if (storedPlayer) ranking.removeSync(rankingKey(id, storedPlayer.state))
           ranking.putSync(rankingKey(id, updatedPlayer.state), EMPTY_VALUE)
           players.putSync(id, serializePlayer(updatedPlayer))
+          if (write.serverMetadata?.text !== undefined) serverMetadata.putSync(id, write.serverMetadata.text)
+          else if (write.serverMetadata) serverMetadata.removeSync(id)
+          this.#removals.prune(nowNanos)
         },
       }
     })
     return writeResult(player, write)
   }
 
-  async read(ids: readonly string[], deadline: Deadline): Promise<Map<string, PlayerState>> {
+  async remove(
+    id: string,
+    endedSessionIds: readonly string[],
+    nowNanos: bigint,
+    deadline: Deadline,
+  ): Promise<bigint | undefined> {
+    this.#read('the player removal', deadline, () => {})
+    const { removedAt } = await this.#commits.submit('the player removal', deadline, () => {
+      const { players, ranking, serverMetadata } = this.#environment.tables
+      const player = this.#readPlayer(id)
+      const removal = decideRemoval(player, this.#removals.get(id), endedSessionIds, nowNanos)
+      return {
+        removedAt: player && removal.at,
+        write: () => {
+          if (player) ranking.removeSync(rankingKey(id, player.state))
+          players.removeSync(id)
+          serverMetadata.removeSync(id)
+          this.#removals.put(id, removal)
+          this.#removals.prune(nowNanos)
+        },
+      }
+    })
+    return removedAt
+  }
+
+  async read(ids: readonly string[], deadline: Deadline): Promise<Map<string, PlayerRecord>> {
     return this.#read('the player lookup', deadline, () => this.#readStates(ids))
   }
 
@@ -59,10 +93,19 @@ export class EmbeddedPlayerStore implements PlayerStore {
     })
   }
 
-  #readStates(ids: readonly string[]): Map<string, PlayerState> {
-    const states = new Map<string, PlayerState>()
+  #readPlayer(id: string): StoredPlayer | undefined {
+    const { tables } = this.#environment
+    const player = parseStoredPlayer(tables.players.get(id))
+    const serverMetadata = tables.serverMetadata.get(id)
+    return player && serverMetadata !== undefined
+      ? { ...player, state: { ...player.state, serverMetadata } }
+      : player
+  }
+
+  #readStates(ids: readonly string[]): Map<string, PlayerRecord> {
+    const states = new Map<string, PlayerRecord>()
     for (const id of ids) {
-      const player = parseStoredPlayer(this.#environment.tables.players.get(id))
+      const player = this.#readPlayer(id)
       if (player) states.set(id, player.state)
     }
     return states

@@ -9,7 +9,7 @@ import { SimNetwork } from '../world/sim-network.ts'
 import { Tally, Trace } from '../world/trace.ts'
 import { CrashPlan, DatabaseHealth } from './database/faults.ts'
 import type { RegistryTable } from './database/sim-registry.ts'
-import type { PlayerTable } from './database/sim-players.ts'
+import { PlayerTable } from './database/sim-players.ts'
 import { SimDatabase } from './database/sim-database.ts'
 import type { FleetPlan } from './fleet-plan.ts'
 import { LiveHistory } from './history/feeds.ts'
@@ -49,7 +49,7 @@ export class FleetWorld {
   readonly network: SimNetwork
   readonly mesh: MeshLinks
   readonly registry: RegistryTable = new Map()
-  readonly players: PlayerTable = new Map()
+  readonly players = new PlayerTable()
   readonly database = new SimDatabase()
   readonly health = new DatabaseHealth()
   readonly history = new History()

@@ -1,14 +1,18 @@
-import { leaderboard, type PlayerState, type RankedPlayer } from '../../../../backend/players/player.ts'
+import { leaderboard, type RankedPlayer } from '../../../../backend/players/player.ts'
 import {
   cellsOfWrite,
+  isRemovedCell,
   mergeCells,
   NO_CELLS,
   obsoleteCells,
   type PlayerCells,
   resolvePlayer,
 } from '../../../../backend/players/player-cells.ts'
+import type { Removal } from '../../../../backend/players/player-removal.ts'
 import {
+  decideRemoval,
   decideWrite,
+  type PlayerRecord,
   type PlayerStore,
   type PlayerWrite,
   type WriteResult,
@@ -17,8 +21,10 @@ import {
 } from '../../../../backend/players/player-store.ts'
 import { UserQueue } from '../../../../backend/storage/cassandra/user-queue.ts'
 
-/** Every state of each player, by player ID. The current state is last. */
-export type PlayerTable = Map<string, (StoredPlayer & PlayerCells)[]>
+/** Every state of each player since its last removal, by player ID. The current state is last. */
+export class PlayerTable extends Map<string, (StoredPlayer & PlayerCells)[]> {
+  readonly removals = new Map<string, Removal>()
+}
 
 /** Runs `execute` when a statement reaches the database. Rejects during an outage. */
 export type RunStatement = <T>(execute: () => T) => Promise<T>
@@ -40,12 +46,17 @@ export class SimPlayerStore implements PlayerStore {
    */
   write(id: string, write: PlayerWrite, nowNanos: bigint): Promise<WriteResult> {
     return this.#queue.run(id, async () => {
-      const known = await this.#statement(() => this.#table.get(id)?.at(-1))
-      const player = decideWrite(known, write, nowNanos)
+      const [known, removal] = await this.#statement(
+        () => [this.#table.get(id)?.at(-1), this.#table.removals.get(id)] as const,
+      )
+      const player = decideWrite(known, write, nowNanos, removal)
       if (player === known) return writeResult(player, write)
       await this.#statement(() => {
         const states = this.#table.get(id) ?? []
-        const merged = mergeCells(states.at(-1) ?? NO_CELLS, cellsOfWrite(write, player.state.timestamp))
+        const written = cellsOfWrite(write, player.state.timestamp)
+        const latestRemoval = this.#table.removals.get(id)
+        if (latestRemoval && written.cells.some((cell) => isRemovedCell(cell, latestRemoval))) return
+        const merged = mergeCells(states.at(-1) ?? NO_CELLS, written)
         const obsolete = obsoleteCells(merged)
         const cells = merged.cells.filter((cell) => !obsolete.includes(cell))
         this.#table.set(id, [...states, { ...(resolvePlayer(merged) ?? player), ...merged, cells }])
@@ -54,7 +65,16 @@ export class SimPlayerStore implements PlayerStore {
     })
   }
 
-  read(ids: readonly string[]): Promise<Map<string, PlayerState>> {
+  remove(id: string, endedSessionIds: readonly string[], nowNanos: bigint): Promise<bigint | undefined> {
+    return this.#statement(() => {
+      const { removals } = this.#table
+      const removal = decideRemoval(this.#table.get(id)?.at(-1), removals.get(id), endedSessionIds, nowNanos)
+      removals.set(id, removal)
+      return this.#table.delete(id) ? removal.at : undefined
+    })
+  }
+
+  read(ids: readonly string[]): Promise<Map<string, PlayerRecord>> {
     return this.#statement(
       () =>
         new Map(

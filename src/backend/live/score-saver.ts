@@ -1,0 +1,82 @@
+import { errorMessage } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger-port.ts'
+import { type Runtime, withDeadline } from '../../base/runtime-port.ts'
+import { problemCode } from '../../platform/http/problems.ts'
+import { RemovedWriteError } from '../players/player-removal.ts'
+import type { PlayerService } from '../players/player-service.ts'
+import type { Feed } from './feed.ts'
+import { CLOSE, savedMessage, type ScoreMessage, toPlayerWrite } from './protocol.ts'
+
+const SAVE_TIMEOUT_MS = 5_000
+const RETRY_MS = 1_000
+
+export interface ScoreSaverDeps {
+  readonly players: Pick<PlayerService, 'write'>
+  readonly runtime: Runtime
+  readonly log: Logger
+}
+
+/** Saves the scores that arrive over WebSockets. */
+export class ScoreSaver {
+  readonly #deps: ScoreSaverDeps
+  readonly #stopped: AbortSignal
+
+  constructor(deps: ScoreSaverDeps, stopped: AbortSignal) {
+    this.#deps = deps
+    this.#stopped = stopped
+  }
+
+  /** `userId` is undefined if the feed's session has ended. */
+  receive(feed: Feed, userId: string | undefined, message: ScoreMessage): void | Promise<void> {
+    if (feed.caller.kind === 'operator' && feed.caller.readOnly)
+      return feed.close(CLOSE.forbidden, 'a read-only token cannot write scores')
+    feed.score = feed.score && !('metadata' in message) ? { ...feed.score, ...message } : message
+    if (!feed.isStoring && userId !== undefined) return this.#saveAll(feed, userId)
+  }
+
+  /**
+   * Saves one score at a time, so that an older score cannot overwrite a newer one. A failed write is retried
+   * while the client is connected.
+   */
+  async #saveAll(feed: Feed, userId: string): Promise<void> {
+    const { runtime, log } = this.#deps
+    feed.isStoring = true
+    while (feed.score) {
+      const message: ScoreMessage = feed.score
+      try {
+        const { supersededBy } = await this.#save(feed, userId, message)
+        if (feed.score === message) feed.score = undefined
+        if (message.write !== undefined) feed.send('saved', savedMessage(message.write, supersededBy))
+      } catch (error) {
+        // Retrying after an unexpected error would hide the bug.
+        if (problemCode(error) === 'internal') throw error
+        log.debug('failed to save a score', { error: errorMessage(error) })
+        // The client will resend the score after it reconnects.
+        if (!feed.isOpen || this.#stopped.aborted) break
+        await runtime.sleep(RETRY_MS, this.#stopped)
+      }
+    }
+    feed.isStoring = false
+  }
+
+  async #save(
+    feed: Feed,
+    userId: string,
+    message: ScoreMessage,
+  ): Promise<{ readonly supersededBy?: number | undefined }> {
+    const { players, runtime, log } = this.#deps
+    try {
+      return await withDeadline(runtime, SAVE_TIMEOUT_MS, (deadline) =>
+        players.write(userId, toPlayerWrite(message, feed.sessionId), {
+          requestId: runtime.newId(),
+          deadline,
+          log,
+        }),
+      )
+    } catch (error) {
+      // Acknowledge the write like any other duplicate, so that the client stops resending it.
+      if (error instanceof RemovedWriteError) return error
+      throw error
+    }
+  }
+}
