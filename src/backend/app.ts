@@ -17,6 +17,7 @@ import { regionsRouter } from './api/regions.ts'
 import { serversRouter } from './api/servers.ts'
 import { sessionsRouter } from './api/sessions.ts'
 import { startsRouter } from './api/starts.ts'
+import { usersRouter } from './api/users.ts'
 
 export function createApp(deps: AppDeps): Express {
   const middleware = createMiddleware(deps)
@@ -30,6 +31,7 @@ export function createApp(deps: AppDeps): Express {
   app.use(sessionsRouter(deps, middleware))
   app.use(healthRouter(deps))
   app.use(playersRouter(deps, middleware))
+  app.use(usersRouter(deps, middleware))
   app.use(liveRouter(deps, middleware))
   app.use(regionsRouter(deps, middleware))
   app.use(serversRouter(deps, middleware))

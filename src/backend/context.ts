@@ -34,6 +34,7 @@ import { ServerDiscovery } from './regions/server-discovery.ts'
 import { StartDispatcher } from './regions/start-dispatcher.ts'
 import { ActiveCount } from './sessions/active-count.ts'
 import { ExpirySweep } from './sessions/expiry-sweep.ts'
+import { RetentionSweep } from './sessions/retention-sweep.ts'
 import { SessionService, type StartGuard } from './sessions/session-service.ts'
 import type { SessionStore } from './sessions/ports.ts'
 import { notifyOfChanges, type SessionListener } from './sessions/session-events.ts'
@@ -238,6 +239,8 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
   const { chooseRegion, ...startDeps } = role.serve(sessions, regionHealth, activeCount)
   const sweep =
     config.rules.ttlMs === 0 ? undefined : new ExpirySweep(store, runtime, config.region, config.rules, log)
+  const retention =
+    config.retentionMs === 0 ? undefined : new RetentionSweep(store, config.retentionMs, runtime, log)
   metrics.observe({
     activeSessions: () => activeCount.current,
     liveFeeds: () => feeds.size,
@@ -364,6 +367,7 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
       discovery.start()
       activeCount.start()
       sweep?.start()
+      retention?.start()
       evacuation.start()
       feeds.start()
       consoleFeeds.start()
@@ -371,7 +375,13 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
     async stop() {
       // Leave the mesh before closing the WebSockets, so that disconnected clients are not directed back to
       // this server.
-      await Promise.all([evacuation.stop(), discovery.stop(), activeCount.stop(), sweep?.stop()])
+      await Promise.all([
+        evacuation.stop(),
+        discovery.stop(),
+        activeCount.stop(),
+        sweep?.stop(),
+        retention?.stop(),
+      ])
       await Promise.all([feeds.stop(), consoleFeeds.stop()])
     },
   }

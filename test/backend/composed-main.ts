@@ -26,6 +26,7 @@ const CONFIG: MainConfig = {
   shutdownTimeoutMs: 10_000,
   storage: { kind: 'embedded', dataDir: 'unused' },
   rules: DEFAULT_RULES,
+  retentionMs: 0,
   placementPolicy: 'first',
   mainAcceptsSessions: true,
   failoverAfterMs: 300_000,

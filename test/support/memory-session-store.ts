@@ -27,6 +27,8 @@ import type {
   KeepAliveResult,
   ListPosition,
   MoveResult,
+  RetentionQuery,
+  RetentionStep,
   SessionPage,
   SessionStore,
   StartResult,
@@ -36,6 +38,7 @@ import type {
 import {
   type ActiveSession,
   type EndedSession,
+  hasEndedBefore,
   MAX_MOVES_KEPT,
   type Move,
   type Session,
@@ -184,6 +187,25 @@ export class MemorySessionStore implements SessionStore {
     return { expired: ended.length, ...(page.next && { next: page.next }) }
   }
 
+  async deleteEnded(
+    { endedBeforeMs, limit, after = '' }: RetentionQuery,
+    deadline: Deadline,
+  ): Promise<RetentionStep> {
+    this.#ensureReady('the retention sweep', deadline)
+    const scanned = this.#data.after(after).slice(0, limit)
+    const due = scanned.filter((session) => hasEndedBefore(session, endedBeforeMs))
+    for (const session of due) this.#data.delete(session)
+    const next = scanned[limit - 1]?.sessionId
+    return { deleted: due.length, ...(next !== undefined && { next }) }
+  }
+
+  async eraseUser(userId: string, deadline: Deadline): Promise<readonly ActiveSession[]> {
+    this.#ensureReady('the erasure', deadline)
+    const sessions = this.#data.byUser(userId)
+    for (const session of sessions) this.#data.delete(session)
+    return sessions.filter((session) => session.status === 'active')
+  }
+
   async check(deadline: Deadline): Promise<void> {
     this.#ensureReady('the check', deadline)
   }
@@ -275,6 +297,19 @@ export class MemorySessionData {
     this.#lastSeenMs.delete(session.sessionId)
     if (this.#slots.get(session.userId) === session.sessionId) this.#slots.delete(session.userId)
     this.#activeByRegion.get(session.region)?.delete(session.sessionId)
+  }
+
+  delete({ sessionId, userId, region }: Session): void {
+    for (const table of [this.#sessions, this.#lastSeenMs, this.#moves]) table.delete(sessionId)
+    if (this.#slots.get(userId) === sessionId) this.#slots.delete(userId)
+    this.#byUser.get(userId)?.delete(sessionId)
+    this.#activeByRegion.get(region)?.delete(sessionId)
+  }
+
+  /** Returns the sessions whose IDs sort after `sessionId`, in that order. */
+  after(sessionId: string): Session[] {
+    const ids = [...this.#sessions.keys()].filter((id) => id > sessionId).sort()
+    return ids.flatMap((id) => this.#sessions.get(id) ?? [])
   }
 
   byUser(userId: string): Session[] {

@@ -40,7 +40,7 @@ export interface AppDeps {
 
   readonly starts: StartPort
   readonly sessions: SessionsPort
-  readonly players: Pick<PlayerService, 'write' | 'read' | 'best'>
+  readonly players: Pick<PlayerService, 'write' | 'read' | 'best' | 'remove'>
   readonly feeds: Pick<LiveFeeds, 'admit'>
   readonly consoleFeeds: Pick<ConsoleFeeds, 'admit'>
   readonly regionNames: Pick<RegionNames, 'assertKnown'>
@@ -70,7 +70,15 @@ export interface StartPort {
 
 export type SessionsPort = Pick<
   SessionService,
-  'exit' | 'keepAlive' | 'find' | 'move' | 'listMoves' | 'listByUser' | 'listActive' | 'countActive'
+  | 'exit'
+  | 'keepAlive'
+  | 'find'
+  | 'move'
+  | 'listMoves'
+  | 'listByUser'
+  | 'listActive'
+  | 'countActive'
+  | 'eraseUser'
 >
 
 export type PlacementPort = Pick<Placer, 'explain'>

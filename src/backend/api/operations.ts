@@ -36,6 +36,7 @@ import {
   startResponse,
   startHeaders,
   startRequest,
+  userParams,
 } from './schemas/session.ts'
 
 /** Describes one route. A test checks that the operations match the app's routes. */
@@ -253,6 +254,22 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     summary: 'List the regions that accept sessions',
     tags: ['sessions'],
     responses: { 200: jsonResponse('The regions and their URLs, sorted by name.', gameRegions) },
+  },
+  {
+    method: 'delete',
+    path: '/api/users/{user_id}',
+    roles: ['operator'],
+    operationId: 'eraseUser',
+    summary: 'Erase a user',
+    description:
+      "Ends the user's active session, and deletes all of the user's sessions, scores and metadata.",
+    tags: ['players'],
+    requestParams: { path: userParams },
+    responses: {
+      204: { description: 'The store holds no data about the user.' },
+      400: BODY_ERRORS[400],
+      503: retryableResponse('The erasure is incomplete. Repeat the request to continue it.'),
+    },
   },
   {
     method: 'get',

@@ -25,7 +25,10 @@ interface CommonConfig extends Readonly<ReturnType<typeof commonConfig>> {
   readonly getSecrets: () => Secrets
 }
 
-export interface CassandraConfig extends Omit<CassandraOptions, 'rules' | 'password' | 'connectTimeoutMs'> {
+export interface CassandraConfig extends Omit<
+  CassandraOptions,
+  'rules' | 'retentionMs' | 'password' | 'connectTimeoutMs'
+> {
   readonly kind: 'cassandra'
 }
 
@@ -36,6 +39,8 @@ export interface Secrets {
   /** The `OTEL_` variables, which can include the collector's API key. Absent when tracing is off. */
   readonly tracing?: Environment
 }
+
+const SECONDS_PER_DAY = 86_400
 
 /** Lists every invalid environment variable. The message never contains a secret. */
 export class ConfigError extends Error {
@@ -142,6 +147,7 @@ function commonConfig(env: CleanEnv) {
     shutdownTimeoutMs: toMs(env.SHUTDOWN_TIMEOUT_SECONDS),
     storage: env.STORAGE === 'embedded' ? { kind: env.STORAGE, dataDir: env.DATA_DIR } : cassandraConfig(env),
     rules: { policy: env.ACTIVE_SESSION_POLICY, ttlMs: toMs(env.SESSION_TTL_SECONDS) },
+    retentionMs: toMs(env.SESSION_RETENTION_DAYS * SECONDS_PER_DAY),
     placementPolicy: env.PLACEMENT_POLICY,
     mainAcceptsSessions: env.MAIN_ACCEPTS_SESSIONS,
     logLevel: env.LOG_LEVEL,
@@ -166,13 +172,13 @@ function cassandraConfig(env: CleanEnv): CassandraConfig {
   }
 }
 
-/** Adds the session rules and the password to the Cassandra settings. */
+/** Adds the session rules, the retention period and the password to the Cassandra settings. */
 export function cassandraOptions(
   storage: CassandraConfig,
-  { rules, getSecrets }: ServerConfig,
+  { rules, retentionMs, getSecrets }: ServerConfig,
 ): CassandraOptions {
   const password = getSecrets().cassandraPassword
-  return { ...storage, rules, ...(password !== undefined && { password }) }
+  return { ...storage, rules, retentionMs, ...(password !== undefined && { password }) }
 }
 
 function tls(env: CleanEnv): TlsOptions {

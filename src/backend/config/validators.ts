@@ -17,6 +17,8 @@ interface Range {
 
 export const integer = ({ min, max }: Range) => makeExactValidator(common.wholeNumber(min, max))
 
+export const decimal = ({ min, max }: Range) => makeExactValidator(common.decimal(min, max))
+
 export function seconds({ min, max, allowZero }: Range & { readonly allowZero?: boolean }) {
   const parseToMs = common.seconds(min, max, allowZero)
   return makeExactValidator((value) => parseToMs(value) / 1000)

@@ -7,6 +7,7 @@ import { CONSISTENCIES } from '../storage/cassandra/options.ts'
 import {
   bool,
   contactPoints,
+  decimal,
   host,
   hostAndPort,
   hosts,
@@ -105,6 +106,10 @@ const common = {
   SESSION_TTL_SECONDS: sessionTtl({
     default: 0,
     desc: `How long a session lasts without a heartbeat from the player. With 0, sessions never expire. ${STORED_WITH_DATA}`,
+  }),
+  SESSION_RETENTION_DAYS: decimal({ min: 0, max: 3650 })({
+    default: 0,
+    desc: 'How many days an ended session is kept before it is deleted. With 0, sessions are kept forever. If servers have different values, the shortest period applies.',
   }),
   LOG_LEVEL: oneOf(LOG_LEVELS)({
     default: 'info',

@@ -1,6 +1,7 @@
 import { errorMessage } from '../../base/errors.ts'
 import { runGuarded, type Deadline, withDeadline } from '../../base/runtime-port.ts'
 import { type CallOutcome, ConcurrencyLimit } from '../sessions/concurrency-limit.ts'
+import { exitSession } from '../sessions/decide.ts'
 import type { KnownRegions, SessionStore } from '../sessions/ports.ts'
 import type { Session } from '../sessions/session.ts'
 import { guardSocket } from '../../platform/http/sockets.ts'
@@ -165,7 +166,7 @@ export class FollowedSessions {
         store.keepAlive(sessionId, runtime.wallNowMs(), deadline),
       )
       const session = result?.session
-      if (session) this.update(session)
+      this.update(session ?? this.#asDeleted(followedSession))
       if (session?.status === 'active' && regions.isUnavailable(session.region))
         await this.#failover.move(session, followedSession.feeds)
       outcome = session?.status === 'active' ? 'succeeded' : 'skipped'
@@ -176,6 +177,13 @@ export class FollowedSessions {
     release(outcome)
     const [next] = this.#dueSessionIds
     if (next !== undefined) this.#requestPoll(next)
+  }
+
+  /** A deleted session has no stored final state, so its feeds report it as exited. */
+  #asDeleted({ session, newestVersion }: FollowedSession): Session {
+    if (session.status !== 'active') return session
+    const exited = exitSession(session, this.#deps.runtime.wallNowMs())
+    return { ...exited, version: Math.max(exited.version, newestVersion) }
   }
 
   #withTimeout<T>(work: (deadline: Deadline) => Promise<T>): Promise<T> {

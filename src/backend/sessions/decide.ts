@@ -109,7 +109,7 @@ function newSession({ sessionId, userId, region, nowMs, existingOnly }: StartCom
 }
 
 /** The exit time is never earlier than the start time, even if server clocks disagree. */
-function exitSession(session: ActiveSession, nowMs: number): EndedSession {
+export function exitSession(session: ActiveSession, nowMs: number): EndedSession {
   return {
     ...session,
     status: 'exited',

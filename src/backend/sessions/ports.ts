@@ -77,6 +77,21 @@ export interface ExpiryStep {
   readonly next?: ListPosition
 }
 
+/** A request to scan one batch of sessions, and to delete those that ended before `endedBeforeMs`. */
+export interface RetentionQuery {
+  readonly endedBeforeMs: number
+  /** The maximum number of sessions to scan. */
+  readonly limit: number
+  /** The `next` cursor of the previous batch. */
+  readonly after?: string
+}
+
+export interface RetentionStep {
+  readonly deleted: number
+  /** Omitted after the last batch. */
+  readonly next?: string
+}
+
 /**
  * Stores sessions. Every method either returns a durable result or rejects with an `OperatingError` by the
  * deadline. Any method that finds a session past its TTL first marks the session as expired.
@@ -117,6 +132,13 @@ export interface SessionStore {
    */
   activeRegions(deadline: Deadline): Promise<readonly string[]>
   expireDue(query: ExpiryQuery, deadline: Deadline): Promise<ExpiryStep>
+  /** Deletes ended sessions together with their moves and list entries. */
+  deleteEnded(query: RetentionQuery, deadline: Deadline): Promise<RetentionStep>
+  /**
+   * Deletes all of the user's sessions, and returns those that were active. If the call fails, some sessions
+   * may remain, and repeating the call deletes them.
+   */
+  eraseUser(userId: string, deadline: Deadline): Promise<readonly ActiveSession[]>
   /** A health check that rejects if the store cannot serve requests. */
   check(deadline: Deadline): Promise<void>
   /** Waits for pending writes, and then closes the store. */

@@ -1,6 +1,6 @@
 import type { RequestContext } from '../../base/request-context.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
-import type { StartRequest } from './decide.ts'
+import { exitSession, type StartRequest } from './decide.ts'
 import { RegionFullError, SessionEndedError, SessionNotFoundError } from './errors.ts'
 import type {
   ActiveSessionsQuery,
@@ -115,6 +115,14 @@ export class SessionService {
     if (!result) throw notFound(sessionId)
     this.#events.sessionExited(result.outcome, result.session)
     return result.session
+  }
+
+  /** Deletes all of the user's sessions. Those that were active are reported as exited, and are returned. */
+  async eraseUser(userId: string, context: RequestContext): Promise<readonly EndedSession[]> {
+    const active = await this.#store.eraseUser(userId, context.deadline)
+    const ended = active.map((session) => exitSession(session, this.#runtime.wallNowMs()))
+    for (const session of ended) this.#events.sessionExited('ended', session)
+    return ended
   }
 
   async keepAlive(sessionId: string, context: RequestContext, owner?: string): Promise<KeepAliveResult> {

@@ -42,6 +42,10 @@ export type SessionStatus = Session['status']
 
 export const SESSION_STATUSES: readonly SessionStatus[] = ['active', 'exited', 'expired']
 
+export function hasEndedBefore(session: Session, atMs: number): boolean {
+  return session.status !== 'active' && session.exitedAtMs < atMs
+}
+
 /** Never change this namespace, or existing idempotency keys would map to different sessions. */
 const KEYED_SESSIONS_NAMESPACE = '6f1d1c1e-52c2-4f0b-9f0d-3c1a5a3b7e55'
 

@@ -176,6 +176,9 @@ export function instrumentSessionStore(
       measure('count_active', deadline, () => store.countActive(region, deadline)),
     activeRegions: (deadline) => measure('active_regions', deadline, () => store.activeRegions(deadline)),
     expireDue: (query, deadline) => measure('expire_over', deadline, () => store.expireDue(query, deadline)),
+    deleteEnded: (query, deadline) =>
+      measure('delete_ended', deadline, () => store.deleteEnded(query, deadline)),
+    eraseUser: (userId, deadline) => measure('erase_user', deadline, () => store.eraseUser(userId, deadline)),
     check: (deadline) => measure('check', deadline, () => store.check(deadline)),
     close: () => store.close(),
   }

@@ -92,6 +92,7 @@ export class FakeDeps {
   })
 
   readonly sessions: SessionsPort = {
+    eraseUser: async () => [],
     exit: async (id) => {
       if (id === SESSION_ID) return endedSession('exited')
       if (id === EXPIRED_ID) return endedSession('expired', EXPIRED_ID)

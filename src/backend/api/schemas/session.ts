@@ -160,6 +160,7 @@ export const startHeaders = z.object({
 })
 
 export const sessionParams = z.object({ session_id: sessionIdInput })
+export const userParams = z.object({ user_id: userId })
 
 const REGION_LIST = new RegExp(`^[a-z0-9-]{1,32}(,[a-z0-9-]{1,32}){0,${MAX_MEASURED_REGIONS - 1}}$`)
 const REGION_LIST_ERROR = `must be 1 to ${MAX_MEASURED_REGIONS} region names, separated by commas`

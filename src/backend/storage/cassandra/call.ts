@@ -35,6 +35,16 @@ export class Call {
     this.#random = runtime.random('cassandra-retry')
   }
 
+  /** Returns a call with the same deadline, for work that can fail independently of this call. */
+  fork(): Call {
+    return new Call(this.deadline, this.#runtime)
+  }
+
+  /** True if a conditional write got no definite result and had to be retried. */
+  get hasRetriedWrite(): boolean {
+    return this.#failures > 0
+  }
+
   /**
    * Runs a read with up to `MAX_ATTEMPTS` attempts. If this call may already have written something, the read
    * is retried until the deadline instead.

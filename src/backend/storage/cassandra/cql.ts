@@ -2,6 +2,9 @@ import type cassandra from 'cassandra-driver'
 import { assert } from '../../../base/errors.ts'
 import type { ListPosition } from '../../sessions/ports.ts'
 import { type Move, type Session, SESSION_STATUSES } from '../../sessions/session.ts'
+import { deletionWriteStatement } from './deletion-cql.ts'
+import { type DeletionWrite, isDeletionWrite } from './deletion-port.ts'
+import { OWNER_TTL_SECONDS } from './session-owners.ts'
 import {
   type ActiveEntry,
   type AuthorityRow,
@@ -36,6 +39,7 @@ export function statements(keyspace: string) {
   const beforeCursor = 'AND (started_at, session_id) < (?, ?)'
   const atPosition = 'AND started_at = ? AND session_id = ?'
   return {
+    keyspace,
     // DISTINCT returns the static columns even if the partition has no rows.
     readSlot: `SELECT DISTINCT user_id, active_session_id, last_session_id FROM ${authority} WHERE user_id = ?`,
     readUserSessions:
@@ -48,7 +52,8 @@ export function statements(keyspace: string) {
       'started_by) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?) IF NOT EXISTS',
     updateDecided:
       `UPDATE ${authority} SET region = ?, status = ?, exited_at = ?, epoch = ?, version = ?, ended_by = ?, ` +
-      'moved_from = ?, moved_at = ? WHERE user_id = ? AND session_id = ? IF version = ? AND kept_by = ?',
+      'moved_from = ?, moved_at = ? WHERE user_id = ? AND session_id = ? ' +
+      'IF version = ? AND kept_by = ? AND started_at = ?',
     markKept:
       `UPDATE ${authority} SET kept_by = ? WHERE user_id = ? AND session_id = ? ` +
       "IF version = ? AND status = 'active'",
@@ -57,12 +62,14 @@ export function statements(keyspace: string) {
       'VALUES (?, ?, ?, ?, ?, ?, ?, ?) USING TIMESTAMP ?',
     readAuthority:
       'SELECT user_id, session_id, region, started_at, status, exited_at, epoch, version, started_by, ended_by, ' +
-      `kept_by, moved_from, moved_at FROM ${authority}`,
+      `kept_by, moved_from, moved_at FROM ${authority} WHERE token(user_id) > ? AND token(user_id) <= ?`,
     putKeepAlive:
       `INSERT INTO ${keyspace}.session_keep_alives (session_id, seen_at) VALUES (?, ?) ` +
       'USING TIMESTAMP ? AND TTL ?',
     readKeepAlives: `SELECT session_id, seen_at FROM ${keyspace}.session_keep_alives WHERE session_id IN ?`,
-    putOwner: `INSERT INTO ${keyspace}.session_owners (session_id, user_id) VALUES (?, ?) USING TIMESTAMP ?`,
+    putOwner:
+      `INSERT INTO ${keyspace}.session_owners (session_id, user_id) VALUES (?, ?) ` +
+      `USING TIMESTAMP ? AND TTL ${OWNER_TTL_SECONDS}`,
     readOwner: `SELECT user_id FROM ${keyspace}.session_owners WHERE session_id = ?`,
     takeSlot:
       `UPDATE ${authority} SET active_session_id = ?, last_session_id = ? WHERE user_id = ? ` +
@@ -144,8 +151,8 @@ function updateStatement(cql: Cql, { session, endedBy, keptBy }: AuthorityRow, i
   const updateParams = [region, status, exitedAtParam(session), epoch, BigInt(session.version), endedBy]
   const move = [lastMove?.from, lastMove && new Date(lastMove.atMs)]
   // Pass null to require that `kept_by` is empty. Passing undefined would leave the parameter unbound.
-  const params = [...updateParams, ...move, userId, sessionId, BigInt(ifVersion), keptBy ?? null]
-  return { query: cql.updateDecided, params }
+  const conditions = [BigInt(ifVersion), keptBy ?? null, new Date(session.startedAtMs)]
+  return { query: cql.updateDecided, params: [...updateParams, ...move, userId, sessionId, ...conditions] }
 }
 
 function slotStatement(cql: Cql, session: Session, slot: SlotChange): Statement | undefined {
@@ -167,6 +174,7 @@ function slotStatement(cql: Cql, session: Session, slot: SlotChange): Statement 
 
 export function plainWriteStatement(cql: Cql, row: PlainWrite, timestampUs: number): Statement {
   const at = BigInt(timestampUs)
+  if (isDeletionWrite(row)) return deletionWriteStatement(cql.keyspace, row, at)
   switch (row.table) {
     case 'user_sessions':
       return unconditionalInsertStatement(cql, row.inserted)
@@ -214,7 +222,7 @@ function unconditionalInsertStatement(cql: Cql, { session, startedBy }: Authorit
 }
 
 type SessionWrite = Extract<
-  PlainWrite,
+  Exclude<PlainWrite, DeletionWrite>,
   { table: 'sessions' | 'sessions_by_region_and_user' | 'sessions_by_user' }
 >
 

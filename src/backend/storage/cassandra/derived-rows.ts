@@ -75,12 +75,13 @@ export class DerivedRows {
   /**
    * Writes the derived rows if the `sessions` row is missing or stale. The check reads at QUORUM, because a
    * failed write may have reached only one replica. With LOCAL_QUORUM, one replica is enough, because the
-   * owner row keeps the session findable.
+   * owner row keeps the session findable. Returns false if the row was missing.
    */
-  async ensure(session: Session, call: Call): Promise<void> {
+  async ensure(session: Session, call: Call): Promise<boolean> {
     const level = this.#tables.usesLocalQuorum ? 'plain' : 'quorum'
     const row = await call.read(() => this.#tables.readPublicRow(session.sessionId, level))
     if (row?.version === undefined || row.version < session.version) await this.rewrite(session)
+    return row !== undefined
   }
 
   /** Returns whether this site's list rows match the session. */

@@ -5,6 +5,9 @@ import type { Move, Session } from '../../sessions/session.ts'
 import type { Connection } from './connect.ts'
 import { toUnavailableError, classifyWriteFailure } from './driver-errors.ts'
 import { WriteBatcher } from './write-batcher.ts'
+import { deletionQueries, rowDeletionStatements } from './deletion-cql.ts'
+import type { DeletionPort } from './deletion-port.ts'
+import { scanPage } from './token-scan.ts'
 import type { ConsistencyLevels } from './levels.ts'
 import {
   parseActiveEntry,
@@ -59,6 +62,7 @@ const NO_RETRIES = new policies.retry.FallthroughRetryPolicy()
  */
 export class DriverTables implements TablePort {
   readonly usesLocalQuorum: boolean
+  readonly deletions: DeletionPort
   readonly #client: cassandra.Client
   readonly #connection: Connection
   readonly #levels: ConsistencyLevels
@@ -73,6 +77,7 @@ export class DriverTables implements TablePort {
     this.#levels = levels
     this.#cql = statements(keyspace)
     this.usesLocalQuorum = levels.write !== levels.global
+    this.deletions = this.#createDeletionPort(keyspace)
     this.#writes = this.#createBatcher(levels.write)
     this.#globalWrites = this.usesLocalQuorum ? this.#createBatcher(levels.global) : this.#writes
   }
@@ -166,7 +171,12 @@ export class DriverTables implements TablePort {
     return rows.map(parseMove)
   }
 
-  async readUserPage(userId: string, limit: number, after?: ListPosition): Promise<ListPosition[]> {
+  async readUserPage(
+    userId: string,
+    limit: number,
+    after?: ListPosition,
+    level: ReadLevel = 'plain',
+  ): Promise<ListPosition[]> {
     const { userPage, userPageAfter } = this.#cql
     const rows = await this.#readPage(
       userPage,
@@ -174,7 +184,7 @@ export class DriverTables implements TablePort {
       [userId],
       limit,
       after,
-      this.#levels.read('plain'),
+      this.#levels.read(level),
     )
     return rows.map(parsePosition)
   }
@@ -203,16 +213,50 @@ export class DriverTables implements TablePort {
 
   async readAuthorityPage(limit: number, after?: ScanCursor): Promise<AuthorityPage> {
     try {
-      const { rows, pageState } = await this.#client.execute(this.#cql.readAuthority, [], {
+      const options = {
         prepare: true,
         consistency: this.#levels.read('plain'),
         isIdempotent: true,
         fetchSize: limit,
-        ...(after === undefined ? {} : { pageState: after }),
-      })
-      return { rows: parseAuthorityRows(rows), ...(pageState ? { next: pageState } : {}) }
+      }
+      const page = await scanPage(after, (range, pageState) =>
+        this.#client.execute(this.#cql.readAuthority, [...range], {
+          ...options,
+          ...(pageState !== undefined && { pageState }),
+        }),
+      )
+      return { ...page, rows: parseAuthorityRows(page.rows) }
     } catch (error) {
       throw toUnavailableError(error)
+    }
+  }
+
+  #createDeletionPort(keyspace: string): DeletionPort {
+    const cql = deletionQueries(keyspace)
+    const quorum = this.#levels.read('quorum')
+    const sessionId = (row: cassandra.types.Row) => stringColumn(row, 'session_id') ?? ''
+    return {
+      readSessionIds: async (userId, limit, afterId = '') =>
+        (await this.#readRows(cql.readSessionIds, [userId, afterId, limit], this.#levels.serial)).map(
+          sessionId,
+        ),
+      readPublicIds: async (userId, limit) =>
+        (await this.#readRows(cql.readPublicIds, [userId, limit], quorum)).map(sessionId),
+      readOwnerRows: async (userId, limit) => {
+        const rows = await this.#readRows(cql.readOwnerRows, [userId, limit], quorum)
+        return rows.map((row) => ({ sessionId: sessionId(row), writtenAtUs: countColumn(row, 'written_at') }))
+      },
+      readMarker: async (key) => {
+        const [row] = await this.#readRows(cql.readMarker, [key], quorum)
+        return row && countColumn(row, 'deleted_through')
+      },
+      deleteRows: (deletion) =>
+        this.#executeConditional((options) =>
+          this.#client.batch(rowDeletionStatements(keyspace, deletion), {
+            ...options,
+            consistency: this.#levels.global,
+          }),
+        ),
     }
   }
 

@@ -1,4 +1,3 @@
-import { assert } from '../../../base/errors.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
 import { expireIfDue, type TrackedSession } from '../../sessions/decide.ts'
 import type { Session, SessionRules } from '../../sessions/session.ts'
@@ -128,13 +127,12 @@ export class KeepAlives {
 
   /**
    * Sets the `kept_by` marker, so that a concurrent attempt to expire the session fails. Returns false if the
-   * session has already ended.
+   * session has already ended or was deleted.
    */
   async #markKeptAlive(row: AuthorityRow, keptBy: string, call: Call): Promise<boolean> {
     const { userId, sessionId } = row.session
     for (let current: AuthorityRow | undefined = row; ;) {
-      assert(current, 'a session must never be deleted from user_sessions')
-      if (current.session.status !== 'active') return false
+      if (current?.session.status !== 'active') return false
       if (current.keptBy === keptBy) return true
       const markedRow: AuthorityRow = current
       const outcome = await call.decide(() => this.#tables.markKept(markedRow, keptBy))

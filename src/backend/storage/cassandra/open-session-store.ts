@@ -75,6 +75,7 @@ export async function openCassandraSessionStore(
     readRules: async () => ({ ...rules, ...(await readRules(settings)) }),
     regionTable,
     sweep: SLOW_SWEEP,
+    retentionMs: options.retentionMs,
   })
   repository.run()
   return Object.assign(repository, {

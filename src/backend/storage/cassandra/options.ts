@@ -44,6 +44,8 @@ export interface CassandraOptions {
   readonly tls?: TlsOptions
   /** The session rules. They must match the rules stored in the keyspace. */
   readonly rules: SessionRules
+  /** Sessions that ended longer ago than this are never imported. 0 or undefined means no limit. */
+  readonly retentionMs?: number
 }
 
 export const DEFAULT_TIMEOUT_MS = 5_000

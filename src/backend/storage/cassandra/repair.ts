@@ -6,6 +6,7 @@ import type { Session } from '../../sessions/session.ts'
 import { bucketFor } from './active-list.ts'
 import { boundedMap, Call } from './call.ts'
 import { type DerivedRows, derivedTimestampUs } from './derived-rows.ts'
+import { listDeletions, type SessionDeleter } from './session-deleter.ts'
 import type { AuthorityRow, PlainWrite, PublicRow, ScanCursor, TablePort } from './table-port.ts'
 import type { UserAuthority } from './user-authority.ts'
 
@@ -45,6 +46,7 @@ interface RepairDeps {
   readonly tables: TablePort
   readonly authority: UserAuthority
   readonly derived: DerivedRows
+  readonly deleter: SessionDeleter
   readonly runtime: Runtime
   readonly log: Logger
 }
@@ -68,7 +70,10 @@ export class Repair {
       if (!confirmedRow) return
       const { session } = confirmedRow
       const present = await call.read(() => this.#deps.tables.readPublicRow(sessionId, 'quorum'))
-      if (!present) return this.#deps.derived.rewrite(session)
+      if (!present) {
+        const wasDeleted = (await this.#deps.deleter.finishDeletion(session, call)) !== undefined
+        return wasDeleted ? undefined : this.#deps.derived.rewrite(session)
+      }
       // A normal write replaces only a row with a lower timestamp. A duplicate start may have left a higher
       // one.
       const canOverwrite = present.writtenAtUs < derivedTimestampUs(session)
@@ -93,7 +98,12 @@ export class Repair {
   strayEntry(entry: StrayEntry): Promise<void> {
     return this.#runDeduplicated(`${entry.startedAtMs} ${entry.sessionId}`, async (call) => {
       const confirmedRow = await this.#deps.authority.confirm(entry.userId, entry.sessionId, call)
-      if (confirmedRow) await this.#removeStrayEntry(entry, confirmedRow.session)
+      if (confirmedRow) return this.#removeStrayEntry(entry, confirmedRow.session)
+      // The session was deleted, but a duplicate start attempt or a replica that missed the deletion left this entry.
+      const deletedThroughUs = (await this.#deps.deleter.readMarker(entry, call)) ?? 0
+      const lastVersionUs = (entry.startedAtMs + 1) * 1_000 - 1
+      const rows = listDeletions(entry, { startedAtMs: entry.startedAtMs, region: entry.region })
+      await this.#deps.tables.write(rows, Math.max(deletedThroughUs, lastVersionUs))
     })
   }
 

@@ -30,7 +30,7 @@ export const SCHEMA_STEPS: readonly SchemaStep[] = [
     statements: (keyspace) => [
       `CREATE TABLE IF NOT EXISTS ${keyspace}.sessions (session_id text PRIMARY KEY, user_id text, region text, ` +
         'started_at timestamp, status text, exited_at timestamp, epoch int, version bigint)',
-      // Only external programs use this index. A storage-attached index (SAI) would cost no less (see
+      // External programs and erasures use this index. A storage-attached index (SAI) would cost no less (see
       // docs/decisions/0012-cassandra-store.md).
       `CREATE INDEX IF NOT EXISTS ON ${keyspace}.sessions (user_id)`,
       `CREATE TABLE IF NOT EXISTS ${keyspace}.sessions_by_region_and_user (region text, user_id text, ` +
@@ -132,6 +132,17 @@ export const SCHEMA_STEPS: readonly SchemaStep[] = [
     name: 'server metadata and player removals',
     statements: (keyspace) => [
       `ALTER TABLE ${keyspace}.players ADD IF NOT EXISTS (server_metadata map<text, text>, removal text)`,
+    ],
+  },
+  {
+    step: 12,
+    name: 'deleted sessions',
+    statements: (keyspace) => [
+      `CREATE TABLE IF NOT EXISTS ${keyspace}.deleted_sessions (hash text PRIMARY KEY, deleted_through bigint) ` +
+        // Markers are only inserted, and expire by TTL, so their tombstones need no grace period beyond hints.
+        'WITH gc_grace_seconds = 10800',
+      // An erasure uses this index to find the owner rows that have no session.
+      `CREATE INDEX IF NOT EXISTS ON ${keyspace}.session_owners (user_id)`,
     ],
   },
 ]

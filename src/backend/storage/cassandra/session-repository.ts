@@ -5,18 +5,13 @@ import {
   decideExit,
   decideKeepAlive,
   decideMove,
-  decideStart,
   expireIfDue,
   expiresAtMs,
   type MoveCommand,
   type TrackedSession,
   type StartCommand,
 } from '../../sessions/decide.ts'
-import {
-  ActiveSessionExistsError,
-  SessionIdTakenError,
-  StoreUnavailableError,
-} from '../../sessions/errors.ts'
+import { StoreUnavailableError } from '../../sessions/errors.ts'
 import type {
   ActiveSessionsQuery,
   ExitResult,
@@ -24,6 +19,8 @@ import type {
   ExpiryStep,
   KeepAliveResult,
   MoveResult,
+  RetentionQuery,
+  RetentionStep,
   SessionPage,
   SessionStore,
   StartResult,
@@ -41,13 +38,16 @@ import {
 import { ActiveList } from './active-list.ts'
 import { Call } from './call.ts'
 import { DerivedRows } from './derived-rows.ts'
+import { Erasure } from './erasure.ts'
 import { KeepAlives } from './keep-alives.ts'
 import type { RegionTable } from './region-table.ts'
 import { isStale, Repair, RepairSweep, type SweepOptions } from './repair.ts'
+import { deleteEnded } from './retention.ts'
 import { type ReadRules, RulesWatcher } from './rules.ts'
-import { writeOwners } from './session-owners.ts'
+import { SessionDeleter } from './session-deleter.ts'
 import { SessionResolver } from './session-resolver.ts'
-import { type AuthorityRow, INSERT_TIMESTAMP_US, type TablePort } from './table-port.ts'
+import { SessionStarter } from './session-starter.ts'
+import type { AuthorityRow, TablePort } from './table-port.ts'
 import { UserAuthority } from './user-authority.ts'
 import { UserQueue } from './user-queue.ts'
 
@@ -68,6 +68,7 @@ export interface RepositoryDeps {
   readonly regionTable?: RegionTable
   /** Enables the background repair sweep. Without it, sessions are repaired only when a request reads them. */
   readonly sweep?: SweepOptions
+  readonly retentionMs?: number | undefined
 }
 
 /**
@@ -81,11 +82,14 @@ export class SessionRepository implements SessionStore {
   readonly #tables: TablePort
   readonly #rules: SessionRules
   readonly #runtime: Runtime
+  readonly #log: Logger
   readonly #authority: UserAuthority
   readonly #keepAlives: KeepAlives
   readonly #active: ActiveList
   readonly #derived: DerivedRows
   readonly #repair: Repair
+  readonly #deleter: SessionDeleter
+  readonly #starter: SessionStarter
   readonly #resolver: SessionResolver
   readonly #rulesWatcher: RulesWatcher | undefined
   readonly #regionTable: RegionTable | undefined
@@ -96,7 +100,9 @@ export class SessionRepository implements SessionStore {
   #loops: Promise<unknown> = Promise.resolve()
   #closing: Promise<void> | undefined
 
-  constructor({ tables, rules, runtime, events, log, readRules, regionTable, sweep }: RepositoryDeps) {
+  constructor(deps: RepositoryDeps) {
+    const { tables, rules, runtime, events, log, readRules, regionTable, sweep, retentionMs = 0 } = deps
+    this.#log = log
     this.#tables = tables
     this.#rules = rules
     this.#runtime = runtime
@@ -104,17 +110,24 @@ export class SessionRepository implements SessionStore {
     this.#authority = new UserAuthority(tables, this.#keepAlives, rules, runtime)
     this.#active = new ActiveList(tables, runtime, log)
     this.#derived = new DerivedRows(tables, this.#active, regionTable ?? { isEnabled: true }, runtime, log)
-    const authority = this.#authority
-    this.#repair = new Repair({ tables, authority, derived: this.#derived, runtime, log })
-    this.#resolver = new SessionResolver({
+    this.#deleter = new SessionDeleter(tables, runtime)
+    const shared = {
       tables,
       rules,
-      keepAlives: this.#keepAlives,
-      authority,
+      runtime,
+      authority: this.#authority,
       derived: this.#derived,
+      deleter: this.#deleter,
+    }
+    this.#repair = new Repair({ ...shared, log })
+    this.#resolver = new SessionResolver({
+      ...shared,
+      keepAlives: this.#keepAlives,
       repair: this.#repair,
       events,
+      retentionMs,
     })
+    this.#starter = new SessionStarter({ ...shared, resolver: this.#resolver, queue: this.#queue })
     this.#regionTable = regionTable
     this.#rulesWatcher = readRules && new RulesWatcher(rules, readRules, runtime, log)
     const check = (row: AuthorityRow, call: Call) =>
@@ -136,25 +149,7 @@ export class SessionRepository implements SessionStore {
     return this.#runCall('starting the session', deadline, async (call) => {
       assert(isUserId(command.userId), 'a start request must have a valid user ID')
       this.#rulesWatcher?.throwIfChanged()
-      const expiryNowMs = this.#expiryNowMs(command.nowMs)
-      const isKnown =
-        command.idFrom === 'elsewhere' && (await this.#sessionExists(command, expiryNowMs, call))
-      const mayRepeat = command.mayRepeat || isKnown
-      if (this.#rules.policy === 'allow' && !mayRepeat) {
-        return this.#insertUnconditionally(command, expiryNowMs, call)
-      }
-      const startPromise = this.#queue.run(command.userId, () =>
-        this.#authority.start(command, expiryNowMs, call),
-      )
-      const { result, changedSessions } = await startPromise.catch(async (error: unknown) => {
-        // Make sure that the conflicting session can be looked up by ID, because the client may try to end it
-        // next.
-        if (error instanceof ActiveSessionExistsError) await this.#derived.ensure(error.session, call)
-        throw error
-      })
-      await this.#resolver.publish(changedSessions)
-      if (changedSessions.length === 0) await this.#derived.ensure(result.session, call)
-      return result
+      return this.#starter.start(command, this.#expiryNowMs(command.nowMs), call)
     })
   }
 
@@ -172,9 +167,11 @@ export class SessionRepository implements SessionStore {
         const decision = decideExit(tracked, nowMs, expiryNowMs, this.#rules)
         return decision.kind === 'repeat' ? undefined : decision.session
       }
-      const { session, didChange } = await this.#queue.run(row.userId, () =>
-        this.#resolver.resolve(row, expiryNowMs, end, call),
+      const resolved = await this.#queue.run(row.userId, () =>
+        this.#resolver.resolve(row, expiryNowMs, end, call, this.#tables.usesLocalQuorum),
       )
+      if (!resolved) return undefined
+      const { session, didChange } = resolved
       assert(session.status !== 'active', 'a session must not be active after an exit')
       if (!didChange && isStale(row, session)) await this.#derived.ensure(session, call)
       return { outcome: didChange && session.status === 'exited' ? 'ended' : 'repeated', session }
@@ -193,24 +190,29 @@ export class SessionRepository implements SessionStore {
       const row = await this.#resolver.findRow(sessionId, owner, call)
       if (!row) return undefined
       const expiryNowMs = this.#expiryNowMs(nowMs)
-      if (this.#rules.ttlMs === 0)
-        return { session: await this.#resolver.currentState(row, expiryNowMs, call) }
+      const currentState = async () => {
+        const session = await this.#resolver.currentState(row, expiryNowMs, call)
+        return session && { session }
+      }
+      if (this.#rules.ttlMs === 0) return currentState()
       const checkExpiryAtMs = nowMs + this.#keepAlives.marginMs
       const end = (tracked: TrackedSession) => expireIfDue(tracked, expiryNowMs, this.#rules)
       const resolved = await this.#resolver.resolve(row, checkExpiryAtMs, end, call)
+      if (!resolved) return undefined
       const decision = decideKeepAlive(resolved.tracked, nowMs, expiryNowMs, this.#rules)
-      const { session } = decision
       const expiryMs = decision.kind === 'alive' ? expiresAtMs(decision, this.#rules) : undefined
-      if (decision.kind !== 'alive' || expiryMs === undefined) return { session }
+      if (decision.kind !== 'alive' || expiryMs === undefined) {
+        const mayBeStale = this.#tables.usesLocalQuorum && !resolved.didChange
+        return mayBeStale ? currentState() : { session: decision.session }
+      }
       // A local read may have missed an exit or a move at another site. Check while the write is in flight.
-      const [, latest] = await Promise.all([
+      const [, current] = await Promise.all([
         this.#keepAlives.write(sessionId, decision.lastSeenMs, call),
-        this.#tables.usesLocalQuorum ? this.#authority.confirm(row.userId, sessionId, call) : undefined,
+        this.#tables.usesLocalQuorum ? this.#authority.confirm(row.userId, sessionId, call) : resolved.row,
       ])
-      const current = latest ?? resolved.row
+      if (!current) return undefined
       const isAlive = await this.#keepAlives.confirm(current, decision.lastSeenMs, { nowMs, startedMs }, call)
-      if (isAlive) return { session: current.session, expiresAtMs: expiryMs }
-      return { session: await this.#resolver.currentState(row, expiryNowMs, call) }
+      return isAlive ? { session: current.session, expiresAtMs: expiryMs } : currentState()
     })
   }
 
@@ -227,9 +229,11 @@ export class SessionRepository implements SessionStore {
         if (kind === 'move' && tracked.session.lastMove) await this.#derived.ensure(tracked.session, call)
         return kind === 'move' || kind === 'expire' ? session : undefined
       }
-      const { session, didChange } = await this.#queue.run(row.userId, () =>
+      const resolved = await this.#queue.run(row.userId, () =>
         this.#resolver.resolve(row, expiryNowMs, move, call, true),
       )
+      if (!resolved) return undefined
+      const { session, didChange } = resolved
       if (!didChange && isStale(row, session)) await this.#derived.ensure(session, call)
       return { hasMoved: didChange && session.status === 'active', session }
     })
@@ -297,6 +301,17 @@ export class SessionRepository implements SessionStore {
     })
   }
 
+  deleteEnded(query: RetentionQuery, deadline: Deadline): Promise<RetentionStep> {
+    const deps = { tables: this.#tables, deleter: this.#deleter, log: this.#log }
+    return this.#runCall('deleting old sessions', deadline, (call) => deleteEnded(deps, query, call))
+  }
+
+  eraseUser(userId: string, deadline: Deadline): Promise<readonly ActiveSession[]> {
+    return this.#runCall('erasing the user', deadline, async (call) =>
+      isUserId(userId) ? new Erasure(this.#tables, this.#deleter, userId, call).run() : [],
+    )
+  }
+
   check(deadline: Deadline): Promise<void> {
     return this.#runCall('checking Cassandra', deadline, async (call) => {
       this.#rulesWatcher?.throwIfChanged()
@@ -337,41 +352,5 @@ export class SessionRepository implements SessionStore {
 
   #expiryNowMs(nowMs: number): number {
     return nowMs - this.#runtime.clockUncertaintyMs()
-  }
-
-  /**
-   * Inserts a session without reading first, which is safe only if no other session can conflict with it. If
-   * another server retries the same start, that server's conditional write overrides this insert regardless
-   * of arrival order.
-   */
-  async #insertUnconditionally(command: StartCommand, expiryNowMs: number, call: Call): Promise<StartResult> {
-    const decision = decideStart(
-      { requested: undefined, active: undefined },
-      command,
-      expiryNowMs,
-      this.#rules,
-    )
-    assert(decision.kind === 'create', 'a start without a conflict must create a session')
-    const { session } = decision
-    const inserted = { session, startedBy: this.#runtime.newId() }
-    await call.write(async () => {
-      await Promise.all([
-        this.#tables.write([{ table: 'user_sessions', inserted }], INSERT_TIMESTAMP_US),
-        writeOwners(this.#tables, [session]),
-      ])
-    })
-    await this.#derived.write(session)
-    return { outcome: 'created', session }
-  }
-
-  /** Returns whether the command's session ID is already in use. Rejects if another user owns that session. */
-  async #sessionExists(command: StartCommand, expiryNowMs: number, call: Call): Promise<boolean> {
-    const row = await call.read(() => this.#tables.readPublicRow(command.sessionId, 'plain'))
-    if (!row) return false
-    if (row.userId !== command.userId) {
-      throw new SessionIdTakenError(`session ${command.sessionId} belongs to another user; generate a new ID`)
-    }
-    await this.#resolver.currentState(row, expiryNowMs, call)
-    return true
   }
 }

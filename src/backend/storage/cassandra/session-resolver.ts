@@ -1,11 +1,14 @@
-import { assert } from '../../../base/errors.ts'
+import type { Runtime } from '../../../base/runtime-port.ts'
 import { expireIfDue } from '../../sessions/decide.ts'
 import type { ListPosition, SessionPage, StoreEvents, UserSessionsQuery } from '../../sessions/ports.ts'
-import type { Session, SessionRules } from '../../sessions/session.ts'
+import { retentionCutoffMs } from '../../sessions/retention-sweep.ts'
+import { hasEndedBefore, type Session, type SessionRules } from '../../sessions/session.ts'
 import { boundedMap, type Call } from './call.ts'
 import { type DerivedRows, derivedTimestampUs } from './derived-rows.ts'
+import { sessionFromPublicRow } from './imported-sessions.ts'
 import type { KeepAlives } from './keep-alives.ts'
 import { conflicts, type Repair } from './repair.ts'
+import type { SessionDeleter } from './session-deleter.ts'
 import type { AuthorityRow, PublicRow, TablePort } from './table-port.ts'
 import type { NextState, ResolvedSession, UserAuthority } from './user-authority.ts'
 
@@ -22,6 +25,9 @@ interface SessionResolverDeps {
   readonly authority: UserAuthority
   readonly derived: DerivedRows
   readonly repair: Repair
+  readonly deleter: SessionDeleter
+  readonly retentionMs: number
+  readonly runtime: Runtime
   readonly events: StoreEvents
 }
 
@@ -71,11 +77,11 @@ export class SessionResolver {
 
   /**
    * Takes a `sessions` row, which may be stale, and returns the session's state from `user_sessions`. The
-   * result includes every acknowledged change.
+   * result includes every acknowledged change. Returns undefined if the session was deleted.
    */
-  async currentState(row: PublicRow, expiryNowMs: number, call: Call): Promise<Session> {
+  async currentState(row: PublicRow, expiryNowMs: number, call: Call): Promise<Session | undefined> {
     const requireLatest = this.#deps.tables.usesLocalQuorum
-    return (await this.resolve(row, expiryNowMs, this.#expireAt(expiryNowMs), call, requireLatest)).session
+    return (await this.resolve(row, expiryNowMs, this.#expireAt(expiryNowMs), call, requireLatest))?.session
   }
 
   /**
@@ -88,20 +94,33 @@ export class SessionResolver {
     next: NextState,
     call: Call,
     requireLatest = false,
-  ): Promise<ResolvedSession & { readonly session: Session }> {
+  ): Promise<(ResolvedSession & { readonly session: Session }) | undefined> {
     const { authority, repair } = this.#deps
     const { userId, sessionId, version: minVersion = 0, startedAtMs } = row
     const request = { userId, sessionId, minVersion, startedAtMs, checkExpiryAtMs, next, requireLatest }
     let resolved = await authority.resolve(request, call)
-    if (!resolved) {
-      await this.publish([await authority.importSession(row, call)])
-      resolved = await authority.resolve(request, call)
-      assert(resolved, 'an imported session must exist in user_sessions')
-    }
+    if (!resolved && (await this.#importSession(row, call))) resolved = await authority.resolve(request, call)
+    if (!resolved) return undefined
     const { session } = resolved.tracked
     if (resolved.didChange) await this.publish([session])
     else if (conflicts(row, session)) void repair.publicRow(row)
     return { ...resolved, session }
+  }
+
+  /** Returns false, and deletes the row instead, if its session was deleted or is past the retention period. */
+  async #importSession(row: PublicRow, call: Call): Promise<boolean> {
+    const { authority, deleter, retentionMs, runtime } = this.#deps
+    const isTooOld =
+      retentionMs > 0 && hasEndedBefore(sessionFromPublicRow(row), retentionCutoffMs(runtime, retentionMs))
+    if (isTooOld || (await deleter.readMarker(row, call)) !== undefined) {
+      await deleter.deletePublicRow(row, call)
+      return false
+    }
+    const session = await authority.importSession(row, call)
+    // The user may have been erased during the import.
+    if ((await deleter.finishDeletion(session, call)) !== undefined) return false
+    await this.publish([session])
+    return true
   }
 
   /** Returns a page of the user's sessions. With a status filter, a short page is not necessarily the last. */
@@ -115,9 +134,9 @@ export class SessionResolver {
     const trackedSessions = await keepAlives.lastSeenAll(loadedSessions, expiryNowMs, call)
     const resolved = await boundedMap(trackedSessions, EXPIRY_CONCURRENCY, async (tracked) => {
       if (!expireIfDue(tracked, expiryNowMs, rules)) return tracked.session
-      return (await this.#resolveById(tracked.session, expiryNowMs, call)) ?? tracked.session
+      return (await this.#resolveById(tracked.session, expiryNowMs, call)) ?? []
     })
-    const sessions = resolved.filter((session) => status === undefined || session.status === status)
+    const sessions = resolved.flat().filter((session) => status === undefined || session.status === status)
     const next = positions.at(-1)
     return listedPositions.length > limit && next ? { sessions, next } : { sessions }
   }
@@ -129,7 +148,7 @@ export class SessionResolver {
     const byId = new Map(view.rows.map(({ session }) => [session.sessionId, session]))
     return positions.flatMap((position) => {
       const session = byId.get(position.sessionId)
-      if (!session || session.startedAtMs === position.startedAtMs) return session ?? []
+      if (session?.startedAtMs === position.startedAtMs) return session
       void repair.strayEntry({ userId, ...position })
       return []
     })
@@ -146,12 +165,11 @@ export class SessionResolver {
     const checkedSessions = await boundedMap(entries, CHECK_CONCURRENCY, async (entry) => {
       const { userId, sessionId } = entry
       const session = await this.#resolveById({ userId, sessionId }, expiryNowMs, call)
-      if (!session) return []
-      if (session.startedAtMs === entry.startedAtMs && session.lastMove?.from === region) {
+      if (session?.startedAtMs === entry.startedAtMs && session.lastMove?.from === region) {
         derived.repair(session)
         return []
       }
-      if (session.startedAtMs !== entry.startedAtMs || session.region !== region) {
+      if (session?.startedAtMs !== entry.startedAtMs || session.region !== region) {
         void repair.strayEntry({ ...entry, region })
         return []
       }
@@ -164,7 +182,8 @@ export class SessionResolver {
   /** Expires the session if it is overdue, and repairs its derived rows. The repair sweep calls this. */
   async check({ session }: AuthorityRow, expiryNowMs: number, call: Call): Promise<void> {
     const { tables, repair, derived } = this.#deps
-    const current = (await this.#resolveById(session, expiryNowMs, call)) ?? session
+    const current = await this.#resolveById(session, expiryNowMs, call)
+    if (!current) return
     const row = await call.read(() => tables.readPublicRow(session.sessionId, 'plain'))
     if (!row || conflicts(row, current)) return repair.publicRow(row ?? session)
     if (tables.usesLocalQuorum && !(await derived.areListsCurrent(current, call)))

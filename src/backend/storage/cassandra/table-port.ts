@@ -1,5 +1,6 @@
 import type { ListPosition } from '../../sessions/ports.ts'
 import type { ActiveSession, Move, Session } from '../../sessions/session.ts'
+import type { DeletionPort, DeletionWrite } from './deletion-port.ts'
 
 /**
  * The statements that the session repository sends to Cassandra. Both `DriverTables` and the simulator
@@ -14,6 +15,7 @@ export interface TablePort {
    * reads. A `plain` read can then miss any change that another site has acknowledged.
    */
   readonly usesLocalQuorum: boolean
+  readonly deletions: DeletionPort
 
   readSlot(userId: string, level: ReadLevel): Promise<Slot>
   /** Reads the given sessions of one user, along with the user's slot, as one consistent snapshot. */
@@ -41,8 +43,13 @@ export interface TablePort {
   readListRows(session: Session, bucket: Bucket): Promise<ListRows>
   /** Returns the session's moves between regions, newest first. */
   readMoves(sessionId: string, limit: number): Promise<readonly Move[]>
-  /** Returns the user's sessions newest first, starting after the cursor. */
-  readUserPage(userId: string, limit: number, after?: ListPosition): Promise<readonly ListPosition[]>
+  /** Returns the user's sessions newest first, starting after the cursor. The default level is `plain`. */
+  readUserPage(
+    userId: string,
+    limit: number,
+    after?: ListPosition,
+    level?: ReadLevel,
+  ): Promise<readonly ListPosition[]>
   /** This read and the next three use at least QUORUM. See `ConsistencyLevels.global`. */
   readActivePage(bucket: Bucket, limit: number, after?: ListPosition): Promise<readonly ActiveEntry[]>
   countActive(bucket: Bucket): Promise<number>
@@ -50,7 +57,7 @@ export interface TablePort {
   readHours(region: string): Promise<readonly number[]>
   /** Returns the regions that may have active sessions. */
   readRegions(): Promise<readonly string[]>
-  /** Returns one page of a full scan of `user_sessions`, in partition token order. */
+  /** Returns one page of a full scan of `user_sessions`, in no particular order. Rows can repeat. */
   readAuthorityPage(limit: number, after?: ScanCursor): Promise<AuthorityPage>
 
   close(): Promise<void>
@@ -71,7 +78,7 @@ export type ReadLevel = 'plain' | 'quorum' | 'serial'
  *
  * `lastSessionId` keeps the session's ID after the session ends, so the slot never returns to an earlier
  * state. This prevents the ABA problem: a delayed start is rejected even if another session has both started
- * and ended in the meantime.
+ * and ended in the meantime. The slot is deleted together with that session.
  */
 export interface Slot {
   readonly activeSessionId: string | undefined
@@ -113,12 +120,12 @@ export interface Decision {
   readonly to: AuthorityRow
   /**
    * The version that the stored row must have, or undefined if the row must not exist yet. If a version is
-   * given, the stored `keptBy` must also equal `to.keptBy`.
+   * given, the stored start time and `keptBy` must also equal those in `to`.
    */
   readonly ifVersion?: number
   /**
    * Another of the user's sessions to end in the same batch. The batch fails unless the stored row is exactly
-   * one version older and has the same `keptBy`.
+   * one version older and has the same start time and `keptBy`.
    */
   readonly sessionToEnd?: AuthorityRow
   readonly slot: SlotChange
@@ -179,6 +186,7 @@ export interface ActiveEntry extends ListPosition {
 export const INSERT_TIMESTAMP_US = 1
 
 export type PlainWrite =
+  | DeletionWrite
   /** Inserts a session with the timestamp `INSERT_TIMESTAMP_US`. The user's slot is not changed. */
   | { readonly table: 'user_sessions'; readonly inserted: AuthorityRow }
   /** See `writeOwners`. */
@@ -220,6 +228,7 @@ const GLOBAL_TABLES: ReadonlySet<PlainWrite['table']> = new Set([
   'session_owners',
   'session_moves',
   'active_session_hours',
+  'deleted_sessions',
 ])
 
 /** Returns whether a write that includes the row needs a majority of all sites. See `ConsistencyLevels`. */

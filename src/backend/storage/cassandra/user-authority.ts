@@ -18,6 +18,7 @@ import {
 import type { Call } from './call.ts'
 import { endedBySuccessor, sessionFromPublicRow } from './imported-sessions.ts'
 import type { KeepAlives } from './keep-alives.ts'
+import type { SessionKey } from './session-deleter.ts'
 import { writeOwners } from './session-owners.ts'
 import { SlotPredictor } from './slot-predictor.ts'
 import {
@@ -53,7 +54,7 @@ interface ResolveRequest {
   /** The time at which to check for expiry. If the session looks expired, its last keep-alive is read too. */
   readonly checkExpiryAtMs: number
   readonly next: NextState
-  /** If true, a SERIAL read confirms an active session that needs no change. A plain read may be stale. */
+  /** If true, a SERIAL read confirms a session that needs no change. A plain read may be stale. */
   readonly requireLatest?: boolean
 }
 
@@ -76,11 +77,6 @@ interface StartSnapshot {
  * An optimistic snapshot of a user with no sessions. If it is wrong, Cassandra rejects the conditional batch.
  */
 const NO_SESSIONS: StartSnapshot = { requested: undefined, active: undefined, slot: EMPTY_SLOT }
-
-interface SessionKey {
-  readonly userId: string
-  readonly sessionId: string
-}
 
 /**
  * Changes a user's sessions in `user_sessions`, the source of truth. Each change is one conditional batch on
@@ -129,7 +125,7 @@ export class UserAuthority {
             if (slot.kind === 'free') this.#predictor.recordEnd(userId, sessionId)
             return { row: to, tracked: { session }, didChange: true }
           }
-        } else if (isSerialRead || !isActive(tracked) || !request.requireLatest)
+        } else if (isSerialRead || !request.requireLatest)
           return { row, tracked, didChange: row.endedBy === operation }
       } else if (isSerialRead) return undefined
       view = await this.#readUserView(userId, sessionId, 'serial', call)
@@ -333,7 +329,7 @@ export class UserAuthority {
    * different ID, the query is repeated with that ID.
    *
    * The slot is stored in static columns, which Cassandra returns only with a matching row. If no row
-   * matches, the slot is read separately. Rows are never deleted, so the two reads are still consistent.
+   * matches, the slot is read separately. The conditional batch detects any change between the two reads.
    */
   async #readSnapshot(
     { userId, sessionId }: SessionKey,

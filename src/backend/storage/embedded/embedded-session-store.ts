@@ -1,4 +1,4 @@
-import { assert, DeadlineExceededError, errorMessage, isError, OperatingError } from '../../../base/errors.ts'
+import { assert, DeadlineExceededError } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
 import type { Deadline, Runtime } from '../../../base/runtime-port.ts'
 import {
@@ -23,6 +23,8 @@ import type {
   ExpiryStep,
   KeepAliveResult,
   MoveResult,
+  RetentionQuery,
+  RetentionStep,
   SessionPage,
   SessionStore,
   StartResult,
@@ -45,10 +47,11 @@ import type { HasServerRegistry, ServerRegistry } from '../../regions/server-reg
 import type { HasPlayerStore, PlayerStore } from '../../players/player-store.ts'
 import { EmbeddedClusterValues } from './cluster-values.ts'
 import { currentRules, type DataFolder, headerBytes, openDataFolder } from './data-folder.ts'
-import type { Environment } from './environment.ts'
+import { type Environment, toReadError } from './environment.ts'
 import { type Decision, GroupCommit } from './group-commit.ts'
 import { EmbeddedPlayerStore } from './player-store.ts'
 import { EmbeddedServerRegistry } from './server-registry.ts'
+import { SessionDeleter } from './session-deleter.ts'
 import { SessionTables } from './session-tables.ts'
 
 interface EmbeddedStoreOptions {
@@ -93,6 +96,7 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
   /** The folder's header at startup. It is compared with the current header to detect rule changes. */
   readonly #header: Buffer
   readonly #commits: GroupCommit
+  readonly #deleter: SessionDeleter
   readonly #commitTimeoutMs: number
   readonly #rules: SessionRules
   readonly #events: StoreEvents
@@ -118,6 +122,7 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
     this.players = new EmbeddedPlayerStore(folder.environment, this.#commits, (name, deadline, read) =>
       this.#read(name, deadline, read),
     )
+    this.#deleter = new SessionDeleter(this.#tables, this.#commits, this.#read.bind(this))
     this.#commitTimeoutMs = commitTimeoutMs
     this.#runtime = runtime
   }
@@ -271,6 +276,14 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
     return { expired: count, ...(next && { next }) }
   }
 
+  deleteEnded(query: RetentionQuery, deadline: Deadline): Promise<RetentionStep> {
+    return this.#deleter.deleteEnded(query, deadline)
+  }
+
+  eraseUser(userId: string, deadline: Deadline): Promise<readonly ActiveSession[]> {
+    return this.#deleter.eraseUser(userId, deadline)
+  }
+
   /** Tests a read and an empty transaction. If the last commit failed, also tests a write to disk. */
   async check(deadline: Deadline): Promise<void> {
     this.#read('the readiness check', deadline, () => this.#tables.countActive(READINESS_REGION))
@@ -382,16 +395,4 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
       throw toReadError(error, this.#environment.path)
     }
   }
-}
-
-/** Wraps lmdb-js errors, which are plain `Error` objects. Returns any other error unchanged. */
-function toReadError(error: unknown, path: string): unknown {
-  if (error instanceof OperatingError || !isPlainError(error)) return error
-  return new StoreUnavailableError(`cannot read the data in ${path}: ${errorMessage(error)}`, {
-    cause: error,
-  })
-}
-
-function isPlainError(error: unknown): boolean {
-  return isError(error) && error.name === 'Error'
 }

@@ -1,5 +1,5 @@
 import { type Database, open, type RootDatabase } from 'lmdb'
-import { errorMessage, isError } from '../../../base/errors.ts'
+import { errorMessage, isError, OperatingError } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
 import { StoreUnavailableError } from '../../sessions/errors.ts'
 import type { Move, SessionPolicy } from '../../sessions/session.ts'
@@ -175,4 +175,16 @@ function openTables(path: string): Tables {
     playerRemovals: root.openDB<string, string>('player-removals', { encoding: 'string' }),
     ranking: root.openDB<Buffer, Buffer>('ranking', { encoding: 'binary', keyEncoding: 'binary' }),
   }
+}
+
+/** Wraps lmdb-js errors, which are plain `Error` objects. Returns any other error unchanged. */
+export function toReadError(error: unknown, path: string): unknown {
+  if (error instanceof OperatingError || !isPlainError(error)) return error
+  return new StoreUnavailableError(`cannot read the data in ${path}: ${errorMessage(error)}`, {
+    cause: error,
+  })
+}
+
+function isPlainError(error: unknown): boolean {
+  return isError(error) && error.name === 'Error'
 }

@@ -181,14 +181,36 @@ export class SessionTables {
   }
 
   end(session: EndedSession): void {
+    void this.#environment.tables.users.put(listKey(session.userId, session), encodeUserRow(session))
+    this.#deactivate(session)
+  }
+
+  /** Removes the rows that only an active session has. */
+  #deactivate(session: Session): void {
     const { users, regions, lastSeen } = this.#environment.tables
     const { sessionId, userId, region } = session
-    void users.put(listKey(userId, session), encodeUserRow(session))
     const slot = users.get(ownerKey(userId))
     if (slot && decodePointer(slot).name === sessionId) void users.remove(ownerKey(userId))
     void regions.remove(listKey(region, session))
     this.#adjustCount(region, -1)
     if (lastSeen.get(sessionId) !== undefined) void lastSeen.remove(sessionId)
+  }
+
+  /** Deletes the session from every table. */
+  delete(session: Session): void {
+    const { sessions, users, moves } = this.#environment.tables
+    const { sessionId, userId, epoch } = session
+    if (session.status === 'active') this.#deactivate(session)
+    void sessions.remove(sessionId)
+    void users.remove(listKey(userId, session))
+    for (let kept = Math.max(1, epoch - MAX_MOVES_KEPT + 1); kept <= epoch; kept++)
+      void moves.remove([sessionId, kept])
+  }
+
+  /** Returns up to `limit` sessions of any user, in the order of their IDs. */
+  scan(limit: number, afterId = ''): Session[] {
+    const ids = this.#environment.tables.sessions.getKeys({ start: `${afterId} `, limit })
+    return Array.from(ids).flatMap((id) => this.find(id)?.session ?? [])
   }
 
   /** Writes a dummy row to check that the disk accepts writes. */

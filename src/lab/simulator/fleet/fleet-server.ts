@@ -287,6 +287,7 @@ const COMMON_CONFIG = {
   port: PORT,
   allowedHosts: [],
   registerIntervalMs: 2_000,
+  retentionMs: 0,
   requestTimeoutMs: 5_000,
   shutdownTimeoutMs: 5_000,
   storage: { kind: 'embedded', dataDir: 'virtual' },

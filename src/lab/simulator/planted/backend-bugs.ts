@@ -154,7 +154,7 @@ const TABLE_BUGS: readonly PlantedBug[] = [
     writingOnly(tables, (row) => !(row.table === 'active_sessions' && 'deleted' in row)),
   ),
   tableBug('the public row is left behind', (tables) =>
-    writingOnly(tables, (row) => !(row.table === 'sessions' && row.session.version > 1)),
+    writingOnly(tables, (row) => !(row.table === 'sessions' && 'session' in row && row.session.version > 1)),
   ),
   tableBug('derived rows are ordered by the clock', (tables, { runtime }) => ({
     write: (rows, timestampUs) => {

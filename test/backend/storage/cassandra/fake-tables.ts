@@ -4,6 +4,10 @@ import type { ListPosition } from '../../../../src/backend/sessions/ports.ts'
 import type { Move, Session } from '../../../../src/backend/sessions/session.ts'
 import { bucketFor } from '../../../../src/backend/storage/cassandra/active-list.ts'
 import {
+  type DeletionPort,
+  isDeletionWrite,
+} from '../../../../src/backend/storage/cassandra/deletion-port.ts'
+import {
   type ActiveEntry,
   type AuthorityPage,
   type AuthorityRow,
@@ -27,6 +31,10 @@ interface Timestamped<T> {
   readonly timestampUs: number
 }
 
+function unsupported(): never {
+  throw new Error('FakeTables does not support deletions')
+}
+
 /** The tables in memory, with faults on demand. A `late` decision waits until `deliver` brings it. */
 export class FakeTables implements TablePort {
   usesLocalQuorum = false
@@ -48,6 +56,15 @@ export class FakeTables implements TablePort {
   staleSlot: Slot | undefined
   /** What plain reads of sessions show instead of the truth. */
   staleRow: AuthorityRow | undefined
+
+  /** Deletions are tested on the simulated tables and on Cassandra. Here, no session has a marker. */
+  readonly deletions: DeletionPort = {
+    readMarker: async () => undefined,
+    readSessionIds: unsupported,
+    readPublicIds: unsupported,
+    readOwnerRows: unsupported,
+    deleteRows: unsupported,
+  }
 
   async readSlot(userId: string, level: string): Promise<Slot> {
     this.statements.push(`slot ${level}`)
@@ -150,6 +167,7 @@ export class FakeTables implements TablePort {
   }
 
   #write(row: PlainWrite, timestampUs: number): void {
+    if (isDeletionWrite(row)) return unsupported()
     this.written.push({ row, timestampUs })
     if (row.table === 'session_owners') this.owners.set(row.sessionId, row.userId)
     if (row.table === 'session_keep_alives') {

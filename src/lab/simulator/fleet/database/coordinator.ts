@@ -234,6 +234,8 @@ export class Coordinator {
 
 function describeStatement(statement: Conditional): string {
   if (statement.kind === 'mark') return statement.row.session.sessionId
+  if (statement.kind === 'deletion')
+    return statement.deletion.rows.map(({ session }) => session.sessionId).join(' ')
   const { to, ifVersion, sessionToEnd, slot } = statement.decision
   const { sessionId, status, version } = to.session
   return `${sessionId} ${status} ${ifVersion ?? 'new'}->${version} ${slot.kind} ${sessionToEnd?.session.sessionId ?? ''}`

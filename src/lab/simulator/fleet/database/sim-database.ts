@@ -10,7 +10,12 @@ import type {
   PlainWrite,
   PublicRow,
 } from '../../../../backend/storage/cassandra/table-port.ts'
-import { type Cells, ReplicatedTable } from './replicas.ts'
+import {
+  type DeletionWrite,
+  isDeletionWrite,
+  type OwnerRow,
+} from '../../../../backend/storage/cassandra/deletion-port.ts'
+import { type Cells, type Mutation, ReplicatedTable } from './replicas.ts'
 import { toCells, number, asString, UserPartition } from './user-partition.ts'
 
 /** The replicas that a read asks, and when. */
@@ -21,6 +26,7 @@ export interface ReadView {
 
 const ONLY = ''
 const MICROSECONDS = 1_000
+const MAX_SIMULATED_MOVES = 50
 
 /** The tables of one keyspace, on all replicas. */
 export class SimDatabase {
@@ -33,6 +39,7 @@ export class SimDatabase {
   readonly #keepAlives = new ReplicatedTable()
   readonly #owners = new ReplicatedTable()
   readonly #moves = new ReplicatedTable()
+  readonly #markers = new ReplicatedTable()
 
   user(userId: string): UserPartition {
     let user = this.#users.get(userId)
@@ -51,6 +58,7 @@ export class SimDatabase {
     /** Without cells the row is deleted. */
     const put = (table: ReplicatedTable, partition: string, key: string, cells?: Cells) =>
       table.put(partition, key, { timestampUs, visibleAtMs, ...(cells && { cells }) }, nowMs)
+    if (isDeletionWrite(row)) return this.#writeDeletion(row, { timestampUs, visibleAtMs }, nowMs)
     switch (row.table) {
       case 'user_sessions': {
         const { session, startedBy } = row.inserted
@@ -63,7 +71,7 @@ export class SimDatabase {
         return this.#keepAlives.put(sessionId, ONLY, { ...expiry, cells: { seenAtMs }, visibleAtMs }, nowMs)
       }
       case 'session_owners':
-        return put(this.#owners, row.sessionId, ONLY, { userId: row.userId })
+        return put(this.#owners, row.sessionId, ONLY, { userId: row.userId, writtenAtUs: timestampUs })
       case 'sessions': {
         const { userId, sessionId } = row.session
         const cells = { ...toCells(row.session), userId, writtenAtUs: timestampUs }
@@ -95,6 +103,45 @@ export class SimDatabase {
         return put(this.#hours, region, String(hour), present ? { hour } : undefined)
       }
     }
+  }
+
+  #writeDeletion(row: DeletionWrite, mutation: Mutation, nowMs: number): void {
+    if ('markerKey' in row) {
+      const cells = { deletedThroughUs: mutation.timestampUs }
+      return this.#markers.put(row.markerKey, ONLY, { ...mutation, cells }, nowMs)
+    }
+    // A range tombstone covers only entries that are an hour old, and no simulation runs that long.
+    if ('deletedRange' in row) return
+    if (row.table === 'session_moves') {
+      for (let epoch = 1; epoch <= MAX_SIMULATED_MOVES; epoch++)
+        this.#moves.put(row.deletedId, String(epoch), mutation, nowMs)
+      return
+    }
+    const tables = {
+      sessions: this.#sessions,
+      session_owners: this.#owners,
+      session_keep_alives: this.#keepAlives,
+    }
+    tables[row.table].put(row.deletedId, ONLY, mutation, nowMs)
+  }
+
+  marker(key: string, { replicas, nowMs }: ReadView): number | undefined {
+    return number(this.#markers.get(key, ONLY, replicas, nowMs)?.['deletedThroughUs'])
+  }
+
+  /** Queries the secondary index on `user_id`. */
+  rowsOfUser(
+    table: 'sessions' | 'session_owners',
+    userId: string,
+    { replicas, nowMs }: ReadView,
+  ): OwnerRow[] {
+    const rows = table === 'sessions' ? this.#sessions : this.#owners
+    return [...rows.partitions()].flatMap((sessionId) => {
+      const cells = rows.get(sessionId, ONLY, replicas, nowMs)
+      return cells?.['userId'] === userId
+        ? [{ sessionId, writtenAtUs: number(cells['writtenAtUs']) ?? 0 }]
+        : []
+    })
   }
 
   publicRow(sessionId: string, { replicas, nowMs }: ReadView): PublicRow | undefined {

@@ -17,6 +17,7 @@ import {
   type TablePort,
   type UserView,
 } from '../../../../backend/storage/cassandra/table-port.ts'
+import type { DeletionPort } from '../../../../backend/storage/cassandra/deletion-port.ts'
 import { Coordinator, type CoordinatorDeps } from './coordinator.ts'
 import type { StatementName } from './faults.ts'
 import type { ReadView, SimDatabase } from './sim-database.ts'
@@ -31,6 +32,29 @@ interface SimTablesDeps extends CoordinatorDeps {
 /** Implements `TablePort` on the simulated database, at the consistency levels that `DriverTables` uses. */
 export class SimTables implements TablePort {
   readonly usesLocalQuorum: boolean
+  readonly deletions: DeletionPort = {
+    readSessionIds: (userId, limit, afterId = '') =>
+      this.#readUser('read sessions of user', userId, 'serial', (user, { replicas, nowMs }) =>
+        [...user.rows.keys()]
+          .filter((id) => id > afterId && user.row(id, replicas, nowMs))
+          .toSorted()
+          .slice(0, limit),
+      ),
+    readPublicIds: (userId, limit) =>
+      this.#read('read public row', 'quorum', (view) =>
+        this.#database
+          .rowsOfUser('sessions', userId, view)
+          .slice(0, limit)
+          .map(({ sessionId }) => sessionId),
+      ),
+    readOwnerRows: (userId, limit) =>
+      this.#read('read owner', 'quorum', (view) =>
+        this.#database.rowsOfUser('session_owners', userId, view).slice(0, limit),
+      ),
+    readMarker: (key) => this.#read('read owner', 'quorum', (view) => this.#database.marker(key, view)),
+    deleteRows: (deletion) =>
+      this.#coordinator.decide('decide end', 'QUORUM', deletion.userId, { kind: 'deletion', deletion }),
+  }
   readonly #coordinator: Coordinator
   readonly #database: SimDatabase
   /** The level for reads whose result a later statement verifies. */
@@ -104,8 +128,13 @@ export class SimTables implements TablePort {
     return this.#read('read moves', 'plain', (view) => this.#database.moves(sessionId, view).slice(0, limit))
   }
 
-  readUserPage(userId: string, limit: number, after?: ListPosition): Promise<readonly ListPosition[]> {
-    return this.#read('read page of user', 'plain', (view) =>
+  readUserPage(
+    userId: string,
+    limit: number,
+    after?: ListPosition,
+    level: ReadLevel = 'plain',
+  ): Promise<readonly ListPosition[]> {
+    return this.#read('read page of user', level, (view) =>
       this.#database.userPage(userId, limit, after, view),
     )
   }

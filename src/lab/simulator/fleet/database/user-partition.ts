@@ -6,6 +6,7 @@ import type {
   Slot,
   UserView,
 } from '../../../../backend/storage/cassandra/table-port.ts'
+import type { RowDeletion } from '../../../../backend/storage/cassandra/deletion-port.ts'
 import { type Cell, type Cells, deliverTo, ReplicatedRow } from './replicas.ts'
 import { ALL_REPLICAS } from './sites.ts'
 
@@ -13,6 +14,7 @@ import { ALL_REPLICAS } from './sites.ts'
 export type Conditional =
   | { readonly kind: 'decision'; readonly decision: Decision }
   | { readonly kind: 'mark'; readonly row: AuthorityRow; readonly keptBy: string }
+  | { readonly kind: 'deletion'; readonly deletion: RowDeletion }
 
 /** When a commit at `atMs` reaches each replica. */
 export type Delivery = (atMs: number) => number[]
@@ -96,16 +98,26 @@ export class UserPartition {
 
   #rejection(statement: Conditional, quorum: readonly number[], nowMs: number): DecisionOutcome | undefined {
     const rowNow = (id: string) => this.row(id, quorum, nowMs)
+    const isSameState = ({ sessionId, startedAtMs }: Session, version: number) => {
+      const now = rowNow(sessionId)?.session
+      return now?.version === version && now.startedAtMs === startedAtMs
+    }
+    if (statement.kind === 'deletion') {
+      const { rows, slot } = statement.deletion
+      const now = this.slot(quorum, nowMs)
+      const isSameSlot =
+        !slot || (now.activeSessionId === slot.activeSessionId && now.lastSessionId === slot.lastSessionId)
+      const isUnchanged = isSameSlot && rows.every(({ session }) => isSameState(session, session.version))
+      return isUnchanged ? undefined : { kind: 'rejected' }
+    }
     if (statement.kind === 'mark') {
       const { session } = statement.row
       const now = rowNow(session.sessionId)?.session
       return now?.status === 'active' && now.version === session.version ? undefined : { kind: 'rejected' }
     }
     const { to, ifVersion, sessionToEnd, slot } = statement.decision
-    const isAt = (expected: AuthorityRow, version: number) => {
-      const now = rowNow(expected.session.sessionId)
-      return now?.session.version === version && now.keptBy === expected.keptBy
-    }
+    const isAt = ({ session, keptBy }: AuthorityRow, version: number) =>
+      isSameState(session, version) && rowNow(session.sessionId)?.keptBy === keptBy
     const isToAsSeen = ifVersion === undefined ? !rowNow(to.session.sessionId) : isAt(to, ifVersion)
     const areRowsAsSeen =
       isToAsSeen && (!sessionToEnd || isAt(sessionToEnd, sessionToEnd.session.version - 1))
@@ -125,6 +137,12 @@ export class UserPartition {
     const timestampUs = this.#ballotUs
     const put = (row: ReplicatedRow, cells: Cells) => row.add({ timestampUs, cells, visibleAtMs }, nowMs)
     this.#lastCommit = visibleAtMs
+    if (statement.kind === 'deletion') {
+      const { rows, slot } = statement.deletion
+      for (const { session } of rows) this.#row(session.sessionId).add({ timestampUs, visibleAtMs }, nowMs)
+      if (slot) put(this.#slot, { activeSessionId: null, lastSessionId: null })
+      return
+    }
     if (statement.kind === 'mark')
       return put(this.#row(statement.row.session.sessionId), { keptBy: statement.keptBy })
     const { to, ifVersion, sessionToEnd, slot } = statement.decision

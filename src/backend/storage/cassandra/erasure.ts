@@ -1,0 +1,95 @@
+import type { ListPosition } from '../../sessions/ports.ts'
+import type { ActiveSession } from '../../sessions/session.ts'
+import type { Call } from './call.ts'
+import { MAX_DELETED_PER_BATCH as PAGE_SIZE, type SessionDeleter } from './session-deleter.ts'
+import type { TablePort } from './table-port.ts'
+
+const MICROSECONDS_PER_MS = 1_000
+
+/**
+ * Deletes all of a user's sessions. It starts with `user_sessions`, and then searches the other tables for
+ * rows that `user_sessions` does not lead to. Each step finds its work in the tables, so an erasure that was
+ * interrupted at any point can be repeated.
+ */
+export class Erasure {
+  readonly #tables: TablePort
+  readonly #deleter: SessionDeleter
+  readonly #userId: string
+  readonly #call: Call
+  readonly #activeSessions: ActiveSession[] = []
+
+  constructor(tables: TablePort, deleter: SessionDeleter, userId: string, call: Call) {
+    this.#tables = tables
+    this.#deleter = deleter
+    this.#userId = userId
+    this.#call = call
+  }
+
+  /** Returns the deleted sessions that were active. */
+  async run(): Promise<readonly ActiveSession[]> {
+    const { deletions } = this.#tables
+    const userId = this.#userId
+    await this.#forEachPage<string>(
+      (afterId) => deletions.readSessionIds(userId, PAGE_SIZE, afterId),
+      (ids) => this.#deleteSessions(ids),
+    )
+    await this.#forEachPage<string>(
+      () => deletions.readPublicIds(userId, PAGE_SIZE),
+      (ids) => this.#deletePublicRows(ids),
+    )
+    await this.#forEachPage<ListPosition>(
+      (after) => this.#tables.readUserPage(userId, PAGE_SIZE, after, 'quorum'),
+      (entries) => this.#deleteListEntries(entries),
+    )
+    // A start that loses a race leaves an owner row without a session.
+    await this.#forEachPage(
+      () => deletions.readOwnerRows(userId, PAGE_SIZE),
+      (rows) => Promise.all(rows.map((row) => this.#deleteOwner(row.sessionId, row.writtenAtUs))),
+    )
+    return this.#activeSessions
+  }
+
+  /** `read` gets the last item of the previous page. It can ignore the item, because `remove` deletes it. */
+  async #forEachPage<T>(
+    read: (last: T | undefined) => Promise<readonly T[]>,
+    remove: (page: readonly T[]) => Promise<unknown>,
+  ): Promise<void> {
+    let page: readonly T[] = []
+    do {
+      const last = page.at(-1)
+      page = await this.#call.read(() => read(last))
+      if (page.length > 0) await remove(page)
+    } while (page.length === PAGE_SIZE)
+  }
+
+  async #deleteSessions(ids: readonly string[]): Promise<void> {
+    const sessions = await this.#deleter.delete(this.#userId, ids, () => true, this.#call)
+    this.#activeSessions.push(...sessions.filter((session) => session.status === 'active'))
+  }
+
+  /** Deletes rows that another program wrote. A row can also belong to a session that has only just started. */
+  async #deletePublicRows(ids: readonly string[]): Promise<void> {
+    const rows = await Promise.all(
+      ids.map((id) => this.#call.read(() => this.#tables.readPublicRow(id, 'quorum'))),
+    )
+    await this.#deleteSessions(ids)
+    const ownRows = rows.flatMap((row) => (row?.userId === this.#userId ? [row] : []))
+    await Promise.all(ownRows.map((row) => this.#deleter.deletePublicRow(row, this.#call)))
+  }
+
+  /** Deletes the rows of duplicate start attempts. An entry does not name its region, so this tries them all. */
+  async #deleteListEntries(entries: readonly ListPosition[]): Promise<void> {
+    await this.#deleteSessions(entries.map(({ sessionId }) => sessionId))
+    const regions = await this.#call.read(() => this.#tables.readRegions())
+    for (const { sessionId, startedAtMs } of entries) {
+      const writtenAtUs = startedAtMs * MICROSECONDS_PER_MS
+      const places = [undefined, ...regions].map((region) => ({ startedAtMs, region, writtenAtUs }))
+      await this.#deleter.deleteDerived({ userId: this.#userId, sessionId }, places, this.#call)
+    }
+  }
+
+  #deleteOwner(sessionId: string, writtenAtUs: number): Promise<void> {
+    const row = { table: 'session_owners', deletedId: sessionId } as const
+    return this.#call.write(() => this.#tables.write([row], writtenAtUs))
+  }
+}

@@ -1,0 +1,60 @@
+import { randomInt } from 'node:crypto'
+import cassandra from 'cassandra-driver'
+import { responseCode } from './driver-errors.ts'
+import type { ScanCursor } from './table-port.ts'
+
+/** The tokens of Murmur3Partitioner, Cassandra's default. The first token is excluded, and the last is included. */
+type TokenRange = readonly [after: string, last: string]
+
+interface ScanState {
+  /** The ranges that remain. The scan is reading the first one. */
+  readonly ranges: readonly TokenRange[]
+  readonly pageState?: string
+}
+
+interface Page {
+  readonly rows: cassandra.types.Row[]
+  readonly pageState?: string | undefined
+}
+
+const WHOLE_RING: TokenRange = [String(-(2n ** 63n)), String(2n ** 63n - 1n)]
+const PARTS = 16n
+
+/**
+ * Reads the next page of a full table scan, one token range at a time. The order of the ranges is random, so
+ * servers rarely work on the same rows, and frequent restarts do not starve the end of the table.
+ *
+ * Cassandra rejects a read that crosses too many tombstones, which happens after many rows were deleted. The
+ * scan then splits the range and rereads it, so a row can be returned twice. If a single partition has too
+ * many tombstones, the scan skips it.
+ */
+export async function scanPage(
+  cursor: ScanCursor | undefined,
+  read: (range: readonly bigint[], pageState: string | undefined) => Promise<Page>,
+): Promise<{ readonly rows: cassandra.types.Row[]; readonly next?: ScanCursor }> {
+  const state: ScanState = cursor === undefined ? { ranges: split(WHOLE_RING) } : JSON.parse(cursor)
+  const [range = WHOLE_RING, ...rest] = state.ranges
+  try {
+    const { rows, pageState } = await read(range.map(BigInt), state.pageState)
+    return { rows, ...nextCursor(pageState ? { ranges: state.ranges, pageState } : { ranges: rest }) }
+  } catch (error) {
+    if (responseCode(error) !== cassandra.types.responseErrorCodes.readFailure) throw error
+    return { rows: [], ...nextCursor({ ranges: [...split(range), ...rest] }) }
+  }
+}
+
+function nextCursor(state: ScanState): { readonly next?: ScanCursor } {
+  return state.ranges.length === 0 ? {} : { next: JSON.stringify(state) }
+}
+
+/** Returns the parts of the range in random order, or nothing if the range is a single token. */
+function split([after, last]: TokenRange): TokenRange[] {
+  const width = BigInt(last) - BigInt(after)
+  if (width <= 1n) return []
+  const count = width < PARTS ? width : PARTS
+  const boundary = (index: bigint) => String(BigInt(after) + (width * index) / count)
+  const parts: TokenRange[] = []
+  for (let index = 0n; index < count; index++)
+    parts.splice(randomInt(parts.length + 1), 0, [boundary(index), boundary(index + 1n)])
+  return parts
+}

@@ -1,0 +1,63 @@
+import type { Deadline } from '../../../base/runtime-port.ts'
+import type { RetentionQuery, RetentionStep } from '../../sessions/ports.ts'
+import { type ActiveSession, hasEndedBefore, isUserId, type Session } from '../../sessions/session.ts'
+import type { GroupCommit } from './group-commit.ts'
+import type { SessionTables } from './session-tables.ts'
+
+/** Limits one transaction, because it blocks the writers of all servers. */
+const ERASED_PER_COMMIT = 200
+
+type Read = <T>(operationName: string, deadline: Deadline, read: () => T) => T
+
+/** Deletes sessions from the embedded store. LMDB reuses the freed pages, so the file stops growing. */
+export class SessionDeleter {
+  readonly #tables: SessionTables
+  readonly #commits: GroupCommit
+  readonly #read: Read
+
+  constructor(tables: SessionTables, commits: GroupCommit, read: Read) {
+    this.#tables = tables
+    this.#commits = commits
+    this.#read = read
+  }
+
+  async deleteEnded(
+    { endedBeforeMs, limit, after }: RetentionQuery,
+    deadline: Deadline,
+  ): Promise<RetentionStep> {
+    const isDue = (session: Session) => hasEndedBefore(session, endedBeforeMs)
+    const scanned = this.#read('the retention sweep', deadline, () => this.#tables.scan(limit, after))
+    const dueIds = scanned.filter(isDue).map(({ sessionId }) => sessionId)
+    const deleted = await this.#delete('the retention sweep', deadline, () =>
+      dueIds.flatMap((id) => this.#tables.find(id)?.session ?? []).filter(isDue),
+    )
+    const next = scanned[limit - 1]?.sessionId
+    return { deleted: deleted.length, ...(next !== undefined && { next }) }
+  }
+
+  async eraseUser(userId: string, deadline: Deadline): Promise<readonly ActiveSession[]> {
+    const query = { userId, limit: ERASED_PER_COMMIT }
+    const select = () =>
+      isUserId(userId) ? this.#tables.listByUser(query, ({ session }) => session).sessions : []
+    const active: ActiveSession[] = []
+    for (;;) {
+      const deleted = await this.#delete('the erasure', deadline, select)
+      active.push(...deleted.filter((session) => session.status === 'active'))
+      if (deleted.length < ERASED_PER_COMMIT) return active
+    }
+  }
+
+  /** Calls `select` again inside the transaction, because another server may have changed the sessions. */
+  async #delete(
+    operationName: string,
+    deadline: Deadline,
+    select: () => readonly Session[],
+  ): Promise<readonly Session[]> {
+    if (this.#read(operationName, deadline, select).length === 0) return []
+    const decision = await this.#commits.submit(operationName, deadline, () => {
+      const sessions = select()
+      return { sessions, write: () => sessions.forEach((session) => this.#tables.delete(session)) }
+    })
+    return decision.sessions
+  }
+}
