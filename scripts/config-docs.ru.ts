@@ -95,6 +95,10 @@ export const RUSSIAN: Readonly<Record<VariableName, Russian>> = {
     description: 'Издатель (`iss`) токенов игроков; сравнивается точно. Требует PLAYER_KEY',
     whenUnset: 'любой издатель',
   },
+  SCORE_WRITERS: {
+    description:
+      'Кто может записывать счёт: `players` — каждый игрок свой, `servers` — только игровые серверы и операторы. Для `servers` нужен PLAYER_KEY. Задайте одно значение на всех серверах',
+  },
   AUTH: {
     description:
       '`required`: без PLAYER_KEY сервер не запустится. Задайте в продакшене — это защита от опечаток',

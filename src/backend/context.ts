@@ -313,6 +313,7 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
   const feeds: LiveFeeds = new LiveFeeds({
     store,
     players,
+    scoreWriters: config.scoreWriters,
     rateLimiter,
     regions: regionHealth,
     chooseRegion,
@@ -351,6 +352,7 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
     readiness: readiness(deps, () => config.role === 'main' && discovery.isDiscovering),
     sessions,
     players,
+    scoreWriters: config.scoreWriters,
     feeds,
     consoleFeeds,
     regionNames: new RegionNames({ localRegion: config.region, servers, registry, store }),

@@ -19,6 +19,10 @@ export interface SessionEvents {
    * score.
    */
   player: Player
+  /** A watched player's score was deleted. */
+  removed: { readonly id: string }
+  /** The server rejected a score, for example because only game servers can write scores. It is not resent. */
+  error: GamemeshError
   /**
    * The session moved to another region. `pausedMs` is how long this client was disconnected during the move.
    */
@@ -57,6 +61,9 @@ type Listeners = { [K in keyof SessionEvents]: Set<(event: SessionEvents[K]) => 
 interface Message {
   readonly type: string
   readonly players?: readonly Player[]
+  readonly removed?: readonly string[]
+  readonly code: string
+  readonly detail: string
   readonly write?: number
   readonly superseded_by?: number
 }
@@ -88,6 +95,8 @@ export class GameSession {
   readonly #outbox = new Outbox((message): boolean => this.#connection.send(message))
   readonly #listeners: Listeners = {
     player: new Set(),
+    removed: new Set(),
+    error: new Set(),
     moved: new Set(),
     state: new Set(),
     ended: new Set(),
@@ -102,6 +111,8 @@ export class GameSession {
   /** The latest metadata. It is attached to every score until the server acknowledges a score that includes it. */
   #metadata: { readonly value: object; readonly write: number } | undefined
   #savedSequence = 0
+  /** The last score that the server rejected. */
+  #rejection: { readonly write: number; readonly error: GamemeshError } | undefined
   /** Resolvers of pending `saved()` calls. They run when a score is acknowledged or the client stops. */
   #saveWaiters: (() => void)[] = []
   /** When the connection last dropped, and when it was restored. */
@@ -179,12 +190,14 @@ export class GameSession {
 
   /**
    * Waits until the latest score is saved. Resolves to false if the session ends or the client disconnects
-   * first.
+   * first. Rejects with a `GamemeshError` if the server rejects the score.
    */
   async saved(): Promise<boolean> {
     const write = this.#sequence
-    while (this.#savedSequence < write && !this.#isStopped)
+    while (this.#savedSequence < write && !this.#isStopped) {
+      if (this.#rejection && this.#rejection.write >= write) throw this.#rejection.error
       await new Promise<void>((resolve) => this.#saveWaiters.push(resolve))
+    }
     return this.#savedSequence >= write
   }
 
@@ -194,7 +207,10 @@ export class GameSession {
    * may still be active.
    */
   async exit(): Promise<void> {
-    await withTimeout(RETRY_BUDGET_MS, this.saved())
+    await withTimeout(
+      RETRY_BUDGET_MS,
+      this.saved().catch(() => {}),
+    )
     if (this.#state.status !== 'active') return
     const body = { session_id: this.id }
     const { status } = await this.#servers.request<ExitResponse>('POST', '/game/exit', { body })
@@ -237,14 +253,20 @@ export class GameSession {
 
   #handleMessage(message: Message & SessionState): void {
     if (message.type === 'session') this.#applyState(message)
-    else if (message.type === 'players')
+    else if (message.type === 'players') {
       for (const player of message.players ?? []) this.#emit('player', player)
-    else if (message.type === 'saved') {
+      for (const id of message.removed ?? []) this.#emit('removed', { id })
+    } else if (message.type === 'saved' || message.type === 'error') {
       this.#connection.scoreSaved()
       if (message.superseded_by !== undefined) return this.#resendScore(message.superseded_by)
-      this.#savedSequence = message.write ?? 0
-      if (this.#savedSequence === this.#sequence) this.#pendingScore = undefined
-      if (this.#metadata && this.#savedSequence >= this.#metadata.write) this.#metadata = undefined
+      const { write = 0 } = message
+      if (message.type === 'saved') this.#savedSequence = write
+      else {
+        this.#rejection = { write, error: new GamemeshError(message.code, message.detail) }
+        this.#emit('error', this.#rejection.error)
+      }
+      if (write === this.#sequence) this.#pendingScore = undefined
+      if (this.#metadata && write >= this.#metadata.write) this.#metadata = undefined
       this.#wakeSaveWaiters()
     }
   }

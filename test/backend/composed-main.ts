@@ -29,6 +29,7 @@ const CONFIG: MainConfig = {
   retentionMs: 0,
   placementPolicy: 'first',
   mainAcceptsSessions: true,
+  scoreWriters: 'players',
   failoverAfterMs: 300_000,
   movesPerSecond: 100,
   logLevel: 'info',

@@ -1,106 +1,23 @@
-import cassandra from 'cassandra-driver'
-import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
-import { silentLogger } from '../../src/base/logger-port.ts'
-import { fnv1a, seededStream } from '../../src/base/rng.ts'
-import {
-  decideWrite,
-  parseStoredPlayer,
-  type PlayerWrite,
-  serializePlayer,
-} from '../../src/backend/players/player-store.ts'
-import { connect, type Connection } from '../../src/backend/storage/cassandra/connect.ts'
-import { consistencyLevels } from '../../src/backend/storage/cassandra/levels.ts'
-import { CassandraPlayerStore } from '../../src/backend/storage/cassandra/player-store.ts'
+import { describe, expect, it } from '@jest/globals'
+import { seededStream } from '../../src/base/rng.ts'
 import { StatementFaults } from '../support/cassandra/statement-faults.ts'
-import { inTime, runtime, testKeyspace, type TestKeyspace } from './keyspaces.ts'
+import {
+  BLUE,
+  connection,
+  distantServer,
+  HOUR_AHEAD,
+  keyspace,
+  laggingServer,
+  NOW,
+  numbered,
+  previous,
+  RED,
+  SECOND,
+  server,
+  usePlayerKeyspace,
+} from './player-servers.ts'
 
-const DEADLINE_MS = 20_000
-const SHARDS = 16
-const SECOND = 1_000_000_000n
-const NOW = 1_700_000_000n * SECOND
-const HOUR_AHEAD = NOW + 3_600n * SECOND
-const RED = { text: '{"team":"red"}' }
-const BLUE = { text: '{"team":"blue"}' }
-
-let keyspace: TestKeyspace
-let connection: Connection
-
-beforeAll(async () => {
-  keyspace = await testKeyspace()
-  await (await keyspace.open()).close()
-  connection = await connect(keyspace.options, runtime, silentLogger)
-})
-afterAll(async () => {
-  await connection.close()
-  await keyspace.drop()
-})
-
-interface Statement {
-  readonly isRead: boolean
-  /** False if the statement has to wait for another site. */
-  readonly isLocal: boolean
-  readonly isQuorum: boolean
-}
-type Intercept = (statement: Statement, send: () => Promise<unknown>) => Promise<unknown>
-
-/** Returns the player store of a server that runs with LOCAL_QUORUM. Its statements pass through `intercept`. */
-function server(intercept: Intercept = (_, send) => send(), forWrites = connection) {
-  const wrap =
-    (method: 'execute' | 'batch') =>
-    (...args: unknown[]) => {
-      const { consistency } = args.at(-1) as cassandra.QueryOptions
-      const isLocal = consistency === cassandra.types.consistencies.localQuorum
-      const isRead = String(args[0]).startsWith('SELECT')
-      const { client } = isRead ? connection : forWrites
-      return intercept(
-        { isRead, isLocal, isQuorum: consistency === cassandra.types.consistencies.quorum },
-        () => Reflect.apply(client[method], client, args),
-      )
-    }
-  let skippedMs = 0
-  const store = new CassandraPlayerStore({
-    client: { execute: wrap('execute'), batch: wrap('batch') } as unknown as cassandra.Client,
-    keyspace: keyspace.name,
-    levels: consistencyLevels({ ...keyspace.options, consistency: 'LOCAL_QUORUM' }),
-    runtime: { ...runtime, monotonicNowMs: () => runtime.monotonicNowMs() + skippedMs },
-    log: silentLogger,
-  })
-  const best = () => inTime(DEADLINE_MS, (deadline) => store.best(100, deadline))
-  return {
-    best,
-    skipTime: (ms: number) => (skippedMs += ms),
-    write: (id: string, score: bigint, more: Partial<PlayerWrite> = {}, now = NOW) =>
-      inTime(DEADLINE_MS, (deadline) => store.write(id, { score, metadata: 'keep', ...more }, now, deadline)),
-    read: async (id: string) => (await inTime(DEADLINE_MS, (deadline) => store.read([id], deadline))).get(id),
-    /** Returns the scores with which the ranking lists the player. */
-    ranked: async (id: string) =>
-      (await best()).filter((player) => player.id === id).map(({ state }) => state.score),
-  }
-}
-
-/** Returns a server whose writes reach the other sites only after `release`. */
-function distantServer() {
-  const [sent, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
-  const distant = server(async ({ isRead, isLocal }, send) => {
-    if (isRead || isLocal) return send()
-    sent.resolve()
-    return released.promise.then(send)
-  })
-  return { ...distant, sent: sent.promise, release: released.resolve }
-}
-
-/**
- * Returns a server at a site that has not received any writes yet. Its statements run in order, so a write
- * is applied before the read that was sent in parallel with it.
- */
-function laggingServer() {
-  let last: Promise<unknown> = Promise.resolve()
-  return server(async ({ isRead, isLocal }, send) =>
-    isRead && isLocal ? { rows: [] } : (last = last.then(send)),
-  )
-}
-
-const numbered = (number: number, sessionId = 'session') => ({ order: { sessionId, number } })
+usePlayerKeyspace()
 
 describe('writes from several sites', () => {
   it('[PLAYER-4] an older score that is delayed does not replace a newer one', async () => {
@@ -234,30 +151,6 @@ describe('the ranking', () => {
   })
 })
 
-/** The statements of the previous version, which knows only the `state` column. */
-const previous = {
-  async read(id: string) {
-    const [row] = await keyspace.cql('SELECT player_id, state FROM KS.players WHERE player_id IN ?', [[id]])
-    return parseStoredPlayer(row?.['state'])
-  },
-  async write(id: string, score: bigint, more: Partial<PlayerWrite> = {}, now = NOW) {
-    const stored = await previous.read(id)
-    const player = decideWrite(stored, { score, metadata: 'keep', ...more }, now)
-    if (player === stored) return
-    const { timestamp } = player.state
-    const micros = String(timestamp / 1_000n)
-    await keyspace.cql(
-      'INSERT INTO KS.players_by_score (shard, score, at, player_id) VALUES (?, ?, ?, ?) USING TIMESTAMP ?',
-      [fnv1a(id) % SHARDS, String(score), String(timestamp), id, micros],
-    )
-    await keyspace.cql('INSERT INTO KS.players (player_id, state) VALUES (?, ?) USING TIMESTAMP ?', [
-      id,
-      serializePlayer(player),
-      micros,
-    ])
-  },
-}
-
 describe('a rolling upgrade', () => {
   it('[PLAYER-10] both versions see and keep each other’s writes', async () => {
     const current = server()
@@ -290,5 +183,16 @@ describe('a rolling upgrade', () => {
       expect(await server().read(id)).toEqual(state)
       expect((await previous.read(id))?.state).toEqual(state)
     }
+  })
+
+  it('[PLAYER-14] an older server neither sees nor overwrites the server metadata', async () => {
+    await server().write('private', 1n, { serverMetadata: BLUE })
+    expect((await previous.read('private'))?.state).toEqual({ score: 1n, timestamp: NOW })
+    await previous.write('private', 2n, { metadata: RED })
+    expect(await server().read('private')).toMatchObject({
+      score: 2n,
+      metadata: RED.text,
+      serverMetadata: BLUE.text,
+    })
   })
 })

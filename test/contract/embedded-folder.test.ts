@@ -63,6 +63,36 @@ describe('embedded store, its data folder', () => {
     expect(await modeAfterOpening()).toBe(0o660)
   })
 
+  it('[PLAYER-11] keeps only a hash of a removed player, and deletes that after two weeks', async () => {
+    const DAY_NANOS = 86_400_000_000_000n
+    const store = await openStore()
+    const write = { score: 1n, metadata: 'keep', serverMetadata: { text: '{"coins":5}' } } as const
+    const readRows = async () => {
+      const root = open({ path: folder, noSubdir: false, overlappingSync: false, readOnly: true })
+      const rows = ['players', 'ranking', 'server-metadata', 'player-removals'].flatMap((name) =>
+        [...root.openDB<Buffer, Buffer>(name, { encoding: 'binary', keyEncoding: 'binary' }).getRange()].map(
+          ({ key, value }) => `${name} ${key.toString()} ${value.toString()}`,
+        ),
+      )
+      await root.close()
+      return rows
+    }
+    await store.players.write('ann', { ...write, order: { sessionId: 'ann 1', number: 1 } }, 0n, deadline())
+    await store.players.remove('ann', [], 0n, deadline())
+    await store.close()
+    expect(await readRows()).toEqual([expect.stringMatching(/^player-removals [-\da-f :]+$/)])
+
+    for (const [day, markers] of [
+      [13n, 1],
+      [14n, 0],
+    ] as const) {
+      const later = await openStore()
+      await later.players.write('bob', write, day * DAY_NANOS, deadline())
+      await later.close()
+      expect((await readRows()).filter((row) => row.startsWith('player-removals'))).toHaveLength(markers)
+    }
+  })
+
   it('[EMB-2] is created if missing, and keeps everything for the next store', async () => {
     const dataDir = join(folder, 'deep', 'with.dot')
     const first = await openStore(dataDir)

@@ -3,7 +3,7 @@ import { fnv1a } from '../../src/base/rng.ts'
 import { type Deadline, type Runtime, withDeadline } from '../../src/base/runtime-port.ts'
 import { MAX_SCORE, MIN_SCORE } from '../../src/backend/players/player.ts'
 import { RemovedWriteError } from '../../src/backend/players/player-removal.ts'
-import type { PlayerStore, PlayerWrite } from '../../src/backend/players/player-store.ts'
+import type { PlayerStore, PlayerWrite, SessionRef } from '../../src/backend/players/player-store.ts'
 
 interface PlayersUnderTest {
   readonly runtime: Runtime
@@ -41,8 +41,8 @@ export function playerStoreContract(name: string, open: () => Promise<PlayersUnd
         opened.stores[at].write(id, { score, metadata: 'keep', ...more }, nowNanos, deadline),
       )
     const read = (at: 0 | 1, ...ids: string[]) => call((deadline) => opened.stores[at].read(ids, deadline))
-    const remove = (at: 0 | 1, id: string, endedSessionIds: string[] = [], nowNanos = NOW) =>
-      call((deadline) => opened.stores[at].remove(id, endedSessionIds, nowNanos, deadline))
+    const remove = (at: 0 | 1, id: string, endedSessions: SessionRef[] = [], nowNanos = NOW) =>
+      call((deadline) => opened.stores[at].remove(id, endedSessions, nowNanos, deadline))
     const readOne = async (id: string) => (await read(0, id)).get(id)
     const numbered = (sessionId: string, number: number) => ({ order: { sessionId, number } })
     const best = async (at: 0 | 1, limit: number) => {
@@ -160,11 +160,34 @@ export function playerStoreContract(name: string, open: () => Promise<PlayersUnd
     })
 
     it('[PLAYER-12] a session that ended with the removal can never write again', async () => {
-      await remove(0, 'erased', ['ended'])
-      for (const more of [numbered('ended', 7), { sessionId: 'ended' }])
+      const session = { sessionId: 'ended', startedAtMs: 1 }
+      await remove(0, 'erased', [session])
+      for (const more of [{ session, ...numbered('ended', 7) }, { session }])
         await expect(put(1, 'erased', 1n, more, NOW + HOUR)).rejects.toBeInstanceOf(RemovedWriteError)
       expect(await readOne('erased')).toBeUndefined()
     })
+
+    it.each([true, false])(
+      '[PLAYER-12] a later session with the same ID can restart its numbers (ended with the removal: %s)',
+      async (isEnded) => {
+        const id = `reused ${isEnded}`
+        const first = { sessionId: 'reused', startedAtMs: 1 }
+        const second = { ...first, startedAtMs: Number((NOW + HOUR) / 1_000_000n) }
+        const write = (session: SessionRef, number: number, nowNanos = NOW + HOUR) =>
+          put(0, id, BigInt(number), { session, ...numbered('reused', number) }, nowNanos)
+        await write(first, 5, NOW)
+        await remove(1, id, isEnded ? [first] : [])
+        await write(second, 2)
+        expect(await write(second, 1)).toMatchObject({ supersededBy: 2 })
+        await expect(write(first, 5)).rejects.toBeInstanceOf(RemovedWriteError)
+        expect((await readOne(id))?.score).toBe(2n)
+
+        await remove(1, id, [], NOW + 2n * HOUR)
+        await expect(write(second, 2)).rejects.toBeInstanceOf(RemovedWriteError)
+        await write(second, 3)
+        expect((await readOne(id))?.score).toBe(3n)
+      },
+    )
 
     it('[PLAYER-14] server metadata and scores are written independently', async () => {
       expect(await put(0, 'flagged', 'keep', { serverMetadata: BANNED })).toMatchObject({ score: 0n })

@@ -202,9 +202,18 @@ export const backend: Suite<Backend> = {
     'GET /game/players': async ({ eu }, mutate) =>
       isAccepted(await eu(`GET /game/players?${toQuery(mutate({ limit: 2 }))}`)),
     async 'PUT /game/players/:player_id'({ main, eu }, mutate, id) {
-      const body = toJson(mutate(PLAYER))
+      const body = toJson(mutate({ ...PLAYER, server_metadata: { coins: [1] } }))
       if (!isAccepted(await main(`PUT /game/players/${id}`, body))) return false
-      assertSamePlayer(bodyOf(await eu(`GET /game/players/${id}`)), parseExactly(body))
+      const [stored, sent] = [bodyOf(await eu(`GET /game/players/${id}`)), parseExactly(body)]
+      assertSamePlayer(stored, 'score' in sent ? sent : { ...sent, score: stored.score })
+      assert.deepEqual(stored.server_metadata ?? {}, sent.server_metadata ?? {})
+      return true
+    },
+    async 'DELETE /game/players/:player_id'({ main, eu }, mutate, id) {
+      const path = `/game/players/${toParameter(mutate(id))}`
+      await main(`PUT ${path}`, toJson(PLAYER))
+      if (!isAccepted(await eu(`DELETE ${path}`))) return false
+      assert.equal((await main(`GET ${path}`)).status, 404)
       return true
     },
     async 'the id of a player'({ main, eu }, mutate, id) {

@@ -294,6 +294,7 @@ const targets: Record<string, Target<Main>> = {
       mutate({
         sessions: [[main.sessionId, 1]],
         players: [[id, toJson(storedPlayer(id))]],
+        removed: [[`removed ${id}`, '1']],
         moves: [['eu', 'us', 1]],
       }),
     ),

@@ -22,7 +22,7 @@ const ALLOWED_IMPORTERS: Readonly<Record<string, RegExp>> = {
   pino: /^src\/platform\/log\.ts$/,
   'prom-client': /\/metrics(-registry)?\.ts$/,
   ws: /^src\/backend\/live\/web-sockets\.ts$/,
-  uuid: /^src\/(backend\/sessions|platform|lab\/simulator)\//,
+  uuid: /^src\/(backend\/(sessions|players)|platform|lab\/simulator)\//,
   zod: /^src\/(platform\/http\/|backend\/(api|auth|console|live)\/|mesh-node\/|lab\/simulator\/placement\/scenario\.ts$)/,
   'zod-openapi': /^src\/(platform\/http|backend\/api)\//,
 }

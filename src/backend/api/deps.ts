@@ -9,6 +9,7 @@ import type { RequestTracer } from '../../platform/http/middleware/request-conte
 import type { RequestEvents } from '../../platform/http/middleware/request-log.ts'
 import type { AcceptSocket } from '../../platform/http/sockets.ts'
 import type { PlayerRateLimiter } from '../auth/player-rate-limiter.ts'
+import type { ScoreWriters } from '../auth/score-access.ts'
 import type { ConsoleFeeds, Demo } from '../console/console-feeds.ts'
 import type { LiveFeeds } from '../live/live-feeds.ts'
 import type { PlayerService } from '../players/player-service.ts'
@@ -40,7 +41,8 @@ export interface AppDeps {
 
   readonly starts: StartPort
   readonly sessions: SessionsPort
-  readonly players: Pick<PlayerService, 'write' | 'read' | 'best' | 'remove'>
+  readonly players: Pick<PlayerService, 'write' | 'remove' | 'read' | 'best'>
+  readonly scoreWriters: ScoreWriters
   readonly feeds: Pick<LiveFeeds, 'admit'>
   readonly consoleFeeds: Pick<ConsoleFeeds, 'admit'>
   readonly regionNames: Pick<RegionNames, 'assertKnown'>

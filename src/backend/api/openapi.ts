@@ -1,6 +1,7 @@
 import { createDocument, type ZodOpenApiOperationObject, type ZodOpenApiPathsObject } from 'zod-openapi'
 import type { Role } from '../../platform/http/callers.ts'
-import { COMMON_OPERATIONS, MAIN_OPERATIONS, problemResponse, retryableResponse } from './operations.ts'
+import { problemResponse, retryableResponse } from './operation-helpers.ts'
+import { COMMON_OPERATIONS, MAIN_OPERATIONS } from './operations.ts'
 
 const OTHER_ERROR = problemResponse('Any other error, such as 500 `internal`.')
 

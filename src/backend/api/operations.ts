@@ -1,19 +1,17 @@
 import { z } from 'zod'
-import type { ZodOpenApiOperationObject, ZodOpenApiResponseObject } from 'zod-openapi'
-import type { Role } from '../../platform/http/callers.ts'
-import { JSON_TYPE, PROBLEM_TYPE } from '../../platform/http/headers.ts'
+import {
+  BODY_ERRORS,
+  jsonBody,
+  jsonResponse,
+  type Operation,
+  problemResponse,
+  retryableResponse,
+  UNAVAILABLE,
+} from './operation-helpers.ts'
+import { PLAYER_OPERATIONS } from './player-operations.ts'
 import { healthResponse, readyResponse } from './schemas/health.ts'
 import { placementExplanation } from './schemas/placement.ts'
-import {
-  bestPlayers,
-  bestPlayersQuery,
-  gameRegions,
-  newPlayerParams,
-  playerParams,
-  playerRequest,
-  playerView,
-} from './schemas/player.ts'
-import { problemDocument, retryHeaders } from './schemas/problem.ts'
+import { gameRegions } from './schemas/player.ts'
 import {
   drainResponse,
   regionList,
@@ -38,38 +36,6 @@ import {
   startRequest,
   userParams,
 } from './schemas/session.ts'
-
-/** Describes one route. A test checks that the operations match the app's routes. */
-export interface Operation extends ZodOpenApiOperationObject {
-  readonly method: 'get' | 'put' | 'post' | 'delete'
-  readonly path: string
-  /** The roles that the route passes to `allow`. Absent if the route is public. */
-  readonly roles?: readonly Role[]
-}
-
-function jsonResponse(description: string, schema: z.ZodType): ZodOpenApiResponseObject {
-  return { description, content: { [JSON_TYPE]: { schema } } }
-}
-
-export function problemResponse(description: string): ZodOpenApiResponseObject {
-  return { description, content: { [PROBLEM_TYPE]: { schema: problemDocument } } }
-}
-
-export function retryableResponse(description: string): ZodOpenApiResponseObject {
-  return { ...problemResponse(description), headers: retryHeaders }
-}
-
-function jsonBody(schema: z.ZodType) {
-  return { required: true, content: { [JSON_TYPE]: { schema } } }
-}
-
-const BODY_ERRORS = {
-  400: problemResponse('The request is invalid.'),
-  413: problemResponse('The body is too large.'),
-  415: problemResponse('The body must be uncompressed JSON in UTF-8.'),
-}
-
-const UNAVAILABLE = retryableResponse('The service is temporarily unavailable. Retry the request.')
 
 /** The routes that every server has. */
 export const COMMON_OPERATIONS: readonly Operation[] = [
@@ -200,53 +166,7 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
       503: UNAVAILABLE,
     },
   },
-  {
-    method: 'put',
-    path: '/game/players/{player_id}',
-    roles: ['player', 'game-server', 'operator'],
-    operationId: 'putPlayer',
-    summary: 'Set a player’s score and metadata',
-    tags: ['players'],
-    requestParams: { path: newPlayerParams },
-    requestBody: jsonBody(playerRequest),
-    responses: {
-      200: jsonResponse('The updated player.', playerView),
-      ...BODY_ERRORS,
-      503: UNAVAILABLE,
-    },
-  },
-  {
-    method: 'get',
-    path: '/game/players/{player_id}',
-    roles: ['player', 'game-server', 'operator'],
-    operationId: 'getPlayer',
-    summary: 'Get a player’s score and metadata',
-    tags: ['players'],
-    requestParams: { path: playerParams },
-    responses: {
-      200: jsonResponse('The player.', playerView),
-      400: problemResponse('The player ID is invalid.'),
-      404: problemResponse('The player has no score.'),
-      503: UNAVAILABLE,
-    },
-  },
-  {
-    method: 'get',
-    path: '/game/players',
-    roles: ['player', 'game-server', 'operator'],
-    operationId: 'listBestPlayers',
-    summary: 'List the players with the highest scores',
-    tags: ['players'],
-    requestParams: { query: bestPlayersQuery },
-    responses: {
-      200: jsonResponse(
-        'The players, highest score first. In a tie, the player who set the score earlier comes first.',
-        bestPlayers,
-      ),
-      400: problemResponse('The query is invalid.'),
-      503: UNAVAILABLE,
-    },
-  },
+  ...PLAYER_OPERATIONS,
   {
     method: 'get',
     path: '/game/regions',

@@ -4,6 +4,8 @@ import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
 import { checkJsonObject } from '../../platform/http/middleware/body.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
 import { readingCost } from '../auth/player-rate-limiter.ts'
+import { canReadServerMetadata, scoreWriteError } from '../auth/score-access.ts'
+import type { PlayerWrite } from '../players/player-store.ts'
 import type { AppDeps } from './deps.ts'
 import type { Middleware } from './middleware.ts'
 import {
@@ -12,6 +14,7 @@ import {
   playerJson,
   playerParams,
   playerRequest,
+  privatePlayerJson,
   rankingJson,
 } from './schemas/player.ts'
 import { validate } from './validate.ts'
@@ -21,7 +24,7 @@ import { validate } from './validate.ts'
  * which would round them.
  */
 export function playersRouter(
-  { players }: AppDeps,
+  { players, scoreWriters }: AppDeps,
   { allow, exactJson, shedLoad, charge }: Middleware,
 ): Router {
   const router = createRouter()
@@ -41,16 +44,27 @@ export function playersRouter(
       const id = (res.locals.userId = validate(newPlayerParams, req.params).player_id)
       checkUser(res.locals.caller, id)
       checkJsonObject(req.body)
+      const error = scoreWriteError(res.locals.caller, scoreWriters, req.body)
+      if (error) throw error
       const update = validate(playerRequest, req.body)
-      const metadata = 'metadata' in update ? { text: update.metadata } : 'keep'
-      const state = await players.write(id, { score: update.score, metadata }, res.locals.context)
-      res.type('json').send(playerJson(id, state))
+      const write: PlayerWrite = {
+        score: update.score ?? 'keep',
+        metadata: 'metadata' in update ? { text: update.metadata } : 'keep',
+        ...('server_metadata' in update && { serverMetadata: { text: update.server_metadata } }),
+      }
+      res.type('json').send(privatePlayerJson(id, await players.write(id, write, res.locals.context)))
     })
     .get(allow('player', 'game-server', 'operator'), shedLoad, async (req, res) => {
       const id = (res.locals.userId = validate(playerParams, req.params).player_id)
       const state = (await players.read([id], res.locals.context)).get(id)
       if (!state) throw new RequestRejectedError('player_not_found', `the player "${id}" has no score`)
-      res.type('json').send(playerJson(id, state))
+      const toJson = canReadServerMetadata(res.locals.caller, id) ? privatePlayerJson : playerJson
+      res.type('json').send(toJson(id, state))
+    })
+    .delete(allow('game-server', 'operator'), shedLoad, async (req, res) => {
+      const id = (res.locals.userId = validate(playerParams, req.params).player_id)
+      await players.remove(id, res.locals.context)
+      res.status(204).end()
     })
     .all(methodNotAllowed)
 

@@ -18,11 +18,7 @@ export function usersRouter({ sessions, players }: AppDeps, { allow, shedLoad }:
       res.locals.timeoutMs = ERASURE_TIMEOUT_MS
       const { context } = res.locals
       const endedSessions = await sessions.eraseUser(userId, context)
-      await players.remove(
-        userId,
-        context,
-        endedSessions.map(({ sessionId }) => sessionId),
-      )
+      await players.remove(userId, context, endedSessions)
       res.status(204).end()
     })
     .all(methodNotAllowed)

@@ -47,6 +47,11 @@ export function checkCrossVariableRules(
     )
   if (env.PLAYER_ISSUER !== undefined && env.PLAYER_KEY === undefined && env.AUTH === undefined)
     report('PLAYER_KEY', 'is required when PLAYER_ISSUER is set; without it, tokens are not checked at all')
+  if (env.SCORE_WRITERS === 'servers' && env.PLAYER_KEY === undefined && env.AUTH === undefined)
+    report(
+      'PLAYER_KEY',
+      'is required when SCORE_WRITERS=servers; without it, players cannot be distinguished from game servers',
+    )
   for (const [required, other] of REQUIRED_TOGETHER) {
     if (env[required] === undefined && env[other] !== undefined)
       report(required, `is required when ${other} is set`)

@@ -1,4 +1,5 @@
 import { type CleanedEnv, str } from 'envalid'
+import { SCORE_WRITERS } from '../auth/score-access.ts'
 import { LOG_LEVELS } from '../../base/logger-port.ts'
 import { PLACEMENT_POLICY_NAMES } from '../regions/placement/policies.ts'
 import { DEFAULT_INSTANCE, MAX_CAPACITY } from '../regions/region.ts'
@@ -98,6 +99,10 @@ const common = {
   AUTH: oneOf(['required'])({
     default: undefined,
     desc: 'If set to `required`, the server does not start without PLAYER_KEY. Use it in production so that a typo cannot turn off authentication.',
+  }),
+  SCORE_WRITERS: oneOf(SCORE_WRITERS)({
+    default: 'players',
+    desc: 'Who can write scores: `players` lets each player write its own, and `servers` allows only game servers and operators. `servers` requires PLAYER_KEY. Use the same value on every server.',
   }),
   ACTIVE_SESSION_POLICY: oneOf(SESSION_POLICIES)({
     default: 'resume',

@@ -64,10 +64,10 @@ export class FollowedSessions {
     this.#pollIntervalMs = Math.min(MAX_POLL_INTERVAL_MS, ttlIntervalMs)
   }
 
-  /** Returns the user ID of the feed's session, or undefined if the session has ended. */
-  activeUserId({ sessionId }: Feed): string | undefined {
+  /** Returns the feed's session, or undefined if it has ended. */
+  activeSession({ sessionId }: Feed): Session | undefined {
     const session = this.#sessionsById.get(sessionId)?.session
-    return session?.status === 'active' ? session.userId : undefined
+    return session?.status === 'active' ? session : undefined
   }
 
   add(feed: Feed, session: Session): void {

@@ -232,7 +232,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
       case 'watch':
         return this.#watchPlayers(feed, message.players)
       default:
-        return this.#scores.receive(feed, this.#sessions.activeUserId(feed), message)
+        return this.#scores.receive(feed, this.#sessions.activeSession(feed), message)
     }
   }
 

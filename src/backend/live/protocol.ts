@@ -1,9 +1,9 @@
 import { z } from 'zod'
 import { parseBigIntJson, tryParseJson } from '../../base/exact-json.ts'
-import type { PlayerWrite } from '../players/player-store.ts'
+import type { PlayerWrite, SessionRef } from '../players/player-store.ts'
 import type { Session } from '../sessions/session.ts'
 import { boundedArray } from '../../platform/http/bounded.ts'
-import { playerRequest } from '../api/schemas/player.ts'
+import { scoreUpdate } from '../api/schemas/player.ts'
 import { type liveQuery, nearestRegions, userId } from '../api/schemas/session.ts'
 
 /**
@@ -55,7 +55,12 @@ const clientMessage = z.discriminatedUnion(
     /**
      * Sets the player's score. `write` is a sequence number, which the server echoes once the score is saved.
      */
-    playerRequest.extend({ type: z.literal('score'), write: writeNumber.optional() }),
+    scoreUpdate.extend({
+      type: z.literal('score'),
+      write: writeNumber.optional(),
+      /** Parsed only so that it can be rejected instead of ignored. */
+      server_metadata: z.unknown().optional(),
+    }),
     /** Replaces the list of players that the client watches. */
     z.object({
       type: z.literal('watch'),
@@ -100,10 +105,15 @@ export function parseTokenMessage(text: string): string | undefined {
   return tokenMessage.safeParse(tryParseJson(text)).data?.token
 }
 
-export function toPlayerWrite(message: ScoreMessage, sessionId: string): PlayerWrite {
+export function toPlayerWrite(message: ScoreMessage, session: SessionRef): PlayerWrite {
   const { score, write: number } = message
   const metadata = 'metadata' in message ? { text: message.metadata } : 'keep'
-  return { score, metadata, ...(number === undefined ? { sessionId } : { order: { sessionId, number } }) }
+  return {
+    score,
+    metadata,
+    session,
+    ...(number !== undefined && { order: { sessionId: session.sessionId, number } }),
+  }
 }
 
 /** `url` is the address that players use to reach the session's region. */
@@ -162,6 +172,11 @@ function playersText(players: SerializedPlayers): string {
 
 export function savedMessage(write: number, supersededBy: number | undefined): string {
   return JSON.stringify({ type: 'saved', write, superseded_by: supersededBy })
+}
+
+/** Reports a score that was not saved and must not be resent. */
+export function rejectedMessage(write: number | undefined, detail: string): string {
+  return JSON.stringify({ type: 'error', code: 'forbidden', detail, write })
 }
 
 export const PONG_MESSAGE = '{"type":"pong"}'

@@ -2,16 +2,20 @@ import { errorMessage } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import { type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import { problemCode } from '../../platform/http/problems.ts'
+import { scoreWriteError, type ScoreWriters } from '../auth/score-access.ts'
 import { RemovedWriteError } from '../players/player-removal.ts'
 import type { PlayerService } from '../players/player-service.ts'
+import type { Session } from '../sessions/session.ts'
 import type { Feed } from './feed.ts'
-import { CLOSE, savedMessage, type ScoreMessage, toPlayerWrite } from './protocol.ts'
+import { CLOSE, rejectedMessage, savedMessage, type ScoreMessage, toPlayerWrite } from './protocol.ts'
 
 const SAVE_TIMEOUT_MS = 5_000
 const RETRY_MS = 1_000
+const HTTP_ONLY = 'A socket cannot write server_metadata. Use PUT /game/players/{id}.'
 
 export interface ScoreSaverDeps {
   readonly players: Pick<PlayerService, 'write'>
+  readonly scoreWriters: ScoreWriters
   readonly runtime: Runtime
   readonly log: Logger
 }
@@ -26,25 +30,29 @@ export class ScoreSaver {
     this.#stopped = stopped
   }
 
-  /** `userId` is undefined if the feed's session has ended. */
-  receive(feed: Feed, userId: string | undefined, message: ScoreMessage): void | Promise<void> {
+  /** `session` is undefined if it has ended. */
+  receive(feed: Feed, session: Session | undefined, message: ScoreMessage): void | Promise<void> {
     if (feed.caller.kind === 'operator' && feed.caller.readOnly)
       return feed.close(CLOSE.forbidden, 'a read-only token cannot write scores')
+    const rejection =
+      scoreWriteError(feed.caller, this.#deps.scoreWriters, message)?.message ??
+      ('server_metadata' in message ? HTTP_ONLY : undefined)
+    if (rejection !== undefined) return feed.send('error', rejectedMessage(message.write, rejection))
     feed.score = feed.score && !('metadata' in message) ? { ...feed.score, ...message } : message
-    if (!feed.isStoring && userId !== undefined) return this.#saveAll(feed, userId)
+    if (!feed.isStoring && session) return this.#saveAll(feed, session)
   }
 
   /**
    * Saves one score at a time, so that an older score cannot overwrite a newer one. A failed write is retried
    * while the client is connected.
    */
-  async #saveAll(feed: Feed, userId: string): Promise<void> {
+  async #saveAll(feed: Feed, session: Session): Promise<void> {
     const { runtime, log } = this.#deps
     feed.isStoring = true
     while (feed.score) {
       const message: ScoreMessage = feed.score
       try {
-        const { supersededBy } = await this.#save(feed, userId, message)
+        const { supersededBy } = await this.#save(session, message)
         if (feed.score === message) feed.score = undefined
         if (message.write !== undefined) feed.send('saved', savedMessage(message.write, supersededBy))
       } catch (error) {
@@ -60,14 +68,13 @@ export class ScoreSaver {
   }
 
   async #save(
-    feed: Feed,
-    userId: string,
+    session: Session,
     message: ScoreMessage,
   ): Promise<{ readonly supersededBy?: number | undefined }> {
     const { players, runtime, log } = this.#deps
     try {
       return await withDeadline(runtime, SAVE_TIMEOUT_MS, (deadline) =>
-        players.write(userId, toPlayerWrite(message, feed.sessionId), {
+        players.write(session.userId, toPlayerWrite(message, session), {
           requestId: runtime.newId(),
           deadline,
           log,

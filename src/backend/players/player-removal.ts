@@ -1,6 +1,4 @@
-import { createHash } from 'node:crypto'
-import { z } from 'zod'
-import { tryParseJson } from '../../base/exact-json.ts'
+import { v5 } from 'uuid'
 
 /**
  * The marker that a removed player leaves behind. It keeps delayed writes and stale replicas from restoring the
@@ -31,8 +29,12 @@ export class RemovedWriteError extends Error {
   }
 }
 
+const HASH_NAMESPACE = '3f0d6c52-7b1e-4a9d-8c47-5e2a91b6d803'
+const utf8 = new TextEncoder()
+
+/** Hashes are stored, so this function must never change. */
 export function hashId(id: string): string {
-  return createHash('sha256').update(id).digest('base64url')
+  return v5(utf8.encode(id), HASH_NAMESPACE)
 }
 
 /** Returns a marker that removes `writes` and everything up to `at`, in addition to what `previous` removes. */
@@ -58,15 +60,17 @@ export function lastRemovedNumber(removal: Removal | undefined, sessionId: strin
   return removal.sessions.find(([hash]) => hash === sessionHash)?.[1] ?? -1
 }
 
-const storedRemoval = z.object({
-  at: z.string().regex(/^\d+$/).transform(BigInt),
-  sessions: z.array(z.tuple([z.string(), z.number()])),
-})
-
+/** The format is `<at> <hash>:<number> <hash>:<number> ...`. */
 export function serializeRemoval({ at, sessions }: Removal): string {
-  return JSON.stringify({ at: String(at), sessions })
+  return [at, ...sessions.map((session) => session.join(':'))].join(' ')
 }
 
-export function parseRemoval(text: string | null | undefined): Removal | undefined {
-  return text ? storedRemoval.safeParse(tryParseJson(text)).data : undefined
+export function parseRemoval(text: string | undefined): Removal | undefined {
+  const [at = '', ...pairs] = (text ?? '').split(' ')
+  if (!/^\d+$/.test(at)) return undefined
+  const sessions = pairs.map((pair) => {
+    const [hash = '', number] = pair.split(':')
+    return [hash, Number(number)] as const
+  })
+  return { at: BigInt(at), sessions }
 }

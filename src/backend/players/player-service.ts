@@ -2,7 +2,7 @@ import type { RequestContext } from '../../base/request-context.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import { msToNanos } from '../../mesh/crdt/hlc.ts'
 import type { PlayerState, RankedPlayer } from './player.ts'
-import type { PlayerRecord, PlayerStore, PlayerWrite, WriteResult } from './player-store.ts'
+import type { PlayerRecord, PlayerStore, PlayerWrite, WriteResult, SessionRef } from './player-store.ts'
 
 export interface PlayerListener {
   playerChanged(id: string, state: PlayerState): void
@@ -30,12 +30,16 @@ export class PlayerService {
   }
 
   /**
-   * Deletes the player's score, metadata and ranking entries. Safe to retry. The sessions in `endedSessionIds`
-   * can never write again, so a socket that has not yet learned of its session's end cannot restore the player.
+   * Deletes the player's score, metadata and ranking entries. Safe to retry. `endedSessions` can
+   * never write again, so a socket that has not yet learned of its session's end cannot restore the player.
    */
-  async remove(id: string, context: RequestContext, endedSessionIds: readonly string[] = []): Promise<void> {
+  async remove(
+    id: string,
+    context: RequestContext,
+    endedSessions: readonly SessionRef[] = [],
+  ): Promise<void> {
     const nowNanos = msToNanos(this.#runtime.wallNowMs())
-    const timestamp = await this.#store.remove(id, endedSessionIds, nowNanos, context.deadline)
+    const timestamp = await this.#store.remove(id, endedSessions, nowNanos, context.deadline)
     if (timestamp !== undefined)
       for (const listener of this.#listeners()) listener.playerRemoved(id, timestamp)
   }

@@ -1,5 +1,7 @@
 import { tryParseJson } from '../../base/exact-json.ts'
 import type { Deadline } from '../../base/runtime-port.ts'
+import { msToNanos } from '../../mesh/crdt/hlc.ts'
+import type { Session } from '../sessions/session.ts'
 import { type PlayerState, type PlayerUpdate, type RankedPlayer, stateJsonFields } from './player.ts'
 import {
   extendRemoval,
@@ -19,7 +21,7 @@ export interface PlayerStore {
    */
   remove(
     id: string,
-    endedSessionIds: readonly string[],
+    endedSessions: readonly SessionRef[],
     nowNanos: bigint,
     deadline: Deadline,
   ): Promise<bigint | undefined>
@@ -45,10 +47,13 @@ export interface PlayerWrite extends Pick<PlayerUpdate, 'metadata'> {
   readonly score: bigint | 'keep'
   /** The new server metadata, in the same form as `metadata`. If absent, the stored value is kept. */
   readonly serverMetadata?: { readonly text: string | undefined }
-  /** The session whose socket sent the write. Needed only if the write has no `order`. */
-  readonly sessionId?: string
+  /** The session whose socket sent the write. */
+  readonly session?: SessionRef
   readonly order?: WriteOrder
 }
+
+/** Identifies a session. The ID alone does not, because an idempotency key can be reused after an erasure. */
+export type SessionRef = Pick<Session, 'sessionId' | 'startedAtMs'>
 
 /**
  * The sequence number of a write within its session. The store uses the number to ignore a delayed write that
@@ -92,32 +97,52 @@ export function latest(...timestamps: readonly bigint[]): bigint {
   return timestamps.reduce((a, b) => (a > b ? a : b), 0n)
 }
 
+function uniqueId({ sessionId, startedAtMs }: SessionRef): string {
+  return `${sessionId}@${startedAtMs}`
+}
+
+/**
+ * If the session reuses the ID of a removed one, returns the write under a unique ID, so that its sequence numbers
+ * can start over. Other sessions keep their plain IDs, which older servers also use.
+ */
+export function separateReusedSession(write: PlayerWrite, removal: Removal | undefined): PlayerWrite {
+  const { order, session } = write
+  if (!removal || !order || !session) return write
+  const sessionId = uniqueId(session)
+  const isReused =
+    lastRemovedNumber(removal, sessionId) >= 0 ||
+    (lastRemovedNumber(removal, session.sessionId) >= 0 && msToNanos(session.startedAtMs) > removal.at)
+  return isReused ? { ...write, order: { ...order, sessionId } } : write
+}
+
 /** Returns the error to throw if `removal` covers the write. */
 export function removedWriteError(
   write: PlayerWrite,
   removal: Removal | undefined,
 ): RemovedWriteError | undefined {
-  const { order, sessionId = order?.sessionId } = write
-  const removedNumber = sessionId === undefined ? -1 : lastRemovedNumber(removal, sessionId)
-  if (removedNumber === SESSION_ENDED) return new RemovedWriteError()
-  if (!order || order.number > removedNumber) return undefined
+  const { order, session } = write
+  if (session && lastRemovedNumber(removal, uniqueId(session)) === SESSION_ENDED)
+    return new RemovedWriteError()
+  if (!order) return undefined
+  const removedNumber = lastRemovedNumber(removal, order.sessionId)
+  if (order.number > removedNumber) return undefined
   return new RemovedWriteError(order.number < removedNumber ? removedNumber : undefined)
 }
 
 /** Returns the last possible write of each session. Removing that write removes all of the session's writes. */
-export function endedWrites(sessionIds: readonly string[]): WriteOrder[] {
-  return sessionIds.map((sessionId) => ({ sessionId, number: SESSION_ENDED }))
+export function endedWrites(sessions: readonly SessionRef[]): WriteOrder[] {
+  return sessions.map((session) => ({ sessionId: uniqueId(session), number: SESSION_ENDED }))
 }
 
 /** Returns the marker that replaces the player in a store with transactions. */
 export function decideRemoval(
   current: StoredPlayer | undefined,
   previous: Removal | undefined,
-  endedSessionIds: readonly string[],
+  endedSessions: readonly SessionRef[],
   nowNanos: bigint,
 ): Removal {
   const at = latest(toTimestamp(nowNanos), current?.state.timestamp ?? 0n)
-  return extendRemoval(previous, at, [...endedWrites(endedSessionIds), ...(current?.writes ?? [])])
+  return extendRemoval(previous, at, [...endedWrites(endedSessions), ...(current?.writes ?? [])])
 }
 
 /**

@@ -143,8 +143,8 @@ export function instrumentPlayerStore(store: PlayerStore, runtime: Runtime, metr
   return {
     write: (id, write, nowNanos, deadline) =>
       measure('write_player', deadline, () => store.write(id, write, nowNanos, deadline)),
-    remove: (id, endedSessionIds, nowNanos, deadline) =>
-      measure('remove_player', deadline, () => store.remove(id, endedSessionIds, nowNanos, deadline)),
+    remove: (id, endedSessions, nowNanos, deadline) =>
+      measure('remove_player', deadline, () => store.remove(id, endedSessions, nowNanos, deadline)),
     read: (ids, deadline) => measure('read_players', deadline, () => store.read(ids, deadline)),
     best: (limit, deadline) => measure('best_players', deadline, () => store.best(limit, deadline)),
   }

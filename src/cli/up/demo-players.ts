@@ -56,6 +56,7 @@ export class DemoPlayers {
   #stopAtMs = 0
   #arrivals = 0
   #lastReport = ''
+  #hasReportedRejection = false
 
   constructor(url: string, report: (state: PlayersState) => void, token?: (userId: string) => string) {
     this.#url = url
@@ -105,7 +106,12 @@ export class DemoPlayers {
       this.#players.delete(player)
     })
     this.#players.add(player)
-    void this.#keepScoring(player)
+    this.#keepScoring(player).catch((error: unknown) => {
+      player.pendingSinceMs = undefined
+      if (!this.#hasReportedRejection)
+        printNotice(`the demo players stay connected without scoring. ${errorMessage(error)}`)
+      this.#hasReportedRejection = true
+    })
   }
 
   async #keepScoring(player: Player): Promise<void> {

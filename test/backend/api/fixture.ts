@@ -178,6 +178,7 @@ export class FakeDeps {
         drain: (...args) => this.drain(...args),
       },
       players: new PlayerService(memoryPlayers(), runtime, () => []),
+      scoreWriters: 'players',
       feeds: {
         admit: async () => {
           throw new SessionNotFoundError('there are no feeds')

@@ -2,10 +2,15 @@ import { describe, expect, it } from '@jest/globals'
 import type { Express } from 'express'
 import request from 'supertest'
 import { signPlayerToken } from '../../../src/backend/auth/player-tokens.ts'
+import { clusterCredentials } from '../../support/cluster-credentials.ts'
 import { newMain } from '../composed-main.ts'
 import { bearer, get, JSON_HEADERS } from './fixture.ts'
 
 const KEY = 'the secret of the login service 01'
+const ANN = bearer(signPlayerToken(KEY, 'ann'))
+const BOB = bearer(signPlayerToken(KEY, 'bob'))
+const GAME_SERVER = bearer(clusterCredentials().issue('game-server', 'arena'))
+const OPERATOR = bearer(clusterCredentials().issue('operator', 'admin'))
 
 function put(app: Express, path: string, body: string, headers: Record<string, string> = {}) {
   return request(app)
@@ -63,10 +68,62 @@ describe('/game/players', () => {
 
   it('[PLAYER-6] lets players write only their own score, and read any score', async () => {
     const { app } = newMain({}, KEY)
-    const headers = bearer(signPlayerToken(KEY, 'ann'))
-    expect((await put(app, '/game/players/ann', '{"score":1}', headers)).status).toBe(200)
-    expect((await put(app, '/game/players/bob', '{"score":1}', headers)).status).toBe(403)
-    const bob = bearer(signPlayerToken(KEY, 'bob'))
-    expect((await get(app, '/game/players/ann', bob)).status).toBe(200)
+    expect((await put(app, '/game/players/ann', '{"score":1}', ANN)).status).toBe(200)
+    expect((await put(app, '/game/players/bob', '{"score":1}', ANN)).status).toBe(403)
+    expect((await get(app, '/game/players/ann', BOB)).status).toBe(200)
   })
+
+  it('[PLAYER-15] accepts scores only from game servers and operators with SCORE_WRITERS=servers', async () => {
+    const { app } = newMain({ scoreWriters: 'servers' }, KEY)
+    for (const headers of [OPERATOR, GAME_SERVER])
+      expect((await put(app, '/game/players/ann', '{"score":1}', headers)).status).toBe(200)
+    expect((await put(app, '/game/players/ann', '{"score":999}', ANN)).body).toMatchObject({
+      status: 403,
+      detail: expect.stringContaining('SCORE_WRITERS=servers'),
+    })
+    expect((await get(app, '/game/players/ann', ANN)).body.score).toBe(1)
+  })
+
+  it('[PLAYER-17] deletes a score without ending the session', async () => {
+    const { app } = newMain({}, KEY)
+    const started = await request(app).post('/game/start').set(ANN).send({ user_id: 'ann' })
+    await put(app, '/game/players/ann', '{"score":999}', ANN)
+    const remove = async (headers: Record<string, string>) =>
+      (await request(app).delete('/game/players/ann').set(headers)).status
+    expect([await remove(ANN), await remove(GAME_SERVER), await remove(OPERATOR)]).toEqual([403, 204, 204])
+    expect((await get(app, '/game/players/ann', ANN)).status).toBe(404)
+    expect((await get(app, `/game/sessions/${started.body.session_id}`, ANN)).body.status).toBe('active')
+    expect((await put(app, '/game/players/ann', '{"score":1}', ANN)).body.score).toBe(1)
+  })
+})
+
+describe('server_metadata', () => {
+  const PATH = '/game/players/ann'
+
+  it('[PLAYER-16] is visible only to its player, game servers and operators', async () => {
+    const { app, lines } = newMain({}, KEY)
+    await put(app, PATH, '{"score":7}', ANN)
+    const written = await put(app, PATH, '{"server_metadata":{"note":"suspect"}}', GAME_SERVER)
+    expect(written.body).toMatchObject({ score: 7, server_metadata: { note: 'suspect' } })
+    for (const headers of [ANN, GAME_SERVER, OPERATOR])
+      expect((await get(app, PATH, headers)).body).toEqual(written.body)
+    const visibleToBob = [await get(app, PATH, BOB), await get(app, '/game/players', BOB)]
+    for (const { text } of visibleToBob) expect(text).toMatch(/"id":"ann","score":7,"timestamp":\d+\}/)
+    expect(JSON.stringify(lines)).not.toContain('suspect')
+  })
+
+  it.each(['{"coins":999}', '{}', 'null'])('[PLAYER-16] cannot be set to %s by a player', async (value) => {
+    const { app } = newMain({}, KEY)
+    const { body } = await put(app, PATH, '{"score":1,"server_metadata":{"coins":5}}', GAME_SERVER)
+    expect((await put(app, PATH, `{"score":2,"server_metadata":${value}}`, ANN)).status).toBe(403)
+    expect((await get(app, PATH, ANN)).body).toEqual(body)
+  })
+
+  it.each([7, null, [], { text: 'x'.repeat(4_096) }])(
+    '[PLAYER-16] has the limits of metadata (%#)',
+    async (value) => {
+      const { body } = await put(newMain().app, PATH, JSON.stringify({ server_metadata: value }))
+      expect(body).toMatchObject({ status: 400, detail: expect.stringContaining('server_metadata') })
+    },
+  )
 })

@@ -82,6 +82,16 @@ describe('the key of players', () => {
     expect(Object.keys(findProblems(environment))).toEqual([variable])
   })
 
+  it.each([
+    [{ SCORE_WRITERS: 'servers' }, 'PLAYER_KEY'],
+    [{ SCORE_WRITERS: 'server', PLAYER_KEY: 'x'.repeat(32) }, 'SCORE_WRITERS'],
+  ])(
+    '[PLAYER-15] rejects a SCORE_WRITERS that is invalid or cannot be enforced (%#)',
+    (environment, variable) => {
+      expect(Object.keys(findProblems(environment))).toEqual([variable])
+    },
+  )
+
   // As a secret it would let everyone who knows the address sign tokens.
   it.each([
     'htps://login.example/.well-known/jwks.json',

@@ -62,6 +62,7 @@ export async function createFeeds(deps: Partial<LiveFeedsDeps> = {}, rules: Sess
   const feeds: LiveFeeds = new LiveFeeds({
     store,
     players,
+    scoreWriters: 'players',
     rateLimiter: new PlayerRateLimiter(runtime),
     regions: { isUnavailable: (region) => unavailable.has(region) },
     chooseRegion: async () => 'us',

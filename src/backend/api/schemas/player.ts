@@ -11,6 +11,7 @@ import {
   readMetadata,
   stateJsonFields,
 } from '../../players/player.ts'
+import type { PlayerRecord } from '../../players/player-store.ts'
 import { newUserId, regionName, userId } from './session.ts'
 
 export const MAX_BEST_PLAYERS = 100
@@ -30,26 +31,41 @@ const score = z
     description: `${SCORE_DESCRIPTION} Send it without a decimal point or exponent: \`1500.0\` is rejected.`,
   })
 
-const metadata = z
-  .unknown()
-  .transform((value, context) => {
-    const result = readMetadata(value as BigIntJson)
-    if (result.ok) return result.text
-    context.addIssue({ code: 'custom', message: result.detail })
-    return z.NEVER
-  })
-  .meta({
-    override: { ...ANY_OBJECT, examples: [{ team: 'red' }] },
-    description: `Custom data for the player, up to ${MAX_METADATA_LENGTH} characters of JSON. An empty object deletes it.`,
-  })
+const metadataText = z.unknown().transform((value, context) => {
+  const result = readMetadata(value as BigIntJson)
+  if (result.ok) return result.text
+  context.addIssue({ code: 'custom', message: result.detail })
+  return z.NEVER
+})
+
+const METADATA_LIMITS = `It can have up to ${MAX_METADATA_LENGTH} characters of JSON. An empty object deletes it.`
+
+const metadata = metadataText.meta({
+  override: { ...ANY_OBJECT, examples: [{ team: 'red' }] },
+  description: `Public data that every player can read. ${METADATA_LIMITS}`,
+})
+
+const serverMetadata = metadataText.meta({
+  override: { ...ANY_OBJECT, examples: [{ coins: 250 }] },
+  description: `Data that only game servers and operators can write, and that other players cannot read. ${METADATA_LIMITS}`,
+})
 
 export const playerParams = z.object({ player_id: userId })
 export const newPlayerParams = z.object({ player_id: newUserId })
 
-export const playerRequest = z.object({ score, metadata: metadata.optional() }).meta({
-  id: 'PlayerRequest',
-  description: 'Omit `metadata` to keep the stored metadata.',
-})
+export const scoreUpdate = z.object({ score, metadata: metadata.optional() })
+
+export const playerRequest = scoreUpdate
+  .extend({ score: score.optional(), server_metadata: serverMetadata.optional() })
+  .refine((body) => body.score !== undefined || 'server_metadata' in body, {
+    path: ['score'],
+    message: 'is required unless the request sets server_metadata',
+  })
+  .meta({
+    id: 'PlayerRequest',
+    description:
+      'Omitted fields keep their stored values. `score` is required unless the request sets `server_metadata`; a new player then starts with a score of 0.',
+  })
 
 const playerFields = {
   id: userId,
@@ -59,13 +75,22 @@ const playerFields = {
     description:
       'The time of the last update, in nanoseconds since the Unix epoch. It never decreases. JavaScript’s `JSON.parse` rounds it.',
   }),
-  metadata: z
-    .unknown()
-    .optional()
-    .meta({ override: ANY_OBJECT, description: 'Custom data for the player. Absent if there is none.' }),
+  metadata: z.unknown().optional().meta({
+    override: ANY_OBJECT,
+    description: 'Public data that every player can read. Absent if there is none.',
+  }),
 }
 
-export const playerView = z.strictObject(playerFields).meta({ id: 'Player' })
+export const playerView = z
+  .strictObject({
+    ...playerFields,
+    server_metadata: z.unknown().optional().meta({
+      override: ANY_OBJECT,
+      description:
+        'Data from game servers and operators. Absent if there is none, or if the caller is another player.',
+    }),
+  })
+  .meta({ id: 'Player' })
 
 const rankedPlayer = z
   .strictObject({
@@ -82,6 +107,14 @@ export const bestPlayers = z.strictObject({ players: z.array(rankedPlayer) }).me
  */
 export function playerJson(id: string, state: PlayerState): string {
   return `{"id":${JSON.stringify(id)},${stateJsonFields(state)}}`
+}
+
+/** Like `playerJson`, but includes the server metadata. Never send the result to another player. */
+export function privatePlayerJson(id: string, record: PlayerRecord): string {
+  const json = playerJson(id, record)
+  return record.serverMetadata === undefined
+    ? json
+    : `${json.slice(0, -1)},"server_metadata":${record.serverMetadata}}`
 }
 
 export function rankingJson(ranking: readonly RankedPlayer[]): string {

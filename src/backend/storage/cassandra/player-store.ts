@@ -18,12 +18,14 @@ import {
   MAX_TRACKED_SESSIONS,
   type PlayerRecord,
   removedWriteError,
+  separateReusedSession,
   type PlayerStore,
   type PlayerWrite,
   type StoredPlayer,
   TIMESTAMP_STEP_NANOS,
   type WriteResult,
   writeResult,
+  type SessionRef,
 } from '../../players/player-store.ts'
 import { boundedMap, Call } from './call.ts'
 import type { ConsistencyLevels } from './levels.ts'
@@ -68,21 +70,19 @@ export class CassandraPlayerStore implements PlayerStore {
   write(id: string, write: PlayerWrite, nowNanos: bigint, deadline: Deadline): Promise<WriteResult> {
     const clock = this.#clockFrom(nowNanos)
     return this.#runCall('saving the score', deadline, (call) =>
-      this.#queue.run(id, async () =>
-        writeResult(await this.#write(id, write, nowNanos, clock, call), write),
-      ),
+      this.#queue.run(id, () => this.#write(id, write, nowNanos, clock, call)),
     )
   }
 
   remove(
     id: string,
-    endedSessionIds: readonly string[],
+    endedSessions: readonly SessionRef[],
     nowNanos: bigint,
     deadline: Deadline,
   ): Promise<bigint | undefined> {
     const deps = { tables: this.#tables, runtime: this.#runtime, clock: this.#clockFrom(nowNanos) }
     return this.#runCall('removing the player', deadline, (call) =>
-      this.#queue.run(id, () => removePlayer(id, endedSessionIds, { ...deps, call })),
+      this.#queue.run(id, () => removePlayer(id, endedSessions, { ...deps, call })),
     )
   }
 
@@ -104,26 +104,34 @@ export class CassandraPlayerStore implements PlayerStore {
    * With LOCAL_QUORUM, the first read is local and can miss an acknowledged write. A QUORUM read runs in
    * parallel with the write to detect that, so only a write that missed another needs a second round trip.
    */
-  async #write(id: string, write: PlayerWrite, nowNanos: bigint, clock: () => bigint, call: Call) {
+  async #write(
+    id: string,
+    sent: PlayerWrite,
+    nowNanos: bigint,
+    clock: () => bigint,
+    call: Call,
+  ): Promise<WriteResult> {
     const local = await this.#readRow(id, 'plain', call)
+    const write = separateReusedSession(sent, local.removal)
     const known = resolvePlayer(local)
     const decided = decideWrite(known, write, nowNanos, local.removal)
-    if (decided === known) return this.#ensureDurable(id, local, call)
+    if (decided === known) return writeResult(await this.#ensureDurable(id, local, call), write)
 
-    const expected = mergeCells(local, cellsOfWrite(write, decided.state.timestamp))
+    const written = cellsOfWrite(write, decided.state.timestamp)
+    const expected = mergeCells(local, written)
     const entry = await this.#addEntry(id, expected, call)
     const [copy, latest] = await this.#readDuring(this.#saveCells(id, expected, local, call), id, call)
     const current = await this.#readIfDiscarded(id, write, known, call)
     if (hasNewRemoval(current ?? latest, local)) {
       void this.#ranking.remove(entry)
-      return this.#writeAfterRemoval(id, write, expected.updatedAt, current ?? latest, call)
+      return this.#writeAfterRemoval(id, sent, written, current ?? latest, call)
     }
-    if (current) return this.#saveMerged(id, current, current, call)
+    if (current) return writeResult(await this.#saveMerged(id, current, current, call), write)
     const merged = mergeCells(expected, latest)
     const player = existingPlayer(merged)
     const isCopyShadowed =
       latest.stateColumn.writtenAtUs >= copy.writtenAtUs && latest.stateColumn.text !== copy.text
-    if (isSamePlayer(merged, expected) && !isCopyShadowed) return player
+    if (isSamePlayer(merged, expected) && !isCopyShadowed) return writeResult(player, write)
 
     // A timestamp in the future comes from a clock that is ahead, and its write may have been acknowledged
     // before this one began. Any other later timestamp belongs to a newer write, which must win.
@@ -131,18 +139,20 @@ export class CassandraPlayerStore implements PlayerStore {
     const row = { ...latest, stateColumn: isCopyShadowed ? latest.stateColumn : copy }
     const saved = await this.#saveMerged(id, merged, row, call, mustOvertake ? write : undefined)
     void this.#ranking.remove(entry)
-    return saved
+    return writeResult(saved, write)
   }
 
-  /** Repeats a write whose first read missed a removal. Its timestamp may be below the removal's. */
-  async #writeAfterRemoval(id: string, write: PlayerWrite, writtenAt: bigint, row: PlayerRow, call: Call) {
+  /** Undoes or repeats a write whose first read missed a removal. Its timestamp may be below the removal's. */
+  async #writeAfterRemoval(id: string, sent: PlayerWrite, written: PlayerCells, row: PlayerRow, call: Call) {
+    const write = separateReusedSession(sent, row.removal)
     const error = removedWriteError(write, row.removal)
     if (error) {
+      await this.#ranking.deleteLeftovers(id, { ...row, leftovers: written })
       await this.#ranking.deleteLeftovers(id, await this.#readRow(id, 'quorum', call))
       throw error
     }
-    const updatedAt = latestTimestamp(writtenAt, row.updatedAt, row.removal?.at ?? 0n)
-    return this.#saveMerged(id, { cells: row.cells, updatedAt }, row, call, write)
+    const updatedAt = latestTimestamp(written.updatedAt, row.updatedAt, row.removal?.at ?? 0n)
+    return writeResult(await this.#saveMerged(id, { cells: row.cells, updatedAt }, row, call, write), write)
   }
 
   /**

@@ -1,7 +1,13 @@
 import type { Runtime } from '../../../base/runtime-port.ts'
-import { type Cell, FIELDS, resolvePlayer } from '../../players/player-cells.ts'
+import { resolvePlayer } from '../../players/player-cells.ts'
 import { extendRemoval, type Removal } from '../../players/player-removal.ts'
-import { endedWrites, latest, TIMESTAMP_STEP_NANOS, toTimestamp } from '../../players/player-store.ts'
+import {
+  endedWrites,
+  latest,
+  TIMESTAMP_STEP_NANOS,
+  toTimestamp,
+  type SessionRef,
+} from '../../players/player-store.ts'
 import { boundedMap, type Call } from './call.ts'
 import { entryFor } from './player-ranking.ts'
 import { NO_ROW, type PlayerRow } from './player-rows.ts'
@@ -24,17 +30,17 @@ interface RemovalDeps {
  */
 export async function removePlayer(
   id: string,
-  endedSessionIds: readonly string[],
+  endedSessions: readonly SessionRef[],
   deps: RemovalDeps,
 ): Promise<bigint | undefined> {
   const { tables, runtime, call } = deps
   const readRow = async () => (await call.read(() => tables.readRows([id], 'quorum'))).get(id) ?? NO_ROW
   const before = await readRow()
-  await deleteRow(id, before, [], endedSessionIds, deps)
+  await deleteRow(id, before, [], endedSessions, deps)
 
   const found = await call.read(() => tables.findEntries(id))
   const after = await readRow()
-  const { at } = await deleteRow(id, after, found, endedSessionIds, deps)
+  const { at } = await deleteRow(id, after, found, endedSessions, deps)
   // The scan can miss the current entry if another site wrote it a moment ago.
   const current = [before, after]
     .flatMap((row) => resolvePlayer(row) ?? [])
@@ -54,7 +60,7 @@ async function deleteRow(
   id: string,
   row: PlayerRow,
   entries: readonly Entry[],
-  endedSessionIds: readonly string[],
+  endedSessions: readonly SessionRef[],
   { tables, call, clock }: RemovalDeps,
 ): Promise<Removal> {
   const at = latest(
@@ -64,12 +70,9 @@ async function deleteRow(
     (row.stateColumn.writtenAtUs + 1n) * TIMESTAMP_STEP_NANOS,
     ...entries.map((entry) => entry.at),
   )
-  const ended = endedWrites(endedSessionIds)
-  const removal = extendRemoval(row.removal, at, [...ended, ...(resolvePlayer(row)?.writes ?? [])])
-  const futureCells = ended.flatMap(({ sessionId: writer, number }) =>
-    FIELDS.map((field): Cell => ({ field, writer, number, state: { score: 0n, timestamp: at } })),
-  )
-  const cells = [...row.cells, ...(row.leftovers?.cells ?? []), ...futureCells]
+  const writes = [...endedWrites(endedSessions), ...(resolvePlayer(row)?.writes ?? [])]
+  const removal = extendRemoval(row.removal, at, writes)
+  const cells = [...row.cells, ...(row.leftovers?.cells ?? [])]
   await call.write(() => tables.putRemoval(id, removal))
   await call.write(() => tables.deleteCells(id, { cells, updatedAt: at }, removal))
   return removal

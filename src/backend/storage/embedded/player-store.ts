@@ -3,6 +3,7 @@ import { leaderboard, MAX_SCORE, type PlayerState, type RankedPlayer } from '../
 import {
   decideRemoval,
   decideWrite,
+  separateReusedSession,
   type PlayerRecord,
   type StoredPlayer,
   parseStoredPlayer,
@@ -11,6 +12,7 @@ import {
   type WriteResult,
   writeResult,
   serializePlayer,
+  type SessionRef,
 } from '../../players/player-store.ts'
 import type { Environment } from './environment.ts'
 import type { GroupCommit } from './group-commit.ts'
@@ -34,16 +36,18 @@ export class EmbeddedPlayerStore implements PlayerStore {
     this.#removals = new PlayerRemovals(environment)
   }
 
-  async write(id: string, write: PlayerWrite, nowNanos: bigint, deadline: Deadline): Promise<WriteResult> {
+  async write(id: string, sent: PlayerWrite, nowNanos: bigint, deadline: Deadline): Promise<WriteResult> {
     // This empty read throws if the store is closed.
     this.#read('the score update', deadline, () => {})
-    const { player } = await this.#commits.submit('the score update', deadline, () => {
+    const { result } = await this.#commits.submit('the score update', deadline, () => {
       const { players, ranking, serverMetadata } = this.#environment.tables
       const storedPlayer = this.#readPlayer(id)
-      const updatedPlayer = decideWrite(storedPlayer, write, nowNanos, this.#removals.get(id))
-      if (updatedPlayer === storedPlayer) return { player: updatedPlayer }
+      const removal = this.#removals.get(id)
+      const write = separateReusedSession(sent, removal)
+      const updatedPlayer = decideWrite(storedPlayer, write, nowNanos, removal)
+      if (updatedPlayer === storedPlayer) return { result: writeResult(updatedPlayer, write) }
       return {
-        player: updatedPlayer,
+        result: writeResult(updatedPlayer, write),
         write: () => {
           if (storedPlayer) ranking.removeSync(rankingKey(id, storedPlayer.state))
           ranking.putSync(rankingKey(id, updatedPlayer.state), EMPTY_VALUE)
@@ -54,12 +58,12 @@ export class EmbeddedPlayerStore implements PlayerStore {
         },
       }
     })
-    return writeResult(player, write)
+    return result
   }
 
   async remove(
     id: string,
-    endedSessionIds: readonly string[],
+    endedSessions: readonly SessionRef[],
     nowNanos: bigint,
     deadline: Deadline,
   ): Promise<bigint | undefined> {
@@ -67,7 +71,7 @@ export class EmbeddedPlayerStore implements PlayerStore {
     const { removedAt } = await this.#commits.submit('the player removal', deadline, () => {
       const { players, ranking, serverMetadata } = this.#environment.tables
       const player = this.#readPlayer(id)
-      const removal = decideRemoval(player, this.#removals.get(id), endedSessionIds, nowNanos)
+      const removal = decideRemoval(player, this.#removals.get(id), endedSessions, nowNanos)
       return {
         removedAt: player && removal.at,
         write: () => {

@@ -295,6 +295,7 @@ const COMMON_CONFIG = {
   failoverAfterMs: 6_000,
   movesPerSecond: 50,
   mainAcceptsSessions: true,
+  scoreWriters: 'players',
   logLevel: 'debug',
   getSecrets: () => ({}),
 } as const satisfies Partial<ServerConfig>

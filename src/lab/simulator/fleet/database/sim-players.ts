@@ -12,12 +12,14 @@ import type { Removal } from '../../../../backend/players/player-removal.ts'
 import {
   decideRemoval,
   decideWrite,
+  separateReusedSession,
   type PlayerRecord,
   type PlayerStore,
   type PlayerWrite,
   type WriteResult,
   writeResult,
   type StoredPlayer,
+  type SessionRef,
 } from '../../../../backend/players/player-store.ts'
 import { UserQueue } from '../../../../backend/storage/cassandra/user-queue.ts'
 
@@ -44,11 +46,12 @@ export class SimPlayerStore implements PlayerStore {
    * Reads and then merges cells, like the Cassandra store. Other servers can write between the two statements,
    * and the result does not include their writes.
    */
-  write(id: string, write: PlayerWrite, nowNanos: bigint): Promise<WriteResult> {
+  write(id: string, sent: PlayerWrite, nowNanos: bigint): Promise<WriteResult> {
     return this.#queue.run(id, async () => {
       const [known, removal] = await this.#statement(
         () => [this.#table.get(id)?.at(-1), this.#table.removals.get(id)] as const,
       )
+      const write = separateReusedSession(sent, removal)
       const player = decideWrite(known, write, nowNanos, removal)
       if (player === known) return writeResult(player, write)
       await this.#statement(() => {
@@ -65,10 +68,10 @@ export class SimPlayerStore implements PlayerStore {
     })
   }
 
-  remove(id: string, endedSessionIds: readonly string[], nowNanos: bigint): Promise<bigint | undefined> {
+  remove(id: string, endedSessions: readonly SessionRef[], nowNanos: bigint): Promise<bigint | undefined> {
     return this.#statement(() => {
       const { removals } = this.#table
-      const removal = decideRemoval(this.#table.get(id)?.at(-1), removals.get(id), endedSessionIds, nowNanos)
+      const removal = decideRemoval(this.#table.get(id)?.at(-1), removals.get(id), endedSessions, nowNanos)
       removals.set(id, removal)
       return this.#table.delete(id) ? removal.at : undefined
     })

@@ -1,0 +1,135 @@
+import { describe, expect, it } from '@jest/globals'
+import { silentLogger } from '../../../src/base/logger-port.ts'
+import { ChangePublisher, dispatchChanges } from '../../../src/backend/live/change-events.ts'
+import type { LiveFeedsDeps } from '../../../src/backend/live/live-feeds.ts'
+import { PlayerService } from '../../../src/backend/players/player-service.ts'
+import type { PlayerWrite } from '../../../src/backend/players/player-store.ts'
+import { manualRuntime } from '../../support/manual-runtime.ts'
+import { memoryPlayers } from '../../support/memory-players.ts'
+import { createFeeds, USER } from './feeds-fixture.ts'
+
+const PLAYER = { kind: 'player', userId: USER, expiresAtMs: Infinity } as const
+const GAME_SERVER = { kind: 'game-server', name: 'arena' } as const
+const SECRET = { serverMetadata: { text: '{"note":"suspect"}' } }
+
+/** Returns the feeds of one server, and a second server that shares its store and sends it change events. */
+async function twoServers(deps: Partial<LiveFeedsDeps> = {}) {
+  const store = memoryPlayers()
+  const players = new PlayerService(store, manualRuntime().runtime, () => [local.feeds])
+  const local: Awaited<ReturnType<typeof createFeeds>> = await createFeeds({ players, ...deps })
+  const { feeds, runtime } = local
+  const mesh = { isLossy: false, sent: [] as string[] }
+  const publisher = new ChangePublisher(runtime, (json) => {
+    mesh.sent.push(json)
+    if (mesh.isLossy) return
+    dispatchChanges(json, {
+      sessionChanged: () => {},
+      sessionsMoved: () => {},
+      playerChanged: (id, state) => feeds.playerChanged(id, state),
+      playerRemoved: (id, timestamp) => feeds.playerRemoved(id, timestamp),
+    })
+  })
+  const remote = new PlayerService(store, runtime, () => [publisher])
+  const context = () => ({ requestId: 'test', deadline: runtime.deadline(1_000), log: silentLogger })
+  return {
+    ...local,
+    mesh,
+    put: (id: string, score: bigint, more: Partial<PlayerWrite> = {}, server = remote) =>
+      server.write(id, { score, metadata: 'keep', ...more }, context()),
+    players,
+    remove: (id: string) => remote.remove(id, context()),
+    storedScore: async () => (await store.read([USER])).get(USER)?.score,
+  }
+}
+
+describe.each([['all'], [['bob']]])('a client that watches %j', (players) => {
+  async function watching() {
+    const servers = await twoServers()
+    const state = await servers.put('bob', 9n)
+    const client = await servers.connect()
+    client.say({ type: 'watch', players })
+    await servers.advance(200)
+    expect(client.take('players')).toMatchObject([{ players: [{ id: 'bob' }] }])
+    return { ...servers, client, state }
+  }
+  const REMOVED = [{ type: 'players', players: [], removed: ['bob'] }]
+
+  it('[PLAYER-13] is notified of a removal once, and then receives only newer scores', async () => {
+    const { client, state, feeds, put, remove, advance } = await watching()
+    await remove('bob')
+    await remove('never played')
+    await advance(200)
+    expect(client.take('players')).toEqual(REMOVED)
+    feeds.playerChanged('bob', state)
+    await advance(15_000)
+    expect(client.take('players')).toEqual([])
+    await put('bob', 1n)
+    await advance(200)
+    expect(client.take('players')).toMatchObject([{ players: [{ id: 'bob', score: 1 }] }])
+  })
+
+  it('[PLAYER-13] is notified of a removal whose change event was lost', async () => {
+    const { client, mesh, remove, advance } = await watching()
+    mesh.isLossy = true
+    await remove('bob')
+    await advance(15_000)
+    expect(client.take('players')).toEqual(REMOVED)
+  })
+
+  it('[PLAYER-16] never receives server metadata', async () => {
+    const { client, mesh, put, players: local, advance } = await watching()
+    for (const server of [undefined, local]) {
+      await put('bob', 10n, SECRET, server)
+      await advance(200)
+    }
+    client.say({ type: 'watch', players })
+    await advance(15_000)
+    expect(client.messages.length).toBeGreaterThanOrEqual(3)
+    expect(JSON.stringify([client.messages, mesh.sent])).not.toContain('suspect')
+  })
+})
+
+describe('a score on a socket', () => {
+  it('[PLAYER-15] is accepted only from a game server with SCORE_WRITERS=servers', async () => {
+    const { connect, advance, storedScore } = await twoServers({ scoreWriters: 'servers' })
+    const [player, gameServer] = [await connect({ caller: PLAYER }), await connect({ caller: GAME_SERVER })]
+    gameServer.say({ type: 'score', score: 1, write: 1 })
+    player.say({ type: 'score', score: 999, write: 2 })
+    await advance(200)
+    expect(player.take('error')).toEqual([
+      {
+        type: 'error',
+        code: 'forbidden',
+        write: 2,
+        detail: expect.stringContaining('SCORE_WRITERS=servers'),
+      },
+    ])
+    expect([player.closed, await storedScore()]).toEqual([undefined, 1n])
+  })
+
+  it.each([PLAYER, GAME_SERVER])(
+    '[PLAYER-16] is rejected if a $kind sends server metadata',
+    async (caller) => {
+      const { connect, advance, storedScore } = await twoServers()
+      const client = await connect({ caller })
+      client.say({ type: 'score', score: 1, server_metadata: { coins: 999 } })
+      await advance(200)
+      expect(client.take('error')).toMatchObject([{ detail: expect.stringContaining('server_metadata') }])
+      expect([client.closed, await storedScore()]).toEqual([undefined, undefined])
+    },
+  )
+
+  it('[PLAYER-12] is acknowledged but not saved again after a removal', async () => {
+    const { connect, advance, remove, storedScore } = await twoServers()
+    const client = await connect({ caller: PLAYER })
+    const send = async (write: number) => {
+      client.say({ type: 'score', score: write, write })
+      await advance(200)
+      return [client.take('saved'), await storedScore()]
+    }
+    await send(5)
+    await remove(USER)
+    expect(await send(5)).toEqual([[{ type: 'saved', write: 5 }], undefined])
+    expect(await send(6)).toEqual([[{ type: 'saved', write: 6 }], 6n])
+  })
+})

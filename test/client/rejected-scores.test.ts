@@ -1,0 +1,43 @@
+import { afterEach, beforeEach, expect, it } from '@jest/globals'
+import { mock } from 'node:test'
+import { connectedSession, FakeSocket, useFakeSockets } from './fake-socket.ts'
+
+useFakeSockets()
+beforeEach(() => mock.timers.enable({ apis: ['setTimeout', 'setInterval'] }))
+afterEach(() => mock.timers.reset())
+
+it('[CLIENT-14] reports a rejected score, does not resend it, and can save a later one', async () => {
+  const { session, socket } = connectedSession()
+  const scores = () => socket.sent.map(({ text }) => JSON.parse(text)).filter(({ type }) => type === 'score')
+  const errors: string[] = []
+  session.on('error', ({ code }) => errors.push(code))
+
+  session.score(999, { team: 'red' })
+  const saved = session.saved()
+  mock.timers.tick(500)
+  socket.receive({ type: 'error', code: 'forbidden', detail: 'Not allowed.', write: scores()[0].write })
+  await expect(saved).rejects.toMatchObject({
+    name: 'GamemeshError',
+    code: 'forbidden',
+    message: 'Not allowed.',
+  })
+  for (let tick = 0; tick < 20; tick++) {
+    mock.timers.tick(500)
+    socket.receive()
+  }
+  expect([errors, scores().length, FakeSocket.all.length]).toEqual([['forbidden'], 1, 1])
+
+  session.score(1)
+  mock.timers.tick(500)
+  socket.receive({ type: 'saved', write: scores()[1].write })
+  expect(await session.saved()).toBe(true)
+  session.disconnect()
+})
+
+it('[PLAYER-13] reports removed players', async () => {
+  const { session, socket } = connectedSession()
+  const removed = new Promise((resolve) => session.on('removed', resolve))
+  socket.receive({ type: 'players', players: [], removed: ['bob'] })
+  expect(await removed).toEqual({ id: 'bob' })
+  session.disconnect()
+})
