@@ -1,37 +1,40 @@
 import { silentLogger } from '../base/logger-port.ts'
-import { readEnvironment, getOrDefault } from '../platform/config/env.ts'
 import { text } from '../platform/config/parsers.ts'
-import { DEFAULT_DATA_DIR } from '../backend/config/variables.ts'
+import { loadServerConfig } from './find-cluster.ts'
 import { type Command, runCommand } from './flags.ts'
-import { EXIT_OK, EXIT_USAGE, reportProblems } from './terminal.ts'
+import { CommandError, EXIT_OK, EXIT_USAGE } from './terminal.ts'
 
 const BACKUP = {
   name: 'backup',
-  description: 'Copies the sessions of an embedded store to a new folder, while servers run.',
+  description: 'Copies an embedded store to a new folder. The servers can keep running.',
   args: 'FOLDER',
   flags: {
     dataDir: {
       placeholder: 'DIR',
       parse: text,
-      defaultDescription: 'DATA_DIR, or ./data',
-      description: 'where the sessions are kept',
+      defaultDescription: 'DATA_DIR, the folder that "npm start" is using, or ./data',
+      description: 'folder of the store to copy',
     },
   },
   notes:
-    'To restore a copy, start the servers with it as their DATA_DIR. Cassandra has tools of its own: docs/operations.md',
+    'To restore a backup, start the servers with it as their DATA_DIR. For Cassandra, see docs/operations.md.',
 } satisfies Command
 
 export function backup(argv: readonly string[]): Promise<number> {
   return runCommand(BACKUP, argv, async ({ flags, args: [folder = ''] }) => {
-    const { environment, invalidLines } = readEnvironment()
-    if (invalidLines.length > 0) {
-      reportProblems([], invalidLines)
-      return EXIT_USAGE
-    }
-    const dataDir = flags.dataDir ?? getOrDefault(environment, 'DATA_DIR', DEFAULT_DATA_DIR)
+    const dataDir = flags.dataDir ?? findDataDir()
     const { backUpDataFolder } = await import('../backend/storage/embedded/backup.ts')
     const bytes = await backUpDataFolder(dataDir, folder, silentLogger)
     process.stdout.write(`copied ${dataDir} to ${folder}: ${(bytes / 1e6).toFixed(2)} MB\n`)
     return EXIT_OK
   })
+}
+
+function findDataDir(): string {
+  const { storage } = loadServerConfig()
+  if (storage.kind === 'embedded') return storage.dataDir
+  throw new CommandError(
+    'this environment uses Cassandra, and this command copies only embedded stores; see docs/operations.md for Cassandra backups, or pass --data-dir',
+    EXIT_USAGE,
+  )
 }

@@ -6,17 +6,16 @@ import { withDeadline } from '../base/runtime-port.ts'
 import { parseAddress } from '../mesh/transport/addresses.ts'
 import { hasRunningServer } from '../backend/regions/region-health.ts'
 import type { RegistryContent, ServerLease } from '../backend/regions/server-registry.ts'
-import { readEnvironment } from '../platform/config/env.ts'
-import { cassandraOptions, tryLoadConfig, type ServerConfig } from '../backend/config/server-config.ts'
+import { cassandraOptions, type ServerConfig } from '../backend/config/server-config.ts'
 import { openStore, type OpenedStore } from '../backend/open-store.ts'
 import { UNKNOWN_REGION } from '../backend/sessions/session.ts'
 import { systemRuntime } from '../platform/system-runtime.ts'
 import { version } from '../platform/version.ts'
 import type { Finding } from '../backend/storage/cassandra/findings.ts'
+import { findCluster } from './find-cluster.ts'
 import { type Command, runCommand } from './flags.ts'
-import { EXIT_FAILED, EXIT_OK, EXIT_USAGE, reportProblems } from './terminal.ts'
+import { EXIT_FAILED, EXIT_OK, SHELL_COMMAND } from './terminal.ts'
 import { hasSessions } from './up/checks.ts'
-import { describedEnvironment } from './up/local-servers.ts'
 
 const DOCTOR = {
   name: 'doctor',
@@ -39,14 +38,8 @@ const NO_SERVER = failure('no server is running with this store', 'start one wit
 
 export function doctor(argv: readonly string[]): Promise<number> {
   return runCommand(DOCTOR, argv, async () => {
-    const { environment, invalidLines } = readEnvironment()
-    const loaded = tryLoadConfig(describedEnvironment(environment))
-    if (!loaded.ok || invalidLines.length > 0) {
-      reportProblems(loaded.ok ? [] : loaded.problems, invalidLines)
-      return EXIT_USAGE
-    }
     let status = EXIT_OK
-    for await (const { severity, message, remedy } of diagnose(loaded.config)) {
+    for await (const { severity, message, remedy } of diagnose(findCluster())) {
       if (severity === 'error') status = EXIT_FAILED
       process.stdout.write(`${severity.padEnd(LABEL_WIDTH)}${message}\n`)
       if (remedy !== undefined) process.stdout.write(`${' '.repeat(LABEL_WIDTH)}${remedy}\n`)
@@ -111,7 +104,7 @@ function findUnavailableRegions(
     .map((region) =>
       failure(
         `region ${region} is unavailable: none of its servers is running`,
-        `start a server for ${region}, or, if you removed the region on purpose, drain it with an operator token: POST /api/regions/${region}/drain`,
+        `start a server for ${region}, or, if you removed the region on purpose, drain it: ${SHELL_COMMAND} regions drain ${region}`,
       ),
     )
 }

@@ -9,30 +9,30 @@ import {
 } from '../platform/config/settings.ts'
 import { errorMessage } from '../base/errors.ts'
 import { quote } from '../platform/config/parsers.ts'
-import { EXIT_OK, EXIT_USAGE, SHELL_COMMAND, printNotice } from './terminal.ts'
+import { CommandError, EXIT_OK, EXIT_USAGE, SHELL_COMMAND, printNotice } from './terminal.ts'
 
 export { choice, count, share } from '../platform/config/settings.ts'
 
 export interface Flag extends Setting {
-  /** The commands that know the flag, where several share one table. Without it all of them do. */
+  /** When several commands share a flag table, the ones that accept this flag. Defaults to all of them. */
   readonly of?: readonly string[]
 }
 
 export type Flags = Readonly<Record<string, Flag>>
 
-/** Describes a command. Reading, help and messages follow from its table of flags. */
+/** Describes a command. Parsing, help and error messages are derived from its flags. */
 export interface Command<F extends Flags = Flags> {
-  /** What is typed behind `gamemesh`. */
+  /** The words that follow `gamemesh`. */
   readonly name: string
   readonly description: string
   readonly flags: F
-  /** The arguments that are no flags, as help shows them: `KEY [VALUE]` or `NAME …`. Without it there must be none. */
+  /** The positional arguments as shown in help, such as `KEY [VALUE]` or `NAME …`. Defaults to none. */
   readonly args?: string
-  /** What the arguments behind `--` are, if they are for another program. Otherwise they are ordinary words. */
+  /** Describes the arguments after `--` if they go to another program. Otherwise, they are positional. */
   readonly passthrough?: string
-  /** Stands below the flags in help. */
+  /** Shown below the flags in help. */
   readonly notes?: string
-  /** A flag that is given twice is a mistake. Otherwise the last one counts. */
+  /** Makes a repeated flag an error. By default, the last value wins. */
   readonly rejectsRepeats?: true
 }
 
@@ -42,12 +42,12 @@ export interface CommandLine<F extends Flags> {
   readonly passthrough: readonly string[]
 }
 
-/** The command line is wrong. The message has one line for each problem. */
+/** The command line is invalid. The message has one line for each problem. */
 export class UsageError extends Error {
   override readonly name = 'UsageError'
 }
 
-/** Parses what the user gave to a command. An error becomes a `UsageError`. */
+/** Parses user input. Any error becomes a `UsageError`. */
 export function parseInput<Input, Value>(parse: (input: Input) => Value, input: Input): Value {
   try {
     return parse(input)
@@ -56,7 +56,7 @@ export function parseInput<Input, Value>(parse: (input: Input) => Value, input: 
   }
 }
 
-/** Runs a command with its flags; gives the exit status. Shows help or what is wrong with the command line instead. */
+/** Parses the command line, runs the command and returns its exit status. Handles `--help` and usage errors. */
 export function runCommand<F extends Flags>(
   command: Command<F>,
   argv: readonly string[],
@@ -65,7 +65,7 @@ export function runCommand<F extends Flags>(
   return runWithHelp(command, argv, () => run(readCommandLine(command, argv)))
 }
 
-/** The same for a command that reads its arguments by itself. */
+/** Like `runCommand`, for a command that parses its own arguments. */
 export async function runWithHelp(
   command: Command,
   argv: readonly string[],
@@ -78,6 +78,11 @@ export async function runWithHelp(
   try {
     return await run()
   } catch (error) {
+    if (error instanceof CommandError) {
+      // An indented line continues the previous one.
+      for (const line of error.message.split(/\n(?! )/)) printNotice(line)
+      return error.status
+    }
     if (!(error instanceof UsageError)) throw error
     const hint = `"${SHELL_COMMAND} ${command.name} --help" lists the flags`
     for (const line of `${error.message}; ${hint}`.split('\n')) printNotice(line)
@@ -90,7 +95,7 @@ export function isHelpRequested(argv: readonly string[]): boolean {
   return argv.slice(0, end === -1 ? undefined : end).some((arg) => /^--?h(elp)?$/.test(arg))
 }
 
-/** Reads the arguments of a command. Throws a `UsageError` that names everything that is wrong. */
+/** Parses a command's arguments. Throws a `UsageError` that lists every problem. */
 export function readCommandLine<F extends Flags>(
   command: Command<F>,
   argv: readonly string[],
@@ -110,8 +115,8 @@ export interface FlagTexts extends RawSettingsResult {
 const FLAG = /^(?<dashes>--?)(?<written>[a-z][^=]*)(?:=(?<value>.*))?$/is
 
 /**
- * Splits arguments into the texts of flags and other words. A flag has one dash or two, as in Go, and its value stands
- * behind "=" or in the next word. Node's `parseArgs` would take `-seed` for four flags, and the value `-5` for one.
+ * Splits arguments into raw flag values and positional arguments. As in Go, a flag has one or two dashes, and its value
+ * follows "=" or is the next argument. Node's `parseArgs` would read `-seed` as four flags, and the value `-5` as a flag.
  */
 export function readFlagTexts(command: Command, argv: readonly string[]): FlagTexts {
   const rawSettings = new Map<string, RawSetting[]>()
@@ -130,7 +135,7 @@ export function readFlagTexts(command: Command, argv: readonly string[]): FlagTe
     const flag = setting && command.flags[setting]
     if (!setting || !flag) {
       problems.push({ source, message: unknownFlagMessage(command, written) })
-      // The next word is most likely the value of that flag, so it is not refused as well.
+      // The next argument is probably this flag's value, so skip it to avoid a second error.
       if (value === undefined) nextValue()
       continue
     }
@@ -149,13 +154,13 @@ export function readFlagTexts(command: Command, argv: readonly string[]): FlagTe
   }
 }
 
-/** The text of a flag without a value of its own. Like Go's flags it takes `=1`, `=t`, `=0` and `=f` too. */
+/** Normalizes a boolean flag's value. Like Go, it also accepts `=1`, `=t`, `=0` and `=f`. */
 function normalizeBoolean(value = 'true'): string {
   if (/^(1|t)$/i.test(value)) return 'true'
   return /^(0|f)$/i.test(value) ? 'false' : value
 }
 
-/** Counts the words that are no flags: those in brackets may be left out, and "…" stands for any number. */
+/** Checks the number of positional arguments. Brackets mark optional ones, and "…" allows any number. */
 function checkPositionals(
   { name, args: placeholder = '' }: Command,
   args: readonly string[],
@@ -166,28 +171,27 @@ function checkPositionals(
   const needed = forms.filter((part) => !part.startsWith('['))
   const isValidCount =
     args.length >= needed.length && (placeholder.includes('…') || args.length <= forms.length)
-  return isValidCount ? [] : [{ source: `"${name}"`, message: `takes ${placeholder}` }]
+  return isValidCount ? [] : [{ source: `"${name}"`, message: `expected ${placeholder}` }]
 }
 
-/** What is wrong with the use of a flag, whatever its value means. */
+/** Returns an error message if the flag is unsupported, has no value or is repeated. */
 function checkFlagUse(command: Command, flag: Flag, text: string, isRepeated: boolean): string | undefined {
   if (flag.of && !flag.of.includes(command.name))
-    return `not a flag of "${command.name}", but of ${flag.of.map((name) => `"${name}"`).join(', ')}`
-  if (text.trim() === '' && !flag.optional)
-    return `its value is missing: ${flag.placeholder ?? 'true or false'}`
-  return isRepeated && !flag.multiple && command.rejectsRepeats ? 'it is given twice' : undefined
+    return `not supported by "${command.name}", only by ${flag.of.map((name) => `"${name}"`).join(', ')}`
+  if (text.trim() === '' && !flag.optional) return `requires a value: ${flag.placeholder ?? 'true or false'}`
+  return isRepeated && !flag.multiple && command.rejectsRepeats ? 'can be used only once' : undefined
 }
 
 function unknownFlagMessage({ name, flags }: Command, written: string): string {
   const known = Object.keys(flags).filter((flag) => flags[flag]?.of?.includes(name) ?? true)
   const similar = closestMatch(toKebabCase(written), known.map(toKebabCase))
-  return `there is no such flag${similar === undefined ? '' : `; did you mean --${similar}?`}`
+  return `unknown flag${similar === undefined ? '' : `; did you mean --${similar}?`}`
 }
 
 const MAX_EDIT_DISTANCE = 2
 const MAX_NAME_LENGTH = 40
 
-/** The name that was probably meant: the one with the fewest letters to change, if these are few. */
+/** Returns the name with the smallest edit distance, if it is close enough to be a typo. */
 export function closestMatch(written: string, names: readonly string[]): string | undefined {
   if (written.length > MAX_NAME_LENGTH) return undefined
   const rated = names.map((name) => ({ name, edits: editDistance(written, name) }))
@@ -208,7 +212,7 @@ function editDistance(from: string, to: string): number {
   return row.at(-1) ?? 0
 }
 
-/** How a flag is written: `--data-dir` for `dataDir`. */
+/** Converts `dataDir` to `--data-dir`. */
 export function flagName(name: string): string {
   return `--${toKebabCase(name)}`
 }
@@ -217,7 +221,7 @@ function toKebabCase(name: string): string {
   return name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)
 }
 
-/** A text as a message shows it: on one line and not too long. */
+/** Keeps user input short and on one line, for use in a message. */
 function quoteIfNeeded(text: string): string {
   return /^[\x21-\x7e]{1,80}$/.test(text) ? text : quote(text)
 }
@@ -237,7 +241,7 @@ export function commandHelp(command: Command): string {
   )
 }
 
-/** One entry for each flag, or for each that the command `name` knows. */
+/** Formats the help for all flags, or for those that the command `name` accepts. */
 export function flagLines(flags: Flags, name?: string): string {
   return Object.entries(flags)
     .filter(([, { of }]) => name === undefined || !of || of.includes(name))

@@ -15,18 +15,20 @@ import {
 
 type RunCommand = (argv: readonly string[]) => number | Promise<number>
 
-/** Each command loads its own part alone: a test bench starts dozens of nodes at once, and a server needs no simulator. */
+/** Commands are imported lazily, so that each one starts quickly and loads only the code that it needs. */
 const COMMANDS: Readonly<Record<string, () => Promise<RunCommand>>> = {
   up: async () => (await import('./up/up.ts')).up,
-  // Started by `up` for the demonstration on its first page.
+  // `up` runs this command for the console's demo.
   'demo-players': async () => (await import('./up/demo-players.ts')).demoPlayers,
   serve: async () => (await import('./start.ts')).serve,
-  top: async () => (await import('./top.ts')).top,
+  sessions: async () => (await import('./api/sessions.ts')).sessions,
+  regions: async () => (await import('./api/regions.ts')).regions,
+  top: async () => (await import('./api/top.ts')).top,
   doctor: async () => (await import('./doctor.ts')).doctor,
   start: async () => (await import('./start.ts')).start,
   backup: async () => (await import('./backup.ts')).backup,
   rules: async () => (await import('./rules.ts')).rules,
-  secret: async () => (await import('./access.ts')).secret,
+  secret: async () => (await import('./secret.ts')).secret,
   token: async () => (await import('./token.ts')).token,
   gossiper: async () => (await import('./gossiper.ts')).gossiper,
   node: async () => (await import('./mesh/node.ts')).node,
@@ -45,35 +47,42 @@ async function loadCommand(name: string): Promise<RunCommand | undefined> {
 
 const HELP = `Gamemesh places players' game sessions in the best region and never loses one.
 
-Usage: gamemesh <command> [flags]        "gamemesh <command> --help" lists the flags of a command
+Usage: gamemesh <command> [flags]
 
-Commands:
-  up       run main, eu and us on this machine, with sessions in an embedded store
-  serve    run the one server that the environment (or .env) describes
-  start    "serve" if IS_MAIN, REGION, MAIN_SERVER_URL or CASSANDRA_HOSTS is set, else "up"
-  top      show the cluster in the terminal, as the first page of a server does
-  doctor   check the configuration, the store, regions and servers
-  rules    show by which policy and time limit the store keeps sessions, or change them
-  backup   copy the sessions of an embedded store to a folder, while servers run
-  token    issue, list and revoke tokens for game servers and operators
-  secret   renew the secret by which servers and operators prove themselves
+Run servers:
+  up         run main, eu and us on this machine with an embedded store
+  serve      run one server, configured by the environment or .env
+  start      same as "serve" if IS_MAIN, REGION, MAIN_SERVER_URL or CASSANDRA_HOSTS is set, otherwise "up"
 
-  gossiper  share players' scores between nodes by gossip, over HTTP
+Manage a cluster:
+  sessions   list, show and end sessions
+  regions    list, drain and undrain regions
+  top        show a live overview of the cluster
+  doctor     check the configuration, the store, the regions and the servers
+  token      issue, list and revoke tokens for game servers and operators
+  secret     renew the cluster secret
+  rules      show or change the stored session policy and TTL
+  backup     copy an embedded store while the servers run
 
-  node     be a node of the mesh
-  members  of a running node, and status, get, set, delete, keys, watch, broadcast, events, query, rtt, stats,
-           meta, leave; "members --help" explains them
+  These commands use the store that the environment or .env specifies. If there is none, they use the cluster
+  that "npm start" is running in this directory.
 
-  sim      simulate gossip among any number of nodes, the real engine on a virtual network, or the whole
-           backend with faults
+Gossip:
+  gossiper   share player scores between nodes over HTTP
+  node       run a mesh node
+  members    list the members that a running node knows; "members --help" also describes status, get, set,
+             delete, keys, watch, broadcast, events, query, rtt, stats, meta and leave
 
-  maelstrom  be a node that speaks the Maelstrom protocol on stdin and stdout
-  glomers    test nodes that speak it, ours or others
+Simulate and test:
+  sim        simulate gossip, the mesh engine or the whole backend under faults
+  maelstrom  run a node that speaks the Maelstrom protocol on stdin and stdout
+  glomers    test any Maelstrom node against the Gossip Glomers challenges
 
-  -h, --help        show this text
-  -v, --version     show the version
+Flags:
+  -h, --help      show this help; "gamemesh <command> --help" shows a command's flags
+  -v, --version   show the version
 
-All variables: docs/configuration.md
+Environment variables are described in docs/configuration.md.
 `
 
 async function run([name = '', ...argv]: readonly string[]): Promise<number> {
@@ -88,13 +97,13 @@ async function run([name = '', ...argv]: readonly string[]): Promise<number> {
   const command = await loadCommand(name)
   if (command) return command(argv)
   const similar = closestMatch(name, [...Object.keys(COMMANDS), ...Object.keys(CONTROL_COMMANDS)])
-  const problem = name === '' ? 'a command is missing' : `unknown command: ${name}`
+  const problem = name === '' ? 'no command was given' : `unknown command: ${name}`
   const hint = similar === undefined ? '' : `; did you mean "${similar}"?`
   printNotice(`${problem}${hint}; "${SHELL_COMMAND} --help" lists the commands`)
   return EXIT_USAGE
 }
 
-/** Everything is closed before this. It ends a process that a forgotten handle would keep alive. */
+/** Forces an exit if a leaked handle keeps the process alive after the command has finished. */
 const FORCE_EXIT_MS = 3000
 
 stopWithParent()

@@ -5,18 +5,19 @@ import { SECRET_VARIABLES, variableGroups } from '../backend/config/variables.ts
 import { cassandraOptions, type ServerConfig } from '../backend/config/server-config.ts'
 import { describeRules, sameRules, type SessionRules } from '../backend/sessions/session.ts'
 import { isProtected, setProtected } from '../backend/regions/cluster-secret.ts'
-import { useClusterValues, withServerConfig } from './access.ts'
+import { useClusterValues, withServerConfig } from './find-cluster.ts'
 import { choice, type Command, runCommand, UsageError } from './flags.ts'
 import { SHELL_COMMAND, shellQuote, printNotice } from './terminal.ts'
 
 const RULES = {
   name: 'rules',
-  description: 'Shows by which policy and time limit the store keeps sessions.',
+  description:
+    'Shows or changes the rules that are stored with the data, such as the session policy and TTL.',
   flags: {
-    apply: { description: 'change them to ACTIVE_SESSION_POLICY and SESSION_TTL_SECONDS' },
-    open: { description: 'open a protected cluster: callers need no token any more' },
+    apply: { description: 'store the values of ACTIVE_SESSION_POLICY and SESSION_TTL_SECONDS' },
+    open: { description: 'turn off authentication, so that servers can start without PLAYER_KEY' },
     regionTable: {
-      ...choice('in Cassandra, fill sessions_by_region_and_user for your own queries', ['on', 'off']),
+      ...choice('maintain sessions_by_region_and_user for your own Cassandra queries', ['on', 'off']),
       placeholder: 'on|off',
     },
   },
@@ -35,7 +36,7 @@ export function rules(argv: readonly string[]): Promise<number> {
         ...reportLines(stored, config.rules, apply),
         needsToken
           ? 'the cluster is protected: callers need a token'
-          : 'the cluster is open: everyone who reaches a server can start and end sessions',
+          : 'the cluster is open: anyone who can reach a server can start and end sessions',
       ]
       if (stored.regionTable !== undefined)
         lines.push(`servers ${stored.regionTable ? '' : 'do not '}write sessions_by_region_and_user`)
@@ -70,19 +71,21 @@ async function changeRegionTable(config: ServerConfig, change: 'on' | 'off') {
 }
 
 function reportLines({ before, now }: StoredRules, requested: SessionRules, apply: boolean): string[] {
-  const lines = [`the store keeps sessions by ${describeRules(now)}`]
+  const lines = [`stored rules: ${describeRules(now)}`]
   if (apply && before && !sameRules(before, now)) {
-    lines.push(`it kept them by ${describeRules(before)}; servers that still run by that must be restarted`)
+    lines.push(
+      `previous rules: ${describeRules(before)}; servers that use them reject new sessions until you restart them with the new rules`,
+    )
   }
   if (!sameRules(now, requested)) {
     lines.push(
-      `this environment says ${describeRules(requested)}: stop all servers of the store, run this again with --apply, start them`,
+      `this environment has ${describeRules(requested)}; to store these rules, run this again with --apply and restart all servers with them`,
     )
   }
   return lines
 }
 
-/** The shell command that changes the rules of the store or opens its cluster, with the variables that it needs but without secrets. */
+/** Builds the shell command that changes the stored rules or turns off authentication. It omits secret variables. */
 export function rulesCommand(
   environment: Environment,
   config: ServerConfig,

@@ -6,10 +6,25 @@ import type { SettingProblem } from '../platform/config/settings.ts'
 
 export const EXIT_OK = 0
 export const EXIT_FAILED = 1
-/** The command line or the configuration is wrong: starting again cannot help. */
+/** The command line or the configuration is invalid, so retrying cannot help. */
 export const EXIT_USAGE = 2
+/** The session or region does not exist. */
+export const EXIT_NOT_FOUND = 3
+/** The token is missing, invalid or not allowed to do this. */
+export const EXIT_UNAUTHORIZED = 4
 
-/** The program behind the launcher; in the built package it ends in `.js`, as this file does. */
+/** An expected failure. The command prints the message and exits with `status`. */
+export class CommandError extends Error {
+  override readonly name: string = 'CommandError'
+  readonly status: number
+
+  constructor(message: string, status = EXIT_FAILED) {
+    super(message)
+    this.status = status
+  }
+}
+
+/** The CLI's entry point. It has the same extension as this file, which is `.js` in the built package. */
 export const ENTRY = join(import.meta.dirname, `main${import.meta.url.slice(-3)}`)
 const LAUNCHER = join(import.meta.dirname, '../../bin/gamemesh.js')
 const IN_PROJECT = './bin/gamemesh.js'
@@ -23,25 +38,34 @@ function findShellCommand(): string {
   return resolve(IN_PROJECT) === LAUNCHER ? IN_PROJECT : LAUNCHER
 }
 
-/** Quotes a word where a shell would change it. */
+/** Quotes an argument if it contains shell metacharacters. */
 export function shellQuote(text: string): string {
   return /^[\w./:,=@%+-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`
 }
 
-/** Writes a line for the user to standard error. What the user asked for goes to standard output instead. */
+/** Prints a status or error message to standard error. Results go to standard output instead. */
 export function printNotice(line: string): void {
   process.stderr.write(`gamemesh: ${line}\n`)
 }
 
+export function describeProblems(
+  problems: readonly SettingProblem[],
+  invalidLines: readonly number[],
+): string[] {
+  return [
+    // Omit the line's content, because it may be part of a password.
+    ...invalidLines.map((line) => `${ENV_FILE}: line ${line} is not NAME=value`),
+    ...problems.map(({ source, message }) => `${source}: ${message}`),
+  ]
+}
+
 export function reportProblems(problems: readonly SettingProblem[], invalidLines: readonly number[]): void {
-  // The line itself is not shown: it may be a piece of a password.
-  for (const line of invalidLines) printNotice(`${ENV_FILE}: line ${line} is not NAME=value`)
-  for (const { source, message } of problems) printNotice(`${source}: ${message}`)
+  for (const line of describeProblems(problems, invalidLines)) printNotice(line)
 }
 
 /**
- * Keeps the process alive when its output cannot be written: a server continues without it, and a command ends when its work
- * is done. A stream of lines watches for this itself, because it has no other end.
+ * Keeps the process alive when its output cannot be written, so that servers keep serving and commands finish their
+ * work. Commands that stream forever must detect this themselves.
  */
 export function handleOutputErrors(): void {
   let isReported = false
@@ -61,9 +85,9 @@ export function printServerLine(name: string, level: 'warn' | 'error', text: str
   process.stderr.write(styleText(COLORS[level], `[${name}] ${text}`, { stream: process.stderr }) + '\n')
 }
 
-/** Shows control characters as JSON does: a text from the mesh could move the cursor, or fake another name. */
+/** Escapes control and bidirectional characters as in JSON, so that untrusted text cannot move the cursor or spoof a name. */
 export function printable(text: string): string {
-  // oxlint-disable-next-line no-control-regex -- they are what is looked for
+  // oxlint-disable-next-line no-control-regex -- matching them is the purpose
   return text.replace(/[\u0000-\u001f\u007f-\u009f\u200e\u200f\u2028-\u202e\u2066-\u2069]/g, (found) => {
     const code = found.charCodeAt(0).toString(16).padStart(4, '0')
     return `\\u${code}`

@@ -14,7 +14,7 @@ import { generateSecret } from '../backend/open-access.ts'
 import { ClusterSecret, type ClusterValues } from '../backend/regions/cluster-secret.ts'
 import { duration, oneOf, type Parser, quote } from '../platform/config/parsers.ts'
 import { systemRuntime } from '../platform/system-runtime.ts'
-import { useClusterValues, withServerConfig } from './access.ts'
+import { loadServerConfig, useClusterValues, withServerConfig } from './find-cluster.ts'
 import {
   closestMatch,
   type Command,
@@ -25,7 +25,7 @@ import {
   UsageError,
 } from './flags.ts'
 import { formatTable } from './table.ts'
-import { printNotice } from './terminal.ts'
+import { EXIT_OK, printNotice } from './terminal.ts'
 
 const MAX_LIFETIME_DAYS = 3_650
 
@@ -91,7 +91,10 @@ export function token(argv: readonly string[]): Promise<number> {
     checkCombination(line)
     const { role = 'operator', expires, read, list, json, revoke, player, region } = line.flags
     const [name = ''] = line.args
-    if (player) return withServerConfig(async (config) => playerToken(name, config))
+    if (player) {
+      process.stdout.write(`${playerToken(name, loadServerConfig())}\n`)
+      return EXIT_OK
+    }
     if (region !== undefined)
       return withValues(async (values) =>
         RegionToken.of(new ClusterCredentials(await readSecret(values)), region),

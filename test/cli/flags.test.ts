@@ -66,28 +66,28 @@ describe('flags', () => {
     const argv = ['--to', 'a', '--to=b', '--hops=1', '--hops=2']
     expect(read(...argv).flags).toMatchObject({ to: ['a', 'b'], hops: 2 })
     expect(() => readCommandLine({ ...COMMAND, rejectsRepeats: true }, argv)).toThrow(
-      /^--hops: it is given twice$/,
+      /^--hops: can be used only once$/,
     )
   })
 
   it.each([
-    [['--hopps=1'], '--hopps: there is no such flag; did you mean --hops?'],
-    [['--colour', 'red'], '--colour: there is no such flag'],
-    [['--node-addr'], '--node-addr: its value is missing: HOST:PORT'],
-    [['--node-addr', '--json'], '--node-addr: its value is missing: HOST:PORT'],
-    [['--node-addr='], '--node-addr: its value is missing: HOST:PORT'],
+    [['--hopps=1'], '--hopps: unknown flag; did you mean --hops?'],
+    [['--colour', 'red'], '--colour: unknown flag'],
+    [['--node-addr'], '--node-addr: requires a value: HOST:PORT'],
+    [['--node-addr', '--json'], '--node-addr: requires a value: HOST:PORT'],
+    [['--node-addr='], '--node-addr: requires a value: HOST:PORT'],
     [['--hops=10'], '--hops: "10" is not a whole number from 1 to 9'],
     [['--json=maybe'], '--json: "maybe" is neither true nor false'],
-    [['--rounds'], '--rounds: not a flag of "send", but of "watch", "events"'],
-    [['--hops=x', '-nodeAddr'], '-nodeAddr: its value is missing: HOST:PORT\n--hops: "x" is not a'],
+    [['--rounds'], '--rounds: not supported by "send", only by "watch", "events"'],
+    [['--hops=x', '-nodeAddr'], '-nodeAddr: requires a value: HOST:PORT\n--hops: "x" is not a'],
   ])('[NODE-5] %j is refused by name', (argv, message) => {
     expect(() => read(...argv)).toThrow(message)
   })
 
   it.each([
-    ['KEY VALUE', ['k'], '"send": takes KEY VALUE'],
-    ['KEY [VALUE]', ['a', 'b', 'c'], '"send": takes KEY [VALUE]'],
-    ['KEY …', [], '"send": takes KEY …'],
+    ['KEY VALUE', ['k'], '"send": expected KEY VALUE'],
+    ['KEY [VALUE]', ['a', 'b', 'c'], '"send": expected KEY [VALUE]'],
+    ['KEY …', [], '"send": expected KEY …'],
   ])('[CLI-1] a command that takes %s refuses %j', (args, argv, message) => {
     expect(() => readCommandLine({ ...COMMAND, args }, argv)).toThrow(message)
     expect(readCommandLine({ ...COMMAND, args }, ['a', 'b']).args).toEqual(['a', 'b'])
@@ -124,10 +124,10 @@ describe('gamemesh up', () => {
 
   it.each([
     ['now', 'unexpected argument: now'],
-    ['--prot 1', '--prot: there is no such flag; did you mean --port?'],
+    ['--prot 1', '--prot: unknown flag; did you mean --port?'],
     ['--port 65534', 'from 1 to 65533'],
     ['--port http', 'from 1 to 65533'],
-    ['--data-dir=', '--data-dir: its value is missing'],
+    ['--data-dir=', '--data-dir: requires a value'],
   ])('[CLI-1] "%s" is refused: %s', (line, message) => {
     expect(() => readCommandLine(UP, line.split(' '))).toThrow(message)
   })

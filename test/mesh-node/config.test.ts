@@ -89,8 +89,8 @@ describe('the flags of a node', () => {
     expect(
       problems('-mode=boss -name -nodeAddr=8081 --colour red -routes=a:0 -fanout=none stray'.split(' ')),
     ).toEqual([
-      '-name: its value is missing: NAME',
-      '--colour: there is no such flag',
+      '-name: requires a value: NAME',
+      '--colour: unknown flag',
       'unexpected argument: stray',
       '-nodeAddr: "8081" is no address; write host:port, or [host]:port for IPv6',
       '-mode: "boss" is not one of seed, node',

@@ -18,12 +18,12 @@ const ALLOWED_IMPORTERS: Readonly<Record<string, RegExp>> = {
   '@opentelemetry/resources': /^src\/backend\/telemetry\/tracing\.ts$/,
   '@opentelemetry/sdk-node': /^src\/backend\/telemetry\/tracing\.ts$/,
   '@opentelemetry/sdk-trace': /^src\/backend\/telemetry\/tracing\.ts$/,
-  undici: /^src\/backend\/forwarding\/undici-region-client\.ts$/,
+  undici: /^src\/(backend\/forwarding\/undici-region-client|cli\/api\/http)\.ts$/,
   pino: /^src\/platform\/log\.ts$/,
   'prom-client': /\/metrics(-registry)?\.ts$/,
   ws: /^src\/backend\/live\/web-sockets\.ts$/,
   uuid: /^src\/(backend\/(sessions|players)|platform|lab\/simulator)\//,
-  zod: /^src\/(platform\/http\/|backend\/(api|auth|console|live)\/|mesh-node\/|lab\/simulator\/placement\/scenario\.ts$)/,
+  zod: /^src\/(platform\/http\/|backend\/(api|auth|console|live)\/|mesh-node\/|cli\/api\/|lab\/simulator\/placement\/scenario\.ts$)/,
   'zod-openapi': /^src\/(platform\/http|backend\/api)\//,
 }
 

@@ -45,7 +45,7 @@ export interface AppDeps {
   readonly scoreWriters: ScoreWriters
   readonly feeds: Pick<LiveFeeds, 'admit'>
   readonly consoleFeeds: Pick<ConsoleFeeds, 'admit'>
-  readonly regionNames: Pick<RegionNames, 'assertKnown'>
+  readonly regionNames: Pick<RegionNames, 'assertKnown' | 'list'>
   /** All regional servers that this server knows. */
   readonly gameRegions: Pick<RegionDirectory, 'list'>
   /** The fields of `GET /game/regions` that describe this server. */

@@ -16,6 +16,7 @@ import {
   drainResponse,
   regionList,
   regionParams,
+  regionStatusList,
   registerResponse,
   registerRequest,
   serverList,
@@ -189,6 +190,19 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
       204: { description: 'The store holds no data about the user.' },
       400: BODY_ERRORS[400],
       503: retryableResponse('The erasure is incomplete. Repeat the request to continue it.'),
+    },
+  },
+  {
+    method: 'get',
+    path: '/api/regions/status',
+    roles: ['region', 'operator'],
+    operationId: 'listRegionStatuses',
+    summary: 'List the status of every region',
+    description: 'Includes regions that have no running server.',
+    tags: ['regions'],
+    responses: {
+      200: jsonResponse('One entry for each region, sorted by name.', regionStatusList),
+      503: UNAVAILABLE,
     },
   },
   {

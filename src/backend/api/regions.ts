@@ -13,10 +13,10 @@ import type { AppDeps } from './deps.ts'
 import type { Middleware } from './middleware.ts'
 import { type DrainResponse, regionParams, registerRequest } from './schemas/region.ts'
 import { validate } from './validate.ts'
-import { gameRegionsView, regionView, registrationView } from './views.ts'
+import { gameRegionsView, regionStatusView, regionView, registrationView } from './views.ts'
 
 /**
- * Routes that list the regions for game clients. The main server also has routes to register and drain
+ * Routes that list the regions for game clients and operators. The main server also has routes to register and drain
  * regions.
  */
 export function regionsRouter(deps: AppDeps, { allow, json, shedLoad }: Middleware): Router {
@@ -30,6 +30,28 @@ export function regionsRouter(deps: AppDeps, { allow, json, shedLoad }: Middlewa
       logQuietly,
       (_req, res) => void res.json({ ...gameRegionsView(gameRegions.list()), ...deps.routingHints }),
     )
+    .all(methodNotAllowed)
+
+  router
+    .route('/api/regions/status')
+    .get(allow('region', 'operator'), shedLoad, async (_req, res) => {
+      const { context } = res.locals
+      const knownRegions = await regionNames.list(context.deadline)
+      const runningServers = [
+        ...gameRegions.list().filter(({ liveness }) => liveness === 'available'),
+        ...servers
+          .members()
+          .flatMap(({ status, metadata }) =>
+            status === 'alive' && metadata?.role === 'main' ? metadata : [],
+          ),
+      ]
+      const serversByRegion = Map.groupBy(runningServers, ({ region }) => region)
+      const statuses = knownRegions.map(async (known) => {
+        const active = known.mayHaveSessions ? await sessions.countActive(known.region, context) : 0
+        return regionStatusView(known, serversByRegion.get(known.region) ?? [], active)
+      })
+      res.json({ regions: await Promise.all(statuses) })
+    })
     .all(methodNotAllowed)
 
   if (!regions) return router

@@ -1,11 +1,12 @@
 import type { MeshMember } from '../regions/mesh-port.ts'
 import type { Explanation } from '../regions/placement/placer.ts'
-import type { RegionInstance } from '../regions/region.ts'
+import type { KnownRegion } from '../regions/region-names.ts'
+import type { RegionInstance, RegionRegistration } from '../regions/region.ts'
 import type { KeepAliveResult, SessionPage } from '../sessions/ports.ts'
 import type { EndedSession, Move, Session } from '../sessions/session.ts'
 import type { ExplanationView } from './schemas/placement.ts'
 import type { GameRegionsView } from './schemas/player.ts'
-import type { RegionView, RegisterResponse, ServerView } from './schemas/region.ts'
+import type { RegionStatusView, RegionView, RegisterResponse, ServerView } from './schemas/region.ts'
 import { encodeCursor } from './schemas/session-list.ts'
 import type {
   ExitResponse,
@@ -93,6 +94,23 @@ export function regionView(server: RegionInstance, activeSessions: number | unde
     ...(server.capacity !== undefined && { capacity: server.capacity }),
     ...(activeSessions !== undefined && { active_sessions: activeSessions }),
     ...(server.location && { location: server.location }),
+  }
+}
+
+export function regionStatusView(
+  { region, isDrained }: KnownRegion,
+  runningServers: readonly RegionRegistration[],
+  activeSessions: number,
+): RegionStatusView {
+  const isDraining = isDrained || runningServers.every(({ draining }) => draining)
+  const capacity = runningServers.reduce((sum, server) => sum + (server.capacity ?? Infinity), 0)
+  return {
+    region,
+    status: runningServers.length === 0 ? 'unavailable' : isDraining ? 'draining' : 'available',
+    drained: isDrained,
+    servers: runningServers.length,
+    active_sessions: activeSessions,
+    ...(runningServers.length > 0 && capacity !== Infinity && { capacity }),
   }
 }
 

@@ -5,6 +5,13 @@ import { RegionNotFoundError } from './errors.ts'
 import type { KnownServers } from './known-servers.ts'
 import type { ServerRegistry } from './server-registry.ts'
 
+export interface KnownRegion {
+  readonly region: string
+  readonly isDrained: boolean
+  /** If false, the region has no active sessions, so there is no need to count them. */
+  readonly mayHaveSessions: boolean
+}
+
 interface RegionNamesDeps {
   readonly localRegion: string
   readonly servers: Pick<KnownServers, 'list'>
@@ -28,14 +35,13 @@ export class RegionNames {
    * the store, because this server may not have seen a new region yet.
    */
   async assertKnown(region: string, deadline: Deadline): Promise<void> {
-    const { localRegion, servers } = this.#deps
-    const inMemory = [localRegion, ...servers.list().map((server) => server.region)]
-    if (inMemory.includes(region)) return
-    const knownRegions = new Set([...inMemory, ...(await this.#readStored(deadline))])
-    if (!knownRegions.has(region)) throw new RegionNotFoundError(region, [...knownRegions].sort())
+    if (this.#namesInMemory().includes(region)) return
+    const knownRegions = (await this.list(deadline)).map((known) => known.region)
+    if (!knownRegions.includes(region)) throw new RegionNotFoundError(region, knownRegions)
   }
 
-  async #readStored(deadline: Deadline): Promise<string[]> {
+  /** Lists all known regions, sorted by name. */
+  async list(deadline: Deadline): Promise<KnownRegion[]> {
     const { registry, store } = this.#deps
     const content = registry.read().catch((cause: unknown) => {
       throw new StoreUnavailableError('the server registry could not be read', { cause })
@@ -44,11 +50,22 @@ export class RegionNames {
       within(deadline, 'reading the server registry', content),
       store.activeRegions(deadline),
     ])
-    return [
+    const names = new Set([
+      ...this.#namesInMemory(),
       ...servers.map(({ metadata }) => metadata.region),
       ...drainedRegions,
       ...authenticatedRegions,
       ...regionsWithSessions,
-    ]
+    ])
+    return [...names].sort().map((region) => ({
+      region,
+      isDrained: drainedRegions.includes(region),
+      mayHaveSessions: regionsWithSessions.includes(region),
+    }))
+  }
+
+  #namesInMemory(): string[] {
+    const { localRegion, servers } = this.#deps
+    return [localRegion, ...servers.list().map((server) => server.region)]
   }
 }

@@ -215,7 +215,7 @@ function rejectOtherLevelFlags(level: SimLevel, argv: readonly string[]): void {
     const owners = SIM_LEVELS.filter((one) => written && findSetting(LEVELS[one].flags, written))
     if (written === undefined || owners.length === 0 || owners.includes(level)) continue
     const names = owners.map((one) => `"sim ${one}"`).join(', ')
-    throw new UsageError(`${flagName(written)}: not a flag of "sim ${level}", but of ${names}`)
+    throw new UsageError(`${flagName(written)}: not supported by "sim ${level}", only by ${names}`)
   }
 }
 

@@ -31,7 +31,7 @@ export async function findPortProblem(
   const other = rejections.find(({ code }) => code !== undefined)
   if (other?.code === undefined) return undefined
   if (HOST_REJECTIONS.has(other.code))
-    return { at: 'host', reason: `HOST=${host} is no address of this machine (${other.code})` }
+    return { at: 'host', reason: `HOST=${host} is not an address of this machine (${other.code})` }
   return { at: 'port', reason: `port ${other.port} on ${host} cannot be used (${other.code})` }
 }
 
@@ -84,7 +84,7 @@ export function findForeignFiles(folder: string): string | undefined {
     ...foreign.slice(0, MAX_LISTED_NAMES),
     ...(foreign.length > MAX_LISTED_NAMES ? ['…'] : []),
   ].join(', ')
-  return `the data folder ${folder} holds other things (${formatted}) and no sessions: choose an empty or a new one with --data-dir`
+  return `the data folder ${folder} contains other files (${formatted}) but no store: choose an empty or new folder with --data-dir`
 }
 
 /** None if the folder cannot be read or does not exist. Creating it will report what is wrong. */
@@ -96,15 +96,20 @@ function listFolder(folder: string): string[] {
   }
 }
 
-/** Read by the local servers too: it is the default of REQUEST_TIMEOUT_SECONDS. */
+/** The local servers use this variable too, as the default for REQUEST_TIMEOUT_SECONDS. */
 const USED_CASSANDRA_VARIABLE = 'CASSANDRA_TIMEOUT_SECONDS'
 
-/** A warning if variables of Cassandra are set, because the local servers do not use them. */
+/** Returns the variables that are set and apply only to Cassandra. */
+export function cassandraVariables(environment: Environment): string[] {
+  return Object.keys(environment)
+    .filter((name) => name.startsWith('CASSANDRA_') && name !== USED_CASSANDRA_VARIABLE)
+    .filter((name) => isSet(environment, name))
+    .toSorted()
+}
+
+/** Returns a warning if Cassandra variables are set, because the local servers ignore them. */
 export function unusedVariables(environment: Environment): string | undefined {
-  const names = Object.keys(environment).filter(
-    (name) => name.startsWith('CASSANDRA_') && name !== USED_CASSANDRA_VARIABLE,
-  )
-  const set = names.filter((name) => isSet(environment, name)).toSorted()
+  const set = cassandraVariables(environment)
   if (isSet(environment, 'STORAGE') && !isEmbedded(environment['STORAGE'])) set.unshift('STORAGE')
   if (set.length === 0) return undefined
   const [verb, pronoun] = set.length === 1 ? ['is', 'it'] : ['are', 'them']

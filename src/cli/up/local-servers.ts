@@ -93,12 +93,6 @@ export function oneServerVariables(environment: Environment): string[] {
   return SINGLE_SERVER_VARIABLES.filter((name) => isSet(environment, name))
 }
 
-/** The environment of the server that `gamemesh start` would run here, or of the main one of several. */
-export function describedEnvironment(environment: Environment): Environment {
-  if (oneServerVariables(environment).length > 0 || isSet(environment, 'STORAGE')) return environment
-  return localServers(environment, {}).servers[0]?.environment ?? environment
-}
-
 const parseFirstPort = wholeNumber(1, HIGHEST_FIRST_PORT)
 
 /** What is wrong with PORT, if the first port comes from there. It cannot be 0, because the ports are neighbours. */
@@ -108,7 +102,7 @@ export function portProblems(environment: Environment, { port }: LocalServerOpti
     parseFirstPort(getOrDefault(environment, 'PORT', ''))
     return []
   } catch (error) {
-    const three = 'main gets it; eu and us get the two ports after it'
+    const three = 'main uses this port; eu and us use the next two'
     return [{ source: 'PORT', message: `${errorMessage(error)} (${three})` }]
   }
 }

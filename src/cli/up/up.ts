@@ -13,6 +13,7 @@ import {
   portProblems,
   attributeToHost,
 } from './local-servers.ts'
+import { announceCluster } from './running-cluster.ts'
 import { openLogs, type Script, superviseServers } from './supervisor.ts'
 import {
   ENTRY,
@@ -34,13 +35,13 @@ export const UP = {
       placeholder: 'PORT',
       parse: wholeNumber(1, HIGHEST_FIRST_PORT),
       defaultDescription: 'PORT, or 8080',
-      description: 'port of main; eu and us get the two after it',
+      description: 'port for main; eu and us use the next two ports',
     },
     dataDir: {
       placeholder: 'DIR',
       parse: text,
       defaultDescription: 'DATA_DIR, or ./data',
-      description: 'where sessions and logs are kept',
+      description: 'folder for the store and the logs',
     },
   },
 } satisfies Command
@@ -49,14 +50,14 @@ export function up(argv: readonly string[]): Promise<number> {
   return runCommand(UP, argv, ({ flags }) => runLocalServers(readEnvironment(), flags, `${SHELL_COMMAND} up`))
 }
 
-/** Runs the three servers until Ctrl-C. `command` is how the user would call this again. */
+/** Runs the three servers until Ctrl-C. Error messages use `command` to suggest another invocation. */
 export async function runLocalServers(
   { environment, invalidLines }: LoadedEnvironment,
   options: LocalServerOptions,
   command: string,
 ): Promise<number> {
   const badPort = portProblems(environment, options)
-  // With the default port instead of a bad one, so that what else is wrong is listed too.
+  // Replace an invalid port with the default, so that the other problems are reported too.
   const local = localServers(badPort.length > 0 ? { ...environment, PORT: '' } : environment, options)
   const loaded = local.servers.map((server) => tryLoadConfig(server.environment))
   const invalid = loaded.find((result) => !result.ok)
@@ -74,9 +75,14 @@ export async function runLocalServers(
   if (unused !== undefined) printNotice(unused)
   const stopTimeoutsMs = loaded.map((result) => (result.ok ? result.config.shutdownTimeoutMs : 0))
   const startedAtMs = performance.now()
-  return superviseServers(local, Math.max(...stopTimeoutsMs), SERVE, () =>
-    process.stdout.write(formatBanner(local, performance.now() - startedAtMs)),
-  )
+  const withdraw = announceCluster(local.servers[0]?.environment ?? {})
+  try {
+    return await superviseServers(local, Math.max(...stopTimeoutsMs), SERVE, () =>
+      process.stdout.write(formatBanner(local, performance.now() - startedAtMs)),
+    )
+  } finally {
+    withdraw()
+  }
 }
 
 async function checkPorts({ host, servers }: LocalServers, command: string): Promise<string | undefined> {
@@ -87,7 +93,7 @@ async function checkPorts({ host, servers }: LocalServers, command: string): Pro
   if (!problem) return undefined
   const other = servers.some(({ port }) => port >= 9080 && port <= 9082) ? 10_080 : 9080
   return problem.at === 'host'
-    ? `${problem.reason}: set HOST to an address that it has, or leave HOST out for 127.0.0.1`
+    ? `${problem.reason}: set HOST to one of its addresses, or unset HOST to use 127.0.0.1`
     : `${problem.reason}, or choose three other ports, e.g. ${other} to ${other + 2}: ${command} --port ${other}`
 }
 
@@ -106,12 +112,13 @@ export function formatBanner({ servers, dataDir, logFolder }: LocalServers, elap
   const [main, ...regions] = servers
   const url = withLocalhost(main?.url ?? '')
   const needsToken = isSet(main?.environment ?? {}, 'PLAYER_KEY')
-  const makeToken = `STORAGE=embedded DATA_DIR=${shellQuote(dataDir)} ${shellQuote(SHELL_COMMAND)} token me`
+  const gamemesh = shellQuote(SHELL_COMMAND)
+  const makeToken = `STORAGE=embedded DATA_DIR=${shellQuote(dataDir)} ${gamemesh} token me`
   const token = needsToken ? ` -H "Authorization: Bearer $(${makeToken})"` : ''
   return `
 Gamemesh ${version()} is ready (${(elapsedMs / 1000).toFixed(1)} s)
 
-  Open     ${url}      let players in, then kill a region
+  Open     ${url}      add players, then kill a region
 
   Regions  ${regions.map(({ name, port }) => `${name} :${port}`).join(', ')}
   API      ${url}/docs
@@ -121,8 +128,9 @@ Gamemesh ${version()} is ready (${(elapsedMs / 1000).toFixed(1)} s)
 Without a browser:
 
   curl -X POST ${url}/game/start -H 'Content-Type: application/json'${token} -d '{"user_id":"alice","region":"eu"}'
+  ${gamemesh} sessions list
 
-Ctrl-C stops; what was answered is kept.
+Ctrl-C stops the servers. Your data is kept.
 `
 }
 

@@ -8,6 +8,7 @@ import { createApp } from '../../../src/backend/app.ts'
 import { Access } from '../../../src/backend/auth/access.ts'
 import { PlayerRateLimiter } from '../../../src/backend/auth/player-rate-limiter.ts'
 import type { DispatchResult } from '../../../src/backend/regions/start-dispatcher.ts'
+import type { KnownRegion } from '../../../src/backend/regions/region-names.ts'
 import type { MeshMember } from '../../../src/backend/regions/mesh-port.ts'
 import type { PlacedStartRequest } from '../../../src/backend/regions/ports.ts'
 import type { RegionInstance, RegionRegistration } from '../../../src/backend/regions/region.ts'
@@ -77,6 +78,7 @@ export class FakeDeps {
   readonly drains: [region: string, isDrained: boolean][] = []
   drain = async (region: string, isDrained: boolean) => void this.drains.push([region, isDrained])
   members: readonly MeshMember[] = []
+  knownRegions: KnownRegion[] = []
   checks: Record<string, string> = { store: 'ok' }
   handleStart: (call: StartCall) => Promise<DispatchResult> = async ({ request }) => ({
     kind: 'session',
@@ -172,7 +174,7 @@ export class FakeDeps {
         },
       },
       sessions: this.sessions,
-      regionNames: { assertKnown: async () => {} },
+      regionNames: { assertKnown: async () => {}, list: async () => this.knownRegions },
       servers: {
         members: () => this.members,
         drain: (...args) => this.drain(...args),

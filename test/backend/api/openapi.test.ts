@@ -23,6 +23,7 @@ describe('GET /openapi.json', () => {
       '/api/placement/explain',
       '/api/regions',
       '/api/regions/register',
+      '/api/regions/status',
       '/api/regions/{region}/drain',
       '/api/servers',
       '/game/exit',
@@ -45,7 +46,7 @@ describe('GET /openapi.json', () => {
   it('[HTTP-12] omits the region registry on a regional server', async () => {
     const { status, text } = await get(fixture('regional').app, '/openapi.json')
     expect(status).toBe(200)
-    expect(text).not.toContain('/api/regions')
+    expect(text.match(/\/api\/regions[^"]*/g)).toEqual(['/api/regions/status'])
   })
 
   it('[HTTP-31] has a pattern that matches exactly the valid region names', async () => {

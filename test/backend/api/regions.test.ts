@@ -257,10 +257,41 @@ describe('GET /game/regions', () => {
 })
 
 describe('on a regional server', () => {
-  it('[HTTP-12] the paths under /api/regions do not exist', async () => {
+  it('[HTTP-12] the routes that register, list and drain servers do not exist', async () => {
     const { app } = fixture('regional')
     const registered = await post(app, PATH, { region: 'asia', base_url: 'http://localhost:8083' })
     const listed = await get(app, '/api/regions')
     expect([registered.status, listed.status]).toEqual([404, 404])
   })
+})
+
+describe('GET /api/regions/status', () => {
+  it.each(['main', 'regional'] as const)(
+    '[REG-8] lists regions with and without servers on a %s server',
+    async (role) => {
+      const servers = [
+        regionServer('eu', { capacity: 10 }),
+        regionServer('eu', { capacity: 20, draining: true }),
+        regionServer('eu', { capacity: 40, liveness: 'unavailable' }),
+        regionServer('us'),
+      ]
+      const { app, fakes } = fixture(role, { gameRegions: { list: () => servers } })
+      fakes.knownRegions = ['asia', 'eu', 'main', 'us'].map((region) => ({
+        region,
+        isDrained: region === 'asia' || region === 'us',
+        mayHaveSessions: false,
+      }))
+      const metadata = { ...regionServer('main'), role: 'main' as const }
+      fakes.members = [
+        { name: 'a', address: '10.0.0.1:7946', status: 'alive', isSelf: false, metadata },
+        { name: 'b', address: '10.0.0.2:7946', status: 'dead', isSelf: false, metadata },
+      ]
+      expect((await get(app, '/api/regions/status')).body.regions).toEqual([
+        { region: 'asia', status: 'unavailable', drained: true, servers: 0, active_sessions: 0 },
+        { region: 'eu', status: 'available', drained: false, servers: 2, active_sessions: 0, capacity: 30 },
+        { region: 'main', status: 'available', drained: false, servers: 1, active_sessions: 0 },
+        { region: 'us', status: 'draining', drained: true, servers: 1, active_sessions: 0 },
+      ])
+    },
+  )
 })

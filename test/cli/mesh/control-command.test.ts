@@ -22,10 +22,10 @@ describe('the requests of the commands', () => {
   })
 
   it.each<[ControlCommand, readonly string[], string]>([
-    ['get', [], '"get": takes KEY'],
-    ['set', ['k'], '"set": takes KEY VALUE'],
+    ['get', [], '"get": expected KEY'],
+    ['set', ['k'], '"set": expected KEY VALUE'],
     ['members', ['x'], 'unexpected argument: x'],
-    ['members', ['--ttl=1'], '--ttl: not a flag of "members", but of "broadcast"'],
+    ['members', ['--ttl=1'], '--ttl: not supported by "members", only by "broadcast"'],
     ['broadcast', ['n', '--ttl=x'], '--ttl: "x" is not a whole number'],
     ['meta', ['x'], '"x" is not in key=value format'],
     ['set', ['k', '9007199254740993'], '9007199254740993 cannot be represented exactly as a number'],

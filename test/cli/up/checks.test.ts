@@ -52,7 +52,7 @@ describe('ports before the start', () => {
   it('[CLI-5] an address that this machine does not have is the fault of HOST, not of the port', async () => {
     expect(await findPortProblem('192.0.2.1', [1])).toEqual({
       at: 'host',
-      reason: 'HOST=192.0.2.1 is no address of this machine (EADDRNOTAVAIL)',
+      reason: 'HOST=192.0.2.1 is not an address of this machine (EADDRNOTAVAIL)',
     })
   })
 })
@@ -73,8 +73,8 @@ describe('a data folder', () => {
   it('[CLI-12] of something else is refused in one line that names what is in it', () => {
     put('passwd', 'hosts', 'fstab', 'group')
     expect(findForeignFiles(folder)).toBe(
-      `the data folder ${folder} holds other things (fstab, group, hosts, …) and no sessions: ` +
-        'choose an empty or a new one with --data-dir',
+      `the data folder ${folder} contains other files (fstab, group, hosts, …) but no store: ` +
+        'choose an empty or new folder with --data-dir',
     )
   })
 

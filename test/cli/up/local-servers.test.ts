@@ -32,7 +32,7 @@ describe('the servers of "gamemesh up"', () => {
   })
 
   it.each(['0', 'abc', '65534', '-1'])('[CLI-2] PORT=%s is refused: three ports are needed', (port) => {
-    const message = `"${port}" is not a whole number from 1 to 65533 (main gets it; eu and us get the two ports after it)`
+    const message = `"${port}" is not a whole number from 1 to 65533 (main uses this port; eu and us use the next two)`
     expect(portProblems({ PORT: port }, {})).toEqual([{ source: 'PORT', message }])
     expect(portProblems({ PORT: port }, { port: 9080 })).toEqual([])
   })

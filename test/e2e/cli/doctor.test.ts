@@ -28,7 +28,7 @@ afterAll(async () => {
 
 const run = (folder: string, ...args: string[]): Promise<Finished> => runGamemesh(args, { folder }).finished
 
-it('[CLI-20] top shows the regions once behind a pipe, and says so if there is no server', async () => {
+it('[CLI-20] top prints the regions once to a pipe, and reports an unreachable server', async () => {
   const output = await run(empty, 'top', cluster.url)
   expect(output).toMatchObject({ status: 0, stderr: '' })
   expect(output.stdout).toMatch(/^.*3 servers, no players yet\..*$/m)
@@ -39,7 +39,7 @@ it('[CLI-20] top shows the regions once behind a pipe, and says so if there is n
   expect(await run(empty, 'top', 'localhost')).toMatchObject({ status: 2, stdout: '' })
 })
 
-it('[CLI-20] top shows its first line in bold where there are colours', async () => {
+it('[CLI-20] top prints its first line in bold if color is enabled', async () => {
   const environment = { FORCE_COLOR: '1' }
   const output = await runGamemesh(['top', cluster.url], { folder: empty, environment }).finished
   expect(stripVTControlCharacters(output.stdout)).toMatch(/^3 servers, no players yet\.\n/)
@@ -52,7 +52,8 @@ it('[CLI-21] doctor passes a healthy cluster, and fails if no server is running'
   for (const region of ['main', 'eu', 'us'])
     expect(healthy.stdout).toMatch(new RegExp(`^ok +${region} at http`, 'm'))
   expect(healthy.status).toBe(0)
-  const alone = await run(empty, 'doctor')
+  const alone = await runGamemesh(['doctor'], { folder: empty, environment: { STORAGE: 'embedded' } })
+    .finished
   expect(alone.stdout).toMatch(/^error +no server is running with this store\n +start one/m)
   expect(alone.status).toBe(1)
   // Creating a store would save this environment's session rules.
@@ -69,10 +70,8 @@ it('[CLI-24] doctor fails while a region has no server, until the region is drai
   expect(dead.stdout).toMatch(/^error +region asia is unavailable/m)
   expect(dead.status).toBe(1)
 
-  const [, path] = /POST (\S+)/.exec(dead.stdout) ?? []
-  const token = (await run(cluster.folder, 'token', 'ann')).stdout.trim()
-  const headers = { authorization: `Bearer ${token}` }
-  expect((await fetch(`${cluster.url}${path}`, { method: 'POST', headers })).status).toBe(200)
+  const [, command = ''] = /drain it: \S+ (.+)/.exec(dead.stdout) ?? []
+  expect((await run(cluster.folder, ...command.split(' '))).status).toBe(0)
   const drained = await run(cluster.folder, 'doctor')
   expect(drained.stdout).toMatch(/^note +region asia is drained/m)
   expect(drained.stdout).not.toContain('region asia is unavailable')

@@ -26,16 +26,16 @@ describe('gamemesh rules', () => {
     const wanted = { ACTIVE_SESSION_POLICY: 'replace', SESSION_TTL_SECONDS: '90' }
     const output = await rules([], wanted)
     expect([output.status, output.stderr]).toEqual([0, ''])
-    expect(output.stdout).toContain('keeps sessions by ACTIVE_SESSION_POLICY=resume SESSION_TTL_SECONDS=0')
+    expect(output.stdout).toContain('stored rules: ACTIVE_SESSION_POLICY=resume SESSION_TTL_SECONDS=0')
     expect(output.stdout).toContain('run this again with --apply')
 
     const applied = await rules(['--apply'], wanted)
     expect(applied.status).toBe(0)
-    expect(applied.stdout).toContain('keeps sessions by ACTIVE_SESSION_POLICY=replace SESSION_TTL_SECONDS=90')
+    expect(applied.stdout).toContain('stored rules: ACTIVE_SESSION_POLICY=replace SESSION_TTL_SECONDS=90')
 
     const back = await rules(['--apply'], { ACTIVE_SESSION_POLICY: 'reject' })
-    expect(back.stdout).toContain('by ACTIVE_SESSION_POLICY=reject SESSION_TTL_SECONDS=0')
-    expect(back.stdout).toContain('it kept them by ACTIVE_SESSION_POLICY=replace SESSION_TTL_SECONDS=90')
+    expect(back.stdout).toContain('stored rules: ACTIVE_SESSION_POLICY=reject SESSION_TTL_SECONDS=0')
+    expect(back.stdout).toContain('previous rules: ACTIVE_SESSION_POLICY=replace SESSION_TTL_SECONDS=90')
   })
 
   it('[CLI-13] refuses a wrong configuration with status 2, and names a store that it cannot open', async () => {
@@ -55,7 +55,7 @@ describe('gamemesh rules', () => {
     expect(rejected).toMatchObject({ status: 1, stdout: '' })
     const [, command = ''] = / run: (.+)\n$/.exec(rejected.stderr) ?? []
     const { stdout } = await run('sh', ['-c', command], { cwd: folder, env: { PATH: process.env['PATH'] } })
-    expect(stdout).toContain('keeps sessions by ACTIVE_SESSION_POLICY=replace SESSION_TTL_SECONDS=60')
+    expect(stdout).toContain('stored rules: ACTIVE_SESSION_POLICY=replace SESSION_TTL_SECONDS=60')
     const server = runGamemesh(['serve'], { folder, environment: wanted })
     await eventually('it serves', () => server.written().stdout.includes('"serving"') || undefined)
     server.signal('SIGTERM')

@@ -210,8 +210,8 @@ onLinux('gamemesh up', () => {
     const rejected = await runGamemesh(['up'], { folder, environment }).finished
     expect([rejected.status, rejected.stderr]).toEqual([
       1,
-      'gamemesh: HOST=192.0.2.1 is no address of this machine (EADDRNOTAVAIL): ' +
-        'set HOST to an address that it has, or leave HOST out for 127.0.0.1\n',
+      'gamemesh: HOST=192.0.2.1 is not an address of this machine (EADDRNOTAVAIL): ' +
+        'set HOST to one of its addresses, or unset HOST to use 127.0.0.1\n',
     ])
   })
 
@@ -220,7 +220,7 @@ onLinux('gamemesh up', () => {
     const args = ['up', '--port', String(port), '--data-dir', '.']
     const rejected = await runGamemesh(args, { folder }).finished
     expect(rejected.status).toBe(1)
-    expect(rejected.stderr).toMatch(/^gamemesh: the data folder .* holds other things \(photo\.jpg\).*\n$/)
+    expect(rejected.stderr).toMatch(/^gamemesh: the data folder .* contains other files \(photo\.jpg\).*\n$/)
     expect(readdirSync(folder)).toEqual(['photo.jpg'])
   })
 

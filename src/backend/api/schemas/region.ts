@@ -172,6 +172,26 @@ const regionView = z
 
 export const regionList = z.strictObject({ regions: z.array(regionView) }).meta({ id: 'RegionList' })
 
+const regionStatusView = z
+  .strictObject({
+    region: regionName,
+    status: z.enum(['available', 'draining', 'unavailable']),
+    drained: z.boolean().meta({
+      description: 'True if an operator has drained the region, even if it has no running server.',
+    }),
+    servers: count.meta({ description: 'The number of running servers.' }),
+    active_sessions: count,
+    capacity: z.int().min(0).optional().meta({
+      description:
+        'The total capacity of the running servers. Absent if it is unlimited or no server is running.',
+    }),
+  })
+  .meta({ id: 'RegionStatus' })
+
+export const regionStatusList = z
+  .strictObject({ regions: z.array(regionStatusView) })
+  .meta({ id: 'RegionStatusList' })
+
 const serverView = z
   .strictObject({
     name: z.string().meta({ description: 'Host and port of the server.', example: '10.0.0.4:8081' }),
@@ -209,3 +229,4 @@ export type DrainResponse = z.infer<typeof drainResponse>
 export type ServerView = z.infer<typeof serverView>
 export type RegisterResponse = z.infer<typeof registerResponse>
 export type RegionView = z.infer<typeof regionView>
+export type RegionStatusView = z.infer<typeof regionStatusView>

@@ -73,7 +73,7 @@ const MAX_CURSOR_LENGTH = 70
 const MAX_TIMESTAMP_MS = 253_402_300_799_999
 
 /** Returns `undefined` for any string that `encodeCursor` could not have produced. */
-function decodeCursor(value: string): ListPosition | undefined {
+export function decodeCursor(value: string): ListPosition | undefined {
   if (value.length > MAX_CURSOR_LENGTH) return undefined
   const [, startedAt = '', sessionId = ''] =
     CURSOR.exec(Buffer.from(value, 'base64url').toString('latin1')) ?? []

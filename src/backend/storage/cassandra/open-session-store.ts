@@ -5,7 +5,7 @@ import type { SessionStore, StoreEvents } from '../../sessions/ports.ts'
 import { DEFAULT_RULES, sameRules, type SessionRules } from '../../sessions/session.ts'
 import type { ClusterValues, HasClusterValues } from '../../regions/cluster-secret.ts'
 import type { HasPlayerStore } from '../../players/player-store.ts'
-import type { HasServerRegistry } from '../../regions/server-registry.ts'
+import type { HasServerRegistry, ServerRegistry } from '../../regions/server-registry.ts'
 import { describeCluster, logClusterFindings } from './cluster-check.ts'
 import { CassandraClusterValues } from './cluster-values.ts'
 import { connect, type Connection } from './connect.ts'
@@ -132,14 +132,19 @@ export function setCassandraRegionTable(
   })
 }
 
-/** Calls `use` with the keyspace's cluster values, without opening the session store. */
+/** Calls `use` with the keyspace's cluster values and server registry, without opening the session store. */
 export function withCassandraValues<T>(
   options: CassandraOptions,
   runtime: Runtime,
   log: Logger,
-  use: (values: ClusterValues) => Promise<T>,
+  use: (values: ClusterValues, registry: ServerRegistry) => Promise<T>,
 ): Promise<T> {
-  return withKeyspace(options, runtime, log, ({ clusterValues }) => use(clusterValues))
+  return withKeyspace(options, runtime, log, ({ clusterValues }, { client }) =>
+    use(
+      clusterValues,
+      new CassandraServerRegistry(client, keyspaceName(options), consistencyLevels(options)),
+    ),
+  )
 }
 
 async function withKeyspace<T>(

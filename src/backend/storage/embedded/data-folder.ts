@@ -18,9 +18,11 @@ import type { Logger } from '../../../base/logger-port.ts'
 import { RulesMismatchError, StoreUnavailableError } from '../../sessions/errors.ts'
 import { DEFAULT_RULES, sameRules, type SessionRules } from '../../sessions/session.ts'
 import type { ClusterValues } from '../../regions/cluster-secret.ts'
+import type { ServerRegistry } from '../../regions/server-registry.ts'
 import { EmbeddedClusterValues } from './cluster-values.ts'
 import { Environment, type Header, OWNER_ONLY } from './environment.ts'
 import { makeFolder } from './make-folder.ts'
+import { EmbeddedServerRegistry } from './server-registry.ts'
 
 /** The version of the table layout. Increment it for any change that other versions cannot read. */
 const FORMAT = 2
@@ -302,15 +304,15 @@ export async function updateFolderRules(
   )
 }
 
-/** Calls `use` with the folder's cluster values, without opening the session store. */
+/** Calls `use` with the folder's cluster values and server registry, without opening the session store. */
 export function withFolderValues<T>(
   dataDir: string,
   log: Logger,
-  use: (values: ClusterValues) => Promise<T>,
+  use: (values: ClusterValues, registry: ServerRegistry) => Promise<T>,
 ): Promise<T> {
   return withDataFolder(dataDir, log, (environment) => {
     const header = environment.root.get(HEADER_KEY)
     if (header) ensureFormat(header, environment.path)
-    return use(new EmbeddedClusterValues(environment))
+    return use(new EmbeddedClusterValues(environment), new EmbeddedServerRegistry(environment))
   })
 }

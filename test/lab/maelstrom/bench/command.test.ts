@@ -85,7 +85,7 @@ describe('the command line of the bench', () => {
     ['run -w echo -- a', /words after -- are for the executable/],
     ['3a -w kafka', /challenge 3a is broadcast/],
     ['all --bin x', /"all" runs every challenge with our own variants/],
-    ['run more', /"glomers": takes \[CHALLENGE\]/],
+    ['run more', /"glomers": expected \[CHALLENGE\]/],
   ])('[GLOM-15] refuses "%s" in one line with the allowed values', (args, message) => {
     expect(() => readGlomersCommand(args.split(' '))).toThrow(message)
   })

@@ -1,0 +1,105 @@
+import { z } from 'zod'
+import { DEFAULT_PAGE_SIZE, encodeCursor, MAX_PAGE_SIZE } from '../../backend/api/schemas/session-list.ts'
+import { RegionNotFoundError } from '../../backend/regions/errors.ts'
+import { CommandError, EXIT_NOT_FOUND, EXIT_UNAUTHORIZED, printable } from '../terminal.ts'
+import { callApi, listRegions, type Target } from './http.ts'
+
+/** Keeps unknown fields, so that `--json` prints everything that a newer server sends. */
+export const session = z.looseObject({
+  session_id: z.string(),
+  user_id: z.string(),
+  region: z.string(),
+  started_at: z.iso.datetime(),
+  status: z.string(),
+  exited_at: z.string().optional(),
+})
+
+export type ListedSession = z.infer<typeof session>
+
+const sessionPage = z.object({ sessions: z.array(session), next_cursor: z.string().optional() })
+
+export interface SessionSearch {
+  readonly user: string | undefined
+  readonly region: string | undefined
+  /** Must be `active` or undefined unless `user` is set. */
+  readonly status: string | undefined
+  readonly limit: number
+  readonly cursor: string | undefined
+}
+
+/** Pages can be empty, so the number of results does not limit the number of requests. */
+const MAX_PAGES = 1_000
+
+/**
+ * Returns matching sessions, newest first. The API lists one user or one region at a time, so a search of all
+ * regions merges their lists. One cursor works for all of them, because it is a position in their common order.
+ */
+export async function searchSessions(
+  target: Target,
+  search: SessionSearch,
+): Promise<z.infer<typeof sessionPage>> {
+  const { user, region, status, limit } = search
+  const queries =
+    user === undefined
+      ? (await regionsToSearch(target, region)).map((name) => ({ region: name, status: 'active' }))
+      : [{ user_id: user, ...(status !== undefined && { status }) }]
+  // A session that moves during the search can appear in two regions.
+  const byId = new Map<string, ListedSession>()
+  for (const query of queries)
+    for (const found of await readPages(target, query, search)) byId.set(found.session_id, found)
+  if (byId.size === 0 && region !== undefined) await assertKnownRegion(target, region)
+  const sessions = [...byId.values()].toSorted(newestFirst).slice(0, limit)
+  const last = byId.size > limit ? sessions.at(-1) : undefined
+  if (!last) return { sessions }
+  return {
+    sessions,
+    next_cursor: encodeCursor({ startedAtMs: Date.parse(last.started_at), sessionId: last.session_id }),
+  }
+}
+
+async function regionsToSearch(target: Target, region: string | undefined): Promise<string[]> {
+  if (region !== undefined) return [region]
+  const regions = await listRegions(target)
+  return regions.filter(({ active_sessions }) => active_sessions > 0).map((found) => found.region)
+}
+
+/** Reads more than `limit` matches if they exist, so that the caller can tell whether there is another page. */
+async function readPages(
+  target: Target,
+  query: Readonly<Record<string, string>>,
+  { region, limit, cursor: firstCursor }: SessionSearch,
+): Promise<ListedSession[]> {
+  const pageSize = String(Math.min(Math.max(limit + 1, DEFAULT_PAGE_SIZE), MAX_PAGE_SIZE))
+  const matches: ListedSession[] = []
+  let cursor = firstCursor
+  for (let pages = 0; pages < MAX_PAGES; pages++) {
+    const parameters = new URLSearchParams({
+      ...query,
+      limit: pageSize,
+      ...(cursor !== undefined && { cursor }),
+    })
+    const page = await callApi(target, { path: `/game/sessions?${parameters.toString()}` }, sessionPage)
+    matches.push(...page.sessions.filter((found) => region === undefined || found.region === region))
+    cursor = page.next_cursor
+    if (cursor === undefined || matches.length > limit) return matches
+  }
+  throw new CommandError(
+    `the search did not finish within ${MAX_PAGES} pages; lower --limit or change the filters`,
+  )
+}
+
+/** The API returns an empty list for a misspelled region, which would look like a region without players. */
+async function assertKnownRegion(target: Target, region: string): Promise<void> {
+  const regions = await listRegions(target).catch((error: unknown) => {
+    // A game server's token can list sessions but not regions.
+    if (error instanceof CommandError && error.status === EXIT_UNAUTHORIZED) return undefined
+    throw error
+  })
+  const names = regions?.map((known) => known.region)
+  if (names && !names.includes(region))
+    throw new CommandError(printable(new RegionNotFoundError(region, names).message), EXIT_NOT_FOUND)
+}
+
+function newestFirst(a: ListedSession, b: ListedSession): number {
+  return Date.parse(b.started_at) - Date.parse(a.started_at) || (a.session_id < b.session_id ? 1 : -1)
+}

@@ -1,0 +1,110 @@
+import { errorMessage } from '../../base/errors.ts'
+import { silentLogger } from '../../base/logger-port.ts'
+import { ClusterCredentials } from '../../backend/auth/cluster-credentials.ts'
+import { generateSecret } from '../../backend/open-access.ts'
+import { ClusterSecret } from '../../backend/regions/cluster-secret.ts'
+import type { ServerLease } from '../../backend/regions/server-registry.ts'
+import { type Environment, isSet, getOrDefault, readEnvironment } from '../../platform/config/env.ts'
+import { type Parser, serverUrl } from '../../platform/config/parsers.ts'
+import { systemRuntime } from '../../platform/system-runtime.ts'
+import { findCluster, useClusterValues } from '../find-cluster.ts'
+import type { Flags } from '../flags.ts'
+import { CommandError, describeProblems, EXIT_USAGE, printable } from '../terminal.ts'
+import { hasSessions } from '../up/checks.ts'
+import { ApiError, listServers, type Target } from './http.ts'
+
+const bearerToken: Parser<string> = (value) => {
+  if (/^[\x21-\x7e]+$/.test(value)) return value
+  throw new Error('a token must consist of printable ASCII characters without spaces')
+}
+
+export const TARGET_FLAGS = {
+  url: {
+    placeholder: 'URL',
+    parse: serverUrl,
+    defaultDescription: 'GAMEMESH_URL, or the cluster of "npm start" or of the configured store',
+    description: 'server to connect to',
+  },
+  token: {
+    placeholder: 'TOKEN',
+    parse: bearerToken,
+    defaultDescription: 'GAMEMESH_TOKEN',
+    description: 'token from "gamemesh token NAME"; needed only with a URL',
+  },
+} satisfies Flags
+
+/** The name that server logs show for a token that a command signs for itself. */
+const OPERATOR_NAME = 'gamemesh-cli'
+const PROBE_TIMEOUT_MS = 3_000
+const MAX_PROBED_SERVERS = 5
+
+/**
+ * Decides which server a command calls, and with which token. If the user specifies a URL, the server gets only a
+ * token that the user specified too. Otherwise, both the server and the token come from the cluster's store.
+ */
+export async function findTarget(flags: {
+  readonly url: string | undefined
+  readonly token: string | undefined
+}): Promise<Target> {
+  const { environment, invalidLines } = readEnvironment()
+  if (invalidLines.length > 0)
+    throw new CommandError(describeProblems([], invalidLines).join('\n'), EXIT_USAGE)
+  const url = flags.url ?? readVariable(environment, 'GAMEMESH_URL', serverUrl)
+  const token = flags.token ?? readVariable(environment, 'GAMEMESH_TOKEN', bearerToken)
+  const target = url === undefined ? await discoverTarget() : { url }
+  return token === undefined ? target : { ...target, token: () => token }
+}
+
+function readVariable(environment: Environment, name: string, parse: Parser<string>): string | undefined {
+  try {
+    return isSet(environment, name) ? parse(getOrDefault(environment, name, '')) : undefined
+  } catch (error) {
+    throw new CommandError(`${name}: ${errorMessage(error)}`, EXIT_USAGE)
+  }
+}
+
+async function discoverTarget(): Promise<Target> {
+  const config = findCluster('pass --url, or set GAMEMESH_URL, to use a server directly')
+  const { storage } = config
+  const store = storage.kind === 'embedded' ? storage.dataDir : `the keyspace ${storage.keyspace}`
+  const noServer = new CommandError(`no server is running on ${store}; start one, or pass --url`)
+  // Opening an embedded store would create it.
+  if (storage.kind === 'embedded' && !hasSessions(storage.dataDir)) throw noServer
+  const { leases, credentials } = await useClusterValues(config, async (values, registry) => ({
+    // Skip servers that only registered over HTTP, because anyone can register with an open cluster.
+    leases: (await registry.read()).servers.filter(({ registered }) => !registered),
+    credentials: new ClusterCredentials(
+      await ClusterSecret.open(values, generateSecret(), systemRuntime(), silentLogger),
+    ),
+  }))
+  if (leases.length === 0) throw noServer
+  return {
+    url: await chooseServer(leases),
+    token: () => credentials.issueTemporary('operator', OPERATOR_NAME, Date.now()),
+  }
+}
+
+/** Returns the URL of a running server. Main servers come first, because only they accept drains. */
+async function chooseServer(leases: readonly ServerLease[]): Promise<string> {
+  const rank = ({ metadata }: ServerLease) => (metadata.role === 'main' ? 0 : 1)
+  const candidates = leases.toSorted((a, b) => rank(a) - rank(b)).slice(0, MAX_PROBED_SERVERS)
+  for (const lease of candidates) if (await isServing(lease)) return lease.metadata.baseUrl
+  const urls = candidates.map(({ metadata }) => metadata.baseUrl).join(', ')
+  throw new CommandError(
+    `no server of this cluster responded (tried ${printable(urls)}); start one, or pass --url with an address that this machine can reach`,
+  )
+}
+
+/**
+ * Checks, without sending a token, that the lease's URL leads to its server. A lease outlives a crash, and a URL such
+ * as `localhost:8080` can lead to a different cluster on this machine.
+ */
+async function isServing({ metadata, meshAddress }: ServerLease): Promise<boolean> {
+  try {
+    const servers = await listServers({ url: metadata.baseUrl }, PROBE_TIMEOUT_MS)
+    return servers.every((server) => !server.is_self || server.mesh_address === meshAddress)
+  } catch (error) {
+    // A protected server does not identify itself, but it rejects tokens from other clusters.
+    return error instanceof ApiError && error.code === 'unauthorized'
+  }
+}

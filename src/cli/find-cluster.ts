@@ -1,0 +1,114 @@
+import { resolve } from 'node:path'
+import { silentLogger } from '../base/logger-port.ts'
+import { cassandraOptions, type ServerConfig, tryLoadConfig } from '../backend/config/server-config.ts'
+import { DEFAULT_DATA_DIR, variableGroups } from '../backend/config/variables.ts'
+import type { ClusterValues } from '../backend/regions/cluster-secret.ts'
+import type { ServerRegistry } from '../backend/regions/server-registry.ts'
+import { type Environment, getOrDefault, isSet, readEnvironment } from '../platform/config/env.ts'
+import { systemRuntime } from '../platform/system-runtime.ts'
+import { closestMatch } from './flags.ts'
+import { CommandError, describeProblems, EXIT_OK, EXIT_USAGE, printNotice } from './terminal.ts'
+import { cassandraVariables, hasSessions } from './up/checks.ts'
+import { oneServerVariables } from './up/local-servers.ts'
+import { readRunningCluster } from './up/running-cluster.ts'
+
+/**
+ * Finds the cluster that a command acts on. The first match wins:
+ *
+ * 1. The store that the environment or `.env` describes, exactly as a server would read it.
+ * 2. The embedded store in DATA_DIR.
+ * 3. The cluster of `npm start`, if it is running in this directory.
+ *
+ * A leftover `./data` folder is never used unless the user asks for it. Otherwise, an operator who forgot to set
+ * CASSANDRA_HOSTS could revoke development tokens and believe that the production tokens are revoked.
+ *
+ * @param alternative another way to specify the cluster, which the error message offers
+ */
+export function findCluster(alternative?: string): ServerConfig {
+  const { config, source } = lookUp()
+  const { storage } = config
+  if (source === 'none') throw new CommandError(notFoundMessage(alternative))
+  if (storage.kind !== 'embedded') return config
+  if (source === 'DATA_DIR' && !hasSessions(storage.dataDir))
+    throw new CommandError(`no cluster found: DATA_DIR is ${storage.dataDir}, but that folder has no store`)
+  if (source === 'npm start' && process.stderr.isTTY)
+    printNotice(`using the cluster of "npm start" (${storage.dataDir})`)
+  return config
+}
+
+/** Like `findCluster`, but succeeds even if there is no cluster. */
+export function loadServerConfig(): ServerConfig {
+  return lookUp().config
+}
+
+type Source = 'environment' | 'DATA_DIR' | 'npm start' | 'none'
+
+function lookUp(): { readonly config: ServerConfig; readonly source: Source } {
+  const { environment, invalidLines } = readEnvironment()
+  const source = findSource(environment)
+  const loaded = tryLoadConfig(source.environment)
+  if (!loaded.ok || invalidLines.length > 0) {
+    const lines = describeProblems(loaded.ok ? [] : loaded.problems, invalidLines)
+    throw new CommandError(lines.join('\n'), EXIT_USAGE)
+  }
+  return { config: loaded.config, source: source.name }
+}
+
+function findSource(environment: Environment): { readonly name: Source; readonly environment: Environment } {
+  const storage = getOrDefault(environment, 'STORAGE', '').toLowerCase()
+  const isCassandra = storage === '' ? hasCassandraSettings(environment) : storage !== 'embedded'
+  if (isCassandra || oneServerVariables(environment).length > 0) return { name: 'environment', environment }
+  const explicit = Object.entries(environment).filter(([name]) => isSet(environment, name))
+  const running = readRunningCluster()
+  const local = { ...running, ...Object.fromEntries(explicit), STORAGE: 'embedded' }
+  if (running && dataDirOf(running) === dataDirOf(local)) return { name: 'npm start', environment: local }
+  if (storage !== '') return { name: 'environment', environment }
+  const name = isSet(environment, 'DATA_DIR') ? 'DATA_DIR' : 'none'
+  return { name, environment: { ...environment, STORAGE: 'embedded' } }
+}
+
+/** Counts typos such as CASSANDRA_HOST, but not other programs' variables such as CASSANDRA_HOME. */
+function hasCassandraSettings(environment: Environment): boolean {
+  const knownNames = Object.keys(variableGroups.cassandra)
+  return cassandraVariables(environment).some((name) => closestMatch(name, knownNames) !== undefined)
+}
+
+function dataDirOf(environment: Environment): string {
+  return resolve(getOrDefault(environment, 'DATA_DIR', DEFAULT_DATA_DIR))
+}
+
+function notFoundMessage(alternative: string | undefined): string {
+  const options = [
+    'run "npm start" in this directory',
+    ...(alternative === undefined ? [] : [alternative]),
+    hasSessions(DEFAULT_DATA_DIR)
+      ? `set STORAGE=embedded to use the store in ${DEFAULT_DATA_DIR}, or DATA_DIR to use another folder`
+      : 'set DATA_DIR to use an embedded store',
+    'set CASSANDRA_HOSTS and the other variables of your servers to use Cassandra',
+    'with Docker Compose, run the command in a container: docker compose exec main gamemesh ...',
+  ]
+  return [
+    `no cluster found: "npm start" is not running in ${process.cwd()}, and neither the environment nor .env specifies a store. Do one of the following:`,
+    ...options.map((option) => `  - ${option}`),
+  ].join('\n')
+}
+
+/** Finds the cluster, calls `use` with its configuration, and prints the result. */
+export async function withServerConfig(use: (config: ServerConfig) => Promise<string>): Promise<number> {
+  process.stdout.write(`${await use(findCluster())}\n`)
+  return EXIT_OK
+}
+
+/** Opens the cluster's shared values and server registry for the duration of `use`. */
+export async function useClusterValues<T>(
+  config: ServerConfig,
+  use: (values: ClusterValues, registry: ServerRegistry) => Promise<T>,
+): Promise<T> {
+  const { storage } = config
+  if (storage.kind === 'embedded') {
+    const { withFolderValues } = await import('../backend/storage/embedded/data-folder.ts')
+    return withFolderValues(storage.dataDir, silentLogger, use)
+  }
+  const { withCassandraValues } = await import('../backend/storage/cassandra/open-session-store.ts')
+  return withCassandraValues(cassandraOptions(storage, config), systemRuntime(), silentLogger, use)
+}

@@ -1,0 +1,65 @@
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { errorMessage } from '../../base/errors.ts'
+import { isInteger, isObject, tryParseJson } from '../../base/exact-json.ts'
+import { type Environment, getOrDefault } from '../../platform/config/env.ts'
+import { printNotice } from '../terminal.ts'
+
+/** `gamemesh up` keeps this file in its working directory while it runs, so that other commands can find it. */
+export const RUNNING_FILE = '.gamemesh-up.json'
+
+/** The variables that other commands need. Secrets such as PLAYER_KEY are never written to the file. */
+const SHARED_VARIABLES = [
+  'DATA_DIR',
+  'ACTIVE_SESSION_POLICY',
+  'SESSION_TTL_SECONDS',
+  'SESSION_RETENTION_DAYS',
+]
+
+/**
+ * Announces the cluster to other commands, and returns a function that withdraws the announcement. If another
+ * cluster already runs in this directory, commands keep using that one.
+ */
+export function announceCluster(environment: Environment): () => void {
+  if (readRunningCluster()) {
+    printNotice('another cluster is running in this directory; set DATA_DIR to run commands against this one')
+    return () => {}
+  }
+  const variables = pickShared((name) => getOrDefault(environment, name, ''))
+  try {
+    writeFileSync(RUNNING_FILE, `${JSON.stringify({ pid: process.pid, variables })}\n`)
+  } catch (error) {
+    printNotice(`other commands need DATA_DIR to find this cluster: ${errorMessage(error)}`)
+    return () => {}
+  }
+  return () => rmSync(RUNNING_FILE, { force: true })
+}
+
+/** Returns the variables of the cluster that is running in this directory. A file left by a crash is ignored. */
+export function readRunningCluster(): Environment | undefined {
+  const content = readRunningFile()
+  if (!isObject(content)) return undefined
+  const { pid, variables } = content
+  if (!isInteger(pid) || !isOtherProcess(pid) || !isObject(variables)) return undefined
+  return pickShared((name) => (typeof variables[name] === 'string' ? variables[name] : ''))
+}
+
+function pickShared(valueOf: (name: string) => string): Environment {
+  return Object.fromEntries(SHARED_VARIABLES.map((name) => [name, valueOf(name)]))
+}
+
+function readRunningFile(): unknown {
+  try {
+    return tryParseJson(readFileSync(RUNNING_FILE, 'utf8'))
+  } catch {
+    return undefined
+  }
+}
+
+/** Excludes this process, because a restarted container reuses the ID of the process that crashed. */
+function isOtherProcess(pid: number): boolean {
+  try {
+    return pid > 0 && pid !== process.pid && process.kill(pid, 0)
+  } catch {
+    return false
+  }
+}

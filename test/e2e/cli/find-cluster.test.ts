@@ -1,0 +1,118 @@
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
+import { RUNNING_FILE } from '../../../src/cli/up/running-cluster.ts'
+import { freePorts } from '../../support/ports.ts'
+import { eventually, type Running, runGamemesh } from '../gamemesh-process.ts'
+
+const PLAYER_KEY = 'the secret of the login service 01'
+
+const root = mkdtempSync(join(tmpdir(), 'gamemesh-find-'))
+const folder = join(root, 'project')
+const dataDir = join(root, 'elsewhere')
+let cluster: Running
+let url: string
+
+async function startCluster(
+  workingDirectory: string,
+  flags: string[],
+  environment: Record<string, string> = {},
+) {
+  const port = await freePorts(3)
+  const running = runGamemesh(['start', '--port', String(port), ...flags], {
+    folder: workingDirectory,
+    environment,
+  })
+  await eventually('the servers run', () => running.written().stdout.includes('Ctrl-C') || undefined)
+  return { running, url: `http://127.0.0.1:${port}` }
+}
+
+beforeAll(async () => {
+  mkdirSync(folder)
+  const started = await startCluster(folder, ['--data-dir', dataDir], {
+    PLAYER_KEY,
+    SESSION_TTL_SECONDS: '90',
+  })
+  cluster = started.running
+  url = started.url
+})
+
+afterAll(async () => {
+  cluster.signal('SIGTERM')
+  await cluster.finished
+  rmSync(root, { recursive: true })
+})
+
+function run(command: string, environment: Record<string, string> = {}, workingDirectory = folder) {
+  return runGamemesh(command.split(' '), { folder: workingDirectory, environment }).finished
+}
+
+describe('while a protected cluster runs with its own ports, data folder and TTL', () => {
+  it('[CLI-25] token issues a token that the cluster accepts', async () => {
+    const { stdout, stderr } = await run('token me', { CASSANDRA_HOME: '/opt/cassandra' })
+    expect(stderr).toBe('')
+    const headers = { authorization: `Bearer ${stdout.trim()}` }
+    await eventually(
+      'it is accepted',
+      async () => (await fetch(`${url}/api/servers`, { headers })).ok || undefined,
+    )
+  })
+
+  it.each([
+    ['rules', /^stored rules: .* SESSION_TTL_SECONDS=90\nthe cluster is protected.*\n$/],
+    ['doctor', /^ok +eu at /m],
+    ['backup copy', /^copied \S+elsewhere to copy/],
+    ['top', /connected to main/],
+    ['regions undrain eu', /no longer drained/],
+  ])('[CLI-25] "%s" needs no variables', async (command, stdout) => {
+    expect(await run(command)).toMatchObject({ status: 0, stdout: expect.stringMatching(stdout), stderr: '' })
+    expect(existsSync(join(folder, 'data'))).toBe(false)
+  })
+
+  it('[CLI-25] the file that announces the cluster does not contain PLAYER_KEY', () => {
+    const content = readFileSync(join(folder, RUNNING_FILE), 'utf8')
+    expect(content).toContain(dataDir)
+    expect(content).not.toContain(PLAYER_KEY)
+  })
+
+  it('[CLI-26] variables take precedence over those of the cluster', async () => {
+    const { stdout } = await run('rules', { SESSION_TTL_SECONDS: '5' })
+    expect(stdout).toMatch(/^this environment has .* SESSION_TTL_SECONDS=5;/m)
+    const other = await run('rules', { STORAGE: 'embedded', DATA_DIR: join(root, 'other') })
+    expect(other.stdout).toMatch(/SESSION_TTL_SECONDS=0\nthe cluster is open/)
+  })
+
+  it.each([
+    { CASSANDRA_KEYSPACE: 'production' },
+    { CASSANDRA_HOST: 'typo' },
+    { STORAGE: 'cassandra' },
+    { IS_MAIN: 'true' },
+  ])('[CLI-26] %j selects Cassandra instead of the local data', async (environment) => {
+    const { status, stderr } = await run('backup unwanted', environment)
+    expect([status, stderr]).toEqual([2, expect.stringContaining('this environment uses Cassandra')])
+  })
+
+  it('[CLI-26] a misspelled DATA_DIR is an error, and creates no store', async () => {
+    const { status, stderr } = await run('token me', { DATA_DIR: 'typo' })
+    expect([status, stderr]).toEqual([1, expect.stringContaining('DATA_DIR is typo')])
+    expect(existsSync(join(folder, 'typo'))).toBe(false)
+  })
+})
+
+it('[CLI-26] the data of a stopped or crashed cluster is used only on request', async () => {
+  const stopped = join(root, 'stopped')
+  mkdirSync(stopped)
+  const { running } = await startCluster(stopped, [])
+  cpSync(join(stopped, RUNNING_FILE), join(root, 'announcement'))
+  running.signal('SIGTERM')
+  await running.finished
+  expect(readdirSync(stopped)).toEqual(['data'])
+
+  // A crash leaves this file behind.
+  cpSync(join(root, 'announcement'), join(stopped, RUNNING_FILE))
+  const rejected = await run('secret --renew', {}, stopped)
+  expect(rejected).toMatchObject({ status: 1, stdout: '' })
+  expect(rejected.stderr).toMatch(/^gamemesh: no cluster found: [^]*STORAGE=embedded[^]*CASSANDRA_HOSTS/)
+  expect((await run('secret --renew', { STORAGE: 'embedded' }, stopped)).status).toBe(0)
+})

@@ -1,0 +1,86 @@
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
+import { type LocalCluster, startCluster } from '../backend/live-server.ts'
+import { eventually, runGamemesh } from '../gamemesh-process.ts'
+
+let cluster: LocalCluster
+
+beforeAll(async () => {
+  cluster = await startCluster()
+})
+
+afterAll(() => cluster.close())
+
+function run(command: string) {
+  return runGamemesh(['regions', ...command.split(' ')], { folder: cluster.folder }).finished
+}
+
+async function startIn(region: string, userId: string): Promise<void> {
+  await eventually(`${region} accepts a session`, async () => {
+    const response = await fetch(
+      `http://127.0.0.1:${cluster.port + ['main', 'eu', 'us'].indexOf(region)}/game/start`,
+      {
+        method: 'POST',
+        headers: { 'content-type': 'application/json' },
+        body: JSON.stringify({ user_id: userId }),
+      },
+    )
+    return response.ok || undefined
+  })
+}
+
+describe('gamemesh regions', () => {
+  it('[CLI-28] drains a region, waits until it is empty, and undrains it', async () => {
+    await startIn('eu', 'ann')
+    const before = await run('list')
+    expect(before).toMatchObject({ status: 0, stderr: '' })
+    expect(before.stdout).toMatch(
+      /^REGION +STATUS +SERVERS +SESSIONS +CAPACITY\neu +available +1 +1 +-\nmain +available/,
+    )
+
+    expect(await run('drain eu --wait')).toMatchObject({
+      status: 0,
+      stdout: 'Region eu is drained and has no active sessions.\n',
+    })
+    expect(JSON.parse((await run('list --json')).stdout).regions).toContainEqual({
+      region: 'eu',
+      status: 'draining',
+      drained: true,
+      servers: 1,
+      active_sessions: 0,
+    })
+    expect(JSON.parse((await run('undrain eu --json')).stdout)).toMatchObject({
+      region: 'eu',
+      drained: false,
+    })
+  })
+
+  it('[CLI-28] --wait fails after --timeout if the sessions have nowhere to go', async () => {
+    await startIn('us', 'bob')
+    const setDrained = (region: string, method: string) =>
+      fetch(`${cluster.url}/api/regions/${region}/drain`, { method })
+    await Promise.all(['main', 'eu'].map((region) => setDrained(region, 'POST')))
+    const result = await run('drain us --wait --timeout 100ms')
+    await Promise.all(['main', 'eu', 'us'].map((region) => setDrained(region, 'DELETE')))
+    expect(result).toMatchObject({ status: 1, stdout: '', stderr: expect.stringContaining('timed out with') })
+  })
+
+  it("[CLI-28] a drain that is sent to a regional server fails with main's URL", async () => {
+    const { status, stderr } = await run(`drain eu --url http://127.0.0.1:${cluster.port + 1}`)
+    expect([status, stderr]).toEqual([1, expect.stringContaining(`such as ${cluster.url}\n`)])
+  })
+
+  it('[CLI-29] an unknown region exits with status 3', async () => {
+    const { status, stderr } = await run('drain mars')
+    expect([status, stderr]).toEqual([3, expect.stringContaining('the known regions are eu, main, us')])
+  })
+
+  it('[CLI-28] uses a regional server while main does not respond', async () => {
+    const resume = cluster.freeze('main')
+    const listed = await run('list').finally(resume)
+    expect(listed).toMatchObject({ status: 0, stdout: expect.stringMatching(/^eu +\w+ +1 /m) })
+    await eventually(
+      'main is back',
+      async () => /^main +available/m.test((await run('list')).stdout) || undefined,
+    )
+  })
+})
