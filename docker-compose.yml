@@ -7,6 +7,11 @@
 #   DOMAIN=game.example
 #   PLAYER_KEY=...
 #
+# To expire abandoned sessions and delete old ones, add these lines. If the stack has run before, also run
+# `docker-compose run --rm main rules --apply`, because the keyspace stores the TTL.
+#   SESSION_TTL_SECONDS=300
+#   SESSION_RETENTION_DAYS=30
+#
 # docs/running.md has the details. This file must work with Compose 1.29, which has no top-level `name`, no optional
 # `env_file` and no conditional interpolation.
 

@@ -81,6 +81,7 @@ async function* checkDeployment(store: OpenedStore, config: ServerConfig): Async
     return store.activeRegions(deadline)
   })
   yield ok(`the store is available and its schema is up to date (${name})`)
+  yield* checkSessionLimits(config)
   const registry = await store.serverRegistry.read()
   if (config.role === 'regional') yield await checkMain(config.mainServerUrl)
   if (registry.servers.length === 0) yield NO_SERVER
@@ -88,6 +89,23 @@ async function* checkDeployment(store: OpenedStore, config: ServerConfig): Async
   for (const region of registry.drainedRegions)
     yield { severity: 'note', message: `region ${region} is drained and accepts no sessions` }
   for (const findings of await Promise.all(registry.servers.map(checkServer))) yield* findings
+}
+
+/** Both limits are off by default, which is fine for development, so these findings are only notes. */
+function* checkSessionLimits({ rules, retentionMs }: ServerConfig): Generator<Finding> {
+  if (rules.ttlMs === 0)
+    yield {
+      severity: 'note',
+      message: 'sessions never expire, so abandoned sessions stay active and fill their region',
+      remedy:
+        'set SESSION_TTL_SECONDS and make sure that clients send heartbeats; see "Session rules" in docs/running.md',
+    }
+  if (retentionMs === 0)
+    yield {
+      severity: 'note',
+      message: 'ended sessions are kept forever, so the store keeps growing',
+      remedy: 'set SESSION_RETENTION_DAYS on the servers',
+    }
 }
 
 /**

@@ -157,6 +157,13 @@ describe.each(servers)('$name in $site', ({ site, name, manifests, template, env
     expect(config).toMatchObject({ instance: POD_NAME, port: 8080 })
   })
 
+  it('[OPS-14] expires and deletes sessions, with the TTL that the documented command stores', () => {
+    const guide = readFileSync(join(import.meta.dirname, '../../docs/kubernetes.md'), 'utf8')
+    const [, seconds] = /env SESSION_TTL_SECONDS=(\d+) gamemesh rules --apply/.exec(guide) ?? []
+    expect(config.rules.ttlMs).toBe(Number(seconds) * 1000)
+    expect(config.retentionMs).toBeGreaterThan(0)
+  })
+
   it('[OPS-3] does not start without PLAYER_KEY', () => {
     expect(wrongVariables({ ...environment, PLAYER_KEY: '' })).toEqual(['PLAYER_KEY'])
   })

@@ -33,6 +33,7 @@ beforeAll(async () => {
   const started = await startCluster(folder, ['--data-dir', dataDir], {
     PLAYER_KEY,
     SESSION_TTL_SECONDS: '90',
+    SESSION_RETENTION_DAYS: '7',
   })
   cluster = started.running
   url = started.url
@@ -61,13 +62,16 @@ describe('while a protected cluster runs with its own ports, data folder and TTL
 
   it.each([
     ['rules', /^stored rules: .* SESSION_TTL_SECONDS=90\nthe cluster is protected.*\n$/],
-    ['doctor', /^ok +eu at /m],
     ['backup copy', /^copied \S+elsewhere to copy/],
     ['top', /connected to main/],
     ['regions undrain eu', /no longer drained/],
   ])('[CLI-25] "%s" needs no variables', async (command, stdout) => {
     expect(await run(command)).toMatchObject({ status: 0, stdout: expect.stringMatching(stdout), stderr: '' })
     expect(existsSync(join(folder, 'data'))).toBe(false)
+  })
+
+  it('[CLI-25, CLI-32] doctor sees the TTL and the retention period, and has no notes', async () => {
+    expect(await run('doctor')).toMatchObject({ status: 0, stdout: expect.stringMatching(/^(ok .*\n){5}$/) })
   })
 
   it('[CLI-25] the file that announces the cluster does not contain PLAYER_KEY', () => {
