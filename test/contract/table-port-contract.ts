@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe } from '@jest/globals'
 import { v4 } from 'uuid'
 import { decisionRules } from './table-port/decisions.ts'
+import { deletionRules } from './table-port/deletions.ts'
 import { keepAliveRules } from './table-port/keep-alives.ts'
 import { listRules } from './table-port/lists.ts'
 import { plainWriteRules } from './table-port/plain-writes.ts'
@@ -41,5 +42,6 @@ export function tablePortContract(name: string, open: () => Promise<TablesUnderT
     plainWriteRules(tables)
     keepAliveRules(tables)
     listRules(tables)
+    deletionRules(tables)
   })
 }
