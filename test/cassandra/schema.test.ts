@@ -76,8 +76,8 @@ describe('the schema', () => {
 
   it('[CAS-3] lets anyone ask for the sessions of a user', async () => {
     const indexes = await keyspace.cql(
-      'SELECT index_name, options FROM system_schema.indexes WHERE keyspace_name = ?',
-      [keyspace.name],
+      'SELECT index_name, options FROM system_schema.indexes WHERE keyspace_name = ? AND table_name = ?',
+      [keyspace.name, 'sessions'],
     )
     expect(indexes).toMatchObject([{ index_name: 'sessions_user_id_idx', options: { target: 'user_id' } }])
     expect(await keyspace.cql("SELECT * FROM KS.sessions WHERE user_id = 'user123'")).toEqual([])

@@ -26,6 +26,7 @@ describe('GET /openapi.json', () => {
       '/api/regions/status',
       '/api/regions/{region}/drain',
       '/api/servers',
+      '/api/users/{user_id}',
       '/game/exit',
       '/game/players',
       '/game/players/{player_id}',

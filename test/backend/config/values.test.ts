@@ -41,6 +41,7 @@ describe('values that are refused, by the name of their variable', () => {
     ['SHUTDOWN_TIMEOUT_SECONDS', ['0', '301']],
     ['ACTIVE_SESSION_POLICY', ['refuse', 'resume,allow']],
     ['SESSION_TTL_SECONDS', ['-1', '0.5', '2592001', 'never', '1h']],
+    ['SESSION_RETENTION_DAYS', ['-1', '3651', '30d', 'forever', 'NaN']],
     ['LOG_LEVEL', ['trace', '1']],
     ['STORAGE', ['memory', 'lmdb']],
     ['CASSANDRA_HOSTS', [',', 'a,,b', 'a:0', 'a:65536', 'a:b', '::1', '[::1', 'http://a', 'a b']],
