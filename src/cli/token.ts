@@ -99,7 +99,7 @@ export function token(argv: readonly string[]): Promise<number> {
       return withValues(async (values) =>
         RegionToken.of(new ClusterCredentials(await readSecret(values)), region),
       )
-    if (list) return withTokens(async (store) => formatTokens(await store.list(), json === true))
+    if (list) return withTokens(async (store) => formatTokens(await store.list(), json))
     if (revoke !== undefined) return withTokens((store) => revokeName(store, revoke))
     const request: TokenRequest = {
       name: parseInput(tokenName, name),

@@ -3,6 +3,7 @@ import { describe, expect, it } from '@jest/globals'
 import type { Express } from 'express'
 import { createSigner } from 'fast-jwt'
 import request from 'supertest'
+import { START_BATCH_PATH } from '../../../src/backend/api/schemas/start-batch.ts'
 import {
   parseRegistryRows,
   toLeaseRow,
@@ -33,6 +34,7 @@ const CALLERS: ReadonlyArray<readonly [who: string, token: string | undefined, k
   ['a player signed by another service', player({}, 'the secret of another service 0123'), undefined],
   ['an unsigned player', unsigned, undefined],
   ['an operator of another cluster', clusterCredentials('another').issue('operator', 'eve'), undefined],
+  ['an expired game server', credentials.issue('game-server', 'arena', { expiresAtMs: 1 }), undefined],
   ['main of another region', credentials.issue('forward', 'us'), undefined],
   ['a player', player({}), 'player'],
   ['a game server', credentials.issue('game-server', 'arena'), 'game-server'],
@@ -193,10 +195,47 @@ describe('a player', () => {
   })
 })
 
+describe('a game server', () => {
+  const token = credentials.issue('game-server', 'arena')
+  const headers = bearer(token)
+
+  it('[ACC-36] is allowed only on the routes for sessions and players', () => {
+    const allowed = operations.filter(({ callers }) => callers?.includes('game-server'))
+    const unexpected = allowed.filter(
+      ({ path }) => !/^\/game\/(start|exit|sessions|players)/.test(path) || path.endsWith('/move'),
+    )
+    expect(unexpected).toEqual([])
+  })
+
+  it('[ACC-36] manages the sessions and scores of any user, and is named in the log', async () => {
+    const { app, lines } = newMain({}, KEY)
+    const started = await post(app, '/game/start', { user_id: 'bob' }, headers)
+    expect(started.status).toBe(201)
+    const session = `/game/sessions/${String(started.body.session_id)}`
+    for (const path of [session, '/game/sessions?user_id=bob', '/game/sessions?region=main&status=active'])
+      expect((await get(app, path, headers)).text).toContain(started.body.session_id)
+    expect((await post(app, `${session}/heartbeat`, {}, headers)).status).toBe(200)
+    expect((await send(app, 'PUT', '/game/players/bob', headers, '{"score":7}')).status).toBe(200)
+    expect((await post(app, '/game/exit', { session_id: started.body.session_id }, headers)).status).toBe(200)
+    expect(lines.at(-1)).toMatchObject({ path: '/game/exit', game_server: 'arena', user_id: 'bob' })
+  })
+
+  it('[ACC-36] cannot send a batch of starts, or open the console with a token message', async () => {
+    const { app, advance } = newMain({}, KEY)
+    expect((await post(app, START_BATCH_PATH, {}, headers)).status).toBe(403)
+    const client = new Client()
+    client.listener = (await upgrade(app, '/api/console', {})).accept?.(client)
+    client.say({ token })
+    await advance(0)
+    expect(client.closed).toMatchObject({ code: 4401, reason: 'the token was rejected' })
+  })
+})
+
 describe('the forwarding headers', () => {
   it.each([
     ['a player', KEY, player({}), false],
     ['an operator', KEY, credentials.issue('operator', 'bob'), false],
+    ['a game server', KEY, credentials.issue('game-server', 'arena'), false],
     ['main', KEY, credentials.issue('forward', 'main'), true],
     ['anyone in an open cluster', undefined, undefined, true],
   ])('[ACC-10] choose the session ID only if they are trusted: %s', async (_who, key, token, isTrusted) => {
@@ -276,6 +315,7 @@ describe('an open cluster', () => {
     ['127.0.0.1', undefined, 404],
     ['0.0.0.0', undefined, 401],
     ['0.0.0.0', credentials.issue('reader', 'bob'), 403],
+    ['0.0.0.0', credentials.issue('game-server', 'arena'), 403],
     ['0.0.0.0', credentials.issue('operator', 'bob'), 404],
   ])('[ACC-20] lets operators move sessions at %s with the token %s: %d', async (host, token, status) => {
     const { app } = newMain({ host })

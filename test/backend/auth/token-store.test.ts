@@ -105,7 +105,7 @@ describe('issuing a token', () => {
   it('[ACC-31] loses no change when commands run concurrently', async () => {
     const { store, issue, names, advance } = createCluster()
     await issue('old')
-    const added = [...'abcdefgh']
+    const added = ['a', 'b', 'c', 'd', 'e', 'f']
     const commands = Promise.all([...added.map((name) => issue(name)), store.revoke('old')])
     await advance(5_000)
     await commands

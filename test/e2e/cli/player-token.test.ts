@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from '@jest/globals'
-import { signPlayerToken } from '../../../src/backend/auth/player-tokens.ts'
+import { PlayerTokens, sharedSecretKeys, signPlayerToken } from '../../../src/backend/auth/player-tokens.ts'
 import { freePorts } from '../../support/ports.ts'
 import { JSON_HEADERS, post } from '../../backend/api/fixture.ts'
 import { newMain } from '../../backend/composed-main.ts'
@@ -33,6 +33,19 @@ it('[ACC-21] a token for trying starts the sessions of its player, without a log
     post(app, '/game/start', { user_id: userId }, { authorization: `Bearer ${stdout.trim()}` })
   expect((await start('alice')).status).toBe(201)
   expect((await start('bob')).status).toBe(403)
+})
+
+it('[ACC-37] a test token has the configured issuer', async () => {
+  const { stdout } = await token(['--player', 'alice'], {
+    PLAYER_KEY,
+    PLAYER_ISSUER: 'https://login.example',
+  })
+  const players = new PlayerTokens(
+    sharedSecretKeys([PLAYER_KEY], undefined),
+    Date.now,
+    'https://login.example',
+  )
+  expect(players.check(stdout.trim())).toMatchObject({ ok: true, userId: 'alice' })
 })
 
 it('[ACC-21] no token is made without the secret of the login service', async () => {
