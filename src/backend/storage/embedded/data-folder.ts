@@ -12,7 +12,6 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { RootDatabase } from 'lmdb'
 import { assert, errorMessage, isError } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
 import { RulesMismatchError, StoreUnavailableError } from '../../sessions/errors.ts'
@@ -53,7 +52,7 @@ export async function openDataFolder(dataDir: string, rules: SessionRules, log: 
   const sharedEnvironment = await openShared(dataDir, log)
   const { environment } = sharedEnvironment
   try {
-    checkHeader(environment.root, environment.path, rules)
+    await checkHeader(environment, rules)
   } catch (error) {
     await release(sharedEnvironment)
     throw error
@@ -246,13 +245,13 @@ function readMeta(file: number, offset: number): Meta | undefined {
 
 const HEADER_KEY = 'gamemesh'
 
-function checkHeader(root: RootDatabase<Header, string>, path: string, rules: SessionRules): void {
-  const header =
-    root.get(HEADER_KEY) ??
-    root.transactionSync(() => {
-      const storedHeader = root.get(HEADER_KEY)
-      if (!storedHeader) root.putSync(HEADER_KEY, buildHeader(rules))
-      return storedHeader
+async function checkHeader(environment: Environment, rules: SessionRules): Promise<void> {
+  const { path } = environment
+  let header = environment.root.get(HEADER_KEY)
+  if (!header)
+    await environment.transact(() => {
+      header = environment.root.get(HEADER_KEY)
+      if (!header) environment.root.putSync(HEADER_KEY, buildHeader(rules))
     })
   if (!header) return
   ensureFormat(header, path)
@@ -292,16 +291,18 @@ export async function updateFolderRules(
   change: Partial<SessionRules>,
   log: Logger,
 ): Promise<{ readonly before: SessionRules | undefined; readonly now: SessionRules }> {
-  return withDataFolder(dataDir, log, ({ root, path }) =>
-    root.transactionSync(() => {
+  return withDataFolder(dataDir, log, async (environment) => {
+    let before: SessionRules | undefined
+    await environment.transact(() => {
+      const { root, path } = environment
       const header = root.get(HEADER_KEY)
       if (header) ensureFormat(header, path)
-      const before = parseRules(header)
+      before = parseRules(header)
       const now = { ...DEFAULT_RULES, ...before, ...change }
       if (!sameRules(before ?? DEFAULT_RULES, now)) root.putSync(HEADER_KEY, buildHeader(now))
-      return { before, now }
-    }),
-  )
+    })
+    return { before, now: { ...DEFAULT_RULES, ...before, ...change } }
+  })
 }
 
 /** Calls `use` with the folder's cluster values and server registry, without opening the session store. */

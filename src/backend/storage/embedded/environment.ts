@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises'
 import { type Database, open, type RootDatabase } from 'lmdb'
 import { errorMessage, isError, OperatingError } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
@@ -56,6 +57,16 @@ export const OWNER_ONLY = 0o600
  */
 const PANIC = 'MDB_PANIC'
 
+/** Each attempt fails only if a commit lands within the few microseconds that it takes to open the files. */
+const MAX_OPEN_ATTEMPTS = 20
+/**
+ * A process that resets the transaction ID corrects it right away, so writers wait for that. They reopen the files
+ * themselves only if that process was killed or runs an earlier version, because reads fail during a reopen.
+ */
+const RESET_POLL_INTERVAL_MS = 5
+const RESET_POLLS_BEFORE_REOPEN = 100
+const MAX_RESET_POLLS = 2 * RESET_POLLS_BEFORE_REOPEN
+
 /** The LMDB environment of one data folder. See `rows.ts` for the encoding of keys and values. */
 export class Environment {
   readonly path: string
@@ -74,7 +85,7 @@ export class Environment {
   get tables(): Tables {
     if (this.#tables) return this.#tables
     if (!this.#isClosed && !this.#pendingReopen) this.reopenIfPanicked(new Error(PANIC))
-    throw new StoreUnavailableError(`the data in ${this.path} is being reopened after a disk failure`)
+    throw new StoreUnavailableError(`the data in ${this.path} is being reopened`)
   }
 
   get root(): Tables['root'] {
@@ -88,13 +99,30 @@ export class Environment {
 
   /** Runs `work` in an atomic transaction. When the promise resolves, its writes have been flushed to disk. */
   async transact(work: () => void): Promise<void> {
+    for (let polls = 0; polls < MAX_RESET_POLLS; polls++) {
+      if (this.#pendingReopen) await this.#pendingReopen
+      const { root } = this.tables
+      if (await this.#tryTransact(root, work)) return
+      if (polls === RESET_POLLS_BEFORE_REOPEN && root === this.#tables?.root)
+        this.#startReopen('another process reset its transaction ID')
+      await delay(RESET_POLL_INTERVAL_MS)
+    }
+    throw new StoreUnavailableError(`other processes keep reopening the data in ${this.path}`)
+  }
+
+  /** Returns false without running `work` if the transaction would overwrite the latest commit. */
+  async #tryTransact(root: Tables['root'], work: () => void): Promise<boolean> {
     try {
       // Release the read locks of processes that were killed during a read. A stale lock prevents LMDB from
       // reusing pages, so every commit grows the file. lmdb-js runs this check only on open and every ten
       // minutes. The check costs one system call per process.
-      this.root.readerCheck()
+      root.readerCheck()
       // Use a child transaction, because a regular lmdb-js transaction does not roll back if `work` throws.
-      await this.root.childTransaction(work)
+      return await root.childTransaction(() => {
+        if (root !== this.#tables?.root || !followsLastCommit(root)) return false
+        work()
+        return true
+      })
     } catch (error) {
       this.#logCommitError(error)
       this.reopenIfPanicked(error)
@@ -104,8 +132,12 @@ export class Environment {
 
   /** Reopens the files if a read or write failed with MDB_PANIC. */
   reopenIfPanicked(error: unknown): void {
-    if (!errorMessage(error).includes(PANIC) || this.#isClosed) return
-    this.#pendingReopen ??= this.#reopen().finally(() => {
+    if (errorMessage(error).includes(PANIC)) this.#startReopen('a disk failure')
+  }
+
+  #startReopen(cause: string): void {
+    if (this.#isClosed) return
+    this.#pendingReopen ??= this.#reopen(cause).finally(() => {
       this.#pendingReopen = undefined
     })
   }
@@ -117,17 +149,17 @@ export class Environment {
     this.#tables = undefined
   }
 
-  async #reopen(): Promise<void> {
+  async #reopen(cause: string): Promise<void> {
     const brokenTables = this.#tables
     this.#tables = undefined
     try {
       await brokenTables?.root.close()
     } catch (error) {
-      this.#log.debug('failed to close the data folder after a disk failure', { error: errorMessage(error) })
+      this.#log.debug(`failed to close the data folder after ${cause}`, { error: errorMessage(error) })
     }
     try {
       this.#tables = openTables(this.path)
-      this.#log.warn('the data folder was reopened after a disk failure', { data_dir: this.path })
+      this.#log.warn(`the data folder was reopened after ${cause}`, { data_dir: this.path })
     } catch (error) {
       this.#log.error('failed to reopen the data folder', {
         data_dir: this.path,
@@ -148,6 +180,18 @@ export class Environment {
   }
 }
 
+/**
+ * Returns true if the current write transaction builds on the latest commit.
+ *
+ * This works around LMDB bug ITS#9496, which lmdb-js still has. A process that opens the files stores the latest
+ * transaction ID in the shared lock file without holding the write lock. If another process commits at that moment,
+ * the ID goes backward, and the next write would overwrite that commit. Opening the files again corrects the ID.
+ */
+function followsLastCommit(root: Tables['root']): boolean {
+  const { lastTxnId } = root.getStats() as { lastTxnId: number }
+  return root.getWriteTxnId() === lastTxnId + 1
+}
+
 function openTables(path: string): Tables {
   // Disable `overlappingSync`, so that other processes cannot read a session before it is flushed to disk.
   const options = {
@@ -160,7 +204,18 @@ function openTables(path: string): Tables {
     // The type definitions lack this option, so an inline options object would fail the type check.
     permissionsMode: OWNER_ONLY,
   } as const
-  const root = open<Header, string>(options)
+  for (let attempt = 0; attempt < MAX_OPEN_ATTEMPTS; attempt++) {
+    const root = open<Header, string>(options)
+    // Creating a missing table is a write, so it needs the same check as any other.
+    const tables = root.transactionSync(() => (followsLastCommit(root) ? openDatabases(root) : undefined))
+    if (tables) return tables
+    // The root has no pending writes, so it closes synchronously.
+    void root.close()
+  }
+  throw new Error('another process committed during every attempt to open the files')
+}
+
+function openDatabases(root: Tables['root']): Tables {
   return {
     root,
     sessions: root.openDB<Buffer, string>('sessions', { encoding: 'binary' }),
