@@ -56,7 +56,7 @@ describe('gamemesh token', () => {
     ['ann --role game-server --read', 'cannot be combined'],
     ['--region eu --expires 30d', 'cannot be combined'],
     ['ann --revoke bob', 'takes no other arguments'],
-    ['--revoke ann --revoke bob', 'twice'],
+    ['--revoke ann --revoke bob', 'only once'],
     ['--revoke operator-ann.1.0.secret', 'a token name must have'],
   ])('[ACC-30] rejects "%s"', async (line, message) => {
     const result = await tokenCommand('unused')(...line.split(' '))
