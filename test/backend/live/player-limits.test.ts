@@ -3,7 +3,8 @@ import { PlayerRateLimiter } from '../../../src/backend/auth/player-rate-limiter
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { type Client, createFeeds, USER } from './feeds-fixture.ts'
 
-const OPERATOR = { kind: 'operator', name: 'game-server', readOnly: false } as const
+const OPERATOR = { kind: 'operator', name: 'ann', readOnly: false } as const
+const GAME_SERVER = { kind: 'game-server', name: 'arena' } as const
 const identify = (userId: string) => ({ kind: 'player', userId, expiresAtMs: Infinity }) as const
 
 describe('the sockets of one player', () => {
@@ -24,13 +25,16 @@ describe('the sockets of one player', () => {
     expect(feeds.size).toBe(8)
   })
 
-  it('[LIVE-12] do not include closed sockets or those of operators', async () => {
-    const { connect } = await createFeeds()
-    const first = await connect()
-    const gameServers = await Promise.all(Array.from({ length: 10 }, () => connect({ caller: OPERATOR })))
-    for (let opened = 0; opened < 10; opened++) (await connect()).terminate()
-    expect([first, ...gameServers].filter(({ closed }) => closed)).toEqual([])
-  })
+  it.each([OPERATOR, GAME_SERVER])(
+    '[LIVE-12] do not include closed sockets or those of the role $kind',
+    async (caller) => {
+      const { connect } = await createFeeds()
+      const first = await connect()
+      const exempt = await Promise.all(Array.from({ length: 10 }, () => connect({ caller })))
+      for (let opened = 0; opened < 10; opened++) (await connect()).terminate()
+      expect([first, ...exempt].filter(({ closed }) => closed)).toEqual([])
+    },
+  )
 })
 
 describe('the rate limit of one player', () => {
