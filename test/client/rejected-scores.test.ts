@@ -6,9 +6,13 @@ useFakeSockets()
 beforeEach(() => mock.timers.enable({ apis: ['setTimeout', 'setInterval'] }))
 afterEach(() => mock.timers.reset())
 
-it('[CLIENT-14] reports a rejected score, does not resend it, and can save a later one', async () => {
+it('[CLIENT-14] reports a rejected score, does not resend it after a reconnect, and can save a later one', async () => {
   const { session, socket } = connectedSession()
-  const scores = () => socket.sent.map(({ text }) => JSON.parse(text)).filter(({ type }) => type === 'score')
+  const scores = () =>
+    FakeSocket.all
+      .flatMap(({ sent }) => sent)
+      .map(({ text }) => JSON.parse(text))
+      .filter(({ type }) => type === 'score')
   const errors: string[] = []
   session.on('error', ({ code }) => errors.push(code))
 
@@ -21,15 +25,16 @@ it('[CLIENT-14] reports a rejected score, does not resend it, and can save a lat
     code: 'forbidden',
     message: 'Not allowed.',
   })
-  for (let tick = 0; tick < 20; tick++) {
-    mock.timers.tick(500)
-    socket.receive()
-  }
-  expect([errors, scores().length, FakeSocket.all.length]).toEqual([['forbidden'], 1, 1])
+  socket.closeWith(1012)
+  mock.timers.tick(1_000)
+  const reconnected = FakeSocket.newest
+  reconnected.receive()
+  mock.timers.tick(500)
+  expect([errors, scores().length, FakeSocket.all.length]).toEqual([['forbidden'], 1, 2])
 
   session.score(1)
   mock.timers.tick(500)
-  socket.receive({ type: 'saved', write: scores()[1].write })
+  reconnected.receive({ type: 'saved', write: scores()[1].write })
   expect(await session.saved()).toBe(true)
   session.disconnect()
 })
