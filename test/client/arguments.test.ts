@@ -205,7 +205,7 @@ describe('a bad argument', () => {
 
   it.each<[string, (session: GameSession) => void]>([
     [
-      'kind must be one of player, moved, state, ended',
+      'kind must be one of player, removed, error, moved, state, ended',
       (session) => session.on('toString' as never, () => {}),
     ],
     ['listener must be a function', (session) => session.on('player', undefined as never)],
