@@ -28,11 +28,11 @@ export function checkSeed(seed: number, { seconds, once }: CheckOptions): Promis
 }
 
 function summaryLines(summary: FleetSummary, options: CheckOptions, elapsedSeconds: number): string[] {
-  const { seeds, operations, answered, sessions, moves, virtualMs, faults, crashPoints } = summary
+  const { seeds, operations, answered, sessions, deleted, moves, virtualMs, faults, crashPoints } = summary
   const perMinute = (seeds / elapsedSeconds) * 60
   return [
     `each ${options.seconds} s of faults; ${Math.round(virtualMs / 1000)} s of virtual time in all`,
-    `${operations} operations (${answered} answered), ${sessions} sessions, ${moves} moves`,
+    `${operations} operations (${answered} answered), ${sessions} sessions, ${moves} moves, ${deleted} deletions`,
     `faults, ${formatCounts(faults, FAULT_KINDS)}`,
     `crash points, ${formatCounts(crashPoints, CRASH_POINTS)}`,
     `${elapsedSeconds.toFixed(1)} s, ${short(perMinute / options.jobs, 0)} seeds a minute and job`,

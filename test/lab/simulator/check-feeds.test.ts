@@ -39,7 +39,7 @@ const score = (write: number, times: Partial<SentScore> = {}): SentScore => ({
   ...times,
 })
 
-interface Scenario extends Partial<Omit<HistoryDeps, 'final' | 'tolerance'>> {
+interface Scenario extends Partial<Omit<HistoryDeps, 'final' | 'tolerance' | 'stored'>> {
   readonly feed?: Partial<Feed>
   readonly scores?: readonly SentScore[]
   readonly final?: Session

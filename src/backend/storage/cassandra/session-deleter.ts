@@ -176,7 +176,7 @@ function footprints(session: Session): Footprint[] {
   return lastMove ? [current, { ...current, region: lastMove.from }] : [current]
 }
 
-function markerKey({ userId, sessionId }: SessionKey): string {
+export function markerKey({ userId, sessionId }: SessionKey): string {
   return createHash('sha256')
     .update(JSON.stringify([userId, sessionId]))
     .digest('base64url')

@@ -25,6 +25,8 @@ export function requestFor(input: Input, userId: string, region: string | undefi
       const method = input.isDrained ? 'POST' : 'DELETE'
       return { method, path: `/api/regions/${input.region}/drain`, headers: {} }
     }
+    case 'erase':
+      return { method: 'DELETE', path: `/api/users/${input.userId}`, headers: {} }
     case 'find':
       return get(`/game/sessions/${input.sessionId}`)
     case 'list of user':
@@ -48,6 +50,7 @@ function postJson(path: string, body: object, idempotencyKey?: string): ClientRe
 const UNKNOWN_OUTCOME = 503
 
 export function toOutput({ status, body }: IncomingResponse): Output {
+  if (status === 204) return { kind: 'done' }
   let json: Record<string, unknown>
   try {
     json = JSON.parse(body)

@@ -5,13 +5,17 @@ import {
   type SessionRules,
 } from '../../../backend/sessions/session.ts'
 import { bucketFor } from '../../../backend/storage/cassandra/active-list.ts'
+import { EPOCH_MS } from '../world/scheduler.ts'
 import type { Violation } from '../world/trace.ts'
 import type { ReadView, SimDatabase } from './database/sim-database.ts'
 import type { UserPartition } from './database/user-partition.ts'
-import type { Findings } from './history/history.ts'
+import type { FleetPlan } from './fleet-plan.ts'
+import { erasureEndMs, erasuresOf, type StoredSessions } from './history/deletions.ts'
+import { endTime, type Findings, type Operation } from './history/history.ts'
+import { checkLeftoverRows, storedSessions } from './leftover-rows.ts'
 
 const MANY = 10_000
-/** A sweep ends each expired session within this time. */
+/** The sweeps end each expired session, and delete each one past its retention period, within this time. */
 const SWEPT_WITHIN_MS = 25_000
 
 /** The tables after convergence: all derived rows must match the authority. */
@@ -20,27 +24,37 @@ export class FinalState {
   readonly #rules: SessionRules
   readonly #view: ReadView
   readonly #trueMs: number
+  readonly #retentionMs: number
+  readonly #operations: readonly Operation[]
+  /** Sessions that a failed erasure has partly deleted. Any of their derived rows may be missing or stale. */
+  readonly #halfErasedIds = new Set<string>()
+  readonly stored: StoredSessions
   readonly sessions = new Map<string, Session>()
   /** The history of each session, newest first. */
   readonly moves = new Map<string, readonly Move[]>()
 
-  constructor(database: SimDatabase, rules: SessionRules, view: ReadView, trueMs: number) {
+  constructor(database: SimDatabase, plan: FleetPlan, view: ReadView, operations: readonly Operation[]) {
     this.#database = database
-    this.#rules = rules
+    this.#rules = plan.rules
+    this.#retentionMs = plan.retentionMs
+    this.#operations = operations
     this.#view = view
-    this.#trueMs = trueMs
+    this.#trueMs = EPOCH_MS + view.nowMs
+    this.stored = storedSessions(database)
     for (const user of database.users()) {
       for (const session of this.#findSessions(user)) {
         const { sessionId } = session
         this.sessions.set(sessionId, session)
         this.moves.set(sessionId, database.moves(sessionId, this.#view))
+        if (this.#isHalfErased(session)) this.#halfErasedIds.add(sessionId)
       }
     }
   }
 
   activeIn(region: string | undefined): Session[] {
     return [...this.sessions.values()].filter(
-      (session) => session.region === region && session.status === 'active',
+      (session) =>
+ session.region === region && session.status === 'active' && !this.#halfErasedIds.has(session.sessionId),
     )
   }
 
@@ -53,7 +67,30 @@ export class FinalState {
       for (const [rule, detail] of this.#checkSession(session)) found.push({ rule, detail })
     }
     for (const [rule, detail] of this.#checkLists()) found.push({ rule, detail })
+    const leftoverDeps = { database: this.#database, view: this.#view, stored: this.stored, operations: this.#operations }
+    for (const [rule, detail] of checkLeftoverRows(leftoverDeps)) found.push({ rule, detail })
     return found
+  }
+
+  #isHalfErased({ sessionId, userId }: Session): boolean {
+    const [first] = this.stored.get(sessionId) ?? []
+    const markedMs = this.stored.get(sessionId)?.at(-1)?.markedMs ?? Infinity
+    if (!first || markedMs === Infinity) return false
+    // The second delivery of a repeated request can fail unnoticed.
+    return erasuresOf(this.#operations, userId).some(
+      (erasure) =>
+        (erasure.output.kind !== 'done' || erasure.isRepeated) &&
+        erasure.startedMs <= markedMs &&
+        first.insertedMs <= erasureEndMs(erasure),
+    )
+  }
+
+  /** Each entry ends with a session ID. */
+  #difference(expected: readonly string[], actual: readonly string[]): string {
+    const isChecked = (entry: string) => !this.#halfErasedIds.has(entry.slice(entry.lastIndexOf(' ') + 1))
+    const missing = expected.filter((one) => !actual.includes(one) && isChecked(one)).map((one) => `-${one}`)
+    const extra = actual.filter((one) => !expected.includes(one) && isChecked(one)).map((one) => `+${one}`)
+    return [...missing, ...extra].join(', ')
   }
 
   #findSessions(user: UserPartition): Session[] {
@@ -77,13 +114,16 @@ export class FinalState {
     const listed = this.#database.userPage(user.userId, MANY, undefined, this.#view)
     const positions = (some: readonly { startedAtMs: number; sessionId: string }[]) =>
       some.map(({ startedAtMs, sessionId }) => `${startedAtMs} ${sessionId}`).toSorted()
-    const [expected, actual] = [positions(sessions), positions(listed)]
-    if (expected.join() !== actual.join())
-      yield ['the list of a user is not right', `${user.userId}: ${difference(expected, actual)}`]
+    const diff = this.#difference(positions(sessions), positions(listed))
+    if (diff !== '') yield ['the list of a user is not right', `${user.userId}: ${diff}`]
   }
 
   *#checkSession(session: Session): Findings {
     const { sessionId, userId, region } = session
+    const dueMs = (endTime(session) ?? Infinity) + this.#retentionMs
+    if (this.#retentionMs > 0 && dueMs + SWEPT_WITHIN_MS < this.#trueMs)
+      yield ['a session was kept past the retention period', JSON.stringify(session)]
+    if (this.#halfErasedIds.has(sessionId)) return
     const row = this.#database.publicRow(sessionId, this.#view)
     const exitedAtMs = session.status === 'active' ? undefined : session.exitedAtMs
     const isRight =
@@ -137,19 +177,13 @@ export class FinalState {
         yield ['an hour with active sessions is not in the index', `${region} ${hour}`]
     }
     const actual = this.#database.activeEntries(this.#view)
-    const diff = difference(expected.toSorted(), actual.toSorted())
+    const diff = this.#difference(expected.toSorted(), actual.toSorted())
     if (diff !== '') yield ['a list of active sessions is not right', diff]
     const sessions = new Set(
       this.sessions.values().map((each) => `${each.region} ${each.userId} ${each.sessionId}`),
     )
     for (const row of this.#database.productionEntries(this.#view)) {
-      if (!sessions.has(row)) yield ['a production row is of no session', row]
+      if (!sessions.has(row) && this.#difference([], [row]) !== '') yield ['a production row is of no session', row]
     }
   }
-}
-
-function difference(expected: readonly string[], actual: readonly string[]): string {
-  const missing = expected.filter((one) => !actual.includes(one)).map((one) => `-${one}`)
-  const more = actual.filter((one) => !expected.includes(one)).map((one) => `+${one}`)
-  return [...missing, ...more].join(', ')
 }

@@ -160,17 +160,17 @@ export class FleetClient {
     const { output } = await this.#requestWithRetries(input)
     if (output.kind === 'refused' && output.sessionId !== undefined) this.#current = output.sessionId
     if (output.kind !== 'session') return
-    const { sessionId, status } = output.session
+    const { sessionId, status, startedAtMs } = output.session
     if (status === 'active') {
       this.#current = sessionId
-      this.live?.follow(sessionId)
+      this.live?.follow(sessionId, startedAtMs)
     }
     remember(this.#known, sessionId)
   }
 
   async #exit(sessionId: string): Promise<void> {
     const { output } = await this.#requestWithRetries({ kind: 'exit', sessionId })
-    if (output.kind === 'session' && sessionId === this.#current) this.#current = undefined
+    if (output.kind !== 'unknown' && sessionId === this.#current) this.#current = undefined
   }
 
   async #keepAlive(sessionId: string): Promise<void> {

@@ -6,6 +6,8 @@ import {
   CRASH_POINTS,
   type DatabaseFaults,
   DECISION_FAULTS,
+  DELETION_STATEMENTS,
+  ERASURE_STATEMENTS,
   READ_FAULTS,
   type StatementName,
   WRITE_FAULTS,
@@ -43,6 +45,10 @@ export interface PlannedLoss {
 
 export interface FleetPlan {
   readonly rules: SessionRules
+  /** Zero keeps ended sessions forever. */
+  readonly retentionMs: number
+  /** The mean time between erasures, or zero for none. */
+  readonly erasureEveryMs: number
   readonly regionCount: number
   readonly clientCount: number
   readonly clientsPerUser: number
@@ -67,6 +73,8 @@ const SHARE_OF_LOSSES_WITH_SITE = 0.6
 /** Early enough for a fail-over before the end of the run. */
 const LOSS_BEFORE = 0.7
 const TIMES_TO_LIVE_MS = [0, 0, 4_000, 12_000]
+const RETENTIONS_MS = [0, 0, 0, 0, 0, 0, 3_000, 10_000]
+const ERASURE_INTERVALS_MS = [0, 0, 0, 0, 1_000, 3_000]
 const SKEWS_MS = [0, 40, 400]
 const CONSISTENCIES: readonly Consistency[] = ['QUORUM', 'QUORUM', 'LOCAL_QUORUM', 'LOCAL_QUORUM', 'ONE']
 const SITE_LATENCIES_MS = [0, 40, 160]
@@ -80,6 +88,9 @@ const RARE_STATEMENTS: readonly StatementName[] = [
   'read owner',
   'read regions',
   'read page of user',
+  'read keep-alives',
+  ...ERASURE_STATEMENTS,
+  ...DELETION_STATEMENTS,
 ]
 
 /** The configuration and faults of a seed. */
@@ -92,12 +103,18 @@ export function drawPlan(seed: number, faultyMs: number): FleetPlan {
   const clientsPerUser = 1 + integerBelow(random, 3)
   const rules = { policy: pick(random, SESSION_POLICIES), ttlMs: pick(random, TIMES_TO_LIVE_MS) }
   const consistency = pick(random, CONSISTENCIES)
-  return {
+  const deletion = seededStream(seed, 'deletion')
+  const settings = {
     rules,
+    consistency,
+    retentionMs: pick(deletion, RETENTIONS_MS),
+    erasureEveryMs: pick(deletion, ERASURE_INTERVALS_MS),
+  }
+  return {
+    ...settings,
     regionCount: 2 + integerBelow(random, 2),
     clientCount: clientsPerUser * (3 + integerBelow(random, 4)),
     clientsPerUser,
-    consistency,
     skewMs: pick(random, SKEWS_MS),
     links: drawLinks(random, isOn),
     requests: shares(random, REQUEST_FAULTS, isOn, 0.06) satisfies RequestFaults,
@@ -112,7 +129,7 @@ export function drawPlan(seed: number, faultyMs: number): FleetPlan {
     },
     worldFaults: WORLD_FAULTS.filter(() => isOn()),
     worldFaultEveryMs: between(random, 3_000, 12_000),
-    crashes: isOn() || isOn() ? drawCrashes(random, pointsOn(rules, consistency), faultyMs) : [],
+    crashes: isOn() || isOn() ? drawCrashes(random, pointsOn(settings), faultyMs) : [],
     ...(hasLoss && { loss: drawLoss(loss, faultyMs) }),
   }
 }
@@ -133,8 +150,15 @@ function drawLinks(random: RandomStream, isOn: () => boolean): LinkQuality {
 }
 
 /** The crash points that servers can reach with these settings. */
-function pointsOn({ policy, ttlMs }: SessionRules, consistency: Consistency): readonly string[] {
+function pointsOn({
+  rules: { policy, ttlMs },
+  consistency,
+  retentionMs,
+  erasureEveryMs,
+}: Pick<FleetPlan, 'rules' | 'consistency' | 'retentionMs' | 'erasureEveryMs'>): readonly string[] {
   const never = [
+    ...(erasureEveryMs === 0 ? ERASURE_STATEMENTS : []),
+    ...(erasureEveryMs === 0 && retentionMs === 0 ? DELETION_STATEMENTS : []),
     ...(consistency === 'QUORUM' ? ['read owner', 'write owner', 'read list rows'] : []),
     ...(policy === 'allow' ? ['read slot', 'decide replacing start'] : ['write birth']),
     ...(ttlMs === 0 ? ['mark kept', 'read keep-alives', 'write keep-alive', 'read regions'] : []),

@@ -47,6 +47,7 @@ export function summarizeFleet(checked: ReadonlyArray<CheckedSeed<FleetReport>>)
     operations: total(reports, ({ operations }) => operations),
     answered: total(reports, ({ answered }) => answered),
     sessions: total(reports, ({ sessions }) => sessions),
+    deleted: total(reports, ({ deleted }) => deleted),
     moves: total(reports, ({ moves }) => moves),
     virtualMs: total(reports, ({ virtualMs }) => virtualMs),
     faults: addCounts(...reports.map(({ faults }) => faults)),

@@ -194,6 +194,7 @@ export class FleetServer {
       events: noMetrics,
       log,
       sweep: FAST_SWEEP,
+      retentionMs: plan.retentionMs,
     })
     const client = this.isOld
       ? registeringWithoutBatches(network.client(simProcess))
@@ -248,7 +249,8 @@ export class FleetServer {
 
   #config(): ServerConfig {
     const { region, mainUrl } = this.#location
-    const common = { ...COMMON_CONFIG, region, rules: this.#world.plan.rules }
+    const { rules, retentionMs } = this.#world.plan
+    const common = { ...COMMON_CONFIG, region, rules, retentionMs }
     if (mainUrl === undefined) return { ...common, role: 'main' }
     return { ...common, role: 'regional', mainServerUrl: mainUrl } satisfies RegionalConfig
   }
@@ -287,7 +289,6 @@ const COMMON_CONFIG = {
   port: PORT,
   allowedHosts: [],
   registerIntervalMs: 2_000,
-  retentionMs: 0,
   requestTimeoutMs: 5_000,
   shutdownTimeoutMs: 5_000,
   storage: { kind: 'embedded', dataDir: 'virtual' },

@@ -4,6 +4,7 @@ import { FIRST_LEASE_MS, lapsedRegions } from './database/sim-registry.ts'
 import type { DataCenter } from './database/sites.ts'
 import { FinalState } from './final-state.ts'
 import { FleetClient } from './fleet-client.ts'
+import { FleetEraser } from './fleet-eraser.ts'
 import { FleetOperator } from './fleet-operator.ts'
 import { drawPlan, type FleetPlan } from './fleet-plan.ts'
 import { FleetServer, type Sabotage } from './fleet-server.ts'
@@ -33,6 +34,7 @@ export interface FleetReport {
   readonly faults: Counts
   readonly crashPoints: Counts
   readonly sessions: number
+  readonly deleted: number
   readonly moves: number
   readonly violations: readonly Violation[]
 }
@@ -80,6 +82,7 @@ class Fleet {
   readonly #servers: readonly FleetServer[]
   readonly #clients: readonly FleetClient[]
   readonly #operator: FleetOperator
+  readonly #eraser: FleetEraser
   readonly #faults: WorldFaults
   readonly #violations: Violation[] = []
   #healedMs = Infinity
@@ -106,6 +109,7 @@ class Fleet {
       return new FleetClient(world, `client-${index}`, `user-${user}`, this.#servers, hasFeed)
     })
     this.#operator = new FleetOperator(world, this.#servers)
+    this.#eraser = new FleetEraser(world, this.#servers, [...new Set(this.#clients.map(({ userId }) => userId))])
     this.#faults = new WorldFaults(
       world,
       this.#servers,
@@ -118,11 +122,13 @@ class Fleet {
     for (const server of this.#servers) server.start()
     for (const client of this.#clients) client.play()
     scheduler.after(FIRST_LEASE_MS, () => this.#operator.begin())
+    this.#eraser.begin()
     this.#faults.begin()
     await scheduler.runUntil(this.#options.seconds * 1000)
     this.#faults.heal()
     this.#healedMs = this.#world.trueMs
     this.#operator.finish()
+    this.#eraser.finish()
     for (const client of this.#clients) void client.finish()
     await this.#startAgain()
     await this.#finish()
@@ -203,9 +209,9 @@ class Fleet {
   }
 
   #report(): FleetReport {
-    const { scheduler, database, plan, history, trace, trueMs, registry, lost, live, players } = this.#world
+    const { scheduler, database, plan, history, trace, registry, lost, live, players } = this.#world
     const view = { replicas: this.#world.health.sites.survivingReplicas, nowMs: scheduler.nowMs }
-    const final = new FinalState(database, plan.rules, view, trueMs)
+    const final = new FinalState(database, plan, view, history.operations)
     const regions = this.#servers.map(({ region }) => region)
     for (const region of [this.#operator.drained, lost?.region]) {
       // Servers of earlier versions move no sessions, and may be unknown to those that do.
@@ -223,6 +229,8 @@ class Fleet {
         rules: plan.rules,
         final: final.sessions,
         moves: final.moves,
+        stored: final.stored,
+        retentionMs: plan.retentionMs,
         live,
         players,
         tolerance: {
@@ -240,6 +248,7 @@ class Fleet {
         },
       }),
     )
+    const stored = [...final.stored.values()].flat()
     return {
       seed: this.#options.seed,
       traceHash: trace.hash(),
@@ -250,8 +259,9 @@ class Fleet {
       answers: this.#answers(),
       faults: this.#world.injectedFaults.counts(),
       crashPoints: this.#world.crashPointsHit.counts(),
-      sessions: final.sessions.size,
-      moves: final.sessions.values().reduce((sum, { epoch }) => sum + epoch, 0),
+      sessions: stored.length,
+      deleted: stored.filter(({ deletedMs }) => deletedMs < Infinity).length,
+      moves: stored.reduce((sum, { session }) => sum + session.epoch, 0),
       violations: this.#violations,
     }
   }

@@ -32,6 +32,7 @@ type FeedMessage =
   | {
       readonly type: 'players'
       readonly players: ReadonlyArray<{ readonly id: string; readonly timestamp: bigint }>
+      readonly removed?: readonly string[]
     }
   | { readonly type: 'saved'; readonly write: bigint }
   | { readonly type: 'pong' }
@@ -44,6 +45,7 @@ export class LiveClient {
   readonly #userId: string
   readonly #servers: readonly FleetServer[]
   #sessionId: string | undefined
+  #startedAtMs: number | undefined
   #version = 0
   /** The session's region, as of the last session message. */
   #region: string | undefined
@@ -75,11 +77,12 @@ export class LiveClient {
     return this.#feed?.server
   }
 
-  /** The session in which the player is now. */
-  follow(sessionId: string): void {
-    if (sessionId === this.#sessionId) return
+  /** Switches to the player's current session. After a deletion, a new session can have the same ID. */
+  follow(sessionId: string, startedAtMs: number | undefined): void {
+    if (sessionId === this.#sessionId && startedAtMs === this.#startedAtMs) return
     this.#leave()
     this.#sessionId = sessionId
+    this.#startedAtMs = startedAtMs
     this.#version = 0
     this.#region = undefined
     this.#unsaved = undefined
@@ -192,7 +195,7 @@ export class LiveClient {
   #closed(feed: Feed, code: number | undefined): void {
     feed.closedMs = this.#world.trueMs
     this.#socket = this.#feed = this.#waitsSinceMs = undefined
-    if (code !== ENDED) this.#openSoon()
+    if (code !== ENDED && !feed.wasNotFound) this.#openSoon()
   }
 
   #receive(feed: Feed, text: string): void {
@@ -210,6 +213,7 @@ export class LiveClient {
       case 'players':
         for (const { id, timestamp } of message.players)
           feed.players.set(id, [...(feed.players.get(id) ?? []), timestamp])
+        for (const id of message.removed ?? []) feed.players.delete(id)
         break
       case 'saved':
         this.#waitsSinceMs = undefined

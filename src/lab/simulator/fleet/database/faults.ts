@@ -50,6 +50,11 @@ export class DatabaseHealth {
   readonly sites = new Sites()
 }
 
+/** The statements that only an erasure sends. */
+export const ERASURE_STATEMENTS = ['read session IDs', 'read public IDs', 'read owners of user'] as const
+/** The statements that both erasure and retention send. */
+export const DELETION_STATEMENTS = ['read marker', 'write marker', 'write tombstones', 'decide deletion'] as const
+
 const STATEMENTS = [
   'read slot',
   'read sessions of user',
@@ -75,6 +80,8 @@ const STATEMENTS = [
   'read hours',
   'read regions',
   'read authority',
+  ...ERASURE_STATEMENTS,
+  ...DELETION_STATEMENTS,
 ] as const
 export type StatementName = (typeof STATEMENTS)[number]
 

@@ -94,9 +94,15 @@ function wins(value: Cell, present: Cell | undefined): boolean {
   return present !== null && value > present
 }
 
+interface RangeTombstone {
+  readonly includes: (clusteringKey: string) => boolean
+  readonly mutation: Mutation
+}
+
 /** Rows by partition key and clustering key. */
 export class ReplicatedTable {
   readonly #partitions = new Map<string, Map<string, ReplicatedRow>>()
+  readonly #rangeTombstones = new Map<string, RangeTombstone[]>()
 
   put(partition: string, key: string, mutation: Mutation, nowMs: number): void {
     let rows = this.#partitions.get(partition)
@@ -108,8 +114,17 @@ export class ReplicatedTable {
     if (!row) {
       row = new ReplicatedRow()
       rows.set(key, row)
+      for (const tombstone of this.#rangeTombstones.get(partition) ?? [])
+        if (tombstone.includes(key)) row.add(tombstone.mutation, nowMs)
     }
     row.add(mutation, nowMs)
+  }
+
+  /** Writes a range or partition tombstone. It also hides rows with a lower timestamp that arrive later. */
+  deleteRange(partition: string, tombstone: RangeTombstone, nowMs: number): void {
+    this.#rangeTombstones.set(partition, [...(this.#rangeTombstones.get(partition) ?? []), tombstone])
+    for (const [key, row] of this.#partitions.get(partition) ?? [])
+      if (tombstone.includes(key)) row.add(tombstone.mutation, nowMs)
   }
 
   get(partition: string, key: string, replicas: readonly number[], nowMs: number): Cells | undefined {

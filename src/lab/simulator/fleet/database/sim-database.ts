@@ -26,7 +26,6 @@ export interface ReadView {
 
 const ONLY = ''
 const MICROSECONDS = 1_000
-const MAX_SIMULATED_MOVES = 50
 
 /** The tables of one keyspace, on all replicas. */
 export class SimDatabase {
@@ -40,6 +39,7 @@ export class SimDatabase {
   readonly #owners = new ReplicatedTable()
   readonly #moves = new ReplicatedTable()
   readonly #markers = new ReplicatedTable()
+  readonly #markerWrites = new Map<string, { readonly atMs: number; readonly timestampUs: number }[]>()
 
   user(userId: string): UserPartition {
     let user = this.#users.get(userId)
@@ -63,7 +63,9 @@ export class SimDatabase {
       case 'user_sessions': {
         const { session, startedBy } = row.inserted
         const cells = { ...toCells(session), startedBy }
-        return this.user(session.userId).write(session.sessionId, timestampUs, cells, visibleAtMs, nowMs)
+        const user = this.user(session.userId)
+        user.log.recordInsert(session, nowMs)
+        return user.write(session.sessionId, timestampUs, cells, visibleAtMs, nowMs)
       }
       case 'session_keep_alives': {
         const { sessionId, seenAtMs, ttlSeconds } = row
@@ -107,26 +109,33 @@ export class SimDatabase {
 
   #writeDeletion(row: DeletionWrite, mutation: Mutation, nowMs: number): void {
     if ('markerKey' in row) {
-      const cells = { deletedThroughUs: mutation.timestampUs }
+      const { timestampUs } = mutation
+      const writes = this.#markerWrites.get(row.markerKey) ?? []
+      this.#markerWrites.set(row.markerKey, [...writes, { atMs: nowMs, timestampUs }])
+      const cells = { deletedThroughUs: timestampUs }
       return this.#markers.put(row.markerKey, ONLY, { ...mutation, cells }, nowMs)
     }
-    // A range tombstone covers only entries that are an hour old, and no simulation runs that long.
-    if ('deletedRange' in row) return
-    if (row.table === 'session_moves') {
-      for (let epoch = 1; epoch <= MAX_SIMULATED_MOVES; epoch++)
-        this.#moves.put(row.deletedId, String(epoch), mutation, nowMs)
-      return
+    if ('deletedRange' in row) {
+      const { afterMs, beforeMs } = row.deletedRange
+      const includes = (key: string) => afterMs < startTimeOf(key) && startTimeOf(key) < beforeMs
+      return this.#byUser.deleteRange(row.userId, { includes, mutation }, nowMs)
     }
     const tables = {
       sessions: this.#sessions,
       session_owners: this.#owners,
       session_keep_alives: this.#keepAlives,
+      session_moves: this.#moves,
     }
-    tables[row.table].put(row.deletedId, ONLY, mutation, nowMs)
+    tables[row.table].deleteRange(row.deletedId, { includes: () => true, mutation }, nowMs)
   }
 
   marker(key: string, { replicas, nowMs }: ReadView): number | undefined {
     return number(this.#markers.get(key, ONLY, replicas, nowMs)?.['deletedThroughUs'])
+  }
+
+  /** Returns when any replica first received a marker that covers the timestamp, or Infinity. */
+  firstMarkedMs(key: string, timestampUs: number): number {
+    return this.#markerWrites.get(key)?.find((write) => write.timestampUs >= timestampUs)?.atMs ?? Infinity
   }
 
   /** Queries the secondary index on `user_id`. */
@@ -278,6 +287,10 @@ function bucketKey({ region, hour, shard }: Bucket): string {
 
 function positionKey({ startedAtMs, sessionId }: ListPosition): string {
   return `${startedAtMs} ${sessionId}`
+}
+
+function startTimeOf(key: string): number {
+  return Number.parseInt(key, 10)
 }
 
 function toListPosition(cells: Cells): ListPosition {

@@ -34,26 +34,26 @@ export class SimTables implements TablePort {
   readonly usesLocalQuorum: boolean
   readonly deletions: DeletionPort = {
     readSessionIds: (userId, limit, afterId = '') =>
-      this.#readUser('read sessions of user', userId, 'serial', (user, { replicas, nowMs }) =>
+      this.#readUser('read session IDs', userId, 'serial', (user, { replicas, nowMs }) =>
         [...user.rows.keys()]
           .filter((id) => id > afterId && user.row(id, replicas, nowMs))
           .toSorted()
           .slice(0, limit),
       ),
     readPublicIds: (userId, limit) =>
-      this.#read('read public row', 'quorum', (view) =>
+      this.#read('read public IDs', 'quorum', (view) =>
         this.#database
           .rowsOfUser('sessions', userId, view)
           .slice(0, limit)
           .map(({ sessionId }) => sessionId),
       ),
     readOwnerRows: (userId, limit) =>
-      this.#read('read owner', 'quorum', (view) =>
+      this.#read('read owners of user', 'quorum', (view) =>
         this.#database.rowsOfUser('session_owners', userId, view).slice(0, limit),
       ),
-    readMarker: (key) => this.#read('read owner', 'quorum', (view) => this.#database.marker(key, view)),
+    readMarker: (key) => this.#read('read marker', 'quorum', (view) => this.#database.marker(key, view)),
     deleteRows: (deletion) =>
-      this.#coordinator.decide('decide end', 'QUORUM', deletion.userId, { kind: 'deletion', deletion }),
+      this.#coordinator.decide('decide deletion', 'QUORUM', deletion.userId, { kind: 'deletion', deletion }),
   }
   readonly #coordinator: Coordinator
   readonly #database: SimDatabase
@@ -187,7 +187,10 @@ function nameOfDecision({ to, ifVersion, sessionToEnd }: Decision): StatementNam
 }
 
 function nameOfWrite([first]: readonly PlainWrite[]): StatementName {
+  if (first && 'deletedId' in first) return 'write tombstones'
   switch (first?.table) {
+    case 'deleted_sessions':
+      return 'write marker'
     case 'user_sessions':
       return 'write birth'
     case 'session_keep_alives':

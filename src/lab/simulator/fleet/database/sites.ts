@@ -12,7 +12,7 @@ export const REPLICAS: Readonly<Record<DataCenter, readonly number[]>> = {
 }
 export const ALL_REPLICAS: readonly number[] = DATA_CENTERS.flatMap((dc) => REPLICAS[dc])
 
-const REQUIRED_REPLICAS = { ONE: 1, LOCAL_QUORUM: 2, QUORUM: 5 } as const
+export const REQUIRED_REPLICAS = { ONE: 1, LOCAL_QUORUM: 2, QUORUM: 5 } as const
 export type Consistency = keyof typeof REQUIRED_REPLICAS
 
 /** The maximum replication delay to a replica that did not acknowledge the write. */

@@ -8,6 +8,7 @@ import type {
 } from '../../../../backend/storage/cassandra/table-port.ts'
 import type { RowDeletion } from '../../../../backend/storage/cassandra/deletion-port.ts'
 import { type Cell, type Cells, deliverTo, ReplicatedRow } from './replicas.ts'
+import { SessionLog } from './session-log.ts'
 import { ALL_REPLICAS } from './sites.ts'
 
 /** A conditional statement on the partition. */
@@ -36,6 +37,7 @@ const FIRST_BALLOT_US = 1_000_000_000_000_000
 export class UserPartition {
   readonly userId: string
   readonly rows = new Map<string, ReplicatedRow>()
+  readonly log = new SessionLog()
   readonly #slot = new ReplicatedRow()
   /** When each replica learns of the last commit. */
   #lastCommit: number[] = []
@@ -139,7 +141,10 @@ export class UserPartition {
     this.#lastCommit = visibleAtMs
     if (statement.kind === 'deletion') {
       const { rows, slot } = statement.deletion
-      for (const { session } of rows) this.#row(session.sessionId).add({ timestampUs, visibleAtMs }, nowMs)
+      for (const { session } of rows) {
+        this.#row(session.sessionId).add({ timestampUs, visibleAtMs }, nowMs)
+        this.log.recordDeletion(session.sessionId, nowMs)
+      }
       if (slot) put(this.#slot, { activeSessionId: null, lastSessionId: null })
       return
     }
@@ -147,6 +152,7 @@ export class UserPartition {
       return put(this.#row(statement.row.session.sessionId), { keptBy: statement.keptBy })
     const { to, ifVersion, sessionToEnd, slot } = statement.decision
     const { sessionId } = to.session
+    for (const row of sessionToEnd ? [to, sessionToEnd] : [to]) this.log.recordChange(row.session, nowMs)
     put(
       this.#row(sessionId),
       ifVersion === undefined ? { ...toCells(to.session), startedBy: to.startedBy } : changedCells(to),

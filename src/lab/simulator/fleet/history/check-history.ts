@@ -1,4 +1,5 @@
 import type { Violation } from '../../world/trace.ts'
+import { checkDeletions } from './deletion-rules.ts'
 import { checkFeeds } from './feed-rules.ts'
 import {
   describe,
@@ -28,7 +29,8 @@ const RULES = [
  */
 export function checkHistory(deps: HistoryDeps): Violation[] {
   const history = indexHistory(deps)
-  return RULES.flatMap((rule) => Array.from(rule(history), ([name, detail]) => ({ rule: name, detail })))
+  const findings = [...RULES.flatMap((rule) => [...rule(history)]), ...checkDeletions(deps)]
+  return findings.map(([rule, detail]) => ({ rule, detail }))
 }
 
 /** Refusals that valid requests may get. */
@@ -130,7 +132,7 @@ function* checkComplete(history: HistoryIndex, operation: Operation, ids: Readon
   for (const start of history.findStarts(operation.userId)) {
     if (start.output.kind !== 'session' || start.endedMs > operation.startedMs) continue
     const { sessionId } = start.output.session
-    if (!ids.has(sessionId))
+    if (!ids.has(sessionId) && operation.endedMs < history.deletions.markedMs(sessionId))
       yield ['a list lacks an acknowledged session', `${sessionId}: ${describe(operation)}`]
   }
 }

@@ -1,4 +1,5 @@
 import type { Session } from '../../../../backend/sessions/session.ts'
+import { erasureEndMs, erasuresOf } from './deletions.ts'
 import type { Feed, SentScore } from './feeds.ts'
 import type { Findings, HistoryIndex } from './history.ts'
 import { wasDrained } from './move-rules.ts'
@@ -11,11 +12,14 @@ export function* checkFeeds(history: HistoryIndex): Findings {
       yield ['a feed followed a session that does not exist', describe(feed)]
       continue
     }
-    // Clients follow only sessions that a start has returned.
-    if (feed.wasNotFound) yield ['a feed did not find an acknowledged session', describe(feed)]
-    yield* checkVersions(feed, session)
-    yield* checkKeptAlive(history, feed, session)
-    yield* checkLeftLostRegion(history, feed)
+    const isIntactUntil = (atMs: number) => history.deletions.isIntact(feed.sessionId, feed.startedMs, atMs)
+    yield* checkVersions({ ...feed, updates: feed.updates.filter(({ atMs }) => isIntactUntil(atMs)) }, session)
+    if (isIntactUntil(feed.closedMs)) {
+      // Clients follow only sessions that a start has returned.
+      if (feed.wasNotFound) yield ['a feed did not find an acknowledged session', describe(feed)]
+      yield* checkKeptAlive(history, feed, session)
+      yield* checkLeftLostRegion(history, feed)
+    }
     yield* checkPlayers(history, feed)
   }
   yield* checkLastFeeds(history)
@@ -68,10 +72,11 @@ function* checkPlayers({ players }: HistoryIndex, feed: Feed): Findings {
 }
 
 /** In the end each client knows the truth, and has a feed unless its session has ended. */
-function* checkLastFeeds({ live, final, tolerance }: HistoryIndex): Findings {
+function* checkLastFeeds({ live, final, tolerance, deletions }: HistoryIndex): Findings {
   if (!tolerance.hasFeeds) return
   const last = new Map(live.feeds.map((feed) => [feed.client, feed]))
   for (const feed of last.values()) {
+    if (!deletions.isIntact(feed.sessionId, feed.startedMs, Infinity)) continue
     const session = final.get(feed.sessionId)
     if (session?.status === 'active' && (feed.closedMs < Infinity || feed.openedMs === Infinity))
       yield ['a client is left without a feed', describe(feed)]
@@ -82,7 +87,7 @@ function* checkLastFeeds({ live, final, tolerance }: HistoryIndex): Findings {
 }
 
 /** Of the scores of one session the newest counts, and no saved one is lost. */
-function* checkScores({ live, players }: HistoryIndex): Findings {
+function* checkScores({ live, players, operations }: HistoryIndex): Findings {
   for (const [id, states] of players) {
     const newest = new Map<string, number>()
     for (const { writes } of states) {
@@ -96,7 +101,8 @@ function* checkScores({ live, players }: HistoryIndex): Findings {
   }
   const written = new Map(live.scores.map((sent) => [`${sent.sessionId} ${sent.write}`, sent]))
   for (const sent of live.scores) {
-    if (sent.savedMs === Infinity) continue
+    const mayBeErased = erasuresOf(operations, sent.userId).some((erasure) => sent.sentMs < erasureEndMs(erasure))
+    if (sent.savedMs === Infinity || mayBeErased) continue
     const last = players.get(sent.userId)?.at(-1)
     const [order] = last?.writes ?? []
     const stored = written.get(`${order?.sessionId} ${order?.number}`)

@@ -1,4 +1,5 @@
 import type { Move, Session, SessionRules, SessionStatus } from '../../../../backend/sessions/session.ts'
+import { DeletionFilter, type StoredSessions } from './deletions.ts'
 import type { LiveHistory, PlayerStates } from './feeds.ts'
 
 /** A session as an answer shows it. */
@@ -18,6 +19,7 @@ export type Input =
   | { readonly kind: 'exit' | 'heartbeat' | 'find'; readonly sessionId: string }
   | { readonly kind: 'move'; readonly sessionId: string; readonly to: string }
   | { readonly kind: 'drain'; readonly region: string; readonly isDrained: boolean }
+  | { readonly kind: 'erase'; readonly userId: string }
   | { readonly kind: 'list of user' }
   | { readonly kind: 'active list'; readonly region: string }
 
@@ -116,6 +118,9 @@ export interface HistoryDeps {
   readonly moves: ReadonlyMap<string, readonly Move[]>
   readonly live: LiveHistory
   readonly players: PlayerStates
+  /** Every session that the database has stored. It can be omitted if nothing was deleted. */
+  readonly stored?: StoredSessions
+  readonly retentionMs?: number
 }
 
 /** A session as the answer to one operation showed it. */
@@ -131,7 +136,15 @@ export type HistoryIndex = ReturnType<typeof indexHistory>
 
 /** A finished history, indexed by session and user for the rules. */
 export function indexHistory(deps: HistoryDeps) {
-  const { operations, rules, tolerance, final, moves } = deps
+  const { rules, tolerance } = deps
+  const deletions = new DeletionFilter(deps.stored ?? new Map())
+  const operations = deps.operations.map((operation) => deletions.apply(operation))
+  const [final, moves] = [new Map(deps.final), new Map(deps.moves)]
+  for (const [sessionId, stored] of deletions.sessions) {
+    if (stored.markedMs === Infinity) continue
+    final.set(sessionId, stored.session)
+    moves.set(sessionId, stored.moves)
+  }
   const { skewMs, jumpMs, requestMs } = tolerance
   const all = operations.flatMap((operation): Observation[] =>
     extractSessions(operation).map((session) => ({ operation, session })),
@@ -203,13 +216,17 @@ export function indexHistory(deps: HistoryDeps) {
     const exits = (byInput.get(`exit ${sessionId}`) ?? []).map(({ startedMs }) => startedMs)
     const starts = rules.policy === 'replace' ? replacingStarts(sessionId, userId) : []
     const expiry = session?.status === 'expired' ? session.exitedAtMs - skewMs - jumpMs : Infinity
-    return Math.min(expiry, ...exits, ...starts)
+    return Math.min(expiry, deletions.markedMs(sessionId), ...exits, ...starts)
   }
 
   const ids = { sessionIds: [...bySession.keys()], users: [...byUser.keys()] }
   return {
     ...deps,
     ...ids,
+    operations,
+    final,
+    moves,
+    deletions,
     observations,
     regionHistory,
     heartbeats,
@@ -226,7 +243,7 @@ export function mustBeCurrent({ output }: Operation, { mayListsLag }: Tolerance)
   return output.kind !== 'sessions' || !mayListsLag
 }
 
-function extractSessions({ output }: Operation): readonly ShownSession[] {
+export function extractSessions({ output }: Operation): readonly ShownSession[] {
   if (output.kind === 'session') return [output.session]
   return output.kind === 'sessions' ? output.sessions : []
 }

@@ -1,5 +1,5 @@
 import type { Session } from '../../../../backend/sessions/session.ts'
-import { describe, endTime, type Findings, type HistoryIndex, mustBeCurrent } from './history.ts'
+import { describe, endTime, type Findings, type HistoryDeps, type HistoryIndex, mustBeCurrent } from './history.ts'
 
 /** An acknowledged session exists, unchanged, was created once, and has the id of its key. */
 export function* checkCreation(history: HistoryIndex): Findings {
@@ -172,6 +172,14 @@ function* checkEndHasCause(history: HistoryIndex, sessionId: string): Findings {
 /** The rate at which `SteadyClock` forgets a clock jump. */
 const FORGOTTEN_SHARE = 0.1
 
+/** Returns how much of a forward clock jump a server may trust by `atMs`. */
+export function forgottenJumpMs(
+  { tolerance, operations: [first] }: Pick<HistoryDeps, 'tolerance' | 'operations'>,
+  atMs: number,
+): number {
+  return tolerance.jumpMs === 0 || !first ? 0 : FORGOTTEN_SHARE * (atMs - first.startedMs)
+}
+
 /** A session expires exactly one TTL after its last sign of life. */
 export function* checkExpiry(history: HistoryIndex): Findings {
   for (const sessionId of history.sessionIds) {
@@ -219,13 +227,9 @@ function* checkExpiryMoment(
 }
 
 function* checkNotExpiredEarly(history: HistoryIndex, sessionId: string, exitedAtMs: number): Findings {
-  const { tolerance, operations } = history
-  const [first] = operations
   for (const { operation, session } of history.observations(sessionId)) {
     if (session.status !== 'expired') continue
-    const forgottenMs =
-      tolerance.jumpMs === 0 || !first ? 0 : FORGOTTEN_SHARE * (operation.endedMs - first.startedMs)
-    if (operation.endedMs + tolerance.skewMs + forgottenMs < exitedAtMs)
+    if (operation.endedMs + history.tolerance.skewMs + forgottenJumpMs(history, operation.endedMs) < exitedAtMs)
       yield ['a session was told to have expired before its time', describe(operation)]
   }
 }
@@ -234,10 +238,14 @@ function* checkNotExpiredEarly(history: HistoryIndex, sessionId: string, exitedA
 export function* checkOneActive(history: HistoryIndex): Findings {
   if (history.rules.policy === 'allow') return
   for (const [userId, sessions] of Map.groupBy(history.final.values(), (session) => session.userId)) {
-    const active = sessions.filter(({ status }) => status === 'active')
+    // A session that was deleted while it was active has no end time.
+    const timed = sessions.filter(
+      ({ sessionId, status }) => status !== 'active' || history.deletions.markedMs(sessionId) === Infinity,
+    )
+    const active = timed.filter(({ status }) => status === 'active')
     if (active.length > 1) yield ['a user has two active sessions', `${userId}: ${JSON.stringify(active)}`]
     yield* checkNoOverlap(history, sessions)
-    if (history.tolerance.jumpMs === 0) yield* checkClockOrder(history, userId, sessions)
+    if (history.tolerance.jumpMs === 0) yield* checkClockOrder(history, userId, timed)
   }
 }
 

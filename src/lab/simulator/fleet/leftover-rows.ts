@@ -1,0 +1,87 @@
+import { markerKey } from '../../../backend/storage/cassandra/session-deleter.ts'
+import { EPOCH_MS } from '../world/scheduler.ts'
+import type { ReadView, SimDatabase } from './database/sim-database.ts'
+import { ALL_REPLICAS, REQUIRED_REPLICAS } from './database/sites.ts'
+import { erasuresOf, type StoredSession, type StoredSessions } from './history/deletions.ts'
+import type { Findings, Operation } from './history/history.ts'
+
+const MICROSECONDS_PER_MS = 1_000
+/** The longest time between a deletion's read of the keep-alives and its first write. */
+const KEEP_ALIVE_RACE_MS = 7_000
+
+/** Returns every session that the database has ever stored. */
+export function storedSessions(database: SimDatabase): StoredSessions {
+  const all = database.users().flatMap(({ log }) => [...log.lifetimes.values()].flat())
+  const stored = all.map((lifetime): StoredSession => {
+    const { session, insertedMs, deletedMs } = lifetime
+    const markedMs = database.firstMarkedMs(markerKey(session), session.startedAtMs * MICROSECONDS_PER_MS)
+    return {
+      ...lifetime,
+      insertedMs: EPOCH_MS + insertedMs,
+      markedMs: EPOCH_MS + Math.min(markedMs, deletedMs),
+      deletedMs: EPOCH_MS + deletedMs,
+    }
+  })
+  return Map.groupBy(stored, ({ session }) => session.sessionId)
+}
+
+interface LeftoverDeps {
+  readonly database: SimDatabase
+  readonly view: ReadView
+  readonly stored: StoredSessions
+  readonly operations: readonly Operation[]
+}
+
+/** Finds rows that outlived their session. `FinalState` checks the lists. */
+export function* checkLeftoverRows(deps: LeftoverDeps): Findings {
+  const { database, view, stored } = deps
+  for (const [sessionId, sessions] of stored) {
+    const last = sessions.at(-1)
+    if (last && last.deletedMs < Infinity) yield* checkDeletedSession(deps, sessionId, last)
+  }
+  for (const user of database.users()) {
+    const { lastSessionId } = user.slot(view.replicas, view.nowMs)
+    if (lastSessionId !== undefined && !user.row(lastSessionId, view.replicas, view.nowMs))
+      yield ['a slot refers to a deleted session', `${user.userId}: ${lastSessionId}`]
+    yield* checkOwnerRows(deps, user.userId)
+  }
+}
+
+function* checkDeletedSession(deps: LeftoverDeps, sessionId: string, last: StoredSession): Findings {
+  const { database, view } = deps
+  const seenAtMs = database.keepAlive(sessionId, view)
+  const owner = database.rowsOfUser('session_owners', last.session.userId, view)
+  const hasRow = {
+    sessions: database.publicRow(sessionId, view) !== undefined,
+    session_moves: database.moves(sessionId, view).length > 0,
+    // An owner row with a later timestamp belongs to another start attempt.
+    session_owners: owner.some(
+      (row) => row.sessionId === sessionId && row.writtenAtUs <= last.session.startedAtMs * MICROSECONDS_PER_MS,
+    ),
+    // A keep-alive that races with the deletion stays until its TTL expires. It does not identify the user.
+    session_keep_alives:
+      seenAtMs !== undefined &&
+      wasOnQuorum(last.markedMs - KEEP_ALIVE_RACE_MS, (past) => database.keepAlive(sessionId, past) === seenAtMs),
+  }
+  for (const [table, isLeft] of Object.entries(hasRow))
+    if (isLeft) yield ['a deleted session still has a row', `${table}: ${sessionId}`]
+}
+
+/** An erasure also deletes the owner rows of failed starts, unless they arrive late. */
+function* checkOwnerRows({ database, view, stored, operations }: LeftoverDeps, userId: string): Findings {
+  const erasure = erasuresOf(operations, userId).findLast(({ output }) => output.kind === 'done')
+  if (!erasure) return
+  for (const { sessionId, writtenAtUs } of database.rowsOfUser('session_owners', userId, view)) {
+    if (stored.get(sessionId)?.at(-1)?.deletedMs === Infinity) continue
+    const hasRow = (past: ReadView) =>
+      database
+        .rowsOfUser('session_owners', userId, past)
+        .some((row) => row.sessionId === sessionId && row.writtenAtUs === writtenAtUs)
+    if (wasOnQuorum(erasure.startedMs, hasRow)) yield ['an erasure left an owner row', `${userId}: ${sessionId}`]
+  }
+}
+
+function wasOnQuorum(trueMs: number, hasRow: (view: ReadView) => boolean): boolean {
+  const replicas = ALL_REPLICAS.filter((replica) => hasRow({ replicas: [replica], nowMs: trueMs - EPOCH_MS }))
+  return replicas.length >= REQUIRED_REPLICAS.QUORUM
+}
