@@ -55,8 +55,10 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
   /** The next leaderboard read, or undefined if no read is waiting to start. */
   #nextLeaderboard: ReturnType<PlayerService['best']> | undefined
   #leaderboardReadAtMs = Number.NEGATIVE_INFINITY
-  /** The players that were on the leaderboard at or since the last poll. */
+  /** The players that a client may have shown on the leaderboard at or since the last poll. */
   #rankedIds = new Set<string>()
+  /** The lowest score on the leaderboard, or undefined if the leaderboard is not full. */
+  #lowestRankedScore: bigint | undefined
   #pollCursor = 0
   #pollPlayersAtMs = 0
   readonly #stop = new AbortController()
@@ -143,6 +145,9 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
 
   playerChanged(id: string, state: PlayerState): void {
     this.#watchedPlayers.playerChanged(id, state)
+    // The player may be removed before any poll finds it on the leaderboard.
+    const isRanked = this.#lowestRankedScore === undefined || state.score > this.#lowestRankedScore
+    if (isRanked && this.#watchedPlayers.isAllWatched) this.#addRanked(id)
   }
 
   playerRemoved(id: string, timestamp: bigint): void {
@@ -316,8 +321,13 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
     this.#nextLeaderboard = undefined
     this.#leaderboardReadAtMs = runtime.monotonicNowMs()
     const best = await this.#withContext((context) => players.best(MAX_BEST_PLAYERS, context))
-    for (const { id } of best) if (this.#rankedIds.size < MAX_PLAYERS_PER_POLL) this.#rankedIds.add(id)
+    for (const { id } of best) this.#addRanked(id)
+    this.#lowestRankedScore = best[MAX_BEST_PLAYERS - 1]?.state.score
     return best
+  }
+
+  #addRanked(id: string): void {
+    if (this.#rankedIds.size < MAX_PLAYERS_PER_POLL) this.#rankedIds.add(id)
   }
 
   // --- Background tasks
@@ -355,8 +365,12 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
     // A player that has left the leaderboard may have been removed.
     const ranked = new Set(best.map(({ id }) => id))
     const unranked = [...this.#rankedIds].filter((id) => !ranked.has(id))
-    if (unranked.length > 0) await this.#refreshPlayers(unranked)
     this.#rankedIds = ranked
+    if (unranked.length === 0) return
+    await this.#refreshPlayers(unranked).catch((error: unknown) => {
+      for (const id of unranked) this.#addRanked(id)
+      throw error
+    })
   }
 
   #refreshPlayers(ids: readonly string[]): Promise<void> {

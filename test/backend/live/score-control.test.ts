@@ -76,6 +76,20 @@ describe.each([['all'], [['bob']]])('a client that watches %j', (players) => {
     expect(client.take('players')).toEqual(REMOVED)
   })
 
+  it('[PLAYER-13] is notified of a lost removal of a player that no poll has seen', async () => {
+    const { put, remove, connect, mesh, advance } = await twoServers()
+    const client = await connect()
+    client.say({ type: 'watch', players })
+    await advance(200)
+    await put('bob', 9n)
+    await advance(200)
+    expect(client.take('players').at(-1)).toMatchObject({ players: [{ id: 'bob' }] })
+    mesh.isLossy = true
+    await remove('bob')
+    await advance(15_000)
+    expect(client.take('players')).toEqual(REMOVED)
+  })
+
   it('[PLAYER-16] never receives server metadata', async () => {
     const { client, mesh, put, players: local, advance } = await watching()
     for (const server of [undefined, local]) {
