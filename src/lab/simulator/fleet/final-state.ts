@@ -54,7 +54,9 @@ export class FinalState {
   activeIn(region: string | undefined): Session[] {
     return [...this.sessions.values()].filter(
       (session) =>
- session.region === region && session.status === 'active' && !this.#halfErasedIds.has(session.sessionId),
+        session.region === region &&
+        session.status === 'active' &&
+        !this.#halfErasedIds.has(session.sessionId),
     )
   }
 
@@ -67,7 +69,12 @@ export class FinalState {
       for (const [rule, detail] of this.#checkSession(session)) found.push({ rule, detail })
     }
     for (const [rule, detail] of this.#checkLists()) found.push({ rule, detail })
-    const leftoverDeps = { database: this.#database, view: this.#view, stored: this.stored, operations: this.#operations }
+    const leftoverDeps = {
+      database: this.#database,
+      view: this.#view,
+      stored: this.stored,
+      operations: this.#operations,
+    }
     for (const [rule, detail] of checkLeftoverRows(leftoverDeps)) found.push({ rule, detail })
     return found
   }
@@ -183,7 +190,8 @@ export class FinalState {
       this.sessions.values().map((each) => `${each.region} ${each.userId} ${each.sessionId}`),
     )
     for (const row of this.#database.productionEntries(this.#view)) {
-      if (!sessions.has(row) && this.#difference([], [row]) !== '') yield ['a production row is of no session', row]
+      if (!sessions.has(row) && this.#difference([], [row]) !== '')
+        yield ['a production row is of no session', row]
     }
   }
 }

@@ -31,6 +31,8 @@ const READS = 4
 const LONGEST_WAIT_MS = 6_000
 const READ_BACK_SHARE = 0.5
 const KEYED_SHARE = 0.5
+/** How often a client whose session was deleted starts again with the same key. */
+const KEY_REUSE_SHARE = 0.4
 /** With a live feed a player mostly plays: sessions then last for several scores. */
 const PLAYS_SHARE = 0.7
 
@@ -176,7 +178,10 @@ export class FleetClient {
   async #keepAlive(sessionId: string): Promise<void> {
     const { output } = await this.#requestWithRetries({ kind: 'heartbeat', sessionId })
     if (output.kind === 'session') this.#expiresAtMs = output.expiresAtMs
-    else if (output.kind === 'refused' && sessionId === this.#current) this.#current = undefined
+    if (output.kind !== 'refused' || sessionId !== this.#current) return
+    this.#current = undefined
+    const key = this.#keys.find((each) => sessionIdForKey(this.userId, each) === sessionId)
+    if (output.code === 'session_not_found' && this.#random.next() < KEY_REUSE_SHARE) await this.#start(key)
   }
 
   /** Races with reads that may find the session expired. */

@@ -48,7 +48,10 @@ export class FleetEraser {
   }
 
   async #erase(userId: string, attempt: number): Promise<void> {
-    const { output } = await this.#client.request({ kind: 'erase', userId }, pick(this.#random, this.#servers))
+    const { output } = await this.#client.request(
+      { kind: 'erase', userId },
+      pick(this.#random, this.#servers),
+    )
     if (output.kind === 'done' || attempt === MAX_ATTEMPTS || this.#random.next() < GIVE_UP_SHARE) return
     const delayMs = between(this.#random, 0, MAX_RETRY_DELAY_MS)
     this.#world.scheduler.after(delayMs, () => void this.#erase(userId, attempt + 1))

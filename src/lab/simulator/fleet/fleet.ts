@@ -109,7 +109,9 @@ class Fleet {
       return new FleetClient(world, `client-${index}`, `user-${user}`, this.#servers, hasFeed)
     })
     this.#operator = new FleetOperator(world, this.#servers)
-    this.#eraser = new FleetEraser(world, this.#servers, [...new Set(this.#clients.map(({ userId }) => userId))])
+    this.#eraser = new FleetEraser(world, this.#servers, [
+      ...new Set(this.#clients.map(({ userId }) => userId)),
+    ])
     this.#faults = new WorldFaults(
       world,
       this.#servers,

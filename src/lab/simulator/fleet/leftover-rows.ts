@@ -13,11 +13,12 @@ const KEEP_ALIVE_RACE_MS = 7_000
 export function storedSessions(database: SimDatabase): StoredSessions {
   const all = database.users().flatMap(({ log }) => [...log.lifetimes.values()].flat())
   const stored = all.map((lifetime): StoredSession => {
-    const { session, insertedMs, deletedMs } = lifetime
+    const { session, insertedMs, changedMs, deletedMs } = lifetime
     const markedMs = database.firstMarkedMs(markerKey(session), session.startedAtMs * MICROSECONDS_PER_MS)
     return {
       ...lifetime,
       insertedMs: EPOCH_MS + insertedMs,
+      changedMs: EPOCH_MS + changedMs,
       markedMs: EPOCH_MS + Math.min(markedMs, deletedMs),
       deletedMs: EPOCH_MS + deletedMs,
     }
@@ -56,12 +57,16 @@ function* checkDeletedSession(deps: LeftoverDeps, sessionId: string, last: Store
     session_moves: database.moves(sessionId, view).length > 0,
     // An owner row with a later timestamp belongs to another start attempt.
     session_owners: owner.some(
-      (row) => row.sessionId === sessionId && row.writtenAtUs <= last.session.startedAtMs * MICROSECONDS_PER_MS,
+      (row) =>
+        row.sessionId === sessionId && row.writtenAtUs <= last.session.startedAtMs * MICROSECONDS_PER_MS,
     ),
     // A keep-alive that races with the deletion stays until its TTL expires. It does not identify the user.
     session_keep_alives:
       seenAtMs !== undefined &&
-      wasOnQuorum(last.markedMs - KEEP_ALIVE_RACE_MS, (past) => database.keepAlive(sessionId, past) === seenAtMs),
+      wasOnQuorum(
+        last.markedMs - KEEP_ALIVE_RACE_MS,
+        (past) => database.keepAlive(sessionId, past) === seenAtMs,
+      ),
   }
   for (const [table, isLeft] of Object.entries(hasRow))
     if (isLeft) yield ['a deleted session still has a row', `${table}: ${sessionId}`]
@@ -77,7 +82,8 @@ function* checkOwnerRows({ database, view, stored, operations }: LeftoverDeps, u
       database
         .rowsOfUser('session_owners', userId, past)
         .some((row) => row.sessionId === sessionId && row.writtenAtUs === writtenAtUs)
-    if (wasOnQuorum(erasure.startedMs, hasRow)) yield ['an erasure left an owner row', `${userId}: ${sessionId}`]
+    if (wasOnQuorum(erasure.startedMs, hasRow))
+      yield ['an erasure left an owner row', `${userId}: ${sessionId}`]
   }
 }
 

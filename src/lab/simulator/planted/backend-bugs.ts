@@ -8,6 +8,7 @@ import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
 import { ALL_REPLICAS } from '../fleet/database/sites.ts'
 import type { SabotagedServer } from '../fleet/fleet-server.ts'
 import { GOOD_LINKS } from '../world/links.ts'
+import { DELETION_BUGS } from './deletion-bugs.ts'
 import { LIVE_BUGS } from './live-bugs.ts'
 import { MOVE_BUGS } from './move-bugs.ts'
 import { decisionBug, type PlantedBug, tableBug, withMethods } from './planted-bug.ts'
@@ -324,4 +325,5 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...BATCH_BUGS,
   ...LIVE_BUGS,
   ...SITE_BUGS,
+  ...DELETION_BUGS,
 ]

@@ -53,7 +53,12 @@ export class DatabaseHealth {
 /** The statements that only an erasure sends. */
 export const ERASURE_STATEMENTS = ['read session IDs', 'read public IDs', 'read owners of user'] as const
 /** The statements that both erasure and retention send. */
-export const DELETION_STATEMENTS = ['read marker', 'write marker', 'write tombstones', 'decide deletion'] as const
+export const DELETION_STATEMENTS = [
+  'read marker',
+  'write marker',
+  'write tombstones',
+  'decide deletion',
+] as const
 
 const STATEMENTS = [
   'read slot',

@@ -9,6 +9,7 @@ export interface Lifetime {
   /** True if the row was copied from the `sessions` table instead of being created by a start. */
   readonly wasImported: boolean
   readonly insertedMs: number
+  changedMs: number
   /** Infinity while the row exists. */
   deletedMs: number
 }
@@ -29,11 +30,19 @@ export class SessionLog {
     const current = lifetimes.at(-1)
     if (current?.deletedMs !== Infinity) {
       const wasImported = session.version > 1
-      lifetimes.push({ session, moves: [], wasImported, insertedMs: nowMs, deletedMs: Infinity })
+      lifetimes.push({
+        session,
+        moves: [],
+        wasImported,
+        insertedMs: nowMs,
+        changedMs: nowMs,
+        deletedMs: Infinity,
+      })
       return
     }
     if (session.lastMove && session.epoch > current.session.epoch) current.moves.unshift(session.lastMove)
     current.session = session
+    current.changedMs = nowMs
   }
 
   recordDeletion(sessionId: string, nowMs: number): void {

@@ -24,7 +24,11 @@ export function* checkDeletions(history: HistoryDeps): Findings {
   yield* checkScoresErased(history)
 }
 
-function* checkCause(history: HistoryDeps, stored: StoredSession, sameId: readonly StoredSession[]): Findings {
+function* checkCause(
+  history: HistoryDeps,
+  stored: StoredSession,
+  sameId: readonly StoredSession[],
+): Findings {
   const { session, insertedMs, markedMs } = stored
   // An earlier deletion covers a start that was applied late, or that reused the key with an earlier clock.
   if (markedMs === Infinity || (stored !== sameId[0] && markedMs < insertedMs)) return
@@ -38,7 +42,11 @@ function* checkCause(history: HistoryDeps, stored: StoredSession, sameId: readon
 }
 
 /** An acknowledged erasure deletes every session that a client had seen before the erasure began. */
-function* checkErased(history: HistoryDeps, stored: StoredSession, sameId: readonly StoredSession[]): Findings {
+function* checkErased(
+  history: HistoryDeps,
+  stored: StoredSession,
+  sameId: readonly StoredSession[],
+): Findings {
   const { operations, tolerance } = history
   const { session, insertedMs } = stored
   const erasures = erasuresOf(operations, session.userId).filter(({ output }) => output.kind === 'done')

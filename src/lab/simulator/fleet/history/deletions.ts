@@ -9,6 +9,7 @@ export interface StoredSession {
   readonly moves: readonly Move[]
   readonly wasImported: boolean
   readonly insertedMs: number
+  readonly changedMs: number
   /** When the first statement of a deletion took effect, or Infinity. The session may vanish from then on. */
   readonly markedMs: number
   /** When its row in `user_sessions` was deleted, or Infinity. */
@@ -78,7 +79,8 @@ export class DeletionFilter {
     ]
     const isJudged = (id: string) => {
       // The start that reuses an ID begins before the insert, but its response identifies the new session.
-      const isIdentified = shown?.sessionId === id && shown.startedAtMs !== undefined && this.#isChecked(shown)
+      const isIdentified =
+        shown?.sessionId === id && shown.startedAtMs !== undefined && this.#isChecked(shown)
       return this.isIntact(id, isIdentified ? Infinity : startedMs, endedMs)
     }
     return ids.every((id) => id === undefined || isJudged(id)) ? operation : { ...operation, output: HIDDEN }

@@ -13,7 +13,10 @@ export function* checkFeeds(history: HistoryIndex): Findings {
       continue
     }
     const isIntactUntil = (atMs: number) => history.deletions.isIntact(feed.sessionId, feed.startedMs, atMs)
-    yield* checkVersions({ ...feed, updates: feed.updates.filter(({ atMs }) => isIntactUntil(atMs)) }, session)
+    yield* checkVersions(
+      { ...feed, updates: feed.updates.filter(({ atMs }) => isIntactUntil(atMs)) },
+      session,
+    )
     if (isIntactUntil(feed.closedMs)) {
       // Clients follow only sessions that a start has returned.
       if (feed.wasNotFound) yield ['a feed did not find an acknowledged session', describe(feed)]
@@ -101,7 +104,9 @@ function* checkScores({ live, players, operations }: HistoryIndex): Findings {
   }
   const written = new Map(live.scores.map((sent) => [`${sent.sessionId} ${sent.write}`, sent]))
   for (const sent of live.scores) {
-    const mayBeErased = erasuresOf(operations, sent.userId).some((erasure) => sent.sentMs < erasureEndMs(erasure))
+    const mayBeErased = erasuresOf(operations, sent.userId).some(
+      (erasure) => sent.sentMs < erasureEndMs(erasure),
+    )
     if (sent.savedMs === Infinity || mayBeErased) continue
     const last = players.get(sent.userId)?.at(-1)
     const [order] = last?.writes ?? []

@@ -1,5 +1,12 @@
 import type { Session } from '../../../../backend/sessions/session.ts'
-import { describe, endTime, type Findings, type HistoryDeps, type HistoryIndex, mustBeCurrent } from './history.ts'
+import {
+  describe,
+  endTime,
+  type Findings,
+  type HistoryDeps,
+  type HistoryIndex,
+  mustBeCurrent,
+} from './history.ts'
 
 /** An acknowledged session exists, unchanged, was created once, and has the id of its key. */
 export function* checkCreation(history: HistoryIndex): Findings {
@@ -185,6 +192,9 @@ export function* checkExpiry(history: HistoryIndex): Findings {
   for (const sessionId of history.sessionIds) {
     const final = history.final.get(sessionId)
     if (final?.status !== 'expired') continue
+    // A deletion removes the keep-alives first, so a partly deleted session can expire early.
+    const stored = history.deletions.sessions.get(sessionId)
+    if (stored && stored.changedMs >= stored.markedMs) continue
     const { ttlMs } = history.rules
     if (ttlMs === 0) yield ['a session expired although sessions do not', JSON.stringify(final)]
     yield* checkPromisedExpiry(history, sessionId, final.exitedAtMs)
@@ -229,7 +239,10 @@ function* checkExpiryMoment(
 function* checkNotExpiredEarly(history: HistoryIndex, sessionId: string, exitedAtMs: number): Findings {
   for (const { operation, session } of history.observations(sessionId)) {
     if (session.status !== 'expired') continue
-    if (operation.endedMs + history.tolerance.skewMs + forgottenJumpMs(history, operation.endedMs) < exitedAtMs)
+    if (
+      operation.endedMs + history.tolerance.skewMs + forgottenJumpMs(history, operation.endedMs) <
+      exitedAtMs
+    )
       yield ['a session was told to have expired before its time', describe(operation)]
   }
 }

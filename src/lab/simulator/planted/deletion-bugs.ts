@@ -1,0 +1,74 @@
+import type { DeletionPort } from '../../../backend/storage/cassandra/deletion-port.ts'
+import type { FleetPlan } from '../fleet/fleet-plan.ts'
+import type { SimTables } from '../fleet/database/sim-tables.ts'
+import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
+import { type PlantedBug, tableBug, withMethods } from './planted-bug.ts'
+
+/** Frequent erasures on sites that replicate slowly, so that a lookup can meet a stale `sessions` row. */
+const ERASURES: Partial<FleetPlan> = {
+  rules: { policy: 'resume', ttlMs: 0 },
+  consistency: 'LOCAL_QUORUM',
+  erasureEveryMs: 1_000,
+  retentionMs: 0,
+  database: { ...HEALTHY_DATABASE, lag: { localMs: 2_000, remoteMs: 6_000 } },
+}
+const RETENTION: Partial<FleetPlan> = { erasureEveryMs: 0, retentionMs: 3_000 }
+
+function deletionBug(name: string, createMethods: (tables: SimTables) => Partial<DeletionPort>): PlantedBug {
+  return tableBug(name, (tables) => ({ deletions: withMethods(tables.deletions, createMethods(tables)) }))
+}
+
+const ERASURE_BUGS: readonly PlantedBug[] = [
+  deletionBug('the marker is ignored, so an erased session is imported again', () => ({
+    readMarker: async () => undefined,
+  })),
+  {
+    ...tableBug('tombstones hide only the stored version, not a late write', (tables) => ({
+      write: async (rows, timestampUs) => {
+        const [deletedId] = rows.flatMap((row) =>
+          'deletedId' in row && row.table === 'sessions' ? row.deletedId : [],
+        )
+        if (deletedId === undefined) return tables.write(rows, timestampUs)
+        const stored = await tables.readPublicRow(deletedId, 'quorum')
+        return tables.write(rows, stored?.writtenAtUs ?? timestampUs)
+      },
+    })),
+    plan: { database: { ...HEALTHY_DATABASE, writes: { 'fails, written late': 0.1 }, latestMs: 4_000 } },
+  },
+  deletionBug('an erasure leaves the slot', (tables) => ({
+    deleteRows: ({ userId, rows }) => tables.deletions.deleteRows({ userId, rows }),
+  })),
+  {
+    name: 'a failed erasure is acknowledged',
+    plant: () => ({
+      store: (store) =>
+        withMethods(store, { eraseUser: (...args) => store.eraseUser(...args).catch(() => []) }),
+    }),
+    plan: { database: { ...HEALTHY_DATABASE, writes: { 'fails, not written': 0.1 } } },
+  },
+  {
+    name: 'an erasure leaves the score',
+    plant: () => ({ players: (players) => withMethods(players, { remove: async () => undefined }) }),
+  },
+]
+
+/** Shifts the time before which an ended session is deleted. */
+function retentionBug(name: string, shiftMs: number): PlantedBug {
+  return {
+    name,
+    plant: () => ({
+      store: (store) =>
+        withMethods(store, {
+          deleteEnded: (query, deadline) =>
+            store.deleteEnded({ ...query, endedBeforeMs: query.endedBeforeMs + shiftMs }, deadline),
+        }),
+    }),
+    plan: RETENTION,
+  }
+}
+
+export const DELETION_BUGS: readonly PlantedBug[] = [
+  ...ERASURE_BUGS.map((bug) => ({ ...bug, plan: { ...ERASURES, ...bug.plan } })),
+  retentionBug('retention deletes sessions too early', 1_000),
+  retentionBug('retention deletes nothing', -Infinity),
+]
