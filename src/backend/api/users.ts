@@ -7,6 +7,8 @@ import { validate } from './validate.ts'
 
 /** An erasure takes longer than other requests, because a user can have thousands of sessions. */
 const ERASURE_TIMEOUT_MS = 30_000
+/** A session that has just ended can still have a score in flight. */
+const RECENT_SESSIONS = 8
 
 export function usersRouter({ sessions, players }: AppDeps, { allow, shedLoad }: Middleware): Router {
   const router = createRouter()
@@ -17,8 +19,11 @@ export function usersRouter({ sessions, players }: AppDeps, { allow, shedLoad }:
       const { user_id: userId } = validate(userParams, req.params)
       res.locals.timeoutMs = ERASURE_TIMEOUT_MS
       const { context } = res.locals
-      const endedSessions = await sessions.eraseUser(userId, context)
-      await players.remove(userId, context, endedSessions)
+      const { sessions: recent } = await sessions.listByUser({ userId, limit: RECENT_SESSIONS }, context)
+      // Block the scores of live feeds first, because a retry cannot find the sessions that are already deleted.
+      if (recent.some(({ status }) => status === 'active')) await players.remove(userId, context, recent)
+      const ended = await sessions.eraseUser(userId, context)
+      await players.remove(userId, context, [...ended, ...recent])
       res.status(204).end()
     })
     .all(methodNotAllowed)

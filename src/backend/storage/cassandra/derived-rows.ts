@@ -108,8 +108,8 @@ export class DerivedRows {
     while (this.#inFlight.size > 0) await Promise.allSettled(this.#inFlight.values())
   }
 
-  #runOnce({ sessionId, version }: Session, write: () => Promise<void>): Promise<void> {
-    const key = `${version} ${sessionId}`
+  #runOnce({ sessionId, startedAtMs, version }: Session, write: () => Promise<void>): Promise<void> {
+    const key = `${startedAtMs} ${version} ${sessionId}`
     const pendingWrite = this.#inFlight.get(key)
     if (pendingWrite) return pendingWrite
     const writePromise = write().finally(() => this.#inFlight.delete(key))

@@ -84,7 +84,7 @@ export class Erasure {
     for (const { sessionId, startedAtMs } of entries) {
       const writtenAtUs = startedAtMs * MICROSECONDS_PER_MS
       const places = [undefined, ...regions].map((region) => ({ startedAtMs, region, writtenAtUs }))
-      await this.#deleter.deleteDerived({ userId: this.#userId, sessionId }, places, this.#call)
+      await this.#deleter.deleteStrayRows({ userId: this.#userId, sessionId }, places, this.#call)
     }
   }
 

@@ -95,9 +95,11 @@ export class Repair {
     })
   }
 
-  strayEntry(entry: StrayEntry): Promise<void> {
-    return this.#runDeduplicated(`${entry.startedAtMs} ${entry.sessionId}`, async (call) => {
-      const confirmedRow = await this.#deps.authority.confirm(entry.userId, entry.sessionId, call)
+  strayEntry(listed: StrayEntry): Promise<void> {
+    return this.#runDeduplicated(`${listed.startedAtMs} ${listed.sessionId}`, async (call) => {
+      const confirmedRow = await this.#deps.authority.confirm(listed.userId, listed.sessionId, call)
+      const isOtherAttempt = confirmedRow?.session.startedAtMs !== listed.startedAtMs
+      const entry = isOtherAttempt ? await this.#withRegion(listed, call) : listed
       if (confirmedRow) return this.#removeStrayEntry(entry, confirmedRow.session)
       // The session was deleted, but a duplicate start attempt or a replica that missed the deletion left this entry.
       const deletedThroughUs = (await this.#deps.deleter.readMarker(entry, call)) ?? 0
@@ -110,6 +112,21 @@ export class Repair {
   /** Resolves when no repairs are in flight. */
   async idle(): Promise<void> {
     while (this.#inFlight.size > 0) await Promise.allSettled(this.#inFlight.values())
+  }
+
+  /**
+   * Finds the region of an entry in a user's list. The region's rows must be removed together with the entry,
+   * because an erasure can find them only through it.
+   */
+  async #withRegion(entry: StrayEntry, call: Call): Promise<StrayEntry> {
+    const { tables } = this.#deps
+    if (entry.region !== undefined) return entry
+    for (const region of await call.read(() => tables.readRegions())) {
+      const attempt = { ...entry, region, status: 'active', epoch: 0, version: 1 } as const
+      if ((await call.read(() => tables.readListRows(attempt, bucketFor(attempt)))).isInActiveList)
+        return attempt
+    }
+    return entry
   }
 
   async #removeStrayEntry(entry: StrayEntry, session: Session): Promise<void> {

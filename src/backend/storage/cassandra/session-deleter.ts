@@ -73,8 +73,8 @@ export class SessionDeleter {
         const { sessionId } = session
         deleted.set(sessionId, session)
         const publicRow = publicRows.find((row) => row?.sessionId === sessionId && row.userId === userId)
-        await this.deleteDerived(session, [...footprints(session), ...(publicRow ? [publicRow] : [])], call)
-        await this.#deleteKeepAlive(sessionId, keepAlives.get(sessionId), call)
+        await this.#deleteDerived(session, [...footprints(session), ...(publicRow ? [publicRow] : [])], call)
+        await this.#deleteKeepAlive(session, keepAlives.get(sessionId), call)
       })
       await Promise.all(deletions)
       const { slot } = view
@@ -105,12 +105,25 @@ export class SessionDeleter {
 
   /** Deletes a `sessions` row that has no row in `user_sessions`. */
   deletePublicRow(row: PublicRow, call: Call): Promise<void> {
-    return this.deleteDerived(row, [row], call)
+    // Another program may have written the region table some time after this row.
+    const nowUs = row.version === undefined ? Math.floor(this.#runtime.wallNowMs()) * MICROSECONDS_PER_MS : 0
+    return this.deleteStrayRows(row, [{ ...row, writtenAtUs: Math.max(row.writtenAtUs, nowUs) }], call)
+  }
+
+  /**
+   * Deletes rows that `user_sessions` does not lead to. The rows that can be found by user ID go last, so that
+   * a retry still finds the others.
+   */
+  async deleteStrayRows(key: SessionKey, places: readonly Footprint[], call: Call): Promise<void> {
+    const rows = places.flatMap((place) => listDeletions(key, place))
+    const regionRows = rows.filter(({ table }) => table !== 'sessions_by_user')
+    if (regionRows.length > 0) await call.write(() => this.#tables.write(regionRows, tombstoneUs(places)))
+    await this.#deleteDerived(key, places, call)
   }
 
   /** Writes the marker, and then deletes the derived rows. */
-  async deleteDerived(key: SessionKey, places: readonly Footprint[], call: Call): Promise<void> {
-    const timestampUs = Math.max(...places.map(({ writtenAtUs }) => writtenAtUs)) + SPARE_VERSIONS
+  async #deleteDerived(key: SessionKey, places: readonly Footprint[], call: Call): Promise<void> {
+    const timestampUs = tombstoneUs(places)
     const marker = { table: 'deleted_sessions', markerKey: markerKey(key) } as const
     const [mergedTombstones] = await Promise.all([
       this.#mergeTombstones(key, places[0]?.startedAtMs, call),
@@ -138,7 +151,8 @@ export class SessionDeleter {
   ): Promise<PlainWrite[]> {
     if (startedAtMs === undefined) return []
     const position: ListPosition = { startedAtMs, sessionId }
-    const [older] = await call.read(() => this.#tables.readUserPage(userId, 1, position))
+    // The range would permanently hide any entry that this read misses.
+    const [older] = await call.read(() => this.#tables.readUserPage(userId, 1, position, 'quorum'))
     const afterMs = older?.startedAtMs ?? 0
     const beforeMs = Math.min(startedAtMs, this.#runtime.wallNowMs() - MIN_RANGE_AGE_MS)
     return afterMs < beforeMs
@@ -146,10 +160,16 @@ export class SessionDeleter {
       : []
   }
 
-  async #deleteKeepAlive(sessionId: string, seenAtMs: number | undefined, call: Call): Promise<void> {
-    if (seenAtMs === undefined) return
-    const row = { table: 'session_keep_alives', deletedId: sessionId } as const
-    await call.write(() => this.#tables.write([row], seenAtMs * MICROSECONDS_PER_MS))
+  /**
+   * An active session can have a keep-alive in flight. That keep-alive began before the `sessions` row was
+   * deleted, so a tombstone with the current time covers it.
+   */
+  async #deleteKeepAlive(session: Session, seenAtMs: number | undefined, call: Call): Promise<void> {
+    const nowMs = session.status === 'active' ? Math.ceil(this.#runtime.wallNowMs()) : 0
+    const throughMs = Math.max(seenAtMs ?? 0, nowMs)
+    if (throughMs === 0) return
+    const row = { table: 'session_keep_alives', deletedId: session.sessionId } as const
+    await call.write(() => this.#tables.write([row], throughMs * MICROSECONDS_PER_MS))
   }
 }
 
@@ -167,6 +187,10 @@ export function listDeletions(
   if (region !== undefined)
     rows.push({ table: 'active_sessions', bucket: bucketFor({ ...deleted, region }), deleted })
   return rows
+}
+
+function tombstoneUs(places: readonly Footprint[]): number {
+  return Math.max(...places.map(({ writtenAtUs }) => writtenAtUs)) + SPARE_VERSIONS
 }
 
 /** Includes the previous region, because a crash may have interrupted the session's last move. */
