@@ -62,6 +62,7 @@ export class Server {
     this.#call((deadline) => this.store.listActive({ nowMs: this.#nowMs(), ...query }, deadline))
   activeRegions = () => this.#call((deadline) => this.store.activeRegions(deadline))
   countActive = (region: string) => this.#call((deadline) => this.store.countActive(region, deadline))
+  eraseUser = (userId: string) => this.#call((deadline) => this.store.eraseUser(userId, deadline))
   check = () => this.#call((deadline) => this.store.check(deadline))
 
   userSessions(userId: string, nowMs?: number): Promise<Session[]> {
@@ -86,6 +87,20 @@ export class Server {
       after = step.next
     }
     throw new Error(`the sweep does not end within ${MAX_PAGES} steps`)
+  }
+
+  /** Runs a full retention pass, and returns the number of deleted sessions. */
+  async deleteEnded(endedBeforeMs: number, limit = 200): Promise<number> {
+    let deleted = 0
+    let after: string | undefined
+    for (let steps = 0; steps < MAX_PAGES; steps++) {
+      const query = { endedBeforeMs, limit, ...(after !== undefined && { after }) }
+      const step = await this.#call((deadline) => this.store.deleteEnded(query, deadline))
+      deleted += step.deleted
+      if (step.next === undefined) return deleted
+      after = step.next
+    }
+    throw new Error(`the retention pass did not finish within ${MAX_PAGES} steps`)
   }
 
   #nowMs(): number {

@@ -1,5 +1,6 @@
 import { describe } from '@jest/globals'
 import { type OpenStores, useServers } from './contract-servers.ts'
+import { deletionRules } from './rules/deletions.ts'
 import { expiryRules } from './rules/expiry.ts'
 import { policyRules } from './rules/policies.ts'
 import { rejectionRules } from './rules/rejections.ts'
@@ -30,5 +31,6 @@ export function sessionStoreContract(name: string, open: OpenStores): void {
     policyRules(open)
     expiryRules(open)
     moveRules(open)
+    deletionRules(open)
   })
 }

@@ -223,6 +223,13 @@ export const backend: Suite<Backend> = {
       assert.equal((await eu(`GET ${path}`)).body, response.body)
       return true
     },
+    async 'DELETE /api/users/:user_id'({ main, eu }, mutate, id) {
+      const user = toParameter(mutate(id))
+      await main(`PUT /game/players/${user}`, toJson(PLAYER))
+      if (!isAccepted(await eu(`DELETE /api/users/${user}`))) return false
+      assert.equal((await main(`GET /game/players/${user}`)).status, 404)
+      return true
+    },
     async 'POST /api/regions/register'({ main }, mutate, id) {
       // Port 1 rejects connections, and a draining server gets no starts from the other targets.
       const sample: Required<z.input<typeof registerRequest>> = {

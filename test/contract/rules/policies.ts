@@ -2,6 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import { ActiveSessionExistsError } from '../../../src/backend/sessions/errors.ts'
 import type { Session, SessionPolicy } from '../../../src/backend/sessions/session.ts'
 import { type OpenStores, useServers } from '../contract-servers.ts'
+import { bulkErasureRules, restartAfterErasureRules } from './deletions.ts'
 import { settled, times } from './parallel.ts'
 
 const PARALLEL = 60
@@ -20,6 +21,7 @@ export function policyRules(open: OpenStores): void {
 function rejectRules(open: OpenStores): void {
   describe('policy reject', () => {
     const servers = useServersWithPolicy(open, 'reject')
+    restartAfterErasureRules(servers)
 
     it('[SES-22] refuses a start of a user in a session, at any server, and names the session', async () => {
       const { first, second, command } = servers()
@@ -66,6 +68,7 @@ function rejectRules(open: OpenStores): void {
 function replaceRules(open: OpenStores): void {
   describe('policy replace', () => {
     const servers = useServersWithPolicy(open, 'replace')
+    restartAfterErasureRules(servers)
 
     it('[SES-23] a start ends the session of the user and takes its place, in one step', async () => {
       const { first, second, command, newRegion } = servers()
@@ -159,6 +162,8 @@ function replaceRules(open: OpenStores): void {
 function allowRules(open: OpenStores): void {
   describe('policy allow', () => {
     const servers = useServersWithPolicy(open, 'allow')
+    restartAfterErasureRules(servers)
+    bulkErasureRules(servers)
 
     it('[SES-24] every start creates a session, whatever others the user has', async () => {
       const { first, second, command, newUser, newRegion } = servers()

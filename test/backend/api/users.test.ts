@@ -1,0 +1,77 @@
+import { describe, expect, it, jest } from '@jest/globals'
+import request from 'supertest'
+import { toPlayerWrite } from '../../../src/backend/live/protocol.ts'
+import { RemovedWriteError } from '../../../src/backend/players/player-removal.ts'
+import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
+import { clusterCredentials } from '../../support/cluster-credentials.ts'
+import { memoryPlayers } from '../../support/memory-players.ts'
+import { newMain } from '../composed-main.ts'
+import { bearer, fixture, get, post, REQUEST_TIMEOUT_MS } from './fixture.ts'
+
+describe('DELETE /api/users/{user_id}', () => {
+  it.each(['ann', 'team/ann', '100% ?#&', 'Аня 🎮', '🎮'.repeat(128)])(
+    '[DEL-10] erases the sessions and the score of the user %j, and can be repeated',
+    async (userId) => {
+      const { app } = newMain()
+      const id = encodeURIComponent(userId)
+      const { body } = await post(app, '/game/start', { user_id: userId }).expect(201)
+      await request(app).put(`/game/players/${id}`).send({ score: 7 }).expect(200)
+      await request(app).delete(`/api/users/${id}`).expect(204, '')
+      await get(app, `/game/sessions/${body.session_id}`).expect(404)
+      await get(app, `/game/players/${id}`).expect(404)
+      await get(app, '/game/players').expect(200, { players: [] })
+      await request(app).delete(`/api/users/${id}`).expect(204)
+    },
+  )
+
+  it.each([
+    ['is too long', 'a'.repeat(129)],
+    ['is not valid UTF-8', '%ED%A0%80'],
+    ['has a malformed escape', '%zz'],
+  ])('[DEL-10] responds with 400 if the ID %s', async (_name, id) => {
+    await request(newMain().app).delete(`/api/users/${id}`).expect(400)
+  })
+
+  it('[DEL-10] rejects a read-only token and erases nothing', async () => {
+    const { app } = newMain({}, 'the secret of the login service 01')
+    const operator = bearer(clusterCredentials().issue('operator', 'ops'))
+    const reader = bearer(clusterCredentials().issue('reader', 'dashboard'))
+    const { body } = await post(app, '/game/start', { user_id: 'ann' }, operator).expect(201)
+    await request(app).delete('/api/users/ann').set(reader).expect(403)
+    await get(app, `/game/sessions/${body.session_id}`, reader).expect(200)
+  })
+
+  it('[DEL-10] responds with 503 if the store fails', async () => {
+    const { app, fakes } = fixture()
+    fakes.sessions.eraseUser = () => Promise.reject(new StoreUnavailableError('no host is available'))
+    await request(app).delete('/api/users/ann').expect(503).expect('retry-after', /^\d+$/)
+  })
+
+  it('[DEL-8] blocks the scores of an open feed, even if only an interrupted attempt saw its session', async () => {
+    const players = memoryPlayers()
+    const { app, store } = newMain({}, undefined, { players })
+    const { body } = await post(app, '/game/start', { user_id: 'ann' }).expect(201)
+    const eraseUser = store.eraseUser.bind(store)
+    jest.spyOn(store, 'eraseUser').mockImplementationOnce(async (...args) => {
+      await eraseUser(...args)
+      throw new StoreUnavailableError('no host is available')
+    })
+    await request(app).delete('/api/users/ann').expect(503)
+    await request(app).delete('/api/users/ann').expect(204)
+
+    const session = { sessionId: body.session_id, startedAtMs: Date.parse(body.started_at) }
+    const write = toPlayerWrite({ type: 'score', score: 7n, write: 1 }, session)
+    const saved = players.write('ann', write, 1n)
+    await expect(saved).rejects.toThrow(RemovedWriteError)
+  })
+
+  it('[DEL-10] allows more time than the request timeout', async () => {
+    const { app, fakes, advance } = fixture()
+    fakes.sessions.eraseUser = async (_userId, { deadline }) => {
+      await advance(2 * REQUEST_TIMEOUT_MS)
+      deadline.throwIfExpired('the erasure')
+      return []
+    }
+    await request(app).delete('/api/users/ann').expect(204)
+  })
+})

@@ -1,0 +1,219 @@
+import { describe, expect, it } from '@jest/globals'
+import { boundedMap } from '../../src/backend/storage/cassandra/call.ts'
+import { times } from '../contract/rules/parallel.ts'
+import { eventually } from '../e2e/gamemesh-process.ts'
+import { delayStatements, type Intercept, newStart, useInterceptedServers } from './intercepted-servers.ts'
+import { runtime } from './keyspaces.ts'
+import { writeDuplicateStart, writeExternalSession } from './stray-rows.ts'
+
+const DAY_MS = 86_400_000
+const DERIVED_WRITES = /^(INSERT INTO|DELETE FROM|UPDATE) \w+\.(sessions|active_sessions|session_moves)/
+
+const { keyspace, open, findTraces } = useInterceptedServers()
+
+/** Returns an interceptor that records each statement that matches, and a function that sends them again. */
+function recordStatements(pattern: RegExp) {
+  const recorded: (() => Promise<unknown>)[] = []
+  const intercept: Intercept = (query, send) => {
+    if (pattern.test(query)) recorded.push(send)
+    return send()
+  }
+  const replay = async () => {
+    for (const send of recorded) await send()
+  }
+  return { intercept, replay }
+}
+
+/** Delivers a second copy of a start's conditional batch after an erasure, which recreates the session's row. */
+async function eraseAndReplayStart() {
+  const { intercept, replay } = recordStatements(/^INSERT .* IF NOT EXISTS/)
+  const start = newStart()
+  await open({ intercept }).start(start)
+  await open().eraseUser(start.userId)
+  await replay()
+  expect(await findTraces(start.userId)).toEqual(['user_sessions'])
+  return start
+}
+
+describe('an erasure', () => {
+  it('[DEL-1] works immediately after the schema is created', async () => {
+    expect(await open().eraseUser('nobody')).toEqual([])
+  })
+
+  it('[DEL-4] leaves no rows of a duplicate start attempt whose list entry was repaired earlier', async () => {
+    const server = open()
+    const { session } = await server.start(newStart())
+    await writeDuplicateStart(keyspace(), session, 'us')
+    await server.userSessions(session.userId)
+    await server.store.close()
+    await open().eraseUser(session.userId)
+    expect(await findTraces(session.userId)).toEqual([])
+  })
+
+  it('[DEL-4] hides a keep-alive that is in flight', async () => {
+    const { intercept, reached, release } = delayStatements(/^INSERT INTO \w+\.session_keep_alives/)
+    const { userId, sessionId } = (await open().start(newStart())).session
+    const keepAlive = open({ intercept }).keepAlive(sessionId, Date.now())
+    await reached
+    await open().eraseUser(userId)
+    release()
+    await keepAlive
+    expect(await findTraces(sessionId)).toEqual([])
+  })
+
+  it('[DEL-2] deletes the rows of a move that happens between its steps', async () => {
+    const { intercept, reached, release } = delayStatements(/^INSERT INTO \w+\.deleted_sessions/)
+    const { userId, sessionId } = (await open().start(newStart())).session
+    const erasure = open({ intercept }).eraseUser(userId)
+    await reached
+    for (const region of ['us', 'asia']) await open().move(sessionId, region)
+    release()
+    expect(await erasure).toMatchObject([{ region: 'asia' }])
+    expect(await findTraces(userId, sessionId)).toEqual([])
+  })
+
+  it('[DEL-5] hides the rows of a concurrent change, even if it crashes before it notices the change', async () => {
+    const { intercept, reached, release } = delayStatements(/^INSERT INTO \w+\.deleted_sessions/)
+    const lastStep = delayStatements(/^DELETE FROM \w+\.user_sessions/)
+    const { userId, sessionId, startedAtMs } = (await open().start(newStart())).session
+    const eraser = open({
+      intercept: (query, send) => intercept(query, () => lastStep.intercept(query, send)),
+    })
+    const erasure = eraser.eraseUser(userId)
+    await reached
+    await open().exit(sessionId, startedAtMs)
+    release()
+    await lastStep.reached
+    const traces = await findTraces(userId)
+    lastStep.release()
+    await erasure
+    expect(traces).toEqual(['user_sessions'])
+  })
+})
+
+describe('an erased session', () => {
+  it('[DEL-5] is not restored by delayed copies of its unconditional writes', async () => {
+    const { intercept, replay } = recordStatements(/^INSERT (?!.*(IF NOT EXISTS|active_session_hours))/)
+    const server = open({ policy: 'allow', consistency: 'LOCAL_QUORUM', intercept })
+    const { userId, sessionId, startedAtMs } = (await server.start(newStart())).session
+    await server.keepAlive(sessionId, startedAtMs + 1)
+    await server.move(sessionId, 'us')
+    await server.exit(sessionId, startedAtMs + 2)
+    await open().eraseUser(userId)
+    await replay()
+    expect(await findTraces(userId, sessionId)).toEqual([])
+  })
+
+  it('[DEL-5] is not restored by a repair that began before the erasure', async () => {
+    const { userId, sessionId } = (await open().start(newStart())).session
+    await keyspace().cql('UPDATE KS.sessions SET region = ? WHERE session_id = ?', ['wrong', sessionId])
+    const { intercept, reached, release } = delayStatements(DERIVED_WRITES)
+    const repairer = open({ intercept })
+    await repairer.find(sessionId)
+    await reached
+    await open().eraseUser(userId)
+    release()
+    await repairer.store.close()
+    expect(await findTraces(userId, sessionId)).toEqual([])
+  })
+
+  it.each([
+    ['before it reads the session', /^SELECT .*\.user_sessions/],
+    ['just before it writes the session', /^INSERT INTO \w+\.user_sessions/],
+  ])('[DEL-5] is not imported by a lookup that was delayed %s', async (_name, pattern) => {
+    const userId = runtime.newId()
+    const sessionId = await writeExternalSession(keyspace(), userId)
+    const { intercept, reached, release } = delayStatements(pattern)
+    const lookup = open({ intercept }).find(sessionId)
+    await reached
+    await open().eraseUser(userId)
+    release()
+    expect(await lookup).toBeUndefined()
+    expect(await findTraces(userId, sessionId)).toEqual([])
+  })
+
+  it('[DEL-5] is not imported after another program writes it again', async () => {
+    const { userId, sessionId } = (await open().start(newStart())).session
+    await open().eraseUser(userId)
+    await keyspace().cql('INSERT INTO KS.sessions (session_id, user_id) VALUES (?, ?)', [sessionId, userId])
+    expect(await open().find(sessionId)).toBeUndefined()
+    expect(await findTraces(userId, sessionId)).toEqual([])
+  })
+
+  it('[DEL-5] does not hide a new session with the same ID while its own writes are in flight', async () => {
+    const { intercept, reached, release } = delayStatements(DERIVED_WRITES)
+    const server = open({ intercept })
+    const start = newStart({ mayRepeat: true })
+    const erasedStart = server.start(start)
+    await reached
+    await open().eraseUser(start.userId)
+    const restart = server.start({ ...start, nowMs: start.nowMs + 1 })
+    await eventually('the new row exists', async () => (await findTraces(start.userId))[0])
+    release()
+    const [, { session }] = await Promise.all([erasedStart, restart])
+    expect(await server.find(start.sessionId)).toEqual(session)
+  })
+
+  it('[DEL-5] that a delayed start recreated is not resumed', async () => {
+    const { userId, sessionId } = await eraseAndReplayStart()
+    expect(await open().find(sessionId)).toBeUndefined()
+    expect(await open().start(newStart({ userId }))).toMatchObject({ outcome: 'created' })
+    expect(await findTraces(sessionId)).toEqual([])
+  })
+
+  it('[DEL-5] that a delayed start recreated is deleted by the repair sweep', async () => {
+    const { userId } = await eraseAndReplayStart()
+    const sweeper = open({ sweep: { pageSize: 100, concurrency: 8, pauseMs: 1, passIntervalMs: 10 } })
+    await eventually('the row is deleted', async () => (await findTraces(userId)).length === 0 || undefined)
+    await sweeper.store.close()
+  })
+})
+
+describe('retention', () => {
+  it('[DEL-5] imports a session of another program only if it ended within the retention period', async () => {
+    const server = open({ retentionMs: DAY_MS })
+    const write = (ageMs: number) => writeExternalSession(keyspace(), runtime.newId(), Date.now() - ageMs)
+    const [oldId, recentId] = [await write(2 * DAY_MS), await write(DAY_MS / 2)]
+    expect(await server.find(oldId)).toBeUndefined()
+    expect(await server.find(recentId)).toMatchObject({ status: 'exited' })
+    expect(await findTraces(oldId)).toEqual([])
+  })
+
+  it("[DEL-6] leaves no trace of a user's last session", async () => {
+    const server = open({ consistency: 'LOCAL_QUORUM' })
+    const nowMs = Date.now() - 10 * DAY_MS
+    const { userId, sessionId } = (await server.start(newStart({ nowMs }))).session
+    await server.keepAlive(sessionId, nowMs + 1)
+    await server.move(sessionId, 'us', { nowMs })
+    await server.exit(sessionId, nowMs + 2)
+    await server.deleteEnded(nowMs + 3)
+    expect(await findTraces(userId, sessionId)).toEqual([])
+  })
+
+  it("[DEL-9] leaves too few tombstones in a user's list for Cassandra to warn about them", async () => {
+    const warnings: string[] = []
+    const reader = open({
+      async intercept(_query, send) {
+        const result = await send()
+        warnings.push(...(result.info.warnings ?? []))
+        return result
+      },
+    })
+    const server = open({ policy: 'allow' })
+    const userId = runtime.newId()
+    const cutoffMs = Date.now() - 20 * DAY_MS
+    const startTimes = times(1_100, (index) => cutoffMs - 1_000 * (index + 1))
+    await boundedMap(startTimes, 100, async (nowMs) => {
+      const { sessionId } = (await server.start(newStart({ userId, nowMs, region: 'old' }))).session
+      // This is much faster than 1,100 conditional writes to one partition.
+      await keyspace().cql(
+        "UPDATE KS.user_sessions SET status = 'exited', exited_at = ? WHERE user_id = ? AND session_id = ?",
+        [new Date(nowMs), userId, sessionId],
+      )
+    })
+    const { session } = await server.start(newStart({ userId }))
+    expect(await server.deleteEnded(cutoffMs)).toBe(startTimes.length)
+    expect(await reader.userSessions(userId)).toEqual([session])
+    expect(warnings).toEqual([])
+  })
+})

@@ -1,0 +1,79 @@
+import { expect } from '@jest/globals'
+import request from 'supertest'
+import type { SessionEvent } from '../../../src/backend/index.ts'
+import { LibraryServers } from '../../support/library-servers.ts'
+import { eventually } from '../gamemesh-process.ts'
+import { FeedClient } from './live-server.ts'
+
+const SCORE_INTERVAL_MS = 25
+
+export interface TestUser {
+  readonly userId: string
+  readonly activeId: string
+  /** The user ID and the IDs of all the user's sessions. */
+  readonly ids: string[]
+}
+
+/** Stops the servers afterward, so that they finish their pending writes. */
+export async function withServers<T>(work: (servers: LibraryServers) => Promise<T>): Promise<T> {
+  const servers = new LibraryServers()
+  try {
+    return await work(servers)
+  } finally {
+    await servers.close()
+  }
+}
+
+/** Starts main, eu and us on one store. */
+export async function startServers(servers: LibraryServers, variables: Record<string, string>) {
+  const events: SessionEvent[] = []
+  const options = { onSessionEvent: (event: SessionEvent) => events.push(event) }
+  const common = { SESSION_TTL_SECONDS: '3600', ...variables }
+  const main = await servers.listen(options, common)
+  const startRegion = (region: string) =>
+    servers.listen(options, { ...common, IS_MAIN: 'false', REGION: region, MAIN_SERVER_URL: main })
+  const [eu, us] = [await startRegion('eu'), await startRegion('us')]
+  await eventually('both regions are available', async () => {
+    const { body } = await request(main).get('/game/regions')
+    return body.regions.length === 2 || undefined
+  })
+  return { main, eu, us, events }
+}
+
+type Cluster = Awaited<ReturnType<typeof startServers>>
+
+/** Creates a user with a score, an ended session and an active session. Both sessions move and send a heartbeat. */
+export async function createUser({ main }: Cluster, userId: string): Promise<TestUser> {
+  const play = async (key: string): Promise<string> => {
+    const start = request(main).post('/game/start').set('idempotency-key', key)
+    const { session_id: id } = (await start.send({ user_id: userId, region: 'eu' }).expect(201)).body
+    await request(main).post(`/game/sessions/${id}/move`).send({ region: 'us' }).expect(200)
+    await request(main).post(`/game/sessions/${id}/heartbeat`).expect(200)
+    return id
+  }
+  const endedId = await play('first')
+  await request(main).post('/game/exit').send({ session_id: endedId }).expect(200)
+  const activeId = await play('second')
+  const player = { score: 1, metadata: { name: userId }, server_metadata: { email: `${userId}@example.com` } }
+  await request(main).put(`/game/players/${userId}`).send(player).expect(200)
+  return { userId, activeId, ids: [userId, endedId, activeId] }
+}
+
+/** Erases the user through main, while the user keeps saving scores through a live feed on another server. */
+export async function eraseWhilePlaying({ main, us, events }: Cluster, user: TestUser): Promise<void> {
+  const feed = new FeedClient(us, user.activeId)
+  await feed.next('session')
+  let write = 0
+  const saveScore = () => feed.sendJson({ type: 'score', score: ++write, write })
+  const timer = setInterval(saveScore, SCORE_INTERVAL_MS)
+  try {
+    await feed.next('saved')
+    await request(main).delete(`/api/users/${user.userId}`).expect(204)
+    expect(await feed.ended).toMatch(/^1000 /)
+  } finally {
+    clearInterval(timer)
+  }
+  expect(feed.messages.findLast(({ type }) => type === 'session')).toMatchObject({ status: 'exited' })
+  const ends = events.filter(({ type, session }) => type === 'ended' && session.sessionId === user.activeId)
+  expect(ends).toHaveLength(1)
+}

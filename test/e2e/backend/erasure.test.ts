@@ -1,0 +1,49 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, expect, it } from '@jest/globals'
+import request from 'supertest'
+import { readEmbeddedRows, tablesContaining } from '../../support/stored-rows.ts'
+import { eventually } from '../gamemesh-process.ts'
+import { createUser, eraseWhilePlaying, startServers, withServers } from './erasure-scenario.ts'
+import { startSession } from './live-server.ts'
+
+const dataDir = mkdtempSync(join(tmpdir(), 'gamemesh-erasure-'))
+afterAll(() => rmSync(dataDir, { recursive: true }))
+
+it('[DEL-4] an erasure leaves no trace of the user in any table of the embedded store', async () => {
+  const variables = { STORAGE: 'embedded', DATA_DIR: dataDir }
+  const [user, bystander] = await withServers(async (servers) => {
+    const cluster = await startServers(servers, variables)
+    return Promise.all([createUser(cluster, 'erased-user'), createUser(cluster, 'bystander')])
+  })
+  const tables = [
+    'last-seen',
+    'moves',
+    'players',
+    'ranking',
+    'regions',
+    'server-metadata',
+    'sessions',
+    'users',
+  ]
+  expect(tablesContaining(await readEmbeddedRows(dataDir), user.ids)).toEqual(tables)
+
+  await withServers(async (servers) => eraseWhilePlaying(await startServers(servers, variables), user))
+  const rows = await readEmbeddedRows(dataDir)
+  expect(tablesContaining(rows, user.ids)).toEqual([])
+  expect(tablesContaining(rows, bystander.ids)).toEqual(tables)
+})
+
+it('[DEL-7] a server deletes an ended session after SESSION_RETENTION_DAYS, and keeps an active one', () =>
+  withServers(async (servers) => {
+    const retentionMs = 864
+    const url = await servers.listen({}, { SESSION_RETENTION_DAYS: '0.00001' })
+    const [activeId, endedId] = [await startSession(url, 'ann'), await startSession(url, 'bob')]
+    const { body } = await request(url).post('/game/exit').send({ session_id: endedId }).expect(200)
+    await eventually('the session is deleted', () =>
+      request(url).get(`/game/sessions/${endedId}`).expect(404),
+    )
+    expect(Date.now()).toBeGreaterThanOrEqual(Date.parse(body.exited_at) + retentionMs)
+    await request(url).get(`/game/sessions/${activeId}`).expect(200)
+  }))
