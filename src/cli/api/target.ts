@@ -35,7 +35,7 @@ export const TARGET_FLAGS = {
 
 /** The name that server logs show for a token that a command signs for itself. */
 const OPERATOR_NAME = 'gamemesh-cli'
-const PROBE_TIMEOUT_MS = 3_000
+const PROBE_TIMEOUT_MS = 5_000
 const MAX_PROBED_SERVERS = 5
 
 /**

@@ -2,12 +2,12 @@ import { readdirSync } from 'node:fs'
 import { connect, createServer } from 'node:net'
 import { type Environment, isSet } from '../../platform/config/env.ts'
 
-// What `gamemesh up` checks before it starts the servers.
+// Checks that `gamemesh up` runs before it starts the servers.
 
 const CONNECT_TIMEOUT_MS = 300
 const LOOPBACKS = ['127.0.0.1', '::1']
 
-/** What keeps the servers from listening. If it is the host, another port does not help. */
+/** The reason that the servers cannot listen. If the host is the cause, a different port does not help. */
 export interface PortProblem {
   readonly at: 'host' | 'port'
   readonly reason: string
@@ -15,7 +15,7 @@ export interface PortProblem {
 
 const HOST_REJECTIONS = new Set(['EADDRNOTAVAIL', 'ENOTFOUND', 'EAI_AGAIN', 'EINVAL', 'EAFNOSUPPORT'])
 
-/** Why the ports cannot all be used, if they cannot. */
+/** Returns undefined if all ports are available. */
 export async function findPortProblem(
   host: string,
   ports: readonly number[],
@@ -36,8 +36,8 @@ export async function findPortProblem(
 }
 
 /**
- * A port counts as busy also when a program answers on either loopback address: `localhost` would lead there, and some
- * systems let a second program listen on one address of a port that a first one has on all.
+ * A port is also busy if another program accepts connections on either loopback address, because `localhost` could
+ * reach that program. Binding alone does not detect this on every system.
  */
 async function rejection(host: string, port: number): Promise<string | undefined> {
   const accepted = await Promise.all(LOOPBACKS.map((address) => acceptsConnections(address, port)))
@@ -66,7 +66,7 @@ function acceptsConnections(address: string, port: number): Promise<boolean> {
 }
 
 const DATA_FILE = 'data.mdb'
-/** `lost+found` is at the top of a file system, which a data folder may be. */
+/** `lost+found` exists if the data folder is the root of a file system. */
 const IGNORED_NAMES = new Set(['lock.mdb', 'logs', 'lost+found'])
 const MAX_LISTED_NAMES = 3
 
@@ -75,7 +75,7 @@ export function hasSessions(folder: string): boolean {
   return listFolder(folder).includes(DATA_FILE)
 }
 
-/** Why the folder belongs to another program, if it does. */
+/** Returns an error message if the folder seems to belong to another program. */
 export function findForeignFiles(folder: string): string | undefined {
   const names = listFolder(folder)
   const foreign = names.filter((name) => !IGNORED_NAMES.has(name) && !name.startsWith('.')).toSorted()
@@ -87,7 +87,7 @@ export function findForeignFiles(folder: string): string | undefined {
   return `the data folder ${folder} contains other files (${formatted}) but no store: choose an empty or new folder with --data-dir`
 }
 
-/** None if the folder cannot be read or does not exist. Creating it will report what is wrong. */
+/** Returns an empty list if the folder is missing or unreadable. Creating the store reports that error later. */
 function listFolder(folder: string): string[] {
   try {
     return readdirSync(folder)

@@ -7,13 +7,13 @@ import type { SettingProblem } from '../../platform/config/settings.ts'
 export interface LocalServer {
   readonly name: string
   readonly port: number
-  /** Under which this machine reaches it. */
+  /** The server's URL, as seen from this machine. */
   readonly url: string
   readonly environment: Environment
 }
 
 export interface LocalServers {
-  /** In the order in which they start: main first. */
+  /** In startup order, with main first. */
   readonly servers: readonly LocalServer[]
   readonly host: string
   readonly dataDir: string
@@ -21,20 +21,20 @@ export interface LocalServers {
 }
 
 const MAIN = 'main'
-/** All regions run on this machine. They say that they are in Frankfurt and Virginia, for placement and the map. */
+/** All regions run on this machine. For placement and the map, they report their locations as Frankfurt and Virginia. */
 const LOCATIONS: Readonly<Record<string, string>> = { eu: '50.1,8.7', us: '39,-77.5' }
 const REGIONS = Object.keys(LOCATIONS)
 const DEFAULT_PORT = 8080
 export const HIGHEST_FIRST_PORT = 65_535 - REGIONS.length
 
-/** Only this machine can reach the servers, because a demonstration is not secured against a network. */
+/** Listen only on loopback, because authentication is off by default. */
 const DEFAULT_HOST = '127.0.0.1'
 /** Short, so that main finds a restarted server at once. */
 const REGISTER_INTERVAL_SECONDS = '2'
 
 /**
- * Variables that describe a server other than these three. They are passed on as blank and not left out: a child reads
- * `.env` too, and there only a variable that is set wins over the file.
+ * Variables that describe a different server. They are set to an empty string instead of being removed, because the
+ * child process would otherwise read them from `.env`.
  */
 const CLEARED_VARIABLES = [
   'MAIN_SERVER_URL',
@@ -50,7 +50,7 @@ export interface LocalServerOptions {
   readonly dataDir?: string | undefined
 }
 
-/** Main, eu and us on this machine. Flags override the environment, and that the defaults. */
+/** Configures main, eu and us. Flags override the environment, which overrides the defaults. */
 export function localServers(environment: Environment, options: LocalServerOptions): LocalServers {
   const host = getOrDefault(environment, 'HOST', DEFAULT_HOST)
   const firstPort = options.port ?? Number(getOrDefault(environment, 'PORT', String(DEFAULT_PORT)))
@@ -88,14 +88,14 @@ export function localServers(environment: Environment, options: LocalServerOptio
 
 const SINGLE_SERVER_VARIABLES = ['IS_MAIN', 'REGION', 'MAIN_SERVER_URL', 'CASSANDRA_HOSTS']
 
-/** The variables by which `gamemesh start` runs one server instead of these. */
+/** Returns the variables that make `gamemesh start` run a single server instead of the local cluster. */
 export function oneServerVariables(environment: Environment): string[] {
   return SINGLE_SERVER_VARIABLES.filter((name) => isSet(environment, name))
 }
 
 const parseFirstPort = wholeNumber(1, HIGHEST_FIRST_PORT)
 
-/** What is wrong with PORT, if the first port comes from there. It cannot be 0, because the ports are neighbours. */
+/** Validates PORT unless `--port` overrides it. It cannot be 0, because the ports must be consecutive. */
 export function portProblems(environment: Environment, { port }: LocalServerOptions): SettingProblem[] {
   if (port !== undefined || !isSet(environment, 'PORT')) return []
   try {
@@ -107,14 +107,14 @@ export function portProblems(environment: Environment, { port }: LocalServerOpti
   }
 }
 
-/** These are derived from HOST here, so their problems are reported for HOST. */
+/** Reports problems with PUBLIC_URL and PLAYER_URL as problems with HOST, because both are derived from it. */
 export function attributeToHost(problems: readonly SettingProblem[], host: string): SettingProblem[] {
   const others = problems.filter(({ source }) => source !== 'PUBLIC_URL' && source !== 'PLAYER_URL')
   if (others.length === problems.length || others.some(({ source }) => source === 'HOST')) return others
   return [{ source: 'HOST', message: `${quote(host)} cannot be part of a server's address` }, ...others]
 }
 
-/** A server that listens on every address is reached on the loopback one. */
+/** Uses the loopback address if the server listens on a wildcard address. */
 function urlOf(host: string, port: number): string {
   if (host === '0.0.0.0' || host === '::') return `http://127.0.0.1:${port}`
   return `http://${host.includes(':') ? `[${host}]` : host}:${port}`

@@ -91,7 +91,7 @@ async function checkPorts({ host, servers }: LocalServers, command: string): Pro
     servers.map(({ port }) => port),
   )
   if (!problem) return undefined
-  const other = servers.some(({ port }) => port >= 9080 && port <= 9082) ? 10_080 : 9080
+  const other = servers.some(({ port }) => port >= 9080 && port <= 9082) ? 9180 : 9080
   return problem.at === 'host'
     ? `${problem.reason}: set HOST to one of its addresses, or unset HOST to use 127.0.0.1`
     : `${problem.reason}, or choose three other ports, e.g. ${other} to ${other + 2}: ${command} --port ${other}`

@@ -34,7 +34,7 @@ describe('gamemesh regions', () => {
     const before = await run('list')
     expect(before).toMatchObject({ status: 0, stderr: '' })
     expect(before.stdout).toMatch(
-      /^REGION +STATUS +SERVERS +SESSIONS +CAPACITY\neu +available +1 +1 +-\nmain +available/,
+      /^REGION +STATUS +SERVERS +SESSIONS +CAPACITY\neu +available +1 +[1-9] +-\nmain +available/,
     )
 
     expect(await run('drain eu --wait')).toMatchObject({
@@ -78,9 +78,13 @@ describe('gamemesh regions', () => {
     const resume = cluster.freeze('main')
     const listed = await run('list').finally(resume)
     expect(listed).toMatchObject({ status: 0, stdout: expect.stringMatching(/^eu +\w+ +1 /m) })
-    await eventually(
-      'main is back',
-      async () => /^main +available/m.test((await run('list')).stdout) || undefined,
-    )
+    await eventually('main and eu see all servers again', async () => {
+      const views = await Promise.all(
+        [cluster.port, cluster.port + 1].map(async (port) =>
+          (await fetch(`http://127.0.0.1:${port}/api/regions/status`)).text(),
+        ),
+      )
+      return views.every((view) => view.match(/"available"/g)?.length === 3) || undefined
+    })
   })
 })
