@@ -12,12 +12,15 @@ import { cassandraVariables, hasSessions } from './up/checks.ts'
 import { oneServerVariables } from './up/local-servers.ts'
 import { readRunningCluster } from './up/running-cluster.ts'
 
+const NEEDS_STORE =
+  'GAMEMESH_URL is set, but this command uses the store, not the API; run it on a server of that cluster, or unset GAMEMESH_URL to use a local one'
+
 /**
  * Finds the cluster that a command acts on. The first match wins:
  *
  * 1. The store that the environment or `.env` describes, exactly as a server would read it.
  * 2. The embedded store in DATA_DIR.
- * 3. The cluster of `npm start`, if it is running in this directory.
+ * 3. The cluster of `npm start`, if it is running in this directory and GAMEMESH_URL is not set.
  *
  * A leftover `./data` folder is never used unless the user asks for it. Otherwise, an operator who forgot to set
  * CASSANDRA_HOSTS could revoke development tokens and believe that the production tokens are revoked.
@@ -25,8 +28,11 @@ import { readRunningCluster } from './up/running-cluster.ts'
  * @param alternative another way to specify the cluster, which the error message offers
  */
 export function findCluster(alternative?: string): ServerConfig {
-  const { config, source } = lookUp()
+  const { config, source, environment } = lookUp()
   const { storage } = config
+  const isStoreSpecified =
+    source === 'environment' || isSet(environment, 'STORAGE') || isSet(environment, 'DATA_DIR')
+  if (isSet(environment, 'GAMEMESH_URL') && !isStoreSpecified) throw new CommandError(NEEDS_STORE, EXIT_USAGE)
   if (source === 'none') throw new CommandError(notFoundMessage(alternative))
   if (storage.kind !== 'embedded') return config
   if (source === 'DATA_DIR' && !hasSessions(storage.dataDir))
@@ -43,7 +49,11 @@ export function loadServerConfig(): ServerConfig {
 
 type Source = 'environment' | 'DATA_DIR' | 'npm start' | 'none'
 
-function lookUp(): { readonly config: ServerConfig; readonly source: Source } {
+function lookUp(): {
+  readonly config: ServerConfig
+  readonly source: Source
+  readonly environment: Environment
+} {
   const { environment, invalidLines } = readEnvironment()
   const source = findSource(environment)
   const loaded = tryLoadConfig(source.environment)
@@ -51,7 +61,7 @@ function lookUp(): { readonly config: ServerConfig; readonly source: Source } {
     const lines = describeProblems(loaded.ok ? [] : loaded.problems, invalidLines)
     throw new CommandError(lines.join('\n'), EXIT_USAGE)
   }
-  return { config: loaded.config, source: source.name }
+  return { config: loaded.config, source: source.name, environment }
 }
 
 function findSource(environment: Environment): { readonly name: Source; readonly environment: Environment } {

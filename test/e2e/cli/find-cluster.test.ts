@@ -97,6 +97,13 @@ describe('while a protected cluster runs with its own ports, data folder and TTL
     expect([status, stderr]).toEqual([2, expect.stringContaining('this environment uses Cassandra')])
   })
 
+  it('[CLI-26] a command that needs the store does not use the local cluster if GAMEMESH_URL is set', async () => {
+    const environment = { GAMEMESH_URL: 'https://production.example' }
+    const { status, stdout, stderr } = await run('token --revoke arena', environment)
+    expect([status, stdout, stderr]).toEqual([2, '', expect.stringContaining('GAMEMESH_URL is set')])
+    expect((await run('token --list', { ...environment, DATA_DIR: dataDir })).status).toBe(0)
+  })
+
   it('[CLI-26] a misspelled DATA_DIR is an error, and creates no store', async () => {
     const { status, stderr } = await run('token me', { DATA_DIR: 'typo' })
     expect([status, stderr]).toEqual([1, expect.stringContaining('DATA_DIR is typo')])
