@@ -17,3 +17,8 @@ export function alignColumns(rows: ReadonlyArray<readonly string[]>): string[] {
       .join('  '),
   )
 }
+
+/** Returns an RFC 3339 timestamp without the milliseconds. */
+export function formatTime(time: number | string): string {
+  return (typeof time === 'number' ? new Date(time).toISOString() : time).replace(/\.\d+Z$/, 'Z')
+}

@@ -24,7 +24,7 @@ import {
   runCommand,
   UsageError,
 } from './flags.ts'
-import { formatTable } from './table.ts'
+import { formatTable, formatTime } from './table.ts'
 import { EXIT_OK, printNotice } from './terminal.ts'
 
 const MAX_LIFETIME_DAYS = 3_650
@@ -179,10 +179,6 @@ function formatTokens(tokens: readonly ListedToken[], isJson: boolean): string {
     view.expires_at ?? 'never',
   ])
   return formatTable(headers, rows)
-}
-
-function formatTime(ms: number): string {
-  return new Date(ms).toISOString().replace(/\.\d+Z$/, 'Z')
 }
 
 function playerToken(userId: string, { playerAudience, playerIssuer, getSecrets }: ServerConfig): string {

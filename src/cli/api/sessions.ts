@@ -5,7 +5,7 @@ import { regionName } from '../../backend/config/parsers.ts'
 import { isSessionId, SESSION_STATUSES } from '../../backend/sessions/session.ts'
 import { oneOf, type Parser, quote } from '../../platform/config/parsers.ts'
 import { type Command, count, parseInput, UsageError } from '../flags.ts'
-import { alignColumns } from '../table.ts'
+import { alignColumns, formatTime } from '../table.ts'
 import { EXIT_OK, printNotice } from '../terminal.ts'
 import { callApi } from './http.ts'
 import { COMMON_FLAGS, EXIT_STATUS_HELP, printResult } from './output.ts'
@@ -153,11 +153,6 @@ const end = subcommand(END, async ({ flags, args: [argument = ''] }) => {
   ])
   return EXIT_OK
 })
-
-/** Drops the milliseconds from an RFC 3339 timestamp. */
-function formatTime(timestamp: string): string {
-  return timestamp.replace(/\.\d+Z$/, 'Z')
-}
 
 export function sessions(argv: readonly string[]): Promise<number> {
   return runSubcommand('sessions', { list, show, end }, argv)

@@ -14,10 +14,11 @@ export class CassandraClusterValues implements ClusterValues {
     this.#levels = levels
   }
 
+  /** Reads across sites, because a local read could miss a token's revocation without any error. */
   async read(name: string): Promise<string | undefined> {
     const { rows } = await this.#client.execute(`SELECT value FROM ${this.#table} WHERE name = ?`, [name], {
       prepare: true,
-      consistency: this.#levels.read('plain'),
+      consistency: this.#levels.global,
       isIdempotent: true,
     })
     return rows[0]?.['value'] ?? undefined
