@@ -93,8 +93,10 @@ function shownSessions(operation: Operation): readonly Pick<ShownSession, 'sessi
 
 function* checkFeedsClosed({ live, stored }: HistoryDeps): Findings {
   for (const { client, sessionId, openedMs, closedMs } of live.feeds) {
-    const isDeleted = stored?.get(sessionId)?.every(({ deletedMs }) => deletedMs < Infinity)
-    if (isDeleted && openedMs < Infinity && closedMs === Infinity)
+    const sessions = stored?.get(sessionId) ?? []
+    const isDeleted = sessions.some(({ deletedMs }) => openedMs < deletedMs && deletedMs < Infinity)
+    const isGone = sessions.length > 0 && sessions.every(({ deletedMs }) => deletedMs < Infinity)
+    if ((isDeleted || isGone) && openedMs < Infinity && closedMs === Infinity)
       yield ['the feed of a deleted session is still open', `${client}: ${sessionId}`]
   }
 }

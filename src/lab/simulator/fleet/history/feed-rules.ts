@@ -90,7 +90,8 @@ function* checkLastFeeds({ live, final, tolerance, deletions }: HistoryIndex): F
 }
 
 /** Of the scores of one session the newest counts, and no saved one is lost. */
-function* checkScores({ live, players, operations }: HistoryIndex): Findings {
+function* checkScores(history: HistoryIndex): Findings {
+  const { live, players } = history
   for (const [id, states] of players) {
     const newest = new Map<string, number>()
     for (const { writes } of states) {
@@ -104,10 +105,7 @@ function* checkScores({ live, players, operations }: HistoryIndex): Findings {
   }
   const written = new Map(live.scores.map((sent) => [`${sent.sessionId} ${sent.write}`, sent]))
   for (const sent of live.scores) {
-    const mayBeErased = erasuresOf(operations, sent.userId).some(
-      (erasure) => sent.sentMs < erasureEndMs(erasure),
-    )
-    if (sent.savedMs === Infinity || mayBeErased) continue
+    if (sent.savedMs === Infinity || mayBeErased(history, sent)) continue
     const last = players.get(sent.userId)?.at(-1)
     const [order] = last?.writes ?? []
     const stored = written.get(`${order?.sessionId} ${order?.number}`)
@@ -115,6 +113,12 @@ function* checkScores({ live, players, operations }: HistoryIndex): Findings {
       yield ['a player has a score that was not sent', `${sent.userId}: ${JSON.stringify(order)}`]
     else if (isBefore(stored, sent)) yield ['a saved score is lost', JSON.stringify({ stored, sent })]
   }
+}
+
+/** An erasure also discards the scores that an erased session sends afterward. */
+function mayBeErased({ operations, stored }: HistoryIndex, { userId, sessionId, sentMs }: SentScore): boolean {
+  const session = stored?.get(sessionId)?.findLast(({ insertedMs }) => insertedMs <= sentMs)
+  return erasuresOf(operations, userId).some((erasure) => (session?.insertedMs ?? sentMs) < erasureEndMs(erasure))
 }
 
 function isBefore(stored: SentScore, sent: SentScore): boolean {

@@ -114,7 +114,11 @@ function* checkCreator(history: HistoryIndex, userId: string): Findings {
     if (output.kind !== 'session' || output.status !== 200) continue
     const { sessionId } = output.session
     const creator = starts.find(
-      (other) => other !== start && other.startedMs < start.endedMs && mayHaveCreated(other, sessionId),
+      (other) =>
+        other !== start &&
+        other.startedMs < start.endedMs &&
+        // A start whose session is erased while it runs can return another session instead.
+        (mayHaveCreated(other, sessionId) || other.endedMs >= history.deletions.markedMs(sessionId)),
     )
     if (history.rules.policy !== 'resume') yield ['a start without a key was told 200', describe(start)]
     else if (!creator) yield ['no client was told that it made a session', describe(start)]
