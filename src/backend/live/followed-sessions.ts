@@ -75,6 +75,7 @@ export class FollowedSessions {
     // If the client reports a version newer than the stored one, ignore that version and send the current
     // state.
     if (feed.sentVersion > version) feed.sentVersion = 0
+    this.#endPredecessor(session)
     const followedSession = this.#sessionsById.get(sessionId)
     if (followedSession) followedSession.feeds.add(feed)
     else {
@@ -112,8 +113,10 @@ export class FollowedSessions {
 
   /** Sends the session to its feeds after this server has read or changed it. */
   update(session: Session): void {
+    this.#endPredecessor(session)
     const followedSession = this.#sessionsById.get(session.sessionId)
-    if (!followedSession || session.version < followedSession.session.version) return
+    if (followedSession?.session.startedAtMs !== session.startedAtMs) return
+    if (session.version < followedSession.session.version) return
     followedSession.session = session
     followedSession.newestVersion = Math.max(followedSession.newestVersion, session.version)
     for (const feed of followedSession.feeds)
@@ -129,6 +132,14 @@ export class FollowedSessions {
       unavailable.set(region, isUnavailable)
       if (nextPollAtMs <= nowMs || version < newestVersion || isUnavailable) this.#requestPoll(sessionId)
     }
+  }
+
+  /** Ends the feeds of a deleted session whose ID now belongs to a newer session, because its key was reused. */
+  #endPredecessor({ sessionId, startedAtMs }: Session): void {
+    const predecessor = this.#sessionsById.get(sessionId)
+    if (!predecessor || predecessor.session.startedAtMs >= startedAtMs) return
+    this.update(this.#asDeleted(predecessor))
+    this.#sessionsById.delete(sessionId)
   }
 
   #sendUpdate(feed: Feed, session: Session): void {

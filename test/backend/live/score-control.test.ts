@@ -103,6 +103,23 @@ describe.each([['all'], [['bob']]])('a client that watches %j', (players) => {
   })
 })
 
+describe('a session that reuses the ID of an erased session', () => {
+  it('[DEL-20] ends the old feeds and gets its own, even if the server missed the erasure', async () => {
+    const { store, sessionId, runtime, withTimeout, connect, move, advance } = await createFeeds()
+    await move('us')
+    const oldClient = await connect()
+    await advance(10)
+    await withTimeout((deadline) => store.eraseUser(USER, deadline))
+    const start = { sessionId, userId: USER, region: 'eu', idFrom: 'here', mayRepeat: true } as const
+    await withTimeout((deadline) => store.start({ ...start, nowMs: runtime.wallNowMs() }, deadline))
+    const newClient = await connect()
+    expect(oldClient.take('session').at(-1)).toMatchObject({ status: 'exited', region: 'us' })
+    expect(oldClient.closed).toMatchObject({ code: 1000 })
+    expect(newClient.take('session')).toMatchObject([{ status: 'active', region: 'eu', version: 1 }])
+    expect(newClient.closed).toBeUndefined()
+  })
+})
+
 describe('a score on a socket', () => {
   it('[PLAYER-15] is accepted only from a game server with SCORE_WRITERS=servers', async () => {
     const { connect, advance, storedScore } = await twoServers({ scoreWriters: 'servers' })
