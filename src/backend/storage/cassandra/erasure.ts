@@ -1,6 +1,7 @@
 import type { ListPosition } from '../../sessions/ports.ts'
 import type { ActiveSession } from '../../sessions/session.ts'
 import type { Call } from './call.ts'
+import type { OwnerRow } from './deletion-port.ts'
 import { MAX_DELETED_PER_BATCH as PAGE_SIZE, type SessionDeleter } from './session-deleter.ts'
 import type { TablePort } from './table-port.ts'
 
@@ -41,10 +42,9 @@ export class Erasure {
       (after) => this.#tables.readUserPage(userId, PAGE_SIZE, after, 'quorum'),
       (entries) => this.#deleteListEntries(entries),
     )
-    // A start that loses a race leaves an owner row without a session.
     await this.#forEachPage(
       () => deletions.readOwnerRows(userId, PAGE_SIZE),
-      (rows) => Promise.all(rows.map((row) => this.#deleteOwner(row.sessionId, row.writtenAtUs))),
+      (rows) => this.#deleteOwnerRows(rows),
     )
     return this.#activeSessions
   }
@@ -88,8 +88,16 @@ export class Erasure {
     }
   }
 
-  #deleteOwner(sessionId: string, writtenAtUs: number): Promise<void> {
-    const row = { table: 'session_owners', deletedId: sessionId } as const
-    return this.#call.write(() => this.#tables.write([row], writtenAtUs))
+  /**
+   * Deletes the owner rows of starts that lost a race. A row can also belong to a start that is still running.
+   * Its session must not survive without the row, so the session is marked as deleted too.
+   */
+  async #deleteOwnerRows(rows: readonly OwnerRow[]): Promise<void> {
+    await this.#deleteSessions(rows.map(({ sessionId }) => sessionId))
+    const deletions = rows.map(({ sessionId, writtenAtUs }) => {
+      const place = { startedAtMs: undefined, region: undefined, writtenAtUs }
+      return this.#deleter.deleteStrayRows({ userId: this.#userId, sessionId }, [place], this.#call)
+    })
+    await Promise.all(deletions)
   }
 }

@@ -13,8 +13,11 @@ export const MAX_DELETED_PER_BATCH = 100
 const MICROSECONDS_PER_MS = 1_000
 /** A tombstone also covers this many later versions of the session, which a concurrent change may write. */
 const SPARE_VERSIONS = 500
-/** A range tombstone never covers list entries that are this recent, because they may still be in flight. */
-const MIN_RANGE_AGE_MS = 3_600_000
+/**
+ * A range tombstone never covers list entries that are this recent, because they may still be in flight. The
+ * margin allows for a server whose clock is an hour behind.
+ */
+const MIN_RANGE_AGE_MS = 2 * 3_600_000
 
 export interface SessionKey {
   readonly userId: string
@@ -154,7 +157,8 @@ export class SessionDeleter {
     // The range would permanently hide any entry that this read misses.
     const [older] = await call.read(() => this.#tables.readUserPage(userId, 1, position, 'quorum'))
     const afterMs = older?.startedAtMs ?? 0
-    const beforeMs = Math.min(startedAtMs, this.#runtime.wallNowMs() - MIN_RANGE_AGE_MS)
+    const nowMs = this.#runtime.wallNowMs() - this.#runtime.clockUncertaintyMs()
+    const beforeMs = Math.min(startedAtMs, nowMs - MIN_RANGE_AGE_MS)
     return afterMs < beforeMs
       ? [{ table: 'sessions_by_user', userId, deletedRange: { afterMs, beforeMs } }]
       : []

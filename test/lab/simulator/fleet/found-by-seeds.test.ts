@@ -2,10 +2,12 @@ import { describe, expect, it } from '@jest/globals'
 import { ActiveSessionExistsError } from '../../../../src/backend/sessions/errors.ts'
 import { ALL_REPLICAS } from '../../../../src/lab/simulator/fleet/database/sites.ts'
 import { derivedTimestampUs } from '../../../../src/backend/storage/cassandra/derived-rows.ts'
+import { SimClock } from '../../../../src/lab/simulator/world/scheduler.ts'
 import { repositoryOnTables } from './repository-on-tables.ts'
 
 const LOCAL_ID = '11111111-1111-4111-8111-111111111111'
 const REMOTE_ID = '22222222-2222-4222-8222-222222222222'
+const HOUR_MS = 3_600_000
 const onlyAt = (...replicas: number[]) =>
   ALL_REPLICAS.map((replica) => (replicas.includes(replica) ? 0 : Infinity))
 
@@ -57,4 +59,38 @@ describe('regressions that random seeds have found', () => {
     const view = { replicas: ALL_REPLICAS, nowMs: scheduler.nowMs }
     expect(database.publicRow(LOCAL_ID, view)).toMatchObject({ region: 'eu', status: 'exited', startedAtMs })
   })
+
+  it('[DEL-2] a start that overlaps an erasure does not survive without its owner row', async () => {
+    const { open, database, scheduler } = repositoryOnTables({ policy: 'resume', ttlMs: 0 }, 'LOCAL_QUORUM')
+    const server = open('server')
+    // The start writes its owner row before the erasure, and everything else after it.
+    const command = server.command(LOCAL_ID)
+    const owner = { table: 'session_owners', sessionId: LOCAL_ID, userId: 'user' } as const
+    await server.play(server.tables.write([owner], command.nowMs * 1_000))
+    await server.erase()
+    await server.start(LOCAL_ID, command)
+    expect(database.owner(LOCAL_ID, { replicas: ALL_REPLICAS, nowMs: scheduler.nowMs })).toBeUndefined()
+    expect(await server.find(LOCAL_ID)).toBeUndefined()
+    expect(await server.start(REMOTE_ID)).toMatchObject({ outcome: 'created' })
+  })
+
+  it.each([
+    ['the erasing server jumps ahead', 3 * HOUR_MS, 0],
+    ['the starting server is an hour behind', 0, HOUR_MS],
+  ])(
+    '[DEL-9] a range tombstone hides no concurrent start if the clock of %s',
+    async (_, jumpMs, behindMs) => {
+      const { open, database, scheduler } = repositoryOnTables({ policy: 'allow', ttlMs: 0 }, 'QUORUM')
+      const clock = new SimClock(scheduler)
+      const [erasing, starting] = [open('erasing', 'dc1', clock), open('starting')]
+      const nowMs = starting.runtime.wallNowMs() - behindMs
+      await scheduler.runUntil(1_000)
+      await erasing.start(LOCAL_ID)
+      clock.jump(jumpMs)
+      await erasing.erase()
+      await starting.start(REMOTE_ID, { nowMs })
+      const view = { replicas: ALL_REPLICAS, nowMs: scheduler.nowMs }
+      expect(database.userPage('user', 10, undefined, view)).toMatchObject([{ sessionId: REMOTE_ID }])
+    },
+  )
 })

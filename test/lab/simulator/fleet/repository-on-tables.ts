@@ -19,10 +19,9 @@ export function repositoryOnTables(rules: SessionRules, consistency: Consistency
   const scheduler = new Scheduler()
   const database = new SimDatabase()
   const health = new DatabaseHealth()
-  const clock = new SimClock(scheduler)
   const events = { sessionExpired: () => {} }
 
-  const open = (name: string, dc: DataCenter = 'dc1') => {
+  const open = (name: string, dc: DataCenter = 'dc1', clock = new SimClock(scheduler)) => {
     const simProcess = new SimProcess(name, scheduler)
     const crashes = new CrashPlan(new Tally())
     const runtime = simRuntime({ scheduler, seed: 1, simProcess, clock })
@@ -47,6 +46,8 @@ export function repositoryOnTables(rules: SessionRules, consistency: Consistency
     return {
       crashes,
       tables,
+      runtime,
+      command,
       play,
       /** Starts the repair sweep and lets it finish a pass. */
       sweep: () => play(Promise.resolve(store.run())),
@@ -56,6 +57,7 @@ export function repositoryOnTables(rules: SessionRules, consistency: Consistency
         play(store.start(command(sessionId, overrides), runtime.deadline(CALL_MS))),
       exit: (sessionId: string) =>
         play(store.exit(sessionId, runtime.wallNowMs(), runtime.deadline(CALL_MS))),
+      erase: () => play(store.eraseUser('user', runtime.deadline(CALL_MS))),
       find: (sessionId: string) =>
         play(store.find(sessionId, runtime.wallNowMs(), runtime.deadline(CALL_MS))),
     }
