@@ -1,4 +1,5 @@
 import { type StoredSession, erasureEndMs, erasuresOf } from './deletions.ts'
+import { parseWriter } from './feeds.ts'
 import {
   describe,
   endTime,
@@ -16,7 +17,7 @@ export function* checkDeletions(history: HistoryDeps): Findings {
   for (const sessions of history.stored?.values() ?? []) {
     for (const stored of sessions) {
       if (stored.wasImported) yield ['a deleted session was imported again', describeStored(stored)]
-      yield* checkCause(history, stored, sessions)
+      yield* checkCause(history, stored)
       yield* checkErased(history, stored, sessions)
     }
   }
@@ -24,18 +25,15 @@ export function* checkDeletions(history: HistoryDeps): Findings {
   yield* checkScoresErased(history)
 }
 
-function* checkCause(
-  history: HistoryDeps,
-  stored: StoredSession,
-  sameId: readonly StoredSession[],
-): Findings {
+function* checkCause(history: HistoryDeps, stored: StoredSession): Findings {
+  const { retentionMs = 0, tolerance } = history
   const { session, insertedMs, markedMs } = stored
+  if (markedMs === Infinity) return
   // An earlier deletion covers a start that was applied late, or that reused the key with an earlier clock.
-  if (markedMs === Infinity || (stored !== sameId[0] && markedMs < insertedMs)) return
+  if (markedMs < insertedMs && session.startedAtMs <= markedMs + tolerance.skewMs + tolerance.jumpMs) return
   const isErased = erasuresOf(history.operations, session.userId).some(
     (erasure) => erasure.startedMs <= markedMs && insertedMs <= erasureEndMs(erasure),
   )
-  const { retentionMs = 0, tolerance } = history
   const clockMs = markedMs + tolerance.skewMs + forgottenJumpMs(history, markedMs)
   const isPastRetention = retentionMs > 0 && (endTime(session) ?? Infinity) + retentionMs <= clockMs
   if (!isErased && !isPastRetention) yield ['a session was deleted without a reason', describeStored(stored)]
@@ -101,18 +99,24 @@ function* checkFeedsClosed({ live, stored }: HistoryDeps): Findings {
   }
 }
 
-/** A score that remains after an acknowledged erasure must come from a session that survived the erasure. */
+/** A score that remains after an acknowledged erasure must come from a session that started after it began. */
 function* checkScoresErased({ operations, players, stored }: HistoryDeps): Findings {
   for (const [userId, states] of players) {
     const [write] = states.at(-1)?.writes ?? []
-    const deletedMs = stored?.get(write?.sessionId ?? '')?.at(-1)?.deletedMs ?? Infinity
+    if (!write) continue
+    const { sessionId, startedAtMs } = parseWriter(write.sessionId)
+    const writer = stored
+      ?.get(sessionId)
+      ?.findLast(({ session }) => (startedAtMs ?? session.startedAtMs) === session.startedAtMs)
+    if (!writer) continue
     const erasure = erasuresOf(operations, userId).find(
-      ({ output, endedMs }) => output.kind === 'done' && deletedMs < endedMs,
+      ({ output, startedMs, endedMs }) =>
+        output.kind === 'done' && writer.insertedMs < startedMs && writer.deletedMs < endedMs,
     )
     if (erasure) yield ['an erased user has a score', `${JSON.stringify(write)}: ${describe(erasure)}`]
   }
 }
 
-function describeStored({ moves: _, ...stored }: StoredSession): string {
-  return JSON.stringify(stored)
+function describeStored({ session, insertedMs, markedMs, deletedMs }: StoredSession): string {
+  return `${JSON.stringify(session)}: inserted at ${insertedMs}, marked at ${markedMs}, deleted at ${deletedMs}`
 }

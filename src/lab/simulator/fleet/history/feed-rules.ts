@@ -1,6 +1,6 @@
 import type { Session } from '../../../../backend/sessions/session.ts'
 import { erasureEndMs, erasuresOf } from './deletions.ts'
-import type { Feed, SentScore } from './feeds.ts'
+import { type Feed, parseWriter, type SentScore } from './feeds.ts'
 import type { Findings, HistoryIndex } from './history.ts'
 import { wasDrained } from './move-rules.ts'
 
@@ -108,7 +108,7 @@ function* checkScores(history: HistoryIndex): Findings {
     if (sent.savedMs === Infinity || mayBeErased(history, sent)) continue
     const last = players.get(sent.userId)?.at(-1)
     const [order] = last?.writes ?? []
-    const stored = written.get(`${order?.sessionId} ${order?.number}`)
+    const stored = written.get(`${parseWriter(order?.sessionId ?? '').sessionId} ${order?.number}`)
     if (!stored || BigInt(stored.score) !== last?.state.score)
       yield ['a player has a score that was not sent', `${sent.userId}: ${JSON.stringify(order)}`]
     else if (isBefore(stored, sent)) yield ['a saved score is lost', JSON.stringify({ stored, sent })]
@@ -116,9 +116,14 @@ function* checkScores(history: HistoryIndex): Findings {
 }
 
 /** An erasure also discards the scores that an erased session sends afterward. */
-function mayBeErased({ operations, stored }: HistoryIndex, { userId, sessionId, sentMs }: SentScore): boolean {
+function mayBeErased(
+  { operations, stored }: HistoryIndex,
+  { userId, sessionId, sentMs }: SentScore,
+): boolean {
   const session = stored?.get(sessionId)?.findLast(({ insertedMs }) => insertedMs <= sentMs)
-  return erasuresOf(operations, userId).some((erasure) => (session?.insertedMs ?? sentMs) < erasureEndMs(erasure))
+  return erasuresOf(operations, userId).some(
+    (erasure) => (session?.insertedMs ?? sentMs) < erasureEndMs(erasure),
+  )
 }
 
 function isBefore(stored: SentScore, sent: SentScore): boolean {

@@ -62,3 +62,9 @@ export class LiveHistory {
 
 /** All states of each player in the store, the last one last. */
 export type PlayerStates = ReadonlyMap<string, readonly StoredPlayer[]>
+
+/** The player store appends the start time to the ID of a session that reuses the ID of a removed one. */
+export function parseWriter(writer: string): { sessionId: string; startedAtMs: number | undefined } {
+  const [sessionId = '', startedAt] = writer.split('@')
+  return { sessionId, startedAtMs: startedAt === undefined ? undefined : Number(startedAt) }
+}
