@@ -55,9 +55,9 @@ it.each(['QUORUM', 'LOCAL_QUORUM'])(
       user.ids.push(await writeOrphanOwner(keyspace, user.userId))
       await writeDuplicateStart(keyspace, { userId: user.userId, sessionId: user.activeId }, 'eu')
       expect(await findTraces(user.ids)).toEqual(USER_TABLES)
-      const keptTables = await findTraces(bystander.ids)
+      const tables = await findTraces(bystander.ids)
       await eraseWhilePlaying(cluster, user)
-      return { erasedIds: user.ids, keptIds: bystander.ids, keptTables }
+      return { erasedIds: user.ids, keptIds: bystander.ids, keptTables: tables }
     })
     expect(await findTraces(erasedIds)).toEqual([])
     expect(await findTraces(keptIds)).toEqual(keptTables)
