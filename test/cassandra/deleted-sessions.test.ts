@@ -154,6 +154,20 @@ describe('an erased session', () => {
     expect(await server.find(start.sessionId)).toEqual(session)
   })
 
+  it('[DEL-5] is not restored by a start that is retried after a lost response', async () => {
+    const start = newStart()
+    let isFirstAttempt = true
+    const intercept: Intercept = async (query, send) => {
+      const result = await send()
+      if (!query.endsWith('IF NOT EXISTS') || !isFirstAttempt) return result
+      isFirstAttempt = false
+      await open().eraseUser(start.userId)
+      throw new Error('the response was lost')
+    }
+    await open({ intercept }).start(start)
+    expect(await findTraces(start.userId)).toEqual([])
+  })
+
   it('[DEL-5] that a delayed start recreated is not resumed', async () => {
     const { userId, sessionId } = await eraseAndReplayStart()
     expect(await open().find(sessionId)).toBeUndefined()
