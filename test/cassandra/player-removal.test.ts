@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
-import { RemovedWriteError } from '../../src/backend/players/player-removal.ts'
-import { OutcomeUnknownError } from '../../src/backend/sessions/errors.ts'
+import { hashId, RemovedWriteError } from '../../src/backend/players/player-removal.ts'
+import { OutcomeUnknownError, StoreUnavailableError } from '../../src/backend/sessions/errors.ts'
 import { eventually } from '../e2e/gamemesh-process.ts'
 import {
   BLUE,
@@ -19,10 +19,12 @@ import {
 
 usePlayerKeyspace()
 
-/** Returns the live rows of both tables that contain `text` in any column. */
+/** Returns the live rows of the player tables that contain `text` in any column. */
 async function traces(text: string): Promise<string[]> {
   const tables = await Promise.all(
-    ['players', 'players_by_score'].map((table) => keyspace.cql(`SELECT * FROM KS.${table}`)),
+    ['players', 'players_by_score', 'server_metadata'].map((table) =>
+      keyspace.cql(`SELECT * FROM KS.${table}`),
+    ),
   )
   return tables
     .flat()
@@ -42,24 +44,32 @@ function crashingServer(count: number) {
   })
 }
 
+/** Returns a server whose scans of the ranking fail, as they do if a shard has too many tombstones. */
+function serverWithoutScans() {
+  return server(({ isScan }, send) =>
+    isScan ? Promise.reject(new StoreUnavailableError('too many tombstones')) : send(),
+  )
+}
+
 /** Saves a player with every kind of cell, and with a ranking entry from a write that crashed. */
 async function populate(id: string): Promise<void> {
-  await server().write(id, 1n, { metadata: RED, serverMetadata: BLUE })
+  await server().write(id, 1n, { metadata: RED })
+  await server().writeServerMetadata(id, JSON.stringify({ name: id }))
   await server().write(id, 2n, { metadata: BLUE, ...numbered(5, `session of ${id}`) })
   await expect(crashingServer(2).write(id, 3n, {}, HOUR_AHEAD)).rejects.toBeInstanceOf(OutcomeUnknownError)
 }
 
-describe('removing a player', () => {
+describe('erasing a player', () => {
   it('[PLAYER-11] leaves no trace, including stale ranking entries', async () => {
     await populate('ann')
-    expect((await traces('ann')).length).toBeGreaterThanOrEqual(3)
-    await server().remove('ann')
+    expect((await traces('ann')).length).toBeGreaterThanOrEqual(4)
+    await server().erase('ann')
     expect(await traces('ann')).toEqual([])
   })
 
   it('[PLAYER-11] leaves no trace of a row that an older server wrote', async () => {
     await previous.write('veteran', 9n, { metadata: RED, ...numbered(5) })
-    await server().remove('veteran')
+    await server().erase('veteran')
     expect(await traces('veteran')).toEqual([])
     const state = await server().write('veteran', 1n, numbered(6))
     expect(state).toEqual({ score: 1n, timestamp: state.timestamp })
@@ -73,17 +83,78 @@ describe('removing a player', () => {
       await populate(id)
       const before = await server().read(id)
       hasCrashed = await crashingServer(count)
-        .remove(id)
+        .erase(id)
         .then(
           () => false,
           () => true,
         )
       expect([before, undefined]).toContainEqual(await server().read(id))
-      await server().remove(id)
+      await server().erase(id)
       expect(await traces(id)).toEqual([])
     }
     expect(count).toBeGreaterThan(5)
   })
+
+  it('[PLAYER-19] leaves only stale ranking entries if the scan fails', async () => {
+    await populate('unscanned')
+    await expect(serverWithoutScans().erase('unscanned')).rejects.toBeInstanceOf(OutcomeUnknownError)
+    expect(await traces('unscanned')).toEqual([expect.stringContaining('"score":"3"')])
+    expect(await server().ranked('unscanned')).toEqual([])
+  })
+
+  it.each([
+    ['is the first and comes from a clock that is ahead', undefined],
+    ['follows a write from a clock that is far ahead', HOUR_AHEAD + 86_400n * SECOND],
+  ])('[PLAYER-18] discards a delayed write of server metadata that %s', async (id, earlierAt) => {
+    if (earlierAt) await server().writeServerMetadata(id, RED.text, earlierAt)
+    const [sent, erased] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+    const delayed = server(({ isRead }, send) => {
+      if (isRead) return send()
+      sent.resolve()
+      return erased.promise.then(send)
+    })
+    const write = delayed.writeServerMetadata(id, BLUE.text, NOW + 600n * SECOND)
+    await sent.promise
+    await server().erase(id)
+    erased.resolve()
+    await write
+    expect(await server().readServerMetadata(id)).toBeUndefined()
+  })
+
+  it('[PLAYER-18] leaves a marker that expires, but later server metadata does not expire', async () => {
+    const readTtl = async () => {
+      const query = 'SELECT TTL(value) AS seconds FROM KS.server_metadata WHERE player_hash = ?'
+      return (await keyspace.cql(query, [hashId('returning')]))[0]?.['seconds']
+    }
+    await server().erase('returning')
+    expect(await readTtl()).toBeGreaterThan(13 * 86_400)
+    await server().writeServerMetadata('returning', RED.text)
+    expect(await readTtl()).toBeNull()
+  })
+})
+
+describe('removing a score', () => {
+  it('[PLAYER-19] needs no scan, and the next query deletes a stale ranking entry', async () => {
+    await server().write('stale', 1n)
+    await expect(crashingServer(2).write('stale', 2n)).rejects.toBeInstanceOf(OutcomeUnknownError)
+    await serverWithoutScans().remove('stale', [], NOW + SECOND)
+    expect(await traces('stale')).toEqual([expect.stringContaining('"score":"2"')])
+    expect(await server().ranked('stale')).toEqual([])
+    await untilNoTraces('stale')
+  })
+
+  it.each([0, 1, 2, 3])(
+    '[PLAYER-11, PLAYER-14] can be repeated after a crash at statement %d',
+    async (count) => {
+      const id = `interrupted ${count}`
+      await server().write(id, 9n, { metadata: RED, ...numbered(5) })
+      await server().writeServerMetadata(id, BLUE.text)
+      await expect(crashingServer(count).remove(id)).rejects.toThrow()
+      await server().remove(id)
+      expect(await traces(id)).toEqual([])
+      expect(await server().readServerMetadata(id)).toBe(BLUE.text)
+    },
+  )
 
   it('[PLAYER-11] hides and then deletes the copy on a replica that missed the removal', async () => {
     await server().write('zombie', 9n, { metadata: RED, ...numbered(5) })
@@ -94,15 +165,20 @@ describe('removing a player', () => {
     await untilNoTraces('zombie')
   })
 
-  it('[PLAYER-11] hides and then deletes a write that was in flight during the removal', async () => {
+  it.each([
+    ['remove', NOW],
+    // An erasure finds the write's ranking entry, so it also covers a clock that is ahead.
+    ['erase', NOW + 60n * SECOND],
+  ] as const)('[PLAYER-11] hides and then deletes a write that was in flight (%s)', async (method, now) => {
+    const id = `in flight ${method}`
     const distant = distantServer()
-    const write = distant.write('in flight', 9n, { metadata: RED, ...numbered(5) }, NOW + 60n * SECOND)
+    const write = distant.write(id, 9n, { metadata: RED, ...numbered(5) }, now)
     await distant.sent
-    await server().remove('in flight')
+    await server()[method](id)
     distant.release()
     await write
-    expect(await server().read('in flight')).toBeUndefined()
-    await untilNoTraces('in flight')
+    expect(await server().read(id)).toBeUndefined()
+    await untilNoTraces(id)
   })
 
   it('[PLAYER-12] a site that has not received the removal discards a write of an ended session', async () => {

@@ -40,6 +40,7 @@ export function usePlayerKeyspace(): void {
 
 interface Statement {
   readonly isRead: boolean
+  readonly isScan: boolean
   /** False if the statement has to wait for another site. */
   readonly isLocal: boolean
   readonly isQuorum: boolean
@@ -54,9 +55,10 @@ export function server(intercept: Intercept = (_, send) => send(), forWrites = c
       const { consistency } = args.at(-1) as cassandra.QueryOptions
       const isLocal = consistency === cassandra.types.consistencies.localQuorum
       const isRead = String(args[0]).startsWith('SELECT')
+      const isScan = String(args[0]).endsWith('ALLOW FILTERING')
       const { client } = isRead ? connection : forWrites
       return intercept(
-        { isRead, isLocal, isQuorum: consistency === cassandra.types.consistencies.quorum },
+        { isRead, isScan, isLocal, isQuorum: consistency === cassandra.types.consistencies.quorum },
         () => Reflect.apply(client[method], client, args),
       )
     }
@@ -72,10 +74,15 @@ export function server(intercept: Intercept = (_, send) => send(), forWrites = c
   return {
     best,
     skipTime: (ms: number) => (skippedMs += ms),
-    write: (id: string, score: PlayerWrite['score'], more: Partial<PlayerWrite> = {}, now = NOW) =>
+    write: (id: string, score: bigint, more: Partial<PlayerWrite> = {}, now = NOW) =>
       inTime(DEADLINE_MS, (deadline) => store.write(id, { score, metadata: 'keep', ...more }, now, deadline)),
     remove: (id: string, endedSessions: SessionRef[] = [], now = NOW) =>
-      inTime(DEADLINE_MS, (deadline) => store.remove(id, endedSessions, now, deadline)),
+      inTime(DEADLINE_MS, (deadline) => store.removeScore(id, endedSessions, now, deadline)),
+    erase: (id: string) => inTime(DEADLINE_MS, (deadline) => store.erase(id, [], NOW, deadline)),
+    writeServerMetadata: (id: string, json: string, now = NOW) =>
+      inTime(DEADLINE_MS, (deadline) => store.writeServerMetadata(id, json, now, deadline)),
+    readServerMetadata: (id: string) =>
+      inTime(DEADLINE_MS, (deadline) => store.readServerMetadata(id, deadline)),
     read: async (id: string) => (await inTime(DEADLINE_MS, (deadline) => store.read([id], deadline))).get(id),
     /** Returns the scores with which the ranking lists the player. */
     ranked: async (id: string) =>

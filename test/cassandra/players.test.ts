@@ -186,13 +186,10 @@ describe('a rolling upgrade', () => {
   })
 
   it('[PLAYER-14] an older server neither sees nor overwrites the server metadata', async () => {
-    await server().write('private', 1n, { serverMetadata: BLUE })
+    await server().write('private', 1n)
+    await server().writeServerMetadata('private', BLUE.text)
     expect((await previous.read('private'))?.state).toEqual({ score: 1n, timestamp: NOW })
     await previous.write('private', 2n, { metadata: RED })
-    expect(await server().read('private')).toMatchObject({
-      score: 2n,
-      metadata: RED.text,
-      serverMetadata: BLUE.text,
-    })
+    expect(await server().readServerMetadata('private')).toBe(BLUE.text)
   })
 })

@@ -63,10 +63,10 @@ describe('embedded store, its data folder', () => {
     expect(await modeAfterOpening()).toBe(0o660)
   })
 
-  it('[PLAYER-11] keeps only a hash of a removed player, and deletes that after two weeks', async () => {
+  it('[PLAYER-11] keeps only a hash of an erased player, and deletes that after two weeks', async () => {
     const DAY_NANOS = 86_400_000_000_000n
     const store = await openStore()
-    const write = { score: 1n, metadata: 'keep', serverMetadata: { text: '{"coins":5}' } } as const
+    const write = { score: 1n, metadata: 'keep' } as const
     const readRows = async () => {
       const root = open({ path: folder, noSubdir: false, overlappingSync: false, readOnly: true })
       const rows = ['players', 'ranking', 'server-metadata', 'player-removals'].flatMap((name) =>
@@ -78,7 +78,8 @@ describe('embedded store, its data folder', () => {
       return rows
     }
     await store.players.write('ann', { ...write, order: { sessionId: 'ann 1', number: 1 } }, 0n, deadline())
-    await store.players.remove('ann', [], 0n, deadline())
+    await store.players.writeServerMetadata('ann', '{"coins":5}', 0n, deadline())
+    await store.players.erase('ann', [], 0n, deadline())
     await store.close()
     expect(await readRows()).toEqual([expect.stringMatching(/^player-removals [-\da-f :]+$/)])
 

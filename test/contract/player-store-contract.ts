@@ -17,7 +17,8 @@ const CALL_TIMEOUT_MS = 20_000
 const NOW = 1_700_000_000_000_000_000n
 const HOUR = 3_600_000_000_000n
 const RED = { text: '{"team":"red"}' }
-const BANNED = { text: '{"banned":true}' }
+const BANNED = '{"banned":true}'
+const COINS = '{"coins":250}'
 
 /** What every store must do with the players. */
 export function playerStoreContract(name: string, open: () => Promise<PlayersUnderTest>): void {
@@ -30,19 +31,19 @@ export function playerStoreContract(name: string, open: () => Promise<PlayersUnd
 
     const call = <T>(work: (deadline: Deadline) => Promise<T>) =>
       withDeadline(opened.runtime, CALL_TIMEOUT_MS, work)
-    const put = (
-      at: 0 | 1,
-      id: string,
-      score: bigint | 'keep',
-      more: Partial<PlayerWrite> = {},
-      nowNanos = NOW,
-    ) =>
+    const put = (at: 0 | 1, id: string, score: bigint, more: Partial<PlayerWrite> = {}, nowNanos = NOW) =>
       call((deadline) =>
         opened.stores[at].write(id, { score, metadata: 'keep', ...more }, nowNanos, deadline),
       )
     const read = (at: 0 | 1, ...ids: string[]) => call((deadline) => opened.stores[at].read(ids, deadline))
     const remove = (at: 0 | 1, id: string, endedSessions: SessionRef[] = [], nowNanos = NOW) =>
-      call((deadline) => opened.stores[at].remove(id, endedSessions, nowNanos, deadline))
+      call((deadline) => opened.stores[at].removeScore(id, endedSessions, nowNanos, deadline))
+    const erase = (at: 0 | 1, id: string, endedSessions: SessionRef[] = []) =>
+      call((deadline) => opened.stores[at].erase(id, endedSessions, NOW, deadline))
+    const putServerMetadata = (at: 0 | 1, id: string, json: string | undefined, nowNanos = NOW) =>
+      call((deadline) => opened.stores[at].writeServerMetadata(id, json, nowNanos, deadline))
+    const readServerMetadata = (id: string) =>
+      call((deadline) => opened.stores[0].readServerMetadata(id, deadline))
     const readOne = async (id: string) => (await read(0, id)).get(id)
     const numbered = (sessionId: string, number: number) => ({ order: { sessionId, number } })
     const best = async (at: 0 | 1, limit: number) => {
@@ -122,7 +123,7 @@ export function playerStoreContract(name: string, open: () => Promise<PlayersUnd
     })
 
     it('[PLAYER-11] a removed player is missing from reads and from the ranking', async () => {
-      const written = await put(0, 'cheater', MAX_SCORE, { metadata: RED, serverMetadata: BANNED })
+      const written = await put(0, 'cheater', MAX_SCORE, { metadata: RED })
       expect(await best(1, 1)).toEqual([`1 cheater ${MAX_SCORE}`])
       expect(await remove(1, 'cheater')).toBeGreaterThanOrEqual(written.timestamp)
       expect(await readOne('cheater')).toBeUndefined()
@@ -137,7 +138,7 @@ export function playerStoreContract(name: string, open: () => Promise<PlayersUnd
     ])(
       '[PLAYER-12] a removed player can save a score %s, even if the clocks were ahead',
       async (id, more) => {
-        await put(0, id, 1n, { metadata: RED, serverMetadata: BANNED }, NOW + HOUR)
+        await put(0, id, 1n, { metadata: RED }, NOW + HOUR)
         await put(0, id, 2n, { metadata: RED, ...numbered('first', 5) })
         const removedAt = await remove(1, id, [], NOW + 2n * HOUR)
         const { timestamp } = await put(0, id, -3n, more)
@@ -159,12 +160,15 @@ export function playerStoreContract(name: string, open: () => Promise<PlayersUnd
       expect((await readOne('duplicate'))?.score).toBe(1n)
     })
 
-    it('[PLAYER-12] a session that ended with the removal can never write again', async () => {
+    it.each([
+      ['removal', remove],
+      ['erasure', erase],
+    ])('[PLAYER-12] a session that ended with the %s can never write again', async (id, end) => {
       const session = { sessionId: 'ended', startedAtMs: 1 }
-      await remove(0, 'erased', [session])
+      await end(0, id, [session])
       for (const more of [{ session, ...numbered('ended', 7) }, { session }])
-        await expect(put(1, 'erased', 1n, more, NOW + HOUR)).rejects.toBeInstanceOf(RemovedWriteError)
-      expect(await readOne('erased')).toBeUndefined()
+        await expect(put(1, id, 1n, more, NOW + HOUR)).rejects.toBeInstanceOf(RemovedWriteError)
+      expect(await readOne(id)).toBeUndefined()
     })
 
     it.each([true, false])(
@@ -189,27 +193,41 @@ export function playerStoreContract(name: string, open: () => Promise<PlayersUnd
       },
     )
 
-    it('[PLAYER-14] server metadata and scores are written independently', async () => {
-      expect(await put(0, 'flagged', 'keep', { serverMetadata: BANNED })).toMatchObject({ score: 0n })
-      await put(1, 'flagged', 7n, { metadata: RED, ...numbered('session', 1) })
-      expect(await readOne('flagged')).toMatchObject({ score: 7n, serverMetadata: BANNED.text })
-      const { timestamp } = await put(0, 'flagged', 'keep', { serverMetadata: { text: undefined } })
-      expect(await readOne('flagged')).toEqual({ score: 7n, metadata: RED.text, timestamp })
+    it('[PLAYER-14] server metadata neither creates nor changes a score', async () => {
+      await putServerMetadata(1, 'flagged', BANNED)
+      expect([await readServerMetadata('flagged'), await readOne('flagged')]).toEqual([BANNED, undefined])
+      expect((await best(0, 100)).join()).not.toContain('flagged')
+      const state = await put(1, 'flagged', 7n, { metadata: RED })
+      await putServerMetadata(0, 'flagged', undefined)
+      expect([await readServerMetadata('flagged'), await readOne('flagged')]).toEqual([undefined, state])
     })
 
-    it('[PLAYER-14] a concurrent score and server metadata both survive', async () => {
-      for (const [index, skew] of [-HOUR, 0n, HOUR].entries()) {
-        const id = `independent ${index}`
-        await Promise.all([
-          put(0, id, 'keep', { serverMetadata: BANNED }),
-          put(1, id, 7n, { metadata: RED }, NOW + skew),
-        ])
-        expect(await readOne(id)).toMatchObject({
-          score: 7n,
-          metadata: RED.text,
-          serverMetadata: BANNED.text,
-        })
+    it('[PLAYER-14] server metadata survives concurrent and later score writes and removals', async () => {
+      const changeScore = async () => {
+        await put(1, 'kept', 7n, { metadata: RED }, NOW + HOUR)
+        await remove(1, 'kept', [], NOW + HOUR)
       }
+      await Promise.all([putServerMetadata(0, 'kept', COINS), changeScore()])
+      await changeScore()
+      expect([await readServerMetadata('kept'), await readOne('kept')]).toEqual([COINS, undefined])
+    })
+
+    it('[PLAYER-18] the last write of server metadata wins, even if earlier clocks were ahead', async () => {
+      for (const [index, json] of [COINS, BANNED, undefined, BANNED].entries()) {
+        await putServerMetadata(index % 2 === 0 ? 0 : 1, 'skewed', json, NOW - BigInt(index) * HOUR)
+        expect(await readServerMetadata('skewed')).toBe(json)
+      }
+    })
+
+    it('[PLAYER-11, PLAYER-18] an erasure deletes the score and server metadata, and both can be written again', async () => {
+      const { timestamp } = await put(0, 'erased', 7n, { metadata: RED }, NOW + 9n * HOUR)
+      await putServerMetadata(0, 'erased', COINS, NOW + 9n * HOUR)
+      expect(await erase(1, 'erased')).toBeGreaterThanOrEqual(timestamp)
+      expect([await readServerMetadata('erased'), await readOne('erased')]).toEqual([undefined, undefined])
+      expect(await erase(1, 'erased')).toBeUndefined()
+      await putServerMetadata(0, 'erased', BANNED)
+      const state = await put(0, 'erased', 1n)
+      expect([await readServerMetadata('erased'), await readOne('erased')]).toEqual([BANNED, state])
     })
 
     it('[PLAYER-5] the best players come first, of equal ones the earlier; each with its last score only', async () => {

@@ -41,7 +41,7 @@ export interface AppDeps {
 
   readonly starts: StartPort
   readonly sessions: SessionsPort
-  readonly players: Pick<PlayerService, 'write' | 'remove' | 'read' | 'best'>
+  readonly players: Pick<PlayerService, keyof PlayerService>
   readonly scoreWriters: ScoreWriters
   readonly feeds: Pick<LiveFeeds, 'admit'>
   readonly consoleFeeds: Pick<ConsoleFeeds, 'admit'>

@@ -28,7 +28,10 @@ export const PLAYER_OPERATIONS: readonly Operation[] = [
     requestParams: { path: newPlayerParams },
     requestBody: jsonBody(playerRequest),
     responses: {
-      200: jsonResponse('The updated player.', playerView),
+      200: jsonResponse(
+        'The updated player. It includes `server_metadata` only if the request set it.',
+        playerView,
+      ),
       ...BODY_ERRORS,
       503: UNAVAILABLE,
     },
@@ -44,7 +47,7 @@ export const PLAYER_OPERATIONS: readonly Operation[] = [
     responses: {
       200: jsonResponse('The player.', playerView),
       400: problemResponse('The player ID is invalid.'),
-      404: problemResponse('The player has no score.'),
+      404: problemResponse('The player has no score, and no `server_metadata` that the caller can read.'),
       503: UNAVAILABLE,
     },
   },
@@ -53,12 +56,13 @@ export const PLAYER_OPERATIONS: readonly Operation[] = [
     path: '/game/players/{player_id}',
     roles: ['game-server', 'operator'],
     operationId: 'deletePlayer',
-    summary: 'Delete a player’s score and metadata',
-    description: 'The player’s sessions continue, and the player can save a new score. Safe to retry.',
+    summary: 'Delete a player’s score and public metadata',
+    description:
+      'The player keeps its sessions and `server_metadata`, and can save a new score. Safe to retry.',
     tags: ['players'],
     requestParams: { path: playerParams },
     responses: {
-      204: { description: 'The player was deleted or did not exist.' },
+      204: { description: 'The score was deleted or did not exist.' },
       400: problemResponse('The player ID is invalid.'),
       503: UNAVAILABLE,
     },

@@ -5,7 +5,6 @@ import { checkJsonObject } from '../../platform/http/middleware/body.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
 import { readingCost } from '../auth/player-rate-limiter.ts'
 import { canReadServerMetadata, scoreWriteError } from '../auth/score-access.ts'
-import type { PlayerWrite } from '../players/player-store.ts'
 import type { AppDeps } from './deps.ts'
 import type { Middleware } from './middleware.ts'
 import {
@@ -14,7 +13,6 @@ import {
   playerJson,
   playerParams,
   playerRequest,
-  privatePlayerJson,
   rankingJson,
 } from './schemas/player.ts'
 import { validate } from './validate.ts'
@@ -47,23 +45,30 @@ export function playersRouter(
       const error = scoreWriteError(res.locals.caller, scoreWriters, req.body)
       if (error) throw error
       const update = validate(playerRequest, req.body)
-      const write: PlayerWrite = {
-        score: update.score ?? 'keep',
-        metadata: 'metadata' in update ? { text: update.metadata } : 'keep',
-        ...('server_metadata' in update && { serverMetadata: { text: update.server_metadata } }),
-      }
-      res.type('json').send(privatePlayerJson(id, await players.write(id, write, res.locals.context)))
+      const { score, server_metadata: serverMetadata } = update
+      const metadata = 'metadata' in update ? { text: update.metadata } : 'keep'
+      const { context } = res.locals
+      if ('server_metadata' in update) await players.writeServerMetadata(id, serverMetadata, context)
+      const state =
+        score === undefined
+          ? (await players.read([id], context)).get(id)
+          : await players.write(id, { score, metadata }, context)
+      res.type('json').send(playerJson(id, state, serverMetadata))
     })
     .get(allow('player', 'game-server', 'operator'), shedLoad, async (req, res) => {
       const id = (res.locals.userId = validate(playerParams, req.params).player_id)
-      const state = (await players.read([id], res.locals.context)).get(id)
-      if (!state) throw new RequestRejectedError('player_not_found', `the player "${id}" has no score`)
-      const toJson = canReadServerMetadata(res.locals.caller, id) ? privatePlayerJson : playerJson
-      res.type('json').send(toJson(id, state))
+      const { caller, context } = res.locals
+      const [states, serverMetadata] = await Promise.all([
+        players.read([id], context),
+        canReadServerMetadata(caller, id) ? players.readServerMetadata(id, context) : undefined,
+      ])
+      if (!states.has(id) && serverMetadata === undefined)
+        throw new RequestRejectedError('player_not_found', `the player "${id}" has no score`)
+      res.type('json').send(playerJson(id, states.get(id), serverMetadata))
     })
     .delete(allow('game-server', 'operator'), shedLoad, async (req, res) => {
       const id = (res.locals.userId = validate(playerParams, req.params).player_id)
-      await players.remove(id, res.locals.context)
+      await players.removeScore(id, res.locals.context)
       res.status(204).end()
     })
     .all(methodNotAllowed)

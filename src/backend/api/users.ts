@@ -1,4 +1,5 @@
 import type { Router } from 'express'
+import type { RequestContext } from '../../base/request-context.ts'
 import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
 import type { AppDeps } from './deps.ts'
 import type { Middleware } from './middleware.ts'
@@ -10,7 +11,7 @@ const ERASURE_TIMEOUT_MS = 30_000
 /** A session that has just ended can still have a score in flight. */
 const RECENT_SESSIONS = 8
 
-export function usersRouter({ sessions, players }: AppDeps, { allow, shedLoad }: Middleware): Router {
+export function usersRouter(deps: AppDeps, { allow, shedLoad }: Middleware): Router {
   const router = createRouter()
 
   router
@@ -18,15 +19,18 @@ export function usersRouter({ sessions, players }: AppDeps, { allow, shedLoad }:
     .delete(allow('operator'), shedLoad, async (req, res) => {
       const { user_id: userId } = validate(userParams, req.params)
       res.locals.timeoutMs = ERASURE_TIMEOUT_MS
-      const { context } = res.locals
-      const { sessions: recent } = await sessions.listByUser({ userId, limit: RECENT_SESSIONS }, context)
-      // Block the scores of live feeds first, because a retry cannot find the sessions that are already deleted.
-      if (recent.some(({ status }) => status === 'active')) await players.remove(userId, context, recent)
-      const ended = await sessions.eraseUser(userId, context)
-      await players.remove(userId, context, [...ended, ...recent])
+      await eraseUser(deps, userId, res.locals.context)
       res.status(204).end()
     })
     .all(methodNotAllowed)
 
   return router
+}
+
+async function eraseUser({ sessions, players }: AppDeps, userId: string, context: RequestContext) {
+  const { sessions: recent } = await sessions.listByUser({ userId, limit: RECENT_SESSIONS }, context)
+  // Block live feeds first, because a retry cannot find the sessions that are already deleted.
+  if (recent.some(({ status }) => status === 'active')) await players.blockSessions(userId, recent, context)
+  const ended = await sessions.eraseUser(userId, context)
+  await players.erase(userId, [...ended, ...recent], context)
 }

@@ -32,7 +32,7 @@ export interface PlayerCells {
   readonly updatedAt: bigint
 }
 
-export const FIELDS = ['scores', 'metadata', 'server_metadata'] as const
+export const FIELDS = ['scores', 'metadata'] as const
 type Field = (typeof FIELDS)[number]
 
 /** The writer of all writes without a sequence number, such as those over HTTP. */
@@ -43,11 +43,7 @@ export const NO_CELLS: PlayerCells = { cells: [], updatedAt: 0n }
  * How many session cells each field keeps. Score cells record the sequence numbers. Metadata is large, so it
  * keeps just one spare cell, in case a concurrent write replaces the newest cell with an earlier timestamp.
  */
-const SESSION_CELLS: Readonly<Record<Field, number>> = {
-  scores: MAX_TRACKED_SESSIONS,
-  metadata: 2,
-  server_metadata: 0,
-}
+const SESSION_CELLS: Readonly<Record<Field, number>> = { scores: MAX_TRACKED_SESSIONS, metadata: 2 }
 
 export function toMicros(nanos: bigint): bigint {
   return nanos / 1_000n
@@ -60,18 +56,15 @@ export function cellVersion({ writer, number, state }: Cell): bigint {
 
 /** Returns the cells that a write sets. They contain nothing but the write itself. */
 export function cellsOfWrite(write: PlayerWrite, timestamp: bigint): PlayerCells {
-  const { score, metadata, serverMetadata, order } = write
+  const { score, metadata, order } = write
   const cell = (field: Field, text?: string): Cell => ({
     field,
     writer: order?.sessionId ?? UNNUMBERED,
     number: order?.number ?? 0,
-    state: { score: score === 'keep' ? 0n : score, timestamp, ...(text !== undefined && { metadata: text }) },
+    state: { score, timestamp, ...(text !== undefined && { metadata: text }) },
   })
-  const cells = score === 'keep' ? [] : [cell('scores')]
+  const cells = [cell('scores')]
   if (metadata !== 'keep') cells.push(cell('metadata', metadata.text))
-  // Players choose sequence numbers, so those must not affect the server metadata.
-  if (serverMetadata)
-    cells.push({ ...cell('server_metadata', serverMetadata.text), writer: UNNUMBERED, number: 0 })
   return { cells, updatedAt: timestamp }
 }
 
@@ -113,14 +106,12 @@ function replaces(cell: Cell, other: Cell): boolean {
 export function resolvePlayer({ cells, updatedAt }: PlayerCells): StoredPlayer | undefined {
   if (cells.length === 0) return undefined
   const scores = newestFirst(cells, 'scores')
-  const serverMetadata = newestFirst(cells, 'server_metadata')[0]?.state.metadata
   const metadata = newestFirst(cells, 'metadata')[0]?.state.metadata
   return {
     state: {
       score: scores[0]?.state.score ?? 0n,
       timestamp: updatedAt,
       ...(metadata !== undefined && { metadata }),
-      ...(serverMetadata !== undefined && { serverMetadata }),
     },
     writes: scores
       .filter(isNumbered)

@@ -2,7 +2,7 @@ import type { RequestContext } from '../../base/request-context.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import { msToNanos } from '../../mesh/crdt/hlc.ts'
 import type { PlayerState, RankedPlayer } from './player.ts'
-import type { PlayerRecord, PlayerStore, PlayerWrite, WriteResult, SessionRef } from './player-store.ts'
+import type { PlayerStore, PlayerWrite, WriteResult, SessionRef } from './player-store.ts'
 
 export interface PlayerListener {
   playerChanged(id: string, state: PlayerState): void
@@ -24,31 +24,52 @@ export class PlayerService {
   }
 
   async write(id: string, write: PlayerWrite, { deadline }: RequestContext): Promise<WriteResult> {
-    const state = await this.#store.write(id, write, msToNanos(this.#runtime.wallNowMs()), deadline)
+    const state = await this.#store.write(id, write, this.#nowNanos(), deadline)
     for (const listener of this.#listeners()) listener.playerChanged(id, state)
     return state
   }
 
-  /**
-   * Deletes the player's score, metadata and ranking entries. Safe to retry. `endedSessions` can
-   * never write again, so a socket that has not yet learned of its session's end cannot restore the player.
-   */
-  async remove(
-    id: string,
-    context: RequestContext,
-    endedSessions: readonly SessionRef[] = [],
-  ): Promise<void> {
-    const nowNanos = msToNanos(this.#runtime.wallNowMs())
-    const timestamp = await this.#store.remove(id, endedSessions, nowNanos, context.deadline)
-    if (timestamp !== undefined)
-      for (const listener of this.#listeners()) listener.playerRemoved(id, timestamp)
+  /** Deletes the score and public metadata, but not the server metadata. Safe to retry. */
+  async removeScore(id: string, { deadline }: RequestContext): Promise<void> {
+    this.#notifyRemoved(id, await this.#store.removeScore(id, [], this.#nowNanos(), deadline))
   }
 
-  read(ids: readonly string[], { deadline }: RequestContext): Promise<ReadonlyMap<string, PlayerRecord>> {
+  /** Removes the score and discards all later scores from `sessions`, whose sockets may still be open. */
+  async blockSessions(
+    id: string,
+    sessions: readonly SessionRef[],
+    { deadline }: RequestContext,
+  ): Promise<void> {
+    this.#notifyRemoved(id, await this.#store.removeScore(id, sessions, this.#nowNanos(), deadline))
+  }
+
+  /** Deletes all of the player's data, and blocks `sessions` as `blockSessions` does. Safe to retry. */
+  async erase(id: string, sessions: readonly SessionRef[], { deadline }: RequestContext): Promise<void> {
+    this.#notifyRemoved(id, await this.#store.erase(id, sessions, this.#nowNanos(), deadline))
+  }
+
+  read(ids: readonly string[], { deadline }: RequestContext): Promise<ReadonlyMap<string, PlayerState>> {
     return this.#store.read(ids, deadline)
   }
 
   best(limit: number, { deadline }: RequestContext): Promise<readonly RankedPlayer[]> {
     return this.#store.best(limit, deadline)
+  }
+
+  readServerMetadata(id: string, { deadline }: RequestContext): Promise<string | undefined> {
+    return this.#store.readServerMetadata(id, deadline)
+  }
+
+  writeServerMetadata(id: string, json: string | undefined, { deadline }: RequestContext): Promise<void> {
+    return this.#store.writeServerMetadata(id, json, this.#nowNanos(), deadline)
+  }
+
+  #notifyRemoved(id: string, timestamp: bigint | undefined): void {
+    if (timestamp !== undefined)
+      for (const listener of this.#listeners()) listener.playerRemoved(id, timestamp)
+  }
+
+  #nowNanos(): bigint {
+    return msToNanos(this.#runtime.wallNowMs())
   }
 }

@@ -16,19 +16,35 @@ export interface PlayerStore {
   /** Applies the write with `decideWrite`. Resolves with the player's current state once it is durable. */
   write(id: string, write: PlayerWrite, nowNanos: bigint, deadline: Deadline): Promise<WriteResult>
   /**
-   * Deletes the player and its ranking entries, and leaves a `Removal`. Safe to retry. Resolves with the removal's
-   * timestamp, or with undefined if there was nothing to delete.
+   * Deletes the score and public metadata, removes the player from the ranking, and leaves a `Removal`. Safe to
+   * retry. Resolves with the removal's timestamp, or with undefined if the player had no score.
    */
-  remove(
+  removeScore(
+    id: string,
+    endedSessions: readonly SessionRef[],
+    nowNanos: bigint,
+    deadline: Deadline,
+  ): Promise<bigint | undefined>
+  /** Like `removeScore`, but also deletes the server metadata and every other row that contains the ID. */
+  erase(
     id: string,
     endedSessions: readonly SessionRef[],
     nowNanos: bigint,
     deadline: Deadline,
   ): Promise<bigint | undefined>
   /** Returns the players with the given IDs. Unknown IDs are skipped. */
-  read(ids: readonly string[], deadline: Deadline): Promise<ReadonlyMap<string, PlayerRecord>>
+  read(ids: readonly string[], deadline: Deadline): Promise<ReadonlyMap<string, PlayerState>>
   /** Returns the highest-scoring players, in the same order as `leaderboard`. */
   best(limit: number, deadline: Deadline): Promise<readonly RankedPlayer[]>
+  /** Returns canonical JSON. Server metadata is stored apart from the score, and either can exist without the other. */
+  readServerMetadata(id: string, deadline: Deadline): Promise<string | undefined>
+  /** Replaces the server metadata, or deletes it if `json` is undefined. */
+  writeServerMetadata(
+    id: string,
+    json: string | undefined,
+    nowNanos: bigint,
+    deadline: Deadline,
+  ): Promise<void>
 }
 
 /** Implemented by session stores that also store players. */
@@ -36,17 +52,7 @@ export interface HasPlayerStore {
   readonly players: PlayerStore
 }
 
-/** A player's state, including the part that other players must not see. */
-export interface PlayerRecord extends PlayerState {
-  /** Canonical JSON, like `metadata`. `serializePlayer` and `stateJsonFields` omit it. */
-  readonly serverMetadata?: string
-}
-
-export interface PlayerWrite extends Pick<PlayerUpdate, 'metadata'> {
-  /** 'keep' leaves the score unchanged, and gives a new player a score of 0. It requires `serverMetadata`. */
-  readonly score: bigint | 'keep'
-  /** The new server metadata, in the same form as `metadata`. If absent, the stored value is kept. */
-  readonly serverMetadata?: { readonly text: string | undefined }
+export interface PlayerWrite extends PlayerUpdate {
   /** The session whose socket sent the write. */
   readonly session?: SessionRef
   readonly order?: WriteOrder
@@ -64,7 +70,7 @@ export interface WriteOrder {
   readonly number: number
 }
 
-export interface WriteResult extends PlayerRecord {
+export interface WriteResult extends PlayerState {
   /**
    * The sequence number of the newer write that caused this write to be ignored, or undefined if there was no
    * newer write.
@@ -74,7 +80,7 @@ export interface WriteResult extends PlayerRecord {
 
 /** A player's record in the store. */
 export interface StoredPlayer {
-  readonly state: PlayerRecord
+  readonly state: PlayerState
   /** The last write from each recent session, newest first. */
   readonly writes: readonly WriteOrder[]
 }
@@ -155,7 +161,7 @@ export function decideWrite(
   nowNanos: bigint,
   removal?: Removal,
 ): StoredPlayer {
-  const { score, metadata, serverMetadata, order } = write
+  const { score, metadata, order } = write
   const writes = current?.writes ?? []
   const lastWrite = writes.find(({ sessionId }) => sessionId === order?.sessionId)
   if (current && lastWrite && order && order.number <= lastWrite.number) return current
@@ -163,13 +169,11 @@ export function decideWrite(
   if (error) throw error
   const earlier = [current?.state.timestamp, removal?.at].filter((timestamp) => timestamp !== undefined)
   const text = metadata === 'keep' ? current?.state.metadata : metadata.text
-  const serverText = serverMetadata ? serverMetadata.text : current?.state.serverMetadata
   const state = {
-    score: score === 'keep' ? (current?.state.score ?? 0n) : score,
+    score,
     // Timestamps must increase, even if the previous write came from a server whose clock is ahead.
     timestamp: latest(toTimestamp(nowNanos), ...earlier.map((timestamp) => timestamp + TIMESTAMP_STEP_NANOS)),
     ...(text !== undefined && { metadata: text }),
-    ...(serverText !== undefined && { serverMetadata: serverText }),
   }
   const otherWrites = writes.filter((other) => other !== lastWrite)
   return { state, writes: order ? [order, ...otherWrites].slice(0, MAX_TRACKED_SESSIONS) : writes }

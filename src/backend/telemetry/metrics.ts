@@ -143,10 +143,18 @@ export function instrumentPlayerStore(store: PlayerStore, runtime: Runtime, metr
   return {
     write: (id, write, nowNanos, deadline) =>
       measure('write_player', deadline, () => store.write(id, write, nowNanos, deadline)),
-    remove: (id, endedSessions, nowNanos, deadline) =>
-      measure('remove_player', deadline, () => store.remove(id, endedSessions, nowNanos, deadline)),
+    removeScore: (id, endedSessions, nowNanos, deadline) =>
+      measure('remove_score', deadline, () => store.removeScore(id, endedSessions, nowNanos, deadline)),
+    erase: (id, endedSessions, nowNanos, deadline) =>
+      measure('erase_player', deadline, () => store.erase(id, endedSessions, nowNanos, deadline)),
     read: (ids, deadline) => measure('read_players', deadline, () => store.read(ids, deadline)),
     best: (limit, deadline) => measure('best_players', deadline, () => store.best(limit, deadline)),
+    readServerMetadata: (id, deadline) =>
+      measure('read_server_metadata', deadline, () => store.readServerMetadata(id, deadline)),
+    writeServerMetadata: (id, json, nowNanos, deadline) =>
+      measure('write_server_metadata', deadline, () =>
+        store.writeServerMetadata(id, json, nowNanos, deadline),
+      ),
   }
 }
 

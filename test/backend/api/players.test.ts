@@ -112,6 +112,35 @@ describe('server_metadata', () => {
     expect(JSON.stringify(lines)).not.toContain('suspect')
   })
 
+  it('[PLAYER-14] does not put a player on the leaderboard or reveal it to other players', async () => {
+    const { app } = newMain({}, KEY)
+    const player = { id: 'ann', server_metadata: { coins: 5 } }
+    await put(app, PATH, '{"server_metadata":{"coins":5}}', GAME_SERVER).expect(200, player)
+    for (const headers of [ANN, GAME_SERVER, OPERATOR]) await get(app, PATH, headers).expect(200, player)
+    await get(app, PATH, BOB).expect(404)
+    await get(app, '/game/players', OPERATOR).expect(200, { players: [] })
+    await put(app, PATH, '{"server_metadata":{}}', GAME_SERVER).expect(200, { id: 'ann' })
+    await get(app, PATH, OPERATOR).expect(404)
+  })
+
+  it('[PLAYER-17] survives the deletion of the score, but not an erasure', async () => {
+    const { app } = newMain()
+    await put(app, PATH, '{"score":7,"metadata":{"team":"red"},"server_metadata":{"banned":true}}').expect(
+      200,
+    )
+    await request(app).delete(PATH).expect(204)
+    await get(app, PATH).expect(200, { id: 'ann', server_metadata: { banned: true } })
+    await request(app).delete('/api/users/ann').expect(204)
+    await get(app, PATH).expect(404)
+  })
+
+  it('[PLAYER-14] is not saved if the request also sets metadata without a score', async () => {
+    const { app } = newMain()
+    const { body } = await put(app, PATH, '{"metadata":{"team":"red"},"server_metadata":{"coins":5}}')
+    expect(body).toMatchObject({ status: 400, detail: expect.stringContaining('only server_metadata') })
+    await get(app, PATH).expect(404)
+  })
+
   it.each(['{"coins":999}', '{}', 'null'])('[PLAYER-16] cannot be set to %s by a player', async (value) => {
     const { app } = newMain({}, KEY)
     const { body } = await put(app, PATH, '{"score":1,"server_metadata":{"coins":5}}', GAME_SERVER)

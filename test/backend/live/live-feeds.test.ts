@@ -249,9 +249,9 @@ describe('players in a live feed', () => {
         read: async () => new Map(),
         best: async () => [],
         async write(_id, { score }) {
-          stored.push(BigInt(score))
+          stored.push(score)
           await new Promise<void>((resolve) => (finish = resolve))
-          return { score: BigInt(score), timestamp: 1n }
+          return { score, timestamp: 1n }
         },
       },
     })
@@ -272,7 +272,7 @@ describe('players in a live feed', () => {
         async write(_id, { score }) {
           writes += 1
           if (writes < 1_000) throw new StoreUnavailableError('away')
-          return { score: BigInt(score), timestamp: 1n }
+          return { score, timestamp: 1n }
         },
       },
     })
@@ -294,8 +294,8 @@ describe('players in a live feed', () => {
         async write(id, write) {
           if (isUnavailable) throw new StoreUnavailableError('away')
           expect(id).toBe(USER)
-          stored.push(BigInt(write.score))
-          return { score: BigInt(write.score), timestamp: 1n }
+          stored.push(write.score)
+          return { score: write.score, timestamp: 1n }
         },
       },
     })

@@ -3,14 +3,13 @@ import { silentLogger } from '../../../src/base/logger-port.ts'
 import { ChangePublisher, dispatchChanges } from '../../../src/backend/live/change-events.ts'
 import type { LiveFeedsDeps } from '../../../src/backend/live/live-feeds.ts'
 import { PlayerService } from '../../../src/backend/players/player-service.ts'
-import type { PlayerWrite } from '../../../src/backend/players/player-store.ts'
 import { manualRuntime } from '../../support/manual-runtime.ts'
 import { memoryPlayers } from '../../support/memory-players.ts'
 import { createFeeds, USER } from './feeds-fixture.ts'
 
 const PLAYER = { kind: 'player', userId: USER, expiresAtMs: Infinity } as const
 const GAME_SERVER = { kind: 'game-server', name: 'arena' } as const
-const SECRET = { serverMetadata: { text: '{"note":"suspect"}' } }
+const SECRET = '{"note":"suspect"}'
 
 /** Returns the feeds of one server, and a second server that shares its store and sends it change events. */
 async function twoServers(deps: Partial<LiveFeedsDeps> = {}) {
@@ -34,10 +33,9 @@ async function twoServers(deps: Partial<LiveFeedsDeps> = {}) {
   return {
     ...local,
     mesh,
-    put: (id: string, score: bigint, more: Partial<PlayerWrite> = {}, server = remote) =>
-      server.write(id, { score, metadata: 'keep', ...more }, context()),
-    players,
-    remove: (id: string) => remote.remove(id, context()),
+    put: (id: string, score: bigint) => remote.write(id, { score, metadata: 'keep' }, context()),
+    putServerMetadata: (id: string) => remote.writeServerMetadata(id, SECRET, context()),
+    remove: (id: string) => remote.removeScore(id, context()),
     storedScore: async () => (await store.read([USER])).get(USER)?.score,
   }
 }
@@ -90,16 +88,16 @@ describe.each([['all'], [['bob']]])('a client that watches %j', (players) => {
     expect(client.take('players')).toEqual(REMOVED)
   })
 
-  it('[PLAYER-16] never receives server metadata', async () => {
-    const { client, mesh, put, players: local, advance } = await watching()
-    for (const server of [undefined, local]) {
-      await put('bob', 10n, SECRET, server)
-      await advance(200)
-    }
+  it('[PLAYER-16] never receives server metadata, or a player that has nothing else', async () => {
+    const { client, mesh, put, putServerMetadata, advance } = await watching()
+    await putServerMetadata('bob')
+    await putServerMetadata('unranked')
+    await put('bob', 10n)
+    await advance(200)
     client.say({ type: 'watch', players })
     await advance(15_000)
-    expect(client.messages.length).toBeGreaterThanOrEqual(3)
-    expect(JSON.stringify([client.messages, mesh.sent])).not.toContain('suspect')
+    expect(client.messages.at(-1)).toMatchObject({ players: [{ id: 'bob', score: 10 }] })
+    expect(JSON.stringify([client.messages, mesh.sent])).not.toMatch(/suspect|unranked/)
   })
 })
 

@@ -11,7 +11,6 @@ import {
   readMetadata,
   stateJsonFields,
 } from '../../players/player.ts'
-import type { PlayerRecord } from '../../players/player-store.ts'
 import { newUserId, regionName, userId } from './session.ts'
 
 export const MAX_BEST_PLAYERS = 100
@@ -45,7 +44,7 @@ const metadata = metadataText.meta({
   description: `Public data that every player can read. ${METADATA_LIMITS}`,
 })
 
-const serverMetadata = metadataText.meta({
+const serverMetadataField = metadataText.meta({
   override: { ...ANY_OBJECT, examples: [{ coins: 250 }] },
   description: `Data that only game servers and operators can write, and that other players cannot read. ${METADATA_LIMITS}`,
 })
@@ -56,15 +55,15 @@ export const newPlayerParams = z.object({ player_id: newUserId })
 export const scoreUpdate = z.object({ score, metadata: metadata.optional() })
 
 export const playerRequest = scoreUpdate
-  .extend({ score: score.optional(), server_metadata: serverMetadata.optional() })
-  .refine((body) => body.score !== undefined || 'server_metadata' in body, {
+  .extend({ score: score.optional(), server_metadata: serverMetadataField.optional() })
+  .refine((body) => body.score !== undefined || ('server_metadata' in body && !('metadata' in body)), {
     path: ['score'],
-    message: 'is required unless the request sets server_metadata',
+    message: 'is required unless the request sets only server_metadata',
   })
   .meta({
     id: 'PlayerRequest',
     description:
-      'Omitted fields keep their stored values. `score` is required unless the request sets `server_metadata`; a new player then starts with a score of 0.',
+      'Omitted fields keep their stored values. `score` is required unless the request sets only `server_metadata`.',
   })
 
 const playerFields = {
@@ -90,7 +89,8 @@ export const playerView = z
         'Data from game servers and operators. Absent if there is none, or if the caller is another player.',
     }),
   })
-  .meta({ id: 'Player' })
+  .partial({ score: true, timestamp: true })
+  .meta({ id: 'Player', description: '`score` and `timestamp` are absent if the player has no score.' })
 
 const rankedPlayer = z
   .strictObject({
@@ -105,16 +105,11 @@ export const bestPlayers = z.strictObject({ players: z.array(rankedPlayer) }).me
  * Serializes a player. The stored metadata JSON is inserted without parsing, so that one player's large
  * metadata cannot slow down every leaderboard response.
  */
-export function playerJson(id: string, state: PlayerState): string {
-  return `{"id":${JSON.stringify(id)},${stateJsonFields(state)}}`
-}
-
-/** Like `playerJson`, but includes the server metadata. Never send the result to another player. */
-export function privatePlayerJson(id: string, record: PlayerRecord): string {
-  const json = playerJson(id, record)
-  return record.serverMetadata === undefined
-    ? json
-    : `${json.slice(0, -1)},"server_metadata":${record.serverMetadata}}`
+export function playerJson(id: string, state: PlayerState | undefined, serverMetadata?: string): string {
+  const fields = [`"id":${JSON.stringify(id)}`]
+  if (state) fields.push(stateJsonFields(state))
+  if (serverMetadata !== undefined) fields.push(`"server_metadata":${serverMetadata}`)
+  return `{${fields.join(',')}}`
 }
 
 export function rankingJson(ranking: readonly RankedPlayer[]): string {

@@ -15,7 +15,7 @@ import { latest, parseStoredPlayer, serializePlayer, type StoredPlayer } from '.
 
 /**
  * The `state` column, which holds a whole player as JSON. Older servers read and write nothing else, so every
- * write also stores a copy of the player there. The copy never includes the server metadata.
+ * write also stores a copy of the player there.
  */
 export interface StateColumn {
   readonly text: string

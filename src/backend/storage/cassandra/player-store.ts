@@ -3,7 +3,7 @@ import type cassandra from 'cassandra-driver'
 import type { Logger } from '../../../base/logger-port.ts'
 import { type Deadline, type Runtime, within } from '../../../base/runtime-port.ts'
 import { msToNanos } from '../../../mesh/crdt/hlc.ts'
-import type { RankedPlayer } from '../../players/player.ts'
+import type { PlayerState, RankedPlayer } from '../../players/player.ts'
 import {
   cellsOfWrite,
   mergeCells,
@@ -16,7 +16,6 @@ import {
   decideWrite,
   latest as latestTimestamp,
   MAX_TRACKED_SESSIONS,
-  type PlayerRecord,
   removedWriteError,
   separateReusedSession,
   type PlayerStore,
@@ -32,7 +31,8 @@ import type { ConsistencyLevels } from './levels.ts'
 import { entryFor, PlayerRanking } from './player-ranking.ts'
 import { NO_ROW, type PlayerRow, type StateColumn, stateCopy } from './player-rows.ts'
 import { type Entry, PlayerTables } from './player-tables.ts'
-import { removePlayer } from './remove-player.ts'
+import { erasePlayer, removeScore } from './remove-player.ts'
+import { writeServerMetadata } from './server-metadata.ts'
 import type { ReadLevel } from './table-port.ts'
 import { UserQueue } from './user-queue.ts'
 
@@ -50,7 +50,7 @@ interface PlayerStoreDeps {
 }
 
 /**
- * Stores players in two tables: `players` is the source of truth, and `players_by_score` is the ranking. A
+ * Stores scores in two tables: `players` is the source of truth, and `players_by_score` is the ranking. A
  * player is a set of cells whose write timestamps are their versions, so Cassandra itself discards a late
  * write. See docs/decisions/0027-live-sessions.md.
  */
@@ -74,21 +74,23 @@ export class CassandraPlayerStore implements PlayerStore {
     )
   }
 
-  remove(
-    id: string,
-    endedSessions: readonly SessionRef[],
-    nowNanos: bigint,
-    deadline: Deadline,
-  ): Promise<bigint | undefined> {
+  removeScore(id: string, endedSessions: readonly SessionRef[], nowNanos: bigint, deadline: Deadline) {
     const deps = { tables: this.#tables, runtime: this.#runtime, clock: this.#clockFrom(nowNanos) }
-    return this.#runCall('removing the player', deadline, (call) =>
-      this.#queue.run(id, () => removePlayer(id, endedSessions, { ...deps, call })),
+    return this.#runCall('removing the score', deadline, (call) =>
+      this.#queue.run(id, () => removeScore(id, endedSessions, { ...deps, call })),
     )
   }
 
-  async read(ids: readonly string[], deadline: Deadline): Promise<Map<string, PlayerRecord>> {
+  erase(id: string, endedSessions: readonly SessionRef[], nowNanos: bigint, deadline: Deadline) {
+    const deps = { tables: this.#tables, runtime: this.#runtime, clock: this.#clockFrom(nowNanos) }
+    return this.#runCall('erasing the player', deadline, (call) =>
+      this.#queue.run(id, () => erasePlayer(id, endedSessions, { ...deps, call })),
+    )
+  }
+
+  async read(ids: readonly string[], deadline: Deadline): Promise<Map<string, PlayerState>> {
     const rows = await this.#runCall('reading the players', deadline, (call) => this.#readRows(ids, call))
-    const states = new Map<string, PlayerRecord>()
+    const states = new Map<string, PlayerState>()
     for (const [id, row] of rows) {
       const player = resolvePlayer(row)
       if (player) states.set(id, player.state)
@@ -98,6 +100,18 @@ export class CassandraPlayerStore implements PlayerStore {
 
   best(limit: number, deadline: Deadline): Promise<RankedPlayer[]> {
     return this.#runCall('reading the ranking', deadline, (call) => this.#ranking.best(limit, call))
+  }
+
+  readServerMetadata(id: string, deadline: Deadline): Promise<string | undefined> {
+    return this.#runCall('reading the server metadata', deadline, (call) =>
+      call.read(async () => (await this.#tables.readServerMetadata(id)).json),
+    )
+  }
+
+  writeServerMetadata(id: string, json: string | undefined, nowNanos: bigint, deadline: Deadline) {
+    return this.#runCall('saving the server metadata', deadline, (call) =>
+      writeServerMetadata(id, json, nowNanos, this.#tables, call),
+    )
   }
 
   /**

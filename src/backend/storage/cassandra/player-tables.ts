@@ -8,7 +8,7 @@ import {
   toMicros,
   UNNUMBERED,
 } from '../../players/player-cells.ts'
-import { type Removal, REMOVAL_TTL_SECONDS, serializeRemoval } from '../../players/player-removal.ts'
+import { hashId, type Removal, REMOVAL_TTL_SECONDS, serializeRemoval } from '../../players/player-removal.ts'
 import { toUnavailableError } from './driver-errors.ts'
 import type { ConsistencyLevels } from './levels.ts'
 import { parseRow, type PlayerRow, removalKey, serializeCell, type StateColumn } from './player-rows.ts'
@@ -32,7 +32,7 @@ export interface RowChange {
   readonly stateColumn: StateColumn
 }
 
-/** Runs the statements on `players` and `players_by_score`. */
+/** Runs the statements on `players`, `players_by_score` and `server_metadata`. */
 export class PlayerTables {
   readonly #client: cassandra.Client
   readonly #levels: ConsistencyLevels
@@ -147,6 +147,18 @@ export class PlayerTables {
     await this.#execute(this.#cql.removeEntry, [toMicros(entry.at), ...entryKey(entry)], this.#levels[level])
   }
 
+  /** Returns a `version` of 0 if there is no row. */
+  async readServerMetadata(id: string): Promise<{ json: string | undefined; version: bigint }> {
+    const [row] = await this.#execute(this.#cql.readServerMetadata, [hashId(id)], this.#levels.read('quorum'))
+    return { json: row?.['value'] || undefined, version: BigInt(row?.['version'] ?? 0) }
+  }
+
+  /** A deletion stores an empty value that expires, because the next write could not read a tombstone's version. */
+  async putServerMetadata(id: string, json: string | undefined, version: bigint): Promise<void> {
+    const params = [version, json === undefined ? REMOVAL_TTL_SECONDS : 0, json ?? '', hashId(id)]
+    await this.#execute(this.#cql.putServerMetadata, params, this.#levels.global)
+  }
+
   async #execute(query: string, params: unknown[], consistency: cassandra.types.consistencies) {
     try {
       return (await this.#client.execute(query, params, { prepare: true, consistency, isIdempotent: true }))
@@ -160,6 +172,7 @@ export class PlayerTables {
 function statements(keyspace: string) {
   const players = `${keyspace}.players`
   const ranking = `${keyspace}.players_by_score`
+  const serverMetadata = `${keyspace}.server_metadata`
   const columns = `player_id, ${FIELDS.join(', ')}, removal, updated_at, state, WRITETIME(state) AS state_us`
   const unset = (column: string) => `DELETE ${column} FROM ${players} USING TIMESTAMP ? WHERE player_id = ?`
   const set = (column: string) => `UPDATE ${players} USING TIMESTAMP ? SET ${column} = ? WHERE player_id = ?`
@@ -179,6 +192,8 @@ function statements(keyspace: string) {
     readEntries: `SELECT score, at, player_id FROM ${ranking} WHERE shard = ? LIMIT ?`,
     putEntry: `INSERT INTO ${ranking} (shard, score, at, player_id) VALUES (?, ?, ?, ?) USING TIMESTAMP ?`,
     removeEntry: `DELETE FROM ${ranking} USING TIMESTAMP ? WHERE shard = ? AND score = ? AND at = ? AND player_id = ?`,
+    readServerMetadata: `SELECT value, WRITETIME(value) AS version FROM ${serverMetadata} WHERE player_hash = ?`,
+    putServerMetadata: `UPDATE ${serverMetadata} USING TIMESTAMP ? AND TTL ? SET value = ? WHERE player_hash = ?`,
   }
 }
 

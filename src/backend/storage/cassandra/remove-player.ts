@@ -1,6 +1,6 @@
 import type { Runtime } from '../../../base/runtime-port.ts'
 import { resolvePlayer } from '../../players/player-cells.ts'
-import { extendRemoval, type Removal } from '../../players/player-removal.ts'
+import { extendRemoval } from '../../players/player-removal.ts'
 import {
   endedWrites,
   latest,
@@ -12,6 +12,7 @@ import { boundedMap, type Call } from './call.ts'
 import { entryFor } from './player-ranking.ts'
 import { NO_ROW, type PlayerRow } from './player-rows.ts'
 import type { Entry, PlayerTables } from './player-tables.ts'
+import { eraseServerMetadata } from './server-metadata.ts'
 
 const DELETE_CONCURRENCY = 8
 const KEY_EXPIRY_MS = 1_000
@@ -24,56 +25,74 @@ interface RemovalDeps {
   readonly clock: () => bigint
 }
 
-/**
- * Removes a player in two passes. The first hides the player without waiting for the scan of the ranking. The
- * second deletes the ranking entries, and whatever was written while the first was in flight.
- */
-export async function removePlayer(
+/** Deletes the current ranking entry only. Readers skip stale entries, and delete those that the marker covers. */
+export async function removeScore(
   id: string,
   endedSessions: readonly SessionRef[],
   deps: RemovalDeps,
 ): Promise<bigint | undefined> {
-  const { tables, runtime, call } = deps
-  const readRow = async () => (await call.read(() => tables.readRows([id], 'quorum'))).get(id) ?? NO_ROW
-  const before = await readRow()
-  await deleteRow(id, before, [], endedSessions, deps)
-
-  const found = await call.read(() => tables.findEntries(id))
-  const after = await readRow()
-  const { at } = await deleteRow(id, after, found, endedSessions, deps)
-  // The scan can miss the current entry if another site wrote it a moment ago.
-  const current = [before, after]
-    .flatMap((row) => resolvePlayer(row) ?? [])
-    .map(({ state }) => entryFor(id, state))
-  await boundedMap([...found, ...current], DELETE_CONCURRENCY, (entry) =>
-    call.write(() => tables.removeEntry(entry, 'global')),
-  )
-  if (after.isKeyOnly) {
-    await call.write(() => tables.expireKey(id, at))
-    await runtime.sleep(KEY_EXPIRY_MS, call.deadline.signal)
-  }
-  return found.length + current.length > 0 ? at : undefined
+  return deleteRow(id, await readRow(id, deps), [], endedSessions, deps)
 }
 
-/** Writes the marker first. If the server then crashes, readers hide the row and finish deleting it. */
+/**
+ * Erases a player in two passes, because the scan for stale ranking entries is slow and can fail. The first pass
+ * deletes everything else. The second deletes those entries, and whatever was written in the meantime.
+ */
+export async function erasePlayer(
+  id: string,
+  endedSessions: readonly SessionRef[],
+  deps: RemovalDeps,
+): Promise<bigint | undefined> {
+  const { tables, runtime, call, clock } = deps
+  const removedAt = await removeScore(id, endedSessions, deps)
+  await eraseServerMetadata(id, clock(), tables, call)
+
+  // The fork limits the attempts. After a write, `call` would repeat a failing scan until the deadline.
+  const staleEntries = await call.fork().read(() => tables.findEntries(id))
+  const row = await readRow(id, deps)
+  const removedAgainAt = await deleteRow(id, row, staleEntries, endedSessions, deps)
+  if (row.isKeyOnly) {
+    await call.write(() => tables.expireKey(id, removalTime(row, staleEntries, clock())))
+    await runtime.sleep(KEY_EXPIRY_MS, call.deadline.signal)
+  }
+  return removedAgainAt ?? removedAt
+}
+
+async function readRow(id: string, { tables, call }: RemovalDeps): Promise<PlayerRow> {
+  return (await call.read(() => tables.readRows([id], 'quorum'))).get(id) ?? NO_ROW
+}
+
+/**
+ * Writes the marker first, so that readers hide the row after a crash. Deletes the cells last, because a retry
+ * needs them to find the ranking entry. Resolves with the marker's timestamp, or undefined if there was no score.
+ */
 async function deleteRow(
   id: string,
   row: PlayerRow,
-  entries: readonly Entry[],
+  staleEntries: readonly Entry[],
   endedSessions: readonly SessionRef[],
   { tables, call, clock }: RemovalDeps,
-): Promise<Removal> {
-  const at = latest(
-    toTimestamp(clock()),
+): Promise<bigint | undefined> {
+  const at = removalTime(row, staleEntries, clock())
+  const writes = [...endedWrites(endedSessions), ...(resolvePlayer(row)?.writes ?? [])]
+  const removal = extendRemoval(row.removal, at, writes)
+  const cells = [...row.cells, ...(row.leftovers?.cells ?? [])]
+  const player = resolvePlayer({ cells, updatedAt: row.updatedAt })
+  const entries = player ? [entryFor(id, player.state), ...staleEntries] : staleEntries
+  await call.write(() => tables.putRemoval(id, removal))
+  await boundedMap(entries, DELETE_CONCURRENCY, (entry) =>
+    call.write(() => tables.removeEntry(entry, 'global')),
+  )
+  await call.write(() => tables.deleteCells(id, { cells, updatedAt: at }, removal))
+  return player && removal.at
+}
+
+function removalTime(row: PlayerRow, entries: readonly Entry[], nowNanos: bigint): bigint {
+  return latest(
+    toTimestamp(nowNanos),
     row.updatedAt,
     // This is at least the previous marker's timestamp, so the new marker replaces that one.
     (row.stateColumn.writtenAtUs + 1n) * TIMESTAMP_STEP_NANOS,
     ...entries.map((entry) => entry.at),
   )
-  const writes = [...endedWrites(endedSessions), ...(resolvePlayer(row)?.writes ?? [])]
-  const removal = extendRemoval(row.removal, at, writes)
-  const cells = [...row.cells, ...(row.leftovers?.cells ?? [])]
-  await call.write(() => tables.putRemoval(id, removal))
-  await call.write(() => tables.deleteCells(id, { cells, updatedAt: at }, removal))
-  return removal
 }

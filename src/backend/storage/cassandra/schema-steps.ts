@@ -131,7 +131,8 @@ export const SCHEMA_STEPS: readonly SchemaStep[] = [
     step: 11,
     name: 'server metadata and player removals',
     statements: (keyspace) => [
-      `ALTER TABLE ${keyspace}.players ADD IF NOT EXISTS (server_metadata map<text, text>, removal text)`,
+      `ALTER TABLE ${keyspace}.players ADD IF NOT EXISTS removal text`,
+      `CREATE TABLE IF NOT EXISTS ${keyspace}.server_metadata (player_hash text PRIMARY KEY, value text)`,
     ],
   },
   {

@@ -4,7 +4,6 @@ import {
   decideRemoval,
   decideWrite,
   separateReusedSession,
-  type PlayerRecord,
   type StoredPlayer,
   parseStoredPlayer,
   type PlayerStore,
@@ -37,10 +36,8 @@ export class EmbeddedPlayerStore implements PlayerStore {
   }
 
   async write(id: string, sent: PlayerWrite, nowNanos: bigint, deadline: Deadline): Promise<WriteResult> {
-    // This empty read throws if the store is closed.
-    this.#read('the score update', deadline, () => {})
-    const { result } = await this.#commits.submit('the score update', deadline, () => {
-      const { players, ranking, serverMetadata } = this.#environment.tables
+    const { result } = await this.#commit('the score update', deadline, () => {
+      const { players, ranking } = this.#environment.tables
       const storedPlayer = this.#readPlayer(id)
       const removal = this.#removals.get(id)
       const write = separateReusedSession(sent, removal)
@@ -52,8 +49,6 @@ export class EmbeddedPlayerStore implements PlayerStore {
           if (storedPlayer) ranking.removeSync(rankingKey(id, storedPlayer.state))
           ranking.putSync(rankingKey(id, updatedPlayer.state), EMPTY_VALUE)
           players.putSync(id, serializePlayer(updatedPlayer))
-          if (write.serverMetadata?.text !== undefined) serverMetadata.putSync(id, write.serverMetadata.text)
-          else if (write.serverMetadata) serverMetadata.removeSync(id)
           this.#removals.prune(nowNanos)
         },
       }
@@ -61,14 +56,22 @@ export class EmbeddedPlayerStore implements PlayerStore {
     return result
   }
 
-  async remove(
+  removeScore(id: string, endedSessions: readonly SessionRef[], nowNanos: bigint, deadline: Deadline) {
+    return this.#remove('score', id, endedSessions, nowNanos, deadline)
+  }
+
+  erase(id: string, endedSessions: readonly SessionRef[], nowNanos: bigint, deadline: Deadline) {
+    return this.#remove('everything', id, endedSessions, nowNanos, deadline)
+  }
+
+  async #remove(
+    scope: 'score' | 'everything',
     id: string,
     endedSessions: readonly SessionRef[],
     nowNanos: bigint,
     deadline: Deadline,
   ): Promise<bigint | undefined> {
-    this.#read('the player removal', deadline, () => {})
-    const { removedAt } = await this.#commits.submit('the player removal', deadline, () => {
+    const { removedAt } = await this.#commit('the player removal', deadline, () => {
       const { players, ranking, serverMetadata } = this.#environment.tables
       const player = this.#readPlayer(id)
       const removal = decideRemoval(player, this.#removals.get(id), endedSessions, nowNanos)
@@ -77,7 +80,7 @@ export class EmbeddedPlayerStore implements PlayerStore {
         write: () => {
           if (player) ranking.removeSync(rankingKey(id, player.state))
           players.removeSync(id)
-          serverMetadata.removeSync(id)
+          if (scope === 'everything') serverMetadata.removeSync(id)
           this.#removals.put(id, removal)
           this.#removals.prune(nowNanos)
         },
@@ -86,7 +89,7 @@ export class EmbeddedPlayerStore implements PlayerStore {
     return removedAt
   }
 
-  async read(ids: readonly string[], deadline: Deadline): Promise<Map<string, PlayerRecord>> {
+  async read(ids: readonly string[], deadline: Deadline): Promise<Map<string, PlayerState>> {
     return this.#read('the player lookup', deadline, () => this.#readStates(ids))
   }
 
@@ -97,17 +100,34 @@ export class EmbeddedPlayerStore implements PlayerStore {
     })
   }
 
-  #readPlayer(id: string): StoredPlayer | undefined {
-    const { tables } = this.#environment
-    const player = parseStoredPlayer(tables.players.get(id))
-    const serverMetadata = tables.serverMetadata.get(id)
-    return player && serverMetadata !== undefined
-      ? { ...player, state: { ...player.state, serverMetadata } }
-      : player
+  async readServerMetadata(id: string, deadline: Deadline): Promise<string | undefined> {
+    return this.#read('the server metadata lookup', deadline, () =>
+      this.#environment.tables.serverMetadata.get(id),
+    )
   }
 
-  #readStates(ids: readonly string[]): Map<string, PlayerRecord> {
-    const states = new Map<string, PlayerRecord>()
+  async writeServerMetadata(id: string, json: string | undefined, _nowNanos: bigint, deadline: Deadline) {
+    await this.#commit('the server metadata update', deadline, () => ({
+      write: () => {
+        const { serverMetadata } = this.#environment.tables
+        if (json === undefined) serverMetadata.removeSync(id)
+        else serverMetadata.putSync(id, json)
+      },
+    }))
+  }
+
+  readonly #commit: GroupCommit['submit'] = (operationName, deadline, decide) => {
+    // This empty read throws if the store is closed.
+    this.#read(operationName, deadline, () => {})
+    return this.#commits.submit(operationName, deadline, decide)
+  }
+
+  #readPlayer(id: string): StoredPlayer | undefined {
+    return parseStoredPlayer(this.#environment.tables.players.get(id))
+  }
+
+  #readStates(ids: readonly string[]): Map<string, PlayerState> {
+    const states = new Map<string, PlayerState>()
     for (const id of ids) {
       const player = this.#readPlayer(id)
       if (player) states.set(id, player.state)

@@ -48,7 +48,10 @@ const ERASURE_BUGS: readonly PlantedBug[] = [
   },
   {
     name: 'an erasure leaves the score',
-    plant: () => ({ players: (players) => withMethods(players, { remove: async () => undefined }) }),
+    plant: () => ({
+      players: (players) =>
+        withMethods(players, { removeScore: async () => undefined, erase: async () => undefined }),
+    }),
   },
 ]
 

@@ -1,4 +1,4 @@
-import { leaderboard, type RankedPlayer } from '../../../../backend/players/player.ts'
+import { leaderboard, type PlayerState, type RankedPlayer } from '../../../../backend/players/player.ts'
 import {
   cellsOfWrite,
   isRemovedCell,
@@ -13,7 +13,6 @@ import {
   decideRemoval,
   decideWrite,
   separateReusedSession,
-  type PlayerRecord,
   type PlayerStore,
   type PlayerWrite,
   type WriteResult,
@@ -26,6 +25,7 @@ import { UserQueue } from '../../../../backend/storage/cassandra/user-queue.ts'
 /** Every state of each player since its last removal, by player ID. The current state is last. */
 export class PlayerTable extends Map<string, (StoredPlayer & PlayerCells)[]> {
   readonly removals = new Map<string, Removal>()
+  readonly serverMetadata = new Map<string, string>()
 }
 
 /** Runs `execute` when a statement reaches the database. Rejects during an outage. */
@@ -68,16 +68,36 @@ export class SimPlayerStore implements PlayerStore {
     })
   }
 
-  remove(id: string, endedSessions: readonly SessionRef[], nowNanos: bigint): Promise<bigint | undefined> {
+  removeScore(id: string, endedSessions: readonly SessionRef[], nowNanos: bigint) {
+    return this.#statement(() => this.#removeScore(id, endedSessions, nowNanos))
+  }
+
+  erase(id: string, endedSessions: readonly SessionRef[], nowNanos: bigint) {
     return this.#statement(() => {
-      const { removals } = this.#table
-      const removal = decideRemoval(this.#table.get(id)?.at(-1), removals.get(id), endedSessions, nowNanos)
-      removals.set(id, removal)
-      return this.#table.delete(id) ? removal.at : undefined
+      this.#table.serverMetadata.delete(id)
+      return this.#removeScore(id, endedSessions, nowNanos)
     })
   }
 
-  read(ids: readonly string[]): Promise<Map<string, PlayerRecord>> {
+  #removeScore(id: string, endedSessions: readonly SessionRef[], nowNanos: bigint): bigint | undefined {
+    const { removals } = this.#table
+    const removal = decideRemoval(this.#table.get(id)?.at(-1), removals.get(id), endedSessions, nowNanos)
+    removals.set(id, removal)
+    return this.#table.delete(id) ? removal.at : undefined
+  }
+
+  readServerMetadata(id: string): Promise<string | undefined> {
+    return this.#statement(() => this.#table.serverMetadata.get(id))
+  }
+
+  writeServerMetadata(id: string, json: string | undefined): Promise<void> {
+    return this.#statement(() => {
+      if (json === undefined) this.#table.serverMetadata.delete(id)
+      else this.#table.serverMetadata.set(id, json)
+    })
+  }
+
+  read(ids: readonly string[]): Promise<Map<string, PlayerState>> {
     return this.#statement(
       () =>
         new Map(
