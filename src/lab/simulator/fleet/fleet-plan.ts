@@ -65,6 +65,8 @@ export interface FleetPlan {
   readonly loss?: PlannedLoss
 }
 
+type Settings = Pick<FleetPlan, 'rules' | 'consistency' | 'retentionMs' | 'erasureEveryMs'>
+
 /** The share of seeds that have each kind of fault: a fault that is always present hides others. */
 const SHARE_OF_SEEDS = 0.4
 const QUIET_SEEDS = 0.05
@@ -101,15 +103,11 @@ export function drawPlan(seed: number, faultyMs: number): FleetPlan {
   const loss = seededStream(seed, 'loss')
   const hasLoss = loss.next() < SHARE_WITH_LOSS && !isQuiet
   const clientsPerUser = 1 + integerBelow(random, 3)
-  const rules = { policy: pick(random, SESSION_POLICIES), ttlMs: pick(random, TIMES_TO_LIVE_MS) }
-  const consistency = pick(random, CONSISTENCIES)
-  const deletion = seededStream(seed, 'deletion')
-  const settings = {
-    rules,
-    consistency,
-    retentionMs: pick(deletion, RETENTIONS_MS),
-    erasureEveryMs: pick(deletion, ERASURE_INTERVALS_MS),
-  }
+  const target = isQuiet ? undefined : targetCrashPoint(seed)
+  const settings = drawSettings(seededStream(seed, 'settings'), target)
+  // The target is armed early and crashes the first server that reaches it.
+  const targetCrashes =
+    target === undefined ? [] : [{ atMs: (random.next() * faultyMs) / 4, point: target, passes: 0 }]
   return {
     ...settings,
     regionCount: 2 + integerBelow(random, 2),
@@ -129,8 +127,26 @@ export function drawPlan(seed: number, faultyMs: number): FleetPlan {
     },
     worldFaults: WORLD_FAULTS.filter(() => isOn()),
     worldFaultEveryMs: between(random, 3_000, 12_000),
-    crashes: isOn() || isOn() ? drawCrashes(random, pointsOn(settings), faultyMs) : [],
+    crashes: [...targetCrashes, ...(isOn() ? drawCrashes(random, pointsOn(settings), faultyMs) : [])],
     ...(hasLoss && { loss: drawLoss(loss, faultyMs) }),
+  }
+}
+
+/** Even seeds take the crash points in turn, so that a campaign's coverage does not depend on luck. */
+function targetCrashPoint(seed: number): string | undefined {
+  return seed % 2 === 0 ? CRASH_POINTS[(seed / 2) % CRASH_POINTS.length] : undefined
+}
+
+/** Draws until the settings let a server reach the crash point. */
+function drawSettings(random: RandomStream, crashPoint: string | undefined): Settings {
+  for (;;) {
+    const settings = {
+      rules: { policy: pick(random, SESSION_POLICIES), ttlMs: pick(random, TIMES_TO_LIVE_MS) },
+      consistency: pick(random, CONSISTENCIES),
+      retentionMs: pick(random, RETENTIONS_MS),
+      erasureEveryMs: pick(random, ERASURE_INTERVALS_MS),
+    }
+    if (crashPoint === undefined || pointsOn(settings).includes(crashPoint)) return settings
   }
 }
 
@@ -155,7 +171,7 @@ function pointsOn({
   consistency,
   retentionMs,
   erasureEveryMs,
-}: Pick<FleetPlan, 'rules' | 'consistency' | 'retentionMs' | 'erasureEveryMs'>): readonly string[] {
+}: Settings): readonly string[] {
   const never = [
     ...(erasureEveryMs === 0 ? ERASURE_STATEMENTS : []),
     ...(erasureEveryMs === 0 && retentionMs === 0 ? DELETION_STATEMENTS : []),

@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import { runFleet } from '../../../../src/lab/simulator/fleet/fleet.ts'
 import { drawPlan, type FleetPlan } from '../../../../src/lab/simulator/fleet/fleet-plan.ts'
 import { checkFleetSeed, summarizeFleet } from '../../../../src/lab/simulator/fleet/fleet-seeds.ts'
-import { HEALTHY_DATABASE } from '../../../../src/lab/simulator/fleet/database/faults.ts'
+import { CRASH_POINTS, HEALTHY_DATABASE } from '../../../../src/lab/simulator/fleet/database/faults.ts'
 import { GOOD_LINKS } from '../../../../src/lab/simulator/world/links.ts'
 
 const SECONDS = 20
@@ -39,6 +39,13 @@ describe('main, its regions and their clients in virtual time', () => {
     expect(created + resumed).toBeGreaterThan(50)
     const starts = Object.keys(report.answers).filter((outcome) => outcome.startsWith('start: '))
     expect(starts.filter((outcome) => !/: 20[01]$|: no answer|: region_draining/.test(outcome))).toEqual([])
+  })
+
+  it.each([1, 1_000, 54_321])('[SIM-14] 300 seeds from %d plan an early crash at every point', (from) => {
+    const early = Array.from({ length: 300 }, (_item, index) => drawPlan(from + index, SECONDS * 1000))
+      .flatMap(({ crashes }) => crashes)
+      .filter(({ atMs, passes }) => atMs < (SECONDS * 1000) / 4 && passes === 0)
+    expect(new Set(early.map(({ point }) => point))).toEqual(new Set(CRASH_POINTS))
   })
 
   it('[SIM-12] all guarantees hold under faults, and everything converges after them', async () => {

@@ -12,7 +12,7 @@ export function* checkFeeds(history: HistoryIndex): Findings {
       yield ['a feed followed a session that does not exist', describe(feed)]
       continue
     }
-    const isIntactUntil = (atMs: number) => history.deletions.isIntact(feed.sessionId, feed.startedMs, atMs)
+    const isIntactUntil = (atMs: number) => followsIntactSession(history, feed, atMs)
     yield* checkVersions(
       { ...feed, updates: feed.updates.filter(({ atMs }) => isIntactUntil(atMs)) },
       session,
@@ -27,6 +27,17 @@ export function* checkFeeds(history: HistoryIndex): Findings {
   }
   yield* checkLastFeeds(history)
   yield* checkScores(history)
+}
+
+/** If an ID was reused, a client that has not seen the new session yet may still be following the deleted one. */
+function followsIntactSession(
+  history: HistoryIndex,
+  { sessionId, startedMs }: Feed,
+  untilMs: number,
+): boolean {
+  const { deletions } = history
+  if (!deletions.sessions.has(sessionId)) return true
+  return history.knownStartedMs(sessionId) <= startedMs && deletions.isIntact(sessionId, startedMs, untilMs)
 }
 
 function* checkVersions(feed: Feed, session: Session): Findings {
@@ -75,11 +86,12 @@ function* checkPlayers({ players }: HistoryIndex, feed: Feed): Findings {
 }
 
 /** In the end each client knows the truth, and has a feed unless its session has ended. */
-function* checkLastFeeds({ live, final, tolerance, deletions }: HistoryIndex): Findings {
+function* checkLastFeeds(history: HistoryIndex): Findings {
+  const { live, final, tolerance } = history
   if (!tolerance.hasFeeds) return
   const last = new Map(live.feeds.map((feed) => [feed.client, feed]))
   for (const feed of last.values()) {
-    if (!deletions.isIntact(feed.sessionId, feed.startedMs, Infinity)) continue
+    if (!followsIntactSession(history, feed, Infinity)) continue
     const session = final.get(feed.sessionId)
     if (session?.status === 'active' && (feed.closedMs < Infinity || feed.openedMs === Infinity))
       yield ['a client is left without a feed', describe(feed)]
