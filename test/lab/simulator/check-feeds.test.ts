@@ -1,7 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
 import { checkHistory } from '../../../src/lab/simulator/fleet/history/check-history.ts'
 import { type Feed, LiveHistory, type SentScore } from '../../../src/lab/simulator/fleet/history/feeds.ts'
-import type { Tolerance, HistoryDeps } from '../../../src/lab/simulator/fleet/history/history.ts'
+import type { Tolerance } from '../../../src/lab/simulator/fleet/history/history.ts'
+import type { HistoryDeps } from '../../../src/lab/simulator/fleet/history/history-index.ts'
 import type { Session } from '../../../src/backend/sessions/session.ts'
 
 const TTL_MS = 10_000

@@ -1,14 +1,8 @@
 import type { Violation } from '../../world/trace.ts'
 import { checkDeletions } from './deletion-rules.ts'
 import { checkFeeds } from './feed-rules.ts'
-import {
-  describe,
-  type Findings,
-  indexHistory,
-  type HistoryIndex,
-  type HistoryDeps,
-  type Operation,
-} from './history.ts'
+import { describe, type Findings, type Operation } from './history.ts'
+import { indexHistory, type HistoryIndex, type HistoryDeps } from './history-index.ts'
 import { checkMoves } from './move-rules.ts'
 import { checkCreation, checkEnds, checkExpiry, checkOneActive } from './session-rules.ts'
 

@@ -5,11 +5,11 @@ import {
   endTime,
   extractSessions,
   type Findings,
-  type HistoryDeps,
   mustBeCurrent,
   type Operation,
   type ShownSession,
 } from './history.ts'
+import type { HistoryDeps } from './history-index.ts'
 import { forgottenJumpMs } from './session-rules.ts'
 
 /** Only an erasure or the retention period deletes a session, and a deleted session stays deleted. */

@@ -1,7 +1,8 @@
 import type { Session } from '../../../../backend/sessions/session.ts'
 import { erasureEndMs, erasuresOf } from './deletions.ts'
 import { type Feed, parseWriter, type SentScore } from './feeds.ts'
-import type { Findings, HistoryIndex } from './history.ts'
+import type { Findings } from './history.ts'
+import type { HistoryIndex } from './history-index.ts'
 import { wasDrained } from './move-rules.ts'
 
 /** Feeds tell the truth in the right order, keep their sessions alive, and lose no scores. */

@@ -1,11 +1,5 @@
-import {
-  type Tolerance,
-  describe,
-  type Findings,
-  type HistoryIndex,
-  mustBeCurrent,
-  type Operation,
-} from './history.ts'
+import { type Tolerance, describe, type Findings, mustBeCurrent, type Operation } from './history.ts'
+import type { HistoryIndex } from './history-index.ts'
 
 /** A session moves for a reason, and no answer shows it in a region that it had left. */
 export function* checkMoves(history: HistoryIndex): Findings {

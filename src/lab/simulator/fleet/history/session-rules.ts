@@ -1,12 +1,6 @@
 import type { Session } from '../../../../backend/sessions/session.ts'
-import {
-  describe,
-  endTime,
-  type Findings,
-  type HistoryDeps,
-  type HistoryIndex,
-  mustBeCurrent,
-} from './history.ts'
+import { describe, endTime, type Findings, mustBeCurrent } from './history.ts'
+import type { HistoryDeps, HistoryIndex } from './history-index.ts'
 
 /** An acknowledged session exists, unchanged, was created once, and has the id of its key. */
 export function* checkCreation(history: HistoryIndex): Findings {
