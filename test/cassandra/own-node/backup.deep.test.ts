@@ -79,6 +79,9 @@ it('[OPS-5] the documented commands back up the sessions and scores in Cassandra
     const now = BigInt(runtime.wallNowMs()) * 1_000_000n
     const score = { score: 7n, metadata: { text: '{"level":3}' } }
     await inTime(DEADLINE_MS, (deadline) => store.players.write('user123', score, now, deadline))
+    await inTime(DEADLINE_MS, (deadline) =>
+      store.players.writeServerMetadata('user123', '{"coins":5}', now, deadline),
+    )
     await shell(documented('nodetool snapshot'))
     await start(store, 'user456')
     expect((await readCredentials(store)).verify(serverCredential)).toBeDefined()
@@ -101,6 +104,10 @@ it('[OPS-5] the documented commands back up the sessions and scores in Cassandra
     expect(sessions.map(({ status }) => status)).toEqual(['active', 'exited'])
     const best = await inTime(DEADLINE_MS, (deadline) => store.players.best(10, deadline))
     expect(best).toMatchObject([{ id: 'user123', state: { score: 7n, metadata: '{"level":3}' } }])
+    const serverMetadata = await inTime(DEADLINE_MS, (deadline) =>
+      store.players.readServerMetadata('user123', deadline),
+    )
+    expect(serverMetadata).toBe('{"coins":5}')
   })
   // As docs/running.md shows it: the index must have been restored too.
   const admin = await operator(cluster.hosts)
