@@ -45,7 +45,8 @@ const DECISION_BUGS: readonly PlantedBug[] = [
     const { rows } = await tables.readUserSessions(userId, [sessionId], 'serial')
     const [row] = rows
     if (!row || row.session.status === 'active') return outcome
-    const session = { ...decision.to.session, version: row.session.version + 1 }
+    const { startedAtMs, version } = row.session
+    const session = { ...decision.to.session, startedAtMs, version: version + 1 }
     const to = { ...decision.to, ...(row.keptBy !== undefined && { keptBy: row.keptBy }), session }
     const expectedSlot = await tables.readSlot(userId, 'serial')
     return tables.decide({ to, ifVersion: row.session.version, slot: { kind: 'take', expectedSlot } })

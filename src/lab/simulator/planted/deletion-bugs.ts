@@ -30,10 +30,10 @@ const ERASURE_BUGS: readonly PlantedBug[] = [
         )
         if (deletedId === undefined) return tables.write(rows, timestampUs)
         const stored = await tables.readPublicRow(deletedId, 'quorum')
-        return tables.write(rows, stored?.writtenAtUs ?? timestampUs)
+        return tables.write(rows, stored?.writtenAtUs ?? 0)
       },
     })),
-    plan: { database: { ...HEALTHY_DATABASE, writes: { 'fails, written late': 0.1 }, latestMs: 4_000 } },
+    plan: { database: { ...HEALTHY_DATABASE, writes: { 'fails, written late': 0.2 }, latestMs: 4_000 } },
   },
   deletionBug('an erasure leaves the slot', (tables) => ({
     deleteRows: ({ userId, rows }) => tables.deletions.deleteRows({ userId, rows }),
