@@ -7,7 +7,9 @@ import { userParams } from './schemas/session.ts'
 import { validate } from './validate.ts'
 
 /** An erasure takes longer than other requests, because a user can have thousands of sessions. */
-const ERASURE_TIMEOUT_MS = 30_000
+const MIN_ERASURE_TIMEOUT_MS = 30_000
+/** The connection is silent during an erasure, and must stay open long enough to report a timeout. */
+const RESPONSE_MARGIN_MS = 10_000
 /** A session that has just ended can still have a score in flight. */
 const RECENT_SESSIONS = 8
 
@@ -18,7 +20,8 @@ export function usersRouter(deps: AppDeps, { allow, shedLoad }: Middleware): Rou
     .route('/api/users/:user_id')
     .delete(allow('operator'), shedLoad, async (req, res) => {
       const { user_id: userId } = validate(userParams, req.params)
-      res.locals.timeoutMs = ERASURE_TIMEOUT_MS
+      res.locals.timeoutMs = Math.max(MIN_ERASURE_TIMEOUT_MS, deps.requestTimeoutMs)
+      res.setTimeout(res.locals.timeoutMs + RESPONSE_MARGIN_MS)
       await eraseUser(deps, userId, res.locals.context)
       res.status(204).end()
     })

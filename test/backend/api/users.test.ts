@@ -1,8 +1,10 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, it, jest } from '@jest/globals'
 import request from 'supertest'
 import { toPlayerWrite } from '../../../src/backend/live/protocol.ts'
 import { RemovedWriteError } from '../../../src/backend/players/player-removal.ts'
 import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
+import { serveFake } from '../../e2e/backend/fake-server.ts'
 import { clusterCredentials } from '../../support/cluster-credentials.ts'
 import { memoryPlayers } from '../../support/memory-players.ts'
 import { newMain } from '../composed-main.ts'
@@ -73,5 +75,26 @@ describe('DELETE /api/users/{user_id}', () => {
       return []
     }
     await request(app).delete('/api/users/ann').expect(204)
+  })
+
+  it('[DEL-10] uses the request timeout if that is longer than 30 seconds', async () => {
+    const { app, fakes, advance } = fixture('main', { requestTimeoutMs: 120_000 })
+    fakes.sessions.eraseUser = async (_userId, { deadline }) => {
+      await advance(100_000)
+      deadline.throwIfExpired('the erasure')
+      return []
+    }
+    await request(app).delete('/api/users/ann').expect(204)
+  })
+
+  it('[DEL-10] does not close the connection as stalled while the erasure runs', async () => {
+    const stalledMs = 1_000
+    const { server, fakes } = await serveFake({ stalledMs })
+    fakes.sessions.eraseUser = () => sleep(1.5 * stalledMs, [])
+    try {
+      await request(`http://127.0.0.1:${server.port}`).delete('/api/users/ann').expect(204)
+    } finally {
+      await server.close(0)
+    }
   })
 })
