@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe } from '@jest/globals'
 import { REALISTIC_ROUND_TRIPS, uniformRoundTrips } from '../../support/sites/network.ts'
 import { commitLevelTests } from './commit-level.ts'
 import { dataCenterTests } from './data-centers.ts'
+import { erasureTests } from './erasure.ts'
 import { evacuationTests } from './evacuation.ts'
 import { keepAliveTests } from './keep-alives.ts'
 import { migrationTests } from './migration.ts'
@@ -16,6 +17,7 @@ describe('three distant sites', () => {
   afterAll(() => {
     rig.network.roundTrips = uniformRoundTrips(0)
   })
+  describe('an erasure', erasureTests)
   describe('with a short session TTL', keepAliveTests)
   describe('under load', siteLossTests)
 })

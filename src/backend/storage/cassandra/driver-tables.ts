@@ -144,7 +144,8 @@ export class DriverTables implements TablePort {
   }
 
   async readKeepAlives(sessionIds: readonly string[], level: ReadLevel): Promise<Map<string, number>> {
-    const rows = await this.#readRows(this.#cql.readKeepAlives, [[...sessionIds]], this.#levels.read(level))
+    const params = [[...sessionIds], Math.max(1, sessionIds.length)]
+    const rows = await this.#readRows(this.#cql.readKeepAlives, params, this.#levels.read(level))
     return new Map(
       rows.map((row) => [stringColumn(row, 'session_id') ?? '', timestampColumn(row, 'seen_at') ?? 0]),
     )
