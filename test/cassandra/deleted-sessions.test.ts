@@ -230,4 +230,22 @@ describe('retention', () => {
     expect(await reader.userSessions(userId)).toEqual([session])
     expect(warnings).toEqual([])
   })
+
+  it("[DEL-9] does not block starts or an erasure when a user's tombstones exceed Cassandra's limit", async () => {
+    const userId = runtime.newId()
+    // These IDs sort before every real session ID, so a scan meets all of their tombstones first.
+    for (let batch = 0; batch < 101; batch++) {
+      const ids = times(1_000, (index) => `0000${(batch * 1_000 + index).toString(16).padStart(5, '0')}`)
+      await keyspace().cql('DELETE FROM KS.user_sessions WHERE user_id = ? AND session_id IN ?', [
+        userId,
+        ids,
+      ])
+    }
+    const first = await open().start(newStart({ userId }))
+    expect(await open().start(newStart({ userId }))).toEqual({ outcome: 'resumed', session: first.session })
+    expect(await open().eraseUser(userId)).toEqual([first.session])
+    expect((await open().start(newStart({ userId }))).outcome).toBe('created')
+    // Otherwise, the other tests could not scan the table.
+    await keyspace().cql('DELETE FROM KS.user_sessions WHERE user_id = ?', [userId])
+  })
 })

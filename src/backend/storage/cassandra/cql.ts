@@ -42,6 +42,10 @@ export function statements(keyspace: string) {
     keyspace,
     // DISTINCT returns the static columns even if the partition has no rows.
     readSlot: `SELECT DISTINCT user_id, active_session_id, last_session_id FROM ${authority} WHERE user_id = ?`,
+    // `readSlot` scans past deleted rows. This never applies, but returns the slot without a scan.
+    probeSlot:
+      `UPDATE ${authority} SET kept_by = null WHERE user_id = ? AND session_id = '-' ` +
+      'IF version = 0 AND active_session_id = null AND last_session_id = null',
     readUserSessions:
       'SELECT active_session_id, last_session_id, session_id, region, started_at, status, exited_at, epoch, ' +
       `version, started_by, ended_by, kept_by, moved_from, moved_at FROM ${authority} ` +

@@ -5,7 +5,9 @@ import { type DeletionWrite, MARKER_TTL_SECONDS, type RowDeletion } from './dele
 
 export function deletionQueries(keyspace: string) {
   return {
-    readSessionIds: `SELECT session_id FROM ${keyspace}.user_sessions WHERE user_id = ? AND session_id > ? LIMIT ?`,
+    readSessionIds:
+      `SELECT session_id FROM ${keyspace}.user_sessions ` +
+      'WHERE user_id = ? AND session_id > ? AND session_id <= ? LIMIT ?',
     readPublicIds: `SELECT session_id FROM ${keyspace}.sessions WHERE user_id = ? LIMIT ?`,
     readOwnerRows:
       `SELECT session_id, writetime(user_id) AS written_at FROM ${keyspace}.session_owners ` +

@@ -37,6 +37,12 @@ export function responseCode(error: unknown): number | undefined {
   return error instanceof errors.ResponseError ? error.code : undefined
 }
 
+/** Cassandra reports a read that crossed too many tombstones as a generic read failure. */
+export function mayHaveTooManyTombstones(error: unknown): boolean {
+  const driverError = error instanceof StoreUnavailableError ? error.cause : error
+  return responseCode(driverError) === types.responseErrorCodes.readFailure
+}
+
 export function toUnavailableError(error: unknown): StoreUnavailableError {
   return new StoreUnavailableError(`Cassandra cannot serve the request: ${describeError(error)}`, {
     cause: error,

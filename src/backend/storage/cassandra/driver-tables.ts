@@ -3,10 +3,11 @@ import cassandra from 'cassandra-driver'
 import type { ListPosition } from '../../sessions/ports.ts'
 import type { Move, Session } from '../../sessions/session.ts'
 import type { Connection } from './connect.ts'
-import { toUnavailableError, classifyWriteFailure } from './driver-errors.ts'
+import { classifyWriteFailure, mayHaveTooManyTombstones, toUnavailableError } from './driver-errors.ts'
 import { WriteBatcher } from './write-batcher.ts'
 import { deletionQueries, rowDeletionStatements } from './deletion-cql.ts'
 import type { DeletionPort } from './deletion-port.ts'
+import { scanSessionIds } from './session-id-scan.ts'
 import { scanPage } from './token-scan.ts'
 import type { ConsistencyLevels } from './levels.ts'
 import {
@@ -83,8 +84,17 @@ export class DriverTables implements TablePort {
   }
 
   async readSlot(userId: string, level: ReadLevel): Promise<Slot> {
-    const [row] = await this.#readRows(this.#cql.readSlot, [userId], this.#levels.read(level))
-    return row ? parseSlot(row) : EMPTY_SLOT
+    try {
+      const [row] = await this.#readRows(this.#cql.readSlot, [userId], this.#levels.read(level))
+      return row ? parseSlot(row) : EMPTY_SLOT
+    } catch (error) {
+      if (!mayHaveTooManyTombstones(error)) throw error
+      const outcome = await this.#executeConditional((options) =>
+        this.#client.execute(this.#cql.probeSlot, [userId], options),
+      )
+      if (outcome.kind !== 'rejected') throw error
+      return outcome.slot ?? EMPTY_SLOT
+    }
   }
 
   async readUserSessions(userId: string, sessionIds: readonly string[], level: ReadLevel): Promise<UserView> {
@@ -236,13 +246,16 @@ export class DriverTables implements TablePort {
     const cql = deletionQueries(keyspace)
     const quorum = this.#levels.read('quorum')
     const sessionId = (row: cassandra.types.Row) => stringColumn(row, 'session_id') ?? ''
+    const { serial } = this.#levels
+    const readIds = async (query: string, params: unknown[], level: cassandra.types.consistencies) =>
+      (await this.#readRows(query, params, level)).map(sessionId)
     return {
-      readSessionIds: async (userId, limit, afterId = '') =>
-        (await this.#readRows(cql.readSessionIds, [userId, afterId, limit], this.#levels.serial)).map(
-          sessionId,
-        ),
-      readPublicIds: async (userId, limit) =>
-        (await this.#readRows(cql.readPublicIds, [userId, limit], quorum)).map(sessionId),
+      readSessionIds(userId, limit, afterId = '') {
+        const readRange = (after: string, last: string, count: number) =>
+          readIds(cql.readSessionIds, [userId, after, last, count], serial)
+        return scanSessionIds(readRange, afterId, limit)
+      },
+      readPublicIds: (userId, limit) => readIds(cql.readPublicIds, [userId, limit], quorum),
       readOwnerRows: async (userId, limit) => {
         const rows = await this.#readRows(cql.readOwnerRows, [userId, limit], quorum)
         return rows.map((row) => ({ sessionId: sessionId(row), writtenAtUs: countColumn(row, 'written_at') }))

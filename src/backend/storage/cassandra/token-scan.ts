@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
-import cassandra from 'cassandra-driver'
-import { responseCode } from './driver-errors.ts'
+import type cassandra from 'cassandra-driver'
+import { mayHaveTooManyTombstones } from './driver-errors.ts'
 import type { ScanCursor } from './table-port.ts'
 
 /** The tokens of Murmur3Partitioner, Cassandra's default. The first token is excluded, and the last is included. */
@@ -38,7 +38,7 @@ export async function scanPage(
     const { rows, pageState } = await read(range.map(BigInt), state.pageState)
     return { rows, ...nextCursor(pageState ? { ranges: state.ranges, pageState } : { ranges: rest }) }
   } catch (error) {
-    if (responseCode(error) !== cassandra.types.responseErrorCodes.readFailure) throw error
+    if (!mayHaveTooManyTombstones(error)) throw error
     return { rows: [], ...nextCursor({ ranges: [...split(range), ...rest] }) }
   }
 }
