@@ -38,7 +38,9 @@ describe('main, its regions and their clients in virtual time', () => {
     const { 'start: 200': resumed = 0, 'start: 201': created = 0 } = report.answers
     expect(created + resumed).toBeGreaterThan(50)
     const starts = Object.keys(report.answers).filter((outcome) => outcome.startsWith('start: '))
-    expect(starts.filter((outcome) => !/: 20[01]$|: no response within|: region_draining/.test(outcome))).toEqual([])
+    expect(
+      starts.filter((outcome) => !/: 20[01]$|: no response within|: region_draining/.test(outcome)),
+    ).toEqual([])
   })
 
   it.each([1, 1_000, 54_321])('[SIM-14] 300 seeds from %d plan an early crash at every point', (from) => {
