@@ -1,11 +1,11 @@
 import { describe, expect, it } from '@jest/globals'
 import type { ActiveSession } from '../../../src/backend/sessions/session.ts'
-import type { RowDeletion } from '../../../src/backend/storage/cassandra/deletion-port.ts'
 import {
   type AuthorityRow,
   EMPTY_SLOT,
   INSERT_TIMESTAMP_US,
   type PlainWrite,
+  type RowDeletion,
 } from '../../../src/backend/storage/cassandra/table-port.ts'
 import { endedRow, type Tables } from './tables.ts'
 

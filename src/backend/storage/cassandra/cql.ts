@@ -3,13 +3,15 @@ import { assert } from '../../../base/errors.ts'
 import type { ListPosition } from '../../sessions/ports.ts'
 import { type Move, type Session, SESSION_STATUSES } from '../../sessions/session.ts'
 import { deletionWriteStatement } from './deletion-cql.ts'
-import { type DeletionWrite, isDeletionWrite } from './deletion-port.ts'
 import { OWNER_TTL_SECONDS } from './session-owners.ts'
+import type { Statement } from './statement.ts'
 import {
   type ActiveEntry,
   type AuthorityRow,
-  INSERT_TIMESTAMP_US,
   type Decision,
+  type DeletionWrite,
+  INSERT_TIMESTAMP_US,
+  isDeletionWrite,
   type PlainWrite,
   type PublicRow,
   type Slot,
@@ -19,11 +21,6 @@ import {
 /** The CQL statements that `DriverTables` runs, with their parameter binding and row parsing. */
 
 type Cql = ReturnType<typeof statements>
-
-export interface Statement {
-  readonly query: string
-  readonly params: unknown[]
-}
 
 /**
  * Only the keyspace name is interpolated into these statements. `keyspaceName` validates it to prevent CQL

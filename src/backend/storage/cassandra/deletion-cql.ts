@@ -1,5 +1,5 @@
-import type { Statement } from './cql.ts'
-import { type DeletionWrite, MARKER_TTL_SECONDS, type RowDeletion } from './deletion-port.ts'
+import type { Statement } from './statement.ts'
+import { type DeletionWrite, MARKER_TTL_SECONDS, type RowDeletion } from './table-port.ts'
 
 /** The CQL statements for deleting sessions. As in `cql.ts`, only validated names are interpolated. */
 

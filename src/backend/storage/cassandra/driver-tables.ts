@@ -6,8 +6,8 @@ import type { Connection } from './connect.ts'
 import { classifyWriteFailure, mayHaveTooManyTombstones, toUnavailableError } from './driver-errors.ts'
 import { WriteBatcher } from './write-batcher.ts'
 import { deletionQueries, rowDeletionStatements } from './deletion-cql.ts'
-import type { DeletionPort } from './deletion-port.ts'
 import { scanSessionIds } from './session-id-scan.ts'
+import type { Statement } from './statement.ts'
 import { scanPage } from './token-scan.ts'
 import type { ConsistencyLevels } from './levels.ts'
 import {
@@ -24,7 +24,6 @@ import {
   parsePosition,
   parsePublicRow,
   parseSlot,
-  type Statement,
   statements,
   stringColumn,
 } from './cql.ts'
@@ -35,13 +34,14 @@ import {
   type Bucket,
   type Decision,
   type DecisionOutcome,
+  type DeletionPort,
   EMPTY_SLOT,
   type ListRows,
   needsGlobalWrite,
   type PlainWrite,
   type PublicRow,
-  type ScanCursor,
   type ReadLevel,
+  type ScanCursor,
   type Slot,
   type TablePort,
   type UserView,

@@ -1,9 +1,8 @@
 import type { ListPosition } from '../../sessions/ports.ts'
 import type { ActiveSession } from '../../sessions/session.ts'
 import type { Call } from './call.ts'
-import type { OwnerRow } from './deletion-port.ts'
 import { MAX_DELETED_PER_BATCH as PAGE_SIZE, type SessionDeleter } from './session-deleter.ts'
-import type { TablePort } from './table-port.ts'
+import type { OwnerRow, TablePort } from './table-port.ts'
 
 const MICROSECONDS_PER_MS = 1_000
 

@@ -1,4 +1,4 @@
-import type { Statement } from './cql.ts'
+import type { Statement } from './statement.ts'
 
 /** Once this many requests are in flight, a partial batch waits briefly for more rows. */
 const TARGET_CONCURRENCY = 4

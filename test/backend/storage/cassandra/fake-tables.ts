@@ -4,17 +4,15 @@ import type { ListPosition } from '../../../../src/backend/sessions/ports.ts'
 import type { Move, Session } from '../../../../src/backend/sessions/session.ts'
 import { bucketFor } from '../../../../src/backend/storage/cassandra/active-list.ts'
 import {
-  type DeletionPort,
-  isDeletionWrite,
-} from '../../../../src/backend/storage/cassandra/deletion-port.ts'
-import {
   type ActiveEntry,
   type AuthorityPage,
   type AuthorityRow,
   type Bucket,
   type Decision,
   type DecisionOutcome,
+  type DeletionPort,
   EMPTY_SLOT,
+  isDeletionWrite,
   type ListRows,
   type PlainWrite,
   type PublicRow,

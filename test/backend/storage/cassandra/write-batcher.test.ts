@@ -1,6 +1,6 @@
 import { setImmediate as endOfTurn } from 'node:timers/promises'
 import { beforeEach, describe, expect, it } from '@jest/globals'
-import type { Statement } from '../../../../src/backend/storage/cassandra/cql.ts'
+import type { Statement } from '../../../../src/backend/storage/cassandra/statement.ts'
 import { WriteBatcher } from '../../../../src/backend/storage/cassandra/write-batcher.ts'
 
 const MAX_BATCH_ROWS = 10

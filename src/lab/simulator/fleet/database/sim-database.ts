@@ -1,20 +1,18 @@
 import { fnv1a } from '../../../../base/rng.ts'
 import type { ListPosition } from '../../../../backend/sessions/ports.ts'
 import type { Move, Session } from '../../../../backend/sessions/session.ts'
-import type {
-  ActiveEntry,
-  AuthorityPage,
-  AuthorityRow,
-  Bucket,
-  ListRows,
-  PlainWrite,
-  PublicRow,
-} from '../../../../backend/storage/cassandra/table-port.ts'
 import {
+  type ActiveEntry,
+  type AuthorityPage,
+  type AuthorityRow,
+  type Bucket,
   type DeletionWrite,
   isDeletionWrite,
+  type ListRows,
   type OwnerRow,
-} from '../../../../backend/storage/cassandra/deletion-port.ts'
+  type PlainWrite,
+  type PublicRow,
+} from '../../../../backend/storage/cassandra/table-port.ts'
 import { type Cells, type Mutation, ReplicatedTable } from './replicas.ts'
 import { toCells, number, asString, UserPartition } from './user-partition.ts'
 

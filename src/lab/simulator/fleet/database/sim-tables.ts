@@ -7,17 +7,17 @@ import {
   type Bucket,
   type Decision,
   type DecisionOutcome,
+  type DeletionPort,
   type ListRows,
   needsGlobalWrite,
   type PlainWrite,
   type PublicRow,
-  type ScanCursor,
   type ReadLevel,
+  type ScanCursor,
   type Slot,
   type TablePort,
   type UserView,
 } from '../../../../backend/storage/cassandra/table-port.ts'
-import type { DeletionPort } from '../../../../backend/storage/cassandra/deletion-port.ts'
 import { Coordinator, type CoordinatorDeps } from './coordinator.ts'
 import type { StatementName } from './faults.ts'
 import type { ReadView, SimDatabase } from './sim-database.ts'

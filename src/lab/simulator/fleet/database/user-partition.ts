@@ -3,10 +3,10 @@ import type {
   AuthorityRow,
   Decision,
   DecisionOutcome,
+  RowDeletion,
   Slot,
   UserView,
 } from '../../../../backend/storage/cassandra/table-port.ts'
-import type { RowDeletion } from '../../../../backend/storage/cassandra/deletion-port.ts'
 import { type Cell, type Cells, deliverTo, ReplicatedRow } from './replicas.ts'
 import { SessionLog } from './session-log.ts'
 import { ALL_REPLICAS } from './sites.ts'

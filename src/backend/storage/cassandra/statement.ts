@@ -1,0 +1,5 @@
+/** A CQL query and its bound parameters. */
+export interface Statement {
+  readonly query: string
+  readonly params: unknown[]
+}
