@@ -91,7 +91,7 @@ async function* checkDeployment(store: OpenedStore, config: ServerConfig): Async
   for (const findings of await Promise.all(registry.servers.map(checkServer))) yield* findings
 }
 
-/** Both limits are off by default, which is fine for development, so these findings are only notes. */
+/** The session TTL and retention are off by default. That is fine for development, so these are not warnings. */
 function* checkSessionLimits({ rules, retentionMs }: ServerConfig): Generator<Finding> {
   if (rules.ttlMs === 0)
     yield {

@@ -14,7 +14,7 @@ import { CommandError, EXIT_OK, EXIT_USAGE, SHELL_COMMAND, printNotice } from '.
 export { choice, count, share } from '../platform/config/settings.ts'
 
 export interface Flag extends Setting {
-  /** When several commands share a flag table, the ones that accept this flag. Defaults to all of them. */
+  /** The commands that accept this flag, if several commands share the flag table. Defaults to all commands. */
   readonly of?: readonly string[]
 }
 
@@ -28,7 +28,7 @@ export interface Command<F extends Flags = Flags> {
   readonly flags: F
   /** The positional arguments as shown in help, such as `KEY [VALUE]` or `NAME …`. Defaults to none. */
   readonly args?: string
-  /** Describes the arguments after `--` if they go to another program. Otherwise, they are positional. */
+  /** Help text for arguments after `--` that are passed to another program. If unset, they are positional. */
   readonly passthrough?: string
   /** Shown below the flags in help. */
   readonly notes?: string

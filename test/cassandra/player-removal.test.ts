@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { hashId, RemovedWriteError } from '../../src/backend/players/player-removal.ts'
+import { hashId, PlayerRemovedError } from '../../src/backend/players/player-removal.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '../../src/backend/sessions/errors.ts'
 import { eventually } from '../e2e/gamemesh-process.ts'
 import {
@@ -186,7 +186,7 @@ describe('removing a score', () => {
     await server().remove('erased', [session])
     for (const more of [{ session, metadata: RED, ...numbered(5) }, { session }]) {
       const write = laggingServer().write('erased', 9n, more, HOUR_AHEAD)
-      await expect(write).rejects.toBeInstanceOf(RemovedWriteError)
+      await expect(write).rejects.toBeInstanceOf(PlayerRemovedError)
       await untilNoTraces('erased')
     }
   })
@@ -195,7 +195,7 @@ describe('removing a score', () => {
     await server().write('duplicate', 9n, numbered(5))
     await server().remove('duplicate')
     const write = laggingServer().write('duplicate', 9n, numbered(5), HOUR_AHEAD)
-    await expect(write).rejects.toBeInstanceOf(RemovedWriteError)
+    await expect(write).rejects.toBeInstanceOf(PlayerRemovedError)
     await untilNoTraces('duplicate')
   })
 

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { fnv1a } from '../../src/base/rng.ts'
 import { type Deadline, type Runtime, withDeadline } from '../../src/base/runtime-port.ts'
 import { MAX_SCORE, MIN_SCORE } from '../../src/backend/players/player.ts'
-import { RemovedWriteError } from '../../src/backend/players/player-removal.ts'
+import { PlayerRemovedError } from '../../src/backend/players/player-removal.ts'
 import type { PlayerStore, PlayerWrite, SessionRef } from '../../src/backend/players/player-store.ts'
 
 interface PlayersUnderTest {
@@ -152,11 +152,11 @@ export function playerStoreContract(name: string, open: () => Promise<PlayersUnd
       await write(5)
       await remove(1, 'duplicate')
       await remove(1, 'duplicate')
-      await expect(write(5)).rejects.toBeInstanceOf(RemovedWriteError)
+      await expect(write(5)).rejects.toBeInstanceOf(PlayerRemovedError)
       await expect(write(4)).rejects.toMatchObject({ supersededBy: 5 })
       expect(await readOne('duplicate')).toBeUndefined()
       await put(1, 'duplicate', 1n, numbered('new', 1))
-      await expect(write(5)).rejects.toBeInstanceOf(RemovedWriteError)
+      await expect(write(5)).rejects.toBeInstanceOf(PlayerRemovedError)
       expect((await readOne('duplicate'))?.score).toBe(1n)
     })
 
@@ -167,7 +167,7 @@ export function playerStoreContract(name: string, open: () => Promise<PlayersUnd
       const session = { sessionId: 'ended', startedAtMs: 1 }
       await end(0, id, [session])
       for (const more of [{ session, ...numbered('ended', 7) }, { session }])
-        await expect(put(1, id, 1n, more, NOW + HOUR)).rejects.toBeInstanceOf(RemovedWriteError)
+        await expect(put(1, id, 1n, more, NOW + HOUR)).rejects.toBeInstanceOf(PlayerRemovedError)
       expect(await readOne(id)).toBeUndefined()
     })
 
@@ -183,11 +183,11 @@ export function playerStoreContract(name: string, open: () => Promise<PlayersUnd
         await remove(1, id, isEnded ? [first] : [])
         await write(second, 2)
         expect(await write(second, 1)).toMatchObject({ supersededBy: 2 })
-        await expect(write(first, 5)).rejects.toBeInstanceOf(RemovedWriteError)
+        await expect(write(first, 5)).rejects.toBeInstanceOf(PlayerRemovedError)
         expect((await readOne(id))?.score).toBe(2n)
 
         await remove(1, id, [], NOW + 2n * HOUR)
-        await expect(write(second, 2)).rejects.toBeInstanceOf(RemovedWriteError)
+        await expect(write(second, 2)).rejects.toBeInstanceOf(PlayerRemovedError)
         await write(second, 3)
         expect((await readOne(id))?.score).toBe(3n)
       },

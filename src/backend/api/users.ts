@@ -8,9 +8,12 @@ import { validate } from './validate.ts'
 
 /** An erasure takes longer than other requests, because a user can have thousands of sessions. */
 const MIN_ERASURE_TIMEOUT_MS = 30_000
-/** The connection is silent during an erasure, and must stay open long enough to report a timeout. */
+/** Extends the socket's idle timeout past the erasure's deadline, so that the client gets the timeout response. */
 const RESPONSE_MARGIN_MS = 10_000
-/** A session that has just ended can still have a score in flight. */
+/**
+ * The number of recent sessions whose score writes are blocked. Even an ended session can have a write in
+ * flight.
+ */
 const RECENT_SESSIONS = 8
 
 export function usersRouter(deps: AppDeps, { allow, shedLoad }: Middleware): Router {
@@ -32,7 +35,8 @@ export function usersRouter(deps: AppDeps, { allow, shedLoad }: Middleware): Rou
 
 async function eraseUser({ sessions, players }: AppDeps, userId: string, context: RequestContext) {
   const { sessions: recent } = await sessions.listByUser({ userId, limit: RECENT_SESSIONS }, context)
-  // Block live feeds first, because a retry cannot find the sessions that are already deleted.
+  // Block score writes first. Once the sessions are deleted, a retry can no longer look them up to block
+  // them.
   if (recent.some(({ status }) => status === 'active')) await players.blockSessions(userId, recent, context)
   const ended = await sessions.eraseUser(userId, context)
   await players.erase(userId, [...ended, ...recent], context)

@@ -13,7 +13,7 @@ const BEARER_PREFIX = /^bearer +/i
 
 export interface AccessDeps {
   readonly credentials: Pick<ClusterCredentials, 'verify'>
-  /** The token list. Undefined in simulations, which issue no listed tokens. */
+  /** The token list. Undefined in simulations, which do not use it. */
   readonly tokens?: Pick<TokenCache, 'catchUp' | 'isRevoked'> | undefined
   readonly clock: Pick<Runtime, 'wallNowMs'>
   /**

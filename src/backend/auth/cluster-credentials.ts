@@ -6,8 +6,8 @@ import { createHmac, timingSafeEqual } from 'node:crypto'
  *
  * - `ROLE-NAME` is for servers. It does not expire, because clocks can be wrong. Earlier versions also issued it
  *   to operators.
- * - `ROLE-NAME.ID.EXPIRATION` is for game servers and operators, with 0 for a missing value. Earlier versions reject
- *   this form, so they never accept a token whose expiration or revocation they would ignore.
+ * - `ROLE-NAME.ID.EXPIRATION` is for game servers and operators, with 0 for a missing ID or expiration.
+ *   Earlier versions cannot check expiration or revocation, so they reject this form.
  */
 
 export interface CredentialSecrets {
@@ -19,8 +19,8 @@ export interface CredentialSecrets {
    */
   readonly accepted: readonly Uint8Array[]
   /**
-   * If set, this entry of `accepted` verifies only server credentials. Game server and operator tokens
-   * signed with it are rejected.
+   * A secret in `accepted` that is valid only for server credentials. Game server and operator tokens signed
+   * with this secret are rejected.
    */
   readonly serverOnlySecret?: Uint8Array | undefined
 }
@@ -33,13 +33,13 @@ export interface CredentialSecrets {
  */
 export type AuthenticatedRole = 'register' | 'forward' | 'operator' | 'reader' | 'game-server'
 
-export interface TokenTerms {
+export interface TokenAttributes {
   /** The token's ID in the token list. */
   readonly id?: number | undefined
   readonly expiresAtMs?: number | undefined
 }
 
-export interface AuthenticatedClaim extends TokenTerms {
+export interface AuthenticatedClaim extends TokenAttributes {
   readonly role: AuthenticatedRole
   readonly name: string
 }
@@ -47,7 +47,7 @@ export interface AuthenticatedClaim extends TokenTerms {
 export const TOKEN_NAME = /^[\w-]{1,64}$/
 const CREDENTIAL =
   /^(?<claim>(?<role>register|forward|operator|reader|game-server)-(?<name>[\w-]{1,64})(?:\.(?<id>\d{1,16})\.(?<expiration>\d{1,16}))?)\.(?<mac>[\w-]{43})$/
-/** Long enough to tolerate clock skew between a command and a server. */
+/** Long enough to tolerate clock skew between the CLI and a server. */
 const TEMPORARY_LIFETIME_MS = 300_000
 export const REGION_TOKEN = /^register-([a-z0-9-]{1,32})\.[\w-]{43},forward-\1\.[\w-]{43}$/
 
@@ -60,12 +60,12 @@ export class ClusterCredentials {
     this.#secrets = secrets
   }
 
-  issue(role: AuthenticatedRole, name: string, terms?: TokenTerms): string {
+  issue(role: AuthenticatedRole, name: string, terms?: TokenAttributes): string {
     const claim = terms ? `${role}-${name}.${terms.id ?? 0}.${terms.expiresAtMs ?? 0}` : `${role}-${name}`
     return `${claim}.${hmac(this.#secrets.proving, claim).toString('base64url')}`
   }
 
-  /** Issues a short-lived token for a command's own requests. It is not added to the token list. */
+  /** Issues a short-lived token for the CLI's own requests. The token is not added to the token list. */
   issueTemporary(role: 'operator' | 'reader', name: string, nowMs: number): string {
     return this.issue(role, name, { expiresAtMs: nowMs + TEMPORARY_LIFETIME_MS })
   }

@@ -4,7 +4,7 @@ import type { RequestRejectedError } from '../../platform/http/problems.ts'
 export const SCORE_WRITERS = ['players', 'servers'] as const
 export type ScoreWriters = (typeof SCORE_WRITERS)[number]
 
-/** Returns the error to send if the caller may not make this write to its own score. */
+/** Returns an error if the caller is not allowed to make this score update. */
 export function scoreWriteError(
   caller: Caller,
   writers: ScoreWriters,

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import type { AuthenticatedClaim, TokenTerms } from './cluster-credentials.ts'
+import type { AuthenticatedClaim, TokenAttributes } from './cluster-credentials.ts'
 
 /**
  * The list of game server and operator tokens. It is an allowlist: a token with an ID is valid only while it is
@@ -12,7 +12,7 @@ export const MAX_REVOKED_NAMES = 1_000
 /** An expired token stays listed this long, so that an operator can see why it stopped working. */
 const KEEP_EXPIRED_MS = 86_400_000
 
-// Loose objects and a string role let this version read and rewrite a list that a later version has extended.
+// The schemas accept unknown fields and roles, so that rewriting the list preserves data from newer versions.
 const tokenSchema = z.looseObject({
   id: z.number(),
   name: z.string(),
@@ -25,15 +25,18 @@ const generationSchema = z.looseObject({
   /** Identifies the cluster secret that signed these tokens. */
   secretId: z.string(),
   tokens: z.array(tokenSchema),
-  /** Earlier versions issued tokens without an ID and did not record them, so those are revoked by name. */
+  /**
+   * Names of revoked legacy tokens. Older versions issued tokens without IDs, which can be revoked only by
+   * name.
+   */
   revokedNames: z.array(z.string()),
 })
 
 export const tokenListSchema = z.looseObject({
-  /** The highest ID so far. A token with a higher ID is newer than this copy of the list. */
+  /** The highest ID issued. A token with a higher ID was issued after this copy of the list was read. */
   lastId: z.number(),
   current: generationSchema,
-  /** The entries from before the last secret renewal. Servers still accept that secret for a minute. */
+  /** The tokens signed with the previous cluster secret, which stays valid for a minute after a renewal. */
   previous: generationSchema,
 })
 
@@ -50,7 +53,7 @@ export function forSecret(list: TokenList, secretId: string): TokenList {
   return { ...list, current: { ...NO_GENERATION, secretId }, previous: list.current }
 }
 
-export function hasExpired({ expiresAtMs }: TokenTerms, nowMs: number): boolean {
+export function hasExpired({ expiresAtMs }: TokenAttributes, nowMs: number): boolean {
   return expiresAtMs !== undefined && expiresAtMs <= nowMs
 }
 
@@ -87,7 +90,7 @@ export function addToken(
     throw new Error(
       `the cluster has reached its limit of ${MAX_TOKENS} tokens; revoke one with \`gamemesh token --revoke NAME\``,
     )
-  // Restoring a backup rolls back `lastId`. Using the time as well keeps an ID from being issued twice.
+  // Restoring a backup rolls back `lastId`, so the ID is also based on the time to keep it unique.
   const id = Math.max(list.lastId + 1, nowMs)
   const expiry = lifetimeMs === undefined ? {} : { expiresAtMs: nowMs + lifetimeMs }
   const token = { id, name, role, createdAtMs: nowMs, ...expiry }
@@ -98,7 +101,7 @@ export function addToken(
 export interface RevokeResult {
   readonly list: TokenList
   readonly revoked: readonly ListedToken[]
-  /** False if there was no room to record the name. Unlisted tokens with that name then stay valid. */
+  /** False if `revokedNames` is full. In that case, legacy tokens with this name stay valid. */
   readonly isNameRecorded: boolean
 }
 

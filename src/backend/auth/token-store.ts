@@ -85,7 +85,7 @@ export class TokenStore {
 }
 
 const POLL_INTERVAL_MS = 2_000
-/** Requests with a token that is newer than the cached list cause at most one read per interval. */
+/** The minimum time between reads, so that requests with unknown token IDs cannot overload the store. */
 const MIN_READ_INTERVAL_MS = 100
 const REFRESH_TIMEOUT_MS = 3_000
 
@@ -100,7 +100,7 @@ export class TokenCache {
   #lastId = 0
   #isRevoked = revocationCheck(EMPTY_TOKEN_LIST)
   /** Resolves when the next read may start. */
-  #readSlot: Promise<void> = Promise.resolve()
+  #readAllowed: Promise<void> = Promise.resolve()
   #nextRead: Promise<void> | undefined
   #hasFailed = false
 
@@ -110,7 +110,10 @@ export class TokenCache {
     this.#log = log
   }
 
-  /** Loads the list before the server accepts requests, so that a restart never lets a revoked token in. */
+  /**
+   * Loads the list before the server accepts requests, so that revoked tokens are rejected right after a
+   * restart.
+   */
   static async open(values: ClusterValues, runtime: Runtime, log: Logger): Promise<TokenCache> {
     const cache = new TokenCache(values, runtime, log)
     await cache.#read()
@@ -129,7 +132,7 @@ export class TokenCache {
   async stop(): Promise<void> {
     this.#stop.abort()
     await this.#loop
-    await this.#readSlot
+    await this.#readAllowed
   }
 
   isRevoked(claim: AuthenticatedClaim): boolean {
@@ -166,15 +169,15 @@ export class TokenCache {
     }
   }
 
-  /** Resolves after a read that starts after this call. Callers share that read, and reads never overlap. */
+  /** Schedules a new read and waits for it. Concurrent callers share one read, and reads never overlap. */
   #refresh(): Promise<void> {
     if (this.#nextRead) return this.#nextRead
-    const read = this.#readSlot.then(() => {
+    const read = this.#readAllowed.then(() => {
       this.#nextRead = undefined
       return this.#read()
     })
     const pause = () => this.#runtime.sleep(MIN_READ_INTERVAL_MS, this.#stop.signal)
-    this.#readSlot = read.then(pause, pause)
+    this.#readAllowed = read.then(pause, pause)
     return (this.#nextRead = read)
   }
 

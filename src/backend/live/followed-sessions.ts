@@ -134,7 +134,7 @@ export class FollowedSessions {
     }
   }
 
-  /** Ends the feeds of a deleted session whose ID now belongs to a newer session, because its key was reused. */
+  /** A reused idempotency key gives a new session a deleted session's ID. This ends the old session's feeds. */
   #endPredecessor({ sessionId, startedAtMs }: Session): void {
     const predecessor = this.#sessionsById.get(sessionId)
     if (!predecessor || predecessor.session.startedAtMs >= startedAtMs) return

@@ -55,7 +55,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
   /** The next leaderboard read, or undefined if no read is waiting to start. */
   #nextLeaderboard: ReturnType<PlayerService['best']> | undefined
   #leaderboardReadAtMs = Number.NEGATIVE_INFINITY
-  /** The players that a client may have shown on the leaderboard at or since the last poll. */
+  /** Players that were on the leaderboard at the last poll, or may have entered it since. */
   #rankedIds = new Set<string>()
   /** The lowest score on the leaderboard, or undefined if the leaderboard is not full. */
   #lowestRankedScore: bigint | undefined
@@ -145,7 +145,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
 
   playerChanged(id: string, state: PlayerState): void {
     this.#watchedPlayers.playerChanged(id, state)
-    // The player may be removed before any poll finds it on the leaderboard.
+    // Track the player now, in case it is removed before the next poll.
     const isRanked = this.#lowestRankedScore === undefined || state.score > this.#lowestRankedScore
     if (isRanked && this.#watchedPlayers.isAllWatched) this.#addRanked(id)
   }

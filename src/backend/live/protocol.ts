@@ -58,7 +58,7 @@ const clientMessage = z.discriminatedUnion(
     scoreUpdate.extend({
       type: z.literal('score'),
       write: writeNumber.optional(),
-      /** Parsed only so that it can be rejected instead of ignored. */
+      /** Not allowed over a WebSocket. The schema keeps this field so that the server can reject the message. */
       server_metadata: z.unknown().optional(),
     }),
     /** Replaces the list of players that the client watches. */
@@ -131,7 +131,7 @@ export function sessionMessage(session: Session, url: string | undefined): strin
   })
 }
 
-/** Maps player IDs to their JSON, in the format of `GET /game/players/{id}`, or to undefined if removed. */
+/** Maps player IDs to JSON in the format of `GET /game/players/{id}`. A removed player maps to undefined. */
 export type SerializedPlayers = ReadonlyMap<string, string | undefined>
 
 export interface PlayersMessage {

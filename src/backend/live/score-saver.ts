@@ -3,7 +3,7 @@ import type { Logger } from '../../base/logger-port.ts'
 import { type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import { problemCode } from '../../platform/http/problems.ts'
 import { scoreWriteError, type ScoreWriters } from '../auth/score-access.ts'
-import { RemovedWriteError } from '../players/player-removal.ts'
+import { PlayerRemovedError } from '../players/player-removal.ts'
 import type { PlayerService } from '../players/player-service.ts'
 import type { Session } from '../sessions/session.ts'
 import type { Feed } from './feed.ts'
@@ -30,7 +30,7 @@ export class ScoreSaver {
     this.#stopped = stopped
   }
 
-  /** `session` is undefined if it has ended. */
+  /** Validates a score and queues it for saving. `session` is undefined if the session has ended. */
   receive(feed: Feed, session: Session | undefined, message: ScoreMessage): void | Promise<void> {
     if (feed.caller.kind === 'operator' && feed.caller.readOnly)
       return feed.close(CLOSE.forbidden, 'a read-only token cannot write scores')
@@ -81,8 +81,8 @@ export class ScoreSaver {
         }),
       )
     } catch (error) {
-      // Acknowledge the write like any other duplicate, so that the client stops resending it.
-      if (error instanceof RemovedWriteError) return error
+      // The player was removed. Acknowledge the write anyway, so that the client stops resending it.
+      if (error instanceof PlayerRemovedError) return error
       throw error
     }
   }

@@ -15,7 +15,7 @@ const MAX_TRACKED_PLAYERS = 10_000
 /** The newest state or removal that was sent for a player. */
 interface NewestState {
   readonly timestamp: bigint
-  /** Identifies the state that every watcher received. Absent if the state was only in one feed's snapshot. */
+  /** The hash of the state that was sent to all watchers. Absent if only one feed's snapshot had the state. */
   readonly broadcastHash?: number
   readonly isRemoved?: boolean
 }
@@ -99,12 +99,13 @@ export class WatchedPlayers implements PlayerListener {
   playerRemoved(id: string, timestamp: bigint): void {
     const newest = this.#newestByPlayer.get(id)
     if (newest && newest.timestamp > timestamp) return
-    // Record the removal even without watchers, because a new watcher's snapshot may have been read before it.
+    // Record the removal even if there are no watchers. A new watcher may be loading a snapshot that predates
+    // the removal.
     this.#record(id, { timestamp, isRemoved: true })
     if (!newest?.isRemoved && (this.isAllWatched || this.#watchers.has(id))) this.#queueUpdate(id, undefined)
   }
 
-  /** Reads the players and sends their changes and removals. This makes up for lost change events. */
+  /** Polls the players and sends any changes or removals, in case a change event was lost. */
   async refresh(
     ids: readonly string[],
     read: () => Promise<ReadonlyMap<string, PlayerState>>,

@@ -1,6 +1,6 @@
 import { compareStrings } from '../../mesh/crdt/encoding.ts'
 import { compareStates, type PlayerState } from './player.ts'
-import { lastRemovedNumber, type Removal } from './player-removal.ts'
+import { lastRemovedSequence, type Removal } from './player-removal.ts'
 import { MAX_TRACKED_SESSIONS, type PlayerWrite, type StoredPlayer } from './player-store.ts'
 
 /**
@@ -69,7 +69,7 @@ export function cellsOfWrite(write: PlayerWrite, timestamp: bigint): PlayerCells
 }
 
 export function isRemovedCell({ writer, number, state }: Cell, removal: Removal): boolean {
-  return state.timestamp <= removal.at || number <= lastRemovedNumber(removal, writer)
+  return state.timestamp <= removal.at || number <= lastRemovedSequence(removal, writer)
 }
 
 /** Converts a whole record to cells. The record counts as one write of both fields. */

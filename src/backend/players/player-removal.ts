@@ -1,26 +1,29 @@
 import { v5 } from 'uuid'
 
 /**
- * The marker that a removed player leaves behind. It keeps delayed writes and stale replicas from restoring the
- * player. It contains only hashes of IDs, and it expires.
+ * A marker that records a player's removal. It prevents delayed writes and stale replicas from restoring the
+ * player. The marker stores IDs only as hashes, and expires after `REMOVAL_TTL_SECONDS`.
  */
 export interface Removal {
-  /** Everything with this timestamp or an earlier one is removed. Later writes get higher timestamps. */
+  /** The removal's timestamp. Data with a timestamp <= `at` is deleted, and new writes get higher timestamps. */
   readonly at: bigint
-  /** The hash of each recent session's ID, and the highest sequence number that is removed. */
+  /** For each recent session, the hash of its ID and the highest sequence number to discard. */
   readonly sessions: readonly (readonly [hash: string, number: number])[]
 }
 
-/** Longer than the 10 days within which Cassandra must be repaired, so that every replica gets the marker. */
+/** Cassandra must be repaired every 10 days. A marker lasts longer, so that it reaches every replica. */
 export const REMOVAL_TTL_SECONDS = 14 * 24 * 3_600
 
-/** The sequence number of a session that may never write again. */
+/** The highest possible sequence number. A marker uses it to discard all future writes from a session. */
 export const SESSION_ENDED = Number.MAX_SAFE_INTEGER
 const MAX_SESSIONS = 16
 
-/** Thrown instead of saving a session's write that would restore a removed score. */
-export class RemovedWriteError extends Error {
-  /** The number that the session's next write must exceed, if that is higher than this write's number. */
+/** Thrown when a write is discarded because it would restore a removed player's score. */
+export class PlayerRemovedError extends Error {
+  /**
+   * The session's next sequence number must exceed this value. Set only if it exceeds the discarded write's
+   * number.
+   */
   readonly supersededBy: number | undefined
 
   constructor(supersededBy?: number) {
@@ -37,7 +40,7 @@ export function hashId(id: string): string {
   return v5(utf8.encode(id), HASH_NAMESPACE)
 }
 
-/** Returns a marker that removes `writes` and everything up to `at`, in addition to what `previous` removes. */
+/** Extends the `previous` marker to also cover `writes` and all data with a timestamp <= `at`. */
 export function extendRemoval(
   previous: Removal | undefined,
   at: bigint,
@@ -53,8 +56,8 @@ export function extendRemoval(
   }
 }
 
-/** Returns the session's highest removed sequence number, or -1 if it has none. */
-export function lastRemovedNumber(removal: Removal | undefined, sessionId: string): number {
+/** Returns the highest sequence number that the marker discards for the session, or -1 if there is none. */
+export function lastRemovedSequence(removal: Removal | undefined, sessionId: string): number {
   if (!removal) return -1
   const sessionHash = hashId(sessionId)
   return removal.sessions.find(([hash]) => hash === sessionHash)?.[1] ?? -1

@@ -6,7 +6,7 @@ import type { PlayerStore, PlayerWrite, WriteResult, SessionRef } from './player
 
 export interface PlayerListener {
   playerChanged(id: string, state: PlayerState): void
-  /** The player's states up to `timestamp` no longer exist. */
+  /** The player was removed. Any state with a timestamp <= `timestamp` is obsolete. */
   playerRemoved(id: string, timestamp: bigint): void
 }
 
@@ -16,7 +16,7 @@ export class PlayerService {
   readonly #runtime: Runtime
   readonly #listeners: () => readonly PlayerListener[]
 
-  /** `listeners` is a function because the live feeds both depend on this service and listen to it. */
+  /** `listeners` is a function to break a circular dependency between this service and the live feeds. */
   constructor(store: PlayerStore, runtime: Runtime, listeners: () => readonly PlayerListener[]) {
     this.#store = store
     this.#runtime = runtime
@@ -34,7 +34,7 @@ export class PlayerService {
     this.#notifyRemoved(id, await this.#store.removeScore(id, [], this.#nowNanos(), deadline))
   }
 
-  /** Removes the score and discards all later scores from `sessions`, whose sockets may still be open. */
+  /** Removes the score and blocks future writes from `sessions`, because their sockets may still be open. */
   async blockSessions(
     id: string,
     sessions: readonly SessionRef[],

@@ -5,9 +5,9 @@ import type { Session } from '../sessions/session.ts'
 import { type PlayerState, type PlayerUpdate, type RankedPlayer, stateJsonFields } from './player.ts'
 import {
   extendRemoval,
-  lastRemovedNumber,
+  lastRemovedSequence,
   type Removal,
-  RemovedWriteError,
+  PlayerRemovedError,
   SESSION_ENDED,
 } from './player-removal.ts'
 
@@ -16,8 +16,8 @@ export interface PlayerStore {
   /** Applies the write with `decideWrite`. Resolves with the player's current state once it is durable. */
   write(id: string, write: PlayerWrite, nowNanos: bigint, deadline: Deadline): Promise<WriteResult>
   /**
-   * Deletes the score and public metadata, removes the player from the ranking, and leaves a `Removal`. Safe to
-   * retry. Resolves with the removal's timestamp, or with undefined if the player had no score.
+   * Deletes the score, the public metadata and the ranking entry, and writes a `Removal` marker. Safe to
+   * retry. Resolves with the marker's timestamp, or undefined if the player had no score.
    */
   removeScore(
     id: string,
@@ -36,7 +36,7 @@ export interface PlayerStore {
   read(ids: readonly string[], deadline: Deadline): Promise<ReadonlyMap<string, PlayerState>>
   /** Returns the highest-scoring players, in the same order as `leaderboard`. */
   best(limit: number, deadline: Deadline): Promise<readonly RankedPlayer[]>
-  /** Returns canonical JSON. Server metadata is stored apart from the score, and either can exist without the other. */
+  /** Returns the server metadata as canonical JSON. A player can have server metadata without a score. */
   readServerMetadata(id: string, deadline: Deadline): Promise<string | undefined>
   /** Replaces the server metadata, or deletes it if `json` is undefined. */
   writeServerMetadata(
@@ -58,7 +58,7 @@ export interface PlayerWrite extends PlayerUpdate {
   readonly order?: WriteOrder
 }
 
-/** Identifies a session. The ID alone does not, because an idempotency key can be reused after an erasure. */
+/** Identifies a session by ID and start time. IDs can repeat if an idempotency key is reused after an erasure. */
 export type SessionRef = Pick<Session, 'sessionId' | 'startedAtMs'>
 
 /**
@@ -108,39 +108,45 @@ function uniqueId({ sessionId, startedAtMs }: SessionRef): string {
 }
 
 /**
- * If the session reuses the ID of a removed one, returns the write under a unique ID, so that its sequence numbers
- * can start over. Other sessions keep their plain IDs, which older servers also use.
+ * A new session can reuse a deleted session's ID, and its sequence numbers then start over. This function
+ * adds the start time to the session ID in such a write, so that the removal marker does not discard the
+ * write.
+ *
+ * All other writes are returned unchanged, because older servers use the session ID without a start time.
  */
-export function separateReusedSession(write: PlayerWrite, removal: Removal | undefined): PlayerWrite {
+export function disambiguateSessionId(write: PlayerWrite, removal: Removal | undefined): PlayerWrite {
   const { order, session } = write
   if (!removal || !order || !session) return write
   const sessionId = uniqueId(session)
   const isReused =
-    lastRemovedNumber(removal, sessionId) >= 0 ||
-    (lastRemovedNumber(removal, session.sessionId) >= 0 && msToNanos(session.startedAtMs) > removal.at)
+    lastRemovedSequence(removal, sessionId) >= 0 ||
+    (lastRemovedSequence(removal, session.sessionId) >= 0 && msToNanos(session.startedAtMs) > removal.at)
   return isReused ? { ...write, order: { ...order, sessionId } } : write
 }
 
-/** Returns the error to throw if `removal` covers the write. */
-export function removedWriteError(
+/** Returns an error if the write must be discarded because the player was removed. */
+export function checkPlayerRemoved(
   write: PlayerWrite,
   removal: Removal | undefined,
-): RemovedWriteError | undefined {
+): PlayerRemovedError | undefined {
   const { order, session } = write
-  if (session && lastRemovedNumber(removal, uniqueId(session)) === SESSION_ENDED)
-    return new RemovedWriteError()
+  if (session && lastRemovedSequence(removal, uniqueId(session)) === SESSION_ENDED)
+    return new PlayerRemovedError()
   if (!order) return undefined
-  const removedNumber = lastRemovedNumber(removal, order.sessionId)
+  const removedNumber = lastRemovedSequence(removal, order.sessionId)
   if (order.number > removedNumber) return undefined
-  return new RemovedWriteError(order.number < removedNumber ? removedNumber : undefined)
+  return new PlayerRemovedError(order.number < removedNumber ? removedNumber : undefined)
 }
 
-/** Returns the last possible write of each session. Removing that write removes all of the session's writes. */
-export function endedWrites(sessions: readonly SessionRef[]): WriteOrder[] {
+/**
+ * Returns a write with the highest sequence number for each session. Adding these writes to a removal marker
+ * blocks the sessions permanently.
+ */
+export function blockingWrites(sessions: readonly SessionRef[]): WriteOrder[] {
   return sessions.map((session) => ({ sessionId: uniqueId(session), number: SESSION_ENDED }))
 }
 
-/** Returns the marker that replaces the player in a store with transactions. */
+/** Builds the removal marker for a player. Only stores with transactions use this function. */
 export function decideRemoval(
   current: StoredPlayer | undefined,
   previous: Removal | undefined,
@@ -148,12 +154,12 @@ export function decideRemoval(
   nowNanos: bigint,
 ): Removal {
   const at = latest(toTimestamp(nowNanos), current?.state.timestamp ?? 0n)
-  return extendRemoval(previous, at, [...endedWrites(endedSessions), ...(current?.writes ?? [])])
+  return extendRemoval(previous, at, [...blockingWrites(endedSessions), ...(current?.writes ?? [])])
 }
 
 /**
  * Returns the player's record after the write. A duplicate or out-of-order write returns `current` unchanged.
- * Throws `RemovedWriteError` if `removal` covers the write.
+ * Throws `PlayerRemovedError` if `removal` covers the write.
  */
 export function decideWrite(
   current: StoredPlayer | undefined,
@@ -165,7 +171,7 @@ export function decideWrite(
   const writes = current?.writes ?? []
   const lastWrite = writes.find(({ sessionId }) => sessionId === order?.sessionId)
   if (current && lastWrite && order && order.number <= lastWrite.number) return current
-  const error = removedWriteError(write, removal)
+  const error = checkPlayerRemoved(write, removal)
   if (error) throw error
   const earlier = [current?.state.timestamp, removal?.at].filter((timestamp) => timestamp !== undefined)
   const text = metadata === 'keep' ? current?.state.metadata : metadata.text

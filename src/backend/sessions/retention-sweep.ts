@@ -8,7 +8,7 @@ import type { RetentionStep, SessionStore } from './ports.ts'
 const INTERVAL_RETENTION_FRACTION = 1 / 10
 const MIN_INTERVAL_MS = 1_000
 const MAX_INTERVAL_MS = 3_600_000
-/** The first pass starts within this time, so that servers that restart often still delete sessions. */
+/** The first pass starts within this time, so that even a server that restarts often deletes sessions. */
 const MAX_FIRST_DELAY_MS = 60_000
 const BATCH_SIZE = 200
 const BATCH_DEADLINE_MS = 60_000
@@ -68,7 +68,7 @@ export class RetentionSweep {
         after = step.next
         if (after === undefined) break
       }
-      // Pause for as long as the batch took, so that a large backlog leaves the store room for requests.
+      // Pause for as long as the batch took, so that a large backlog does not starve client requests.
       const elapsedMs = this.#runtime.monotonicNowMs() - startedMs
       await this.#runtime.sleep(Math.max(step ? MIN_PAUSE_MS : MIN_INTERVAL_MS, elapsedMs), signal)
     }

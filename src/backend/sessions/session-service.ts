@@ -117,7 +117,7 @@ export class SessionService {
     return result.session
   }
 
-  /** Deletes all of the user's sessions. Those that were active are reported as exited, and are returned. */
+  /** Deletes all of the user's sessions. Reports the active sessions as exited, and returns them. */
   async eraseUser(userId: string, context: RequestContext): Promise<readonly EndedSession[]> {
     const active = await this.#store.eraseUser(userId, context.deadline)
     const ended = active.map((session) => exitSession(session, this.#runtime.wallNowMs()))

@@ -14,7 +14,7 @@ import {
 /** The server that a command calls, and the token to send. */
 export interface Target {
   readonly url: string
-  /** Called for each request, because the tokens that a command signs for itself expire within minutes. */
+  /** Called for each request, because the CLI's temporary tokens expire within minutes. */
   readonly token?: () => string
 }
 

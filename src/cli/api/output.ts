@@ -12,8 +12,8 @@ export const EXIT_STATUS_HELP =
   'Exit status: 0 success, 1 failure, 2 invalid usage, 3 unknown session or region, 4 token missing or rejected.'
 
 /**
- * Prints a command's result as JSON or as text. Both are escaped, because players choose user IDs. The escape
- * sequences are valid JSON, so a parser gets the original strings back.
+ * Prints a command's result as JSON or text. Control characters are escaped, because user IDs are untrusted
+ * input. The escape sequences are valid JSON, so parsing the output restores the original strings.
  */
 export function printResult(asJson: boolean, value: object, text: readonly string[]): void {
   const lines = asJson ? JSON.stringify(value, undefined, 2).split('\n') : text

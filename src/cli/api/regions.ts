@@ -120,7 +120,7 @@ async function setDrained(target: Target, region: string, isDrained: boolean) {
   }
 }
 
-/** Suggests main's URL instead of calling it, because the user chose to send the token only to `target`. */
+/** Suggests the main server's URL instead of calling it, because the token must be sent only to `target`. */
 async function describeMissingMain(target: Target): Promise<string> {
   const servers = await listServers(target)
   const main = servers.find(({ role, status }) => role === 'main' && status === 'alive')

@@ -27,12 +27,12 @@ export interface SessionSearch {
   readonly cursor: string | undefined
 }
 
-/** Pages can be empty, so the number of results does not limit the number of requests. */
+/** Limits the number of requests. The result limit is not enough, because pages can be empty. */
 const MAX_PAGES = 1_000
 
 /**
- * Returns matching sessions, newest first. The API lists one user or one region at a time, so a search of all
- * regions merges their lists. One cursor works for all of them, because it is a position in their common order.
+ * Returns matching sessions, newest first. The API lists one user or one region at a time, so a search across
+ * regions merges the regions' lists. All lists have the same sort order, so they can share one cursor.
  */
 export async function searchSessions(
   target: Target,

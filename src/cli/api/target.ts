@@ -33,14 +33,14 @@ export const TARGET_FLAGS = {
   },
 } satisfies Flags
 
-/** The name that server logs show for a token that a command signs for itself. */
+/** The name of the CLI's temporary tokens, as shown in server logs. */
 const OPERATOR_NAME = 'gamemesh-cli'
 const PROBE_TIMEOUT_MS = 5_000
 const MAX_PROBED_SERVERS = 5
 
 /**
- * Decides which server a command calls, and with which token. If the user specifies a URL, the server gets only a
- * token that the user specified too. Otherwise, both the server and the token come from the cluster's store.
+ * Chooses the server and the token for a command. If the user passes a URL, the CLI sends only a token that
+ * the user provided. Otherwise, the CLI gets both the server and the token from the cluster's store.
  */
 export async function findTarget(flags: {
   readonly url: string | undefined
@@ -96,15 +96,16 @@ async function chooseServer(leases: readonly ServerLease[]): Promise<string> {
 }
 
 /**
- * Checks, without sending a token, that the lease's URL leads to its server. A lease outlives a crash, and a URL such
- * as `localhost:8080` can lead to a different cluster on this machine.
+ * Checks, without sending a token, that the server at the lease's URL is the lease holder. A lease remains
+ * after a crash, and a URL such as `localhost:8080` may now belong to a different cluster.
  */
 async function isServing({ metadata, meshAddress }: ServerLease): Promise<boolean> {
   try {
     const servers = await listServers({ url: metadata.baseUrl }, PROBE_TIMEOUT_MS)
     return servers.every((server) => !server.is_self || server.mesh_address === meshAddress)
   } catch (error) {
-    // A protected server does not identify itself, but it rejects tokens from other clusters.
+    // A server that requires a token does not identify itself. Using it is safe, because it rejects tokens
+    // from other clusters.
     return error instanceof ApiError && error.code === 'unauthorized'
   }
 }

@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs'
 import { connect, createServer } from 'node:net'
 import { type Environment, isSet } from '../../platform/config/env.ts'
 
-// Checks that `gamemesh up` runs before it starts the servers.
+// Preflight checks for `gamemesh up`.
 
 const CONNECT_TIMEOUT_MS = 300
 const LOOPBACKS = ['127.0.0.1', '::1']

@@ -4,7 +4,7 @@ import { isInteger, isObject, tryParseJson } from '../../base/exact-json.ts'
 import { type Environment, getOrDefault } from '../../platform/config/env.ts'
 import { printNotice } from '../terminal.ts'
 
-/** `gamemesh up` keeps this file in its working directory while it runs, so that other commands can find it. */
+/** `gamemesh up` writes this file to its working directory, so that other commands can find the cluster. */
 export const RUNNING_FILE = '.gamemesh-up.json'
 
 /** The variables that other commands need. Secrets such as PLAYER_KEY are never written to the file. */
@@ -16,8 +16,8 @@ const SHARED_VARIABLES = [
 ]
 
 /**
- * Announces the cluster to other commands, and returns a function that withdraws the announcement. If another
- * cluster already runs in this directory, commands keep using that one.
+ * Writes `RUNNING_FILE`, and returns a function that deletes it. If another cluster is already running in
+ * this directory, other commands keep using that cluster.
  */
 export function announceCluster(environment: Environment): () => void {
   if (readRunningCluster()) {
@@ -55,7 +55,7 @@ function readRunningFile(): unknown {
   }
 }
 
-/** Excludes this process, because a restarted container reuses the ID of the process that crashed. */
+/** Returns true if another process has this PID. A restarted container can reuse the crashed process's PID. */
 function isOtherProcess(pid: number): boolean {
   try {
     return pid > 0 && pid !== process.pid && process.kill(pid, 0)

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { describe, expect, it, jest } from '@jest/globals'
 import request from 'supertest'
 import { toPlayerWrite } from '../../../src/backend/live/protocol.ts'
-import { RemovedWriteError } from '../../../src/backend/players/player-removal.ts'
+import { PlayerRemovedError } from '../../../src/backend/players/player-removal.ts'
 import { StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
 import { serveFake } from '../../e2e/backend/fake-server.ts'
 import { clusterCredentials } from '../../support/cluster-credentials.ts'
@@ -64,7 +64,7 @@ describe('DELETE /api/users/{user_id}', () => {
     const session = { sessionId: body.session_id, startedAtMs: Date.parse(body.started_at) }
     const write = toPlayerWrite({ type: 'score', score: 7n, write: 1 }, session)
     const saved = players.write('ann', write, 1n)
-    await expect(saved).rejects.toThrow(RemovedWriteError)
+    await expect(saved).rejects.toThrow(PlayerRemovedError)
   })
 
   it('[DEL-10] allows more time than the request timeout', async () => {

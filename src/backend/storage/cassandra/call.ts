@@ -35,12 +35,12 @@ export class Call {
     this.#random = runtime.random('cassandra-retry')
   }
 
-  /** Returns a call with the same deadline, for work that can fail independently of this call. */
+  /** Returns a new call with the same deadline but its own retry state. */
   fork(): Call {
     return new Call(this.deadline, this.#runtime)
   }
 
-  /** True if a conditional write got no definite result and had to be retried. */
+  /** True if a conditional write was retried because its outcome was unknown. */
   get hasRetriedWrite(): boolean {
     return this.#failures > 0
   }

@@ -14,7 +14,7 @@ export class CassandraClusterValues implements ClusterValues {
     this.#levels = levels
   }
 
-  /** Reads across sites, because a local read could miss a token's revocation without any error. */
+  /** Reads across sites, because a local read could silently miss a token revocation. */
   async read(name: string): Promise<string | undefined> {
     const { rows } = await this.#client.execute(`SELECT value FROM ${this.#table} WHERE name = ?`, [name], {
       prepare: true,

@@ -39,7 +39,8 @@ export function statements(keyspace: string) {
     keyspace,
     // DISTINCT returns the static columns even if the partition has no rows.
     readSlot: `SELECT DISTINCT user_id, active_session_id, last_session_id FROM ${authority} WHERE user_id = ?`,
-    // `readSlot` scans past deleted rows. This never applies, but returns the slot without a scan.
+    // A fallback for `readSlot`, which fails on too many tombstones. The condition is always false, so
+    // Cassandra writes nothing and returns the slot's current value.
     probeSlot:
       `UPDATE ${authority} SET kept_by = null WHERE user_id = ? AND session_id = '-' ` +
       'IF version = 0 AND active_session_id = null AND last_session_id = null',

@@ -7,9 +7,9 @@ import type { OwnerRow, TablePort } from './table-port.ts'
 const MICROSECONDS_PER_MS = 1_000
 
 /**
- * Deletes all of a user's sessions. It starts with `user_sessions`, and then searches the other tables for
- * rows that `user_sessions` does not lead to. Each step finds its work in the tables, so an erasure that was
- * interrupted at any point can be repeated.
+ * Deletes all of a user's sessions. It deletes the sessions in `user_sessions` first, and then searches the
+ * other tables for orphaned rows. Each step queries the tables for what remains, so an interrupted erasure is
+ * safe to retry.
  */
 export class Erasure {
   readonly #tables: TablePort
@@ -48,7 +48,7 @@ export class Erasure {
     return this.#activeSessions
   }
 
-  /** `read` gets the last item of the previous page. It can ignore the item, because `remove` deletes it. */
+  /** Reads and deletes one page at a time. `read` receives the previous page's last item as an optional cursor. */
   async #forEachPage<T>(
     read: (last: T | undefined) => Promise<readonly T[]>,
     remove: (page: readonly T[]) => Promise<unknown>,
@@ -66,7 +66,7 @@ export class Erasure {
     this.#activeSessions.push(...sessions.filter((session) => session.status === 'active'))
   }
 
-  /** Deletes rows that another program wrote. A row can also belong to a session that has only just started. */
+  /** Deletes `sessions` rows that an external program wrote, and any session that started during the erasure. */
   async #deletePublicRows(ids: readonly string[]): Promise<void> {
     const rows = await Promise.all(
       ids.map((id) => this.#call.read(() => this.#tables.readPublicRow(id, 'quorum'))),
@@ -76,26 +76,30 @@ export class Erasure {
     await Promise.all(ownRows.map((row) => this.#deleter.deletePublicRow(row, this.#call)))
   }
 
-  /** Deletes the rows of duplicate start attempts. An entry does not name its region, so this tries them all. */
+  /**
+   * Deletes the list entries that duplicate start attempts left behind. An entry does not store its region,
+   * so this method deletes from every region.
+   */
   async #deleteListEntries(entries: readonly ListPosition[]): Promise<void> {
     await this.#deleteSessions(entries.map(({ sessionId }) => sessionId))
     const regions = await this.#call.read(() => this.#tables.readRegions())
     for (const { sessionId, startedAtMs } of entries) {
       const writtenAtUs = startedAtMs * MICROSECONDS_PER_MS
-      const places = [undefined, ...regions].map((region) => ({ startedAtMs, region, writtenAtUs }))
-      await this.#deleter.deleteStrayRows({ userId: this.#userId, sessionId }, places, this.#call)
+      const locations = [undefined, ...regions].map((region) => ({ startedAtMs, region, writtenAtUs }))
+      await this.#deleter.deleteStrayRows({ userId: this.#userId, sessionId }, locations, this.#call)
     }
   }
 
   /**
-   * Deletes the owner rows of starts that lost a race. A row can also belong to a start that is still running.
-   * Its session must not survive without the row, so the session is marked as deleted too.
+   * Deletes the owner rows that were left by starts that lost a race. A row may also belong to a start that
+   * is still in flight. A session must not exist without its owner row, so that session is marked as deleted
+   * too.
    */
   async #deleteOwnerRows(rows: readonly OwnerRow[]): Promise<void> {
     await this.#deleteSessions(rows.map(({ sessionId }) => sessionId))
     const deletions = rows.map(({ sessionId, writtenAtUs }) => {
-      const place = { startedAtMs: undefined, region: undefined, writtenAtUs }
-      return this.#deleter.deleteStrayRows({ userId: this.#userId, sessionId }, [place], this.#call)
+      const location = { startedAtMs: undefined, region: undefined, writtenAtUs }
+      return this.#deleter.deleteStrayRows({ userId: this.#userId, sessionId }, [location], this.#call)
     })
     await Promise.all(deletions)
   }

@@ -69,17 +69,21 @@ export class PlayerRanking {
   }
 
   /**
-   * Deletes what remains of a removed player, and never rejects. A crash leaves such data, and so does a replica
-   * that missed the delete for longer than `gc_grace_seconds`.
+   * Deletes a removed player's leftover data. Never rejects. Data can be left over after a crash, or if a
+   * replica missed the delete for longer than `gc_grace_seconds`.
    */
   async deleteLeftovers(id: string, { cells, leftovers, removal }: PlayerRow): Promise<void> {
     if (!leftovers || !removal) return
     const { tables } = this.#deps
     const removed = resolvePlayer(leftovers)
-    const hasReturned = cells.length > 0
+    const hasNewWrites = cells.length > 0
     await this.#repair(async () => {
-      if (removed && !hasReturned) await tables.removeEntry(entryFor(id, removed.state))
-      await tables.deleteCells(id, hasReturned ? { ...leftovers, updatedAt: removal.at } : leftovers, removal)
+      if (removed && !hasNewWrites) await tables.removeEntry(entryFor(id, removed.state))
+      await tables.deleteCells(
+        id,
+        hasNewWrites ? { ...leftovers, updatedAt: removal.at } : leftovers,
+        removal,
+      )
     })
   }
 

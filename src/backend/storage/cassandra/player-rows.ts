@@ -14,34 +14,35 @@ import { hashId, parseRemoval, type Removal } from '../../players/player-removal
 import { latest, parseStoredPlayer, serializePlayer, type StoredPlayer } from '../../players/player-store.ts'
 
 /**
- * The `state` column, which holds a whole player as JSON. Older servers read and write nothing else, so every
- * write also stores a copy of the player there.
+ * The `state` column, which stores the whole player as JSON. Older servers use only this column, so every
+ * write also stores a copy of the player in it.
  */
 export interface StateColumn {
   readonly text: string
   readonly writtenAtUs: bigint
 }
 
-/** A row of `players`, without anything that its removal marker covers. */
+/** A row of `players`. Data that was deleted by a removal marker appears only in `leftovers`. */
 export interface PlayerRow extends PlayerCells {
-  /** The cells that have their own columns. `cells` also includes a `state` from an older server. */
+  /** The cells from the `scores` and `metadata` columns. Unlike `cells`, this excludes the `state` column. */
   readonly storedCells: readonly Cell[]
   readonly stateColumn: StateColumn
   readonly removal?: Removal
-  /** Data that the marker covers but that is still stored, for example on a replica that missed the delete. */
+  /** Deleted data that is still stored, for example on a replica that missed the delete. */
   readonly leftovers?: PlayerCells
-  /** True if only the primary key is stored. That remains of a row that an older server created with INSERT. */
+  /** True if the row has only a primary key. This happens after a removal if an older server used INSERT. */
   readonly isKeyOnly?: boolean
 }
 
 export const NO_ROW: PlayerRow = { ...NO_CELLS, storedCells: [], stateColumn: { text: '', writtenAtUs: 0n } }
 
-/** Older servers skip this last item of `writes`, and drop it when they write the player. */
+/** Marks a `state` value as a copy. Older servers ignore this last item of `writes`, and drop it on a write. */
 const COPY_SUFFIX = '"copy"]}'
 
 /**
- * Returns the copy of `player` that replaces `replaced`. Its write timestamp is the lowest that does so. Older
- * servers write with the current time, so a copy does not erase a write that we have not read.
+ * Returns a new `state` value for `player`, with a write timestamp just above that of `replaced`. Older
+ * servers use the current time as the timestamp, so this copy never overwrites a newer write from an older
+ * server.
  */
 export function stateCopy(player: StoredPlayer, replaced: StateColumn): StateColumn {
   const json = serializePlayer(player)
@@ -50,8 +51,9 @@ export function stateCopy(player: StoredPlayer, replaced: StateColumn): StateCol
 }
 
 /**
- * Markers are rows of `players`, so that one statement reads both a player and its marker. A marker uses only the
- * `removal` column, so it cannot conflict with a player whose ID equals its key.
+ * Returns the key of the player's removal marker. Markers are stored in `players`, so that one query reads
+ * both a player and its marker. A marker uses only the `removal` column, so a player whose ID equals this key
+ * is not affected.
  */
 export function removalKey(id: string): string {
   return `removed:${hashId(id)}`
@@ -91,7 +93,7 @@ function parseColumns(row: cassandra.types.Row): PlayerRow {
   )
   const text: string = row['state'] ?? ''
   const fromOlderServer = text.endsWith(COPY_SUFFIX) ? undefined : parseStoredPlayer(text)
-  // A removal's tombstone can hide the `updated_at` of a concurrent write whose cells survive.
+  // A concurrent removal can delete a write's `updated_at` but not its cells, so check the cells too.
   const updatedAt = latest(BigInt(row['updated_at'] ?? 0), ...storedCells.map(({ state }) => state.timestamp))
   return {
     ...mergeCells(

@@ -11,13 +11,13 @@ import {
   type PlayerCells,
   resolvePlayer,
 } from '../../players/player-cells.ts'
-import { RemovedWriteError } from '../../players/player-removal.ts'
+import { PlayerRemovedError } from '../../players/player-removal.ts'
 import {
   decideWrite,
   latest as latestTimestamp,
   MAX_TRACKED_SESSIONS,
-  removedWriteError,
-  separateReusedSession,
+  checkPlayerRemoved,
+  disambiguateSessionId,
   type PlayerStore,
   type PlayerWrite,
   type StoredPlayer,
@@ -126,7 +126,7 @@ export class CassandraPlayerStore implements PlayerStore {
     call: Call,
   ): Promise<WriteResult> {
     const local = await this.#readRow(id, 'plain', call)
-    const write = separateReusedSession(sent, local.removal)
+    const write = disambiguateSessionId(sent, local.removal)
     const known = resolvePlayer(local)
     const decided = decideWrite(known, write, nowNanos, local.removal)
     if (decided === known) return writeResult(await this.#ensureDurable(id, local, call), write)
@@ -156,10 +156,13 @@ export class CassandraPlayerStore implements PlayerStore {
     return writeResult(saved, write)
   }
 
-  /** Undoes or repeats a write whose first read missed a removal. Its timestamp may be below the removal's. */
+  /**
+   * Handles a write that raced with a removal. If the removal marker covers the write, the write is rolled
+   * back. Otherwise, it is saved again with a timestamp later than the marker's.
+   */
   async #writeAfterRemoval(id: string, sent: PlayerWrite, written: PlayerCells, row: PlayerRow, call: Call) {
-    const write = separateReusedSession(sent, row.removal)
-    const error = removedWriteError(write, row.removal)
+    const write = disambiguateSessionId(sent, row.removal)
+    const error = checkPlayerRemoved(write, row.removal)
     if (error) {
       await this.#ranking.deleteLeftovers(id, { ...row, leftovers: written })
       await this.#ranking.deleteLeftovers(id, await this.#readRow(id, 'quorum', call))
@@ -192,7 +195,7 @@ export class CassandraPlayerStore implements PlayerStore {
       id,
       call,
     )
-    if (hasNewRemoval(latest, local)) throw new RemovedWriteError()
+    if (hasNewRemoval(latest, local)) throw new PlayerRemovedError()
     const merged = mergeCells(latest, local)
     return isSamePlayer(merged, latest) ? existingPlayer(merged) : this.#saveMerged(id, merged, latest, call)
   }

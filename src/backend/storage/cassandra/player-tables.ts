@@ -87,8 +87,9 @@ export class PlayerTables {
   }
 
   /**
-   * Deletes `cells`, and every column that is ordered by time up to the removal. A row tombstone would hide all
-   * later writes from sockets, because their write timestamps are sequence numbers.
+   * Deletes `cells`, and the values that use wall-clock write timestamps and are not newer than the removal.
+   * A row tombstone cannot be used: WebSocket writes use sequence numbers as write timestamps, so the
+   * tombstone would hide all future ones.
    */
   async deleteCells(id: string, { cells, updatedAt }: PlayerCells, { at }: Removal): Promise<void> {
     const cql = this.#cql
@@ -108,7 +109,7 @@ export class PlayerTables {
     ])
   }
 
-  /** Makes a row that has only a primary key disappear within a second, without a row tombstone. */
+  /** Deletes a row that has only a primary key by giving it a one-second TTL. This avoids a row tombstone. */
   async expireKey(id: string, at: bigint): Promise<void> {
     await this.#execute(this.#cql.expireKey, [id, toMicros(at)], this.#levels.global)
   }
@@ -153,7 +154,10 @@ export class PlayerTables {
     return { json: row?.['value'] || undefined, version: BigInt(row?.['version'] ?? 0) }
   }
 
-  /** A deletion stores an empty value that expires, because the next write could not read a tombstone's version. */
+  /**
+   * To delete the metadata, this writes an empty value with a TTL. The next write needs the current version,
+   * and a tombstone's version cannot be read.
+   */
   async putServerMetadata(id: string, json: string | undefined, version: bigint): Promise<void> {
     const params = [version, json === undefined ? REMOVAL_TTL_SECONDS : 0, json ?? '', hashId(id)]
     await this.#execute(this.#cql.putServerMetadata, params, this.#levels.global)

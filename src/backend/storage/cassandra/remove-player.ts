@@ -2,7 +2,7 @@ import type { Runtime } from '../../../base/runtime-port.ts'
 import { resolvePlayer } from '../../players/player-cells.ts'
 import { extendRemoval } from '../../players/player-removal.ts'
 import {
-  endedWrites,
+  blockingWrites,
   latest,
   TIMESTAMP_STEP_NANOS,
   toTimestamp,
@@ -25,7 +25,7 @@ interface RemovalDeps {
   readonly clock: () => bigint
 }
 
-/** Deletes the current ranking entry only. Readers skip stale entries, and delete those that the marker covers. */
+/** Removes the score and its current ranking entry. Leaderboard reads skip and delete any stale entries. */
 export async function removeScore(
   id: string,
   endedSessions: readonly SessionRef[],
@@ -35,8 +35,9 @@ export async function removeScore(
 }
 
 /**
- * Erases a player in two passes, because the scan for stale ranking entries is slow and can fail. The first pass
- * deletes everything else. The second deletes those entries, and whatever was written in the meantime.
+ * Erases a player in two passes, because the scan for stale ranking entries is slow and can fail. The first
+ * pass deletes the score and all metadata. The second pass deletes the stale entries and any score that was
+ * written during the scan.
  */
 export async function erasePlayer(
   id: string,
@@ -47,7 +48,7 @@ export async function erasePlayer(
   const removedAt = await removeScore(id, endedSessions, deps)
   await eraseServerMetadata(id, clock(), tables, call)
 
-  // The fork limits the attempts. After a write, `call` would repeat a failing scan until the deadline.
+  // Use a new call to limit retries. `call` has already written, so it would retry until the deadline.
   const staleEntries = await call.fork().read(() => tables.findEntries(id))
   const row = await readRow(id, deps)
   const removedAgainAt = await deleteRow(id, row, staleEntries, endedSessions, deps)
@@ -74,7 +75,7 @@ async function deleteRow(
   { tables, call, clock }: RemovalDeps,
 ): Promise<bigint | undefined> {
   const at = removalTime(row, staleEntries, clock())
-  const writes = [...endedWrites(endedSessions), ...(resolvePlayer(row)?.writes ?? [])]
+  const writes = [...blockingWrites(endedSessions), ...(resolvePlayer(row)?.writes ?? [])]
   const removal = extendRemoval(row.removal, at, writes)
   const cells = [...row.cells, ...(row.leftovers?.cells ?? [])]
   const player = resolvePlayer({ cells, updatedAt: row.updatedAt })
@@ -91,7 +92,7 @@ function removalTime(row: PlayerRow, entries: readonly Entry[], nowNanos: bigint
   return latest(
     toTimestamp(nowNanos),
     row.updatedAt,
-    // This is at least the previous marker's timestamp, so the new marker replaces that one.
+    // This value is never below the previous marker's timestamp, so the new marker overwrites the old one.
     (row.stateColumn.writtenAtUs + 1n) * TIMESTAMP_STEP_NANOS,
     ...entries.map((entry) => entry.at),
   )

@@ -101,11 +101,11 @@ export class Repair {
       const isOtherAttempt = confirmedRow?.session.startedAtMs !== listed.startedAtMs
       const entry = isOtherAttempt ? await this.#withRegion(listed, call) : listed
       if (confirmedRow) return this.#removeStrayEntry(entry, confirmedRow.session)
-      // The session was deleted, but a duplicate start attempt or a replica that missed the deletion left this entry.
-      const deletedThroughUs = (await this.#deps.deleter.readMarker(entry, call)) ?? 0
+      // The session was deleted. This entry came from a duplicate start attempt or from a stale replica.
+      const tombstoneTimestampUs = (await this.#deps.deleter.readMarker(entry, call)) ?? 0
       const lastVersionUs = (entry.startedAtMs + 1) * 1_000 - 1
       const rows = listDeletions(entry, { startedAtMs: entry.startedAtMs, region: entry.region })
-      await this.#deps.tables.write(rows, Math.max(deletedThroughUs, lastVersionUs))
+      await this.#deps.tables.write(rows, Math.max(tombstoneTimestampUs, lastVersionUs))
     })
   }
 
@@ -115,8 +115,8 @@ export class Repair {
   }
 
   /**
-   * Finds the region of an entry in a user's list. The region's rows must be removed together with the entry,
-   * because an erasure can find them only through it.
+   * Looks up the region of an entry in a user's list. An erasure needs the entry to find the region's rows,
+   * so those rows must be deleted together with the entry.
    */
   async #withRegion(entry: StrayEntry, call: Call): Promise<StrayEntry> {
     const { tables } = this.#deps

@@ -6,7 +6,10 @@ import { boundedMap, type Call } from './call.ts'
 import { MAX_DELETED_PER_BATCH, type SessionDeleter } from './session-deleter.ts'
 import type { TablePort } from './table-port.ts'
 
-/** Each user's sessions are deleted in sequence, because conditional writes to one partition conflict. */
+/**
+ * The number of users processed in parallel. Batches for one user run sequentially, because conditional
+ * writes to the same partition conflict.
+ */
 const USER_CONCURRENCY = 100
 
 interface RetentionDeps {

@@ -140,7 +140,8 @@ export const SCHEMA_STEPS: readonly SchemaStep[] = [
     name: 'deleted sessions',
     statements: (keyspace) => [
       `CREATE TABLE IF NOT EXISTS ${keyspace}.deleted_sessions (hash text PRIMARY KEY, deleted_through bigint) ` +
-        // Markers are only inserted, and expire by TTL, so their tombstones need no grace period beyond hints.
+        // Markers are never deleted explicitly, so the grace period only has to cover the three-hour hint
+        // window.
         'WITH gc_grace_seconds = 10800',
       // An erasure uses this index to find the owner rows that have no session.
       `CREATE INDEX IF NOT EXISTS ON ${keyspace}.session_owners (user_id)`,

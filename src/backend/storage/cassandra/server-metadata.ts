@@ -3,10 +3,10 @@ import { latest } from '../../players/player-store.ts'
 import type { Call } from './call.ts'
 import type { PlayerTables } from './player-tables.ts'
 
-/** An erasure also overrides delayed writes from servers whose clocks are up to this far ahead. */
-const ERASURE_LEAD_US = 3_600_000_000n
+/** An erasure's timestamp is this far in the future, so that it overrides delayed writes despite clock skew. */
+const MAX_CLOCK_SKEW_US = 3_600_000_000n
 
-/** Writes above the stored version, so that it wins even if the previous writer's clock was ahead. */
+/** Uses a version higher than the stored one, so that the write wins even if the last writer's clock was ahead. */
 export async function writeServerMetadata(
   id: string,
   json: string | undefined,
@@ -26,6 +26,6 @@ export async function eraseServerMetadata(
 ): Promise<void> {
   const { version } = await call.read(() => tables.readServerMetadata(id))
   // A write that is in flight may already have chosen `version + 1`.
-  const erasedVersion = latest(toMicros(nowNanos) + ERASURE_LEAD_US, version + 2n)
+  const erasedVersion = latest(toMicros(nowNanos) + MAX_CLOCK_SKEW_US, version + 2n)
   await call.write(() => tables.putServerMetadata(id, undefined, erasedVersion))
 }

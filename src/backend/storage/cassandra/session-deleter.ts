@@ -7,15 +7,15 @@ import type { Call } from './call.ts'
 import { derivedTimestampUs } from './derived-rows.ts'
 import type { PlainWrite, PublicRow, TablePort } from './table-port.ts'
 
-/** The maximum number of sessions in one call to `delete`, and so in one conditional batch. */
+/** The maximum number of sessions per call to `delete`, which deletes them in one conditional batch. */
 export const MAX_DELETED_PER_BATCH = 100
 
 const MICROSECONDS_PER_MS = 1_000
-/** A tombstone also covers this many later versions of the session, which a concurrent change may write. */
-const SPARE_VERSIONS = 500
+/** Added to a tombstone's timestamp, so that it also hides versions that are written during the deletion. */
+const TOMBSTONE_MARGIN_US = 500
 /**
- * A range tombstone never covers list entries that are this recent, because they may still be in flight. The
- * margin allows for a server whose clock is an hour behind.
+ * Range tombstones cover only list entries older than this, because newer entries may still be in flight. The
+ * value allows for one hour of clock skew.
  */
 const MIN_RANGE_AGE_MS = 2 * 3_600_000
 
@@ -24,8 +24,8 @@ export interface SessionKey {
   readonly sessionId: string
 }
 
-/** A place where a session has list rows, and the highest write timestamp of those rows. */
-export interface Footprint {
+/** The start time and region that locate a session's list rows, and the rows' highest write timestamp. */
+export interface ListLocation {
   readonly startedAtMs: number | undefined
   readonly region: string | undefined
   readonly writtenAtUs: number
@@ -40,7 +40,7 @@ export interface Footprint {
  * 3. Delete the row in `user_sessions`, conditionally. This comes last so that a retry can find the session.
  *
  * A crash between steps 2 and 3, or a delayed start, leaves a row in `user_sessions` whose derived rows are
- * hidden. The marker identifies such a row, and the next start or repair that finds it finishes the deletion.
+ * hidden. The next start or repair that reads this row sees the marker and finishes the deletion.
  *
  * A reused idempotency key creates a new session with the same ID. That session starts later, so neither the
  * marker nor the tombstones apply to it.
@@ -54,7 +54,7 @@ export class SessionDeleter {
     this.#runtime = runtime
   }
 
-  /** Deletes those of the user's sessions that `shouldDelete` accepts, and returns their last states. */
+  /** Deletes each given session for which `shouldDelete` returns true. Returns the deleted sessions. */
   async delete(
     userId: string,
     sessionIds: readonly string[],
@@ -62,7 +62,8 @@ export class SessionDeleter {
     call: Call,
   ): Promise<Session[]> {
     const tables = this.#tables
-    // Read these before `user_sessions`. Otherwise, they could belong to a newer session with the same ID.
+    // Read these rows before `user_sessions`. A later read could return rows of a new session with the same
+    // ID.
     const [publicRows, keepAlives] = await Promise.all([
       Promise.all(sessionIds.map((id) => call.read(() => tables.readPublicRow(id, 'quorum')))),
       call.read(() => tables.readKeepAlives(sessionIds, 'quorum')),
@@ -76,7 +77,11 @@ export class SessionDeleter {
         const { sessionId } = session
         deleted.set(sessionId, session)
         const publicRow = publicRows.find((row) => row?.sessionId === sessionId && row.userId === userId)
-        await this.#deleteDerived(session, [...footprints(session), ...(publicRow ? [publicRow] : [])], call)
+        await this.#deleteDerived(
+          session,
+          [...listLocations(session), ...(publicRow ? [publicRow] : [])],
+          call,
+        )
         await this.#deleteKeepAlive(session, keepAlives.get(sessionId), call)
       })
       await Promise.all(deletions)
@@ -93,12 +98,12 @@ export class SessionDeleter {
    * session with the same ID, or undefined if the session was never deleted.
    */
   async finishDeletion(session: Session, call: Call): Promise<number | undefined> {
-    const deletedThroughUs = await this.readMarker(session, call)
-    if (deletedThroughUs === undefined) return undefined
-    const isCovered = ({ startedAtMs }: Session) => startedAtMs * MICROSECONDS_PER_MS <= deletedThroughUs
+    const tombstoneTimestampUs = await this.readMarker(session, call)
+    if (tombstoneTimestampUs === undefined) return undefined
+    const isCovered = ({ startedAtMs }: Session) => startedAtMs * MICROSECONDS_PER_MS <= tombstoneTimestampUs
     if (!isCovered(session)) return undefined
     await this.delete(session.userId, [session.sessionId], isCovered, call)
-    return Math.floor(deletedThroughUs / MICROSECONDS_PER_MS) + 1
+    return Math.floor(tombstoneTimestampUs / MICROSECONDS_PER_MS) + 1
   }
 
   /** Returns the timestamp of the session's tombstones, or undefined if the session has no marker. */
@@ -108,31 +113,33 @@ export class SessionDeleter {
 
   /** Deletes a `sessions` row that has no row in `user_sessions`. */
   deletePublicRow(row: PublicRow, call: Call): Promise<void> {
-    // Another program may have written the region table some time after this row.
+    // An external program may have written `sessions_by_region_and_user` after this row, so use the current
+    // time.
     const nowUs = row.version === undefined ? Math.floor(this.#runtime.wallNowMs()) * MICROSECONDS_PER_MS : 0
     return this.deleteStrayRows(row, [{ ...row, writtenAtUs: Math.max(row.writtenAtUs, nowUs) }], call)
   }
 
   /**
-   * Deletes rows that `user_sessions` does not lead to. The rows that can be found by user ID go last, so that
-   * a retry still finds the others.
+   * Deletes rows that `user_sessions` does not reference. Rows keyed by user ID are deleted last, because a
+   * retry needs them to find the remaining rows.
    */
-  async deleteStrayRows(key: SessionKey, places: readonly Footprint[], call: Call): Promise<void> {
-    const rows = places.flatMap((place) => listDeletions(key, place))
+  async deleteStrayRows(key: SessionKey, locations: readonly ListLocation[], call: Call): Promise<void> {
+    const rows = locations.flatMap((location) => listDeletions(key, location))
     const regionRows = rows.filter(({ table }) => table !== 'sessions_by_user')
-    if (regionRows.length > 0) await call.write(() => this.#tables.write(regionRows, tombstoneUs(places)))
-    await this.#deleteDerived(key, places, call)
+    if (regionRows.length > 0)
+      await call.write(() => this.#tables.write(regionRows, tombstoneTimestampFor(locations)))
+    await this.#deleteDerived(key, locations, call)
   }
 
   /** Writes the marker, and then deletes the derived rows. */
-  async #deleteDerived(key: SessionKey, places: readonly Footprint[], call: Call): Promise<void> {
-    const timestampUs = tombstoneUs(places)
+  async #deleteDerived(key: SessionKey, locations: readonly ListLocation[], call: Call): Promise<void> {
+    const timestampUs = tombstoneTimestampFor(locations)
     const marker = { table: 'deleted_sessions', markerKey: markerKey(key) } as const
     const [mergedTombstones] = await Promise.all([
-      this.#mergeTombstones(key, places[0]?.startedAtMs, call),
+      this.#mergeTombstones(key, locations[0]?.startedAtMs, call),
       call.write(() => this.#tables.write([marker], timestampUs)),
     ])
-    const listRows = places.flatMap((place) => listDeletions(key, place))
+    const listRows = locations.flatMap((location) => listDeletions(key, location))
     const rows: PlainWrite[] = [
       { table: 'sessions', deletedId: key.sessionId },
       { table: 'session_owners', deletedId: key.sessionId },
@@ -144,8 +151,9 @@ export class SessionDeleter {
   }
 
   /**
-   * Returns a range tombstone for the gap between the session and the next older entry in the user's list. It
-   * replaces the tombstones in that gap, so the list stays readable after any number of deletions.
+   * Returns a range tombstone that spans the gap between the session and the next older entry in the user's
+   * list. The range replaces the individual tombstones in that gap, which keeps the list below Cassandra's
+   * tombstone limit.
    */
   async #mergeTombstones(
     { userId, sessionId }: SessionKey,
@@ -154,7 +162,7 @@ export class SessionDeleter {
   ): Promise<PlainWrite[]> {
     if (startedAtMs === undefined) return []
     const position: ListPosition = { startedAtMs, sessionId }
-    // The range would permanently hide any entry that this read misses.
+    // Read at QUORUM, because the range tombstone would permanently hide any entry that this read misses.
     const [older] = await call.read(() => this.#tables.readUserPage(userId, 1, position, 'quorum'))
     const afterMs = older?.startedAtMs ?? 0
     const nowMs = this.#runtime.wallNowMs() - this.#runtime.clockUncertaintyMs()
@@ -170,17 +178,20 @@ export class SessionDeleter {
    */
   async #deleteKeepAlive(session: Session, seenAtMs: number | undefined, call: Call): Promise<void> {
     const nowMs = session.status === 'active' ? Math.ceil(this.#runtime.wallNowMs()) : 0
-    const throughMs = Math.max(seenAtMs ?? 0, nowMs)
-    if (throughMs === 0) return
+    const tombstoneMs = Math.max(seenAtMs ?? 0, nowMs)
+    if (tombstoneMs === 0) return
     const row = { table: 'session_keep_alives', deletedId: session.sessionId } as const
-    await call.write(() => this.#tables.write([row], throughMs * MICROSECONDS_PER_MS))
+    await call.write(() => this.#tables.write([row], tombstoneMs * MICROSECONDS_PER_MS))
   }
 }
 
-/** Returns the writes that delete a session from the lists. A row of another program may lack either field. */
+/**
+ * Returns the writes that delete a session from the lists. `startedAtMs` and `region` can be missing if an
+ * external program wrote the session.
+ */
 export function listDeletions(
   { userId, sessionId }: SessionKey,
-  { startedAtMs, region }: Omit<Footprint, 'writtenAtUs'>,
+  { startedAtMs, region }: Omit<ListLocation, 'writtenAtUs'>,
 ): PlainWrite[] {
   const rows: PlainWrite[] = []
   if (region !== undefined)
@@ -193,12 +204,15 @@ export function listDeletions(
   return rows
 }
 
-function tombstoneUs(places: readonly Footprint[]): number {
-  return Math.max(...places.map(({ writtenAtUs }) => writtenAtUs)) + SPARE_VERSIONS
+function tombstoneTimestampFor(locations: readonly ListLocation[]): number {
+  return Math.max(...locations.map(({ writtenAtUs }) => writtenAtUs)) + TOMBSTONE_MARGIN_US
 }
 
-/** Includes the previous region, because a crash may have interrupted the session's last move. */
-function footprints(session: Session): Footprint[] {
+/**
+ * Returns the locations of the session's list rows. The previous region is included, because a crash may have
+ * interrupted the session's last move.
+ */
+function listLocations(session: Session): ListLocation[] {
   const { startedAtMs, region, lastMove } = session
   const current = { startedAtMs, region, writtenAtUs: derivedTimestampUs(session) }
   return lastMove ? [current, { ...current, region: lastMove.from }] : [current]

@@ -3,8 +3,8 @@ import type { TablePort } from './table-port.ts'
 
 const MICROSECONDS_PER_MS = 1_000
 /**
- * Ten days, by which time repairs have copied the derived rows to every site. Expiry also removes the owner
- * rows that have no session.
+ * Ten days, which is long enough for repairs to copy the derived rows to every site. The TTL also cleans up
+ * owner rows that have no session.
  */
 export const OWNER_TTL_SECONDS = 864_000
 
@@ -12,7 +12,7 @@ export const OWNER_TTL_SECONDS = 864_000
  * Records which user owns each session, so that every site can find the session by its ID.
  *
  * With LOCAL_QUORUM, a session's derived rows are acknowledged by one site only, and are lost if that site
- * fails before it replicates them. The owner row is written at QUORUM, and leads to the user's partition in
+ * fails before it replicates them. The owner row is written at QUORUM, and points to the user's partition in
  * `user_sessions`. It is always written before the derived rows. A start that loses a race leaves an owner
  * row without a session.
  *

@@ -107,7 +107,10 @@ export class SessionResolver {
     return { ...resolved, session }
   }
 
-  /** Returns false, and deletes the row instead, if its session was deleted or is past the retention period. */
+  /**
+   * Imports a `sessions` row into `user_sessions`. If the session was deleted or is past the retention
+   * period, deletes the row and returns false.
+   */
   async #importSession(row: PublicRow, call: Call): Promise<boolean> {
     const { authority, deleter, retentionMs, runtime } = this.#deps
     const isTooOld =

@@ -24,7 +24,7 @@ interface SessionStarterDeps {
   readonly queue: UserQueue
 }
 
-/** Orders the reads and writes of a session start. */
+/** Starts sessions in Cassandra. */
 export class SessionStarter {
   readonly #deps: SessionStarterDeps
 
@@ -50,7 +50,7 @@ export class SessionStarter {
     const isRejected = outcome instanceof ActiveSessionExistsError
     if (!isRejected && outcome.changedSessions.length > 0) {
       await resolver.publish(outcome.changedSessions)
-      // If the user was erased between two attempts at the write, the second attempt recreated the session.
+      // A retried write may have recreated a session that was erased after the first attempt.
       if (call.hasRetriedWrite) await deleter.finishDeletion(outcome.result.session, call)
       return outcome.result
     }

@@ -235,15 +235,15 @@ export function needsGlobalWrite({ table }: PlainWrite): boolean {
   return GLOBAL_TABLES.has(table)
 }
 
-/** The statements that only `SessionDeleter` needs. They fail in the same ways as those of `TablePort`. */
+/** The statements for deleting sessions. Errors are reported the same way as in `TablePort`. */
 export interface DeletionPort {
   /** Returns the IDs in the user's partition of `user_sessions`, in ascending order. Reads at SERIAL. */
   readSessionIds(userId: string, limit: number, afterId?: string): Promise<readonly string[]>
-  /** Returns the IDs of the user's rows in `sessions`. This read and the next two use QUORUM. */
+  /** Returns the IDs of the user's rows in `sessions`. Reads at QUORUM. */
   readPublicIds(userId: string, limit: number): Promise<readonly string[]>
-  /** Returns the user's rows in `session_owners`. */
+  /** Returns the user's rows in `session_owners`. Reads at QUORUM. */
   readOwnerRows(userId: string, limit: number): Promise<readonly OwnerRow[]>
-  /** Returns the write timestamp of a marker in `deleted_sessions`, or undefined if there is no marker. */
+  /** Returns the write timestamp of a marker in `deleted_sessions`, if the marker exists. Reads at QUORUM. */
   readMarker(key: string): Promise<number | undefined>
   /** Deletes rows from `user_sessions` in one conditional batch, which commits at QUORUM. Never rejects. */
   deleteRows(deletion: RowDeletion): Promise<DecisionOutcome>
@@ -262,7 +262,7 @@ export interface RowDeletion {
   readonly slot?: Slot
 }
 
-/** The plain writes that only deletions use. */
+/** The unconditional writes that delete a session. */
 export type DeletionWrite =
   /** Writes a marker that expires after `MARKER_TTL_SECONDS`. */
   | { readonly table: 'deleted_sessions'; readonly markerKey: string }
@@ -271,7 +271,7 @@ export type DeletionWrite =
       readonly table: 'sessions' | 'session_owners' | 'session_keep_alives' | 'session_moves'
       readonly deletedId: string
     }
-  /** Deletes the user's list entries that started strictly between the two times. */
+  /** Deletes the user's list entries with `afterMs` < start time < `beforeMs`. */
   | {
       readonly table: 'sessions_by_user'
       readonly userId: string

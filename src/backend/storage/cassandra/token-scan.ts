@@ -3,11 +3,11 @@ import type cassandra from 'cassandra-driver'
 import { mayHaveTooManyTombstones } from './driver-errors.ts'
 import type { ScanCursor } from './table-port.ts'
 
-/** The tokens of Murmur3Partitioner, Cassandra's default. The first token is excluded, and the last is included. */
+/** A range of tokens for Murmur3Partitioner, Cassandra's default. `after` is exclusive and `last` is inclusive. */
 type TokenRange = readonly [after: string, last: string]
 
 interface ScanState {
-  /** The ranges that remain. The scan is reading the first one. */
+  /** The ranges left to scan, starting with the current one. */
   readonly ranges: readonly TokenRange[]
   readonly pageState?: string
 }

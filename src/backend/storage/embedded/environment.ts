@@ -40,7 +40,7 @@ interface Tables {
   readonly servers: Database<ServerRow, string>
   /** Maps a player ID to the serialized player. */
   readonly players: Database<string, string>
-  /** Maps a player ID to its server metadata. Older servers rewrite `players` and would drop or expose it there. */
+  /** Maps a player ID to its server metadata. Older servers would drop or expose it if it were in `players`. */
   readonly serverMetadata: Database<string, string>
   /** Maps the hash of a removed player's ID to its marker. */
   readonly playerRemovals: Database<string, string>
@@ -57,11 +57,13 @@ export const OWNER_ONLY = 0o600
  */
 const PANIC = 'MDB_PANIC'
 
-/** Each attempt fails only if a commit lands within the few microseconds that it takes to open the files. */
+/** An attempt to open the files fails only if another process commits during those few microseconds. */
 const MAX_OPEN_ATTEMPTS = 20
 /**
- * A process that resets the transaction ID corrects it right away, so writers wait for that. They reopen the files
- * themselves only if that process was killed or runs an earlier version, because reads fail during a reopen.
+ * Opening the files can reset LMDB's transaction ID (see `followsLastCommit`). The process that caused the
+ * reset normally corrects it right away, so writers poll until the ID is correct. If that process was killed
+ * or runs an older version, a writer eventually reopens the files itself. Reopening is a last resort, because
+ * reads fail in the meantime.
  */
 const RESET_POLL_INTERVAL_MS = 5
 const RESET_POLLS_BEFORE_REOPEN = 100
@@ -206,7 +208,7 @@ function openTables(path: string): Tables {
   } as const
   for (let attempt = 0; attempt < MAX_OPEN_ATTEMPTS; attempt++) {
     const root = open<Header, string>(options)
-    // Creating a missing table is a write, so it needs the same check as any other.
+    // Creating a missing table is a write, so check the transaction ID first.
     const tables = root.transactionSync(() => (followsLastCommit(root) ? openDatabases(root) : undefined))
     if (tables) return tables
     // The root has no pending writes, so it closes synchronously.

@@ -30,7 +30,7 @@ export class PlayerRemovals {
     this.#environment.tables.playerRemovals.putSync(hashId(id), serializeRemoval(removal))
   }
 
-  /** Deletes the expired markers in the next page. Score writes drive this, so it needs no timer. */
+  /** Scans one page of markers and deletes the expired ones. Runs during score writes instead of on a timer. */
   prune(nowNanos: bigint): void {
     if (nowNanos >= this.#prunedAtNanos && nowNanos < this.#prunedAtNanos + PRUNE_INTERVAL_NANOS) return
     this.#prunedAtNanos = nowNanos

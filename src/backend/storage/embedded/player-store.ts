@@ -3,7 +3,7 @@ import { leaderboard, MAX_SCORE, type PlayerState, type RankedPlayer } from '../
 import {
   decideRemoval,
   decideWrite,
-  separateReusedSession,
+  disambiguateSessionId,
   type StoredPlayer,
   parseStoredPlayer,
   type PlayerStore,
@@ -40,7 +40,7 @@ export class EmbeddedPlayerStore implements PlayerStore {
       const { players, ranking } = this.#environment.tables
       const storedPlayer = this.#readPlayer(id)
       const removal = this.#removals.get(id)
-      const write = separateReusedSession(sent, removal)
+      const write = disambiguateSessionId(sent, removal)
       const updatedPlayer = decideWrite(storedPlayer, write, nowNanos, removal)
       if (updatedPlayer === storedPlayer) return { result: writeResult(updatedPlayer, write) }
       return {

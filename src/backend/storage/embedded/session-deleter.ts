@@ -4,7 +4,7 @@ import { type ActiveSession, hasEndedBefore, isUserId, type Session } from '../.
 import type { GroupCommit } from './group-commit.ts'
 import type { SessionTables } from './session-tables.ts'
 
-/** Limits one transaction, because it blocks the writers of all servers. */
+/** Keeps transactions short, because a transaction blocks writes on all servers. */
 const ERASED_PER_COMMIT = 200
 
 type Read = <T>(operationName: string, deadline: Deadline, read: () => T) => T

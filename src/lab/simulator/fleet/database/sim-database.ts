@@ -110,7 +110,7 @@ export class SimDatabase {
       const { timestampUs } = mutation
       const writes = this.#markerWrites.get(row.markerKey) ?? []
       this.#markerWrites.set(row.markerKey, [...writes, { atMs: nowMs, timestampUs }])
-      const cells = { deletedThroughUs: timestampUs }
+      const cells = { tombstoneTimestampUs: timestampUs }
       return this.#markers.put(row.markerKey, ONLY, { ...mutation, cells }, nowMs)
     }
     if ('deletedRange' in row) {
@@ -128,7 +128,7 @@ export class SimDatabase {
   }
 
   marker(key: string, { replicas, nowMs }: ReadView): number | undefined {
-    return number(this.#markers.get(key, ONLY, replicas, nowMs)?.['deletedThroughUs'])
+    return number(this.#markers.get(key, ONLY, replicas, nowMs)?.['tombstoneTimestampUs'])
   }
 
   /** Returns when any replica first received a marker that covers the timestamp, or Infinity. */

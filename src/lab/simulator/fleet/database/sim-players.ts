@@ -12,7 +12,7 @@ import type { Removal } from '../../../../backend/players/player-removal.ts'
 import {
   decideRemoval,
   decideWrite,
-  separateReusedSession,
+  disambiguateSessionId,
   type PlayerStore,
   type PlayerWrite,
   type WriteResult,
@@ -51,7 +51,7 @@ export class SimPlayerStore implements PlayerStore {
       const [known, removal] = await this.#statement(
         () => [this.#table.get(id)?.at(-1), this.#table.removals.get(id)] as const,
       )
-      const write = separateReusedSession(sent, removal)
+      const write = disambiguateSessionId(sent, removal)
       const player = decideWrite(known, write, nowNanos, removal)
       if (player === known) return writeResult(player, write)
       await this.#statement(() => {
