@@ -90,7 +90,7 @@ describe('the check of live feeds', () => {
   it.each<[rule: string, scenario: Scenario]>([
     ['a feed told an older version after a newer one', { feed: { updates: [second, first, second] } }],
     ['a feed told an older version after a newer one', { feed: { after: 2 } }],
-    ['a feed did not find an acknowledged session', { feed: { wasNotFound: true } }],
+    ['a feed reported an acknowledged session as not found', { feed: { wasNotFound: true } }],
     ['a feed told what never was', { feed: { updates: [first, { ...second, region: 'eu' }] } }],
     ['the last message of a feed is not the truth', { feed: { updates: [first] } }],
     ['a client is left without a feed', { feed: { closedMs: LATE_MS } }],

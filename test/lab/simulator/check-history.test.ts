@@ -233,7 +233,7 @@ describe('the check of a history', () => {
       ],
       [exited(a, 7), b],
     ],
-    ['no client was told that it made a session', [[0, 5, START, output(a)]], [a]],
+    ['no start request was reported as creating the session', [[0, 5, START, output(a)]], [a]],
     [
       'a start was told that nothing happened, and it had',
       [[0, 5, keyed('k', 'a'), { kind: 'unknown', why: 'store_unavailable' }]],
@@ -318,7 +318,7 @@ describe('the check of a history', () => {
       expiring,
     ],
     [
-      'a session was told to have expired before its time',
+      'a session was reported as expired too early',
       [
         [0, 5, START, output(a, 201)],
         [40, 41, find('a'), output(exited(a, 51, 'expired'))],
@@ -327,7 +327,7 @@ describe('the check of a history', () => {
       expiring,
     ],
     [
-      'a session expired although sessions do not',
+      'a session expired although expiry is disabled',
       [[0, 5, START, output(a, 201)]],
       [exited(a, 51, 'expired')],
     ],
@@ -371,7 +371,7 @@ describe('the check of a history', () => {
     ],
     ['an answer shows another session', [[0, 5, find('x'), output(a)]], [a]],
     [
-      'a list lacks an acknowledged session',
+      'a list is missing an acknowledged session',
       [
         [0, 5, START, output(a, 201)],
         [6, 7, LIST, { kind: 'sessions', sessions: [], isWhole: true }],

@@ -10,13 +10,13 @@ import type { Violation } from '../world/trace.ts'
 import type { ReadView, SimDatabase } from './database/sim-database.ts'
 import type { UserPartition } from './database/user-partition.ts'
 import type { FleetPlan } from './fleet-plan.ts'
-import { erasureEndMs, erasuresOf, type StoredSessions } from './history/deletions.ts'
+import { erasureEndMs, findErasures, type StoredSessions } from './history/deletions.ts'
 import { endTime, type Findings, type Operation } from './history/history.ts'
 import { checkLeftoverRows, storedSessions } from './leftover-rows.ts'
 
-const MANY = 10_000
-/** The sweeps end each expired session, and delete each one past its retention period, within this time. */
-const SWEPT_WITHIN_MS = 25_000
+const PAGE_SIZE = 10_000
+/** The maximum time for a sweep to end an expired session, or to delete a session after its retention period. */
+const MAX_SWEEP_DELAY_MS = 25_000
 
 /** The tables after convergence: all derived rows must match the authority. */
 export class FinalState {
@@ -26,8 +26,8 @@ export class FinalState {
   readonly #trueMs: number
   readonly #retentionMs: number
   readonly #operations: readonly Operation[]
-  /** Sessions that a failed erasure has partly deleted. Any of their derived rows may be missing or stale. */
-  readonly #halfErasedIds = new Set<string>()
+  /** Sessions that a failed erasure partially deleted. Their derived rows may be missing or stale. */
+  readonly #partiallyErasedIds = new Set<string>()
   readonly stored: StoredSessions
   readonly sessions = new Map<string, Session>()
   /** The history of each session, newest first. */
@@ -46,7 +46,7 @@ export class FinalState {
         const { sessionId } = session
         this.sessions.set(sessionId, session)
         this.moves.set(sessionId, database.moves(sessionId, this.#view))
-        if (this.#isHalfErased(session)) this.#halfErasedIds.add(sessionId)
+        if (this.#isPartiallyErased(session)) this.#partiallyErasedIds.add(sessionId)
       }
     }
   }
@@ -56,7 +56,7 @@ export class FinalState {
       (session) =>
         session.region === region &&
         session.status === 'active' &&
-        !this.#halfErasedIds.has(session.sessionId),
+        !this.#partiallyErasedIds.has(session.sessionId),
     )
   }
 
@@ -79,24 +79,32 @@ export class FinalState {
     return found
   }
 
-  #isHalfErased({ sessionId, userId }: Session): boolean {
+  #isPartiallyErased({ sessionId, userId }: Session): boolean {
     const [first] = this.stored.get(sessionId) ?? []
-    const markedMs = this.stored.get(sessionId)?.at(-1)?.markedMs ?? Infinity
-    if (!first || markedMs === Infinity) return false
-    // The second delivery of a repeated request can fail unnoticed.
-    return erasuresOf(this.#operations, userId).some(
+    const deletionStartedMs = this.stored.get(sessionId)?.at(-1)?.deletionStartedMs ?? Infinity
+    if (!first || deletionStartedMs === Infinity) return false
+    // If the network duplicated the request, the duplicate can fail even though the client saw a success.
+    return findErasures(this.#operations, userId).some(
       (erasure) =>
         (erasure.output.kind !== 'done' || erasure.isRepeated) &&
-        erasure.startedMs <= markedMs &&
+        erasure.startedMs <= deletionStartedMs &&
         first.insertedMs <= erasureEndMs(erasure),
     )
   }
 
-  /** Each entry ends with a session ID. */
+  /**
+   * Lists the missing and extra entries, ignoring partially erased sessions. Each entry must end with a session
+   * ID.
+   */
   #difference(expected: readonly string[], actual: readonly string[]): string {
-    const isChecked = (entry: string) => !this.#halfErasedIds.has(entry.slice(entry.lastIndexOf(' ') + 1))
-    const missing = expected.filter((one) => !actual.includes(one) && isChecked(one)).map((one) => `-${one}`)
-    const extra = actual.filter((one) => !expected.includes(one) && isChecked(one)).map((one) => `+${one}`)
+    const isChecked = (entry: string) =>
+      !this.#partiallyErasedIds.has(entry.slice(entry.lastIndexOf(' ') + 1))
+    const missing = expected
+      .filter((entry) => !actual.includes(entry) && isChecked(entry))
+      .map((entry) => `-${entry}`)
+    const extra = actual
+      .filter((entry) => !expected.includes(entry) && isChecked(entry))
+      .map((entry) => `+${entry}`)
     return [...missing, ...extra].join(', ')
   }
 
@@ -118,59 +126,62 @@ export class FinalState {
           `${user.userId}: ${activeSessionId}, ${expectedId}`,
         ]
     }
-    const listed = this.#database.userPage(user.userId, MANY, undefined, this.#view)
+    const listed = this.#database.userPage(user.userId, PAGE_SIZE, undefined, this.#view)
     const positions = (some: readonly { startedAtMs: number; sessionId: string }[]) =>
       some.map(({ startedAtMs, sessionId }) => `${startedAtMs} ${sessionId}`).toSorted()
     const diff = this.#difference(positions(sessions), positions(listed))
-    if (diff !== '') yield ['the list of a user is not right', `${user.userId}: ${diff}`]
+    if (diff !== '') yield ["a user's session list has missing or extra entries", `${user.userId}: ${diff}`]
   }
 
   *#checkSession(session: Session): Findings {
     const { sessionId, userId, region } = session
-    const dueMs = (endTime(session) ?? Infinity) + this.#retentionMs
-    if (this.#retentionMs > 0 && dueMs + SWEPT_WITHIN_MS < this.#trueMs)
+    const retentionEndMs = (endTime(session) ?? Infinity) + this.#retentionMs
+    if (this.#retentionMs > 0 && retentionEndMs + MAX_SWEEP_DELAY_MS < this.#trueMs)
       yield ['a session was kept past the retention period', JSON.stringify(session)]
-    if (this.#halfErasedIds.has(sessionId)) return
+    if (this.#partiallyErasedIds.has(sessionId)) return
     const row = this.#database.publicRow(sessionId, this.#view)
     const exitedAtMs = session.status === 'active' ? undefined : session.exitedAtMs
-    const isRight =
+    const isConsistent =
       row?.userId === userId &&
       row.region === region &&
       row.status === session.status &&
       row.startedAtMs === session.startedAtMs &&
       row.exitedAtMs === exitedAtMs
-    if (!isRight)
-      yield ['a row of sessions does not say what is', `${JSON.stringify(row)}; ${JSON.stringify(session)}`]
+    if (!isConsistent)
+      yield [
+        'a row in the sessions table does not match its session',
+        `${JSON.stringify(row)}; ${JSON.stringify(session)}`,
+      ]
     const production = this.#database.productionRow(region, userId, sessionId, this.#view)
     if (production?.['status'] !== session.status || (production['exitedAtMs'] ?? undefined) !== exitedAtMs)
       yield [
-        'a production row does not say what is',
+        'a production row does not match its session',
         `${JSON.stringify(production)}; ${JSON.stringify(session)}`,
       ]
-    yield* this.#isNotOver(session)
-    yield* this.#hasItsHistory(session)
+    yield* this.#checkExpiry(session)
+    yield* this.#checkMoveHistory(session)
   }
 
-  /** The epoch counts the moves, and they lead to where the session is. */
-  *#hasItsHistory({ sessionId, region, epoch }: Session): Findings {
+  /** The epoch must equal the number of moves, and the moves must form a chain that ends in the current region. */
+  *#checkMoveHistory({ sessionId, region, epoch }: Session): Findings {
     const moves = this.moves.get(sessionId) ?? []
-    const isRight =
+    const isConsistent =
       moves.length === Math.min(epoch, MAX_MOVES_KEPT) &&
       moves.every(({ to }, index) => to === (moves[index - 1]?.from ?? region))
-    if (!isRight)
+    if (!isConsistent)
       yield [
-        'the moves of a session do not lead to its region',
+        "a session's move history does not match its epoch or region",
         `${sessionId} in ${region}, epoch ${epoch}: ${JSON.stringify(moves)}`,
       ]
   }
 
-  *#isNotOver(session: Session): Findings {
+  *#checkExpiry(session: Session): Findings {
     const { ttlMs } = this.#rules
     if (session.status !== 'active' || ttlMs === 0) return
     const lastSeenMs = this.#database.keepAlive(session.sessionId, this.#view) ?? session.startedAtMs
-    const overMs = Math.max(lastSeenMs, session.startedAtMs) + ttlMs
-    if (overMs + SWEPT_WITHIN_MS < this.#trueMs)
-      yield ['a session that is over was not ended', `${JSON.stringify(session)}, over at ${overMs}`]
+    const expiresAtMs = Math.max(lastSeenMs, session.startedAtMs) + ttlMs
+    if (expiresAtMs + MAX_SWEEP_DELAY_MS < this.#trueMs)
+      yield ['an expired session is still active', `${JSON.stringify(session)}, expired at ${expiresAtMs}`]
   }
 
   *#checkLists(): Findings {
@@ -185,13 +196,13 @@ export class FinalState {
     }
     const actual = this.#database.activeEntries(this.#view)
     const diff = this.#difference(expected.toSorted(), actual.toSorted())
-    if (diff !== '') yield ['a list of active sessions is not right', diff]
+    if (diff !== '') yield ['an active session list has missing or extra entries', diff]
     const sessions = new Set(
       this.sessions.values().map((each) => `${each.region} ${each.userId} ${each.sessionId}`),
     )
     for (const row of this.#database.productionEntries(this.#view)) {
       if (!sessions.has(row) && this.#difference([], [row]) !== '')
-        yield ['a production row is of no session', row]
+        yield ['a production row has no matching session', row]
     }
   }
 }

@@ -31,9 +31,11 @@ const READS = 4
 const LONGEST_WAIT_MS = 6_000
 const READ_BACK_SHARE = 0.5
 const KEYED_SHARE = 0.5
-/** How often a client whose session was deleted starts again with the same key. */
+/** The probability that a client reuses the idempotency key of its deleted session to start a new one. */
 const KEY_REUSE_SHARE = 0.4
-/** With a live feed a player mostly plays: sessions then last for several scores. */
+/**
+ * The probability that a client with a live feed keeps playing. It is high so that a session spans several scores.
+ */
 const PLAYS_SHARE = 0.7
 
 /** A game client: starts, keeps alive, ends and reads sessions, and retries requests without an answer. */

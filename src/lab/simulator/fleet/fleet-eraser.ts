@@ -5,12 +5,15 @@ import type { FleetServer } from './fleet-server.ts'
 import type { FleetWorld } from './fleet-world.ts'
 
 const MAX_ATTEMPTS = 8
-const GIVE_UP_SHARE = 0.2
+const GIVE_UP_PROBABILITY = 0.2
 const MAX_RETRY_DELAY_MS = 1_000
-/** By this time after the faults, the clients have stopped, so the last erasure must leave nothing behind. */
-const LAST_ERASURE_MS = 12_000
+/**
+ * The delay between the end of fault injection and the final erasure. All clients stop during this delay, so the
+ * final erasure must leave no rows behind.
+ */
+const FINAL_ERASURE_DELAY_MS = 12_000
 
-/** An operator who erases random users while they play. It usually repeats a failed erasure. */
+/** Simulates an operator who erases random users while they play. Most failed erasures are retried. */
 export class FleetEraser {
   readonly #world: FleetWorld
   readonly #servers: readonly FleetServer[]
@@ -29,10 +32,10 @@ export class FleetEraser {
 
   begin(): void {
     const { scheduler, plan } = this.#world
-    if (plan.erasureEveryMs === 0) return
-    scheduler.after(between(this.#random, 0, 2 * plan.erasureEveryMs), () => {
+    if (plan.erasureIntervalMs === 0) return
+    scheduler.after(between(this.#random, 0, 2 * plan.erasureIntervalMs), () => {
       if (this.#isFinished) return
-      this.#eraseAnyUser()
+      this.#eraseRandomUser()
       this.begin()
     })
   }
@@ -40,10 +43,10 @@ export class FleetEraser {
   finish(): void {
     const { scheduler, plan } = this.#world
     this.#isFinished = true
-    if (plan.erasureEveryMs > 0) scheduler.after(LAST_ERASURE_MS, () => this.#eraseAnyUser())
+    if (plan.erasureIntervalMs > 0) scheduler.after(FINAL_ERASURE_DELAY_MS, () => this.#eraseRandomUser())
   }
 
-  #eraseAnyUser(): void {
+  #eraseRandomUser(): void {
     void this.#erase(pick(this.#random, this.#userIds), 1)
   }
 
@@ -52,7 +55,8 @@ export class FleetEraser {
       { kind: 'erase', userId },
       pick(this.#random, this.#servers),
     )
-    if (output.kind === 'done' || attempt === MAX_ATTEMPTS || this.#random.next() < GIVE_UP_SHARE) return
+    if (output.kind === 'done' || attempt === MAX_ATTEMPTS || this.#random.next() < GIVE_UP_PROBABILITY)
+      return
     const delayMs = between(this.#random, 0, MAX_RETRY_DELAY_MS)
     this.#world.scheduler.after(delayMs, () => void this.#erase(userId, attempt + 1))
   }

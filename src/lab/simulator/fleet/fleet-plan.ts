@@ -45,10 +45,10 @@ export interface PlannedLoss {
 
 export interface FleetPlan {
   readonly rules: SessionRules
-  /** Zero keeps ended sessions forever. */
+  /** How long ended sessions are kept. Zero keeps them forever. */
   readonly retentionMs: number
   /** The mean time between erasures, or zero for none. */
-  readonly erasureEveryMs: number
+  readonly erasureIntervalMs: number
   readonly regionCount: number
   readonly clientCount: number
   readonly clientsPerUser: number
@@ -65,7 +65,7 @@ export interface FleetPlan {
   readonly loss?: PlannedLoss
 }
 
-type Settings = Pick<FleetPlan, 'rules' | 'consistency' | 'retentionMs' | 'erasureEveryMs'>
+type Settings = Pick<FleetPlan, 'rules' | 'consistency' | 'retentionMs' | 'erasureIntervalMs'>
 
 /** The share of seeds that have each kind of fault: a fault that is always present hides others. */
 const SHARE_OF_SEEDS = 0.4
@@ -105,7 +105,7 @@ export function drawPlan(seed: number, faultyMs: number): FleetPlan {
   const clientsPerUser = 1 + integerBelow(random, 3)
   const target = isQuiet ? undefined : targetCrashPoint(seed)
   const settings = drawSettings(seededStream(seed, 'settings'), target)
-  // The target is armed early and crashes the first server that reaches it.
+  // The target crash point is enabled early in the run. The first server that reaches it crashes.
   const targetCrashes =
     target === undefined ? [] : [{ atMs: (random.next() * faultyMs) / 4, point: target, passes: 0 }]
   return {
@@ -127,26 +127,29 @@ export function drawPlan(seed: number, faultyMs: number): FleetPlan {
     },
     worldFaults: WORLD_FAULTS.filter(() => isOn()),
     worldFaultEveryMs: between(random, 3_000, 12_000),
-    crashes: [...targetCrashes, ...(isOn() ? drawCrashes(random, pointsOn(settings), faultyMs) : [])],
+    crashes: [
+      ...targetCrashes,
+      ...(isOn() ? drawCrashes(random, reachableCrashPoints(settings), faultyMs) : []),
+    ],
     ...(hasLoss && { loss: drawLoss(loss, faultyMs) }),
   }
 }
 
-/** Even seeds take the crash points in turn, so that a campaign's coverage does not depend on luck. */
+/** Even seeds cycle through the crash points, so that a long enough range of seeds targets every point. */
 function targetCrashPoint(seed: number): string | undefined {
   return seed % 2 === 0 ? CRASH_POINTS[(seed / 2) % CRASH_POINTS.length] : undefined
 }
 
-/** Draws until the settings let a server reach the crash point. */
+/** Draws random settings, and retries until the crash point is reachable with them. */
 function drawSettings(random: RandomStream, crashPoint: string | undefined): Settings {
   for (;;) {
     const settings = {
       rules: { policy: pick(random, SESSION_POLICIES), ttlMs: pick(random, TIMES_TO_LIVE_MS) },
       consistency: pick(random, CONSISTENCIES),
       retentionMs: pick(random, RETENTIONS_MS),
-      erasureEveryMs: pick(random, ERASURE_INTERVALS_MS),
+      erasureIntervalMs: pick(random, ERASURE_INTERVALS_MS),
     }
-    if (crashPoint === undefined || pointsOn(settings).includes(crashPoint)) return settings
+    if (crashPoint === undefined || reachableCrashPoints(settings).includes(crashPoint)) return settings
   }
 }
 
@@ -166,15 +169,15 @@ function drawLinks(random: RandomStream, isOn: () => boolean): LinkQuality {
 }
 
 /** The crash points that servers can reach with these settings. */
-function pointsOn({
+function reachableCrashPoints({
   rules: { policy, ttlMs },
   consistency,
   retentionMs,
-  erasureEveryMs,
+  erasureIntervalMs,
 }: Settings): readonly string[] {
-  const never = [
-    ...(erasureEveryMs === 0 ? ERASURE_STATEMENTS : []),
-    ...(erasureEveryMs === 0 && retentionMs === 0 ? DELETION_STATEMENTS : []),
+  const unreachable = [
+    ...(erasureIntervalMs === 0 ? ERASURE_STATEMENTS : []),
+    ...(erasureIntervalMs === 0 && retentionMs === 0 ? DELETION_STATEMENTS : []),
     ...(consistency === 'QUORUM' ? ['read owner', 'write owner', 'read list rows'] : []),
     ...(policy === 'allow' ? ['read slot', 'decide replacing start'] : ['write birth']),
     ...(ttlMs === 0 ? ['mark kept', 'read keep-alives', 'write keep-alive', 'read regions'] : []),
@@ -182,7 +185,7 @@ function pointsOn({
   ]
   const isAt = (point: string, statements: readonly string[]) =>
     statements.some((name) => point.endsWith(name))
-  return CRASH_POINTS.filter((point) => !isAt(point, never)).flatMap((point) =>
+  return CRASH_POINTS.filter((point) => !isAt(point, unreachable)).flatMap((point) =>
     isAt(point, RARE_STATEMENTS) ? [point, point, point, point] : point,
   )
 }

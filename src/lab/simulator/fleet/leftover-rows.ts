@@ -2,11 +2,11 @@ import { markerKey } from '../../../backend/storage/cassandra/session-deleter.ts
 import { EPOCH_MS } from '../world/scheduler.ts'
 import type { ReadView, SimDatabase } from './database/sim-database.ts'
 import { ALL_REPLICAS, REQUIRED_REPLICAS } from './database/sites.ts'
-import { erasuresOf, type StoredSession, type StoredSessions } from './history/deletions.ts'
+import { findErasures, type StoredSession, type StoredSessions } from './history/deletions.ts'
 import type { Findings, Operation } from './history/history.ts'
 
 const MICROSECONDS_PER_MS = 1_000
-/** The longest time between a deletion's read of the keep-alives and its first write. */
+/** The maximum delay between a deletion's keep-alive read and its first write. */
 const KEEP_ALIVE_RACE_MS = 7_000
 
 /** Returns every session that the database has ever stored. */
@@ -14,12 +14,15 @@ export function storedSessions(database: SimDatabase): StoredSessions {
   const all = database.users().flatMap(({ log }) => [...log.lifetimes.values()].flat())
   const stored = all.map((lifetime): StoredSession => {
     const { session, insertedMs, changedMs, deletedMs } = lifetime
-    const markedMs = database.firstMarkedMs(markerKey(session), session.startedAtMs * MICROSECONDS_PER_MS)
+    const deletionStartedMs = database.firstMarkerWriteMs(
+      markerKey(session),
+      session.startedAtMs * MICROSECONDS_PER_MS,
+    )
     return {
       ...lifetime,
       insertedMs: EPOCH_MS + insertedMs,
       changedMs: EPOCH_MS + changedMs,
-      markedMs: EPOCH_MS + Math.min(markedMs, deletedMs),
+      deletionStartedMs: EPOCH_MS + Math.min(deletionStartedMs, deletedMs),
       deletedMs: EPOCH_MS + deletedMs,
     }
   })
@@ -33,7 +36,7 @@ interface LeftoverDeps {
   readonly operations: readonly Operation[]
 }
 
-/** Finds rows that outlived their session. `FinalState` checks the lists. */
+/** Reports rows that remain after their session was deleted. `FinalState` checks the list tables. */
 export function* checkLeftoverRows(deps: LeftoverDeps): Findings {
   const { database, view, stored } = deps
   for (const [sessionId, sessions] of stored) {
@@ -51,39 +54,42 @@ export function* checkLeftoverRows(deps: LeftoverDeps): Findings {
 function* checkDeletedSession(deps: LeftoverDeps, sessionId: string, last: StoredSession): Findings {
   const { database, view } = deps
   const seenAtMs = database.keepAlive(sessionId, view)
-  const owner = database.rowsOfUser('session_owners', last.session.userId, view)
+  const ownerRows = database.rowsByUser('session_owners', last.session.userId, view)
   const hasRow = {
     sessions: database.publicRow(sessionId, view) !== undefined,
     session_moves: database.moves(sessionId, view).length > 0,
     // An owner row with a later timestamp belongs to another start attempt.
-    session_owners: owner.some(
+    session_owners: ownerRows.some(
       (row) =>
         row.sessionId === sessionId && row.writtenAtUs <= last.session.startedAtMs * MICROSECONDS_PER_MS,
     ),
-    // A keep-alive that races with the deletion stays until its TTL expires. It does not identify the user.
+    // A keep-alive that races with the deletion may remain until its TTL expires. The row contains no user ID.
     session_keep_alives:
       seenAtMs !== undefined &&
       wasOnQuorum(
-        last.markedMs - KEEP_ALIVE_RACE_MS,
+        last.deletionStartedMs - KEEP_ALIVE_RACE_MS,
         (past) => database.keepAlive(sessionId, past) === seenAtMs,
       ),
   }
-  for (const [table, isLeft] of Object.entries(hasRow))
-    if (isLeft) yield ['a deleted session still has a row', `${table}: ${sessionId}`]
+  for (const [table, exists] of Object.entries(hasRow))
+    if (exists) yield ['a deleted session still has a row', `${table}: ${sessionId}`]
 }
 
-/** An erasure also deletes the owner rows of failed starts, unless they arrive late. */
+/**
+ * An erasure must also delete owner rows left by failed starts. A row is exempt if it had not reached a quorum
+ * when the erasure began.
+ */
 function* checkOwnerRows({ database, view, stored, operations }: LeftoverDeps, userId: string): Findings {
-  const erasure = erasuresOf(operations, userId).findLast(({ output }) => output.kind === 'done')
+  const erasure = findErasures(operations, userId).findLast(({ output }) => output.kind === 'done')
   if (!erasure) return
-  for (const { sessionId, writtenAtUs } of database.rowsOfUser('session_owners', userId, view)) {
+  for (const { sessionId, writtenAtUs } of database.rowsByUser('session_owners', userId, view)) {
     if (stored.get(sessionId)?.at(-1)?.deletedMs === Infinity) continue
     const hasRow = (past: ReadView) =>
       database
-        .rowsOfUser('session_owners', userId, past)
+        .rowsByUser('session_owners', userId, past)
         .some((row) => row.sessionId === sessionId && row.writtenAtUs === writtenAtUs)
     if (wasOnQuorum(erasure.startedMs, hasRow))
-      yield ['an erasure left an owner row', `${userId}: ${sessionId}`]
+      yield ['an erasure did not delete an owner row', `${userId}: ${sessionId}`]
   }
 }
 

@@ -4,15 +4,15 @@ import type { SimTables } from '../fleet/database/sim-tables.ts'
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
 import { type PlantedBug, tableBug, withMethods } from './planted-bug.ts'
 
-/** Frequent erasures on sites that replicate slowly, so that a lookup can meet a stale `sessions` row. */
-const ERASURES: Partial<FleetPlan> = {
+/** Erasures are frequent and replication is slow, so a lookup can read a stale `sessions` row. */
+const ERASURE_PLAN: Partial<FleetPlan> = {
   rules: { policy: 'resume', ttlMs: 0 },
   consistency: 'LOCAL_QUORUM',
-  erasureEveryMs: 1_000,
+  erasureIntervalMs: 1_000,
   retentionMs: 0,
   database: { ...HEALTHY_DATABASE, lag: { localMs: 2_000, remoteMs: 6_000 } },
 }
-const RETENTION: Partial<FleetPlan> = { erasureEveryMs: 0, retentionMs: 3_000 }
+const RETENTION_PLAN: Partial<FleetPlan> = { erasureIntervalMs: 0, retentionMs: 3_000 }
 
 function deletionBug(name: string, createMethods: (tables: SimTables) => Partial<DeletionPort>): PlantedBug {
   return tableBug(name, (tables) => ({ deletions: withMethods(tables.deletions, createMethods(tables)) }))
@@ -55,7 +55,7 @@ const ERASURE_BUGS: readonly PlantedBug[] = [
   },
 ]
 
-/** Shifts the time before which an ended session is deleted. */
+/** Creates a bug that shifts the retention cutoff by `shiftMs`. */
 function retentionBug(name: string, shiftMs: number): PlantedBug {
   return {
     name,
@@ -66,12 +66,12 @@ function retentionBug(name: string, shiftMs: number): PlantedBug {
             store.deleteEnded({ ...query, endedBeforeMs: query.endedBeforeMs + shiftMs }, deadline),
         }),
     }),
-    plan: RETENTION,
+    plan: RETENTION_PLAN,
   }
 }
 
 export const DELETION_BUGS: readonly PlantedBug[] = [
-  ...ERASURE_BUGS.map((bug) => ({ ...bug, plan: { ...ERASURES, ...bug.plan } })),
+  ...ERASURE_BUGS.map((bug) => ({ ...bug, plan: { ...ERASURE_PLAN, ...bug.plan } })),
   retentionBug('retention deletes sessions too early', 1_000),
   retentionBug('retention deletes nothing', -Infinity),
 ]

@@ -120,7 +120,7 @@ export class ReplicatedTable {
     row.add(mutation, nowMs)
   }
 
-  /** Writes a range or partition tombstone. It also hides rows with a lower timestamp that arrive later. */
+  /** Writes a range or partition tombstone. The tombstone also hides older writes that arrive after it. */
   deleteRange(partition: string, tombstone: RangeTombstone, nowMs: number): void {
     this.#rangeTombstones.set(partition, [...(this.#rangeTombstones.get(partition) ?? []), tombstone])
     for (const [key, row] of this.#partitions.get(partition) ?? [])

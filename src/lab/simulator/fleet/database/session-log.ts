@@ -1,12 +1,12 @@
 import type { Move, Session } from '../../../../backend/sessions/session.ts'
 
-/** One row of `user_sessions`, from its insert to its deletion. A reused idempotency key starts a new lifetime. */
+/** One `user_sessions` row, from insert to deletion. Reusing an idempotency key starts a new lifetime. */
 export interface Lifetime {
   /** The latest state. */
   session: Session
   /** Newest first. */
   readonly moves: Move[]
-  /** True if the row was copied from the `sessions` table instead of being created by a start. */
+  /** True if the row was imported from the `sessions` table, false if a start request created it. */
   readonly wasImported: boolean
   readonly insertedMs: number
   changedMs: number
@@ -14,12 +14,12 @@ export interface Lifetime {
   deletedMs: number
 }
 
-/** Records the rows of one user as the database changes them, so that the checker can see deleted sessions. */
+/** Records every change to a user's sessions, so that the checker can also inspect deleted sessions. */
 export class SessionLog {
-  /** By session ID, oldest first. Times are those of the scheduler. */
+  /** The lifetimes of each session ID, oldest first. All times come from the scheduler's clock. */
   readonly lifetimes = new Map<string, Lifetime[]>()
 
-  /** Any conditional write overrides an unconditional insert, even if the insert arrives later. */
+  /** Records an unconditional insert. It is ignored for a known ID, because conditional writes always win. */
   recordInsert(session: Session, nowMs: number): void {
     if (!this.lifetimes.has(session.sessionId)) this.recordChange(session, nowMs)
   }

@@ -131,13 +131,16 @@ export class SimDatabase {
     return number(this.#markers.get(key, ONLY, replicas, nowMs)?.['tombstoneTimestampUs'])
   }
 
-  /** Returns when any replica first received a marker that covers the timestamp, or Infinity. */
-  firstMarkedMs(key: string, timestampUs: number): number {
+  /**
+   * Returns the time of the first deletion marker write with at least this timestamp, or Infinity if there is
+   * none.
+   */
+  firstMarkerWriteMs(key: string, timestampUs: number): number {
     return this.#markerWrites.get(key)?.find((write) => write.timestampUs >= timestampUs)?.atMs ?? Infinity
   }
 
   /** Queries the secondary index on `user_id`. */
-  rowsOfUser(
+  rowsByUser(
     table: 'sessions' | 'session_owners',
     userId: string,
     { replicas, nowMs }: ReadView,

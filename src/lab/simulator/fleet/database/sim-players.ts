@@ -22,7 +22,7 @@ import {
 } from '../../../../backend/players/player-store.ts'
 import { UserQueue } from '../../../../backend/storage/cassandra/user-queue.ts'
 
-/** Every state of each player since its last removal, by player ID. The current state is last. */
+/** Each player's state history by player ID, oldest first. Removing a player clears its history. */
 export class PlayerTable extends Map<string, (StoredPlayer & PlayerCells)[]> {
   readonly removals = new Map<string, Removal>()
   readonly serverMetadata = new Map<string, string>()
@@ -46,12 +46,12 @@ export class SimPlayerStore implements PlayerStore {
    * Reads and then merges cells, like the Cassandra store. Other servers can write between the two statements,
    * and the result does not include their writes.
    */
-  write(id: string, sent: PlayerWrite, nowNanos: bigint): Promise<WriteResult> {
+  write(id: string, requested: PlayerWrite, nowNanos: bigint): Promise<WriteResult> {
     return this.#queue.run(id, async () => {
       const [known, removal] = await this.#statement(
         () => [this.#table.get(id)?.at(-1), this.#table.removals.get(id)] as const,
       )
-      const write = disambiguateSessionId(sent, removal)
+      const write = disambiguateSessionId(requested, removal)
       const player = decideWrite(known, write, nowNanos, removal)
       if (player === known) return writeResult(player, write)
       await this.#statement(() => {

@@ -43,13 +43,13 @@ export class SimTables implements TablePort {
     readPublicIds: (userId, limit) =>
       this.#read('read public IDs', 'quorum', (view) =>
         this.#database
-          .rowsOfUser('sessions', userId, view)
+          .rowsByUser('sessions', userId, view)
           .slice(0, limit)
           .map(({ sessionId }) => sessionId),
       ),
     readOwnerRows: (userId, limit) =>
       this.#read('read owners of user', 'quorum', (view) =>
-        this.#database.rowsOfUser('session_owners', userId, view).slice(0, limit),
+        this.#database.rowsByUser('session_owners', userId, view).slice(0, limit),
       ),
     readMarker: (key) => this.#read('read marker', 'quorum', (view) => this.#database.marker(key, view)),
     deleteRows: (deletion) =>

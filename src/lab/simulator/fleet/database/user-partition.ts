@@ -99,38 +99,39 @@ export class UserPartition {
   }
 
   #rejection(statement: Conditional, quorum: readonly number[], nowMs: number): DecisionOutcome | undefined {
-    const rowNow = (id: string) => this.row(id, quorum, nowMs)
-    const isSameState = ({ sessionId, startedAtMs }: Session, version: number) => {
-      const now = rowNow(sessionId)?.session
+    const currentRow = (id: string) => this.row(id, quorum, nowMs)
+    const hasVersion = ({ sessionId, startedAtMs }: Session, version: number) => {
+      const now = currentRow(sessionId)?.session
       return now?.version === version && now.startedAtMs === startedAtMs
     }
     if (statement.kind === 'deletion') {
       const { rows, slot } = statement.deletion
       const now = this.slot(quorum, nowMs)
-      const isSameSlot =
+      const isSlotUnchanged =
         !slot || (now.activeSessionId === slot.activeSessionId && now.lastSessionId === slot.lastSessionId)
-      const isUnchanged = isSameSlot && rows.every(({ session }) => isSameState(session, session.version))
+      const isUnchanged = isSlotUnchanged && rows.every(({ session }) => hasVersion(session, session.version))
       return isUnchanged ? undefined : { kind: 'rejected' }
     }
     if (statement.kind === 'mark') {
       const { session } = statement.row
-      const now = rowNow(session.sessionId)?.session
+      const now = currentRow(session.sessionId)?.session
       return now?.status === 'active' && now.version === session.version ? undefined : { kind: 'rejected' }
     }
     const { to, ifVersion, sessionToEnd, slot } = statement.decision
-    const isAt = ({ session, keptBy }: AuthorityRow, version: number) =>
-      isSameState(session, version) && rowNow(session.sessionId)?.keptBy === keptBy
-    const isToAsSeen = ifVersion === undefined ? !rowNow(to.session.sessionId) : isAt(to, ifVersion)
-    const areRowsAsSeen =
-      isToAsSeen && (!sessionToEnd || isAt(sessionToEnd, sessionToEnd.session.version - 1))
-    if (slot.kind === 'keep') return areRowsAsSeen ? undefined : { kind: 'rejected' }
+    const matchesRow = ({ session, keptBy }: AuthorityRow, version: number) =>
+      hasVersion(session, version) && currentRow(session.sessionId)?.keptBy === keptBy
+    const isTargetUnchanged =
+      ifVersion === undefined ? !currentRow(to.session.sessionId) : matchesRow(to, ifVersion)
+    const areRowsUnchanged =
+      isTargetUnchanged && (!sessionToEnd || matchesRow(sessionToEnd, sessionToEnd.session.version - 1))
+    if (slot.kind === 'keep') return areRowsUnchanged ? undefined : { kind: 'rejected' }
     const now = this.slot(quorum, nowMs)
-    const isSlotAsSeen =
+    const isSlotUnchanged =
       slot.kind === 'free'
         ? now.activeSessionId === to.session.sessionId
         : now.activeSessionId === slot.expectedSlot.activeSessionId &&
           now.lastSessionId === slot.expectedSlot.lastSessionId
-    if (areRowsAsSeen && isSlotAsSeen) return undefined
+    if (areRowsUnchanged && isSlotUnchanged) return undefined
     return slot.kind === 'take' ? { kind: 'rejected', slot: now } : { kind: 'rejected' }
   }
 

@@ -27,7 +27,7 @@ export function checkHistory(deps: HistoryDeps): Violation[] {
   return findings.map(([rule, detail]) => ({ rule, detail }))
 }
 
-/** Refusals that valid requests may get. */
+/** Rejections that a valid request may receive. */
 const EXPECTED: readonly string[] = [
   '404 session_not_found',
   '404 region_not_found',
@@ -126,7 +126,7 @@ function* checkComplete(history: HistoryIndex, operation: Operation, ids: Readon
   for (const start of history.findStarts(operation.userId)) {
     if (start.output.kind !== 'session' || start.endedMs > operation.startedMs) continue
     const { sessionId } = start.output.session
-    if (!ids.has(sessionId) && operation.endedMs < history.deletions.markedMs(sessionId))
-      yield ['a list lacks an acknowledged session', `${sessionId}: ${describe(operation)}`]
+    if (!ids.has(sessionId) && operation.endedMs < history.deletions.deletionStartedMs(sessionId))
+      yield ['a list is missing an acknowledged session', `${sessionId}: ${describe(operation)}`]
   }
 }

@@ -1,5 +1,5 @@
-import { type StoredSession, erasureEndMs, erasuresOf } from './deletions.ts'
-import { parseWriter } from './feeds.ts'
+import { type StoredSession, erasureEndMs, findErasures } from './deletions.ts'
+import { parseWriterId } from './feeds.ts'
 import {
   describe,
   endTime,
@@ -10,14 +10,14 @@ import {
   type ShownSession,
 } from './history.ts'
 import type { HistoryDeps } from './history-index.ts'
-import { forgottenJumpMs } from './session-rules.ts'
+import { clockCatchUpMs } from './session-rules.ts'
 
-/** Only an erasure or the retention period deletes a session, and a deleted session stays deleted. */
+/** Checks that only erasure or retention deletes a session, and that a deleted session stays deleted. */
 export function* checkDeletions(history: HistoryDeps): Findings {
   for (const sessions of history.stored?.values() ?? []) {
     for (const stored of sessions) {
       if (stored.wasImported) yield ['a deleted session was imported again', describeStored(stored)]
-      yield* checkCause(history, stored)
+      yield* checkDeletionCause(history, stored)
       yield* checkErased(history, stored, sessions)
     }
   }
@@ -25,63 +25,70 @@ export function* checkDeletions(history: HistoryDeps): Findings {
   yield* checkScoresErased(history)
 }
 
-function* checkCause(history: HistoryDeps, stored: StoredSession): Findings {
+function* checkDeletionCause(history: HistoryDeps, stored: StoredSession): Findings {
   const { retentionMs = 0, tolerance } = history
-  const { session, insertedMs, markedMs } = stored
-  if (markedMs === Infinity) return
-  // An earlier deletion covers a start that was applied late, or that reused the key with an earlier clock.
-  if (markedMs < insertedMs && session.startedAtMs <= markedMs + tolerance.skewMs + tolerance.jumpMs) return
-  const isErased = erasuresOf(history.operations, session.userId).some(
-    (erasure) => erasure.startedMs <= markedMs && insertedMs <= erasureEndMs(erasure),
+  const { session, insertedMs, deletionStartedMs } = stored
+  if (deletionStartedMs === Infinity) return
+  // An existing deletion marker can also apply to a session that is inserted later. This happens if the insert was
+  // delayed, or if a server with a slow clock reused the idempotency key.
+  if (
+    deletionStartedMs < insertedMs &&
+    session.startedAtMs <= deletionStartedMs + tolerance.skewMs + tolerance.jumpMs
   )
-  const clockMs = markedMs + tolerance.skewMs + forgottenJumpMs(history, markedMs)
-  const isPastRetention = retentionMs > 0 && (endTime(session) ?? Infinity) + retentionMs <= clockMs
-  if (!isErased && !isPastRetention) yield ['a session was deleted without a reason', describeStored(stored)]
+    return
+  const isErased = findErasures(history.operations, session.userId).some(
+    (erasure) => erasure.startedMs <= deletionStartedMs && insertedMs <= erasureEndMs(erasure),
+  )
+  const maxServerClockMs = deletionStartedMs + tolerance.skewMs + clockCatchUpMs(history, deletionStartedMs)
+  const isPastRetention = retentionMs > 0 && (endTime(session) ?? Infinity) + retentionMs <= maxServerClockMs
+  if (!isErased && !isPastRetention)
+    yield ['a session was deleted, but not by erasure or retention', describeStored(stored)]
 }
 
-/** An acknowledged erasure deletes every session that a client had seen before the erasure began. */
+/** A successful erasure must delete every session that a client saw before the erasure began. */
 function* checkErased(
   history: HistoryDeps,
   stored: StoredSession,
-  sameId: readonly StoredSession[],
+  sessionsWithSameId: readonly StoredSession[],
 ): Findings {
   const { operations, tolerance } = history
   const { session, insertedMs } = stored
-  const erasures = erasuresOf(operations, session.userId).filter(({ output }) => output.kind === 'done')
+  const erasures = findErasures(operations, session.userId).filter(({ output }) => output.kind === 'done')
   if (erasures.length === 0) return
-  // A response identifies a session by its ID and start time. A start that is applied late repeats both.
-  const mayBeAnother = ({ startedAtMs }: Pick<ShownSession, 'startedAtMs'>, { endedMs }: Operation) =>
-    sameId.some(
+  // A response identifies a session by ID and start time. A delayed insert can create a second session with the
+  // same ID and start time, which makes the response ambiguous.
+  const isAmbiguous = ({ startedAtMs }: Pick<ShownSession, 'startedAtMs'>, { endedMs }: Operation) =>
+    sessionsWithSameId.some(
       (other) =>
         other !== stored &&
         !other.wasImported &&
         other.insertedMs <= endedMs &&
         (startedAtMs ?? other.session.startedAtMs) === other.session.startedAtMs,
     )
-  const showing = operations.filter((operation) =>
-    shownSessions(operation).some(
+  const mentioningOperations = operations.filter((operation) =>
+    mentionedSessions(operation).some(
       (shown) =>
         shown.sessionId === session.sessionId &&
         (shown.startedAtMs ?? session.startedAtMs) === session.startedAtMs &&
         insertedMs <= operation.endedMs &&
-        !mayBeAnother(shown, operation),
+        !isAmbiguous(shown, operation),
     ),
   )
-  const seenMs = Math.min(Infinity, ...showing.map(({ endedMs }) => endedMs))
-  const erasedMs = Math.min(
+  const firstSeenMs = Math.min(Infinity, ...mentioningOperations.map(({ endedMs }) => endedMs))
+  const erasedAtMs = Math.min(
     Infinity,
-    ...erasures.filter(({ startedMs }) => seenMs < startedMs).map(({ endedMs }) => endedMs),
+    ...erasures.filter(({ startedMs }) => firstSeenMs < startedMs).map(({ endedMs }) => endedMs),
   )
-  if (erasedMs < stored.deletedMs) yield ['an erasure left a session', describeStored(stored)]
-  for (const operation of showing) {
-    const mayLag = operation.input.kind === 'list of user' && !mustBeCurrent(operation, tolerance)
-    if (operation.startedMs > erasedMs && !mayLag)
+  if (erasedAtMs < stored.deletedMs) yield ['an erasure did not delete a session', describeStored(stored)]
+  for (const operation of mentioningOperations) {
+    const mayBeStale = operation.input.kind === 'list of user' && !mustBeCurrent(operation, tolerance)
+    if (operation.startedMs > erasedAtMs && !mayBeStale)
       yield ['an erased session was returned', `${session.sessionId}: ${describe(operation)}`]
   }
 }
 
-/** Includes the session that a rejection refers to. */
-function shownSessions(operation: Operation): readonly Pick<ShownSession, 'sessionId' | 'startedAtMs'>[] {
+/** Returns the sessions that a response mentions, including the session in an error response. */
+function mentionedSessions(operation: Operation): readonly Pick<ShownSession, 'sessionId' | 'startedAtMs'>[] {
   const { input, output } = operation
   if (output.kind !== 'refused') return extractSessions(operation)
   const hasEnded = output.code === 'session_ended' && 'sessionId' in input
@@ -92,24 +99,24 @@ function shownSessions(operation: Operation): readonly Pick<ShownSession, 'sessi
 function* checkFeedsClosed({ live, stored }: HistoryDeps): Findings {
   for (const { client, sessionId, openedMs, closedMs } of live.feeds) {
     const sessions = stored?.get(sessionId) ?? []
-    const isDeleted = sessions.some(({ deletedMs }) => openedMs < deletedMs && deletedMs < Infinity)
-    const isGone = sessions.length > 0 && sessions.every(({ deletedMs }) => deletedMs < Infinity)
-    if ((isDeleted || isGone) && openedMs < Infinity && closedMs === Infinity)
+    const wasDeletedWhileOpen = sessions.some(({ deletedMs }) => openedMs < deletedMs && deletedMs < Infinity)
+    const areAllDeleted = sessions.length > 0 && sessions.every(({ deletedMs }) => deletedMs < Infinity)
+    if ((wasDeletedWhileOpen || areAllDeleted) && openedMs < Infinity && closedMs === Infinity)
       yield ['the feed of a deleted session is still open', `${client}: ${sessionId}`]
   }
 }
 
-/** A score that remains after an acknowledged erasure must come from a session that started after it began. */
+/** After a successful erasure, a user can have a score only from a session that started after the erasure began. */
 function* checkScoresErased({ operations, players, stored }: HistoryDeps): Findings {
   for (const [userId, states] of players) {
     const [write] = states.at(-1)?.writes ?? []
     if (!write) continue
-    const { sessionId, startedAtMs } = parseWriter(write.sessionId)
+    const { sessionId, startedAtMs } = parseWriterId(write.sessionId)
     const writer = stored
       ?.get(sessionId)
       ?.findLast(({ session }) => (startedAtMs ?? session.startedAtMs) === session.startedAtMs)
     if (!writer) continue
-    const erasure = erasuresOf(operations, userId).find(
+    const erasure = findErasures(operations, userId).find(
       ({ output, startedMs, endedMs }) =>
         output.kind === 'done' && writer.insertedMs < startedMs && writer.deletedMs < endedMs,
     )
@@ -117,6 +124,6 @@ function* checkScoresErased({ operations, players, stored }: HistoryDeps): Findi
   }
 }
 
-function describeStored({ session, insertedMs, markedMs, deletedMs }: StoredSession): string {
-  return `${JSON.stringify(session)}: inserted at ${insertedMs}, marked at ${markedMs}, deleted at ${deletedMs}`
+function describeStored({ session, insertedMs, deletionStartedMs, deletedMs }: StoredSession): string {
+  return `${JSON.stringify(session)}: inserted at ${insertedMs}, deletion started at ${deletionStartedMs}, deleted at ${deletedMs}`
 }

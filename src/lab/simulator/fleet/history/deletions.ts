@@ -1,7 +1,7 @@
 import type { Move, Session } from '../../../../backend/sessions/session.ts'
 import type { Operation, Output, ShownSession } from './history.ts'
 
-/** A session as the database recorded it, in virtual time without clock skew. */
+/** A session as the database recorded it. The times below are virtual and have no clock skew. */
 export interface StoredSession {
   /** The last state. */
   readonly session: Session
@@ -10,63 +10,73 @@ export interface StoredSession {
   readonly wasImported: boolean
   readonly insertedMs: number
   readonly changedMs: number
-  /** When the first statement of a deletion took effect, or Infinity. The session may vanish from then on. */
-  readonly markedMs: number
-  /** When its row in `user_sessions` was deleted, or Infinity. */
+  /** When the session's deletion began, or Infinity. After this time, reads may no longer return the session. */
+  readonly deletionStartedMs: number
+  /** When the session's `user_sessions` row was deleted, or Infinity. */
   readonly deletedMs: number
 }
 
-/** The sessions that had each ID, oldest first. An ID has several if its key was reused after a deletion. */
+/**
+ * Sessions grouped by ID, oldest first. Reusing an idempotency key after a deletion creates a session with the
+ * same ID.
+ */
 export type StoredSessions = ReadonlyMap<string, readonly StoredSession[]>
 
-/** Failures that a server reports after it has stopped working on the request. */
-const REPORTED_FAILURES: readonly string[] = ['store_unavailable', 'outcome_unknown', 'deadline_exceeded']
+/** Error codes that guarantee that the server has stopped processing the request. */
+const TERMINAL_ERROR_CODES: readonly string[] = ['store_unavailable', 'outcome_unknown', 'deadline_exceeded']
 
 /** The latest time at which an erasure may have selected a session for deletion. */
 export function erasureEndMs({ output, endedMs, isRepeated }: Operation): number {
-  const hasResponse = output.kind !== 'unknown' || REPORTED_FAILURES.includes(output.why)
-  return hasResponse && !isRepeated ? endedMs : Infinity
+  const hasFinished = output.kind !== 'unknown' || TERMINAL_ERROR_CODES.includes(output.why)
+  return hasFinished && !isRepeated ? endedMs : Infinity
 }
 
-export function erasuresOf(operations: readonly Operation[], userId: string): Operation[] {
+export function findErasures(operations: readonly Operation[], userId: string): Operation[] {
   return operations.filter(({ input }) => input.kind === 'erase' && input.userId === userId)
 }
 
-const HIDDEN: Output = { kind: 'unknown', why: 'the session was deleted' }
+const HIDDEN_OUTPUT: Output = { kind: 'unknown', why: 'the session was deleted' }
 
 /**
- * Limits the rules for ordinary sessions to what they can judge. For each ID that a deletion has touched, they
- * check one session: the newest if it is intact, or else the oldest until its deletion began.
+ * Hides the effects of deletions from the rules that assume a session is never deleted.
+ *
+ * A session is intact until its deletion begins. For each ID with a deletion, the filter selects one session to
+ * check. It selects the newest session if that session is still intact, and the oldest session otherwise.
  */
 export class DeletionFilter {
   readonly sessions = new Map<string, StoredSession>()
 
   constructor(stored: StoredSessions) {
     for (const [sessionId, sessions] of stored) {
-      if (sessions.every(({ markedMs }) => markedMs === Infinity)) continue
+      if (sessions.every(({ deletionStartedMs }) => deletionStartedMs === Infinity)) continue
       const newest = sessions.at(-1)
-      const checked = newest?.markedMs === Infinity ? newest : sessions[0]
-      if (checked) this.sessions.set(sessionId, checked)
+      const selected = newest?.deletionStartedMs === Infinity ? newest : sessions[0]
+      if (selected) this.sessions.set(sessionId, selected)
     }
   }
 
-  markedMs(sessionId: string): number {
-    return this.sessions.get(sessionId)?.markedMs ?? Infinity
+  deletionStartedMs(sessionId: string): number {
+    return this.sessions.get(sessionId)?.deletionStartedMs ?? Infinity
   }
 
-  /** Returns whether the ID referred to the checked session, and that session was intact, for the whole interval. */
+  /** Returns true if the selected session with this ID was intact during the whole interval. */
   isIntact(sessionId: string, fromMs: number, untilMs: number): boolean {
     const stored = this.sessions.get(sessionId)
     if (!stored) return true
-    return stored.markedMs === Infinity ? stored.insertedMs <= fromMs : untilMs < stored.markedMs
+    return stored.deletionStartedMs === Infinity
+      ? stored.insertedMs <= fromMs
+      : untilMs < stored.deletionStartedMs
   }
 
-  /** Hides the responses that a deletion may have affected. The requests still count as causes. */
+  /**
+   * Hides any response data that a deletion may have affected. The request is kept, because it can explain other
+   * changes.
+   */
   apply(operation: Operation): Operation {
     const { input, output, startedMs, endedMs } = operation
     if (output.kind === 'sessions') {
       const sessions = output.sessions.filter(
-        (shown) => this.#isChecked(shown) && endedMs < this.markedMs(shown.sessionId),
+        (shown) => this.#isSelected(shown) && endedMs < this.deletionStartedMs(shown.sessionId),
       )
       return { ...operation, output: { ...output, sessions } }
     }
@@ -77,16 +87,19 @@ export class DeletionFilter {
       'sessionId' in input ? input.sessionId : undefined,
       input.kind === 'start' ? input.sessionIdOfKey : undefined,
     ]
-    const isJudged = (id: string) => {
-      // The start that reuses an ID begins before the insert, but its response identifies the new session.
+    const isCheckable = (id: string) => {
+      // A start request that reuses an ID begins before the new session is inserted. Its response can still be
+      // checked, because the start time identifies the new session.
       const isIdentified =
-        shown?.sessionId === id && shown.startedAtMs !== undefined && this.#isChecked(shown)
+        shown?.sessionId === id && shown.startedAtMs !== undefined && this.#isSelected(shown)
       return this.isIntact(id, isIdentified ? Infinity : startedMs, endedMs)
     }
-    return ids.every((id) => id === undefined || isJudged(id)) ? operation : { ...operation, output: HIDDEN }
+    return ids.every((id) => id === undefined || isCheckable(id))
+      ? operation
+      : { ...operation, output: HIDDEN_OUTPUT }
   }
 
-  #isChecked({ sessionId, startedAtMs }: ShownSession): boolean {
+  #isSelected({ sessionId, startedAtMs }: ShownSession): boolean {
     const stored = this.sessions.get(sessionId)
     return !stored || stored.session.startedAtMs === startedAtMs
   }

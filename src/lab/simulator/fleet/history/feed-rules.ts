@@ -1,11 +1,11 @@
 import type { Session } from '../../../../backend/sessions/session.ts'
-import { erasureEndMs, erasuresOf } from './deletions.ts'
-import { type Feed, parseWriter, type SentScore } from './feeds.ts'
+import { erasureEndMs, findErasures } from './deletions.ts'
+import { type Feed, parseWriterId, type SentScore } from './feeds.ts'
 import type { Findings } from './history.ts'
 import type { HistoryIndex } from './history-index.ts'
 import { wasDrained } from './move-rules.ts'
 
-/** Feeds tell the truth in the right order, keep their sessions alive, and lose no scores. */
+/** Checks that feeds deliver correct updates in order, keep their sessions alive, and lose no scores. */
 export function* checkFeeds(history: HistoryIndex): Findings {
   for (const feed of history.live.feeds) {
     const session = history.final.get(feed.sessionId)
@@ -20,7 +20,7 @@ export function* checkFeeds(history: HistoryIndex): Findings {
     )
     if (isIntactUntil(feed.closedMs)) {
       // Clients follow only sessions that a start has returned.
-      if (feed.wasNotFound) yield ['a feed did not find an acknowledged session', describe(feed)]
+      if (feed.wasNotFound) yield ['a feed reported an acknowledged session as not found', describe(feed)]
       yield* checkKeptAlive(history, feed, session)
       yield* checkLeftLostRegion(history, feed)
     }
@@ -30,7 +30,10 @@ export function* checkFeeds(history: HistoryIndex): Findings {
   yield* checkScores(history)
 }
 
-/** If an ID was reused, a client that has not seen the new session yet may still be following the deleted one. */
+/**
+ * Returns true if the feed's session was not being deleted before `untilMs`. If the ID was reused, the feed must
+ * have started after a client saw the new session. An earlier feed may be following the deleted session.
+ */
 function followsIntactSession(
   history: HistoryIndex,
   { sessionId, startedMs }: Feed,
@@ -86,7 +89,10 @@ function* checkPlayers({ players }: HistoryIndex, feed: Feed): Findings {
   }
 }
 
-/** In the end each client knows the truth, and has a feed unless its session has ended. */
+/**
+ * At the end of the run, each client must have its session's final state, and an open feed if the session is
+ * active.
+ */
 function* checkLastFeeds(history: HistoryIndex): Findings {
   const { live, final, tolerance } = history
   if (!tolerance.hasFeeds) return
@@ -102,7 +108,7 @@ function* checkLastFeeds(history: HistoryIndex): Findings {
   }
 }
 
-/** Of the scores of one session the newest counts, and no saved one is lost. */
+/** Within a session, the newest score must win. No saved score may be lost. */
 function* checkScores(history: HistoryIndex): Findings {
   const { live, players } = history
   for (const [id, states] of players) {
@@ -121,20 +127,23 @@ function* checkScores(history: HistoryIndex): Findings {
     if (sent.savedMs === Infinity || mayBeErased(history, sent)) continue
     const last = players.get(sent.userId)?.at(-1)
     const [order] = last?.writes ?? []
-    const stored = written.get(`${parseWriter(order?.sessionId ?? '').sessionId} ${order?.number}`)
+    const stored = written.get(`${parseWriterId(order?.sessionId ?? '').sessionId} ${order?.number}`)
     if (!stored || BigInt(stored.score) !== last?.state.score)
       yield ['a player has a score that was not sent', `${sent.userId}: ${JSON.stringify(order)}`]
     else if (isBefore(stored, sent)) yield ['a saved score is lost', JSON.stringify({ stored, sent })]
   }
 }
 
-/** An erasure also discards the scores that an erased session sends afterward. */
+/**
+ * Returns true if an erasure may have removed the score. Scores that an erased session sends later are discarded
+ * too.
+ */
 function mayBeErased(
   { operations, stored }: HistoryIndex,
   { userId, sessionId, sentMs }: SentScore,
 ): boolean {
   const session = stored?.get(sessionId)?.findLast(({ insertedMs }) => insertedMs <= sentMs)
-  return erasuresOf(operations, userId).some(
+  return findErasures(operations, userId).some(
     (erasure) => (session?.insertedMs ?? sentMs) < erasureEndMs(erasure),
   )
 }

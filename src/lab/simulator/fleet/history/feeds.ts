@@ -60,11 +60,11 @@ export class LiveHistory {
   }
 }
 
-/** All states of each player in the store, the last one last. */
+/** Each player's state history by player ID, oldest first. */
 export type PlayerStates = ReadonlyMap<string, readonly StoredPlayer[]>
 
-/** The player store appends the start time to the ID of a session that reuses the ID of a removed one. */
-export function parseWriter(writer: string): { sessionId: string; startedAtMs: number | undefined } {
+/** Parses the session ID stored with a score. A reused ID is stored as `<sessionId>@<startedAtMs>`. */
+export function parseWriterId(writer: string): { sessionId: string; startedAtMs: number | undefined } {
   const [sessionId = '', startedAt] = writer.split('@')
   return { sessionId, startedAtMs: startedAt === undefined ? undefined : Number(startedAt) }
 }

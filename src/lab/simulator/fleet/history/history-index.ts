@@ -3,7 +3,7 @@ import { DeletionFilter, type StoredSessions } from './deletions.ts'
 import type { LiveHistory, PlayerStates } from './feeds.ts'
 import { extractSessions, type Operation, type ShownSession, type Tolerance } from './history.ts'
 
-/** The sessions of all users in the end, by id, as the authority has them. */
+/** The final state of every session in `user_sessions`, by session ID. */
 type FinalSessions = ReadonlyMap<string, Session>
 
 export interface HistoryDeps {
@@ -20,33 +20,33 @@ export interface HistoryDeps {
   readonly retentionMs?: number
 }
 
-/** A session as the answer to one operation showed it. */
+/** A session as it appeared in one operation's response. */
 interface Observation {
   readonly operation: Operation
   readonly session: ShownSession
 }
 
-/** How long a server may believe in a client that has gone. */
-const NOTICED_WITHIN_MS = 32_000
+/** The maximum time for a server to detect that a client has disconnected. */
+const DISCONNECT_DETECTION_MS = 32_000
 
 export type HistoryIndex = ReturnType<typeof indexHistory>
 
-/** A finished history, indexed by session and user for the rules. */
+/** Indexes a finished history by session and by user. */
 export function indexHistory(deps: HistoryDeps) {
   const { rules, tolerance } = deps
   const deletions = new DeletionFilter(deps.stored ?? new Map())
   const operations = deps.operations.map((operation) => deletions.apply(operation))
   const [final, moves] = [new Map(deps.final), new Map(deps.moves)]
   for (const [sessionId, stored] of deletions.sessions) {
-    if (stored.markedMs === Infinity) continue
+    if (stored.deletionStartedMs === Infinity) continue
     final.set(sessionId, stored.session)
     moves.set(sessionId, stored.moves)
   }
   const { skewMs, jumpMs, requestMs } = tolerance
-  const all = operations.flatMap((operation): Observation[] =>
+  const allObservations = operations.flatMap((operation): Observation[] =>
     extractSessions(operation).map((session) => ({ operation, session })),
   )
-  const bySession = Map.groupBy(all, ({ session }) => session.sessionId)
+  const bySession = Map.groupBy(allObservations, ({ session }) => session.sessionId)
   const byUser = Map.groupBy(operations, ({ userId }) => userId)
   const byInput = Map.groupBy(operations, ({ input }) =>
     'sessionId' in input ? `${input.kind} ${input.sessionId}` : input.kind,
@@ -58,23 +58,26 @@ export function indexHistory(deps: HistoryDeps) {
   const feeds = Map.groupBy(deps.live.feeds, (feed) => feed.sessionId)
 
   const observations = (sessionId: string): readonly Observation[] => bySession.get(sessionId) ?? []
-  /** Whether a server may have had a feed of the session at this time, give or take `aboutMs`. */
-  const mayBeFollowed = (sessionId: string, atMs: number, aboutMs: number) =>
+  /** Returns true if a server may have had an open feed for the session within `marginMs` of `atMs`. */
+  const mayHaveFeed = (sessionId: string, atMs: number, marginMs: number) =>
     (feeds.get(sessionId) ?? []).some(
       ({ startedMs, closedMs }) =>
-        startedMs <= atMs + aboutMs && atMs <= closedMs + aboutMs + NOTICED_WITHIN_MS,
+        startedMs <= atMs + marginMs && atMs <= closedMs + marginMs + DISCONNECT_DETECTION_MS,
     )
   const heartbeats = (sessionId: string): readonly Operation[] => byInput.get(`heartbeat ${sessionId}`) ?? []
   const findStarts = (userId: string) =>
     (byUser.get(userId) ?? []).filter(({ input }) => input.kind === 'start')
 
-  /** The end of the first answer that showed the session ended, or Infinity. */
+  /** When a client first received a response that showed the session as ended, or Infinity. */
   const knownEndedMs = (sessionId: string) => {
     const ended = observations(sessionId).filter(({ session }) => session.status !== 'active')
     return Math.min(Infinity, ...ended.map(({ operation }) => operation.endedMs))
   }
 
-  /** The end of the first answer that proves its existence, or Infinity. Lists may show a session before its start is answered. */
+  /**
+   * When a client first received a response that confirmed the session exists, or Infinity. List responses do not
+   * count, because a list can include a session whose start request is still in flight.
+   */
   const knownStartedMs = (sessionId: string) => {
     const shown = observations(sessionId).map(({ operation }) => operation)
     const responded = [...shown, ...(rejections.get(sessionId) ?? [])].filter(
@@ -83,37 +86,38 @@ export function indexHistory(deps: HistoryDeps) {
     return Math.min(Infinity, ...responded.map(({ endedMs }) => endedMs))
   }
 
-  /** The regions of the session in order, with the epochs at which it was there. */
+  /** The session's region at each epoch, oldest first. */
   const regionHistory = (sessionId: string) => {
     const { region = '', epoch = 0 } = final.get(sessionId) ?? {}
-    const left = (moves.get(sessionId) ?? []).map(({ from }, index) => ({
+    const previous = (moves.get(sessionId) ?? []).map(({ from }, index) => ({
       region: from,
       epoch: epoch - index - 1,
     }))
-    return [...left.toReversed(), { region, epoch }]
+    return [...previous.toReversed(), { region, epoch }]
   }
 
-  /** The beginnings of starts that may have been decided after this session's. */
-  const replacingStarts = (sessionId: string, userId: string) => {
+  /** The send times of the start requests that may have replaced this session. */
+  const replacingStartTimes = (sessionId: string, userId: string) => {
     const startedAtMs = final.get(sessionId)?.startedAtMs ?? 0
-    const others = findStarts(userId).filter(({ input, output, isRepeated }) => {
-      const hasItsKey = input.kind === 'start' && input.sessionIdOfKey === sessionId
-      // A start without a key that is delivered twice replaces its own session.
-      const hasCreatedIt = output.kind === 'session' && output.session.sessionId === sessionId && !isRepeated
-      return !hasItsKey && !hasCreatedIt
+    const otherStarts = findStarts(userId).filter(({ input, output, isRepeated }) => {
+      const hasSameKey = input.kind === 'start' && input.sessionIdOfKey === sessionId
+      // If the network duplicates a start request that has no idempotency key, the duplicate replaces the first
+      // session.
+      const isCreator = output.kind === 'session' && output.session.sessionId === sessionId && !isRepeated
+      return !hasSameKey && !isCreator
     })
-    return others
+    return otherStarts
       .map(({ startedMs }) => startedMs)
       .filter((startedMs) => startedMs > startedAtMs - skewMs - jumpMs - requestMs)
   }
 
-  /** The earliest time at which something may have ended the session. */
-  const mayEndFromMs = (sessionId: string, userId: string) => {
+  /** The earliest time at which the session may have ended. */
+  const earliestEndMs = (sessionId: string, userId: string) => {
     const session = final.get(sessionId)
     const exits = (byInput.get(`exit ${sessionId}`) ?? []).map(({ startedMs }) => startedMs)
-    const starts = rules.policy === 'replace' ? replacingStarts(sessionId, userId) : []
+    const starts = rules.policy === 'replace' ? replacingStartTimes(sessionId, userId) : []
     const expiry = session?.status === 'expired' ? session.exitedAtMs - skewMs - jumpMs : Infinity
-    return Math.min(expiry, deletions.markedMs(sessionId), ...exits, ...starts)
+    return Math.min(expiry, deletions.deletionStartedMs(sessionId), ...exits, ...starts)
   }
 
   const ids = { sessionIds: [...bySession.keys()], users: [...byUser.keys()] }
@@ -127,10 +131,10 @@ export function indexHistory(deps: HistoryDeps) {
     observations,
     regionHistory,
     heartbeats,
-    mayBeFollowed,
+    mayHaveFeed,
     findStarts,
     knownEndedMs,
     knownStartedMs,
-    mayEndFromMs,
+    earliestEndMs,
   }
 }

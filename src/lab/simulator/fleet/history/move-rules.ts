@@ -1,7 +1,7 @@
 import { type Tolerance, describe, type Findings, mustBeCurrent, type Operation } from './history.ts'
 import type { HistoryIndex } from './history-index.ts'
 
-/** A session moves for a reason, and no answer shows it in a region that it had left. */
+/** Checks that every move has a cause, and that no response shows a session in a region that it had already left. */
 export function* checkMoves(history: HistoryIndex): Findings {
   yield* checkLostRegion(history)
   for (const sessionId of history.sessionIds) {
@@ -31,7 +31,7 @@ function* checkReasons(history: HistoryIndex, sessionId: string): Findings {
     )
     const isRescued =
       tolerance.unavailableRegions.has(move.from) &&
-      (history.mayBeFollowed(sessionId, move.atMs, clockMs) ||
+      (history.mayHaveFeed(sessionId, move.atMs, clockMs) ||
         history.findStarts(userId).some((start) => mayBeInFlight(start, move.atMs, tolerance)))
     const isEvacuated =
       tolerance.lapsedRegions.has(move.from) || wasDrained(history, move.from, move.atMs, clockMs)

@@ -2,7 +2,10 @@ import type { Session } from '../../../../backend/sessions/session.ts'
 import { describe, endTime, type Findings, mustBeCurrent } from './history.ts'
 import type { HistoryDeps, HistoryIndex } from './history-index.ts'
 
-/** An acknowledged session exists, unchanged, was created once, and has the id of its key. */
+/**
+ * Checks that each acknowledged session exists, is unchanged and was created once. Its ID must match its
+ * idempotency key.
+ */
 export function* checkCreation(history: HistoryIndex): Findings {
   for (const sessionId of history.sessionIds) {
     yield* checkKept(history, sessionId)
@@ -111,11 +114,13 @@ function* checkCreator(history: HistoryIndex, userId: string): Findings {
       (other) =>
         other !== start &&
         other.startedMs < start.endedMs &&
-        // A start whose session is erased while it runs can return another session instead.
-        (mayHaveCreated(other, sessionId) || other.endedMs >= history.deletions.markedMs(sessionId)),
+        // If a new session is erased while its start request is in flight, the request can return a different
+        // session.
+        (mayHaveCreated(other, sessionId) || other.endedMs >= history.deletions.deletionStartedMs(sessionId)),
     )
-    if (history.rules.policy !== 'resume') yield ['a start without a key was told 200', describe(start)]
-    else if (!creator) yield ['no client was told that it made a session', describe(start)]
+    if (history.rules.policy !== 'resume')
+      yield ['a start without an idempotency key returned 200', describe(start)]
+    else if (!creator) yield ['no start request was reported as creating the session', describe(start)]
   }
 }
 
@@ -165,36 +170,36 @@ function* checkEndIsFinal(history: HistoryIndex, sessionId: string): Findings {
 function* checkEndHasCause(history: HistoryIndex, sessionId: string): Findings {
   const final = history.final.get(sessionId)
   if (!final) return
-  const fromMs = history.mayEndFromMs(sessionId, final.userId)
+  const fromMs = history.earliestEndMs(sessionId, final.userId)
   if (final.status === 'exited' && fromMs === Infinity)
     yield ['a session ended without a request', JSON.stringify(final)]
   for (const { operation, session } of history.observations(sessionId)) {
     if (session.status === 'exited' && operation.endedMs < fromMs)
-      yield ['a session was told to have ended before any request ended it', describe(operation)]
+      yield ['a session was reported as ended before any request ended it', describe(operation)]
   }
 }
 
-/** The rate at which `SteadyClock` forgets a clock jump. */
-const FORGOTTEN_SHARE = 0.1
+/** The rate at which `SteadyClock` catches up with a clock jump. */
+const CATCH_UP_RATE = 0.1
 
-/** Returns how much of a forward clock jump a server may trust by `atMs`. */
-export function forgottenJumpMs(
+/** Returns how far a server's `SteadyClock` may have caught up with a forward clock jump at time `atMs`. */
+export function clockCatchUpMs(
   { tolerance, operations: [first] }: Pick<HistoryDeps, 'tolerance' | 'operations'>,
   atMs: number,
 ): number {
-  return tolerance.jumpMs === 0 || !first ? 0 : FORGOTTEN_SHARE * (atMs - first.startedMs)
+  return tolerance.jumpMs === 0 || !first ? 0 : CATCH_UP_RATE * (atMs - first.startedMs)
 }
 
-/** A session expires exactly one TTL after its last sign of life. */
+/** A session expires exactly one TTL after its last activity. */
 export function* checkExpiry(history: HistoryIndex): Findings {
   for (const sessionId of history.sessionIds) {
     const final = history.final.get(sessionId)
     if (final?.status !== 'expired') continue
-    // A deletion removes the keep-alives first, so a partly deleted session can expire early.
+    // A deletion removes the keep-alives first, so a partially deleted session can expire early.
     const stored = history.deletions.sessions.get(sessionId)
-    if (stored && stored.changedMs >= stored.markedMs) continue
+    if (stored && stored.changedMs >= stored.deletionStartedMs) continue
     const { ttlMs } = history.rules
-    if (ttlMs === 0) yield ['a session expired although sessions do not', JSON.stringify(final)]
+    if (ttlMs === 0) yield ['a session expired although expiry is disabled', JSON.stringify(final)]
     yield* checkPromisedExpiry(history, sessionId, final.exitedAtMs)
     yield* checkExpiryMoment(history, sessionId, final.startedAtMs, final.exitedAtMs)
     yield* checkNotExpiredEarly(history, sessionId, final.exitedAtMs)
@@ -230,7 +235,7 @@ function* checkExpiryMoment(
     const latestMs = startedMs + tolerance.requestMs
     return startedMs - clockMs <= lastSeenMs && lastSeenMs <= latestMs + clockMs
   })
-  if (!hasHeartbeat && !history.mayBeFollowed(sessionId, lastSeenMs, clockMs))
+  if (!hasHeartbeat && !history.mayHaveFeed(sessionId, lastSeenMs, clockMs))
     yield ['an expired session did not end with its time after a sign', `${sessionId} at ${exitedAtMs}`]
 }
 
@@ -238,10 +243,10 @@ function* checkNotExpiredEarly(history: HistoryIndex, sessionId: string, exitedA
   for (const { operation, session } of history.observations(sessionId)) {
     if (session.status !== 'expired') continue
     if (
-      operation.endedMs + history.tolerance.skewMs + forgottenJumpMs(history, operation.endedMs) <
+      operation.endedMs + history.tolerance.skewMs + clockCatchUpMs(history, operation.endedMs) <
       exitedAtMs
     )
-      yield ['a session was told to have expired before its time', describe(operation)]
+      yield ['a session was reported as expired too early', describe(operation)]
   }
 }
 
@@ -250,13 +255,14 @@ export function* checkOneActive(history: HistoryIndex): Findings {
   if (history.rules.policy === 'allow') return
   for (const [userId, sessions] of Map.groupBy(history.final.values(), (session) => session.userId)) {
     // A session that was deleted while it was active has no end time.
-    const timed = sessions.filter(
-      ({ sessionId, status }) => status !== 'active' || history.deletions.markedMs(sessionId) === Infinity,
+    const comparable = sessions.filter(
+      ({ sessionId, status }) =>
+        status !== 'active' || history.deletions.deletionStartedMs(sessionId) === Infinity,
     )
-    const active = timed.filter(({ status }) => status === 'active')
+    const active = comparable.filter(({ status }) => status === 'active')
     if (active.length > 1) yield ['a user has two active sessions', `${userId}: ${JSON.stringify(active)}`]
     yield* checkNoOverlap(history, sessions)
-    if (history.tolerance.jumpMs === 0) yield* checkClockOrder(history, userId, timed)
+    if (history.tolerance.jumpMs === 0) yield* checkClockOrder(history, userId, comparable)
   }
 }
 
@@ -265,7 +271,7 @@ function* checkNoOverlap(history: HistoryIndex, sessions: readonly Session[]): F
   const certain = sessions.map((session) => ({
     session,
     fromMs: history.knownStartedMs(session.sessionId),
-    untilMs: history.mayEndFromMs(session.sessionId, session.userId),
+    untilMs: history.earliestEndMs(session.sessionId, session.userId),
   }))
   for (const [index, one] of certain.entries()) {
     for (const other of certain.slice(index + 1)) {
