@@ -13,7 +13,7 @@ import { oneServerVariables } from './up/local-servers.ts'
 import { readRunningCluster } from './up/running-cluster.ts'
 
 const NEEDS_STORE =
-  'GAMEMESH_URL is set, but this command uses the store, not the API; run it on a server of that cluster, or unset GAMEMESH_URL to use a local one'
+  'this command accesses the store directly and cannot use GAMEMESH_URL; run it on a server in the remote cluster, or unset GAMEMESH_URL to use the local cluster'
 
 /**
  * Finds the cluster that a command acts on. The first match wins:

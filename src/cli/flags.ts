@@ -100,14 +100,14 @@ export function readCommandLine<F extends Flags>(
   command: Command<F>,
   argv: readonly string[],
 ): CommandLine<F> {
-  const { rawSettings, args, passthrough, problems } = readFlagTexts(command, argv)
+  const { rawSettings, args, passthrough, problems } = parseRawFlags(command, argv)
   const { values, problems: invalid } = readSettings(command.flags, rawSettings)
   const lines = [...problems, ...invalid].map(({ source, message }) => `${source}: ${message}`)
   if (lines.length > 0) throw new UsageError(lines.join('\n'))
   return { flags: values, args, passthrough }
 }
 
-export interface FlagTexts extends RawSettingsResult {
+export interface RawFlags extends RawSettingsResult {
   readonly args: readonly string[]
   readonly passthrough: readonly string[]
 }
@@ -118,7 +118,7 @@ const FLAG = /^(?<dashes>--?)(?<written>[a-z][^=]*)(?:=(?<value>.*))?$/is
  * Splits arguments into raw flag values and positional arguments. As in Go, a flag has one or two dashes, and its value
  * follows "=" or is the next argument. Node's `parseArgs` would read `-seed` as four flags, and the value `-5` as a flag.
  */
-export function readFlagTexts(command: Command, argv: readonly string[]): FlagTexts {
+export function parseRawFlags(command: Command, argv: readonly string[]): RawFlags {
   const rawSettings = new Map<string, RawSetting[]>()
   const args: string[] = []
   const problems: SettingProblem[] = []

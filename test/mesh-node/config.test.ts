@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from '@jest/globals'
-import { commandHelp, readFlagTexts } from '../../src/cli/flags.ts'
+import { commandHelp, parseRawFlags } from '../../src/cli/flags.ts'
 import { NODE, isPubliclyExposed } from '../../src/cli/mesh/node.ts'
 import type { NetworkType } from '../../src/mesh/transport/addresses.ts'
 import { loadNodeConfig, nodeSettings } from '../../src/mesh-node/config.ts'
@@ -12,7 +12,7 @@ const SEED =
 type Variables = Readonly<Record<string, string>>
 
 function load(words: readonly string[], variables: Variables = {}, file?: string) {
-  return loadNodeConfig(readFlagTexts(NODE, words), variables, (path) => {
+  return loadNodeConfig(parseRawFlags(NODE, words), variables, (path) => {
     if (file === undefined) throw new Error(`no such file ${path}`)
     return file
   })

@@ -13,7 +13,7 @@ const BEARER_PREFIX = /^bearer +/i
 
 export interface AccessDeps {
   readonly credentials: Pick<ClusterCredentials, 'verify'>
-  /** The token list. Undefined in simulations, which do not use it. */
+  /** The token list. Simulations omit it. */
   readonly tokens?: Pick<TokenCache, 'catchUp' | 'isRevoked'> | undefined
   readonly clock: Pick<Runtime, 'wallNowMs'>
   /**
@@ -98,7 +98,7 @@ export class Access implements Authenticator {
   }
 
   #rejectionReason(claim: AuthenticatedClaim): string | undefined {
-    // Revoking an operator must not affect a region with the same name.
+    // Revoking an operator's token must not affect a region that has the same name as the operator.
     if (claim.role === 'register') return undefined
     if (hasExpired(claim, this.#deps.clock.wallNowMs())) return 'it has expired'
     return this.#deps.tokens?.isRevoked(claim) ? 'it has been revoked' : undefined

@@ -101,7 +101,7 @@ export function addToken(
 export interface RevokeResult {
   readonly list: TokenList
   readonly revoked: readonly ListedToken[]
-  /** False if `revokedNames` is full. In that case, legacy tokens with this name stay valid. */
+  /** False if `revokedNames` is full, which leaves legacy tokens with this name valid. */
   readonly isNameRecorded: boolean
 }
 

@@ -134,7 +134,7 @@ export class FollowedSessions {
     }
   }
 
-  /** A reused idempotency key gives a new session a deleted session's ID. This ends the old session's feeds. */
+  /** Ends a deleted session's feeds if a new session has the same ID. Reusing an idempotency key causes this. */
   #endPredecessor({ sessionId, startedAtMs }: Session): void {
     const predecessor = this.#sessionsById.get(sessionId)
     if (!predecessor || predecessor.session.startedAtMs >= startedAtMs) return

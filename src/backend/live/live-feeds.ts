@@ -362,7 +362,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
   async #pollLeaderboard(): Promise<void> {
     const best = await this.#getLeaderboard()
     for (const { id, state } of best) this.#watchedPlayers.playerChanged(id, state)
-    // A player that has left the leaderboard may have been removed.
+    // If a player dropped off the leaderboard, check whether the player was removed.
     const ranked = new Set(best.map(({ id }) => id))
     const unranked = [...this.#rankedIds].filter((id) => !ranked.has(id))
     this.#rankedIds = ranked

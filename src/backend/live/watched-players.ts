@@ -12,10 +12,10 @@ const BATCH_INTERVAL_MS = 50
 const MAX_PLAYERS_PER_MESSAGE = 100
 const MAX_TRACKED_PLAYERS = 10_000
 
-/** The newest state or removal that was sent for a player. */
+/** The last update that was sent for a player: either a state or a removal. */
 interface NewestState {
   readonly timestamp: bigint
-  /** The hash of the state that was sent to all watchers. Absent if only one feed's snapshot had the state. */
+  /** The hash of the last state sent to all watchers. Absent if the state was sent to a single feed only. */
   readonly broadcastHash?: number
   readonly isRemoved?: boolean
 }
@@ -110,7 +110,7 @@ export class WatchedPlayers implements PlayerListener {
     ids: readonly string[],
     read: () => Promise<ReadonlyMap<string, PlayerState>>,
   ): Promise<void> {
-    // A missing player counts as removed only if it existed before the read began.
+    // Report a missing player as removed only if the player was known before the read began.
     const known = new Map(ids.map((id) => [id, this.#newestByPlayer.get(id)]))
     const states = await read()
     for (const [id, newest] of known) {

@@ -21,8 +21,7 @@ const MAX_SESSIONS = 16
 /** Thrown when a write is discarded because it would restore a removed player's score. */
 export class PlayerRemovedError extends Error {
   /**
-   * The session's next sequence number must exceed this value. Set only if it exceeds the discarded write's
-   * number.
+   * The highest removed sequence number, if it is above the discarded write's. The client must continue above it.
    */
   readonly supersededBy: number | undefined
 

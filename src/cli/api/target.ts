@@ -68,7 +68,7 @@ async function discoverTarget(): Promise<Target> {
   const { storage } = config
   const store = storage.kind === 'embedded' ? storage.dataDir : `the keyspace ${storage.keyspace}`
   const noServer = new CommandError(`no server is running on ${store}; start one, or pass --url`)
-  // Opening an embedded store would create it.
+  // Check that the embedded store exists first, because opening it would create an empty store.
   if (storage.kind === 'embedded' && !hasSessions(storage.dataDir)) throw noServer
   const { leases, credentials } = await useClusterValues(config, async (values, registry) => ({
     // Skip servers that only registered over HTTP, because anyone can register with an open cluster.
@@ -104,8 +104,8 @@ async function isServing({ metadata, meshAddress }: ServerLease): Promise<boolea
     const servers = await listServers({ url: metadata.baseUrl }, PROBE_TIMEOUT_MS)
     return servers.every((server) => !server.is_self || server.mesh_address === meshAddress)
   } catch (error) {
-    // A server that requires a token does not identify itself. Using it is safe, because it rejects tokens
-    // from other clusters.
+    // A protected server does not reveal its identity here. Sending the token is still safe, because a server in
+    // another cluster would reject it.
     return error instanceof ApiError && error.code === 'unauthorized'
   }
 }

@@ -4,7 +4,7 @@ import { checkNetwork } from '../../mesh/transport/addresses.ts'
 import { readEnvironment } from '../../platform/config/env.ts'
 import { type NodeConfig, loadNodeConfig, nodeSettings } from '../../mesh-node/config.ts'
 import { text } from '../../platform/config/parsers.ts'
-import { type Command, UsageError, readFlagTexts, runWithHelp } from '../flags.ts'
+import { type Command, UsageError, parseRawFlags, runWithHelp } from '../flags.ts'
 import { EXIT_USAGE, SHELL_COMMAND, reportProblems, printNotice } from '../terminal.ts'
 import { runControlCommand } from './control-command.ts'
 import { isControlCommand } from './commands.ts'
@@ -34,7 +34,7 @@ export function node(argv: readonly string[]): Promise<number> {
   if (isControlCommand(first)) return runControlCommand(first, argv.slice(1), true)
   return runWithHelp(NODE, argv, async () => {
     const { environment, invalidLines } = readEnvironment()
-    const loaded = loadNodeConfig(readFlagTexts(NODE, argv), environment)
+    const loaded = loadNodeConfig(parseRawFlags(NODE, argv), environment)
     if (!loaded.ok || invalidLines.length > 0) {
       reportProblems(loaded.ok ? [] : loaded.problems, invalidLines)
       return EXIT_USAGE

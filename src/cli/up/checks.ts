@@ -7,7 +7,7 @@ import { type Environment, isSet } from '../../platform/config/env.ts'
 const CONNECT_TIMEOUT_MS = 300
 const LOOPBACKS = ['127.0.0.1', '::1']
 
-/** The reason that the servers cannot listen. If the host is the cause, a different port does not help. */
+/** Describes why the servers cannot listen. If HOST is invalid, suggesting another port would not help. */
 export interface PortProblem {
   readonly at: 'host' | 'port'
   readonly reason: string
@@ -21,7 +21,7 @@ export async function findPortProblem(
   ports: readonly number[],
 ): Promise<PortProblem | undefined> {
   const rejections = await Promise.all(
-    ports.map(async (port) => ({ port, code: await rejection(host, port) })),
+    ports.map(async (port) => ({ port, code: await findPortConflict(host, port) })),
   )
   const busy = rejections.filter(({ code }) => code === 'EADDRINUSE').map(({ port }) => port)
   if (busy.length === 1)
@@ -39,7 +39,7 @@ export async function findPortProblem(
  * A port is also busy if another program accepts connections on either loopback address, because `localhost` could
  * reach that program. Binding alone does not detect this on every system.
  */
-async function rejection(host: string, port: number): Promise<string | undefined> {
+async function findPortConflict(host: string, port: number): Promise<string | undefined> {
   const accepted = await Promise.all(LOOPBACKS.map((address) => acceptsConnections(address, port)))
   return accepted.includes(true) ? 'EADDRINUSE' : listenRejection(host, port)
 }

@@ -33,7 +33,7 @@ const DEFAULT_HOST = '127.0.0.1'
 const REGISTER_INTERVAL_SECONDS = '2'
 
 /**
- * Variables that describe a different server. They are set to an empty string instead of being removed, because the
+ * Variables that would configure a single server. They are set to an empty string instead of being removed, because the
  * child process would otherwise read them from `.env`.
  */
 const CLEARED_VARIABLES = [

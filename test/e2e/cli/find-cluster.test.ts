@@ -100,7 +100,7 @@ describe('while a protected cluster runs with its own ports, data folder and TTL
   it('[CLI-26] a command that needs the store does not use the local cluster if GAMEMESH_URL is set', async () => {
     const environment = { GAMEMESH_URL: 'https://production.example' }
     const { status, stdout, stderr } = await run('token --revoke arena', environment)
-    expect([status, stdout, stderr]).toEqual([2, '', expect.stringContaining('GAMEMESH_URL is set')])
+    expect([status, stdout, stderr]).toEqual([2, '', expect.stringContaining('cannot use GAMEMESH_URL')])
     expect((await run('token --list', { ...environment, DATA_DIR: dataDir })).status).toBe(0)
   })
 

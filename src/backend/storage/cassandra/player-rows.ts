@@ -36,7 +36,7 @@ export interface PlayerRow extends PlayerCells {
 
 export const NO_ROW: PlayerRow = { ...NO_CELLS, storedCells: [], stateColumn: { text: '', writtenAtUs: 0n } }
 
-/** Marks a `state` value as a copy. Older servers ignore this last item of `writes`, and drop it on a write. */
+/** Marks a `state` value as a copy. Older servers ignore this suffix, and omit it when they write. */
 const COPY_SUFFIX = '"copy"]}'
 
 /**

@@ -87,7 +87,7 @@ export class PlayerTables {
   }
 
   /**
-   * Deletes `cells`, and the values that use wall-clock write timestamps and are not newer than the removal.
+   * Deletes `cells`. Also deletes older values in the columns that use wall-clock write timestamps.
    * A row tombstone cannot be used: WebSocket writes use sequence numbers as write timestamps, so the
    * tombstone would hide all future ones.
    */

@@ -56,9 +56,8 @@ export class SessionStarter {
     }
     // The client will use or end the existing session next, so make sure that a lookup can find it.
     const { session } = isRejected ? outcome : outcome.result
-    const earliestStartMs = (await derived.ensure(session, call))
-      ? undefined
-      : await deleter.finishDeletion(session, call)
+    const hadPublicRow = await derived.ensure(session, call)
+    const earliestStartMs = hadPublicRow ? undefined : await deleter.finishDeletion(session, call)
     if (earliestStartMs !== undefined) {
       const nowMs = Math.max(command.nowMs, earliestStartMs)
       return this.#startConditionally({ ...command, nowMs }, expiryNowMs, call)

@@ -77,7 +77,7 @@ export type ReadLevel = 'plain' | 'quorum' | 'serial'
  *
  * `lastSessionId` keeps the session's ID after the session ends, so the slot never returns to an earlier
  * state. This prevents the ABA problem: a delayed start is rejected even if another session has both started
- * and ended in the meantime. The slot is deleted together with that session.
+ * and ended in the meantime. Deleting the user's last session also deletes the slot.
  */
 export interface Slot {
   readonly activeSessionId: string | undefined

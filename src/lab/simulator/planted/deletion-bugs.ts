@@ -35,7 +35,7 @@ const ERASURE_BUGS: readonly PlantedBug[] = [
     })),
     plan: { database: { ...HEALTHY_DATABASE, writes: { 'fails, written late': 0.2 }, latestMs: 4_000 } },
   },
-  deletionBug('an erasure leaves the slot', (tables) => ({
+  deletionBug('an erasure does not delete the pointer to the last session', (tables) => ({
     deleteRows: ({ userId, rows }) => tables.deletions.deleteRows({ userId, rows }),
   })),
   {
@@ -47,7 +47,7 @@ const ERASURE_BUGS: readonly PlantedBug[] = [
     plan: { database: { ...HEALTHY_DATABASE, writes: { 'fails, not written': 0.1 } } },
   },
   {
-    name: 'an erasure leaves the score',
+    name: 'an erasure does not delete the score',
     plant: () => ({
       players: (players) =>
         withMethods(players, { removeScore: async () => undefined, erase: async () => undefined }),

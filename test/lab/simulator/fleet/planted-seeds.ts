@@ -50,9 +50,9 @@ export const PLANTED_SEEDS: Readonly<Record<string, number>> = {
   'the repair sweep does not check the lists': 1,
   'the marker is ignored, so an erased session is imported again': 1,
   'tombstones hide only the stored version, not a late write': 2,
-  'an erasure leaves the slot': 1,
+  'an erasure does not delete the pointer to the last session': 1,
   'a failed erasure is acknowledged': 1,
-  'an erasure leaves the score': 1,
+  'an erasure does not delete the score': 1,
   'retention deletes sessions too early': 1,
   'retention deletes nothing': 1,
 }

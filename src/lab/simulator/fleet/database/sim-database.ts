@@ -132,8 +132,7 @@ export class SimDatabase {
   }
 
   /**
-   * Returns the time of the first deletion marker write with at least this timestamp, or Infinity if there is
-   * none.
+   * Returns when a deletion marker first reached this write timestamp, or Infinity if it never did.
    */
   firstMarkerWriteMs(key: string, timestampUs: number): number {
     return this.#markerWrites.get(key)?.find((write) => write.timestampUs >= timestampUs)?.atMs ?? Infinity

@@ -65,7 +65,7 @@ function* checkErased(
         other.insertedMs <= endedMs &&
         (startedAtMs ?? other.session.startedAtMs) === other.session.startedAtMs,
     )
-  const mentioningOperations = operations.filter((operation) =>
+  const operationsWithSession = operations.filter((operation) =>
     mentionedSessions(operation).some(
       (shown) =>
         shown.sessionId === session.sessionId &&
@@ -74,13 +74,13 @@ function* checkErased(
         !isAmbiguous(shown, operation),
     ),
   )
-  const firstSeenMs = Math.min(Infinity, ...mentioningOperations.map(({ endedMs }) => endedMs))
+  const firstSeenMs = Math.min(Infinity, ...operationsWithSession.map(({ endedMs }) => endedMs))
   const erasedAtMs = Math.min(
     Infinity,
     ...erasures.filter(({ startedMs }) => firstSeenMs < startedMs).map(({ endedMs }) => endedMs),
   )
   if (erasedAtMs < stored.deletedMs) yield ['an erasure did not delete a session', describeStored(stored)]
-  for (const operation of mentioningOperations) {
+  for (const operation of operationsWithSession) {
     const mayBeStale = operation.input.kind === 'list of user' && !mustBeCurrent(operation, tolerance)
     if (operation.startedMs > erasedAtMs && !mayBeStale)
       yield ['an erased session was returned', `${session.sessionId}: ${describe(operation)}`]

@@ -10,9 +10,9 @@ export interface StoredSession {
   readonly wasImported: boolean
   readonly insertedMs: number
   readonly changedMs: number
-  /** When the session's deletion began, or Infinity. After this time, reads may no longer return the session. */
+  /** The start time of the session's deletion, or Infinity. Reads after this time may miss the session. */
   readonly deletionStartedMs: number
-  /** When the session's `user_sessions` row was deleted, or Infinity. */
+  /** The time at which the session's `user_sessions` row was deleted, or Infinity if the row exists. */
   readonly deletedMs: number
 }
 
@@ -25,7 +25,7 @@ export type StoredSessions = ReadonlyMap<string, readonly StoredSession[]>
 /** Error codes that guarantee that the server has stopped processing the request. */
 const TERMINAL_ERROR_CODES: readonly string[] = ['store_unavailable', 'outcome_unknown', 'deadline_exceeded']
 
-/** The latest time at which an erasure may have selected a session for deletion. */
+/** The last moment at which an erasure could still have found a session to delete. */
 export function erasureEndMs({ output, endedMs, isRepeated }: Operation): number {
   const hasFinished = output.kind !== 'unknown' || TERMINAL_ERROR_CODES.includes(output.why)
   return hasFinished && !isRepeated ? endedMs : Infinity
@@ -38,10 +38,10 @@ export function findErasures(operations: readonly Operation[], userId: string): 
 const HIDDEN_OUTPUT: Output = { kind: 'unknown', why: 'the session was deleted' }
 
 /**
- * Hides the effects of deletions from the rules that assume a session is never deleted.
+ * Filters the history for rules that assume that sessions are never deleted.
  *
- * A session is intact until its deletion begins. For each ID with a deletion, the filter selects one session to
- * check. It selects the newest session if that session is still intact, and the oldest session otherwise.
+ * A session is called intact until its deletion begins. After a deletion, several sessions can share one ID, but
+ * those rules check only one session per ID. The filter selects the newest session if it is intact, and otherwise the oldest.
  */
 export class DeletionFilter {
   readonly sessions = new Map<string, StoredSession>()

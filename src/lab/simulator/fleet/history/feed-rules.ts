@@ -19,7 +19,7 @@ export function* checkFeeds(history: HistoryIndex): Findings {
       session,
     )
     if (isIntactUntil(feed.closedMs)) {
-      // Clients follow only sessions that a start has returned.
+      // Clients open feeds only for sessions that were returned by a start request.
       if (feed.wasNotFound) yield ['a feed reported an acknowledged session as not found', describe(feed)]
       yield* checkKeptAlive(history, feed, session)
       yield* checkLeftLostRegion(history, feed)
@@ -31,7 +31,7 @@ export function* checkFeeds(history: HistoryIndex): Findings {
 }
 
 /**
- * Returns true if the feed's session was not being deleted before `untilMs`. If the ID was reused, the feed must
+ * Returns true if the feed's session was still intact at `untilMs`. If the ID was reused, the feed must
  * have started after a client saw the new session. An earlier feed may be following the deleted session.
  */
 function followsIntactSession(

@@ -68,14 +68,15 @@ export function indexHistory(deps: HistoryDeps) {
   const findStarts = (userId: string) =>
     (byUser.get(userId) ?? []).filter(({ input }) => input.kind === 'start')
 
-  /** When a client first received a response that showed the session as ended, or Infinity. */
+  /** The earliest time at which a response showed the session as ended, or Infinity if none did. */
   const knownEndedMs = (sessionId: string) => {
     const ended = observations(sessionId).filter(({ session }) => session.status !== 'active')
     return Math.min(Infinity, ...ended.map(({ operation }) => operation.endedMs))
   }
 
   /**
-   * When a client first received a response that confirmed the session exists, or Infinity. List responses do not
+   * The earliest time at which a response showed the session, or Infinity if none did.
+   * List responses do not
    * count, because a list can include a session whose start request is still in flight.
    */
   const knownStartedMs = (sessionId: string) => {
