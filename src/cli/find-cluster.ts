@@ -71,7 +71,8 @@ function findSource(environment: Environment): { readonly name: Source; readonly
   const explicit = Object.entries(environment).filter(([name]) => isSet(environment, name))
   const running = readRunningCluster()
   const local = { ...running, ...Object.fromEntries(explicit), STORAGE: 'embedded' }
-  if (running && dataDirOf(running) === dataDirOf(local)) return { name: 'npm start', environment: local }
+  if (running && resolveDataDir(running) === resolveDataDir(local))
+    return { name: 'npm start', environment: local }
   if (storage !== '') return { name: 'environment', environment }
   const name = isSet(environment, 'DATA_DIR') ? 'DATA_DIR' : 'none'
   return { name, environment: { ...environment, STORAGE: 'embedded' } }
@@ -83,7 +84,7 @@ function hasCassandraSettings(environment: Environment): boolean {
   return cassandraVariables(environment).some((name) => closestMatch(name, knownNames) !== undefined)
 }
 
-function dataDirOf(environment: Environment): string {
+function resolveDataDir(environment: Environment): string {
   return resolve(getOrDefault(environment, 'DATA_DIR', DEFAULT_DATA_DIR))
 }
 
@@ -109,7 +110,7 @@ export async function withServerConfig(use: (config: ServerConfig) => Promise<st
   return EXIT_OK
 }
 
-/** Opens the cluster's shared values and server registry for the duration of `use`. */
+/** Opens the store's `ClusterValues` and `ServerRegistry` for the duration of `use`. */
 export async function useClusterValues<T>(
   config: ServerConfig,
   use: (values: ClusterValues, registry: ServerRegistry) => Promise<T>,

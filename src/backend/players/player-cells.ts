@@ -55,7 +55,7 @@ export function cellVersion({ writer, number, state }: Cell): bigint {
 }
 
 /** Returns the cells that a write sets. They contain nothing but the write itself. */
-export function cellsOfWrite(write: PlayerWrite, timestamp: bigint): PlayerCells {
+export function writeToCells(write: PlayerWrite, timestamp: bigint): PlayerCells {
   const { score, metadata, order } = write
   const cell = (field: Field, text?: string): Cell => ({
     field,
@@ -73,12 +73,12 @@ export function isRemovedCell({ writer, number, state }: Cell, removal: Removal)
 }
 
 /** Converts a whole record to cells. The record counts as one write of both fields. */
-export function cellsOfPlayer({ state: { score, timestamp, metadata }, writes }: StoredPlayer): PlayerCells {
+export function playerToCells({ state: { score, timestamp, metadata }, writes }: StoredPlayer): PlayerCells {
   return mergeCells(
-    cellsOfWrite({ score, metadata: { text: metadata } }, timestamp),
+    writeToCells({ score, metadata: { text: metadata } }, timestamp),
     // These cells only carry the sequence numbers. Their timestamps keep the sessions in order.
     ...writes.map((order, index) =>
-      cellsOfWrite({ score, metadata: 'keep', order }, timestamp - BigInt(index + 1)),
+      writeToCells({ score, metadata: 'keep', order }, timestamp - BigInt(index + 1)),
     ),
   )
 }

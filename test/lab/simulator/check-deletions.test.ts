@@ -31,7 +31,7 @@ const active: Session = {
 const exited: Session = { ...active, status: 'exited', exitedAtMs: 7, version: 2 }
 const reused: Session = { ...active, startedAtMs: 41 }
 
-const KEYED_START: Input = { kind: 'start', key: 'key', sessionIdOfKey: 'a' }
+const KEYED_START: Input = { kind: 'start', key: 'key', idempotentSessionId: 'a' }
 const FIND: Input = { kind: 'find', sessionId: 'a' }
 const ERASE: Input = { kind: 'erase', userId: 'user' }
 const NOT_FOUND: Output = { kind: 'refused', status: 404, code: 'session_not_found' }

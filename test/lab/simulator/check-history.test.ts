@@ -43,7 +43,11 @@ const moved = (session: Session, atMs: number): Session => {
   return { ...session, region: 'us', epoch: 1, version: 2, lastMove }
 }
 const START: Input = { kind: 'start' }
-const keyed = (key: string, sessionIdOfKey: string): Input => ({ kind: 'start', key, sessionIdOfKey })
+const keyed = (key: string, idempotentSessionId: string): Input => ({
+  kind: 'start',
+  key,
+  idempotentSessionId,
+})
 const exit = (sessionId: string): Input => ({ kind: 'exit', sessionId })
 const heartbeat = (sessionId: string): Input => ({ kind: 'heartbeat', sessionId })
 const find = (sessionId: string): Input => ({ kind: 'find', sessionId })

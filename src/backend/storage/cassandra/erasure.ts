@@ -91,9 +91,8 @@ export class Erasure {
   }
 
   /**
-   * Deletes the owner rows that were left by starts that lost a race. A row may also belong to a start that
-   * is still in flight. A session must not exist without its owner row, so that session is marked as deleted
-   * too.
+   * Deletes owner rows orphaned by start requests that lost a race. A request may still be in flight, and would
+   * then create a session without an owner row. Each row's session is therefore also marked as deleted.
    */
   async #deleteOwnerRows(rows: readonly OwnerRow[]): Promise<void> {
     await this.#deleteSessions(rows.map(({ sessionId }) => sessionId))

@@ -35,8 +35,7 @@ export interface ConsistencyLevels {
    * - The index of hours, because a server writes each hour only once.
    *
    * The lists of active sessions are read at this level. Cassandra discards their hints after seconds, so a
-   * data center that was cut off lacks some of their rows until a repair. Cluster values are also read at
-   * this level.
+   * data center that was cut off lacks some of their rows until a repair. `ClusterValues` also reads at this level.
    */
   readonly global: cassandra.types.consistencies
   readonly serial: cassandra.types.consistencies

@@ -132,7 +132,7 @@ export function setCassandraRegionTable(
   })
 }
 
-/** Calls `use` with the keyspace's cluster values and server registry, without opening the session store. */
+/** Opens only the keyspace's `ClusterValues` and `ServerRegistry`, and passes both to `use`. */
 export function withCassandraValues<T>(
   options: CassandraOptions,
   runtime: Runtime,

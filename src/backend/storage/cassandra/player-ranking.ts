@@ -69,8 +69,8 @@ export class PlayerRanking {
   }
 
   /**
-   * Deletes a removed player's leftover data. Never rejects. Data can be left over after a crash, or if a
-   * replica missed the delete for longer than `gc_grace_seconds`.
+   * Deletes any data that is still stored for a removed player. Never rejects. Data can remain after a crash, or if
+   * a replica missed the delete for longer than `gc_grace_seconds`.
    */
   async deleteLeftovers(id: string, { cells, leftovers, removal }: PlayerRow): Promise<void> {
     if (!leftovers || !removal) return

@@ -2,7 +2,7 @@ import type cassandra from 'cassandra-driver'
 import { MIN_SCORE } from '../../players/player.ts'
 import {
   type Cell,
-  cellsOfPlayer,
+  playerToCells,
   FIELDS,
   isRemovedCell,
   mergeCells,
@@ -28,7 +28,7 @@ export interface PlayerRow extends PlayerCells {
   readonly storedCells: readonly Cell[]
   readonly stateColumn: StateColumn
   readonly removal?: Removal
-  /** Deleted data that is still stored, for example on a replica that missed the delete. */
+  /** Data from before the removal that is still stored, for example on a replica that missed the delete. */
   readonly leftovers?: PlayerCells
   /** True if the row has only a primary key. This happens after a removal if an older server used INSERT. */
   readonly isKeyOnly?: boolean
@@ -98,7 +98,7 @@ function parseColumns(row: cassandra.types.Row): PlayerRow {
   return {
     ...mergeCells(
       { cells: storedCells, updatedAt },
-      fromOlderServer ? cellsOfPlayer(fromOlderServer) : NO_CELLS,
+      fromOlderServer ? playerToCells(fromOlderServer) : NO_CELLS,
     ),
     storedCells,
     stateColumn: { text, writtenAtUs: BigInt(row['state_us'] ?? 0) },

@@ -5,7 +5,7 @@ import { type Deadline, type Runtime, within } from '../../../base/runtime-port.
 import { msToNanos } from '../../../mesh/crdt/hlc.ts'
 import type { PlayerState, RankedPlayer } from '../../players/player.ts'
 import {
-  cellsOfWrite,
+  writeToCells,
   mergeCells,
   obsoleteCells,
   type PlayerCells,
@@ -131,7 +131,7 @@ export class CassandraPlayerStore implements PlayerStore {
     const decided = decideWrite(known, write, nowNanos, local.removal)
     if (decided === known) return writeResult(await this.#ensureDurable(id, local, call), write)
 
-    const written = cellsOfWrite(write, decided.state.timestamp)
+    const written = writeToCells(write, decided.state.timestamp)
     const expected = mergeCells(local, written)
     const entry = await this.#addEntry(id, expected, call)
     const [copy, latest] = await this.#readDuring(this.#saveCells(id, expected, local, call), id, call)
@@ -223,7 +223,7 @@ export class CassandraPlayerStore implements PlayerStore {
    */
   async #saveMerged(id: string, merged: PlayerCells, row: PlayerRow, call: Call, winner?: PlayerWrite) {
     const updatedAt = merged.updatedAt + TIMESTAMP_STEP_NANOS
-    const cells = mergeCells(merged, winner ? cellsOfWrite(winner, updatedAt) : { cells: [], updatedAt })
+    const cells = mergeCells(merged, winner ? writeToCells(winner, updatedAt) : { cells: [], updatedAt })
     await this.#addEntry(id, cells, call)
     await this.#saveCells(id, cells, row, call)
     return existingPlayer(cells)

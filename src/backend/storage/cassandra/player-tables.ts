@@ -135,7 +135,7 @@ export class PlayerTables {
 
   /** Returns the player's entries, including stale ones. Cassandra scans the player's shard to find them. */
   async findEntries(id: string): Promise<Entry[]> {
-    const rows = await this.#execute(this.#cql.findEntries, [shardOf(id), id], this.#levels.read('quorum'))
+    const rows = await this.#execute(this.#cql.findEntries, [shardFor(id), id], this.#levels.read('quorum'))
     return rows.map(parseEntry)
   }
 
@@ -201,12 +201,12 @@ function statements(keyspace: string) {
   }
 }
 
-function shardOf(id: string): number {
+function shardFor(id: string): number {
   return fnv1a(id) % SHARDS
 }
 
 function entryKey({ id, score, at }: Entry): unknown[] {
-  return [shardOf(id), score, at, id]
+  return [shardFor(id), score, at, id]
 }
 
 function parseEntry(row: cassandra.types.Row): Entry {

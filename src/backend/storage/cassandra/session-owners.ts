@@ -13,7 +13,7 @@ export const OWNER_TTL_SECONDS = 864_000
  *
  * With LOCAL_QUORUM, a session's derived rows are acknowledged by one site only, and are lost if that site
  * fails before it replicates them. The owner row is written at QUORUM, and points to the user's partition in
- * `user_sessions`. It is always written before the derived rows. A start that loses a race leaves an owner
+ * `user_sessions`. It is always written before the derived rows. A start request that loses a race leaves an owner
  * row without a session.
  *
  * With QUORUM, the `sessions` row itself survives the loss of a site, so no owner row is written.

@@ -305,7 +305,7 @@ export async function updateFolderRules(
   })
 }
 
-/** Calls `use` with the folder's cluster values and server registry, without opening the session store. */
+/** Opens only the folder's `ClusterValues` and `ServerRegistry`, and passes both to `use`. */
 export function withFolderValues<T>(
   dataDir: string,
   log: Logger,

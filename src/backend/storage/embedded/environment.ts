@@ -57,7 +57,7 @@ export const OWNER_ONLY = 0o600
  */
 const PANIC = 'MDB_PANIC'
 
-/** An attempt to open the files fails only if another process commits during those few microseconds. */
+/** Opening the files fails only if another process commits at the same instant, so a few retries are enough. */
 const MAX_OPEN_ATTEMPTS = 20
 /**
  * Opening the files can reset LMDB's transaction ID (see `followsLastCommit`). The process that caused the

@@ -120,7 +120,7 @@ export class FleetClient {
       deadline.dispose()
     }
     operation.endedMs = world.trueMs
-    const writer = writerOf(operation)
+    const writer = parseWriterSessionId(operation)
     if (writer !== undefined) {
       for (const listener of world.writeListeners) listener(writer, input.kind)
       this.#readBack(operation)
@@ -160,7 +160,7 @@ export class FleetClient {
     const input: Input =
       key === undefined
         ? { kind: 'start' }
-        : { kind: 'start', key, sessionIdOfKey: sessionIdForKey(this.userId, key) }
+        : { kind: 'start', key, idempotentSessionId: sessionIdForKey(this.userId, key) }
     const { output } = await this.#requestWithRetries(input)
     if (output.kind === 'refused' && output.sessionId !== undefined) this.#current = output.sessionId
     if (output.kind !== 'session') return
@@ -248,7 +248,7 @@ export class FleetClient {
 }
 
 /** Returns the name of the server that made the operation's write, if the write was acknowledged. */
-function writerOf({ input, output, server, isMain }: Operation): string | undefined {
+function parseWriterSessionId({ input, output, server, isMain }: Operation): string | undefined {
   if (output.kind !== 'session' || input.kind === 'find') return undefined
   if (input.kind !== 'start') return server
   if (output.status !== 201) return undefined

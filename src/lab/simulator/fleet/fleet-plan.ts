@@ -96,7 +96,7 @@ const RARE_STATEMENTS: readonly StatementName[] = [
 ]
 
 /** The configuration and faults of a seed. */
-export function drawPlan(seed: number, faultyMs: number): FleetPlan {
+export function randomPlan(seed: number, faultyMs: number): FleetPlan {
   const random = seededStream(seed, 'plan')
   const isQuiet = random.next() < QUIET_SEEDS
   const isOn = () => random.next() < SHARE_OF_SEEDS && !isQuiet
@@ -104,7 +104,7 @@ export function drawPlan(seed: number, faultyMs: number): FleetPlan {
   const hasLoss = loss.next() < SHARE_WITH_LOSS && !isQuiet
   const clientsPerUser = 1 + integerBelow(random, 3)
   const target = isQuiet ? undefined : targetCrashPoint(seed)
-  const settings = drawSettings(seededStream(seed, 'settings'), target)
+  const settings = randomSettings(seededStream(seed, 'settings'), target)
   // The target crash point is enabled early in the run. The first server that reaches it crashes.
   const targetCrashes =
     target === undefined ? [] : [{ atMs: (random.next() * faultyMs) / 4, point: target, passes: 0 }]
@@ -114,7 +114,7 @@ export function drawPlan(seed: number, faultyMs: number): FleetPlan {
     clientCount: clientsPerUser * (3 + integerBelow(random, 4)),
     clientsPerUser,
     skewMs: pick(random, SKEWS_MS),
-    links: drawLinks(random, isOn),
+    links: randomLinks(random, isOn),
     requests: shares(random, REQUEST_FAULTS, isOn, 0.06) satisfies RequestFaults,
     database: {
       decisions: shares(random, DECISION_FAULTS, isOn, 0.12),
@@ -129,9 +129,9 @@ export function drawPlan(seed: number, faultyMs: number): FleetPlan {
     worldFaultEveryMs: between(random, 3_000, 12_000),
     crashes: [
       ...targetCrashes,
-      ...(isOn() ? drawCrashes(random, reachableCrashPoints(settings), faultyMs) : []),
+      ...(isOn() ? randomCrashes(random, reachableCrashPoints(settings), faultyMs) : []),
     ],
-    ...(hasLoss && { loss: drawLoss(loss, faultyMs) }),
+    ...(hasLoss && { loss: randomLoss(loss, faultyMs) }),
   }
 }
 
@@ -141,7 +141,7 @@ function targetCrashPoint(seed: number): string | undefined {
 }
 
 /** Draws random settings, and retries until the crash point is reachable with them. */
-function drawSettings(random: RandomStream, crashPoint: string | undefined): Settings {
+function randomSettings(random: RandomStream, crashPoint: string | undefined): Settings {
   for (;;) {
     const settings = {
       rules: { policy: pick(random, SESSION_POLICIES), ttlMs: pick(random, TIMES_TO_LIVE_MS) },
@@ -153,12 +153,12 @@ function drawSettings(random: RandomStream, crashPoint: string | undefined): Set
   }
 }
 
-function drawLoss(random: RandomStream, faultyMs: number): PlannedLoss {
+function randomLoss(random: RandomStream, faultyMs: number): PlannedLoss {
   const atMs = random.next() * LOSS_BEFORE * faultyMs
   return random.next() < SHARE_OF_LOSSES_WITH_SITE ? { atMs, site: pick(random, DATA_CENTERS) } : { atMs }
 }
 
-function drawLinks(random: RandomStream, isOn: () => boolean): LinkQuality {
+function randomLinks(random: RandomStream, isOn: () => boolean): LinkQuality {
   return {
     ...GOOD_LINKS,
     slowestMs: pick(random, [5, 40, 120]),
@@ -190,7 +190,7 @@ function reachableCrashPoints({
   )
 }
 
-function drawCrashes(random: RandomStream, points: readonly string[], faultyMs: number): PlannedCrash[] {
+function randomCrashes(random: RandomStream, points: readonly string[], faultyMs: number): PlannedCrash[] {
   return Array.from({ length: 1 + integerBelow(random, MAX_CRASHES) }, () => ({
     atMs: random.next() * faultyMs,
     point: pick(random, points),

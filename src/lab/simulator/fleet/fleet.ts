@@ -6,7 +6,7 @@ import { FinalState } from './final-state.ts'
 import { FleetClient } from './fleet-client.ts'
 import { FleetEraser } from './fleet-eraser.ts'
 import { FleetOperator } from './fleet-operator.ts'
-import { drawPlan, type FleetPlan } from './fleet-plan.ts'
+import { randomPlan, type FleetPlan } from './fleet-plan.ts'
 import { FleetServer, type Sabotage } from './fleet-server.ts'
 import { FleetWorld } from './fleet-world.ts'
 import { checkHistory } from './history/check-history.ts'
@@ -92,7 +92,7 @@ class Fleet {
 
   constructor(options: FleetOptions) {
     const { seed, seconds, sabotage = {}, show } = options
-    const plan = { ...drawPlan(seed, seconds * 1000), ...options.plan }
+    const plan = { ...randomPlan(seed, seconds * 1000), ...options.plan }
     this.#options = options
     this.#world = new FleetWorld(seed, plan, show)
     const world = this.#world

@@ -76,7 +76,7 @@ function* checkDeletedSession(deps: LeftoverDeps, sessionId: string, last: Store
 }
 
 /**
- * An erasure must also delete owner rows left by failed starts. A row is exempt if it had not reached a quorum
+ * An erasure must also delete owner rows orphaned by failed start requests. A row is exempt if it had not reached a quorum
  * when the erasure began.
  */
 function* checkOwnerRows({ database, view, stored, operations }: LeftoverDeps, userId: string): Findings {

@@ -1,13 +1,13 @@
 import { describe, expect, it } from '@jest/globals'
 import { runFleet } from '../../../../src/lab/simulator/fleet/fleet.ts'
-import { drawPlan, type FleetPlan } from '../../../../src/lab/simulator/fleet/fleet-plan.ts'
+import { randomPlan, type FleetPlan } from '../../../../src/lab/simulator/fleet/fleet-plan.ts'
 import { checkFleetSeed, summarizeFleet } from '../../../../src/lab/simulator/fleet/fleet-seeds.ts'
 import { CRASH_POINTS, HEALTHY_DATABASE } from '../../../../src/lab/simulator/fleet/database/faults.ts'
 import { GOOD_LINKS } from '../../../../src/lab/simulator/world/links.ts'
 
 const SECONDS = 20
 
-const { loss: _, ...drawn } = drawPlan(1, SECONDS * 1000)
+const { loss: _, ...drawn } = randomPlan(1, SECONDS * 1000)
 const noFaults: FleetPlan = {
   ...drawn,
   rules: { policy: 'resume', ttlMs: 0 },
@@ -44,7 +44,7 @@ describe('main, its regions and their clients in virtual time', () => {
   })
 
   it.each([1, 1_000, 54_321])('[SIM-14] 300 seeds from %d plan an early crash at every point', (from) => {
-    const early = Array.from({ length: 300 }, (_item, index) => drawPlan(from + index, SECONDS * 1000))
+    const early = Array.from({ length: 300 }, (_item, index) => randomPlan(from + index, SECONDS * 1000))
       .flatMap(({ crashes }) => crashes)
       .filter(({ atMs, passes }) => atMs < (SECONDS * 1000) / 4 && passes === 0)
     expect(new Set(early.map(({ point }) => point))).toEqual(new Set(CRASH_POINTS))

@@ -58,7 +58,7 @@ export function drawChaosPlan(seed: number): ChaosPlan {
     nodes: MIN_NODES + integerBelow(random, MAX_NODES - MIN_NODES + 1),
     faultsMs: between(random, 5_000, 15_000),
     quietMs: withProbability(1 / 2) ? 3_000 : 0,
-    links: drawLinks(random),
+    links: randomLinks(random),
     frames: {
       duplicateShare: withProbability(1 / 2) ? random.next() * 0.2 : 0,
       corruptShare: withProbability(1 / 3) ? random.next() * 0.1 : 0,
@@ -78,7 +78,7 @@ export function drawChaosPlan(seed: number): ChaosPlan {
   }
 }
 
-function drawLinks(random: RandomStream): LinkQuality {
+function randomLinks(random: RandomStream): LinkQuality {
   const slowestMs = random.next() < 1 / 3 ? 0 : between(random, 1, 120)
   return {
     fastestMs: slowestMs * random.next(),

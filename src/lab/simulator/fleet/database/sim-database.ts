@@ -115,7 +115,7 @@ export class SimDatabase {
     }
     if ('deletedRange' in row) {
       const { afterMs, beforeMs } = row.deletedRange
-      const includes = (key: string) => afterMs < startTimeOf(key) && startTimeOf(key) < beforeMs
+      const includes = (key: string) => afterMs < parseStartTime(key) && parseStartTime(key) < beforeMs
       return this.#byUser.deleteRange(row.userId, { includes, mutation }, nowMs)
     }
     const tables = {
@@ -289,7 +289,7 @@ function positionKey({ startedAtMs, sessionId }: ListPosition): string {
   return `${startedAtMs} ${sessionId}`
 }
 
-function startTimeOf(key: string): number {
+function parseStartTime(key: string): number {
   return Number.parseInt(key, 10)
 }
 

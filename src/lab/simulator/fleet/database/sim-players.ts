@@ -1,6 +1,6 @@
 import { leaderboard, type PlayerState, type RankedPlayer } from '../../../../backend/players/player.ts'
 import {
-  cellsOfWrite,
+  writeToCells,
   isRemovedCell,
   mergeCells,
   NO_CELLS,
@@ -56,7 +56,7 @@ export class SimPlayerStore implements PlayerStore {
       if (player === known) return writeResult(player, write)
       await this.#statement(() => {
         const states = this.#table.get(id) ?? []
-        const written = cellsOfWrite(write, player.state.timestamp)
+        const written = writeToCells(write, player.state.timestamp)
         const latestRemoval = this.#table.removals.get(id)
         if (latestRemoval && written.cells.some((cell) => isRemovedCell(cell, latestRemoval))) return
         const merged = mergeCells(states.at(-1) ?? NO_CELLS, written)

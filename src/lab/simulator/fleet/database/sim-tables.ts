@@ -85,7 +85,7 @@ export class SimTables implements TablePort {
   decide(decision: Decision): Promise<DecisionOutcome> {
     const { userId } = decision.to.session
     const statement = { kind: 'decision', decision } as const
-    return this.#coordinator.decide(nameOfDecision(decision), this.#plain, userId, statement)
+    return this.#coordinator.decide(decisionStatementName(decision), this.#plain, userId, statement)
   }
 
   markKept(row: AuthorityRow, keptBy: string): Promise<DecisionOutcome> {
@@ -110,7 +110,7 @@ export class SimTables implements TablePort {
 
   /** Planted bugs call this to write at the wrong level. */
   writeAt(consistency: Consistency, rows: readonly PlainWrite[], timestampUs: number): Promise<void> {
-    return this.#coordinator.write(nameOfWrite(rows), consistency, rows, timestampUs)
+    return this.#coordinator.write(writeStatementName(rows), consistency, rows, timestampUs)
   }
 
   readKeepAlives(sessionIds: readonly string[], level: ReadLevel): Promise<ReadonlyMap<string, number>> {
@@ -181,12 +181,12 @@ export class SimTables implements TablePort {
   }
 }
 
-function nameOfDecision({ to, ifVersion, sessionToEnd }: Decision): StatementName {
+function decisionStatementName({ to, ifVersion, sessionToEnd }: Decision): StatementName {
   if (ifVersion === undefined) return sessionToEnd ? 'decide replacing start' : 'decide start'
   return to.session.status === 'active' ? 'decide move' : 'decide end'
 }
 
-function nameOfWrite([first]: readonly PlainWrite[]): StatementName {
+function writeStatementName([first]: readonly PlainWrite[]): StatementName {
   if (first && 'deletedId' in first) return 'write tombstones'
   switch (first?.table) {
     case 'deleted_sessions':

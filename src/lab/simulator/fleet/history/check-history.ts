@@ -79,7 +79,8 @@ function* checkActiveSessionRejection(history: HistoryIndex, operation: Operatio
     yield ['a refusal names what is no session of the user', describe(operation)]
   if (history.knownEndedMs(sessionId) < operation.startedMs)
     yield ['a refusal names a session that had ended', describe(operation)]
-  if (input.sessionIdOfKey === sessionId) yield ['a start was refused because of itself', describe(operation)]
+  if (input.idempotentSessionId === sessionId)
+    yield ['a start was refused because of itself', describe(operation)]
 }
 
 function* checkStart(history: HistoryIndex, operation: Operation): Findings {
@@ -88,7 +89,7 @@ function* checkStart(history: HistoryIndex, operation: Operation): Findings {
   const { sessionId, status } = output.session
   if (output.session.userId !== userId)
     yield ["a start was answered with another user's session", describe(operation)]
-  const matchesKey = input.sessionIdOfKey === sessionId
+  const matchesKey = input.idempotentSessionId === sessionId
   if (output.status === 200 && !matchesKey && !operation.isMain && status !== 'active')
     yield ['a start resumed a session that had ended', describe(operation)]
   if (history.rules.policy === 'replace' && output.status === 200 && input.key !== undefined && !matchesKey)

@@ -85,7 +85,7 @@ export class DeletionFilter {
     const ids = [
       output.kind === 'session' ? output.session.sessionId : output.sessionId,
       'sessionId' in input ? input.sessionId : undefined,
-      input.kind === 'start' ? input.sessionIdOfKey : undefined,
+      input.kind === 'start' ? input.idempotentSessionId : undefined,
     ]
     const isCheckable = (id: string) => {
       // A start request that reuses an ID begins before the new session is inserted. Its response can still be

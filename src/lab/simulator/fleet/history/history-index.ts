@@ -15,7 +15,7 @@ export interface HistoryDeps {
   readonly moves: ReadonlyMap<string, readonly Move[]>
   readonly live: LiveHistory
   readonly players: PlayerStates
-  /** Every session that the database has stored. It can be omitted if nothing was deleted. */
+  /** All sessions ever stored, including deleted ones. Optional if none were deleted. */
   readonly stored?: StoredSessions
   readonly retentionMs?: number
 }
@@ -101,11 +101,11 @@ export function indexHistory(deps: HistoryDeps) {
   const replacingStartTimes = (sessionId: string, userId: string) => {
     const startedAtMs = final.get(sessionId)?.startedAtMs ?? 0
     const otherStarts = findStarts(userId).filter(({ input, output, isRepeated }) => {
-      const hasSameKey = input.kind === 'start' && input.sessionIdOfKey === sessionId
+      const matchesIdempotencyKey = input.kind === 'start' && input.idempotentSessionId === sessionId
       // If the network duplicates a start request that has no idempotency key, the duplicate replaces the first
       // session.
       const isCreator = output.kind === 'session' && output.session.sessionId === sessionId && !isRepeated
-      return !hasSameKey && !isCreator
+      return !matchesIdempotencyKey && !isCreator
     })
     return otherStarts
       .map(({ startedMs }) => startedMs)

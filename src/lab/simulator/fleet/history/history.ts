@@ -13,7 +13,7 @@ export interface ShownSession {
 }
 
 export type Input =
-  | { readonly kind: 'start'; readonly key?: string; readonly sessionIdOfKey?: string }
+  | { readonly kind: 'start'; readonly key?: string; readonly idempotentSessionId?: string }
   | { readonly kind: 'exit' | 'heartbeat' | 'find'; readonly sessionId: string }
   | { readonly kind: 'move'; readonly sessionId: string; readonly to: string }
   | { readonly kind: 'drain'; readonly region: string; readonly isDrained: boolean }

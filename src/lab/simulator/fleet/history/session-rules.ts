@@ -46,7 +46,11 @@ function* checkCreatedOnce(history: HistoryIndex, sessionId: string): Findings {
       `${describe(before.operation)}; ${describe(first.operation)}`,
     ]
   const { input } = first.operation
-  if (input.kind === 'start' && input.sessionIdOfKey !== undefined && input.sessionIdOfKey !== sessionId)
+  if (
+    input.kind === 'start' &&
+    input.idempotentSessionId !== undefined &&
+    input.idempotentSessionId !== sessionId
+  )
     yield ['a key made a session of another id', describe(first.operation)]
 }
 
@@ -58,8 +62,8 @@ function isCreation(output: { readonly kind: string; readonly status?: number })
 function* checkKeys(history: HistoryIndex, userId: string): Findings {
   for (const later of history.findStarts(userId)) {
     const { input, output } = later
-    if (input.kind !== 'start' || input.sessionIdOfKey === undefined) continue
-    const keyedId = input.sessionIdOfKey
+    if (input.kind !== 'start' || input.idempotentSessionId === undefined) continue
+    const keyedId = input.idempotentSessionId
     const createdMs = history.knownStartedMs(keyedId)
     if (createdMs >= later.startedMs) continue
     if (output.kind === 'session' && output.session.sessionId !== keyedId)
@@ -83,10 +87,11 @@ function* checkRejectedStarts(history: HistoryIndex, userId: string): Findings {
   const starts = history.findStarts(userId)
   for (const start of starts) {
     const { input } = start
-    if (input.kind !== 'start' || input.sessionIdOfKey === undefined || !hasCreatedNothing(start)) continue
-    const keyedId = input.sessionIdOfKey
+    if (input.kind !== 'start' || input.idempotentSessionId === undefined || !hasCreatedNothing(start))
+      continue
+    const keyedId = input.idempotentSessionId
     const ofKey = starts.filter(
-      (other) => other.input.kind === 'start' && other.input.sessionIdOfKey === keyedId,
+      (other) => other.input.kind === 'start' && other.input.idempotentSessionId === keyedId,
     )
     if (history.final.has(keyedId) && ofKey.every(hasCreatedNothing))
       yield ['a start was told that nothing happened, and it had', describe(start)]
@@ -129,7 +134,7 @@ function mayHaveCreated(
   sessionId: string,
 ): boolean {
   if (input.kind !== 'start') return false
-  if (input.sessionIdOfKey !== undefined) return input.sessionIdOfKey === sessionId
+  if (input.idempotentSessionId !== undefined) return input.idempotentSessionId === sessionId
   if (output.kind !== 'session' || isRepeated) return true
   // A region may have carried out a start through main although its answer was lost.
   return output.session.sessionId === sessionId && (output.status === 201 || isMain)
