@@ -134,7 +134,7 @@ export class FollowedSessions {
     }
   }
 
-  /** Ends a deleted session's feeds if a new session has the same ID. Reusing an idempotency key causes this. */
+  /** Ends a deleted session's feeds when a new session takes its ID. IDs repeat if an idempotency key is reused. */
   #endPredecessor({ sessionId, startedAtMs }: Session): void {
     const predecessor = this.#sessionsById.get(sessionId)
     if (!predecessor || predecessor.session.startedAtMs >= startedAtMs) return

@@ -8,7 +8,7 @@ import type { RetentionStep, SessionStore } from './ports.ts'
 const INTERVAL_RETENTION_FRACTION = 1 / 10
 const MIN_INTERVAL_MS = 1_000
 const MAX_INTERVAL_MS = 3_600_000
-/** The first pass starts within this time, so that even a server that restarts often deletes sessions. */
+/** Caps the delay before the first pass, so that frequent restarts cannot starve the sweep. */
 const MAX_FIRST_DELAY_MS = 60_000
 const BATCH_SIZE = 200
 const BATCH_DEADLINE_MS = 60_000

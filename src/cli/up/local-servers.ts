@@ -68,10 +68,10 @@ export function localServers(environment: Environment, options: LocalServerOptio
     STORAGE: 'embedded',
     DATA_DIR: dataDir,
   }
-  const mainUrl = urlOf(host, firstPort)
+  const mainUrl = serverUrlFor(host, firstPort)
   const servers = [MAIN, ...REGIONS].map((name, index): LocalServer => {
     const port = firstPort + index
-    const url = urlOf(host, port)
+    const url = serverUrlFor(host, port)
     const role: Environment =
       name === MAIN
         ? { IS_MAIN: 'true', [SUPERVISED]: 'true' }
@@ -115,7 +115,7 @@ export function attributeToHost(problems: readonly SettingProblem[], host: strin
 }
 
 /** Uses the loopback address if the server listens on a wildcard address. */
-function urlOf(host: string, port: number): string {
+function serverUrlFor(host: string, port: number): string {
   if (host === '0.0.0.0' || host === '::') return `http://127.0.0.1:${port}`
   return `http://${host.includes(':') ? `[${host}]` : host}:${port}`
 }

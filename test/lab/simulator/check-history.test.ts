@@ -5,7 +5,7 @@ import {
   type Tolerance,
   type Input,
   History,
-  type ShownSession,
+  type ObservedSession,
   type Output,
 } from '../../../src/lab/simulator/fleet/history/history.ts'
 import { DEFAULT_RULES, type Session, type SessionRules } from '../../../src/backend/sessions/session.ts'
@@ -55,7 +55,7 @@ const move: Input = { kind: 'move', sessionId: 'a', to: 'us' }
 const LIST: Input = { kind: 'list of user' }
 const NOTHING: Output = { kind: 'unknown', why: 'timeout' }
 
-function shown(session: Session): ShownSession {
+function shown(session: Session): ObservedSession {
   const { sessionId, userId, region, startedAtMs, status, epoch } = session
   const exitedAtMs = session.status === 'active' ? {} : { exitedAtMs: session.exitedAtMs }
   return { sessionId, userId, region, startedAtMs, status, epoch, ...exitedAtMs }

@@ -31,11 +31,11 @@ export interface ConsistencyLevels {
    * - Keep-alives, because another data center may expire the session.
    * - Unconditional session inserts, because a conditional start must detect those sessions.
    * - Session owners, because a lookup treats a missing row as a nonexistent session.
-   * - The list rows of a moved session, because they cannot be rebuilt after the session's next move.
-   * - The index of hours, because a server writes each hour only once.
+   * - A moved session's index rows, because they cannot be rebuilt after the session's next move.
+   * - `active_session_hours`, because a server writes each row only once.
    *
-   * The lists of active sessions are read at this level. Cassandra discards their hints after seconds, so a
-   * data center that was cut off lacks some of their rows until a repair. `ClusterValues` also reads at this level.
+   * `active_sessions` is read at this level, because its hints expire within seconds. After a network
+   * partition, a data center can be missing rows until the next repair. `ClusterValues` also reads at this level.
    */
   readonly global: cassandra.types.consistencies
   readonly serial: cassandra.types.consistencies

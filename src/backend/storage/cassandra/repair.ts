@@ -6,7 +6,7 @@ import type { Session } from '../../sessions/session.ts'
 import { bucketFor } from './active-list.ts'
 import { boundedMap, Call } from './call.ts'
 import { type DerivedRows, derivedTimestampUs } from './derived-rows.ts'
-import { listDeletions, type SessionDeleter } from './session-deleter.ts'
+import { indexRowDeletions, type SessionDeleter } from './session-deleter.ts'
 import type { AuthorityRow, PlainWrite, PublicRow, ScanCursor, TablePort } from './table-port.ts'
 import type { UserAuthority } from './user-authority.ts'
 
@@ -104,7 +104,7 @@ export class Repair {
       // The session was deleted. This entry came from a duplicate start attempt or from a stale replica.
       const tombstoneTimestampUs = (await this.#deps.deleter.readMarker(entry, call)) ?? 0
       const lastVersionUs = (entry.startedAtMs + 1) * 1_000 - 1
-      const rows = listDeletions(entry, { startedAtMs: entry.startedAtMs, region: entry.region })
+      const rows = indexRowDeletions(entry, { startedAtMs: entry.startedAtMs, region: entry.region })
       await this.#deps.tables.write(rows, Math.max(tombstoneTimestampUs, lastVersionUs))
     })
   }

@@ -24,8 +24,8 @@ export interface SessionKey {
   readonly sessionId: string
 }
 
-/** The start time and region that locate a session's list rows, and the rows' highest write timestamp. */
-export interface ListLocation {
+/** The key columns of a session's rows in the index tables, and the highest write timestamp of those rows. */
+export interface IndexRowLocation {
   readonly startedAtMs: number | undefined
   readonly region: string | undefined
   readonly writtenAtUs: number
@@ -79,7 +79,7 @@ export class SessionDeleter {
         const publicRow = publicRows.find((row) => row?.sessionId === sessionId && row.userId === userId)
         await this.#deleteDerived(
           session,
-          [...listLocations(session), ...(publicRow ? [publicRow] : [])],
+          [...findIndexRowLocations(session), ...(publicRow ? [publicRow] : [])],
           call,
         )
         await this.#deleteKeepAlive(session, keepAlives.get(sessionId), call)
@@ -123,8 +123,8 @@ export class SessionDeleter {
    * Deletes rows that `user_sessions` does not reference. Rows keyed by user ID are deleted last, because a
    * retry needs them to find the remaining rows.
    */
-  async deleteStrayRows(key: SessionKey, locations: readonly ListLocation[], call: Call): Promise<void> {
-    const rows = locations.flatMap((location) => listDeletions(key, location))
+  async deleteStrayRows(key: SessionKey, locations: readonly IndexRowLocation[], call: Call): Promise<void> {
+    const rows = locations.flatMap((location) => indexRowDeletions(key, location))
     const regionRows = rows.filter(({ table }) => table !== 'sessions_by_user')
     if (regionRows.length > 0)
       await call.write(() => this.#tables.write(regionRows, tombstoneTimestampFor(locations)))
@@ -132,14 +132,14 @@ export class SessionDeleter {
   }
 
   /** Writes the marker, and then deletes the derived rows. */
-  async #deleteDerived(key: SessionKey, locations: readonly ListLocation[], call: Call): Promise<void> {
+  async #deleteDerived(key: SessionKey, locations: readonly IndexRowLocation[], call: Call): Promise<void> {
     const timestampUs = tombstoneTimestampFor(locations)
     const marker = { table: 'deleted_sessions', markerKey: markerKey(key) } as const
     const [mergedTombstones] = await Promise.all([
       this.#mergeTombstones(key, locations[0]?.startedAtMs, call),
       call.write(() => this.#tables.write([marker], timestampUs)),
     ])
-    const listRows = locations.flatMap((location) => listDeletions(key, location))
+    const listRows = locations.flatMap((location) => indexRowDeletions(key, location))
     const rows: PlainWrite[] = [
       { table: 'sessions', deletedId: key.sessionId },
       { table: 'session_owners', deletedId: key.sessionId },
@@ -186,12 +186,12 @@ export class SessionDeleter {
 }
 
 /**
- * Returns the writes that delete a session from the lists. `startedAtMs` and `region` can be missing if an
+ * Returns the writes that delete a session's index rows. `startedAtMs` and `region` can be missing if an
  * external program wrote the session.
  */
-export function listDeletions(
+export function indexRowDeletions(
   { userId, sessionId }: SessionKey,
-  { startedAtMs, region }: Omit<ListLocation, 'writtenAtUs'>,
+  { startedAtMs, region }: Omit<IndexRowLocation, 'writtenAtUs'>,
 ): PlainWrite[] {
   const rows: PlainWrite[] = []
   if (region !== undefined)
@@ -204,15 +204,15 @@ export function listDeletions(
   return rows
 }
 
-function tombstoneTimestampFor(locations: readonly ListLocation[]): number {
+function tombstoneTimestampFor(locations: readonly IndexRowLocation[]): number {
   return Math.max(...locations.map(({ writtenAtUs }) => writtenAtUs)) + TOMBSTONE_MARGIN_US
 }
 
 /**
- * Returns the locations of the session's list rows. The previous region is included, because a crash may have
+ * Returns the locations of the session's index rows. The previous region is included, because a crash may have
  * interrupted the session's last move.
  */
-function listLocations(session: Session): ListLocation[] {
+function findIndexRowLocations(session: Session): IndexRowLocation[] {
   const { startedAtMs, region, lastMove } = session
   const current = { startedAtMs, region, writtenAtUs: derivedTimestampUs(session) }
   return lastMove ? [current, { ...current, region: lastMove.from }] : [current]

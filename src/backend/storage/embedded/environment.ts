@@ -214,7 +214,7 @@ function openTables(path: string): Tables {
     // The root has no pending writes, so it closes synchronously.
     void root.close()
   }
-  throw new Error('another process committed during every attempt to open the files')
+  throw new Error('every attempt to open the store conflicted with a write from another process')
 }
 
 function openDatabases(root: Tables['root']): Tables {

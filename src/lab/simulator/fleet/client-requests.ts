@@ -1,7 +1,7 @@
 import { errorMessage } from '../../../base/errors.ts'
 import type { IncomingResponse } from '../../../backend/regions/ports.ts'
 import { SESSION_STATUSES } from '../../../backend/sessions/session.ts'
-import type { Input, Output, ShownSession } from './history/history.ts'
+import type { Input, Output, ObservedSession } from './history/history.ts'
 
 /** A request as a game client makes it. */
 export interface ClientRequest {
@@ -82,7 +82,7 @@ function sessionOutput(status: 200 | 201, json: Record<string, unknown>): Output
   return { kind: 'session', status, session, expiresAtMs: timestamp(json['expires_at']) }
 }
 
-function parseSession(json: Record<string, unknown>): ShownSession | undefined {
+function parseSession(json: Record<string, unknown>): ObservedSession | undefined {
   const [sessionId, userId] = [asString(json['session_id']), asString(json['user_id'])]
   const status = SESSION_STATUSES.find((known) => known === json['status'])
   if (sessionId === undefined || userId === undefined || !status) return undefined

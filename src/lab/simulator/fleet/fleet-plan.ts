@@ -96,7 +96,7 @@ const RARE_STATEMENTS: readonly StatementName[] = [
 ]
 
 /** The configuration and faults of a seed. */
-export function randomPlan(seed: number, faultyMs: number): FleetPlan {
+export function randomPlan(seed: number, faultWindowMs: number): FleetPlan {
   const random = seededStream(seed, 'plan')
   const isQuiet = random.next() < QUIET_SEEDS
   const isOn = () => random.next() < SHARE_OF_SEEDS && !isQuiet
@@ -107,7 +107,7 @@ export function randomPlan(seed: number, faultyMs: number): FleetPlan {
   const settings = randomSettings(seededStream(seed, 'settings'), target)
   // The target crash point is enabled early in the run. The first server that reaches it crashes.
   const targetCrashes =
-    target === undefined ? [] : [{ atMs: (random.next() * faultyMs) / 4, point: target, passes: 0 }]
+    target === undefined ? [] : [{ atMs: (random.next() * faultWindowMs) / 4, point: target, passes: 0 }]
   return {
     ...settings,
     regionCount: 2 + integerBelow(random, 2),
@@ -129,9 +129,9 @@ export function randomPlan(seed: number, faultyMs: number): FleetPlan {
     worldFaultEveryMs: between(random, 3_000, 12_000),
     crashes: [
       ...targetCrashes,
-      ...(isOn() ? randomCrashes(random, reachableCrashPoints(settings), faultyMs) : []),
+      ...(isOn() ? randomCrashes(random, reachableCrashPoints(settings), faultWindowMs) : []),
     ],
-    ...(hasLoss && { loss: randomLoss(loss, faultyMs) }),
+    ...(hasLoss && { loss: randomLoss(loss, faultWindowMs) }),
   }
 }
 
@@ -153,8 +153,8 @@ function randomSettings(random: RandomStream, crashPoint: string | undefined): S
   }
 }
 
-function randomLoss(random: RandomStream, faultyMs: number): PlannedLoss {
-  const atMs = random.next() * LOSS_BEFORE * faultyMs
+function randomLoss(random: RandomStream, faultWindowMs: number): PlannedLoss {
+  const atMs = random.next() * LOSS_BEFORE * faultWindowMs
   return random.next() < SHARE_OF_LOSSES_WITH_SITE ? { atMs, site: pick(random, DATA_CENTERS) } : { atMs }
 }
 
@@ -190,9 +190,13 @@ function reachableCrashPoints({
   )
 }
 
-function randomCrashes(random: RandomStream, points: readonly string[], faultyMs: number): PlannedCrash[] {
+function randomCrashes(
+  random: RandomStream,
+  points: readonly string[],
+  faultWindowMs: number,
+): PlannedCrash[] {
   return Array.from({ length: 1 + integerBelow(random, MAX_CRASHES) }, () => ({
-    atMs: random.next() * faultyMs,
+    atMs: random.next() * faultWindowMs,
     point: pick(random, points),
     passes: integerBelow(random, MAX_PASSES),
   }))

@@ -7,7 +7,7 @@ import {
   type Findings,
   mustBeCurrent,
   type Operation,
-  type ShownSession,
+  type ObservedSession,
 } from './history.ts'
 import type { HistoryDeps } from './history-index.ts'
 import { clockCatchUpMs } from './session-rules.ts'
@@ -57,7 +57,7 @@ function* checkErased(
   if (erasures.length === 0) return
   // A response identifies a session by ID and start time. A delayed insert can create a second session with the
   // same ID and start time, which makes the response ambiguous.
-  const isAmbiguous = ({ startedAtMs }: Pick<ShownSession, 'startedAtMs'>, { endedMs }: Operation) =>
+  const isAmbiguous = ({ startedAtMs }: Pick<ObservedSession, 'startedAtMs'>, { endedMs }: Operation) =>
     sessionsWithSameId.some(
       (other) =>
         other !== stored &&
@@ -88,7 +88,9 @@ function* checkErased(
 }
 
 /** Returns the sessions that a response mentions, including the session in an error response. */
-function mentionedSessions(operation: Operation): readonly Pick<ShownSession, 'sessionId' | 'startedAtMs'>[] {
+function mentionedSessions(
+  operation: Operation,
+): readonly Pick<ObservedSession, 'sessionId' | 'startedAtMs'>[] {
   const { input, output } = operation
   if (output.kind !== 'refused') return extractSessions(operation)
   const hasEnded = output.code === 'session_ended' && 'sessionId' in input

@@ -1,5 +1,5 @@
 import type { Move, Session } from '../../../../backend/sessions/session.ts'
-import type { Operation, Output, ShownSession } from './history.ts'
+import type { Operation, Output, ObservedSession } from './history.ts'
 
 /** A session as the database recorded it. The times below are virtual and have no clock skew. */
 export interface StoredSession {
@@ -99,7 +99,7 @@ export class DeletionFilter {
       : { ...operation, output: HIDDEN_OUTPUT }
   }
 
-  #isSelected({ sessionId, startedAtMs }: ShownSession): boolean {
+  #isSelected({ sessionId, startedAtMs }: ObservedSession): boolean {
     const stored = this.sessions.get(sessionId)
     return !stored || stored.session.startedAtMs === startedAtMs
   }

@@ -135,8 +135,7 @@ function* checkScores(history: HistoryIndex): Findings {
 }
 
 /**
- * Returns true if an erasure may have removed the score. Scores that an erased session sends later are discarded
- * too.
+ * Returns true if an erasure may have removed the score. An erasure also blocks later scores from the same session.
  */
 function mayBeErased(
   { operations, stored }: HistoryIndex,

@@ -1,7 +1,7 @@
 import type { Move, Session, SessionRules } from '../../../../backend/sessions/session.ts'
 import { DeletionFilter, type StoredSessions } from './deletions.ts'
 import type { LiveHistory, PlayerStates } from './feeds.ts'
-import { extractSessions, type Operation, type ShownSession, type Tolerance } from './history.ts'
+import { extractSessions, type Operation, type ObservedSession, type Tolerance } from './history.ts'
 
 /** The final state of every session in `user_sessions`, by session ID. */
 type FinalSessions = ReadonlyMap<string, Session>
@@ -23,7 +23,7 @@ export interface HistoryDeps {
 /** A session as it appeared in one operation's response. */
 interface Observation {
   readonly operation: Operation
-  readonly session: ShownSession
+  readonly session: ObservedSession
 }
 
 /** The maximum time for a server to detect that a client has disconnected. */

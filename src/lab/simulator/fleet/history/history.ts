@@ -1,7 +1,7 @@
 import type { Session, SessionStatus } from '../../../../backend/sessions/session.ts'
 
 /** A session as an answer shows it. */
-export interface ShownSession {
+export interface ObservedSession {
   readonly sessionId: string
   readonly userId: string
   readonly status: SessionStatus
@@ -34,11 +34,11 @@ export type Output =
   | {
       readonly kind: 'session'
       readonly status: 200 | 201
-      readonly session: ShownSession
+      readonly session: ObservedSession
       readonly expiresAtMs?: number | undefined
     }
   | { readonly kind: 'done' }
-  | { readonly kind: 'sessions'; readonly sessions: readonly ShownSession[]; readonly isWhole: boolean }
+  | { readonly kind: 'sessions'; readonly sessions: readonly ObservedSession[]; readonly isWhole: boolean }
 
 /** One request of one client, in virtual time without clock skew. */
 export interface Operation {
@@ -109,7 +109,7 @@ export function mustBeCurrent({ output }: Operation, { mayListsLag }: Tolerance)
   return output.kind !== 'sessions' || !mayListsLag
 }
 
-export function extractSessions({ output }: Operation): readonly ShownSession[] {
+export function extractSessions({ output }: Operation): readonly ObservedSession[] {
   if (output.kind === 'session') return [output.session]
   return output.kind === 'sessions' ? output.sessions : []
 }
