@@ -33,8 +33,8 @@ const DEFAULT_HOST = '127.0.0.1'
 const REGISTER_INTERVAL_SECONDS = '2'
 
 /**
- * Variables that would configure a single server. They are set to an empty string instead of being removed, because the
- * child process would otherwise read them from `.env`.
+ * Per-server variables that the child processes must not inherit. They are set to an empty string, because a
+ * child process would load unset variables from `.env`.
  */
 const CLEARED_VARIABLES = [
   'MAIN_SERVER_URL',

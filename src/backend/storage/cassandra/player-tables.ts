@@ -93,7 +93,7 @@ export class PlayerTables {
    */
   async deleteCells(id: string, { cells, updatedAt }: PlayerCells, { at }: Removal): Promise<void> {
     const cql = this.#cql
-    const unnumbered = FIELDS.map((field): Cell => ({
+    const httpCells = FIELDS.map((field): Cell => ({
       field,
       writer: UNNUMBERED,
       number: 0,
@@ -102,7 +102,7 @@ export class PlayerTables {
     await this.#batch([
       { query: cql.removeUpdatedAt, params: [toMicros(updatedAt), id] },
       { query: cql.removeState, params: [toMicros(at), id] },
-      ...[...cells, ...unnumbered].map((cell) => ({
+      ...[...cells, ...httpCells].map((cell) => ({
         query: cql.removeCell(cell),
         params: [cell.writer, cellVersion(cell), id],
       })),

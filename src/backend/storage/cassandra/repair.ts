@@ -98,8 +98,8 @@ export class Repair {
   strayEntry(listed: StrayEntry): Promise<void> {
     return this.#runDeduplicated(`${listed.startedAtMs} ${listed.sessionId}`, async (call) => {
       const confirmedRow = await this.#deps.authority.confirm(listed.userId, listed.sessionId, call)
-      const isOtherAttempt = confirmedRow?.session.startedAtMs !== listed.startedAtMs
-      const entry = isOtherAttempt ? await this.#withRegion(listed, call) : listed
+      const hasOtherStartTime = confirmedRow?.session.startedAtMs !== listed.startedAtMs
+      const entry = hasOtherStartTime ? await this.#withRegion(listed, call) : listed
       if (confirmedRow) return this.#removeStrayEntry(entry, confirmedRow.session)
       // The session was deleted. This entry came from a duplicate start attempt or from a stale replica.
       const tombstoneTimestampUs = (await this.#deps.deleter.readMarker(entry, call)) ?? 0
@@ -132,13 +132,14 @@ export class Repair {
   async #removeStrayEntry(entry: StrayEntry, session: Session): Promise<void> {
     const { userId, sessionId, startedAtMs, region } = entry
     const isOtherRegion = region !== undefined && region !== session.region
-    const isOtherAttempt = startedAtMs !== session.startedAtMs
+    const hasOtherStartTime = startedAtMs !== session.startedAtMs
     const rows: PlainWrite[] = []
-    if (isOtherAttempt) rows.push({ table: 'sessions_by_user', userId, deleted: { startedAtMs, sessionId } })
+    if (hasOtherStartTime)
+      rows.push({ table: 'sessions_by_user', userId, deleted: { startedAtMs, sessionId } })
     if (isOtherRegion) {
       rows.push({ table: 'sessions_by_region_and_user', deleted: { region, userId, sessionId } })
     }
-    if (region !== undefined && (isOtherRegion || isOtherAttempt)) {
+    if (region !== undefined && (isOtherRegion || hasOtherStartTime)) {
       const bucket = bucketFor({ sessionId, region, startedAtMs })
       rows.push({ table: 'active_sessions', bucket, deleted: { startedAtMs, sessionId } })
     }
@@ -146,7 +147,7 @@ export class Repair {
     this.#deps.log.debug('removing rows left by a duplicate start attempt', { session_id: sessionId })
     // A duplicate start writes only version 1, so delete its rows with the timestamp of version 2. A higher
     // timestamp would also delete the rows that a future move between regions writes.
-    const latest = isOtherAttempt ? { ...session, startedAtMs, version: 2 } : session
+    const latest = hasOtherStartTime ? { ...session, startedAtMs, version: 2 } : session
     await this.#deps.tables.write(rows, derivedTimestampUs(latest))
   }
 

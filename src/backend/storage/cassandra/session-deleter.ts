@@ -113,8 +113,8 @@ export class SessionDeleter {
 
   /** Deletes a `sessions` row that has no row in `user_sessions`. */
   deletePublicRow(row: PublicRow, call: Call): Promise<void> {
-    // An external program may have written `sessions_by_region_and_user` after this row, so use the current
-    // time.
+    // Delete with the current timestamp, because an external program's row in `sessions_by_region_and_user`
+    // may be newer than this row.
     const nowUs = row.version === undefined ? Math.floor(this.#runtime.wallNowMs()) * MICROSECONDS_PER_MS : 0
     return this.deleteStrayRows(row, [{ ...row, writtenAtUs: Math.max(row.writtenAtUs, nowUs) }], call)
   }

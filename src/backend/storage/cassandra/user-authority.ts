@@ -54,7 +54,7 @@ interface ResolveRequest {
   /** The time at which to check for expiry. If the session looks expired, its last keep-alive is read too. */
   readonly checkExpiryAtMs: number
   readonly next: NextState
-  /** If true, the result is confirmed at SERIAL even if nothing is written. Other reads may be stale. */
+  /** If true, the result is confirmed at SERIAL even if nothing is written. Otherwise, it may be stale. */
   readonly requireLatest?: boolean
 }
 

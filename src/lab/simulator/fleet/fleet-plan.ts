@@ -135,7 +135,7 @@ export function randomPlan(seed: number, faultWindowMs: number): FleetPlan {
   }
 }
 
-/** Even seeds cycle through the crash points, so that a long enough range of seeds targets every point. */
+/** Even-numbered seeds select crash points round-robin, so a large enough range of seeds covers them all. */
 function targetCrashPoint(seed: number): string | undefined {
   return seed % 2 === 0 ? CRASH_POINTS[(seed / 2) % CRASH_POINTS.length] : undefined
 }

@@ -3,7 +3,7 @@ import type { Operation, Output, ObservedSession } from './history.ts'
 
 /** A session as the database recorded it. The times below are virtual and have no clock skew. */
 export interface StoredSession {
-  /** The last state. */
+  /** The session's most recent state, even if it was deleted afterward. */
   readonly session: Session
   /** Newest first. */
   readonly moves: readonly Move[]
