@@ -20,7 +20,7 @@ const MODES: Readonly<Record<string, string>> = {
         let last = Promise.resolve()
         root[name] = (work) => new Promise((resolve, reject) => {
           const commitLate = () => new Promise((commit) => setTimeout(commit, ${COMMIT_DELAY_MS}))
-          last = last.then(() => transact(() => { work(); resolve(); return commitLate() })).catch(reject)
+          last = last.then(() => transact(() => { resolve(work()); return commitLate() })).catch(reject)
         })
       }
       return root
