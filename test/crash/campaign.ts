@@ -43,7 +43,7 @@ export interface RoundReport {
 export async function runCampaign(campaign: Campaign): Promise<RoundReport[]> {
   const { seed, rounds, endsAtMs = Infinity, servers, usersPerRound, onRound } = campaign
   const random = seededStream(seed, 'kills')
-  const client = new Client(servers.serverUrlFor)
+  const client = new Client(servers.urlOf)
   const players = new Players(client, seededStream(seed, 'players'))
   const reported = new Set<string>()
   const reports: RoundReport[] = []

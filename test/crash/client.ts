@@ -18,11 +18,11 @@ type HttpResponse =
 /** Game clients, who write down everything that they ask and are told. */
 export class Client {
   readonly calls: Call[] = []
-  readonly #serverUrlFor: (server: string) => string
+  readonly #urlOf: (server: string) => string
   readonly #timeoutMs: number
 
-  constructor(serverUrlFor: (server: string) => string, timeoutMs = CLIENT_TIMEOUT_MS) {
-    this.#serverUrlFor = serverUrlFor
+  constructor(urlOf: (server: string) => string, timeoutMs = CLIENT_TIMEOUT_MS) {
+    this.#urlOf = urlOf
     this.#timeoutMs = timeoutMs
   }
 
@@ -89,7 +89,7 @@ export class Client {
 
   async #send(server: string, path: string, body?: object, key?: string): Promise<HttpResponse> {
     try {
-      const response = await fetch(`${this.#serverUrlFor(server)}${path}`, {
+      const response = await fetch(`${this.#urlOf(server)}${path}`, {
         ...(body && { method: 'POST', body: JSON.stringify(body) }),
         headers: { 'content-type': 'application/json', ...(key !== undefined && { 'idempotency-key': key }) },
         signal: AbortSignal.timeout(this.#timeoutMs),

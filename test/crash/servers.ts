@@ -52,7 +52,7 @@ export class Servers {
     }
   }
 
-  readonly serverUrlFor = (name: string): string => `http://127.0.0.1:${this.#portOf(name)}`
+  readonly urlOf = (name: string): string => `http://127.0.0.1:${this.#portOf(name)}`
 
   #portOf(name: string): number {
     return this.#firstPort + SERVER_NAMES.findIndex((known) => known === name)
@@ -138,12 +138,12 @@ export class Servers {
 
   #ready(name: ServerName): Promise<void> {
     return eventually(`${name} is ready`, async () => {
-      return (await fetch(`${this.serverUrlFor(name)}/ready`)).ok || undefined
+      return (await fetch(`${this.urlOf(name)}/ready`)).ok || undefined
     }).then(() => undefined)
   }
 
   async #allRegistered(): Promise<true | undefined> {
-    const answer = (await (await fetch(`${this.serverUrlFor('main')}/api/regions`)).json()) as {
+    const answer = (await (await fetch(`${this.urlOf('main')}/api/regions`)).json()) as {
       regions: { region: string; status: string }[]
     }
     const available = answer.regions.filter(({ status }) => status === 'available')

@@ -63,7 +63,7 @@ const SCENARIOS: Record<string, (game: Game) => Promise<void>> = {
   },
 
   async 'stops after close code 4409, and can still exit'({ cluster, sessionId, region, prints, exit }) {
-    const tabs = Array.from({ length: 8 }, () => new FeedClient(serverUrlFor(cluster, region), sessionId))
+    const tabs = Array.from({ length: 8 }, () => new FeedClient(urlOf(cluster, region), sessionId))
     await prints('ended replaced')
     exit()
     await prints('exit succeeded')
@@ -82,11 +82,11 @@ const SCENARIOS: Record<string, (game: Game) => Promise<void>> = {
     await prints('reconnecting')
     exit()
     await prints('exit succeeded')
-    equal(await statusAt(serverUrlFor(cluster, region === 'eu' ? 'us' : 'eu'), sessionId), 'exited')
+    equal(await statusAt(urlOf(cluster, region === 'eu' ? 'us' : 'eu'), sessionId), 'exited')
   },
 }
 
-const serverUrlFor = ({ port }: LocalCluster, region: string) =>
+const urlOf = ({ port }: LocalCluster, region: string) =>
   `http://127.0.0.1:${port + (region === 'eu' ? 1 : 2)}`
 
 async function statusAt(url: string, sessionId: string): Promise<string> {

@@ -34,8 +34,8 @@ async function expectEmptiedWithinCapacity(): Promise<void> {
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'gamemesh-capacity-moves-'))
   const port = await freePorts(3)
-  const serverUrlFor = (index: number) => `http://127.0.0.1:${port + index}`
-  urls = { main: serverUrlFor(0), eu: serverUrlFor(1), us: serverUrlFor(2) }
+  const urlOf = (index: number) => `http://127.0.0.1:${port + index}`
+  urls = { main: urlOf(0), eu: urlOf(1), us: urlOf(2) }
   const regional = { MAIN_SERVER_URL: urls.main, REGISTER_INTERVAL_SECONDS: '1' }
   const roles = [
     {},

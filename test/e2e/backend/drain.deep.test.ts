@@ -21,7 +21,7 @@ interface SessionBody {
 let folder: string
 let firstPort: number
 const servers = new Map<string, Running>()
-const serverUrlFor = (region: string) => `http://127.0.0.1:${firstPort + 1 + REGIONS.indexOf(region)}`
+const urlOf = (region: string) => `http://127.0.0.1:${firstPort + 1 + REGIONS.indexOf(region)}`
 
 async function request<Body>(method: string, url: string, body?: object): Promise<Body> {
   const response = await fetch(url, {
@@ -74,7 +74,7 @@ afterAll(async () => {
 it(`[DRAIN-1] [DRAIN-4] ${SESSIONS} sessions leave a drained region at the set rate, none is lost or moves twice`, async () => {
   const users = Array.from({ length: SESSIONS }, (_, index) => `user-${index}`)
   const started = await forAll(users, (user_id) =>
-    request<SessionBody>('POST', `${serverUrlFor('eu')}/game/start`, { user_id }),
+    request<SessionBody>('POST', `${urlOf('eu')}/game/start`, { user_id }),
   )
   const startedAtMs = performance.now()
   const drain = () =>
@@ -84,7 +84,7 @@ it(`[DRAIN-1] [DRAIN-4] ${SESSIONS} sessions leave a drained region at the set r
   const tookMs = performance.now() - startedAtMs
 
   const now = await forAll(started, ({ session_id }) =>
-    request<SessionBody>('GET', `${serverUrlFor('us')}/game/sessions/${session_id}`),
+    request<SessionBody>('GET', `${urlOf('us')}/game/sessions/${session_id}`),
   )
   const wrong = now.filter(
     ({ region, status, epoch }) => region === 'eu' || status !== 'active' || epoch !== 1,

@@ -78,7 +78,7 @@ export class FaultyRegions {
 
   /** The value of the metric whose line begins so. */
   async metric(name: string, labels: Readonly<Record<string, string>>, server = 'main'): Promise<number> {
-    const text = await (await fetch(`${this.servers.serverUrlFor(server)}/metrics`)).text()
+    const text = await (await fetch(`${this.servers.urlOf(server)}/metrics`)).text()
     const lines = text.split('\n').filter((line) => line.startsWith(`${name}{`))
     const found = lines.find((line) =>
       Object.entries(labels).every(([label, value]) => line.includes(`${label}="${value}"`)),
@@ -93,7 +93,7 @@ export class FaultyRegions {
 
   async #fetch(server: string, path: string, init: RequestInit): Promise<TestResponse> {
     const signal = AbortSignal.timeout(CALLER_TIMEOUT_MS)
-    const response = await fetch(`${this.servers.serverUrlFor(server)}${path}`, { ...init, signal })
+    const response = await fetch(`${this.servers.urlOf(server)}${path}`, { ...init, signal })
     const body = (await response.json()) as Record<string, unknown>
     return { status: response.status, headers: response.headers, body }
   }

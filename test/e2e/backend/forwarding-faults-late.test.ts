@@ -26,7 +26,7 @@ describe('a region that creates and cannot say so', () => {
 
   afterAll(() => fleet.close())
 
-  const at = (region: string) => () => fleet.servers.serverUrlFor(region)
+  const at = (region: string) => () => fleet.servers.urlOf(region)
 
   it.each<[string, Behavior]>([
     ['answers after its time', proxyTo(at('us'), untilMainTimesOut)],
@@ -59,7 +59,7 @@ describe('a region that creates and cannot say so', () => {
   it('[FWD-22] a start that arrives in two regions at once makes one session', async () => {
     const stub = await fleet.stub(async (start, socket) => {
       const [response = ''] = await Promise.all(
-        ['eu', 'us', 'us', 'eu'].map((region) => proxy(fleet.servers.serverUrlFor(region), start)),
+        ['eu', 'us', 'us', 'eu'].map((region) => proxy(fleet.servers.urlOf(region), start)),
       )
       socket.end(response)
     })
@@ -77,12 +77,12 @@ describe('a region that creates and cannot say so', () => {
     expect({ status, region: body['region'] }).toEqual({ status: 201, region: 'eu' })
     const [start] = stub.requests
     if (!start) throw new Error('the stand-in was not asked')
-    expect(await proxy(fleet.servers.serverUrlFor('us'), start)).toContain(JSON.stringify(body))
+    expect(await proxy(fleet.servers.urlOf('us'), start)).toContain(JSON.stringify(body))
     expect(await fleet.sessionsOf(user)).toEqual([body])
 
     const exit = await fleet.post('us', '/game/exit', { session_id: body['session_id'] })
     const ended = { ...body, status: 'exited', exited_at: exit.body['exited_at'] }
-    expect(await proxy(fleet.servers.serverUrlFor('us'), start)).toContain('"status":"exited"')
+    expect(await proxy(fleet.servers.urlOf('us'), start)).toContain('"status":"exited"')
     expect(await fleet.sessionsOf(user)).toEqual([ended])
   })
 })
@@ -102,7 +102,7 @@ describe('main that runs no sessions itself', () => {
   afterAll(() => fleet.close())
 
   /** A drained region still runs what arrives there. */
-  const atUs = () => fleet.servers.serverUrlFor('us')
+  const atUs = () => fleet.servers.urlOf('us')
 
   it('[FWD-25] reports an unknown outcome when the only region may have created the session, and a retry tells', async () => {
     const stub = await fleet.stub(proxyTo(atUs, untilMainTimesOut))

@@ -28,7 +28,7 @@ async function playedThroughMain(
   regions: readonly (string | undefined)[],
   injectFaults: (calls: (count: number) => Promise<void>) => Promise<void>,
 ): Promise<unknown[]> {
-  const client = new Client(fleet.servers.serverUrlFor, CALLER_TIMEOUT_MS)
+  const client = new Client(fleet.servers.urlOf, CALLER_TIMEOUT_MS)
   const players = new Players(client, seededStream(SEED, 'players'), { servers: ['main'], regions })
   players.join(USERS)
   const stop = new AbortController()
@@ -50,7 +50,7 @@ async function playedThroughMain(
 it('[FWD-24] hundreds of starts through failing regions leave one session each, and every answer true', async () => {
   fleet = await FaultyRegions.start({ REQUEST_TIMEOUT_SECONDS })
   const random = seededStream(SEED, 'faults')
-  const at = (region: string) => () => fleet.servers.serverUrlFor(region)
+  const at = (region: string) => () => fleet.servers.urlOf(region)
   const faults: readonly Behavior[] = [
     proxyTo(at('us'), (response, socket) => void socket.end(response)),
     proxyTo(at('eu'), (response, socket) => void socket.end(response)),
@@ -60,7 +60,7 @@ it('[FWD-24] hundreds of starts through failing regions leave one session each, 
     proxyTo(at('us'), (_response, socket) => void socket.end(rawResponse(503, JSON_TYPE, '{}'))),
     async (start, socket) => {
       const responses = await Promise.all(
-        ['us', 'eu'].map((region) => proxy(fleet.servers.serverUrlFor(region), start, socket)),
+        ['us', 'eu'].map((region) => proxy(fleet.servers.urlOf(region), start, socket)),
       )
       socket.end(responses[integerBelow(random, responses.length)] ?? '')
     },

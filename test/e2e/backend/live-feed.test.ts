@@ -21,7 +21,7 @@ beforeAll(async () => {
 
 afterAll(() => cluster.close())
 
-const serverUrlFor = (index: number) => `http://127.0.0.1:${cluster.port + index}`
+const urlOf = (index: number) => `http://127.0.0.1:${cluster.port + index}`
 
 describe('the handshake', () => {
   it('[LIVE-1] is refused as any request', async () => {
@@ -80,7 +80,7 @@ describe('the handshake', () => {
 
 describe('a live feed between servers', () => {
   it('[LIVE-3, LIVE-5] tells at one server what happens at another', async () => {
-    const [atMain, atUs] = [0, 2].map((index) => new FeedClient(serverUrlFor(index), sessionId))
+    const [atMain, atUs] = [0, 2].map((index) => new FeedClient(urlOf(index), sessionId))
     if (!atMain || !atUs) throw new Error('there are two')
     await Promise.all([once(atMain.socket, 'open'), once(atUs.socket, 'open')])
     atMain.sendJson({ type: 'token', token: signPlayerToken(KEY, 'alice') })

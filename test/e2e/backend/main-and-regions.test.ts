@@ -31,7 +31,7 @@ function portOf(name: string): number {
   return mainPort + ['main', 'eu', 'us'].indexOf(name)
 }
 
-function serverUrlFor(name: string, path = ''): string {
+function urlOf(name: string, path = ''): string {
   return `http://127.0.0.1:${portOf(name)}${path}`
 }
 
@@ -43,13 +43,10 @@ async function serve(name: string): Promise<void> {
     STORAGE: 'embedded',
     DATA_DIR: join(folder, 'data'),
     REGISTER_INTERVAL_SECONDS: String(INTERVAL_SECONDS),
-    ...(name !== 'main' && { MAIN_SERVER_URL: serverUrlFor('main') }),
+    ...(name !== 'main' && { MAIN_SERVER_URL: urlOf('main') }),
   }
   servers.set(name, runGamemesh(['serve'], { folder, environment }))
-  await eventually(
-    `${name} is ready`,
-    async () => (await fetch(serverUrlFor(name, '/ready'))).ok || undefined,
-  )
+  await eventually(`${name} is ready`, async () => (await fetch(urlOf(name, '/ready'))).ok || undefined)
 }
 
 async function end(name: string, signal: NodeJS.Signals): Promise<number | null | undefined> {
@@ -66,7 +63,7 @@ function logOf(name: string): Record<string, unknown>[] {
 
 async function registered(region: string, status: string): Promise<void> {
   await eventually(`main sees ${region} ${status}`, async () => {
-    const { regions } = (await (await fetch(serverUrlFor('main', '/api/regions'))).json()) as {
+    const { regions } = (await (await fetch(urlOf('main', '/api/regions'))).json()) as {
       regions: { region: string; status: string }[]
     }
     return regions.some((entry) => entry.region === region && entry.status === status) || undefined
@@ -74,7 +71,7 @@ async function registered(region: string, status: string): Promise<void> {
 }
 
 async function post(name: string, path: string, body: object, headers: Record<string, string> = {}) {
-  const response = await fetch(serverUrlFor(name, path), {
+  const response = await fetch(urlOf(name, path), {
     method: 'POST',
     headers: { 'content-type': 'application/json', ...headers },
     body: JSON.stringify(body),
@@ -182,7 +179,7 @@ describe('main and its regions', () => {
     const { body: session } = await start('eu', { user_id: newUser() })
     const forged = { 'gamemesh-forwarded': 'main', 'gamemesh-session-id': session.session_id }
     expect((await start('us', { user_id: newUser() }, forged)).status).toBe(409)
-    const found = await fetch(serverUrlFor('main', `/game/sessions/${session.session_id}`))
+    const found = await fetch(urlOf('main', `/game/sessions/${session.session_id}`))
     expect(await found.json()).toEqual(session)
   })
 
@@ -198,7 +195,7 @@ describe('main and its regions', () => {
   })
 
   it("[FWD-8] main never passes on what is not a region's proper answer", async () => {
-    const registration = { region: 'asia', base_url: `${serverUrlFor('eu')}/health`, interval_seconds: 1 }
+    const registration = { region: 'asia', base_url: `${urlOf('eu')}/health`, interval_seconds: 1 }
     expect((await post('main', '/api/regions/register', registration)).status).toBe(200)
     const { status, body } = await start('main', { user_id: newUser() })
     expect(status).toBe(201)
@@ -211,7 +208,7 @@ describe('main and its regions', () => {
       base_url: 'http://localhost:1',
     })
     expect(response.status).toBe(404)
-    expect((await fetch(serverUrlFor('us', '/api/regions'))).status).toBe(404)
+    expect((await fetch(urlOf('us', '/api/regions'))).status).toBe(404)
   })
 
   it('kill -9 of a region: starts go elsewhere, nothing is lost, and it is back by itself after a restart', async () => {
@@ -239,7 +236,7 @@ describe('main and its regions', () => {
 
   it('[HBT-3] a region that stops gracefully ends with 0 and gets no more starts at once', async () => {
     expect(await end('us', 'SIGTERM')).toBe(0)
-    const { regions } = (await (await fetch(serverUrlFor('main', '/api/regions'))).json()) as {
+    const { regions } = (await (await fetch(urlOf('main', '/api/regions'))).json()) as {
       regions: { region: string; status: string }[]
     }
     expect(regions.find(({ region }) => region === 'us')?.status).toBe('draining')

@@ -14,7 +14,7 @@ let folder: string
 let firstPort: number
 const servers = new Map<Name, Running>()
 
-function serverUrlFor(name: Name, path = ''): string {
+function urlOf(name: Name, path = ''): string {
   return `http://127.0.0.1:${firstPort + NAMES.indexOf(name)}${path}`
 }
 
@@ -26,13 +26,10 @@ async function serve(name: Name): Promise<void> {
     STORAGE: 'embedded',
     DATA_DIR: join(folder, 'data'),
     REGISTER_INTERVAL_SECONDS: '3600',
-    ...(!isMain && { REGION: name, MAIN_SERVER_URL: serverUrlFor('main') }),
+    ...(!isMain && { REGION: name, MAIN_SERVER_URL: urlOf('main') }),
   }
   servers.set(name, runGamemesh(['serve'], { folder, environment }))
-  await eventually(
-    `${name} is ready`,
-    async () => (await fetch(serverUrlFor(name, '/ready'))).ok || undefined,
-  )
+  await eventually(`${name} is ready`, async () => (await fetch(urlOf(name, '/ready'))).ok || undefined)
 }
 
 async function end(name: Name, signal: NodeJS.Signals): Promise<void> {
@@ -43,7 +40,7 @@ async function end(name: Name, signal: NodeJS.Signals): Promise<void> {
 }
 
 async function regionsAt(name: Name): Promise<string[]> {
-  const { regions } = (await (await fetch(serverUrlFor(name, '/api/regions'))).json()) as {
+  const { regions } = (await (await fetch(urlOf(name, '/api/regions'))).json()) as {
     regions: { region: string; status: string }[]
   }
   return regions.map(({ region, status }) => `${region} ${status}`)
@@ -56,7 +53,7 @@ async function untilSeen(name: Name, wanted: string): Promise<void> {
 }
 
 async function post(name: Name, path: string, body: object, headers: Record<string, string> = {}) {
-  const response = await fetch(serverUrlFor(name, path), {
+  const response = await fetch(urlOf(name, path), {
     method: 'POST',
     headers: { 'content-type': 'application/json', ...headers },
     body: JSON.stringify(body),
@@ -118,11 +115,11 @@ describe('several main servers', () => {
     await end('main', 'SIGKILL')
     for (const name of ['main2', 'eu', 'us'] as const)
       await eventually(`${name} has lost the first main`, async () => {
-        const { servers: listed } = (await (await fetch(serverUrlFor(name, '/api/servers'))).json()) as {
+        const { servers: listed } = (await (await fetch(urlOf(name, '/api/servers'))).json()) as {
           servers: { base_url: string; status: string }[]
         }
         const alive = listed.filter(({ status }) => status === 'alive').map(({ base_url: url }) => url)
-        return alive.length === 3 && !alive.includes(serverUrlFor('main')) ? true : undefined
+        return alive.length === 3 && !alive.includes(urlOf('main')) ? true : undefined
       })
     expect((await post('main2', '/game/start', { user_id: 'cem', region: 'eu' })).body.region).toBe('eu')
     await serve('main')

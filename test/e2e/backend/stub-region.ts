@@ -100,11 +100,11 @@ export function respondWith(
  * up is taken back, as it is when main asks the server itself.
  */
 export function proxyTo(
-  serverUrlFor: () => string,
+  urlOf: () => string,
   then: (response: string, socket: Socket, start: ForwardedStart) => void | Promise<void>,
 ): Behavior {
   return async (start, socket) => {
-    const response = await proxy(serverUrlFor(), start, socket)
+    const response = await proxy(urlOf(), start, socket)
     if (response !== undefined) await then(response, socket, start)
   }
 }

@@ -35,7 +35,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true })
 })
 
-const serverUrlFor = (index: number, path = '') => `http://127.0.0.1:${firstPort + index}${path}`
+const urlOf = (index: number, path = '') => `http://127.0.0.1:${firstPort + index}${path}`
 
 async function serve(index: number, environment: Record<string, string>): Promise<Running> {
   const server = runGamemesh(['serve'], {
@@ -51,15 +51,12 @@ async function serve(index: number, environment: Record<string, string>): Promis
     },
   })
   running.push(server)
-  await eventually(
-    'the server is ready',
-    async () => (await fetch(serverUrlFor(index, '/ready'))).ok || undefined,
-  )
+  await eventually('the server is ready', async () => (await fetch(urlOf(index, '/ready'))).ok || undefined)
   return server
 }
 
 async function start(index: number, region?: string): Promise<void> {
-  const response = await fetch(serverUrlFor(index, '/game/start'), {
+  const response = await fetch(urlOf(index, '/game/start'), {
     method: 'POST',
     headers: { 'content-type': 'application/json', ...CLIENT_HEADERS },
     body: JSON.stringify({ user_id: `user-${performance.now()}`, region }),
@@ -85,13 +82,12 @@ describe('tracing', () => {
     const eu = await serve(1, {
       ...environment,
       REGION: 'eu',
-      MAIN_SERVER_URL: serverUrlFor(0),
+      MAIN_SERVER_URL: urlOf(0),
       OTEL_TRACES_SAMPLER: 'parentbased_always_off',
     })
     await eventually(
       'eu is registered',
-      async () =>
-        (await (await fetch(serverUrlFor(0, '/api/regions'))).text()).includes('"available"') || undefined,
+      async () => (await (await fetch(urlOf(0, '/api/regions'))).text()).includes('"available"') || undefined,
     )
     await start(0, 'eu')
     // The client's flags do not count: eu traces nothing by itself.

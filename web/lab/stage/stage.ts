@@ -75,7 +75,7 @@ export class Stage {
   draw(theme: Theme, emphasis: Emphasis): void {
     this.#surface.clear()
     if (this.#cells) return this.#drawCells(this.#cells, theme)
-    this.#randomLinks(theme, emphasis.crossed)
+    this.#drawLinks(theme, emphasis.crossed)
     this.#drawMessages(theme)
     this.#drawNodes(theme, emphasis.chosen)
     this.#drawStroke(theme, emphasis.stroke)
@@ -100,7 +100,7 @@ export class Stage {
     context.globalAlpha = 1
   }
 
-  #randomLinks(theme: Theme, crossed: readonly Link[]): void {
+  #drawLinks(theme: Theme, crossed: readonly Link[]): void {
     const { links = [], nodes } = this.#playback
     const cut = this.#playback.cutLinks()
     const { context } = this.#surface
