@@ -32,7 +32,7 @@ function summaryLines(summary: FleetSummary, options: CheckOptions, elapsedSecon
   const perMinute = (seeds / elapsedSeconds) * 60
   return [
     `each ${options.seconds} s of faults; ${Math.round(virtualMs / 1000)} s of virtual time in all`,
-    `${operations} operations (${answered} answered), ${sessions} sessions, ${moves} moves, ${deleted} deletions`,
+    `${operations} operations (${answered} with a response), ${sessions} sessions, ${moves} moves, ${deleted} deletions`,
     `faults, ${formatCounts(faults, FAULT_KINDS)}`,
     `crash points, ${formatCounts(crashPoints, CRASH_POINTS)}`,
     `${elapsedSeconds.toFixed(1)} s, ${short(perMinute / options.jobs, 0)} seeds a minute and job`,

@@ -363,7 +363,7 @@ describe('the check of a history', () => {
       { policy: 'reject', ttlMs: 0 },
     ],
     [
-      'a start was refused because of itself',
+      'a start was rejected because it conflicted with its own session',
       [[0, 5, keyed('k', 'a'), rejected(409, 'active_session_exists', 'a')]],
       [a],
       { policy: 'reject', ttlMs: 0 },

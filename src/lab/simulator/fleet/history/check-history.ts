@@ -80,7 +80,7 @@ function* checkActiveSessionRejection(history: HistoryIndex, operation: Operatio
   if (history.knownEndedMs(sessionId) < operation.startedMs)
     yield ['a refusal names a session that had ended', describe(operation)]
   if (input.idempotentSessionId === sessionId)
-    yield ['a start was refused because of itself', describe(operation)]
+    yield ['a start was rejected because it conflicted with its own session', describe(operation)]
 }
 
 function* checkStart(history: HistoryIndex, operation: Operation): Findings {
