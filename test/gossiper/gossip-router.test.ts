@@ -164,9 +164,12 @@ describe('limits on bodies', () => {
   it('[GSP-28] rejects a body when all uploads together exceed the budget, and then frees the whole budget', async () => {
     const { port } = await serve()
     const uploads = Array.from({ length: MAX_UPLOADS + 1 }, () => startUpload(port))
+    const closed = uploads.map((socket) => new Promise((resolve) => void socket.once('close', resolve)))
     const rejection = await Promise.race(uploads.map(firstResponse))
     expect(rejection).toMatch(/^HTTP\/1.1 429 [^]*retry-after: 1\r\n[^]*"code":"too_busy"/i)
-    for (const socket of uploads) socket.destroy()
+    // Wait for the server to close each connection. Until then, it may still be reading the abandoned upload.
+    for (const socket of uploads) socket.end()
+    await Promise.all(closed)
     await request(`http://${HOST}:${port}`).get('/state').expect(200)
 
     // These fit only if none of the bytes above still count.
