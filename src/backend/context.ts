@@ -13,7 +13,6 @@ import { ChangePublisher, dispatchChanges } from './live/change-events.ts'
 import { PlayerRateLimiter } from './auth/player-rate-limiter.ts'
 import { gameRegionsView } from './api/views.ts'
 import type { AppDeps, RegionDirectory } from './api/deps.ts'
-import { MAX_BATCH_STARTS } from './api/schemas/start-batch.ts'
 import { PlayerService } from './players/player-service.ts'
 import type { PlayerStore } from './players/player-store.ts'
 import { Admission } from './regions/admission.ts'
@@ -40,6 +39,8 @@ import type { SessionStore } from './sessions/ports.ts'
 import { notifyOfChanges, type SessionListener } from './sessions/session-events.ts'
 import { isLoopback } from '../platform/config/parsers.ts'
 import type { RegionalConfig, ServerConfig } from './config/server-config.ts'
+import { composeMatchmaking, type MatchmakingPorts } from './matchmaking-context.ts'
+import { describeServer } from './describe-server.ts'
 import { readiness } from './readiness.ts'
 import type { Metrics } from './telemetry/metrics.ts'
 
@@ -51,6 +52,7 @@ export interface ComposeDeps extends Pick<AppDeps, 'acceptWebSocket' | 'tracer'>
   readonly log: Logger
   readonly store: SessionStore
   readonly players: PlayerStore
+  readonly matchmaking: MatchmakingPorts
   readonly client: RegionClient
   /** Servers that share a store find each other through the registry, and then join one mesh. */
   readonly registry: ServerRegistry
@@ -248,23 +250,8 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
     ...(role.regionsAlive && { regionsAlive: role.regionsAlive }),
     ...(role.breakersOpen && { breakersOpen: role.breakersOpen }),
   })
-  const describe = (baseUrl: string): RegionRegistration => ({
-    region: config.region,
-    instance: config.instance,
-    baseUrl,
-    intervalMs: config.registerIntervalMs,
-    draining: deps.isStopping(),
-    isProven: true,
-    startsPerBatch: MAX_BATCH_STARTS,
-    ...(config.capacity !== undefined && { capacity: config.capacity }),
-    ...(activeCount.current !== undefined && {
-      activeSessions: activeCount.current,
-      countedAt: activeCount.countedAtMs,
-    }),
-    ...(config.location && { location: config.location }),
-    ...(config.playerUrl !== undefined && { playerUrl: config.playerUrl }),
-  })
-  const discovery = new ServerDiscovery({
+  const describe = (baseUrl: string) => describeServer(config, baseUrl, activeCount, deps.isStopping())
+  const discovery: ServerDiscovery = new ServerDiscovery({
     registry,
     openMesh,
     servers,
@@ -272,7 +259,8 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
     describe: (origin) => ({
       ...describe(role.baseUrl() ?? origin),
       role: config.role,
-      ...(feeds.size > 0 && { hasFeeds: true }),
+      ...matchmaking.metadata,
+      ...(feeds.size + (matchmaking.followedTickets?.size ?? 0) > 0 && { hasFeeds: true }),
       ...(config.role === 'main' && !config.mainAcceptsSessions && { capacity: 0 }),
     }),
     onBroadcast: (text) =>
@@ -280,8 +268,19 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
         sessionChanged: (id, version) => feeds.sessionChanged(id, version),
         playerChanged: (id, state) => feeds.playerChanged(id, state),
         playerRemoved: (id, timestamp) => feeds.playerRemoved(id, timestamp),
+        ticketChanged: (id, position) => matchmaking.followedTickets?.changed(id, position),
         sessionsMoved,
       }),
+    onMessage: (text) => matchmaking.receiveOffers(text),
+    runtime,
+    log,
+  })
+  const matchmaking = composeMatchmaking({
+    ...deps.matchmaking,
+    region: config.region,
+    servers,
+    mesh: discovery,
+    publish: (userId, position) => changes.ticketChanged(userId, position),
     runtime,
     log,
   })
@@ -313,6 +312,7 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
   const feeds: LiveFeeds = new LiveFeeds({
     store,
     players,
+    tickets: matchmaking.followedTickets,
     scoreWriters: config.scoreWriters,
     rateLimiter,
     regions: regionHealth,
@@ -337,6 +337,7 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
   })
   const appDeps: AppDeps = {
     ...startDeps,
+    ...matchmaking.appDeps,
     runtime,
     log,
     version: deps.version,
@@ -371,6 +372,7 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
       sweep?.start()
       retention?.start()
       evacuation.start()
+      matchmaking.start()
       feeds.start()
       consoleFeeds.start()
     },
@@ -383,6 +385,7 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
         activeCount.stop(),
         sweep?.stop(),
         retention?.stop(),
+        matchmaking.stop(),
       ])
       await Promise.all([feeds.stop(), consoleFeeds.stop()])
     },

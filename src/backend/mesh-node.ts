@@ -20,6 +20,8 @@ const JOIN_TIMEOUT_MS = 4_000
 const METADATA_KEY = 'server'
 /** The event name for all broadcasts. It is part of the wire format. */
 const BROADCAST_NAME = 'news'
+const MESSAGE_QUERY = 'message'
+const MESSAGE_TIMEOUT_MS = 1_000
 const VIEWS_QUERY = 'views'
 const VIEWS_TIMEOUT_MS = 1_000
 
@@ -92,6 +94,10 @@ export async function openMeshNode(deps: MeshNodeDeps): Promise<Mesh> {
     overrides,
   )
   node.answer(VIEWS_QUERY, () => Object.fromEntries(node.members().map(({ name, status }) => [name, status])))
+  node.answer(MESSAGE_QUERY, ({ text }) => {
+    events.onMessage(text)
+    return undefined
+  })
   return {
     name: node.name,
     address: node.address,
@@ -131,6 +137,14 @@ export async function openMeshNode(deps: MeshNodeDeps): Promise<Mesh> {
       node.broadcast(BROADCAST_NAME, new TextEncoder().encode(text)).catch((error: unknown) => {
         log.debug('failed to broadcast change events', { error: errorMessage(error) })
       })
+    },
+    send(name, text) {
+      try {
+        // The mesh's only direct message is a query. Its response is not needed.
+        node.query(MESSAGE_QUERY, new TextEncoder().encode(text), { to: name, timeoutMs: MESSAGE_TIMEOUT_MS })
+      } catch (error) {
+        log.debug('failed to send a message to another server', { server: name, error: errorMessage(error) })
+      }
     },
     async join(seeds) {
       await node.join(seeds, { timeoutMs: JOIN_TIMEOUT_MS })

@@ -17,6 +17,7 @@ import { type ComposeDeps, type ComposedServer, composeMain, composeRegional } f
 import { UndiciRegionClient } from './forwarding/undici-region-client.ts'
 import { type BeforeStart, emitSessionEvents, guardStarts, type OnSessionEvent } from './hooks.ts'
 import { acceptWebSocket } from './live/web-sockets.ts'
+import { TODO_ALLOCATOR, TODO_STORE } from './matches/todo.ts'
 import { meshAddresses, openMeshNode } from './mesh-node.ts'
 import { openAccess } from './open-access.ts'
 import { openStore } from './open-store.ts'
@@ -161,6 +162,7 @@ async function openServices(
     players: instrumentPlayerStore(store.players, runtime, metrics),
     client,
     registry: store.serverRegistry,
+    matchmaking: { queues: new Map(), store: TODO_STORE, allocator: TODO_ALLOCATOR },
     async openMesh(events) {
       const addresses = meshAddresses(config)
       const overrides = { wallMs: () => runtime.wallNowMs(), random: runtime.random('mesh') }

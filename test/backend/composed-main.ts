@@ -1,6 +1,7 @@
 import type { Express } from 'express'
 import { createApp } from '../../src/backend/app.ts'
 import { acceptSimSocket } from '../../src/lab/simulator/world/sim-http.ts'
+import { memoryMatchPorts } from '../support/memory-matches.ts'
 import { memoryPlayers } from '../support/memory-players.ts'
 import { PlayerTokens, sharedSecretKeys } from '../../src/backend/auth/player-tokens.ts'
 import type { MainConfig } from '../../src/backend/config/server-config.ts'
@@ -62,6 +63,7 @@ export function newMain(
   const store = new MemorySessionStore(new MemorySessionData(), DEFAULT_RULES, runtime, noStoreEvents)
   const metrics = createMetrics('main')
   const server = composeMain({
+    matchmaking: memoryMatchPorts(),
     config: { ...CONFIG, ...config },
     version: '0.0.0',
     runtime,

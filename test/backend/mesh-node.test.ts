@@ -56,6 +56,7 @@ describe('the mesh node of a server', () => {
         onMemberChange: ({ status }) => changes.push(status),
         onProbeResponse: () => {},
         onBroadcast: () => {},
+        onMessage: () => {},
         onStop: () => {},
       },
       overrides: {
@@ -82,6 +83,7 @@ describe('the mesh node of a server', () => {
         onMemberChange: () => {},
         onProbeResponse: () => {},
         onBroadcast: () => {},
+        onMessage: () => {},
         onStop: () => {},
       },
       overrides: { transport: hub.transport(ADDRESS), timers },

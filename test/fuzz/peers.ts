@@ -161,6 +161,7 @@ const createMetadata = (id: string): Required<ServerMetadata> => ({
   isProven: true,
   hasFeeds: true,
   drainedAt: 1,
+  queuesDigest: '0123456789abcdef',
 })
 
 /** Checks that everything that uses server metadata still works. Resolves with whether main lists the server. */
@@ -283,6 +284,7 @@ const targets: Record<string, Target<Main>> = {
         role: 'main',
         region: 'main',
         drainedAt: row.registered.atMs,
+        queuesDigest: '0123456789abcdef',
       }),
     })
     await main.advance(300)

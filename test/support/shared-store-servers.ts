@@ -25,6 +25,7 @@ export const MESH_OF_ONE: Mesh = {
   queryViews: async () => [],
   ping: async () => false,
   broadcast: () => {},
+  send: () => {},
   join: async () => {},
   close: async () => {},
 }
@@ -77,6 +78,7 @@ export class Servers {
       regionHealth,
       describe: buildMetadata,
       onBroadcast: () => {},
+      onMessage: () => {},
       runtime,
       log: silentLogger,
     })

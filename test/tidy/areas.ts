@@ -14,6 +14,7 @@ const AREAS: ReadonlyArray<readonly [prefix: string, rank: number]> = [
   ['src/backend/sessions/', 4],
   ['src/backend/players/', 4.1],
   ['src/backend/regions/', 4.1],
+  ['src/backend/matches/', 4.15],
   ['src/backend/auth/', 4.25],
   ['src/backend/api/schemas/', 4.2],
   ['src/backend/storage/cassandra/', 4.3],

@@ -12,6 +12,9 @@ import type { PlayerRateLimiter } from '../auth/player-rate-limiter.ts'
 import type { ScoreWriters } from '../auth/score-access.ts'
 import type { ConsoleFeeds, Demo } from '../console/console-feeds.ts'
 import type { LiveFeeds } from '../live/live-feeds.ts'
+import type { MatchService } from '../matches/match-service.ts'
+import type { Queues } from '../matches/queue.ts'
+import type { TicketService } from '../matches/ticket-service.ts'
 import type { PlayerService } from '../players/player-service.ts'
 import type { MeshMember } from '../regions/mesh-port.ts'
 import type { Placer } from '../regions/placement/placer.ts'
@@ -43,6 +46,10 @@ export interface AppDeps {
   readonly sessions: SessionsPort
   readonly players: Pick<PlayerService, keyof PlayerService>
   readonly scoreWriters: ScoreWriters
+  /** Empty if matchmaking is off. */
+  readonly queues: Queues
+  readonly tickets: Pick<TicketService, 'create' | 'get' | 'cancel' | 'erase'>
+  readonly matches: Pick<MatchService, keyof MatchService>
   readonly feeds: Pick<LiveFeeds, 'admit'>
   readonly consoleFeeds: Pick<ConsoleFeeds, 'admit'>
   readonly regionNames: Pick<RegionNames, 'assertKnown' | 'list'>

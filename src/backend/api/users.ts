@@ -33,10 +33,11 @@ export function usersRouter(deps: AppDeps, { allow, shedLoad }: Middleware): Rou
   return router
 }
 
-async function eraseUser({ sessions, players }: AppDeps, userId: string, context: RequestContext) {
+async function eraseUser({ sessions, players, tickets }: AppDeps, userId: string, context: RequestContext) {
   const { sessions: recent } = await sessions.listByUser({ userId, limit: RECENT_SESSIONS }, context)
   // Block score writes first, because a retry cannot find the sessions once they are deleted.
   if (recent.some(({ status }) => status === 'active')) await players.blockSessions(userId, recent, context)
   const ended = await sessions.eraseUser(userId, context)
   await players.erase(userId, [...ended, ...recent], context)
+  await tickets.erase(userId, context)
 }

@@ -4,8 +4,9 @@ import type { Runtime } from '../../base/runtime-port.ts'
 import type { PlayerState } from '../players/player.ts'
 import type { PlayerListener } from '../players/player-service.ts'
 import { parseStoredPlayer, serializePlayer } from '../players/player-store.ts'
+import type { TicketPosition } from './followed-tickets.ts'
 import type { Session } from '../sessions/session.ts'
-import { Throttle } from './throttle.ts'
+import { Throttle } from '../../base/throttle.ts'
 
 /** Changes within this interval are sent as one batch. */
 const BATCH_INTERVAL_MS = 50
@@ -24,6 +25,7 @@ export interface ChangeListener extends PlayerListener {
   /** The session is now at `version` or later. */
   sessionChanged(sessionId: string, version: number): void
   sessionsMoved(from: string, to: string, sessions: number): void
+  ticketChanged(userId: string, position: TicketPosition): void
 }
 
 const changeBatch = z.object({
@@ -32,6 +34,7 @@ const changeBatch = z.object({
   players: z.array(z.tuple([z.string(), z.string()])),
   /** Pairs of a player ID and the timestamp of its removal. */
   removed: z.array(z.tuple([z.string(), z.string().regex(/^\d{1,20}$/)])).default([]),
+  tickets: z.array(z.tuple([z.string(), z.tuple([z.int(), z.int()]).readonly()])).default([]),
   /** The source region, the destination region, and the number of sessions that moved. */
   moves: z.array(z.tuple([z.string(), z.string(), z.int().positive()])).default([]),
 })
@@ -46,6 +49,7 @@ export class ChangePublisher implements PlayerListener {
   readonly #sessions = new Map<string, number>()
   readonly #players = new Map<string, string>()
   readonly #removed = new Map<string, string>()
+  readonly #tickets = new Map<string, TicketPosition>()
   readonly #moves = new Map<string, [from: string, to: string, sessions: number]>()
 
   /** `send` broadcasts to the servers that have live feeds, or to every server if `toAllServers` is true. */
@@ -75,6 +79,11 @@ export class ChangePublisher implements PlayerListener {
     this.#throttle.schedule()
   }
 
+  ticketChanged(userId: string, position: TicketPosition): void {
+    if (this.#tickets.size < MAX_PENDING) this.#tickets.set(userId, position)
+    this.#throttle.schedule()
+  }
+
   #sendBatch(): void {
     let bytes = 0
     const take = <V>(from: Map<string, V>, estimateBytes: (value: V) => number) => {
@@ -89,13 +98,15 @@ export class ChangePublisher implements PlayerListener {
     }
     const batch: z.infer<typeof changeBatch> = {
       sessions: take(this.#sessions, () => 20),
+      tickets: take(this.#tickets, () => 40),
       removed: take(this.#removed, () => 30),
       players: take(this.#players, (json) => 2 * Buffer.byteLength(json)),
       moves: [...this.#moves.values()].slice(0, MAX_MOVES_PER_BATCH),
     }
     this.#moves.clear()
     this.#send(JSON.stringify(batch), batch.moves.length > 0)
-    if (this.#sessions.size + this.#removed.size + this.#players.size > 0) this.#throttle.schedule()
+    const pending = [this.#sessions, this.#tickets, this.#removed, this.#players]
+    if (pending.some(({ size }) => size > 0)) this.#throttle.schedule()
   }
 }
 
@@ -106,8 +117,10 @@ export function dispatchChanges(json: string, listener: ChangeListener): void {
     players = [],
     removed = [],
     moves = [],
+    tickets = [],
   } = changeBatch.safeParse(tryParseJson(json)).data ?? {}
   for (const [id, version] of sessions) listener.sessionChanged(id, version)
+  for (const [userId, position] of tickets) listener.ticketChanged(userId, position)
   for (const [from, to, count] of moves) listener.sessionsMoved(from, to, count)
   for (const [id, timestamp] of removed) listener.playerRemoved(id, BigInt(timestamp))
   for (const [id, stored] of players) {

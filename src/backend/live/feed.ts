@@ -83,7 +83,7 @@ export class Feed {
     this.send('pong', PONG_MESSAGE)
   }
 
-  send(kind: 'session' | 'saved' | 'error' | 'pong', text: string): void {
+  send(kind: 'session' | 'ticket' | 'saved' | 'error' | 'pong', text: string): void {
     if (!this.isOpen) return
     if (this.#isSlow) this.#queuedMessages.set(kind, text)
     else this.socket.send(text)

@@ -17,6 +17,7 @@ import type { PlayerService } from '../players/player-service.ts'
 import { MAX_BEST_PLAYERS } from '../api/schemas/player.ts'
 import { Feed } from './feed.ts'
 import { FollowedSessions, type FollowedSessionsDeps, SECOND_POLL_MS } from './followed-sessions.ts'
+import type { FollowedTickets } from './followed-tickets.ts'
 import type { ChangeListener } from './change-events.ts'
 import { MAX_SOCKETS_PER_PLAYER, PlayerSockets } from './player-sockets.ts'
 import { CLOSE, type FeedQuery, parseClientMessage, parseTokenMessage } from './protocol.ts'
@@ -41,11 +42,12 @@ export interface LiveFeedsDeps extends FollowedSessionsDeps, ScoreSaverDeps {
   readonly rateLimiter: PlayerRateLimiter
   /** Authenticates a token, and throws if the token is invalid. Undefined if authentication is off. */
   readonly identify?: (token: string) => Caller | Promise<Caller>
+  readonly tickets?: Pick<FollowedTickets, 'add' | 'remove'> | undefined
   readonly maxFeeds?: number
 }
 
 /** Manages client WebSockets, which stream session and player updates and accept scores. */
-export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
+export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved' | 'ticketChanged'> {
   readonly #deps: LiveFeedsDeps
   readonly #feeds = new Set<Feed>()
   readonly #playerSockets = new PlayerSockets()
@@ -175,6 +177,7 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
   #followSession(feed: Feed, session: Session): void {
     const oldest = actsForAnyUser(feed.caller) ? undefined : this.#playerSockets.add(session.userId, feed)
     this.#sessions.add(feed, session)
+    this.#deps.tickets?.add(feed, session.userId)
     if (oldest)
       this.#evictFeed(
         oldest,
@@ -195,9 +198,8 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
     this.#playerSockets.remove(feed)
     this.#watchedPlayers.remove(feed)
     this.#sessions.remove(feed)
+    this.#deps.tickets?.remove(feed)
   }
-
-  // --- Client messages
 
   #createSocketListener(feed: Feed): SocketListener {
     const { runtime } = this.#deps
@@ -329,8 +331,6 @@ export class LiveFeeds implements Omit<ChangeListener, 'sessionsMoved'> {
   #addRanked(id: string): void {
     if (this.#rankedIds.size < MAX_PLAYERS_PER_POLL) this.#rankedIds.add(id)
   }
-
-  // --- Background tasks
 
   #tick(): void {
     const nowMs = this.#deps.runtime.monotonicNowMs()

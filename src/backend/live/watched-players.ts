@@ -4,7 +4,7 @@ import type { PlayerState } from '../players/player.ts'
 import type { PlayerListener } from '../players/player-service.ts'
 import { playerJson } from '../api/schemas/player.ts'
 import type { Feed } from './feed.ts'
-import { Throttle } from './throttle.ts'
+import { Throttle } from '../../base/throttle.ts'
 import { playersMessages } from './protocol.ts'
 
 /** Changes within this interval are sent as one batch. */

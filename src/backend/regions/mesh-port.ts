@@ -38,6 +38,8 @@ export interface Mesh {
   ping(names: readonly string[]): Promise<boolean>
   /** Sends a message to all members. */
   broadcast(message: string): void
+  /** Sends a message to one member. */
+  send(name: string, message: string): void
   /** Joins the mesh through any of the addresses. If every address fails, rejects with all of the errors. */
   join(addresses: readonly string[]): Promise<void>
   /** Notifies the other members that this server is leaving, and then closes the node. */
@@ -51,6 +53,8 @@ export interface MeshEvents {
   onProbeResponse(): void
   /** A member broadcast this message. */
   onBroadcast(message: string): void
+  /** A member sent this message to this server only. */
+  onMessage(message: string): void
   /** The node stopped unexpectedly. The membership that it reported is no longer valid. */
   onStop(reason: string): void
 }

@@ -4,7 +4,7 @@ import { every, type Runtime, withDeadline, within } from '../../base/runtime-po
 import { parseAddress } from '../../mesh/transport/addresses.ts'
 import type { RegionHealth } from './region-health.ts'
 import { type KnownServers, UNAVAILABLE_AFTER_MISSED_HEARTBEATS } from './known-servers.ts'
-import type { Mesh, MeshMember, MeshView, OpenMesh } from './mesh-port.ts'
+import type { Mesh, MeshEvents, MeshMember, MeshView, OpenMesh } from './mesh-port.ts'
 import { hasSignificantChange } from './metadata-changes.ts'
 import { serverKey } from './region.ts'
 import {
@@ -47,15 +47,13 @@ const JOIN_INTERVAL_MS = 5_000
  */
 const FAILED_JOINS_BEFORE_WARNING = 6
 
-export interface ServerDiscoveryDeps {
+export interface ServerDiscoveryDeps extends Pick<MeshEvents, 'onBroadcast' | 'onMessage'> {
   readonly registry: ServerRegistry
   readonly openMesh: OpenMesh
   readonly servers: KnownServers
   readonly regionHealth: RegionHealth
   /** Returns this server's current metadata. `origin` is the fallback for the server's URL. */
   readonly describe: (origin: string) => ServerMetadata
-  /** Called with each message that another server broadcasts. */
-  readonly onBroadcast: (message: string) => void
   readonly runtime: Runtime
   readonly log: Logger
 }
@@ -151,6 +149,10 @@ export class ServerDiscovery {
     if (force || this.#peersWithSubscribers.size > 0) this.#mesh?.broadcast(message)
   }
 
+  send(name: string, message: string): void {
+    this.#mesh?.send(name, message)
+  }
+
   /** Starts or cancels a region's drain and notifies all servers. A drained region gets no new sessions. */
   async drain(region: string, isDrained: boolean): Promise<void> {
     const { registry, runtime } = this.#deps
@@ -214,6 +216,7 @@ export class ServerDiscovery {
       onMemberChange: (member) => this.#onMemberChange(member),
       onProbeResponse: () => regionHealth.recordMeshResponse(),
       onBroadcast: (message) => this.#deps.onBroadcast(message),
+      onMessage: (message) => this.#deps.onMessage(message),
       onStop: (reason) => {
         servers.markMeshStopped()
         log.error('this server is no longer in the mesh; restart it to rejoin', { reason })

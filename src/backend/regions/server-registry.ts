@@ -17,6 +17,8 @@ export interface ServerMetadata extends RegionRegistration {
    * value changes.
    */
   readonly drainedAt?: number
+  /** A hash of the server's MATCH_QUEUES file. Absent if matchmaking is off. */
+  readonly queuesDigest?: string
 }
 
 /** A server's entry in the registry. Stored as `StoredLease`, so its fields must not be renamed. */
@@ -186,6 +188,7 @@ const isServerMetadata = createTypeGuard<ServerMetadata>({
   isProven: optional(isBoolean),
   hasFeeds: optional(isBoolean),
   drainedAt: optional(Number.isFinite),
+  queuesDigest: optional(isString),
 })
 
 const isStoredLease = createTypeGuard<StoredLease>({

@@ -23,6 +23,7 @@ import {
 import { LoadShedder } from '../../../src/platform/http/middleware/load-shedding.ts'
 import { clusterCredentials } from '../../support/cluster-credentials.ts'
 import { type ManualRuntime, manualRuntime } from '../../support/manual-runtime.ts'
+import { memoryMatchmaking } from '../../support/memory-matches.ts'
 import { memoryPlayers } from '../../support/memory-players.ts'
 
 export const REQUEST_TIMEOUT_MS = 5_000
@@ -181,6 +182,7 @@ export class FakeDeps {
       },
       players: new PlayerService(memoryPlayers(), runtime, () => []),
       scoreWriters: 'players',
+      ...memoryMatchmaking(runtime).appDeps,
       feeds: {
         admit: async () => {
           throw new SessionNotFoundError('there are no feeds')

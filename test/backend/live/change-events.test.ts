@@ -23,6 +23,7 @@ it('[LIVE-3] changes travel together, in messages that the mesh can carry', asyn
     dispatchChanges(text, {
       sessionChanged: (id, version) => received.sessions.push([id, version]),
       sessionsMoved: () => {},
+      ticketChanged: () => {},
       playerRemoved: () => {},
       playerChanged: (id, state) => received.players.set(id, state),
     })
@@ -44,6 +45,7 @@ it.each(['', '7', 'null', '{}', '{"sessions":[["x",1],["",null]],"players":[["a"
         playerChanged: fail,
         playerRemoved: fail,
         sessionsMoved: fail,
+        ticketChanged: fail,
       }),
     ).not.toThrow()
   },

@@ -24,6 +24,7 @@ async function twoServers(deps: Partial<LiveFeedsDeps> = {}) {
     dispatchChanges(json, {
       sessionChanged: () => {},
       sessionsMoved: () => {},
+      ticketChanged: () => {},
       playerChanged: (id, state) => feeds.playerChanged(id, state),
       playerRemoved: (id, timestamp) => feeds.playerRemoved(id, timestamp),
     })

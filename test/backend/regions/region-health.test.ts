@@ -260,6 +260,7 @@ describe('gone regions', () => {
         isProven: true,
       }),
       onBroadcast: () => {},
+      onMessage: () => {},
       runtime,
       log: silentLogger,
     })

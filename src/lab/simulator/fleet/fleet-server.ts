@@ -14,6 +14,7 @@ import {
   type ComposeDeps,
   composeRegional,
 } from '../../../backend/context.ts'
+import { TODO_ALLOCATOR, TODO_STORE } from '../../../backend/matches/todo.ts'
 import type { RegionalConfig, ServerConfig } from '../../../backend/config/server-config.ts'
 import { openMeshNode } from '../../../backend/mesh-node.ts'
 import type { Metrics } from '../../../backend/telemetry/metrics.ts'
@@ -216,6 +217,7 @@ export class FleetServer {
       })
     }
     const deps: ComposeDeps = {
+      matchmaking: { queues: new Map(), store: TODO_STORE, allocator: TODO_ALLOCATOR },
       config: this.#config(),
       version: 'simulated',
       runtime,

@@ -1,4 +1,4 @@
-import { runGuarded, type Runtime } from '../../base/runtime-port.ts'
+import { runGuarded, type Runtime } from './runtime-port.ts'
 
 /**
  * Runs a task after `schedule` is called, at most once per interval. If the interval has already passed, the

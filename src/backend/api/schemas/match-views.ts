@@ -1,0 +1,57 @@
+import { currentEpoch, currentRegion, hasStarted, type Match } from '../../matches/match.ts'
+import type { TicketState } from '../../matches/ticket.ts'
+import { joinToken } from '../../matches/tokens.ts'
+
+/** Describes a ticket to its player. The match is included once it has started. */
+export function ticketView({ ticket, match, status }: TicketState) {
+  return {
+    number: ticket.number,
+    version: ticket.version,
+    status,
+    ...(ticket.request && { queue: ticket.request.queue }),
+    ...(match && hasStarted(match) && { match: memberMatchView(match, ticket.userId) }),
+  }
+}
+
+/** Describes a match to a player. In game-server mode, it has the player's join token instead of the state. */
+export function memberMatchView(match: Match, userId: string | undefined) {
+  const { hosting, status, left } = match
+  if (!hosting) return { ...summary(match), ...stateView(match) }
+  const epoch = currentEpoch(match)
+  const canJoin = status === 'running' && userId !== undefined && !left.includes(userId)
+  return {
+    ...summary(match),
+    epoch,
+    ...(status === 'running' && { server: hosting.server }),
+    ...(canJoin && { join_token: joinToken(hosting.secret, epoch, userId) }),
+  }
+}
+
+/** Describes a match to a game server or an operator. It has the state and the epochs, but no tokens. */
+export function fullMatchView(match: Match) {
+  const epochs = match.hosting?.epochs.map(({ region, beganAtMs, isAllocated }, index) => ({
+    epoch: index + 1,
+    region,
+    began_at: new Date(beganAtMs).toISOString(),
+    allocated: isAllocated,
+  }))
+  return { ...memberMatchView(match, undefined), ...stateView(match), ...(epochs && { epochs }) }
+}
+
+export function stateView({ stateVersion, state }: Match) {
+  return { state_version: stateVersion, state }
+}
+
+function summary(match: Match) {
+  const { matchId, version, status, queue, teams, left, endReason, result } = match
+  return {
+    match_id: matchId,
+    version,
+    status,
+    queue,
+    region: currentRegion(match),
+    teams: teams.map((team) => team.map(({ userId }) => userId)),
+    left,
+    ...(status === 'ended' && { end_reason: endReason, result }),
+  }
+}

@@ -1,0 +1,29 @@
+import { MAX_BATCH_STARTS } from './api/schemas/start-batch.ts'
+import type { ServerConfig } from './config/server-config.ts'
+import type { RegionRegistration } from './regions/region.ts'
+import type { ActiveCount } from './sessions/active-count.ts'
+
+/** Returns the registration that this server publishes in heartbeats, the registry and the mesh. */
+export function describeServer(
+  config: ServerConfig,
+  baseUrl: string,
+  activeCount: ActiveCount,
+  isStopping: boolean,
+): RegionRegistration {
+  return {
+    region: config.region,
+    instance: config.instance,
+    baseUrl,
+    intervalMs: config.registerIntervalMs,
+    draining: isStopping,
+    isProven: true,
+    startsPerBatch: MAX_BATCH_STARTS,
+    ...(config.capacity !== undefined && { capacity: config.capacity }),
+    ...(activeCount.current !== undefined && {
+      activeSessions: activeCount.current,
+      countedAt: activeCount.countedAtMs,
+    }),
+    ...(config.location && { location: config.location }),
+    ...(config.playerUrl !== undefined && { playerUrl: config.playerUrl }),
+  }
+}

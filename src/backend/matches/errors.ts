@@ -1,0 +1,37 @@
+import { OperatingError } from '../../base/errors.ts'
+import type { Match } from './match.ts'
+import type { TicketState } from './ticket.ts'
+
+export type MatchErrorCode =
+  | 'invalid_request'
+  | 'unauthorized'
+  | 'forbidden'
+  | 'ticket_not_found'
+  | 'match_not_found'
+  | 'ticket_open'
+  | 'ticket_number_used'
+  | 'already_matched'
+  | 'version_conflict'
+  | 'version_too_old'
+  | 'match_ended'
+  | 'superseded'
+  | 'rate_limited'
+  | 'match_not_running'
+
+/** The current ticket or match, which lets the caller recover without another request. */
+interface Current {
+  readonly ticket?: TicketState
+  readonly match?: Match
+}
+
+/** A request broke a rule about tickets or matches. The client sees the message. */
+export class MatchRejectedError extends OperatingError {
+  readonly code: MatchErrorCode
+  readonly current: Current
+
+  constructor(code: MatchErrorCode, message: string, current: Current = {}) {
+    super(message)
+    this.code = code
+    this.current = current
+  }
+}

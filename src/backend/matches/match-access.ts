@@ -1,0 +1,68 @@
+import { MatchRejectedError } from './errors.ts'
+import { currentEpoch, hasStarted, isActive, isMember, type Match } from './match.ts'
+import { verifyServerToken } from './tokens.ts'
+
+/** The sender of a request about a match. */
+export type Actor =
+  | { readonly kind: 'player'; readonly userId: string }
+  /** Any caller in an open cluster. */
+  | { readonly kind: 'anonymous' }
+  /** A caller with the `game-server` role. It cannot write a match, because its token is not tied to an epoch. */
+  | { readonly kind: 'game-server' }
+  /** A game server with the `server_token` that the allocator received. */
+  | { readonly kind: 'host'; readonly token: string }
+  | { readonly kind: 'operator' }
+
+/** Returns the match if the actor may read it, and throws otherwise. */
+export function checkReader(match: Match | undefined, matchId: string, actor: Actor): Match {
+  if (actor.kind === 'host') {
+    if (match && hostEpoch(match, actor.token) !== undefined) return match
+    throw new MatchRejectedError('unauthorized', 'The server token is not valid for this match.')
+  }
+  const isVisible =
+    match &&
+    (actor.kind === 'operator' ||
+      (hasStarted(match) && (actor.kind !== 'player' || isMember(match, actor.userId))))
+  if (!isVisible) throw new MatchRejectedError('match_not_found', `Match ${matchId} was not found.`)
+  return match
+}
+
+/** Throws if this kind of actor can never write the match. */
+export function checkWriter({ hosting }: Match, { kind }: Actor): void {
+  if (kind === 'host' || kind === 'operator') return
+  if (hosting)
+    throw new MatchRejectedError(
+      'forbidden',
+      'Only the current game server can write this match. Use its server_token.',
+    )
+  if (kind === 'game-server')
+    throw new MatchRejectedError('forbidden', 'Only the members can write a shared-state match.')
+}
+
+/** Fences game servers: only the current epoch's server can write, and only while that epoch is running. */
+export function checkEpoch(match: Match, actor: Actor): void {
+  if (actor.kind !== 'host') return
+  if (isSuperseded(match, actor) || !isActive(match))
+    throw new MatchRejectedError(
+      'superseded',
+      'The match has ended or moved to another game server. Stop running it.',
+    )
+  if (match.status === 'placing')
+    throw new MatchRejectedError(
+      'match_not_running',
+      'The match is not running on this game server yet. Try again.',
+    )
+}
+
+export function isSuperseded(match: Match, actor: Actor): boolean {
+  return actor.kind === 'host' && hostEpoch(match, actor.token) !== currentEpoch(match)
+}
+
+export function checkNotLeft({ left }: Match, actor: Actor): void {
+  if (actor.kind === 'player' && left.includes(actor.userId))
+    throw new MatchRejectedError('forbidden', 'The player has left this match.')
+}
+
+function hostEpoch({ hosting }: Match, token: string): number | undefined {
+  return hosting && verifyServerToken(hosting.secret, token)
+}

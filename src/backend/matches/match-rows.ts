@@ -1,0 +1,155 @@
+import { OverloadedError } from '../../base/errors.ts'
+import { between } from '../../base/rng.ts'
+import type { Deadline, Runtime } from '../../base/runtime-port.ts'
+import { MatchRejectedError } from './errors.ts'
+import { expireMatch, type Match } from './match.ts'
+import type { MatchListener, MatchReadLevel, MatchStore, MatchTable } from './ports.ts'
+import { closeTicket } from './ticket-commands.ts'
+import { isClaimable, type Ticket, ticketState, type TicketState } from './ticket.ts'
+
+const MAX_ATTEMPTS = 10
+/** After the first conflict, each attempt waits for a random time of up to this much longer than the one before. */
+const BACKOFF_STEP_MS = 20
+
+export interface MatchRowsDeps {
+  readonly store: MatchStore
+  readonly listener: MatchListener
+  readonly runtime: Runtime
+}
+
+class ConflictError extends Error {}
+
+/** Runs read-decide-write operations on tickets and matches, and restarts them after a conflict. */
+export class MatchRows {
+  readonly #deps: MatchRowsDeps
+
+  constructor(deps: MatchRowsDeps) {
+    this.#deps = deps
+  }
+
+  /**
+   * Runs `work` with local reads first, which is safe because every write is a compare-and-set. If `work` rejects the
+   * request or writes nothing, it may have seen a stale row, so it runs again with serial reads.
+   */
+  change<T>(deadline: Deadline, work: (attempt: Attempt) => Promise<T>): Promise<T> {
+    return this.read('local', deadline, async (attempt) => {
+      const isConfirmed = attempt.level === 'serial'
+      const result = await work(attempt).catch((error: unknown) => {
+        throw error instanceof MatchRejectedError && !isConfirmed ? new ConflictError() : error
+      })
+      if (!attempt.hasWritten && !isConfirmed) throw new ConflictError()
+      return result
+    })
+  }
+
+  /** Runs `work` at the given level. A read can also conflict, because it closes expired tickets and matches. */
+  async read<T>(
+    level: MatchReadLevel,
+    deadline: Deadline,
+    work: (attempt: Attempt) => Promise<T>,
+  ): Promise<T> {
+    const { runtime } = this.#deps
+    for (let retries = 0; retries < MAX_ATTEMPTS; retries++) {
+      if (retries > 1) await runtime.sleep(between(runtime.random('matches'), 0, retries * BACKOFF_STEP_MS))
+      try {
+        return await work(new Attempt(this.#deps, retries === 0 ? level : 'serial', deadline))
+      } catch (error) {
+        if (!(error instanceof ConflictError)) throw error
+      }
+    }
+    throw new OverloadedError(`a ticket or match changed during ${MAX_ATTEMPTS} attempts to update it`)
+  }
+
+  /** Writes a claimed ticket without reading it. Returns false if the ticket has changed since it was offered. */
+  claim(claimed: Ticket, deadline: Deadline): Promise<boolean> {
+    const { userId, version } = claimed
+    return this.#deps.store.compareAndSet('tickets', userId, version - 1, toRow(claimed), deadline)
+  }
+
+  /** Decides a claim by inserting its match. Returns false if another server has already decided the claim. */
+  async insertMatch(match: Match, deadline: Deadline): Promise<boolean> {
+    const { store, listener } = this.#deps
+    const isInserted = await store.compareAndSet('matches', match.matchId, undefined, toRow(match), deadline)
+    if (isInserted) listener.matchChanged(match, undefined)
+    return isInserted
+  }
+}
+
+/** One run of an operation. A write that loses its compare-and-set throws, which restarts the operation. */
+export class Attempt {
+  readonly level: MatchReadLevel
+  hasWritten = false
+  readonly #deps: MatchRowsDeps
+  readonly #deadline: Deadline
+
+  constructor(deps: MatchRowsDeps, level: MatchReadLevel, deadline: Deadline) {
+    this.#deps = deps
+    this.level = level
+    this.#deadline = deadline
+  }
+
+  /** Reads a ticket and its match. An unclaimed ticket that is past its timeout is closed first. */
+  async readTicket(userId: string): Promise<TicketState | undefined> {
+    const ticket = await this.#readRow<Ticket>('tickets', userId)
+    if (!ticket) return undefined
+    const match =
+      ticket.matchId === undefined || ticket.closed ? undefined : await this.readMatch(ticket.matchId)
+    const nowMs = this.#expiryNowMs()
+    const state = ticketState(ticket, match, nowMs)
+    if (!isClaimable(state) || nowMs < ticket.expiresAtMs) return state
+    return this.writeTicket(ticket, closeTicket(ticket, 'timed_out'))
+  }
+
+  /** Reads a match. A match that is past its maximum duration is ended first. */
+  async readMatch(matchId: string): Promise<Match | undefined> {
+    const match = await this.#readRow<Match>('matches', matchId)
+    return match && this.writeMatch(match, expireMatch(match, this.#expiryNowMs()))
+  }
+
+  async writeTicket(previous: Ticket | undefined, next: Ticket): Promise<TicketState> {
+    await this.#writeRow('tickets', next.userId, previous, next)
+    this.#deps.listener.ticketChanged(next)
+    return ticketState(next, undefined, next.createdAtMs)
+  }
+
+  /** Writes nothing if `next` is the same object as `previous`. */
+  async writeMatch(previous: Match | undefined, next: Match): Promise<Match> {
+    if (next === previous) return next
+    await this.#writeRow('matches', next.matchId, previous, next)
+    this.#deps.listener.matchChanged(next, previous)
+    return next
+  }
+
+  async deleteTicket({ userId, version }: Ticket): Promise<void> {
+    this.#checkWrite(await this.#deps.store.deleteTicket(userId, version, this.#deadline))
+  }
+
+  async #readRow<T>(table: MatchTable, key: string): Promise<T | undefined> {
+    const row = await this.#deps.store.read(table, key, this.level, this.#deadline)
+    return row && { ...JSON.parse(row.data), version: row.version }
+  }
+
+  async #writeRow<T extends Ticket | Match>(
+    table: MatchTable,
+    key: string,
+    previous: T | undefined,
+    next: T,
+  ) {
+    this.#checkWrite(
+      await this.#deps.store.compareAndSet(table, key, previous?.version, toRow(next), this.#deadline),
+    )
+  }
+
+  #checkWrite(isApplied: boolean): void {
+    if (!isApplied) throw new ConflictError()
+    this.hasWritten = true
+  }
+
+  #expiryNowMs(): number {
+    return this.#deps.runtime.wallNowMs() - this.#deps.runtime.clockUncertaintyMs()
+  }
+}
+
+function toRow({ version, ...data }: Ticket | Match) {
+  return { version, data: JSON.stringify(data) }
+}

@@ -1,0 +1,204 @@
+import { errorMessage, OperatingError } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger-port.ts'
+import { type Deadline, type Runtime, withDeadline } from '../../base/runtime-port.ts'
+import { AllocationBreakers } from './allocation-breakers.ts'
+import { beginEpoch, isInEpoch, runEpoch } from './epochs.ts'
+import type { MatchRows } from './match-rows.ts'
+import { currentEpoch, currentRegion, hasStarted, type Match, NO_STATE } from './match.ts'
+import type { Proposal } from './matcher/proposal.ts'
+import type { AllocationRequest, Allocator } from './ports.ts'
+import type { Queue, Queues } from './queue.ts'
+import { claimTicket } from './ticket-commands.ts'
+import { joinToken, serverToken } from './tokens.ts'
+
+const STORE_TIMEOUT_MS = 5_000
+/** A match that is in progress waits between attempts, so that a brief allocator outage does not end it. */
+const FAILOVER_RETRY_DELAY_MS = 1_000
+
+export interface MatchStarterDeps {
+  readonly queues: Queues
+  readonly rows: MatchRows
+  readonly allocator: Allocator
+  /** Returns the regions that can host a match now. The list is never empty. */
+  readonly regions: () => readonly string[]
+  readonly runtime: Runtime
+  readonly log: Logger
+}
+
+/**
+ * Turns a proposal into a running match in three steps: claim the tickets, decide by inserting the match, and allocate
+ * a game server. No step is retried or undone here. If one is abandoned, `TicketService.recover` finishes it.
+ */
+export class MatchStarter {
+  readonly #deps: MatchStarterDeps
+  readonly #breakers: AllocationBreakers
+  readonly #stop = new AbortController()
+  readonly #tasks = new Set<Promise<void>>()
+
+  constructor(deps: MatchStarterDeps) {
+    this.#deps = deps
+    this.#breakers = new AllocationBreakers(deps.runtime)
+  }
+
+  /** Returns the regions in which the queue can start a match. The list is empty while all of its breakers are open. */
+  usableRegions(queue: string): readonly string[] {
+    return this.#breakers.filter(queue, this.#deps.regions())
+  }
+
+  /** Resolves once the claim is decided or abandoned. The allocation continues in the background. */
+  start(queue: Queue, proposal: Proposal): Promise<void> {
+    const { rows, runtime } = this.#deps
+    return this.#track(async () => {
+      const matchId = runtime.newId()
+      const claims = await this.#withTimeout((deadline) =>
+        Promise.allSettled(
+          proposal.teams.flat().map((offer) => rows.claim(claimTicket(offer, matchId), deadline)),
+        ),
+      )
+      const isClaimed = claims.every((claim) => claim.status === 'fulfilled' && claim.value)
+      const draft = draftMatch(matchId, queue, proposal, runtime.wallNowMs())
+      const match = isClaimed ? this.#activate(draft, queue) : draft
+      if (await this.#withTimeout((deadline) => rows.insertMatch(match, deadline)))
+        this.#allocateIfPlacing(match)
+    })
+  }
+
+  /** Begins the next epoch if the match is still in this epoch and status. Returns the current match. */
+  replaceEpoch(
+    matchId: string,
+    status: 'placing' | 'running',
+    epoch: number,
+    deadline: Deadline,
+  ): Promise<Match | undefined> {
+    return this.#deps.rows.change(deadline, async (attempt) => {
+      const match = await attempt.readMatch(matchId)
+      if (!match || !isInEpoch(match, status, epoch)) return match
+      const usable = this.usableRegions(match.queue)
+      const regions = usable.length > 0 ? usable : this.#deps.regions()
+      const next = await attempt.writeMatch(match, beginEpoch(match, regions, this.#deps.runtime.wallNowMs()))
+      // Only the server whose write was acknowledged gets here, so each epoch is sent at most once.
+      this.#allocateIfPlacing(next)
+      return next
+    })
+  }
+
+  /** Waits for the steps in flight, and starts no new allocations. */
+  async stop(): Promise<void> {
+    this.#stop.abort()
+    await Promise.all(this.#tasks)
+  }
+
+  #activate(draft: Match, { allocator }: Queue): Match {
+    const { runtime } = this.#deps
+    const nowMs = runtime.wallNowMs()
+    if (allocator === undefined) return { ...draft, status: 'running', startedAtMs: nowMs }
+    const epochs = [{ region: currentRegion(draft), beganAtMs: nowMs, isAllocated: false }]
+    return { ...draft, status: 'placing', hosting: { secret: runtime.newId() + runtime.newId(), epochs } }
+  }
+
+  #allocateIfPlacing(match: Match): void {
+    if (match.status === 'placing' && !this.#stop.signal.aborted)
+      void this.#track(() => this.#allocate(match))
+  }
+
+  async #allocate(match: Match): Promise<void> {
+    const { rows, runtime, log } = this.#deps
+    const { matchId } = match
+    const epoch = currentEpoch(match)
+    let server: unknown
+    try {
+      server = await this.#callAllocator(match)
+    } catch (error) {
+      const fields = { match_id: matchId, epoch, queue: match.queue, region: currentRegion(match) }
+      log.warn('the allocator did not provide a game server', { ...fields, error: errorMessage(error) })
+      if (hasStarted(match)) await runtime.sleep(FAILOVER_RETRY_DELAY_MS, this.#stop.signal)
+      if (this.#stop.signal.aborted) return
+      await this.#withTimeout((deadline) => this.replaceEpoch(matchId, 'placing', epoch, deadline))
+      return
+    }
+    await this.#withTimeout((deadline) =>
+      rows.change(deadline, async (attempt) => {
+        const current = await attempt.readMatch(matchId)
+        if (current) await attempt.writeMatch(current, runEpoch(current, epoch, server, runtime.wallNowMs()))
+      }),
+    )
+  }
+
+  async #callAllocator(match: Match): Promise<unknown> {
+    const { queues, allocator, runtime } = this.#deps
+    const queue = queues.get(match.queue)
+    if (queue?.allocator === undefined || !match.hosting)
+      throw new Error(`the queue "${match.queue}" has no allocator in this server's MATCH_QUEUES file`)
+    const request = allocationRequest(match, match.hosting.secret)
+    const url = queue.allocator.replaceAll('{region}', request.region)
+    return this.#breakers.run(queue.name, request.region, () =>
+      withDeadline(runtime, queue.allocatorTimeoutMs, (deadline) =>
+        allocator.allocate(url, request, deadline, match.trace),
+      ),
+    )
+  }
+
+  #track(work: () => Promise<void>): Promise<void> {
+    const { runtime, log } = this.#deps
+    const task = work()
+      .catch((error: unknown) => {
+        if (!(error instanceof OperatingError)) runtime.reportError(error)
+        else
+          log.debug('failed to write a match; a later poll will recover it', { error: errorMessage(error) })
+      })
+      .finally(() => this.#tasks.delete(task))
+    this.#tasks.add(task)
+    return task
+  }
+
+  #withTimeout<T>(work: (deadline: Deadline) => Promise<T>): Promise<T> {
+    return withDeadline(this.#deps.runtime, STORE_TIMEOUT_MS, work)
+  }
+}
+
+/** Returns the match as it is inserted if any claim fails. */
+function draftMatch(matchId: string, queue: Queue, { teams, regions }: Proposal, nowMs: number): Match {
+  const offers = teams.flat()
+  return {
+    ...NO_STATE,
+    matchId,
+    version: 1,
+    status: 'void',
+    queue: queue.name,
+    pool: offers[0]?.request.pool ?? '',
+    regions,
+    teams: teams.map((team) =>
+      team.map(({ userId, request, version, createdAtMs }) => ({
+        userId,
+        skill: request.skill,
+        ticketVersion: version + 1,
+        queuedAtMs: createdAtMs,
+      })),
+    ),
+    expiresAtMs: nowMs + queue.maxDurationMs,
+    trace: offers.find(({ trace }) => trace)?.trace,
+  }
+}
+
+function allocationRequest(match: Match, secret: string): AllocationRequest {
+  const epoch = currentEpoch(match)
+  return {
+    match_id: match.matchId,
+    epoch,
+    queue: match.queue,
+    pool: match.pool,
+    region: currentRegion(match),
+    teams: match.teams.map((team) =>
+      team
+        .filter(({ userId }) => !match.left.includes(userId))
+        .map(({ userId, skill }) => ({
+          user_id: userId,
+          skill,
+          join_token: joinToken(secret, epoch, userId),
+        })),
+    ),
+    server_token: serverToken(secret, epoch),
+    state: match.state,
+    state_version: match.stateVersion,
+  }
+}

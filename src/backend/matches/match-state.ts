@@ -1,0 +1,81 @@
+import { MatchRejectedError } from './errors.ts'
+import { type Actor, checkEpoch, checkNotLeft, checkWriter, isSuperseded } from './match-access.ts'
+import { closeMatch, isActive, type Match } from './match.ts'
+
+/** A retry can learn its outcome as long as its version is among this many recent versions. */
+const MAX_UPDATE_IDS = 100
+const UPDATES_PER_SECOND = 5
+const SAVES_PER_SECOND = 1
+
+export interface StateUpdate {
+  /** The version that the new state is based on. */
+  readonly stateVersion: number
+  readonly state: unknown
+  readonly updateId?: string | undefined
+}
+
+export function updateState(match: Match, actor: Actor, update: StateUpdate, nowMs: number): Match {
+  checkWriter(match, actor)
+  // Check for a retry first. An update that was applied must succeed even if the match has ended since.
+  if (wasApplied(match, update)) return match
+  checkEpoch(match, actor)
+  checkVersion(match, update)
+  checkNotLeft(match, actor)
+  if (!isActive(match)) throw new MatchRejectedError('match_ended', 'The match has ended.')
+  checkRate(match, nowMs)
+  return {
+    ...match,
+    version: match.version + 1,
+    state: update.state,
+    stateVersion: match.stateVersion + 1,
+    updateIds: [...match.updateIds, update.updateId ?? ''].slice(-MAX_UPDATE_IDS),
+    updateTimesMs: [...match.updateTimesMs, nowMs].slice(-UPDATES_PER_SECOND),
+  }
+}
+
+/** The first request sets the result, and later requests change nothing. */
+export function finishMatch(match: Match, actor: Actor, result: unknown): Match {
+  checkWriter(match, actor)
+  if (match.status === 'ended' && !isSuperseded(match, actor)) return match
+  checkEpoch(match, actor)
+  checkNotLeft(match, actor)
+  return closeMatch(match, 'finished', result)
+}
+
+function wasApplied(match: Match, { stateVersion, updateId }: StateUpdate): boolean {
+  return (
+    stateVersion < match.stateVersion &&
+    updateId !== undefined &&
+    recordedId(match, stateVersion) === updateId
+  )
+}
+
+/** Returns the ID of the update that replaced `stateVersion`, or undefined if that ID is no longer stored. */
+function recordedId({ updateIds, stateVersion: current }: Match, stateVersion: number): string | undefined {
+  return updateIds.at(stateVersion - current)
+}
+
+function checkVersion(match: Match, { stateVersion, updateId }: StateUpdate): void {
+  if (stateVersion === match.stateVersion) return
+  const current = `The current state_version is ${match.stateVersion}.`
+  if (stateVersion > match.stateVersion)
+    throw new MatchRejectedError('invalid_request', `Version ${stateVersion} does not exist yet. ${current}`)
+  if (updateId !== undefined && recordedId(match, stateVersion) === undefined)
+    throw new MatchRejectedError(
+      'version_too_old',
+      `Version ${stateVersion} is too old to check whether this update was already applied. ${current}`,
+      { match },
+    )
+  throw new MatchRejectedError('version_conflict', `The state has changed. ${current}`, { match })
+}
+
+function checkRate({ hosting, updateTimesMs }: Match, nowMs: number): void {
+  const limit = hosting ? SAVES_PER_SECOND : UPDATES_PER_SECOND
+  const oldestMs = updateTimesMs.at(-limit)
+  // The absolute value keeps a server whose clock is ahead from blocking updates on the other servers.
+  if (oldestMs !== undefined && Math.abs(nowMs - oldestMs) < 1_000)
+    throw new MatchRejectedError(
+      'rate_limited',
+      `This match's state can change at most ${hosting ? 'once' : `${limit} times`} per second.`,
+    )
+}

@@ -1,0 +1,120 @@
+import type { TraceContext } from '../../base/tracer-port.ts'
+
+/** A match is one row, stored as JSON, so the fields of these types must not be renamed. */
+export interface Match {
+  readonly matchId: string
+  readonly version: number
+  /**
+   * - `placing`: the allocator has been called for the current epoch and has not responded yet.
+   * - `void`: the match will never start, so its tickets are waiting again.
+   */
+  readonly status: 'placing' | 'running' | 'ended' | 'void'
+  readonly queue: string
+  readonly pool: string
+  /** The regions, ordered by the latency of the worst-off player. */
+  readonly regions: readonly string[]
+  readonly teams: readonly (readonly Member[])[]
+  readonly left: readonly string[]
+  /** When the match first became `running`. Players cannot see a match before then. */
+  readonly startedAtMs?: number
+  readonly expiresAtMs: number
+  readonly state: unknown
+  readonly stateVersion: number
+  /** The IDs of the most recent updates, oldest first. An update without an ID is recorded as an empty string. */
+  readonly updateIds: readonly string[]
+  readonly updateTimesMs: readonly number[]
+  readonly endReason?: EndReason
+  readonly result?: unknown
+  /** Absent in shared-state mode. */
+  readonly hosting?: Hosting
+  /** The trace context of one of the tickets. */
+  readonly trace?: TraceContext | undefined
+}
+
+export interface Member {
+  readonly userId: string
+  readonly skill: number
+  /** The version of the member's ticket after it was claimed. */
+  readonly ticketVersion: number
+  readonly queuedAtMs: number
+}
+
+export type EndReason = 'finished' | 'abandoned' | 'expired' | 'server_lost'
+
+export interface Hosting {
+  /** Signs the server and join tokens. It is never exposed. */
+  readonly secret: string
+  /** One entry per allocation attempt. The current epoch number is the length of this list. */
+  readonly epochs: readonly Epoch[]
+  /** The allocator's description of the current game server. Absent while the match is `placing`. */
+  readonly server?: unknown
+}
+
+export interface Epoch {
+  readonly region: string
+  readonly beganAtMs: number
+  /** True if the allocator provided a game server for this epoch. */
+  readonly isAllocated: boolean
+}
+
+export function hasStarted(match: Match): boolean {
+  return match.startedAtMs !== undefined
+}
+
+export function isActive({ status }: Match): boolean {
+  return status === 'placing' || status === 'running'
+}
+
+export function currentEpoch({ hosting }: Match): number {
+  return hosting?.epochs.length ?? 0
+}
+
+export function currentRegion({ hosting, regions }: Match): string {
+  return hosting?.epochs.at(-1)?.region ?? regions[0] ?? ''
+}
+
+export function isMember({ teams }: Match, userId: string): boolean {
+  return teams.some((team) => team.some((member) => member.userId === userId))
+}
+
+export function remainingMembers({ teams, left }: Match): string[] {
+  return teams.flat().flatMap(({ userId }) => (left.includes(userId) ? [] : userId))
+}
+
+// Each decision in this folder returns the next version of the match, or the same object if nothing changes.
+
+/** Ends an active match. If it never started, it becomes `void` instead, which requeues its tickets. */
+export function closeMatch(match: Match, endReason: EndReason, result: unknown = null): Match {
+  if (!isActive(match)) return match
+  const version = match.version + 1
+  if (!hasStarted(match)) return { ...match, version, status: 'void' }
+  return { ...match, version, status: 'ended', endReason, result }
+}
+
+export function expireMatch(match: Match, nowMs: number): Match {
+  return nowMs >= match.expiresAtMs ? closeMatch(match, 'expired') : match
+}
+
+export function leaveMatch(match: Match, userId: string): Match {
+  const remaining = remainingMembers(match)
+  if (!isActive(match) || !remaining.includes(userId)) return match
+  const next = { ...match, left: [...match.left, userId] }
+  return remaining.length === 1 ? closeMatch(next, 'abandoned') : { ...next, version: match.version + 1 }
+}
+
+/** Returns the row that decides an abandoned or canceled claim. It prevents the matcher from creating the match. */
+export function voidMatch(matchId: string): Match {
+  return {
+    ...NO_STATE,
+    matchId,
+    version: 1,
+    status: 'void',
+    queue: '',
+    pool: '',
+    regions: [],
+    teams: [],
+    expiresAtMs: 0,
+  }
+}
+
+export const NO_STATE = { left: [], state: null, stateVersion: 0, updateIds: [], updateTimesMs: [] } as const

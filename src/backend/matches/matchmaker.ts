@@ -1,0 +1,136 @@
+import { every, type Runtime } from '../../base/runtime-port.ts'
+import type { MatchStarter } from './match-starter.ts'
+import type { Proposal } from './matcher/proposal.ts'
+import { matchRound } from './matcher/round.ts'
+import type { OfferChange } from './offers.ts'
+import { MAX_MATCH_PLAYERS, type Queue, type Queues } from './queue.ts'
+import type { Offer } from './ticket.ts'
+
+const ROUND_INTERVAL_MS = 100
+/** Rounds also run when no offer has changed, because the skill and latency limits keep widening. */
+const IDLE_ROUND_INTERVAL_MS = 1_000
+const OFFER_LEASE_MS = 5_000
+/** How long a claimed version is ignored. An offer that was already in flight would only void another match. */
+const CLAIM_MEMORY_MS = 3_000
+/** Offers beyond this limit are dropped. They are offered again at their next poll. */
+const MAX_OFFERS_PER_QUEUE = 200_000
+const MAX_CLAIMS_IN_FLIGHT = 2_000
+const MAX_BLOCKING_MS = 10
+
+export interface MatchmakerDeps {
+  readonly queues: Queues
+  readonly starter: Pick<MatchStarter, 'start' | 'usableRegions'>
+  readonly runtime: Runtime
+}
+
+interface Lease {
+  readonly offer: Offer
+  expiresAtMs: number
+  readonly isClaimed: boolean
+}
+
+interface QueueState {
+  readonly queue: Queue
+  readonly leases: Map<string, Lease>
+  nextRoundAtMs: number
+  lastStartAtMs: number
+}
+
+/** Runs the matcher on the offers that this server receives. It keeps nothing that the next polls cannot rebuild. */
+export class Matchmaker {
+  readonly #deps: MatchmakerDeps
+  readonly #states: ReadonlyMap<string, QueueState>
+  readonly #stop = new AbortController()
+  #loop: Promise<void> | undefined
+  #claimsInFlight = 0
+
+  constructor(deps: MatchmakerDeps) {
+    this.#deps = deps
+    this.#states = new Map(
+      deps.queues
+        .values()
+        .map((queue) => [queue.name, { queue, leases: new Map(), nextRoundAtMs: 0, lastStartAtMs: 0 }]),
+    )
+  }
+
+  start(): void {
+    this.#loop = every(
+      this.#deps.runtime,
+      this.#stop.signal,
+      () => this.#runDueRounds(),
+      () => ROUND_INTERVAL_MS,
+    )
+  }
+
+  async stop(): Promise<void> {
+    this.#stop.abort()
+    await this.#loop
+  }
+
+  /** Returns the tickets that are waiting in a queue on this server. */
+  waiting(queue: string): Offer[] {
+    const leases = this.#states.get(queue)?.leases.values() ?? []
+    return [...leases].filter(({ isClaimed }) => !isClaimed).map(({ offer }) => offer)
+  }
+
+  receive({ offer, isWithdrawn }: OfferChange): void {
+    const state = this.#states.get(offer.request.queue)
+    if (!state) return
+    const { userId, version } = offer
+    const known = state.leases.get(userId)
+    const isSameVersion = known?.offer.version === version
+    if (known && (version < known.offer.version || (isSameVersion && known.isClaimed))) return
+    const expiresAtMs = this.#deps.runtime.monotonicNowMs() + OFFER_LEASE_MS
+    if (isWithdrawn) state.leases.delete(userId)
+    else if (known && isSameVersion) known.expiresAtMs = expiresAtMs
+    else if (known || state.leases.size < MAX_OFFERS_PER_QUEUE) {
+      state.leases.set(userId, { offer, expiresAtMs, isClaimed: false })
+      state.nextRoundAtMs = 0
+    }
+  }
+
+  async #runDueRounds(): Promise<void> {
+    // The queue that has waited longest goes first, so that a busy queue cannot take every claim slot.
+    const states = [...this.#states.values()].sort((a, b) => a.lastStartAtMs - b.lastStartAtMs)
+    for (const state of states) {
+      const nowMs = this.#deps.runtime.monotonicNowMs()
+      if (nowMs < state.nextRoundAtMs) continue
+      state.nextRoundAtMs = nowMs + IDLE_ROUND_INTERVAL_MS
+      for (const [userId, { expiresAtMs }] of state.leases)
+        if (expiresAtMs <= nowMs) state.leases.delete(userId)
+      for (const proposal of await this.#runRound(state)) this.#startMatch(state, proposal)
+      // The round may have stopped at the claim limit, so run the next one soon.
+      if (this.#claimsInFlight >= MAX_CLAIMS_IN_FLIGHT - MAX_MATCH_PLAYERS) state.nextRoundAtMs = 0
+    }
+  }
+
+  async #runRound({ queue }: QueueState): Promise<readonly Proposal[]> {
+    const { starter, runtime } = this.#deps
+    const offers = this.waiting(queue.name)
+    const regions = offers.length > 0 ? starter.usableRegions(queue.name) : []
+    const maxPlayers = MAX_CLAIMS_IN_FLIGHT - this.#claimsInFlight
+    if (regions.length === 0 || maxPlayers < queue.teams * queue.teamSize) return []
+    const round = matchRound(offers, queue, regions, runtime.wallNowMs(), maxPlayers)
+    let resumedAtMs = runtime.monotonicNowMs()
+    while (!this.#stop.signal.aborted) {
+      const step = round.next()
+      if (step.done) return step.value
+      if (runtime.monotonicNowMs() - resumedAtMs < MAX_BLOCKING_MS) continue
+      await runtime.sleep(0)
+      resumedAtMs = runtime.monotonicNowMs()
+    }
+    return []
+  }
+
+  #startMatch(state: QueueState, proposal: Proposal): void {
+    const { starter, runtime } = this.#deps
+    const offers = proposal.teams.flat()
+    // An offer can be withdrawn or replaced while the round yields.
+    if (offers.some((offer) => state.leases.get(offer.userId)?.offer !== offer)) return
+    state.lastStartAtMs = runtime.monotonicNowMs()
+    const expiresAtMs = state.lastStartAtMs + CLAIM_MEMORY_MS
+    for (const offer of offers) state.leases.set(offer.userId, { offer, expiresAtMs, isClaimed: true })
+    this.#claimsInFlight += offers.length
+    void starter.start(state.queue, proposal).then(() => (this.#claimsInFlight -= offers.length))
+  }
+}

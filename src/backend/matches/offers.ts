@@ -1,0 +1,111 @@
+import { createHash } from 'node:crypto'
+import { z } from 'zod'
+import { tryParseJson } from '../../base/exact-json.ts'
+import type { Runtime } from '../../base/runtime-port.ts'
+import { Throttle } from '../../base/throttle.ts'
+import type { MeshMember } from '../regions/mesh-port.ts'
+import { MAX_MATCH_PLAYERS, MAX_SKILL, type Queues } from './queue.ts'
+import type { Offer } from './ticket.ts'
+
+const BATCH_INTERVAL_MS = 100
+/** Half the maximum size of a mesh message. */
+const MAX_BATCH_BYTES = 30_000
+
+/** A claim rewrites the whole ticket from its offer, so loose objects keep the fields of a newer version. */
+const offerSchema = z.looseObject({
+  userId: z.string(),
+  version: z.int(),
+  number: z.int(),
+  createdAtMs: z.number(),
+  expiresAtMs: z.number(),
+  request: z.looseObject({
+    queue: z.string(),
+    skill: z.int().min(0).max(MAX_SKILL),
+    pool: z.string(),
+    party: z.object({ key: z.string(), size: z.int().min(1).max(MAX_MATCH_PLAYERS) }).optional(),
+    latenciesMs: z.record(z.string(), z.number().min(0)),
+  }),
+})
+
+const offerBatch = z.array(z.object({ offer: offerSchema, isWithdrawn: z.boolean() }))
+
+export interface OfferChange {
+  readonly offer: Offer
+  readonly isWithdrawn: boolean
+}
+
+/** Parses a batch from an `OfferSender`. A malformed batch is ignored. */
+export function parseOffers(json: string): readonly OfferChange[] {
+  const batch = tryParseJson(json)
+  // Use the original objects, because a repeated `PUT` is recognized by comparing serialized requests.
+  return offerBatch.safeParse(batch).success ? (batch as OfferChange[]) : []
+}
+
+/** Identifies the queue configuration. Servers advertise it, and a ticket is offered only to a server with the same one. */
+export function queuesDigest(queues: Queues): string {
+  const sorted = [...queues].sort(([a], [b]) => (a < b ? -1 : 1))
+  return sha256(JSON.stringify(sorted)).slice(0, 16)
+}
+
+/**
+ * Selects a queue's matcher by rendezvous hashing, from the live main servers or else from all live servers. There is
+ * no election, because two concurrent matchers only waste writes.
+ */
+export function selectMatcher(
+  queue: string,
+  digest: string,
+  members: readonly MeshMember[],
+): MeshMember | undefined {
+  const live = members.filter(
+    ({ status, metadata }) => status === 'alive' && metadata?.queuesDigest === digest && !metadata.draining,
+  )
+  const mains = live.filter(({ metadata }) => metadata?.role === 'main')
+  const ranked = (mains.length > 0 ? mains : live).map((member) => ({
+    member,
+    hash: sha256(`${queue} ${member.name}`),
+  }))
+  return ranked.sort((a, b) => (a.hash < b.hash ? -1 : 1))[0]?.member
+}
+
+/**
+ * Sends this server's offers to their queues' matchers in batches. Delivery is best effort, because each poll of a
+ * ticket offers it again.
+ */
+export class OfferSender {
+  readonly #send: (queue: string, json: string) => void
+  readonly #throttle: Throttle
+  /** The latest change for each queue and user. */
+  readonly #pending = new Map<string, Map<string, OfferChange>>()
+
+  constructor(runtime: Runtime, send: (queue: string, json: string) => void) {
+    this.#send = send
+    this.#throttle = new Throttle(runtime, BATCH_INTERVAL_MS, () => this.#sendBatches())
+  }
+
+  add(change: OfferChange): void {
+    const { userId, request } = change.offer
+    const changes = this.#pending.get(request.queue) ?? new Map<string, OfferChange>()
+    this.#pending.set(request.queue, changes.set(userId, change))
+    this.#throttle.schedule()
+  }
+
+  #sendBatches(): void {
+    for (const [queue, changes] of this.#pending) {
+      let batch: string[] = []
+      let bytes = 0
+      for (const json of changes.values().map((change) => JSON.stringify(change))) {
+        batch.push(json)
+        bytes += Buffer.byteLength(json)
+        if (bytes < MAX_BATCH_BYTES) continue
+        this.#send(queue, `[${batch.join(',')}]`)
+        ;[batch, bytes] = [[], 0]
+      }
+      if (batch.length > 0) this.#send(queue, `[${batch.join(',')}]`)
+    }
+    this.#pending.clear()
+  }
+}
+
+function sha256(input: string): string {
+  return createHash('sha256').update(input).digest('hex')
+}

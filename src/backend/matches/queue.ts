@@ -1,0 +1,26 @@
+/** A limit that grows linearly from `from` to `to` while a ticket waits. */
+export type WideningLimit = readonly [from: number, to: number]
+
+export const MAX_MATCH_PLAYERS = 100
+export const MAX_SKILL = 1_000_000
+
+/** One entry of the MATCH_QUEUES file, with defaults applied. */
+export interface Queue {
+  readonly name: string
+  readonly teams: number
+  readonly teamSize: number
+  /** The smallest match that may start once a ticket has waited for `widenMs`. */
+  readonly minPlayers: number
+  /** The largest allowed skill difference within a match. */
+  readonly skill: WideningLimit
+  readonly latencyMs: WideningLimit
+  readonly widenMs: number
+  readonly timeoutMs: number
+  readonly ticketsBy: 'player' | 'operator'
+  /** The allocator's URL, which can contain `{region}`. A queue without an allocator uses shared state. */
+  readonly allocator: string | undefined
+  readonly allocatorTimeoutMs: number
+  readonly maxDurationMs: number
+}
+
+export type Queues = ReadonlyMap<string, Queue>

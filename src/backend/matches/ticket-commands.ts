@@ -1,0 +1,97 @@
+import { MatchRejectedError } from './errors.ts'
+import type { Queue } from './queue.ts'
+import { isOpen, type Offer, type Ticket, type TicketRequest, type TicketState } from './ticket.ts'
+
+export interface TicketCommand {
+  readonly userId: string
+  /** Makes the command idempotent. If it is omitted, a `PUT` creates the next ticket and a `DELETE` cancels the current one. */
+  readonly number?: number | undefined
+}
+
+export interface CreateTicket extends TicketCommand {
+  readonly request: TicketRequest
+}
+
+/** Returns true if the command is a retry of this ticket's `PUT`, or arrived after the ticket's `DELETE`. */
+export function isRepeat(ticket: Ticket, { number, request }: CreateTicket): boolean {
+  return (
+    ticket.number === number &&
+    (!ticket.request || JSON.stringify(ticket.request) === JSON.stringify(request))
+  )
+}
+
+export function createTicket(
+  current: TicketState | undefined,
+  command: CreateTicket,
+  queue: Queue,
+  nowMs: number,
+): Ticket {
+  return {
+    ...nextTicket(current, command, nowMs),
+    request: command.request,
+    expiresAtMs: nowMs + queue.timeoutMs,
+  }
+}
+
+/** Cancels the current ticket, or the next one before its `PUT` arrives. The caller must void any claim first. */
+export function cancelTicket(
+  current: TicketState | undefined,
+  command: TicketCommand,
+  nowMs: number,
+): Ticket {
+  if (!targetsCurrentTicket(current, command))
+    return { ...nextTicket(current, command, nowMs), closed: 'canceled' }
+  if (!current) throw ticketNotFound(command.userId)
+  if (current.status === 'matched')
+    throw new MatchRejectedError(
+      'already_matched',
+      'The match has already started. Leave the match instead.',
+      {
+        ticket: current,
+      },
+    )
+  return closeTicket(current.ticket, 'canceled')
+}
+
+export function targetsCurrentTicket(current: TicketState | undefined, { number }: TicketCommand): boolean {
+  return number === undefined || number === current?.ticket.number
+}
+
+export function closeTicket(ticket: Ticket, closed: 'canceled' | 'timed_out'): Ticket {
+  return { ...ticket, version: ticket.version + 1, closed }
+}
+
+export function claimTicket(offer: Offer, matchId: string): Ticket {
+  return { ...offer, version: offer.version + 1, matchId }
+}
+
+export function ticketNotFound(userId: string): MatchRejectedError {
+  return new MatchRejectedError('ticket_not_found', `The player "${userId}" has no ticket.`)
+}
+
+function nextTicket(current: TicketState | undefined, command: TicketCommand, nowMs: number): Ticket {
+  const expected = (current?.ticket.number ?? 0) + 1
+  const { userId, number = expected } = command
+  const details = current && { ticket: current }
+  if (number > expected)
+    throw new MatchRejectedError(
+      'invalid_request',
+      `The next ticket number is ${expected}, not ${number}.`,
+      details,
+    )
+  if (number < expected)
+    throw new MatchRejectedError(
+      'ticket_number_used',
+      `Ticket number ${number} has already been used. The next number is ${expected}.`,
+      details,
+    )
+  if (current && isOpen(current))
+    throw new MatchRejectedError(
+      'ticket_open',
+      'The player already has an open ticket. Cancel the ticket or leave its match first.',
+      details,
+    )
+  // A new row starts at the time in microseconds, so that it does not reuse the versions of an erased row.
+  const version = current ? current.ticket.version + 1 : Math.floor(nowMs) * 1_000
+  return { userId, version, number, createdAtMs: nowMs, expiresAtMs: nowMs }
+}

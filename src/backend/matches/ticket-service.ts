@@ -1,0 +1,126 @@
+import type { RequestContext } from '../../base/request-context.ts'
+import type { Deadline, Runtime } from '../../base/runtime-port.ts'
+import { MatchRejectedError } from './errors.ts'
+import type { Attempt, MatchRows } from './match-rows.ts'
+import type { MatchStarter } from './match-starter.ts'
+import { closeMatch, currentEpoch, leaveMatch, voidMatch } from './match.ts'
+import type { MatchReadLevel } from './ports.ts'
+import type { Queues } from './queue.ts'
+import {
+  cancelTicket,
+  createTicket,
+  type CreateTicket,
+  isRepeat,
+  targetsCurrentTicket,
+  type TicketCommand,
+  ticketNotFound,
+} from './ticket-commands.ts'
+import { isClaimable, type TicketState } from './ticket.ts'
+
+/** How long a claim or an allocation may be overdue before another server assumes that its owner has crashed. */
+const ABANDONED_AFTER_MS = 2_000
+
+/** Keeps the tickets of players who have no socket in the queue. */
+export interface TicketLeases {
+  /** Throws if this server cannot follow another ticket. */
+  checkCapacity(userId: string): void
+  renew(state: TicketState): void
+}
+
+export interface TicketServiceDeps {
+  readonly queues: Queues
+  readonly rows: MatchRows
+  readonly starter: Pick<MatchStarter, 'replaceEpoch'>
+  readonly leases: TicketLeases
+  readonly runtime: Runtime
+}
+
+export class TicketService {
+  readonly #deps: TicketServiceDeps
+
+  constructor(deps: TicketServiceDeps) {
+    this.#deps = deps
+  }
+
+  async create(command: CreateTicket, { deadline, trace }: RequestContext): Promise<TicketState> {
+    const { queues, rows, leases, runtime } = this.#deps
+    const queue = queues.get(command.request.queue)
+    if (!queue)
+      throw new MatchRejectedError('invalid_request', `The queue "${command.request.queue}" does not exist.`)
+    leases.checkCapacity(command.userId)
+    try {
+      const state = await rows.change(deadline, async (attempt) => {
+        const current = await attempt.readTicket(command.userId)
+        if (current && isRepeat(current.ticket, command)) return current
+        const ticket = createTicket(current, command, queue, runtime.wallNowMs())
+        return attempt.writeTicket(current?.ticket, { ...ticket, trace: deadline.span?.trace ?? trace })
+      })
+      leases.renew(state)
+      return state
+    } catch (error) {
+      if (error instanceof MatchRejectedError && error.current.ticket) leases.renew(error.current.ticket)
+      throw error
+    }
+  }
+
+  async get(userId: string, { deadline }: RequestContext): Promise<TicketState> {
+    const state = await this.read(userId, 'serial', deadline)
+    if (!state) throw ticketNotFound(userId)
+    this.#deps.leases.renew(state)
+    return state
+  }
+
+  cancel(command: TicketCommand, { deadline }: RequestContext): Promise<TicketState> {
+    return this.#deps.rows.change(deadline, async (attempt) => {
+      const current = await attempt.readTicket(command.userId)
+      if (current && targetsCurrentTicket(current, command)) {
+        if (current.status === 'canceled' || current.status === 'timed_out') return current
+        await releaseClaim(attempt, current)
+      }
+      return attempt.writeTicket(
+        current?.ticket,
+        cancelTicket(current, command, this.#deps.runtime.wallNowMs()),
+      )
+    })
+  }
+
+  /** Leaves the user's match and deletes the ticket. The ticket is deleted last, so that a retry can find the match. */
+  erase(userId: string, { deadline }: RequestContext): Promise<void> {
+    return this.#deps.rows.read('serial', deadline, async (attempt) => {
+      const current = await attempt.readTicket(userId)
+      if (!current) return
+      const { ticket, match, status } = current
+      if (match && status === 'matched') await attempt.writeMatch(match, leaveMatch(match, userId))
+      else await releaseClaim(attempt, current)
+      await attempt.deleteTicket(ticket)
+    })
+  }
+
+  read(userId: string, level: MatchReadLevel, deadline: Deadline): Promise<TicketState | undefined> {
+    return this.#deps.rows.read(level, deadline, (attempt) => attempt.readTicket(userId))
+  }
+
+  /**
+   * Finishes a claim or an allocation that another server abandoned. `unchangedMs` is how long this server has seen
+   * the same state, so the decision does not depend on another server's clock. Returns true if there was work to do.
+   */
+  async recover(state: TicketState, unchangedMs: number, deadline: Deadline): Promise<boolean> {
+    const { queues, rows, starter } = this.#deps
+    const { ticket, match, status } = state
+    const overdueMs = unchangedMs - (match ? (queues.get(match.queue)?.allocatorTimeoutMs ?? 0) : 0)
+    if (overdueMs < ABANDONED_AFTER_MS) return false
+    if (match?.status === 'placing')
+      await starter.replaceEpoch(match.matchId, 'placing', currentEpoch(match), deadline)
+    else if (status === 'waiting' && ticket.matchId !== undefined && !match)
+      await rows.insertMatch(voidMatch(ticket.matchId), deadline)
+    else return false
+    return true
+  }
+}
+
+/** Voids the match that claimed a waiting ticket. This races with the matcher on the match row, so only one wins. */
+async function releaseClaim(attempt: Attempt, state: TicketState): Promise<void> {
+  const { ticket, match, status } = state
+  if (status !== 'waiting' || ticket.matchId === undefined || isClaimable(state)) return
+  await attempt.writeMatch(match, match ? closeMatch(match, 'abandoned') : voidMatch(ticket.matchId))
+}

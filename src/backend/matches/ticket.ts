@@ -1,0 +1,73 @@
+import { createHash } from 'node:crypto'
+import type { TraceContext } from '../../base/tracer-port.ts'
+import { hasStarted, isActive, type Match } from './match.ts'
+
+/**
+ * After this long, a ticket counts as closed whatever its row says. The limit is longer than any wait plus any match,
+ * and shorter than the TTL of a match. An expired match row is therefore never mistaken for an undecided claim.
+ */
+const MAX_TICKET_AGE_MS = 2 * 24 * 3_600_000
+
+/** Each player has one ticket row, stored as JSON, so the fields of these types must not be renamed. */
+export interface Ticket {
+  readonly userId: string
+  readonly version: number
+  /** Counts the player's tickets, starting at 1. */
+  readonly number: number
+  readonly createdAtMs: number
+  readonly expiresAtMs: number
+  /** Absent if the ticket was canceled before its `PUT` arrived. */
+  readonly request?: TicketRequest
+  /** The match that last claimed the ticket. That match's row decides whether the claim succeeded. */
+  readonly matchId?: string
+  readonly closed?: 'canceled' | 'timed_out'
+  readonly trace?: TraceContext | undefined
+}
+
+export interface TicketRequest {
+  readonly queue: string
+  readonly skill: number
+  readonly pool: string
+  readonly party?: Party | undefined
+  readonly latenciesMs: Readonly<Record<string, number>>
+}
+
+/** Identifies a party by a hash, so that a ticket does not keep the ID of another user who is later erased. */
+export interface Party {
+  readonly key: string
+  readonly size: number
+}
+
+/** A waiting ticket, as it is sent to the matcher. */
+export type Offer = Ticket & { readonly request: TicketRequest }
+
+export type TicketStatus = 'waiting' | 'matched' | 'canceled' | 'timed_out'
+
+/** A ticket, the row of the match that claimed it, and the status that follows from both. */
+export interface TicketState {
+  readonly ticket: Ticket
+  readonly match: Match | undefined
+  readonly status: TicketStatus
+}
+
+export function toParty(userIds: readonly string[]): Party {
+  const key = createHash('sha256').update(JSON.stringify(userIds.toSorted())).digest('base64url')
+  return { key, size: userIds.length }
+}
+
+export function ticketState(ticket: Ticket, match: Match | undefined, nowMs: number): TicketState {
+  if (ticket.closed) return { ticket, match: undefined, status: ticket.closed }
+  if (match && hasStarted(match)) return { ticket, match, status: 'matched' }
+  return { ticket, match, status: nowMs - ticket.createdAtMs < MAX_TICKET_AGE_MS ? 'waiting' : 'timed_out' }
+}
+
+/** Returns true if the ticket is waiting and no match holds a claim on it. */
+export function isClaimable({ ticket, match, status }: TicketState): boolean {
+  return status === 'waiting' && (ticket.matchId === undefined || match?.status === 'void')
+}
+
+/** Returns true while the player is waiting or playing, and therefore cannot create another ticket. */
+export function isOpen({ ticket, match, status }: TicketState): boolean {
+  if (status !== 'matched') return status === 'waiting'
+  return match !== undefined && isActive(match) && !match.left.includes(ticket.userId)
+}

@@ -1,0 +1,110 @@
+import type { Logger } from '../base/logger-port.ts'
+import type { Runtime } from '../base/runtime-port.ts'
+import { FollowedTickets, type TicketPosition } from './live/followed-tickets.ts'
+import { MatchRows } from './matches/match-rows.ts'
+import { MatchService } from './matches/match-service.ts'
+import { MatchStarter } from './matches/match-starter.ts'
+import type { Match } from './matches/match.ts'
+import { Matchmaker } from './matches/matchmaker.ts'
+import { OfferSender, parseOffers, queuesDigest, selectMatcher } from './matches/offers.ts'
+import type { Allocator, MatchListener, MatchStore } from './matches/ports.ts'
+import type { Queues } from './matches/queue.ts'
+import { TicketService } from './matches/ticket-service.ts'
+import type { KnownServers } from './regions/known-servers.ts'
+import type { ServerDiscovery } from './regions/server-discovery.ts'
+
+/** The parts of matchmaking that differ between production and the simulation. */
+export interface MatchmakingPorts {
+  /** Empty if MATCH_QUEUES is not set. */
+  readonly queues: Queues
+  readonly store: MatchStore
+  readonly allocator: Allocator
+}
+
+interface MatchmakingDeps extends MatchmakingPorts {
+  readonly region: string
+  readonly servers: Pick<KnownServers, 'list'>
+  readonly mesh: Pick<ServerDiscovery, 'members' | 'send'>
+  /** Notifies the other servers that a ticket or its match has changed. */
+  readonly publish: (userId: string, position: TicketPosition) => void
+  readonly runtime: Runtime
+  readonly log: Logger
+}
+
+/** Creates the matchmaking services. Without queues they do no background work, but can still erase old tickets. */
+export function composeMatchmaking(deps: MatchmakingDeps) {
+  const { queues, store, allocator, mesh, runtime, log } = deps
+  const isEnabled = queues.size > 0
+  const digest = queuesDigest(queues)
+
+  const notify = (userId: string, position: TicketPosition) => {
+    followedTickets.changed(userId, position)
+    deps.publish(userId, position)
+  }
+  const listener: MatchListener = {
+    ticketChanged: ({ userId, version }) => notify(userId, [version, 0]),
+    matchChanged(match, previous) {
+      if (isSave(match, previous)) return
+      for (const { userId, ticketVersion } of match.teams.flat())
+        notify(userId, [ticketVersion, match.version])
+    },
+  }
+  const rows = new MatchRows({ store, listener, runtime })
+  const starter = new MatchStarter({
+    queues,
+    rows,
+    allocator,
+    regions: () => availableRegions(deps),
+    runtime,
+    log,
+  })
+  const matchmaker = new Matchmaker({ queues, starter, runtime })
+
+  const receiveOffers = (json: string) => parseOffers(json).forEach((change) => matchmaker.receive(change))
+  const offers = new OfferSender(runtime, (queue, json) => {
+    const matcher = selectMatcher(queue, digest, mesh.members())
+    if (matcher && !matcher.isSelf) mesh.send(matcher.name, json)
+    else receiveOffers(json)
+  })
+  const tickets: TicketService = new TicketService({
+    queues,
+    rows,
+    starter,
+    leases: {
+      checkCapacity: (userId) => followedTickets.checkCapacity(userId),
+      renew: (state) => isEnabled && followedTickets.renew(state),
+    },
+    runtime,
+  })
+  const followedTickets = new FollowedTickets({ tickets, offers, runtime, log })
+
+  return {
+    appDeps: { queues, tickets, matches: new MatchService({ rows, store, starter, runtime }) },
+    followedTickets: isEnabled ? followedTickets : undefined,
+    metadata: isEnabled ? { queuesDigest: digest } : {},
+    receiveOffers,
+    start(): void {
+      if (!isEnabled) return
+      followedTickets.start()
+      matchmaker.start()
+    },
+    async stop(): Promise<void> {
+      followedTickets.stop()
+      await matchmaker.stop()
+      await starter.stop()
+    },
+  }
+}
+
+/** Members do not see a game server's state, so its saves need no change events. */
+function isSave(match: Match, previous: Match | undefined): boolean {
+  return match.hosting !== undefined && previous !== undefined && match.stateVersion !== previous.stateVersion
+}
+
+/** Falls back to this server's region, so that a main server without regions can host matches. */
+function availableRegions({ servers, region }: MatchmakingDeps): string[] {
+  const available = servers
+    .list()
+    .filter((server) => server.liveness === 'available' && server.isProven && !server.draining)
+  return available.length > 0 ? [...new Set(available.map((server) => server.region))] : [region]
+}
