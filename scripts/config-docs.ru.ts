@@ -24,6 +24,11 @@ export const RUSSIAN: Readonly<Record<VariableName, Russian>> = {
     whenUnset: '`true`, если не задан MAIN_SERVER_URL, иначе `false`',
   },
   INSTANCE_ID: { description: 'Различает несколько серверов одного региона' },
+  MATCH_QUEUES: {
+    description:
+      'Путь к JSON-файлу с очередями подбора игроков (см. docs/matches.md). На всех серверах файл должен быть одинаковым',
+    whenUnset: 'подбор игроков выключен; `npm start` и Compose создают очередь `duel`',
+  },
   PLACEMENT_POLICY: {
     description:
       'Куда направить старт, если желаемый регион не указан или недоступен: `first` — первый доступный по имени, `round-robin` — по очереди, `latency` и `geo` — ближайший, `load` — самый свободный, `history` — регион последней сессии, `balanced` — с учётом всего этого',

@@ -162,7 +162,11 @@ async function openServices(
     players: instrumentPlayerStore(store.players, runtime, metrics),
     client,
     registry: store.serverRegistry,
-    matchmaking: { queues: new Map(), store: TODO_STORE, allocator: TODO_ALLOCATOR },
+    matchmaking: {
+      queues: config.getSecrets().queues ?? new Map(),
+      store: TODO_STORE,
+      allocator: TODO_ALLOCATOR,
+    },
     async openMesh(events) {
       const addresses = meshAddresses(config)
       const overrides = { wallMs: () => runtime.wallNowMs(), random: runtime.random('mesh') }

@@ -2,10 +2,12 @@ import { cleanEnv } from 'envalid'
 import { assert } from '../../base/errors.ts'
 import { type Environment, tracingVariables } from '../../platform/config/env.ts'
 import type { SettingProblem } from '../../platform/config/settings.ts'
+import type { Queues } from '../matches/queue.ts'
 import { MAIN_REGION } from '../regions/region.ts'
 import type { CassandraOptions, TlsOptions } from '../storage/cassandra/options.ts'
 import type { PlayerKey } from './parsers.ts'
 import { isMain, checkCrossVariableRules } from './cross-variable-rules.ts'
+import { readQueueFile } from './queue-file.ts'
 import { type CleanEnv, SECRET_VARIABLES, variables } from './variables.ts'
 
 /** The configuration of one server. It is safe to log, because secrets are available only through `getSecrets()`. */
@@ -35,6 +37,8 @@ export interface CassandraConfig extends Omit<
 export interface Secrets {
   readonly cassandraPassword?: string
   readonly playerKey?: PlayerKey
+  /** The contents of the MATCH_QUEUES file, where an allocator's URL can contain an API key. */
+  readonly queues?: Queues
   readonly regionToken?: string
   /** The `OTEL_` variables, which can include the collector's API key. Absent when tracing is off. */
   readonly tracing?: Environment
@@ -55,7 +59,7 @@ export class ConfigError extends Error {
 }
 
 /**
- * Builds the server configuration from an object such as `process.env`. It has no side effects and reads no files.
+ * Builds the server configuration from an object such as `process.env`. The only file it reads is MATCH_QUEUES.
  *
  * @throws {ConfigError} if any variable is invalid.
  */
@@ -84,9 +88,11 @@ export function tryLoadConfig(environment: Environment): ConfigResult {
   // Copy envalid's result into a plain object, where invalid variables are undefined. envalid's proxy would
   // throw when they are read.
   const env: CleanEnv = { ...cleanedEnv }
+  const { queues, errors = [] } = env.MATCH_QUEUES === undefined ? {} : readQueueFile(env.MATCH_QUEUES)
+  problems.push(...errors.map((message) => ({ source: 'MATCH_QUEUES', message })))
   problems.push(...checkCrossVariableRules(env, new Set(problems.map(({ source }) => source))))
   if (problems.length > 0) return { ok: false, problems: sortByVariable(problems) }
-  return { ok: true, config: serverConfig(env, tracingVariables(environment)) }
+  return { ok: true, config: serverConfig(env, queues, tracingVariables(environment)) }
 }
 
 function trimValues(environment: Environment): Environment {
@@ -103,10 +109,15 @@ export function sortByVariable(problems: readonly SettingProblem[]): SettingProb
   return problems.toSorted((a, b) => names.indexOf(a.source) - names.indexOf(b.source))
 }
 
-function serverConfig(env: CleanEnv, tracing: Environment | undefined): ServerConfig {
+function serverConfig(
+  env: CleanEnv,
+  queues: Queues | undefined,
+  tracing: Environment | undefined,
+): ServerConfig {
   const secrets: Secrets = omitUndefined({
     cassandraPassword: env.CASSANDRA_PASSWORD,
     playerKey: env.PLAYER_KEY,
+    queues,
     regionToken: env.REGION_TOKEN,
     tracing,
   })

@@ -116,6 +116,10 @@ const common = {
     default: 0,
     desc: 'How many days an ended session is kept before it is deleted. With 0, sessions are kept forever. If servers have different values, the shortest period applies.',
   }),
+  MATCH_QUEUES: str({
+    default: undefined,
+    desc: 'Path to the JSON file that defines the matchmaking queues; see docs/matches.md. Use the same file on every server. Default: matchmaking is off, except that `npm start` and Compose provide a `duel` queue',
+  }),
   LOG_LEVEL: oneOf(LOG_LEVELS)({
     default: 'info',
     desc: 'Minimum log level: `debug`, `info`, `warn` or `error`.',

@@ -1,0 +1,158 @@
+import { readFileSync, statSync } from 'node:fs'
+import { errorMessage } from '../../base/errors.ts'
+import { quote } from '../../platform/config/parsers.ts'
+import {
+  MAX_MATCH_PLAYERS,
+  MAX_SKILL,
+  type Queue,
+  type Queues,
+  type WideningLimit,
+} from '../matches/queue.ts'
+
+const MAX_FILE_BYTES = 1024 * 1024
+const MAX_QUEUES = 100
+const QUEUE_NAME = /^[a-z0-9][a-z0-9_-]{0,31}$/
+const MAX_LATENCY_MS = 60_000
+/** A wait and a match together must be shorter than the two days after which a ticket counts as closed. */
+const MAX_WAIT_SECONDS = 3_600
+const MAX_MATCH_MINUTES = 24 * 60
+/** A server that is shutting down waits for its allocator calls. */
+const MAX_ALLOCATOR_TIMEOUT_SECONDS = 10
+
+export interface QueueFile {
+  /** Must not be used to run a server if there are errors. */
+  readonly queues: Queues
+  readonly errors: readonly string[]
+}
+
+/** Reads and validates the MATCH_QUEUES file. Errors never quote an allocator's URL, which can contain an API key. */
+export function readQueueFile(path: string): QueueFile {
+  const invalid = (error: string): QueueFile => ({ queues: new Map(), errors: [error] })
+  let content: unknown
+  try {
+    const stats = statSync(path)
+    if (!stats.isFile() || stats.size > MAX_FILE_BYTES)
+      return invalid(`${path} must be a file of at most 1 MiB`)
+    content = JSON.parse(readFileSync(path, 'utf8').replace(/^\uFEFF/, ''))
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) return invalid(`the file cannot be read: ${errorMessage(error)}`)
+    // The full message can include an excerpt of the file.
+    return invalid(`${path} is not valid JSON${/ \(line \d+ column \d+\)$/.exec(error.message)?.[0] ?? ''}`)
+  }
+  if (!isObject(content))
+    return invalid(`${path} must contain an object such as {"duel": {"teams": 2, "team_size": 1}}`)
+
+  const entries = Object.entries(content)
+  const queues = new Map<string, Queue>()
+  const errors: string[] = []
+  if (entries.length > MAX_QUEUES)
+    errors.push(`too many queues (${entries.length}); the maximum is ${MAX_QUEUES}`)
+  for (const [name, settings] of entries) {
+    const report = (message: string) => errors.push(`queue ${quote(name)}: ${message}`)
+    if (!QUEUE_NAME.test(name))
+      report(
+        'the name must have 1 to 32 characters from a-z, 0-9, "_" and "-", and start with a letter or digit',
+      )
+    if (isObject(settings)) queues.set(name, parseQueue(name, settings, report))
+    else report('the settings must be an object such as {"teams": 2, "team_size": 1}')
+  }
+  return { queues, errors }
+}
+
+/** Replaces an invalid setting with its default, so that the remaining settings are checked too. */
+function parseQueue(
+  name: string,
+  settings: Record<string, unknown>,
+  report: (message: string) => void,
+): Queue {
+  const knownKeys: string[] = []
+  function read<T, Default>(key: string, { isValid, expected }: Rule<T>, fallback: Default): T | Default {
+    knownKeys.push(key)
+    const value = settings[key]
+    if (isValid(value)) return value
+    if (value !== undefined) report(`${key} must be ${expected}`)
+    return fallback
+  }
+  const readMs = (key: string, rule: Rule<number>, fallback: number, unitMs = 1000) =>
+    Math.round(read(key, rule, fallback) * unitMs)
+
+  for (const key of ['teams', 'team_size']) if (settings[key] === undefined) report(`${key} is required`)
+  const teams = read('teams', integer(1, MAX_MATCH_PLAYERS), 0)
+  const teamSize = read('team_size', integer(1, MAX_MATCH_PLAYERS), 0)
+  const players = teams * teamSize
+  if (players > MAX_MATCH_PLAYERS)
+    report(`teams and team_size allow ${players} players in a match; the maximum is ${MAX_MATCH_PLAYERS}`)
+  const queue: Queue = {
+    name,
+    teams,
+    teamSize,
+    // A match between teams needs players on at least two of them.
+    minPlayers: read('min_players', integer(teams > 1 ? 2 : 1, players || MAX_MATCH_PLAYERS), players),
+    skill: read('skill', wideningLimit(MAX_SKILL), [100, 600] as const),
+    latencyMs: read('latency_ms', wideningLimit(MAX_LATENCY_MS), [60, 160] as const),
+    widenMs: readMs('widen_seconds', number(0, MAX_WAIT_SECONDS), 30),
+    timeoutMs: readMs('timeout_seconds', number(1, MAX_WAIT_SECONDS), 120),
+    ticketsBy: read('tickets_by', TICKETS_BY, 'player' as const),
+    allocator: read('allocator', ALLOCATOR_URL, undefined),
+    allocatorTimeoutMs: readMs('allocator_timeout_seconds', number(0.1, MAX_ALLOCATOR_TIMEOUT_SECONDS), 5),
+    maxDurationMs: readMs('max_minutes', number(0.01, MAX_MATCH_MINUTES), 120, 60_000),
+  }
+  for (const key of Object.keys(settings))
+    if (!knownKeys.includes(key)) report(`${quote(key)} is not a setting; use ${knownKeys.join(', ')}`)
+  return queue
+}
+
+interface Rule<T> {
+  readonly isValid: (value: unknown) => value is T
+  readonly expected: string
+}
+
+function number(min: number, max: number): Rule<number> {
+  return {
+    isValid: (value): value is number => typeof value === 'number' && value >= min && value <= max,
+    expected: `a number from ${min} to ${max}`,
+  }
+}
+
+function integer(min: number, max: number): Rule<number> {
+  return {
+    isValid: (value): value is number => Number.isInteger(value) && number(min, max).isValid(value),
+    expected: min === max ? String(min) : `an integer from ${min} to ${max}`,
+  }
+}
+
+function wideningLimit(max: number): Rule<WideningLimit> {
+  return {
+    isValid: (value): value is WideningLimit =>
+      Array.isArray(value) &&
+      value.length === 2 &&
+      number(0, max).isValid(value[0]) &&
+      number(value[0], max).isValid(value[1]),
+    expected: `a pair [initial, final] of numbers from 0 to ${max}, with the smaller number first`,
+  }
+}
+
+const TICKETS_BY: Rule<Queue['ticketsBy']> = {
+  isValid: (value) => value === 'player' || value === 'operator',
+  expected: '"player" or "operator"',
+}
+
+const ALLOCATOR_URL: Rule<string> = {
+  isValid(value): value is string {
+    if (typeof value !== 'string') return false
+    const example = value.replaceAll('{region}', 'eu')
+    const url = URL.parse(example)
+    return (
+      url !== null &&
+      /^https?:$/.test(url.protocol) &&
+      !url.username &&
+      !url.password &&
+      !/[{}]/.test(example)
+    )
+  },
+  expected: 'an http:// or https:// URL without a username or password; the only placeholder is {region}',
+}
+
+function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
+}
