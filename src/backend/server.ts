@@ -14,10 +14,11 @@ import { createMiddleware } from './api/middleware.ts'
 import { createApp } from './app.ts'
 import type { ServerConfig } from './config/server-config.ts'
 import { type ComposeDeps, type ComposedServer, composeMain, composeRegional } from './context.ts'
+import { HttpAllocator } from './forwarding/http-allocator.ts'
 import { UndiciRegionClient } from './forwarding/undici-region-client.ts'
 import { type BeforeStart, emitSessionEvents, guardStarts, type OnSessionEvent } from './hooks.ts'
 import { acceptWebSocket } from './live/web-sockets.ts'
-import { TODO_ALLOCATOR, TODO_STORE } from './matches/todo.ts'
+import { TODO_STORE } from './matches/todo.ts'
 import { meshAddresses, openMeshNode } from './mesh-node.ts'
 import { openAccess } from './open-access.ts'
 import { openStore } from './open-store.ts'
@@ -151,6 +152,8 @@ async function openServices(
   lifecycle.opened('connections to other servers', () => client.close())
   const values = store.clusterValues
   const { secret, ...access } = await openAccess(config, { values, client, runtime, log, lifecycle })
+  const { queues = new Map(), webhookSecrets = [] } = config.getSecrets()
+  const allocator = new HttpAllocator(webhookSecrets)
 
   const deps: ComposeDeps = {
     ...access,
@@ -162,11 +165,7 @@ async function openServices(
     players: instrumentPlayerStore(store.players, runtime, metrics),
     client,
     registry: store.serverRegistry,
-    matchmaking: {
-      queues: config.getSecrets().queues ?? new Map(),
-      store: TODO_STORE,
-      allocator: TODO_ALLOCATOR,
-    },
+    matchmaking: { queues, store: TODO_STORE, allocator },
     async openMesh(events) {
       const addresses = meshAddresses(config)
       const overrides = { wallMs: () => runtime.wallNowMs(), random: runtime.random('mesh') }

@@ -1,5 +1,6 @@
 import { accessSync, constants, statSync } from 'node:fs'
 import { errorMessage } from '../../base/errors.ts'
+import type { Queues } from '../matches/queue.ts'
 import { MAIN_REGION } from '../regions/region.ts'
 import { type Environment, isSet } from '../../platform/config/env.ts'
 import type { SettingProblem } from '../../platform/config/settings.ts'
@@ -17,6 +18,7 @@ export function isMain(env: Partial<CleanEnv>): boolean {
 export function checkCrossVariableRules(
   env: Partial<CleanEnv>,
   invalid: ReadonlySet<string>,
+  queues: Queues = new Map(),
 ): SettingProblem[] {
   const problems: SettingProblem[] = []
   const report = (source: VariableName, message: string) => {
@@ -51,6 +53,11 @@ export function checkCrossVariableRules(
     report(
       'PLAYER_KEY',
       'is required when SCORE_WRITERS=servers; without it, players cannot be distinguished from game servers',
+    )
+  if (env.MATCH_WEBHOOK_SECRET === undefined && queues.values().some(({ allocator }) => allocator))
+    report(
+      'MATCH_WEBHOOK_SECRET',
+      'is required when a queue has an allocator; generate a secret with `openssl rand -base64 32`',
     )
   for (const [required, other] of REQUIRED_TOGETHER) {
     if (env[required] === undefined && env[other] !== undefined)

@@ -73,3 +73,21 @@ export const playerKey: Parser<PlayerKey> = (value) => {
     `must be a secret of at least ${MIN_SECRET_LENGTH} characters, two such secrets separated by a comma, or an https:// URL`,
   )
 }
+
+/** Standard Webhooks requires a key of at least 24 bytes. */
+const MIN_WEBHOOK_KEY_BYTES = 24
+
+function isWebhookSecret(secret: string): boolean {
+  const base64 = secret.replace(/^whsec_/, '')
+  const key = Buffer.from(base64, 'base64')
+  return key.length >= MIN_WEBHOOK_KEY_BYTES && key.toString('base64') === base64
+}
+
+/** The value is a secret, so error messages must not include it. */
+export const webhookSecrets: Parser<readonly string[]> = (value) => {
+  const secrets = value.split(',').map((secret) => secret.trim())
+  if (secrets.length <= 2 && secrets.every(isWebhookSecret)) return secrets
+  throw new Error(
+    `must be a base64 secret of at least ${MIN_WEBHOOK_KEY_BYTES} bytes, or two such secrets separated by a comma; generate a secret with \`openssl rand -base64 32\``,
+  )
+}

@@ -40,6 +40,7 @@ export interface Secrets {
   /** The contents of the MATCH_QUEUES file, where an allocator's URL can contain an API key. */
   readonly queues?: Queues
   readonly regionToken?: string
+  readonly webhookSecrets?: readonly string[]
   /** The `OTEL_` variables, which can include the collector's API key. Absent when tracing is off. */
   readonly tracing?: Environment
 }
@@ -90,7 +91,7 @@ export function tryLoadConfig(environment: Environment): ConfigResult {
   const env: CleanEnv = { ...cleanedEnv }
   const { queues, errors = [] } = env.MATCH_QUEUES === undefined ? {} : readQueueFile(env.MATCH_QUEUES)
   problems.push(...errors.map((message) => ({ source: 'MATCH_QUEUES', message })))
-  problems.push(...checkCrossVariableRules(env, new Set(problems.map(({ source }) => source))))
+  problems.push(...checkCrossVariableRules(env, new Set(problems.map(({ source }) => source)), queues))
   if (problems.length > 0) return { ok: false, problems: sortByVariable(problems) }
   return { ok: true, config: serverConfig(env, queues, tracingVariables(environment)) }
 }
@@ -119,6 +120,7 @@ function serverConfig(
     playerKey: env.PLAYER_KEY,
     queues,
     regionToken: env.REGION_TOKEN,
+    webhookSecrets: env.MATCH_WEBHOOK_SECRET,
     tracing,
   })
   const common = { ...commonConfig(env), getSecrets: () => secrets }

@@ -25,6 +25,7 @@ import {
   replication,
   seconds,
   url,
+  webhookSecrets,
 } from './validators.ts'
 
 // These envalid specs also generate `.env.example` and the tables in `docs/configuration*.md`: see
@@ -119,6 +120,10 @@ const common = {
   MATCH_QUEUES: str({
     default: undefined,
     desc: 'Path to the JSON file that defines the matchmaking queues; see docs/matches.md. Use the same file on every server. Default: matchmaking is off, except that `npm start` and Compose provide a `duel` queue',
+  }),
+  MATCH_WEBHOOK_SECRET: webhookSecrets({
+    default: undefined,
+    desc: 'Secret that signs requests to your allocator: at least 24 random bytes in base64, with an optional `whsec_` prefix. Use `new,old` during a rotation. Required if a queue has an allocator.',
   }),
   LOG_LEVEL: oneOf(LOG_LEVELS)({
     default: 'info',
@@ -246,5 +251,6 @@ export type CleanEnv = Pick<CleanedEnv<typeof variables>, VariableName>
 export const SECRET_VARIABLES: ReadonlySet<string> = new Set<VariableName>([
   'PLAYER_KEY',
   'REGION_TOKEN',
+  'MATCH_WEBHOOK_SECRET',
   'CASSANDRA_PASSWORD',
 ])

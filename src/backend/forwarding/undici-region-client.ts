@@ -171,7 +171,7 @@ function wasNeverConnected(error: unknown): boolean {
 }
 
 /** When Node tries several addresses, it throws an AggregateError whose own message is empty. */
-function describeError(error: unknown): string {
+export function describeError(error: unknown): string {
   if (error instanceof AggregateError) return error.errors.map(errorMessage).join('; ')
   return errorMessage(error)
 }

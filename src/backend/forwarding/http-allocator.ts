@@ -1,0 +1,114 @@
+import { type IncomingMessage, type OutgoingHttpHeaders, request as httpRequest } from 'node:http'
+import { request as httpsRequest } from 'node:https'
+import { Webhook } from 'standardwebhooks'
+import { InexactNumberError, isObject, parseJson } from '../../base/exact-json.ts'
+import type { Deadline } from '../../base/runtime-port.ts'
+import type { TraceContext } from '../../base/tracer-port.ts'
+import { JSON_TYPE } from '../../platform/http/headers.ts'
+import type { AllocationRequest, Allocator } from '../matches/ports.ts'
+import { describeError } from './undici-region-client.ts'
+
+const MAX_SERVER_BYTES = 2 * 1024
+/** Leaves room for whitespace and for fields other than `server`, which are ignored. */
+const MAX_RESPONSE_BYTES = 16 * 1024
+const EXPECTED_RESPONSE = 'respond with JSON such as {"server": {"url": "wss://game.example"}}'
+
+/**
+ * Calls a studio's allocator, and signs each request as Standard Webhooks specifies. Error messages never quote the
+ * response body, which could echo the request's tokens.
+ */
+export class HttpAllocator implements Allocator {
+  readonly #signers: readonly Webhook[]
+
+  /** Each request has one signature per secret, so that the allocator can use either secret during a rotation. */
+  constructor(secrets: readonly string[]) {
+    this.#signers = secrets.map((secret) => new Webhook(secret))
+  }
+
+  async allocate(url: string, request: AllocationRequest, deadline: Deadline, trace?: TraceContext) {
+    const target = new URL(url)
+    const body = JSON.stringify(request)
+    const headers = { ...trace, ...this.#sign(`${request.match_id}_${request.epoch}`, body) }
+    try {
+      return parseServer(await post(target, headers, body, deadline.signal))
+    } catch (error) {
+      const reason = deadline.signal.aborted ? deadline.signal.reason : error
+      // The query string is left out, because it can contain an API key.
+      throw new Error(`POST ${target.origin}${target.pathname} failed: ${describeError(reason)}`, {
+        cause: error,
+      })
+    }
+  }
+
+  #sign(id: string, body: string): OutgoingHttpHeaders {
+    const now = new Date()
+    return {
+      'webhook-id': id,
+      'webhook-timestamp': Math.floor(now.getTime() / 1000),
+      'webhook-signature': this.#signers.map((signer) => signer.sign(id, now, body)).join(' '),
+    }
+  }
+}
+
+/**
+ * Opens a new connection for each request. The request cannot be retried, so an idle connection that the allocator
+ * has just closed would cost the match one of its three attempts.
+ */
+async function post(url: URL, headers: OutgoingHttpHeaders, body: string, signal: AbortSignal) {
+  signal.throwIfAborted()
+  const send = url.protocol === 'https:' ? httpsRequest : httpRequest
+  const options = { method: 'POST', headers: { ...headers, 'content-type': JSON_TYPE }, agent: false, signal }
+  const request = send(url, options)
+  try {
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      request.on('response', resolve).on('upgrade', resolve).on('error', reject).end(body)
+    })
+    checkStatus(response.statusCode ?? 0)
+    return await readBody(response)
+  } finally {
+    request.destroy()
+  }
+}
+
+function checkStatus(status: number): void {
+  if (status >= 200 && status < 300) return
+  const problem = `the response has status ${status}`
+  if (status >= 300 && status < 400)
+    throw new Error(`${problem}, but redirects are not followed; put the final URL in MATCH_QUEUES`)
+  if (status === 401 || status === 403)
+    throw new Error(`${problem}; check that the allocator has the same MATCH_WEBHOOK_SECRET`)
+  throw new Error(problem)
+}
+
+async function readBody(response: AsyncIterable<Buffer>): Promise<Buffer> {
+  const chunks: Buffer[] = []
+  let length = 0
+  for await (const chunk of response) {
+    length += chunk.length
+    if (length > MAX_RESPONSE_BYTES)
+      throw new Error(`the response is larger than ${MAX_RESPONSE_BYTES} bytes`)
+    chunks.push(chunk)
+  }
+  return Buffer.concat(chunks)
+}
+
+function parseServer(body: Buffer): unknown {
+  const response = parseResponse(body)
+  const server = isObject(response) ? response['server'] : undefined
+  if (server === undefined || server === null)
+    throw new Error(`the response has no "server" field; ${EXPECTED_RESPONSE}`)
+  const bytes = Buffer.byteLength(JSON.stringify(server))
+  if (bytes > MAX_SERVER_BYTES)
+    throw new Error(`"server" is ${bytes} bytes of JSON; the maximum is ${MAX_SERVER_BYTES}`)
+  return server
+}
+
+function parseResponse(body: Buffer): unknown {
+  try {
+    return parseJson(new TextDecoder('utf-8', { fatal: true }).decode(body))
+  } catch (error) {
+    if (error instanceof InexactNumberError) throw error
+    // The parser's message quotes the body.
+    throw new Error(`the response is not valid JSON; ${EXPECTED_RESPONSE}`)
+  }
+}
