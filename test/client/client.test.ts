@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type ConnectOptions, connect, type GameSession } from '../../src/client/index.ts'
 import { eventually } from '../e2e/gamemesh-process.ts'
 import { type Message, StubServer } from './stub-server.ts'
+import { enableMockTimers } from '../support/mock-timers.ts'
 
 let server: StubServer
 let session: GameSession | undefined
@@ -39,7 +40,7 @@ function tokenExpiringIn(ms: number): string {
 
 describe('a-token', () => {
   it('[CLIENT-5] that ends is renewed on the same connection, also if the login service fails at first', async () => {
-    mock.timers.enable({ apis: ['setInterval'] })
+    enableMockTimers({ apis: ['setInterval'] })
     const now = jest.spyOn(Date, 'now')
     const [first, second] = [tokenExpiringIn(Date.now() + 60_000), tokenExpiringIn(Date.now() + 3_600_000)]
     const token = jest.fn(async () => first)
@@ -166,7 +167,7 @@ describe('a server that', () => {
     // Another form of the same address.
     const url = other.url.replace('127.0.0.1', '127.1')
     server.responses['GET /game/regions'] = () => [200, { regions: [{ region: 'eu', url }] }]
-    mock.timers.enable({ apis: ['setInterval'] })
+    enableMockTimers({ apis: ['setInterval'] })
     const received = await play()
     await eventually('the connection', () => received.includes('live') || undefined)
     other.closeSockets(1012)

@@ -3,13 +3,14 @@ import { mock } from 'node:test'
 import { parsingCost, PlayerRateLimiter, readingCost } from '../../src/backend/auth/player-rate-limiter.ts'
 import { MAX_BEST_PLAYERS } from '../../src/backend/api/schemas/player.ts'
 import { connectedSession, FakeSocket, useFakeSockets } from './fake-socket.ts'
+import { enableMockTimers } from '../support/mock-timers.ts'
 
 const FRAME_MS = 4
 
 useFakeSockets()
 
 beforeEach(() => {
-  mock.timers.enable({ apis: ['setTimeout', 'setInterval', 'Date'], now: 1_000_000 })
+  enableMockTimers({ apis: ['setTimeout', 'setInterval', 'Date'], now: 1_000_000 })
   jest.spyOn(performance, 'now').mockImplementation(() => Date.now())
 })
 

@@ -1,9 +1,10 @@
 import { afterEach, beforeEach, expect, it } from '@jest/globals'
 import { mock } from 'node:test'
 import { connectedSession, FakeSocket, useFakeSockets } from './fake-socket.ts'
+import { enableMockTimers } from '../support/mock-timers.ts'
 
 useFakeSockets()
-beforeEach(() => mock.timers.enable({ apis: ['setTimeout', 'setInterval'] }))
+beforeEach(() => enableMockTimers({ apis: ['setTimeout', 'setInterval'] }))
 afterEach(() => mock.timers.reset())
 
 it('[CLIENT-14] reports a rejected score, does not resend it after a reconnect, and can save a later one', async () => {

@@ -4,6 +4,7 @@ import { mock } from 'node:test'
 import { connect, type Gamemesh, type GameSession, type StartOptions } from '../../src/client/index.ts'
 import { eventually } from '../e2e/gamemesh-process.ts'
 import { StubServer } from './stub-server.ts'
+import { enableMockTimers } from '../support/mock-timers.ts'
 
 const REGIONS = 'GET /game/regions'
 const START = 'POST /game/start'
@@ -168,7 +169,7 @@ describe('a start', () => {
     us.isFrozen = true
     outdateMeasurement()
     // Without timers, a wait for the complete measurement would never end.
-    mock.timers.enable({ apis: ['setTimeout'] })
+    enableMockTimers({ apis: ['setTimeout'] })
     expect((await start(mesh)).region).toBe('eu')
   })
 

@@ -4,6 +4,7 @@ import { mock } from 'node:test'
 import { Servers } from '../../src/client/servers.ts'
 import { GameSession } from '../../src/client/session.ts'
 import { FakeSocket, useFakeSockets } from './fake-socket.ts'
+import { enableMockTimers } from '../support/mock-timers.ts'
 
 useFakeSockets()
 
@@ -15,7 +16,7 @@ let home: FakeSocket
 let states: string[]
 
 beforeEach(() => {
-  mock.timers.enable({ apis: ['setInterval', 'setTimeout', 'Date'], now: 1_000_000 })
+  enableMockTimers({ apis: ['setInterval', 'setTimeout', 'Date'], now: 1_000_000 })
   jest.spyOn(Math, 'random').mockReturnValue(0.5)
   servers = new Servers([], undefined)
   for (const [region, latencyMs] of Object.entries({ asia: 150, us: 20, eu: 80 }))

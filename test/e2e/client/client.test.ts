@@ -75,7 +75,7 @@ describe('a line that', () => {
   })
 
   it('[CLIENT-2] is dead without an end is replaced', async () => {
-    mock.timers.enable({ apis: ['setInterval'] })
+    enableMockTimers({ apis: ['setInterval'] })
     try {
       const { session, events, waitForEvent } = await play('ben')
       lines.silence()
@@ -291,6 +291,7 @@ describe('a listener', () => {
 async function run(program: string, userId = 'hal', flags: readonly string[] = []): Promise<string> {
   const client = new URL('../../../dist/client/index.js', import.meta.url)
   const start = `import { connect } from '${client}'
+import { enableMockTimers } from '../../support/mock-timers.ts'
     const session = await (await connect('${cluster.url}')).start('${userId}')`
   const args = [...flags, '--input-type=module', '-e', `${start}\n${program}`]
   return (await promisify(execFile)(process.execPath, args)).stdout
