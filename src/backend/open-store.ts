@@ -1,12 +1,8 @@
 import type { Logger } from '../base/logger-port.ts'
 import type { Runtime } from '../base/runtime-port.ts'
-import type { HasPlayerStore } from './players/player-store.ts'
-import type { HasClusterValues } from './regions/cluster-secret.ts'
-import type { HasServerRegistry } from './regions/server-registry.ts'
-import type { SessionStore, StoreEvents } from './sessions/ports.ts'
+import type { StoreEvents } from './sessions/ports.ts'
 import { cassandraOptions, type ServerConfig } from './config/server-config.ts'
-
-export type OpenedStore = SessionStore & HasClusterValues & HasServerRegistry & HasPlayerStore
+import type { OpenedStore } from './storage/opened-store.ts'
 
 /** Opens the configured store, importing only that store's driver. */
 export async function openStore(

@@ -18,14 +18,18 @@ import { HttpAllocator } from './forwarding/http-allocator.ts'
 import { UndiciRegionClient } from './forwarding/undici-region-client.ts'
 import { type BeforeStart, emitSessionEvents, guardStarts, type OnSessionEvent } from './hooks.ts'
 import { acceptWebSocket } from './live/web-sockets.ts'
-import { TODO_STORE } from './matches/todo.ts'
 import { meshAddresses, openMeshNode } from './mesh-node.ts'
 import { openAccess } from './open-access.ts'
 import { openStore } from './open-store.ts'
 import { publicUrlFinder } from './public-url.ts'
 import type { StoreEvents } from './sessions/ports.ts'
 import { linkToSupervisor } from './supervisor-link.ts'
-import { createMetrics, instrumentPlayerStore, instrumentSessionStore } from './telemetry/metrics.ts'
+import {
+  createMetrics,
+  instrumentMatchStore,
+  instrumentPlayerStore,
+  instrumentSessionStore,
+} from './telemetry/metrics.ts'
 
 export interface ServerOptions {
   /** Adds your own routes and middleware. They run after the built-in routes. */
@@ -165,7 +169,7 @@ async function openServices(
     players: instrumentPlayerStore(store.players, runtime, metrics),
     client,
     registry: store.serverRegistry,
-    matchmaking: { queues, store: TODO_STORE, allocator },
+    matchmaking: { queues, store: instrumentMatchStore(store.matches, runtime, metrics), allocator },
     async openMesh(events) {
       const addresses = meshAddresses(config)
       const overrides = { wallMs: () => runtime.wallNowMs(), random: runtime.random('mesh') }

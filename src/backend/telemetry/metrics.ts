@@ -1,5 +1,6 @@
 import { DeadlineExceededError, OperatingError } from '../../base/errors.ts'
 import type { Deadline, Runtime } from '../../base/runtime-port.ts'
+import type { MatchStore } from '../matches/ports.ts'
 import type { PlayerStore } from '../players/player-store.ts'
 import type { RegionEvents } from '../regions/ports.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '../sessions/errors.ts'
@@ -155,6 +156,22 @@ export function instrumentPlayerStore(store: PlayerStore, runtime: Runtime, metr
       measure('write_server_metadata', deadline, () =>
         store.writeServerMetadata(id, json, nowNanos, deadline),
       ),
+  }
+}
+
+export function instrumentMatchStore(store: MatchStore, runtime: Runtime, metrics: Metrics): MatchStore {
+  const measure = createMeasure(runtime, metrics)
+  return {
+    read: (table, key, level, deadline) =>
+      measure(`read_${table}`, deadline, () => store.read(table, key, level, deadline)),
+    compareAndSet: (table, key, expected, row, deadline) =>
+      measure(`write_${table}`, deadline, () => store.compareAndSet(table, key, expected, row, deadline)),
+    deleteTicket: (userId, expected, deadline) =>
+      measure('delete_ticket', deadline, () => store.deleteTicket(userId, expected, deadline)),
+    addReport: (matchId, epoch, userId, deadline) =>
+      measure('add_report', deadline, () => store.addReport(matchId, epoch, userId, deadline)),
+    listReports: (matchId, epoch, deadline) =>
+      measure('list_reports', deadline, () => store.listReports(matchId, epoch, deadline)),
   }
 }
 

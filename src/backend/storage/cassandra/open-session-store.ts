@@ -1,17 +1,18 @@
 import type cassandra from 'cassandra-driver'
 import type { Logger } from '../../../base/logger-port.ts'
 import type { Runtime } from '../../../base/runtime-port.ts'
-import type { SessionStore, StoreEvents } from '../../sessions/ports.ts'
+import type { StoreEvents } from '../../sessions/ports.ts'
 import { DEFAULT_RULES, sameRules, type SessionRules } from '../../sessions/session.ts'
-import type { ClusterValues, HasClusterValues } from '../../regions/cluster-secret.ts'
-import type { HasPlayerStore } from '../../players/player-store.ts'
-import type { HasServerRegistry, ServerRegistry } from '../../regions/server-registry.ts'
+import type { ClusterValues } from '../../regions/cluster-secret.ts'
+import type { ServerRegistry } from '../../regions/server-registry.ts'
+import type { OpenedStore } from '../opened-store.ts'
 import { describeCluster, logClusterFindings } from './cluster-check.ts'
 import { CassandraClusterValues } from './cluster-values.ts'
 import { connect, type Connection } from './connect.ts'
 import { DriverTables } from './driver-tables.ts'
 import { checkSerialLevel, replicaDataCenters, consistencyLevels, prefersLocalCommit } from './levels.ts'
 import { LocalCommitGuard } from './local-commit.ts'
+import { CassandraMatchStore } from './match-store.ts'
 import { readNodes } from './node-settings.ts'
 import { type CassandraOptions, keyspaceName } from './options.ts'
 import { isRegionTableEnabled, RegionTable, disableRegionTable, enableRegionTable } from './region-table.ts'
@@ -31,7 +32,7 @@ export async function openCassandraSessionStore(
   runtime: Runtime,
   events: StoreEvents,
   log: Logger,
-): Promise<SessionStore & HasClusterValues & HasServerRegistry & HasPlayerStore> {
+): Promise<OpenedStore> {
   const { rules } = options
   const keyspace = keyspaceName(options)
   const driver = await connect(options, runtime, log)
@@ -82,6 +83,7 @@ export async function openCassandraSessionStore(
     clusterValues,
     serverRegistry: new CassandraServerRegistry(client, keyspace, levels),
     players: new CassandraPlayerStore({ client, keyspace, levels, runtime, log }),
+    matches: new CassandraMatchStore({ client, keyspace, levels, runtime }),
   })
 }
 

@@ -147,4 +147,16 @@ export const SCHEMA_STEPS: readonly SchemaStep[] = [
       `CREATE INDEX IF NOT EXISTS ON ${keyspace}.session_owners (user_id)`,
     ],
   },
+  {
+    step: 13,
+    name: 'tickets and matches',
+    statements: (keyspace) => [
+      `CREATE TABLE IF NOT EXISTS ${keyspace}.tickets (user_id text PRIMARY KEY, version bigint, data text)`,
+      // Matches and reports only expire by TTL, so the grace period only has to cover the three-hour hint window.
+      `CREATE TABLE IF NOT EXISTS ${keyspace}.matches (match_id text PRIMARY KEY, version bigint, data text) ` +
+        'WITH gc_grace_seconds = 10800',
+      `CREATE TABLE IF NOT EXISTS ${keyspace}.match_reports (match_id text, epoch int, user_id text, ` +
+        'PRIMARY KEY (match_id, epoch, user_id)) WITH gc_grace_seconds = 10800',
+    ],
+  },
 ]

@@ -26,7 +26,6 @@ import type {
   RetentionQuery,
   RetentionStep,
   SessionPage,
-  SessionStore,
   StartResult,
   StoreEvents,
   UserSessionsQuery,
@@ -42,13 +41,12 @@ import {
   type Session,
   type SessionRules,
 } from '../../sessions/session.ts'
-import type { ClusterValues, HasClusterValues } from '../../regions/cluster-secret.ts'
-import type { HasServerRegistry, ServerRegistry } from '../../regions/server-registry.ts'
-import type { HasPlayerStore, PlayerStore } from '../../players/player-store.ts'
+import type { OpenedStore } from '../opened-store.ts'
 import { EmbeddedClusterValues } from './cluster-values.ts'
 import { currentRules, type DataFolder, headerBytes, openDataFolder } from './data-folder.ts'
 import { type Environment, toReadError } from './environment.ts'
 import { type Decision, GroupCommit } from './group-commit.ts'
+import { EmbeddedMatchStore } from './match-store.ts'
 import { EmbeddedPlayerStore } from './player-store.ts'
 import { EmbeddedServerRegistry } from './server-registry.ts'
 import { SessionDeleter } from './session-deleter.ts'
@@ -79,17 +77,18 @@ export async function openEmbeddedSessionStore(
   runtime: Runtime,
   events: StoreEvents,
   logger: Logger,
-): Promise<SessionStore & HasClusterValues & HasServerRegistry & HasPlayerStore> {
+): Promise<OpenedStore> {
   const folder = await openDataFolder(options.dataDir, options.rules, logger)
   logger.info('embedded session store opened', { data_dir: folder.environment.path })
   return new EmbeddedSessionStore(folder, options, runtime, events, logger)
 }
 
 /** The LMDB session store. Each change is flushed to disk before the call returns. */
-class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerRegistry, HasPlayerStore {
-  readonly clusterValues: ClusterValues
-  readonly serverRegistry: ServerRegistry
-  readonly players: PlayerStore
+class EmbeddedSessionStore implements OpenedStore {
+  readonly clusterValues: EmbeddedClusterValues
+  readonly serverRegistry: EmbeddedServerRegistry
+  readonly players: EmbeddedPlayerStore
+  readonly matches: EmbeddedMatchStore
   readonly #folder: DataFolder
   readonly #environment: Environment
   readonly #tables: SessionTables
@@ -115,13 +114,12 @@ class EmbeddedSessionStore implements SessionStore, HasClusterValues, HasServerR
     this.#events = events
     this.#environment = folder.environment
     this.clusterValues = new EmbeddedClusterValues(folder.environment)
-    this.serverRegistry = new EmbeddedServerRegistry(folder.environment)
+    this.serverRegistry = new EmbeddedServerRegistry(folder.environment, () => this.matches.deleteExpired())
     this.#tables = new SessionTables(folder.environment)
     this.#header = headerBytes(folder.environment)
     this.#commits = new GroupCommit((work) => this.#transact(work), runtime, logger)
-    this.players = new EmbeddedPlayerStore(folder.environment, this.#commits, (name, deadline, read) =>
-      this.#read(name, deadline, read),
-    )
+    this.players = new EmbeddedPlayerStore(folder.environment, this.#commits, this.#read.bind(this))
+    this.matches = new EmbeddedMatchStore(folder.environment, this.#commits, this.#read.bind(this), runtime)
     this.#deleter = new SessionDeleter(this.#tables, this.#commits, this.#read.bind(this))
     this.#commitTimeoutMs = commitTimeoutMs
     this.#runtime = runtime

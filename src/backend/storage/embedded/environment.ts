@@ -22,6 +22,18 @@ export interface ServerRow {
   readonly forMs?: number
 }
 
+/** A ticket, a match, or the reports of one epoch. It is stored as JSON, so its keys must not be renamed. */
+export interface MatchRow {
+  readonly version: number
+  readonly data: string
+  /** Undefined for a ticket, which never expires. */
+  readonly expiresAtMs?: number
+}
+
+/** These names are stored in the expiry index, so they must not change. */
+export type ExpiringTable = 'matches' | 'matchReports'
+type ExpiryKey = [expiresAtMs: number, table: ExpiringTable, key: string]
+
 interface Tables {
   readonly root: RootDatabase<Header, string>
   /** Maps a session ID to a pointer into the user's session list. */
@@ -46,6 +58,13 @@ interface Tables {
   readonly playerRemovals: Database<string, string>
   /** The leaderboard index, best player first. The keys come from `rankingKey` and the values are empty. */
   readonly ranking: Database<Buffer, Buffer>
+  /** Maps a user ID to the user's latest ticket. */
+  readonly tickets: Database<MatchRow, string>
+  readonly matches: Database<MatchRow, string>
+  /** Holds the reports of an unreachable game server, keyed by match ID and epoch. */
+  readonly matchReports: Database<MatchRow, string>
+  /** Indexes matches and reports by expiry time. The values are empty. */
+  readonly matchExpiry: Database<string, ExpiryKey>
 }
 
 /** The file mode. Only the owner has access, because the files contain the cluster secret. */
@@ -231,6 +250,10 @@ function openDatabases(root: Tables['root']): Tables {
     serverMetadata: root.openDB<string, string>('server-metadata', { encoding: 'string' }),
     playerRemovals: root.openDB<string, string>('player-removals', { encoding: 'string' }),
     ranking: root.openDB<Buffer, Buffer>('ranking', { encoding: 'binary', keyEncoding: 'binary' }),
+    tickets: root.openDB<MatchRow, string>('tickets', { encoding: 'json' }),
+    matches: root.openDB<MatchRow, string>('matches', { encoding: 'json' }),
+    matchReports: root.openDB<MatchRow, string>('match-reports', { encoding: 'json' }),
+    matchExpiry: root.openDB<string, ExpiryKey>('match-expiry', { encoding: 'string' }),
   }
 }
 

@@ -19,15 +19,19 @@ function uptimeMs(): number {
 /** The server registry in the data folder, shared by the servers on one machine. */
 export class EmbeddedServerRegistry implements ServerRegistry {
   readonly #environment: Environment
+  readonly #cleanUp: () => void
 
-  constructor(environment: Environment) {
+  /** `cleanUp` runs in the transaction of each lease renewal, so it needs no timer or flush of its own. */
+  constructor(environment: Environment, cleanUp: () => void = () => {}) {
     this.#environment = environment
+    this.#cleanUp = cleanUp
   }
 
   async renewLease(server: ServerLease, ttlMs: number): Promise<void> {
     const { name, entry } = toLeaseRow(server)
     await this.#environment.transact(() => {
       this.#removeExpired()
+      this.#cleanUp()
       this.#environment.tables.servers.putSync(name, { entry, signedAtMs: uptimeMs(), forMs: ttlMs })
     })
   }
