@@ -10,6 +10,7 @@ import type { AppDeps } from './api/deps.ts'
 import { docsRouter } from './api/docs.ts'
 import { healthRouter } from './api/health.ts'
 import { liveRouter } from './api/live.ts'
+import { matchesRouter } from './api/matches.ts'
 import { allowedHosts, createMiddleware, gameCors, MAX_URL_LENGTH, problemDetails } from './api/middleware.ts'
 import { placementRouter } from './api/placement.ts'
 import { playersRouter } from './api/players.ts'
@@ -17,6 +18,7 @@ import { regionsRouter } from './api/regions.ts'
 import { serversRouter } from './api/servers.ts'
 import { sessionsRouter } from './api/sessions.ts'
 import { startsRouter } from './api/starts.ts'
+import { ticketsRouter } from './api/tickets.ts'
 import { usersRouter } from './api/users.ts'
 
 export function createApp(deps: AppDeps): Express {
@@ -31,6 +33,8 @@ export function createApp(deps: AppDeps): Express {
   app.use(sessionsRouter(deps, middleware))
   app.use(healthRouter(deps))
   app.use(playersRouter(deps, middleware))
+  app.use(ticketsRouter(deps, middleware))
+  app.use(matchesRouter(deps, middleware))
   app.use(usersRouter(deps, middleware))
   app.use(liveRouter(deps, middleware))
   app.use(regionsRouter(deps, middleware))

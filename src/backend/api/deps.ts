@@ -48,7 +48,7 @@ export interface AppDeps {
   readonly scoreWriters: ScoreWriters
   /** Empty if matchmaking is off. */
   readonly queues: Queues
-  readonly tickets: Pick<TicketService, 'create' | 'get' | 'cancel' | 'erase'>
+  readonly tickets: Pick<TicketService, 'create' | 'get' | 'read' | 'cancel' | 'erase'>
   readonly matches: Pick<MatchService, keyof MatchService>
   readonly feeds: Pick<LiveFeeds, 'admit'>
   readonly consoleFeeds: Pick<ConsoleFeeds, 'admit'>

@@ -1,21 +1,28 @@
 import cors from 'cors'
 import type { Request, RequestHandler, Response } from 'express'
-import { parseBigIntJson } from '../../base/exact-json.ts'
-import type { Caller } from '../../platform/http/callers.ts'
-import { type Auth, createAuth } from '../../platform/http/middleware/auth.ts'
+import { parseBigIntJson, parseJson } from '../../base/exact-json.ts'
+import type { Caller, Role } from '../../platform/http/callers.ts'
+import { type Auth, authorize, createAuth } from '../../platform/http/middleware/auth.ts'
 import { exactJsonBody, jsonBody } from '../../platform/http/middleware/body.ts'
 import type { ExtendProblem } from '../../platform/http/middleware/error-handler.ts'
 import type { AllowedHosts } from '../../platform/http/origins.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
 import { isUpgrade } from '../../platform/http/sockets.ts'
 import { parsingCost } from '../auth/player-rate-limiter.ts'
+import { MatchRejectedError } from '../matches/errors.ts'
 import { RegionNotFoundError } from '../regions/errors.ts'
 import { ActiveSessionExistsError } from '../sessions/errors.ts'
 import type { AppDeps } from './deps.ts'
+import { MAX_STATE_BYTES } from './schemas/match-requests.ts'
+import { stateView, ticketView } from './schemas/match-views.ts'
 import { MAX_LISTED_REGIONS } from './schemas/problem.ts'
 
 /** This limit is many times the size of any valid body. */
 export const MAX_BODY_BYTES = 16 * 1024
+/** Leaves room for the other fields and for whitespace around the largest state. */
+const MAX_MATCH_BODY_BYTES = MAX_STATE_BYTES + 4 * 1024
+/** Match bodies cost less, so that five updates per second of the largest state use half of a player's rate limit. */
+const MATCH_BODY_COST_RATIO = 1 / 4
 /**
  * Long enough for a cursor plus the longest `user_id`, even if every character of the ID is percent-encoded.
  */
@@ -23,10 +30,14 @@ export const MAX_URL_LENGTH = 4096
 
 /** Per-route middleware. A route applies the middleware it needs in the order listed here. */
 export interface Middleware extends Auth {
+  /** Like `allow`, but a caller who sends a token is limited to that token's role in an open cluster too. */
+  readonly allowStrictly: (...roles: Role[]) => RequestHandler
   /** Parses a JSON object of up to 16 KiB into `req.body`. */
   readonly json: RequestHandler
   /** Like `json`, but integers become BigInts, and the body can be any JSON value. */
   readonly exactJson: RequestHandler
+  /** Parses a body that can contain a match's state, and rejects numbers that would be rounded. */
+  readonly matchJson: RequestHandler
   /** Responds with 503 when the server is overloaded. Use it on routes that access the store. */
   readonly shedLoad: RequestHandler
   /** Charges a player's rate limit for expensive work. `allow` has already charged one unit for the request. */
@@ -41,10 +52,23 @@ export function createMiddleware({ access, rateLimiter, loadShedder }: AppDeps):
     maxBytes: MAX_BODY_BYTES,
     onRead: (res: Response, bytes: number) => charge(res.locals.caller, parsingCost(bytes)),
   }
+  const auth = createAuth(access, (caller) => charge(caller, 1))
   return {
-    ...createAuth(access, (caller) => charge(caller, 1)),
+    ...auth,
+    allowStrictly(...roles) {
+      const allow = auth.allow(...roles)
+      return async (req, res, next) => {
+        await allow(req, res, () => {})
+        if (res.locals.caller.kind !== 'anonymous') authorize(res.locals.caller, roles, req.method)
+        next()
+      }
+    },
     json: jsonBody(bodyOptions),
     exactJson: exactJsonBody(parseBigIntJson, bodyOptions),
+    matchJson: exactJsonBody(parseJson, {
+      maxBytes: MAX_MATCH_BODY_BYTES,
+      onRead: (res, bytes) => charge(res.locals.caller, parsingCost(bytes * MATCH_BODY_COST_RATIO)),
+    }),
     shedLoad: loadShedder.middleware,
     charge,
   }
@@ -84,5 +108,13 @@ export const problemDetails: ExtendProblem = (error) => {
     return { session_id: error.session.sessionId, region: error.session.region }
   if (error instanceof RegionNotFoundError)
     return { known_regions: error.knownRegions.slice(0, MAX_LISTED_REGIONS) }
+  if (error instanceof MatchRejectedError) {
+    const { ticket, match } = error.current
+    return {
+      detail: error.message,
+      ...(ticket && { ticket: ticketView(ticket) }),
+      ...(match && stateView(match)),
+    }
+  }
   return undefined
 }

@@ -1,5 +1,5 @@
 import type { z } from 'zod'
-import { RequestRejectedError } from '../../platform/http/problems.ts'
+import { type FieldError, RequestRejectedError } from '../../platform/http/problems.ts'
 import { MAX_FIELD_PATH_LENGTH } from './schemas/problem.ts'
 
 /** A body can have thousands of validation errors, so the response lists only the first few. */
@@ -13,6 +13,15 @@ export function validate<Schema extends z.ZodType>(schema: Schema, input: unknow
     path: path.join('.').slice(0, MAX_FIELD_PATH_LENGTH),
     message,
   }))
+  throw invalidFields(errors)
+}
+
+/** Returns a 400 error for a rule that a schema cannot express. */
+export function invalidField(path: string, message: string): RequestRejectedError {
+  return invalidFields([{ path, message }])
+}
+
+function invalidFields(errors: readonly FieldError[]): RequestRejectedError {
   const detail = errors.map(({ path, message }) => `${path} ${message}`).join('; ')
-  throw new RequestRejectedError('invalid_request', detail, { errors })
+  return new RequestRejectedError('invalid_request', detail, { errors })
 }

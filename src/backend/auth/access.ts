@@ -9,7 +9,7 @@ import type { PlayerTokens, TokenResult } from './player-tokens.ts'
 import { hasExpired } from './token-list.ts'
 import type { TokenCache } from './token-store.ts'
 
-const BEARER_PREFIX = /^bearer +/i
+export const BEARER_PREFIX = /^bearer +/i
 
 export interface AccessDeps {
   readonly credentials: Pick<ClusterCredentials, 'verify'>

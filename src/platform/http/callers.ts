@@ -54,5 +54,5 @@ export function forbidden(detail: string): RequestRejectedError {
 }
 
 export function unauthorized(detail: string): RequestRejectedError {
-  return new RequestRejectedError('unauthorized', detail, { headers: { 'www-authenticate': 'Bearer' } })
+  return new RequestRejectedError('unauthorized', detail)
 }

@@ -187,6 +187,7 @@ export function toProblem(error: unknown, requestId: string): Problem {
   return {
     headers: {
       ...(retryAfterSeconds !== undefined && { 'retry-after': String(retryAfterSeconds) }),
+      ...(code === 'unauthorized' && { 'www-authenticate': 'Bearer' }),
       ...rejection?.headers,
     },
     document: {

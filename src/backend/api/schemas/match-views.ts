@@ -3,13 +3,14 @@ import type { TicketState } from '../../matches/ticket.ts'
 import { joinToken } from '../../matches/tokens.ts'
 
 /** Describes a ticket to its player. The match is included once it has started. */
-export function ticketView({ ticket, match, status }: TicketState) {
+export function ticketView({ ticket, match, status }: TicketState, hasJoinToken = true) {
   return {
     number: ticket.number,
     version: ticket.version,
     status,
     ...(ticket.request && { queue: ticket.request.queue }),
-    ...(match && hasStarted(match) && { match: memberMatchView(match, ticket.userId) }),
+    ...(match &&
+      hasStarted(match) && { match: memberMatchView(match, hasJoinToken ? ticket.userId : undefined) }),
   }
 }
 
@@ -29,13 +30,18 @@ export function memberMatchView(match: Match, userId: string | undefined) {
 
 /** Describes a match to a game server or an operator. It has the state and the epochs, but no tokens. */
 export function fullMatchView(match: Match) {
+  return { ...publicMatchView(match), ...stateView(match) }
+}
+
+/** Describes a match to an anonymous caller in an open cluster. It has no tokens and no game server's state. */
+export function publicMatchView(match: Match) {
   const epochs = match.hosting?.epochs.map(({ region, beganAtMs, isAllocated }, index) => ({
     epoch: index + 1,
     region,
     began_at: new Date(beganAtMs).toISOString(),
     allocated: isAllocated,
   }))
-  return { ...memberMatchView(match, undefined), ...stateView(match), ...(epochs && { epochs }) }
+  return { ...memberMatchView(match, undefined), ...(epochs && { epochs }) }
 }
 
 export function stateView({ stateVersion, state }: Match) {

@@ -97,7 +97,7 @@ export const location = z.object(
 export const MAX_MEASURED_REGIONS = 32
 const MAX_LATENCY_MS = 60_000
 
-const latencies = z
+export const latencies = z
   .record(
     regionName,
     z

@@ -1,0 +1,124 @@
+import type { Request, Router } from 'express'
+import type { z } from 'zod'
+import { actsForAnyUser, type Caller, checkUser } from '../../platform/http/callers.ts'
+import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
+import { checkJsonObject } from '../../platform/http/middleware/body.ts'
+import { RequestRejectedError } from '../../platform/http/problems.ts'
+import type { Actor } from '../matches/match-access.ts'
+import type { Match } from '../matches/match.ts'
+import type { AppDeps } from './deps.ts'
+import type { Middleware } from './middleware.ts'
+import {
+  endRequest,
+  leaveRequest,
+  matchParams,
+  MAX_STATE_BYTES,
+  stateRequest,
+  unreachableRequest,
+} from './schemas/match-requests.ts'
+import { fullMatchView, memberMatchView, publicMatchView } from './schemas/match-views.ts'
+import { allowServerToken, getServerToken } from './server-token.ts'
+import { invalidField, validate } from './validate.ts'
+
+/** Routes for matches. Any server can handle any match. */
+export function matchesRouter({ matches, runtime }: AppDeps, middleware: Middleware): Router {
+  const { allowStrictly, matchJson, shedLoad } = middleware
+  const allowServerTokenOr = allowServerToken(runtime)
+  const allowReader = allowServerTokenOr(allowStrictly('player', 'game-server', 'operator'))
+  const allowWriter = allowServerTokenOr(allowStrictly('player', 'operator'))
+  const router = createRouter()
+
+  router
+    .route('/game/matches/:match_id')
+    .get(allowReader, shedLoad, async (req, res) => {
+      const actor = toActor(req, res.locals.caller)
+      res.json(matchView(await matches.get(matchId(req), actor, res.locals.context), actor))
+    })
+    .all(methodNotAllowed)
+
+  router
+    .route('/game/matches/:match_id/state')
+    .put(allowWriter, matchJson, shedLoad, async (req, res) => {
+      const { state_version: stateVersion, state, update_id: updateId } = parseBody(stateRequest, req.body)
+      checkSize('state', state)
+      const actor = toActor(req, res.locals.caller)
+      const update = { stateVersion, state, updateId }
+      res.json(matchView(await matches.update(matchId(req), actor, update, res.locals.context), actor))
+    })
+    .all(methodNotAllowed)
+
+  router
+    .route('/game/matches/:match_id/end')
+    .post(allowWriter, matchJson, shedLoad, async (req, res) => {
+      const { result = null } = parseBody(endRequest, req.body)
+      checkSize('result', result)
+      const actor = toActor(req, res.locals.caller)
+      res.json(matchView(await matches.end(matchId(req), actor, result, res.locals.context), actor))
+    })
+    .all(methodNotAllowed)
+
+  router
+    .route('/game/matches/:match_id/leave')
+    .post(allowStrictly('player', 'game-server', 'operator'), matchJson, shedLoad, async (req, res) => {
+      const { caller, context } = res.locals
+      const userId = (res.locals.userId = memberId(caller, parseBody(leaveRequest, req.body).user_id))
+      const match = await matches.leave(matchId(req), userId, context)
+      res.json(actsForAnyUser(caller) ? fullMatchView(match) : memberMatchView(match, userId))
+    })
+    .all(methodNotAllowed)
+
+  router
+    .route('/game/matches/:match_id/unreachable')
+    .post(allowStrictly('player', 'operator'), matchJson, shedLoad, async (req, res) => {
+      const { caller, context } = res.locals
+      const { epoch, user_id: userId } = parseBody(unreachableRequest, req.body)
+      const reporter =
+        caller.kind === 'operator' && userId === undefined
+          ? ({ kind: 'operator' } as const)
+          : ({ kind: 'player', userId: (res.locals.userId = memberId(caller, userId)) } as const)
+      const match = await matches.reportUnreachable(matchId(req), reporter, epoch, context)
+      res.json(caller.kind === 'operator' ? fullMatchView(match) : matchView(match, reporter))
+    })
+    .all(methodNotAllowed)
+
+  return router
+}
+
+function matchId(req: Request): string {
+  return validate(matchParams, req.params).match_id
+}
+
+/** A request without a body is treated as an empty object. */
+function parseBody<Schema extends z.ZodType>(schema: Schema, body: unknown = {}): z.output<Schema> {
+  checkJsonObject(body)
+  return validate(schema, body)
+}
+
+function checkSize(field: string, value: unknown): void {
+  const bytes = Buffer.byteLength(JSON.stringify(value))
+  if (bytes > MAX_STATE_BYTES)
+    throw new RequestRejectedError(
+      'payload_too_large',
+      `The ${field} is ${bytes} bytes of JSON, but the limit is ${MAX_STATE_BYTES} bytes.`,
+    )
+}
+
+function toActor(req: Request, caller: Caller): Actor {
+  const token = getServerToken(req)
+  if (token !== undefined) return { kind: 'host', token }
+  if (caller.kind === 'player') return { kind: 'player', userId: caller.userId }
+  return { kind: caller.kind === 'operator' || caller.kind === 'game-server' ? caller.kind : 'anonymous' }
+}
+
+/** Returns the member that a request is for. Only a player can omit `user_id`. */
+function memberId(caller: Caller, requested: string | undefined): string {
+  const userId = requested ?? (caller.kind === 'player' ? caller.userId : undefined)
+  if (userId === undefined) throw invalidField('user_id', 'is required without a player token')
+  checkUser(caller, userId)
+  return userId
+}
+
+function matchView(match: Match, actor: Actor) {
+  if (actor.kind === 'player') return memberMatchView(match, actor.userId)
+  return actor.kind === 'anonymous' ? publicMatchView(match) : fullMatchView(match)
+}

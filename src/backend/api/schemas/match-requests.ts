@@ -1,0 +1,95 @@
+/// <reference types="zod-openapi" />
+import { z } from 'zod'
+import { boundedArray, boundedString } from '../../../platform/http/bounded.ts'
+import { MAX_MATCH_PLAYERS, MAX_SKILL } from '../../matches/queue.ts'
+import { latencies, newUserId, sessionIdInput, userId } from './session.ts'
+
+/** The maximum size of a state or a result, as compact JSON in UTF-8. */
+export const MAX_STATE_BYTES = 16 * 1024
+const MAX_NAME_LENGTH = 64
+
+function integer(min: number, max = Number.MAX_SAFE_INTEGER) {
+  const message = `must be an integer ${max === Number.MAX_SAFE_INTEGER ? `of at least ${min}` : `from ${min} to ${max}`}`
+  return z.int(message).min(min, message).max(max, message)
+}
+
+const name = boundedString(MAX_NAME_LENGTH).refine(
+  (value) => value.isWellFormed(),
+  'must not contain lone surrogates',
+)
+
+const NUMBER_DESCRIPTION =
+  'Makes the request safe to retry. A player’s first ticket is number 1, and each new ticket takes the next number.'
+
+export const ticketRequest = z
+  .object({
+    queue: name.meta({ description: 'A queue in the MATCH_QUEUES file.', example: 'duel' }),
+    number: integer(1).optional().meta({ description: NUMBER_DESCRIPTION, example: 1 }),
+    skill: integer(0, MAX_SKILL).default(0).meta({ example: 1500 }),
+    pool: name.default('').meta({ description: 'Tickets match only within the same pool.', example: '' }),
+    party: boundedArray(newUserId, MAX_MATCH_PLAYERS)
+      .optional()
+      .meta({
+        description:
+          'The user IDs of a group that plays on one team, including this player. Every member must send the same list.',
+        example: ['user123'],
+      }),
+    latencies_ms: latencies.optional().meta({
+      description: 'The player’s round-trip time to each region, in milliseconds.',
+    }),
+  })
+  .meta({ id: 'TicketRequest' })
+
+export const cancelQuery = z.object({
+  number: z
+    .string('must appear only once')
+    .regex(/^[1-9]\d{0,14}$/, 'must be an integer of at least 1')
+    .transform(Number)
+    .optional()
+    .meta({
+      override: { type: 'integer', minimum: 1, maximum: 999_999_999_999_999 },
+      description: `${NUMBER_DESCRIPTION} If it is omitted, the current ticket is canceled.`,
+    }),
+})
+
+export const matchParams = z.object({ match_id: sessionIdInput })
+
+/** Rejects lone surrogates, because the JSON parsers of some game engines would fail on every feed message. */
+const jsonValue = z
+  .unknown()
+  .refine((value) => value !== undefined, { error: 'is required', abort: true })
+  // `JSON.stringify` escapes a surrogate only if it is unpaired.
+  .refine(
+    (value) => !JSON.stringify(value).replaceAll('\\\\', '').includes('\\ud'),
+    'must not contain lone surrogates',
+  )
+  .meta({ description: `Any JSON value of up to ${MAX_STATE_BYTES} bytes.` })
+
+export const stateRequest = z
+  .object({
+    state_version: integer(0).meta({ description: 'The version that the new state is based on.' }),
+    state: jsonValue,
+    update_id: name
+      .refine((value) => value !== '', 'must not be empty')
+      .optional()
+      .meta({
+        minLength: 1,
+        description: 'A random ID that makes the request safe to retry. Use a new ID for each new state.',
+      }),
+  })
+  .meta({ id: 'StateRequest' })
+
+export const endRequest = z.object({ result: jsonValue.optional() }).meta({ id: 'EndRequest' })
+
+const memberId = userId.optional().meta({
+  description: 'The member that the request is for. It defaults to the user in a player token.',
+})
+
+export const leaveRequest = z.object({ user_id: memberId }).meta({ id: 'LeaveRequest' })
+
+export const unreachableRequest = z
+  .object({
+    epoch: integer(1).meta({ description: 'The epoch whose game server is unreachable.' }),
+    user_id: memberId,
+  })
+  .meta({ id: 'UnreachableRequest' })

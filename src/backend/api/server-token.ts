@@ -1,0 +1,50 @@
+import type { Request, RequestHandler } from 'express'
+import type { Runtime } from '../../base/runtime-port.ts'
+import { RequestRejectedError } from '../../platform/http/problems.ts'
+import { BEARER_PREFIX } from '../auth/access.ts'
+import { PlayerRateLimiter } from '../auth/player-rate-limiter.ts'
+import { isServerToken } from '../matches/tokens.ts'
+
+const MAX_VERIFIED_TOKENS = 20_000
+
+/** Returns the request's bearer token if it has the format of a game server's `server_token`. */
+export function getServerToken({ headers: { authorization = '' } }: Request): string | undefined {
+  const token = authorization.replace(BEARER_PREFIX, '')
+  return token !== authorization && isServerToken(token) ? token : undefined
+}
+
+/**
+ * Wraps `allow` so that a route also accepts a server token, which the match service verifies.
+ *
+ * Verification needs a store read, so forged tokens must be rate limited. A request counts against its IP address
+ * until its token has been verified. After that the token has its own limit, so that an attacker behind the same
+ * proxy cannot block a running match.
+ */
+export function allowServerToken(clock: Pick<Runtime, 'monotonicNowMs'>) {
+  const limiter = new PlayerRateLimiter(clock)
+  const verified = new Set<string>()
+
+  return (allow: RequestHandler): RequestHandler =>
+    (req, res, next) => {
+      const token = getServerToken(req)
+      if (token === undefined) return allow(req, res, next)
+      const key = verified.has(token) ? token : (req.socket.remoteAddress ?? '')
+      if (!limiter.tryCharge(key, 1))
+        throw new RequestRejectedError(
+          'rate_limited',
+          key === token
+            ? 'This game server is sending too many requests.'
+            : 'This IP address is sending too many requests with unverified server tokens.',
+        )
+      if (key !== token)
+        res.once('finish', () => {
+          // Only a valid token can get these responses.
+          if (res.statusCode !== 200 && res.statusCode !== 409) return
+          limiter.refund(key, 1)
+          verified.add(token)
+          const [oldest = ''] = verified
+          if (verified.size > MAX_VERIFIED_TOKENS) verified.delete(oldest)
+        })
+      next()
+    }
+}

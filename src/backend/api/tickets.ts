@@ -1,0 +1,89 @@
+import type { Request, Response, Router } from 'express'
+import type { z } from 'zod'
+import { actsForAnyUser, checkUser, forbidden } from '../../platform/http/callers.ts'
+import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
+import { RequestRejectedError } from '../../platform/http/problems.ts'
+import type { Queue, Queues } from '../matches/queue.ts'
+import { ticketNotFound } from '../matches/ticket-commands.ts'
+import { type TicketRequest, toParty } from '../matches/ticket.ts'
+import type { AppDeps } from './deps.ts'
+import type { Middleware } from './middleware.ts'
+import { cancelQuery, ticketRequest } from './schemas/match-requests.ts'
+import { ticketView } from './schemas/match-views.ts'
+import { newPlayerParams } from './schemas/player.ts'
+import { invalidField, validate } from './validate.ts'
+
+/** Routes for a player's matchmaking ticket. Any server can handle any ticket. */
+export function ticketsRouter({ queues, tickets }: AppDeps, middleware: Middleware): Router {
+  const { allowStrictly, json, shedLoad } = middleware
+  const allow = allowStrictly('player', 'game-server', 'operator')
+  const router = createRouter()
+
+  router
+    .route('/game/players/:player_id/ticket')
+    .put(allow, json, shedLoad, async (req, res) => {
+      const { caller, context } = res.locals
+      const userId = ticketOwner(req, res)
+      const body = validate(ticketRequest, req.body)
+      const queue = findQueue(queues, body.queue)
+      if (queue.ticketsBy === 'operator' && !actsForAnyUser(caller))
+        throw forbidden(
+          `Only game servers and operators can create tickets in the queue "${queue.name}". Create the ticket from your backend.`,
+        )
+      const request = toTicketRequest(body, userId, queue)
+      const state = await tickets.create({ userId, number: body.number, request }, context)
+      res.status(201).json(ticketView(state))
+    })
+    .get(allow, shedLoad, async (req, res) => {
+      const { caller, context } = res.locals
+      const userId = ticketOwner(req, res)
+      // A read-only operator must not keep the ticket in the queue or receive the player's join token.
+      const isReadOnly = caller.kind === 'operator' && caller.readOnly
+      const state = await (isReadOnly
+        ? tickets.read(userId, 'serial', context.deadline)
+        : tickets.get(userId, context))
+      if (!state) throw ticketNotFound(userId)
+      res.json(ticketView(state, !isReadOnly))
+    })
+    .delete(allow, shedLoad, async (req, res) => {
+      const userId = ticketOwner(req, res)
+      const { number } = validate(cancelQuery, req.query)
+      res.json(ticketView(await tickets.cancel({ userId, number }, res.locals.context)))
+    })
+    .all(methodNotAllowed)
+
+  return router
+}
+
+function ticketOwner(req: Request, { locals }: Response): string {
+  const userId = (locals.userId = validate(newPlayerParams, req.params).player_id)
+  checkUser(locals.caller, userId)
+  return userId
+}
+
+function findQueue(queues: Queues, name: string): Queue {
+  if (queues.size === 0)
+    throw new RequestRejectedError(
+      'invalid_request',
+      'Matchmaking is off on this server. To enable it, set MATCH_QUEUES to a JSON file that defines your queues.',
+    )
+  const queue = queues.get(name)
+  if (!queue) throw invalidField('queue', `"${name}" is not defined in the MATCH_QUEUES file`)
+  return queue
+}
+
+/** Equivalent bodies must produce the same JSON, because a retry is recognized by comparing serialized requests. */
+function toTicketRequest(body: z.output<typeof ticketRequest>, userId: string, queue: Queue): TicketRequest {
+  const { skill, pool, party = [userId], latencies_ms: latencies = {} } = body
+  if (!party.includes(userId)) throw invalidField('party', 'must include the player')
+  if (new Set(party).size < party.length) throw invalidField('party', 'must not list a player twice')
+  if (party.length > queue.teamSize)
+    throw invalidField('party', `must not be larger than the queue’s team_size, which is ${queue.teamSize}`)
+  return {
+    queue: queue.name,
+    skill,
+    pool,
+    ...(party.length > 1 && { party: toParty(party) }),
+    latenciesMs: Object.fromEntries(Object.entries(latencies).sort(([a], [b]) => (a < b ? -1 : 1))),
+  }
+}
