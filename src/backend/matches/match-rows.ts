@@ -94,9 +94,9 @@ export class Attempt {
     if (!ticket) return undefined
     const match =
       ticket.matchId === undefined || ticket.closed ? undefined : await this.readMatch(ticket.matchId)
-    const nowMs = this.#expiryNowMs()
-    const state = ticketState(ticket, match, nowMs)
-    if (!isClaimable(state) || nowMs < ticket.expiresAtMs) return state
+    // After a clock jump, assume the later time here, because the store may have expired the match row.
+    const state = ticketState(ticket, match, this.#deps.runtime.wallNowMs())
+    if (!isClaimable(state) || this.#expiryNowMs() < ticket.expiresAtMs) return state
     return this.writeTicket(ticket, closeTicket(ticket, 'timed_out'))
   }
 

@@ -1,0 +1,134 @@
+import { Feed } from '../../../src/backend/live/feed.ts'
+import type { Actor } from '../../../src/backend/matches/match-access.ts'
+import type { StateUpdate } from '../../../src/backend/matches/match-state.ts'
+import type { AllocationRequest, Allocator, MatchStore } from '../../../src/backend/matches/ports.ts'
+import type { Queue } from '../../../src/backend/matches/queue.ts'
+import type { TicketRequest } from '../../../src/backend/matches/ticket.ts'
+import type { MeshMember } from '../../../src/backend/regions/mesh-port.ts'
+import type { RegionInstance } from '../../../src/backend/regions/region.ts'
+import { silentLogger } from '../../../src/base/logger-port.ts'
+import type { RequestContext } from '../../../src/base/request-context.ts'
+import { ANONYMOUS } from '../../../src/platform/http/callers.ts'
+import { manualRuntime } from '../../support/manual-runtime.ts'
+import { memoryMatchmaking, memoryMatchStore, testQueues } from '../../support/memory-matches.ts'
+import { Client } from '../live/feeds-fixture.ts'
+
+export const ALLOCATOR = 'http://allocator/{region}'
+export const player = (userId: string) => ({ kind: 'player', userId }) as const
+export const host = ({ server_token: token }: AllocationRequest) => ({ kind: 'host', token }) as const
+
+const REGISTRATION = { instance: 'default', baseUrl: '', intervalMs: 1_000, draining: false, isProven: true }
+const REGIONS = ['eu', 'us'].map((region): RegionInstance => ({
+  ...REGISTRATION,
+  region,
+  liveness: 'available',
+  lastSeenAtMs: 0,
+  countedAtMs: 0,
+}))
+
+/** A main server and a regional server that share a store, on virtual time. Requests go to the regional server. */
+export function createCluster(queue: Partial<Queue> = {}) {
+  const { runtime, advance, setClock } = manualRuntime()
+  const queues = testQueues(queue)
+  const memory = memoryMatchStore()
+  const allocations: AllocationRequest[] = []
+  /** Tests replace these members to inject faults. */
+  const faults = {
+    store: { ...memory } satisfies MatchStore,
+    allocate: (async (url) => ({ url })) as Allocator['allocate'],
+    dropsEvents: false,
+    isMainAlive: true,
+  }
+  const member = (name: 'main' | 'regional', self: string): MeshMember => ({
+    name,
+    address: name,
+    isSelf: name === self,
+    status: name === 'main' && !faults.isMainAlive ? 'dead' : 'alive',
+    metadata: { ...REGISTRATION, region: name, role: name, ...main.metadata },
+  })
+  const createServer = (self: string): ReturnType<typeof memoryMatchmaking> =>
+    memoryMatchmaking(runtime, {
+      queues,
+      store: faults.store,
+      allocator: {
+        allocate(url, request, deadline) {
+          allocations.push(request)
+          return faults.allocate(url, request, deadline)
+        },
+      },
+      servers: { list: () => REGIONS },
+      mesh: {
+        members: () => [member('main', self), member('regional', self)],
+        send: (_name, json) => main.receiveOffers(json),
+      },
+      publish(userId, position) {
+        if (!faults.dropsEvents)
+          (self === 'main' ? regional : main).followedTickets?.changed(userId, position)
+      },
+    })
+  const main = createServer('main')
+  const regional = createServer('regional')
+  main.start()
+  regional.start()
+  const { tickets, matches } = regional.appDeps
+  const context = (): RequestContext => ({
+    requestId: 'test',
+    deadline: runtime.deadline(5_000),
+    log: silentLogger,
+  })
+
+  const put = (userId: string, number?: number, fields: Partial<TicketRequest> = {}) => {
+    const request = { queue: 'duel', skill: 0, pool: '', latenciesMs: { eu: 10, us: 50 }, ...fields }
+    return tickets.create({ userId, number, request }, context())
+  }
+  const get = (userId: string) => tickets.get(userId, context())
+
+  return {
+    main,
+    memory,
+    faults,
+    allocations,
+    advance,
+    setClock,
+    put,
+    get,
+    cancel: (userId: string, number?: number) => tickets.cancel({ userId, number }, context()),
+    /** Opens a live feed on the regional server. */
+    connect(userId: string) {
+      const client = new Client()
+      const feed = new Feed(client, 'session', ANONYMOUS, { after: 0 }, 0)
+      regional.followedTickets?.add(feed, userId)
+      return {
+        latest: () => client.messages.at(-1),
+        messages: client.messages,
+        close: () => regional.followedTickets?.remove(feed),
+      }
+    },
+    /** Queues the players, waits for their match, and returns the operations on that match. */
+    async play(...userIds: string[]) {
+      for (const userId of userIds) await put(userId)
+      await advance(500)
+      const matchId = (await get(userIds[0] ?? '')).ticket.matchId ?? ''
+      return {
+        matchId,
+        get: (actor: Actor = { kind: 'operator' }) => matches.get(matchId, actor, context()),
+        update: (actor: Actor, update: StateUpdate) => matches.update(matchId, actor, update, context()),
+        end: (actor: Actor, result: unknown) => matches.end(matchId, actor, result, context()),
+        leave: (userId: string) => matches.leave(matchId, userId, context()),
+        report: (userId: string | undefined, epoch: number) =>
+          matches.reportUnreachable(
+            matchId,
+            userId === undefined ? { kind: 'operator' } : player(userId),
+            epoch,
+            context(),
+          ),
+      }
+    },
+    /** Returns the request that the allocator received for an epoch. */
+    allocation(epoch: number): AllocationRequest {
+      const request = allocations.findLast((one) => one.epoch === epoch)
+      if (!request) throw new Error(`the allocator did not receive epoch ${epoch}`)
+      return request
+    },
+  }
+}

@@ -1,0 +1,146 @@
+import { describe, expect, it } from '@jest/globals'
+import { OutcomeUnknownError } from '../../../src/backend/sessions/errors.ts'
+import { ALLOCATOR, createCluster, host, player } from './cluster.ts'
+
+const createHostedCluster = (teams = 2) => createCluster({ allocator: ALLOCATOR, teams, minPlayers: teams })
+const fail = () => Promise.reject(new Error('no capacity'))
+
+describe('allocation', () => {
+  it('[MATCH-13] a player receives the server and their own join token, but not the state', async () => {
+    const { connect, play, allocation } = createHostedCluster()
+    const feed = connect('ann')
+    await play('ann', 'bob')
+    const members = allocation(1).teams.flat()
+    const token = (userId: string) => members.find((member) => member.user_id === userId)?.join_token
+    expect(feed.latest()).toMatchObject({
+      match: { epoch: 1, server: { url: 'http://allocator/eu' }, join_token: token('ann') },
+    })
+    expect(JSON.stringify(feed.messages)).not.toMatch(new RegExp(`${token('bob')}|gms_|secret|state`))
+  })
+
+  it('[MATCH-13] only the game server can write, at most once per second', async () => {
+    const { play, allocation } = createHostedCluster()
+    const match = await play('ann', 'bob')
+    const otherMatch = host(allocation(1))
+    const second = await play('cat', 'dan')
+    const update = { stateVersion: 0, state: 1 }
+    await expect(match.update(player('ann'), update)).rejects.toMatchObject({ code: 'forbidden' })
+    await expect(match.end({ kind: 'anonymous' }, 1)).rejects.toMatchObject({ code: 'forbidden' })
+    await expect(second.update(otherMatch, update)).rejects.toMatchObject({ code: 'unauthorized' })
+    await second.update(host(allocation(1)), update)
+    await expect(second.update(host(allocation(1)), { ...update, stateVersion: 1 })).rejects.toMatchObject({
+      code: 'rate_limited',
+    })
+  })
+
+  it('[MATCH-14] a failed allocation moves to the next best region', async () => {
+    const { play, faults, allocations } = createHostedCluster()
+    faults.allocate = async (url) => (url.endsWith('eu') ? fail() : {})
+    const match = await play('ann', 'bob')
+    expect(allocations).toMatchObject([
+      { epoch: 1, region: 'eu' },
+      { epoch: 2, region: 'us' },
+    ])
+    expect(await match.get()).toMatchObject({ status: 'running' })
+  })
+
+  it('[MATCH-14] while the allocator fails, the queue pauses and keeps its tickets', async () => {
+    const { connect, play, advance, faults, allocations } = createHostedCluster()
+    const feed = connect('ann')
+    connect('bob')
+    faults.allocate = fail
+    await play('ann', 'bob')
+    await advance(60_000)
+    expect(allocations.length).toBeLessThan(60)
+    expect(Math.max(...allocations.map(({ epoch }) => epoch))).toBe(3)
+    expect(feed.latest()).toMatchObject({ status: 'waiting' })
+    faults.allocate = async () => ({})
+    await advance(35_000)
+    expect(feed.latest()).toMatchObject({ status: 'matched' })
+  })
+
+  it('[MATCH-14] an epoch whose write was not acknowledged is never sent, and a poll begins the next one', async () => {
+    const { connect, play, advance, faults, memory, allocations } = createHostedCluster()
+    const feed = connect('ann')
+    faults.store.compareAndSet = async (table, ...rest) => {
+      const isApplied = await memory.compareAndSet(table, ...rest)
+      if (table === 'tickets') return isApplied
+      Object.assign(faults.store, memory)
+      throw new OutcomeUnknownError('timed out')
+    }
+    await play('ann', 'bob')
+    await advance(6_000)
+    expect(allocations).toEqual([])
+    await advance(5_000)
+    expect(allocations).toMatchObject([{ epoch: 2 }])
+    expect(feed.latest()).toMatchObject({ match: { status: 'running', epoch: 2 } })
+  })
+})
+
+describe('failover', () => {
+  it('[MATCH-15] a majority of the remaining members starts the next epoch from the last save', async () => {
+    const { play, advance, allocation } = createHostedCluster(4)
+    const match = await play('ann', 'bob', 'cat', 'dan')
+    await match.update(host(allocation(1)), { stateVersion: 0, state: { score: 7 } })
+    await match.report('ann', 1)
+    await match.report('ann', 1)
+    expect(await match.report('bob', 1)).toMatchObject({ status: 'running' })
+    await match.leave('dan')
+    expect(await match.report('bob', 1)).toMatchObject({ status: 'placing' })
+    await advance(1)
+    expect(allocation(2)).toMatchObject({ state: { score: 7 }, state_version: 1, region: 'eu' })
+    expect(allocation(2).teams.flat()).toHaveLength(3)
+    expect(await match.report(undefined, 1)).toMatchObject({
+      status: 'running',
+      hosting: { epochs: { length: 2 } },
+    })
+  })
+
+  it('[MATCH-16] the old game server is fenced at once, and the new one waits until its epoch runs', async () => {
+    const { play, advance, allocation, faults } = createHostedCluster()
+    const match = await play('ann', 'bob')
+    const response = Promise.withResolvers<unknown>()
+    faults.allocate = () => response.promise
+    await match.report(undefined, 1)
+    const update = { stateVersion: 0, state: 1 }
+    await expect(match.update(host(allocation(1)), update)).rejects.toMatchObject({ code: 'superseded' })
+    await expect(match.update(host(allocation(2)), update)).rejects.toMatchObject({
+      code: 'match_not_running',
+    })
+    response.resolve({})
+    await advance(1)
+    await match.update(host(allocation(2)), update)
+    await expect(match.update(host(allocation(1)), update)).rejects.toMatchObject({ code: 'superseded' })
+    await expect(match.end(host(allocation(1)), 'old')).rejects.toMatchObject({ code: 'superseded' })
+    await match.end(host(allocation(2)), 'new')
+    expect(await match.end(host(allocation(2)), 'again')).toMatchObject({ result: 'new' })
+    await expect(match.update(host(allocation(2)), { stateVersion: 1, state: 2 })).rejects.toMatchObject({
+      code: 'superseded',
+    })
+  })
+
+  it('[MATCH-17] the sixth failover ends the match without a result', async () => {
+    const { play, advance, allocations } = createHostedCluster()
+    const match = await play('ann', 'bob')
+    for (const epoch of [1, 2, 3, 4, 5]) {
+      await match.report(undefined, epoch)
+      await advance(1)
+    }
+    expect(await match.report(undefined, 6)).toMatchObject({
+      status: 'ended',
+      endReason: 'server_lost',
+      result: null,
+    })
+    expect(allocations).toHaveLength(6)
+  })
+
+  it('[MATCH-17] a started match whose allocations fail ends instead of requeueing its tickets', async () => {
+    const { play, get, advance, faults, allocations } = createHostedCluster()
+    const match = await play('ann', 'bob')
+    faults.allocate = fail
+    await match.report(undefined, 1)
+    await advance(5_000)
+    expect(allocations).toHaveLength(4)
+    expect(await get('ann')).toMatchObject({ status: 'matched', match: { status: 'ended' } })
+  })
+})
