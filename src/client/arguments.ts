@@ -84,14 +84,20 @@ export function checkPlayers(players: unknown): 'all' | string[] {
   return ids
 }
 
-/** Returns a deep copy. Rejects values that `JSON.stringify` would silently lose, such as NaN or a Map. */
 export function checkMetadata(metadata: unknown): object {
-  const sizeLimit = `be at most ${MAX_METADATA_LENGTH} characters of JSON`
+  const copy = checkJson(metadata, 'metadata', MAX_METADATA_LENGTH, MAX_METADATA_DEPTH)
+  check(isObject(copy), 'metadata', 'be an object')
+  return copy
+}
+
+/** Returns a deep copy. Rejects values that `JSON.stringify` would silently lose, such as NaN or a Map. */
+export function checkJson(json: unknown, name: string, maxLength: number, maxDepth: number): unknown {
+  const sizeLimit = `be at most ${maxLength} characters of JSON`
   let values = 0
   const copy = (input: unknown, path: string, depth: number): unknown => {
     // Stop early on a huge object. Each value takes at least one character of JSON, so the length limit also bounds the
     // value count.
-    check(++values <= MAX_METADATA_LENGTH, 'metadata', sizeLimit)
+    check(++values <= maxLength, name, sizeLimit)
     const value = hasToJson(input) ? input.toJSON() : input
     if (value === null || typeof value === 'boolean' || Number.isFinite(value)) return value
     if (typeof value === 'string') {
@@ -103,7 +109,7 @@ export function checkMetadata(metadata: unknown): object {
       path,
       'be a string, finite number, boolean, null, array or plain object',
     )
-    check(depth < MAX_METADATA_DEPTH, path, `not be circular or more than ${MAX_METADATA_DEPTH} levels deep`)
+    check(depth < maxDepth, path, `not be circular or more than ${maxDepth} levels deep`)
     if (Array.isArray(value))
       return Array.from(value, (item, index) => copy(item, `${path}[${index}]`, depth + 1))
     const entries = Object.entries(value).filter(([, item]) => item !== undefined)
@@ -114,10 +120,9 @@ export function checkMetadata(metadata: unknown): object {
       }),
     )
   }
-  const metadataCopy = copy(metadata, 'metadata', 0)
-  check(isObject(metadataCopy), 'metadata', 'be an object')
-  check(JSON.stringify(metadataCopy).length <= MAX_METADATA_LENGTH, 'metadata', sizeLimit)
-  return metadataCopy
+  const jsonCopy = copy(json, name, 0)
+  check(JSON.stringify(jsonCopy).length <= maxLength, name, sizeLimit)
+  return jsonCopy
 }
 
 export function jsonBytes(value: object): number {

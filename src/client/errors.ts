@@ -1,3 +1,5 @@
+type Problem = Readonly<Record<string, unknown>> & { readonly request_id?: string }
+
 /**
  * Thrown when an argument is invalid, the server rejects a request, or no server responds in time. The `code`
  * property is stable, so you can branch on it.
@@ -5,19 +7,23 @@
 export class GamemeshError extends Error {
   /**
    * A server error code, such as `active_session_exists`, or one of the client's codes: `invalid_argument`,
-   * `unsupported_runtime`, `unreachable` or `unexpected_answer`.
+   * `unsupported_runtime`, `unreachable`, `unexpected_answer`, `ticket_timed_out`, `ticket_canceled`, `session_ended`
+   * or `outcome_unknown`.
    */
   readonly code: string
   /** The HTTP status, if the error came from a server. */
   readonly status: number | undefined
   /** The ID of the failed request, which you can search for in the server's logs. */
   readonly requestId: string | undefined
+  /** The server's problem document. Some codes add fields to it, such as `ticket`. */
+  readonly problem: Problem | undefined
 
-  constructor(code: string, message: string, status?: number, requestId?: string) {
+  constructor(code: string, message: string, status?: number, problem?: Problem) {
     super(message)
     this.name = 'GamemeshError'
     this.code = code
     this.status = status
-    this.requestId = requestId
+    this.requestId = problem?.request_id
+    this.problem = problem
   }
 }

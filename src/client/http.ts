@@ -13,6 +13,11 @@ export function retryDelayMs(attempt: number): number {
   return Math.min(MAX_BACKOFF_MS, BASE_BACKOFF_MS * 2 ** attempt) * (0.5 + Math.random() / 2)
 }
 
+/** Avoids `crypto.randomUUID`, which is not available on pages served over plain HTTP. */
+export function newIdempotencyKey(): string {
+  return crypto.getRandomValues(new Uint32Array(4)).join('-')
+}
+
 /** Rejects if the promise does not settle within `ms`. */
 export function withTimeout<T>(ms: number, promise: Promise<T>): Promise<T> {
   let timer: ReturnType<typeof setTimeout>
@@ -77,8 +82,8 @@ export async function fetchJson<T>(
     throw new GamemeshError('unreachable', `${url} ${timeout.aborted ? 'timed out' : 'did not respond'}.`)
   }
   if (response.ok && json) return json
-  const { code = UNEXPECTED_ANSWER, detail = `${url} is not a Gamemesh server.`, request_id } = json ?? {}
-  throw new GamemeshError(code, detail, response.status, request_id)
+  const { code = UNEXPECTED_ANSWER, detail = `${url} is not a Gamemesh server.` } = json ?? {}
+  throw new GamemeshError(code, detail, response.status, json)
 }
 
 /** Returns undefined if the body is not JSON, such as an error page from a proxy. */

@@ -1,11 +1,15 @@
 /// <reference lib="dom" />
 import { checkOptions, checkStart, checkToken, checkUrls } from './arguments.ts'
 import { GamemeshError } from './errors.ts'
-import { retry } from './http.ts'
+import { newIdempotencyKey, retry } from './http.ts'
 import { GameSession, type SessionState } from './session.ts'
 import { type Region, Servers, type TokenSource } from './servers.ts'
+import { getSessionStorage } from './storage.ts'
+import { rememberedTicket, type Ticket, ticketPath } from './tickets.ts'
 
 export { GamemeshError } from './errors.ts'
+export { Match, type MatchEvents } from './match.ts'
+export type { PlayOptions } from './tickets.ts'
 export { GameSession, type Player, type SessionEvents } from './session.ts'
 export type { Region, TokenSource } from './servers.ts'
 
@@ -86,20 +90,12 @@ export class Gamemesh {
     }
     let state = await start(storage?.getItem(storageKey) ?? newIdempotencyKey())
     if (state.status !== 'active') state = await start(newIdempotencyKey())
-    return new GameSession(this.#servers, state)
-  }
-}
-
-/** Avoids `crypto.randomUUID`, which is not available on pages served over plain HTTP. */
-function newIdempotencyKey(): string {
-  return crypto.getRandomValues(new Uint32Array(4)).join('-')
-}
-
-/** Returns undefined outside a browser, and in frames that are not allowed to use storage. */
-function getSessionStorage(): Storage | undefined {
-  try {
-    return globalThis.document && globalThis.sessionStorage
-  } catch {
-    return undefined
+    // Only a tab that was reloaded with an open ticket waits for this request. If it fails, the feed sends the ticket.
+    const ticket = rememberedTicket(userId)
+      ? await this.#servers
+          .request<Ticket>('GET', ticketPath(userId), { signal })
+          .catch(() => void signal?.throwIfAborted())
+      : undefined
+    return new GameSession(this.#servers, state, ticket)
   }
 }

@@ -46,6 +46,8 @@ interface RequestOptions {
   readonly signal?: AbortSignal | undefined
   /** Returns the servers in order of preference. It is called again before each attempt. */
   readonly order?: () => readonly Server[]
+  /** Called each time the request is sent to a server. */
+  readonly onSend?: () => void
 }
 
 const REGIONS_PATH = '/game/regions'
@@ -153,7 +155,7 @@ export class Servers {
 
   /** Sends a request to the best server that responds. Retries are safe because all requests are idempotent. */
   request<T>(method: string, path: string, options: RequestOptions = {}): Promise<T> {
-    const { body, key, signal, order = () => this.ranked() } = options
+    const { body, key, signal, onSend, order = () => this.ranked() } = options
     return retry(async () => {
       const token = await this.token()
       const headers = {
@@ -162,7 +164,7 @@ export class Servers {
         ...(token !== undefined && { authorization: `Bearer ${token}` }),
       }
       const init = { method, headers, ...(body !== undefined && { body: JSON.stringify(body) }) }
-      return sendToFirstResponder<T>(order, path, init, signal)
+      return sendToFirstResponder<T>(order, path, init, signal, onSend)
     }, signal)
   }
 
@@ -252,6 +254,7 @@ function sendToFirstResponder<T>(
   path: string,
   init: RequestInit,
   callerSignal: AbortSignal | undefined,
+  onSend: (() => void) | undefined,
 ): Promise<T> {
   const tried = new Set<Server>()
   const done = new AbortController()
@@ -263,6 +266,7 @@ function sendToFirstResponder<T>(
       const server = order().find((candidate) => !tried.has(candidate))
       if (!server) return inFlight > 0 || reject(failure)
       tried.add(server)
+      onSend?.()
       inFlight += 1
       let isWaiting = true
       void waitForStall(server, signal, () => isWaiting).then(() => {

@@ -1,9 +1,12 @@
 import { check, checkMetadata, checkPlayers } from './arguments.ts'
 import { Connection } from './connection.ts'
+import { Emitter } from './emitter.ts'
 import { GamemeshError } from './errors.ts'
 import { RETRY_BUDGET_MS, withTimeout } from './http.ts'
+import type { Match } from './match.ts'
 import { Outbox, type ScoreMessage, type WatchMessage } from './outbox.ts'
 import type { Servers } from './servers.ts'
+import { type PlayOptions, type Ticket, Tickets } from './tickets.ts'
 
 /** A player's score and metadata. Scores above 2^53 are rounded, like any JavaScript number. */
 export interface Player {
@@ -21,6 +24,11 @@ export interface SessionEvents {
   player: Player
   /** A watched player's score was deleted. */
   removed: { readonly id: string }
+  /**
+   * The player is in a match, which may come from `play()`, from before a reload, from another device or from an
+   * operator. A new listener first receives `GameSession.match`, if there is one.
+   */
+  match: Match
   /** The server rejected a score, for example because only game servers can write scores. It is not resent. */
   error: GamemeshError
   /**
@@ -55,8 +63,6 @@ export interface SessionState {
 interface ExitResponse {
   readonly status: 'exited' | 'expired'
 }
-
-type Listeners = { [K in keyof SessionEvents]: Set<(event: SessionEvents[K]) => void> }
 
 interface Message {
   readonly type: string
@@ -93,14 +99,16 @@ export class GameSession {
   readonly #servers: Servers
   readonly #connection: Connection
   readonly #outbox = new Outbox((message): boolean => this.#connection.send(message))
-  readonly #listeners: Listeners = {
-    player: new Set(),
-    removed: new Set(),
-    error: new Set(),
-    moved: new Set(),
-    state: new Set(),
-    ended: new Set(),
-  }
+  readonly #events = new Emitter<SessionEvents>([
+    'player',
+    'removed',
+    'error',
+    'moved',
+    'state',
+    'ended',
+    'match',
+  ])
+  readonly #tickets: Tickets
   #state: SessionState
   #isLive = false
   readonly #stop = new AbortController()
@@ -119,11 +127,20 @@ export class GameSession {
   #disconnectedAtMs = 0
   #reconnectedAtMs = 0
 
-  constructor(servers: Servers, state: SessionState) {
+  constructor(servers: Servers, state: SessionState, ticket?: Ticket) {
     this.#servers = servers
     this.#state = state
     this.id = state.session_id
     this.userId = state.user_id
+    this.#tickets = new Tickets({
+      userId: this.userId,
+      stopped: this.#stop.signal,
+      request: (method, path, options) =>
+        servers.request(method, path, { ...options, order: () => servers.ranked(this.region) }),
+      latencies: () => Object.fromEntries(servers.latencies),
+      matched: (match) => this.#events.emit('match', match),
+    })
+    if (ticket) this.#tickets.apply(ticket)
     this.#connection = new Connection(servers, {
       region: () => this.region,
       path: () => `/game/sessions/${this.id}/live?after=${this.#state.version ?? 0}`,
@@ -133,7 +150,7 @@ export class GameSession {
       dropped: (atMs) => {
         this.#isLive = false
         this.#disconnectedAtMs = atMs
-        this.#emit('state', { now: 'reconnecting' })
+        this.#events.emit('state', { now: 'reconnecting' })
       },
       failing: () => void this.#checkSessionExists(),
       ended: (code) => this.#markEnded(END_REASONS[code] ?? 'refused'),
@@ -146,16 +163,34 @@ export class GameSession {
   }
 
   /**
+   * The match that the player is in, or undefined. After a page reload, it is known as soon as `start()` resolves, and
+   * it can be a match that ended during the reload. In a new tab or process, it is set when the `match` event fires.
+   */
+  get match(): Match | undefined {
+    return this.#tickets.currentMatch
+  }
+
+  /**
+   * Joins a matchmaking queue and resolves when the match starts. If the player is already waiting or playing in this
+   * queue, for example after a reload, it resumes that ticket. It rejects with the code `ticket_timed_out`,
+   * `ticket_canceled` or `session_ended`, or with the signal's reason.
+   */
+  play<State = unknown, Server = unknown>(
+    queue: string,
+    options: PlayOptions = {},
+  ): Promise<Match<State, Server>> {
+    return this.#tickets.play(queue, options) as Promise<Match<State, Server>>
+  }
+
+  /**
    * Adds an event listener and returns a function that removes it. A `player` listener receives all players
    * unless you call `watch()` to select some.
    */
   on<K extends keyof SessionEvents>(kind: K, listener: (event: SessionEvents[K]) => void): () => void {
-    const kinds = Object.keys(this.#listeners)
-    check(kinds.includes(kind), 'kind', `be one of ${kinds.join(', ')}`)
-    check(typeof listener === 'function', 'listener', 'be a function')
-    this.#listeners[kind].add(listener)
+    const current = kind === 'match' ? (this.match as SessionEvents[K] | undefined) : undefined
+    const remove = this.#events.on(kind, listener, current)
     if (kind === 'player' && !this.#watch) this.watch('all')
-    return () => this.#listeners[kind].delete(listener)
+    return remove
   }
 
   /**
@@ -202,15 +237,12 @@ export class GameSession {
   }
 
   /**
-   * Waits for the latest score to be saved, and then ends the session. You can also call it after
-   * `disconnect()` or an `ended` event. It rejects if no server confirms the exit, in which case the session
-   * may still be active.
+   * Waits for the latest score to be saved, cancels a pending `play()`, and then ends the session. You can also call it
+   * after `disconnect()` or an `ended` event. It rejects if no server confirms the exit, in which case the session may
+   * still be active.
    */
   async exit(): Promise<void> {
-    await withTimeout(
-      RETRY_BUDGET_MS,
-      this.saved().catch(() => {}),
-    )
+    await withTimeout(RETRY_BUDGET_MS, Promise.allSettled([this.saved(), this.#tickets.cancel()]))
     if (this.#state.status !== 'active') return
     const body = { session_id: this.id }
     const { status } = await this.#servers.request<ExitResponse>('POST', '/game/exit', { body })
@@ -248,14 +280,15 @@ export class GameSession {
     if (this.#isLive) return
     this.#isLive = true
     this.#reconnectedAtMs = Date.now()
-    this.#emit('state', { now: 'live' })
+    this.#events.emit('state', { now: 'live' })
   }
 
-  #handleMessage(message: Message & SessionState): void {
-    if (message.type === 'session') this.#applyState(message)
+  #handleMessage(message: Message): void {
+    if (message.type === 'session') this.#applyState(message as Message & SessionState)
+    else if (message.type === 'ticket') this.#tickets.apply(message as Message & Ticket)
     else if (message.type === 'players') {
-      for (const player of message.players ?? []) this.#emit('player', player)
-      for (const id of message.removed ?? []) this.#emit('removed', { id })
+      for (const player of message.players ?? []) this.#events.emit('player', player)
+      for (const id of message.removed ?? []) this.#events.emit('removed', { id })
     } else if (message.type === 'saved' || message.type === 'error') {
       this.#connection.scoreSaved()
       if (message.superseded_by !== undefined) return this.#resendScore(message.superseded_by)
@@ -263,7 +296,7 @@ export class GameSession {
       if (message.type === 'saved') this.#savedSequence = write
       else {
         this.#rejection = { write, error: new GamemeshError(message.code, message.detail) }
-        this.#emit('error', this.#rejection.error)
+        this.#events.emit('error', this.#rejection.error)
       }
       if (write === this.#sequence) this.#pendingScore = undefined
       if (this.#metadata && write >= this.#metadata.write) this.#metadata = undefined
@@ -291,7 +324,7 @@ export class GameSession {
     this.#servers.discover(state.url, to)
     if (to === from) return
     const causedDisconnect = this.#disconnectedAtMs > 0 && Date.now() - this.#reconnectedAtMs < MOVE_WINDOW_MS
-    this.#emit('moved', {
+    this.#events.emit('moved', {
       from,
       to,
       pausedMs: causedDisconnect ? this.#reconnectedAtMs - this.#disconnectedAtMs : 0,
@@ -321,15 +354,6 @@ export class GameSession {
   #markEnded(why: SessionEvents['ended']['why']): void {
     if (this.#isStopped) return
     this.disconnect()
-    this.#emit('ended', { why })
-  }
-
-  /**
-   * Runs each listener in a separate microtask, so that a listener that throws or calls back into the session cannot
-   * corrupt the session's state.
-   */
-  #emit<K extends keyof SessionEvents>(kind: K, event: SessionEvents[K]): void {
-    const listeners = this.#listeners[kind]
-    for (const listener of listeners) queueMicrotask(() => listeners.has(listener) && listener(event))
+    this.#events.emit('ended', { why })
   }
 }

@@ -13,9 +13,9 @@ const BUNDLE = `
   })
   console.log(JSON.stringify(output))`
 
-it('[CLIENT-9] the client has at most 7 kB in the page of a game, and imports nothing', () => {
+it('[CLIENT-9] the client has at most 9.5 kB in the page of a game, and imports nothing', () => {
   const options = { cwd: new URL('../..', import.meta.url), encoding: 'utf8' } as const
   const output = JSON.parse(execFileSync(process.execPath, ['--input-type=module', '-e', BUNDLE], options))
   expect(output).toMatchObject([{ imports: [], exports: expect.arrayContaining(['connect']) }])
-  expect(gzipSync(output[0].code).length).toBeLessThanOrEqual(7_000)
+  expect(gzipSync(output[0].code).length).toBeLessThanOrEqual(9_500)
 })

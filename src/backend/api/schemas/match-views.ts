@@ -8,7 +8,8 @@ export function ticketView({ ticket, match, status }: TicketState, hasJoinToken 
     number: ticket.number,
     version: ticket.version,
     status,
-    ...(ticket.request && { queue: ticket.request.queue }),
+    ...(ticket.request && { queue: ticket.request.queue, pool: ticket.request.pool }),
+    ...(ticket.request?.party && { party_size: ticket.request.party.size }),
     ...(match &&
       hasStarted(match) && { match: memberMatchView(match, hasJoinToken ? ticket.userId : undefined) }),
   }

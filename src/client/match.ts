@@ -1,0 +1,260 @@
+import { check, checkJson, INVALID_ARGUMENT } from './arguments.ts'
+import { Emitter } from './emitter.ts'
+import { GamemeshError } from './errors.ts'
+import {
+  ATTEMPT_TIMEOUT_MS,
+  isTemporary,
+  newIdempotencyKey,
+  RETRY_BUDGET_MS,
+  sleep,
+  UNEXPECTED_ANSWER,
+} from './http.ts'
+import type { Servers } from './servers.ts'
+
+/** The events that you can listen for with `Match.on()`. A new listener first receives the current value. */
+export interface MatchEvents<State = unknown, Server = unknown> {
+  /** The shared state changed, or a member left. The state is null until the first update. */
+  change: { readonly state: State | null; readonly left: readonly string[] }
+  /**
+   * The game should connect to this game server. This fires again after a failover, and 2 s after a call to
+   * `reportUnreachable()` that did not cause one.
+   */
+  server: { readonly server: Server; readonly joinToken: string; readonly epoch: number }
+  /**
+   * The match is over for this player. `reason` is one of:
+   *
+   * - `finished`: a member or the game server ended the match. Only this reason can have a `result`.
+   * - `left`: this player left the match, which may continue for the other members.
+   * - `expired`: the match reached the queue's `max_minutes`.
+   * - `server_lost`: no game server could take over the match.
+   */
+  ended: { readonly reason: 'finished' | 'left' | 'expired' | 'server_lost'; readonly result: unknown }
+}
+
+interface StateSnapshot {
+  readonly state_version?: number
+  readonly state?: unknown
+}
+
+export interface MatchSnapshot extends StateSnapshot {
+  readonly match_id: string
+  readonly version: number
+  readonly status: 'placing' | 'running' | 'ended'
+  readonly queue: string
+  readonly region: string
+  readonly teams: readonly (readonly string[])[]
+  readonly left: readonly string[]
+  readonly epoch?: number
+  readonly server?: unknown
+  readonly join_token?: string
+  readonly end_reason?: MatchEvents['ended']['reason']
+  readonly result?: unknown
+}
+
+export interface MatchDeps {
+  readonly userId: string
+  readonly request: Servers['request']
+  /** Aborts when the session's client stops. */
+  readonly stopped: AbortSignal
+  /** Registers the function that receives the match's later snapshots. */
+  subscribe(apply: (snapshot: MatchSnapshot) => void): void
+}
+
+const MAX_STATE_LENGTH = 16 * 1024
+const MAX_STATE_DEPTH = 31
+const MAX_QUEUED_WRITES = 100
+/** The delay before the game retries a game server. Each failure renews the player's report, which lasts 15 s. */
+const REJOIN_DELAY_MS = 2_000
+/** These errors do not reveal whether an earlier copy of the same update was applied. */
+const INCONCLUSIVE_CODES = ['version_too_old', 'unauthorized', INVALID_ARGUMENT, UNEXPECTED_ANSWER]
+
+/** A match that the player is a member of. Get one from `GameSession.play()` or `GameSession.match`. */
+export class Match<State = unknown, Server = unknown> {
+  readonly id: string
+  readonly queue: string
+  /** The user IDs on each team. The list is the same for every member and never changes. */
+  readonly teams: readonly (readonly string[])[]
+  readonly #deps: MatchDeps
+  readonly #events = new Emitter<MatchEvents<State, Server>>(['change', 'server', 'ended'])
+  /** The current value of each event. */
+  readonly #current: { -readonly [K in keyof MatchEvents]?: MatchEvents<State, Server>[K] | undefined } = {}
+  #snapshot: MatchSnapshot
+  /** Tracked apart from the snapshot, because a version conflict returns the state without the rest of the match. */
+  #state: StateSnapshot = {}
+  #lastWrite: Promise<unknown> = Promise.resolve()
+  #queuedWrites = 0
+  /** The calls to `server` listeners whose promises have not settled yet. */
+  readonly #joins = new Set<{ readonly epoch: number }>()
+  /** The epoch whose `server` event is about to be repeated. */
+  #rejoinEpoch: number | undefined
+
+  constructor(snapshot: MatchSnapshot, deps: MatchDeps) {
+    this.id = snapshot.match_id
+    this.queue = snapshot.queue
+    this.teams = snapshot.teams
+    this.#deps = deps
+    this.#snapshot = snapshot
+    this.#apply(snapshot)
+    deps.subscribe((next) => this.#apply(next))
+  }
+
+  /** `placing` means that the match is moving to another game server. */
+  get status(): 'placing' | 'running' | 'ended' {
+    return this.#snapshot.status
+  }
+
+  get region(): string {
+    return this.#snapshot.region
+  }
+
+  /** The user IDs of the members who have left. */
+  get left(): readonly string[] {
+    return this.#snapshot.left
+  }
+
+  /** The shared state. It is null until the first update, and always null in game-server mode. */
+  get state(): State | null {
+    return (this.#state.state ?? null) as State | null
+  }
+
+  /** Adds an event listener and returns a function that removes it. */
+  on<K extends keyof MatchEvents>(
+    kind: K,
+    listener: (event: MatchEvents<State, Server>[K]) => unknown,
+  ): () => void {
+    check(typeof listener === 'function', 'listener', 'be a function')
+    const trackJoin = async (event: MatchEvents<State, Server>[K]) => {
+      const join = { epoch: (event as MatchEvents['server']).epoch }
+      this.#joins.add(join)
+      try {
+        await listener(event)
+      } finally {
+        this.#joins.delete(join)
+      }
+    }
+    const current = this.#current[kind] as MatchEvents<State, Server>[K] | undefined
+    return this.#events.on(kind, kind === 'server' ? trackJoin : listener, current)
+  }
+
+  /**
+   * Replaces the shared state with the result of `updater`, which can return undefined to skip the write. If another
+   * member writes first, `updater` runs again with the newer state, so it must have no side effects.
+   *
+   * An update is applied at most once. It rejects with the code `outcome_unknown` if no server confirms it in 30 s.
+   */
+  async update(updater: (state: State | null) => State | undefined): Promise<void> {
+    check(typeof updater === 'function', 'updater', 'be a function')
+    await this.#enqueue(async () => {
+      const deadlineMs = Date.now() + RETRY_BUDGET_MS
+      for (;;) {
+        const { state_version = 0 } = this.#state
+        // The updater gets a copy, so that it can modify its argument.
+        const next = updater(structuredClone(this.state))
+        if (next === undefined) return
+        const state = checkJson(next, 'state', MAX_STATE_LENGTH, MAX_STATE_DEPTH)
+        const conflict = await this.#writeState({ state_version, state, update_id: newIdempotencyKey() })
+        if (!conflict) return
+        if (Date.now() > deadlineMs) throw conflict
+      }
+    })
+  }
+
+  /** Ends the match for all members. The first call sets the result, and every call resolves to that result. */
+  async end(result: unknown = null): Promise<unknown> {
+    const body = { result: checkJson(result, 'result', MAX_STATE_LENGTH, MAX_STATE_DEPTH) }
+    await this.#enqueue(() => this.#send('POST', 'end', { body }))
+    return this.#snapshot.result
+  }
+
+  /** Leaves the match permanently. The match ends when its last member leaves. */
+  async leave(): Promise<void> {
+    await this.#enqueue(() => this.#send('POST', 'leave', { body: { user_id: this.#deps.userId } }))
+  }
+
+  /**
+   * Reports that a connection to the game server failed or was lost. The match fails over when most members report it.
+   * Until then, the `server` event repeats 2 s after each call, so the game needs no retry loop. This never rejects.
+   *
+   * Outside the promise that a `server` listener returns, pass that event's `epoch`. Otherwise, a late failure of the
+   * previous game server would count against the current one.
+   */
+  async reportUnreachable(epoch?: number): Promise<void> {
+    const current = this.#current.server?.epoch
+    if (current === undefined || (typeof epoch === 'number' && epoch !== current)) return
+    const staleJoins = [...this.#joins].filter((join) => join.epoch < current)
+    if (epoch === current || staleJoins.length === 0) return this.#report(current)
+    // If the caller is a listener that was joining an older game server, its promise settles before this timer fires.
+    setTimeout(() => staleJoins.every((join) => this.#joins.has(join)) && this.#report(current))
+  }
+
+  async #report(epoch: number): Promise<void> {
+    const { userId, stopped } = this.#deps
+    if (this.#rejoinEpoch === epoch) return
+    this.#rejoinEpoch = epoch
+    void sleep(REJOIN_DELAY_MS, stopped).then(() => {
+      const { server } = this.#current
+      if (stopped.aborted || server?.epoch !== epoch) return
+      this.#rejoinEpoch = undefined
+      this.#events.emit('server', server)
+    })
+    const signal = AbortSignal.any([stopped, AbortSignal.timeout(ATTEMPT_TIMEOUT_MS)])
+    // A lost report is harmless, because the next failed connection sends another one.
+    await this.#send('POST', 'unreachable', { body: { epoch, user_id: userId }, signal }).catch(() => {})
+  }
+
+  /** Runs this client's writes in the order of the calls, so that they do not conflict with each other. */
+  #enqueue(write: () => Promise<void>): Promise<void> {
+    if (this.#queuedWrites >= MAX_QUEUED_WRITES)
+      throw new GamemeshError('rate_limited', `${MAX_QUEUED_WRITES} updates are already pending. Send fewer.`)
+    this.#queuedWrites += 1
+    const result = this.#lastWrite.then(write).finally(() => (this.#queuedWrites -= 1))
+    this.#lastWrite = result.catch(() => {})
+    return result
+  }
+
+  /** Sends the same request until its outcome is known. Returns the error if another update was applied instead. */
+  async #writeState(body: object): Promise<GamemeshError | undefined> {
+    let copies = 0
+    try {
+      await this.#send('PUT', 'state', { body, onSend: () => (copies += 1) })
+      return undefined
+    } catch (thrown) {
+      const error = thrown as GamemeshError
+      const isConflict = error.code === 'version_conflict' || error.code === 'version_too_old'
+      if (isConflict) this.#apply(this.#snapshot, error.problem)
+      if (isTemporary(error) || (copies > 1 && INCONCLUSIVE_CODES.includes(error.code)))
+        throw new GamemeshError('outcome_unknown', `The update may have been applied. ${error.message}`)
+      if (isConflict) return error
+      throw error
+    }
+  }
+
+  async #send(method: string, action: string, options: Parameters<Servers['request']>[2]): Promise<void> {
+    this.#apply(await this.#deps.request(method, `/game/matches/${this.id}/${action}`, options))
+  }
+
+  /** Merges a response or a feed message. They can arrive in any order, so older data is ignored. */
+  #apply(next: MatchSnapshot, state: StateSnapshot = next): void {
+    const current = this.#current
+    const isNewState = (state.state_version ?? -1) > (this.#state.state_version ?? -1)
+    if (isNewState) this.#state = state
+    if (next.version >= this.#snapshot.version) this.#snapshot = next
+    if (current.ended) return
+    const {
+      status,
+      left,
+      epoch = 0,
+      server,
+      join_token: joinToken,
+      end_reason,
+      result = null,
+    } = this.#snapshot
+    if (isNewState || left.length !== current.change?.left.length)
+      this.#events.emit('change', (current.change = { state: this.state, left }))
+    const reason = left.includes(this.#deps.userId) ? 'left' : end_reason
+    if (reason || status !== 'running' || epoch !== current.server?.epoch) current.server = undefined
+    if (reason) this.#events.emit('ended', (current.ended = { reason, result }))
+    else if (joinToken && !current.server)
+      this.#events.emit('server', (current.server = { server: server as Server, joinToken, epoch }))
+  }
+}

@@ -1,0 +1,248 @@
+import { check, checkOptions } from './arguments.ts'
+import { GamemeshError } from './errors.ts'
+import { isTemporary } from './http.ts'
+import { Match, type MatchDeps, type MatchSnapshot } from './match.ts'
+import { getSessionStorage } from './storage.ts'
+
+export interface PlayOptions {
+  /** The player's rating, an integer from 0 to 1,000,000. */
+  readonly skill?: number
+  /** Players match only within the same pool, such as a build, a map, or a random ID for a private match. */
+  readonly pool?: string
+  /** The user IDs of a group that plays on one team, including this player. Every member passes the same list. */
+  readonly party?: readonly string[]
+  /** Cancels the ticket when aborted. If the match has already started, `play` returns the match instead. */
+  readonly signal?: AbortSignal
+}
+
+export interface Ticket {
+  readonly number: number
+  readonly version: number
+  readonly status: 'waiting' | 'matched' | 'canceled' | 'timed_out'
+  readonly queue?: string
+  readonly pool?: string
+  readonly party_size?: number
+  readonly match?: MatchSnapshot
+}
+
+interface TicketsDeps extends Omit<MatchDeps, 'subscribe'> {
+  latencies(): Record<string, number>
+  matched(match: Match): void
+}
+
+/**
+ * The client reads an open ticket if the feed has not sent it for this long, because the feed's server may have lost
+ * its store or may not support matchmaking. Each read keeps the ticket in the queue for 10 s.
+ */
+const POLL_MS = 8_000
+/** A match rarely changes while a game server runs it. */
+const GAME_SERVER_POLL_MS = 30_000
+/** Limits how often `play` starts over when the player's other tabs or devices change the ticket. */
+const MAX_CONFLICTS = 5
+
+export function ticketPath(userId: string): string {
+  return `/game/players/${encodeURIComponent(userId)}/ticket`
+}
+
+/** Returns the number of the ticket that this browser tab last had open, or 0 if it has none. */
+export function rememberedTicket(userId: string): number {
+  return Number(getSessionStorage()?.getItem(ticketPath(userId)) ?? 0)
+}
+
+/** Tracks a player's latest ticket and its match, from both HTTP responses and the live feed. */
+export class Tickets {
+  /** See `GameSession.match`. */
+  currentMatch: Match | undefined
+  readonly #deps: TicketsDeps
+  readonly #path: string
+  #ticket: Ticket | undefined
+  /** The match of the latest ticket, even if it has ended. */
+  #match: Match | undefined
+  #applyToMatch: ((snapshot: MatchSnapshot) => void) | undefined
+  #pending: { readonly cancel: AbortController; readonly result: Promise<unknown> } | undefined
+  #wake: (() => void) | undefined
+  #pollTimer: ReturnType<typeof setTimeout> | undefined
+
+  constructor(deps: TicketsDeps) {
+    this.#deps = deps
+    this.#path = ticketPath(deps.userId)
+    deps.stopped.addEventListener('abort', () => {
+      clearTimeout(this.#pollTimer)
+      this.#wake?.()
+    })
+  }
+
+  async play(queue: string, options: PlayOptions): Promise<Match> {
+    check(typeof queue === 'string', 'queue', 'be a string')
+    checkOptions(options)
+    const { signal } = options
+    signal?.throwIfAborted()
+    const previous = this.#pending
+    if (previous && !previous.cancel.signal.aborted)
+      throw new GamemeshError('ticket_open', 'Another call to play() is pending. Await or abort it first.')
+    const cancel = new AbortController()
+    const abort = () => cancel.abort(signal?.reason)
+    signal?.addEventListener('abort', abort)
+    cancel.signal.addEventListener('abort', () => this.#wake?.())
+    const run = async () => {
+      await previous?.result.catch(() => {})
+      return this.#findMatch(queue, options, cancel.signal)
+    }
+    const pending = (this.#pending = { cancel, result: run() })
+    try {
+      return await pending.result
+    } catch (error) {
+      throw this.#deps.stopped.aborted ? sessionEnded() : error
+    } finally {
+      signal?.removeEventListener('abort', abort)
+      if (this.#pending === pending) this.#pending = undefined
+    }
+  }
+
+  /** Cancels the ticket of a pending `play` call. Never rejects. */
+  async cancel(): Promise<void> {
+    this.#pending?.cancel.abort(sessionEnded())
+    await this.#pending?.result.catch(() => {})
+  }
+
+  /** Merges a response or a feed message. They can arrive in any order, so older snapshots are ignored. */
+  apply(ticket: Ticket): void {
+    const known = this.#ticket
+    const age = known ? known.version - ticket.version || matchVersion(known) - matchVersion(ticket) : 0
+    if (age > 0) return
+    this.#ticket = ticket
+    if (this.#match && this.#match.id === ticket.match?.match_id) this.#applyToMatch?.(ticket.match)
+    else this.#replaceMatch(ticket)
+    if (this.#isOpen) this.#remember(ticket.number)
+    else this.#forget(ticket.number)
+    this.#schedulePoll()
+    this.#wake?.()
+  }
+
+  get #isOpen(): boolean {
+    return this.#ticket?.status === 'waiting' || this.#isPlaying
+  }
+
+  get #isPlaying(): boolean {
+    return !!this.#match && this.#match.status !== 'ended' && !this.#match.left.includes(this.#deps.userId)
+  }
+
+  async #findMatch(queue: string, options: PlayOptions, canceled: AbortSignal): Promise<Match> {
+    const { stopped } = this.#deps
+    const number = await this.#openTicket(queue, options, canceled)
+    const isWaiting = () => this.#ticket?.number === number && this.#ticket.status === 'waiting'
+    while (isWaiting() && !canceled.aborted) {
+      stopped.throwIfAborted()
+      await new Promise<void>((resolve) => (this.#wake = resolve))
+    }
+    if (canceled.aborted) await this.#delete(number)
+    const ticket = this.#ticket?.number === number ? this.#ticket : undefined
+    if (ticket && this.#match) return this.#match
+    canceled.throwIfAborted()
+    if (ticket?.status === 'timed_out')
+      throw new GamemeshError('ticket_timed_out', 'No match was found in time. Call play() to try again.')
+    throw new GamemeshError(
+      'ticket_canceled',
+      'Another tab, another device or an operator canceled the ticket.',
+    )
+  }
+
+  /** Creates or resumes a ticket, and returns its number. After a cancel, the ticket may not have been created. */
+  async #openTicket(queue: string, options: PlayOptions, canceled: AbortSignal): Promise<number> {
+    const { skill, pool, party } = options
+    const signal = AbortSignal.any([canceled, this.#deps.stopped])
+    // Ignore a rejection, such as 404 for the player's first ticket. If there is a real problem, the PUT reports it.
+    let last = await this.#request('GET').catch((error: GamemeshError) => {
+      if (isTemporary(error)) throw error
+    })
+    for (let conflicts = 0; ; conflicts++) {
+      const open = this.#isOpen && last?.queue === queue ? last : undefined
+      // The server does not reveal the members of a party, so a party's waiting ticket is always replaced.
+      const isSameRequest = (open?.pool ?? '') === (pool ?? '') && !party && !open?.party_size
+      if (open && (this.#isPlaying || isSameRequest)) return open.number
+      canceled.throwIfAborted()
+      const number = (last?.number ?? 0) + 1
+      const body = { queue, skill, pool, party, latencies_ms: this.#deps.latencies(), number }
+      this.#remember(number)
+      try {
+        await this.#request('PUT', '', body, signal)
+        return number
+      } catch (thrown) {
+        if (signal.aborted) return number
+        const error = thrown as GamemeshError
+        // In a queue whose tickets come from an operator, the player can only wait for an existing ticket.
+        if (open && error.code === 'forbidden') return open.number
+        if (!error.problem?.['ticket'] || conflicts >= MAX_CONFLICTS) throw error
+        if (this.#isPlaying && this.#ticket?.queue !== queue) throw error
+        // Replace the old ticket only now that the server has validated the new request.
+        if (error.code === 'ticket_open') await this.#delete(number - 1)
+        last = this.#ticket
+      }
+    }
+  }
+
+  /** A conflict means that the ticket is already matched or was never created, so there is nothing to cancel. */
+  async #delete(number: number): Promise<void> {
+    await this.#request('DELETE', `?number=${number}`).catch((error: GamemeshError) => {
+      if (error.status !== 409) throw error
+    })
+  }
+
+  async #request(method: string, query = '', body?: object, signal = this.#deps.stopped): Promise<Ticket> {
+    try {
+      signal.throwIfAborted()
+      const ticket = await this.#deps.request<Ticket>(method, this.#path + query, { body, signal })
+      this.apply(ticket)
+      return this.#ticket ?? ticket
+    } catch (error) {
+      const ticket = (error as GamemeshError | undefined)?.problem?.['ticket']
+      if (ticket) this.apply(ticket as Ticket)
+      throw error
+    }
+  }
+
+  #replaceMatch({ number, match: snapshot }: Ticket): void {
+    const { userId, request, stopped, matched } = this.#deps
+    // The feed can skip from a running match to the next ticket, so read how that match ended.
+    if (this.#isPlaying)
+      request<MatchSnapshot>('GET', `/game/matches/${this.#match?.id}`, { signal: stopped }).then(
+        this.#applyToMatch,
+        () => {},
+      )
+    this.currentMatch = undefined
+    const match = (this.#match =
+      snapshot && new Match(snapshot, { ...this.#deps, subscribe: (apply) => (this.#applyToMatch = apply) }))
+    // A match that is already over is of interest only if this tab missed its end, for example during a reload.
+    if (!match || !(this.#isPlaying || rememberedTicket(userId) === number)) return
+    this.currentMatch = match
+    matched(match)
+    if (!this.#isPlaying) return
+    match.on('ended', () => {
+      if (this.currentMatch === match) this.currentMatch = undefined
+      this.#forget(number)
+    })
+  }
+
+  #schedulePoll(): void {
+    clearTimeout(this.#pollTimer)
+    if (!this.#isOpen || this.#deps.stopped.aborted) return
+    const delayMs = this.#ticket?.match?.join_token ? GAME_SERVER_POLL_MS : POLL_MS
+    this.#pollTimer = setTimeout(() => this.#request('GET').catch(() => this.#schedulePoll()), delayMs)
+  }
+
+  #remember(number: number): void {
+    getSessionStorage()?.setItem(this.#path, String(number))
+  }
+
+  #forget(number: number): void {
+    if (rememberedTicket(this.#deps.userId) <= number) getSessionStorage()?.removeItem(this.#path)
+  }
+}
+
+function matchVersion({ match }: Ticket): number {
+  return match?.version ?? 0
+}
+
+function sessionEnded(): GamemeshError {
+  return new GamemeshError('session_ended', 'The session ended or disconnected before a match was found.')
+}
