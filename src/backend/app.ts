@@ -14,6 +14,7 @@ import { matchesRouter } from './api/matches.ts'
 import { allowedHosts, createMiddleware, gameCors, MAX_URL_LENGTH, problemDetails } from './api/middleware.ts'
 import { placementRouter } from './api/placement.ts'
 import { playersRouter } from './api/players.ts'
+import { queuesRouter } from './api/queues.ts'
 import { regionsRouter } from './api/regions.ts'
 import { serversRouter } from './api/servers.ts'
 import { sessionsRouter } from './api/sessions.ts'
@@ -39,6 +40,7 @@ export function createApp(deps: AppDeps): Express {
   app.use(liveRouter(deps, middleware))
   app.use(regionsRouter(deps, middleware))
   app.use(serversRouter(deps, middleware))
+  app.use(queuesRouter(deps, middleware))
   if (deps.placement) app.use(placementRouter(deps.placement, deps.runtime, middleware))
   app.use(metricsRouter(deps.metrics))
   app.use(docsRouter(deps))

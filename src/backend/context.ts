@@ -272,6 +272,7 @@ function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDesc
         sessionsMoved,
       }),
     onMessage: (text) => matchmaking.receiveOffers(text),
+    onQueuesQuery: (): object => matchmaking.queueReport(),
     runtime,
     log,
   })

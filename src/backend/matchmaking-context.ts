@@ -1,5 +1,6 @@
 import type { Logger } from '../base/logger-port.ts'
 import type { Runtime } from '../base/runtime-port.ts'
+import type { BackgroundTracer } from '../base/tracer-port.ts'
 import { FollowedTickets, type TicketPosition } from './live/followed-tickets.ts'
 import { MatchRows } from './matches/match-rows.ts'
 import { MatchService } from './matches/match-service.ts'
@@ -7,7 +8,9 @@ import { MatchStarter } from './matches/match-starter.ts'
 import type { Match } from './matches/match.ts'
 import { Matchmaker } from './matches/matchmaker.ts'
 import { OfferSender, parseOffers, queuesDigest, selectMatcher } from './matches/offers.ts'
-import type { Allocator, MatchListener, MatchStore } from './matches/ports.ts'
+import type { Allocator, MatchListener, MatchMetrics, MatchStore } from './matches/ports.ts'
+import { QueueMonitor } from './matches/queue-monitor.ts'
+import { mergeReports, type QueueOverview, type QueueReport } from './matches/queue-report.ts'
 import type { Queues } from './matches/queue.ts'
 import { TicketService } from './matches/ticket-service.ts'
 import type { KnownServers } from './regions/known-servers.ts'
@@ -19,12 +22,14 @@ export interface MatchmakingPorts {
   readonly queues: Queues
   readonly store: MatchStore
   readonly allocator: Allocator
+  readonly metrics?: MatchMetrics | undefined
+  readonly tracer?: BackgroundTracer | undefined
 }
 
 interface MatchmakingDeps extends MatchmakingPorts {
   readonly region: string
   readonly servers: Pick<KnownServers, 'list'>
-  readonly mesh: Pick<ServerDiscovery, 'members' | 'send'>
+  readonly mesh: Pick<ServerDiscovery, 'members' | 'send' | 'queryQueues'>
   /** Notifies the other servers that a ticket or its match has changed. */
   readonly publish: (userId: string, position: TicketPosition) => void
   readonly runtime: Runtime
@@ -33,7 +38,7 @@ interface MatchmakingDeps extends MatchmakingPorts {
 
 /** Creates the matchmaking services. Without queues they do no background work, but can still erase old tickets. */
 export function composeMatchmaking(deps: MatchmakingDeps) {
-  const { queues, store, allocator, mesh, runtime, log } = deps
+  const { queues, store, allocator, mesh, metrics, runtime, log } = deps
   const isEnabled = queues.size > 0
   const digest = queuesDigest(queues)
 
@@ -41,9 +46,19 @@ export function composeMatchmaking(deps: MatchmakingDeps) {
     followedTickets.changed(userId, position)
     deps.publish(userId, position)
   }
+  const monitor = new QueueMonitor({
+    queues,
+    waiting: (queue) => matchmaker.waiting(queue),
+    metrics,
+    runtime,
+  })
   const listener: MatchListener = {
-    ticketChanged: ({ userId, version }) => notify(userId, [version, 0]),
+    ticketChanged(ticket) {
+      monitor.ticketChanged(ticket)
+      notify(ticket.userId, [ticket.version, 0])
+    },
     matchChanged(match, previous) {
+      monitor.matchChanged(match, previous)
       if (isSave(match, previous)) return
       for (const { userId, ticketVersion } of match.teams.flat())
         notify(userId, [ticketVersion, match.version])
@@ -55,13 +70,20 @@ export function composeMatchmaking(deps: MatchmakingDeps) {
     rows,
     allocator,
     regions: () => availableRegions(deps),
+    metrics,
+    tracer: deps.tracer,
     runtime,
     log,
   })
-  const matchmaker = new Matchmaker({ queues, starter, runtime })
+  const matchmaker: Matchmaker = new Matchmaker({ queues, starter, metrics, runtime })
 
-  const receiveOffers = (json: string) => parseOffers(json).forEach((change) => matchmaker.receive(change))
+  const receiveOffers = (json: string) => {
+    const changes = parseOffers(json)
+    if (changes[0]) metrics?.offersTransferred(changes[0].offer.request.queue, 'received')
+    for (const change of changes) matchmaker.receive(change)
+  }
   const offers = new OfferSender(runtime, (queue, json) => {
+    metrics?.offersTransferred(queue, 'sent')
     const matcher = selectMatcher(queue, digest, mesh.members())
     if (matcher && !matcher.isSelf) mesh.send(matcher.name, json)
     else receiveOffers(json)
@@ -78,11 +100,21 @@ export function composeMatchmaking(deps: MatchmakingDeps) {
   })
   const followedTickets = new FollowedTickets({ tickets, offers, runtime, log })
 
+  const queueReport = (): QueueReport => ({ ...monitor.report(), digest })
+  // Concurrent requests share one query, because the mesh limits open queries and offers need them too.
+  let pendingOverview: Promise<QueueOverview> | undefined
+  const queueOverview = () =>
+    (pendingOverview ??= mesh
+      .queryQueues()
+      .then((responses) => mergeReports(queueReport(), responses, mesh.members()))
+      .finally(() => (pendingOverview = undefined)))
+
   return {
-    appDeps: { queues, tickets, matches: new MatchService({ rows, store, starter, runtime }) },
+    appDeps: { queues, queueOverview, tickets, matches: new MatchService({ rows, store, starter, runtime }) },
     followedTickets: isEnabled ? followedTickets : undefined,
     metadata: isEnabled ? { queuesDigest: digest } : {},
     receiveOffers,
+    queueReport,
     start(): void {
       if (!isEnabled) return
       followedTickets.start()

@@ -24,6 +24,8 @@ const MESSAGE_QUERY = 'message'
 const MESSAGE_TIMEOUT_MS = 1_000
 const VIEWS_QUERY = 'views'
 const VIEWS_TIMEOUT_MS = 1_000
+const QUEUES_QUERY = 'queues'
+const QUEUES_TIMEOUT_MS = 1_000
 
 const STATUSES: readonly unknown[] = ['alive', 'suspect', 'dead', 'left']
 const WILDCARDS: readonly string[] = ['0.0.0.0', '::']
@@ -94,6 +96,7 @@ export async function openMeshNode(deps: MeshNodeDeps): Promise<Mesh> {
     overrides,
   )
   node.answer(VIEWS_QUERY, () => Object.fromEntries(node.members().map(({ name, status }) => [name, status])))
+  node.answer(QUEUES_QUERY, () => new TextEncoder().encode(JSON.stringify(events.onQueuesQuery())))
   node.answer(MESSAGE_QUERY, ({ text }) => {
     events.onMessage(text)
     return undefined
@@ -122,6 +125,13 @@ export async function openMeshNode(deps: MeshNodeDeps): Promise<Mesh> {
         })
       }
       return [...views.values()]
+    },
+    async queryQueues() {
+      if (!isOpen) return new Map()
+      const { answers } = await node
+        .query(QUEUES_QUERY, undefined, { timeoutMs: QUEUES_TIMEOUT_MS })
+        .collect()
+      return new Map(answers.filter(({ ok }) => ok).map(({ from, payload }) => [from, payload.json]))
     },
     async ping(names) {
       const to = node

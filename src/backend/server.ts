@@ -3,7 +3,6 @@ import { Lifecycle } from '../base/lifecycle.ts'
 import type { Logger } from '../base/logger-port.ts'
 import type { Role } from '../platform/http/callers.ts'
 import { type HttpServer, listen } from '../platform/http/listen.ts'
-import type { RequestTracer } from '../platform/http/middleware/request-context.ts'
 import { createLog } from '../platform/log.ts'
 import { systemRuntime } from '../platform/system-runtime.ts'
 import { version } from '../platform/version.ts'
@@ -30,6 +29,7 @@ import {
   instrumentPlayerStore,
   instrumentSessionStore,
 } from './telemetry/metrics.ts'
+import type { Tracing } from './telemetry/tracing.ts'
 
 export interface ServerOptions {
   /** Adds your own routes and middleware. They run after the built-in routes. */
@@ -169,7 +169,13 @@ async function openServices(
     players: instrumentPlayerStore(store.players, runtime, metrics),
     client,
     registry: store.serverRegistry,
-    matchmaking: { queues, store: instrumentMatchStore(store.matches, runtime, metrics), allocator },
+    matchmaking: {
+      queues,
+      store: instrumentMatchStore(store.matches, runtime, metrics),
+      allocator,
+      metrics: metrics.matches,
+      tracer,
+    },
     async openMesh(events) {
       const addresses = meshAddresses(config)
       const overrides = { wallMs: () => runtime.wallNowMs(), random: runtime.random('mesh') }
@@ -200,7 +206,7 @@ async function openTracer(
   config: ServerConfig,
   lifecycle: Lifecycle,
   log: Logger,
-): Promise<RequestTracer | undefined> {
+): Promise<Tracing['tracer'] | undefined> {
   const { tracing } = config.getSecrets()
   if (!tracing) return undefined
   const { openTracing } = await import('./telemetry/tracing.ts')

@@ -15,3 +15,9 @@ export interface Span {
   startCall(name: string, attributes?: SpanAttributes): Span
   end(attributes: SpanAttributes, hasFailed: boolean): void
 }
+
+/** Traces work that runs after its request has finished, possibly on another server. */
+export interface BackgroundTracer {
+  /** Starts a child span in a sampled trace. Returns undefined if this server's sampler skips the span. */
+  resume(name: string, parent: TraceContext, attributes: SpanAttributes): Span | undefined
+}

@@ -89,6 +89,7 @@ async function* checkDeployment(store: OpenedStore, config: ServerConfig): Async
   else yield* findUnavailableRegions(registry, regionsWithSessions)
   for (const region of registry.drainedRegions)
     yield { severity: 'note', message: `region ${region} is drained and accepts no sessions` }
+  yield* checkQueueFiles(registry)
   for (const findings of await Promise.all(registry.servers.map(checkServer))) yield* findings
 }
 
@@ -126,6 +127,23 @@ function findUnavailableRegions(
         `start a server for ${region}, or, if you removed the region on purpose, drain it: ${SHELL_COMMAND} regions drain ${region}`,
       ),
     )
+}
+
+/** A server offers tickets only to matchers that have the same queues, so different files split the players. */
+function* checkQueueFiles({ servers }: RegistryContent): Generator<Finding> {
+  // A server outside the mesh does not share the store, and takes no part in matchmaking.
+  const members = servers.filter(({ meshAddress }) => meshAddress !== undefined)
+  const byDigest = Map.groupBy(members, ({ metadata }) => metadata.queuesDigest)
+  if (byDigest.size > 1) {
+    const groups = [...byDigest].map(([digest, leases]) => {
+      const names = leases.map(({ metadata }) => `${metadata.region} at ${metadata.baseUrl}`).join(', ')
+      return `${digest === undefined ? 'no file' : `digest ${digest}`} on ${names}`
+    })
+    yield failure(
+      `the servers' queue files differ, so some players cannot be matched: ${groups.join('; ')}`,
+      'set MATCH_QUEUES to the same file on every server, and restart the servers that you changed',
+    )
+  } else if (members[0]?.metadata.queuesDigest) yield ok('all servers have the same queue file')
 }
 
 async function checkMain(url: string): Promise<Finding> {

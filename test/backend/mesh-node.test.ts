@@ -57,6 +57,7 @@ describe('the mesh node of a server', () => {
         onProbeResponse: () => {},
         onBroadcast: () => {},
         onMessage: () => {},
+        onQueuesQuery: () => ({}),
         onStop: () => {},
       },
       overrides: {
@@ -84,6 +85,7 @@ describe('the mesh node of a server', () => {
         onProbeResponse: () => {},
         onBroadcast: () => {},
         onMessage: () => {},
+        onQueuesQuery: () => ({}),
         onStop: () => {},
       },
       overrides: { transport: hub.transport(ADDRESS), timers },

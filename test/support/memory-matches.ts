@@ -63,7 +63,7 @@ export function memoryMatchmaking(
     ...memoryMatchPorts(),
     region: 'eu',
     servers: { list: () => [] },
-    mesh: { members: () => [], send: () => {} },
+    mesh: { members: () => [], send: () => {}, queryQueues: async () => new Map() },
     publish: () => {},
     runtime,
     log: silentLogger,

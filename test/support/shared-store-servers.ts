@@ -23,6 +23,7 @@ export const MESH_OF_ONE: Mesh = {
   members: () => [],
   describe: () => {},
   queryViews: async () => [],
+  queryQueues: async () => new Map(),
   ping: async () => false,
   broadcast: () => {},
   send: () => {},
@@ -79,6 +80,7 @@ export class Servers {
       describe: buildMetadata,
       onBroadcast: () => {},
       onMessage: () => {},
+      onQueuesQuery: () => ({}),
       runtime,
       log: silentLogger,
     })

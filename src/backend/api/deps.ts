@@ -13,6 +13,7 @@ import type { ScoreWriters } from '../auth/score-access.ts'
 import type { ConsoleFeeds, Demo } from '../console/console-feeds.ts'
 import type { LiveFeeds } from '../live/live-feeds.ts'
 import type { MatchService } from '../matches/match-service.ts'
+import type { QueueOverview } from '../matches/queue-report.ts'
 import type { Queues } from '../matches/queue.ts'
 import type { TicketService } from '../matches/ticket-service.ts'
 import type { PlayerService } from '../players/player-service.ts'
@@ -48,6 +49,7 @@ export interface AppDeps {
   readonly scoreWriters: ScoreWriters
   /** Empty if matchmaking is off. */
   readonly queues: Queues
+  readonly queueOverview: () => Promise<QueueOverview>
   readonly tickets: Pick<TicketService, 'create' | 'get' | 'read' | 'cancel' | 'erase'>
   readonly matches: Pick<MatchService, keyof MatchService>
   readonly feeds: Pick<LiveFeeds, 'admit'>

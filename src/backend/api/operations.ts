@@ -12,6 +12,7 @@ import { PLAYER_OPERATIONS } from './player-operations.ts'
 import { healthResponse, readyResponse } from './schemas/health.ts'
 import { placementExplanation } from './schemas/placement.ts'
 import { gameRegions } from './schemas/player.ts'
+import { queueList } from './schemas/queue.ts'
 import {
   drainResponse,
   regionList,
@@ -213,6 +214,17 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     summary: 'List all servers in the mesh',
     tags: ['regions'],
     responses: { 200: jsonResponse('The main and regional servers, as this server sees them.', serverList) },
+  },
+  {
+    method: 'get',
+    path: '/api/queues',
+    roles: ['operator'],
+    operationId: 'listQueues',
+    summary: 'List the matchmaking queues and recent matches',
+    tags: ['matches'],
+    responses: {
+      200: jsonResponse('The merged reports of the servers that responded within a second.', queueList),
+    },
   },
   {
     method: 'get',

@@ -1,12 +1,13 @@
 import { errorMessage, OperatingError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import { type Deadline, type Runtime, withDeadline } from '../../base/runtime-port.ts'
+import type { BackgroundTracer, Span } from '../../base/tracer-port.ts'
 import { AllocationBreakers } from './allocation-breakers.ts'
 import { beginEpoch, isInEpoch, runEpoch } from './epochs.ts'
 import type { MatchRows } from './match-rows.ts'
 import { currentEpoch, currentRegion, hasStarted, type Match, NO_STATE } from './match.ts'
 import type { Proposal } from './matcher/proposal.ts'
-import type { AllocationRequest, Allocator } from './ports.ts'
+import type { AllocationRequest, Allocator, MatchMetrics } from './ports.ts'
 import type { Queue, Queues } from './queue.ts'
 import { claimTicket } from './ticket-commands.ts'
 import { joinToken, serverToken } from './tokens.ts'
@@ -21,6 +22,8 @@ export interface MatchStarterDeps {
   readonly allocator: Allocator
   /** Returns the regions that can host a match now. The list is never empty. */
   readonly regions: () => readonly string[]
+  readonly metrics?: MatchMetrics | undefined
+  readonly tracer?: BackgroundTracer | undefined
   readonly runtime: Runtime
   readonly log: Logger
 }
@@ -47,19 +50,29 @@ export class MatchStarter {
 
   /** Resolves once the claim is decided or abandoned. The allocation continues in the background. */
   start(queue: Queue, proposal: Proposal): Promise<void> {
-    const { rows, runtime } = this.#deps
+    const { rows, metrics, runtime } = this.#deps
+    metrics?.matchChanged(queue.name, 'proposed')
     return this.#track(async () => {
-      const matchId = runtime.newId()
-      const claims = await this.#withTimeout((deadline) =>
-        Promise.allSettled(
-          proposal.teams.flat().map((offer) => rows.claim(claimTicket(offer, matchId), deadline)),
-        ),
-      )
-      const isClaimed = claims.every((claim) => claim.status === 'fulfilled' && claim.value)
-      const draft = draftMatch(matchId, queue, proposal, runtime.wallNowMs())
-      const match = isClaimed ? this.#activate(draft, queue) : draft
-      if (await this.#withTimeout((deadline) => rows.insertMatch(match, deadline)))
-        this.#allocateIfPlacing(match)
+      const draft = draftMatch(runtime.newId(), queue, proposal, runtime.wallNowMs())
+      const span = this.#startSpan('claim tickets', draft)
+      let outcome = 'error'
+      try {
+        const claims = await this.#withTimeout(
+          (deadline) =>
+            Promise.allSettled(
+              proposal.teams.flat().map((offer) => rows.claim(claimTicket(offer, draft.matchId), deadline)),
+            ),
+          span,
+        )
+        const isClaimed = claims.every((claim) => claim.status === 'fulfilled' && claim.value)
+        const match = isClaimed ? this.#activate(draft, queue) : draft
+        const isInserted = await this.#withTimeout((deadline) => rows.insertMatch(match, deadline), span)
+        // If the insert loses, another server has voided the match.
+        outcome = isInserted ? match.status : 'void'
+        if (isInserted) this.#allocateIfPlacing(match)
+      } finally {
+        span?.end({ 'gamemesh.outcome': outcome }, outcome === 'error')
+      }
     })
   }
 
@@ -125,17 +138,33 @@ export class MatchStarter {
   }
 
   async #callAllocator(match: Match): Promise<unknown> {
-    const { queues, allocator, runtime } = this.#deps
+    const { queues, allocator, metrics, runtime } = this.#deps
     const queue = queues.get(match.queue)
     if (queue?.allocator === undefined || !match.hosting)
       throw new Error(`the queue "${match.queue}" has no allocator in this server's MATCH_QUEUES file`)
     const request = allocationRequest(match, match.hosting.secret)
     const url = queue.allocator.replaceAll('{region}', request.region)
-    return this.#breakers.run(queue.name, request.region, () =>
-      withDeadline(runtime, queue.allocatorTimeoutMs, (deadline) =>
-        allocator.allocate(url, request, deadline, match.trace),
-      ),
-    )
+    const { region, epoch } = request
+    const span = this.#startSpan('call allocator', match)
+    const record = (outcome: 'ok' | 'timeout' | 'error') => {
+      metrics?.allocatorCalled(queue.name, region, outcome)
+      span?.end(
+        { 'gamemesh.to_region': region, 'gamemesh.epoch': epoch, 'gamemesh.outcome': outcome },
+        outcome !== 'ok',
+      )
+    }
+    return withDeadline(runtime, queue.allocatorTimeoutMs, async (deadline) => {
+      try {
+        const server = await this.#breakers.run(queue.name, region, () =>
+          allocator.allocate(url, request, deadline, span?.trace ?? match.trace),
+        )
+        record('ok')
+        return server
+      } catch (error) {
+        record(deadline.expired ? 'timeout' : 'error')
+        throw error
+      }
+    })
   }
 
   #track(work: () => Promise<void>): Promise<void> {
@@ -151,8 +180,19 @@ export class MatchStarter {
     return task
   }
 
-  #withTimeout<T>(work: (deadline: Deadline) => Promise<T>): Promise<T> {
-    return withDeadline(this.#deps.runtime, STORE_TIMEOUT_MS, work)
+  #withTimeout<T>(work: (deadline: Deadline) => Promise<T>, span?: Span): Promise<T> {
+    return withDeadline(this.#deps.runtime, STORE_TIMEOUT_MS, (deadline) => {
+      deadline.span = span
+      return work(deadline)
+    })
+  }
+
+  /** Returns undefined unless one of the match's tickets is traced. */
+  #startSpan(name: string, { trace, matchId, queue }: Match): Span | undefined {
+    return (
+      trace &&
+      this.#deps.tracer?.resume(name, trace, { 'gamemesh.match_id': matchId, 'gamemesh.queue': queue })
+    )
   }
 }
 

@@ -3,6 +3,7 @@ import type { MatchStarter } from './match-starter.ts'
 import type { Proposal } from './matcher/proposal.ts'
 import { matchRound } from './matcher/round.ts'
 import type { OfferChange } from './offers.ts'
+import type { MatchMetrics } from './ports.ts'
 import { MAX_MATCH_PLAYERS, type Queue, type Queues } from './queue.ts'
 import type { Offer } from './ticket.ts'
 
@@ -20,6 +21,7 @@ const MAX_BLOCKING_MS = 10
 export interface MatchmakerDeps {
   readonly queues: Queues
   readonly starter: Pick<MatchStarter, 'start' | 'usableRegions'>
+  readonly metrics?: MatchMetrics | undefined
   readonly runtime: Runtime
 }
 
@@ -114,7 +116,10 @@ export class Matchmaker {
     let resumedAtMs = runtime.monotonicNowMs()
     while (!this.#stop.signal.aborted) {
       const step = round.next()
-      if (step.done) return step.value
+      if (step.done) {
+        this.#deps.metrics?.roundCompleted(queue.name)
+        return step.value
+      }
       if (runtime.monotonicNowMs() - resumedAtMs < MAX_BLOCKING_MS) continue
       await runtime.sleep(0)
       resumedAtMs = runtime.monotonicNowMs()

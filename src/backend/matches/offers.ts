@@ -9,7 +9,7 @@ import type { Offer } from './ticket.ts'
 
 const BATCH_INTERVAL_MS = 100
 /** Half the maximum size of a mesh message. */
-const MAX_BATCH_BYTES = 30_000
+const MAX_BATCH_BYTES = 16_000
 
 /** A claim rewrites the whole ticket from its offer, so loose objects keep the fields of a newer version. */
 const offerSchema = z.looseObject({
@@ -25,6 +25,7 @@ const offerSchema = z.looseObject({
     party: z.object({ key: z.string(), size: z.int().min(1).max(MAX_MATCH_PLAYERS) }).optional(),
     latenciesMs: z.record(z.string(), z.number().min(0)),
   }),
+  trace: z.object({ traceparent: z.string(), tracestate: z.string().optional() }).optional(),
 })
 
 const offerBatch = z.array(z.object({ offer: offerSchema, isWithdrawn: z.boolean() }))

@@ -1,6 +1,6 @@
 import type { Deadline } from '../../base/runtime-port.ts'
 import type { TraceContext } from '../../base/tracer-port.ts'
-import type { Match } from './match.ts'
+import type { EndReason, Match } from './match.ts'
 import type { Ticket } from './ticket.ts'
 
 /** How long the store keeps a match after its last write. Tickets never expire. */
@@ -76,4 +76,22 @@ export interface MatchListener {
   /** A ticket was created, canceled or timed out. Claims are not reported. */
   ticketChanged(ticket: Ticket): void
   matchChanged(match: Match, previous: Match | undefined): void
+}
+
+export interface QueueSize {
+  readonly waiting: number
+  readonly oldestWaitMs: number
+}
+
+export interface MatchMetrics {
+  ticketChanged(queue: string, outcome: 'created' | 'canceled' | 'timed_out'): void
+  ticketMatched(queue: string, waitSeconds: number): void
+  matchChanged(queue: string, event: 'proposed' | 'started' | 'voided'): void
+  matchEnded(queue: string, reason: EndReason): void
+  failoverStarted(queue: string): void
+  allocatorCalled(queue: string, region: string, outcome: 'ok' | 'timeout' | 'error'): void
+  offersTransferred(queue: string, direction: 'sent' | 'received'): void
+  roundCompleted(queue: string): void
+  /** Registers the queues and the gauges that are read on each scrape. Call it only once. */
+  observe(queues: readonly string[], size: (queue: string) => QueueSize): void
 }

@@ -42,7 +42,7 @@ export class TicketService {
     this.#deps = deps
   }
 
-  async create(command: CreateTicket, { deadline, trace }: RequestContext): Promise<TicketState> {
+  async create(command: CreateTicket, { deadline }: RequestContext): Promise<TicketState> {
     const { queues, rows, leases, runtime } = this.#deps
     const queue = queues.get(command.request.queue)
     if (!queue)
@@ -53,7 +53,7 @@ export class TicketService {
         const current = await attempt.readTicket(command.userId)
         if (current && isRepeat(current.ticket, command)) return current
         const ticket = createTicket(current, command, queue, runtime.wallNowMs())
-        return attempt.writeTicket(current?.ticket, { ...ticket, trace: deadline.span?.trace ?? trace })
+        return attempt.writeTicket(current?.ticket, { ...ticket, trace: deadline.span?.trace })
       })
       leases.renew(state)
       return state

@@ -21,6 +21,7 @@ export interface Ticket {
   /** The match that last claimed the ticket. That match's row decides whether the claim succeeded. */
   readonly matchId?: string
   readonly closed?: 'canceled' | 'timed_out'
+  /** Set only if the `PUT` was sampled, so that a client cannot choose which matches are traced. */
   readonly trace?: TraceContext | undefined
 }
 

@@ -34,6 +34,8 @@ export interface Mesh {
   describe(metadata: ServerMetadata): void
   /** Queries every member, including this one, for its view of the membership. */
   queryViews(): Promise<readonly MeshView[]>
+  /** Queries every live member for its queue report. Returns the unvalidated responses by member name. */
+  queryQueues(): Promise<ReadonlyMap<string, unknown>>
   /** Resolves with true if any of the members responds within a second. Dead members are not queried. */
   ping(names: readonly string[]): Promise<boolean>
   /** Sends a message to all members. */
@@ -55,6 +57,8 @@ export interface MeshEvents {
   onBroadcast(message: string): void
   /** A member sent this message to this server only. */
   onMessage(message: string): void
+  /** Returns this server's response to a member's `queryQueues`. */
+  onQueuesQuery(): object
   /** The node stopped unexpectedly. The membership that it reported is no longer valid. */
   onStop(reason: string): void
 }

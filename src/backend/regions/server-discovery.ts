@@ -47,7 +47,7 @@ const JOIN_INTERVAL_MS = 5_000
  */
 const FAILED_JOINS_BEFORE_WARNING = 6
 
-export interface ServerDiscoveryDeps extends Pick<MeshEvents, 'onBroadcast' | 'onMessage'> {
+export interface ServerDiscoveryDeps extends Pick<MeshEvents, 'onBroadcast' | 'onMessage' | 'onQueuesQuery'> {
   readonly registry: ServerRegistry
   readonly openMesh: OpenMesh
   readonly servers: KnownServers
@@ -112,6 +112,10 @@ export class ServerDiscovery {
 
   async queryViews(): Promise<readonly MeshView[]> {
     return (await this.#mesh?.queryViews()) ?? []
+  }
+
+  async queryQueues(): Promise<ReadonlyMap<string, unknown>> {
+    return (await this.#mesh?.queryQueues()) ?? new Map()
   }
 
   async ping(names: readonly string[]): Promise<boolean> {
@@ -217,6 +221,7 @@ export class ServerDiscovery {
       onProbeResponse: () => regionHealth.recordMeshResponse(),
       onBroadcast: (message) => this.#deps.onBroadcast(message),
       onMessage: (message) => this.#deps.onMessage(message),
+      onQueuesQuery: () => this.#deps.onQueuesQuery(),
       onStop: (reason) => {
         servers.markMeshStopped()
         log.error('this server is no longer in the mesh; restart it to rejoin', { reason })

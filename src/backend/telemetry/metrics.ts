@@ -1,11 +1,13 @@
 import { DeadlineExceededError, OperatingError } from '../../base/errors.ts'
 import type { Deadline, Runtime } from '../../base/runtime-port.ts'
 import type { MatchStore } from '../matches/ports.ts'
+import type { MatchMetrics } from '../matches/ports.ts'
 import type { PlayerStore } from '../players/player-store.ts'
 import type { RegionEvents } from '../regions/ports.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '../sessions/errors.ts'
 import type { SessionEvents, SessionStore, StoreEvents } from '../sessions/ports.ts'
 import { createRegistry, LATENCY_BUCKETS_SECONDS } from '../../platform/metrics-registry.ts'
+import { createMatchMetrics } from './match-metrics.ts'
 
 const BUCKETS_SECONDS = [...LATENCY_BUCKETS_SECONDS, 10]
 
@@ -34,7 +36,7 @@ interface GaugeSources {
   readonly breakersOpen?: () => ReadonlyMap<string, number>
 }
 
-export function createMetrics(region: string): Metrics {
+export function createMetrics(region: string): Metrics & { readonly matches: MatchMetrics } {
   const registry = createRegistry('gamemesh_', { server_region: region })
   const { counter, histogram, gauge, gauges } = registry
   const requestDuration = histogram(
@@ -115,6 +117,7 @@ export function createMetrics(region: string): Metrics {
       if (regionsAlive)
         gauge('regions_alive', 'Regions that have at least one server with recent heartbeats.', regionsAlive)
     },
+    matches: createMatchMetrics(registry),
     text: registry.text,
   }
 }

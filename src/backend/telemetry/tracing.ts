@@ -6,6 +6,7 @@ import {
   type Span as SdkSpan,
   type SpanContext,
   SpanKind,
+  type SpanOptions,
   SpanStatusCode,
   trace,
   TraceFlags,
@@ -15,7 +16,7 @@ import { defaultResource, envDetector, resourceFromAttributes } from '@opentelem
 import { NodeSDK } from '@opentelemetry/sdk-node'
 import { AlwaysOnSampler, StackContextManager } from '@opentelemetry/sdk-trace'
 import type { Logger } from '../../base/logger-port.ts'
-import type { Span, SpanAttributes, TraceContext } from '../../base/tracer-port.ts'
+import type { BackgroundTracer, Span, SpanAttributes, TraceContext } from '../../base/tracer-port.ts'
 import type { RequestTracer } from '../../platform/http/middleware/request-context.ts'
 import { type Environment, copyToProcessEnv } from '../../platform/config/env.ts'
 import type { ServerConfig } from '../config/server-config.ts'
@@ -28,7 +29,7 @@ const FLUSH_TIMEOUT_MS = 1_000
 const SDK_ERROR_MESSAGE = /"message":"([^"]+)"/
 
 export interface Tracing {
-  readonly tracer: RequestTracer
+  readonly tracer: RequestTracer & BackgroundTracer
   /** Flushes the remaining spans. Never rejects. */
   readonly close: () => Promise<void>
 }
@@ -69,6 +70,10 @@ export function openTracing(
     tracer: {
       start: (route, parent, isTracedByMain) =>
         shouldSample(isTracedByMain) ? startRequest(tracer, route, parent) : undefined,
+      resume: (name, parent, attributes) =>
+        shouldSample(true)
+          ? startSpan(tracer, name, { kind: SpanKind.CLIENT, attributes }, parent)
+          : undefined,
     },
     async close() {
       const flushPromise = sdk.shutdown().catch(() => {})
@@ -77,15 +82,24 @@ export function openTracing(
   }
 }
 
-/** Returns undefined if the SDK is disabled through its environment variables. */
 function startRequest(
   tracer: Tracer,
   { method, path }: { readonly method: string; readonly path: string },
   parent: TraceContext | undefined,
 ): Span | undefined {
   const attributes = { 'http.request.method': method, 'http.route': path }
+  return startSpan(tracer, `${method} ${path}`, { kind: SpanKind.SERVER, attributes }, parent)
+}
+
+/** Returns undefined if the SDK is disabled through its environment variables. */
+function startSpan(
+  tracer: Tracer,
+  name: string,
+  options: SpanOptions,
+  parent: TraceContext | undefined,
+): Span | undefined {
   const context = parent ? trace.setSpanContext(ROOT_CONTEXT, spanContext(parent)) : ROOT_CONTEXT
-  const span = tracer.startSpan(`${method} ${path}`, { kind: SpanKind.SERVER, attributes }, context)
+  const span = tracer.startSpan(name, options, context)
   return span.isRecording() ? new TracedSpan(tracer, span, parent?.tracestate) : undefined
 }
 

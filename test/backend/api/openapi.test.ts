@@ -21,6 +21,7 @@ describe('GET /openapi.json', () => {
     const { body } = await get(main.app, '/openapi.json')
     expect(Object.keys(body.paths).sort()).toEqual([
       '/api/placement/explain',
+      '/api/queues',
       '/api/regions',
       '/api/regions/register',
       '/api/regions/status',

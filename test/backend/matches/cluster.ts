@@ -1,7 +1,12 @@
 import { Feed } from '../../../src/backend/live/feed.ts'
 import type { Actor } from '../../../src/backend/matches/match-access.ts'
 import type { StateUpdate } from '../../../src/backend/matches/match-state.ts'
-import type { AllocationRequest, Allocator, MatchStore } from '../../../src/backend/matches/ports.ts'
+import type {
+  AllocationRequest,
+  Allocator,
+  MatchMetrics,
+  MatchStore,
+} from '../../../src/backend/matches/ports.ts'
 import type { Queue } from '../../../src/backend/matches/queue.ts'
 import type { TicketRequest } from '../../../src/backend/matches/ticket.ts'
 import type { MeshMember } from '../../../src/backend/regions/mesh-port.ts'
@@ -27,7 +32,7 @@ const REGIONS = ['eu', 'us'].map((region): RegionInstance => ({
 }))
 
 /** A main server and a regional server that share a store, on virtual time. Requests go to the regional server. */
-export function createCluster(queue: Partial<Queue> = {}) {
+export function createCluster(queue: Partial<Queue> = {}, metrics: Record<string, MatchMetrics> = {}) {
   const { runtime, advance, setClock } = manualRuntime()
   const queues = testQueues(queue)
   const memory = memoryMatchStore()
@@ -37,6 +42,7 @@ export function createCluster(queue: Partial<Queue> = {}) {
     store: { ...memory } satisfies MatchStore,
     allocate: (async (url) => ({ url })) as Allocator['allocate'],
     dropsEvents: false,
+    dropsOffers: false,
     isMainAlive: true,
   }
   const member = (name: 'main' | 'regional', self: string): MeshMember => ({
@@ -50,6 +56,7 @@ export function createCluster(queue: Partial<Queue> = {}) {
     memoryMatchmaking(runtime, {
       queues,
       store: faults.store,
+      metrics: metrics[self],
       allocator: {
         allocate(url, request, deadline) {
           allocations.push(request)
@@ -59,7 +66,14 @@ export function createCluster(queue: Partial<Queue> = {}) {
       servers: { list: () => REGIONS },
       mesh: {
         members: () => [member('main', self), member('regional', self)],
-        send: (_name, json) => main.receiveOffers(json),
+        send: (_name, json) => faults.dropsOffers || main.receiveOffers(json),
+        queryQueues: async () =>
+          new Map(
+            Object.entries({
+              main: faults.isMainAlive && main.queueReport(),
+              regional: regional.queueReport(),
+            }),
+          ),
       },
       publish(userId, position) {
         if (!faults.dropsEvents)
@@ -85,6 +99,7 @@ export function createCluster(queue: Partial<Queue> = {}) {
 
   return {
     main,
+    regional,
     memory,
     faults,
     allocations,

@@ -261,6 +261,7 @@ describe('gone regions', () => {
       }),
       onBroadcast: () => {},
       onMessage: () => {},
+      onQueuesQuery: () => ({}),
       runtime,
       log: silentLogger,
     })

@@ -1,0 +1,101 @@
+import type { Runtime } from '../../base/runtime-port.ts'
+import { currentRegion, type Match } from './match.ts'
+import type { MatchListener, MatchMetrics, QueueSize } from './ports.ts'
+import {
+  NO_TOTALS,
+  type QueueReport,
+  type QueueTotals,
+  newestMatches,
+  type RecentMatch,
+  sumTotals,
+  WINDOW_MINUTES,
+} from './queue-report.ts'
+import type { Queues } from './queue.ts'
+import type { Offer, Ticket } from './ticket.ts'
+
+export interface QueueMonitorDeps {
+  readonly queues: Queues
+  readonly waiting: (queue: string) => readonly Offer[]
+  readonly metrics?: MatchMetrics | undefined
+  readonly runtime: Runtime
+}
+
+/**
+ * Derives metrics and a report from this server's writes. Only one server is acknowledged for each write, so the
+ * numbers of all servers can be added up.
+ */
+export class QueueMonitor implements MatchListener {
+  readonly #deps: QueueMonitorDeps
+  /** The totals of each queue, for each minute of the window. */
+  readonly #minutes = new Map<number, Map<string, QueueTotals>>()
+  #recentMatches: readonly RecentMatch[] = []
+
+  constructor(deps: QueueMonitorDeps) {
+    this.#deps = deps
+    deps.metrics?.observe([...deps.queues.keys()], (queue) => this.#size(queue))
+  }
+
+  ticketChanged({ request, closed }: Ticket): void {
+    if (!request) return
+    this.#deps.metrics?.ticketChanged(request.queue, closed ?? 'created')
+    if (closed === 'timed_out') this.#add(request.queue, { timedOut: 1 })
+  }
+
+  matchChanged(match: Match, previous: Match | undefined): void {
+    const { metrics } = this.#deps
+    const { matchId, version, status, queue, startedAtMs, endReason } = match
+    if (status === previous?.status) return
+    if (status === 'void') return metrics?.matchChanged(queue, 'voided')
+    if (startedAtMs === undefined) return
+    const members = match.teams.flat()
+    if (endReason) metrics?.matchEnded(queue, endReason)
+    else if (status === 'placing') metrics?.failoverStarted(queue)
+    else if (previous?.startedAtMs === undefined) {
+      metrics?.matchChanged(queue, 'started')
+      for (const { queuedAtMs } of members) {
+        // The two times come from the clocks of different servers.
+        const waitMs = Math.max(0, startedAtMs - queuedAtMs)
+        metrics?.ticketMatched(queue, waitMs / 1000)
+        this.#add(queue, { matched: 1, totalWaitMs: waitMs, maxWaitMs: waitMs })
+      }
+    }
+    const region = currentRegion(match)
+    const recent = { matchId, version, status, queue, region, players: members.length, startedAtMs }
+    this.#recentMatches = newestMatches([...this.#recentMatches, recent])
+  }
+
+  report(): Omit<QueueReport, 'digest'> {
+    this.#dropOldMinutes()
+    const queues = [...this.#deps.queues.values()].map(({ name, allocator }) => ({
+      name,
+      hasAllocator: allocator !== undefined,
+      ...this.#size(name),
+      totals: sumTotals([...this.#minutes.values()].flatMap((totals) => totals.get(name) ?? [])),
+    }))
+    return { queues, matches: [...this.#recentMatches] }
+  }
+
+  #size(queue: string): QueueSize {
+    const offers = this.#deps.waiting(queue)
+    const nowMs = this.#deps.runtime.wallNowMs()
+    const oldestWaitMs = offers.reduce((max, { createdAtMs }) => Math.max(max, nowMs - createdAtMs), 0)
+    return { waiting: offers.length, oldestWaitMs }
+  }
+
+  #add(queue: string, change: Partial<QueueTotals>): void {
+    this.#dropOldMinutes()
+    const minute = this.#currentMinute()
+    const totals = this.#minutes.get(minute) ?? new Map<string, QueueTotals>()
+    totals.set(queue, sumTotals([totals.get(queue) ?? NO_TOTALS, { ...NO_TOTALS, ...change }]))
+    this.#minutes.set(minute, totals)
+  }
+
+  #dropOldMinutes(): void {
+    const oldest = this.#currentMinute() - WINDOW_MINUTES
+    for (const minute of this.#minutes.keys()) if (minute < oldest) this.#minutes.delete(minute)
+  }
+
+  #currentMinute(): number {
+    return Math.floor(this.#deps.runtime.monotonicNowMs() / 60_000)
+  }
+}

@@ -1,0 +1,105 @@
+import { z } from 'zod'
+import type { MeshMember } from '../regions/mesh-port.ts'
+import { selectMatcher } from './offers.ts'
+
+export const WINDOW_MINUTES = 15
+export const MAX_RECENT_MATCHES = 20
+
+const count = z.int().min(0)
+/** The upper limit is the last time that a `Date` can represent. */
+const milliseconds = z.number().min(0).max(8.64e15)
+
+const queueTotals = z.object({
+  matched: count,
+  timedOut: count,
+  totalWaitMs: milliseconds,
+  maxWaitMs: milliseconds,
+})
+
+const recentMatch = z.object({
+  matchId: z.string(),
+  version: count,
+  status: z.enum(['placing', 'running', 'ended']),
+  queue: z.string(),
+  region: z.string(),
+  players: count,
+  startedAtMs: milliseconds,
+})
+
+/** One server's response to the mesh query. It is part of the wire format, so its fields must not be renamed. */
+const queueReport = z.object({
+  digest: z.string(),
+  queues: z.array(
+    z.object({
+      name: z.string(),
+      hasAllocator: z.boolean(),
+      waiting: count,
+      oldestWaitMs: milliseconds,
+      totals: queueTotals,
+    }),
+  ),
+  matches: z.array(recentMatch),
+})
+
+export type QueueTotals = z.infer<typeof queueTotals>
+export type RecentMatch = z.infer<typeof recentMatch>
+export type QueueReport = z.infer<typeof queueReport>
+export type QueueOverview = ReturnType<typeof mergeReports>
+
+export const NO_TOTALS: QueueTotals = { matched: 0, timedOut: 0, totalWaitMs: 0, maxWaitMs: 0 }
+
+export function sumTotals(totals: readonly QueueTotals[]): QueueTotals {
+  return totals.reduce(
+    (a, b) => ({
+      matched: a.matched + b.matched,
+      timedOut: a.timedOut + b.timedOut,
+      totalWaitMs: a.totalWaitMs + b.totalWaitMs,
+      maxWaitMs: Math.max(a.maxWaitMs, b.maxWaitMs),
+    }),
+    NO_TOTALS,
+  )
+}
+
+/**
+ * Returns the latest version of the most recently started matches. Every server keeps its own list in this order, so
+ * the server that ended a match never drops it while the merged list still includes it.
+ */
+export function newestMatches(matches: readonly RecentMatch[]): RecentMatch[] {
+  const byVersion = matches.toSorted((a, b) => a.version - b.version)
+  return [...new Map(byVersion.map((match) => [match.matchId, match])).values()]
+    .sort((a, b) => b.startedAtMs - a.startedAtMs || (a.matchId < b.matchId ? -1 : 1))
+    .slice(0, MAX_RECENT_MATCHES)
+}
+
+/** Merges this server's report with the responses of its peers, by member name. A malformed response counts as none. */
+export function mergeReports(
+  own: QueueReport,
+  responses: ReadonlyMap<string, unknown>,
+  members: readonly MeshMember[],
+) {
+  const reports = [own]
+  const unresponsive: MeshMember[] = []
+  for (const member of members.filter(({ isSelf, status }) => !isSelf && status !== 'left')) {
+    const { data } = queueReport.safeParse(responses.get(member.name))
+    if (data) reports.push(data)
+    else unresponsive.push(member)
+  }
+  const entries = reports.flatMap(({ digest, queues }) => queues.map((queue) => ({ ...queue, digest })))
+  const queues = [...Map.groupBy(entries, ({ name }) => name)].map(([name, group]) => {
+    // If the servers' queue files differ, this server's file takes precedence.
+    const { digest, hasAllocator } = group[0]!
+    const matcher = selectMatcher(name, digest, members)
+    const size = {
+      waiting: group.reduce((sum, { waiting }) => sum + waiting, 0),
+      oldestWaitMs: Math.max(...group.map(({ oldestWaitMs }) => oldestWaitMs)),
+    }
+    return {
+      name,
+      hasAllocator,
+      matcher,
+      size: matcher && unresponsive.includes(matcher) ? undefined : size,
+      totals: sumTotals(group.map(({ totals }) => totals)),
+    }
+  })
+  return { queues, matches: newestMatches(reports.flatMap(({ matches }) => matches)), unresponsive }
+}

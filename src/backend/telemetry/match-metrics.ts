@@ -1,0 +1,66 @@
+import type { createRegistry } from '../../platform/metrics-registry.ts'
+import type { MatchMetrics } from '../matches/ports.ts'
+
+const WAIT_BUCKETS_SECONDS = [0.5, 1, 2, 5, 10, 20, 30, 60, 120, 300, 900]
+
+export function createMatchMetrics(registry: ReturnType<typeof createRegistry>): MatchMetrics {
+  const { counter, histogram, gauges } = registry
+  const queueCounter = <Label extends string = never>(name: string, help: string, ...labels: Label[]) =>
+    counter<Label | 'queue'>(name, help, 'queue', ...labels)
+  const tickets = queueCounter('tickets_total', 'Tickets that were created or closed, by outcome.', 'outcome')
+  const waits = histogram(
+    'ticket_wait_seconds',
+    'Time from the creation of a ticket to the start of its match.',
+    WAIT_BUCKETS_SECONDS,
+    'queue',
+  )
+  const matches = queueCounter('matches_total', 'Matches that were proposed, started or voided.', 'event')
+  const ends = queueCounter('matches_ended_total', 'Matches that ended, by reason.', 'reason')
+  const failovers = queueCounter('match_failovers_total', 'Failovers to a new game server.')
+  const allocations = queueCounter(
+    'allocator_calls_total',
+    'Calls to the allocator, by region and outcome.',
+    'to_region',
+    'outcome',
+  )
+  const offers = queueCounter(
+    'offer_batches_total',
+    'Batches of tickets that this server sent to a matcher or received as a matcher.',
+    'direction',
+  )
+  const rounds = queueCounter('matcher_rounds_total', 'Rounds that the matcher on this server completed.')
+
+  // A stored row can name a queue that is not in this server's file.
+  let queues: readonly string[] = []
+  const label = (queue: string) => ({ queue: queues.includes(queue) ? queue : '(other)' })
+  return {
+    ticketChanged: (queue, outcome) => tickets.inc({ ...label(queue), outcome }),
+    ticketMatched(queue, waitSeconds) {
+      tickets.inc({ ...label(queue), outcome: 'matched' })
+      waits.observe(label(queue), waitSeconds)
+    },
+    matchChanged: (queue, event) => matches.inc({ ...label(queue), event }),
+    matchEnded: (queue, reason) => ends.inc({ ...label(queue), reason }),
+    failoverStarted: (queue) => failovers.inc(label(queue)),
+    allocatorCalled: (queue, region, outcome) =>
+      allocations.inc({ ...label(queue), to_region: region, outcome }),
+    offersTransferred: (queue, direction) => offers.inc({ ...label(queue), direction }),
+    roundCompleted: (queue) => rounds.inc(label(queue)),
+    observe(names, size) {
+      queues = names
+      gauges('queue_size', 'Tickets that are waiting at the matcher on this server.', 'queue', () =>
+        names.map((queue) => [queue, size(queue).waiting] as const),
+      )
+      gauges('queue_oldest_wait_seconds', 'Age of the oldest ticket in gamemesh_queue_size.', 'queue', () =>
+        names.map((queue) => [queue, size(queue).oldestWaitMs / 1000] as const),
+      )
+      // Start at 0, because `rate` misses the first increase of a new series, and the alert compares these rates.
+      for (const queue of names) {
+        waits.zero({ queue })
+        rounds.inc({ queue }, 0)
+        for (const event of ['proposed', 'started']) matches.inc({ queue, event }, 0)
+        for (const direction of ['sent', 'received']) offers.inc({ queue, direction }, 0)
+      }
+    },
+  }
+}
