@@ -1,0 +1,148 @@
+import { randomUUID } from 'node:crypto'
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
+import type { MatchStore, MatchTable, VersionedRow } from '../../src/backend/matches/ports.ts'
+import { OutcomeUnknownError } from '../../src/backend/sessions/errors.ts'
+import { OperatingError } from '../../src/base/errors.ts'
+import { type Deadline, type Runtime, withDeadline } from '../../src/base/runtime-port.ts'
+
+export interface MatchStoresUnderTest {
+  readonly runtime: Runtime
+  /** Two servers that share one store. */
+  readonly stores: readonly [MatchStore, MatchStore]
+  /** A store that runs in virtual time uses this to advance the clock until the call has settled. */
+  readonly settle?: <T>(call: Promise<T>) => Promise<T>
+  dispose(): Promise<void>
+}
+
+const DEADLINE_MS = 60_000
+const TABLES = ['tickets', 'matches'] as const
+/** Ticket versions start at a timestamp in microseconds. */
+const FIRST_VERSION = 1_800_000_000_000_001
+
+export const row = (version: number, data = `{"n":${version}}`): VersionedRow => ({ version, data })
+
+/** Wraps a store so that each call gets its own deadline. */
+export function matchStoreClient(
+  store: MatchStore,
+  { runtime, settle = (call) => call }: Pick<MatchStoresUnderTest, 'runtime' | 'settle'>,
+) {
+  const call = <T>(work: (deadline: Deadline) => Promise<T>) =>
+    settle(withDeadline(runtime, DEADLINE_MS, work))
+  return {
+    read: (table: MatchTable, key: string, level: 'local' | 'serial' = 'serial') =>
+      call((deadline) => store.read(table, key, level, deadline)),
+    write: (table: MatchTable, key: string, expected: number | undefined, next: VersionedRow) =>
+      call((deadline) => store.compareAndSet(table, key, expected, next, deadline)),
+    deleteTicket: (userId: string, expected: number) =>
+      call((deadline) => store.deleteTicket(userId, expected, deadline)),
+    report: (matchId: string, epoch: number, userId: string) =>
+      call((deadline) => store.addReport(matchId, epoch, userId, deadline)),
+    reports: async (matchId: string, epoch: number) =>
+      (await call((deadline) => store.listReports(matchId, epoch, deadline))).toSorted(),
+  }
+}
+
+/** The behavior that every `MatchStore` must have. Expiry is tested per store, because Cassandra has its own clock. */
+export function matchStoreContract(name: string, open: () => Promise<MatchStoresUnderTest>): void {
+  describe(`match store: ${name}`, () => {
+    let opened: MatchStoresUnderTest
+    let a: ReturnType<typeof matchStoreClient>
+    let b: typeof a
+    beforeAll(async () => {
+      opened = await open()
+      a = matchStoreClient(opened.stores[0], opened)
+      b = matchStoreClient(opened.stores[1], opened)
+    })
+    afterAll(() => opened.dispose())
+
+    describe.each(TABLES)('%s', (table) => {
+      it('[MATCH-30] creates a row only if it does not exist', async () => {
+        const key = randomUUID()
+        expect(await a.write(table, key, 0, row(1))).toBe(false)
+        expect(await b.read(table, key)).toBeUndefined()
+        expect(await a.write(table, key, undefined, row(1))).toBe(true)
+        expect(await b.write(table, key, undefined, row(2))).toBe(false)
+        expect(await b.read(table, key)).toEqual(row(1))
+        expect(await a.read(table, key, 'local')).toEqual(row(1))
+      })
+
+      it('[MATCH-30] replaces a row only if it has exactly the expected version', async () => {
+        const key = randomUUID()
+        const next = row(FIRST_VERSION + 1)
+        await a.write(table, key, undefined, row(FIRST_VERSION))
+        expect(await b.write(table, key, FIRST_VERSION - 1, next)).toBe(false)
+        expect(await b.write(table, key, FIRST_VERSION + 1, next)).toBe(false)
+        expect(await b.write(table, key, FIRST_VERSION, next)).toBe(true)
+        expect(await a.write(table, key, FIRST_VERSION, row(7))).toBe(false)
+        expect(await a.read(table, key)).toEqual(next)
+      })
+
+      it('[MATCH-30] applies at most one of several concurrent writes', async () => {
+        const key = randomUUID()
+        await a.write(table, key, undefined, row(1))
+        const outcomes = await Promise.all(
+          [a, b, a, b].map((server, index) =>
+            server.write(table, key, 1, row(2, String(index))).catch((error: unknown) => {
+              // Contention can make a conditional write time out in Cassandra.
+              if (error instanceof OutcomeUnknownError) return 'unknown'
+              throw error
+            }),
+          ),
+        )
+        const stored = await b.read(table, key)
+        const winner = stored?.version === 2 ? Number(stored.data) : undefined
+        expect(outcomes.filter((_, index) => index !== winner)).not.toContain(true)
+        if (winner === undefined) expect(outcomes).toContain('unknown')
+        else expect(outcomes[winner]).not.toBe(false)
+      })
+
+      it('[MATCH-30] stores a large row under a non-ASCII key', async () => {
+        const key = `${randomUUID()} 'игрок' 🎲`
+        const large = row(1, JSON.stringify({ state: '🎲"\\'.repeat(10_000) }))
+        await a.write(table, key, undefined, large)
+        expect(await b.read(table, key)).toEqual(large)
+      })
+
+      it('[MATCH-31] writes nothing after the deadline has passed', async () => {
+        const { runtime, stores, settle = (call) => call } = opened
+        const [key, deadline] = [randomUUID(), runtime.deadline(DEADLINE_MS)]
+        deadline.cancel('the caller disconnected')
+        const write = stores[0].compareAndSet(table, key, undefined, row(1), deadline)
+        const error = await settle(write.catch((reason: unknown) => reason))
+        expect(error).toBeInstanceOf(OperatingError)
+        expect(error).not.toBeInstanceOf(OutcomeUnknownError)
+        expect(await b.read(table, key)).toBeUndefined()
+      })
+    })
+
+    it('[MATCH-30] deletes a ticket only if it has the expected version, and keeps a match with the same key', async () => {
+      const key = randomUUID()
+      for (const table of TABLES) expect(await a.write(table, key, undefined, row(FIRST_VERSION))).toBe(true)
+      expect(await b.deleteTicket(key, FIRST_VERSION - 1)).toBe(false)
+      expect(await b.deleteTicket(key, FIRST_VERSION)).toBe(true)
+      expect(await a.deleteTicket(key, FIRST_VERSION)).toBe(false)
+      expect(await a.read('tickets', key)).toBeUndefined()
+      expect(await a.read('matches', key)).toEqual(row(FIRST_VERSION))
+    })
+
+    it('[MATCH-30] rejects a late claim on a deleted ticket, and accepts a new ticket', async () => {
+      const key = randomUUID()
+      await a.write('tickets', key, undefined, row(1))
+      await a.deleteTicket(key, 1)
+      expect(await b.write('tickets', key, 1, row(2))).toBe(false)
+      expect(await b.write('tickets', key, undefined, row(FIRST_VERSION))).toBe(true)
+      expect(await a.read('tickets', key)).toEqual(row(FIRST_VERSION))
+    })
+
+    it('[MATCH-32] lists each player who reported an epoch once', async () => {
+      const [matchId, otherId] = [randomUUID(), randomUUID()]
+      await Promise.all([a.report(matchId, 1, 'ann'), b.report(matchId, 1, '__proto__')])
+      await b.report(matchId, 1, 'ann')
+      await a.report(matchId, 2, 'bob')
+      await a.report(otherId, 1, 'cy')
+      expect(await a.reports(matchId, 1)).toEqual(['__proto__', 'ann'])
+      expect(await b.reports(matchId, 2)).toEqual(['bob'])
+      expect(await b.reports(matchId, 3)).toEqual([])
+    })
+  })
+}

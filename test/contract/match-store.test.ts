@@ -1,0 +1,136 @@
+import { mkdtempSync, rmSync, statSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, it } from '@jest/globals'
+import { MATCH_TTL_MS, REPORT_TTL_MS } from '../../src/backend/matches/ports.ts'
+import { DEFAULT_RULES } from '../../src/backend/sessions/session.ts'
+import { openEmbeddedSessionStore } from '../../src/backend/storage/embedded/embedded-session-store.ts'
+import { silentLogger } from '../../src/base/logger-port.ts'
+import { systemRuntime } from '../../src/platform/system-runtime.ts'
+import { noStoreEvents } from '../support/no-events.ts'
+import { readEmbeddedRows, tablesContaining } from '../support/stored-rows.ts'
+import { matchStoreClient, matchStoreContract, row } from './match-store-contract.ts'
+
+const LEASE = {
+  name: 'main',
+  metadata: {
+    role: 'main',
+    region: 'main',
+    instance: 'default',
+    baseUrl: 'http://main',
+    intervalMs: 30_000,
+    draining: false,
+    isProven: true,
+  },
+} as const
+
+/** Opens a new data folder. The test controls the wall clock. */
+async function openFolder() {
+  const dataDir = mkdtempSync(join(tmpdir(), 'gamemesh-matches-'))
+  const clock = { nowMs: 1_800_000_000_000, uncertaintyMs: 0 }
+  const runtime = {
+    ...systemRuntime(),
+    wallNowMs: () => clock.nowMs,
+    clockUncertaintyMs: () => clock.uncertaintyMs,
+  }
+  const open = () =>
+    openEmbeddedSessionStore({ dataDir, rules: DEFAULT_RULES }, runtime, noStoreEvents, silentLogger)
+  const store = await open()
+  return {
+    dataDir,
+    clock,
+    runtime,
+    open,
+    store,
+    client: matchStoreClient(store.matches, { runtime }),
+    async [Symbol.asyncDispose]() {
+      await store.close()
+      rmSync(dataDir, { recursive: true })
+    },
+  }
+}
+
+matchStoreContract('embedded', async () => {
+  const folder = await openFolder()
+  const other = await folder.open()
+  return {
+    runtime: folder.runtime,
+    stores: [folder.store.matches, other.matches],
+    async dispose() {
+      await other.close()
+      await folder[Symbol.asyncDispose]()
+    },
+  }
+})
+
+describe('expiry in the embedded match store', () => {
+  it('[MATCH-32] expires a match seven days after its last write, and never expires a ticket', async () => {
+    await using folder = await openFolder()
+    const { client, clock } = folder
+    await client.write('tickets', 'ann', undefined, row(1))
+    await client.write('matches', 'old', undefined, row(1))
+    await client.write('matches', 'updated', undefined, row(1))
+    clock.nowMs += MATCH_TTL_MS - 1
+    expect(await client.write('matches', 'updated', 1, row(2))).toBe(true)
+    expect(await client.read('matches', 'old')).toEqual(row(1))
+
+    clock.nowMs += 2
+    expect(await client.read('matches', 'old')).toBeUndefined()
+    expect(await client.write('matches', 'old', 1, row(2))).toBe(false)
+    expect(await client.write('matches', 'old', undefined, row(5))).toBe(true)
+    expect(await client.read('matches', 'old')).toEqual(row(5))
+    expect(await client.read('matches', 'updated')).toEqual(row(2))
+    expect(await client.read('tickets', 'ann')).toEqual(row(1))
+  })
+
+  it('[MATCH-32] expires each report 15 seconds after the player last sent it', async () => {
+    await using folder = await openFolder()
+    const { client, clock } = folder
+    await Promise.all([client.report('m', 1, 'ann'), client.report('m', 1, 'bob')])
+    clock.nowMs += REPORT_TTL_MS - 1
+    await client.report('m', 1, 'bob')
+    expect(await client.reports('m', 1)).toEqual(['ann', 'bob'])
+    clock.nowMs += 1
+    expect(await client.reports('m', 1)).toEqual(['bob'])
+    clock.nowMs += REPORT_TTL_MS
+    expect(await client.reports('m', 1)).toEqual([])
+  })
+
+  it('[MATCH-32] keeps a match when the clock jumps forward', async () => {
+    await using folder = await openFolder()
+    const { client, clock } = folder
+    await client.write('matches', 'running', undefined, row(1))
+    clock.uncertaintyMs = 2 * MATCH_TTL_MS
+    clock.nowMs += clock.uncertaintyMs
+    await client.write('matches', 'other', undefined, row(1))
+    expect(await client.read('matches', 'running')).toEqual(row(1))
+  })
+
+  it('[MATCH-32] deletes expired rows when an idle server renews its lease', async () => {
+    await using folder = await openFolder()
+    const { client, clock, store, dataDir } = folder
+    await client.write('matches', 'old-match', undefined, row(1))
+    clock.nowMs += 1_000
+    await client.write('matches', 'new-match', undefined, row(1))
+    await client.report('old-match', 1, 'ann')
+    clock.nowMs += MATCH_TTL_MS - 1
+    await store.serverRegistry.renewLease(LEASE, 60_000)
+    await store.close()
+    const rows = await readEmbeddedRows(dataDir)
+    expect(tablesContaining(rows, ['old-match'])).toEqual([])
+    expect(tablesContaining(rows, ['new-match'])).toEqual(['match-expiry', 'matches'])
+  })
+
+  it('[MATCH-32] stops growing under a steady flow of matches', async () => {
+    await using folder = await openFolder()
+    const { client, clock, dataDir } = folder
+    const sizes = []
+    for (let week = 0; week < 12; week++) {
+      const ids = Array.from({ length: 200 }, (_, index) => `${week}-${index}`)
+      await Promise.all(ids.map((id) => client.write('matches', id, undefined, row(1, 'x'.repeat(1_000)))))
+      clock.nowMs += MATCH_TTL_MS + 1
+      sizes.push(statSync(join(dataDir, 'data.mdb')).size)
+    }
+    expect(sizes[11]).toBeLessThan(1.5 * Number(sizes[3]))
+  })
+})
