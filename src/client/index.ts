@@ -92,10 +92,9 @@ export class Gamemesh {
     if (state.status !== 'active') state = await start(newIdempotencyKey())
     // Only a tab that was reloaded with an open ticket waits for this request. If it fails, the feed sends the ticket.
     const ticket = rememberedTicket(userId)
-      ? await this.#servers
-          .request<Ticket>('GET', ticketPath(userId), { signal })
-          .catch(() => void signal?.throwIfAborted())
+      ? await this.#servers.request<Ticket>('GET', ticketPath(userId), { signal }).catch(() => undefined)
       : undefined
+    signal?.throwIfAborted()
     return new GameSession(this.#servers, state, ticket)
   }
 }

@@ -132,8 +132,7 @@ export class Match<State = unknown, Server = unknown> {
         this.#joins.delete(join)
       }
     }
-    const current = this.#current[kind] as MatchEvents<State, Server>[K] | undefined
-    return this.#events.on(kind, kind === 'server' ? trackJoin : listener, current)
+    return this.#events.on(kind, kind === 'server' ? trackJoin : listener, this.#current[kind])
   }
 
   /**
@@ -184,7 +183,9 @@ export class Match<State = unknown, Server = unknown> {
     const staleJoins = [...this.#joins].filter((join) => join.epoch < current)
     if (epoch === current || staleJoins.length === 0) return this.#report(current)
     // If the caller is a listener that was joining an older game server, its promise settles before this timer fires.
-    setTimeout(() => staleJoins.every((join) => this.#joins.has(join)) && this.#report(current))
+    setTimeout(() => {
+      if (staleJoins.every((join) => this.#joins.has(join))) void this.#report(current)
+    })
   }
 
   async #report(epoch: number): Promise<void> {
@@ -221,7 +222,7 @@ export class Match<State = unknown, Server = unknown> {
     } catch (thrown) {
       const error = thrown as GamemeshError
       const isConflict = error.code === 'version_conflict' || error.code === 'version_too_old'
-      if (isConflict) this.#apply(this.#snapshot, error.problem)
+      if (isConflict) this.#apply(this.#snapshot, error.problem as StateSnapshot)
       if (isTemporary(error) || (copies > 1 && INCONCLUSIVE_CODES.includes(error.code)))
         throw new GamemeshError('outcome_unknown', `The update may have been applied. ${error.message}`)
       if (isConflict) return error

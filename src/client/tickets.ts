@@ -202,7 +202,7 @@ export class Tickets {
   }
 
   #replaceMatch({ number, match: snapshot }: Ticket): void {
-    const { userId, request, stopped, matched } = this.#deps
+    const { userId, request, stopped } = this.#deps
     // The feed can skip from a running match to the next ticket, so read how that match ended.
     if (this.#isPlaying)
       request<MatchSnapshot>('GET', `/game/matches/${this.#match?.id}`, { signal: stopped }).then(
@@ -215,7 +215,7 @@ export class Tickets {
     // A match that is already over is of interest only if this tab missed its end, for example during a reload.
     if (!match || !(this.#isPlaying || rememberedTicket(userId) === number)) return
     this.currentMatch = match
-    matched(match)
+    this.#deps.matched(match)
     if (!this.#isPlaying) return
     match.on('ended', () => {
       if (this.currentMatch === match) this.currentMatch = undefined
@@ -227,7 +227,7 @@ export class Tickets {
     clearTimeout(this.#pollTimer)
     if (!this.#isOpen || this.#deps.stopped.aborted) return
     const delayMs = this.#ticket?.match?.join_token ? GAME_SERVER_POLL_MS : POLL_MS
-    this.#pollTimer = setTimeout(() => this.#request('GET').catch(() => this.#schedulePoll()), delayMs)
+    this.#pollTimer = setTimeout(() => void this.#request('GET').catch(() => this.#schedulePoll()), delayMs)
   }
 
   #remember(number: number): void {
