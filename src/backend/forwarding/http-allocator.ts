@@ -64,7 +64,10 @@ async function post(url: URL, headers: OutgoingHttpHeaders, body: string, signal
       request.on('response', resolve).on('upgrade', resolve).on('error', reject).end(body)
     })
     checkStatus(response.statusCode ?? 0)
-    return await readBody(response)
+    const responseBody = await readBody(response)
+    // Aborting closes the connection, which makes a body without a content length look complete.
+    signal.throwIfAborted()
+    return responseBody
   } finally {
     request.destroy()
   }
