@@ -1,24 +1,129 @@
-import type { Queue } from '../queue.ts'
+import type { Queue, WideningLimit } from '../queue.ts'
 import type { Offer } from '../ticket.ts'
+import { type Group, highestLatencies, toGroups } from './groups.ts'
+import { largestFirst, Lineup } from './lineup.ts'
+import { forEach, type Pausable, sortBy } from './pausable.ts'
 import type { Proposal } from './proposal.ts'
+import { type Entry, nearestNeighbors, SkillIndex } from './skill-index.ts'
 
-// TODO(w1): replace this first-come, first-served placeholder with the real round.
+/** How many neighbors a search tries beyond the size of a match. The limit keeps a round linear in the queue's size. */
+const EXTRA_NEIGHBORS = 32
+
+interface Round {
+  readonly byAge: readonly Group[]
+  readonly bySkill: readonly Group[]
+  readonly matched: Set<Group>
+  readonly maxPlayers: number
+}
+
+/**
+ * Finds matches among a queue's offers, and returns those that have waited longest, up to `maxPlayers` players in
+ * total. The result depends only on the arguments. `regions` must not be empty.
+ */
 export function* matchRound(
   offers: readonly Offer[],
   queue: Queue,
   regions: readonly string[],
-  _nowMs: number,
+  nowMs: number,
   maxPlayers: number,
-): Generator<undefined, Proposal[]> {
+): Pausable<Proposal[]> {
+  const groups = yield* toGroups(offers, queue, regions, nowMs)
+  const byAge = yield* sortBy(groups, ({ waitedMs }) => -waitedMs)
+  const bySkill = yield* sortBy(byAge, ({ skill }) => skill)
+  const round: Round = { byAge, bySkill, matched: new Set(), maxPlayers }
+
+  // The first pass makes only full matches within the initial latency limit, so that players stay near home if they can.
+  const [initialMs] = queue.latencyMs
+  const minPlayers = queue.teams * queue.teamSize
+  const nearby = yield* runPass(round, { ...queue, latencyMs: [initialMs, initialMs], minPlayers })
+  // The second pass always runs. Otherwise, a backlog of nearby matches would starve older tickets that need it.
+  const others = yield* runPass(round, queue)
+
+  const lineups = yield* sortBy(nearby.concat(others), (lineup) => -lineup.anchor.waitedMs)
   const proposals: Proposal[] = []
-  const size = queue.teams * queue.teamSize
-  for (const pool of Map.groupBy(offers, ({ request }) => request.pool).values()) {
+  let players = 0
+  for (const lineup of lineups) {
+    players += lineup.players
+    if (players > maxPlayers) break
+    proposals.push(toProposal(lineup, regions))
     yield
-    while (pool.length >= size && (proposals.length + 1) * size <= maxPlayers)
-      proposals.push({
-        regions,
-        teams: Array.from({ length: queue.teams }, () => pool.splice(0, queue.teamSize)),
-      })
   }
   return proposals
+}
+
+/** Tries to build a match around each unmatched group, oldest first. */
+function* runPass({ byAge, bySkill, matched, maxPlayers }: Round, queue: Queue): Pausable<Lineup[]> {
+  const index = new SkillIndex()
+  yield* forEach(bySkill, (group) => {
+    if (!matched.has(group)) index.add(group, currentLimit(queue.latencyMs, group, queue))
+  })
+  const lineups: Lineup[] = []
+  let players = 0
+  for (const anchor of byAge) {
+    if (players >= maxPlayers) break
+    yield
+    const lineup = bestLineup(index.entries(anchor), queue)
+    if (!lineup) continue
+    for (const group of lineup.groups) {
+      index.remove(group)
+      matched.add(group)
+    }
+    lineups.push(lineup)
+    players += lineup.players
+  }
+  return lineups
+}
+
+/** Searches each region that the anchor accepts. Prefers more players, and then a lower worst-case latency. */
+function bestLineup(entries: readonly Entry[], queue: Queue): Lineup | undefined {
+  let best: Lineup | undefined
+  let bestWorstMs = Infinity
+  for (const entry of entries) {
+    const latencyMs = (group: Group) => group.latenciesMs[entry.region] ?? 0
+    if (best?.isFull && latencyMs(entry.group) >= bestWorstMs) continue
+    const lineup = searchRegion(entry, queue)
+    if (!lineup.isFull && !(lineup.isPlayable && entry.group.waitedMs >= queue.widenMs)) continue
+    const worstMs = Math.max(...lineup.groups.map(latencyMs))
+    if (
+      !best ||
+      lineup.players > best.players ||
+      (lineup.players === best.players && worstMs < bestWorstMs)
+    ) {
+      best = lineup
+      bestWorstMs = worstMs
+    }
+  }
+  return best
+}
+
+/** Fills a lineup with the anchor's nearest neighbors by skill. */
+function searchRegion(entry: Entry, queue: Queue): Lineup {
+  const skillWindow = currentLimit(queue.skill, entry.group, queue)
+  const nearest = new Lineup(queue, skillWindow, entry.group)
+  const neighbors: Group[] = []
+  for (const neighbor of nearestNeighbors(entry, skillWindow)) {
+    if (neighbors.push(neighbor) > queue.teams * queue.teamSize + EXTRA_NEIGHBORS) break
+    nearest.tryAdd(neighbor)
+    if (nearest.isFull) return nearest
+  }
+  if (neighbors.every(({ size }) => size === neighbors[0]?.size)) return nearest
+  // A small group may have taken the seats that a party needs, so try again with the parties first.
+  const packed = new Lineup(queue, skillWindow, entry.group)
+  for (const neighbor of largestFirst(neighbors)) packed.tryAdd(neighbor)
+  return packed.players > nearest.players ? packed : nearest
+}
+
+function currentLimit([from, to]: WideningLimit, { waitedMs }: Group, { widenMs }: Queue): number {
+  return waitedMs >= widenMs ? to : from + ((to - from) * waitedMs) / widenMs
+}
+
+function toProposal(lineup: Lineup, regions: readonly string[]): Proposal {
+  const worstMs = lineup.groups.map(({ latenciesMs }) => latenciesMs).reduce(highestLatencies)
+  return {
+    teams: lineup.balancedTeams().map((team) => team.flatMap(({ offers }) => offers)),
+    regions: regions
+      .map((name, region) => ({ name, ms: worstMs[region] ?? 0 }))
+      .sort((a, b) => a.ms - b.ms)
+      .map(({ name }) => name),
+  }
 }

@@ -1,0 +1,79 @@
+import type { Queue } from '../queue.ts'
+import type { Offer } from '../ticket.ts'
+import { forEach, type Pausable } from './pausable.ts'
+
+/** The latency to a region that a player did not measure. It is finite, so that latencies can be subtracted. */
+const UNMEASURED_MS = Number.MAX_SAFE_INTEGER
+
+/** A solo player or a complete party. A group always plays on one team. */
+export interface Group {
+  readonly offers: readonly Offer[]
+  readonly size: number
+  /** Identifies the pool within one round. */
+  readonly poolId: number
+  readonly skill: number
+  readonly waitedMs: number
+  /** One latency for each available region, in the order of the round's regions. */
+  readonly latenciesMs: readonly number[]
+}
+
+/** Leaves out incomplete parties, and pools that have too few players for a match. */
+export function* toGroups(
+  offers: readonly Offer[],
+  queue: Queue,
+  regions: readonly string[],
+  nowMs: number,
+): Pausable<Group[]> {
+  const pools = new Map<string, { readonly id: number; players: number }>()
+  yield* forEach(offers, ({ request }) => {
+    const pool = pools.get(request.pool)
+    if (pool) pool.players++
+    else pools.set(request.pool, { id: pools.size, players: 1 })
+  })
+
+  const groups: Group[] = []
+  const parties = new Map<string, Offer[]>()
+  yield* forEach(offers, (offer) => {
+    const { party } = offer.request
+    const pool = pools.get(offer.request.pool)
+    if (!pool || pool.players < queue.minPlayers) return
+    let members = [offer]
+    if (party) {
+      const key = `${pool.id} ${party.key}`
+      members = [...(parties.get(key) ?? []), offer]
+      parties.set(key, members)
+      // A ticket can outlive a change to the queue's team size.
+      if (members.length < party.size || members.length > queue.teamSize) return
+      parties.delete(key)
+    }
+    groups.push(toGroup(members, pool.id, regions, nowMs))
+  })
+  return groups
+}
+
+function toGroup(offers: readonly Offer[], poolId: number, regions: readonly string[], nowMs: number): Group {
+  // A party waits from the time its last member joined, so that nobody can skip the line by joining a party.
+  const createdAtMs = offers.reduce((latest, offer) => Math.max(latest, offer.createdAtMs), -Infinity)
+  return {
+    offers,
+    size: offers.length,
+    poolId,
+    skill: offers.reduce((sum, { request }) => sum + request.skill, 0) / offers.length,
+    waitedMs: Math.max(0, nowMs - createdAtMs),
+    latenciesMs: offers.map((offer) => playerLatencies(offer, regions)).reduce(highestLatencies),
+  }
+}
+
+/** A player who measured none of the available regions accepts all of them, and does not affect the choice. */
+function playerLatencies({ request: { latenciesMs } }: Offer, regions: readonly string[]): readonly number[] {
+  const measured = regions.map((region) =>
+    Object.hasOwn(latenciesMs, region) ? latenciesMs[region] : undefined,
+  )
+  const fallbackMs = measured.some((ms) => ms !== undefined) ? UNMEASURED_MS : 0
+  return measured.map((ms) => ms ?? fallbackMs)
+}
+
+/** Returns the higher of the two latencies for each region. */
+export function highestLatencies(a: readonly number[], b: readonly number[]): readonly number[] {
+  return a.map((ms, region) => Math.max(ms, b[region] ?? 0))
+}

@@ -1,0 +1,64 @@
+import type { Group } from './groups.ts'
+
+/** A group's position in the list for one region. */
+export interface Entry {
+  readonly group: Group
+  readonly region: number
+  lower: Entry | undefined
+  higher: Entry | undefined
+}
+
+/**
+ * Keeps a linked list for each pool and region, which contains the groups that accept the region in order of skill.
+ * Finding a group's neighbors or removing a group therefore takes the same time in a queue of any size.
+ */
+export class SkillIndex {
+  readonly #entries = new Map<Group, Entry[]>()
+  /** The last entry of each list, by pool and then by region. */
+  readonly #tails = new Map<number, Entry[]>()
+
+  /** Add all groups in ascending order of skill before removing any. */
+  add(group: Group, latencyLimitMs: number): void {
+    const tails = this.#tails.get(group.poolId) ?? []
+    this.#tails.set(group.poolId, tails)
+    // A group always accepts its nearest region.
+    const limitMs = Math.max(latencyLimitMs, Math.min(...group.latenciesMs))
+    const entries: Entry[] = []
+    group.latenciesMs.forEach((ms, region) => {
+      if (ms > limitMs) return
+      const entry: Entry = { group, region, lower: tails[region], higher: undefined }
+      if (entry.lower) entry.lower.higher = entry
+      tails[region] = entry
+      entries.push(entry)
+    })
+    this.#entries.set(group, entries)
+  }
+
+  /** Returns an entry for each region that the group accepts, or none if the group is not in the index. */
+  entries(group: Group): readonly Entry[] {
+    return this.#entries.get(group) ?? []
+  }
+
+  remove(group: Group): void {
+    const entries = this.#entries.get(group) ?? []
+    for (const { lower, higher } of entries.splice(0)) {
+      if (lower) lower.higher = higher
+      if (higher) higher.lower = lower
+    }
+  }
+}
+
+/** Returns the other groups in the entry's list whose skill differs by at most `maxGap`, nearest first. */
+export function* nearestNeighbors({ group, lower, higher }: Entry, maxGap: number): Generator<Group, void> {
+  while (true) {
+    const gapBelow = lower ? group.skill - lower.group.skill : Infinity
+    const gapAbove = higher ? higher.group.skill - group.skill : Infinity
+    if (lower && gapBelow <= Math.min(gapAbove, maxGap)) {
+      yield lower.group
+      lower = lower.lower
+    } else if (higher && gapAbove <= maxGap) {
+      yield higher.group
+      higher = higher.higher
+    } else return
+  }
+}

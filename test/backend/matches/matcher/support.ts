@@ -1,0 +1,58 @@
+import type { Proposal } from '../../../../src/backend/matches/matcher/proposal.ts'
+import { matchRound } from '../../../../src/backend/matches/matcher/round.ts'
+import type { Queue } from '../../../../src/backend/matches/queue.ts'
+import { type Offer, type TicketRequest, toParty } from '../../../../src/backend/matches/ticket.ts'
+
+export const NOW_MS = 1_800_000_000_000
+
+/** A 1v1 queue with the default limits, unless `settings` overrides them. */
+export function queueWith(settings: Partial<Queue> = {}): Queue {
+  const { teams = 2, teamSize = 1 } = settings
+  return {
+    name: 'test',
+    teams,
+    teamSize,
+    minPlayers: teams * teamSize,
+    skill: [100, 600],
+    latencyMs: [60, 160],
+    widenMs: 30_000,
+    timeoutMs: 120_000,
+    ticketsBy: 'player',
+    allocator: undefined,
+    allocatorTimeoutMs: 5_000,
+    maxDurationMs: 7_200_000,
+    ...settings,
+  }
+}
+
+type OfferOptions = Partial<TicketRequest> & { readonly waitedMs?: number }
+
+export function offer(userId: string, { waitedMs = 0, ...request }: OfferOptions = {}): Offer {
+  const createdAtMs = NOW_MS - waitedMs
+  return {
+    userId,
+    version: 1,
+    number: 1,
+    createdAtMs,
+    expiresAtMs: createdAtMs + 120_000,
+    request: { queue: 'test', skill: 1500, pool: '', latenciesMs: {}, ...request },
+  }
+}
+
+/** Returns one offer for each member, with that member's options. */
+export function party(members: Readonly<Record<string, OfferOptions>>): Offer[] {
+  const shared = { party: toParty(Object.keys(members)) }
+  return Object.entries(members).map(([userId, options]) => offer(userId, { ...options, ...shared }))
+}
+
+export function runRound(
+  offers: readonly Offer[],
+  queue: Queue,
+  { regions = ['eu', 'us'] as readonly string[], nowMs = NOW_MS, maxPlayers = Infinity } = {},
+): Proposal[] {
+  const round = matchRound(offers, queue, regions, nowMs, maxPlayers)
+  while (true) {
+    const step = round.next()
+    if (step.done) return step.value
+  }
+}
