@@ -27,6 +27,7 @@ RUN printf '#!/bin/sh\nexec node %s /app/dist/cli/main.js "$@"\n' \
   '--no-allocation-site-pretenuring --memory-reducer-delay-ms=300000 --gc-memory-reducer-start-delay-ms=300000' \
   > /usr/local/bin/gamemesh && chmod 755 /usr/local/bin/gamemesh
 COPY package.json LICENSE ./
+COPY examples/queues.json ./examples/
 COPY --from=dependencies /app/node_modules ./node_modules
 COPY --from=build /app/dist ./dist
 USER node

@@ -29,6 +29,9 @@ x-server: &server
   image: gamemesh:local
   # Keep this 10 s longer than SHUTDOWN_TIMEOUT_SECONDS, so that a server exits before Docker kills it.
   stop_grace_period: 20s
+  # MATCH_QUEUES is a path on the host, such as ./queues.json. Without it, the servers use the image's `duel` queue.
+  volumes:
+    - ${MATCH_QUEUES:-/dev/null}:/etc/gamemesh/queues.json:ro
   # A DOMAIN makes the servers public: they require PLAYER_KEY and advertise their URL behind Caddy. Players cannot
   # connect to a wildcard address, so with such a BIND they use the address that they already have for main.
   entrypoint:
@@ -37,6 +40,8 @@ x-server: &server
     - |
       case "$$PLAYER_URL" in http://0.0.0.0:* | "http://[::]:"*) unset PLAYER_URL ;; esac
       if [ -n "$$DOMAIN" ]; then export AUTH=required PLAYER_URL="$$DOMAIN_URL"; fi
+      export MATCH_QUEUES=/etc/gamemesh/queues.json
+      if [ -c "$$MATCH_QUEUES" ]; then MATCH_QUEUES=/app/examples/queues.json; fi
       exec gamemesh "$$@"
     - entrypoint
   command: [serve]

@@ -91,6 +91,15 @@ describe('without a .env file', () => {
     expect(await place({ location: { latitude: 52.5, longitude: 13.4 } })).toBe('eu')
   })
 
+  it('[MATCH-21] matches two players in the duel queue', async () => {
+    for (const player of ['alice', 'bob'])
+      expect((await callMain('PUT', `/game/players/${player}/ticket`, { queue: 'duel' })).status).toBe(201)
+    await eventually('alice is matched', async () => {
+      const { body } = await callMain('GET', '/game/players/alice/ticket')
+      return body['status'] === 'matched' || undefined
+    })
+  })
+
   it('[OPS-9] keeps a player online without main, and moves the player when the region is killed', async () => {
     expect(await stack.regions()).toEqual([
       { region: 'eu', url: stack.url('eu') },

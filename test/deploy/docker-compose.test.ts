@@ -49,9 +49,15 @@ function readCompose(variables: Readonly<Record<string, string>> = {}): Compose 
 }
 
 /** Runs the service's entrypoint, and returns the variables that it would start the server with. */
-function serverEnvironment({ entrypoint = [], environment }: Service): Record<string, string> {
+function serverEnvironment({ entrypoint = [], environment, volumes = [] }: Service): Record<string, string> {
   const [shell = '', flag = '', script = ''] = entrypoint
-  const printEnvironment = script.replaceAll('$$', '$').replace('exec gamemesh', 'exec env')
+  // Paths in the image and in the mount are replaced with their sources on this machine.
+  const [source = '', target = ''] = volumes[0]?.split(':') ?? []
+  const printEnvironment = script
+    .replaceAll('$$', '$')
+    .replace('exec gamemesh', 'exec env')
+    .replace('/app/', `'${ROOT}'/`)
+    .replace(target, source)
   const env = { PATH: process.env['PATH'], ...environment }
   const { stdout } = spawnSync(shell, [flag, printEnvironment], { env, encoding: 'utf8' })
   return Object.fromEntries([...stdout.matchAll(/^(\w+)=(.*)$/gm)].map(([, name, value]) => [name, value]))
@@ -156,10 +162,22 @@ describe('docker-compose.yml', () => {
     const names = [...new Set([...Object.keys(serverVariables), ...tracing])]
     const { services } = readCompose(Object.fromEntries(names.map((name) => [name, 'from .env'])))
     const passedTo = ({ environment }: Service) => names.filter((name) => environment[name] === 'from .env')
-    const expected = names.filter((name) => !CONTAINER_SPECIFIC.test(name))
+    // MATCH_QUEUES is passed as a mount.
+    const expected = names.filter((name) => !CONTAINER_SPECIFIC.test(name) && name !== 'MATCH_QUEUES')
     expect(passedTo(services.eu)).toEqual(expected)
     expect(passedTo(services.us)).toEqual(expected)
     expect(passedTo(services.main)).toEqual(expected.filter((name) => name !== 'REGION_CAPACITY'))
+  })
+
+  it("[MATCH-21] gives every server the image's duel queue, or the host file in MATCH_QUEUES", () => {
+    const { services } = readCompose({ MATCH_QUEUES: './mine.json' })
+    for (const name of ['main', 'eu', 'us'] as const) {
+      expect(parseConfig(serverEnvironment(compose.services[name])).getSecrets().queues?.has('duel')).toBe(
+        true,
+      )
+      expect(serverEnvironment(services[name])['MATCH_QUEUES']).toBe('./mine.json')
+    }
+    expect(read('Dockerfile')).toContain('COPY examples/queues.json ./examples/')
   })
 
   it('[OPS-9] advertises URLs that players can reach', () => {

@@ -1,5 +1,6 @@
 import { readFileSync, statSync } from 'node:fs'
 import { errorMessage } from '../../base/errors.ts'
+import { isObject } from '../../base/exact-json.ts'
 import { quote } from '../../platform/config/parsers.ts'
 import {
   MAX_MATCH_PLAYERS,
@@ -151,8 +152,4 @@ const ALLOCATOR_URL: Rule<string> = {
     )
   },
   expected: 'an http:// or https:// URL without a username or password; the only placeholder is {region}',
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }

@@ -31,6 +31,8 @@ export const HIGHEST_FIRST_PORT = 65_535 - REGIONS.length
 const DEFAULT_HOST = '127.0.0.1'
 /** Short, so that main finds a restarted server at once. */
 const REGISTER_INTERVAL_SECONDS = '2'
+/** Defines a `duel` queue, so that matchmaking works without any setup. */
+const DEFAULT_QUEUES = join(import.meta.dirname, '../../../examples/queues.json')
 
 /**
  * Per-server variables that the child processes must not inherit. They are set to an empty string, because a
@@ -64,6 +66,7 @@ export function localServers(environment: Environment, options: LocalServerOptio
       REGISTER_INTERVAL_SECONDS,
     ),
     PLACEMENT_POLICY: getOrDefault(environment, 'PLACEMENT_POLICY', 'balanced'),
+    MATCH_QUEUES: getOrDefault(environment, 'MATCH_QUEUES', DEFAULT_QUEUES),
     HOST: host,
     STORAGE: 'embedded',
     DATA_DIR: dataDir,

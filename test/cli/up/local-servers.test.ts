@@ -2,7 +2,7 @@ import { describe, expect, it } from '@jest/globals'
 import { resolve } from 'node:path'
 import { localServers, portProblems, attributeToHost } from '../../../src/cli/up/local-servers.ts'
 import { formatBanner } from '../../../src/cli/up/up.ts'
-import { tryLoadConfig } from '../../../src/backend/config/server-config.ts'
+import { loadConfig, tryLoadConfig } from '../../../src/backend/config/server-config.ts'
 
 function loadConfigs(environment: Record<string, string>, choices = {}) {
   return localServers(environment, choices).servers.map((server) => {
@@ -21,6 +21,16 @@ describe('the servers of "gamemesh up"', () => {
     expect(eu).toMatchObject({ role: 'regional', region: 'eu', port: 8081, mainServerUrl, storage })
     expect(us).toMatchObject({ role: 'regional', region: 'us', port: 8082, mainServerUrl, storage })
     expect(us?.publicUrl).toBe('http://127.0.0.1:8082')
+  })
+
+  it('[MATCH-21] all have a shared-state duel queue, unless MATCH_QUEUES is set', () => {
+    const queues = localServers({}, {}).servers.map(
+      ({ environment }) => loadConfig(environment).getSecrets().queues,
+    )
+    const duel = expect.objectContaining({ teams: 2, teamSize: 1, allocator: undefined })
+    expect(queues.map((byName) => byName?.get('duel'))).toEqual([duel, duel, duel])
+    const { servers } = localServers({ MATCH_QUEUES: 'mine.json' }, {})
+    expect(servers.map(({ environment }) => environment['MATCH_QUEUES'])).toEqual(Array(3).fill('mine.json'))
   })
 
   it('[CLI-2] ports and folder come from the options, else from PORT and DATA_DIR', () => {
