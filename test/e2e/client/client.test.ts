@@ -5,6 +5,7 @@ import { promisify } from 'node:util'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from '@jest/globals'
 import { mock } from 'node:test'
 import { connect, GamemeshError, type GameSession } from '../../../src/client/index.ts'
+import { enableMockTimers } from '../../support/mock-timers.ts'
 import { FaultyProxy } from './faulty-proxy.ts'
 import { eventually } from '../gamemesh-process.ts'
 import { FeedClient, type LocalCluster, startCluster } from '../backend/live-server.ts'
@@ -291,7 +292,6 @@ describe('a listener', () => {
 async function run(program: string, userId = 'hal', flags: readonly string[] = []): Promise<string> {
   const client = new URL('../../../dist/client/index.js', import.meta.url)
   const start = `import { connect } from '${client}'
-import { enableMockTimers } from '../../support/mock-timers.ts'
     const session = await (await connect('${cluster.url}')).start('${userId}')`
   const args = [...flags, '--input-type=module', '-e', `${start}\n${program}`]
   return (await promisify(execFile)(process.execPath, args)).stdout
