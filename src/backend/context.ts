@@ -184,7 +184,7 @@ export function composeRegional(deps: RegionalDeps): ComposedServer {
     },
   })
   return {
-    ...server,
+    appDeps: { ...server.appDeps, hasSeparateStore: () => heartbeat.hasSeparateStore },
     start() {
       server.start()
       heartbeat.start()

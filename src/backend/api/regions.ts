@@ -76,7 +76,7 @@ export function regionsRouter(deps: AppDeps, { allow, json, shedLoad }: Middlewa
       checkAddress(registration.baseUrl)
       const server = regions.register(registration)
       warnIfUnencrypted(server, warnedUrls, context.log)
-      res.json(registrationView(server))
+      res.json(registrationView(registration))
     })
     .all(methodNotAllowed)
 

@@ -2,6 +2,7 @@ import type { Request, Response, Router } from 'express'
 import type { z } from 'zod'
 import { actsForAnyUser, checkUser, forbidden } from '../../platform/http/callers.ts'
 import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
+import { logQuietly } from '../../platform/http/middleware/request-log.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
 import type { Queue, Queues } from '../matches/queue.ts'
 import { ticketNotFound } from '../matches/ticket-commands.ts'
@@ -14,7 +15,10 @@ import { newPlayerParams } from './schemas/player.ts'
 import { invalidField, validate } from './validate.ts'
 
 /** Routes for a player's matchmaking ticket. Any server can handle any ticket. */
-export function ticketsRouter({ queues, tickets }: AppDeps, middleware: Middleware): Router {
+export function ticketsRouter(
+  { queues, tickets, hasSeparateStore }: AppDeps,
+  middleware: Middleware,
+): Router {
   const { allowStrictly, json, shedLoad } = middleware
   const allow = allowStrictly('player', 'game-server', 'operator')
   const router = createRouter()
@@ -25,6 +29,11 @@ export function ticketsRouter({ queues, tickets }: AppDeps, middleware: Middlewa
       const { caller, context } = res.locals
       const userId = ticketOwner(req, res)
       const body = validate(ticketRequest, req.body)
+      if (hasSeparateStore?.())
+        throw new RequestRejectedError(
+          'invalid_request',
+          'This region has a separate store, so it does not accept tickets. Connect it to the main server’s store to use matchmaking.',
+        )
       const queue = findQueue(queues, body.queue)
       if (queue.ticketsBy === 'operator' && !actsForAnyUser(caller))
         throw forbidden(
@@ -34,7 +43,7 @@ export function ticketsRouter({ queues, tickets }: AppDeps, middleware: Middlewa
       const state = await tickets.create({ userId, number: body.number, request }, context)
       res.status(201).json(ticketView(state))
     })
-    .get(allow, shedLoad, async (req, res) => {
+    .get(logQuietly, allow, shedLoad, async (req, res) => {
       const { caller, context } = res.locals
       const userId = ticketOwner(req, res)
       // A read-only operator must not keep the ticket in the queue or receive the player's join token.

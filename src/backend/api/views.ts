@@ -79,8 +79,16 @@ export function registrationView({
   instance,
   baseUrl,
   intervalMs,
-}: RegionInstance): RegisterResponse {
-  return { region, instance, base_url: baseUrl, status: 'registered', interval_seconds: intervalMs / 1000 }
+  isProven,
+}: RegionRegistration): RegisterResponse {
+  return {
+    region,
+    instance,
+    base_url: baseUrl,
+    status: 'registered',
+    interval_seconds: intervalMs / 1000,
+    authenticated: isProven,
+  }
 }
 
 export function regionView(server: RegionInstance, activeSessions: number | undefined): RegionView {

@@ -1,8 +1,9 @@
 import { errorMessage } from '../../base/errors.ts'
+import { isObject, tryParseJson } from '../../base/exact-json.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import { type RandomStream, jittered } from '../../base/rng.ts'
 import { every, type Runtime } from '../../base/runtime-port.ts'
-import type { ClusterCredentials } from '../auth/cluster-credentials.ts'
+import type { Credentials } from '../auth/cluster-credentials.ts'
 import { REQUEST_ID_HEADER } from '../../platform/http/headers.ts'
 import type { RegionClient } from '../regions/ports.ts'
 import type { RegionRegistration } from '../regions/region.ts'
@@ -24,7 +25,7 @@ export interface HeartbeatDeps {
    */
   readonly describe: () => Promise<RegionRegistration>
   readonly client: RegionClient
-  readonly credentials: Pick<ClusterCredentials, 'issue'>
+  readonly credentials: Credentials
   readonly runtime: Runtime
   readonly log: Logger
 }
@@ -40,10 +41,20 @@ export class Heartbeat {
   #loop: Promise<void> | undefined
   #consecutiveFailures = 0
   #hasRegistered = false
+  #isUnauthenticated = false
 
   constructor(deps: HeartbeatDeps) {
     this.#deps = deps
     this.#random = deps.runtime.random('heartbeat')
+  }
+
+  /**
+   * True if this server and the main server have different cluster secrets, and therefore different stores. Either this
+   * server cannot verify its own REGION_TOKEN, or it has none and the main server could not verify its credential.
+   */
+  get hasSeparateStore(): boolean {
+    const { credentials } = this.#deps
+    return this.#isUnauthenticated || !credentials.verify(credentials.issue('register', 'self'))
   }
 
   start(): void {
@@ -99,6 +110,8 @@ export class Heartbeat {
       })
       if (response.status !== 200)
         throw new Error(`the main server responded with ${response.status}: ${response.body.slice(0, 300)}`)
+      const body = tryParseJson(response.body)
+      this.#isUnauthenticated = isObject(body) && body['authenticated'] === false
     } finally {
       deadline.dispose()
     }

@@ -19,6 +19,7 @@ describe('POST /api/regions/register', () => {
       instance: 'default',
       base_url: 'http://localhost:8083',
       status: 'registered',
+      authenticated: false,
       interval_seconds: 30,
     })
     expect(main.fakes.registrations).toEqual([

@@ -57,7 +57,7 @@ it('[ACC-21] no token is made without the secret of the login service', async ()
   }
 })
 
-it('[ACC-15, ACC-21] a region with a store of its own gets starts by its token, and a reading operator sees it and changes nothing', async () => {
+it('[ACC-15, ACC-21, MATCH-48] a region with a store of its own gets starts by its token, and a reading operator sees it and changes nothing', async () => {
   const port = await freePorts(2)
   const mainUrl = `http://127.0.0.1:${port}`
   const shared = { STORAGE: 'embedded', HOST: '127.0.0.1', PLAYER_KEY }
@@ -88,4 +88,13 @@ it('[ACC-15, ACC-21] a region with a store of its own gets starts by its token, 
   const started = await request('/game/start', signPlayerToken(PLAYER_KEY, 'alice', undefined), start)
   // Main itself runs a start whose region refuses it.
   expect([started.status, await started.json()]).toEqual([201, expect.objectContaining({ region: 'asia' })])
+  const ticket = await fetch(`http://127.0.0.1:${asia.PORT}/game/players/alice/ticket`, {
+    method: 'PUT',
+    headers: { ...JSON_HEADERS, authorization: `Bearer ${signPlayerToken(PLAYER_KEY, 'alice', undefined)}` },
+    body: '{"queue":"duel"}',
+  })
+  expect(await ticket.json()).toMatchObject({
+    status: 400,
+    detail: expect.stringContaining('separate store'),
+  })
 })

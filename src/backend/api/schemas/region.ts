@@ -148,6 +148,9 @@ export const registerResponse = z
     interval_seconds: z
       .number()
       .meta({ description: 'The maximum time to wait before registering again, in seconds.' }),
+    authenticated: z
+      .boolean()
+      .meta({ description: 'False if the request had no valid token for this cluster.' }),
   })
   .meta({ id: 'Registered' })
 
