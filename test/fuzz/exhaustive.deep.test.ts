@@ -1,5 +1,6 @@
 import { backend } from './backend.ts'
 import { fuzz } from './harness.ts'
+import { matches } from './matches.ts'
 import { mesh } from './mesh.ts'
 import { peers } from './peers.ts'
 
@@ -13,4 +14,5 @@ const campaign = {
 
 fuzz(backend, campaign)
 fuzz(peers, campaign)
+fuzz(matches, campaign)
 fuzz(mesh, campaign)

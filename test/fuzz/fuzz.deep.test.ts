@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto'
 import { backend } from './backend.ts'
 import { fuzz } from './harness.ts'
+import { matches } from './matches.ts'
 import { mesh } from './mesh.ts'
 import { peers } from './peers.ts'
 
@@ -16,4 +17,5 @@ const campaign = {
 
 fuzz(backend, campaign)
 fuzz(peers, campaign)
+fuzz(matches, campaign)
 fuzz(mesh, campaign)

@@ -29,6 +29,7 @@ import { openMeshNode } from '../../src/backend/mesh-node.ts'
 import { NO_DEMO } from '../../src/backend/supervisor-link.ts'
 import { clusterCredentials } from '../support/cluster-credentials.ts'
 import { manualRuntime } from '../support/manual-runtime.ts'
+import { memoryMatchPorts, testQueues } from '../support/memory-matches.ts'
 import { noGossiperEvents } from '../support/no-events.ts'
 import { JSON_HEADERS, type LogLine, recordingLog, upgrade } from '../backend/api/fixture.ts'
 import { plainBoard } from '../backend/players/samples.ts'
@@ -71,6 +72,7 @@ async function startMain() {
   const server = newMain({ placementPolicy: 'balanced' }, undefined, {
     runtime,
     log,
+    matchmaking: memoryMatchPorts({ queues: testQueues({}) }),
     client: { send: async (outgoing) => hostile.respond(outgoing), close: async () => {} },
     registry: {
       renewLease: async (signed) => void rows.set(signed.name, toLeaseRow(signed)),
@@ -247,8 +249,10 @@ const targets: Record<string, Target<Main>> = {
     })
   },
   async 'a registration response from main'({ runtime, advance, log }, mutate, id) {
-    const body = toJson(mutate({ region: 'eu', status: 'registered', interval_seconds: 1 }))
-    // A region reads only the status. No body may change its interval or end its heartbeats.
+    const body = toJson(
+      mutate({ region: 'eu', status: 'registered', interval_seconds: 1, authenticated: true }),
+    )
+    // No body may change a region's interval or end its heartbeats.
     const status = body.includes('"registered"') ? 200 : 400
     const respond = jest.fn(async () => ({ status, headers: JSON_HEADERS, body }))
     const heartbeat = new Heartbeat({
@@ -297,6 +301,7 @@ const targets: Record<string, Target<Main>> = {
         sessions: [[main.sessionId, 1]],
         players: [[id, toJson(storedPlayer(id))]],
         removed: [[`removed ${id}`, '1']],
+        tickets: [['watcher', [1, 1]]],
         moves: [['eu', 'us', 1]],
       }),
     ),

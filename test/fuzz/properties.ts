@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { PROBLEM_TYPE } from '../../src/platform/http/headers.ts'
 import { parseWithEscapedKeys } from '../../src/base/exact-json.ts'
-import { problemDocument } from '../../src/backend/api/schemas/problem.ts'
+import { stateProblem, ticketProblem } from '../../src/backend/api/schemas/match.ts'
 
 export interface Response {
   readonly status: number
@@ -13,13 +13,15 @@ export interface Response {
 export const ENGINE_ERROR =
   /TypeError|RangeError|Cannot (read|convert|destructure|mix)|is not (a function|iterable)|call stack|Invalid URL/
 
+const anyProblem = ticketProblem.or(stateProblem)
+
 /** Throws unless the response is a success, or a 4xx with a valid problem document. */
 export function isAccepted({ status, headers, body }: Response): boolean {
   if (status < 300) return true
   assert(status >= 400 && status < 500, `the server failed with ${status}: ${body}`)
   assert(status !== 429, `a limit kept the input from the parser: ${body}`)
   assert.equal(String(headers['content-type']).split(';')[0], PROBLEM_TYPE)
-  const problem = problemDocument.parse(JSON.parse(body))
+  const problem = anyProblem.parse(JSON.parse(body))
   assert.equal(problem.status, status)
   assert.doesNotMatch(problem.detail, ENGINE_ERROR)
   return false

@@ -4,6 +4,7 @@ import { createGossiperApp } from '../../src/gossiper/app.ts'
 import { createMeshApp } from '../../src/mesh-node/app.ts'
 import { fixture } from '../backend/api/fixture.ts'
 import { backend } from './backend.ts'
+import { matches } from './matches.ts'
 import { mesh } from './mesh.ts'
 import { peers } from './peers.ts'
 
@@ -28,7 +29,7 @@ it('[FUZZ-2] every route that can take a body has a fuzz target', () => {
   const routes = apps
     .flatMap(({ router }) => listRoutes(router))
     .filter((route) => !/^(GET|HEAD|DELETE) /.test(route))
-  const fuzzed = [backend, peers, mesh].flatMap(({ targets }) => Object.keys(targets))
+  const fuzzed = [backend, peers, matches, mesh].flatMap(({ targets }) => Object.keys(targets))
   // This route has no input, and it stops the node.
   expect(routes.filter((route) => !fuzzed.includes(route))).toEqual(['POST /leave'])
   // Guards against a change in Express that would hide the routes of an app.

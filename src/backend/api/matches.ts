@@ -3,6 +3,7 @@ import type { z } from 'zod'
 import { actsForAnyUser, type Caller, checkUser } from '../../platform/http/callers.ts'
 import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
 import { checkJsonObject } from '../../platform/http/middleware/body.ts'
+import { logQuietly } from '../../platform/http/middleware/request-log.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
 import type { Actor } from '../matches/match-access.ts'
 import type { Match } from '../matches/match.ts'
@@ -38,7 +39,7 @@ export function matchesRouter({ matches, runtime }: AppDeps, middleware: Middlew
 
   router
     .route('/game/matches/:match_id/state')
-    .put(allowWriter, matchJson, shedLoad, async (req, res) => {
+    .put(logQuietly, allowWriter, matchJson, shedLoad, async (req, res) => {
       const { state_version: stateVersion, state, update_id: updateId } = parseBody(stateRequest, req.body)
       checkSize('state', state)
       const actor = toActor(req, res.locals.caller)

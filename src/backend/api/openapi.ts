@@ -8,9 +8,12 @@ const OTHER_ERROR = problemResponse('Any other error, such as 500 `internal`.')
 export function openApiDocument(version: string, role: 'main' | 'regional'): object {
   const paths: ZodOpenApiPathsObject = {}
   const operations = role === 'main' ? [...COMMON_OPERATIONS, ...MAIN_OPERATIONS] : COMMON_OPERATIONS
-  for (const { method, path, roles, ...operation } of operations) {
+  for (const { method, path, roles, acceptsServerToken = false, ...operation } of operations) {
     operation.responses = { ...operation.responses, default: OTHER_ERROR }
-    paths[path] = { ...paths[path], [method]: roles ? withAuth(operation, roles) : operation }
+    paths[path] = {
+      ...paths[path],
+      [method]: roles ? withAuth(operation, roles, acceptsServerToken) : operation,
+    }
   }
   return createDocument({
     openapi: '3.1.1',
@@ -24,6 +27,7 @@ export function openApiDocument(version: string, role: 'main' | 'regional'): obj
     tags: [
       { name: 'sessions', description: 'Game sessions. Any server can handle any session.' },
       { name: 'players', description: 'Scores and metadata. Every server returns the same data.' },
+      { name: 'matches', description: 'Matchmaking tickets and matches. Any server can handle any match.' },
       { name: 'regions', description: 'Manage the regions and servers of the cluster.' },
       { name: 'server', description: 'Health checks, metrics and this OpenAPI document.' },
     ],
@@ -35,6 +39,11 @@ export function openApiDocument(version: string, role: 'main' | 'regional'): obj
           description:
             'A player token from your login service, or a game server or operator token from `gamemesh token`. Required if PLAYER_KEY is set. Operator-only routes also require it if the server listens on a non-loopback address.',
         },
+        serverToken: {
+          type: 'http',
+          scheme: 'bearer',
+          description: 'The `server_token` that the allocator received. It is valid for one match only.',
+        },
       },
     },
     paths,
@@ -42,11 +51,11 @@ export function openApiDocument(version: string, role: 'main' | 'regional'): obj
 }
 
 /** Adds the security scheme, the accepted roles, and the responses for authentication and rate limit errors. */
-function withAuth(operation: ZodOpenApiOperationObject, roles: readonly Role[]) {
+function withAuth(operation: ZodOpenApiOperationObject, roles: readonly Role[], acceptsServerToken: boolean) {
   return {
     ...operation,
-    security: [{ token: [] }, {}],
-    'x-callers': roles,
+    security: [{ token: [] }, ...(acceptsServerToken ? [{ serverToken: [] }] : []), {}],
+    'x-callers': acceptsServerToken ? [...roles, 'server-token'] : roles,
     responses: {
       ...(roles.includes('player') && { 429: retryableResponse('The player exceeded the rate limit.') }),
       ...operation.responses,

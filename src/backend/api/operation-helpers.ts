@@ -10,14 +10,19 @@ export interface Operation extends ZodOpenApiOperationObject {
   readonly path: string
   /** The roles that the route passes to `allow`. Absent if the route is public. */
   readonly roles?: readonly Role[]
+  /** True if the route also accepts the `server_token` of the match's game server. */
+  readonly acceptsServerToken?: boolean
 }
 
 export function jsonResponse(description: string, schema: z.ZodType): ZodOpenApiResponseObject {
   return { description, content: { [JSON_TYPE]: { schema } } }
 }
 
-export function problemResponse(description: string): ZodOpenApiResponseObject {
-  return { description, content: { [PROBLEM_TYPE]: { schema: problemDocument } } }
+export function problemResponse(
+  description: string,
+  schema: z.ZodType = problemDocument,
+): ZodOpenApiResponseObject {
+  return { description, content: { [PROBLEM_TYPE]: { schema } } }
 }
 
 export function retryableResponse(description: string): ZodOpenApiResponseObject {

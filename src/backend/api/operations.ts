@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { MATCH_OPERATIONS } from './match-operations.ts'
 import {
   BODY_ERRORS,
   jsonBody,
@@ -169,6 +170,7 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     },
   },
   ...PLAYER_OPERATIONS,
+  ...MATCH_OPERATIONS,
   {
     method: 'get',
     path: '/game/regions',

@@ -45,6 +45,6 @@ export function allowServerToken(clock: Pick<Runtime, 'monotonicNowMs'>) {
           const [oldest = ''] = verified
           if (verified.size > MAX_VERIFIED_TOKENS) verified.delete(oldest)
         })
-      next()
+      return next()
     }
 }

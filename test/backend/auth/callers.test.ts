@@ -9,6 +9,7 @@ import {
   toLeaseRow,
   type ServerLease,
 } from '../../../src/backend/regions/server-registry.ts'
+import { serverToken } from '../../../src/backend/matches/tokens.ts'
 import { clusterCredentials } from '../../support/cluster-credentials.ts'
 import { regionServer } from '../../support/region-server.ts'
 import { MESH_OF_ONE } from '../../support/shared-store-servers.ts'
@@ -36,6 +37,7 @@ const CALLERS: ReadonlyArray<readonly [who: string, token: string | undefined, k
   ['an operator of another cluster', clusterCredentials('another').issue('operator', 'eve'), undefined],
   ['an expired game server', credentials.issue('game-server', 'arena', { expiresAtMs: 1 }), undefined],
   ['main of another region', credentials.issue('forward', 'us'), undefined],
+  ['a forged server token', serverToken('a guess', 1), undefined],
   ['a player', player({}), 'player'],
   ['a game server', credentials.issue('game-server', 'arena'), 'game-server'],
   ['a region', credentials.issue('register', 'eu'), 'region'],
@@ -57,9 +59,12 @@ const described = Object.entries(paths).flatMap(([path, methods]) =>
 )
 const operations: Operation[] = described.map(([path, method, operation]) => ({
   method: method.toUpperCase(),
-  path: path.replace('{session_id}', '550e8400-e29b-41d4-a716-446655440000').replace('{player_id}', 'alice'),
+  path: path.replace(/{(session|match)_id}/, SESSION_ID).replace('{player_id}', 'alice'),
   callers: operation['x-callers'],
 }))
+
+/** A valid state update, because a server token is verified only after the body. */
+const BODY = '{"state_version":0,"state":null}'
 
 function send(app: Express, method: string, path: string, headers: Record<string, string>, body?: string) {
   const test = request(app)[method.toLowerCase() as 'get'](path).set(headers)
@@ -100,7 +105,7 @@ describe('every route of a protected server', () => {
     const headers = bearer(token)
     for (const operation of operations) {
       const { method, path } = operation
-      const response = await send(main.app, method, path, headers, method === 'GET' ? undefined : '{}')
+      const response = await send(main.app, method, path, headers, method === 'GET' ? undefined : BODY)
       const rejection = [401, 403].includes(response.status) ? response.status : undefined
       expect([method, path, rejection]).toEqual([method, path, expectedRejection(operation, kind)])
     }
@@ -199,10 +204,10 @@ describe('a game server', () => {
   const token = credentials.issue('game-server', 'arena')
   const headers = bearer(token)
 
-  it('[ACC-36] is allowed only on the routes for sessions and players', () => {
+  it('[ACC-36] is allowed only on the routes for sessions, players and matches', () => {
     const allowed = operations.filter(({ callers }) => callers?.includes('game-server'))
     const unexpected = allowed.filter(
-      ({ path }) => !/^\/game\/(start|exit|sessions|players)/.test(path) || path.endsWith('/move'),
+      ({ path }) => !/^\/game\/(start|exit|sessions|players|matches)/.test(path) || path.endsWith('/move'),
     )
     expect(unexpected).toEqual([])
   })

@@ -43,7 +43,7 @@ export const ticketRequest = z
 export const cancelQuery = z.object({
   number: z
     .string('must appear only once')
-    .regex(/^[1-9]\d{0,14}$/, 'must be an integer of at least 1')
+    .regex(/^[1-9][0-9]{0,14}$/, 'must be an integer of at least 1')
     .transform(Number)
     .optional()
     .meta({

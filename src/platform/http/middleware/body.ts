@@ -78,6 +78,8 @@ export function parseJsonBytes(bytes: Uint8Array, parse: (json: string) => unkno
     value = parse(utf8.decode(bytes))
   } catch (error) {
     if (error instanceof InexactNumberError) throw new RequestRejectedError('invalid_request', error.message)
+    // A reviver is recursive, so it can overflow the stack.
+    if (error instanceof RangeError) throw tooDeep()
   }
   if (value === undefined) throw invalidJson()
   return value
@@ -85,11 +87,7 @@ export function parseJsonBytes(bytes: Uint8Array, parse: (json: string) => unkno
 
 export function checkJsonObject(body: unknown): void {
   if (!isObject(body)) throw notAnObject()
-  if (isDeeperThan(body, MAX_BODY_DEPTH))
-    throw new RequestRejectedError(
-      'invalid_request',
-      `the body is nested more than ${MAX_BODY_DEPTH} levels deep`,
-    )
+  if (isDeeperThan(body, MAX_BODY_DEPTH)) throw tooDeep()
 }
 
 function parserOptions({ maxBytes }: BodyOptions) {
@@ -187,6 +185,13 @@ function invalidJson(): RequestRejectedError {
 
 function notAnObject(): RequestRejectedError {
   return new RequestRejectedError('invalid_request', 'the body must be a JSON object')
+}
+
+function tooDeep(): RequestRejectedError {
+  return new RequestRejectedError(
+    'invalid_request',
+    `the body is nested more than ${MAX_BODY_DEPTH} levels deep`,
+  )
 }
 
 function endedEarly(): RequestRejectedError {

@@ -1,0 +1,78 @@
+/// <reference types="zod-openapi" />
+import { z } from 'zod'
+import { problemDocument } from './problem.ts'
+import { regionName, timestamp, userId } from './session.ts'
+
+const stateFields = {
+  state_version: z.int().min(0).meta({ description: 'The number of times that the state has changed.' }),
+  state: z.unknown().meta({
+    description: 'Any JSON value, initially `null`. In game-server mode, players do not receive the state.',
+  }),
+}
+
+export const matchResponse = z
+  .strictObject({
+    match_id: z.string().meta({ format: 'uuid' }),
+    version: z.int().meta({ description: 'Increases with every change to the match.' }),
+    status: z.enum(['placing', 'running', 'ended', 'void']).meta({
+      description:
+        '`placing`: the match is waiting for a game server. `void`: the match never started, so players cannot see it.',
+    }),
+    queue: z.string(),
+    region: z.string().meta({ example: 'eu' }),
+    teams: z.array(z.array(userId)),
+    left: z.array(userId).meta({ description: 'The members who have left the match.' }),
+    state_version: stateFields.state_version.optional(),
+    state: stateFields.state.optional(),
+    epoch: z.int().min(1).optional().meta({
+      description: 'In game-server mode, the number of the current allocation attempt.',
+    }),
+    server: z.unknown().optional().meta({
+      description: 'The allocator’s description of the game server. Present while the match is `running`.',
+    }),
+    join_token: z.string().optional().meta({
+      description: 'The token that this member presents to the current game server.',
+    }),
+    epochs: z
+      .array(
+        z.strictObject({
+          epoch: z.int().min(1),
+          region: regionName,
+          began_at: timestamp,
+          allocated: z.boolean(),
+        }),
+      )
+      .optional()
+      .meta({
+        description: 'All allocation attempts, oldest first. Not sent to callers with a player token.',
+      }),
+    end_reason: z.enum(['finished', 'abandoned', 'expired', 'server_lost']).optional(),
+    result: z.unknown().optional().meta({
+      description: 'Present once the match has ended. It is `null` if the match has no result.',
+    }),
+  })
+  .meta({ id: 'Match' })
+
+export const ticketResponse = z
+  .strictObject({
+    number: z.int().min(1).meta({ description: 'Counts the player’s tickets, starting at 1.' }),
+    version: z.int().meta({ format: 'int64', description: 'Increases with every change to the ticket.' }),
+    status: z.enum(['waiting', 'matched', 'canceled', 'timed_out']),
+    queue: z
+      .string()
+      .optional()
+      .meta({ description: 'Absent if the ticket was canceled before it was created.' }),
+    pool: z.string().optional(),
+    party_size: z.int().min(2).optional().meta({ description: 'Absent if the player is not in a party.' }),
+    match: matchResponse.optional().meta({ description: 'Present if the status is `matched`.' }),
+  })
+  .meta({ id: 'Ticket' })
+
+export const ticketProblem = problemDocument
+  .extend({ ticket: ticketResponse.optional().meta({ description: 'The player’s current ticket.' }) })
+  .meta({ id: 'TicketProblem', description: 'An error that can include the current ticket.' })
+
+export const stateProblem = problemDocument.extend(z.object(stateFields).partial().shape).meta({
+  id: 'StateProblem',
+  description: 'An error that includes the current state for `version_conflict` and `version_too_old`.',
+})

@@ -1,0 +1,219 @@
+import { describe, expect, it } from '@jest/globals'
+import { matchResponse, stateProblem } from '../../../src/backend/api/schemas/match.ts'
+import { serverToken } from '../../../src/backend/matches/tokens.ts'
+import { parseWithEscapedKeys } from '../../../src/base/exact-json.ts'
+import { httpRuntime, SESSION_ID } from './fixture.ts'
+import { ALICE, BOB, GAME_SERVER, MALLORY, matchServer, OPERATOR, READER } from './match-fixture.ts'
+
+/** A string that is exactly 16 KiB as JSON in UTF-8. */
+const LARGEST_STATE = 'é'.repeat(8_191)
+const FORGED_TOKEN = serverToken('a guess', 1)
+const nestedArrays = (levels: number) => '['.repeat(levels) + ']'.repeat(levels)
+
+async function runningMatch(queue: 'duel' | 'hosted', cluster: 'protected' | 'open' = 'protected') {
+  const server = matchServer(cluster)
+  const path = await server.startMatch(queue)
+  return { ...server, path, hostToken: server.allocations[0]?.server_token }
+}
+
+describe('a state or result', () => {
+  it.each([
+    ['null', 'null'],
+    ['false', 'false'],
+    ['a __proto__ key', '{"__proto__":{"polluted":1},"constructor":{"toJSON":1}}'],
+    ['escaped keys', String.raw`[{"cell":1,"\\":1},{"cell":2,"\n":2}]`],
+    ['text that looks like a surrogate', String.raw`"\\ud800\u0000😀"`],
+    ['the deepest nesting', nestedArrays(31)],
+    ['16 KiB', JSON.stringify(LARGEST_STATE)],
+  ])('[MATCH-43] reads back unchanged: %s', async (_what, json) => {
+    const { send, path } = await runningMatch('duel')
+    await send(ALICE, `PUT ${path}/state`, `{"state_version":0,"state":${json}}`).expect(200)
+    await send(ALICE, `POST ${path}/end`, `{"result":${json}}`).expect(200)
+    const { text } = await send(BOB, `GET ${path}`).expect(200)
+    expect(text).toContain(`"state":${json}`)
+    expect(text).toContain(`"result":${json}`)
+    expect(matchResponse.parse(parseWithEscapedKeys(text))).toMatchObject({ state_version: 1 })
+  })
+
+  it.each([
+    ['one byte over 16 KiB', JSON.stringify(`${LARGEST_STATE}x`), 413, '16385 bytes'],
+    ['numbers that grow when they are stored', `[${'1e20,'.repeat(1_000)}0]`, 413, '22003 bytes'],
+    ['a huge body', JSON.stringify('x'.repeat(30_000)), 413, 'at most 20480 bytes'],
+    ['deep nesting', nestedArrays(32), 400, 'nested more than 32 levels'],
+    ['nesting that could overflow the stack', nestedArrays(9_000), 400, 'nested more than 32 levels'],
+    ['an infinite number', '1e400', 400, 'send it as a string'],
+    ['an integer that would be rounded', '9007199254740993', 400, 'send it as a string'],
+    ['a lone surrogate', String.raw`"\\\ud800"`, 400, 'lone surrogates'],
+    ['a lone surrogate in a key', String.raw`{"\udc000":1}`, 400, 'lone surrogates'],
+  ])('[MATCH-43] is rejected without changing the match: %s', async (_what, json, status, detail) => {
+    const { send, path } = await runningMatch('duel')
+    const { body: before } = await send(BOB, `GET ${path}`)
+    const update = await send(ALICE, `PUT ${path}/state`, `{"state_version":0,"state":${json}}`)
+    const end = await send(ALICE, `POST ${path}/end`, `{"result":${json}}`)
+    for (const { body } of [update, end])
+      expect(body).toMatchObject({ status, detail: expect.stringContaining(detail) })
+    await send(BOB, `GET ${path}`).expect(200, before)
+  })
+})
+
+describe('a state that another server wrote', () => {
+  // V8 misreads an escaped key after it has parsed the key "\\" in the same position. See `parseWithEscapedKeys`.
+  it('[MATCH-43] keeps its escaped keys', async () => {
+    const { send, path, store } = await runningMatch('duel')
+    const [matchId, deadline] = [path.split('/').at(-1) ?? '', httpRuntime().runtime.deadline(1_000)]
+    const { version = 0, data = '' } = (await store.read('matches', matchId, 'local', deadline)) ?? {}
+    const state = String.raw`"state":{"first":{"remote":1,"\\":1},"second":{"remote":2,"\n":2}}`
+    const row = { version, data: data.replace('"state":null', state) }
+    await store.compareAndSet('matches', matchId, version, row, deadline)
+    expect((await send(ALICE, `GET ${path}`)).text).toContain(state)
+  })
+})
+
+describe('PUT /game/matches/{match_id}/state', () => {
+  it.each([
+    ['state', { state: undefined }],
+    ['state_version', { state_version: undefined }],
+    ['state_version', { state_version: -1 }],
+    ['update_id', { update_id: '' }],
+    ['update_id', { update_id: 'x'.repeat(65) }],
+  ])('[MATCH-43] rejects a missing or invalid %s: %j', async (field, fields) => {
+    const update = { state_version: 0, state: 1, ...fields }
+    const { body } = await matchServer().send(ALICE, `PUT /game/matches/${SESSION_ID}/state`, update)
+    expect(body).toMatchObject({ status: 400, errors: [{ path: field }] })
+  })
+
+  it('[MATCH-42] includes the current state in a conflict, and accepts a retry', async () => {
+    const { send, path } = await runningMatch('duel')
+    const update = { state_version: 0, state: { turn: 1 }, update_id: 'first' }
+    await send(ALICE, `PUT ${path}/state`, update).expect(200)
+    await send(ALICE, `PUT ${path}/state`, update).expect(200)
+    const { body } = await send(BOB, `PUT ${path}/state`, { state_version: 0, state: null }).expect(409)
+    expect(stateProblem.parse(body)).toMatchObject({
+      code: 'version_conflict',
+      state_version: 1,
+      state: { turn: 1 },
+    })
+  })
+
+  it('[MATCH-47] fits the largest state into a player’s rate limit, even if every update is sent twice', async () => {
+    const { send, advance, path } = await runningMatch('duel')
+    for (let version = 0; version < 30; version++) {
+      const update = { state_version: version, state: LARGEST_STATE, update_id: `update ${version}` }
+      await send(ALICE, `PUT ${path}/state`, update).expect(200)
+      await send(ALICE, `PUT ${path}/state`, update).expect(200)
+      await advance(200)
+    }
+  })
+
+  it('[MATCH-47] counts against a player’s rate limit', async () => {
+    const { send, path } = await runningMatch('duel')
+    const update = { state_version: 0, state: LARGEST_STATE, update_id: 'repeated' }
+    for (let sent = 0; sent < 20; sent++) await send(ALICE, `PUT ${path}/state`, update).expect(200)
+    await send(ALICE, 'GET /game/players/alice/ticket').expect(429)
+  })
+})
+
+describe('access to matches', () => {
+  it.each([
+    ['a member', 'protected', ALICE, ['join_token']],
+    ['a game server', 'protected', GAME_SERVER, ['state', 'epochs']],
+    ['a read-only operator', 'protected', READER, ['state', 'epochs']],
+    ['an anonymous caller', 'open', undefined, ['epochs']],
+  ] as const)('[MATCH-45] shows %s only the fields for its role', async (_who, cluster, token, fields) => {
+    const { send, path } = await runningMatch('hosted', cluster)
+    const match = matchResponse.parse((await send(token, `GET ${path}`)).body)
+    expect(['join_token', 'state', 'epochs'].filter((field) => field in match)).toEqual(fields)
+  })
+
+  // The statuses are for GET, state, end, unreachable and leave. The last two name alice.
+  it.each([
+    ['a member', 'duel', 'protected', ALICE, [200, 200, 200, 400, 200]],
+    ['a member', 'hosted', 'protected', ALICE, [200, 403, 403, 200, 200]],
+    ['another member', 'hosted', 'protected', BOB, [200, 403, 403, 403, 403]],
+    ['another player', 'duel', 'protected', MALLORY, [404, 404, 404, 403, 403]],
+    ['a game server', 'duel', 'protected', GAME_SERVER, [200, 403, 403, 403, 200]],
+    ['a game server', 'duel', 'open', GAME_SERVER, [200, 403, 403, 403, 200]],
+    ['an operator', 'hosted', 'protected', OPERATOR, [200, 200, 200, 200, 200]],
+    ['a read-only operator', 'hosted', 'open', READER, [200, 403, 403, 403, 403]],
+    ['an anonymous caller', 'duel', 'open', undefined, [200, 200, 200, 400, 200]],
+    ['an anonymous caller', 'hosted', 'open', undefined, [200, 403, 403, 200, 200]],
+  ] as const)(
+    '[MATCH-45] applies to %s (%s queue, %s cluster)',
+    async (_who, queue, cluster, token, expected) => {
+      const { send, path } = await runningMatch(queue, cluster)
+      const responses = [
+        await send(token, `GET ${path}`),
+        await send(token, `PUT ${path}/state`, { state_version: 0, state: 1 }),
+        await send(token, `POST ${path}/end`),
+        await send(token, `POST ${path}/unreachable`, { epoch: 1, user_id: 'alice' }),
+        await send(token, `POST ${path}/leave`, { user_id: 'alice' }),
+      ]
+      expect(responses.map(({ status }) => status)).toEqual(expected)
+    },
+  )
+
+  it('[MATCH-45] requires user_id to leave, except from a player', async () => {
+    const { send, path } = await runningMatch('duel')
+    const { body: problem } = await send(OPERATOR, `POST ${path}/leave`).expect(400)
+    expect(problem.errors).toMatchObject([{ path: 'user_id' }])
+    await send(MALLORY, `POST ${path}/leave`).expect(404)
+    expect((await send(BOB, `POST ${path}/leave`)).body.left).toEqual(['bob'])
+  })
+
+  it('[MATCH-45] does not let one anonymous report trigger a failover', async () => {
+    const { send, advance, path, allocations } = await runningMatch('hosted', 'open')
+    const report = (fields: object) => send(undefined, `POST ${path}/unreachable`, { epoch: 1, ...fields })
+    await report({}).expect(400)
+    await report({ user_id: 'mallory' }).expect(404)
+    expect((await report({ user_id: 'alice' })).body.epoch).toBe(1)
+    expect((await report({ user_id: 'bob' })).body.epoch).toBe(2)
+    await advance(0)
+    const alice = allocations[1]?.teams.flat().find(({ user_id }) => user_id === 'alice')
+    const { body } = await report({ user_id: 'alice' })
+    expect(body).toMatchObject({ server: { port: 2 }, join_token: alice?.join_token })
+  })
+
+  it('[MATCH-45] lets an operator report for a member, or trigger a failover immediately', async () => {
+    const { send, path } = await runningMatch('hosted')
+    const report = (fields: object) => send(OPERATOR, `POST ${path}/unreachable`, { epoch: 1, ...fields })
+    expect((await report({ user_id: 'alice' })).body).toMatchObject({ state: null, epoch: 1 })
+    expect((await report({})).body).toMatchObject({ state: null, epoch: 2 })
+  })
+})
+
+describe.each(['protected', 'open'] as const)('a server token (%s cluster)', (cluster) => {
+  it('[MATCH-46] reads, saves and ends its match', async () => {
+    const { send, path, hostToken } = await runningMatch('hosted', cluster)
+    await send(hostToken, `PUT ${path}/state`, { state_version: 0, state: 'saved' }).expect(200)
+    expect((await send(hostToken, `GET ${path}`)).body.state).toBe('saved')
+    const { body } = await send(hostToken, `POST ${path}/end`, { result: 'draw' })
+    expect(matchResponse.parse(body)).toMatchObject({ status: 'ended', result: 'draw' })
+  })
+
+  it('[MATCH-46] gets 401 if it is forged or belongs to another match', async () => {
+    const { send, path, hostToken } = await runningMatch('hosted', cluster)
+    await send(FORGED_TOKEN, `POST ${path}/end`).expect(401).expect('www-authenticate', 'Bearer')
+    await send(hostToken, `GET /game/matches/${SESSION_ID}`).expect(401)
+  })
+
+  it('[MATCH-46] cannot trigger a failover', async () => {
+    const { send, path, hostToken } = await runningMatch('hosted', cluster)
+    await send(hostToken, `POST ${path}/unreachable`, { epoch: 1 }).expect(cluster === 'open' ? 400 : 401)
+  })
+})
+
+describe('the rate limit for server tokens', () => {
+  async function countUntilLimited(request: () => PromiseLike<{ status: number }>): Promise<number> {
+    let count = 0
+    while (count < 200 && (await request()).status !== 429) count += 1
+    return count
+  }
+
+  it('[MATCH-47] stops forged tokens without blocking a verified token at the same address', async () => {
+    const { send, path, hostToken } = await runningMatch('hosted')
+    await send(hostToken, `GET ${path}`).expect(200)
+    let guesses = 0
+    expect(await countUntilLimited(() => send(serverToken(String(++guesses), 1), `GET ${path}`))).toBe(100)
+    expect(await countUntilLimited(() => send(hostToken, `GET ${path}`))).toBe(100)
+  })
+})

@@ -1,0 +1,166 @@
+import assert from 'node:assert/strict'
+import type { z } from 'zod'
+import type { ticketRequest } from '../../src/backend/api/schemas/match-requests.ts'
+import { matchResponse, ticketResponse } from '../../src/backend/api/schemas/match.ts'
+import type { Offer } from '../../src/backend/matches/ticket.ts'
+import { serveInMemory } from '../../src/lab/simulator/world/sim-http.ts'
+import { bearer, JSON_HEADERS, type LogLine } from '../backend/api/fixture.ts'
+import { matchServer, OPERATOR } from '../backend/api/match-fixture.ts'
+import type { Suite, Target } from './harness.ts'
+import { toJson, toQuery } from './mutations.ts'
+import { bodyOf, ENGINE_ERROR, type Exact, isAccepted, parseExactly } from './properties.ts'
+
+/** Long enough for an offer to reach the matcher and for a round to run. */
+const MATCH_DELAY_MS = 300
+
+interface UnusedMatch {
+  readonly userId: string
+  readonly path: string
+  readonly view: Exact
+}
+
+/** A server on virtual time. The targets need hundreds of matches, and a real process would wait for a round each time. */
+async function startServer() {
+  const server = matchServer()
+  const { advance, app, lines } = server
+  await advance(0)
+
+  function request(line: string, body = '') {
+    const [method = '', target = ''] = line.split(' ')
+    return serveInMemory(app).handle({
+      method,
+      target,
+      headers: { ...JSON_HEADERS, ...bearer(OPERATOR) },
+      body,
+    })
+  }
+  const enter = async (userId: string, queue: string, pool: string) =>
+    bodyOf(await request(`PUT ${ticketPath(userId)}`, toJson({ queue, pool })))
+  const readTicket = async (userId: string) =>
+    ticketResponse.parse(bodyOf(await request(`GET ${ticketPath(userId)}`)))
+
+  return {
+    ...server,
+    request,
+    enter,
+    readTicket,
+    /** The match that the next input uses. It is replaced once an input has changed it. */
+    unusedMatch: undefined as UnusedMatch | undefined,
+    async newMatch(userId: string, queue: string): Promise<UnusedMatch> {
+      for (const id of [userId, `${userId}-opponent`]) await enter(id, queue, userId)
+      await advance(MATCH_DELAY_MS)
+      const path = `/game/matches/${(await readTicket(userId)).match?.match_id}`
+      return { userId, path, view: bodyOf(await request(`GET ${path}`)) }
+    },
+    check() {
+      const isBug = (line: LogLine) => line.level === 'error' || ENGINE_ERROR.test(JSON.stringify(line))
+      assert.deepEqual(lines.splice(0).filter(isBug), [])
+    },
+    // Nothing runs unless virtual time advances.
+    stop: async () => {},
+  }
+}
+
+type Server = Awaited<ReturnType<typeof startServer>>
+
+const ticketPath = (userId: string) => `/game/players/${userId}/ticket`
+
+/** Sends a body to an unused match. `verify` checks an accepted body, and a rejected body must change nothing. */
+function matchWrite(
+  [method, action]: [string, string],
+  queue: string,
+  createSample: (id: string) => object,
+  verify: (stored: Exact, sent: Exact) => void,
+): Target<Server> {
+  return async (server, mutate, id) => {
+    const { userId, path, view } = (server.unusedMatch ??= await server.newMatch(id, queue))
+    const body = toJson(mutate(createSample(userId)))
+    const isApplied = isAccepted(await server.request(`${method} ${path}/${action}`, body))
+    const stored = bodyOf(await server.request(`GET ${path}`))
+    if (!isApplied) {
+      assert.deepEqual(stored, view)
+      return false
+    }
+    server.unusedMatch = undefined
+    verify(matchResponse.parse(stored), parseExactly(body))
+    return true
+  }
+}
+
+const targets: Record<string, Target<Server>> = {
+  async 'PUT /game/players/:player_id/ticket'({ request, readTicket, advance }, mutate, id) {
+    const sample: Required<z.input<typeof ticketRequest>> = {
+      queue: 'trios',
+      number: 1,
+      skill: 1500,
+      pool: id,
+      party: [id, 'friend'],
+      latencies_ms: { main: 24 },
+    }
+    const body = toJson(mutate(sample))
+    if (!isAccepted(await request(`PUT ${ticketPath(id)}`, body))) return false
+    await advance(MATCH_DELAY_MS)
+    const { queue, pool } = await readTicket(id)
+    const sent = parseExactly(body)
+    assert.deepEqual([queue, pool], [sent.queue, sent.pool ?? ''])
+    // A request with a number must be recognized as a retry.
+    assert.equal(isAccepted(await request(`PUT ${ticketPath(id)}`, body)), 'number' in sent)
+    return true
+  },
+  async 'DELETE /game/players/:player_id/ticket'({ request, enter, readTicket }, mutate, id) {
+    await enter(id, 'duel', id)
+    const isCanceled = isAccepted(await request(`DELETE ${ticketPath(id)}?${toQuery(mutate({ number: 1 }))}`))
+    assert.equal((await readTicket(id)).status, isCanceled ? 'canceled' : 'waiting')
+    return isCanceled
+  },
+  'PUT /game/matches/:match_id/state': matchWrite(
+    ['PUT', 'state'],
+    'duel',
+    () => ({ state_version: 0, state: { board: ['X'] }, update_id: 'one' }),
+    (stored, sent) => assert.deepEqual([stored.state_version, stored.state], [1, sent.state]),
+  ),
+  'POST /game/matches/:match_id/end': matchWrite(
+    ['POST', 'end'],
+    'duel',
+    (id) => ({ result: { winner: id } }),
+    (stored, sent) => assert.deepEqual([stored.status, stored.result], ['ended', sent.result ?? null]),
+  ),
+  'POST /game/matches/:match_id/leave': matchWrite(
+    ['POST', 'leave'],
+    'duel',
+    (id) => ({ user_id: id }),
+    (stored, sent) => assert.deepEqual(stored.left, [sent.user_id]),
+  ),
+  'POST /game/matches/:match_id/unreachable': matchWrite(
+    ['POST', 'unreachable'],
+    'hosted',
+    (id) => ({ epoch: 1, user_id: id }),
+    (stored, sent) => assert.equal(stored.epoch, sent.epoch === 1 && !('user_id' in sent) ? 2 : 1),
+  ),
+  async 'a batch of offers'({ request, enter, readTicket, advance, meshEvents }, mutate, id) {
+    // The real ticket waits in another queue, so only the mutated offer can match the opponent.
+    const { version } = await enter(id, 'duel', id)
+    const offer: Offer = {
+      userId: id,
+      version,
+      number: 1,
+      createdAtMs: 0,
+      expiresAtMs: 4e12,
+      request: {
+        queue: 'ranked',
+        skill: 0,
+        pool: id,
+        party: { key: id, size: 1 },
+        latenciesMs: { main: 24 },
+      },
+      trace: { traceparent: `00-${'1'.repeat(32)}-${'1'.repeat(16)}-01` },
+    }
+    meshEvents().onMessage(toJson(mutate([{ offer, isWithdrawn: false }])))
+    await enter(`${id}-opponent`, 'ranked', id)
+    await advance(MATCH_DELAY_MS)
+    bodyOf(await request(`GET ${ticketPath(id)}`))
+    return (await readTicket(`${id}-opponent`)).status === 'matched'
+  },
+}
+
+export const matches: Suite<Server> = { name: 'matches', isInProcess: true, start: startServer, targets }
