@@ -1,5 +1,6 @@
 /// <reference types="zod-openapi" />
 import { z } from 'zod'
+import { timestamp } from './session.ts'
 import { MAX_RECENT_MATCHES, type QueueOverview, WINDOW_MINUTES } from '../../matches/queue-report.ts'
 import type { MeshMember } from '../../regions/mesh-port.ts'
 
@@ -24,7 +25,7 @@ const recentMatch = z.strictObject({
   status: z.enum(['placing', 'running', 'ended']),
   region: z.string(),
   players: count,
-  started_at: z.iso.datetime(),
+  started_at: timestamp,
 })
 
 export const queueList = z
