@@ -4,7 +4,6 @@ import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { v4 } from 'uuid'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { ClusterCredentials } from '../../../src/backend/auth/cluster-credentials.ts'
-import type { HasPlayerStore } from '../../../src/backend/players/player-store.ts'
 import { ClusterSecret, type HasClusterValues } from '../../../src/backend/regions/cluster-secret.ts'
 import { generateSecret } from '../../../src/backend/open-access.ts'
 import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
@@ -14,6 +13,8 @@ import {
   openCassandraSessionStore,
 } from '../../../src/backend/storage/cassandra/open-session-store.ts'
 import type { CassandraOptions } from '../../../src/backend/storage/cassandra/options.ts'
+import type { OpenedStore } from '../../../src/backend/storage/opened-store.ts'
+import { matchStoreClient, row } from '../../contract/match-store-contract.ts'
 import type { CassandraCluster } from '../../support/cassandra/cluster.ts'
 import { ownCassandra } from '../../support/cassandra/own.ts'
 import { noStoreEvents } from '../../support/no-events.ts'
@@ -44,10 +45,7 @@ function optionsFor(keyspace: string): CassandraOptions {
   return { contactPoints: cluster.hosts, keyspace, ...levels, timeoutMs: 20_000, rules: DEFAULT_RULES }
 }
 
-async function withStore<T>(
-  keyspace: string,
-  use: (store: SessionStore & HasPlayerStore & HasClusterValues) => Promise<T>,
-): Promise<T> {
+async function withStore<T>(keyspace: string, use: (store: OpenedStore) => Promise<T>): Promise<T> {
   const store = await openCassandraSessionStore(optionsFor(keyspace), runtime, noStoreEvents, silentLogger)
   try {
     return await use(store)
@@ -68,7 +66,7 @@ async function readCredentials({ clusterValues }: HasClusterValues): Promise<Clu
   )
 }
 
-it('[OPS-5] the documented commands back up the sessions and scores in Cassandra and restore them in a new keyspace with a new secret', async () => {
+it('[OPS-5] the documented commands back up the sessions, scores and matches in Cassandra and restore them in a new keyspace with a new secret', async () => {
   const { shell } = cluster
   if (!shell) throw new Error('this Cassandra has no shell')
   const { kept, token } = await withStore('game_backend', async (store) => {
@@ -82,6 +80,9 @@ it('[OPS-5] the documented commands back up the sessions and scores in Cassandra
     await inTime(DEADLINE_MS, (deadline) =>
       store.players.writeServerMetadata('user123', '{"coins":5}', now, deadline),
     )
+    const matches = matchStoreClient(store.matches, { runtime })
+    await matches.write('tickets', 'user123', undefined, row(1))
+    await matches.write('matches', 'match', undefined, row(2))
     await shell(documented('nodetool snapshot'))
     await start(store, 'user456')
     expect((await readCredentials(store)).verify(serverCredential)).toBeDefined()
@@ -108,6 +109,9 @@ it('[OPS-5] the documented commands back up the sessions and scores in Cassandra
       store.players.readServerMetadata('user123', deadline),
     )
     expect(serverMetadata).toBe('{"coins":5}')
+    const matches = matchStoreClient(store.matches, { runtime })
+    expect(await matches.read('tickets', 'user123')).toEqual(row(1))
+    expect(await matches.read('matches', 'match')).toEqual(row(2))
   })
   // As docs/running.md shows it: the index must have been restored too.
   const admin = await operator(cluster.hosts)
@@ -115,5 +119,5 @@ it('[OPS-5] the documented commands back up the sessions and scores in Cassandra
     "SELECT session_id FROM game_restored.sessions WHERE user_id = 'user123'",
   )
   await admin.shutdown()
-  expect(rows.map((row): unknown => row['session_id'])).toEqual([kept.sessionId])
+  expect(rows.map((found): unknown => found['session_id'])).toEqual([kept.sessionId])
 })

@@ -89,7 +89,7 @@ export async function openCassandraSessionStore(
 
 /**
  * Opens the two key-value tables. The cluster secret is kept apart in `cluster_values`, so that reporting
- * tools can be granted SELECT on every other table without seeing the secret.
+ * tools can be granted SELECT on other tables without seeing the secret.
  */
 function sharedValues(client: cassandra.Client, options: CassandraOptions) {
   const openTable = (table: string) =>
