@@ -8,14 +8,15 @@ type Variables = Readonly<Record<string, string>>
 
 /** Servers that run in the test's own process through the public API, and share one store. */
 export class LibraryServers {
-  readonly #dataDir = mkdtempSync(join(tmpdir(), 'gamemesh-library-'))
+  /** The default data folder. It is removed on `close`. */
+  readonly dataDir = mkdtempSync(join(tmpdir(), 'gamemesh-library-'))
   readonly #servers: Server[] = []
 
   async create(options: ServerOptions, variables: Variables = {}): Promise<Server> {
     const config = loadConfig({
       HOST: '127.0.0.1',
       PORT: String(await freePorts(1)),
-      ...(variables['STORAGE'] === undefined && { STORAGE: 'embedded', DATA_DIR: this.#dataDir }),
+      ...(variables['STORAGE'] === undefined && { STORAGE: 'embedded', DATA_DIR: this.dataDir }),
       LOG_LEVEL: 'error',
       REQUEST_TIMEOUT_SECONDS: '60',
       ...variables,
@@ -33,7 +34,7 @@ export class LibraryServers {
 
   async close(): Promise<void> {
     for (const server of this.#servers.toReversed()) await server.close()
-    rmSync(this.#dataDir, { recursive: true })
+    rmSync(this.dataDir, { recursive: true })
   }
 }
 

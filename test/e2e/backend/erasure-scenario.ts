@@ -1,11 +1,17 @@
+import { randomUUID } from 'node:crypto'
 import { expect } from '@jest/globals'
 import request from 'supertest'
 import type { SessionEvent } from '../../../src/backend/index.ts'
 import { LibraryServers } from '../../support/library-servers.ts'
+import { writeQueueFile } from '../../support/match-cluster.ts'
 import { eventually } from '../gamemesh-process.ts'
 import { FeedClient } from './live-server.ts'
 
 const SCORE_INTERVAL_MS = 25
+const QUEUES = {
+  duel: { teams: 2, team_size: 1, timeout_seconds: 3_600 },
+  doubles: { teams: 2, team_size: 2, timeout_seconds: 3_600 },
+}
 
 export interface TestUser {
   readonly userId: string
@@ -28,7 +34,11 @@ export async function withServers<T>(work: (servers: LibraryServers) => Promise<
 export async function startServers(servers: LibraryServers, variables: Record<string, string>) {
   const events: SessionEvent[] = []
   const options = { onSessionEvent: (event: SessionEvent) => events.push(event) }
-  const common = { SESSION_TTL_SECONDS: '3600', ...variables }
+  const common = {
+    SESSION_TTL_SECONDS: '3600',
+    MATCH_QUEUES: writeQueueFile(servers.dataDir, QUEUES),
+    ...variables,
+  }
   const main = await servers.listen(options, common)
   const startRegion = (region: string) =>
     servers.listen(options, { ...common, IS_MAIN: 'false', REGION: region, MAIN_SERVER_URL: main })
@@ -42,7 +52,12 @@ export async function startServers(servers: LibraryServers, variables: Record<st
 
 type Cluster = Awaited<ReturnType<typeof startServers>>
 
-/** Creates a user with a score, an ended session and an active session. Both sessions move and send a heartbeat. */
+const ticketPath = (userId: string) => `/game/players/${userId}/ticket`
+
+/**
+ * Creates a user with a score, an ended session, an active session, and a ticket that waits with a party. Both
+ * sessions move and send a heartbeat.
+ */
 export async function createUser({ main }: Cluster, userId: string): Promise<TestUser> {
   const play = async (key: string): Promise<string> => {
     const start = request(main).post('/game/start').set('idempotency-key', key)
@@ -56,6 +71,9 @@ export async function createUser({ main }: Cluster, userId: string): Promise<Tes
   const activeId = await play('second')
   const player = { score: 1, metadata: { name: userId }, server_metadata: { email: `${userId}@example.com` } }
   await request(main).put(`/game/players/${userId}`).send(player).expect(200)
+  const party = [userId, randomUUID()]
+  const ticket = { queue: 'doubles', pool: randomUUID(), party }
+  for (const member of party) await request(main).put(ticketPath(member)).send(ticket).expect(201)
   return { userId, activeId, ids: [userId, endedId, activeId] }
 }
 
@@ -76,4 +94,27 @@ export async function eraseWhilePlaying({ main, us, events }: Cluster, user: Tes
   expect(feed.messages.findLast(({ type }) => type === 'session')).toMatchObject({ status: 'exited' })
   const ends = events.filter(({ type, session }) => type === 'ended' && session.sessionId === user.activeId)
   expect(ends).toHaveLength(1)
+}
+
+/** Erases a new user during a match, then erases the user's next ticket too. Returns the user ID. */
+export async function eraseDuringMatch({ main, eu, us }: Cluster): Promise<string> {
+  const [userId, opponentId] = [randomUUID(), randomUUID()]
+  const play = (url: string, id: string) =>
+    request(url).put(ticketPath(id)).send({ queue: 'duel', pool: opponentId }).expect(201)
+  const readTicket = async (url: string, id: string) => (await request(url).get(ticketPath(id))).body
+  await Promise.all([play(eu, userId), play(us, opponentId)])
+  const erased = await eventually('the match has started', async () => {
+    const [ticket] = await Promise.all([readTicket(eu, userId), readTicket(us, opponentId)])
+    return ticket.status === 'matched' ? ticket : undefined
+  })
+
+  await request(main).delete(`/api/users/${userId}`).expect(204)
+  await request(eu).get(ticketPath(userId)).expect(404)
+  expect((await readTicket(us, opponentId)).match).toMatchObject({ status: 'running', left: [userId] })
+
+  const { body: recreated } = await play(us, userId)
+  expect(recreated).toMatchObject({ number: 1, status: 'waiting' })
+  expect(recreated.version).toBeGreaterThan(erased.version)
+  await request(eu).delete(`/api/users/${userId}`).expect(204)
+  return userId
 }

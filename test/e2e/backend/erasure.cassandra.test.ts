@@ -8,7 +8,13 @@ import { LibraryServers } from '../../support/library-servers.ts'
 import { freePorts } from '../../support/ports.ts'
 import { readCassandraRows, tablesContaining } from '../../support/stored-rows.ts'
 import { eventually, runGamemesh } from '../gamemesh-process.ts'
-import { createUser, eraseWhilePlaying, startServers, withServers } from './erasure-scenario.ts'
+import {
+  createUser,
+  eraseDuringMatch,
+  eraseWhilePlaying,
+  startServers,
+  withServers,
+} from './erasure-scenario.ts'
 import { startSession } from './live-server.ts'
 
 const USER_TABLES = [
@@ -22,6 +28,7 @@ const USER_TABLES = [
   'sessions',
   'sessions_by_region_and_user',
   'sessions_by_user',
+  'tickets',
   'user_sessions',
 ]
 
@@ -47,9 +54,9 @@ afterAll(() => keyspace.drop())
 const findTraces = async (ids: readonly string[]) => tablesContaining(await readCassandraRows(keyspace), ids)
 
 it.each(['QUORUM', 'LOCAL_QUORUM'])(
-  '[DEL-4] an erasure with %s leaves no trace of the user in any Cassandra table',
+  '[DEL-4] [MATCH-35] an erasure with %s leaves no trace of the user in Cassandra, except in matches',
   async (consistency) => {
-    const { erasedIds, keptIds, keptTables } = await withServers(async (servers) => {
+    const { erasedIds, matchedId, keptIds, keptTables } = await withServers(async (servers) => {
       const cluster = await startServers(servers, { ...variables, CASSANDRA_CONSISTENCY: consistency })
       const [user, bystander] = await Promise.all([createUser(cluster, v4()), createUser(cluster, v4())])
       user.ids.push(await writeExternalSession(keyspace, user.userId))
@@ -58,9 +65,15 @@ it.each(['QUORUM', 'LOCAL_QUORUM'])(
       expect(await findTraces(user.ids)).toEqual(USER_TABLES)
       const tables = await findTraces(bystander.ids)
       await eraseWhilePlaying(cluster, user)
-      return { erasedIds: user.ids, keptIds: bystander.ids, keptTables: tables }
+      return {
+        erasedIds: user.ids,
+        matchedId: await eraseDuringMatch(cluster),
+        keptIds: bystander.ids,
+        keptTables: tables,
+      }
     })
     expect(await findTraces(erasedIds)).toEqual([])
+    expect(await findTraces([matchedId])).toEqual(['matches'])
     expect(await findTraces(keptIds)).toEqual(keptTables)
   },
 )

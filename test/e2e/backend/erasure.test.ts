@@ -5,13 +5,19 @@ import { afterAll, expect, it } from '@jest/globals'
 import request from 'supertest'
 import { readEmbeddedRows, tablesContaining } from '../../support/stored-rows.ts'
 import { eventually } from '../gamemesh-process.ts'
-import { createUser, eraseWhilePlaying, startServers, withServers } from './erasure-scenario.ts'
+import {
+  createUser,
+  eraseDuringMatch,
+  eraseWhilePlaying,
+  startServers,
+  withServers,
+} from './erasure-scenario.ts'
 import { startSession } from './live-server.ts'
 
 const dataDir = mkdtempSync(join(tmpdir(), 'gamemesh-erasure-'))
 afterAll(() => rmSync(dataDir, { recursive: true }))
 
-it('[DEL-4] an erasure leaves no trace of the user in any table of the embedded store', async () => {
+it('[DEL-4] [MATCH-35] an erasure leaves no trace of the user in the embedded store, except in matches', async () => {
   const variables = { STORAGE: 'embedded', DATA_DIR: dataDir }
   const [user, bystander] = await withServers(async (servers) => {
     const cluster = await startServers(servers, variables)
@@ -25,13 +31,19 @@ it('[DEL-4] an erasure leaves no trace of the user in any table of the embedded 
     'regions',
     'server-metadata',
     'sessions',
+    'tickets',
     'users',
   ]
   expect(tablesContaining(await readEmbeddedRows(dataDir), user.ids)).toEqual(tables)
 
-  await withServers(async (servers) => eraseWhilePlaying(await startServers(servers, variables), user))
+  const matchedId = await withServers(async (servers) => {
+    const cluster = await startServers(servers, variables)
+    await eraseWhilePlaying(cluster, user)
+    return eraseDuringMatch(cluster)
+  })
   const rows = await readEmbeddedRows(dataDir)
   expect(tablesContaining(rows, user.ids)).toEqual([])
+  expect(tablesContaining(rows, [matchedId])).toEqual(['matches'])
   expect(tablesContaining(rows, bystander.ids)).toEqual(tables)
 })
 
