@@ -1,5 +1,7 @@
 import { randomUUID } from 'node:crypto'
+import type cassandra from 'cassandra-driver'
 import { WebSocket } from 'ws'
+import { hasStarted, isMember } from '../../src/backend/matches/match.ts'
 import { eventually } from '../e2e/gamemesh-process.ts'
 
 const REQUEST_TIMEOUT_MS = 20_000
@@ -33,6 +35,9 @@ export class WaitingPlayer implements Disposable {
   /** When the first match was announced, from `performance.now()`. */
   matchedAtMs: number | undefined
   readonly #sessionId: string
+  readonly #firstMatch = Promise.withResolvers<number>()
+  /** Resolves with `matchedAtMs`. */
+  readonly matched = this.#firstMatch.promise
   #urls: readonly string[]
   #socket: WebSocket | undefined
   #reconnect: NodeJS.Timeout | undefined
@@ -56,6 +61,11 @@ export class WaitingPlayer implements Disposable {
     await sendWithRetries('PUT', url, { queue: 'duel', number: 1, ...ticket })
   }
 
+  /** Opens another feed for the same session, as a second browser tab would. */
+  openTab(url: string): WaitingPlayer {
+    return new WaitingPlayer([url], this.userId, this.#sessionId)
+  }
+
   /** Replaces the feed with one at the first of these servers. */
   moveTo(urls: readonly string[]): void {
     this[Symbol.dispose]()
@@ -71,6 +81,7 @@ export class WaitingPlayer implements Disposable {
         if (type !== 'ticket' || !match) return
         this.matches.set(match.match_id, match)
         this.matchedAtMs ??= performance.now()
+        this.#firstMatch.resolve(this.matchedAtMs)
       })
   }
 
@@ -86,4 +97,18 @@ export async function allMatched(players: readonly WaitingPlayer[]): Promise<voi
     'every player is matched',
     () => players.every(({ matches }) => matches.size > 0) || undefined,
   )
+}
+
+/** Checks the rows of the `matches` table: each player must be in exactly one started match, and must have seen it. */
+export function matchErrors(
+  players: readonly WaitingPlayer[],
+  rows: readonly cassandra.types.Row[],
+): string[] {
+  const started = rows.map((row) => JSON.parse(row['data'])).filter(hasStarted)
+  return players.flatMap(({ userId, matches }) => {
+    const stored = started.filter((match) => isMember(match, userId)).map(({ matchId }) => matchId)
+    const seen = [...matches.keys()]
+    const isCorrect = stored.length === 1 && String(seen) === String(stored)
+    return isCorrect ? [] : `${userId} is in the matches [${String(stored)}] and saw [${String(seen)}]`
+  })
 }
