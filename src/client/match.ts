@@ -185,7 +185,7 @@ export class Match<State = unknown, Server = unknown> {
     // If the caller is a listener that was joining an older game server, its promise settles before this timer fires.
     setTimeout(() => {
       if (staleJoins.every((join) => this.#joins.has(join))) void this.#report(current)
-    })
+    }, 0)
   }
 
   async #report(epoch: number): Promise<void> {
