@@ -9,6 +9,7 @@ COPY tsconfig.json tsconfig.build.json ./
 COPY scripts/build-web.js ./scripts/
 COPY src ./src
 COPY web ./web
+COPY examples/tic-tac-toe ./examples/tic-tac-toe
 # Skips the prebuild script, which would install the dependencies again.
 RUN npm run build --ignore-scripts
 

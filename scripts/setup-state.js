@@ -18,7 +18,7 @@ export const pinnedNode = join(
   process.platform === 'win32' ? 'node.exe' : 'node',
 )
 
-const sources = [join(root, 'src'), join(root, 'web')]
+const sources = [join(root, 'src'), join(root, 'web'), join(root, 'examples', 'tic-tac-toe')]
 
 /** A packed and installed copy has no lockfile: its dependencies were installed with it. */
 export function isSetUp() {

@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import { defineConfig, type UserConfig } from 'vite'
 
 const inFolder = (name: string) => join(import.meta.dirname, name)
+const EXAMPLE = inFolder('../examples/tic-tac-toe')
 
 /** `scripts/build-web.js` runs these in this order. */
 const BUILDS: Readonly<Record<string, UserConfig['build']>> = {
@@ -30,10 +31,17 @@ const BUILDS: Readonly<Record<string, UserConfig['build']>> = {
       },
     },
   },
+  /** The example game, which the servers send like the other pages. */
+  example: {
+    outDir: inFolder('../dist/web'),
+    modulePreload: { polyfill: false },
+    rolldownOptions: { input: join(EXAMPLE, 'tic-tac-toe.html') },
+  },
 }
 
 export default defineConfig(({ mode }) => ({
-  root: import.meta.dirname,
+  root: mode === 'example' ? EXAMPLE : import.meta.dirname,
+  resolve: { alias: { '@gamemesh/client': inFolder('../src/client/index.ts') } },
   base: './',
   oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },
   ssr: { noExternal: true },

@@ -17,7 +17,7 @@ it('[PACK-5] the Dockerfile builds the servers and their pages from the files th
     const commands = [...readProjectFile('Dockerfile').matchAll(/^RUN (npm run .+)$/gm)]
     expect(commands).toHaveLength(1)
     for (const [, command = ''] of commands) await run('sh', ['-c', command], { cwd: folder })
-    for (const built of ['dist/cli/main.js', 'dist/web/console.html'])
+    for (const built of ['dist/cli/main.js', 'dist/web/console.html', 'dist/web/tic-tac-toe.html'])
       expect(existsSync(join(folder, built))).toBe(true)
   } finally {
     rmSync(folder, { recursive: true })

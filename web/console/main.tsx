@@ -70,6 +70,7 @@ function App() {
         </main>
       )}
       <footer>
+        <a href="tic-tac-toe">{strings.gameLink}</a>
         <a href="docs">{strings.apiLink}</a>
         <a href="metrics">metrics</a>
         <a href="health">health</a>

@@ -12,7 +12,7 @@ import { validate } from './validate.ts'
 
 export const CONSOLE_PATH = '/api/console'
 
-const PAGES = { '/': 'console.html', '/lab': 'lab.html' }
+const PAGES = { '/': 'console.html', '/lab': 'lab.html', '/tic-tac-toe': 'tic-tac-toe.html' }
 
 /** The pages built from `web/`, and the WebSocket that updates the console. */
 export function consoleRouter(deps: AppDeps, { allow, allowSocket, json }: Middleware): Router {

@@ -7,7 +7,7 @@ import { get, post, upgrade } from './fixture.ts'
 import { expectSelfContained } from './pages.ts'
 
 describe('the pages of the console', () => {
-  it.each(['/', '/lab'])(
+  it.each(['/', '/lab', '/tic-tac-toe'])(
     '[HTTP-30] %s loads nothing from other origins and runs no inline script',
     async (path) => {
       expectSelfContained(await get(newMain().app, path))

@@ -234,12 +234,12 @@ describe('a match', () => {
     const joined = matches.map(
       (match) =>
         new Promise((resolve) => {
-          const join = async (server: unknown, joinToken: string) => {
+          const joinServer = async (server: unknown, joinToken: string) => {
             if (server === 'server-1') throw new Error('connection refused')
             resolve([server, typeof joinToken])
           }
           match.on('server', ({ server, joinToken }) =>
-            join(server, joinToken).catch(() => match.reportUnreachable()),
+            joinServer(server, joinToken).catch(() => match.reportUnreachable()),
           )
         }),
     )

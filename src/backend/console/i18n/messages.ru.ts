@@ -153,5 +153,6 @@ export const RUSSIAN: Messages = {
   },
   confirm: 'Да',
   cancel: 'Отмена',
+  gameLink: 'Сыграть в крестики-нолики',
   apiLink: 'API',
 }

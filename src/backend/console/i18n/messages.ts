@@ -113,6 +113,7 @@ export interface Messages {
   }
   readonly confirm: string
   readonly cancel: string
+  readonly gameLink: string
   readonly apiLink: string
 }
 
@@ -267,5 +268,6 @@ export const ENGLISH: Messages = {
   },
   confirm: 'Yes',
   cancel: 'Cancel',
+  gameLink: 'Play tic-tac-toe',
   apiLink: 'API',
 }
