@@ -7,6 +7,8 @@ const UNMEASURED_MS = Number.MAX_SAFE_INTEGER
 
 /** A solo player or a complete party. A group always plays on one team. */
 export interface Group {
+  /** Numbers the groups of one round from 0, so that arrays can be used instead of slower maps. */
+  readonly id: number
   readonly offers: readonly Offer[]
   readonly size: number
   /** Identifies the pool within one round. */
@@ -46,15 +48,22 @@ export function* toGroups(
       if (members.length < party.size || members.length > queue.teamSize) return
       parties.delete(key)
     }
-    groups.push(toGroup(members, pool.id, regions, nowMs))
+    groups.push(toGroup(groups.length, members, pool.id, regions, nowMs))
   })
   return groups
 }
 
-function toGroup(offers: readonly Offer[], poolId: number, regions: readonly string[], nowMs: number): Group {
+function toGroup(
+  id: number,
+  offers: readonly Offer[],
+  poolId: number,
+  regions: readonly string[],
+  nowMs: number,
+): Group {
   // A party waits from the time its last member joined, so that nobody can skip the line by joining a party.
   const createdAtMs = offers.reduce((latest, offer) => Math.max(latest, offer.createdAtMs), -Infinity)
   return {
+    id,
     offers,
     size: offers.length,
     poolId,

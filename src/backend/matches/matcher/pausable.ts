@@ -11,19 +11,27 @@ export function* forEach<T>(items: Iterable<T>, visit: (item: T) => void): Pausa
   }
 }
 
-/** A stable merge sort in ascending order. The built-in sort would block for 100 ms on a full queue. */
-export function* sortBy<T extends object>(items: readonly T[], key: (item: T) => number): Pausable<T[]> {
-  if (items.length <= 4 * ITEMS_PER_STEP) {
+/** A stable sort in ascending order. The built-in sort would block for 100 ms on a full queue. */
+export function* sortBy<T>(items: readonly T[], key: (item: T) => number): Pausable<T[]> {
+  // Sorting indexes by a compact array of keys avoids a cache miss for every comparison.
+  const keys: number[] = []
+  yield* forEach(items, (item) => keys.push(key(item)))
+  const order = yield* mergeSort([...keys.keys()], (a, b) => (keys[a] ?? 0) - (keys[b] ?? 0))
+  return order.map((index) => items[index] as T)
+}
+
+function* mergeSort(items: readonly number[], compare: (a: number, b: number) => number): Pausable<number[]> {
+  if (items.length <= ITEMS_PER_STEP) {
     yield
-    return items.toSorted((a, b) => key(a) - key(b))
+    return items.toSorted(compare)
   }
   const middle = Math.floor(items.length / 2)
-  const left = yield* sortBy(items.slice(0, middle), key)
-  const right = yield* sortBy(items.slice(middle), key)
-  const merged: T[] = []
+  const left = yield* mergeSort(items.slice(0, middle), compare)
+  const right = yield* mergeSort(items.slice(middle), compare)
+  const merged: number[] = []
   let index = 0
   for (const item of right) {
-    for (let next = left[index]; next && key(next) <= key(item); next = left[++index])
+    for (let next = left[index]; next !== undefined && compare(next, item) <= 0; next = left[++index])
       if (merged.push(next) % ITEMS_PER_STEP === 0) yield
     if (merged.push(item) % ITEMS_PER_STEP === 0) yield
   }

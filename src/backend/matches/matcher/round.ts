@@ -12,7 +12,8 @@ const EXTRA_NEIGHBORS = 32
 interface Round {
   readonly byAge: readonly Group[]
   readonly bySkill: readonly Group[]
-  readonly matched: Set<Group>
+  /** By group ID. */
+  readonly isMatched: boolean[]
   readonly maxPlayers: number
 }
 
@@ -29,8 +30,9 @@ export function* matchRound(
 ): Pausable<Proposal[]> {
   const groups = yield* toGroups(offers, queue, regions, nowMs)
   const byAge = yield* sortBy(groups, ({ waitedMs }) => -waitedMs)
+  // The sort is stable, so groups with the same skill are matched in order of arrival.
   const bySkill = yield* sortBy(byAge, ({ skill }) => skill)
-  const round: Round = { byAge, bySkill, matched: new Set(), maxPlayers }
+  const round: Round = { byAge, bySkill, isMatched: groups.map(() => false), maxPlayers }
 
   // The first pass makes only full matches within the initial latency limit, so that players stay near home if they can.
   const [initialMs] = queue.latencyMs
@@ -52,10 +54,10 @@ export function* matchRound(
 }
 
 /** Tries to build a match around each unmatched group, oldest first. */
-function* runPass({ byAge, bySkill, matched, maxPlayers }: Round, queue: Queue): Pausable<Lineup[]> {
-  const index = new SkillIndex()
+function* runPass({ byAge, bySkill, isMatched, maxPlayers }: Round, queue: Queue): Pausable<Lineup[]> {
+  const index = new SkillIndex(bySkill.length)
   yield* forEach(bySkill, (group) => {
-    if (!matched.has(group)) index.add(group, currentLimit(queue.latencyMs, group, queue))
+    if (!isMatched[group.id]) index.add(group, currentLimit(queue.latencyMs, group, queue))
   })
   const lineups: Lineup[] = []
   let players = 0
@@ -66,7 +68,7 @@ function* runPass({ byAge, bySkill, matched, maxPlayers }: Round, queue: Queue):
     if (!lineup) continue
     for (const group of lineup.groups) {
       index.remove(group)
-      matched.add(group)
+      isMatched[group.id] = true
     }
     lineups.push(lineup)
     players += lineup.players

@@ -13,9 +13,14 @@ export interface Entry {
  * Finding a group's neighbors or removing a group therefore takes the same time in a queue of any size.
  */
 export class SkillIndex {
-  readonly #entries = new Map<Group, Entry[]>()
+  /** By group ID. */
+  readonly #entries: (readonly Entry[] | undefined)[]
   /** The last entry of each list, by pool and then by region. */
   readonly #tails = new Map<number, Entry[]>()
+
+  constructor(groupCount: number) {
+    this.#entries = Array<undefined>(groupCount).fill(undefined)
+  }
 
   /** Add all groups in ascending order of skill before removing any. */
   add(group: Group, latencyLimitMs: number): void {
@@ -31,20 +36,20 @@ export class SkillIndex {
       tails[region] = entry
       entries.push(entry)
     })
-    this.#entries.set(group, entries)
+    this.#entries[group.id] = entries
   }
 
   /** Returns an entry for each region that the group accepts, or none if the group is not in the index. */
   entries(group: Group): readonly Entry[] {
-    return this.#entries.get(group) ?? []
+    return this.#entries[group.id] ?? []
   }
 
   remove(group: Group): void {
-    const entries = this.#entries.get(group) ?? []
-    for (const { lower, higher } of entries.splice(0)) {
+    for (const { lower, higher } of this.entries(group)) {
       if (lower) lower.higher = higher
       if (higher) higher.lower = lower
     }
+    this.#entries[group.id] = undefined
   }
 }
 

@@ -27,6 +27,13 @@ describe('skill', () => {
     expect(matches(offers, DUEL)).toEqual(['near vs oldest', 'high vs low'])
   })
 
+  it('[MATCH-22] is first come, first served among equal skills', () => {
+    const offers = Object.entries({ a: 3, b: 1, c: 5, d: 2, e: 4 }).map(([id, waitedMs]) =>
+      offer(id, { waitedMs }),
+    )
+    expect(matches(offers, DUEL)).toEqual(['c vs e', 'a vs d'])
+  })
+
   it.each([
     { waitedMs: -5_000, window: 100 },
     { waitedMs: 0, window: 100 },
