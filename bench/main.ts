@@ -4,11 +4,12 @@ import { availableParallelism, cpus, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { errorMessage } from '../src/base/errors.ts'
 import { embedded } from './embedded/part.ts'
+import { matches } from './matches/part.ts'
 import { type BenchOptions, HELP, parseOptions, type PartName, STANDALONE } from './options.ts'
 import type { Part } from './part.ts'
 import { sites } from './sites/part.ts'
 
-const PARTS: Readonly<Record<PartName, Part>> = { embedded, sites }
+const PARTS: Readonly<Record<PartName, Part>> = { embedded, sites, matches }
 
 async function run({ parts, rounds, seconds, json }: BenchOptions): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'gamemesh-bench-'))
