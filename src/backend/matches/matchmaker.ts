@@ -1,10 +1,11 @@
 import { every, type Runtime } from '../../base/runtime-port.ts'
+import { ClaimLimit } from './claim-limit.ts'
 import type { MatchStarter } from './match-starter.ts'
 import type { Proposal } from './matcher/proposal.ts'
 import { matchRound } from './matcher/round.ts'
 import type { OfferChange } from './offers.ts'
 import type { MatchMetrics } from './ports.ts'
-import { MAX_MATCH_PLAYERS, type Queue, type Queues } from './queue.ts'
+import type { Queue, Queues } from './queue.ts'
 import type { Offer } from './ticket.ts'
 
 const ROUND_INTERVAL_MS = 100
@@ -15,7 +16,6 @@ const OFFER_LEASE_MS = 5_000
 const CLAIM_MEMORY_MS = 3_000
 /** Offers beyond this limit are dropped. They are offered again at their next poll. */
 const MAX_OFFERS_PER_QUEUE = 200_000
-const MAX_CLAIMS_IN_FLIGHT = 2_000
 const MAX_BLOCKING_MS = 10
 
 export interface MatchmakerDeps {
@@ -42,12 +42,13 @@ interface QueueState {
 export class Matchmaker {
   readonly #deps: MatchmakerDeps
   readonly #states: ReadonlyMap<string, QueueState>
+  readonly #claims: ClaimLimit
   readonly #stop = new AbortController()
   #loop: Promise<void> | undefined
-  #claimsInFlight = 0
 
   constructor(deps: MatchmakerDeps) {
     this.#deps = deps
+    this.#claims = new ClaimLimit(deps.runtime)
     this.#states = new Map(
       deps.queues
         .values()
@@ -100,9 +101,10 @@ export class Matchmaker {
       state.nextRoundAtMs = nowMs + IDLE_ROUND_INTERVAL_MS
       for (const [userId, { expiresAtMs }] of state.leases)
         if (expiresAtMs <= nowMs) state.leases.delete(userId)
-      for (const proposal of await this.#runRound(state)) this.#startMatch(state, proposal)
+      const proposals = await this.#runRound(state)
+      for (const proposal of proposals) this.#startMatch(state, proposal)
       // The round may have stopped at the claim limit, so run the next one soon.
-      if (this.#claimsInFlight >= MAX_CLAIMS_IN_FLIGHT - MAX_MATCH_PLAYERS) state.nextRoundAtMs = 0
+      if (proposals.length > 0 || this.#claims.available <= 0) state.nextRoundAtMs = 0
     }
   }
 
@@ -110,8 +112,9 @@ export class Matchmaker {
     const { starter, runtime } = this.#deps
     const offers = this.waiting(queue.name)
     const regions = offers.length > 0 ? starter.usableRegions(queue.name) : []
-    const maxPlayers = MAX_CLAIMS_IN_FLIGHT - this.#claimsInFlight
-    if (regions.length === 0 || maxPlayers < queue.teams * queue.teamSize) return []
+    if (regions.length === 0 || this.#claims.available <= 0) return []
+    // One match always fits, or a queue with small matches could keep a queue with large ones waiting forever.
+    const maxPlayers = Math.max(this.#claims.available, queue.teams * queue.teamSize)
     const round = matchRound(offers, queue, regions, runtime.wallNowMs(), maxPlayers)
     let resumedAtMs = runtime.monotonicNowMs()
     while (!this.#stop.signal.aborted) {
@@ -135,7 +138,7 @@ export class Matchmaker {
     state.lastStartAtMs = runtime.monotonicNowMs()
     const expiresAtMs = state.lastStartAtMs + CLAIM_MEMORY_MS
     for (const offer of offers) state.leases.set(offer.userId, { offer, expiresAtMs, isClaimed: true })
-    this.#claimsInFlight += offers.length
-    void starter.start(state.queue, proposal).then(() => (this.#claimsInFlight -= offers.length))
+    const release = this.#claims.acquire(offers.length)
+    void starter.start(state.queue, proposal).then(release)
   }
 }

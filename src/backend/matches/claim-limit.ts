@@ -1,0 +1,48 @@
+import type { Runtime } from '../../base/runtime-port.ts'
+import { MAX_MATCH_PLAYERS } from './queue.ts'
+
+const MIN_LIMIT = 2 * MAX_MATCH_PLAYERS
+/** The last match may exceed the limit, so at most 2,000 claims are in flight. */
+const MAX_LIMIT = 2_000 - MAX_MATCH_PLAYERS
+/** Less than the time after which a poll voids an undecided claim. */
+const TARGET_LATENCY_MS = 1_500
+
+/**
+ * Limits the claims in flight to the number that the store has recently completed within the target latency. With a
+ * fixed limit, a backlog would queue up in a slow store until every claim timed out, and no match would start.
+ */
+export class ClaimLimit {
+  readonly #runtime: Runtime
+  #inFlight = 0
+  /** An exponentially decaying count, which approaches the throughput multiplied by the target latency. */
+  #completed = 0
+  #completedAtMs = 0
+
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime
+  }
+
+  get available(): number {
+    const limit = Math.min(MAX_LIMIT, Math.max(MIN_LIMIT, Math.floor(this.#recentlyCompleted())))
+    return limit - this.#inFlight
+  }
+
+  /** Returns a function to call when the claims have been decided or abandoned. */
+  acquire(claims: number): () => void {
+    const startedAtMs = this.#runtime.monotonicNowMs()
+    this.#inFlight += claims
+    return () => {
+      const nowMs = this.#runtime.monotonicNowMs()
+      this.#inFlight -= claims
+      // Claims that time out together must not count as throughput.
+      if (nowMs - startedAtMs > 2 * TARGET_LATENCY_MS) return
+      this.#completed = this.#recentlyCompleted() + claims
+      this.#completedAtMs = nowMs
+    }
+  }
+
+  #recentlyCompleted(): number {
+    const elapsedMs = this.#runtime.monotonicNowMs() - this.#completedAtMs
+    return this.#completed * Math.exp(-elapsedMs / TARGET_LATENCY_MS)
+  }
+}
