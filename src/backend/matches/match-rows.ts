@@ -95,6 +95,13 @@ export class Attempt {
     if (!ticket) return undefined
     const match =
       ticket.matchId === undefined || ticket.closed ? undefined : await this.readMatch(ticket.matchId)
+    if (!ticket.closed && ticketState(ticket, match, this.#expiryNowMs()).status === 'timed_out') {
+      // The ticket is so old that its match row may have expired. Without a new version, a client that saw the match
+      // would ignore this state as older. The listener is skipped, because this is not a timeout in the queue.
+      const closed = closeTicket(ticket, 'timed_out')
+      await this.#writeRow('tickets', userId, ticket, closed)
+      return ticketState(closed, undefined, closed.createdAtMs)
+    }
     // After a clock jump, assume the later time here, because the store may have expired the match row.
     const state = ticketState(ticket, match, this.#deps.runtime.wallNowMs())
     if (!isClaimable(state) || this.#expiryNowMs() < ticket.expiresAtMs) return state

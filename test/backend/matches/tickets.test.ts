@@ -1,6 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import type { MatchStore } from '../../../src/backend/matches/ports.ts'
 import { OutcomeUnknownError, StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
+import { manualRuntime } from '../../support/manual-runtime.ts'
 import { ALLOCATOR, createCluster, player } from './cluster.ts'
 
 const DAY_MS = 24 * 3_600_000
@@ -224,6 +225,22 @@ describe('expiry', () => {
     const match = await play('ann', 'bob')
     await advance(60_000)
     expect(await match.end(player('ann'), 'late')).toMatchObject({ endReason: 'expired', result: null })
+  })
+
+  it('[MATCH-8] a ticket gets a new version after its match row expires, so that clients accept the change', async () => {
+    const { put, get, memory } = createCluster()
+    const { ticket } = await put('ann')
+    const version = ticket.version + 1
+    const played = { ...ticket, createdAtMs: ticket.createdAtMs - 8 * DAY_MS, matchId: 'expired' }
+    const deadline = manualRuntime().runtime.deadline(1_000)
+    await memory.compareAndSet(
+      'tickets',
+      'ann',
+      ticket.version,
+      { version, data: JSON.stringify(played) },
+      deadline,
+    )
+    expect(await get('ann')).toMatchObject({ status: 'timed_out', ticket: { version: version + 1 } })
   })
 
   it('[MATCH-8] a ticket whose match row has expired is not requeued', async () => {
