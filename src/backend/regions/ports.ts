@@ -68,7 +68,7 @@ export interface RegionEvents {
 
 /** A raw HTTP request to another Gamemesh server. */
 export interface OutgoingRequest {
-  readonly method: 'GET' | 'POST' | 'DELETE'
+  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE'
   readonly url: string
   readonly headers: Readonly<Record<string, string>>
   readonly body?: string

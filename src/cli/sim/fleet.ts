@@ -1,13 +1,14 @@
 import type { CheckedSeed } from '../../lab/simulator/campaign.ts'
-import { CRASH_POINTS } from '../../lab/simulator/fleet/database/faults.ts'
 import { type FleetReport, runFleet } from '../../lab/simulator/fleet/fleet.ts'
 import {
+  ALL_CRASH_POINTS,
   checkFleetSeed,
   FAULT_KINDS,
   type FleetSummary,
   missedFleetFaults,
   summarizeFleet,
 } from '../../lab/simulator/fleet/fleet-seeds.ts'
+import { SITUATIONS } from '../../lab/simulator/fleet/matches/match-history.ts'
 import { short } from '../../lab/simulator/report/format.ts'
 import type { Counts } from '../../lab/simulator/world/trace.ts'
 import { type CheckOptions, runCheckedSeeds } from './checked-seeds.ts'
@@ -34,7 +35,8 @@ function summaryLines(summary: FleetSummary, options: CheckOptions, elapsedSecon
     `each ${options.seconds} s of faults; ${Math.round(virtualMs / 1000)} s of virtual time in all`,
     `${operations} operations (${answered} with a response), ${sessions} sessions, ${moves} moves, ${deleted} deletions`,
     `faults, ${formatCounts(faults, FAULT_KINDS)}`,
-    `crash points, ${formatCounts(crashPoints, CRASH_POINTS)}`,
+    `crash points, ${formatCounts(crashPoints, ALL_CRASH_POINTS)}`,
+    `matchmaking, ${formatCounts(summary.matchmaking, SITUATIONS)}`,
     `${elapsedSeconds.toFixed(1)} s, ${short(perMinute / options.jobs, 0)} seeds a minute and job`,
   ]
 }

@@ -1,5 +1,6 @@
 import { between, integerBelow, type RandomStream, seededStream } from '../../../base/rng.ts'
 import { SESSION_POLICIES, type SessionRules } from '../../../backend/sessions/session.ts'
+import { MATCH_TTL_MS } from '../../../backend/matches/ports.ts'
 import { GOOD_LINKS, type LinkQuality } from '../world/links.ts'
 import { REQUEST_FAULTS, type RequestFaults } from '../world/sim-network.ts'
 import {
@@ -8,6 +9,7 @@ import {
   DECISION_FAULTS,
   DELETION_STATEMENTS,
   ERASURE_STATEMENTS,
+  MATCH_CRASH_POINTS,
   READ_FAULTS,
   type StatementName,
   WRITE_FAULTS,
@@ -63,6 +65,15 @@ export interface FleetPlan {
   readonly worldFaultEveryMs: number
   readonly crashes: readonly PlannedCrash[]
   readonly loss?: PlannedLoss
+  /** Present if the seed tests matchmaking instead of sessions. */
+  readonly matches?: MatchPlan
+}
+
+export interface MatchPlan {
+  readonly allocatorFailureShare: number
+  readonly maxDurationMs: number
+  /** The whole cluster is switched off for days, so that tickets grow old and match rows expire. */
+  readonly shutdown?: { readonly atMs: number; readonly forMs: number }
 }
 
 type Settings = Pick<FleetPlan, 'rules' | 'consistency' | 'retentionMs' | 'erasureIntervalMs'>
@@ -95,8 +106,49 @@ const RARE_STATEMENTS: readonly StatementName[] = [
   ...DELETION_STATEMENTS,
 ]
 
+const MATCH_SEED_INTERVAL = 4
+const SHARE_WITH_SHUTDOWN = 0.3
+/** After these shutdowns, the match rows still exist, expire during the next few seconds, or have expired. */
+const SHUTDOWNS_MS = [MATCH_TTL_MS / 2, MATCH_TTL_MS - 8_000, MATCH_TTL_MS * 2]
+const ALLOCATOR_FAILURE_SHARES = [0, 0.15, 0.5]
+const MAX_DURATIONS_MS = [6_000, 7_200_000, 7_200_000]
+
+export function isMatchSeed(seed: number): boolean {
+  return (seed + 1) % MATCH_SEED_INTERVAL === 0
+}
+
 /** The configuration and faults of a seed. */
 export function randomPlan(seed: number, faultWindowMs: number): FleetPlan {
+  const plan = randomSessionPlan(seed, faultWindowMs)
+  return isMatchSeed(seed) ? { ...plan, ...randomMatchPlan(seed, faultWindowMs) } : plan
+}
+
+function randomMatchPlan(seed: number, faultWindowMs: number): Partial<FleetPlan> {
+  const random = seededStream(seed, 'match plan')
+  // Each seed targets two crash points in turn, because some steps do not occur in every run.
+  const targets = [0, MATCH_CRASH_POINTS.length / 2].map((offset) => {
+    const index = Math.floor(seed / MATCH_SEED_INTERVAL) + offset
+    const point = MATCH_CRASH_POINTS[index % MATCH_CRASH_POINTS.length] ?? ''
+    return { atMs: (random.next() * faultWindowMs) / 4, point, passes: 0 }
+  })
+  const shutdown = { atMs: between(random, 0.3, 0.7) * faultWindowMs, forMs: pick(random, SHUTDOWNS_MS) }
+  return {
+    rules: { policy: 'resume', ttlMs: 0 },
+    retentionMs: 0,
+    erasureIntervalMs: pick(random, [0, 1_500]),
+    crashes: [
+      ...targets,
+      ...(random.next() < SHARE_OF_SEEDS ? randomCrashes(random, MATCH_CRASH_POINTS, faultWindowMs) : []),
+    ],
+    matches: {
+      allocatorFailureShare: pick(random, ALLOCATOR_FAILURE_SHARES),
+      maxDurationMs: pick(random, MAX_DURATIONS_MS),
+      ...(random.next() < SHARE_WITH_SHUTDOWN && { shutdown }),
+    },
+  }
+}
+
+function randomSessionPlan(seed: number, faultWindowMs: number): FleetPlan {
   const random = seededStream(seed, 'plan')
   const isQuiet = random.next() < QUIET_SEEDS
   const isOn = () => random.next() < SHARE_OF_SEEDS && !isQuiet

@@ -1,10 +1,18 @@
 import { type CheckedSeed, checkSeed, failedSeeds, total } from '../campaign.ts'
 import { REQUEST_FAULTS } from '../world/sim-network.ts'
 import { addCounts } from '../world/trace.ts'
-import { CRASH_POINTS, DECISION_FAULTS, READ_FAULTS, WRITE_FAULTS } from './database/faults.ts'
+import {
+  CRASH_POINTS,
+  DECISION_FAULTS,
+  MATCH_CRASH_POINTS,
+  READ_FAULTS,
+  WRITE_FAULTS,
+} from './database/faults.ts'
 import { type FleetPlan, WORLD_FAULTS } from './fleet-plan.ts'
 import type { Sabotage } from './fleet-server.ts'
 import { type FleetReport, runFleet } from './fleet.ts'
+import { ALLOCATOR_FAULTS } from './matches/sim-studio.ts'
+import { SITUATIONS } from './matches/match-history.ts'
 
 export interface FleetSeedOptions {
   readonly seconds: number
@@ -24,10 +32,16 @@ export const FAULT_KINDS: readonly string[] = [
   ...DECISION_FAULTS.map((kind) => `decision ${kind}`),
   ...READ_FAULTS.map((kind) => `read ${kind}`),
   ...WRITE_FAULTS.map((kind) => `write ${kind}`),
+  ...ALLOCATOR_FAULTS.map((kind) => `allocator ${kind}`),
+  'shutdown for days',
+  'late request',
+  'late duplicate',
   'message lost or walled off',
   'statement during an outage',
   'statement without a quorum',
 ]
+
+export const ALL_CRASH_POINTS = [...CRASH_POINTS, ...MATCH_CRASH_POINTS]
 
 /** So many seeds meet every fault and every crash point. */
 const SEEDS_THAT_COVER = 300
@@ -52,6 +66,7 @@ export function summarizeFleet(checked: ReadonlyArray<CheckedSeed<FleetReport>>)
     virtualMs: total(reports, ({ virtualMs }) => virtualMs),
     faults: addCounts(...reports.map(({ faults }) => faults)),
     crashPoints: addCounts(...reports.map(({ crashPoints }) => crashPoints)),
+    matchmaking: addCounts(...reports.map(({ matchmaking }) => matchmaking)),
     failed: failedSeeds(checked),
   }
 }
@@ -59,10 +74,11 @@ export function summarizeFleet(checked: ReadonlyArray<CheckedSeed<FleetReport>>)
 export type FleetSummary = ReturnType<typeof summarizeFleet>
 
 /** Faults and crash points that a campaign should have met and has not. A short campaign need not meet them all. */
-export function missedFleetFaults({ seeds, faults, crashPoints }: FleetSummary): string[] {
+export function missedFleetFaults({ seeds, faults, crashPoints, matchmaking }: FleetSummary): string[] {
   if (seeds < SEEDS_THAT_COVER) return []
   return [
     ...FAULT_KINDS.filter((kind) => !faults[kind]),
-    ...CRASH_POINTS.filter((point) => !crashPoints[point]).map((point) => `crash ${point}`),
+    ...SITUATIONS.filter((situation) => !matchmaking[situation]),
+    ...ALL_CRASH_POINTS.filter((point) => !crashPoints[point]).map((point) => `crash ${point}`),
   ]
 }

@@ -14,7 +14,8 @@ import {
   type ComposeDeps,
   composeRegional,
 } from '../../../backend/context.ts'
-import { TODO_ALLOCATOR, TODO_STORE } from '../../../backend/matches/todo.ts'
+import type { Allocator, MatchStore } from '../../../backend/matches/ports.ts'
+import type { Queues } from '../../../backend/matches/queue.ts'
 import type { RegionalConfig, ServerConfig } from '../../../backend/config/server-config.ts'
 import { openMeshNode } from '../../../backend/mesh-node.ts'
 import type { Metrics } from '../../../backend/telemetry/metrics.ts'
@@ -28,6 +29,7 @@ import { acceptSimSocket, serveInMemory, type SimHttpServer, type SimRequest } f
 import { SimProcess, simRuntime } from '../world/sim-process.ts'
 import { runStatement, SimServerRegistry } from './database/sim-registry.ts'
 import type { SimDatabase } from './database/sim-database.ts'
+import { SimMatchStore } from './database/sim-matches.ts'
 import { SimPlayerStore } from './database/sim-players.ts'
 import type { DataCenter } from './database/sites.ts'
 import { SimTables } from './database/sim-tables.ts'
@@ -41,6 +43,20 @@ interface ServerLocation {
   readonly mainUrl?: string
 }
 
+/** What a game studio provides to enable matchmaking. */
+export interface Studio {
+  readonly queues: Queues
+  /** Returns the allocator as this process sees it. */
+  allocator(simProcess: SimProcess): Allocator
+}
+
+const NO_STUDIO: Studio = {
+  queues: new Map(),
+  allocator: () => ({ allocate: () => Promise.reject(new Error('no queue has an allocator')) }),
+}
+
+/** The main servers run in dc1 and dc2, so with this order every site has a server. */
+const REGION_SITES: readonly DataCenter[] = ['dc3', 'dc2', 'dc1']
 /** Fast enough to repair the effects of faults before the end of a run. */
 const FAST_SWEEP: SweepOptions = { pageSize: 100, concurrency: 8, pauseMs: 100, passIntervalMs: 8_000 }
 const SHORTEST_DOWNTIME_MS = 50
@@ -65,6 +81,16 @@ interface Running {
   isStopping: boolean
 }
 
+/** Returns two main servers, followed by the plan's regional servers. */
+export function createServers(world: FleetWorld, sabotage: Sabotage, studio = NO_STUDIO): FleetServer[] {
+  const create = (location: ServerLocation) => new FleetServer(world, location, sabotage, studio)
+  const main = create({ name: 'main', region: 'main', dc: 'dc1' })
+  const regions = REGION_SITES.slice(0, world.plan.regionCount).map((dc, index) =>
+    create({ name: `region${index}`, region: `region${index}`, dc, mainUrl: main.origin }),
+  )
+  return [main, create({ name: 'main2', region: 'main', dc: 'dc2' }), ...regions]
+}
+
 /** One server on one machine. Its process is started again when it dies, as by a supervisor. */
 export class FleetServer {
   readonly name: string
@@ -73,18 +99,20 @@ export class FleetServer {
   readonly #world: FleetWorld
   readonly #location: ServerLocation
   readonly #sabotage: Sabotage
+  readonly #studio: Studio
   readonly #random: RandomStream
   #running: Running | undefined
   #incarnations = 0
   #isLost = false
   upSinceMs = 0
 
-  constructor(world: FleetWorld, location: ServerLocation, sabotage: Sabotage) {
+  constructor(world: FleetWorld, location: ServerLocation, sabotage: Sabotage, studio: Studio) {
     this.name = location.name
     this.origin = `http://${location.name}:${PORT}`
     this.#world = world
     this.#location = location
     this.#sabotage = sabotage
+    this.#studio = studio
     this.#random = world.random(`machine ${location.name}`)
     const { skewMs } = world.plan
     const offsetMs = between(this.#random, -skewMs, skewMs)
@@ -113,7 +141,7 @@ export class FleetServer {
 
   /** The cluster is being updated, and not always forwards: some lives of a server run a version without batches, mesh and feeds. */
   get isOld(): boolean {
-    return this.#incarnations % OLD_EVERY === 0
+    return !this.#world.plan.matches && this.#incarnations % OLD_EVERY === 0
   }
 
   /** Destroys the machine, so the server never restarts. */
@@ -176,8 +204,7 @@ export class FleetServer {
     const server = { name: this.name, runtime, rules: plan.rules, database }
     const random = this.#world.random(`statements of ${simProcess.id}`)
     const { dc } = this.#location
-    const tables = new SimTables({
-      database,
+    const connection = {
       health,
       scheduler,
       simProcess,
@@ -187,7 +214,10 @@ export class FleetServer {
       crashes,
       injectedFaults,
       trace: this.#world.trace,
-    })
+    }
+    const tables = new SimTables({ ...connection, database })
+    const matches = new SimMatchStore({ ...connection, tables: this.#world.matches })
+    const allocator = this.#studio.allocator(simProcess)
     const repository = new SessionRepository({
       tables: this.#sabotage.tables?.(tables, server) ?? tables,
       rules: plan.rules,
@@ -217,7 +247,11 @@ export class FleetServer {
       })
     }
     const deps: ComposeDeps = {
-      matchmaking: { queues: new Map(), store: TODO_STORE, allocator: TODO_ALLOCATOR },
+      matchmaking: {
+        queues: this.#studio.queues,
+        store: this.#sabotage.matches?.(matches, server) ?? matches,
+        allocator: this.#sabotage.allocator?.(allocator, server) ?? allocator,
+      },
       config: this.#config(),
       version: 'simulated',
       runtime,
@@ -331,6 +365,8 @@ export interface Sabotage {
   store?(store: SessionStore, server: SabotagedServer): SessionStore
   client?(client: RegionClient, server: SabotagedServer): RegionClient
   players?(players: PlayerStore, server: SabotagedServer): PlayerStore
+  matches?(store: MatchStore, server: SabotagedServer): MatchStore
+  allocator?(allocator: Allocator, server: SabotagedServer): Allocator
   registry?(registry: ServerRegistry, server: SabotagedServer): ServerRegistry
   mesh?(openMesh: OpenMesh, server: SabotagedServer): OpenMesh
   http?(http: SimHttpServer, server: SabotagedServer): SimHttpServer

@@ -6,9 +6,10 @@ import type { OutgoingRequest } from '../../../backend/regions/ports.ts'
 import { Links } from '../world/links.ts'
 import { EPOCH_MS, Scheduler } from '../world/scheduler.ts'
 import { SimNetwork } from '../world/sim-network.ts'
-import { Tally, Trace } from '../world/trace.ts'
+import { type Counts, Tally, Trace, type Violation } from '../world/trace.ts'
 import { CrashPlan, DatabaseHealth } from './database/faults.ts'
 import type { RegistryTable } from './database/sim-registry.ts'
+import { MatchTables } from './database/sim-matches.ts'
 import { PlayerTable } from './database/sim-players.ts'
 import { SimDatabase } from './database/sim-database.ts'
 import type { FleetPlan } from './fleet-plan.ts'
@@ -39,6 +40,18 @@ function extractHeaders({ url, headers, body = '' }: OutgoingRequest): OutgoingR
   return parseStartBatch(Buffer.from(body)).map((start) => start.headers)
 }
 
+export interface FleetResult {
+  readonly operations: number
+  readonly answered: number
+  readonly answers: Counts
+  readonly sessions: number
+  readonly deleted: number
+  readonly moves: number
+  /** How often each situation of matchmaking occurred. */
+  readonly matchmaking: Counts
+  readonly violations: readonly Violation[]
+}
+
 /** What all servers and clients share: time, network, database, and the records of the run. */
 export class FleetWorld {
   readonly seed: number
@@ -50,6 +63,7 @@ export class FleetWorld {
   readonly mesh: MeshLinks
   readonly registry: RegistryTable = new Map()
   readonly players = new PlayerTable()
+  readonly matches = new MatchTables()
   readonly database = new SimDatabase()
   readonly health = new DatabaseHealth()
   readonly history = new History()

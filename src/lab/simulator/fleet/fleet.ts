@@ -1,15 +1,15 @@
 import { RealTimeGuard } from '../world/real-time-guard.ts'
 import type { Counts, Violation } from '../world/trace.ts'
 import { FIRST_LEASE_MS, lapsedRegions } from './database/sim-registry.ts'
-import type { DataCenter } from './database/sites.ts'
 import { FinalState } from './final-state.ts'
 import { FleetClient } from './fleet-client.ts'
 import { FleetEraser } from './fleet-eraser.ts'
 import { FleetOperator } from './fleet-operator.ts'
 import { randomPlan, type FleetPlan } from './fleet-plan.ts'
-import { FleetServer, type Sabotage } from './fleet-server.ts'
-import { FleetWorld } from './fleet-world.ts'
+import { createServers, type FleetServer, type Sabotage } from './fleet-server.ts'
+import { type FleetResult, FleetWorld } from './fleet-world.ts'
 import { checkHistory } from './history/check-history.ts'
+import { MatchFleet } from './matches/match-fleet.ts'
 import { WorldFaults } from './world-faults.ts'
 
 interface FleetOptions {
@@ -23,20 +23,13 @@ interface FleetOptions {
   readonly show?: (line: string) => void
 }
 
-export interface FleetReport {
+export interface FleetReport extends FleetResult {
   readonly seed: number
   readonly traceHash: string
   readonly traceLength: number
   readonly virtualMs: number
-  readonly operations: number
-  readonly answered: number
-  readonly answers: Counts
   readonly faults: Counts
   readonly crashPoints: Counts
-  readonly sessions: number
-  readonly deleted: number
-  readonly moves: number
-  readonly violations: readonly Violation[]
 }
 
 /** After the faults: clients have their answers by then, retries included. */
@@ -54,8 +47,6 @@ const STATEMENT_MS = 2_000
 const CLOCK_TOLERANCE_MS = 60
 /** One client of each. */
 const USERS_WITH_FEEDS = 2
-/** The main servers run in dc1 and dc2, so with this order every site has a server. */
-const REGION_SITES: readonly DataCenter[] = ['dc3', 'dc2', 'dc1']
 
 /**
  * The whole backend in one process and virtual time: main, regions and clients with production composition and session
@@ -63,21 +54,36 @@ const REGION_SITES: readonly DataCenter[] = ['dc3', 'dc2', 'dc1']
  * everything must converge; then the history of all client operations is checked. One seed always gives the same trace.
  */
 export async function runFleet(options: FleetOptions): Promise<FleetReport> {
+  const { seed, seconds, sabotage = {}, show } = options
   const guard = new RealTimeGuard()
   guard.watch()
-  let used: readonly string[] = []
   try {
-    const report = await new Fleet(options).run()
-    used = guard.end()
-    const real = used.map((use) => ({ rule: 'real time or chance was used', detail: use }))
-    return { ...report, violations: [...real, ...report.violations] }
+    const plan = { ...randomPlan(seed, seconds * 1000), ...options.plan }
+    const world = new FleetWorld(seed, plan, show)
+    const fleet = plan.matches
+      ? new MatchFleet(world, plan.matches, sabotage)
+      : new SessionFleet(world, sabotage)
+    const result = await fleet.run(seconds * 1000)
+    return {
+      ...result,
+      seed,
+      traceHash: world.trace.hash(),
+      traceLength: world.trace.length,
+      virtualMs: world.scheduler.nowMs,
+      faults: world.injectedFaults.counts(),
+      crashPoints: world.crashPointsHit.counts(),
+      violations: [
+        ...guard.end().map((detail) => ({ rule: 'real time or chance was used', detail })),
+        ...world.errors.map((detail) => ({ rule: 'a server logged a fault of its own', detail })),
+        ...result.violations,
+      ],
+    }
   } finally {
     guard.end()
   }
 }
 
-class Fleet {
-  readonly #options: FleetOptions
+class SessionFleet {
   readonly #world: FleetWorld
   readonly #servers: readonly FleetServer[]
   readonly #clients: readonly FleetClient[]
@@ -90,19 +96,10 @@ class Fleet {
   /** The servers that know of the loss by then. */
   #knowLoss: ReadonlySet<string> = new Set()
 
-  constructor(options: FleetOptions) {
-    const { seed, seconds, sabotage = {}, show } = options
-    const plan = { ...randomPlan(seed, seconds * 1000), ...options.plan }
-    this.#options = options
-    this.#world = new FleetWorld(seed, plan, show)
-    const world = this.#world
-    const main = new FleetServer(world, { name: 'main', region: 'main', dc: 'dc1' }, sabotage)
-    const secondMain = new FleetServer(world, { name: 'main2', region: 'main', dc: 'dc2' }, sabotage)
-    const regions = REGION_SITES.slice(0, plan.regionCount).map((dc, index) => {
-      const name = `region${index}`
-      return new FleetServer(world, { name, region: name, dc, mainUrl: main.origin }, sabotage)
-    })
-    this.#servers = [main, secondMain, ...regions]
+  constructor(world: FleetWorld, sabotage: Sabotage) {
+    const { plan } = world
+    this.#world = world
+    this.#servers = createServers(world, sabotage)
     this.#clients = Array.from({ length: plan.clientCount }, (_, index) => {
       const user = Math.floor(index / plan.clientsPerUser)
       const hasFeed = user < USERS_WITH_FEEDS && index % plan.clientsPerUser === 0
@@ -119,14 +116,14 @@ class Fleet {
     )
   }
 
-  async run(): Promise<FleetReport> {
+  async run(faultWindowMs: number): Promise<FleetResult> {
     const { scheduler } = this.#world
     for (const server of this.#servers) server.start()
     for (const client of this.#clients) client.play()
     scheduler.after(FIRST_LEASE_MS, () => this.#operator.begin())
     this.#eraser.begin()
     this.#faults.begin()
-    await scheduler.runUntil(this.#options.seconds * 1000)
+    await scheduler.runUntil(faultWindowMs)
     this.#faults.heal()
     this.#healedMs = this.#world.trueMs
     this.#operator.finish()
@@ -210,8 +207,8 @@ class Fleet {
     this.#violations.push({ rule, detail })
   }
 
-  #report(): FleetReport {
-    const { scheduler, database, plan, history, trace, registry, lost, live, players } = this.#world
+  #report(): FleetResult {
+    const { scheduler, database, plan, history, registry, lost, live, players } = this.#world
     const view = { replicas: this.#world.health.sites.survivingReplicas, nowMs: scheduler.nowMs }
     const final = new FinalState(database, plan, view, history.operations)
     const regions = this.#servers.map(({ region }) => region)
@@ -223,7 +220,6 @@ class Fleet {
       for (const { sessionId } of final.activeIn(region))
         this.#addViolation('a drained or failed region has sessions', `${region}: ${sessionId}`)
     }
-    for (const error of this.#world.errors) this.#addViolation('a server logged a fault of its own', error)
     this.#violations.push(...final.violations())
     this.#violations.push(
       ...checkHistory({
@@ -252,18 +248,13 @@ class Fleet {
     )
     const stored = [...final.stored.values()].flat()
     return {
-      seed: this.#options.seed,
-      traceHash: trace.hash(),
-      traceLength: trace.length,
-      virtualMs: scheduler.nowMs,
       operations: history.operations.length,
       answered: history.operations.filter(({ output }) => output.kind !== 'unknown').length,
       answers: this.#answers(),
-      faults: this.#world.injectedFaults.counts(),
-      crashPoints: this.#world.crashPointsHit.counts(),
       sessions: stored.length,
       deleted: stored.filter(({ deletedMs }) => deletedMs < Infinity).length,
       moves: stored.reduce((sum, { session }) => sum + session.epoch, 0),
+      matchmaking: {},
       violations: this.#violations,
     }
   }

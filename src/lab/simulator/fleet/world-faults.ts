@@ -5,7 +5,6 @@ import { DATA_CENTERS, type DataCenter } from './database/sites.ts'
 import { pick, type PlannedLoss, type WorldFault } from './fleet-plan.ts'
 import type { FleetServer } from './fleet-server.ts'
 import type { FleetWorld } from './fleet-world.ts'
-import type { LiveClient } from './live-client.ts'
 
 const HOUR_MS = 3_600_000
 const SHORTEST_MS = 200
@@ -18,18 +17,24 @@ const WRITE_WAIT_MS = 3_000
 const WRITE_KINDS = ['start', 'start', 'exit', 'move', 'heartbeat'] as const
 const JUMPS_MS = [-HOUR_MS, HOUR_MS, -HOUR_MS, HOUR_MS, 5_000, -5_000]
 
+interface ConnectedClient {
+  readonly name: string
+  /** The name of the server that the client's socket is connected to. */
+  readonly server: string | undefined
+}
+
 /** Injects the faults of the plan into processes, clocks, links and the database, and ends them. */
 export class WorldFaults {
   readonly #world: FleetWorld
   readonly #servers: readonly FleetServer[]
-  readonly #clients: readonly LiveClient[]
+  readonly #clients: readonly ConnectedClient[]
   readonly #random: RandomStream
   readonly #ends = new Set<() => void>()
   #isHealed = false
   /** The largest jump of a clock under a running server. */
   jumpedMs = 0
 
-  constructor(world: FleetWorld, servers: readonly FleetServer[], clients: readonly LiveClient[]) {
+  constructor(world: FleetWorld, servers: readonly FleetServer[], clients: readonly ConnectedClient[]) {
     this.#world = world
     this.#servers = servers
     this.#clients = clients
@@ -149,7 +154,7 @@ export class WorldFaults {
   }
 
   /** The player is in a tunnel, or the way to its server is broken. */
-  #cutOff({ name, server }: LiveClient): void {
+  #cutOff({ name, server }: ConnectedClient): void {
     const isInTunnel = server === undefined || this.#random.next() < TUNNEL_SHARE
     const servers = isInTunnel ? this.#servers.map((each) => each.name) : [server]
     this.#world.fault('client cut off', `${name} ${servers.join(' ')}`)

@@ -10,6 +10,7 @@ import type { SabotagedServer } from '../fleet/fleet-server.ts'
 import { GOOD_LINKS } from '../world/links.ts'
 import { DELETION_BUGS } from './deletion-bugs.ts'
 import { LIVE_BUGS } from './live-bugs.ts'
+import { MATCH_BUGS } from './match-bugs.ts'
 import { MOVE_BUGS } from './move-bugs.ts'
 import { decisionBug, type PlantedBug, tableBug, withMethods } from './planted-bug.ts'
 import { SITE_BUGS } from './site-bugs.ts'
@@ -327,4 +328,5 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...LIVE_BUGS,
   ...SITE_BUGS,
   ...DELETION_BUGS,
+  ...MATCH_BUGS,
 ]

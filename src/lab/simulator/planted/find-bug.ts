@@ -1,6 +1,7 @@
 import type { CheckedSeed, SeedRange } from '../campaign.ts'
 import { checkMeshSeed } from '../cluster/chaos/mesh-seeds.ts'
 import type { EngineSabotage } from '../cluster/cluster-world.ts'
+import { isMatchSeed } from '../fleet/fleet-plan.ts'
 import { checkFleetSeed } from '../fleet/fleet-seeds.ts'
 import type { PlantedBug } from './planted-bug.ts'
 
@@ -12,8 +13,11 @@ export interface Search {
 
 /** The first seed at which the checks of the backend find the bug. */
 export function findBug(bug: PlantedBug, seconds: number, range: SeedRange): Promise<Search> {
-  return findFirst(range, (seed) =>
-    checkFleetSeed(seed, { seconds, twice: false, sabotage: bug.plant, plan: bug.plan }),
+  const { plant, plan, needsMatches = false } = bug
+  return findFirst(
+    range,
+    (seed) => checkFleetSeed(seed, { seconds, twice: false, sabotage: plant, plan }),
+    (seed) => isMatchSeed(seed) === needsMatches,
   )
 }
 
@@ -25,8 +29,11 @@ export function findEngineBug(bug: PlantedBug<EngineSabotage>, range: SeedRange)
 async function findFirst(
   { from, seeds }: SeedRange,
   check: (seed: number) => Promise<CheckedSeed<unknown>>,
+  canFind = (_seed: number) => true,
 ): Promise<Search> {
-  for (let seed = from; seed < from + seeds; seed++) {
+  for (let seed = from, checked = 0; checked < seeds; seed++) {
+    if (!canFind(seed)) continue
+    checked++
     const { violations } = await check(seed)
     if (violations.length > 0) return { seed, rules: [...new Set(violations.map(({ rule }) => rule))] }
   }

@@ -10,6 +10,8 @@ export interface PlantedBug<Planted = Sabotage> {
   readonly plant: () => Planted
   /** In place of what the seed draws: rare bugs show only with certain faults. */
   readonly plan?: Partial<FleetPlan>
+  /** True if only the seeds that test matchmaking can find the bug. */
+  readonly needsMatches?: boolean
 }
 
 /** `inner` with some of its methods replaced. */

@@ -58,7 +58,7 @@ export const EPOCH_MS = Date.UTC(2026, 0, 1)
 /** The wall clock of one machine: it has an offset and a drift, and may be set wrong. */
 export class SimClock {
   readonly #scheduler: Scheduler
-  readonly #offsetMs: number
+  #offsetMs: number
   readonly #rate: number
   #jumpedMs = 0
   #wasSet = false
@@ -85,6 +85,11 @@ export class SimClock {
   jump(ms: number): void {
     this.#jumpedMs += ms
     this.#wasSet = true
+  }
+
+  /** Moves the true time forward. The machine must be off, or its process would see a jump. */
+  skip(ms: number): void {
+    this.#offsetMs += ms
   }
 
   correct(): void {

@@ -1,8 +1,12 @@
 import { describe, expect, it } from '@jest/globals'
 import { runFleet } from '../../../../src/lab/simulator/fleet/fleet.ts'
 import { randomPlan, type FleetPlan } from '../../../../src/lab/simulator/fleet/fleet-plan.ts'
-import { checkFleetSeed, summarizeFleet } from '../../../../src/lab/simulator/fleet/fleet-seeds.ts'
-import { CRASH_POINTS, HEALTHY_DATABASE } from '../../../../src/lab/simulator/fleet/database/faults.ts'
+import {
+  ALL_CRASH_POINTS,
+  checkFleetSeed,
+  summarizeFleet,
+} from '../../../../src/lab/simulator/fleet/fleet-seeds.ts'
+import { HEALTHY_DATABASE } from '../../../../src/lab/simulator/fleet/database/faults.ts'
 import { GOOD_LINKS } from '../../../../src/lab/simulator/world/links.ts'
 
 const SECONDS = 20
@@ -25,7 +29,7 @@ describe('main, its regions and their clients in virtual time', () => {
     const options = { seconds: SECONDS }
     const one = await runFleet({ ...options, seed: 42 })
     const again = await runFleet({ ...options, seed: 42 })
-    const other = await runFleet({ ...options, seed: 43 })
+    const other = await runFleet({ ...options, seed: 41 })
     expect(one.traceLength).toBeGreaterThan(1_000)
     expect(again).toEqual(one)
     expect(other.traceHash).not.toBe(one.traceHash)
@@ -47,7 +51,7 @@ describe('main, its regions and their clients in virtual time', () => {
     const early = Array.from({ length: 300 }, (_item, index) => randomPlan(from + index, SECONDS * 1000))
       .flatMap(({ crashes }) => crashes)
       .filter(({ atMs, passes }) => atMs < (SECONDS * 1000) / 4 && passes === 0)
-    expect(new Set(early.map(({ point }) => point))).toEqual(new Set(CRASH_POINTS))
+    expect(new Set(early.map(({ point }) => point))).toEqual(new Set(ALL_CRASH_POINTS))
   })
 
   it('[SIM-12] all guarantees hold under faults, and everything converges after them', async () => {
@@ -58,5 +62,14 @@ describe('main, its regions and their clients in virtual time', () => {
     expect(summary.failed).toEqual([])
     expect(summary.operations).toBeGreaterThan(500)
     expect(Object.keys(summary.faults).length).toBeGreaterThan(15)
+  })
+
+  it('[MATCH-70] matches start, fail over and finish under faults, with the same trace in each run', async () => {
+    const plan = { worldFaults: [], matches: { allocatorFailureShare: 0.15, maxDurationMs: 7_200_000 } }
+    const { violations, report } = await checkFleetSeed(3, { seconds: SECONDS, twice: true, plan })
+    expect(violations).toEqual([])
+    expect(Object.keys(report?.matchmaking ?? {})).toEqual(
+      expect.arrayContaining(['shared-state match', 'match with a party', 'failover', 'match finished']),
+    )
   })
 })

@@ -1,6 +1,6 @@
 import { type RandomStream, between } from '../../../../base/rng.ts'
 import { StoreUnavailableError } from '../../../../backend/sessions/errors.ts'
-import type { DecisionOutcome, PlainWrite } from '../../../../backend/storage/cassandra/table-port.ts'
+import type { DecisionOutcome } from '../../../../backend/storage/cassandra/table-port.ts'
 import type { Scheduler } from '../../world/scheduler.ts'
 import { drawFault } from '../../world/sim-network.ts'
 import type { SimProcess } from '../../world/sim-process.ts'
@@ -15,9 +15,9 @@ import {
   WRITE_FAULTS,
   type WriteFault,
 } from './faults.ts'
-import type { ReadView, SimDatabase } from './sim-database.ts'
+import type { ReadView } from './sim-database.ts'
 import { type Consistency, type DataCenter, deliveryTimes, hintedDeliveryTimes } from './sites.ts'
-import { type Conditional, type Delivery, nowhere } from './user-partition.ts'
+import { type Delivery, nowhere } from './user-partition.ts'
 
 const FASTEST_MS = 0.3
 const SLOWEST_MS = 6
@@ -25,11 +25,23 @@ const SLOWED_MS = 1_500
 /** A statement times out in the driver, or earlier in the coordinator. */
 const SOONEST_TIMEOUT_MS = 200
 const LATEST_TIMEOUT_MS = 2_000
-/** Shorter than the real 10 seconds, so that most simulated cuts outlast the hints of `active_sessions`. */
-const ACTIVE_LIST_HINT_TTL_MS = 3_000
+
+/** One row of an unconditional write. */
+export interface RowWrite {
+  /** How long the coordinator keeps a hint for a replica that it cannot reach. */
+  readonly hintTtlMs: number
+  store(visibleAtMs: number[], nowMs: number): void
+}
+
+/** A conditional statement on one partition. */
+export interface PaxosRound {
+  readonly description: string
+  decide(quorum: readonly number[], nowMs: number, delivery: Delivery): DecisionOutcome
+  /** Makes the proposal without committing it, as if the coordinator had died. */
+  hang(quorum: readonly number[], nowMs: number, isAccepted: boolean): void
+}
 
 export interface CoordinatorDeps {
-  readonly database: SimDatabase
   readonly health: DatabaseHealth
   readonly scheduler: Scheduler
   readonly simProcess: SimProcess
@@ -76,7 +88,7 @@ export class Coordinator {
   write(
     name: StatementName,
     consistency: Consistency,
-    rows: readonly PlainWrite[],
+    rows: readonly RowWrite[],
     timestampUs: number,
   ): Promise<void> {
     return this.#send(name, (resolve, reject) => {
@@ -92,7 +104,7 @@ export class Coordinator {
       const { latestMs } = health.faults
       scheduler.after(this.#travelMs(consistency), () => {
         const acknowledged = rows.map((row, index) =>
-          this.#writeRow(row, timestampUs, consistency, faults[index], latestMs),
+          this.#writeRow(row, consistency, faults[index], latestMs),
         )
         if (acknowledged.every(Boolean)) this.#respond(this.#travelMs(consistency), resolve)
         else this.#respond(this.#timeoutMs(), () => reject(unavailable(isOut)))
@@ -101,20 +113,15 @@ export class Coordinator {
   }
 
   /** Runs a Paxos round on a majority of all sites, and commits it at the `commit` level. */
-  decide(
-    name: StatementName,
-    commit: Consistency,
-    userId: string,
-    statement: Conditional,
-  ): Promise<DecisionOutcome> {
+  decide(name: StatementName, commit: Consistency, round: PaxosRound): Promise<DecisionOutcome> {
     return this.#send(name, (resolve) => {
       const { random, health, dc, injectedFaults, trace, simProcess } = this.#deps
       const isOut = health.out.has(dc)
       const outage = () => (random.next() < 0.5 ? 'not sent' : 'unknown, not applied')
       const fault = isOut ? outage() : drawFault(random, health.faults.decisions, DECISION_FAULTS)
       if (fault) injectedFaults.add(isOut ? 'statement during an outage' : `decision ${fault}`)
-      trace?.add(simProcess.name, `${name} ${fault ?? ''} ${describeStatement(statement)}`)
-      this.#runPaxos(userId, statement, commit, fault, resolve)
+      trace?.add(simProcess.name, `${name} ${fault ?? ''} ${round.description}`)
+      this.#runPaxos(round, commit, fault, resolve)
     })
   }
 
@@ -132,19 +139,18 @@ export class Coordinator {
   }
 
   #runPaxos(
-    userId: string,
-    statement: Conditional,
+    round: PaxosRound,
     commit: Consistency,
     fault: DecisionFault | undefined,
     resolve: (outcome: DecisionOutcome) => void,
   ): void {
-    const { scheduler, database, random, health } = this.#deps
+    const { scheduler, random, health } = this.#deps
     const reason = fault ?? 'no quorum'
     const requestMs = this.#travelMs('QUORUM')
     const commitAt: Delivery = () => this.#replicate(this.#pickReplicas(commit) ?? [])
     const decide = (delivery = commitAt) => {
       const quorum = this.#pickReplicas('QUORUM')
-      return quorum && database.user(userId).decide(statement, quorum, scheduler.nowMs, delivery)
+      return quorum && round.decide(quorum, scheduler.nowMs, delivery)
     }
     const respondUnknown = () => this.#respond(this.#timeoutMs(), () => resolve({ kind: 'unknown', reason }))
     switch (fault) {
@@ -161,7 +167,7 @@ export class Coordinator {
         const isAccepted = random.next() < 0.5
         scheduler.after(requestMs, () => {
           const quorum = this.#pickReplicas('QUORUM')
-          if (quorum) database.user(userId).hang(statement, quorum, scheduler.nowMs, isAccepted)
+          if (quorum) round.hang(quorum, scheduler.nowMs, isAccepted)
         })
         return respondUnknown()
       }
@@ -180,19 +186,17 @@ export class Coordinator {
 
   /** Returns whether enough replicas acknowledged the row. */
   #writeRow(
-    row: PlainWrite,
-    timestampUs: number,
+    row: RowWrite,
     consistency: Consistency,
     fault: WriteFault | undefined,
     latestMs: number,
   ): boolean {
-    const { scheduler, database, random, dc, health } = this.#deps
-    const store = (visibleAtMs: number[]) => database.write(row, timestampUs, visibleAtMs, scheduler.nowMs)
-    const hintTtlMs = row.table === 'active_sessions' ? ACTIVE_LIST_HINT_TTL_MS : Infinity
+    const { scheduler, random, dc, health } = this.#deps
+    const store = (visibleAtMs: number[]) => row.store(visibleAtMs, scheduler.nowMs)
     const write = () => {
       // Without a quorum the write fails, but the local replicas still store it.
       const acknowledging = this.#pickReplicas(consistency)
-      store(this.#replicate(acknowledging ?? [], hintTtlMs))
+      store(this.#replicate(acknowledging ?? [], row.hintTtlMs))
       return acknowledging !== undefined
     }
     if (fault === 'fails, written late') scheduler.after(random.next() * latestMs, write)
@@ -230,15 +234,6 @@ export class Coordinator {
   #timeoutMs(): number {
     return between(this.#deps.random, SOONEST_TIMEOUT_MS, LATEST_TIMEOUT_MS)
   }
-}
-
-function describeStatement(statement: Conditional): string {
-  if (statement.kind === 'mark') return statement.row.session.sessionId
-  if (statement.kind === 'deletion')
-    return statement.deletion.rows.map(({ session }) => session.sessionId).join(' ')
-  const { to, ifVersion, sessionToEnd, slot } = statement.decision
-  const { sessionId, status, version } = to.session
-  return `${sessionId} ${status} ${ifVersion ?? 'new'}->${version} ${slot.kind} ${sessionToEnd?.session.sessionId ?? ''}`
 }
 
 function unavailable(isOut: boolean): StoreUnavailableError {

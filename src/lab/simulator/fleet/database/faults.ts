@@ -88,15 +88,35 @@ const STATEMENTS = [
   ...ERASURE_STATEMENTS,
   ...DELETION_STATEMENTS,
 ] as const
-export type StatementName = (typeof STATEMENTS)[number]
+
+/** The steps of matchmaking. The allocator call is not a statement, but a server can crash around it too. */
+const MATCH_STATEMENTS = [
+  'read ticket',
+  'create ticket',
+  'claim ticket',
+  'close ticket',
+  'delete ticket',
+  'read match',
+  'insert match',
+  'void match',
+  'call allocator',
+  'run epoch',
+  'begin epoch',
+  'write state',
+  'leave match',
+  'end match',
+  'write report',
+  'read reports',
+] as const
+export type StatementName = (typeof STATEMENTS | typeof MATCH_STATEMENTS)[number]
 
 /** Right before a statement is sent, or right after it: then it is carried out, but its answer is lost. */
 const MOMENTS = ['before', 'after'] as const
 type Moment = (typeof MOMENTS)[number]
 
-export const CRASH_POINTS: readonly string[] = STATEMENTS.flatMap((name) =>
-  MOMENTS.map((moment) => `${moment} ${name}`),
-)
+const crashPointsAround = (name: StatementName) => MOMENTS.map((moment) => `${moment} ${name}`)
+export const CRASH_POINTS: readonly string[] = STATEMENTS.flatMap(crashPointsAround)
+export const MATCH_CRASH_POINTS: readonly string[] = MATCH_STATEMENTS.flatMap(crashPointsAround)
 
 /** The points at which servers crash, with the number of passes before that. */
 export class CrashPlan {

@@ -18,13 +18,17 @@ import {
   type TablePort,
   type UserView,
 } from '../../../../backend/storage/cassandra/table-port.ts'
-import { Coordinator, type CoordinatorDeps } from './coordinator.ts'
+import { Coordinator, type CoordinatorDeps, type RowWrite } from './coordinator.ts'
 import type { StatementName } from './faults.ts'
 import type { ReadView, SimDatabase } from './sim-database.ts'
 import type { Consistency } from './sites.ts'
-import type { UserPartition } from './user-partition.ts'
+import type { Conditional, UserPartition } from './user-partition.ts'
+
+/** Shorter than the real 10 seconds, so that most simulated cuts outlast the hints of `active_sessions`. */
+const ACTIVE_LIST_HINT_TTL_MS = 3_000
 
 interface SimTablesDeps extends CoordinatorDeps {
+  readonly database: SimDatabase
   /** The value of `CASSANDRA_CONSISTENCY`. */
   readonly consistency: Consistency
 }
@@ -53,7 +57,7 @@ export class SimTables implements TablePort {
       ),
     readMarker: (key) => this.#read('read marker', 'quorum', (view) => this.#database.marker(key, view)),
     deleteRows: (deletion) =>
-      this.#coordinator.decide('decide deletion', 'QUORUM', deletion.userId, { kind: 'deletion', deletion }),
+      this.#decide('decide deletion', 'QUORUM', deletion.userId, { kind: 'deletion', deletion }),
   }
   readonly #coordinator: Coordinator
   readonly #database: SimDatabase
@@ -85,12 +89,12 @@ export class SimTables implements TablePort {
   decide(decision: Decision): Promise<DecisionOutcome> {
     const { userId } = decision.to.session
     const statement = { kind: 'decision', decision } as const
-    return this.#coordinator.decide(decisionStatementName(decision), this.#plain, userId, statement)
+    return this.#decide(decisionStatementName(decision), this.#plain, userId, statement)
   }
 
   markKept(row: AuthorityRow, keptBy: string): Promise<DecisionOutcome> {
     const statement = { kind: 'mark', row, keptBy } as const
-    return this.#coordinator.decide('mark kept', this.#plain, row.session.userId, statement)
+    return this.#decide('mark kept', this.#plain, row.session.userId, statement)
   }
 
   readPublicRow(sessionId: string, level: ReadLevel): Promise<PublicRow | undefined> {
@@ -110,7 +114,11 @@ export class SimTables implements TablePort {
 
   /** Planted bugs call this to write at the wrong level. */
   writeAt(consistency: Consistency, rows: readonly PlainWrite[], timestampUs: number): Promise<void> {
-    return this.#coordinator.write(writeStatementName(rows), consistency, rows, timestampUs)
+    const writes = rows.map((row): RowWrite => ({
+      hintTtlMs: row.table === 'active_sessions' ? ACTIVE_LIST_HINT_TTL_MS : Infinity,
+      store: (visibleAtMs, nowMs) => this.#database.write(row, timestampUs, visibleAtMs, nowMs),
+    }))
+    return this.#coordinator.write(writeStatementName(rows), consistency, writes, timestampUs)
   }
 
   readKeepAlives(sessionIds: readonly string[], level: ReadLevel): Promise<ReadonlyMap<string, number>> {
@@ -163,6 +171,14 @@ export class SimTables implements TablePort {
 
   async close(): Promise<void> {}
 
+  #decide(name: StatementName, commit: Consistency, userId: string, statement: Conditional) {
+    return this.#coordinator.decide(name, commit, {
+      description: describeStatement(statement),
+      decide: (...args) => this.#database.user(userId).decide(statement, ...args),
+      hang: (...args) => this.#database.user(userId).hang(statement, ...args),
+    })
+  }
+
   #read<T>(name: StatementName, level: ReadLevel, evaluate: (view: ReadView) => T): Promise<T> {
     return this.#coordinator.read(name, level === 'plain' ? this.#plain : 'QUORUM', evaluate)
   }
@@ -179,6 +195,15 @@ export class SimTables implements TablePort {
       return evaluate(user, view)
     })
   }
+}
+
+function describeStatement(statement: Conditional): string {
+  if (statement.kind === 'mark') return statement.row.session.sessionId
+  if (statement.kind === 'deletion')
+    return statement.deletion.rows.map(({ session }) => session.sessionId).join(' ')
+  const { to, ifVersion, sessionToEnd, slot } = statement.decision
+  const { sessionId, status, version } = to.session
+  return `${sessionId} ${status} ${ifVersion ?? 'new'}->${version} ${slot.kind} ${sessionToEnd?.session.sessionId ?? ''}`
 }
 
 function decisionStatementName({ to, ifVersion, sessionToEnd }: Decision): StatementName {

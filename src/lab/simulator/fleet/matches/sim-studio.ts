@@ -1,0 +1,154 @@
+import { between, type RandomStream } from '../../../../base/rng.ts'
+import { within } from '../../../../base/runtime-port.ts'
+import type { AllocationRequest, Allocator } from '../../../../backend/matches/ports.ts'
+import type { Queue, Queues } from '../../../../backend/matches/queue.ts'
+import type { SimProcess } from '../../world/sim-process.ts'
+import { type MatchPlan, pick } from '../fleet-plan.ts'
+import type { Studio } from '../fleet-server.ts'
+import { MatchClient, type MatchRun } from './match-client.ts'
+import type { UpdateLog } from './match-history.ts'
+
+/** Except with `fails`, the allocator starts a game server, although Gamemesh may never hear of it. */
+export const ALLOCATOR_FAULTS = ['fails', 'fails after starting a server', 'is slow'] as const
+
+const ALLOCATOR_TIMEOUT_MS = 1_000
+const SAVES_PER_MATCH = 3
+const CUT_OFF_SHARE = 0.3
+/** The share of game servers that keep saving after they lose their players. */
+const ZOMBIE_SHARE = 0.7
+
+/** Simulates a game studio: its queues, an allocator that is not idempotent, and the game servers that it starts. */
+export class SimStudio implements Studio {
+  readonly queues: Queues
+  readonly gameServers = new Map<string, GameServer>()
+  /** The regions that every server should consider available. Undefined until the cluster has converged. */
+  availableRegions: readonly string[] | undefined
+  readonly #run: MatchRun
+  readonly #plan: MatchPlan
+  readonly #random: RandomStream
+
+  constructor(run: MatchRun, plan: MatchPlan) {
+    this.#run = run
+    this.#plan = plan
+    this.#random = run.world.random('allocator')
+    const duel: Queue = {
+      name: 'duel',
+      teams: 2,
+      teamSize: 1,
+      minPlayers: 2,
+      skill: [100, 600],
+      latencyMs: [60, 300],
+      widenMs: 1_500,
+      timeoutMs: 8_000,
+      ticketsBy: 'player',
+      allocator: undefined,
+      allocatorTimeoutMs: ALLOCATOR_TIMEOUT_MS,
+      maxDurationMs: plan.maxDurationMs,
+    }
+    const arena = { ...duel, name: 'arena', allocator: 'http://allocator/{region}' }
+    const squad = { ...arena, name: 'squad', teamSize: 2, minPlayers: 3 }
+    this.queues = new Map([duel, arena, squad].map((queue) => [queue.name, queue]))
+  }
+
+  allocator(simProcess: SimProcess): Allocator {
+    const { scheduler, crashes } = this.#run.world
+    const send = (request: AllocationRequest) =>
+      new Promise((resolve, reject) => {
+        if (!simProcess.isAlive || crashes.pass(simProcess, 'before', 'call allocator')) return
+        const fault = this.#drawFault()
+        const delayMs = () => between(this.#random, 1, fault === 'is slow' ? 2 * ALLOCATOR_TIMEOUT_MS : 100)
+        scheduler.after(delayMs(), () => {
+          this.#run.history.allocated(request)
+          this.#checkRegion(request)
+          const server = fault === 'fails' ? undefined : this.#startGameServer(request)
+          simProcess.arm(delayMs(), () =>
+            fault?.startsWith('fails') ? reject(new Error(fault)) : resolve(server),
+          )
+        })
+        crashes.pass(simProcess, 'after', 'call allocator')
+      })
+    return { allocate: (_url, request, deadline) => within(deadline, 'the allocator call', send(request)) }
+  }
+
+  #drawFault() {
+    if (this.#run.isHealed || this.#random.next() >= this.#plan.allocatorFailureShare) return undefined
+    const fault = pick(this.#random, ALLOCATOR_FAULTS)
+    this.#run.world.fault(`allocator ${fault}`)
+    return fault
+  }
+
+  #startGameServer(request: AllocationRequest): string {
+    const name = `game${this.gameServers.size}`
+    const gameServer = new GameServer(this.#run, name, request)
+    this.gameServers.set(name, gameServer)
+    void gameServer.host()
+    return name
+  }
+
+  #checkRegion({ match_id: matchId, epoch, region, teams }: AllocationRequest): void {
+    const { history } = this.#run
+    if (!this.availableRegions || epoch > 1) return
+    history.count('region checked')
+    const requests = teams.flat().map(({ user_id: userId }) => history.tickets.get(userId)?.request)
+    const worstMs = (name: string) =>
+      Math.max(...requests.map((request) => request?.latenciesMs[name] ?? Infinity))
+    if (
+      !this.availableRegions.includes(region) ||
+      this.availableRegions.some((other) => worstMs(other) < worstMs(region))
+    )
+      history.fail('a match did not start in the best available region', `${matchId}: ${region}`)
+  }
+}
+
+class GameServer {
+  isReachable = true
+  readonly #run: MatchRun
+  readonly #client: MatchClient
+  readonly #request: AllocationRequest
+
+  constructor(run: MatchRun, name: string, request: AllocationRequest) {
+    this.#run = run
+    this.#client = new MatchClient(run, name, { token: request.server_token, epoch: request.epoch })
+    this.#request = request
+  }
+
+  /** Checks that a player received the same join token as this server, and that no one else received it. */
+  checkToken(userId: string, token: string | undefined): void {
+    const { history } = this.#run
+    history.count('join token checked')
+    const owners = this.#request.teams.flat().filter((member) => member.join_token === token)
+    if (owners.map((member) => member.user_id).join() !== userId)
+      history.fail('a game server rejected a join token', `${this.#request.match_id}: ${userId}`)
+  }
+
+  async host(): Promise<void> {
+    await this.#play()
+    this.isReachable = false
+  }
+
+  async #play(): Promise<void> {
+    const client = this.#client
+    const { match_id: matchId, epoch } = this.#request
+    let state = (this.#request.state ?? []) as UpdateLog
+    for (let saves = 0; saves === 0 || state.length < SAVES_PER_MATCH; saves++) {
+      await client.pause(saves === 0 ? 0 : 700, 1_200)
+      if (this.isReachable && client.misbehaves(CUT_OFF_SHARE)) {
+        this.isReachable = false
+        if (client.random.next() >= ZOMBIE_SHARE) return
+      }
+      const { code, match } = await client.update(matchId, state, ['superseded'])
+      // Some game servers try to end the match even though they were told to stop.
+      if (code !== 'ok' && client.random.next() < 0.5) return
+      if (code !== 'ok') break
+      state = match?.state ?? state
+    }
+    const end = { method: 'POST', path: `/game/matches/${matchId}/end`, body: { result: epoch } } as const
+    for (;;) {
+      const { code, match } = await client.send(end, ['superseded', 'match_not_running'])
+      if (match && match.epoch !== epoch)
+        this.#run.history.fail('an old epoch ended a match', `${matchId} ${epoch}`)
+      if (code !== 'unknown' && code !== 'match_not_running') return
+      await client.pause(200, 1_000)
+    }
+  }
+}

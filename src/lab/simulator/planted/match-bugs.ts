@@ -1,0 +1,335 @@
+import { tryParseJson } from '../../../base/exact-json.ts'
+import { withDeadline } from '../../../base/runtime-port.ts'
+import { currentEpoch, type Match } from '../../../backend/matches/match.ts'
+import type { MatchStore, MatchTable, VersionedRow } from '../../../backend/matches/ports.ts'
+import type { Ticket } from '../../../backend/matches/ticket.ts'
+import { StoreUnavailableError } from '../../../backend/sessions/errors.ts'
+import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
+import type { FleetPlan, MatchPlan } from '../fleet/fleet-plan.ts'
+import type { Sabotage } from '../fleet/fleet-server.ts'
+import type { SimHttpServer, SimRequest, SimResponse } from '../world/sim-http.ts'
+import { type PlantedBug, withMethods } from './planted-bug.ts'
+
+const DAY_MS = 24 * 3_600_000
+const MATCHES: MatchPlan = { allocatorFailureShare: 0.3, maxDurationMs: DAY_MS }
+/** Slow statements with unknown outcomes, but no outages, so that each run has many matches and many races. */
+const RACES: Partial<FleetPlan> = {
+  matches: MATCHES,
+  consistency: 'LOCAL_QUORUM',
+  worldFaults: [],
+  requests: { 'answer lost': 0.02, 'cut before its answer': 0.06 },
+  database: {
+    ...HEALTHY_DATABASE,
+    decisions: { 'unknown, applied': 0.05, 'unknown, not applied': 0.05 },
+    slowShare: 0.03,
+    siteLatencyMs: 60,
+    lag: { localMs: 200, remoteMs: 2_000 },
+  },
+}
+
+/** One compare-and-set that a server is about to send. */
+interface Write<T> {
+  readonly value: T
+  readonly isInsert: boolean
+  /** Sends the write, or the given value in its place. */
+  readonly send: (value?: T) => Promise<boolean>
+  /** Replaces the stored row, whatever its version is. */
+  readonly overwrite: () => Promise<boolean>
+}
+
+function matchBug(name: string, plant: () => Sabotage, plan = RACES): PlantedBug {
+  return { name, plant, plan, needsMatches: true }
+}
+
+/** Intercepts the writes to a table. `intercept` returns undefined to send a write unchanged. */
+function onWrite<T>(
+  only: MatchTable,
+  intercept: (write: Write<T>) => Promise<boolean> | undefined,
+): Sabotage {
+  const wrap = (store: MatchStore): MatchStore['compareAndSet'] => {
+    return (table, key, expected, row, deadline) => {
+      const value: T = JSON.parse(row.data)
+      const send = (sent = value) => store.compareAndSet(table, key, expected, withData(row, sent), deadline)
+      const overwrite = async () => {
+        const { version = 0 } = (await store.read(table, key, 'serial', deadline)) ?? {}
+        return store.compareAndSet(table, key, version, { ...row, version: version + 1 }, deadline)
+      }
+      const write = { value, isInsert: expected === undefined, send, overwrite }
+      return (table === only ? intercept(write) : undefined) ?? send()
+    }
+  }
+  return { matches: (store) => withMethods(store, { compareAndSet: wrap(store) }) }
+}
+
+/** Ignores the condition of the selected writes. */
+function unconditional<T>(table: MatchTable, isSelected: (write: Write<T>) => boolean): Sabotage {
+  return onWrite<T>(table, (write) =>
+    isSelected(write) ? write.send().then((isApplied) => isApplied || write.overwrite()) : undefined,
+  )
+}
+
+/** Intercepts the requests whose method and path match `route`. */
+function onRequest(
+  route: RegExp,
+  intercept: (request: SimRequest, http: SimHttpServer) => Promise<SimResponse>,
+): Sabotage {
+  return {
+    http: (http) => ({
+      handle: (request) =>
+        route.test(`${request.method} ${request.target}`) ? intercept(request, http) : http.handle(request),
+    }),
+  }
+}
+
+/** Accepts the token of any epoch, by replacing it with the token of the match's latest epoch. */
+function unfenced(route: RegExp): Sabotage {
+  const tokens = new Map<string, string>()
+  return {
+    allocator: (allocator) => ({
+      allocate(url, request, deadline) {
+        tokens.set(request.match_id, request.server_token)
+        return allocator.allocate(url, request, deadline)
+      },
+    }),
+    ...onRequest(route, (request, http) => {
+      const token = tokens.get(request.target.split('/')[3] ?? '')
+      const headers = { ...request.headers, ...(token && { authorization: `Bearer ${token}` }) }
+      return http.handle({ ...request, headers })
+    }),
+  }
+}
+
+function withData(row: VersionedRow, value: unknown): VersionedRow {
+  return { ...row, data: JSON.stringify(value) }
+}
+
+function withFields(request: SimRequest, fields: object): SimRequest {
+  return { ...request, body: JSON.stringify({ ...JSON.parse(String(request.body)), ...fields }) }
+}
+
+const isClaim = ({ value }: Write<Ticket>) => value.matchId !== undefined && !value.closed
+/** The matcher's own void rows have teams. Those of a poll, a cancel or an erasure do not. */
+const voidsClaim = ({ value }: Write<Match>) => value.status === 'void' && value.teams.length === 0
+const failWrite = () => Promise.reject(new StoreUnavailableError('the write was skipped'))
+const PUT_STATE = /^PUT .*\/state$/
+const PUT_TICKET = /^PUT .*\/ticket$/
+
+const TICKET_BUGS = [
+  matchBug('a claim ignores the ticket version', () => unconditional('tickets', isClaim)),
+  matchBug('a claim with an unknown outcome counts as applied', () =>
+    onWrite<Ticket>('tickets', (write) => (isClaim(write) ? write.send().catch(() => true) : undefined)),
+  ),
+  matchBug('the matcher overwrites a void match', () =>
+    unconditional<Match>('matches', ({ value, isInsert }) => isInsert && value.status !== 'void'),
+  ),
+  matchBug('a missing match counts as void', () =>
+    onWrite<Match>('matches', (write) => (voidsClaim(write) ? Promise.resolve(true) : undefined)),
+  ),
+  matchBug('a cancel does not void a placing match', () =>
+    onWrite<Match>('matches', ({ value, isInsert }) =>
+      !isInsert && value.status === 'void' && currentEpoch(value) < 3 ? Promise.resolve(true) : undefined,
+    ),
+  ),
+  matchBug('no poll voids an abandoned claim', () =>
+    onWrite<Match>('matches', (write) => (voidsClaim(write) ? failWrite() : undefined)),
+  ),
+  matchBug('ticket numbers are ignored', () =>
+    onRequest(PUT_TICKET, (request, http) => http.handle(withFields(request, { number: undefined }))),
+  ),
+  matchBug('a new ticket replaces the ticket of a running match', () => {
+    let store: MatchStore
+    return {
+      matches: (inner) => (store = inner),
+      http(http, server) {
+        const ownStore = store
+        const requeue = (userId: string) =>
+          withDeadline(server.runtime, 1_000, async (deadline) => {
+            const row = await ownStore.read('tickets', userId, 'serial', deadline)
+            if (!row) return
+            const { matchId: _, ...ticket }: Ticket = JSON.parse(row.data)
+            const next = {
+              version: row.version + 1,
+              data: JSON.stringify({ ...ticket, number: ticket.number + 1 }),
+            }
+            await ownStore.compareAndSet('tickets', userId, row.version, next, deadline)
+          }).catch(() => {})
+        return {
+          async handle(request) {
+            const response = await http.handle(request)
+            const { code, ticket } = Object(tryParseJson(response.body))
+            if (code === 'ticket_open' && ticket.match) await requeue(request.target.split('/')[3] ?? '')
+            return response
+          },
+        }
+      },
+    }
+  }),
+  matchBug(
+    'an expired match is voided like an abandoned claim',
+    () => ({
+      // Tickets never appear old, so a missing match row always looks like an undecided claim.
+      matches: (store, { runtime }) =>
+        withMethods(store, {
+          async read(table, ...args) {
+            const row = await store.read(table, ...args)
+            if (!row || table !== 'tickets') return row
+            const ticket: Ticket = JSON.parse(row.data)
+            return withData(row, {
+              ...ticket,
+              createdAtMs: Math.max(ticket.createdAtMs, runtime.wallNowMs() - DAY_MS),
+            })
+          },
+        }),
+    }),
+    { ...RACES, matches: { ...MATCHES, shutdown: { atMs: 8_000, forMs: 8 * DAY_MS } } },
+  ),
+  matchBug('a party is split across teams', () =>
+    onWrite<Match>('matches', ({ value, isInsert, send }) => {
+      const members = value.teams.flat()
+      const teams = value.teams.map((_team, team) => members.filter((_member, index) => index % 2 === team))
+      return isInsert ? send({ ...value, teams }) : undefined
+    }),
+  ),
+]
+
+const EPOCH_BUGS = [
+  matchBug('a failed allocation is retried in the same epoch', () => ({
+    allocator: (allocator) => ({
+      allocate: (...args) => allocator.allocate(...args).catch(() => allocator.allocate(...args)),
+    }),
+  })),
+  matchBug('a late allocator response overwrites the match', () =>
+    unconditional<Match>(
+      'matches',
+      ({ value }) =>
+        value.status === 'running' &&
+        value.hosting !== undefined &&
+        value.stateVersion === 0 &&
+        value.left.length === 0,
+    ),
+  ),
+  matchBug('a new epoch gets the state from before the fence', () => {
+    const reads = new Map<string, Match[]>()
+    return {
+      matches: (store, { name }) =>
+        withMethods(store, {
+          async read(table, key, ...args) {
+            const row = await store.read(table, key, ...args)
+            if (row)
+              reads.set(`${name} ${key}`, [...(reads.get(`${name} ${key}`) ?? []), JSON.parse(row.data)])
+            return row
+          },
+        }),
+      allocator: (allocator, { name }) => ({
+        allocate(url, request, deadline) {
+          // The last read belongs to the fencing write. The read before it can predate a save.
+          const { state } = reads.get(`${name} ${request.match_id}`)?.at(-2) ?? request
+          return allocator.allocate(url, { ...request, state }, deadline)
+        },
+      }),
+    }
+  }),
+  matchBug('an old epoch can save', () => unfenced(PUT_STATE)),
+  matchBug('an old epoch can end the match', () => unfenced(/^POST .*\/end$/)),
+  matchBug('a late save overwrites a newer state', () =>
+    onRequest(PUT_STATE, async (request, http) => {
+      if (!request.headers['authorization']) return http.handle(request)
+      const { body } = await http.handle({
+        ...request,
+        method: 'GET',
+        target: request.target.replace('/state', ''),
+        body: undefined,
+      })
+      const { state_version: current } = Object(tryParseJson(body))
+      return http.handle(current === undefined ? request : withFields(request, { state_version: current }))
+    }),
+  ),
+  matchBug(
+    'a match that loses its game server requeues its tickets',
+    () =>
+      onWrite<Match>('matches', ({ value, send }) => {
+        const { startedAtMs: _startedAtMs, endReason, ...match } = value
+        return endReason === 'server_lost' ? send({ ...match, status: 'void' }) : undefined
+      }),
+    { ...RACES, matches: { ...MATCHES, allocatorFailureShare: 0.8 } },
+  ),
+  matchBug('no poll replaces an abandoned epoch', () => {
+    const failed = new Set<string>()
+    return {
+      allocator: (allocator) => ({
+        allocate: (url, request, deadline) =>
+          allocator.allocate(url, request, deadline).catch((error: unknown) => {
+            failed.add(`${request.match_id} ${request.epoch}`)
+            throw error
+          }),
+      }),
+      ...onWrite<Match>('matches', ({ value: { matchId, status, hosting } }) => {
+        const { epochs = [] } = hosting ?? {}
+        const isRetry = status === 'placing' && epochs.at(-2)?.isAllocated === false
+        return isRetry && !failed.has(`${matchId} ${epochs.length - 1}`) ? failWrite() : undefined
+      }),
+    }
+  }),
+  matchBug('reports from any member count as a majority', () => {
+    const members = new Map<string, string[]>()
+    return {
+      allocator: (allocator) => ({
+        allocate(url, request, deadline) {
+          members.set(
+            request.match_id,
+            request.teams.flat().map((member) => member.user_id),
+          )
+          return allocator.allocate(url, request, deadline)
+        },
+      }),
+      matches: (store) => withMethods(store, { listReports: async (matchId) => members.get(matchId) ?? [] }),
+    }
+  }),
+  matchBug('a game server gets the wrong join tokens', () => ({
+    allocator: (allocator) => ({
+      allocate(url, request, deadline) {
+        const teams = request.teams.map((team) => team.map((member) => ({ ...member, join_token: 'shared' })))
+        return allocator.allocate(url, { ...request, teams }, deadline)
+      },
+    }),
+  })),
+  matchBug('the allocator gets the wrong region', () => ({
+    allocator: (allocator) => ({
+      allocate: (url, request, deadline) =>
+        allocator.allocate(
+          url,
+          { ...request, region: request.region === 'region0' ? 'region1' : 'region0' },
+          deadline,
+        ),
+    }),
+  })),
+]
+
+const UPDATE_BUGS = [
+  // Without its ID, a retry conflicts with its own first attempt, so the client calls the update function again.
+  matchBug('an update with an unknown outcome runs again', () =>
+    onRequest(PUT_STATE, (request, http) =>
+      http.handle(request.headers['authorization'] ? request : withFields(request, { update_id: undefined })),
+    ),
+  ),
+  matchBug('the match status is checked before the update ID', () =>
+    onRequest(PUT_STATE, async (request, http) => {
+      const response = await http.handle(request)
+      const { status, epoch } = Object(tryParseJson(response.body))
+      const code = epoch === undefined ? 'match_ended' : 'superseded'
+      return status === 'ended' ? { ...response, status: 409, body: JSON.stringify({ code }) } : response
+    }),
+  ),
+  matchBug('a leave is acknowledged although its write conflicted', () => {
+    const leavers = new Set<string>()
+    return onWrite<Match>('matches', ({ value, send }) => {
+      const key = `${value.matchId} ${value.left.join()}`
+      if (value.left.length === 0 || leavers.has(key)) return undefined
+      leavers.add(key)
+      return send().then(() => true)
+    })
+  }),
+]
+
+/** Bugs in tickets, claims, epochs and match state. */
+export const MATCH_BUGS: readonly PlantedBug[] = [...TICKET_BUGS, ...EPOCH_BUGS, ...UPDATE_BUGS]
