@@ -111,7 +111,7 @@ function parseResponse(body: Buffer): unknown {
     return parseJson(new TextDecoder('utf-8', { fatal: true }).decode(body))
   } catch (error) {
     if (error instanceof InexactNumberError) throw error
-    // The parser's message quotes the body.
-    throw new Error(`the response is not valid JSON; ${EXPECTED_RESPONSE}`)
   }
+  // The parser's error is dropped, because its message quotes the body.
+  throw new Error(`the response is not valid JSON; ${EXPECTED_RESPONSE}`)
 }
