@@ -7,7 +7,9 @@ export const ROOT = join(import.meta.dirname, '../..')
 export type Sources = ReadonlyMap<string, string>
 
 export function readProject(pattern: string): Sources {
-  const paths = globSync(pattern, { cwd: ROOT }).map((path) => path.replaceAll('\\', '/'))
+  const paths = globSync(pattern, { cwd: ROOT, exclude: ['**/node_modules'] }).map((path) =>
+    path.replaceAll('\\', '/'),
+  )
   return new Map(paths.sort().map((path) => [path, readFileSync(join(ROOT, path), 'utf8')]))
 }
 

@@ -1,0 +1,73 @@
+// Everything that a game server needs from Gamemesh. This file does not depend on Colyseus or on the game.
+import { randomUUID, timingSafeEqual } from 'node:crypto'
+import { setTimeout as sleep } from 'node:timers/promises'
+
+/** List servers in several regions, so that saves continue if one region fails. */
+const GAMEMESH_URLS = (process.env['GAMEMESH_URLS'] ?? 'http://localhost:8080').split(',')
+const REQUEST_TIMEOUT_MS = 10_000
+const RETRY_DELAY_MS = 1_000
+
+/** The body of the request that Gamemesh sends to the allocator. */
+export interface Allocation {
+  match_id: string
+  epoch: number
+  queue: string
+  pool: string
+  region: string
+  teams: { user_id: string; skill: number; join_token: string }[][]
+  server_token: string
+  state: unknown
+  state_version: number
+}
+
+export class HostedMatch {
+  readonly #allocation: Allocation
+  #stateVersion: number
+  #urlIndex = 0
+
+  constructor(allocation: Allocation) {
+    this.#allocation = allocation
+    this.#stateVersion = allocation.state_version
+  }
+
+  /** Returns the user ID of the player who owns the join token, or undefined if the token is not valid. */
+  authenticate(joinToken: unknown): string | undefined {
+    const actual = Buffer.from(typeof joinToken === 'string' ? joinToken : '')
+    return this.#allocation.teams.flat().find(({ join_token }) => {
+      const expected = Buffer.from(join_token)
+      return actual.length === expected.length && timingSafeEqual(actual, expected)
+    })?.user_id
+  }
+
+  /** Call this at most once per second, and only after the previous save has finished. */
+  async save(state: unknown): Promise<void> {
+    // The update ID makes a retry safe if the save was applied but its response was lost.
+    await this.#send('PUT', 'state', { state_version: this.#stateVersion, state, update_id: randomUUID() })
+    this.#stateVersion += 1
+  }
+
+  async end(result: unknown): Promise<void> {
+    await this.#send('POST', 'end', { result })
+  }
+
+  /**
+   * Retries after network errors, 429 and 5xx, so that the game continues during a Gamemesh outage. It rejects on any
+   * other error. After `superseded`, the match has ended or moved to another game server, and this server must stop.
+   */
+  async #send(method: string, action: string, body: object): Promise<void> {
+    const { match_id, server_token } = this.#allocation
+    const headers = { authorization: `Bearer ${server_token}`, 'content-type': 'application/json' }
+    for (;;) {
+      const url = `${GAMEMESH_URLS[this.#urlIndex]}/game/matches/${match_id}/${action}`
+      const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS)
+      const { status, text } = await fetch(url, { method, headers, body: JSON.stringify(body), signal })
+        .then(async (response) => ({ status: response.status, text: await response.text() }))
+        .catch((error: unknown) => ({ status: 503, text: String(error) }))
+      if (status === 200) return
+      if (status !== 429 && status < 500) throw new Error(`${method} ${url} was rejected: ${text}`)
+      console.warn(`${method} ${url} failed and will be retried: ${text}`)
+      this.#urlIndex = (this.#urlIndex + 1) % GAMEMESH_URLS.length
+      await sleep(RETRY_DELAY_MS)
+    }
+  }
+}
