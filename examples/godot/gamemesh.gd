@@ -1,5 +1,5 @@
-## A player's session in Godot 4: one file, nothing to install.
-## It speaks the protocol of docs/client.md.
+## A player's session and matchmaking in Godot 4: one file, nothing to install.
+## It implements the protocol in docs/client.md.
 class_name Gamemesh
 extends Node
 
@@ -12,12 +12,17 @@ signal live_changed(is_live: bool)
 ## This client has stopped: the session is "exited" or "expired", the servers have "refused" it,
 ## or newer connections of the same player have "replaced" this one.
 signal ended(status: String)
+## The player's ticket or its match changed. The first event can describe a ticket from an earlier run of the game.
+## `ticket.status` is "waiting", "matched", "canceled" or "timed_out". A matched ticket has a `match` with
+## `status`, `teams` and `left`, plus `state` and `state_version`, or `epoch`, `server` and `join_token`.
+signal ticket_changed(ticket: Dictionary)
 
 @export var server := "http://localhost:8080"
 ## Of your login service. Needed if the servers have a PLAYER_KEY. Set a new one before it ends.
 var token := ""
 
 var _session := {}
+var _ticket := {"number": 0, "version": 0, "status": ""}
 var _region_urls := {}
 var _socket := WebSocketPeer.new()
 var _is_live := false
@@ -42,8 +47,12 @@ func start(user_id: String) -> bool:
 	for region in response.get("regions", []):
 		_region_urls[region.region] = region.get("url", server)
 	_session = await _request(server + "/game/start", {"user_id": user_id})
-	set_process(_session.has("session_id"))
-	return _session.has("session_id")
+	if _session.is_empty():
+		return false
+	# The next ticket's number depends on the previous ticket.
+	_set_ticket(await _request(server + _ticket_path()))
+	set_process(true)
+	return true
 
 
 ## Sets the player's score. Of several the newest one counts.
@@ -67,6 +76,41 @@ func exit() -> bool:
 			_end(response.status)
 			return true
 	return false
+
+
+## Joins a queue. `options` can have "skill", "pool", "party" and "latencies_ms".
+## This and the following functions return "" on success, and otherwise an error code such as "ticket_open".
+func play(queue: String, options := {}) -> String:
+	var body := options.merged({"queue": queue, "number": int(_ticket.number) + 1})
+	return await _call(HTTPClient.METHOD_PUT, _ticket_path(), body)
+
+
+## Leaves the queue, even if `play` has not returned yet. Fails if the match has already started.
+func cancel() -> String:
+	var number := int(_ticket.number) + (0 if _ticket.status == "waiting" else 1)
+	return await _call(HTTPClient.METHOD_DELETE, "%s?number=%d" % [_ticket_path(), number])
+
+
+## Replaces the shared state at `state_version`. After "version_conflict", try again with the newer state.
+func update_state(state_version: int, state: Variant) -> String:
+	var update_id := Crypto.new().generate_random_bytes(16).hex_encode()
+	var body := {"state_version": state_version, "state": state, "update_id": update_id}
+	return await _call(HTTPClient.METHOD_PUT, _match_path("state"), body)
+
+
+## Ends a shared-state match for all members.
+func end_match(result: Variant = null) -> String:
+	return await _call(HTTPClient.METHOD_POST, _match_path("end"), {"result": result})
+
+
+func leave_match() -> String:
+	return await _call(HTTPClient.METHOD_POST, _match_path("leave"), {"user_id": _session.user_id})
+
+
+## Call this after each failed attempt to connect to the game server of this epoch.
+func report_unreachable(epoch: int) -> String:
+	var body := {"epoch": epoch, "user_id": _session.user_id}
+	return await _call(HTTPClient.METHOD_POST, _match_path("unreachable"), body)
 
 
 func _process(_delta: float) -> void:
@@ -157,6 +201,8 @@ func _receive(message: Dictionary) -> void:
 	match message.type:
 		"session":
 			_set_session(message)
+		"ticket":
+			_set_ticket(message)
 		"saved":
 			_saved_write = int(message.write)
 		"players":
@@ -173,6 +219,25 @@ func _set_session(state: Dictionary) -> void:
 		moved.emit(state.region)
 
 
+## Responses and feed messages can arrive in any order, so only a newer ticket replaces the current one.
+func _set_ticket(ticket: Dictionary) -> void:
+	if ticket.has("number") and _versions(ticket) > _versions(_ticket):
+		_ticket = ticket
+		ticket_changed.emit(ticket)
+
+
+func _versions(ticket: Dictionary) -> Array:
+	return [int(ticket.version), int(ticket.get("match", {}).get("version", 0))]
+
+
+func _ticket_path() -> String:
+	return "/game/players/%s/ticket" % _session.user_id.uri_encode()
+
+
+func _match_path(action: String) -> String:
+	return "/game/matches/%s/%s" % [_ticket.get("match", {}).get("match_id", "none"), action]
+
+
 func _end(status: String) -> void:
 	if is_processing():
 		set_process(false)
@@ -184,20 +249,41 @@ func _send(message: Dictionary) -> void:
 	_socket.send_text(JSON.stringify(message))
 
 
+## Retries an idempotent request on each server in turn, for up to 30 s. Returns "" or an error code.
+func _call(method: HTTPClient.Method, path: String, body := {}) -> String:
+	var deadline := Time.get_ticks_msec() + 30_000
+	while Time.get_ticks_msec() < deadline:
+		for url in _urls():
+			var reply := await _fetch(method, url + path, body)
+			if reply.http_status in range(200, 500) and reply.http_status != 429:
+				# A 409 response includes the current ticket.
+				_set_ticket(reply.json.get("ticket", reply.json))
+				return "" if reply.http_status < 300 else reply.json.get("code", "unexpected_response")
+		await get_tree().create_timer(1).timeout
+	return "outcome_unknown"
+
+
 ## Sends a POST, or a GET if there is no body. Returns an empty dictionary on failure.
 func _request(url: String, body := {}) -> Dictionary:
+	var reply := await _fetch(HTTPClient.METHOD_POST if body else HTTPClient.METHOD_GET, url, body)
+	return reply.json if reply.http_status in [200, 201] else {}
+
+
+## Returns `http_status`, which is 0 after a network error, and `json`.
+func _fetch(method: HTTPClient.Method, url: String, body: Dictionary) -> Dictionary:
 	var request := HTTPRequest.new()
 	request.timeout = 10
 	add_child(request)
 	var headers := _headers() + PackedStringArray(["Content-Type: application/json"])
-	var method := HTTPClient.METHOD_POST if body else HTTPClient.METHOD_GET
-	var json: Variant = null
+	var status := 0
+	var json := JSON.new()
 	if request.request(url, headers, method, JSON.stringify(body) if body else "") == OK:
 		var response: Array = await request.request_completed
-		if response[1] in [200, 201]:
-			json = JSON.parse_string(response[3].get_string_from_utf8())
+		if response[0] == HTTPRequest.RESULT_SUCCESS:
+			status = response[1]
+			json.parse(response[3].get_string_from_utf8())
 	request.queue_free()
-	return json if json is Dictionary else {}
+	return {"http_status": status, "json": json.data if json.data is Dictionary else {}}
 
 
 func _headers() -> PackedStringArray:

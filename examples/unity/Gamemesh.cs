@@ -1,10 +1,11 @@
-// A player's session in Unity 6: one file, nothing to install. It speaks the protocol of docs/client.md.
+// A player's session and matchmaking in Unity 6: one file, nothing to install. It implements the protocol in docs/client.md.
 // WebGL builds have no ClientWebSocket; the JavaScript client works there.
 using System;
 using System.IO;
 using System.Linq;
 using System.Net.WebSockets;
 using System.Text;
+using System.Text.RegularExpressions;
 using System.Threading;
 using System.Threading.Tasks;
 using UnityEngine;
@@ -28,8 +29,11 @@ public sealed class Gamemesh : MonoBehaviour
     /// or newer connections of the same player have "replaced" this one.
     /// </summary>
     public event Action<string> Ended;
+    /// <summary>The player's ticket or its match changed. The first event can describe a ticket from an earlier run of the game.</summary>
+    public event Action<Ticket> TicketChanged;
 
     Session session;
+    Ticket ticket = new Ticket();
     Region[] regions;
     bool isRunning;
     ClientWebSocket socket;
@@ -43,6 +47,9 @@ public sealed class Gamemesh : MonoBehaviour
     {
         regions = (await Request<RegionList>(server + "/game/regions")).regions;
         session = await Request<Session>(server + "/game/start", new StartRequest { user_id = userId });
+        // The next ticket's number depends on the previous ticket.
+        var (status, json) = await Fetch("GET", server + TicketPath);
+        if (status == 200) SetTicket(json);
         isRunning = true;
         _ = Follow();
     }
@@ -80,6 +87,34 @@ public sealed class Gamemesh : MonoBehaviour
         }
         throw new IOException("No server confirmed the exit.", failure);
     }
+
+    /// <summary>Joins a queue. This and the following methods throw <see cref="RequestException"/> if they fail.</summary>
+    public async Task Play(string queue, int skill = 0, string pool = "", string[] party = null)
+    {
+        party ??= new[] { session.user_id };
+        var body = new TicketRequest { queue = queue, number = ticket.number + 1, skill = skill, pool = pool, party = party };
+        SetTicket(await Call("PUT", TicketPath, body));
+    }
+
+    /// <summary>Leaves the queue, even if <see cref="Play"/> has not completed yet. Fails if the match has already started.</summary>
+    public async Task Cancel() =>
+        SetTicket(await Call("DELETE", $"{TicketPath}?number={ticket.number + (ticket.status == "waiting" ? 0 : 1)}"));
+
+    /// <summary>Replaces the shared state at <paramref name="stateVersion"/>. After "version_conflict", try again with the newer state.</summary>
+    public Task UpdateState<T>(long stateVersion, T state) =>
+        Call("PUT", $"{MatchPath}/state", new StateRequest<T> { state_version = stateVersion, state = state, update_id = Guid.NewGuid().ToString() });
+
+    /// <summary>Ends a shared-state match for all members.</summary>
+    public Task EndMatch<T>(T result) => Call("POST", $"{MatchPath}/end", new EndRequest<T> { result = result });
+
+    public Task LeaveMatch() => Call("POST", $"{MatchPath}/leave", new LeaveRequest { user_id = session.user_id });
+
+    /// <summary>Call this after each failed attempt to connect to the game server of this epoch.</summary>
+    public Task ReportUnreachable(int epoch) =>
+        Call("POST", $"{MatchPath}/unreachable", new UnreachableRequest { epoch = epoch, user_id = session.user_id });
+
+    string TicketPath => $"/game/players/{Uri.EscapeDataString(session.user_id)}/ticket";
+    string MatchPath => $"/game/matches/{ticket.match.match_id}";
 
     void Update()
     {
@@ -140,8 +175,11 @@ public sealed class Gamemesh : MonoBehaviour
         }
     }
 
-    void Receive(Message message)
+    void Receive(string json)
     {
+        // A close frame has no text, so its message is null.
+        var message = JsonUtility.FromJson<Message>(json);
+        if (message?.type == "ticket") SetTicket(json);
         if (message?.type == "saved") savedWrite = message.write;
         if (message?.type == "session") SetSession(message);
         if (message?.type == "players")
@@ -156,6 +194,16 @@ public sealed class Gamemesh : MonoBehaviour
         else if (state.region != before) Moved?.Invoke(state.region);
     }
 
+    /// <summary>Responses and feed messages can arrive in any order, so only a newer ticket replaces the current one.</summary>
+    void SetTicket(string json)
+    {
+        var next = JsonUtility.FromJson<Ticket>(json);
+        if ((next.version, next.match.version).CompareTo((ticket.version, ticket.match.version)) <= 0) return;
+        next.match.Json = json;
+        ticket = next;
+        TicketChanged?.Invoke(next);
+    }
+
     void End(string status)
     {
         if (!isRunning) return;
@@ -164,7 +212,7 @@ public sealed class Gamemesh : MonoBehaviour
     }
 
     /// <summary>Ten seconds of silence are a broken line: the server answers each ping.</summary>
-    static async Task<Message> Read(ClientWebSocket from)
+    static async Task<string> Read(ClientWebSocket from)
     {
         var buffer = new byte[16_384];
         using var text = new MemoryStream();
@@ -175,8 +223,7 @@ public sealed class Gamemesh : MonoBehaviour
             part = await from.ReceiveAsync(new ArraySegment<byte>(buffer), silence.Token);
             text.Write(buffer, 0, part.Count);
         } while (!part.EndOfMessage);
-        // Null for the empty text of a close.
-        return JsonUtility.FromJson<Message>(Encoding.UTF8.GetString(text.ToArray()));
+        return Encoding.UTF8.GetString(text.ToArray());
     }
 
     static Task Send(ClientWebSocket to, object message)
@@ -185,31 +232,96 @@ public sealed class Gamemesh : MonoBehaviour
         return to.SendAsync(new ArraySegment<byte>(bytes), WebSocketMessageType.Text, true, CancellationToken.None);
     }
 
+    /// <summary>Retries an idempotent request on each server in turn, for up to 30 s. Returns the response body.</summary>
+    async Task<string> Call(string method, string path, object body = null)
+    {
+        // Serialize once, so that every retry is identical even if the game modifies its state object.
+        var payload = body == null ? null : JsonUtility.ToJson(body);
+        for (var deadline = Time.unscaledTime + 30; Time.unscaledTime < deadline; await Task.Delay(1_000))
+            foreach (var url in Urls())
+            {
+                var (status, json) = await Fetch(method, url + path, payload);
+                if (status is 200 or 201) return json;
+                if (status is 0 or 429 or >= 500) continue;
+                throw new RequestException(json.StartsWith("{") ? JsonUtility.FromJson<Problem>(json).code : "unexpected_response", json);
+            }
+        throw new RequestException("outcome_unknown", "No server confirmed the request within 30 s.");
+    }
+
     /// <summary>Sends a POST, or a GET if there is no body.</summary>
     async Task<T> Request<T>(string url, object body = null)
     {
-        using var request = body == null
-            ? UnityWebRequest.Get(url)
-            : UnityWebRequest.Post(url, JsonUtility.ToJson(body), "application/json");
+        var (status, json) = await (body == null ? Fetch("GET", url) : Fetch("POST", url, JsonUtility.ToJson(body)));
+        if (status is not (200 or 201)) throw new IOException($"{url} failed with status {status}: {json}");
+        return JsonUtility.FromJson<T>(json);
+    }
+
+    /// <summary>After a network error, the status is 0 and the body is the error message.</summary>
+    async Task<(long status, string body)> Fetch(string method, string url, string json = null)
+    {
+        using var request = json == null ? UnityWebRequest.Get(url) : UnityWebRequest.Post(url, json, "application/json");
+        request.method = method;
         request.timeout = 10;
         if (!string.IsNullOrEmpty(Token)) request.SetRequestHeader("Authorization", $"Bearer {Token}");
         await request.SendWebRequest();
-        var answer = request.downloadHandler.text;
-        if (request.result != UnityWebRequest.Result.Success) throw new IOException($"{request.error} {answer}");
-        return JsonUtility.FromJson<T>(answer);
+        if (request.result == UnityWebRequest.Result.ConnectionError) return (0, request.error);
+        return (request.responseCode, request.downloadHandler.text);
+    }
+
+    public sealed class RequestException : IOException
+    {
+        /// <summary>An error code from docs/api.md, such as "ticket_open", or "outcome_unknown".</summary>
+        public readonly string Code;
+        public RequestException(string code, string message) : base(message) => Code = code;
     }
 
     // What is sent and received. The names are those of the protocol.
 
     [Serializable] class StartRequest { public string user_id; }
     [Serializable] class ExitRequest { public string session_id; }
+    [Serializable] class TicketRequest { public string queue; public long number; public int skill; public string pool; public string[] party; }
+    [Serializable] class StateRequest<T> { public long state_version; public T state; public string update_id; }
+    [Serializable] class EndRequest<T> { public T result; }
+    [Serializable] class LeaveRequest { public string user_id; }
+    [Serializable] class UnreachableRequest { public int epoch; public string user_id; }
     [Serializable] class WatchMessage { public string type = "watch"; public string players = "all"; }
     [Serializable] class PingMessage { public string type = "ping"; }
     [Serializable] class ScoreMessage { public string type = "score"; public long score; public long write; }
 
     [Serializable] class RegionList { public Region[] regions; }
     [Serializable] class Region { public string region; public string url; }
-    [Serializable] class Session { public string session_id; public string region; public string status; public string url; }
+    [Serializable] class Session { public string session_id; public string user_id; public string region; public string status; public string url; }
     [Serializable] class Message : Session { public string type; public long write; public Player[] players; }
     [Serializable] public class Player { public string id; public long score; }
+    [Serializable] class Problem { public string code; }
+    [Serializable] class Team { public string[] members; }
+    [Serializable] class WithMatch<T> { public T match; }
+    [Serializable] class WithState<T> { public T state; }
+    [Serializable] class WithServer<T> { public T server; }
+    [Serializable] class WithResult<T> { public T result; }
+
+    /// <summary>The status is "waiting", "matched", "canceled" or "timed_out". The match is empty unless the ticket is matched.</summary>
+    [Serializable] public class Ticket { public long number; public long version; public string status; public Match match = new Match(); }
+
+    /// <summary>The status is "running", "ended", or "placing" during a failover.</summary>
+    [Serializable]
+    public class Match
+    {
+        public string match_id, status, region, join_token, end_reason;
+        public long version, state_version;
+        public int epoch;
+        public string[] left;
+        internal string Json;
+
+        /// <summary>The shared state, once state_version is above 0. T is a [Serializable] class of your game.</summary>
+        public T State<T>() => JsonUtility.FromJson<WithMatch<WithState<T>>>(Json).match.state;
+        /// <summary>The "server" value from your allocator, while the match is running.</summary>
+        public T Server<T>() => JsonUtility.FromJson<WithMatch<WithServer<T>>>(Json).match.server;
+        public T Result<T>() => JsonUtility.FromJson<WithMatch<WithResult<T>>>(Json).match.result;
+
+        /// <summary>The user IDs on each team. JsonUtility cannot read nested arrays, so each team is parsed separately.</summary>
+        public string[][] Teams() =>
+            Regex.Match(Json, @"""teams"":\[(?:(\[(?:""(?:\\.|[^""\\])*"",?)*\]),?)*").Groups[1].Captures
+                .Select(team => JsonUtility.FromJson<Team>($"{{\"members\":{team.Value}}}").members).ToArray();
+    }
 }

@@ -2,13 +2,21 @@
 // as `godot` and `dotnet` on the PATH, so it is not part of CI. The Unity example runs with stand-ins for Unity's classes.
 import { equal } from 'node:assert/strict'
 import { execFileSync, spawn } from 'node:child_process'
-import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import { cpSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { json } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { AllocationRequest } from '../../src/backend/matches/ports.ts'
 import { errorMessage } from '../../src/base/errors.ts'
 import { eventually } from '../e2e/gamemesh-process.ts'
 import { FeedClient, type LocalCluster, startCluster } from '../e2e/backend/live-server.ts'
+import { DUEL_QUEUES, writeQueueFile } from '../support/match-cluster.ts'
+import { allMatched, sendWithRetries, WaitingPlayer } from '../support/waiting-player.ts'
 
 type Command = readonly [program: string, ...args: string[]]
 
@@ -17,7 +25,8 @@ interface Game {
   readonly sessionId: string
   readonly region: string
   readonly prints: (line: string) => Promise<void>
-  readonly exit: () => void
+  /** Runs commands such as `play duel`. Commands that are separated by `;` run concurrently. */
+  readonly send: (commands: string) => void
   readonly signal: (name: NodeJS.Signals) => void
 }
 
@@ -62,15 +71,15 @@ const SCENARIOS: Record<string, (game: Game) => Promise<void>> = {
     await prints('ended expired')
   },
 
-  async 'stops after close code 4409, and can still exit'({ cluster, sessionId, region, prints, exit }) {
+  async 'stops after close code 4409, and can still exit'({ cluster, sessionId, region, prints, send }) {
     const tabs = Array.from({ length: 8 }, () => new FeedClient(urlOf(cluster, region), sessionId))
     await prints('ended replaced')
-    exit()
+    send('exit')
     await prints('exit succeeded')
     for (const tab of tabs) equal((await tab.ended).slice(0, 4), '1000')
   },
 
-  async 'exits while main and its own region are down'({ cluster, sessionId, region, prints, exit }) {
+  async 'exits while main and its own region are down'({ cluster, sessionId, region, prints, send }) {
     cluster.kill('main')
     await eventually('main is down', () =>
       fetch(cluster.url).then(
@@ -80,9 +89,74 @@ const SCENARIOS: Record<string, (game: Game) => Promise<void>> = {
     )
     cluster.kill(region)
     await prints('reconnecting')
-    exit()
+    send('exit')
     await prints('exit succeeded')
     equal(await statusAt(urlOf(cluster, region === 'eu' ? 'us' : 'eu'), sessionId), 'exited')
+  },
+
+  async 'cancels a ticket, even while its request is in flight'({ prints, send }) {
+    send('play unknown')
+    await prints('play unknown: invalid_request')
+    send('play duel')
+    await prints('ticket 1 waiting')
+    send('play solo')
+    await prints('play solo: ticket_open')
+    send('cancel')
+    await prints('ticket 1 canceled')
+    send('play duel;cancel')
+    await prints('ticket 2 canceled')
+  },
+
+  async 'plays a shared-state match while its region is killed'({ cluster, region, prints, send }) {
+    using opponent = await WaitingPlayer.connect([cluster.url], 'b"],["ob')
+    await opponent.play()
+    send('play duel')
+    await allMatched([opponent])
+    const [match] = opponent.matches.values()
+    await prints(`teams ${match?.teams.join(' vs ')}`)
+    send('update 0 first')
+    await prints('state 1 first')
+
+    cluster.kill(region)
+    await prints('reconnecting')
+    const body = { state_version: 1, state: { text: 'second' } }
+    await sendWithRetries('PUT', `${cluster.url}/game/matches/${match?.match_id}/state`, body)
+    await prints('state 2 second')
+    send('update 1 stale')
+    await prints('update 1 stale: version_conflict')
+    send('end draw')
+    await prints('result draw')
+    send('play duel')
+    await prints('ticket 2 waiting')
+  },
+
+  async 'follows a match to its next game server, and leaves it'({ prints, send }) {
+    send('play solo')
+    for (const epoch of [1, 2]) {
+      const token = await eventually(`epoch ${epoch}`, () => joinTokens.get(epoch))
+      await prints(`server ${epoch} host-${epoch} ${token}`)
+      send(epoch === 1 ? 'unreachable 1' : 'leave')
+    }
+    await prints('left ann')
+  },
+}
+
+/** The join tokens of the current scenario, by epoch. */
+const joinTokens = new Map<number, string | undefined>()
+const allocator = createServer((request, response) => {
+  void json(request).then((body) => {
+    const { epoch, teams } = body as AllocationRequest
+    joinTokens.set(epoch, teams[0]?.[0]?.join_token)
+    return response.end(JSON.stringify({ server: { text: `host-${epoch}` } }))
+  })
+})
+await once(allocator.listen(0, '127.0.0.1').unref(), 'listening')
+const QUEUES = {
+  ...DUEL_QUEUES,
+  solo: {
+    teams: 1,
+    team_size: 1,
+    allocator: `http://127.0.0.1:${(allocator.address() as AddressInfo).port}`,
   },
 }
 
@@ -94,10 +168,19 @@ async function statusAt(url: string, sessionId: string): Promise<string> {
   return status
 }
 
-async function play([program, ...args]: Command, scenario: (game: Game) => Promise<void>): Promise<void> {
-  const cluster = await startCluster({ SESSION_TTL_SECONDS: '5' })
-  const exitFile = join(cluster.folder, 'exit')
-  const env = { ...process.env, SERVER: cluster.url, USER_ID: 'ann', EXIT_FILE: exitFile }
+async function play(
+  folder: string,
+  [program, ...args]: Command,
+  scenario: (game: Game) => Promise<void>,
+): Promise<void> {
+  joinTokens.clear()
+  const cluster = await startCluster({
+    SESSION_TTL_SECONDS: '5',
+    MATCH_QUEUES: writeQueueFile(folder, QUEUES),
+    MATCH_WEBHOOK_SECRET: randomBytes(32).toString('base64'),
+  })
+  const commandFile = join(cluster.folder, 'command')
+  const env = { ...process.env, SERVER: cluster.url, USER_ID: 'ann', COMMAND_FILE: commandFile }
   const child = spawn(program, args, { env, stdio: ['ignore', 'pipe', 'inherit'] })
   let output = ''
   child.stdout.on('data', (data) => (output += data))
@@ -114,8 +197,12 @@ async function play([program, ...args]: Command, scenario: (game: Game) => Promi
     const response = await fetch(`${cluster.url}/game/sessions?user_id=ann`)
     const { sessions } = (await response.json()) as { sessions: [{ session_id: string; region: string }] }
     const [{ session_id: sessionId, region }] = sessions
-    const exit = () => writeFileSync(exitFile, '')
-    await scenario({ cluster, sessionId, region, prints, exit, signal: (name) => child.kill(name) })
+    const send = (commands: string) => {
+      // The rename is atomic, so the game never reads a partial file.
+      writeFileSync(`${commandFile}.tmp`, commands)
+      renameSync(`${commandFile}.tmp`, commandFile)
+    }
+    await scenario({ cluster, sessionId, region, prints, send, signal: (name) => child.kill(name) })
   } finally {
     child.kill('SIGKILL')
     await cluster.close()
@@ -133,7 +220,7 @@ for (const name of names) {
     const command = build(folder)
     for (const [title, scenario] of Object.entries(SCENARIOS)) {
       try {
-        await play(command, scenario)
+        await play(folder, command, scenario)
         console.log(`passed: ${name} ${title}`)
       } catch (error) {
         console.log(`FAILED: ${name} ${title}: ${errorMessage(error)}`)

@@ -2,7 +2,9 @@
 // `npm run test:engines` runs the examples themselves.
 import { readFileSync } from 'node:fs'
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
+import { matchResponse, ticketResponse } from '../../../src/backend/api/schemas/match.ts'
 import { CLOSE } from '../../../src/backend/live/protocol.ts'
+import { sendWithRetries } from '../../support/waiting-player.ts'
 import { FeedClient, type LocalCluster, startCluster } from '../backend/live-server.ts'
 
 type Fields = Readonly<Record<string, unknown>>
@@ -15,6 +17,8 @@ interface EngineFile {
   readonly live: readonly string[]
   /** The names of the fields and the types of the messages that it expects from the server. */
   readonly reads: readonly string[]
+  /** The fields that it reads from a ticket or its match. */
+  readonly ticketFields: readonly string[]
   /** The code that handles each close code. */
   readonly onClose: Readonly<Record<string, string>>
   /** Whether it sends the exit in a loop over all servers, including those of other regions. */
@@ -53,6 +57,9 @@ function unityFile(): EngineFile {
       ),
       ...all(text, /type == "(\w+)"/g).flat(),
     ],
+    ticketFields: all(text, /class (?:Ticket|Match)\b(.*?)(?:\}$|internal)/gms).flatMap(([body = '']) =>
+      all(body, /(\w+)(?:[,;]| =)/g).flat(),
+    ),
     onClose: byCode(all(text, /if \(code is ([\d or]+)\) (.*);/g)),
     exitsAnywhere:
       /foreach \(var url in Urls\(\)\)[^;]*url \+ "\/game\/exit"/.test(text) &&
@@ -80,6 +87,10 @@ function godotFile(): EngineFile {
     reads: [
       ...all(text, /\b(?:message|state|response|region|player|_session)\.([a-z_]+)\b(?!\()/g).flat(),
       ...all(text, /^\t\t"(\w+)":$/gm).flat(),
+    ],
+    ticketFields: [
+      ...all(text, /ticket\.([a-z_]+)\b(?!\()/g).flat(),
+      ...all(text, /ticket\.get\("(\w+)", \{\}\)\.get\("(\w+)"/g).flat(),
     ],
     onClose: byCode(all(text, /^\t\t([\d, ]+):\n((?:\t\t\t.*\n)+)/gm)),
     exitsAnywhere:
@@ -122,6 +133,13 @@ it.each([
   expect(await feed.next('saved')).toMatchObject({ write: VALUES['write'] })
   const { players } = await feed.next('players', (message) => (message['players'] as Fields[]).length > 0)
   expect(players).toMatchObject([{ id: VALUES['user_id'], score: VALUES['score'] }])
+  for (const method of ['PUT', 'DELETE'])
+    await sendWithRetries(
+      method,
+      `${cluster.url}/game/players/ann/ticket`,
+      method === 'PUT' ? { queue: 'duel' } : undefined,
+    )
+  await feed.next('ticket')
   const [path, body] = exit
   expect(Object.keys(body)).toEqual(['session_id'])
   expect(await post(path, { session_id: id })).toMatchObject({ status: 'exited' })
@@ -138,7 +156,13 @@ it.each([
 describe.each([
   ['Unity', unityFile()],
   ['Godot', godotFile()],
-])('the source of the %s example', (_engine, { onClose, exitsAnywhere }) => {
+])('the source of the %s example', (_engine, { onClose, exitsAnywhere, ticketFields }) => {
+  it('[GAME-2] reads only ticket and match fields that the API defines', () => {
+    const defined = Object.keys({ ...ticketResponse.shape, ...matchResponse.shape })
+    expect(ticketFields).toEqual(expect.arrayContaining(['number', 'version', 'match_id']))
+    expect(defined).toEqual(expect.arrayContaining([...ticketFields]))
+  })
+
   it('[GAME-4] stops after a final close code, and waits after 4429', () => {
     expect(onClose).toMatchObject({
       [CLOSE.invalid]: expect.stringMatching(/end\("refused"\)/i),

@@ -1,19 +1,64 @@
-## A game for ../main.ts. It prints the example's events, and exits the session once the file EXIT_FILE exists.
+## A game for ../main.ts. It prints the example's events, and runs each command that is written to COMMAND_FILE.
 extends SceneTree
+
+var mesh: Node = load("res://gamemesh.gd").new()
 
 
 func _initialize() -> void:
 	Engine.max_fps = 30
-	var mesh: Node = load("res://gamemesh.gd").new()
 	mesh.server = OS.get_environment("SERVER")
 	mesh.live_changed.connect(func(is_live: bool) -> void: print("live" if is_live else "reconnecting"))
 	mesh.ended.connect(func(status: String) -> void: print("ended ", status))
+	mesh.ticket_changed.connect(print_ticket)
 	root.add_child(mesh)
 	await process_frame
 	await mesh.start(OS.get_environment("USER_ID"))
+	var file := OS.get_environment("COMMAND_FILE")
 	var score := 0
-	while not FileAccess.file_exists(OS.get_environment("EXIT_FILE")):
+	while true:
 		score += 1
 		mesh.set_score(score)
 		await process_frame
+		if FileAccess.file_exists(file):
+			var commands := FileAccess.get_file_as_string(file).split(";")
+			DirAccess.remove_absolute(file)
+			if commands[0] == "exit":
+				break
+			for command in commands:
+				run(command)
 	print("exit succeeded" if await mesh.exit() else "exit failed")
+
+
+func run(command: String) -> void:
+	var args := command.split(" ")
+	var error := ""
+	match args[0]:
+		"play":
+			error = await mesh.play(args[1])
+		"cancel":
+			error = await mesh.cancel()
+		"update":
+			error = await mesh.update_state(int(args[1]), {"text": args[2]})
+		"end":
+			error = await mesh.end_match({"text": args[1]})
+		"leave":
+			error = await mesh.leave_match()
+		"unreachable":
+			error = await mesh.report_unreachable(int(args[1]))
+	print(command, ": ", error if error else "ok")
+
+
+func print_ticket(ticket: Dictionary) -> void:
+	print("ticket %d %s" % [ticket.number, ticket.status])
+	if ticket.status != "matched":
+		return
+	var current: Dictionary = ticket["match"]
+	print("teams ", " vs ".join(current.teams.map(func(team: Array) -> String: return "+".join(team))))
+	if current.get("state"):
+		print("state %d %s" % [current.state_version, current.state.text])
+	if current.has("join_token"):
+		print("server %d %s %s" % [current.epoch, current.server.text, current.join_token])
+	if current.get("result"):
+		print("result ", current.result.text)
+	if current.left:
+		print("left ", "+".join(current.left))

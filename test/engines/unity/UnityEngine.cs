@@ -46,7 +46,9 @@ namespace UnityEngine.Networking
         static readonly HttpClient client = new();
         HttpRequestMessage request;
         public readonly DownloadHandler downloadHandler = new();
+        public string method;
         public int timeout;
+        public long responseCode;
         public Result result;
         public string error;
 
@@ -62,7 +64,9 @@ namespace UnityEngine.Networking
             try
             {
                 using var deadline = new CancellationTokenSource(timeout * 1000);
+                request.Method = new HttpMethod(method);
                 using var response = await client.SendAsync(request, deadline.Token);
+                responseCode = (long)response.StatusCode;
                 downloadHandler.text = await response.Content.ReadAsStringAsync();
                 if (!response.IsSuccessStatusCode) (result, error) = (Result.ProtocolError, response.ReasonPhrase);
             }
