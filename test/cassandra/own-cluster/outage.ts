@@ -7,6 +7,7 @@ import type { Resident, Visit } from '../../support/sites/player-process.ts'
 import { Players } from '../../support/sites/players.ts'
 import { type Rig, waitUntil } from '../../support/sites/rig.ts'
 import { mapConcurrently } from './play.ts'
+import { queueTickets, type TicketOutcome } from './waiting-tickets.ts'
 
 const RESIDENTS_PER_SITE = 4
 const LOAD_BEFORE_MS = 3_000
@@ -39,6 +40,7 @@ export interface Outage {
   readonly exitedElsewhere: { readonly during: readonly string[]; readonly after: readonly string[] }
   /** For each user who started at all sites at once, the session ID from each site. */
   readonly races: readonly (readonly string[])[]
+  readonly tickets: TicketOutcome
 }
 
 export async function runOutage(rig: Rig, { fault, lost, nearest }: Scenario): Promise<Outage> {
@@ -48,14 +50,19 @@ export async function runOutage(rig: Rig, { fault, lost, nearest }: Scenario): P
   const groups = await Promise.all(SITES.map(async (site) => stack.use(await Players.start(rig, site))))
   await Promise.all(groups.map((players) => players.call('join', RESIDENTS_PER_SITE, players.site)))
   await Promise.all(groups.map((players) => players.call('startLoad')))
-  const [toExit, toExitElsewhere] = await Promise.all([
+  const [toExit, toExitElsewhere, queued] = await Promise.all([
     startSessions(api(lost)),
     startSessions(api(lost)),
+    queueTickets(rig, lost, nearest).then((tickets) => stack.use(tickets)),
     sleep(LOAD_BEFORE_MS),
   ])
 
   // The site is lost right after these acknowledgments, while its commits are still on their way to the other sites.
-  const [started] = await Promise.all([startSessions(api(lost)), exitSessions(api(lost), toExit)])
+  const [started] = await Promise.all([
+    startSessions(api(lost)),
+    exitSessions(api(lost), toExit),
+    queued.beforeLoss(),
+  ])
   const racers = newUserIds()
   const raceAt = (site: Site) =>
     Promise.all(racers.map((userId) => withRetries(() => api(site).start(userId))))
@@ -64,6 +71,7 @@ export async function runOutage(rig: Rig, { fault, lost, nearest }: Scenario): P
   const lostAtMs = Date.now()
   await rig[fault](lost)
 
+  const matching = queued.afterLoss()
   await sleep(LOAD_DURING_MS)
   const readResidents = async () =>
     (
@@ -82,6 +90,7 @@ export async function runOutage(rig: Rig, { fault, lost, nearest }: Scenario): P
   const residents = await readResidents()
   const visits = (await Promise.all(groups.map((players) => players.call('stopLoad')))).flat()
 
+  const matchedAfterMs = await matching
   await rig.startServer(nearest)
   const startAtNewServer = await api(nearest).start(randomUUID())
 
@@ -114,7 +123,8 @@ export async function runOutage(rig: Rig, { fault, lost, nearest }: Scenario): P
   ;[, exitedElsewhere.after] = await Promise.all([rig.heal(), lookUpAfter()])
   const responses = await racing
   const races = racers.map((_, index) => responses.map((atSite) => atSite[index]?.body.session_id ?? 'none'))
-  return { lostAtMs, residents, visits, lookups, startAtNewServer, exitedElsewhere, races }
+  const tickets = { matchedAfterMs, errors: await queued.findErrors() }
+  return { lostAtMs, residents, visits, lookups, startAtNewServer, exitedElsewhere, races, tickets }
 }
 
 /** Returns the time from the loss of the site to the end of the player's longest wait, or Infinity if it has not ended. */

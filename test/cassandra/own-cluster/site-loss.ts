@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
 import { median } from '../../../bench/statistics.ts'
+import { writeQueueFile } from '../../support/match-cluster.ts'
 import type { Site } from '../../support/sites/addresses.ts'
 import { type Outage, recoveryMs, runOutage, type Scenario } from './outage.ts'
 import { rig } from './shared-rig.ts'
@@ -16,7 +17,7 @@ const SCENARIOS: readonly (readonly [string, Scenario])[] = [
 ]
 
 export function siteLossTests(): void {
-  beforeAll(() => rig.startServers())
+  beforeAll(() => rig.startServers({ MATCH_QUEUES: writeQueueFile(rig.folder) }))
   afterAll(() => rig.stopServers())
 
   describe.each(SCENARIOS)('when %s', (title, scenario) => {
@@ -64,6 +65,11 @@ export function siteLossTests(): void {
       expect(outage.races.filter((ids) => new Set(ids).size !== 1 || ids.includes('none'))).toEqual([])
     })
 
+    it('[MATCH-38] every waiting ticket is matched exactly once, before the site returns', () => {
+      expect(outage.tickets.errors).toEqual([])
+      expect(outage.tickets.matchedAfterMs).not.toContain(Infinity)
+    })
+
     it('[LOSS-5] a server that starts during the outage serves requests', () => {
       expect(outage.startAtNewServer).toMatchObject({ status: 201 })
     })
@@ -100,6 +106,7 @@ function summarize(title: string, lost: Site, outage: Outage): string {
     `its players saved scores again after ${range(recoveryTimes(outage, lost))} (target: 6 s)`,
     `their sessions moved to ${[...new Set(displaced.map(({ region }) => region))].join(' and ')} after ${range(displaced.map(({ movedAtMs = Infinity }) => movedAtMs - lostAtMs))}`,
     `the other players' scores were saved in ${range(otherScores.map(({ sentAtMs, savedAtMs }) => savedAtMs - sentAtMs))}`,
+    `waiting tickets were matched after ${range([...outage.tickets.matchedAfterMs])}`,
     `${count(races, (ids) => new Set(ids).size > 1)} racing users got two sessions`,
     `${count([...exitedElsewhere.during, ...exitedElsewhere.after], (found) => found === 'active')} lookups at the lost site reported an exited session as active`,
   ].join('\n  ')
