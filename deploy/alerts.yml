@@ -75,6 +75,30 @@ groups:
         annotations:
           summary: 'Main cannot forward session starts to {{ $value }} running server(s) in {{ $labels.to_region }}'
 
+      # A long wait is not a symptom, because a lone player or an incomplete party also waits. Each clause checks one
+      # step between a ticket and its match, and sets the `cause` label.
+      - alert: GamemeshQueueStalled
+        expr: >-
+          label_replace(
+            sum by (queue) (rate(gamemesh_offer_batches_total{direction="received"}[3m]))
+            < 0.9 * sum by (queue) (rate(gamemesh_offer_batches_total{direction="sent"}[3m])),
+            "cause", "offers_lost", "", "")
+          or label_replace(
+            count by (queue) (gamemesh_queue_size > 0) > 1,
+            "cause", "queue_split", "", "")
+          or label_replace(
+            sum by (queue) (gamemesh_queue_size > 0 and rate(gamemesh_matcher_rounds_total[3m]) == 0),
+            "cause", "matcher_stuck", "", "")
+          or label_replace(
+            sum by (queue) (rate(gamemesh_matches_total{event="proposed"}[3m])) > 0
+            unless sum by (queue) (rate(gamemesh_matches_total{event="started"}[3m])) > 0,
+            "cause", "matches_failing", "", "")
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The matchmaking queue {{ $labels.queue }} is stalled ({{ $labels.cause }})'
+
       - alert: GamemeshEventLoopLate
         expr: nodejs_eventloop_lag_p99_seconds{server_region!=""} > 0.2
         for: 5m

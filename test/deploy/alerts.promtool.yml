@@ -91,3 +91,85 @@ tests:
           - { labels: '{alertname="GamemeshStoreUnavailable",server_region="eu"}', value: 1 }
           - { labels: '{alertname="GamemeshStoreFailing",server_region="eu"}', value: 1 }
       - { expr: *firing, eval_time: 25m, exp_samples: [] }
+
+  - name: a lone player or an incomplete party waits, and another queue is idle
+    input_series:
+      - *main
+      - &sent {
+          series: 'gamemesh_offer_batches_total{instance="eu",queue="duel",direction="sent"}',
+          values: 0+30x20,
+        }
+      - &received {
+          series: 'gamemesh_offer_batches_total{instance="main",queue="duel",direction="received"}',
+          values: 0+30x20,
+        }
+      - &size { series: 'gamemesh_queue_size{instance="main",queue="duel"}', values: 2x20 }
+      - &rounds { series: 'gamemesh_matcher_rounds_total{instance="main",queue="duel"}', values: 0+60x20 }
+      - &notStarted {
+          series: 'gamemesh_matches_total{instance="main",queue="duel",event="started"}',
+          values: 0x20,
+        }
+      # One opponent arrives and cancels during the claim.
+      - { series: 'gamemesh_matches_total{instance="main",queue="duel",event="proposed"}', values: 0 0 1x18 }
+      - { series: 'gamemesh_queue_size{instance="eu",queue="duel"}', values: 0x20 }
+      - { series: 'gamemesh_matcher_rounds_total{instance="eu",queue="duel"}', values: 0x20 }
+      - { series: 'gamemesh_offer_batches_total{instance="eu",queue="idle",direction="sent"}', values: 0x20 }
+      - {
+          series: 'gamemesh_offer_batches_total{instance="main",queue="idle",direction="received"}',
+          values: 0x20,
+        }
+    promql_expr_test:
+      - { expr: 'max_over_time(ALERTS{alertstate="firing"}[20m])', eval_time: 20m, exp_samples: [] }
+
+  - name: offers do not reach the matcher
+    input_series:
+      - *main
+      - *sent
+      - {
+          series: 'gamemesh_offer_batches_total{instance="main",queue="duel",direction="received"}',
+          values: 0x20,
+        }
+    promql_expr_test:
+      - expr: &stalled count by (alertname, queue, cause) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          [{ labels: '{alertname="GamemeshQueueStalled",queue="duel",cause="offers_lost"}', value: 1 }]
+
+  - name: two servers with different queue files each have a waiting player
+    input_series:
+      - *main
+      - *size
+      - { series: 'gamemesh_queue_size{instance="eu",queue="duel"}', values: 1x20 }
+    promql_expr_test:
+      - expr: *stalled
+        eval_time: 6m
+        exp_samples:
+          [{ labels: '{alertname="GamemeshQueueStalled",queue="duel",cause="queue_split"}', value: 1 }]
+
+  - name: the matcher stops running rounds
+    input_series:
+      - *main
+      - *sent
+      - *received
+      - *size
+      - { series: 'gamemesh_matcher_rounds_total{instance="main",queue="duel"}', values: 0 60x20 }
+    promql_expr_test:
+      - expr: *stalled
+        eval_time: 10m
+        exp_samples:
+          [{ labels: '{alertname="GamemeshQueueStalled",queue="duel",cause="matcher_stuck"}', value: 1 }]
+
+  - name: the allocator fails for ten minutes, and then another server starts the matches
+    input_series:
+      - *main
+      - *size
+      - *rounds
+      - *notStarted
+      - { series: 'gamemesh_matches_total{instance="main",queue="duel",event="proposed"}', values: 0+2x20 }
+      - { series: 'gamemesh_matches_total{instance="eu",queue="duel",event="started"}', values: 0x10 2+2x10 }
+    promql_expr_test:
+      - expr: *stalled
+        eval_time: 6m
+        exp_samples:
+          [{ labels: '{alertname="GamemeshQueueStalled",queue="duel",cause="matches_failing"}', value: 1 }]
+      - { expr: *stalled, eval_time: 12m, exp_samples: [] }

@@ -9,8 +9,10 @@ import {
   type ServerLease,
   toLeaseRow,
 } from '../../src/backend/regions/server-registry.ts'
+import { createMetrics } from '../../src/backend/telemetry/metrics.ts'
 import { get, post } from '../backend/api/fixture.ts'
 import { newMain } from '../backend/composed-main.ts'
+import { memoryMatchPorts, testQueues } from '../support/memory-matches.ts'
 import { MESH_OF_ONE } from '../support/shared-store-servers.ts'
 import { parsePromql, selects, type Series, parseSeries } from './promql.ts'
 
@@ -68,7 +70,9 @@ async function metricsAfterFailures(): Promise<Series[]> {
     read: async () => parseRegistryRows(rows),
     put: async () => {},
   }
-  const main = newMain({}, undefined, { registry, openMesh: async () => MESH_OF_ONE })
+  const matchMetrics = createMetrics('main')
+  const matchmaking = memoryMatchPorts({ queues: testQueues({}), metrics: matchMetrics.matches })
+  const main = newMain({}, undefined, { registry, matchmaking, openMesh: async () => MESH_OF_ONE })
   const { app, store } = main
   main.start()
   await post(app, '/api/regions/register', { region: 'eu', base_url: 'http://127.0.0.1:1' })
@@ -77,7 +81,7 @@ async function metricsAfterFailures(): Promise<Series[]> {
   await post(app, '/game/start', { user_id: 'user456' })
   const { text } = await get(app, '/metrics')
   await main.stop()
-  return parseSeries(text)
+  return parseSeries(text + (await matchMetrics.text()).text)
 }
 
 describe('alerts and dashboard', () => {
