@@ -93,6 +93,16 @@ describe('the operator token', () => {
 })
 
 describe('without the demo', () => {
+  it('[MATCH-85] the Matches page explains how to turn on matchmaking, also in Russian', async () => {
+    const page = await open(`${euUrl}/#matches`, 'ru-RU')
+    await page.getByLabel('Токен оператора').fill(await createToken(OPEN, '--read'))
+    await page.keyboard.press('Enter')
+    await waitForHeading(page, 'Подбор матчей выключен.')
+    await page.locator('pre', { hasText: 'MATCH_QUEUES=' }).waitFor()
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(375)
+    await page.close()
+  })
+
   it.each([
     { locale: 'en-US', failover: 'Test a failover', token: 'An operator token is required.' },
     { locale: 'ru-RU', failover: 'Проверка отказоустойчивости', token: 'Нужен токен оператора.' },

@@ -147,7 +147,7 @@ describe('the console at a region', () => {
 })
 
 describe('every page', () => {
-  it.each(['', '#sessions', '#regions', '#mesh'])(
+  it.each(['', '#sessions', '#matches', '#regions', '#mesh'])(
     '[CON-9] has no serious fault of accessibility, in both themes, and fits a phone: %s',
     async (path) => {
       for (const colorScheme of ['light', 'dark'] as const) {

@@ -13,6 +13,7 @@ import {
   token,
   tokenProblem,
 } from './connection.ts'
+import { Matches } from './matches.tsx'
 import { Mesh } from './mesh.tsx'
 import { Now } from './now.tsx'
 import { Regions } from './regions.tsx'
@@ -20,7 +21,7 @@ import { Sessions } from './sessions.tsx'
 import { TokenForm } from './token-form.tsx'
 import { strings } from './language.ts'
 
-const VIEWS = { now: Now, sessions: Sessions, regions: Regions, mesh: Mesh } as const
+const VIEWS = { now: Now, sessions: Sessions, matches: Matches, regions: Regions, mesh: Mesh } as const
 
 /** The address holds the whole state of a page: `#sessions/alice`. */
 const address = signal(location.hash)

@@ -10,7 +10,14 @@ const sessions = (count: number) => pluralize(count, 'сессия', 'сесси
 
 export const RUSSIAN: Messages = {
   locale: 'ru',
-  views: { now: 'Сейчас', sessions: 'Сессии', regions: 'Регионы', mesh: 'Сеть', lab: 'Лаборатория' },
+  views: {
+    now: 'Сейчас',
+    sessions: 'Сессии',
+    matches: 'Матчи',
+    regions: 'Регионы',
+    mesh: 'Сеть',
+    lab: 'Лаборатория',
+  },
   connectionStatus: {
     connecting: () => 'подключение',
     live: (server) => `на связи ${server}`,
@@ -123,6 +130,53 @@ export const RUSSIAN: Messages = {
     moveTo: 'Перевести в',
     endSession: 'Завершить',
     confirmEnd: (user) => `Завершить сессию игрока ${user}? Он выйдет из игры.`,
+  },
+  matches: {
+    off: 'Подбор матчей выключен.',
+    offHint:
+      'Чтобы включить его, опишите очереди в JSON-файле, укажите путь к нему в MATCH_QUEUES на каждом сервере и перезапустите серверы.',
+    waiting: (count) =>
+      count === 0
+        ? 'В очередях нет игроков.'
+        : `${players(count)} ${pluralForm(count, 'ожидает', 'ожидают')} матча.`,
+    noMatcher: 'Сервер подбора не отвечает.',
+    incomplete: (servers) => `Нет ответа от ${servers}. Данные на этой странице могут быть неполными.`,
+    queuesTitle: 'Очереди',
+    queueColumns: [
+      'Очередь',
+      'Режим',
+      'Сервер подбора',
+      'Ожидают',
+      'Старейшая заявка',
+      'Подобрано',
+      'Среднее ожидание',
+      'Макс. ожидание',
+      'Тайм-ауты',
+    ],
+    mode: { shared_state: 'общее состояние', game_server: 'игровой сервер' },
+    duration: (ms) => formatDuration(ms, 'мс', 'с'),
+    windowHint: (minutes) =>
+      `Подобранные заявки, время ожидания и тайм-ауты указаны за последние ${minutes} мин.`,
+    matchId: 'ID матча',
+    recentTitle: 'Последние матчи',
+    noMatches: 'Матчей пока не было.',
+    matchColumns: ['Матч', 'Очередь', 'Статус', 'Регион', 'Игроки', 'Начало'],
+    status: { placing: 'ожидает игровой сервер', running: 'идёт', ended: 'завершён' },
+    endReason: {
+      finished: 'завершён',
+      abandoned: 'завершён: все игроки вышли',
+      expired: 'завершён: время истекло',
+      server_lost: 'завершён: игровой сервер потерян',
+    },
+    team: (number) => `Команда ${number}`,
+    left: '(вышел)',
+    epochColumns: ['Эпоха', 'Регион', 'Начало', 'Игровой сервер'],
+    epochOutcome: {
+      pending: 'запрошен',
+      allocated: 'выделен',
+      replaced: 'заменён',
+      failed: 'не удалось выделить',
+    },
   },
   regions: {
     columns: ['регион', 'состояние', 'сессии', 'серверы'],

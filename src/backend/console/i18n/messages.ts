@@ -8,6 +8,7 @@ export interface Messages {
   readonly views: {
     readonly now: string
     readonly sessions: string
+    readonly matches: string
     readonly regions: string
     readonly mesh: string
     readonly lab: string
@@ -87,6 +88,28 @@ export interface Messages {
     readonly endSession: string
     readonly confirmEnd: (user: string) => string
   }
+  readonly matches: {
+    readonly off: string
+    readonly offHint: string
+    readonly waiting: (players: number) => string
+    readonly noMatcher: string
+    readonly incomplete: (servers: string) => string
+    readonly queuesTitle: string
+    readonly queueColumns: readonly string[]
+    readonly mode: Readonly<Record<'shared_state' | 'game_server', string>>
+    readonly duration: (ms: number) => string
+    readonly windowHint: (minutes: number) => string
+    readonly matchId: string
+    readonly recentTitle: string
+    readonly noMatches: string
+    readonly matchColumns: readonly string[]
+    readonly status: Readonly<Record<'placing' | 'running' | 'ended', string>>
+    readonly endReason: Readonly<Record<'finished' | 'abandoned' | 'expired' | 'server_lost', string>>
+    readonly team: (number: number) => string
+    readonly left: string
+    readonly epochColumns: readonly string[]
+    readonly epochOutcome: Readonly<Record<'pending' | 'allocated' | 'replaced' | 'failed', string>>
+  }
   readonly regions: {
     readonly columns: readonly [region: string, state: string, sessions: string, servers: string]
     readonly noLimit: string
@@ -126,7 +149,14 @@ export function formatDuration(ms: number, milliseconds: string, seconds: string
 
 export const ENGLISH: Messages = {
   locale: 'en',
-  views: { now: 'Now', sessions: 'Sessions', regions: 'Regions', mesh: 'Mesh', lab: 'Lab' },
+  views: {
+    now: 'Now',
+    sessions: 'Sessions',
+    matches: 'Matches',
+    regions: 'Regions',
+    mesh: 'Mesh',
+    lab: 'Lab',
+  },
   connectionStatus: {
     connecting: () => 'connecting',
     live: (server) => `connected to ${server}`,
@@ -238,6 +268,52 @@ export const ENGLISH: Messages = {
     moveTo: 'Move to',
     endSession: 'End',
     confirmEnd: (user) => `End the session for ${user}? The player will be disconnected.`,
+  },
+  matches: {
+    off: 'Matchmaking is off.',
+    offHint:
+      'To turn it on, define your queues in a JSON file, set MATCH_QUEUES to its path on every server, and restart the servers.',
+    waiting: (players) =>
+      players === 0
+        ? 'No players are waiting for a match.'
+        : `${pluralize(players, 'player')} ${players === 1 ? 'is' : 'are'} waiting for a match.`,
+    noMatcher: 'A matcher is not responding.',
+    incomplete: (servers) => `No response from ${servers}. The numbers on this page may be incomplete.`,
+    queuesTitle: 'Queues',
+    queueColumns: [
+      'Queue',
+      'Mode',
+      'Matcher',
+      'Waiting',
+      'Oldest ticket',
+      'Matched',
+      'Mean wait',
+      'Max wait',
+      'Timed out',
+    ],
+    mode: { shared_state: 'shared state', game_server: 'game server' },
+    duration: (ms) => formatDuration(ms, 'ms', 's'),
+    windowHint: (minutes) => `Matched tickets, wait times and timeouts cover the last ${minutes} minutes.`,
+    matchId: 'Match ID',
+    recentTitle: 'Recent matches',
+    noMatches: 'No matches have started yet.',
+    matchColumns: ['Match', 'Queue', 'Status', 'Region', 'Players', 'Started'],
+    status: { placing: 'waiting for a game server', running: 'running', ended: 'ended' },
+    endReason: {
+      finished: 'finished',
+      abandoned: 'ended: all players left',
+      expired: 'ended: time limit reached',
+      server_lost: 'ended: game server lost',
+    },
+    team: (number) => `Team ${number}`,
+    left: '(left)',
+    epochColumns: ['Epoch', 'Region', 'Started', 'Game server'],
+    epochOutcome: {
+      pending: 'requested',
+      allocated: 'allocated',
+      replaced: 'replaced',
+      failed: 'allocation failed',
+    },
   },
   regions: {
     columns: ['Region', 'Status', 'Sessions', 'Servers'],

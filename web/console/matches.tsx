@@ -1,0 +1,214 @@
+import { useSignal } from '@preact/signals'
+import type { ComponentChildren } from 'preact'
+import { useEffect } from 'preact/hooks'
+import type { QueueList } from '../../src/backend/api/schemas/queue.ts'
+import { readField } from '../components/form-fields.ts'
+import { callApi, Rejection } from './connection.ts'
+import { formatTime, strings } from './language.ts'
+
+const labels = strings.matches
+const REFRESH_MS = 2_000
+const EXAMPLE = `echo '{"duel": {"teams": 2, "team_size": 1}}' > queues.json\nexport MATCH_QUEUES=$PWD/queues.json`
+const STATUS_CLASSES = { placing: 'warning', running: 'good', ended: 'quiet' }
+
+interface Match {
+  readonly match_id: string
+  readonly status: keyof typeof STATUS_CLASSES
+  readonly queue: string
+  readonly region: string
+  readonly teams: readonly (readonly string[])[]
+  readonly left: readonly string[]
+  readonly end_reason?: keyof typeof labels.endReason
+  readonly epochs?: readonly { epoch: number; region: string; began_at: string; allocated: boolean }[]
+}
+
+/** Shows the queues and recent matches. `argument` is the ID of a match to show in detail. */
+export function Matches({ argument }: { readonly argument: string }) {
+  const { data, error } = usePolling<QueueList>('api/queues')
+  if (!data) return error ? <p class="bad">{error}</p> : null
+  const unresponsive = data.unresponsive_servers.map(serverName).join(', ')
+  const waiting = data.queues.reduce((sum, queue) => sum + (queue.waiting ?? 0), 0)
+  const warning = unresponsive && <p class="warning">{labels.incomplete(unresponsive)}</p>
+  if (data.queues.length === 0)
+    return (
+      <section class="panel stack">
+        <h1>{labels.off}</h1>
+        <p>{labels.offHint}</p>
+        <pre tabIndex={0}>{EXAMPLE}</pre>
+        {warning}
+      </section>
+    )
+  return (
+    <>
+      <h1>
+        {data.queues.some((queue) => queue.waiting === null) ? labels.noMatcher : labels.waiting(waiting)}
+      </h1>
+      {warning}
+      <section class="panel scrolls" tabIndex={0}>
+        <h2>{labels.queuesTitle}</h2>
+        <Table
+          columns={labels.queueColumns}
+          rows={data.queues.map((queue) => [
+            queue.queue,
+            labels.mode[queue.mode],
+            queue.matcher ? serverName(queue.matcher) : '-',
+            queue.waiting ?? '-',
+            formatWait(queue.oldest_wait_ms),
+            queue.matched,
+            formatWait(queue.mean_wait_ms),
+            formatWait(queue.max_wait_ms),
+            queue.timed_out,
+          ])}
+        />
+        <p class="quiet">{labels.windowHint(data.window_seconds / 60)}</p>
+      </section>
+      <form
+        class="fields"
+        onSubmit={(event) => {
+          event.preventDefault()
+          location.hash = `matches/${encodeURIComponent(readField(event.currentTarget, 'id').trim())}`
+        }}
+      >
+        <input
+          key={argument}
+          name="id"
+          type="search"
+          placeholder={labels.matchId}
+          aria-label={labels.matchId}
+          defaultValue={argument}
+        />
+        <button class="main">{strings.sessions.find}</button>
+      </form>
+      {argument && <MatchDetails key={argument} id={argument} />}
+      <section class="panel scrolls" tabIndex={0}>
+        <h2>{labels.recentTitle}</h2>
+        {data.recent_matches.length === 0 ? (
+          <p class="quiet">{labels.noMatches}</p>
+        ) : (
+          <Table
+            columns={labels.matchColumns}
+            rows={data.recent_matches.map((match) => [
+              <a key="id" class="number" href={`#matches/${match.match_id}`}>
+                {match.match_id.slice(0, 8)}
+              </a>,
+              match.queue,
+              <span key="status" class={STATUS_CLASSES[match.status]}>
+                {labels.status[match.status]}
+              </span>,
+              match.region,
+              match.players,
+              formatTime(Date.parse(match.started_at)),
+            ])}
+          />
+        )}
+      </section>
+    </>
+  )
+}
+
+function MatchDetails({ id }: { readonly id: string }) {
+  const { data: match, error } = usePolling<Match>(`game/matches/${encodeURIComponent(id)}`)
+  if (!match) return error ? <p class="bad">{error}</p> : null
+  const { status, teams, left, epochs, end_reason: endReason } = match
+  const epochOutcome = ({ epoch, allocated }: NonNullable<Match['epochs']>[number]) => {
+    if (epoch < (epochs?.length ?? 0)) return allocated ? 'replaced' : 'failed'
+    if (allocated) return 'allocated'
+    return status === 'placing' ? 'pending' : 'failed'
+  }
+  return (
+    <section class="panel stack">
+      <div>
+        <h2 class="number">{match.match_id}</h2>
+        {match.queue} · {match.region} ·{' '}
+        <span class={STATUS_CLASSES[status]}>
+          {endReason ? labels.endReason[endReason] : labels.status[status]}
+        </span>
+      </div>
+      <dl class="teams">
+        {teams.map((team, index) => (
+          <div key={index}>
+            <dt class="quiet">{labels.team(index + 1)}</dt>
+            {team.map((userId) => (
+              <dd key={userId}>
+                <a href={`#sessions/${encodeURIComponent(userId)}`}>
+                  <bdi>{userId}</bdi>
+                </a>{' '}
+                {left.includes(userId) && <span class="quiet">{labels.left}</span>}
+              </dd>
+            ))}
+          </div>
+        ))}
+      </dl>
+      {epochs && (
+        <div class="scrolls" tabIndex={0}>
+          <Table
+            columns={labels.epochColumns}
+            rows={epochs.map((epoch) => [
+              epoch.epoch,
+              epoch.region,
+              formatTime(Date.parse(epoch.began_at)),
+              labels.epochOutcome[epochOutcome(epoch)],
+            ])}
+          />
+        </div>
+      )}
+    </section>
+  )
+}
+
+function Table({
+  columns,
+  rows,
+}: {
+  readonly columns: readonly string[]
+  readonly rows: ComponentChildren[][]
+}) {
+  return (
+    <table>
+      <thead>
+        <tr>
+          {columns.map((column) => (
+            <th key={column}>{column}</th>
+          ))}
+        </tr>
+      </thead>
+      <tbody>
+        {rows.map((cells, row) => (
+          <tr key={row}>
+            {cells.map((cell, column) => (
+              <td key={column}>{cell}</td>
+            ))}
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  )
+}
+
+/** Returns the latest response or rejection. Other components report lost connections and token errors. */
+function usePolling<T>(path: string) {
+  const state = useSignal<{ data?: T; error?: string }>({})
+  useEffect(() => {
+    let isMounted = true
+    const poll = async () => {
+      if (!isMounted) return
+      try {
+        state.value = { data: await callApi<T>('GET', path) }
+      } catch (error) {
+        if (error instanceof Rejection) state.value = { error: error.message }
+      }
+      setTimeout(() => void poll(), REFRESH_MS)
+    }
+    void poll()
+    return () => void (isMounted = false)
+  }, [path])
+  return state.value
+}
+
+function serverName({ name, region }: QueueList['unresponsive_servers'][number]): string {
+  return region === undefined ? name : `${region} (${name})`
+}
+
+function formatWait(ms: number | null): string {
+  return ms === null ? '-' : labels.duration(ms)
+}
