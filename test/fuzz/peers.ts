@@ -15,6 +15,7 @@ import { JSON_TYPE, PROBLEM_TYPE } from '../../src/platform/http/headers.ts'
 import type { SocketListener } from '../../src/platform/http/sockets.ts'
 import { placementExplanation } from '../../src/backend/api/schemas/placement.ts'
 import { gameRegions } from '../../src/backend/api/schemas/player.ts'
+import { queueList } from '../../src/backend/api/schemas/queue.ts'
 import { regionList, serverList } from '../../src/backend/api/schemas/region.ts'
 import { startResponse } from '../../src/backend/api/schemas/session.ts'
 import type { IncomingResponse, OutgoingRequest } from '../../src/backend/regions/ports.ts'
@@ -68,6 +69,7 @@ async function startMain() {
   const hostile = {
     respond: (_request: OutgoingRequest): IncomingResponse => ({ status: 429, headers: {}, body: '' }),
     view: '{}',
+    queueReport: '{}',
   }
   const server = newMain({ placementPolicy: 'balanced' }, undefined, {
     runtime,
@@ -92,6 +94,7 @@ async function startMain() {
   server.start()
   const peer = await createNode({ name: 'peer', cluster: 'gamemesh-servers', preset: 'lan' }, overrides(PEER))
   peer.answer('views', () => Buffer.from(hostile.view))
+  peer.answer('queues', () => Buffer.from(hostile.queueReport))
   await advance(0)
   await Promise.all([peer.join([MAIN]), advance(2000)])
 
@@ -313,6 +316,21 @@ const targets: Record<string, Target<Main>> = {
     const received = page().filter(({ type }) => type === 'views')
     for (const message of received) views.parse(message.views)
     return JSON.stringify(received).includes(`"${id}"`)
+  },
+  async 'the queue report of a server'({ hostile, request }, mutate, id) {
+    const totals = { matched: 2, timedOut: 1, totalWaitMs: 30, maxWaitMs: 20 }
+    const queue = { name: 'duel', hasAllocator: true, waiting: 1, oldestWaitMs: 10, totals }
+    const match = {
+      matchId: id,
+      version: 1,
+      status: 'running',
+      queue: 'duel',
+      region: 'eu',
+      players: 2,
+      startedAtMs: 1,
+    }
+    hostile.queueReport = toJson(mutate({ digest: '0123456789abcdef', queues: [queue], matches: [match] }))
+    return queueList.parse(bodyOf(await request('GET /api/queues'))).unresponsive_servers.length === 0
   },
   async 'the key set of the login service'({ runtime, log }, mutate) {
     const key = { ...loginKey.publicKey.export({ format: 'jwk' }), kid: 'one', use: 'sig' }

@@ -6,8 +6,8 @@ export const WINDOW_MINUTES = 15
 export const MAX_RECENT_MATCHES = 20
 
 const count = z.int().min(0)
-/** The upper limit is the last time that a `Date` can represent. */
-const milliseconds = z.number().min(0).max(8.64e15)
+/** The upper limit keeps a timestamp within the four-digit years of RFC 3339. */
+const milliseconds = z.number().min(0).max(Date.UTC(9999, 0))
 
 const queueTotals = z.object({
   matched: count,

@@ -43,6 +43,7 @@ export function createCluster(queue: Partial<Queue> = {}, metrics: Record<string
     allocate: (async (url) => ({ url })) as Allocator['allocate'],
     dropsEvents: false,
     dropsOffers: false,
+    dropsReports: false,
     isMainAlive: true,
   }
   const member = (name: 'main' | 'regional', self: string): MeshMember => ({
@@ -69,10 +70,9 @@ export function createCluster(queue: Partial<Queue> = {}, metrics: Record<string
         send: (_name, json) => faults.dropsOffers || main.receiveOffers(json),
         queryQueues: async () =>
           new Map(
-            Object.entries({
-              main: faults.isMainAlive && main.queueReport(),
-              regional: regional.queueReport(),
-            }),
+            Object.entries(
+              faults.dropsReports ? {} : { main: main.queueReport(), regional: regional.queueReport() },
+            ),
           ),
       },
       publish(userId, position) {
