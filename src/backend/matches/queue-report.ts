@@ -84,22 +84,27 @@ export function mergeReports(
     if (data) reports.push(data)
     else unresponsive.push(member)
   }
-  const entries = reports.flatMap(({ digest, queues }) => queues.map((queue) => ({ ...queue, digest })))
-  const queues = [...Map.groupBy(entries, ({ name }) => name)].map(([name, group]) => {
-    // If the servers' queue files differ, this server's file takes precedence.
-    const { digest, hasAllocator } = group[0]!
-    const matcher = selectMatcher(name, digest, members)
-    const size = {
-      waiting: group.reduce((sum, { waiting }) => sum + waiting, 0),
-      oldestWaitMs: Math.max(...group.map(({ oldestWaitMs }) => oldestWaitMs)),
+  const byName = new Map<string, QueueReport['queues'][number] & { digest: string }>()
+  for (const report of reports)
+    for (const queue of report.queues) {
+      // If the queue files differ, the first report determines the mode and the matcher.
+      const merged = byName.get(queue.name) ?? {
+        ...queue,
+        digest: report.digest,
+        waiting: 0,
+        totals: NO_TOTALS,
+      }
+      byName.set(queue.name, {
+        ...merged,
+        waiting: merged.waiting + queue.waiting,
+        oldestWaitMs: Math.max(merged.oldestWaitMs, queue.oldestWaitMs),
+        totals: sumTotals([merged.totals, queue.totals]),
+      })
     }
-    return {
-      name,
-      hasAllocator,
-      matcher,
-      size: matcher && unresponsive.includes(matcher) ? undefined : size,
-      totals: sumTotals(group.map(({ totals }) => totals)),
-    }
+  const queues = [...byName.values()].map(({ digest, waiting, oldestWaitMs, ...queue }) => {
+    const matcher = selectMatcher(queue.name, digest, members)
+    const isSizeKnown = !unresponsive.some((member) => member === matcher)
+    return { ...queue, matcher, size: isSizeKnown ? { waiting, oldestWaitMs } : undefined }
   })
   return { queues, matches: newestMatches(reports.flatMap(({ matches }) => matches)), unresponsive }
 }
