@@ -55,10 +55,10 @@ it("[MATCH-85] shows each queue's matcher, size, waits and timeouts, and a match
   await page.getByText('No matches have started yet.').waitFor()
   await send('PUT', 'players/ann/ticket', { queue: 'arena' })
   await send('PUT', 'players/cat/ticket', { queue: 'blitz' })
-  await waitForRow(page, /^arena game server main \(127\.0\.0\.1:\d+\) 1 [\d.]+ m?s 0 - - 0$/, 'ann', 'cat')
+  await waitForRow(page, /^arena 1 [\d.]+ m?s 0 - - 0 0 game server main \(127\.0\.0\.1:\d+\)$/, 'ann', 'cat')
   await send('PUT', 'players/bob/ticket', { queue: 'arena' })
-  await waitForRow(page, /^arena .* 0 - 2 [\d.]+ m?s [\d.]+ m?s 0$/, 'ann', 'bob', 'cat')
-  await waitForRow(page, /^blitz shared state .* 0 - 0 - - 1$/, 'cat')
+  await waitForRow(page, /^arena 0 - 2 [\d.]+ m?s [\d.]+ m?s 0 0 /, 'ann', 'bob', 'cat')
+  await waitForRow(page, /^blitz 0 - 0 - - 1 0 shared state/, 'cat')
 
   await page
     .getByRole('row', { name: /arena running main 2/ })

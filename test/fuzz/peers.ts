@@ -318,7 +318,7 @@ const targets: Record<string, Target<Main>> = {
     return JSON.stringify(received).includes(`"${id}"`)
   },
   async 'the queue report of a server'({ hostile, request }, mutate, id) {
-    const totals = { matched: 2, timedOut: 1, totalWaitMs: 30, maxWaitMs: 20 }
+    const totals = { matched: 2, timedOut: 1, voided: 1, totalWaitMs: 30, maxWaitMs: 20 }
     const queue = { name: 'duel', hasAllocator: true, waiting: 1, oldestWaitMs: 10, totals }
     const match = {
       matchId: id,

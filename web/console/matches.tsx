@@ -22,6 +22,11 @@ interface Match {
   readonly epochs?: readonly { epoch: number; region: string; began_at: string; allocated: boolean }[]
 }
 
+interface Polled<T> {
+  readonly data?: T
+  readonly error?: string
+}
+
 /** Shows the queues and recent matches. `argument` is the ID of a match to show in detail. */
 export function Matches({ argument }: { readonly argument: string }) {
   const { data, error } = usePolling<QueueList>('api/queues')
@@ -50,14 +55,15 @@ export function Matches({ argument }: { readonly argument: string }) {
           columns={labels.queueColumns}
           rows={data.queues.map((queue) => [
             queue.queue,
-            labels.mode[queue.mode],
-            queue.matcher ? serverName(queue.matcher) : '-',
             queue.waiting ?? '-',
             formatWait(queue.oldest_wait_ms),
             queue.matched,
             formatWait(queue.mean_wait_ms),
             formatWait(queue.max_wait_ms),
             queue.timed_out,
+            queue.voided_matches,
+            labels.mode[queue.mode],
+            queue.matcher ? serverName(queue.matcher) : '-',
           ])}
         />
         <p class="quiet">{labels.windowHint(data.window_seconds / 60)}</p>
@@ -89,7 +95,7 @@ export function Matches({ argument }: { readonly argument: string }) {
             columns={labels.matchColumns}
             rows={data.recent_matches.map((match) => [
               <a key="id" class="number" href={`#matches/${match.match_id}`}>
-                {match.match_id.slice(0, 8)}
+                {/* The IDs from one server share a prefix. */}…{match.match_id.slice(-8)}
               </a>,
               match.queue,
               <span key="status" class={STATUS_CLASSES[match.status]}>
@@ -186,8 +192,8 @@ function Table({
 }
 
 /** Returns the latest response or rejection. Other components report lost connections and token errors. */
-function usePolling<T>(path: string) {
-  const state = useSignal<{ data?: T; error?: string }>({})
+function usePolling<T>(path: string): Polled<T> {
+  const state = useSignal<Polled<T>>({})
   useEffect(() => {
     let isMounted = true
     const poll = async () => {

@@ -45,7 +45,11 @@ export class QueueMonitor implements MatchListener {
     const { metrics } = this.#deps
     const { matchId, version, status, queue, startedAtMs, endReason } = match
     if (status === previous?.status) return
-    if (status === 'void') return metrics?.matchChanged(queue, 'voided')
+    if (status === 'void') {
+      metrics?.matchChanged(queue, 'voided')
+      this.#add(queue, { voided: 1 })
+      return
+    }
     if (startedAtMs === undefined) return
     const members = match.teams.flat()
     if (endReason) metrics?.matchEnded(queue, endReason)

@@ -12,6 +12,7 @@ const milliseconds = z.number().min(0).max(Date.UTC(9999, 0))
 const queueTotals = z.object({
   matched: count,
   timedOut: count,
+  voided: count,
   totalWaitMs: milliseconds,
   maxWaitMs: milliseconds,
 })
@@ -46,13 +47,14 @@ export type RecentMatch = z.infer<typeof recentMatch>
 export type QueueReport = z.infer<typeof queueReport>
 export type QueueOverview = ReturnType<typeof mergeReports>
 
-export const NO_TOTALS: QueueTotals = { matched: 0, timedOut: 0, totalWaitMs: 0, maxWaitMs: 0 }
+export const NO_TOTALS: QueueTotals = { matched: 0, timedOut: 0, voided: 0, totalWaitMs: 0, maxWaitMs: 0 }
 
 export function sumTotals(totals: readonly QueueTotals[]): QueueTotals {
   return totals.reduce(
     (a, b) => ({
       matched: a.matched + b.matched,
       timedOut: a.timedOut + b.timedOut,
+      voided: a.voided + b.voided,
       totalWaitMs: a.totalWaitMs + b.totalWaitMs,
       maxWaitMs: Math.max(a.maxWaitMs, b.maxWaitMs),
     }),

@@ -16,7 +16,7 @@ function createMonitoredCluster(queue: Partial<Queue> = {}) {
   return {
     ...cluster,
     /** Scrapes both servers. The result sums the series that have the name and the label value. */
-    async scrape() {
+    scrape: async () => {
       const lines = (await Promise.all([main.text(), regional.text()])).flatMap(({ text }) =>
         text.split('\n'),
       )
@@ -138,7 +138,9 @@ describe('the signals of a stalled queue', () => {
     cluster.faults.allocate = (_url, _request, deadline) =>
       within(deadline, 'the call', new Promise(() => {}))
     expect(await growingCounters(cluster, ['ann', 'bob'])).toEqual(['sent', 'received', 'rounds', 'proposed'])
-    expect((await cluster.scrape())('matches_total', 'voided')).toBeGreaterThan(0)
+    const voided = (await cluster.scrape())('matches_total', 'voided')
+    expect(voided).toBeGreaterThan(0)
+    expect((await cluster.overview()).queues).toMatchObject([{ voided_matches: voided }])
   })
 })
 
@@ -164,6 +166,7 @@ describe('the queue overview', () => {
         oldest_wait_ms: 1_000,
         matched: 2,
         timed_out: 1,
+        voided_matches: 0,
         mean_wait_ms: expect.closeTo(2_100, -2.7),
         max_wait_ms: expect.closeTo(4_100, -2.7),
       },

@@ -5,6 +5,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { json } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { queueList } from '../../../src/backend/api/schemas/queue.ts'
 import { MatchCluster } from '../../support/match-cluster.ts'
@@ -25,11 +26,13 @@ const receiver = new OtlpReceiver({ responds: true })
 /** The `traceparent` headers of the allocator's requests, by pool. */
 const traceparents = new Map<string, unknown[]>()
 /** Fails the first request for each pool. */
-const allocator = createServer(async (request, response) => {
-  const { pool } = JSON.parse((await request.toArray()).join(''))
-  response.statusCode = traceparents.has(pool) ? 200 : 500
-  traceparents.set(pool, [...(traceparents.get(pool) ?? []), request.headers['traceparent']])
-  response.setHeader('content-type', 'application/json').end('{"server":{}}')
+const allocator = createServer((request, response) => {
+  void json(request).then((body) => {
+    const { pool } = body as { pool: string }
+    response.statusCode = traceparents.has(pool) ? 200 : 500
+    traceparents.set(pool, [...(traceparents.get(pool) ?? []), request.headers['traceparent']])
+    return response.setHeader('content-type', 'application/json').end('{"server":{}}')
+  })
 })
 let mainUrl: string
 let euUrl: string
@@ -120,17 +123,10 @@ it('[MATCH-83, MATCH-84] a server without a queue file lists the queues, and doc
   const { stdout, status } = await doctor()
   const [, groups = ''] =
     /^error +the servers' queue files differ.*?: (.*)\n +set MATCH_QUEUES/m.exec(stdout) ?? []
-  expect(
-    groups
-      .split('; ')
-      .map((group) =>
-        group
-          .match(/^no file|\w+(?= at )/g)
-          ?.sort()
-          .join(),
-      )
-      .sort(),
-  ).toEqual(['asia', 'eu,main', 'no file,us'])
+  const regions = groups.split('; ').map((group) => new Set(group.match(/^no file|\w+(?= at )/g)))
+  expect(new Set(regions)).toEqual(
+    new Set([new Set(['main', 'eu']), new Set(['asia']), new Set(['no file', 'us'])]),
+  )
   expect(status).toBe(1)
 
   await otherFile.kill()

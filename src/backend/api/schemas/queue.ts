@@ -15,6 +15,7 @@ const queue = z.strictObject({
   oldest_wait_ms: count.nullable().describe('The age of the oldest waiting ticket, if there is one.'),
   matched: count.describe('The number of tickets that were matched during the window.'),
   timed_out: count.describe('The number of tickets that timed out during the window.'),
+  voided_matches: count.describe('The number of matches that failed to start during the window.'),
   mean_wait_ms: count.nullable().describe('The mean wait of the matched tickets, if there are any.'),
   max_wait_ms: count.nullable().describe('The longest wait of the matched tickets, if there are any.'),
 })
@@ -31,7 +32,7 @@ const recentMatch = z.strictObject({
 export const queueList = z
   .strictObject({
     queues: z.array(queue).describe('Empty if matchmaking is off.'),
-    window_seconds: count.describe('The period that `matched`, `timed_out` and their wait times cover.'),
+    window_seconds: count.describe('The length of the window, which ends now.'),
     recent_matches: z.array(recentMatch).describe(`The last ${MAX_RECENT_MATCHES} matches, newest first.`),
     unresponsive_servers: z.array(server).describe('The servers whose numbers and matches are missing.'),
   })
@@ -53,6 +54,7 @@ export function queueListView({ queues, matches, unresponsive }: QueueOverview):
       oldest_wait_ms: size?.waiting ? Math.round(size.oldestWaitMs) : null,
       matched: totals.matched,
       timed_out: totals.timedOut,
+      voided_matches: totals.voided,
       mean_wait_ms: totals.matched > 0 ? Math.round(totals.totalWaitMs / totals.matched) : null,
       max_wait_ms: totals.matched > 0 ? Math.round(totals.maxWaitMs) : null,
     })),
