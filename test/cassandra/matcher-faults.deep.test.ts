@@ -1,4 +1,3 @@
-import { randomUUID } from 'node:crypto'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import { eventually } from '../e2e/gamemesh-process.ts'
 import { DUEL_QUEUES, MatchCluster } from '../support/match-cluster.ts'

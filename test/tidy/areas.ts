@@ -17,6 +17,7 @@ const AREAS: ReadonlyArray<readonly [prefix: string, rank: number]> = [
   ['src/backend/matches/', 4.15],
   ['src/backend/auth/', 4.25],
   ['src/backend/api/schemas/', 4.2],
+  ['src/backend/storage/', 4.2],
   ['src/backend/storage/cassandra/', 4.3],
   ['src/backend/storage/embedded/', 4.3],
   ['src/backend/forwarding/', 4.3],
