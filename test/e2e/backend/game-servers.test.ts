@@ -92,11 +92,12 @@ it('[MATCH-65] a game server that keeps saving after it was replaced gets 409 an
 
   for (const { userId } of [alice, bob])
     await sendWithRetries('POST', `${url}${path}/unreachable`, { epoch: 1, user_id: userId })
+  const allocation = await eventually('the second allocation', () => callsFor('race')[1])
+  expect(allocation).toMatchObject({ epoch: 2, state: { laps: 1 }, state_version: 1 })
   const replaced = await eventually('the second epoch is running', async () => {
     const { body } = await send(2, 'get', '')
     return body.server === 'server-2' ? body : undefined
   })
-  expect(callsFor('race')[1]).toMatchObject({ epoch: 2, state: { laps: 1 }, state_version: 1 })
 
   const superseded = { status: 409, body: { code: 'superseded' } }
   for (const state_version of [0, 1, 2])
