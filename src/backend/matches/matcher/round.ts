@@ -121,11 +121,14 @@ function currentLimit([from, to]: WideningLimit, { waitedMs }: Group, { widenMs 
 
 function toProposal(lineup: Lineup, regions: readonly string[]): Proposal {
   const worstMs = lineup.groups.map(({ latenciesMs }) => latenciesMs).reduce(highestLatencies)
+  // The total breaks ties. Otherwise, one player could report a high latency everywhere and hide the others' latencies.
+  const totalMs = (region: number) =>
+    lineup.groups.reduce((sum, { latenciesMs }) => sum + (latenciesMs[region] ?? 0), 0)
   return {
     teams: lineup.balancedTeams().map((team) => team.flatMap(({ offers }) => offers)),
     regions: regions
-      .map((name, region) => ({ name, ms: worstMs[region] ?? 0 }))
-      .sort((a, b) => a.ms - b.ms)
+      .map((name, region) => ({ name, region, ms: worstMs[region] ?? 0 }))
+      .sort((a, b) => a.ms - b.ms || totalMs(a.region) - totalMs(b.region))
       .map(({ name }) => name),
   }
 }

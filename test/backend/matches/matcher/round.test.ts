@@ -116,6 +116,14 @@ describe('regions', () => {
     ])
   })
 
+  it('[MATCH-24] suit the other players if the worst-off player reports the same latency everywhere', () => {
+    expect(regionsFor({ asia: 900, eu: 900, us: 900 }, { asia: 300, eu: 400, us: 20 })).toEqual([
+      'us',
+      'asia',
+      'eu',
+    ])
+  })
+
   it('[MATCH-24] must be within the latency limit of each player', () => {
     const withWaits = (aMs: number, bMs: number) => [
       offer('a', { latenciesMs: { eu: 20, us: 110 }, waitedMs: aMs }),
