@@ -4,6 +4,7 @@ import { type Deadline, type Runtime, withDeadline } from '../../base/runtime-po
 import type { BackgroundTracer, Span } from '../../base/tracer-port.ts'
 import { AllocationBreakers } from './allocation-breakers.ts'
 import { beginEpoch, isInEpoch, runEpoch } from './epochs.ts'
+import { MatchRejectedError } from './errors.ts'
 import type { MatchRows } from './match-rows.ts'
 import { currentEpoch, currentRegion, hasStarted, type Match, NO_STATE } from './match.ts'
 import type { Proposal } from './matcher/proposal.ts'
@@ -86,6 +87,9 @@ export class MatchStarter {
     return this.#deps.rows.change(deadline, async (attempt) => {
       const match = await attempt.readMatch(matchId)
       if (!match || !isInEpoch(match, status, epoch)) return match
+      // Every attempt would fail here and end the match, although other servers may have the queue during a rollout.
+      if (hasStarted(match) && this.#deps.queues.get(match.queue)?.allocator === undefined)
+        throw new MatchRejectedError('match_not_running', noAllocatorMessage(match))
       const usable = this.usableRegions(match.queue)
       const regions = usable.length > 0 ? usable : this.#deps.regions()
       const next = await attempt.writeMatch(match, beginEpoch(match, regions, this.#deps.runtime.wallNowMs()))
@@ -140,8 +144,7 @@ export class MatchStarter {
   async #callAllocator(match: Match): Promise<unknown> {
     const { queues, allocator, metrics, runtime } = this.#deps
     const queue = queues.get(match.queue)
-    if (queue?.allocator === undefined || !match.hosting)
-      throw new Error(`the queue "${match.queue}" has no allocator in this server's MATCH_QUEUES file`)
+    if (queue?.allocator === undefined || !match.hosting) throw new Error(noAllocatorMessage(match))
     const request = allocationRequest(match, match.hosting.secret)
     const url = queue.allocator.replaceAll('{region}', request.region)
     const { region, epoch } = request
@@ -194,6 +197,10 @@ export class MatchStarter {
       this.#deps.tracer?.resume(name, trace, { 'gamemesh.match_id': matchId, 'gamemesh.queue': queue })
     )
   }
+}
+
+function noAllocatorMessage({ queue }: Match): string {
+  return `The queue "${queue}" has no allocator in this server's MATCH_QUEUES file.`
 }
 
 /** Returns the match as it is inserted if any claim fails. */

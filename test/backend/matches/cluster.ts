@@ -103,6 +103,7 @@ export function createCluster(queue: Partial<Queue> = {}, metrics: Record<string
     memory,
     faults,
     allocations,
+    runtime,
     advance,
     setClock,
     put,

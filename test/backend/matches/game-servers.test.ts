@@ -1,5 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import { OutcomeUnknownError } from '../../../src/backend/sessions/errors.ts'
+import { silentLogger } from '../../../src/base/logger-port.ts'
+import { memoryMatchmaking } from '../../support/memory-matches.ts'
 import { ALLOCATOR, createCluster, host, player } from './cluster.ts'
 
 const createHostedCluster = (teams = 2) => createCluster({ allocator: ALLOCATOR, teams, minPlayers: teams })
@@ -117,6 +119,18 @@ describe('failover', () => {
     await expect(match.update(host(allocation(2)), { stateVersion: 1, state: 2 })).rejects.toMatchObject({
       code: 'superseded',
     })
+  })
+
+  it('[MATCH-17] a server that lacks the queue leaves the failover to the other servers', async () => {
+    const { play, advance, memory, runtime } = createHostedCluster()
+    const match = await play('ann', 'bob')
+    const { matches } = memoryMatchmaking(runtime, { store: memory }).appDeps
+    const context = { requestId: 'test', deadline: runtime.deadline(5_000), log: silentLogger }
+    const report = matches.reportUnreachable(match.matchId, { kind: 'operator' }, 1, context)
+    const rejection = await report.catch((error: unknown) => error)
+    await advance(5_000)
+    expect(await match.report(undefined, 1)).toMatchObject({ status: 'placing' })
+    expect(rejection).toMatchObject({ code: 'match_not_running' })
   })
 
   it('[MATCH-17] the sixth failover ends the match without a result', async () => {
