@@ -5,7 +5,7 @@ import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
 import { checkJsonObject } from '../../platform/http/middleware/body.ts'
 import { logQuietly } from '../../platform/http/middleware/request-log.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
-import type { Actor } from '../matches/match-access.ts'
+import { type Actor, isSuperseded } from '../matches/match-access.ts'
 import type { Match } from '../matches/match.ts'
 import type { AppDeps } from './deps.ts'
 import type { Middleware } from './middleware.ts'
@@ -121,5 +121,6 @@ function memberId(caller: Caller, requested: string | undefined): string {
 
 function matchView(match: Match, actor: Actor) {
   if (actor.kind === 'player') return memberMatchView(match, actor.userId)
+  if (isSuperseded(match, actor)) return { ...fullMatchView(match), state: undefined }
   return actor.kind === 'anonymous' ? publicMatchView(match) : fullMatchView(match)
 }

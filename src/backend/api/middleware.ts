@@ -21,8 +21,6 @@ import { MAX_LISTED_REGIONS } from './schemas/problem.ts'
 export const MAX_BODY_BYTES = 16 * 1024
 /** Leaves room for the other fields and for whitespace around the largest state. */
 const MAX_MATCH_BODY_BYTES = MAX_STATE_BYTES + 4 * 1024
-/** Match bodies cost less, so that five updates per second of the largest state use half of a player's rate limit. */
-const MATCH_BODY_COST_RATIO = 1 / 4
 /**
  * Long enough for a cursor plus the longest `user_id`, even if every character of the ID is percent-encoded.
  */
@@ -42,6 +40,11 @@ export interface Middleware extends Auth {
   readonly shedLoad: RequestHandler
   /** Charges a player's rate limit for expensive work. `allow` has already charged one unit for the request. */
   readonly charge: (caller: Caller, units: number) => void
+}
+
+/** Match bodies cost less, so that five updates per second of the largest state use half of a player's rate limit. */
+export function matchBodyCost(bytes: number): number {
+  return parsingCost(Math.min(bytes, MAX_MATCH_BODY_BYTES) / 4)
 }
 
 export function createMiddleware({ access, rateLimiter, loadShedder }: AppDeps): Middleware {
@@ -67,7 +70,7 @@ export function createMiddleware({ access, rateLimiter, loadShedder }: AppDeps):
     exactJson: exactJsonBody(parseBigIntJson, bodyOptions),
     matchJson: exactJsonBody(parseJson, {
       maxBytes: MAX_MATCH_BODY_BYTES,
-      onRead: (res, bytes) => charge(res.locals.caller, parsingCost(bytes * MATCH_BODY_COST_RATIO)),
+      onRead: (res, bytes) => charge(res.locals.caller, matchBodyCost(bytes)),
     }),
     shedLoad: loadShedder.middleware,
     charge,

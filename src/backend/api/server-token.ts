@@ -4,6 +4,7 @@ import { RequestRejectedError } from '../../platform/http/problems.ts'
 import { BEARER_PREFIX } from '../auth/access.ts'
 import { PlayerRateLimiter } from '../auth/player-rate-limiter.ts'
 import { isServerToken } from '../matches/tokens.ts'
+import { matchBodyCost } from './middleware.ts'
 
 const MAX_VERIFIED_TOKENS = 20_000
 
@@ -29,7 +30,10 @@ export function allowServerToken(clock: Pick<Runtime, 'monotonicNowMs'>) {
       const token = getServerToken(req)
       if (token === undefined) return allow(req, res, next)
       const key = verified.has(token) ? token : (req.socket.remoteAddress ?? '')
-      if (!limiter.tryCharge(key, 1))
+      // The body is parsed before the token is verified. A chunked body can have any size.
+      const bytes = req.headers['transfer-encoding'] ? Infinity : Number(req.headers['content-length'] ?? 0)
+      const units = key === token ? 1 : 1 + matchBodyCost(bytes)
+      if (!limiter.tryCharge(key, units))
         throw new RequestRejectedError(
           'rate_limited',
           key === token
@@ -40,7 +44,7 @@ export function allowServerToken(clock: Pick<Runtime, 'monotonicNowMs'>) {
         res.once('finish', () => {
           // Only a valid token can get these responses.
           if (res.statusCode !== 200 && res.statusCode !== 409) return
-          limiter.refund(key, 1)
+          limiter.refund(key, units)
           verified.add(token)
           const [oldest = ''] = verified
           if (verified.size > MAX_VERIFIED_TOKENS) verified.delete(oldest)

@@ -196,6 +196,19 @@ describe.each(['protected', 'open'] as const)('a server token (%s cluster)', (cl
     await send(hostToken, `GET /game/matches/${SESSION_ID}`).expect(401)
   })
 
+  it('[MATCH-46] cannot read the state of the game server that replaced it', async () => {
+    const { send, advance, path, hostToken, allocations } = await runningMatch('hosted', cluster)
+    const save = { state_version: 0, state: 'old', update_id: 'first' }
+    await send(hostToken, `PUT ${path}/state`, save).expect(200)
+    await send(OPERATOR, `POST ${path}/unreachable`, { epoch: 1 }).expect(200)
+    await advance(1_000)
+    const successor = allocations[1]?.server_token
+    await send(successor, `PUT ${path}/state`, { state_version: 1, state: 'hidden cards' }).expect(200)
+    const read = await send(hostToken, `GET ${path}`).expect(200)
+    const retry = await send(hostToken, `PUT ${path}/state`, save).expect(200)
+    expect(read.text + retry.text).not.toContain('hidden cards')
+  })
+
   it('[MATCH-46] cannot trigger a failover', async () => {
     const { send, path, hostToken } = await runningMatch('hosted', cluster)
     await send(hostToken, `POST ${path}/unreachable`, { epoch: 1 }).expect(cluster === 'open' ? 400 : 401)
@@ -215,5 +228,11 @@ describe('the rate limit for server tokens', () => {
     let guesses = 0
     expect(await countUntilLimited(() => send(serverToken(String(++guesses), 1), `GET ${path}`))).toBe(100)
     expect(await countUntilLimited(() => send(hostToken, `GET ${path}`))).toBe(100)
+  })
+
+  it('[MATCH-47] charges a forged token for the size of its body, like a player', async () => {
+    const { send, path } = await runningMatch('hosted')
+    const update = { state_version: 0, state: LARGEST_STATE }
+    expect(await countUntilLimited(() => send(FORGED_TOKEN, `PUT ${path}/state`, update))).toBe(20)
   })
 })
