@@ -110,7 +110,7 @@ export function createCluster(queue: Partial<Queue> = {}, metrics: Record<string
     get,
     cancel: (userId: string, number?: number) => tickets.cancel({ userId, number }, context()),
     /** Opens a live feed on the regional server. */
-    connect(userId: string) {
+    connect: (userId: string) => {
       const client = new Client()
       const feed = new Feed(client, 'session', ANONYMOUS, { after: 0 }, 0)
       regional.followedTickets?.add(feed, userId)
@@ -121,7 +121,7 @@ export function createCluster(queue: Partial<Queue> = {}, metrics: Record<string
       }
     },
     /** Queues the players, waits for their match, and returns the operations on that match. */
-    async play(...userIds: string[]) {
+    play: async (...userIds: string[]) => {
       for (const userId of userIds) await put(userId)
       await advance(500)
       const matchId = (await get(userIds[0] ?? '')).ticket.matchId ?? ''
@@ -141,7 +141,7 @@ export function createCluster(queue: Partial<Queue> = {}, metrics: Record<string
       }
     },
     /** Returns the request that the allocator received for an epoch. */
-    allocation(epoch: number): AllocationRequest {
+    allocation: (epoch: number): AllocationRequest => {
       const request = allocations.findLast((one) => one.epoch === epoch)
       if (!request) throw new Error(`the allocator did not receive epoch ${epoch}`)
       return request
