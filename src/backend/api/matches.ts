@@ -1,7 +1,7 @@
 import type { Request, Router } from 'express'
 import type { z } from 'zod'
 import { actsForAnyUser, type Caller, checkUser } from '../../platform/http/callers.ts'
-import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
+import { createRouter, methodNotAllowed, sendJson } from '../../platform/http/express.ts'
 import { checkJsonObject } from '../../platform/http/middleware/body.ts'
 import { logQuietly } from '../../platform/http/middleware/request-log.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
@@ -33,7 +33,7 @@ export function matchesRouter({ matches, runtime }: AppDeps, middleware: Middlew
     .route('/game/matches/:match_id')
     .get(allowReader, shedLoad, async (req, res) => {
       const actor = toActor(req, res.locals.caller)
-      res.json(matchView(await matches.get(matchId(req), actor, res.locals.context), actor))
+      sendJson(res, matchView(await matches.get(matchId(req), actor, res.locals.context), actor))
     })
     .all(methodNotAllowed)
 
@@ -44,7 +44,7 @@ export function matchesRouter({ matches, runtime }: AppDeps, middleware: Middlew
       checkSize('state', state)
       const actor = toActor(req, res.locals.caller)
       const update = { stateVersion, state, updateId }
-      res.json(matchView(await matches.update(matchId(req), actor, update, res.locals.context), actor))
+      sendJson(res, matchView(await matches.update(matchId(req), actor, update, res.locals.context), actor))
     })
     .all(methodNotAllowed)
 
@@ -54,7 +54,7 @@ export function matchesRouter({ matches, runtime }: AppDeps, middleware: Middlew
       const { result = null } = parseBody(endRequest, req.body)
       checkSize('result', result)
       const actor = toActor(req, res.locals.caller)
-      res.json(matchView(await matches.end(matchId(req), actor, result, res.locals.context), actor))
+      sendJson(res, matchView(await matches.end(matchId(req), actor, result, res.locals.context), actor))
     })
     .all(methodNotAllowed)
 
@@ -64,7 +64,7 @@ export function matchesRouter({ matches, runtime }: AppDeps, middleware: Middlew
       const { caller, context } = res.locals
       const userId = (res.locals.userId = memberId(caller, parseBody(leaveRequest, req.body).user_id))
       const match = await matches.leave(matchId(req), userId, context)
-      res.json(actsForAnyUser(caller) ? fullMatchView(match) : memberMatchView(match, userId))
+      sendJson(res, actsForAnyUser(caller) ? fullMatchView(match) : memberMatchView(match, userId))
     })
     .all(methodNotAllowed)
 
@@ -78,7 +78,7 @@ export function matchesRouter({ matches, runtime }: AppDeps, middleware: Middlew
           ? ({ kind: 'operator' } as const)
           : ({ kind: 'player', userId: (res.locals.userId = memberId(caller, userId)) } as const)
       const match = await matches.reportUnreachable(matchId(req), reporter, epoch, context)
-      res.json(caller.kind === 'operator' ? fullMatchView(match) : matchView(match, reporter))
+      sendJson(res, caller.kind === 'operator' ? fullMatchView(match) : matchView(match, reporter))
     })
     .all(methodNotAllowed)
 

@@ -1,7 +1,7 @@
 import type { Request, Response, Router } from 'express'
 import type { z } from 'zod'
 import { actsForAnyUser, checkUser, forbidden } from '../../platform/http/callers.ts'
-import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
+import { createRouter, methodNotAllowed, sendJson } from '../../platform/http/express.ts'
 import { logQuietly } from '../../platform/http/middleware/request-log.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
 import type { Queue, Queues } from '../matches/queue.ts'
@@ -41,7 +41,7 @@ export function ticketsRouter(
         )
       const request = toTicketRequest(body, userId, queue)
       const state = await tickets.create({ userId, number: body.number, request }, context)
-      res.status(201).json(ticketView(state))
+      sendJson(res.status(201), ticketView(state))
     })
     .get(logQuietly, allow, shedLoad, async (req, res) => {
       const { caller, context } = res.locals
@@ -52,12 +52,12 @@ export function ticketsRouter(
         ? tickets.read(userId, 'serial', context.deadline)
         : tickets.get(userId, context))
       if (!state) throw ticketNotFound(userId)
-      res.json(ticketView(state, !isReadOnly))
+      sendJson(res, ticketView(state, !isReadOnly))
     })
     .delete(allow, shedLoad, async (req, res) => {
       const userId = ticketOwner(req, res)
       const { number } = validate(cancelQuery, req.query)
-      res.json(ticketView(await tickets.cancel({ userId, number }, res.locals.context)))
+      sendJson(res, ticketView(await tickets.cancel({ userId, number }, res.locals.context)))
     })
     .all(methodNotAllowed)
 

@@ -1,6 +1,7 @@
 import { errorMessage, OperatingError, OverloadedError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import { type Deadline, every, runGuarded, type Runtime, withDeadline } from '../../base/runtime-port.ts'
+import { stringifyJson } from '../../base/serialized-json.ts'
 import { guardSocket } from '../../platform/http/sockets.ts'
 import { ticketView } from '../api/schemas/match-views.ts'
 import type { OfferSender } from '../matches/offers.ts'
@@ -233,7 +234,7 @@ export class FollowedTickets implements TicketLeases {
 
   #sendState({ feeds, state }: Followed): void {
     if (!state || feeds.size === 0) return
-    const message = JSON.stringify({ type: 'ticket', ...ticketView(state) })
+    const message = stringifyJson({ type: 'ticket', ...ticketView(state) })
     for (const [feed, sent] of feeds) {
       if (sent === message) continue
       feeds.set(feed, message)

@@ -34,7 +34,7 @@ export function runEpoch(match: Match, epoch: number, server: unknown, nowMs: nu
     version: match.version + 1,
     status: 'running',
     startedAtMs: match.startedAtMs ?? nowMs,
-    hosting: { ...match.hosting, epochs, server },
+    hosting: { ...match.hosting, epochs, serverJson: JSON.stringify(server) },
   }
 }
 

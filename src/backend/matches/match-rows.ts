@@ -1,5 +1,4 @@
 import { OverloadedError } from '../../base/errors.ts'
-import { parseWithEscapedKeys } from '../../base/exact-json.ts'
 import { between } from '../../base/rng.ts'
 import type { Deadline, Runtime } from '../../base/runtime-port.ts'
 import { MatchRejectedError } from './errors.ts'
@@ -134,8 +133,7 @@ export class Attempt {
 
   async #readRow<T>(table: MatchTable, key: string): Promise<T | undefined> {
     const row = await this.#deps.store.read(table, key, this.level, this.#deadline)
-    // Players choose the keys of a match's state, and `JSON.parse` can corrupt escaped keys.
-    return row && { ...(parseWithEscapedKeys(row.data) as T), version: row.version }
+    return row && { ...JSON.parse(row.data), version: row.version }
   }
 
   async #writeRow<T extends Ticket | Match>(

@@ -1,4 +1,5 @@
 import { errorMessage, OperatingError } from '../../base/errors.ts'
+import { parseWithEscapedKeys } from '../../base/exact-json.ts'
 import type { Logger } from '../../base/logger-port.ts'
 import { type Deadline, type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import type { BackgroundTracer, Span } from '../../base/tracer-port.ts'
@@ -245,7 +246,7 @@ function allocationRequest(match: Match, secret: string): AllocationRequest {
         })),
     ),
     server_token: serverToken(secret, epoch),
-    state: match.state,
+    state: parseWithEscapedKeys(match.stateJson),
     state_version: match.stateVersion,
   }
 }

@@ -26,7 +26,7 @@ export function updateState(match: Match, actor: Actor, update: StateUpdate, now
   return {
     ...match,
     version: match.version + 1,
-    state: update.state,
+    stateJson: JSON.stringify(update.state),
     stateVersion: match.stateVersion + 1,
     updateIds: [...match.updateIds, update.updateId ?? ''].slice(-MAX_UPDATE_IDS),
     updateTimesMs: [...match.updateTimesMs, nowMs].slice(-UPDATES_PER_SECOND),

@@ -18,13 +18,14 @@ export interface Match {
   /** When the match first became `running`. Players cannot see a match before then. */
   readonly startedAtMs?: number
   readonly expiresAtMs: number
-  readonly state: unknown
+  /** The state, result and server stay serialized, because a crafted value can take 20 ms to parse. */
+  readonly stateJson: string
   readonly stateVersion: number
   /** The IDs of the most recent updates, oldest first. An update without an ID is recorded as an empty string. */
   readonly updateIds: readonly string[]
   readonly updateTimesMs: readonly number[]
   readonly endReason?: EndReason
-  readonly result?: unknown
+  readonly resultJson?: string
   /** Absent in shared-state mode. */
   readonly hosting?: Hosting
   /** The trace context of one of the tickets. */
@@ -47,7 +48,7 @@ export interface Hosting {
   /** One entry per allocation attempt. The current epoch number is the length of this list. */
   readonly epochs: readonly Epoch[]
   /** The allocator's description of the current game server. Absent while the match is `placing`. */
-  readonly server?: unknown
+  readonly serverJson?: string
 }
 
 export interface Epoch {
@@ -88,7 +89,7 @@ export function closeMatch(match: Match, endReason: EndReason, result: unknown =
   if (!isActive(match)) return match
   const version = match.version + 1
   if (!hasStarted(match)) return { ...match, version, status: 'void' }
-  return { ...match, version, status: 'ended', endReason, result }
+  return { ...match, version, status: 'ended', endReason, resultJson: JSON.stringify(result) }
 }
 
 export function expireMatch(match: Match, nowMs: number): Match {
@@ -117,4 +118,10 @@ export function voidMatch(matchId: string): Match {
   }
 }
 
-export const NO_STATE = { left: [], state: null, stateVersion: 0, updateIds: [], updateTimesMs: [] } as const
+export const NO_STATE = {
+  left: [],
+  stateJson: 'null',
+  stateVersion: 0,
+  updateIds: [],
+  updateTimesMs: [],
+} as const

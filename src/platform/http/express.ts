@@ -7,6 +7,7 @@ import express, {
   type RequestHandler,
   type Router,
 } from 'express'
+import { stringifyJson } from '../../base/serialized-json.ts'
 import { RequestRejectedError } from './problems.ts'
 
 /** Paths must match exactly. For example, `/Health` and `/health/` do not match `/health`. */
@@ -68,4 +69,9 @@ export function setFinalHandler(app: Express, detail: string, onError: ErrorRequ
     handle(req, res, (error?: unknown) => {
       void onError(error ?? new RequestRejectedError('not_found', detail), req, res, () => {})
     })
+}
+
+/** Like `res.json`, but the body can contain `SerializedJson`. */
+export function sendJson(res: Response, body: object): void {
+  res.type('json').send(stringifyJson(body))
 }

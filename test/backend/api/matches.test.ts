@@ -62,8 +62,8 @@ describe('a state that another server wrote', () => {
     const { send, path, store } = await runningMatch('duel')
     const [matchId, deadline] = [path.split('/').at(-1) ?? '', httpRuntime().runtime.deadline(1_000)]
     const { version = 0, data = '' } = (await store.read('matches', matchId, 'local', deadline)) ?? {}
-    const state = String.raw`"state":{"first":{"remote":1,"\\":1},"second":{"remote":2,"\n":2}}`
-    const row = { version, data: data.replace('"state":null', state) }
+    const state = String.raw`{"first":{"remote":1,"\\":1},"second":{"remote":2,"\n":2}}`
+    const row = { version, data: JSON.stringify({ ...JSON.parse(data), stateJson: state }) }
     await store.compareAndSet('matches', matchId, version, row, deadline)
     expect((await send(ALICE, `GET ${path}`)).text).toContain(state)
   })

@@ -115,7 +115,7 @@ describe('failover', () => {
     await expect(match.update(host(allocation(1)), update)).rejects.toMatchObject({ code: 'superseded' })
     await expect(match.end(host(allocation(1)), 'old')).rejects.toMatchObject({ code: 'superseded' })
     await match.end(host(allocation(2)), 'new')
-    expect(await match.end(host(allocation(2)), 'again')).toMatchObject({ result: 'new' })
+    expect(await match.end(host(allocation(2)), 'again')).toMatchObject({ resultJson: '"new"' })
     await expect(match.update(host(allocation(2)), { stateVersion: 1, state: 2 })).rejects.toMatchObject({
       code: 'superseded',
     })
@@ -143,7 +143,7 @@ describe('failover', () => {
     expect(await match.report(undefined, 6)).toMatchObject({
       status: 'ended',
       endReason: 'server_lost',
-      result: null,
+      resultJson: 'null',
     })
     expect(allocations).toHaveLength(6)
   })

@@ -11,7 +11,7 @@ it('[MATCH-9] an update reaches the other members, and a concurrent update confl
   await match.update(ann, { stateVersion: 0, state: 'X' })
   await expect(match.update(bob, { stateVersion: 0, state: 'O' })).rejects.toMatchObject({
     code: 'version_conflict',
-    current: { match: { state: 'X' } },
+    current: { match: { stateJson: '"X"' } },
   })
   await advance(1)
   expect(feed.latest()).toMatchObject({ match: { state: 'X', state_version: 1 } })
@@ -33,7 +33,7 @@ it('[MATCH-10] a retry succeeds without a second write, even after the player le
   await match.update(bob, { stateVersion: 1, state: 'XO', updateId: 'b' })
   await match.leave('ann')
   await match.end(bob, null)
-  expect(await match.update(ann, update)).toMatchObject({ state: 'XO', stateVersion: 2 })
+  expect(await match.update(ann, update)).toMatchObject({ stateJson: '"XO"', stateVersion: 2 })
   await expect(match.update(bob, { ...update, updateId: 'b' })).rejects.toMatchObject({
     code: 'version_conflict',
   })
@@ -69,5 +69,5 @@ it('[MATCH-11] a match accepts five updates per second, not counting retries', a
 it('[MATCH-12] the first result wins', async () => {
   const match = await createCluster().play('ann', 'bob')
   const ended = await Promise.all([match.end(ann, 'ann wins'), match.end(bob, 'bob wins')])
-  expect(ended.map(({ result }) => result)).toEqual(['ann wins', 'ann wins'])
+  expect(ended.map(({ resultJson }) => resultJson)).toEqual(['"ann wins"', '"ann wins"'])
 })

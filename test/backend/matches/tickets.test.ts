@@ -141,7 +141,11 @@ describe('claims', () => {
     await expect(put('ann')).rejects.toMatchObject({ code: 'ticket_open' })
     await match.leave('ann')
     expect(await put('ann')).toMatchObject({ status: 'waiting' })
-    expect(await match.leave('bob')).toMatchObject({ status: 'ended', endReason: 'abandoned', result: null })
+    expect(await match.leave('bob')).toMatchObject({
+      status: 'ended',
+      endReason: 'abandoned',
+      resultJson: 'null',
+    })
   })
 })
 
@@ -224,7 +228,7 @@ describe('expiry', () => {
     const { play, advance } = createCluster({ maxDurationMs: 60_000 })
     const match = await play('ann', 'bob')
     await advance(60_000)
-    expect(await match.end(player('ann'), 'late')).toMatchObject({ endReason: 'expired', result: null })
+    expect(await match.end(player('ann'), 'late')).toMatchObject({ endReason: 'expired', resultJson: 'null' })
   })
 
   it('[MATCH-8] a ticket gets a new version after its match row expires, so that clients accept the change', async () => {

@@ -1,6 +1,9 @@
+import { SerializedJson } from '../../../base/serialized-json.ts'
 import { currentEpoch, currentRegion, hasStarted, type Match } from '../../matches/match.ts'
 import type { TicketState } from '../../matches/ticket.ts'
 import { joinToken } from '../../matches/tokens.ts'
+
+// These views contain `SerializedJson`, so serialize them with `stringifyJson`.
 
 /** Describes a ticket to its player. The match is included once it has started. */
 export function ticketView({ ticket, match, status }: TicketState, hasJoinToken = true) {
@@ -24,7 +27,8 @@ export function memberMatchView(match: Match, userId: string | undefined) {
   return {
     ...summary(match),
     epoch,
-    ...(status === 'running' && { server: hosting.server }),
+    ...(status === 'running' &&
+      hosting.serverJson !== undefined && { server: new SerializedJson(hosting.serverJson) }),
     ...(canJoin && { join_token: joinToken(hosting.secret, epoch, userId) }),
   }
 }
@@ -45,12 +49,12 @@ export function publicMatchView(match: Match) {
   return { ...memberMatchView(match, undefined), ...(epochs && { epochs }) }
 }
 
-export function stateView({ stateVersion, state }: Match) {
-  return { state_version: stateVersion, state }
+export function stateView({ stateVersion, stateJson }: Match) {
+  return { state_version: stateVersion, state: new SerializedJson(stateJson) }
 }
 
 function summary(match: Match) {
-  const { matchId, version, status, queue, teams, left, endReason, result } = match
+  const { matchId, version, status, queue, teams, left, endReason, resultJson = 'null' } = match
   return {
     match_id: matchId,
     version,
@@ -59,6 +63,6 @@ function summary(match: Match) {
     region: currentRegion(match),
     teams: teams.map((team) => team.map(({ userId }) => userId)),
     left,
-    ...(status === 'ended' && { end_reason: endReason, result }),
+    ...(status === 'ended' && { end_reason: endReason, result: new SerializedJson(resultJson) }),
   }
 }

@@ -223,7 +223,8 @@ const EPOCH_BUGS = [
       allocator: (allocator, { name }) => ({
         allocate(url, request, deadline) {
           // The last read belongs to the fencing write. The read before it can predate a save.
-          const { state } = reads.get(`${name} ${request.match_id}`)?.at(-2) ?? request
+          const before = reads.get(`${name} ${request.match_id}`)?.at(-2)
+          const state: unknown = before ? JSON.parse(before.stateJson) : request.state
           return allocator.allocate(url, { ...request, state }, deadline)
         },
       }),

@@ -1,6 +1,7 @@
 import type { ErrorRequestHandler } from 'express'
 import { errorMessage, isError } from '../../../base/errors.ts'
 import { runGuarded, type Runtime } from '../../../base/runtime-port.ts'
+import { stringifyJson } from '../../../base/serialized-json.ts'
 import { PROBLEM_TYPE } from '../headers.ts'
 import type { RequestLocals } from '../locals.ts'
 import { type Problem, toProblem } from '../problems.ts'
@@ -28,7 +29,7 @@ export function errorHandler(
       }
       for (const name of BODY_HEADERS) res.removeHeader(name)
       res.status(document.status).set({ 'cache-control': 'no-store', ...headers })
-      res.type(PROBLEM_TYPE).json(document)
+      res.type(PROBLEM_TYPE).send(stringifyJson(document))
     }
     runGuarded(runtime, respond, () => res.destroy())
   }

@@ -165,7 +165,7 @@ export class MatchHistory {
     for (const { matchId, id, epoch, isApplied } of this.#updates) {
       const contains = (state: unknown) => Array.isArray(state) && state.includes(id)
       const detail = `${matchId}: ${id}`
-      if (contains(this.matches.get(matchId)?.state) !== isApplied)
+      if (contains(JSON.parse(this.matches.get(matchId)?.stateJson ?? 'null')) !== isApplied)
         this.fail(isApplied ? 'an acknowledged update was lost' : 'a rejected update was applied', detail)
       if (!isApplied || epoch === undefined) continue
       for (const later of this.#allocations.values())
@@ -195,7 +195,7 @@ export class MatchHistory {
     if (hasStarted(match) && !(previous && hasStarted(previous))) this.#checkStart(match)
     if (endReason) {
       this.count(`match ${endReason}`)
-      this.#checkConstant('a match has two results', matchId, match.result)
+      this.#checkConstant('a match has two results', matchId, JSON.parse(match.resultJson ?? 'null'))
     }
   }
 
