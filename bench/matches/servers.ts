@@ -7,8 +7,8 @@ import { percentile } from '../statistics.ts'
 import { type Cluster, inParallel, sumMetric } from './cluster.ts'
 import type { Row } from './report.ts'
 
-const WARM_UP_TICKETS = 1_000
-const THROUGHPUT_TICKETS = 3_000
+const WARM_UP_TICKETS = 500
+const THROUGHPUT_TICKETS = 2_000
 const CONTESTED_TICKETS = 1_200
 const PAIRS = 200
 const CONCURRENT_PAIRS = 8

@@ -36,7 +36,7 @@ async function drainBacklog(writeMs: number) {
     },
   }
   const server = memoryMatchmaking(runtime, { queues: testQueues({}), store })
-  const offers = Array.from({ length: TICKETS }, (_, index) => offer(`p${index}`, { queue: 'duel' }))
+  const offers = Array.from({ length: TICKETS }, (_, index) => offer(`p${index}`))
   const deadline = runtime.deadline(1_000)
   for (const { userId, version } of offers)
     await memory.compareAndSet('tickets', userId, undefined, { version, data: '' }, deadline)

@@ -11,7 +11,7 @@ export function* forEach<T>(items: Iterable<T>, visit: (item: T) => void): Pausa
   }
 }
 
-/** A stable sort in ascending order. The built-in sort would block for 100 ms on a full queue. */
+/** A stable sort in ascending order. The built-in sort cannot be paused. */
 export function* sortBy<T>(items: readonly T[], key: (item: T) => number): Pausable<T[]> {
   // Sorting indexes by a compact array of keys avoids a cache miss for every comparison.
   const keys: number[] = []

@@ -9,7 +9,7 @@ export const NOW_MS = 1_800_000_000_000
 export function queueWith(settings: Partial<Queue> = {}): Queue {
   const { teams = 2, teamSize = 1 } = settings
   return {
-    name: 'test',
+    name: 'duel',
     teams,
     teamSize,
     minPlayers: teams * teamSize,
@@ -35,7 +35,7 @@ export function offer(userId: string, { waitedMs = 0, ...request }: OfferOptions
     number: 1,
     createdAtMs,
     expiresAtMs: createdAtMs + 120_000,
-    request: { queue: 'test', skill: 1500, pool: '', latenciesMs: {}, ...request },
+    request: { queue: 'duel', skill: 1500, pool: '', latenciesMs: {}, ...request },
   }
 }
 
