@@ -4,7 +4,7 @@ import { GamemeshError } from './errors.ts'
 import { newIdempotencyKey, retry } from './http.ts'
 import { GameSession, type SessionState } from './session.ts'
 import { type Region, Servers, type TokenSource } from './servers.ts'
-import { getSessionStorage } from './storage.ts'
+import { loadItem, saveItem } from './storage.ts'
 import { rememberedTicket, type Ticket, ticketPath } from './tickets.ts'
 
 export { GamemeshError } from './errors.ts'
@@ -80,15 +80,14 @@ export class Gamemesh {
     await this.#servers.refresh(signal)
     const body = { user_id: userId, region, latencies_ms: Object.fromEntries(this.#servers.latencies) }
     const order = () => this.#servers.ranked(region, true)
-    const storage = getSessionStorage()
     const storageKey = `gamemesh ${userId}`
     // Save the idempotency key before sending the request, so that a reloaded page gets the same session
     // back.
     const start = (key: string) => {
-      storage?.setItem(storageKey, key)
+      saveItem(storageKey, key)
       return this.#servers.request<SessionState>('POST', '/game/start', { body, key, signal, order })
     }
-    let state = await start(storage?.getItem(storageKey) ?? newIdempotencyKey())
+    let state = await start(loadItem(storageKey) ?? newIdempotencyKey())
     if (state.status !== 'active') state = await start(newIdempotencyKey())
     // Only a tab that was reloaded with an open ticket waits for this request. If it fails, the feed sends the ticket.
     const ticket = rememberedTicket(userId)

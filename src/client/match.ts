@@ -1,14 +1,7 @@
-import { check, checkJson, INVALID_ARGUMENT } from './arguments.ts'
+import { check, checkJson } from './arguments.ts'
 import { Emitter } from './emitter.ts'
 import { GamemeshError } from './errors.ts'
-import {
-  ATTEMPT_TIMEOUT_MS,
-  isTemporary,
-  newIdempotencyKey,
-  RETRY_BUDGET_MS,
-  sleep,
-  UNEXPECTED_ANSWER,
-} from './http.ts'
+import { ATTEMPT_TIMEOUT_MS, isTemporary, newIdempotencyKey, RETRY_BUDGET_MS, sleep } from './http.ts'
 import type { Servers } from './servers.ts'
 
 /** The events that you can listen for with `Match.on()`. A new listener first receives the current value. */
@@ -58,6 +51,8 @@ export interface MatchDeps {
   readonly stopped: AbortSignal
   /** Registers the function that receives the match's later snapshots. */
   subscribe(apply: (snapshot: MatchSnapshot) => void): void
+  /** Clears `GameSession.match` once the game knows that the match has ended. */
+  readonly release: () => void
 }
 
 const MAX_STATE_LENGTH = 16 * 1024
@@ -65,8 +60,8 @@ const MAX_STATE_DEPTH = 31
 const MAX_QUEUED_WRITES = 100
 /** The delay before the game retries a game server. Each failure renews the player's report, which lasts 15 s. */
 const REJOIN_DELAY_MS = 2_000
-/** These errors do not reveal whether an earlier copy of the same update was applied. */
-const INCONCLUSIVE_CODES = ['version_too_old', 'unauthorized', INVALID_ARGUMENT, UNEXPECTED_ANSWER]
+/** Only these errors prove that no earlier copy of the same update was applied. */
+const CONCLUSIVE_CODES = ['version_conflict', 'match_ended', 'forbidden']
 
 /** A match that the player is a member of. Get one from `GameSession.play()` or `GameSession.match`. */
 export class Match<State = unknown, Server = unknown> {
@@ -123,6 +118,7 @@ export class Match<State = unknown, Server = unknown> {
     listener: (event: MatchEvents<State, Server>[K]) => unknown,
   ): () => void {
     check(typeof listener === 'function', 'listener', 'be a function')
+    if (kind === 'ended' && this.#current.ended) queueMicrotask(this.#deps.release)
     const trackJoin = async (event: MatchEvents<State, Server>[K]) => {
       const join = { epoch: (event as MatchEvents['server']).epoch }
       this.#joins.add(join)
@@ -223,7 +219,7 @@ export class Match<State = unknown, Server = unknown> {
       const error = thrown as GamemeshError
       const isConflict = error.code === 'version_conflict' || error.code === 'version_too_old'
       if (isConflict) this.#apply(this.#snapshot, error.problem as StateSnapshot)
-      if (isTemporary(error) || (copies > 1 && INCONCLUSIVE_CODES.includes(error.code)))
+      if (isTemporary(error) || (copies > 1 && !CONCLUSIVE_CODES.includes(error.code)))
         throw new GamemeshError('outcome_unknown', `The update may have been applied. ${error.message}`)
       if (isConflict) return error
       throw error

@@ -164,7 +164,8 @@ export class GameSession {
 
   /**
    * The match that the player is in, or undefined. After a page reload, it is known as soon as `start()` resolves, and
-   * it can be a match that ended during the reload. In a new tab or process, it is set when the `match` event fires.
+   * it can be a match that ended during the reload, until an `ended` listener receives the result. In a new tab or
+   * process, it is set when the `match` event fires.
    */
   get match(): Match | undefined {
     return this.#tickets.currentMatch
@@ -239,7 +240,7 @@ export class GameSession {
   /**
    * Waits for the latest score to be saved, cancels a pending `play()`, and then ends the session. You can also call it
    * after `disconnect()` or an `ended` event. It rejects if no server confirms the exit, in which case the session may
-   * still be active.
+   * still be active. It does not leave a match.
    */
   async exit(): Promise<void> {
     await withTimeout(RETRY_BUDGET_MS, Promise.allSettled([this.saved(), this.#tickets.cancel()]))

@@ -1,8 +1,18 @@
-/** Returns undefined outside a browser, and in frames that are not allowed to use storage. */
-export function getSessionStorage(): Storage | undefined {
+// Storage is missing outside a browser, and it throws if it is full or blocked. Only resuming after a reload needs it.
+
+export function loadItem(key: string): string | undefined {
   try {
-    return globalThis.document && globalThis.sessionStorage
+    return (globalThis.document && sessionStorage.getItem(key)) ?? undefined
   } catch {
     return undefined
   }
+}
+
+/** Removes the item if `value` is undefined. */
+export function saveItem(key: string, value: string | undefined): void {
+  try {
+    if (!globalThis.document) return
+    if (value === undefined) sessionStorage.removeItem(key)
+    else sessionStorage.setItem(key, value)
+  } catch {}
 }

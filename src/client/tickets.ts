@@ -2,7 +2,7 @@ import { check, checkOptions } from './arguments.ts'
 import { GamemeshError } from './errors.ts'
 import { isTemporary } from './http.ts'
 import { Match, type MatchDeps, type MatchSnapshot } from './match.ts'
-import { getSessionStorage } from './storage.ts'
+import { loadItem, saveItem } from './storage.ts'
 
 export interface PlayOptions {
   /** The player's rating, an integer from 0 to 1,000,000. */
@@ -25,7 +25,7 @@ export interface Ticket {
   readonly match?: MatchSnapshot
 }
 
-interface TicketsDeps extends Omit<MatchDeps, 'subscribe'> {
+interface TicketsDeps extends Omit<MatchDeps, 'subscribe' | 'release'> {
   latencies(): Record<string, number>
   matched(match: Match): void
 }
@@ -46,7 +46,7 @@ export function ticketPath(userId: string): string {
 
 /** Returns the number of the ticket that this browser tab last had open, or 0 if it has none. */
 export function rememberedTicket(userId: string): number {
-  return Number(getSessionStorage()?.getItem(ticketPath(userId)) ?? 0)
+  return Number(loadItem(ticketPath(userId)) ?? 0)
 }
 
 /** Tracks a player's latest ticket and its match, from both HTTP responses and the live feed. */
@@ -157,12 +157,16 @@ export class Tickets {
     })
     for (let conflicts = 0; ; conflicts++) {
       const open = this.#isOpen && last?.queue === queue ? last : undefined
-      // The server does not reveal the members of a party, so a party's waiting ticket is always replaced.
       const isSameRequest = (open?.pool ?? '') === (pool ?? '') && !party && !open?.party_size
       if (open && (this.#isPlaying || isSameRequest)) return open.number
       canceled.throwIfAborted()
-      const number = (last?.number ?? 0) + 1
-      const body = { queue, skill, pool, party, latencies_ms: this.#deps.latencies(), number }
+      // Only the server can compare parties, so first try to repeat the request that created the waiting ticket.
+      const isRepeat = open && conflicts === 0
+      const number = (last?.number ?? 0) + (isRepeat ? 0 : 1)
+      const latenciesKey = `${this.#path} latencies`
+      const latencies = (isRepeat && loadItem(latenciesKey)) || JSON.stringify(this.#deps.latencies())
+      const body = { queue, skill, pool, party, latencies_ms: JSON.parse(latencies), number }
+      saveItem(latenciesKey, latencies)
       this.#remember(number)
       try {
         await this.#request('PUT', '', body, signal)
@@ -210,17 +214,17 @@ export class Tickets {
         () => {},
       )
     this.currentMatch = undefined
-    const match = (this.#match =
-      snapshot && new Match(snapshot, { ...this.#deps, subscribe: (apply) => (this.#applyToMatch = apply) }))
+    const release = () => {
+      if (this.currentMatch === match) this.currentMatch = undefined
+      this.#forget(number)
+    }
+    const subscribe: MatchDeps['subscribe'] = (apply) => (this.#applyToMatch = apply)
+    const match = (this.#match = snapshot && new Match(snapshot, { ...this.#deps, subscribe, release }))
     // A match that is already over is of interest only if this tab missed its end, for example during a reload.
     if (!match || !(this.#isPlaying || rememberedTicket(userId) === number)) return
     this.currentMatch = match
     this.#deps.matched(match)
-    if (!this.#isPlaying) return
-    match.on('ended', () => {
-      if (this.currentMatch === match) this.currentMatch = undefined
-      this.#forget(number)
-    })
+    if (this.#isPlaying) match.on('ended', release)
   }
 
   #schedulePoll(): void {
@@ -231,11 +235,11 @@ export class Tickets {
   }
 
   #remember(number: number): void {
-    getSessionStorage()?.setItem(this.#path, String(number))
+    saveItem(this.#path, String(number))
   }
 
   #forget(number: number): void {
-    if (rememberedTicket(this.#deps.userId) <= number) getSessionStorage()?.removeItem(this.#path)
+    if (rememberedTicket(this.#deps.userId) <= number) saveItem(this.#path, undefined)
   }
 }
 

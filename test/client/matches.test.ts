@@ -104,6 +104,18 @@ describe('tickets', () => {
     await expect(session.play('duel', { signal: controller.signal })).rejects.toThrow('stop')
     expect(requests.at(-1)?.action).toBe('DELETE ticket?number=1')
   })
+
+  it('[MATCH-51] from an operator are canceled if the abort comes while the client resumes them', async () => {
+    const controller = new AbortController()
+    const ranked = { number: 4, version: 1, status: 'waiting', queue: 'ranked', pool: 'gold' }
+    respond = (action) => {
+      if (action !== 'PUT ticket') return [200, ranked]
+      controller.abort(new Error('stop'))
+      return [403, { code: 'forbidden' }]
+    }
+    await expect(session.play('ranked', { signal: controller.signal })).rejects.toThrow('stop')
+    expect(requests.at(-1)?.action).toBe('DELETE ticket?number=4')
+  })
 })
 
 describe('events', () => {
@@ -166,8 +178,11 @@ describe('update', () => {
     })
   })
 
-  it('[MATCH-52] does not run again after version_too_old if an earlier copy may have been applied', async () => {
-    const outcome = await increment([[503, { code: 'unavailable' }], tooOld, applied], 500)
+  it.each<[string, Reply]>([
+    ['version_too_old', tooOld],
+    ['a 404 from a server without matchmaking', [404, { code: 'not_found' }]],
+  ])('[MATCH-52] has an unknown outcome after %s if it was sent twice', async (_name, reply) => {
+    const outcome = await increment([[503, { code: 'unavailable' }], reply, applied], 500)
     expect(outcome).toMatchObject({ outcome: 'outcome_unknown', ids: 1 })
   })
 

@@ -33,7 +33,8 @@ beforeAll(async () => {
   const duel = { teams: 2, team_size: 1, latency_ms: [5_000, 5_000] }
   const hosted = { ...duel, allocator: `http://127.0.0.1:${(allocator.address() as AddressInfo).port}` }
   const queues = join(folder, 'queues.json')
-  writeFileSync(queues, JSON.stringify({ duel, hosted, brief: { ...duel, timeout_seconds: 1 } }))
+  const brief = { ...duel, timeout_seconds: 1 }
+  writeFileSync(queues, JSON.stringify({ duel, hosted, brief, doubles: { ...duel, team_size: 2 } }))
   cluster = await startCluster({
     MATCH_QUEUES: queues,
     MATCH_WEBHOOK_SECRET: randomBytes(32).toString('base64'),
@@ -143,6 +144,7 @@ describe('a player who reloads', () => {
     await opponent.end({ winner: 'bob' })
     session = await reload(session)
     expect(await ended(session.match)).toEqual({ reason: 'finished', result: { winner: 'bob' } })
+    expect(session.match).toBeUndefined()
 
     session = await reload(session)
     expect(session.match).toBeUndefined()
@@ -156,6 +158,26 @@ describe('a player who reloads', () => {
     const session = await start(ann)
     expect(await new Promise((resolve) => session.on('match', ({ id }) => resolve(id)))).toBe(match.id)
     expect(await failure(session.play('brief'))).toBe('ticket_open')
+  })
+
+  it('[MATCH-50] in a party keeps the ticket, unless the party has changed', async () => {
+    let session = await start(ann)
+    void failure(session.play('doubles', { pool, party: [ann, bob] }))
+    await waiting(ann)
+    session = await reload(session)
+    void failure(session.play('doubles', { pool, party: [ann, 'cat'] }))
+    await waiting(ann, 2)
+    session = await reload(session)
+    const party = ['cat', ann]
+    const others = await Promise.all(['cat', bob, 'dan'].map(start))
+    const playing = session.play('doubles', { pool, party })
+    // The others join only after the server has handled the reloaded page's request.
+    await new Promise<void>((resolve) => loseResponse('PUT', async () => resolve()))
+    for (const other of others)
+      void failure(other.play('doubles', { pool, ...(other.userId === 'cat' && { party }) }))
+    const match = await playing
+    expect(match.teams.map((team) => team.toSorted())).toContainEqual([ann, 'cat'])
+    expect(await readTicket(ann)).toMatchObject({ number: 2 })
   })
 
   it('[MATCH-50] with another pool replaces the waiting ticket, unless the new request is invalid', async () => {
@@ -193,6 +215,14 @@ describe('play', () => {
     const controller = new AbortController()
     loseResponse('PUT', () => opponent.then(() => controller.abort()))
     expect((await session.play('duel', { pool, signal: controller.signal })).id).toBe((await opponent).id)
+  })
+
+  it('[MATCH-51] finds a match although sessionStorage is full', async () => {
+    sessionStorage.setItem = () => {
+      throw new DOMException('The quota has been exceeded.', 'QuotaExceededError')
+    }
+    const [a, b] = await startMatch()
+    expect(a.id).toBe(b.id)
   })
 
   it('[MATCH-51] rejects when the ticket times out', async () => {
