@@ -14,7 +14,9 @@ const isOver = (board: Board) => board.timedOut || !!winningLine(board) || !boar
 
 const element = (id: string) => document.getElementById(id) as HTMLElement
 const squares = [...element('board').querySelectorAll('button')]
-const showError = (error: Error) => (element('status').textContent = error.message)
+// A move can lose a race with the end of the match, and its error must not replace the result.
+const showError = (error: Error & { code?: string }) =>
+  error.code === 'match_ended' || (element('status').textContent = error.message)
 let timer: ReturnType<typeof setInterval> | undefined
 
 function show(phase: 'searching' | 'playing' | 'idle', status: string, board = NEW_BOARD, canMove = false) {
@@ -67,13 +69,10 @@ function run(match: Match<Board>) {
   match.on('ended', ({ reason, result }) => {
     clearInterval(timer)
     const { winner } = (result ?? {}) as { winner?: string | null }
-    const cause = match.state?.timedOut
-      ? 'Time is up. '
-      : match.left.length > 0
-        ? 'Your opponent resigned. '
-        : ''
+    const cause = match.state?.timedOut ? 'Time is up. ' : match.left[0] ? 'Your opponent resigned. ' : ''
     const outcome = !winner ? 'It’s a draw.' : winner === session.userId ? 'You win!' : 'You lose.'
-    show('idle', reason === 'left' ? 'You resigned.' : cause + outcome, match.state ?? NEW_BOARD)
+    const status = result ? cause + outcome : 'The match ended without a result.'
+    show('idle', reason === 'left' ? 'You resigned.' : status, match.state ?? NEW_BOARD)
   })
 }
 

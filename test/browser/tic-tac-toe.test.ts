@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { afterAll, afterEach, beforeAll, expect, it } from '@jest/globals'
-import type { Browser, BrowserContextOptions, Page } from 'playwright-core'
+import type { Browser, BrowserContextOptions, Page, Route } from 'playwright-core'
 import { type LocalCluster, startCluster } from '../e2e/backend/live-server.ts'
 import { readProjectFile } from '../tidy/project-files.ts'
 import { openBrowser } from './browser.ts'
@@ -95,6 +95,25 @@ it('[GAME-1] two tabs are two players, and a player loses by resigning or by aba
   await x.close()
   await o.clock.setFixedTime(START_MS + 30_000)
   await status(o, 'Time is up. You win!')
+})
+
+it('[GAME-1] a match that ends without a result during a move is shown as neither a draw nor an error', async () => {
+  const [x, o] = await byMark(await openGame('us'), await openGame('us'))
+  const held = Promise.withResolvers<Route>()
+  await x.route('**/state', held.resolve, { times: 1 })
+  await square(x, 1).click()
+  const move = await held.promise
+  await fetch(
+    move
+      .request()
+      .url()
+      .replace(/state$/, 'end'),
+    { method: 'POST' },
+  )
+  await x.getByRole('button', { name: 'Play again' }).waitFor()
+  await move.continue()
+  await move.request().response()
+  for (const page of [o, x]) await status(page, 'The match ended without a result.')
 })
 
 it('[GAME-3] the game has at most 100 lines of code', () => {
