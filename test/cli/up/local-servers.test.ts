@@ -27,7 +27,9 @@ describe('the servers of "gamemesh up"', () => {
     const queues = localServers({}, {}).servers.map(
       ({ environment }) => loadConfig(environment).getSecrets().queues,
     )
-    const duel = expect.objectContaining({ teams: 2, teamSize: 1, allocator: undefined })
+    // On a busy or distant machine, two tabs can measure different nearest regions. They must still meet.
+    const latencyMs = [60, 10_000]
+    const duel = expect.objectContaining({ teams: 2, teamSize: 1, latencyMs, allocator: undefined })
     expect(queues.map((byName) => byName?.get('duel'))).toEqual([duel, duel, duel])
     const { servers } = localServers({ MATCH_QUEUES: 'mine.json' }, {})
     expect(servers.map(({ environment }) => environment['MATCH_QUEUES'])).toEqual(Array(3).fill('mine.json'))
