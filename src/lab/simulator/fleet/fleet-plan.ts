@@ -107,10 +107,11 @@ const RARE_STATEMENTS: readonly StatementName[] = [
 ]
 
 const MATCH_SEED_INTERVAL = 4
+const TARGETS_PER_MATCH_SEED = 3
 const SHARE_WITH_SHUTDOWN = 0.3
 /** After these shutdowns, the match rows still exist, expire during the next few seconds, or have expired. */
 const SHUTDOWNS_MS = [MATCH_TTL_MS / 2, MATCH_TTL_MS - 8_000, MATCH_TTL_MS * 2]
-const ALLOCATOR_FAILURE_SHARES = [0, 0.15, 0.5]
+const ALLOCATOR_FAILURE_SHARES = [0, 0.15, 0.4, 0.8]
 const MAX_DURATIONS_MS = [6_000, 7_200_000, 7_200_000]
 
 export function isMatchSeed(seed: number): boolean {
@@ -125,9 +126,9 @@ export function randomPlan(seed: number, faultWindowMs: number): FleetPlan {
 
 function randomMatchPlan(seed: number, faultWindowMs: number): Partial<FleetPlan> {
   const random = seededStream(seed, 'match plan')
-  // Each seed targets two crash points in turn, because some steps do not occur in every run.
-  const targets = [0, MATCH_CRASH_POINTS.length / 2].map((offset) => {
-    const index = Math.floor(seed / MATCH_SEED_INTERVAL) + offset
+  // Seeds take the crash points in turn. Each takes several, because some steps do not occur in every run.
+  const targets = Array.from({ length: TARGETS_PER_MATCH_SEED }, (_, target) => {
+    const index = Math.floor(seed / MATCH_SEED_INTERVAL) * TARGETS_PER_MATCH_SEED + target
     const point = MATCH_CRASH_POINTS[index % MATCH_CRASH_POINTS.length] ?? ''
     return { atMs: (random.next() * faultWindowMs) / 4, point, passes: 0 }
   })
@@ -135,7 +136,7 @@ function randomMatchPlan(seed: number, faultWindowMs: number): Partial<FleetPlan
   return {
     rules: { policy: 'resume', ttlMs: 0 },
     retentionMs: 0,
-    erasureIntervalMs: pick(random, [0, 1_500]),
+    erasureIntervalMs: pick(random, [0, 1_500, 3_000]),
     crashes: [
       ...targets,
       ...(random.next() < SHARE_OF_SEEDS ? randomCrashes(random, MATCH_CRASH_POINTS, faultWindowMs) : []),

@@ -162,8 +162,12 @@ export class SimMatchStore implements MatchStore {
     row: ExpiringRow | undefined,
     deadline: Deadline,
   ): Promise<boolean> {
-    const stored = this.#deps.tables.row(table, key)
+    const { tables } = this.#deps
+    const { skippedMs } = tables
+    const stored = tables.row(table, key)
     const prepare = (view: ReadView) => {
+      // A write can arrive seconds late, but it cannot stay in flight for days.
+      if (tables.skippedMs !== skippedMs) return false
       stored.settle(view)
       return this.#unexpired(stored.latest)?.version === expected
     }

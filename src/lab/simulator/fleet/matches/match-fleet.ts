@@ -17,7 +17,7 @@ const STEP_MS = 1_000
 /** The queue of each group of players, and the size of the group. A group of two is a party. */
 const GROUPS = [
   ...Array.from({ length: 5 }, () => ['duel', 1] as const),
-  ...Array.from({ length: 6 }, () => ['arena', 1] as const),
+  ...Array.from({ length: 8 }, () => ['arena', 1] as const),
   ...[2, 2, 1, 1].map((size) => ['squad', size] as const),
 ]
 /** These players arrive after the cluster has converged, so each of them must be matched. */

@@ -13,9 +13,9 @@ export const ALLOCATOR_FAULTS = ['fails', 'fails after starting a server', 'is s
 
 const ALLOCATOR_TIMEOUT_MS = 1_000
 const SAVES_PER_MATCH = 3
-const CUT_OFF_SHARE = 0.3
+const CUT_OFF_SHARE = 0.5
 /** The share of game servers that keep saving after they lose their players. */
-const ZOMBIE_SHARE = 0.7
+const ZOMBIE_SHARE = 0.5
 
 /** Simulates a game studio: its queues, an allocator that is not idempotent, and the game servers that it starts. */
 export class SimStudio implements Studio {
