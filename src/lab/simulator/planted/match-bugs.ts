@@ -1,12 +1,12 @@
 import { tryParseJson } from '../../../base/exact-json.ts'
-import { withDeadline } from '../../../base/runtime-port.ts'
+import { type Deadline, withDeadline } from '../../../base/runtime-port.ts'
 import { currentEpoch, type Match } from '../../../backend/matches/match.ts'
 import type { MatchStore, MatchTable, VersionedRow } from '../../../backend/matches/ports.ts'
 import type { Ticket } from '../../../backend/matches/ticket.ts'
 import { StoreUnavailableError } from '../../../backend/sessions/errors.ts'
 import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
 import type { FleetPlan, MatchPlan } from '../fleet/fleet-plan.ts'
-import type { Sabotage } from '../fleet/fleet-server.ts'
+import type { Sabotage, SabotagedServer } from '../fleet/fleet-server.ts'
 import type { SimHttpServer, SimRequest, SimResponse } from '../world/sim-http.ts'
 import { type PlantedBug, withMethods } from './planted-bug.ts'
 
@@ -71,12 +71,14 @@ function unconditional<T>(table: MatchTable, isSelected: (write: Write<T>) => bo
 /** Intercepts the requests whose method and path match `route`. */
 function onRequest(
   route: RegExp,
-  intercept: (request: SimRequest, http: SimHttpServer) => Promise<SimResponse>,
+  intercept: (request: SimRequest, http: SimHttpServer, server: SabotagedServer) => Promise<SimResponse>,
 ): Sabotage {
   return {
-    http: (http) => ({
+    http: (http, server) => ({
       handle: (request) =>
-        route.test(`${request.method} ${request.target}`) ? intercept(request, http) : http.handle(request),
+        route.test(`${request.method} ${request.target}`)
+          ? intercept(request, http, server)
+          : http.handle(request),
     }),
   }
 }
@@ -92,11 +94,25 @@ function unfenced(route: RegExp): Sabotage {
       },
     }),
     ...onRequest(route, (request, http) => {
-      const token = tokens.get(request.target.split('/')[3] ?? '')
+      const token = tokens.get(pathId(request))
       const headers = { ...request.headers, ...(token && { authorization: `Bearer ${token}` }) }
       return http.handle({ ...request, headers })
     }),
   }
+}
+
+/** Creates the player's next ticket without checking the current one. */
+async function requeue(store: MatchStore, userId: string, deadline: Deadline): Promise<void> {
+  const row = await store.read('tickets', userId, 'serial', deadline)
+  if (!row) return
+  const { matchId: _, ...ticket }: Ticket = JSON.parse(row.data)
+  const data = JSON.stringify({ ...ticket, number: ticket.number + 1 })
+  await store.compareAndSet('tickets', userId, row.version, { version: row.version + 1, data }, deadline)
+}
+
+/** Returns the user ID or match ID in the request's path. */
+function pathId({ target }: SimRequest): string {
+  return target.split('/')[3] ?? ''
 }
 
 function withData(row: VersionedRow, value: unknown): VersionedRow {
@@ -137,31 +153,22 @@ const TICKET_BUGS = [
     onRequest(PUT_TICKET, (request, http) => http.handle(withFields(request, { number: undefined }))),
   ),
   matchBug('a new ticket replaces the ticket of a running match', () => {
-    let store: MatchStore
+    const stores = new Map<string, MatchStore>()
     return {
-      matches: (inner) => (store = inner),
-      http(http, server) {
-        const ownStore = store
-        const requeue = (userId: string) =>
-          withDeadline(server.runtime, 1_000, async (deadline) => {
-            const row = await ownStore.read('tickets', userId, 'serial', deadline)
-            if (!row) return
-            const { matchId: _, ...ticket }: Ticket = JSON.parse(row.data)
-            const next = {
-              version: row.version + 1,
-              data: JSON.stringify({ ...ticket, number: ticket.number + 1 }),
-            }
-            await ownStore.compareAndSet('tickets', userId, row.version, next, deadline)
-          }).catch(() => {})
-        return {
-          async handle(request) {
-            const response = await http.handle(request)
-            const { code, ticket } = Object(tryParseJson(response.body))
-            if (code === 'ticket_open' && ticket.match) await requeue(request.target.split('/')[3] ?? '')
-            return response
-          },
-        }
+      matches(store, { name }) {
+        stores.set(name, store)
+        return store
       },
+      ...onRequest(PUT_TICKET, async (request, http, { name, runtime }) => {
+        const response = await http.handle(request)
+        const { code, ticket } = Object(tryParseJson(response.body))
+        const store = stores.get(name)
+        if (store && code === 'ticket_open' && ticket.match)
+          await withDeadline(runtime, 1_000, (deadline) => requeue(store, pathId(request), deadline)).catch(
+            () => {},
+          )
+        return response
+      }),
     }
   }),
   matchBug(
@@ -271,7 +278,7 @@ const EPOCH_BUGS = [
       }),
     }
   }),
-  matchBug('reports from any member count as a majority', () => {
+  matchBug('one report counts as a majority', () => {
     const members = new Map<string, string[]>()
     return {
       allocator: (allocator) => ({
