@@ -31,7 +31,7 @@ const BUILDS: Readonly<Record<string, UserConfig['build']>> = {
       },
     },
   },
-  /** The example game, which the servers send like the other pages. */
+  /** The example game, which Gamemesh serves alongside the console. */
   example: {
     outDir: inFolder('../dist/web'),
     modulePreload: { polyfill: false },

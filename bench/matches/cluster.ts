@@ -31,7 +31,7 @@ export class Cluster implements AsyncDisposable {
     return server
   }
 
-  /** Starts main, which runs the matcher, and the region eu. */
+  /** Starts the main server, which runs the matcher, and a regional server for `eu`. */
   async addMainAndRegion(): Promise<{ main: ServerProcess; eu: ServerProcess }> {
     const main = await this.addServer('main')
     const eu = await this.addServer('eu', { REGION: 'eu', MAIN_SERVER_URL: main.url })

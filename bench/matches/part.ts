@@ -14,7 +14,7 @@ import {
 
 const EMBEDDED: Env = { STORAGE: 'embedded' }
 
-/** Measures matchmaking: first the round on generated players, and then real servers on both stores. */
+/** Measures matchmaking: first the matching algorithm on generated players, then real servers on both stores. */
 export const matches: Part = async ({ directory, rounds }) => {
   const rows: Row[] = []
   const add = (row: Row) => {
@@ -45,7 +45,7 @@ export const matches: Part = async ({ directory, rounds }) => {
   const keyspace = await testKeyspace()
   cleanup.defer(() => keyspace.drop())
   const cassandra: Env = { STORAGE: 'cassandra', CASSANDRA_HOSTS, CASSANDRA_KEYSPACE: keyspace.name }
-  // This runs first because it reads the whole table of matches.
+  // This runs first because it scans the `matches` table, which must not contain rows from other scenarios.
   await withCluster(cassandra, async (cluster) => add(await measureTwoMatchers(cluster, keyspace)))
   await withCluster(cassandra, async (cluster) => {
     const { main, eu } = await cluster.addMainAndRegion()

@@ -7,7 +7,7 @@ import { parseScenario } from '../../src/lab/simulator/placement/scenario.ts'
 const WORLD = parseScenario(
   readFileSync(new URL('../../examples/placement-day.json', import.meta.url), 'utf8'),
 )
-/** Each city appears once for every 100 of its players. */
+/** Each city appears once per 100 players, so that a random pick is weighted by population. */
 const CITIES = WORLD.places.flatMap(({ location, players }) =>
   Array.from({ length: players / 100 }, () => location),
 )

@@ -12,7 +12,7 @@ const THROUGHPUT_TICKETS = 2_000
 const CONTESTED_TICKETS = 1_200
 const PAIRS = 200
 const CONCURRENT_PAIRS = 8
-/** Longer than the interval between the polls of a ticket. */
+/** Long enough for the server to poll every ticket at least once. */
 const POLL_WAIT_MS = 2_500
 
 /** Measures from the first `PUT` until every player's socket has received a match. */
@@ -55,7 +55,10 @@ export async function measureLatency(cluster: Cluster, server: ServerProcess, st
   }
 }
 
-/** Kills main while it holds the opponents' offers. No match is possible until another server takes over. */
+/**
+ * Kills the main server while it is the matcher for the waiting opponents. No match is possible until another server
+ * takes over.
+ */
 export async function measureMatcherLoss(
   cluster: Cluster,
   main: ServerProcess,
@@ -86,7 +89,7 @@ export async function measureMatcherLoss(
 }
 
 export async function measureTwoMatchers(cluster: Cluster, keyspace: TestKeyspace): Promise<Row> {
-  // A server offers tickets only to servers that have the same queue file, so each of these is its own matcher.
+  // A server offers tickets only to servers that have the same queue file, so different files give us two matchers.
   const first = await cluster.addServer('first', { INSTANCE_ID: 'first' })
   const second = await cluster.addServer(
     'second',
@@ -112,7 +115,7 @@ export async function measureTwoMatchers(cluster: Cluster, keyspace: TestKeyspac
   }
 }
 
-/** Counts statements instead of measuring time, because the count does not depend on the machine. */
+/** Counts store operations instead of measuring time, because the count does not depend on the machine. */
 export async function measureStartsWithoutQueues(cluster: Cluster): Promise<Row> {
   const server = await cluster.addServer('main', { MATCH_QUEUES: '' })
   const { length: starts } = await cluster.replacePlayers(PAIRS, server)

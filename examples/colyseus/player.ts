@@ -22,7 +22,7 @@ const match = await session.play<null, GameServer>('race')
 const input = createInterface(process.stdin)
 let currentEpoch = 0
 
-// This event fires for the first game server, after each failover, and again after each report.
+// This event fires for the first game server, after each failover, and again after reportUnreachable().
 match.on('server', async ({ server, joinToken, epoch }) => {
   currentEpoch = epoch
   try {

@@ -49,7 +49,7 @@ func start(user_id: String) -> bool:
 	_session = await _request(server + "/game/start", {"user_id": user_id})
 	if _session.is_empty():
 		return false
-	# The next ticket's number depends on the previous ticket.
+	# Load the previous ticket, because each new ticket must use the next ticket number.
 	_set_ticket(await _request(server + _ticket_path()))
 	set_process(true)
 	return true

@@ -14,7 +14,7 @@ const isOver = (board: Board) => board.timedOut || !!winningLine(board) || !boar
 
 const element = (id: string) => document.getElementById(id) as HTMLElement
 const squares = [...element('board').querySelectorAll('button')]
-// A move can lose a race with the end of the match, and its error must not replace the result.
+// A move fails with `match_ended` if the match ends first. Ignore that error, so that the result stays on screen.
 const showError = (error: Error & { code?: string }) =>
   error.code === 'match_ended' || (element('status').textContent = error.message)
 let timer: ReturnType<typeof setInterval> | undefined
@@ -37,7 +37,7 @@ function startTimer(match: Match<Board>, { cells }: Board) {
     element('timer').setAttribute('value', String((deadline - Date.now()) / TURN_MS))
     if (Date.now() < deadline) return
     clearInterval(timer)
-    // If the player moves at the last moment, the move wins and this update is skipped.
+    // If the player moves at the last moment, the board has changed, so the timeout is skipped.
     const timeOut = (board: Board) => (board.cells === cells ? { cells, timedOut: true } : undefined)
     match.update((board) => timeOut(board ?? NEW_BOARD)).catch(showError)
   }, 100)

@@ -47,7 +47,7 @@ public sealed class Gamemesh : MonoBehaviour
     {
         regions = (await Request<RegionList>(server + "/game/regions")).regions;
         session = await Request<Session>(server + "/game/start", new StartRequest { user_id = userId });
-        // The next ticket's number depends on the previous ticket.
+        // Load the previous ticket, because each new ticket must use the next ticket number.
         var (status, json) = await Fetch("GET", server + TicketPath);
         if (status == 200) SetTicket(json);
         isRunning = true;

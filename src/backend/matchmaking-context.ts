@@ -36,7 +36,10 @@ interface MatchmakingDeps extends MatchmakingPorts {
   readonly log: Logger
 }
 
-/** Creates the matchmaking services. Without queues they do no background work, but can still erase old tickets. */
+/**
+ * Creates the matchmaking services. With no queues they run nothing in the background, but erasing a user still deletes
+ * the user's ticket.
+ */
 export function composeMatchmaking(deps: MatchmakingDeps) {
   const { queues, store, allocator, mesh, metrics, runtime, log } = deps
   const isEnabled = queues.size > 0
@@ -101,7 +104,8 @@ export function composeMatchmaking(deps: MatchmakingDeps) {
   const followedTickets = new FollowedTickets({ tickets, offers, runtime, log })
 
   const queueReport = (): QueueReport => ({ ...monitor.report(), digest })
-  // Concurrent requests share one query, because the mesh limits open queries and offers need them too.
+  // Concurrent requests share one query, because the mesh limits in-flight queries, and sending offers counts toward
+  // that limit.
   let pendingOverview: Promise<QueueOverview> | undefined
   const queueOverview = () =>
     (pendingOverview ??= mesh

@@ -150,7 +150,7 @@ export async function openMeshNode(deps: MeshNodeDeps): Promise<Mesh> {
     },
     send(name, text) {
       try {
-        // The mesh's only direct message is a query. Its response is not needed.
+        // A query is the only way to send a message to a single member. The response is ignored.
         node.query(MESSAGE_QUERY, new TextEncoder().encode(text), { to: name, timeoutMs: MESSAGE_TIMEOUT_MS })
       } catch (error) {
         log.debug('failed to send a message to another server', { server: name, error: errorMessage(error) })

@@ -129,7 +129,7 @@ function findUnavailableRegions(
     )
 }
 
-/** A server offers tickets only to matchers that have the same queues, so different files split the players. */
+/** A server offers tickets only to matchers that have the same queues, so different files split the player pool. */
 function* checkQueueFiles({ servers }: RegistryContent): Generator<Finding> {
   // A server outside the mesh does not share the store, and takes no part in matchmaking.
   const members = servers.filter(({ meshAddress }) => meshAddress !== undefined)

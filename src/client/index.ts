@@ -89,7 +89,8 @@ export class Gamemesh {
     }
     let state = await start(loadItem(storageKey) ?? newIdempotencyKey())
     if (state.status !== 'active') state = await start(newIdempotencyKey())
-    // Only a tab that was reloaded with an open ticket waits for this request. If it fails, the feed sends the ticket.
+    // Fetch the ticket only if this tab had one open before a reload. If the request fails, the feed sends the ticket
+    // later.
     const ticket = rememberedTicket(userId)
       ? await this.#servers.request<Ticket>('GET', ticketPath(userId), { signal }).catch(() => undefined)
       : undefined

@@ -10,7 +10,7 @@ export interface MatchEvents<State = unknown, Server = unknown> {
   change: { readonly state: State | null; readonly left: readonly string[] }
   /**
    * The game should connect to this game server. This fires again after a failover, and 2 s after a call to
-   * `reportUnreachable()` that did not cause one.
+   * `reportUnreachable()` that did not trigger a failover.
    */
   server: { readonly server: Server; readonly joinToken: string; readonly epoch: number }
   /**
@@ -170,15 +170,16 @@ export class Match<State = unknown, Server = unknown> {
    * Reports that a connection to the game server failed or was lost. The match fails over when most members report it.
    * Until then, the `server` event repeats 2 s after each call, so the game needs no retry loop. This never rejects.
    *
-   * Outside the promise that a `server` listener returns, pass that event's `epoch`. Otherwise, a late failure of the
-   * previous game server would count against the current one.
+   * Pass the `server` event's `epoch` if you call this after your listener has finished. Otherwise, a late failure of
+   * the previous game server would count against the current one.
    */
   async reportUnreachable(epoch?: number): Promise<void> {
     const current = this.#current.server?.epoch
     if (current === undefined || (typeof epoch === 'number' && epoch !== current)) return
     const staleJoins = [...this.#joins].filter((join) => join.epoch < current)
     if (epoch === current || staleJoins.length === 0) return this.#report(current)
-    // If the caller is a listener that was joining an older game server, its promise settles before this timer fires.
+    // Skip the report if it comes from a listener for an older game server. Such a listener settles before this timer
+    // fires.
     setTimeout(() => {
       if (staleJoins.every((join) => this.#joins.has(join))) void this.#report(current)
     }, 0)
@@ -202,14 +203,17 @@ export class Match<State = unknown, Server = unknown> {
   /** Runs this client's writes in the order of the calls, so that they do not conflict with each other. */
   #enqueue(write: () => Promise<void>): Promise<void> {
     if (this.#queuedWrites >= MAX_QUEUED_WRITES)
-      throw new GamemeshError('rate_limited', `${MAX_QUEUED_WRITES} updates are already pending. Send fewer.`)
+      throw new GamemeshError(
+        'rate_limited',
+        `${MAX_QUEUED_WRITES} updates are already pending. Wait for them to finish.`,
+      )
     this.#queuedWrites += 1
     const result = this.#lastWrite.then(write).finally(() => (this.#queuedWrites -= 1))
     this.#lastWrite = result.catch(() => {})
     return result
   }
 
-  /** Sends the same request until its outcome is known. Returns the error if another update was applied instead. */
+  /** Sends the same request until its outcome is known. Returns the conflict error if another update won. */
   async #writeState(body: object): Promise<GamemeshError | undefined> {
     let copies = 0
     try {

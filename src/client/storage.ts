@@ -1,4 +1,5 @@
-// Storage is missing outside a browser, and it throws if it is full or blocked. Only resuming after a reload needs it.
+// `sessionStorage` is missing outside a browser, and throws if it is full or blocked. Errors are ignored, because it is
+// only needed to resume after a reload.
 
 export function loadItem(key: string): string | undefined {
   try {

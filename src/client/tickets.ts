@@ -31,11 +31,11 @@ interface TicketsDeps extends Omit<MatchDeps, 'subscribe' | 'release'> {
 }
 
 /**
- * The client reads an open ticket if the feed has not sent it for this long, because the feed's server may have lost
- * its store or may not support matchmaking. Each read keeps the ticket in the queue for 10 s.
+ * The client polls an open ticket if the feed has not sent it for this long, because the feed's server may be cut off
+ * from its store or may not support matchmaking. Each poll keeps the ticket in the queue for 10 s.
  */
 const POLL_MS = 8_000
-/** A match rarely changes while a game server runs it. */
+/** Polls are less frequent while a game server runs the match, because the match rarely changes. */
 const GAME_SERVER_POLL_MS = 30_000
 /** Limits how often `play` starts over when the player's other tabs or devices change the ticket. */
 const MAX_CONFLICTS = 5
@@ -147,7 +147,7 @@ export class Tickets {
     )
   }
 
-  /** Creates or resumes a ticket, and returns its number. After a cancel, the ticket may not have been created. */
+  /** Creates or resumes a ticket, and returns its number. If `canceled` aborts, the ticket may not exist. */
   async #openTicket(queue: string, options: PlayOptions, canceled: AbortSignal): Promise<number> {
     const { skill, pool, party } = options
     const signal = AbortSignal.any([canceled, this.#deps.stopped])
@@ -220,7 +220,7 @@ export class Tickets {
     }
     const subscribe: MatchDeps['subscribe'] = (apply) => (this.#applyToMatch = apply)
     const match = (this.#match = snapshot && new Match(snapshot, { ...this.#deps, subscribe, release }))
-    // A match that is already over is of interest only if this tab missed its end, for example during a reload.
+    // Expose a finished match only if this tab missed its end, for example during a reload.
     if (!match || !(this.#isPlaying || rememberedTicket(userId) === number)) return
     this.currentMatch = match
     this.#deps.matched(match)

@@ -95,7 +95,8 @@ export function Matches({ argument }: { readonly argument: string }) {
             columns={labels.matchColumns}
             rows={data.recent_matches.map((match) => [
               <a key="id" class="number" href={`#matches/${match.match_id}`}>
-                {/* The IDs from one server share a prefix. */}…{match.match_id.slice(-8)}
+                {/* Show the suffix, because the IDs from one server share a prefix. */}…
+                {match.match_id.slice(-8)}
               </a>,
               match.queue,
               <span key="status" class={STATUS_CLASSES[match.status]}>

@@ -26,7 +26,10 @@ const TICKET_ROUTE = {
   requestParams: { path: newPlayerParams },
 } satisfies Partial<Operation>
 
-const INVALID_TICKET = problemResponse('The request is invalid, or `number` is too high.', ticketProblem)
+const INVALID_TICKET = problemResponse(
+  'The request is invalid, or `number` is higher than the player’s next ticket number.',
+  ticketProblem,
+)
 const NO_TICKET = problemResponse('The player has never had a ticket, so the next `number` is 1.')
 
 const MATCH_ROUTE = { tags: ['matches'], requestParams: { path: matchParams } }

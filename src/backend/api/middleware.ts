@@ -28,13 +28,13 @@ export const MAX_URL_LENGTH = 4096
 
 /** Per-route middleware. A route applies the middleware it needs in the order listed here. */
 export interface Middleware extends Auth {
-  /** Like `allow`, but a caller who sends a token is limited to that token's role in an open cluster too. */
+  /** Like `allow`, but enforces the role of a caller's token even in an open cluster. */
   readonly allowStrictly: (...roles: Role[]) => RequestHandler
   /** Parses a JSON object of up to 16 KiB into `req.body`. */
   readonly json: RequestHandler
   /** Like `json`, but integers become BigInts, and the body can be any JSON value. */
   readonly exactJson: RequestHandler
-  /** Parses a body that can contain a match's state, and rejects numbers that would be rounded. */
+  /** Parses a body that can contain a match's state. Rejects JSON numbers that would lose precision. */
   readonly matchJson: RequestHandler
   /** Responds with 503 when the server is overloaded. Use it on routes that access the store. */
   readonly shedLoad: RequestHandler
@@ -42,7 +42,10 @@ export interface Middleware extends Auth {
   readonly charge: (caller: Caller, units: number) => void
 }
 
-/** Match bodies cost less, so that five updates per second of the largest state use half of a player's rate limit. */
+/**
+ * Returns the rate limit cost of a match request's body. The cost is discounted, so that five maximum-size updates per
+ * second use only half of a player's limit.
+ */
 export function matchBodyCost(bytes: number): number {
   return parsingCost(Math.min(bytes, MAX_MATCH_BODY_BYTES) / 4)
 }

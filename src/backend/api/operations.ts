@@ -225,7 +225,10 @@ export const COMMON_OPERATIONS: readonly Operation[] = [
     summary: 'List the matchmaking queues and recent matches',
     tags: ['matches'],
     responses: {
-      200: jsonResponse('The merged reports of the servers that responded within a second.', queueList),
+      200: jsonResponse(
+        'Queue statistics, merged from the servers that responded within one second.',
+        queueList,
+      ),
     },
   },
   {

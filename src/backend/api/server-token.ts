@@ -30,7 +30,8 @@ export function allowServerToken(clock: Pick<Runtime, 'monotonicNowMs'>) {
       const token = getServerToken(req)
       if (token === undefined) return allow(req, res, next)
       const key = verified.has(token) ? token : (req.socket.remoteAddress ?? '')
-      // The body is parsed before the token is verified. A chunked body can have any size.
+      // Charge for the body too, because it is parsed before the token is verified. A chunked body has no declared
+      // size, so it is charged the maximum.
       const bytes = req.headers['transfer-encoding'] ? Infinity : Number(req.headers['content-length'] ?? 0)
       const units = key === token ? 1 : 1 + matchBodyCost(bytes)
       if (!limiter.tryCharge(key, units))
@@ -42,7 +43,7 @@ export function allowServerToken(clock: Pick<Runtime, 'monotonicNowMs'>) {
         )
       if (key !== token)
         res.once('finish', () => {
-          // Only a valid token can get these responses.
+          // A 200 or 409 response proves that the token is valid.
           if (res.statusCode !== 200 && res.statusCode !== 409) return
           limiter.refund(key, units)
           verified.add(token)

@@ -14,14 +14,14 @@ const MAX_FILE_BYTES = 1024 * 1024
 const MAX_QUEUES = 100
 const QUEUE_NAME = /^[a-z0-9][a-z0-9_-]{0,31}$/
 const MAX_LATENCY_MS = 60_000
-/** A wait and a match together must be shorter than the two days after which a ticket counts as closed. */
+/** A ticket counts as closed after two days, so the longest wait plus the longest match must be shorter than that. */
 const MAX_WAIT_SECONDS = 3_600
 const MAX_MATCH_MINUTES = 24 * 60
-/** A server that is shutting down waits for its allocator calls. */
+/** Kept short, because a server waits for in-flight allocator calls before it shuts down. */
 const MAX_ALLOCATOR_TIMEOUT_SECONDS = 10
 
 export interface QueueFile {
-  /** Must not be used to run a server if there are errors. */
+  /** Valid only if `errors` is empty. */
   readonly queues: Queues
   readonly errors: readonly string[]
 }
@@ -37,7 +37,7 @@ export function readQueueFile(path: string): QueueFile {
     content = JSON.parse(readFileSync(path, 'utf8').replace(/^\uFEFF/, ''))
   } catch (error) {
     if (!(error instanceof SyntaxError)) return invalid(`the file cannot be read: ${errorMessage(error)}`)
-    // The full message can include an excerpt of the file.
+    // Report only the position, because the parser's message can quote an API key from the file.
     return invalid(`${path} is not valid JSON${/ \(line \d+ column \d+\)$/.exec(error.message)?.[0] ?? ''}`)
   }
   if (!isObject(content))

@@ -37,7 +37,7 @@ export interface CassandraConfig extends Omit<
 export interface Secrets {
   readonly cassandraPassword?: string
   readonly playerKey?: PlayerKey
-  /** The contents of the MATCH_QUEUES file, where an allocator's URL can contain an API key. */
+  /** The contents of the MATCH_QUEUES file. It is secret because an allocator's URL can contain an API key. */
   readonly queues?: Queues
   readonly regionToken?: string
   readonly webhookSecrets?: readonly string[]

@@ -51,8 +51,8 @@ export class HttpAllocator implements Allocator {
 }
 
 /**
- * Opens a new connection for each request. The request cannot be retried, so an idle connection that the allocator
- * has just closed would cost the match one of its three attempts.
+ * Opens a new connection for each request. The request cannot be retried, so reusing a connection that the allocator
+ * has just closed would waste one of the match's three allocation attempts.
  */
 async function post(url: URL, headers: OutgoingHttpHeaders, body: string, signal: AbortSignal) {
   signal.throwIfAborted()

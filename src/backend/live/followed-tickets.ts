@@ -22,7 +22,7 @@ const REQUEST_LEASE_MS = 10_000
 const MAX_FOLLOWED = 20_000
 const CALL_TIMEOUT_MS = 5_000
 
-/** Orders the states of one player's ticket. */
+/** The versions of a ticket and its match. Comparing two positions shows which snapshot is newer. */
 export type TicketPosition = readonly [ticketVersion: number, matchVersion: number]
 
 export interface FollowedTicketsDeps {
@@ -38,7 +38,7 @@ interface Followed {
   leaseEndsAtMs: number
   state?: TicketState | undefined
   changedAtMs: number
-  /** The newest position in a change event that no poll has started to read yet. */
+  /** The newest position that a change event has announced since the last poll started. */
   notified?: TicketPosition | undefined
   offer?: Offer | undefined
   nextPollAtMs: number
@@ -131,7 +131,8 @@ export class FollowedTickets implements TicketLeases {
       feeds: new Map(),
       leaseEndsAtMs: 0,
       changedAtMs: 0,
-      // Other servers send change events only after they learn that this server needs them, so poll again soon.
+      // Poll again soon, because change events are missed until the other servers learn that this server follows
+      // tickets.
       nextPollAtMs: this.#deps.runtime.monotonicNowMs() + ACTIVE_POLL_MS,
       nextSerialPollAtMs: 0,
       isPolling: false,
@@ -180,7 +181,7 @@ export class FollowedTickets implements TicketLeases {
         const previous = followed.state
         const state = await this.#read(userId, followed, deadline)
         if (this.#byUser.get(userId) !== followed) return
-        // A request can deliver a newer state during the read.
+        // Discard the result if an HTTP request delivered a newer state during the read.
         if (followed.state !== previous && isBefore(positionOf(state), positionOf(followed.state))) return
         if (followed.nextPollAtMs <= startedAtMs) followed.nextPollAtMs = startedAtMs + IDLE_POLL_MS
         this.#update(followed, state)

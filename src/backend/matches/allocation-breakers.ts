@@ -16,7 +16,7 @@ export class AllocationBreakers {
     return regions.filter((region) => this.#breakers.get(`${queue} ${region}`)?.canAcquire(nowMs) ?? true)
   }
 
-  /** Runs `call` and records its outcome. It runs even if the breaker is open, because its epoch is already written. */
+  /** Runs `call` and records its outcome. An open breaker does not block it, because the epoch is already stored. */
   async run<T>(queue: string, region: string, call: () => Promise<T>): Promise<T> {
     const key = `${queue} ${region}`
     const breaker = this.#breakers.get(key) ?? new Breaker()

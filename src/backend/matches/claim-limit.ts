@@ -2,9 +2,9 @@ import type { Runtime } from '../../base/runtime-port.ts'
 import { MAX_MATCH_PLAYERS } from './queue.ts'
 
 const MIN_LIMIT = 2 * MAX_MATCH_PLAYERS
-/** The last match may exceed the limit, so at most 2,000 claims are in flight. */
+/** Leaves room for one match to overshoot the limit, so that no more than 2,000 claims are ever in flight. */
 const MAX_LIMIT = 2_000 - MAX_MATCH_PLAYERS
-/** Less than the time after which a poll voids an undecided claim. */
+/** Claims must finish within `ABANDONED_AFTER_MS`, or a ticket poll voids them. */
 const TARGET_LATENCY_MS = 1_500
 
 /**
@@ -14,7 +14,7 @@ const TARGET_LATENCY_MS = 1_500
 export class ClaimLimit {
   readonly #runtime: Runtime
   #inFlight = 0
-  /** An exponentially decaying count, which approaches the throughput multiplied by the target latency. */
+  /** An exponentially decaying count of completed claims. It converges to throughput times the target latency. */
   #completed = 0
   #completedAtMs = 0
 
@@ -34,7 +34,7 @@ export class ClaimLimit {
     return () => {
       const nowMs = this.#runtime.monotonicNowMs()
       this.#inFlight -= claims
-      // Claims that time out together must not count as throughput.
+      // Ignore slow claims. Otherwise, a burst of timeouts would count as throughput and raise the limit.
       if (nowMs - startedAtMs > 2 * TARGET_LATENCY_MS) return
       this.#completed = this.#recentlyCompleted() + claims
       this.#completedAtMs = nowMs

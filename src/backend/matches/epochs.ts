@@ -48,7 +48,7 @@ export function isReportedByMajority(match: Match, reporters: readonly string[])
   return 2 * remaining.filter((userId) => reporters.includes(userId)).length > remaining.length
 }
 
-/** Returns the best available region that has not just failed. If all of them have, it starts over with the best. */
+/** Returns the best available region that has not just failed. If all have failed, returns the best one again. */
 function nextRegion(
   ranked: readonly string[],
   available: readonly string[],

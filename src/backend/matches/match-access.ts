@@ -7,7 +7,7 @@ export type Actor =
   | { readonly kind: 'player'; readonly userId: string }
   /** Any caller in an open cluster. */
   | { readonly kind: 'anonymous' }
-  /** A caller with the `game-server` role. It cannot write a match, because its token is not tied to an epoch. */
+  /** A caller with the `game-server` role. It cannot write to a match, because its token is not tied to an epoch. */
   | { readonly kind: 'game-server' }
   /** A game server with the `server_token` that the allocator received. */
   | { readonly kind: 'host'; readonly token: string }

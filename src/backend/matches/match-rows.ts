@@ -8,7 +8,7 @@ import { closeTicket } from './ticket-commands.ts'
 import { isClaimable, type Ticket, ticketState, type TicketState } from './ticket.ts'
 
 const MAX_ATTEMPTS = 10
-/** After the first conflict, each attempt waits for a random time of up to this much longer than the one before. */
+/** The first retry is immediate. Later retries wait a random time of up to this step times the retry count. */
 const BACKOFF_STEP_MS = 20
 
 export interface MatchRowsDeps {
@@ -57,7 +57,9 @@ export class MatchRows {
         if (!(error instanceof ConflictError)) throw error
       }
     }
-    throw new OverloadedError(`a ticket or match changed during ${MAX_ATTEMPTS} attempts to update it`)
+    throw new OverloadedError(
+      `failed to update a ticket or match after ${MAX_ATTEMPTS} attempts because of concurrent writes`,
+    )
   }
 
   /** Writes a claimed ticket without reading it. Returns false if the ticket has changed since it was offered. */
@@ -95,13 +97,14 @@ export class Attempt {
     const match =
       ticket.matchId === undefined || ticket.closed ? undefined : await this.readMatch(ticket.matchId)
     if (!ticket.closed && ticketState(ticket, match, this.#expiryNowMs()).status === 'timed_out') {
-      // The ticket is so old that its match row may have expired. Without a new version, a client that saw the match
-      // would ignore this state as older. The listener is skipped, because this is not a timeout in the queue.
+      // The ticket is so old that its match row may have expired. Write a new ticket version, or a client that saw the
+      // match would discard this state as stale. The listener is skipped, because this is not a timeout in the queue.
       const closed = closeTicket(ticket, 'timed_out')
       await this.#writeRow('tickets', userId, ticket, closed)
       return ticketState(closed, undefined, closed.createdAtMs)
     }
-    // After a clock jump, assume the later time here, because the store may have expired the match row.
+    // If the clock is uncertain, use the later time. Otherwise, an expired match row could look like an undecided
+    // claim.
     const state = ticketState(ticket, match, this.#deps.runtime.wallNowMs())
     if (!isClaimable(state) || this.#expiryNowMs() < ticket.expiresAtMs) return state
     return this.writeTicket(ticket, closeTicket(ticket, 'timed_out'))

@@ -29,7 +29,7 @@ export class MatchService {
     )
   }
 
-  /** Returns the current match. After a retry, its state can be newer than the update. */
+  /** Returns the current match. If the request is a retry, the match can include later updates. */
   update(matchId: string, actor: Actor, update: StateUpdate, { deadline }: RequestContext): Promise<Match> {
     return this.#change(matchId, actor, deadline, (match) =>
       updateState(match, actor, update, this.#deps.runtime.wallNowMs()),

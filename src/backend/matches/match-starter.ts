@@ -15,7 +15,7 @@ import { claimTicket } from './ticket-commands.ts'
 import { joinToken, serverToken } from './tokens.ts'
 
 const STORE_TIMEOUT_MS = 5_000
-/** A match that is in progress waits between attempts, so that a brief allocator outage does not end it. */
+/** The delay between allocation attempts in a failover, so that a brief allocator outage does not end the match. */
 const FAILOVER_RETRY_DELAY_MS = 1_000
 
 export interface MatchStarterDeps {
@@ -69,7 +69,7 @@ export class MatchStarter {
         const isClaimed = claims.every((claim) => claim.status === 'fulfilled' && claim.value)
         const match = isClaimed ? this.#activate(draft, queue) : draft
         const isInserted = await this.#withTimeout((deadline) => rows.insertMatch(match, deadline), span)
-        // If the insert loses, another server has voided the match.
+        // If the row already exists, another server has voided the match.
         outcome = isInserted ? match.status : 'void'
         if (isInserted) this.#allocateIfPlacing(match)
       } finally {
@@ -88,7 +88,8 @@ export class MatchStarter {
     return this.#deps.rows.change(deadline, async (attempt) => {
       const match = await attempt.readMatch(matchId)
       if (!match || !isInEpoch(match, status, epoch)) return match
-      // Every attempt would fail here and end the match, although other servers may have the queue during a rollout.
+      // Without an allocator, this server would fail every attempt and end the match. Reject instead, because another
+      // server may have the queue's allocator during a rollout.
       if (hasStarted(match) && this.#deps.queues.get(match.queue)?.allocator === undefined)
         throw new MatchRejectedError('match_not_running', noAllocatorMessage(match))
       const usable = this.usableRegions(match.queue)
@@ -204,7 +205,7 @@ function noAllocatorMessage({ queue }: Match): string {
   return `The queue "${queue}" has no allocator in this server's MATCH_QUEUES file.`
 }
 
-/** Returns the match as it is inserted if any claim fails. */
+/** Returns the new match with the status `void`. It is activated only if every claim succeeds. */
 function draftMatch(matchId: string, queue: Queue, { teams, regions }: Proposal, nowMs: number): Match {
   const offers = teams.flat()
   return {

@@ -2,7 +2,7 @@ import { MatchRejectedError } from './errors.ts'
 import { type Actor, checkEpoch, checkNotLeft, checkWriter, isSuperseded } from './match-access.ts'
 import { closeMatch, isActive, type Match } from './match.ts'
 
-/** A retry can learn its outcome as long as its version is among this many recent versions. */
+/** How many recent update IDs a match stores. A retry of an older update fails with `version_too_old`. */
 const MAX_UPDATE_IDS = 100
 const UPDATES_PER_SECOND = 5
 const SAVES_PER_SECOND = 1

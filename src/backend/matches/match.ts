@@ -18,7 +18,7 @@ export interface Match {
   /** When the match first became `running`. Players cannot see a match before then. */
   readonly startedAtMs?: number
   readonly expiresAtMs: number
-  /** The state, result and server stay serialized, because a crafted value can take 20 ms to parse. */
+  /** The `…Json` fields stay serialized, because a malicious value can take 20 ms to parse. */
   readonly stateJson: string
   readonly stateVersion: number
   /** The IDs of the most recent updates, oldest first. An update without an ID is recorded as an empty string. */
@@ -82,7 +82,8 @@ export function remainingMembers({ teams, left }: Match): string[] {
   return teams.flat().flatMap(({ userId }) => (left.includes(userId) ? [] : userId))
 }
 
-// Each decision in this folder returns the next version of the match, or the same object if nothing changes.
+// Each state transition function in this folder returns the next version of the match, or the same object if nothing
+// changes.
 
 /** Ends an active match. If it never started, it becomes `void` instead, which requeues its tickets. */
 export function closeMatch(match: Match, endReason: EndReason, result: unknown = null): Match {
@@ -103,7 +104,7 @@ export function leaveMatch(match: Match, userId: string): Match {
   return remaining.length === 1 ? closeMatch(next, 'abandoned') : { ...next, version: match.version + 1 }
 }
 
-/** Returns the row that decides an abandoned or canceled claim. It prevents the matcher from creating the match. */
+/** Returns the row that voids an abandoned or canceled claim. Once it is stored, the matcher's insert fails. */
 export function voidMatch(matchId: string): Match {
   return {
     ...NO_STATE,

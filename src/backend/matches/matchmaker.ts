@@ -12,9 +12,12 @@ const ROUND_INTERVAL_MS = 100
 /** Rounds also run when no offer has changed, because the skill and latency limits keep widening. */
 const IDLE_ROUND_INTERVAL_MS = 1_000
 const OFFER_LEASE_MS = 5_000
-/** How long a claimed version is ignored. An offer that was already in flight would only void another match. */
+/**
+ * How long offers of an already claimed ticket version are ignored. Claiming that version again would fail and void the
+ * new match.
+ */
 const CLAIM_MEMORY_MS = 3_000
-/** Offers beyond this limit are dropped. They are offered again at their next poll. */
+/** A full queue drops new offers. No ticket is lost, because the player's server offers it again on every poll. */
 const MAX_OFFERS_PER_QUEUE = 200_000
 const MAX_BLOCKING_MS = 10
 
@@ -38,7 +41,10 @@ interface QueueState {
   lastStartAtMs: number
 }
 
-/** Runs the matcher on the offers that this server receives. It keeps nothing that the next polls cannot rebuild. */
+/**
+ * Runs the matcher on the offers that this server receives. Its state is only in memory, because ticket polls resend
+ * every offer.
+ */
 export class Matchmaker {
   readonly #deps: MatchmakerDeps
   readonly #states: ReadonlyMap<string, QueueState>
@@ -113,7 +119,7 @@ export class Matchmaker {
     const offers = this.waiting(queue.name)
     const regions = offers.length > 0 ? starter.usableRegions(queue.name) : []
     if (regions.length === 0 || this.#claims.available <= 0) return []
-    // One match always fits, or a queue with small matches could keep a queue with large ones waiting forever.
+    // Always allow one full match. Otherwise, a queue with small matches could starve a queue with large ones.
     const maxPlayers = Math.max(this.#claims.available, queue.teams * queue.teamSize)
     const round = matchRound(offers, queue, regions, runtime.wallNowMs(), maxPlayers)
     let resumedAtMs = runtime.monotonicNowMs()

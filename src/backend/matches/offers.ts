@@ -11,7 +11,10 @@ const BATCH_INTERVAL_MS = 100
 /** Half the maximum size of a mesh message. */
 const MAX_BATCH_BYTES = 16_000
 
-/** A claim rewrites the whole ticket from its offer, so loose objects keep the fields of a newer version. */
+/**
+ * Allows unknown fields. A claim rewrites the whole ticket from its offer, so stripping them would delete fields that a
+ * newer Gamemesh release added.
+ */
 const offerSchema = z.looseObject({
   userId: z.string(),
   version: z.int(),
@@ -38,11 +41,12 @@ export interface OfferChange {
 /** Parses a batch from an `OfferSender`. A malformed batch is ignored. */
 export function parseOffers(json: string): readonly OfferChange[] {
   const batch = tryParseJson(json)
-  // Use the original objects, because a repeated `PUT` is recognized by comparing serialized requests.
+  // Return the original objects, because Zod can reorder keys, and a retried `PUT` is detected by comparing JSON
+  // strings.
   return offerBatch.safeParse(batch).success ? (batch as OfferChange[]) : []
 }
 
-/** Identifies the queue configuration. Servers advertise it, and a ticket is offered only to a server with the same one. */
+/** Hashes the queue configuration. A server offers tickets only to servers that advertise the same digest. */
 export function queuesDigest(queues: Queues): string {
   const sorted = [...queues].sort(([a], [b]) => (a < b ? -1 : 1))
   return sha256(JSON.stringify(sorted)).slice(0, 16)

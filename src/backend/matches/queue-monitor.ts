@@ -21,8 +21,8 @@ export interface QueueMonitorDeps {
 }
 
 /**
- * Derives metrics and a report from this server's writes. Only one server is acknowledged for each write, so the
- * numbers of all servers can be added up.
+ * Derives metrics and a report from this server's writes. Each write is counted by only one server, so the
+ * counts can be summed across servers.
  */
 export class QueueMonitor implements MatchListener {
   readonly #deps: QueueMonitorDeps
@@ -57,7 +57,7 @@ export class QueueMonitor implements MatchListener {
     else if (previous?.startedAtMs === undefined) {
       metrics?.matchChanged(queue, 'started')
       for (const { queuedAtMs } of members) {
-        // The two times come from the clocks of different servers.
+        // The timestamps can come from different servers, so clock skew could make the wait negative.
         const waitMs = Math.max(0, startedAtMs - queuedAtMs)
         metrics?.ticketMatched(queue, waitMs / 1000)
         this.#add(queue, { matched: 1, totalWaitMs: waitMs, maxWaitMs: waitMs })

@@ -64,7 +64,7 @@ export function sumTotals(totals: readonly QueueTotals[]): QueueTotals {
 
 /**
  * Returns the latest version of the most recently started matches. Every server keeps its own list in this order, so
- * the server that ended a match never drops it while the merged list still includes it.
+ * the server that ended a match keeps its final status for as long as the match appears in the merged list.
  */
 export function newestMatches(matches: readonly RecentMatch[]): RecentMatch[] {
   const byVersion = matches.toSorted((a, b) => a.version - b.version)
@@ -73,7 +73,9 @@ export function newestMatches(matches: readonly RecentMatch[]): RecentMatch[] {
     .slice(0, MAX_RECENT_MATCHES)
 }
 
-/** Merges this server's report with the responses of its peers, by member name. A malformed response counts as none. */
+/**
+ * Merges this server's report with the responses of its peers, by member name. A malformed response counts as missing.
+ */
 export function mergeReports(
   own: QueueReport,
   responses: ReadonlyMap<string, unknown>,

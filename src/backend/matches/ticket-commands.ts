@@ -91,7 +91,7 @@ function nextTicket(current: TicketState | undefined, command: TicketCommand, no
       'The player already has an open ticket. Cancel the ticket or leave its match first.',
       details,
     )
-  // A new row starts at the time in microseconds, so that it does not reuse the versions of an erased row.
+  // A new row's first version is the current time in microseconds, so that it does not reuse an erased row's versions.
   const version = current ? current.ticket.version + 1 : Math.floor(nowMs) * 1_000
   return { userId, version, number, createdAtMs: nowMs, expiresAtMs: nowMs }
 }

@@ -20,7 +20,7 @@ import { isClaimable, type TicketState } from './ticket.ts'
 /** How long a claim or an allocation may be overdue before another server assumes that its owner has crashed. */
 const ABANDONED_AFTER_MS = 2_000
 
-/** Keeps the tickets of players who have no socket in the queue. */
+/** Keeps a ticket in the queue when its player has no socket. */
 export interface TicketLeases {
   /** Throws if this server cannot follow another ticket. */
   checkCapacity(userId: string): void

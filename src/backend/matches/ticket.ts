@@ -3,8 +3,9 @@ import type { TraceContext } from '../../base/tracer-port.ts'
 import { hasStarted, isActive, type Match } from './match.ts'
 
 /**
- * After this long, a ticket counts as closed whatever its row says. The limit is longer than any wait plus any match,
- * and shorter than the TTL of a match. An expired match row is therefore never mistaken for an undecided claim.
+ * After this long, a ticket counts as closed whatever its row says. The limit exceeds the longest wait plus the longest
+ * match, and is shorter than the TTL of a match row. An expired match row is therefore never mistaken for an undecided
+ * claim.
  */
 const MAX_TICKET_AGE_MS = 2 * 24 * 3_600_000
 
@@ -12,7 +13,7 @@ const MAX_TICKET_AGE_MS = 2 * 24 * 3_600_000
 export interface Ticket {
   readonly userId: string
   readonly version: number
-  /** Counts the player's tickets, starting at 1. */
+  /** The ticket's sequence number. A player's first ticket is number 1. */
   readonly number: number
   readonly createdAtMs: number
   readonly expiresAtMs: number

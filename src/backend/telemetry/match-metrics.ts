@@ -30,7 +30,8 @@ export function createMatchMetrics(registry: ReturnType<typeof createRegistry>):
   )
   const rounds = queueCounter('matcher_rounds_total', 'Rounds that the matcher on this server completed.')
 
-  // A stored row can name a queue that is not in this server's file.
+  // A stored row can name a queue that is not in this server's MATCH_QUEUES file. Such queues share the label
+  // `(other)`.
   let queues: readonly string[] = []
   const label = (queue: string) => ({ queue: queues.includes(queue) ? queue : '(other)' })
   return {
@@ -54,7 +55,7 @@ export function createMatchMetrics(registry: ReturnType<typeof createRegistry>):
       gauges('queue_oldest_wait_seconds', 'Age of the oldest ticket in gamemesh_queue_size.', 'queue', () =>
         names.map((queue) => [queue, size(queue).oldestWaitMs / 1000] as const),
       )
-      // Start at 0, because `rate` misses the first increase of a new series, and the alert compares these rates.
+      // Start at 0, because `rate` misses the first increase of a new series, and an alert depends on these rates.
       for (const queue of names) {
         waits.zero({ queue })
         rounds.inc({ queue }, 0)

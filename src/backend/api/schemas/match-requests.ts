@@ -54,7 +54,7 @@ export const cancelQuery = z.object({
 
 export const matchParams = z.object({ match_id: sessionIdInput })
 
-/** Rejects lone surrogates, because the JSON parsers of some game engines would fail on every feed message. */
+/** Rejects lone surrogates. Some game engines cannot parse them, so one stored value would break their live feed. */
 const jsonValue = z
   .unknown()
   .refine((value) => value !== undefined, { error: 'is required', abort: true })

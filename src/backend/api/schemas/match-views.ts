@@ -18,7 +18,7 @@ export function ticketView({ ticket, match, status }: TicketState, hasJoinToken 
   }
 }
 
-/** Describes a match to a player. In game-server mode, it has the player's join token instead of the state. */
+/** Describes a match to a player. In game-server mode, the view has a join token instead of the state. */
 export function memberMatchView(match: Match, userId: string | undefined) {
   const { hosting, status, left } = match
   if (!hosting) return { ...summary(match), ...stateView(match) }
@@ -38,7 +38,9 @@ export function fullMatchView(match: Match) {
   return { ...publicMatchView(match), ...stateView(match) }
 }
 
-/** Describes a match to an anonymous caller in an open cluster. It has no tokens and no game server's state. */
+/**
+ * Describes a match to an anonymous caller in an open cluster. It omits tokens and any state that a game server saved.
+ */
 export function publicMatchView(match: Match) {
   const epochs = match.hosting?.epochs.map(({ region, beganAtMs, isAllocated }, index) => ({
     epoch: index + 1,

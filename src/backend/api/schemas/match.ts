@@ -55,13 +55,16 @@ export const matchResponse = z
 
 export const ticketResponse = z
   .strictObject({
-    number: z.int().min(1).meta({ description: 'Counts the player’s tickets, starting at 1.' }),
+    number: z
+      .int()
+      .min(1)
+      .meta({ description: 'The ticket’s sequence number. A player’s first ticket is number 1.' }),
     version: z.int().meta({ format: 'int64', description: 'Increases with every change to the ticket.' }),
     status: z.enum(['waiting', 'matched', 'canceled', 'timed_out']),
     queue: z
       .string()
       .optional()
-      .meta({ description: 'Absent if the ticket was canceled before it was created.' }),
+      .meta({ description: 'Absent if the ticket’s `DELETE` arrived before its `PUT`.' }),
     pool: z.string().optional(),
     party_size: z.int().min(2).optional().meta({ description: 'Absent if the player is not in a party.' }),
     match: matchResponse.optional().meta({ description: 'Present if the status is `matched`.' }),

@@ -13,9 +13,9 @@ const queue = z.strictObject({
   matcher: server.nullable().describe('The server that matches the tickets. Null if none is available.'),
   waiting: count.nullable().describe('The size of the queue. Null if the matcher did not respond.'),
   oldest_wait_ms: count.nullable().describe('The age of the oldest waiting ticket, if there is one.'),
-  matched: count.describe('The number of tickets that were matched during the window.'),
-  timed_out: count.describe('The number of tickets that timed out during the window.'),
-  voided_matches: count.describe('The number of matches that failed to start during the window.'),
+  matched: count.describe('The number of tickets that were matched in the last `window_seconds`.'),
+  timed_out: count.describe('The number of tickets that timed out in the last `window_seconds`.'),
+  voided_matches: count.describe('The number of matches that failed to start in the last `window_seconds`.'),
   mean_wait_ms: count.nullable().describe('The mean wait of the matched tickets, if there are any.'),
   max_wait_ms: count.nullable().describe('The longest wait of the matched tickets, if there are any.'),
 })
@@ -32,9 +32,13 @@ const recentMatch = z.strictObject({
 export const queueList = z
   .strictObject({
     queues: z.array(queue).describe('Empty if matchmaking is off.'),
-    window_seconds: count.describe('The length of the window, which ends now.'),
+    window_seconds: count.describe('How many seconds of recent activity the queue statistics cover.'),
     recent_matches: z.array(recentMatch).describe(`The last ${MAX_RECENT_MATCHES} matches, newest first.`),
-    unresponsive_servers: z.array(server).describe('The servers whose numbers and matches are missing.'),
+    unresponsive_servers: z
+      .array(server)
+      .describe(
+        'The servers that did not respond. Their queue statistics and recent matches are not included.',
+      ),
   })
   .meta({ id: 'QueueList' })
 

@@ -278,7 +278,7 @@ export const ENGLISH: Messages = {
         ? 'No players are waiting for a match.'
         : `${pluralize(players, 'player')} ${players === 1 ? 'is' : 'are'} waiting for a match.`,
     noMatcher: 'A matcher is not responding.',
-    incomplete: (servers) => `No response from ${servers}. The numbers on this page may be incomplete.`,
+    incomplete: (servers) => `No response from ${servers}. The statistics on this page may be incomplete.`,
     queuesTitle: 'Queues',
     queueColumns: [
       'Queue',

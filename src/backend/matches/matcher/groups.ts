@@ -7,7 +7,7 @@ const UNMEASURED_MS = Number.MAX_SAFE_INTEGER
 
 /** A solo player or a complete party. A group always plays on one team. */
 export interface Group {
-  /** Numbers the groups of one round from 0, so that arrays can be used instead of slower maps. */
+  /** The group's index within one round, so that lookups can use arrays instead of slower maps. */
   readonly id: number
   readonly offers: readonly Offer[]
   readonly size: number
@@ -44,7 +44,7 @@ export function* toGroups(
       const key = `${pool.id} ${party.key}`
       members = [...(parties.get(key) ?? []), offer]
       parties.set(key, members)
-      // A ticket can outlive a change to the queue's team size.
+      // A party can be too large if `team_size` was lowered after its tickets were created.
       if (members.length < party.size || members.length > queue.teamSize) return
       parties.delete(key)
     }
@@ -73,7 +73,7 @@ function toGroup(
   }
 }
 
-/** A player who measured none of the available regions accepts all of them, and does not affect the choice. */
+/** A player who measured none of the available regions accepts all of them, and does not affect which one is chosen. */
 function playerLatencies({ request: { latenciesMs } }: Offer, regions: readonly string[]): readonly number[] {
   const measured = regions.map((region) =>
     Object.hasOwn(latenciesMs, region) ? latenciesMs[region] : undefined,

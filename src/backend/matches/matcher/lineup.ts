@@ -8,7 +8,7 @@ interface Team {
 
 /** The groups that have been picked for one match. */
 export class Lineup {
-  /** The group that the match is built around. Its wait sets the skill window. */
+  /** The group that the match is built around. Its wait time determines the skill window. */
   readonly anchor: Group
   readonly groups: Group[] = []
   players = 0

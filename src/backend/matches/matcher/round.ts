@@ -12,13 +12,13 @@ const EXTRA_NEIGHBORS = 32
 interface Round {
   readonly byAge: readonly Group[]
   readonly bySkill: readonly Group[]
-  /** By group ID. */
+  /** Indexed by group ID. */
   readonly isMatched: boolean[]
   readonly maxPlayers: number
 }
 
 /**
- * Finds matches among a queue's offers, and returns those that have waited longest, up to `maxPlayers` players in
+ * Finds matches among a queue's offers, and returns the longest-waiting matches, up to `maxPlayers` players in
  * total. The result depends only on the arguments. `regions` must not be empty.
  */
 export function* matchRound(
@@ -38,7 +38,8 @@ export function* matchRound(
   const [initialMs] = queue.latencyMs
   const minPlayers = queue.teams * queue.teamSize
   const nearby = yield* runPass(round, { ...queue, latencyMs: [initialMs, initialMs], minPlayers })
-  // The second pass always runs. Otherwise, a backlog of nearby matches would starve older tickets that need it.
+  // The second pass always runs. Otherwise, a backlog of nearby matches would starve older tickets that need wider
+  // limits.
   const others = yield* runPass(round, queue)
 
   const lineups = yield* sortBy(nearby.concat(others), (lineup) => -lineup.anchor.waitedMs)
@@ -121,7 +122,8 @@ function currentLimit([from, to]: WideningLimit, { waitedMs }: Group, { widenMs 
 
 function toProposal(lineup: Lineup, regions: readonly string[]): Proposal {
   const worstMs = lineup.groups.map(({ latenciesMs }) => latenciesMs).reduce(highestLatencies)
-  // The total breaks ties. Otherwise, one player could report a high latency everywhere and hide the others' latencies.
+  // Total latency breaks ties. Otherwise, one player who reports the same high latency everywhere would make all
+  // regions rank equally.
   const totalMs = (region: number) =>
     lineup.groups.reduce((sum, { latenciesMs }) => sum + (latenciesMs[region] ?? 0), 0)
   return {

@@ -13,7 +13,7 @@ export interface Entry {
  * Finding a group's neighbors or removing a group therefore takes the same time in a queue of any size.
  */
 export class SkillIndex {
-  /** By group ID. */
+  /** Indexed by group ID. */
   readonly #entries: (readonly Entry[] | undefined)[]
   /** The last entry of each list, by pool and then by region. */
   readonly #tails = new Map<number, Entry[]>()

@@ -18,7 +18,8 @@ import type { DecisionOutcome } from './table-port.ts'
 
 /**
  * A matcher can claim thousands of tickets at once, and a conditional write occupies one of a node's 128 request
- * threads until it finishes. The excess waits here, so that session requests do not queue behind it in Cassandra.
+ * threads until it finishes. Additional writes wait in this process, so that they do not delay session requests in
+ * Cassandra.
  */
 export const MAX_WRITES_IN_FLIGHT = 64
 const MAX_WAITING_WRITES = 10_000
@@ -36,7 +37,10 @@ interface MatchStoreDeps {
 export class CassandraMatchStore implements MatchStore {
   readonly #deps: MatchStoreDeps
   readonly #cql: ReturnType<typeof statements>
-  /** Each table has its own queue. A match that waited behind a burst of claims would be voided as abandoned. */
+  /**
+   * Each table has its own queue. Otherwise, a match insert could wait behind a burst of claims until a poll voided it
+   * as abandoned.
+   */
   readonly #queues = {
     tickets: new WriteQueue(MAX_WRITES_IN_FLIGHT, MAX_WAITING_WRITES),
     matches: new WriteQueue(MAX_WRITES_IN_FLIGHT, MAX_WAITING_WRITES),

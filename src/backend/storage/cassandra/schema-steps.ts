@@ -152,7 +152,8 @@ export const SCHEMA_STEPS: readonly SchemaStep[] = [
     name: 'tickets and matches',
     statements: (keyspace) => [
       `CREATE TABLE IF NOT EXISTS ${keyspace}.tickets (user_id text PRIMARY KEY, version bigint, data text)`,
-      // Matches and reports only expire by TTL, so the grace period only has to cover the three-hour hint window.
+      // Matches and reports expire by TTL and are never deleted, so `gc_grace_seconds` only has to cover the three-hour
+      // hinted handoff window.
       `CREATE TABLE IF NOT EXISTS ${keyspace}.matches (match_id text PRIMARY KEY, version bigint, data text) ` +
         'WITH gc_grace_seconds = 10800',
       `CREATE TABLE IF NOT EXISTS ${keyspace}.match_reports (match_id text, epoch int, user_id text, ` +

@@ -16,7 +16,7 @@ type Report = [userId: string, expiresAtMs: number]
 /** Limits how long one transaction spends on deleting expired rows. */
 const MAX_EXPIRED_PER_WRITE = 100
 
-/** Stores tickets, matches and reports in the data folder. Every read sees the latest commit, at any level. */
+/** Stores tickets, matches and reports in the data folder. Both read levels see the latest commit. */
 export class EmbeddedMatchStore implements MatchStore {
   readonly #environment: Environment
   readonly #commits: GroupCommit

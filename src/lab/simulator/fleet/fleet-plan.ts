@@ -72,7 +72,7 @@ export interface FleetPlan {
 export interface MatchPlan {
   readonly allocatorFailureShare: number
   readonly maxDurationMs: number
-  /** The whole cluster is switched off for days, so that tickets grow old and match rows expire. */
+  /** The whole cluster shuts down for days, so that tickets grow old and match rows expire. */
   readonly shutdown?: { readonly atMs: number; readonly forMs: number }
 }
 
@@ -109,7 +109,7 @@ const RARE_STATEMENTS: readonly StatementName[] = [
 const MATCH_SEED_INTERVAL = 4
 const TARGETS_PER_MATCH_SEED = 3
 const SHARE_WITH_SHUTDOWN = 0.3
-/** After these shutdowns, the match rows still exist, expire during the next few seconds, or have expired. */
+/** Shutdown durations that end well before, just before, and well after the match rows expire. */
 const SHUTDOWNS_MS = [MATCH_TTL_MS / 2, MATCH_TTL_MS - 8_000, MATCH_TTL_MS * 2]
 const ALLOCATOR_FAILURE_SHARES = [0, 0.15, 0.4, 0.8]
 const MAX_DURATIONS_MS = [6_000, 7_200_000, 7_200_000]
@@ -126,7 +126,7 @@ export function randomPlan(seed: number, faultWindowMs: number): FleetPlan {
 
 function randomMatchPlan(seed: number, faultWindowMs: number): Partial<FleetPlan> {
   const random = seededStream(seed, 'match plan')
-  // Seeds take the crash points in turn. Each takes several, because some steps do not occur in every run.
+  // Crash points are assigned to seeds round-robin. Each seed gets several, because a run may not reach all of them.
   const targets = Array.from({ length: TARGETS_PER_MATCH_SEED }, (_, target) => {
     const index = Math.floor(seed / MATCH_SEED_INTERVAL) * TARGETS_PER_MATCH_SEED + target
     const point = MATCH_CRASH_POINTS[index % MATCH_CRASH_POINTS.length] ?? ''

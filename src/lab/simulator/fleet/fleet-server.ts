@@ -46,7 +46,7 @@ interface ServerLocation {
 /** What a game studio provides to enable matchmaking. */
 export interface Studio {
   readonly queues: Queues
-  /** Returns the allocator as this process sees it. */
+  /** Returns an allocator client for the given server process. */
   allocator(simProcess: SimProcess): Allocator
 }
 

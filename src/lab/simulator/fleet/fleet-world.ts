@@ -47,7 +47,7 @@ export interface FleetResult {
   readonly sessions: number
   readonly deleted: number
   readonly moves: number
-  /** How often each situation of matchmaking occurred. */
+  /** How often each entry of `SITUATIONS` occurred. */
   readonly matchmaking: Counts
   readonly violations: readonly Violation[]
 }

@@ -124,7 +124,7 @@ function withFields(request: SimRequest, fields: object): SimRequest {
 }
 
 const isClaim = ({ value }: Write<Ticket>) => value.matchId !== undefined && !value.closed
-/** The matcher's own void rows have teams. Those of a poll, a cancel or an erasure do not. */
+/** Detects a void row written by a poll, a cancel or an erasure. Unlike the matcher's void rows, it has no teams. */
 const voidsClaim = ({ value }: Write<Match>) => value.status === 'void' && value.teams.length === 0
 const failWrite = () => Promise.reject(new StoreUnavailableError('the write was skipped'))
 const PUT_STATE = /^PUT .*\/state$/
@@ -314,7 +314,7 @@ const EPOCH_BUGS = [
 ]
 
 const UPDATE_BUGS = [
-  // Without its ID, a retry conflicts with its own first attempt, so the client calls the update function again.
+  // Without `update_id`, a retry conflicts with its own first attempt, so the client calls the update function again.
   matchBug('an update with an unknown outcome runs again', () =>
     onRequest(PUT_STATE, (request, http) =>
       http.handle(request.headers['authorization'] ? request : withFields(request, { update_id: undefined })),

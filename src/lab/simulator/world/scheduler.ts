@@ -87,7 +87,7 @@ export class SimClock {
     this.#wasSet = true
   }
 
-  /** Moves the true time forward. The machine must be off, or its process would see a jump. */
+  /** Advances the clock. Call it only while the machine is off, or its process would see a clock jump. */
   skip(ms: number): void {
     this.#offsetMs += ms
   }

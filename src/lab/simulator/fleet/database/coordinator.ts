@@ -37,7 +37,7 @@ export interface RowWrite {
 export interface PaxosRound {
   readonly description: string
   decide(quorum: readonly number[], nowMs: number, delivery: Delivery): DecisionOutcome
-  /** Makes the proposal without committing it, as if the coordinator had died. */
+  /** Sends the Paxos proposal without committing it, as if the coordinator had died. */
   hang(quorum: readonly number[], nowMs: number, isAccepted: boolean): void
 }
 

@@ -89,7 +89,7 @@ const STATEMENTS = [
   ...DELETION_STATEMENTS,
 ] as const
 
-/** The steps of matchmaking. The allocator call is not a statement, but a server can crash around it too. */
+/** The steps of matchmaking. The allocator call is not a database statement, but it is also a crash point. */
 const MATCH_STATEMENTS = [
   'read ticket',
   'create ticket',

@@ -53,7 +53,7 @@ class PaxosRow {
 /** The tickets, matches and reports of the simulated database. */
 export class MatchTables {
   readonly reports = new ReplicatedTable()
-  /** Time that has passed outside the scheduler. It counts toward TTLs. */
+  /** The time skipped during a simulated cluster shutdown. It counts toward TTLs. */
   skippedMs = 0
   onCommit: (table: MatchTable, key: string, row: VersionedRow | undefined) => void = () => {}
   readonly #rows = { tickets: new Map<string, PaxosRow>(), matches: new Map<string, PaxosRow>() }
@@ -166,7 +166,7 @@ export class SimMatchStore implements MatchStore {
     const { skippedMs } = tables
     const stored = tables.row(table, key)
     const prepare = (view: ReadView) => {
-      // A write can arrive seconds late, but it cannot stay in flight for days.
+      // Drop a write that was sent before a simulated shutdown, because no real write stays in flight for days.
       if (tables.skippedMs !== skippedMs) return false
       stored.settle(view)
       return this.#unexpired(stored.latest)?.version === expected

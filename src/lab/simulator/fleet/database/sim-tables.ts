@@ -24,7 +24,9 @@ import type { ReadView, SimDatabase } from './sim-database.ts'
 import type { Consistency } from './sites.ts'
 import type { Conditional, UserPartition } from './user-partition.ts'
 
-/** Shorter than the real 10 seconds, so that most simulated cuts outlast the hints of `active_sessions`. */
+/**
+ * Shorter than the real 10 seconds, so that `active_sessions` hints expire during most simulated network partitions.
+ */
 const ACTIVE_LIST_HINT_TTL_MS = 3_000
 
 interface SimTablesDeps extends CoordinatorDeps {

@@ -22,7 +22,7 @@ const DUPLICATE_SHARE = 0.05
 const LONGEST_DELAY_MS = 8_000
 const MAX_RESPONSE_BYTES = 64 * 1024
 
-/** What the players and game servers of one run share. */
+/** The state shared by the players and game servers of one simulation run. */
 export interface MatchRun {
   readonly world: FleetWorld
   readonly history: MatchHistory

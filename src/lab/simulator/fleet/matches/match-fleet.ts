@@ -8,7 +8,7 @@ import { MatchHistory, rowId } from './match-history.ts'
 import { type PlayerProfile, SimPlayer } from './sim-player.ts'
 import { SimStudio } from './sim-studio.ts'
 
-/** This long after the faults end, every server has restarted and knows which regions are available. */
+/** The time that all servers need to restart and discover the available regions after fault injection stops. */
 const CONVERGE_MS = 15_000
 /** Covers two idle polls of 30 seconds: one to learn of a match, and one to learn of an abandoned failover. */
 const FINISH_MS = 75_000
@@ -29,7 +29,7 @@ const LATE_GROUPS = [
   ['squad', 1],
 ] as const
 
-/** Runs matchmaking under the faults of a seed, and then checks that it makes progress once the faults have ended. */
+/** Runs matchmaking with a seed's injected faults, and checks that it makes progress after fault injection stops. */
 export class MatchFleet {
   readonly #run: MatchRun
   readonly #plan: MatchPlan
@@ -115,7 +115,9 @@ export class MatchFleet {
     return players
   }
 
-  /** Simulates days without running them: every server stops, and its clock and the TTLs move forward. */
+  /**
+   * Simulates a multi-day shutdown: kills every server, and advances the server clocks and the database's TTL clock.
+   */
   #shutDown(forMs: number): void {
     const { world } = this.#run
     world.fault('shutdown for days', String(forMs))

@@ -10,7 +10,7 @@ import type { Ticket, TicketStatus } from '../../../../backend/matches/ticket.ts
 import { Tally, type Violation } from '../../world/trace.ts'
 import type { FleetWorld } from '../fleet-world.ts'
 
-/** A long campaign fails unless each of these situations occurs. */
+/** Coverage targets. A long simulation campaign fails unless each one occurs at least once. */
 export const SITUATIONS = [
   'shared-state match',
   'game-server match',
@@ -45,7 +45,7 @@ export const SITUATIONS = [
 ] as const
 type Situation = (typeof SITUATIONS)[number]
 
-/** The state of a simulated match lists the update calls that were applied, in order. */
+/** The updates applied to a simulated match, in order. */
 export type UpdateLog = readonly string[]
 
 export interface MatchView {
@@ -123,7 +123,7 @@ export class MatchHistory {
     this.violations.push({ rule, detail })
   }
 
-  /** `sentMs` is when the request was sent. A feed message has no such time, because it may be stale. */
+  /** `sentMs` is when the request was sent. Omit it for a feed message, which is allowed to be stale. */
   sawTicket(userId: string, view: TicketView, sentMs = -Infinity): void {
     const { status, match } = view
     const id = ticketId(userId, view)
@@ -154,7 +154,7 @@ export class MatchHistory {
     this.#reporters.add(`${matchId} ${epoch} ${userId}`)
   }
 
-  /** Records that an update call was acknowledged, or that its caller was told that it failed. */
+  /** Records the outcome that the caller of an update saw: acknowledged or rejected. */
   updated(call: UpdateCall, isApplied: boolean): void {
     if (isApplied) this.count('update applied')
     this.#updates.push({ ...call, isApplied })
@@ -232,7 +232,7 @@ export class MatchHistory {
     this.count('failover')
     if (previous.stateVersion > 0) this.count('failover from a saved state')
     const key = `${previous.matchId} ${currentEpoch(previous)}`
-    // A reporter can leave between the count and the write, so reports from former members count here.
+    // Include members who have left, because a player can leave after the reports are counted but before the failover.
     const reporters = previous.teams.flat().filter(({ userId }) => this.#reporters.has(`${key} ${userId}`))
     if (2 * reporters.length <= remainingMembers(previous).length)
       this.fail('a minority caused a failover', key)

@@ -13,7 +13,7 @@ const MAX_CLOCK_ERROR_MS = 10_000
 const SESSION_GONE = [1000, 404]
 
 /** The probability of each action per turn, while faults are being injected. */
-const CHANCES = {
+const ACTION_PROBABILITIES = {
   disappear: 0.003,
   reload: 0.02,
   cancel: 0.1,
@@ -33,7 +33,7 @@ export interface PlayerProfile {
   readonly hasSocket: boolean
 }
 
-/** A player who queues and plays until the faults end. A player who arrives after that uses exactly one ticket. */
+/** A player who queues and plays repeatedly until fault injection stops. A player who joins later queues only once. */
 export class SimPlayer {
   readonly name: string
   ticket: TicketView | undefined
@@ -81,9 +81,9 @@ export class SimPlayer {
   async play(): Promise<void> {
     const client = this.#client
     if (this.#profile.hasSocket) void this.#stayConnected()
-    while (!client.misbehaves(CHANCES.disappear)) {
+    while (!client.misbehaves(ACTION_PROBABILITIES.disappear)) {
       await client.pause(100, 600)
-      if (client.misbehaves(CHANCES.reload)) this.#reload()
+      if (client.misbehaves(ACTION_PROBABILITIES.reload)) this.#reload()
       await this.#pollIfDue()
       if (this.#isLoaded) await this.#act()
     }
@@ -118,13 +118,14 @@ export class SimPlayer {
     const { isHealed, history } = this.#run
     if (this.isIdle) {
       if (!isHealed || !ticket) await this.#createTicket()
-    } else if (this.#client.misbehaves(CHANCES.putWhileOpen)) await this.#createTicket()
+    } else if (this.#client.misbehaves(ACTION_PROBABILITIES.putWhileOpen)) await this.#createTicket()
     else if (ticket?.match) await this.#playTurn(ticket.match)
     else if (ticket) {
-      // A server whose clock was an hour ahead has created tickets that time out an hour late.
+      // Cancel a ticket that was created by a server with a fast clock, because it would not time out before the run
+      // ends.
       const createdAtMs = history.tickets.get(this.name)?.createdAtMs ?? 0
       const givesUp = isHealed && createdAtMs > history.nowMs + MAX_CLOCK_ERROR_MS
-      if (givesUp || this.#client.misbehaves(CHANCES.cancel)) await this.#cancel(ticket.number)
+      if (givesUp || this.#client.misbehaves(ACTION_PROBABILITIES.cancel)) await this.#cancel(ticket.number)
     }
   }
 
@@ -136,12 +137,12 @@ export class SimPlayer {
       number,
       queue,
       party,
-      pool: client.misbehaves(CHANCES.privatePool) ? this.name : pool,
+      pool: client.misbehaves(ACTION_PROBABILITIES.privatePool) ? this.name : pool,
       skill: 1_000 + integerBelow(client.random, 150),
       latencies_ms: this.#latenciesMs,
     }
     const response = await this.#sendNumbered({ method: 'PUT', path: this.#path, body }, number)
-    if (response.code === 'unknown' && client.misbehaves(CHANCES.cancelAfterUnknownPut))
+    if (response.code === 'unknown' && client.misbehaves(ACTION_PROBABILITIES.cancelAfterUnknownPut))
       await this.#cancel(number)
   }
 
@@ -150,7 +151,7 @@ export class SimPlayer {
   }
 
   async #sendNumbered(request: Parameters<MatchClient['send']>[0], number: number): Promise<MatchResponse> {
-    // After an erasure, ticket numbers restart, so a number can be too high.
+    // Erasing a user resets ticket numbers to 1, so the server can reject this player's next ticket number as invalid.
     const afterErasure = this.#run.world.plan.erasureIntervalMs > 0 ? ['invalid_request'] : []
     const expected = ['ticket_open', 'ticket_number_used', 'already_matched', ...afterErasure]
     const response = await this.#client.send(request, expected)
@@ -163,9 +164,10 @@ export class SimPlayer {
   async #playTurn(match: MatchView): Promise<void> {
     const client = this.#client
     const { match_id: matchId, epoch, state, server } = match
-    if (client.misbehaves(CHANCES.leave)) return this.#leave(matchId)
+    if (client.misbehaves(ACTION_PROBABILITIES.leave)) return this.#leave(matchId)
     if (epoch === undefined) {
-      const isOver = (state?.length ?? 0) >= MOVES_PER_MATCH || client.misbehaves(CHANCES.endEarly)
+      const isOver =
+        (state?.length ?? 0) >= MOVES_PER_MATCH || client.misbehaves(ACTION_PROBABILITIES.endEarly)
       if (isOver) await this.#post(matchId, 'end', { result: this.name })
       else this.#receive(await client.update(matchId, state ?? [], ['version_conflict', 'match_ended']))
       return
@@ -173,7 +175,7 @@ export class SimPlayer {
     const gameServer = server === undefined ? undefined : this.#studio.gameServers.get(server)
     if (!gameServer) return
     gameServer.checkToken(this.name, match.join_token)
-    if (gameServer.isReachable && !client.misbehaves(CHANCES.falseReport)) return
+    if (gameServer.isReachable && !client.misbehaves(ACTION_PROBABILITIES.falseReport)) return
     const remaining = match.teams.flat().filter((userId) => !match.left.includes(userId))
     const absent = this.#players.filter(
       ({ name, hasDisappeared }) => hasDisappeared && remaining.includes(name),
@@ -194,7 +196,7 @@ export class SimPlayer {
 
   async #post(matchId: string, action: string, body: object): Promise<MatchResponse> {
     const path = `/game/matches/${matchId}/${action}`
-    // A report can arrive after the player has left.
+    // A report that arrives after the player has left is rejected with `forbidden`.
     const response = await this.#client.send(
       { method: 'POST', path, body },
       action === 'unreachable' ? ['forbidden'] : [],
@@ -255,7 +257,10 @@ export class SimPlayer {
   }
 }
 
-/** Versions are comparable only within one row, because the server that recreates an erased row may have a wrong clock. */
+/**
+ * Ticket versions are not comparable across an erasure, because a new row's first version comes from a server clock
+ * that may be wrong.
+ */
 function isOlder(view: TicketView, known: TicketView): boolean {
   if (rowId(view) !== rowId(known)) return false
   if (view.version !== known.version) return view.version < known.version

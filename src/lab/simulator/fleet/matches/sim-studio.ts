@@ -8,7 +8,7 @@ import type { Studio } from '../fleet-server.ts'
 import { MatchClient, type MatchRun } from './match-client.ts'
 import type { UpdateLog } from './match-history.ts'
 
-/** Except with `fails`, the allocator starts a game server, although Gamemesh may never hear of it. */
+/** With every fault except `fails`, a game server starts, but Gamemesh may never receive its address. */
 export const ALLOCATOR_FAULTS = ['fails', 'fails after starting a server', 'is slow'] as const
 
 const ALLOCATOR_TIMEOUT_MS = 1_000
@@ -137,7 +137,7 @@ class GameServer {
         if (client.random.next() >= ZOMBIE_SHARE) return
       }
       const { code, match } = await client.update(matchId, state, ['superseded'])
-      // Some game servers try to end the match even though they were told to stop.
+      // Some game servers try to end the match even after their save was rejected.
       if (code !== 'ok' && client.random.next() < 0.5) return
       if (code !== 'ok') break
       state = match?.state ?? state
