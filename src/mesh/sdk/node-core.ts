@@ -197,8 +197,10 @@ export class NodeCore {
     if (this.#restartIfSuperseded(event, () => this.joins.rejected(address, 'generation_behind', detail)))
       return
     // The node was a member, and another process has taken its name in the meantime.
-    const isLater = knownGeneration >= this.runner.engine.self.generation
-    if (code === 'name_taken' && this.joins.size === 0 && isLater) return this.#stopDisplaced(knownGeneration)
+    // After a restart, this node has the higher generation, but it would stay isolated if it kept running.
+    const isReplaced = knownGeneration >= this.runner.engine.self.generation || this.#restarts > 0
+    if (code === 'name_taken' && this.joins.size === 0 && isReplaced)
+      return this.#stopDisplaced(knownGeneration)
     if (code !== 'unknown_member') this.joins.rejected(address, code, detail)
     this.listeners.emit({ kind: 'join-refused', address, code, detail })
   }
