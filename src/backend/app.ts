@@ -1,5 +1,5 @@
 import type { Express } from 'express'
-import { createExpressApp, RESPOND_TO_OPTIONS, setFinalHandler } from '../platform/http/express.ts'
+import { createExpressApp, RESPOND_TO_OPTIONS, sendJson, setFinalHandler } from '../platform/http/express.ts'
 import { metricsRouter } from '../platform/http/metrics-router.ts'
 import { errorHandler } from '../platform/http/middleware/error-handler.ts'
 import { checkHost, checkRequest, defaultHeaders } from '../platform/http/middleware/request-checks.ts'
@@ -46,7 +46,7 @@ export function createApp(deps: AppDeps): Express {
   app.use(docsRouter(deps))
   app.use(consoleRouter(deps, middleware))
 
-  const onError = errorHandler(deps.runtime, problemDetails)
+  const onError = errorHandler(deps.runtime, problemDetails, sendJson)
   app.use(onError)
   // Custom routes from `ServerOptions.routes` are added later, so the 404 response is a final handler, not
   // middleware.

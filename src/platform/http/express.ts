@@ -73,5 +73,6 @@ export function setFinalHandler(app: Express, detail: string, onError: ErrorRequ
 
 /** Like `res.json`, but the body can contain `SerializedJson`. */
 export function sendJson(res: Response, body: object): void {
-  res.type('json').send(stringifyJson(body))
+  if (!res.hasHeader('content-type')) res.type('json')
+  res.send(stringifyJson(body))
 }

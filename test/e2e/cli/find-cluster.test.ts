@@ -71,7 +71,7 @@ describe('while a protected cluster runs with its own ports, data folder and TTL
   })
 
   it('[CLI-25, CLI-32] doctor sees the TTL and the retention period, and has no notes', async () => {
-    expect(await run('doctor')).toMatchObject({ status: 0, stdout: expect.stringMatching(/^(ok .*\n){5}$/) })
+    expect(await run('doctor')).toMatchObject({ status: 0, stdout: expect.stringMatching(/^(ok .*\n){6}$/) })
   })
 
   it('[CLI-25] the file that announces the cluster does not contain PLAYER_KEY', () => {

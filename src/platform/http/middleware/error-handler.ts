@@ -1,7 +1,6 @@
-import type { ErrorRequestHandler } from 'express'
+import type { ErrorRequestHandler, Response } from 'express'
 import { errorMessage, isError } from '../../../base/errors.ts'
 import { runGuarded, type Runtime } from '../../../base/runtime-port.ts'
-import { stringifyJson } from '../../../base/serialized-json.ts'
 import { PROBLEM_TYPE } from '../headers.ts'
 import type { RequestLocals } from '../locals.ts'
 import { type Problem, toProblem } from '../problems.ts'
@@ -16,6 +15,7 @@ const BODY_HEADERS = ['content-encoding', 'content-length', 'content-range', 'et
 export function errorHandler(
   runtime: Pick<Runtime, 'reportError'>,
   extend?: ExtendProblem,
+  send = (res: Response, document: object): unknown => res.json(document),
 ): ErrorRequestHandler {
   return (error: unknown, req, res, _next) => {
     const respond = () => {
@@ -29,7 +29,7 @@ export function errorHandler(
       }
       for (const name of BODY_HEADERS) res.removeHeader(name)
       res.status(document.status).set({ 'cache-control': 'no-store', ...headers })
-      res.type(PROBLEM_TYPE).send(stringifyJson(document))
+      send(res.type(PROBLEM_TYPE), document)
     }
     runGuarded(runtime, respond, () => res.destroy())
   }
