@@ -4,7 +4,7 @@ import type { Queue, Queues } from '../../src/backend/matches/queue.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import type { Runtime } from '../../src/base/runtime-port.ts'
 
-const DUEL: Queue = {
+export const DUEL: Queue = {
   name: 'duel',
   teams: 2,
   teamSize: 1,

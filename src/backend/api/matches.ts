@@ -24,9 +24,9 @@ import { invalidField, validate } from './validate.ts'
 /** Routes for matches. Any server can handle any match. */
 export function matchesRouter({ matches, runtime }: AppDeps, middleware: Middleware): Router {
   const { allowStrictly, matchJson, shedLoad } = middleware
-  const allowServerTokenOr = allowServerToken(runtime)
-  const allowReader = allowServerTokenOr(allowStrictly('player', 'game-server', 'operator'))
-  const allowWriter = allowServerTokenOr(allowStrictly('player', 'operator'))
+  const withServerToken = allowServerToken(runtime)
+  const allowReader = withServerToken(allowStrictly('player', 'game-server', 'operator'))
+  const allowWriter = withServerToken(allowStrictly('player', 'operator'))
   const router = createRouter()
 
   router

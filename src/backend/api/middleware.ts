@@ -28,7 +28,7 @@ export const MAX_URL_LENGTH = 4096
 
 /** Per-route middleware. A route applies the middleware it needs in the order listed here. */
 export interface Middleware extends Auth {
-  /** Like `allow`, but enforces the role of a caller's token even in an open cluster. */
+  /** Like `allow`, but enforces the role of a caller's token even when authentication is off. */
   readonly allowStrictly: (...roles: Role[]) => RequestHandler
   /** Parses a JSON object of up to 16 KiB into `req.body`. */
   readonly json: RequestHandler

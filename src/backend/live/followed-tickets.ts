@@ -38,7 +38,7 @@ interface Followed {
   leaseEndsAtMs: number
   state?: TicketState | undefined
   changedAtMs: number
-  /** The newest position that a change event has announced since the last poll started. */
+  /** The latest position received in a change event. It is reset when a poll starts. */
   notified?: TicketPosition | undefined
   offer?: Offer | undefined
   nextPollAtMs: number

@@ -5,7 +5,7 @@ import { verifyServerToken } from './tokens.ts'
 /** The sender of a request about a match. */
 export type Actor =
   | { readonly kind: 'player'; readonly userId: string }
-  /** Any caller in an open cluster. */
+  /** A caller without a token, which is allowed only when authentication is off. */
   | { readonly kind: 'anonymous' }
   /** A caller with the `game-server` role. It cannot write to a match, because its token is not tied to an epoch. */
   | { readonly kind: 'game-server' }

@@ -42,7 +42,10 @@ export class MatchRows {
     })
   }
 
-  /** Runs `work` at the given level. A read can also conflict, because it closes expired tickets and matches. */
+  /**
+   * Runs `work` at the given consistency level. Reading an expired ticket or match writes its final status, so a read
+   * can also hit a write conflict.
+   */
   async read<T>(
     level: MatchReadLevel,
     deadline: Deadline,

@@ -39,7 +39,7 @@ export function fullMatchView(match: Match) {
 }
 
 /**
- * Describes a match to an anonymous caller in an open cluster. It omits tokens and any state that a game server saved.
+ * Describes a match to an unauthenticated caller. It omits tokens and any state that a game server saved.
  */
 export function publicMatchView(match: Match) {
   const epochs = match.hosting?.epochs.map(({ region, beganAtMs, isAllocated }, index) => ({

@@ -146,7 +146,7 @@ const TICKET_BUGS = [
       !isInsert && value.status === 'void' && currentEpoch(value) < 3 ? Promise.resolve(true) : undefined,
     ),
   ),
-  matchBug('no poll voids an abandoned claim', () =>
+  matchBug('an abandoned claim is never voided', () =>
     onWrite<Match>('matches', (write) => (voidsClaim(write) ? failWrite() : undefined)),
   ),
   matchBug('ticket numbers are ignored', () =>
@@ -261,7 +261,7 @@ const EPOCH_BUGS = [
       }),
     { ...RACES, matches: { ...MATCHES, allocatorFailureShare: 0.8 } },
   ),
-  matchBug('no poll replaces an abandoned epoch', () => {
+  matchBug('an abandoned epoch is never replaced', () => {
     const failed = new Set<string>()
     return {
       allocator: (allocator) => ({

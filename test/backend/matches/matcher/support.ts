@@ -2,27 +2,14 @@ import type { Proposal } from '../../../../src/backend/matches/matcher/proposal.
 import { matchRound } from '../../../../src/backend/matches/matcher/round.ts'
 import type { Queue } from '../../../../src/backend/matches/queue.ts'
 import { type Offer, type TicketRequest, toParty } from '../../../../src/backend/matches/ticket.ts'
+import { DUEL } from '../../../support/memory-matches.ts'
 
 export const NOW_MS = 1_800_000_000_000
 
 /** A 1v1 queue with the default limits, unless `settings` overrides them. */
 export function queueWith(settings: Partial<Queue> = {}): Queue {
   const { teams = 2, teamSize = 1 } = settings
-  return {
-    name: 'duel',
-    teams,
-    teamSize,
-    minPlayers: teams * teamSize,
-    skill: [100, 600],
-    latencyMs: [60, 160],
-    widenMs: 30_000,
-    timeoutMs: 120_000,
-    ticketsBy: 'player',
-    allocator: undefined,
-    allocatorTimeoutMs: 5_000,
-    maxDurationMs: 7_200_000,
-    ...settings,
-  }
+  return { ...DUEL, minPlayers: teams * teamSize, ...settings }
 }
 
 type OfferOptions = Partial<TicketRequest> & { readonly waitedMs?: number }

@@ -33,7 +33,7 @@ export interface RowWrite {
   store(visibleAtMs: number[], nowMs: number): void
 }
 
-/** A conditional statement on one partition. */
+/** One lightweight transaction on a single partition. */
 export interface PaxosRound {
   readonly description: string
   decide(quorum: readonly number[], nowMs: number, delivery: Delivery): DecisionOutcome
