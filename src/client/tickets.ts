@@ -151,7 +151,7 @@ export class Tickets {
   async #openTicket(queue: string, options: PlayOptions, canceled: AbortSignal): Promise<number> {
     const { skill, pool, party } = options
     const signal = AbortSignal.any([canceled, this.#deps.stopped])
-    // Ignore a rejection, such as 404 for the player's first ticket. If there is a real problem, the PUT reports it.
+    // Ignore errors such as 404, which means that the player has no ticket yet. Any other error recurs in the PUT.
     let last = await this.#request('GET').catch((error: GamemeshError) => {
       if (isTemporary(error)) throw error
     })

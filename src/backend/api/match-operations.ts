@@ -160,7 +160,7 @@ export const MATCH_OPERATIONS: readonly Operation[] = [
     operationId: 'reportUnreachable',
     summary: 'Report that a match’s game server is unreachable',
     description:
-      'The match fails over when more than half of the remaining members have reported its epoch within 15 s. An operator who omits `user_id` triggers the failover immediately.',
+      'The match fails over when more than half of the remaining members report the current game server as unreachable within 15 s. If an operator omits `user_id`, the match fails over immediately.',
     requestBody: jsonBody(unreachableRequest),
     responses: { ...MATCH_RESPONSES, ...BODY_ERRORS },
   },

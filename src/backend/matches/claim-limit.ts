@@ -2,7 +2,7 @@ import type { Runtime } from '../../base/runtime-port.ts'
 import { MAX_MATCH_PLAYERS } from './queue.ts'
 
 const MIN_LIMIT = 2 * MAX_MATCH_PLAYERS
-/** Leaves room for one match to overshoot the limit, so that no more than 2,000 claims are ever in flight. */
+/** A round can exceed the limit by one match, so this value keeps the claims in flight at or below 2,000. */
 const MAX_LIMIT = 2_000 - MAX_MATCH_PLAYERS
 /** Claims must finish within `ABANDONED_AFTER_MS`, or a ticket poll voids them. */
 const TARGET_LATENCY_MS = 1_500

@@ -42,13 +42,13 @@ export function isInEpoch(match: Match, status: 'placing' | 'running', epoch: nu
   return match.status === status && currentEpoch(match) === epoch
 }
 
-/** Returns true if more than half of the remaining members have reported the game server. */
+/** Returns true if more than half of the remaining members have reported the game server as unreachable. */
 export function isReportedByMajority(match: Match, reporters: readonly string[]): boolean {
   const remaining = remainingMembers(match)
   return 2 * remaining.filter((userId) => reporters.includes(userId)).length > remaining.length
 }
 
-/** Returns the best available region that has not just failed. If all have failed, returns the best one again. */
+/** Returns the best available region that is not in `failed`, or the best available region if all have failed. */
 function nextRegion(
   ranked: readonly string[],
   available: readonly string[],

@@ -106,7 +106,7 @@ export class Attempt {
       await this.#writeRow('tickets', userId, ticket, closed)
       return ticketState(closed, undefined, closed.createdAtMs)
     }
-    // If the clock is uncertain, use the later time. Otherwise, an expired match row could look like an undecided
+    // Use the upper bound of the clock's uncertainty, so that an expired match row is never mistaken for an undecided
     // claim.
     const state = ticketState(ticket, match, this.#deps.runtime.wallNowMs())
     if (!isClaimable(state) || this.#expiryNowMs() < ticket.expiresAtMs) return state

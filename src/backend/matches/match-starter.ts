@@ -31,8 +31,8 @@ export interface MatchStarterDeps {
 }
 
 /**
- * Turns a proposal into a running match in three steps: claim the tickets, decide by inserting the match, and allocate
- * a game server. No step is retried or undone here. If one is abandoned, `TicketService.recover` finishes it.
+ * Turns a proposal into a running match in three steps: claim the tickets, insert the match, and allocate a game
+ * server. If this server crashes between steps, `TicketService.recover` on another server finishes the work.
  */
 export class MatchStarter {
   readonly #deps: MatchStarterDeps

@@ -40,7 +40,7 @@ export interface MatchStore {
   deleteTicket(userId: string, expected: number, deadline: Deadline): Promise<boolean>
   /** Records for `REPORT_TTL_MS` that a player cannot reach the epoch's game server. */
   addReport(matchId: string, epoch: number, userId: string, deadline: Deadline): Promise<void>
-  /** Returns the user IDs of the epoch's unexpired reports, from all sites. */
+  /** Returns the players who recently reported the epoch's game server as unreachable, at any site. */
   listReports(matchId: string, epoch: number, deadline: Deadline): Promise<readonly string[]>
 }
 

@@ -63,8 +63,8 @@ export function sumTotals(totals: readonly QueueTotals[]): QueueTotals {
 }
 
 /**
- * Returns the latest version of the most recently started matches. Every server keeps its own list in this order, so
- * the server that ended a match keeps its final status for as long as the match appears in the merged list.
+ * Returns the most recently started matches, each at its highest version. Sorting by start time ensures that a server
+ * retains a match's final status for as long as the match is in the merged list.
  */
 export function newestMatches(matches: readonly RecentMatch[]): RecentMatch[] {
   const byVersion = matches.toSorted((a, b) => a.version - b.version)

@@ -33,7 +33,10 @@ export function createTicket(
   }
 }
 
-/** Cancels the current ticket, or the next one before its `PUT` arrives. The caller must void any claim first. */
+/**
+ * Cancels the current ticket. If the command has the next ticket's number, cancels that ticket before its `PUT`
+ * arrives. The caller must void any claim first.
+ */
 export function cancelTicket(
   current: TicketState | undefined,
   command: TicketCommand,

@@ -118,7 +118,10 @@ export class TicketService {
   }
 }
 
-/** Voids the match that claimed a waiting ticket. This races with the matcher on the match row, so only one wins. */
+/**
+ * Voids the match that claimed a waiting ticket. The matcher writes the same match row, so either the cancel or the
+ * match succeeds, but never both.
+ */
 async function releaseClaim(attempt: Attempt, state: TicketState): Promise<void> {
   const { ticket, match, status } = state
   if (status !== 'waiting' || ticket.matchId === undefined || isClaimable(state)) return

@@ -5,7 +5,7 @@ import { joinToken } from '../../matches/tokens.ts'
 
 // These views contain `SerializedJson`, so serialize them with `stringifyJson`.
 
-/** Describes a ticket to its player. The match is included once it has started. */
+/** Returns a player's view of their ticket, including the match once it has started. */
 export function ticketView({ ticket, match, status }: TicketState, hasJoinToken = true) {
   return {
     number: ticket.number,
@@ -18,7 +18,7 @@ export function ticketView({ ticket, match, status }: TicketState, hasJoinToken 
   }
 }
 
-/** Describes a match to a player. In game-server mode, the view has a join token instead of the state. */
+/** Returns a player's view of a match. In game-server mode, the view has a join token instead of the state. */
 export function memberMatchView(match: Match, userId: string | undefined) {
   const { hosting, status, left } = match
   if (!hosting) return { ...summary(match), ...stateView(match) }
@@ -33,14 +33,12 @@ export function memberMatchView(match: Match, userId: string | undefined) {
   }
 }
 
-/** Describes a match to a game server or an operator. It has the state and the epochs, but no tokens. */
+/** Returns the view for game servers and operators, which has the state and the epochs but no tokens. */
 export function fullMatchView(match: Match) {
   return { ...publicMatchView(match), ...stateView(match) }
 }
 
-/**
- * Describes a match to an unauthenticated caller. It omits tokens and any state that a game server saved.
- */
+/** Returns the view for unauthenticated callers, which omits tokens and any state that a game server saved. */
 export function publicMatchView(match: Match) {
   const epochs = match.hosting?.epochs.map(({ region, beganAtMs, isAllocated }, index) => ({
     epoch: index + 1,

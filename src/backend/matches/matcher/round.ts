@@ -34,7 +34,8 @@ export function* matchRound(
   const bySkill = yield* sortBy(byAge, ({ skill }) => skill)
   const round: Round = { byAge, bySkill, isMatched: groups.map(() => false), maxPlayers }
 
-  // The first pass makes only full matches within the initial latency limit, so that players stay near home if they can.
+  // The first pass requires a full match and applies the initial latency limit, so that players get a nearby region
+  // when possible.
   const [initialMs] = queue.latencyMs
   const minPlayers = queue.teams * queue.teamSize
   const nearby = yield* runPass(round, { ...queue, latencyMs: [initialMs, initialMs], minPlayers })

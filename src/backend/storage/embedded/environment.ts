@@ -61,7 +61,7 @@ interface Tables {
   /** Maps a user ID to the user's latest ticket. */
   readonly tickets: Database<MatchRow, string>
   readonly matches: Database<MatchRow, string>
-  /** Holds the reports of an unreachable game server, keyed by match ID and epoch. */
+  /** Stores player reports that a game server is unreachable, keyed by match ID and epoch. */
   readonly matchReports: Database<MatchRow, string>
   /** Indexes matches and reports by expiry time. The values are empty. */
   readonly matchExpiry: Database<string, ExpiryKey>

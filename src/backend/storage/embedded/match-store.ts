@@ -62,7 +62,7 @@ export class EmbeddedMatchStore implements MatchStore {
     )
   }
 
-  /** All reports of an epoch share one row, which expires with the latest report. */
+  /** All reports for an epoch share one row, which expires when the most recent report does. */
   async addReport(matchId: string, epoch: number, userId: string, deadline: Deadline): Promise<void> {
     const key = reportsKey(matchId, epoch)
     const write = () => {

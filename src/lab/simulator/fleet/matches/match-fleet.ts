@@ -10,7 +10,7 @@ import { SimStudio } from './sim-studio.ts'
 
 /** The time that all servers need to restart and discover the available regions after fault injection stops. */
 const CONVERGE_MS = 15_000
-/** Covers two idle polls of 30 seconds: one to learn of a match, and one to learn of an abandoned failover. */
+/** Allows for two 30-second idle polls: the first finds the match, and the second finds its abandoned failover. */
 const FINISH_MS = 75_000
 const STEP_MS = 1_000
 
