@@ -137,7 +137,7 @@ function isSave(match: Match, previous: Match | undefined): boolean {
   return match.hosting !== undefined && previous !== undefined && match.stateVersion !== previous.stateVersion
 }
 
-/** Falls back to this server's region, so that a main server without regions can host matches. */
+/** Falls back to this server's region, so that a main server with no regional servers can host matches. */
 function availableRegions({ servers, region }: MatchmakingDeps): string[] {
   const available = servers
     .list()

@@ -37,7 +37,7 @@ interface TicketsDeps extends Omit<MatchDeps, 'subscribe' | 'release'> {
 const POLL_MS = 8_000
 /** Polls are less frequent while a game server runs the match, because the match rarely changes. */
 const GAME_SERVER_POLL_MS = 30_000
-/** Limits how often `play` starts over when the player's other tabs or devices change the ticket. */
+/** The maximum number of times that `play` retries after another tab or device changes the player's ticket. */
 const MAX_CONFLICTS = 5
 
 export function ticketPath(userId: string): string {

@@ -24,7 +24,7 @@ export function beginEpoch(match: Match, available: readonly string[], nowMs: nu
 }
 
 /** Records the allocator's response, unless the match was voided or began another epoch in the meantime. */
-export function runEpoch(match: Match, epoch: number, server: unknown, nowMs: number): Match {
+export function markEpochRunning(match: Match, epoch: number, server: unknown, nowMs: number): Match {
   if (!match.hosting || !isInEpoch(match, 'placing', epoch)) return match
   const epochs = match.hosting.epochs.map((one, index) =>
     index === epoch - 1 ? { ...one, isAllocated: true } : one,

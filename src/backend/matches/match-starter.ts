@@ -4,7 +4,7 @@ import type { Logger } from '../../base/logger-port.ts'
 import { type Deadline, type Runtime, withDeadline } from '../../base/runtime-port.ts'
 import type { BackgroundTracer, Span } from '../../base/tracer-port.ts'
 import { AllocationBreakers } from './allocation-breakers.ts'
-import { beginEpoch, isInEpoch, runEpoch } from './epochs.ts'
+import { beginEpoch, isInEpoch, markEpochRunning } from './epochs.ts'
 import { MatchRejectedError } from './errors.ts'
 import type { MatchRows } from './match-rows.ts'
 import { currentEpoch, currentRegion, hasStarted, type Match, NO_STATE } from './match.ts'
@@ -138,7 +138,8 @@ export class MatchStarter {
     await this.#withTimeout((deadline) =>
       rows.change(deadline, async (attempt) => {
         const current = await attempt.readMatch(matchId)
-        if (current) await attempt.writeMatch(current, runEpoch(current, epoch, server, runtime.wallNowMs()))
+        if (current)
+          await attempt.writeMatch(current, markEpochRunning(current, epoch, server, runtime.wallNowMs()))
       }),
     )
   }

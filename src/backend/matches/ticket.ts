@@ -45,7 +45,7 @@ export type Offer = Ticket & { readonly request: TicketRequest }
 
 export type TicketStatus = 'waiting' | 'matched' | 'canceled' | 'timed_out'
 
-/** A ticket, the row of the match that claimed it, and the status that follows from both. */
+/** A ticket and the match row that claimed it, plus the status derived from the two. */
 export interface TicketState {
   readonly ticket: Ticket
   readonly match: Match | undefined

@@ -73,7 +73,7 @@ function toGroup(
   }
 }
 
-/** A player who measured none of the available regions accepts all of them, and does not affect which one is chosen. */
+/** A player with no latency data for any available region can play anywhere and does not affect region selection. */
 function playerLatencies({ request: { latenciesMs } }: Offer, regions: readonly string[]): readonly number[] {
   const measured = regions.map((region) =>
     Object.hasOwn(latenciesMs, region) ? latenciesMs[region] : undefined,

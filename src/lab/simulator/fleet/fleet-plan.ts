@@ -65,7 +65,7 @@ export interface FleetPlan {
   readonly worldFaultEveryMs: number
   readonly crashes: readonly PlannedCrash[]
   readonly loss?: PlannedLoss
-  /** Present if the seed tests matchmaking instead of sessions. */
+  /** Set if this simulation run tests matchmaking instead of sessions. */
   readonly matches?: MatchPlan
 }
 

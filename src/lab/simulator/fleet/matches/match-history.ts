@@ -109,7 +109,7 @@ export class MatchHistory {
     }
   }
 
-  /** The true wall time, including the days of a shutdown. */
+  /** The wall-clock time without clock skew, including any cluster downtime. */
   get nowMs(): number {
     return this.#world.trueMs + this.#world.matches.skippedMs
   }

@@ -8,7 +8,7 @@ import type { Studio } from '../fleet-server.ts'
 import { MatchClient, type MatchRun } from './match-client.ts'
 import type { UpdateLog } from './match-history.ts'
 
-/** With every fault except `fails`, a game server starts, but Gamemesh may never receive its address. */
+/** `fails` starts no game server. The other faults start one, but Gamemesh may never receive its address. */
 export const ALLOCATOR_FAULTS = ['fails', 'fails after starting a server', 'is slow'] as const
 
 const ALLOCATOR_TIMEOUT_MS = 1_000
