@@ -24,6 +24,6 @@ it('[SDK-20] a node closes if it restarts to reclaim its name, and the other pro
   await rejectJoin('generation_behind')
   await rejectJoin('name_taken')
 
-  await Promise.all([node.close(), peer.close(0)])
+  await Promise.all([node.close(), peer.close()])
   expect(events.slice(0, 2)).toEqual(['reborn', 'displaced'])
 })
