@@ -61,6 +61,18 @@ describe('an erasure', () => {
     expect(await findTraces(sessionId)).toEqual([])
   })
 
+  it('[DEL-4] does not hide the keep-alives of a later session with the same ID, even after a clock jump', async () => {
+    const server = open()
+    const start = newStart()
+    const { userId, sessionId } = (await server.start(start)).session
+    const aheadMs = Date.now() + 60_000
+    await server.keepAlive(sessionId, aheadMs)
+    await server.eraseUser(userId)
+    await server.start({ ...start, nowMs: Date.now() + 1 })
+    await server.keepAlive(sessionId, aheadMs - 1)
+    expect(await findTraces(sessionId)).toContain('session_keep_alives')
+  })
+
   it('[DEL-2] deletes the rows of a move that happens between its steps', async () => {
     const { intercept, reached, release } = delayStatements(/^INSERT INTO \w+\.deleted_sessions/)
     const { userId, sessionId } = (await open().start(newStart())).session

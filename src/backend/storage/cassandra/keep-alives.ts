@@ -5,7 +5,7 @@ import { boundedMap, type Call } from './call.ts'
 import type { AuthorityRow, TablePort } from './table-port.ts'
 
 /** The maximum clock skew allowed between two servers. */
-const MAX_CLOCK_SKEW_MS = 10_000
+export const MAX_CLOCK_SKEW_MS = 10_000
 /**
  * The minimum TTL of a keep-alive row. The row must outlive its session, so that the session's end time can
  * still be computed if the sweep is late.

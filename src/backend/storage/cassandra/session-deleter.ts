@@ -5,6 +5,7 @@ import type { Session } from '../../sessions/session.ts'
 import { bucketFor } from './active-list.ts'
 import type { Call } from './call.ts'
 import { derivedTimestampUs } from './derived-rows.ts'
+import { MAX_CLOCK_SKEW_MS } from './keep-alives.ts'
 import type { PlainWrite, PublicRow, TablePort } from './table-port.ts'
 
 /** The maximum number of sessions per call to `delete`, which deletes them in one conditional batch. */
@@ -175,11 +176,16 @@ export class SessionDeleter {
   /**
    * An active session can have a keep-alive in flight. That keep-alive began before the `sessions` row was
    * deleted, so a tombstone with the current time covers it.
+   *
+   * After a clock jump, a timestamp can be far in the future. A tombstone with that timestamp would hide the keep-alives
+   * of a new session with the same ID, which would then expire. In that case, the row is left to its TTL.
    */
   async #deleteKeepAlive(session: Session, seenAtMs: number | undefined, call: Call): Promise<void> {
     const nowMs = session.status === 'active' ? Math.ceil(this.#runtime.wallNowMs()) : 0
-    const tombstoneMs = Math.max(seenAtMs ?? 0, nowMs)
-    if (tombstoneMs === 0) return
+    const newestMs = Math.max(seenAtMs ?? 0, nowMs)
+    if (newestMs === 0) return
+    const earliestNowMs = Math.floor(this.#runtime.wallNowMs() - this.#runtime.clockUncertaintyMs())
+    const tombstoneMs = newestMs <= earliestNowMs + MAX_CLOCK_SKEW_MS ? newestMs : earliestNowMs
     const row = { table: 'session_keep_alives', deletedId: session.sessionId } as const
     await call.write(() => this.#tables.write([row], tombstoneMs * MICROSECONDS_PER_MS))
   }

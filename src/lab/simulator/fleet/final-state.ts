@@ -60,7 +60,7 @@ export class FinalState {
     )
   }
 
-  violations(): Violation[] {
+  violations(jumpMs: number): Violation[] {
     const found: Violation[] = []
     for (const user of this.#database.users()) {
       for (const [rule, detail] of this.#checkUser(user)) found.push({ rule, detail })
@@ -74,6 +74,7 @@ export class FinalState {
       view: this.#view,
       stored: this.stored,
       operations: this.#operations,
+      jumpMs,
     }
     for (const [rule, detail] of checkLeftoverRows(leftoverDeps)) found.push({ rule, detail })
     return found

@@ -220,7 +220,7 @@ class SessionFleet {
       for (const { sessionId } of final.activeIn(region))
         this.#addViolation('a drained or failed region has sessions', `${region}: ${sessionId}`)
     }
-    this.#violations.push(...final.violations())
+    this.#violations.push(...final.violations(this.#faults.jumpedMs))
     this.#violations.push(
       ...checkHistory({
         operations: history.operations,

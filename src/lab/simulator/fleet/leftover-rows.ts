@@ -1,3 +1,4 @@
+import { MAX_CLOCK_SKEW_MS } from '../../../backend/storage/cassandra/keep-alives.ts'
 import { markerKey } from '../../../backend/storage/cassandra/session-deleter.ts'
 import { EPOCH_MS } from '../world/scheduler.ts'
 import type { ReadView, SimDatabase } from './database/sim-database.ts'
@@ -34,6 +35,8 @@ interface LeftoverDeps {
   readonly view: ReadView
   readonly stored: StoredSessions
   readonly operations: readonly Operation[]
+  /** The largest clock jump in the run. */
+  readonly jumpMs: number
 }
 
 /** Reports rows that remain after their session was deleted. `FinalState` checks the list tables. */
@@ -63,8 +66,10 @@ function* checkDeletedSession(deps: LeftoverDeps, sessionId: string, last: Store
       (row) =>
         row.sessionId === sessionId && row.writtenAtUs <= last.session.startedAtMs * MICROSECONDS_PER_MS,
     ),
-    // A keep-alive that races with the deletion may remain until its TTL expires. The row contains no user ID.
+    // After a large clock jump or a race with the deletion, a keep-alive may remain until its TTL expires. The row
+    // contains no user ID.
     session_keep_alives:
+      deps.jumpMs <= MAX_CLOCK_SKEW_MS &&
       seenAtMs !== undefined &&
       wasOnQuorum(
         last.deletionStartedMs - KEEP_ALIVE_RACE_MS,
