@@ -3,7 +3,12 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from '@jest/globals'
+import { DEFAULT_RULES } from '../../../src/backend/sessions/session.ts'
+import { openEmbeddedSessionStore } from '../../../src/backend/storage/embedded/embedded-session-store.ts'
+import { silentLogger } from '../../../src/base/logger-port.ts'
 import { connect, type Gamemesh, type GameSession } from '../../../src/client/index.ts'
+import { systemRuntime } from '../../../src/platform/system-runtime.ts'
+import { noStoreEvents } from '../../support/no-events.ts'
 import { freePorts } from '../../support/ports.ts'
 import { eventually, type Running, runGamemesh } from '../gamemesh-process.ts'
 import { FaultyProxy } from './faulty-proxy.ts'
@@ -65,6 +70,20 @@ async function play(userId: string): Promise<GameSession> {
   return session
 }
 
+/** A drain lets a region move its own connected players only if the region's lease says that it has live feeds. */
+async function waitForFeedsInLease(region: Name): Promise<void> {
+  const options = { dataDir: join(folder, 'data'), rules: DEFAULT_RULES }
+  const store = await openEmbeddedSessionStore(options, systemRuntime(), noStoreEvents, silentLogger)
+  try {
+    await eventually('the lease reports live feeds', async () => {
+      const { servers: leases } = await store.serverRegistry.read()
+      return leases.find(({ metadata }) => metadata.region === region && metadata.hasFeeds)
+    })
+  } finally {
+    await store.close()
+  }
+}
+
 function nextMove(session: GameSession): Promise<string> {
   return new Promise((resolve) => session.on('moved', ({ to }) => resolve(to)))
 }
@@ -103,6 +122,7 @@ it('[SITE-31] [SITE-34] [DRAIN-1] a full or drained region sends its players to 
   expect(players.map(({ region }) => region)).toEqual(['us', 'us', 'us', 'eu'])
   expect((await play('player-0')).id).toBe(players[0]?.id)
 
+  await waitForFeedsInLease('us')
   const moves = Promise.all(players.slice(0, US_CAPACITY).map(nextMove))
   await fetch(`${mainUrl}/api/regions/us/drain`, { method: 'POST' })
   expect(await moves).toEqual(['eu', 'eu', 'eu'])
