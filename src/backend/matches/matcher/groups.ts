@@ -60,7 +60,7 @@ function toGroup(
   regions: readonly string[],
   nowMs: number,
 ): Group {
-  // A party waits from the time its last member joined, so that nobody can skip the line by joining a party.
+  // A party waits from the time its last member joined, so that a new player cannot inherit an older wait.
   const createdAtMs = offers.reduce((latest, offer) => Math.max(latest, offer.createdAtMs), -Infinity)
   return {
     id,
