@@ -1,0 +1,9 @@
+import { expect, it } from '@jest/globals'
+import { readProject } from './project-files.ts'
+
+const KEBAB_CASE = /^[\w/-]*\/[a-z0-9]+(-[a-z0-9]+)*(\.[a-z]+)+$/
+
+it('names files in kebab-case', () => {
+  const paths = [...readProject('{src,test,bin,scripts}/**/*.{ts,js}').keys()]
+  expect(paths.filter((path) => !KEBAB_CASE.test(path))).toEqual([])
+})
