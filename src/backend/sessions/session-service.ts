@@ -43,15 +43,10 @@ export class SessionService {
   }
 
   async start(request: StartRequest, context: RequestContext): Promise<StartResult> {
-    const { sessionId, userId, idFrom, mayRepeat, existingOnly = false } = request
-    if (this.#guardStart) await this.#guardStart(userId, context)
-    const nowMs = this.#runtime.wallNowMs()
-    const command = { sessionId, userId, idFrom, mayRepeat, existingOnly, region: this.#region, nowMs }
-    const result = await this.#failOver(
-      await this.#store.start(command, context.deadline),
-      existingOnly,
-      context,
-    )
+    if (this.#guardStart) await this.#guardStart(request.userId, context)
+    const command = { ...request, region: this.#region, nowMs: this.#runtime.wallNowMs() }
+    const stored = await this.#store.start(command, context.deadline)
+    const result = await this.#failOver(stored, request.existingOnly ?? false, context)
     if (result.ended?.status === 'exited') this.#events.sessionReplaced(result.ended)
     this.#events.sessionStarted(result.outcome, result.session)
     context.log.debug('session start completed', {
