@@ -9,7 +9,7 @@ signal player_changed(id: String, score: int)
 signal moved(region: String)
 ## False while the client reconnects. The game can keep running, because the latest score is sent after reconnecting.
 signal live_changed(is_live: bool)
-## This client has stopped. The reason is "exited", "expired", "refused" (the server rejected the connection)
+## This client has stopped. The reason is "exited", "expired", "rejected" (the server rejected the connection)
 ## or "replaced" (the player opened too many newer connections).
 signal ended(status: String)
 ## The player's ticket or its match changed. The first event can describe a ticket from an earlier run of the game.
@@ -154,7 +154,7 @@ func _reopen(now: int) -> void:
 			_open_at = now + 5_000
 			_fetch_final_status()
 		4400, 4403, 4404:
-			_end("refused")
+			_end("rejected")
 		4409:
 			# Reconnecting would evict another connection of this player.
 			_end("replaced")

@@ -25,7 +25,7 @@ public sealed class Gamemesh : MonoBehaviour
     /// <summary>False while the client reconnects. The game can keep running, because the latest score is sent after reconnecting.</summary>
     public event Action<bool> LiveChanged;
     /// <summary>
-    /// This client has stopped. The reason is "exited", "expired", "refused" (the server rejected the connection)
+    /// This client has stopped. The reason is "exited", "expired", "rejected" (the server rejected the connection)
     /// or "replaced" (the player opened too many newer connections).
     /// </summary>
     public event Action<string> Ended;
@@ -164,7 +164,7 @@ public sealed class Gamemesh : MonoBehaviour
                 Debug.Log($"Gamemesh: {url} is lost: {error.Message}");
             }
             var code = (int?)next.CloseStatus;
-            if (code is 4400 or 4403 or 4404) End("refused");
+            if (code is 4400 or 4403 or 4404) End("rejected");
             // Reconnecting would evict another connection of this player.
             if (code is 4409) End("replaced");
             if (next == socket && isRunning) LiveChanged?.Invoke(false);

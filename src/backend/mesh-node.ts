@@ -192,7 +192,7 @@ function logEvent(event: Exclude<NodeEvent, { readonly member: MemberInfo }>, lo
   switch (event.kind) {
     case 'fault':
       return log.debug('the mesh rejected a connection or frame', { peer: event.from, reason: event.reason })
-    case 'join-refused':
+    case 'join-rejected':
       return log.debug("a peer rejected this server's request to join the mesh", {
         peer: event.address,
         code: event.code,

@@ -6,7 +6,7 @@ export const RETRY_BUDGET_MS = 30_000
 const BASE_BACKOFF_MS = 100
 const MAX_BACKOFF_MS = 5_000
 
-export const UNEXPECTED_RESPONSE = 'unexpected_answer'
+export const UNEXPECTED_RESPONSE = 'unexpected_response'
 
 /** Uses exponential backoff with jitter, so that players do not all reconnect at once when a server fails. */
 export function retryDelayMs(attempt: number): number {

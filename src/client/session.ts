@@ -48,10 +48,10 @@ export interface SessionEvents {
    *
    * - `exited`: you called `exit()`, or the player started a session elsewhere.
    * - `expired` or `not_found`: the session no longer exists or is no longer active.
-   * - `refused`: the server rejected the player's token. The session is still active.
+   * - `rejected`: the server rejected the player's token. The session is still active.
    * - `replaced`: the player opened too many newer connections. The session is still active.
    */
-  ended: { readonly why: 'exited' | 'expired' | 'not_found' | 'refused' | 'replaced' }
+  ended: { readonly why: 'exited' | 'expired' | 'not_found' | 'rejected' | 'replaced' }
 }
 
 export interface SessionState {
@@ -156,7 +156,7 @@ export class GameSession {
         this.#events.emit('state', { now: 'reconnecting' })
       },
       failing: () => void this.#checkSessionExists(),
-      ended: (code) => this.#markEnded(END_REASONS[code] ?? 'refused'),
+      ended: (code) => this.#markEnded(END_REASONS[code] ?? 'rejected'),
     })
   }
 

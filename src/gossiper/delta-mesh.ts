@@ -78,7 +78,7 @@ function observe(event: NodeEvent, { config, log, events, onFatal }: GossiperMes
     case 'round':
       events.roundStarted(1)
       return events.exchanged(event.peer, !event.mismatch, event.roundTripMs / 1000)
-    case 'join-refused':
+    case 'join-rejected':
       // Ignore rejections that do not come from a configured peer, because anyone who can reach the port can send one.
       if (!config.peers.includes(event.address))
         return log.debug('ignored an unsolicited join rejection', { peer: event.address, code: event.code })

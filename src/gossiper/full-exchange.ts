@@ -117,14 +117,14 @@ export class FullExchange {
           detail: bodyExcerpt(response),
         })
       }
-      return 'refused'
+      return 'rejected'
     }
     this.#rejectingPeers.delete(peer)
-    if (!isUtf8(response.body)) return 'bad_answer'
+    if (!isUtf8(response.body)) return 'bad_response'
     const outcome = board.merge(UTF8_DECODER.decode(response.body), wallNanos(runtime))
     if (!outcome.ok) {
       log.debug("could not merge a peer's response", { peer, detail: outcome.detail })
-      return 'bad_answer'
+      return 'bad_response'
     }
     if (outcome.agesNanos.length > 0) events.merged(outcome.agesNanos)
     if (outcome.leftOut > 0) events.leftOut(outcome.leftOut)

@@ -125,7 +125,7 @@ export class HttpFrames implements Transport {
     events.gossipBytes('sent', body.length)
     const headers = { 'content-type': FRAMES_TYPE, [FROM_HEADER]: this.address }
     const response = await client.post(address, body, headers, CALL_DEADLINE_MS)
-    if (response.status !== 200 || response.contentType !== FRAMES_TYPE) return 'refused'
+    if (response.status !== 200 || response.contentType !== FRAMES_TYPE) return 'rejected'
     events.gossipBytes('received', response.body.length)
     const from = response.header(FROM_HEADER)
     if (from === this.address) return 'own_address'

@@ -134,10 +134,10 @@ function registerScrapeMetrics({ gauge, gauges, counters }: Registry, node: Meas
     Object.entries(transport().dropped),
   )
   counters(
-    'refused_links_total',
+    'rejected_links_total',
     'Connections that were rejected, or closed after a protocol violation.',
     'reason',
-    () => Object.entries(transport().refused),
+    () => Object.entries(transport().rejected),
   )
   gauges('members', 'Members in each state, including this node.', 'state', () => {
     const { suspect: suspicious, ...others } = node.stats().members

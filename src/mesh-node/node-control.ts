@@ -76,7 +76,7 @@ export function createNodeControl(deps: NodeControlDeps) {
       const query = node.query(name, payload, { timeoutMs, ...(to && { to }) })
       const { responses, silent } = await query.collect()
       return {
-        answers: responses.map(({ payload: body, ...response }) => ({
+        responses: responses.map(({ payload: body, ...response }) => ({
           ...response,
           payload: decodePayload(body),
         })),

@@ -68,7 +68,7 @@ describe('the live page', () => {
     },
     {
       nodes: 33,
-      strategy: 'rumour',
+      strategy: 'rumor',
       topology: 'two-regions',
       latency: { kind: 'log-normal', medianMs: 9, sigma: 1 },
     },

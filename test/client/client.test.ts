@@ -67,9 +67,9 @@ describe('a token', () => {
 
   it('[CLIENT-5] is replaced once if it is rejected, and a second rejection is reported to the game', async () => {
     server.onMessage = (socket) => socket.close(4401)
-    const received = await play({ token: 'refused' })
-    await eventually('the end', () => received.includes('refused') || undefined)
-    expect(tokens()).toEqual(['refused', 'refused'])
+    const received = await play({ token: 'rejected' })
+    await eventually('the end', () => received.includes('rejected') || undefined)
+    expect(tokens()).toEqual(['rejected', 'rejected'])
   })
 
   it('[CLIENT-5] can be temporarily unavailable without ending the session', async () => {
@@ -88,7 +88,7 @@ describe('exit()', () => {
 
   it.each([
     [4409, 'replaced'],
-    [4400, 'refused'],
+    [4400, 'rejected'],
     [1000, 'exited'],
   ])(
     '[CLIENT-7, CLIENT-12] ends the session after close code %s has stopped the client',
@@ -149,7 +149,7 @@ describe('the client', () => {
       }
       const received = await play()
       session?.score(1)
-      await eventually('the end', () => received.includes('refused') || undefined)
+      await eventually('the end', () => received.includes('rejected') || undefined)
       expect(feeds(server)).toBe(1)
     },
   )
@@ -244,7 +244,7 @@ describe('the client', () => {
     await connect(server.url)
     expect(server.requests).toEqual(['GET /game/regions', 'GET /game/regions'])
     server.responses['GET /game/regions'] = () => [200, '<!doctype html>']
-    await expect(connect(server.url)).rejects.toMatchObject({ code: 'unexpected_answer', status: 200 })
+    await expect(connect(server.url)).rejects.toMatchObject({ code: 'unexpected_response', status: 200 })
     expect(server.requests.length).toBe(3)
   })
 })

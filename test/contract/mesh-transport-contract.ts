@@ -159,7 +159,7 @@ export function describeTransport(name: string, open: () => TransportWorld): voi
       const [a, b] = await pair()
       for (const text of ['1', '2', '3']) a.send(b, text)
       await b.waitFor('3')
-      expect(a.transport.counts).toMatchObject({ framesOut: 3, queuedFrames: 0, refused: {} })
+      expect(a.transport.counts).toMatchObject({ framesOut: 3, queuedFrames: 0, rejected: {} })
       expect(b.transport.counts.framesIn).toBe(3)
       expect(b.transport.counts.bytesIn).toBeGreaterThanOrEqual(39)
     })

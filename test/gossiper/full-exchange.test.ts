@@ -72,7 +72,7 @@ describe('full-state gossip', () => {
       post: async () => ({ ...createResponse(''), body: Buffer.of(0xff) }),
     })
     await exchange.round()
-    expect([failures, errors]).toEqual([['bad_answer'], []])
+    expect([failures, errors]).toEqual([['bad_response'], []])
   })
 
   it('[GSP-4] calls one random peer per interval, and eventually calls every peer', async () => {
@@ -159,7 +159,7 @@ describe('full-state gossip', () => {
     async (body) => {
       const { exchange, board, failures } = loop({ post: async () => createResponse(body) })
       await exchange.round()
-      expect(failures).toEqual(['bad_answer'])
+      expect(failures).toEqual(['bad_response'])
       expect(board.text()).toBe('{}')
     },
   )

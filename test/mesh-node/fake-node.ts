@@ -58,7 +58,7 @@ export class FakeNode implements NodeControl {
 
   async query(query: unknown) {
     this.sent.push(query)
-    return { answers: [], silent: ['other'] }
+    return { responses: [], silent: ['other'] }
   }
 
   watch(_prefix: string, listener: (change: KeyView) => void) {

@@ -11,7 +11,7 @@ const STATS: NodeStats = {
   unwritten: 2,
   early: 0,
   openQueries: 0,
-  refusedInputs: 0,
+  rejectedInputs: 0,
   engine: {
     entries: 4,
     bytes: 44,
@@ -29,7 +29,7 @@ const STATS: NodeStats = {
     links: 2,
     queuedFrames: 3,
     dropped: { too_large: 1 },
-    refused: {},
+    rejected: {},
   },
 }
 

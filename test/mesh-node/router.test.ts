@@ -82,7 +82,7 @@ describe('the other routes', () => {
     await api
       .post('/query')
       .send(query)
-      .expect(200, { answers: [], silent: ['other'] })
+      .expect(200, { responses: [], silent: ['other'] })
     await api.patch('/metadata').send({ zone: 'eu' }).expect(204)
     await api.post('/leave').expect(202, { leaving: 'fake' })
     expect(node.sent).toEqual([

@@ -89,7 +89,7 @@ function rttTable(rows: readonly Row[]): string {
 }
 
 function queryLines(response: unknown): string {
-  const responses = getRows(response, 'answers').map(
+  const responses = getRows(response, 'responses').map(
     ({ from, ok, payload }) => `${stringify(from)}: ${ok === true ? '' : 'failed: '}${stringify(payload)}\n`,
   )
   const silent = field(response, 'silent')

@@ -92,9 +92,9 @@ export const EPIDEMIC = {
     ttl: count('maximum number of hops per message'),
     maxRounds: count('number of rounds after which a node stops sending a message'),
     antiEntropyInterval: timeSpan('time between full state exchanges; 0 turns them off'),
-    rumour: {
+    rumor: {
       placeholder: 'KIND',
-      parse: rumour,
+      parse: rumor,
       description:
         'when rumor mongering stops, as (blind|feedback)-(coin|counter)/K, such as feedback-counter/3',
     },
@@ -150,7 +150,7 @@ export function readEpidemic(flags: EpidemicFlags) {
     ttl: flags.ttl,
     maxRounds: flags.maxRounds,
     antiEntropyMs: flags.antiEntropyInterval,
-    rumour: flags.rumour,
+    rumor: flags.rumor,
     dedup: flags.dedup,
     dedupRetentionMs: flags.dedupRetention,
     bloomIds: flags.bloomIds,
@@ -220,7 +220,7 @@ export function epidemicOptions(fields: OptionalFields<EpidemicOptions>): Epidem
   return options
 }
 
-function rumour(value: string): Rumor {
+function rumor(value: string): Rumor {
   const [, feedbackName, stopName, k] = /^([a-z]+)-([a-z]+)\/(\d+)$/.exec(value) ?? []
   const feedback = RUMOR_FEEDBACKS.find((known) => known === feedbackName)
   const stop = RUMOR_STOPS.find((known) => known === stopName)

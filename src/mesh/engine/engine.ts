@@ -208,13 +208,13 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
     const { message } = decoded
     this.#history.joining = this.#nowMs < (this.#joiningUntilMs ?? this.#nowMs)
     if (message.type === 'join') return this.#joining.receiveJoin(from, message, this.#nowMs)
-    if (message.type === 'join-refused') return this.#joining.receiveRejected(from, message, this.#nowMs)
+    if (message.type === 'join-rejected') return this.#joining.receiveRejected(from, message, this.#nowMs)
     if (message.type === 'join-accepted') return this.#receiveAccepted(message)
     const sender = this.#membership.table.byAddress(from)?.row
     if (!sender) {
       const detail = 'the sender is not a member of this mesh'
       return this.#outbox.send(from, {
-        type: 'join-refused',
+        type: 'join-rejected',
         code: 'unknown_member',
         knownGeneration: 0,
         detail,
@@ -241,7 +241,7 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
 
   #receiveMessage(
     sender: MemberRow,
-    message: Exclude<Message, { readonly type: 'join' | 'join-accepted' | 'join-refused' }>,
+    message: Exclude<Message, { readonly type: 'join' | 'join-accepted' | 'join-rejected' }>,
   ): void {
     const nowMs = this.#nowMs
     switch (message.type) {
@@ -257,7 +257,7 @@ export class Engine implements MeshEngine<Command, MeshEvent> {
         return this.#executor.perform(this.#membership.receiveRelayAck(sender.name, message, nowMs))
       case 'delta':
         return this.#receiveDelta(sender, message)
-      case 'rumour':
+      case 'rumor':
         this.#applyUpdates(message.members, message.pieces, true)
         return this.#rumors.forward(message, sender.name)
       case 'limited-event':

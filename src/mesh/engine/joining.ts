@@ -111,7 +111,7 @@ export class Joining {
     // Another node has taken over this node's name, so this node is no longer a member.
     if (code === 'name_taken' && !wasPending && knownGeneration > membership.table.self.row.generation)
       return executor.reportDisplaced({ generation: knownGeneration, address: '' })
-    outbox.event({ kind: 'join-refused', address: seedAddress || from, code, knownGeneration, detail })
+    outbox.event({ kind: 'join-rejected', address: seedAddress || from, code, knownGeneration, detail })
   }
 
   /**
@@ -268,7 +268,7 @@ export class Joining {
     detail: string,
     knownGeneration = 0,
   ): void {
-    this.#deps.outbox.send(to, { type: 'join-refused', code, knownGeneration, detail, seedAddress })
+    this.#deps.outbox.send(to, { type: 'join-rejected', code, knownGeneration, detail, seedAddress })
   }
 }
 

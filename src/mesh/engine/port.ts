@@ -111,7 +111,7 @@ export type MeshEvent =
   | { readonly kind: 'request-ended'; readonly id: string; readonly from: readonly string[] }
   | { readonly kind: 'join-accepted'; readonly address: string; readonly by: string }
   | {
-      readonly kind: 'join-refused'
+      readonly kind: 'join-rejected'
       readonly address: string
       readonly code: JoinRejection
       readonly knownGeneration: number

@@ -98,7 +98,7 @@ export class Rumors {
       const address = table.get(child.name)?.row.address
       if (address === undefined) continue
       const { arcEnd, spread } = child
-      outbox.send(address, { type: 'rumour', arcEnd, spread, hops, members, pieces })
+      outbox.send(address, { type: 'rumor', arcEnd, spread, hops, members, pieces })
     }
   }
 

@@ -42,7 +42,7 @@ export const MIN_RECOVERY_GAP_MS = 1_000
  * is behind.
  */
 export function newerGeneration(event: MeshEvent, selfAddress: string): number | undefined {
-  if (event.kind === 'join-refused' && event.code === 'generation_behind') return event.knownGeneration
+  if (event.kind === 'join-rejected' && event.code === 'generation_behind') return event.knownGeneration
   // If the address differs, another process has taken this node's name, and a higher generation would not help.
   return event.kind === 'displaced' && event.address === selfAddress ? event.generation : undefined
 }

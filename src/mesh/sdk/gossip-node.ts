@@ -233,7 +233,7 @@ export class GossipNode {
       unwritten: keys.unwritten,
       early: keys.early,
       openQueries: queries.size,
-      refusedInputs: runner.rejectedInputs,
+      rejectedInputs: runner.rejectedInputs,
       engine: runner.engine.status(),
       transport: this.#transport.counts,
     }

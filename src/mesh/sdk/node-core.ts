@@ -161,7 +161,7 @@ export class NodeCore {
       case 'join-accepted':
         this.#restarts = 0
         return this.joins.accepted(event.address)
-      case 'join-refused':
+      case 'join-rejected':
         return this.#rejected(event)
       case 'displaced':
         return this.#displaced(event)
@@ -192,7 +192,7 @@ export class NodeCore {
     this.runner.offer({ kind: 'reply', id, to: address, ...response })
   }
 
-  #rejected(event: MeshEventOf<'join-refused'>): void {
+  #rejected(event: MeshEventOf<'join-rejected'>): void {
     const { address, code, detail, knownGeneration } = event
     if (this.#restartIfSuperseded(event, () => this.joins.rejected(address, 'generation_behind', detail)))
       return
@@ -202,7 +202,7 @@ export class NodeCore {
     if (code === 'name_taken' && this.joins.size === 0 && isReplaced)
       return this.#stopDisplaced(knownGeneration)
     if (code !== 'unknown_member') this.joins.rejected(address, code, detail)
-    this.listeners.emit({ kind: 'join-refused', address, code, detail })
+    this.listeners.emit({ kind: 'join-rejected', address, code, detail })
   }
 
   #displaced(event: MeshEventOf<'displaced'>): void {

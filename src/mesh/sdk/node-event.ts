@@ -55,7 +55,7 @@ export type NodeEvent =
     }
   | { readonly kind: 'broadcast'; readonly from: string; readonly name: string; readonly payload: Payload }
   | {
-      readonly kind: 'join-refused'
+      readonly kind: 'join-rejected'
       readonly address: string
       readonly code: JoinRejection
       readonly detail: string
@@ -100,7 +100,7 @@ export interface NodeStats {
   readonly early: number
   readonly openQueries: number
   /** The number of inputs that were dropped because the engine's input queue was full. */
-  readonly refusedInputs: number
+  readonly rejectedInputs: number
   readonly engine: EngineStatus
   readonly transport: TransportCounts
 }

@@ -287,7 +287,7 @@ export class TcpTransport implements Transport {
     this.#links.delete(link)
     this.#admitted.delete(link)
     if (end.fault) this.#reportRejection(link.peer?.address ?? link.remote, end.reason)
-    else if (!link.peer && link.dialed === undefined) this.#traffic.refused.add(end.reason)
+    else if (!link.peer && link.dialed === undefined) this.#traffic.rejected.add(end.reason)
     const attempt = this.#attempts.get(link)
     this.#attempts.delete(link)
     attempt?.fail(end.reason)
@@ -300,7 +300,7 @@ export class TcpTransport implements Transport {
   }
 
   #reportRejection(address: string, reason: string): void {
-    this.#traffic.refused.add(reason)
+    this.#traffic.rejected.add(reason)
     if (reason !== 'own_address') this.#notices.fault(address, reason)
   }
 

@@ -46,7 +46,7 @@ export interface TransportCounts {
   /** Counts the frames that were not sent, grouped by reason. */
   readonly dropped: CountsByReason
   /** Counts the links that were rejected, or were closed after a protocol violation. Grouped by reason. */
-  readonly refused: CountsByReason
+  readonly rejected: CountsByReason
 }
 
 /** Reasons come from a fixed set, so the number of keys is bounded. */
@@ -66,7 +66,7 @@ export class Counter {
 
 export class Traffic {
   readonly dropped = new Counter()
-  readonly refused = new Counter()
+  readonly rejected = new Counter()
   #framesIn = 0
   #framesOut = 0
   #bytesIn = 0
@@ -90,7 +90,7 @@ export class Traffic {
       bytesIn: this.#bytesIn,
       bytesOut: this.#bytesOut,
       dropped: this.dropped.read(),
-      refused: this.refused.read(),
+      rejected: this.rejected.read(),
     }
   }
 }

@@ -52,7 +52,7 @@ const PARTIAL_DIGEST = 1
  * end.
  */
 const BODIES: { readonly [T in MessageType]: Body<Extract<Message, { readonly type: T }>> } = {
-  // Incompatible nodes still exchange `join` and `join-refused`, so the layout of these two messages must never change.
+  // Incompatible nodes still exchange `join` and `join-rejected`, so the layout of these two messages must never change.
   // Put new fields in other messages.
   join: {
     write(writer, { cluster, row, oldestVersion, newestVersion, seedAddress }) {
@@ -90,7 +90,7 @@ const BODIES: { readonly [T in MessageType]: Body<Extract<Message, { readonly ty
       return { type: 'join-accepted', row, version, seedAddress, members: readMemberRows(reader) }
     },
   },
-  'join-refused': {
+  'join-rejected': {
     write(writer, { code, knownGeneration, detail, seedAddress }) {
       writer.byte(REJECTIONS.indexOf(code))
       writer.varint(knownGeneration)
@@ -103,7 +103,7 @@ const BODIES: { readonly [T in MessageType]: Body<Extract<Message, { readonly ty
       const detail = reader.text(0, MAX_DETAIL_BYTES)
       const seedAddress = reader.text(0, MAX_ADDRESS_LENGTH)
       if (code === undefined) reader.fail()
-      return { type: 'join-refused', code: code ?? 'other_cluster', knownGeneration, detail, seedAddress }
+      return { type: 'join-rejected', code: code ?? 'other_cluster', knownGeneration, detail, seedAddress }
     },
   },
   ping: {
@@ -180,7 +180,7 @@ const BODIES: { readonly [T in MessageType]: Body<Extract<Message, { readonly ty
       return { type: 'delta', members, pieces, wants: readDigestRows(reader), more }
     },
   },
-  rumour: {
+  rumor: {
     flag: ({ spread }) => spread,
     write(writer, { arcEnd, hops, members, pieces }) {
       assert(hops <= MAX_HOPS, 'a rumor must not exceed the hop limit')
@@ -193,7 +193,7 @@ const BODIES: { readonly [T in MessageType]: Body<Extract<Message, { readonly ty
       const arcEnd = reader.uint32()
       const hops = reader.byte()
       const members = readMemberRows(reader)
-      return { type: 'rumour', arcEnd, spread, hops, members, pieces: readPieces(reader) }
+      return { type: 'rumor', arcEnd, spread, hops, members, pieces: readPieces(reader) }
     },
   },
   'limited-event': {

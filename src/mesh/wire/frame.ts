@@ -87,7 +87,7 @@ export function encodeFrame(message: Message, version: number): Uint8Array {
 }
 
 /**
- * Decodes exactly one frame. The result does not share memory with `bytes`. `join` and `join-refused` messages are
+ * Decodes exactly one frame. The result does not share memory with `bytes`. `join` and `join-rejected` messages are
  * accepted in any protocol version. Other messages must use a supported version.
  */
 export function decodeFrame(bytes: Uint8Array, supported: VersionRange = SUPPORTED_VERSIONS): Decoded {
@@ -119,7 +119,7 @@ function isSupported(
   version: number,
   { oldest, newest }: VersionRange,
 ): boolean {
-  if (type === 'join' || type === 'join-refused') return version >= 1
+  if (type === 'join' || type === 'join-rejected') return version >= 1
   return version >= oldest && version <= newest
 }
 

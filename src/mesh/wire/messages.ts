@@ -117,7 +117,7 @@ export type JoinRejection =
   | 'unknown_member'
 
 export interface JoinRejected {
-  readonly type: 'join-refused'
+  readonly type: 'join-rejected'
   readonly code: JoinRejection
   /**
    * For a name conflict, this is the generation that the seed has recorded for the name. For other rejections, it is 0.
@@ -181,7 +181,7 @@ export interface Delta {
  * ring.
  */
 export interface Rumor {
-  readonly type: 'rumour'
+  readonly type: 'rumor'
   readonly arcEnd: number
   /** Whether the receiver should forward the update. */
   readonly spread: boolean

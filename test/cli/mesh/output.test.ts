@@ -40,7 +40,7 @@ describe('control command output', () => {
 
   it('shows statistics, query responses and changes as lines', () => {
     expect(formatResponse('stats', { a: 1, b: { c: 2 } }, HUMAN_READABLE)).toBe('a: 1\nb.c: 2\n')
-    const outcome = { answers: [{ from: 'a', ok: false, payload: 'no' }], silent: ['b'] }
+    const outcome = { responses: [{ from: 'a', ok: false, payload: 'no' }], silent: ['b'] }
     expect(formatResponse('query', outcome, HUMAN_READABLE)).toBe('a: failed: no\nb: no response\n')
     expect(formatResponse('keys', { keys: [{ key: 'a', value: 1 }], more: true }, HUMAN_READABLE)).toBe(
       'KEY  VALUE\na    1\nMore keys are available. Use a longer PREFIX to narrow the list.\n',

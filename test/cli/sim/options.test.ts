@@ -57,7 +57,7 @@ describe('gamemesh sim', () => {
     const line =
       '--nodes 50 --fanout=4 --latency 10ms --jitter 4ms --drop .1 --strategy pull --topology ring --interval 0.5s ' +
       '--ttl 7 --max-rounds 9 --anti-entropy-interval 2s --dedup bloom --kill node-3@500ms --churn 2/s --seconds 9 ' +
-      '--rumour blind-coin/4 --origin node-7'
+      '--rumor blind-coin/4 --origin node-7'
     expect(read(line)).toMatchObject({
       options: {
         nodes: 50,
@@ -74,7 +74,7 @@ describe('gamemesh sim', () => {
         kills: [{ node: 3, atMs: 500 }],
         churn: { leavesPerSecond: 2, joinsPerSecond: 2 },
         durationMs: 9000,
-        rumour: { feedback: 'blind', stop: 'coin', k: 4 },
+        rumor: { feedback: 'blind', stop: 'coin', k: 4 },
         origins: [7],
       },
     })

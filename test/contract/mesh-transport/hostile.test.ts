@@ -41,7 +41,7 @@ describe('a TCP node with hostile peers', () => {
     await Promise.all([silent.closed, slow.closed])
     clearInterval(dripTimer)
     expect(at).toBeLessThan(hello.length)
-    await eventually(() => node.transport.counts.refused['hello_timeout'] === 2)
+    await eventually(() => node.transport.counts.rejected['hello_timeout'] === 2)
     await expectServed(node)
   })
 
@@ -94,7 +94,7 @@ describe('a TCP node with hostile peers', () => {
         await Promise.all(Array.from({ length: 100 }, () => client(node, ip)))
       }
     }
-    await eventually(() => node.transport.counts.refused['too_many_unknown_links_of_ip'] === 320)
+    await eventually(() => node.transport.counts.rejected['too_many_unknown_links_of_ip'] === 320)
     expect(node.transport.counts.links).toBe(80)
     await expectServed(node)
     expect(node.transport.counts.links).toBe(81)
@@ -109,7 +109,7 @@ describe('a TCP node with hostile peers', () => {
       const open = Math.min(index + 1, 30)
       await eventually(() => node.transport.counts.links === open)
     }
-    await eventually(() => node.transport.counts.refused['too_many_links_of_ip'] === 30)
+    await eventually(() => node.transport.counts.rejected['too_many_links_of_ip'] === 30)
     await expectServed(node)
   })
 

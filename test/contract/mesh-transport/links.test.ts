@@ -194,7 +194,7 @@ describe('a TCP node', () => {
     healthyPeer.send(a, 'hello')
     await a.waitFor('hello')
     expect(a.texts).toEqual(['hello'])
-    expect(a.transport.counts.refused).toEqual({ other_cluster: 1, no_common_version: 1 })
+    expect(a.transport.counts.rejected).toEqual({ other_cluster: 1, no_common_version: 1 })
   })
 
   it("requires its own address and the peer's address to match the network type", async () => {

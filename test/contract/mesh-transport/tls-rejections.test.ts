@@ -26,8 +26,8 @@ beforeAll(async () => {
 
 /** Asserts that the node rejects a client for `reason`, receives no frames from it, and still serves valid peers. */
 async function expectRejection(node: TestNode, layer: SocketLayer, reason: string): Promise<void> {
-  await eventually(() => (node.transport.counts.refused[reason] ?? 0) > 0)
-  expect(Object.keys(node.transport.counts.refused)).toEqual([reason])
+  await eventually(() => (node.transport.counts.rejected[reason] ?? 0) > 0)
+  expect(Object.keys(node.transport.counts.rejected)).toEqual([reason])
   const healthyPeer = await nodes.open({ layer })
   healthyPeer.send(node, 'friend')
   await node.waitFor('friend')
@@ -62,7 +62,7 @@ describe('mutual TLS', () => {
     })
     half.send(node, 'let me in')
     await half.until(() => half.unreachable.length > 0)
-    await eventually(() => node.transport.counts.refused['foreign_certificate'] === 1)
+    await eventually(() => node.transport.counts.rejected['foreign_certificate'] === 1)
     expect(node.received).toEqual([])
   })
 
@@ -77,7 +77,7 @@ describe('mutual TLS', () => {
   it('[TLS-1] fails to connect to a plaintext node', async () => {
     const plain = await nodes.open()
     expect(await rejectedDial(await nodes.open({ layer: mutual }), plain)).toBe('not_tls')
-    await eventually(() => plain.transport.counts.refused['bad_hello'] === 1)
+    await eventually(() => plain.transport.counts.rejected['bad_hello'] === 1)
   })
 
   it('[TLS-2] reloads certificates without a restart, and keeps the old ones if the new files are invalid', async () => {
@@ -153,7 +153,7 @@ describe('TLS with a shared secret', () => {
     node.send(dialed, 'proved with the renewed one')
     await dialed.waitFor('proved with the renewed one')
     expect(node.texts.toSorted()).toEqual(['previous', 'renewed'])
-    expect(node.transport.counts.refused).not.toHaveProperty('wrong_cluster')
+    expect(node.transport.counts.rejected).not.toHaveProperty('wrong_cluster')
   })
 
   it('requires a secret of at least 16 bytes', () => {
@@ -178,7 +178,7 @@ describe('a TLS node', () => {
     // The start of a 512-byte TLS record whose remainder is never sent.
     half.write(Uint8Array.of(22, 3, 1, 2, 0, 1, 0))
     await Promise.all([silent.closed, half.closed])
-    await eventually(() => node.transport.counts.refused['tls_timeout'] === 2)
+    await eventually(() => node.transport.counts.rejected['tls_timeout'] === 2)
   })
 
   it('[TRANS-15] frees the connection slot of each rejected client', async () => {
@@ -189,7 +189,7 @@ describe('a TLS node', () => {
       await hostile.closed
     }
     await expectRejection(node, psk, 'not_tls')
-    expect(node.transport.counts.refused).toEqual({ not_tls: 10 })
+    expect(node.transport.counts.rejected).toEqual({ not_tls: 10 })
   })
 
   it('times out a connection attempt that gets no response', async () => {

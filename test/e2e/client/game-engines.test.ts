@@ -168,9 +168,9 @@ describe.each([
 
   it('[GAME-2] stops after a final close code, and waits after 4429', () => {
     expect(onClose).toMatchObject({
-      [CLOSE.invalid]: expect.stringMatching(/end\("refused"\)/i),
-      [CLOSE.forbidden]: expect.stringMatching(/end\("refused"\)/i),
-      [CLOSE.sessionNotFound]: expect.stringMatching(/end\("refused"\)/i),
+      [CLOSE.invalid]: expect.stringMatching(/end\("rejected"\)/i),
+      [CLOSE.forbidden]: expect.stringMatching(/end\("rejected"\)/i),
+      [CLOSE.sessionNotFound]: expect.stringMatching(/end\("rejected"\)/i),
       [CLOSE.replaced]: expect.stringMatching(/end\("replaced"\)/i),
       [CLOSE.tooManyMessages]: expect.stringContaining('2_000'),
     })

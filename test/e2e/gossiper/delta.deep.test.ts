@@ -54,7 +54,7 @@ async function idleBytesPerRound(port: number): Promise<number> {
 
 function rejection(seedAddress: string, detail: string): Uint8Array<ArrayBuffer> {
   const message = {
-    type: 'join-refused',
+    type: 'join-rejected',
     code: 'name_taken',
     knownGeneration: 0,
     detail,

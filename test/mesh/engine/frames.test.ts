@@ -128,10 +128,8 @@ describe("the engine's frame handling", () => {
     const effects = take(engine, limited, 1)
     expect(effects).toContainEqual(expect.objectContaining({ kind: 'event' }))
     expect(sentMessages(effects).filter(({ message }) => message.type === 'limited-event')).toEqual([])
-    const rumor: Message = { type: 'rumour', arcEnd: 0, spread: true, hops: 255, members: [], pieces: [] }
-    expect(sentMessages(take(engine, rumor, 2)).filter(({ message }) => message.type === 'rumour')).toEqual(
-      [],
-    )
+    const rumor: Message = { type: 'rumor', arcEnd: 0, spread: true, hops: 255, members: [], pieces: [] }
+    expect(sentMessages(take(engine, rumor, 2)).filter(({ message }) => message.type === 'rumor')).toEqual([])
   })
 })
 

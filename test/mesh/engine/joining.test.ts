@@ -69,7 +69,7 @@ describe('joining', () => {
     const rival = mesh.world.start('node-2', 'rival:1')
     rival.command({ kind: 'join', addresses: ['node-0:1'] })
     mesh.world.play(3_000)
-    expect(mesh.eventsOf('join-refused', rival)).toMatchObject([{ code: 'name_taken' }])
+    expect(mesh.eventsOf('join-rejected', rival)).toMatchObject([{ code: 'name_taken' }])
     expect(mesh.eventsOf('displaced')).toEqual([])
     expect(mesh.node(0).engine.members()).toContainEqual(expect.objectContaining({ address: 'node-2:1' }))
   })
@@ -94,7 +94,7 @@ describe('joining', () => {
     const behind = mesh.world.start('node-2', 'node-2:1', { generation: known - 1 })
     behind.command({ kind: 'join', addresses: ['node-0:1'] })
     mesh.world.play(1_000)
-    expect(mesh.eventsOf('join-refused', behind)).toMatchObject([
+    expect(mesh.eventsOf('join-rejected', behind)).toMatchObject([
       { code: 'generation_behind', knownGeneration: known },
     ])
   })
@@ -146,7 +146,7 @@ describe('joining', () => {
     node.step(0, { kind: 'join', addresses: ['seed:1'] })
     const detail = 'started with a higher generation before'
     const rejected = {
-      type: 'join-refused',
+      type: 'join-rejected',
       code: 'generation_behind',
       detail,
       seedAddress: 'seed:1',
@@ -157,7 +157,7 @@ describe('joining', () => {
     ).toEqual([])
     const real = encodeFrame({ ...rejected, knownGeneration: 6 }, 1)
     expect(node.step(2, { kind: 'frame', from: 'seed:1', bytes: real })).toContainEqual(
-      expect.objectContaining({ event: expect.objectContaining({ kind: 'join-refused' }) }),
+      expect.objectContaining({ event: expect.objectContaining({ kind: 'join-rejected' }) }),
     )
   })
 
@@ -185,7 +185,7 @@ describe('joining', () => {
     const node = engine('node')
     node.step(0, { kind: 'leave' })
     const unknown = {
-      type: 'join-refused',
+      type: 'join-rejected',
       code: 'unknown_member',
       knownGeneration: 0,
       detail: '',

@@ -139,7 +139,7 @@ describe('the member lifecycle', () => {
     mesh.heal([stale], others)
     mesh.world.play(5_000)
     expect(mesh.eventsOf('displaced', stale)).toMatchObject([{ generation: successor.generation }])
-    expect(mesh.eventsOf('join-refused', stale)).toEqual([])
+    expect(mesh.eventsOf('join-rejected', stale)).toEqual([])
     expect(mesh.eventsOf('displaced', successor)).toEqual([])
   })
 

@@ -19,7 +19,7 @@ export type MeshFrame =
   | { kind: 'ping-request'; seq: number; target: string }
   | { kind: 'relay-ack'; seq: number; target: string; reached: boolean; incarnation: number }
   | { kind: 'rows'; rows: MemberRow[] }
-  | { kind: 'rumour'; row: MemberRow; arcEnd: number; spread: boolean }
+  | { kind: 'rumor'; row: MemberRow; arcEnd: number; spread: boolean }
 
 const FANOUT = 4
 
@@ -87,7 +87,7 @@ export class MeshNode {
       case 'rows':
         for (const row of frame.rows) this.claim(row, nowMs)
         return
-      case 'rumour':
+      case 'rumor':
         this.#spread(frame, from)
         this.claim(frame.row, nowMs)
     }
@@ -139,7 +139,7 @@ export class MeshNode {
     this.#pass(row, split(wholeRing(ring, self.place), FANOUT, this.#suspect), self.place)
   }
 
-  #spread(frame: Extract<MeshFrame, { kind: 'rumour' }>, from: string): void {
+  #spread(frame: Extract<MeshFrame, { kind: 'rumor' }>, from: string): void {
     if (!frame.spread) return
     const { ring, self } = this.membership.table
     const members = arcMembers(ring, self.place, frame.arcEnd, from)
@@ -147,11 +147,11 @@ export class MeshNode {
   }
 
   #pass(row: MemberRow, children: readonly Child[], self: RingNode): void {
-    for (const child of children) this.#send(child.name, { kind: 'rumour', row, ...child })
+    for (const child of children) this.#send(child.name, { kind: 'rumor', row, ...child })
     const taken = new Set([self.name, ...children.map(({ name }) => name)])
     const rest = this.membership.table.others().filter((name) => !taken.has(name))
     for (const name of sample(this.#random, rest, 1))
-      this.#send(name, { kind: 'rumour', row, arcEnd: 0, spread: false })
+      this.#send(name, { kind: 'rumor', row, arcEnd: 0, spread: false })
   }
 
   readonly #suspect = (name: string) => this.membership.table.get(name)?.row.status === 'suspect'

@@ -16,7 +16,7 @@ it('[SDK-20] a node that restarts to reclaim its name closes if the other proces
   const rejectJoin = async (code: JoinRejection) => {
     const seen = events.length
     const message = {
-      type: 'join-refused',
+      type: 'join-rejected',
       code,
       knownGeneration,
       detail: '',

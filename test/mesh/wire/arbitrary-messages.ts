@@ -109,8 +109,8 @@ export const ARBITRARY_MESSAGES: Readonly<Record<Message['type'], fc.Arbitrary<M
     seedAddress,
     members,
   }),
-  'join-refused': fc.record({
-    type: fc.constant('join-refused'),
+  'join-rejected': fc.record({
+    type: fc.constant('join-rejected'),
     code: fc.constantFrom(
       'other_cluster',
       'name_taken',
@@ -151,8 +151,8 @@ export const ARBITRARY_MESSAGES: Readonly<Record<Message['type'], fc.Arbitrary<M
     incarnation: number,
   }),
   delta: ARBITRARY_DELTA,
-  rumour: fc.record({
-    type: fc.constant('rumour'),
+  rumor: fc.record({
+    type: fc.constant('rumor'),
     arcEnd: uint32,
     spread: fc.boolean(),
     hops: byte,

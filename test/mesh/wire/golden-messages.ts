@@ -83,7 +83,7 @@ const ping = {
 } as const
 const relayAck = { type: 'relay-ack', seq: 1, target: 'us-1', reached: true, incarnation: 12 } as const
 const delta = { type: 'delta', members: [], pieces: [], wants: [], more: false } as const
-const rejected = { type: 'join-refused', knownGeneration: 0, detail: '', seedAddress: '' } as const
+const rejected = { type: 'join-rejected', knownGeneration: 0, detail: '', seedAddress: '' } as const
 
 /** Each message has a matching file in `golden/`. */
 export const GOLDEN_MESSAGES: Readonly<Record<string, Message>> = {
@@ -111,17 +111,17 @@ export const GOLDEN_MESSAGES: Readonly<Record<string, Message>> = {
     seedAddress: 'seed:1',
     members: [suspect, dead, left, largest],
   },
-  'join-refused-other-cluster': { ...rejected, code: 'other_cluster', detail: 'this is prod' },
-  'join-refused-name-taken': {
+  'join-rejected-other-cluster': { ...rejected, code: 'other_cluster', detail: 'this is prod' },
+  'join-rejected-name-taken': {
     ...rejected,
     code: 'name_taken',
     detail: 'имя занято',
     seedAddress: 'localhost:8081',
   },
-  'join-refused-generation-behind': { ...rejected, code: 'generation_behind', knownGeneration: MAX },
-  'join-refused-no-common-version': { ...rejected, code: 'no_common_version' },
-  'join-refused-bad-address': { ...rejected, code: 'bad_address' },
-  'join-refused-unknown-member': { ...rejected, code: 'unknown_member' },
+  'join-rejected-generation-behind': { ...rejected, code: 'generation_behind', knownGeneration: MAX },
+  'join-rejected-no-common-version': { ...rejected, code: 'no_common_version' },
+  'join-rejected-bad-address': { ...rejected, code: 'bad_address' },
+  'join-rejected-unknown-member': { ...rejected, code: 'unknown_member' },
   ping,
   'ping-with-suspicion': { ...ping, suspicion: suspect },
   'ping-largest': {
@@ -139,8 +139,8 @@ export const GOLDEN_MESSAGES: Readonly<Record<string, Message>> = {
   'relay-ack-not-reached': { ...relayAck, reached: false, incarnation: 0 },
   'delta-empty': delta,
   delta: { ...delta, members: [alive, dead], pieces: [piece, gap, highest], wants: digest, more: true },
-  rumour: { type: 'rumour', arcEnd: 0x8000_0001, spread: true, hops: 2, members: [suspect], pieces: [piece] },
-  'rumour-empty': { type: 'rumour', arcEnd: MAX32, spread: false, hops: 255, members: [], pieces: [] },
+  rumor: { type: 'rumor', arcEnd: 0x8000_0001, spread: true, hops: 2, members: [suspect], pieces: [piece] },
+  'rumor-empty': { type: 'rumor', arcEnd: MAX32, spread: false, hops: 255, members: [], pieces: [] },
   'limited-event': {
     type: 'limited-event',
     origin: 'eu-1',

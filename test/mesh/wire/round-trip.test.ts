@@ -24,7 +24,7 @@ describe('a message', () => {
     const entry = { key: 'k', version: 1, kind: 'value', type: 0, bytes } as const
     const piece = { owner: 'a', generation: 1, from: 0, to: 1, collected: 0, entries: [entry] }
     const rumor = {
-      type: 'rumour',
+      type: 'rumor',
       arcEnd: 0,
       spread: false,
       hops: 0,

@@ -53,7 +53,7 @@ describe('the size calculation', () => {
         expect(overestimate).toBeLessThanOrEqual(
           MAX_OVERESTIMATE + pieces.length * MAX_OVERESTIMATE_PER_PIECE,
         )
-        const rumor = { type: 'rumour', arcEnd: 1, spread: true, hops: 3, members, pieces } as const
+        const rumor = { type: 'rumor', arcEnd: 1, spread: true, hops: 3, members, pieces } as const
         const inMembers = sum(members.map(memberRowSize))
         expect(RUMOR_OVERHEAD + inMembers + inPieces).toBeGreaterThanOrEqual(encodeFrame(rumor, 1).length)
       }),

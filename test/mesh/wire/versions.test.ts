@@ -13,7 +13,7 @@ import { changed, withValidHeader } from './frame-builders.ts'
 
 const row = { name: 'a', address: 'a:1', generation: 1, incarnation: 0, status: 'alive' } as const
 const rejected: JoinRejected = {
-  type: 'join-refused',
+  type: 'join-rejected',
   code: 'no_common_version',
   knownGeneration: 0,
   detail: 'this node speaks 2 to 3',

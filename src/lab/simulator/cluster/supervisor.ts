@@ -22,7 +22,7 @@ export class Supervisor {
     const known = newerGeneration(event, node.address)
     // Defer the restart, because the engine is still processing the current event.
     if (known !== undefined) this.#later(node, () => this.#restartAbove(node, known))
-    else if (event.kind === 'displaced' || (event.kind === 'join-refused' && event.code === 'name_taken'))
+    else if (event.kind === 'displaced' || (event.kind === 'join-rejected' && event.code === 'name_taken'))
       this.#later(node, () => node.kill())
   }
 

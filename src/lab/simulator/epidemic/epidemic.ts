@@ -20,7 +20,7 @@ const { floor, max, min, round } = Math
 /**
  * In these strategies, nodes send only once per interval. The report therefore uses the interval as the round length.
  */
-const CYCLIC = new Set(['pull', 'push-pull', 'rumour'])
+const CYCLIC = new Set(['pull', 'push-pull', 'rumor'])
 
 /**
  * An epidemic simulation that runs in steps. Between calls to `advance`, you can read a report, cut a link or kill a

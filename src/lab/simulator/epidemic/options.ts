@@ -3,7 +3,7 @@
  * - pull: sends a digest to `fanout` peers each round. The peers respond with the missing messages.
  * - push-pull: like pull, but messages are exchanged in both directions.
  * - anti-entropy: only exchanges full state with one peer every `antiEntropyMs`.
- * - rumour: resends a message each round until a stop condition is met. Anti-entropy repairs any gaps.
+ * - rumor: resends a message each round until a stop condition is met. Anti-entropy repairs any gaps.
  * - infect-and-die: forwards a message only once. Anti-entropy repairs any gaps.
  * - relay-once: like infect-and-die but without repair, so it usually misses some nodes.
  * - broadcast: only the origin sends, to all of its neighbors. Anti-entropy repairs any gaps.
@@ -16,7 +16,7 @@ export const STRATEGIES = [
   'pull',
   'push-pull',
   'anti-entropy',
-  'rumour',
+  'rumor',
   'infect-and-die',
   'relay-once',
   'broadcast',
@@ -27,7 +27,7 @@ export const STRATEGIES = [
 export type Strategy = (typeof STRATEGIES)[number]
 
 /** The strategies that eventually reach every live node despite packet loss, provided that the network is connected. */
-export const PRODUCTION_STRATEGIES: readonly Strategy[] = ['push', 'pull', 'push-pull', 'rumour', 'tree']
+export const PRODUCTION_STRATEGIES: readonly Strategy[] = ['push', 'pull', 'push-pull', 'rumor', 'tree']
 
 /**
  * How `push` selects peers for resends:
@@ -135,7 +135,7 @@ export const DEFAULT_OPTIONS = {
   repeatTo: 'random' as (typeof REPEAT_TO)[number],
   /** How often each node exchanges full state with one peer, to repair gaps. 0 disables anti-entropy. */
   antiEntropyMs: 10_000,
-  rumour: { feedback: 'feedback', stop: 'counter', k: 3 } as Rumor,
+  rumor: { feedback: 'feedback', stop: 'counter', k: 3 } as Rumor,
   /** How nodes detect duplicate messages. */
   dedup: 'exact' as (typeof DEDUPS)[number],
   /** For `bloom` deduplication, the capacity of each filter and the false-positive rate. */

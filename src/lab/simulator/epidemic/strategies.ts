@@ -45,7 +45,7 @@ export function createBehavior(settings: EpidemicSettings, sender: Sender, inter
       return periodic((node) => sender.sendDigest(EXCHANGE, node, fanout))
     case 'anti-entropy':
       return PASSIVE
-    case 'rumour':
+    case 'rumor':
       return new RumorMongering(sender, settings, intervalTicks)
     case 'infect-and-die':
     case 'relay-once':
@@ -218,7 +218,7 @@ class RumorMongering implements Behavior {
   readonly hasRounds = true
   readonly needsDuplicates: boolean
   readonly #sender: Sender
-  readonly #rumor: EpidemicSettings['rumour']
+  readonly #rumor: EpidemicSettings['rumor']
   readonly #fanout: number
   readonly #restTicks: number
   readonly #coins: SeededRandom
@@ -226,14 +226,14 @@ class RumorMongering implements Behavior {
   readonly #heat: Uint8Array
   #hotCells = 0
 
-  constructor(sender: Sender, { seed, rumour, fanout, maxRounds }: EpidemicSettings, intervalTicks: number) {
+  constructor(sender: Sender, { seed, rumor, fanout, maxRounds }: EpidemicSettings, intervalTicks: number) {
     this.#sender = sender
-    this.#rumor = rumour
-    this.needsDuplicates = rumour.feedback === 'feedback'
+    this.#rumor = rumor
+    this.needsDuplicates = rumor.feedback === 'feedback'
     this.#fanout = fanout
     this.#restTicks = maxRounds * intervalTicks
     this.#coins = new SeededRandom(seed, 'epidemic coins')
-    this.#coinThreshold = thresholdFor(1 / rumour.k)
+    this.#coinThreshold = thresholdFor(1 / rumor.k)
     this.#heat = new Uint8Array(sender.cells.informedAt.length)
   }
 

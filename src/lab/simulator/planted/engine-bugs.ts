@@ -62,7 +62,7 @@ function rewriteEffect(
 }
 
 function withPieces(message: Message, change: (piece: Piece) => Piece): Message {
-  if (message.type !== 'delta' && message.type !== 'rumour') return message
+  if (message.type !== 'delta' && message.type !== 'rumor') return message
   return message.pieces.length === 0 ? message : { ...message, pieces: message.pieces.map(change) }
 }
 
@@ -108,7 +108,7 @@ export const PLANTED_ENGINE_BUGS: readonly EngineBug[] = [
           }
         : message,
     read: (message) =>
-      message.type === 'delta' || message.type === 'rumour'
+      message.type === 'delta' || message.type === 'rumor'
         ? { ...message, members: message.members.filter((row) => !isDeadOrLeft(row)) }
         : message,
   })),
@@ -141,7 +141,7 @@ function withoutIncarnation(message: Message, { self }: Engine): Message {
       return digest ? { ...plain, digest: { ...digest, rows: digest.rows.map(first) } } : plain
     }
     case 'delta':
-    case 'rumour':
+    case 'rumor':
       return { ...message, members: message.members.map(first) }
     default:
       return message
@@ -158,7 +158,7 @@ function withoutSelfAccusation(message: Message, { self }: Engine): Message {
       return message.suspicion ? plain : message
     }
     case 'delta':
-    case 'rumour':
+    case 'rumor':
       return message.members.some(isAboutSelf)
         ? { ...message, members: message.members.filter((row) => !isAboutSelf(row)) }
         : message

@@ -43,7 +43,7 @@ function joiningEngine(): Engine {
 function reject(engine: Engine, nowMs: number, knownGeneration: number): Effect[] {
   const code = 'generation_behind'
   const rejection: Message = {
-    type: 'join-refused',
+    type: 'join-rejected',
     code,
     knownGeneration,
     detail: '',
@@ -75,7 +75,7 @@ describe('regressions found by seeds', () => {
     engine.step(retryAtMs, { kind: 'wake' })
     engine.step(retryAtMs + presetConfig('local').joinPauseMs, { kind: 'wake' })
     const [event] = extractEvents(reject(engine, retryAtMs + 200, GENERATION))
-    expect(event).toMatchObject({ kind: 'join-refused', knownGeneration: GENERATION })
+    expect(event).toMatchObject({ kind: 'join-rejected', knownGeneration: GENERATION })
   })
 
   it.each(FOUND)('[CLU-31] seed %i: %s', (seed) => {

@@ -121,7 +121,7 @@ describe('the failure detector', () => {
     const partitions = readPartitions('--partition', ['node-2|*@500ms-9s'], 6)
     const { messages } = watched({ durationMs: 8_000 }, { partitions })
     const suspicion = messages.find(({ updates }) => updates.some(({ state }) => state === 'suspect'))
-    expect(suspicion?.frame).toBe('rumour')
+    expect(suspicion?.frame).toBe('rumor')
     const accusing = messages.filter(({ frame, updates }) => frame === 'ping' && updates.length > 0)
     expect(accusing.length).toBeGreaterThan(0)
     expect(new Set(accusing.flatMap(({ updates }) => updates.map(({ state }) => state)))).toEqual(

@@ -36,7 +36,7 @@ function randomOptions(random: RandomStream): EpidemicOptions {
     ttl: pick([1, 3, 100]),
     maxRounds: pick([0, 2, 100]),
     antiEntropyMs: pick([0, 50, 1000]),
-    rumour: {
+    rumor: {
       feedback: pick(['blind', 'feedback']),
       stop: pick(['coin', 'counter']),
       k: 1 + integerBelow(random, 4),

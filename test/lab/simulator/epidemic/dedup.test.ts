@@ -23,7 +23,7 @@ describe('deduplication IDs', () => {
 
   it('outlive every copy in flight, even with a short retention period', () => {
     for (const dedupRetentionMs of [20, 60, 100, 400]) {
-      for (const strategy of ['push', 'push-pull', 'rumour', 'tree', 'flood'] as const) {
+      for (const strategy of ['push', 'push-pull', 'rumor', 'tree', 'flood'] as const) {
         const counts = deliveries({
           strategy,
           nodes: 40,

@@ -24,15 +24,15 @@ const RUNS: ReadonlyArray<readonly [hash: string, options: EpidemicOptions]> = [
   [
     'e69cad15',
     {
-      strategy: 'rumour',
+      strategy: 'rumor',
       nodes: 200,
       topology: 'scale-free',
-      rumour: { feedback: 'blind', stop: 'coin', k: 4 },
+      rumor: { feedback: 'blind', stop: 'coin', k: 4 },
     },
   ],
   [
     '49f8b5a6',
-    { strategy: 'rumour', nodes: 200, rumour: { feedback: 'feedback', stop: 'coin', k: 3 }, aligned: true },
+    { strategy: 'rumor', nodes: 200, rumor: { feedback: 'feedback', stop: 'coin', k: 3 }, aligned: true },
   ],
   ['38e4b0b3', { strategy: 'infect-and-die', nodes: 300, topology: 'ring' }],
   ['c9024ec2', { strategy: 'relay-once', nodes: 300, topology: 'grid' }],

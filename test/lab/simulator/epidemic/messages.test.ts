@@ -202,7 +202,7 @@ describe('a forwarded message', () => {
   })
 
   it('does not circulate forever among three nodes', () => {
-    for (const strategy of ['push', 'flood', 'relay-once', 'infect-and-die', 'rumour'] as const) {
+    for (const strategy of ['push', 'flood', 'relay-once', 'infect-and-die', 'rumor'] as const) {
       const { report, deliveries } = traced({
         strategy,
         topology: 'ring',

@@ -34,8 +34,8 @@ describe('epidemic option validation', () => {
     [{ seed: 0.5 }, 'seed is 0.5; allowed: whole numbers'],
     [{ ttl: -1 }, /^ttl is -1; allowed: whole numbers from 0 to /],
     [
-      { rumour: { feedback: 'feedback', stop: 'coin', k: 0 } },
-      'rumour k is 0; allowed: whole numbers from 1 to 60',
+      { rumor: { feedback: 'feedback', stop: 'coin', k: 0 } },
+      'rumor k is 0; allowed: whole numbers from 1 to 60',
     ],
     [{ durationMs: 0 }, /^durationMs is 0; allowed: /],
     [{ origins: [10] }, 'origins is node 10; allowed: nodes 0 to 9'],

@@ -58,8 +58,8 @@ describe('rumor mongering', () => {
       const reports = runs(100, {
         nodes: 1000,
         fanout: 1,
-        strategy: 'rumour',
-        rumour: { feedback: 'feedback', stop: 'counter', k },
+        strategy: 'rumor',
+        rumor: { feedback: 'feedback', stop: 'counter', k },
         intervalMs: 2 * LATENCY_MS,
       })
       const missed = reports.map(({ reached }) => (1000 - reached) / 1000)
@@ -74,8 +74,8 @@ describe('rumor mongering', () => {
 
   it('[EPI-46] needs a larger k without feedback to reach the same residue (section 1.4)', () => {
     const residue = (feedback: 'blind' | 'feedback', k: number) => {
-      const rumour = { feedback, stop: 'counter', k } as const
-      const reports = runs(60, { nodes: 1000, fanout: 1, strategy: 'rumour', rumour, intervalMs: 20 })
+      const rumor = { feedback, stop: 'counter', k } as const
+      const reports = runs(60, { nodes: 1000, fanout: 1, strategy: 'rumor', rumor, intervalMs: 20 })
       return mean(reports.map(({ reached }) => (1000 - reached) / 1000))
     }
     expect(residue('blind', 3)).toBeGreaterThan(residue('feedback', 3))
@@ -87,8 +87,8 @@ describe('rumor mongering', () => {
       [1, 0.2032],
       [2, 0.0595],
     ] as const) {
-      const rumour = { feedback: 'feedback', stop: 'coin', k } as const
-      const reports = runs(60, { nodes: 1000, fanout: 1, strategy: 'rumour', rumour, intervalMs: 20 })
+      const rumor = { feedback: 'feedback', stop: 'coin', k } as const
+      const reports = runs(60, { nodes: 1000, fanout: 1, strategy: 'rumor', rumor, intervalMs: 20 })
       expect(Math.exp(-(k + 1) * (1 - expected))).toBeCloseTo(expected, 3)
       // The equation is continuous. With discrete cycles, the coin is flipped slightly later.
       const missed = mean(reports.map(({ reached }) => (1000 - reached) / 1000))

@@ -31,7 +31,7 @@ function playToEnd(playback: Playback): void {
 }
 
 describe('playback', () => {
-  it.each(['push', 'pull', 'push-pull', 'rumour', 'tree', 'relay-once'] as const)(
+  it.each(['push', 'pull', 'push-pull', 'rumor', 'tree', 'relay-once'] as const)(
     '[SIMS-8] produces the same report as an uninterrupted run: %s',
     (strategy) => {
       const options: EpidemicOptions = { ...OPTIONS, strategy }

@@ -45,7 +45,7 @@ export class Safety {
       case 'fault':
         if (!this.#corrupts) this.#violated('valid frames are decoded', `${node.name}: ${event.reason}`)
         return
-      case 'join-refused':
+      case 'join-rejected':
         if (event.code === 'generation_behind' && event.knownGeneration < node.generation)
           return this.#violated('a rejection of an earlier generation is ignored', node.name)
         if (this.contested.has(node.name)) return

@@ -54,7 +54,7 @@ function frameType(message: Message): FrameDescription['type'] {
       return 'ack'
     case 'limited-event':
       return 'broadcast'
-    case 'rumour':
+    case 'rumor':
       return hasEvents(message.pieces) ? 'broadcast' : 'update'
     default:
       return 'update'
@@ -71,7 +71,7 @@ function extractUpdates(message: Message): readonly Row[] {
       return message.suspicion ? [message.suspicion] : []
     case 'ack':
       return message.digest?.rows ?? []
-    case 'rumour':
+    case 'rumor':
     case 'delta':
       return message.members
     case 'join':
@@ -89,7 +89,7 @@ function extractUpdates(message: Message): readonly Row[] {
  */
 function extractPayload(message: Message): Readonly<Record<string, unknown>> {
   if (message.type === 'limited-event') return { [message.name]: decoder.decode(message.bytes) }
-  if (message.type !== 'rumour' && message.type !== 'delta') return {}
+  if (message.type !== 'rumor' && message.type !== 'delta') return {}
   return Object.fromEntries(
     message.pieces.flatMap(({ owner, entries }) =>
       entries.map((entry) => [`${owner}/${entry.key}`, decodeValue(entry)]),
@@ -114,7 +114,7 @@ function summarize(message: Message): string {
       return `seq ${message.seq}, probe ${message.target}`
     case 'relay-ack':
       return `seq ${message.seq}, ${message.target} ${message.reached ? 'responded' : 'did not respond'}`
-    case 'rumour':
+    case 'rumor':
       return `${inside(message.members, message.pieces)}, hop ${message.hops}`
     case 'delta':
       return `${inside(message.members, message.pieces)}, requests ${names(message.wants)}`
@@ -122,7 +122,7 @@ function summarize(message: Message): string {
       return `as ${message.row.name}`
     case 'join-accepted':
       return `by ${message.row.name}, with ${message.members.length} members`
-    case 'join-refused':
+    case 'join-rejected':
       return message.code
     case 'limited-event':
       return `${message.name} from ${message.origin}, ttl ${message.ttl}`
