@@ -30,6 +30,7 @@ const AREAS: ReadonlyArray<readonly [prefix: string, rank: number]> = [
   ['src/gossiper/', 5],
   ['src/lab/simulator/', 6],
   ['src/lab/maelstrom/', 6],
+  ['src/cluster-summary/', 6.5],
   ['src/cli/', 7],
 ]
 

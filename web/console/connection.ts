@@ -1,5 +1,5 @@
 import { signal } from '@preact/signals'
-import type { TokenProblem } from '../../src/backend/console/i18n/messages.ts'
+import type { TokenProblem } from './i18n/messages.ts'
 import type {
   Cluster,
   ConsoleEvent,

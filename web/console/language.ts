@@ -1,4 +1,4 @@
-import { messagesFor } from '../../src/backend/console/i18n/languages.ts'
+import { messagesFor } from './i18n/languages.ts'
 import { language } from '../components/language-switch.tsx'
 
 export const strings = messagesFor(language)

@@ -1,7 +1,7 @@
 import { useEffect } from 'preact/hooks'
 import { cluster, views, watchViews } from './connection.ts'
 import { strings } from './language.ts'
-import { meshHeadline } from '../../src/backend/console/i18n/headlines.ts'
+import { meshHeadline } from './mesh-headline.ts'
 
 const labels = strings.mesh
 const STATUS_CLASSES: Readonly<Record<string, string>> = {

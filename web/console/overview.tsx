@@ -15,17 +15,17 @@ import { regionColor } from '../components/regions.ts'
 import { Stats } from '../components/stats.tsx'
 import { Charts } from './charts.tsx'
 import { callApi, cluster, demo, events, storeHealth } from './connection.ts'
+import { failoverGuideRegion } from './failover-guide-region.ts'
 import { formatTime, strings } from './language.ts'
 import { RemoveButton } from './regions.tsx'
 import { StoreHealth } from './store-health.tsx'
 import {
   countAliveServers,
-  failoverGuideRegion,
   hasStalledPlayers,
   overviewHeadline,
   totalSessions,
   unavailableRegions,
-} from '../../src/backend/console/i18n/headlines.ts'
+} from '../../src/cluster-summary/headline.ts'
 
 const PLAYERS = 24
 const SHOWN_EVENTS = 60
@@ -38,7 +38,7 @@ export function Overview() {
   const clusterState = cluster.value
   const demoState = demo.value
   if (!clusterState) return null
-  const sentence = overviewHeadline(clusterState, demoState, labels)
+  const sentence = overviewHeadline(clusterState, demoState, strings.summary)
   const isFailing = unavailableRegions(clusterState).length > 0 || clusterState.audit.lost.length > 0
   const isPlaying = demoState !== undefined && demoState.players.length > 0
   return (
@@ -206,7 +206,7 @@ function tiles(clusterState: Cluster, demoState: DemoState | undefined): Stat[] 
     ...common,
     { name: stats.sessions, value: sessions === undefined ? '-' : formatCount(sessions) },
     {
-      name: stats.servers,
+      name: strings.summary.servers,
       value: String(aliveServers),
       note: stats.outOf(String(countServers(clusterState))),
       state: aliveServers < countServers(clusterState) ? 'warning' : undefined,
@@ -227,7 +227,11 @@ function RegionMap({ regions, demo: demoState, label }: RegionMapProps) {
     // Prefer the demo's own player count, because a region updates its session count only every few seconds.
     const count = players.length > 0 ? players.filter((player) => player.region === region).length : sessions
     const isUnavailable = status === 'unavailable'
-    const detail = isUnavailable ? strings.status.unavailable : count === undefined ? '' : formatCount(count)
+    const detail = isUnavailable
+      ? strings.summary.status.unavailable
+      : count === undefined
+        ? ''
+        : formatCount(count)
     return { region, isUnavailable, label: `${region} ${detail}`, latitude, longitude }
   })
   const located = labeled.flatMap(({ latitude, longitude, ...region }) =>
@@ -308,7 +312,7 @@ function EventList() {
         .map((event, index) => (
           <li key={events.value.length - index}>
             <time>{formatTime(event.atMs)}</time>
-            <span class={STATES[event.kind]}>{strings.event(event)}</span>
+            <span class={STATES[event.kind]}>{strings.summary.event(event)}</span>
           </li>
         ))}
     </ol>

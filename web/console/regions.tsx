@@ -98,19 +98,19 @@ function RegionTable({ regions }: { readonly regions: readonly ConsoleRegion[] }
     [...ranked, ...excluded].toReversed().map(({ region, why }) => [region, labels.reason(why)]),
   )
   const [first] = ranked
-  if (regions.length === 0) return <p class="panel empty">{strings.overview.noRegions}</p>
+  if (regions.length === 0) return <p class="panel empty">{strings.summary.noRegions}</p>
   return (
     <div class="panel scrolls" tabIndex={0}>
       <Table
         wide={[labels.reasonColumn, '']}
-        columns={[...labels.columns, ...(isMain ? [labels.reasonColumn, ''] : [])]}
+        columns={[...strings.summary.regionColumns, ...(isMain ? [labels.reasonColumn, ''] : [])]}
         rows={regions.map((region) => ({
           key: region.region,
           isChosen: isMain && region.region === first?.region,
           cells: [
             region.region,
             <span key="status" class={STATUS_CLASSES[region.status]}>
-              {strings.status[region.status]}
+              {strings.summary.status[region.status]}
             </span>,
             <>
               {region.sessions?.toLocaleString(strings.locale) ?? '-'}{' '}

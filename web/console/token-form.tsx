@@ -1,5 +1,5 @@
 import { useEffect, useRef } from 'preact/hooks'
-import type { TokenProblem } from '../../src/backend/console/i18n/messages.ts'
+import type { TokenProblem } from './i18n/messages.ts'
 import { Copyable } from '../components/controls.tsx'
 import { readField } from '../components/form-fields.ts'
 import { saveToken } from './connection.ts'

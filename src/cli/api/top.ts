@@ -1,8 +1,7 @@
 import { styleText } from 'node:util'
-import { messagesFor } from '../../backend/console/i18n/languages.ts'
-import { countAliveServers, overviewHeadline } from '../../backend/console/i18n/headlines.ts'
+import { countAliveServers, overviewHeadline } from '../../cluster-summary/headline.ts'
 import type { Cluster, ConsoleEvent, ConsoleMessage, DemoState } from '../../backend/console/state.ts'
-import type { Messages } from '../../backend/console/i18n/messages.ts'
+import { SUMMARY_EN, SUMMARY_RU, type SummaryMessages } from '../../cluster-summary/messages.ts'
 import { serverUrl } from '../../platform/config/parsers.ts'
 import { type Command, parseInput, runCommand } from '../flags.ts'
 import { alignColumns } from '../table.ts'
@@ -43,7 +42,7 @@ export function top(argv: readonly string[]): Promise<number> {
 async function watch({ url, token }: Target): Promise<'done' | 'token expired'> {
   const state: TopState = { events: [] }
   const isTerminal = process.stdout.isTTY
-  const messages = messagesFor(Intl.DateTimeFormat().resolvedOptions().locale)
+  const messages = Intl.DateTimeFormat().resolvedOptions().locale.startsWith('ru') ? SUMMARY_RU : SUMMARY_EN
   const socket = new WebSocket(`${url.replace('http', 'ws')}/api/console`)
   const { promise, resolve, reject } = Promise.withResolvers<'done' | 'token expired'>()
   const finish = () => resolve('done')
@@ -91,8 +90,7 @@ function applyMessage(state: TopState, message: ConsoleMessage): void {
   if (state.events.length > MAX_EVENTS) state.events.splice(0, state.events.length - MAX_EVENTS)
 }
 
-export function render(cluster: Cluster, { demo, events }: TopState, messages: Messages): string {
-  const { stats } = messages.overview
+export function render(cluster: Cluster, { demo, events }: TopState, messages: SummaryMessages): string {
   const rows = cluster.regions.map(({ region, status, sessions, capacity, instances }) => [
     region,
     messages.status[status],
@@ -100,10 +98,10 @@ export function render(cluster: Cluster, { demo, events }: TopState, messages: M
     String(instances),
   ])
   const lines = [
-    overviewHeadline(cluster, demo, messages.overview),
-    `${messages.connectionStatus.live(cluster.server.region)}, ${stats.servers.toLowerCase()}: ${countAliveServers(cluster)}`,
+    overviewHeadline(cluster, demo, messages),
+    `${messages.connectedTo(cluster.server.region)}, ${messages.servers.toLowerCase()}: ${countAliveServers(cluster)}`,
     '',
-    ...alignColumns([messages.regions.columns, ...rows]),
+    ...alignColumns([messages.regionColumns, ...rows]),
     '',
     ...events
       .toReversed()

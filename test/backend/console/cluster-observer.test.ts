@@ -1,8 +1,8 @@
 import { describe, expect, it } from '@jest/globals'
 import { ClusterObserver } from '../../../src/backend/console/cluster-observer.ts'
 import { ConsoleFeeds } from '../../../src/backend/console/console-feeds.ts'
-import { overviewHeadline } from '../../../src/backend/console/i18n/headlines.ts'
-import { ENGLISH } from '../../../src/backend/console/i18n/messages.ts'
+import { overviewHeadline } from '../../../src/cluster-summary/headline.ts'
+import { SUMMARY_EN } from '../../../src/cluster-summary/messages.ts'
 import type { Cluster } from '../../../src/backend/console/state.ts'
 import { RegionNames } from '../../../src/backend/regions/region-names.ts'
 import { withDeadline } from '../../../src/base/runtime-port.ts'
@@ -27,7 +27,7 @@ function openConsole({ servers, discovery, regionHealth, runtime }: Server) {
   feeds.admit(ANONYMOUS)(page)
   const states = () =>
     page.messages.flatMap((message) => ('cluster' in message ? [message.cluster as Cluster] : []))
-  const headlines = () => states().map((cluster) => overviewHeadline(cluster, undefined, ENGLISH.overview))
+  const headlines = () => states().map((cluster) => overviewHeadline(cluster, undefined, SUMMARY_EN))
   return { headlines, headline: () => headlines().at(-1), regions: () => states().at(-1)?.regions }
 }
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import { messagesFor } from '../../../src/backend/console/i18n/languages.ts'
+import { messagesFor } from '../../../web/console/i18n/languages.ts'
 import type { Location } from '../../../src/backend/regions/location.ts'
 import { place, type PlacementRequest } from '../../../src/backend/regions/placement/place.ts'
 import {

@@ -1,6 +1,6 @@
-import { pluralizeRu } from './format.ts'
+import { pluralizeRu } from '../../../src/cluster-summary/format.ts'
+import { SUMMARY_RU } from '../../../src/cluster-summary/messages.ts'
 import type { Messages } from './messages.ts'
-import { describeEventRu } from './pages/events.ts'
 import { OVERVIEW_RU } from './pages/overview.ts'
 import { SESSIONS_RU } from './pages/sessions.ts'
 import { MATCHES_RU } from './pages/matches.ts'
@@ -22,7 +22,7 @@ export const RUSSIAN: Messages = {
   },
   connectionStatus: {
     connecting: () => 'подключение',
-    live: (server) => `подключено к ${server}`,
+    live: SUMMARY_RU.connectedTo,
     stale: (server) => `нет связи с ${server}`,
     rejected: () => 'нужен токен',
   },
@@ -41,11 +41,10 @@ export const RUSSIAN: Messages = {
     field: 'Токен оператора',
     submit: 'Применить',
   },
+  summary: SUMMARY_RU,
   overview: OVERVIEW_RU,
-  event: describeEventRu,
   copy: 'Копировать',
   copied: 'Скопировано',
-  status: { available: 'доступен', draining: 'выводится из работы', unavailable: 'недоступен' },
   charts: CHARTS_RU,
   sessions: SESSIONS_RU,
   players: PLAYERS_RU,

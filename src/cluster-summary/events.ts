@@ -1,5 +1,5 @@
-import type { ConsoleEvent } from '../../state.ts'
-import { formatDuration, pluralize, pluralFormRu, playersRu, sessionsRu } from '../format.ts'
+import type { ConsoleEvent } from '../backend/console/state.ts'
+import { formatDuration, pluralize, pluralFormRu, playersRu, sessionsRu } from './format.ts'
 
 export function describeEventEn(event: ConsoleEvent): string {
   switch (event.kind) {

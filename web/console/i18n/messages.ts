@@ -1,6 +1,5 @@
-import type { ConsoleEvent, ConsoleRegion } from '../state.ts'
-import { pluralize } from './format.ts'
-import { describeEventEn } from './pages/events.ts'
+import { pluralize } from '../../../src/cluster-summary/format.ts'
+import { SUMMARY_EN, type SummaryMessages } from '../../../src/cluster-summary/messages.ts'
 import { OVERVIEW_EN, type OverviewMessages } from './pages/overview.ts'
 import { SESSIONS_EN, type SessionsMessages } from './pages/sessions.ts'
 import { MATCHES_EN, type MatchesMessages } from './pages/matches.ts'
@@ -36,11 +35,10 @@ export interface Messages {
     readonly field: string
     readonly submit: string
   }
+  readonly summary: SummaryMessages
   readonly overview: OverviewMessages
-  readonly event: (event: ConsoleEvent) => string
   readonly copy: string
   readonly copied: string
-  readonly status: Readonly<Record<ConsoleRegion['status'], string>>
   readonly charts: ChartsMessages
   readonly sessions: SessionsMessages
   readonly players: PlayersMessages
@@ -66,7 +64,7 @@ export const ENGLISH: Messages = {
   },
   connectionStatus: {
     connecting: () => 'connecting',
-    live: (server) => `connected to ${server}`,
+    live: SUMMARY_EN.connectedTo,
     stale: (server) => `stale: no response from ${server}`,
     rejected: () => 'token required',
   },
@@ -85,11 +83,10 @@ export const ENGLISH: Messages = {
     field: 'Operator token',
     submit: 'Use token',
   },
+  summary: SUMMARY_EN,
   overview: OVERVIEW_EN,
-  event: describeEventEn,
   copy: 'Copy',
   copied: 'Copied',
-  status: { available: 'available', draining: 'draining', unavailable: 'unavailable' },
   charts: CHARTS_EN,
   sessions: SESSIONS_EN,
   players: PLAYERS_EN,

@@ -1,4 +1,4 @@
-import { formatDuration, pluralize, pluralFormRu, playersRu } from '../format.ts'
+import { formatDuration, pluralize, pluralFormRu, playersRu } from '../../../../src/cluster-summary/format.ts'
 
 export interface MatchesMessages {
   readonly off: string

@@ -1,7 +1,6 @@
 import { placementReasonInRussian } from '../placement-reasons.ru.ts'
 
 export interface RegionsMessages {
-  readonly columns: readonly [region: string, state: string, sessions: string, servers: string]
   readonly noLimit: string
   readonly nextPlacement: (region: string, policy: string) => string
   readonly noPlacement: string
@@ -18,7 +17,6 @@ export interface RegionsMessages {
 }
 
 export const REGIONS_EN: RegionsMessages = {
-  columns: ['Region', 'Status', 'Sessions', 'Servers'],
   noLimit: 'unlimited',
   nextPlacement: (region, policy) => `The next player goes to ${region} under the "${policy}" policy.`,
   noPlacement: 'No region can accept the next player.',
@@ -36,7 +34,6 @@ export const REGIONS_EN: RegionsMessages = {
 }
 
 export const REGIONS_RU: RegionsMessages = {
-  columns: ['Регион', 'Статус', 'Сессии', 'Серверы'],
   noLimit: 'без ограничений',
   nextPlacement: (region, policy) => `Следующий игрок попадёт в ${region} (политика ${policy}).`,
   noPlacement: 'Ни один регион не может принять нового игрока.',

@@ -1,11 +1,5 @@
-import type { Cluster, ConsoleRegion, DemoPlayer, DemoState } from '../state.ts'
-import type { MeshView } from '../../regions/mesh-port.ts'
-import type { Messages } from './messages.ts'
-
-/**
- * The headline of each console page. A headline is computed from a single snapshot, so it never mixes old and
- * new data.
- */
+import type { Cluster, ConsoleRegion, DemoPlayer, DemoState } from '../backend/console/state.ts'
+import type { SummaryMessages } from './messages.ts'
 
 const MAX_NAMED_REGIONS = 5
 /** A demo player counts as stalled if a score has not been acknowledged within this time. */
@@ -16,10 +10,11 @@ const STALLED_MS = 1_000
  */
 const FAILOVER_LEAD_MS = 10_000
 
+/** Summarizes the cluster in a sentence. It uses a single snapshot, so it never mixes old and new data. */
 export function overviewHeadline(
   cluster: Cluster,
   demo: DemoState | undefined,
-  messages: Messages['overview'],
+  messages: SummaryMessages,
 ): string {
   const { regions, audit } = cluster
   const unavailable = unavailableRegions(cluster)
@@ -48,19 +43,10 @@ export function totalSessions(regions: readonly ConsoleRegion[]): number | undef
   return sessionCounts.length === 0 ? undefined : sessionCounts.reduce((sum, count) => sum + count, 0)
 }
 
-/**
- * Returns the region to use in the example commands for killing and restarting a region. Prefers an unavailable region.
- */
-export function failoverGuideRegion(cluster: Cluster): string | undefined {
-  // Killing the region that serves the page would disconnect the page.
-  const other = cluster.regions.find(({ region, isMain }) => !isMain && region !== cluster.server.region)
-  return (unavailableRegions(cluster)[0] ?? other)?.region
-}
-
 function outageHeadline(
   unavailable: readonly ConsoleRegion[],
   players: readonly DemoPlayer[],
-  messages: Messages['overview'],
+  messages: SummaryMessages,
 ): string {
   const names = unavailable.map(({ region }) => region)
   const outage = messages.outage(
@@ -85,10 +71,7 @@ function outageHeadline(
   return sentences.join(' ')
 }
 
-function formatPlayersByRegion(
-  { players }: DemoState,
-  format: Messages['overview']['playersInRegion'],
-): string {
+function formatPlayersByRegion({ players }: DemoState, format: SummaryMessages['playersInRegion']): string {
   const counts = new Map<string, number>()
   for (const { region } of players) counts.set(region, (counts.get(region) ?? 0) + 1)
   return [...counts]
@@ -99,17 +82,4 @@ function formatPlayersByRegion(
 
 export function countAliveServers({ servers }: Cluster): number {
   return servers.filter(({ status }) => status === 'alive').length
-}
-
-export function meshHeadline(views: readonly MeshView[], messages: Messages['mesh']): string {
-  const responsive = views.filter(({ responseMs }) => responseMs !== undefined)
-  const unresponsive = views.filter((view) => !responsive.includes(view)).map(({ name }) => name)
-  const disagreements = responsive.flatMap(({ name: other }) => {
-    const observer = responsive.find(({ members }) => members[other] !== 'alive')
-    return observer ? [messages.disagreement(observer.name, other)] : []
-  })
-  const healthy = responsive.length - disagreements.length
-  if (healthy === views.length) return messages.allHealthy(healthy)
-  const reason = unresponsive.length > 0 ? messages.noResponse(unresponsive.join(', ')) : disagreements[0]
-  return `${messages.someHealthy(healthy, views.length)} ${reason}`
 }

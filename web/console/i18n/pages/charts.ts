@@ -1,4 +1,4 @@
-import type { Metric } from '../../state.ts'
+import type { Metric } from '../../../../src/backend/console/state.ts'
 
 export interface ChartsMessages {
   readonly title: string

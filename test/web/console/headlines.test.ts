@@ -1,13 +1,11 @@
 import { describe, expect, it } from '@jest/globals'
 import type { Cluster, ConsoleEvent, DemoPlayer, DemoState } from '../../../src/backend/console/state.ts'
 import { NO_DEMO } from '../../../src/backend/supervisor-link.ts'
-import {
-  failoverGuideRegion,
-  meshHeadline,
-  overviewHeadline,
-} from '../../../src/backend/console/i18n/headlines.ts'
-import { RUSSIAN } from '../../../src/backend/console/i18n/messages.ru.ts'
-import { ENGLISH } from '../../../src/backend/console/i18n/messages.ts'
+import { overviewHeadline } from '../../../src/cluster-summary/headline.ts'
+import { failoverGuideRegion } from '../../../web/console/failover-guide-region.ts'
+import { meshHeadline } from '../../../web/console/mesh-headline.ts'
+import { RUSSIAN } from '../../../web/console/i18n/messages.ru.ts'
+import { ENGLISH } from '../../../web/console/i18n/messages.ts'
 
 const server = (name: string) => ({ name, status: 'alive', isSelf: false }) as const
 const region = (name: string, overrides: Partial<Cluster['regions'][number]> = {}) =>
@@ -28,7 +26,7 @@ const player = (id: string, at: string, overrides: Partial<DemoPlayer> = {}): De
   ...overrides,
 })
 const headline = (demo: DemoState | undefined, cluster = CLUSTER) =>
-  overviewHeadline(cluster, demo, ENGLISH.overview)
+  overviewHeadline(cluster, demo, ENGLISH.summary)
 
 describe("the overview's headline", () => {
   it('[CON-2] counts the players in each region', () => {
@@ -143,7 +141,7 @@ describe("the console's messages", () => {
   ]
 
   it.each([ENGLISH, RUSSIAN])('[CON-5] describe every event: %#', (messages) => {
-    const messagesByEvent = EVENTS.map((event) => messages.event(event))
+    const messagesByEvent = EVENTS.map((event) => messages.summary.event(event))
     expect(new Set(messagesByEvent).size).toBe(EVENTS.length)
     for (const sentence of messagesByEvent) expect(sentence).not.toMatch(/undefined|NaN|\[object/)
   })
@@ -156,11 +154,13 @@ describe("the console's messages", () => {
       players: 1,
       longestPauseMs: 360,
     } as const
-    expect(ENGLISH.event(movedOn)).toBe('The player from eu reconnected; the longest interruption was 360 ms')
-    expect(RUSSIAN.event(movedOn)).toMatch(/^Игрок из eu переподключился/)
-    expect(RUSSIAN.event({ atMs: 0, kind: 'playersLeft', players: 1 })).toBe('Отключился 1 игрок')
-    expect(RUSSIAN.overview.playersOnline(1, '1 в eu')).toBe('1 игрок онлайн: 1 в eu.')
-    expect(RUSSIAN.overview.failover(2, 24, 'us')).toBe('В us перешли 2 из 24 игроков.')
+    expect(ENGLISH.summary.event(movedOn)).toBe(
+      'The player from eu reconnected; the longest interruption was 360 ms',
+    )
+    expect(RUSSIAN.summary.event(movedOn)).toMatch(/^Игрок из eu переподключился/)
+    expect(RUSSIAN.summary.event({ atMs: 0, kind: 'playersLeft', players: 1 })).toBe('Отключился 1 игрок')
+    expect(RUSSIAN.summary.playersOnline(1, '1 в eu')).toBe('1 игрок онлайн: 1 в eu.')
+    expect(RUSSIAN.summary.failover(2, 24, 'us')).toBe('В us перешли 2 из 24 игроков.')
   })
 
   it('[CON-5] are all translated into Russian', () => {

@@ -1,0 +1,89 @@
+import type { ConsoleEvent, ConsoleRegion } from '../backend/console/state.ts'
+import { describeEventEn, describeEventRu } from './events.ts'
+import { playersRu, pluralFormRu, pluralize, pluralizeRu, sessionsRu } from './format.ts'
+
+/** The strings that both the console and `gamemesh top` display. The console's other strings are in `web/console/i18n`. */
+export interface SummaryMessages {
+  readonly noPlayers: (servers: number) => string
+  readonly playersOnline: (players: number, places: string) => string
+  readonly playersInRegion: (players: number, region: string) => string
+  readonly playersStalled: string
+  /** `others` is the number of unavailable regions that are not listed in `regions`. */
+  readonly outage: (regions: readonly string[], others: number) => string
+  readonly failover: (moved: number, players: number, to: string) => string
+  /** `region` is undefined if several regions are unavailable. */
+  readonly sessionsStranded: (sessions: number, region: string | undefined) => string
+  readonly sessionsLost: (sessions: number) => string
+  /** `sessions` is undefined until a server has reported a count. */
+  readonly allRegionsAvailable: (sessions: number | undefined, regions: number) => string
+  readonly noRegions: string
+  readonly connectedTo: (server: string) => string
+  readonly servers: string
+  readonly regionColumns: readonly [region: string, state: string, sessions: string, servers: string]
+  readonly status: Readonly<Record<ConsoleRegion['status'], string>>
+  readonly event: (event: ConsoleEvent) => string
+}
+
+const listEn = new Intl.ListFormat('en')
+const listRu = new Intl.ListFormat('ru')
+
+export const SUMMARY_EN: SummaryMessages = {
+  noPlayers: (servers) => `${pluralize(servers, 'server')}, no players yet.`,
+  playersOnline: (players, places) => `${pluralize(players, 'player')} online: ${places}.`,
+  playersInRegion: (players, region) => `${players} in ${region}`,
+  playersStalled: 'Some players have been waiting over a second for a response.',
+  outage: (regions, others) =>
+    `${listEn.format(others > 0 ? [...regions, `${others} more`] : regions)} ${regions.length === 1 ? 'is' : 'are'} unavailable.`,
+  failover(moved, players, to) {
+    if (moved === 0) return `${players === 1 ? '1 player is' : `${players} players are`} reconnecting.`
+    if (moved === players)
+      return `${players === 1 ? '1 player' : `All ${players} affected players`} moved to ${to}.`
+    return `${moved} of ${players} affected players moved to ${to}.`
+  },
+  sessionsStranded: (sessions, region = 'those regions') =>
+    `${sessions === 0 ? 'No sessions' : pluralize(sessions, 'session')} ${sessions === 1 ? 'remains' : 'remain'} in ${region}.`,
+  sessionsLost: (sessions) =>
+    `${pluralize(sessions, 'acknowledged session')} ${sessions === 1 ? 'is' : 'are'} missing from the store.`,
+  allRegionsAvailable: (sessions, regions) =>
+    `${sessions === undefined ? '' : `${pluralize(sessions, 'session')} in `}${pluralize(regions, 'region')}.`,
+  noRegions: 'No regional servers have joined yet.',
+  connectedTo: (server) => `connected to ${server}`,
+  servers: 'Servers in the mesh',
+  regionColumns: ['Region', 'Status', 'Sessions', 'Servers'],
+  status: { available: 'available', draining: 'draining', unavailable: 'unavailable' },
+  event: describeEventEn,
+}
+
+export const SUMMARY_RU: SummaryMessages = {
+  noPlayers: (servers) => `${pluralizeRu(servers, 'сервер', 'сервера', 'серверов')}, игроков пока нет.`,
+  playersOnline: (count, places) => `${playersRu(count)} онлайн: ${places}.`,
+  playersInRegion: (count, region) => `${count} в ${region}`,
+  playersStalled: 'Некоторые игроки ждут ответа дольше секунды.',
+  outage: (regions, others) =>
+    regions.length === 1
+      ? `Регион ${regions[0]} недоступен.`
+      : `Регионы ${listRu.format(others > 0 ? [...regions, `ещё ${others}`] : regions)} недоступны.`,
+  failover(moved, count, to) {
+    if (moved === 0)
+      return `${playersRu(count)} ${pluralFormRu(count, 'переподключается', 'переподключаются')}.`
+    if (moved === count)
+      return count === 1 ? `Игрок перешёл в ${to}.` : `Все игроки (${count}) перешли в ${to}.`
+    return `В ${to} ${pluralFormRu(moved, 'перешёл', 'перешли')} ${moved} из ${pluralizeRu(count, 'игрока', 'игроков', 'игроков')}.`
+  },
+  sessionsStranded: (count, region = 'этих регионах') =>
+    count === 0
+      ? `Активных сессий в ${region} не осталось.`
+      : `В ${region} ${pluralFormRu(count, 'остаётся', 'остаются')} ${sessionsRu(count)}.`,
+  sessionsLost: (count) =>
+    `Из хранилища ${pluralFormRu(count, 'пропала', 'пропали')} ${pluralizeRu(count, 'подтверждённая сессия', 'подтверждённые сессии', 'подтверждённых сессий')}.`,
+  allRegionsAvailable: (count, regions) =>
+    count === undefined
+      ? `${pluralizeRu(regions, 'регион', 'региона', 'регионов')}.`
+      : `${sessionsRu(count)} в ${pluralizeRu(regions, 'регионе', 'регионах', 'регионах')}.`,
+  noRegions: 'Региональных серверов пока нет.',
+  connectedTo: (server) => `подключено к ${server}`,
+  servers: 'Доступные серверы',
+  regionColumns: ['Регион', 'Статус', 'Сессии', 'Серверы'],
+  status: { available: 'доступен', draining: 'выводится из работы', unavailable: 'недоступен' },
+  event: describeEventRu,
+}
