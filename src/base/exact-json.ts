@@ -52,16 +52,40 @@ export function parseWithEscapedKeys(json: string, reviver?: Reviver): unknown {
   const keys = new Map<string, string>()
   const maskedJson = json.replace(STRING_TOKEN, (token, quoted: string, colon?: string) => {
     if (!colon || !quoted.includes('\\')) return token
+    const key: string = JSON.parse(quoted)
+    if (isArrayIndex(key)) return `"${key}":`
     // The placeholder cannot collide with a real key: decoded UTF-8 never contains a lone surrogate.
     const placeholder = `\udc00${keys.size}`
-    keys.set(placeholder, JSON.parse(quoted))
+    keys.set(placeholder, key)
     return `"${placeholder}":`
   })
-  if (keys.size === 0) return MODERN_JSON.parse(json, reviver)
+  if (keys.size === 0) return MODERN_JSON.parse(maskedJson, reviver)
   return MODERN_JSON.parse(maskedJson, (name, value, context) => {
     if (!isObject(value)) return reviver ? reviver(name, value, context) : value
-    return Object.fromEntries(Object.entries(value).map(([key, field]) => [keys.get(key) ?? key, field]))
+    restoreKeys(value, keys)
+    return value
   })
+}
+
+/**
+ * Replaces an object's placeholder keys in place, and keeps the order of its keys.
+ *
+ * Never copy an object whose keys a user chose. `JSON.parse` stores `{"999":0}` compactly, but assigning the key `999`
+ * to a new object allocates an array of 12 KB. A 20 KB body could then occupy 25 MB.
+ */
+function restoreKeys(object: object, realKeys: ReadonlyMap<string, string>): void {
+  const fields = Object.entries(object).filter(([key]) => !isArrayIndex(key))
+  if (!fields.some(([key]) => realKeys.has(key))) return
+  for (const [key] of fields) Reflect.deleteProperty(object, key)
+  // An assignment would change the prototype if the key is `__proto__`.
+  for (const [key, value] of fields)
+    Object.defineProperty(object, realKeys.get(key) ?? key, { value, ...ORDINARY_PROPERTY })
+}
+
+const ORDINARY_PROPERTY = { configurable: true, enumerable: true, writable: true }
+
+function isArrayIndex(key: string): boolean {
+  return String(Number(key) >>> 0) === key
 }
 
 const INTEGER = /^-?\d+$/

@@ -1,8 +1,9 @@
 import type { Request, Router } from 'express'
 import type { z } from 'zod'
+import { parseJson } from '../../base/exact-json.ts'
 import { actsForAnyUser, type Caller, checkUser } from '../../platform/http/callers.ts'
 import { createRouter, methodNotAllowed, sendJson } from '../../platform/http/express.ts'
-import { checkJsonObject } from '../../platform/http/middleware/body.ts'
+import { parseJsonObject } from '../../platform/http/middleware/body.ts'
 import { logQuietly } from '../../platform/http/middleware/request-log.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
 import { type Actor, isSuperseded } from '../matches/match-access.ts'
@@ -23,7 +24,7 @@ import { invalidField, validate } from './validate.ts'
 
 /** Routes for matches. Any server can handle any match. */
 export function matchesRouter({ matches, runtime }: AppDeps, middleware: Middleware): Router {
-  const { allowStrictly, matchJson, shedLoad } = middleware
+  const { allowStrictly, matchBytes, shedLoad } = middleware
   const withServerToken = allowServerToken(runtime)
   const allowReader = withServerToken(allowStrictly('player', 'game-server', 'operator'))
   const allowWriter = withServerToken(allowStrictly('player', 'operator'))
@@ -39,19 +40,19 @@ export function matchesRouter({ matches, runtime }: AppDeps, middleware: Middlew
 
   router
     .route('/game/matches/:match_id/state')
-    .put(logQuietly, allowWriter, matchJson, shedLoad, async (req, res) => {
-      const { state_version: stateVersion, state, update_id: updateId } = parseBody(stateRequest, req.body)
-      checkSize('state', state)
+    .put(logQuietly, allowWriter, matchBytes, shedLoad, async (req, res) => {
+      const body = parseBody(stateRequest, req.body)
+      checkSize('state', body.state)
       const actor = toActor(req, res.locals.caller)
-      const update = { stateVersion, state, updateId }
+      const update = { stateVersion: body.state_version, stateJson: body.state, updateId: body.update_id }
       sendJson(res, matchView(await matches.update(matchId(req), actor, update, res.locals.context), actor))
     })
     .all(methodNotAllowed)
 
   router
     .route('/game/matches/:match_id/end')
-    .post(allowWriter, matchJson, shedLoad, async (req, res) => {
-      const { result = null } = parseBody(endRequest, req.body)
+    .post(allowWriter, matchBytes, shedLoad, async (req, res) => {
+      const { result = 'null' } = parseBody(endRequest, req.body)
       checkSize('result', result)
       const actor = toActor(req, res.locals.caller)
       sendJson(res, matchView(await matches.end(matchId(req), actor, result, res.locals.context), actor))
@@ -60,7 +61,7 @@ export function matchesRouter({ matches, runtime }: AppDeps, middleware: Middlew
 
   router
     .route('/game/matches/:match_id/leave')
-    .post(allowStrictly('player', 'game-server', 'operator'), matchJson, shedLoad, async (req, res) => {
+    .post(allowStrictly('player', 'game-server', 'operator'), matchBytes, shedLoad, async (req, res) => {
       const { caller, context } = res.locals
       const userId = (res.locals.userId = memberId(caller, parseBody(leaveRequest, req.body).user_id))
       const match = await matches.leave(matchId(req), userId, context)
@@ -70,7 +71,7 @@ export function matchesRouter({ matches, runtime }: AppDeps, middleware: Middlew
 
   router
     .route('/game/matches/:match_id/unreachable')
-    .post(allowStrictly('player', 'operator'), matchJson, shedLoad, async (req, res) => {
+    .post(allowStrictly('player', 'operator'), matchBytes, shedLoad, async (req, res) => {
       const { caller, context } = res.locals
       const { epoch, user_id: userId } = parseBody(unreachableRequest, req.body)
       const reporter =
@@ -89,14 +90,13 @@ function matchId(req: Request): string {
   return validate(matchParams, req.params).match_id
 }
 
-/** A request without a body is treated as an empty object. */
-function parseBody<Schema extends z.ZodType>(schema: Schema, body: unknown = {}): z.output<Schema> {
-  checkJsonObject(body)
-  return validate(schema, body)
+/** Rejects JSON numbers that would lose precision. */
+function parseBody<Schema extends z.ZodType>(schema: Schema, bytes: Uint8Array): z.output<Schema> {
+  return validate(schema, parseJsonObject(bytes, parseJson))
 }
 
-function checkSize(field: string, value: unknown): void {
-  const bytes = Buffer.byteLength(JSON.stringify(value))
+function checkSize(field: string, json: string): void {
+  const bytes = Buffer.byteLength(json)
   if (bytes > MAX_STATE_BYTES)
     throw new RequestRejectedError(
       'payload_too_large',

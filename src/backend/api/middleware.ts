@@ -1,9 +1,8 @@
 import cors from 'cors'
 import type { Request, RequestHandler, Response } from 'express'
-import { parseBigIntJson, parseJson } from '../../base/exact-json.ts'
 import type { Caller, Role } from '../../platform/http/callers.ts'
 import { type Auth, authorize, createAuth } from '../../platform/http/middleware/auth.ts'
-import { exactJsonBody, jsonBody } from '../../platform/http/middleware/body.ts'
+import { jsonBody, jsonBytes } from '../../platform/http/middleware/body.ts'
 import type { ExtendProblem } from '../../platform/http/middleware/error-handler.ts'
 import type { AllowedHosts } from '../../platform/http/origins.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
@@ -32,10 +31,10 @@ export interface Middleware extends Auth {
   readonly allowStrictly: (...roles: Role[]) => RequestHandler
   /** Parses a JSON object of up to 16 KiB into `req.body`. */
   readonly json: RequestHandler
-  /** Like `json`, but integers become BigInts, and the body can be any JSON value. */
-  readonly exactJson: RequestHandler
-  /** Parses a body that can contain a match's state. Rejects JSON numbers that would lose precision. */
-  readonly matchJson: RequestHandler
+  /** Like `json`, but leaves the bytes in `req.body`. Use it if the body can contain arbitrary JSON. */
+  readonly jsonBytes: RequestHandler
+  /** Like `jsonBytes`, with room for a match's state. */
+  readonly matchBytes: RequestHandler
   /** Responds with 503 when the server is overloaded. Use it on routes that access the store. */
   readonly shedLoad: RequestHandler
   /** Counts expensive work against a player's rate limit. `allow` has already counted one unit for the request. */
@@ -70,8 +69,8 @@ export function createMiddleware({ access, rateLimiter, loadShedder }: AppDeps):
       }
     },
     json: jsonBody(bodyOptions),
-    exactJson: exactJsonBody(parseBigIntJson, bodyOptions),
-    matchJson: exactJsonBody(parseJson, {
+    jsonBytes: jsonBytes(bodyOptions),
+    matchBytes: jsonBytes({
       maxBytes: MAX_MATCH_BODY_BYTES,
       onRead: (res, bytes) => charge(res.locals.caller, matchBodyCost(bytes)),
     }),

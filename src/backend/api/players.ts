@@ -1,10 +1,11 @@
 import type { Router } from 'express'
-import { checkUser } from '../../platform/http/callers.ts'
+import { parseBigIntJson } from '../../base/exact-json.ts'
+import { type Caller, checkUser } from '../../platform/http/callers.ts'
 import { createRouter, methodNotAllowed } from '../../platform/http/express.ts'
-import { checkJsonObject } from '../../platform/http/middleware/body.ts'
+import { parseJsonObject } from '../../platform/http/middleware/body.ts'
 import { RequestRejectedError } from '../../platform/http/problems.ts'
 import { readingCost } from '../auth/player-rate-limiter.ts'
-import { canReadServerMetadata, scoreWriteError } from '../auth/score-access.ts'
+import { canReadServerMetadata, scoreWriteError, type ScoreWriters } from '../auth/score-access.ts'
 import type { AppDeps } from './deps.ts'
 import type { Middleware } from './middleware.ts'
 import {
@@ -23,7 +24,7 @@ import { validate } from './validate.ts'
  */
 export function playersRouter(
   { players, scoreWriters }: AppDeps,
-  { allow, exactJson, shedLoad, charge }: Middleware,
+  { allow, jsonBytes, shedLoad, charge }: Middleware,
 ): Router {
   const router = createRouter()
 
@@ -38,13 +39,10 @@ export function playersRouter(
 
   router
     .route('/game/players/:player_id')
-    .put(allow('player', 'game-server', 'operator'), exactJson, shedLoad, async (req, res) => {
+    .put(allow('player', 'game-server', 'operator'), jsonBytes, shedLoad, async (req, res) => {
       const id = (res.locals.userId = validate(newPlayerParams, req.params).player_id)
       checkUser(res.locals.caller, id)
-      checkJsonObject(req.body)
-      const error = scoreWriteError(res.locals.caller, scoreWriters, req.body)
-      if (error) throw error
-      const update = validate(playerRequest, req.body)
+      const update = parseUpdate(req.body, res.locals.caller, scoreWriters)
       const { score, server_metadata: serverMetadata } = update
       const metadata = 'metadata' in update ? { text: update.metadata } : 'keep'
       const { context } = res.locals
@@ -74,4 +72,12 @@ export function playersRouter(
     .all(methodNotAllowed)
 
   return router
+}
+
+/** Returns the metadata as strings, so that the request does not hold parsed JSON while it waits for the store. */
+function parseUpdate(bytes: Uint8Array, caller: Caller, writers: ScoreWriters) {
+  const body = parseJsonObject(bytes, parseBigIntJson)
+  const error = scoreWriteError(caller, writers, body)
+  if (error) throw error
+  return validate(playerRequest, body)
 }

@@ -36,8 +36,8 @@ export class MatchService {
     )
   }
 
-  end(matchId: string, actor: Actor, result: unknown, { deadline }: RequestContext): Promise<Match> {
-    return this.#change(matchId, actor, deadline, (match) => finishMatch(match, actor, result))
+  end(matchId: string, actor: Actor, resultJson: string, { deadline }: RequestContext): Promise<Match> {
+    return this.#change(matchId, actor, deadline, (match) => finishMatch(match, actor, resultJson))
   }
 
   leave(matchId: string, userId: string, { deadline }: RequestContext): Promise<Match> {

@@ -10,7 +10,7 @@ const SAVES_PER_SECOND = 1
 export interface StateUpdate {
   /** The state version that the caller last read. */
   readonly stateVersion: number
-  readonly state: unknown
+  readonly stateJson: string
   readonly updateId?: string | undefined
 }
 
@@ -26,7 +26,7 @@ export function updateState(match: Match, actor: Actor, update: StateUpdate, now
   return {
     ...match,
     version: match.version + 1,
-    stateJson: JSON.stringify(update.state),
+    stateJson: update.stateJson,
     stateVersion: match.stateVersion + 1,
     updateIds: [...match.updateIds, update.updateId ?? ''].slice(-MAX_UPDATE_IDS),
     updateTimesMs: [...match.updateTimesMs, nowMs].slice(-UPDATES_PER_SECOND),
@@ -34,12 +34,12 @@ export function updateState(match: Match, actor: Actor, update: StateUpdate, now
 }
 
 /** The first request sets the result, and later requests change nothing. */
-export function finishMatch(match: Match, actor: Actor, result: unknown): Match {
+export function finishMatch(match: Match, actor: Actor, resultJson: string): Match {
   checkWriter(match, actor)
   if (match.status === 'ended' && !isSuperseded(match, actor)) return match
   checkEpoch(match, actor)
   checkNotLeft(match, actor)
-  return closeMatch(match, 'finished', result)
+  return closeMatch(match, 'finished', resultJson)
 }
 
 function wasApplied(match: Match, { stateVersion, updateId }: StateUpdate): boolean {

@@ -86,11 +86,11 @@ export function remainingMembers({ teams, left }: Match): string[] {
 // changes.
 
 /** Ends an active match. A match that never started becomes `void` instead, and its tickets return to the queue. */
-export function closeMatch(match: Match, endReason: EndReason, result: unknown = null): Match {
+export function closeMatch(match: Match, endReason: EndReason, resultJson = 'null'): Match {
   if (!isActive(match)) return match
   const version = match.version + 1
   if (!hasStarted(match)) return { ...match, version, status: 'void' }
-  return { ...match, version, status: 'ended', endReason, resultJson: JSON.stringify(result) }
+  return { ...match, version, status: 'ended', endReason, resultJson }
 }
 
 export function expireMatch(match: Match, nowMs: number): Match {

@@ -128,8 +128,10 @@ export function createCluster(queue: Partial<Queue> = {}, metrics: Record<string
       return {
         matchId,
         get: (actor: Actor = { kind: 'operator' }) => matches.get(matchId, actor, context()),
-        update: (actor: Actor, update: StateUpdate) => matches.update(matchId, actor, update, context()),
-        end: (actor: Actor, result: unknown) => matches.end(matchId, actor, result, context()),
+        update: (actor: Actor, { state, ...update }: Omit<StateUpdate, 'stateJson'> & { state: unknown }) =>
+          matches.update(matchId, actor, { ...update, stateJson: JSON.stringify(state) }, context()),
+        end: (actor: Actor, result: unknown) =>
+          matches.end(matchId, actor, JSON.stringify(result), context()),
         leave: (userId: string) => matches.leave(matchId, userId, context()),
         report: (userId: string | undefined, epoch: number) =>
           matches.reportUnreachable(

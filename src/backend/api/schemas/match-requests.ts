@@ -62,17 +62,17 @@ export const cancelQuery = z.object({
 export const matchParams = z.object({ match_id: sessionIdInput })
 
 /**
+ * Serializes the value, so that a request does not hold parsed JSON while it waits for the store.
+ *
  * Rejects lone surrogates. Some game engines cannot parse a lone surrogate, so storing one would break the live feed
  * for those games.
  */
 const jsonValue = z
   .unknown()
   .refine((value) => value !== undefined, { error: 'is required', abort: true })
+  .transform((value) => JSON.stringify(value))
   // `JSON.stringify` escapes a surrogate only if it is unpaired.
-  .refine(
-    (value) => !JSON.stringify(value).replaceAll('\\\\', '').includes('\\ud'),
-    'must not contain lone surrogates',
-  )
+  .refine((json) => !json.replaceAll('\\\\', '').includes('\\ud'), 'must not contain lone surrogates')
   .meta({ description: `Any JSON value of up to ${MAX_STATE_BYTES} bytes.` })
 
 export const stateRequest = z

@@ -38,13 +38,25 @@ export function jsonBody(options: BodyOptions): RequestHandler {
  * `exact-json.ts`). The body can be any JSON value. If the request has no body, `req.body` is undefined.
  */
 export function exactJsonBody(parse: (json: string) => unknown, options: BodyOptions): RequestHandler {
+  const readBytes = jsonBytes(options)
+  return async (req, res, next) => {
+    await readBytes(req, res, () => {})
+    req.body = req.body.length === 0 ? undefined : parseJsonBytes(req.body, parse)
+    next()
+  }
+}
+
+/**
+ * Reads a JSON body into `req.body` as bytes, for the handler to parse. Parsed JSON can use 40 times as much memory as
+ * its bytes, so a request that waits should not hold a parsed value whose shape the caller chose.
+ */
+export function jsonBytes(options: BodyOptions): RequestHandler {
   const parser = express.raw(parserOptions(options))
   return async (req, res, next) => {
     checkJsonHeaders(req)
     await read(parser, req, res, options)
-    const bytes: Uint8Array = req.body ?? Buffer.alloc(0)
-    options.onRead?.(res, bytes.length)
-    req.body = bytes.length === 0 ? undefined : parseJsonBytes(bytes, parse)
+    req.body ??= Buffer.alloc(0)
+    options.onRead?.(res, req.body.length)
     next()
   }
 }
@@ -82,7 +94,14 @@ export function parseJsonBytes(bytes: Uint8Array, parse: (json: string) => unkno
   return value
 }
 
-export function checkJsonObject(body: unknown): void {
+/** An empty body is treated as an empty object. */
+export function parseJsonObject(bytes: Uint8Array, parse: (json: string) => unknown): object {
+  const body = bytes.length === 0 ? {} : parseJsonBytes(bytes, parse)
+  checkJsonObject(body)
+  return body
+}
+
+export function checkJsonObject(body: unknown): asserts body is object {
   if (!isObject(body)) throw notAnObject()
   if (isDeeperThan(body, MAX_BODY_DEPTH)) throw tooDeep()
 }

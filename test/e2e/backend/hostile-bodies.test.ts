@@ -1,0 +1,65 @@
+import { describe, expect, it } from '@jest/globals'
+import { Agent, request } from 'undici'
+import { readUsage } from '../process-usage.ts'
+import { startSingleServer } from './single-server.ts'
+
+const SENDERS = 12
+const REQUESTS_PER_SENDER = 8
+
+/** Returns a list of about 15 KB. Its escaped key makes the parser take its slowest path. */
+const listOf = (item: string) => `[${String.raw`{"\n":0}`}${`,${item}`.repeat(15_000 / (item.length + 1))}]`
+
+const ROUTES = [
+  {
+    field: 'a match state with a forged server token',
+    path: '/game/matches/0b0e2f0c-5d0e-4c55-9d0b-3f1f6f1f8a11/state',
+    headers: { authorization: `Bearer gms_1_${'a'.repeat(43)}` },
+    body: (list: string) => `{"state_version":0,"state":${list}}`,
+    status: 401,
+  },
+  {
+    field: 'player metadata',
+    path: '/game/players/mallory',
+    headers: {},
+    body: (list: string) => `{"score":1,"metadata":{"list":${list}}}`,
+    status: 400,
+  },
+]
+
+// The test reads /proc, and sends from many loopback addresses to get past the rate limit per address.
+const onLinux = process.platform === 'linux' ? describe : describe.skip
+
+onLinux.each(ROUTES)('$field', ({ path, headers, body, status }) => {
+  it('[HTTP-46] costs about as much with numeric keys as with ordinary keys', async () => {
+    const server = await startSingleServer()
+
+    async function flood(item: string, subnet: number) {
+      const before = readUsage(server.pid)
+      const send = async (sender: number) => {
+        const dispatcher = new Agent({ localAddress: `127.0.${subnet}.${sender + 1}` })
+        const options = { headers: { ...headers, 'content-type': 'application/json' }, dispatcher }
+        const responses = Array.from({ length: REQUESTS_PER_SENDER }, () =>
+          request(server.url + path, { ...options, method: 'PUT', body: body(listOf(item)) }),
+        )
+        const statuses = (await Promise.all(responses)).map(({ statusCode }) => statusCode)
+        await dispatcher.destroy()
+        return statuses
+      }
+      const statuses = (await Promise.all(Array.from({ length: SENDERS }, (_, index) => send(index)))).flat()
+      const { peakMb, runningNs } = readUsage(server.pid)
+      // A busy machine can make the server shed some of the requests.
+      expect(statuses.filter((other) => other !== 503)).toContain(status)
+      const parsed = statuses.filter((other) => other === status).length
+      return { peakMb, cpuNs: (runningNs - before.runningNs) / parsed }
+    }
+
+    try {
+      const ordinary = await flood('{"abc":0}', 1)
+      const hostile = await flood('{"999":0}', 2)
+      expect(hostile.peakMb).toBeLessThan(300)
+      expect(hostile.cpuNs).toBeLessThan(3 * ordinary.cpuNs)
+    } finally {
+      await server.close()
+    }
+  })
+})
