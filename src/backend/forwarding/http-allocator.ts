@@ -1,6 +1,5 @@
-import { type IncomingMessage, type OutgoingHttpHeaders, request as httpRequest } from 'node:http'
-import { request as httpsRequest } from 'node:https'
 import { Webhook } from 'standardwebhooks'
+import { Client } from 'undici'
 import { InexactNumberError, isObject, parseJson } from '../../base/exact-json.ts'
 import type { Deadline } from '../../base/runtime-port.ts'
 import type { TraceContext } from '../../base/tracer-port.ts'
@@ -40,11 +39,11 @@ export class HttpAllocator implements Allocator {
     }
   }
 
-  #sign(id: string, body: string): OutgoingHttpHeaders {
+  #sign(id: string, body: string): Record<string, string> {
     const now = new Date()
     return {
       'webhook-id': id,
-      'webhook-timestamp': Math.floor(now.getTime() / 1000),
+      'webhook-timestamp': String(Math.floor(now.getTime() / 1000)),
       'webhook-signature': this.#signers.map((signer) => signer.sign(id, now, body)).join(' '),
     }
   }
@@ -54,23 +53,26 @@ export class HttpAllocator implements Allocator {
  * Opens a new connection for each request. A reused connection can fail if the allocator has just closed it. Allocation
  * requests are never resent, so such a failure would waste one of the match's three allocation attempts.
  */
-async function post(url: URL, headers: OutgoingHttpHeaders, body: string, signal: AbortSignal) {
+async function post(url: URL, headers: Record<string, string>, body: string, signal: AbortSignal) {
   signal.throwIfAborted()
-  const send = url.protocol === 'https:' ? httpsRequest : httpRequest
-  const options = { method: 'POST', headers: { ...headers, 'content-type': JSON_TYPE }, agent: false, signal }
-  const request = send(url, options)
+  // The deadline limits the whole request. Destroying the client also cancels a connection attempt.
+  const client = new Client(url.origin, { connectTimeout: 0 })
+  const disconnect = () => void client.destroy()
+  signal.addEventListener('abort', disconnect)
   try {
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      request.on('response', resolve).on('upgrade', resolve).on('error', reject).end(body)
+    const response = await client.request({
+      method: 'POST',
+      path: url.pathname + url.search,
+      headers: { ...headers, 'content-type': JSON_TYPE },
+      body,
     })
-    checkStatus(response.statusCode ?? 0)
-    const responseBody = await readBody(response)
-    // An abort closes the connection. Without a Content-Length header, the truncated body would appear complete, so
-    // check the signal.
-    signal.throwIfAborted()
-    return responseBody
+    // Disconnecting makes an unread body emit an error, which would crash the process without a listener.
+    response.body.on('error', () => {})
+    checkStatus(response.statusCode)
+    return await readBody(response.body)
   } finally {
-    request.destroy()
+    signal.removeEventListener('abort', disconnect)
+    disconnect()
   }
 }
 

@@ -148,16 +148,33 @@ describe('the response', () => {
   })
 
   it.each([
-    ['is not HTTP', 'SSH-2.0-OpenSSH\r\n', 'Parse Error'],
+    ['is not HTTP', 'SSH-2.0-OpenSSH\r\n', 'does not match the HTTP/1.1 protocol'],
     [
       'switches protocols',
       'HTTP/1.1 101 OK\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n',
-      'status 101',
+      'bad upgrade',
     ],
-    ['ends early', 'HTTP/1.1 200 OK\r\ncontent-length: 100\r\n\r\n{"server":"a"}', 'aborted'],
+    ['ends early', 'HTTP/1.1 200 OK\r\ncontent-length: 100\r\n\r\n{"server":"a"}', 'failed'],
   ])('[MATCH-62] is rejected if it %s', async (_problem, sent, message) => {
     const { url } = await startAllocator((response) => response.socket?.end(sent))
     await expect(allocate(url)).rejects.toThrow(message)
+  })
+
+  it.each([
+    ['101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n'],
+    ['101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\nframe'],
+    ['101 Switching Protocols\r\n\r\n'],
+    ['100 Continue\r\n\r\n'],
+    ['103 Early Hints\r\n\r\n'],
+    ['200 OK\r\ntransfer-encoding: chunked\r\n\r\n5\r\n{'],
+    ['500 Error\r\ncontent-length: 100\r\n\r\n{'],
+  ])('[MATCH-62] fails only its own allocation if the connection is reset after %j', async (sent) => {
+    const { url } = await startAllocator(({ socket }) => {
+      socket?.write(`HTTP/1.1 ${sent}`)
+      socket?.resetAndDestroy()
+    })
+    // An unhandled socket error would crash this process.
+    for (let attempt = 0; attempt < 20; attempt++) await expect(allocate(url)).rejects.toThrow('failed')
   })
 
   it('[MATCH-62] can have a 2 KiB server value, extra fields and any 2xx status', async () => {
