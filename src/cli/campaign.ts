@@ -79,12 +79,16 @@ export function reportFailedSeeds([first, ...others]: readonly number[], runs: n
 }
 
 /** Returns the current command line, modified so that it runs only the given seed. */
-export function repeatCommand(seed: number, ...more: readonly string[]): string {
+export function repeatCommand(
+  seed: number,
+  more: readonly string[] = [],
+  program: readonly string[] = [SHELL_COMMAND],
+): string {
   const args = process.argv.slice(2).filter((arg, index, all) => {
     const isValue = /^--?(seeds?|from|jobs)$/.test(all[index - 1] ?? '')
     return !isValue && !/^--?(seeds?|from|jobs)(=|$)/.test(arg)
   })
-  return [SHELL_COMMAND, ...args, ...more, '--seed', String(seed)].map(shellQuote).join(' ')
+  return [...program, ...args, ...more, '--seed', String(seed)].map(shellQuote).join(' ')
 }
 
 function startThread<Options, Result>(

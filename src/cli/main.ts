@@ -74,7 +74,7 @@ Gossip:
              delete, keys, watch, broadcast, events, query, rtt, stats, meta and leave
 
 Simulate and test:
-  sim        simulate gossip, the mesh engine or the whole backend under faults
+  sim        simulate gossip, the mesh engine or session placement
   maelstrom  run a node that speaks the Maelstrom protocol on stdin and stdout
   glomers    test any Maelstrom node against the Gossip Glomers challenges
 

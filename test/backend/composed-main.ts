@@ -1,6 +1,6 @@
 import type { Express } from 'express'
 import { createApp } from '../../src/backend/app.ts'
-import { acceptSimSocket } from '../../src/lab/simulator/world/sim-http.ts'
+import { acceptSimSocket } from '../simulation/world/sim-http.ts'
 import { memoryMatchPorts } from '../support/memory-matches.ts'
 import { memoryPlayers } from '../support/memory-players.ts'
 import { PlayerTokens, sharedSecretKeys } from '../../src/backend/auth/player-tokens.ts'

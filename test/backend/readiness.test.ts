@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import { StoreUnavailableError } from '../../src/backend/sessions/errors.ts'
-import { serveInMemory } from '../../src/lab/simulator/world/sim-http.ts'
+import { serveInMemory } from '../simulation/world/sim-http.ts'
 import { get } from './api/fixture.ts'
 import { newMain } from './composed-main.ts'
 

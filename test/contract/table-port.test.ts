@@ -1,9 +1,9 @@
 import { seededStream } from '../../src/base/rng.ts'
-import { CrashPlan, DatabaseHealth } from '../../src/lab/simulator/fleet/database/faults.ts'
-import { SimDatabase } from '../../src/lab/simulator/fleet/database/sim-database.ts'
-import { SimTables } from '../../src/lab/simulator/fleet/database/sim-tables.ts'
+import { CrashPlan, DatabaseHealth } from '../simulation/fleet/database/faults.ts'
+import { SimDatabase } from '../simulation/fleet/database/sim-database.ts'
+import { SimTables } from '../simulation/fleet/database/sim-tables.ts'
 import { Scheduler } from '../../src/lab/simulator/world/scheduler.ts'
-import { SimProcess } from '../../src/lab/simulator/world/sim-process.ts'
+import { SimProcess } from '../simulation/world/sim-process.ts'
 import { Tally } from '../../src/lab/simulator/world/trace.ts'
 import { tablePortContract } from './table-port-contract.ts'
 

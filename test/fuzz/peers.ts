@@ -28,7 +28,7 @@ import {
   toLeaseRow,
   type ServerMetadata,
 } from '../../src/backend/regions/server-registry.ts'
-import { serveInMemory } from '../../src/lab/simulator/world/sim-http.ts'
+import { serveInMemory } from '../simulation/world/sim-http.ts'
 import { openMeshNode } from '../../src/backend/mesh-node.ts'
 import { NO_DEMO } from '../../src/backend/supervisor-link.ts'
 import { clusterCredentials } from '../support/cluster-credentials.ts'

@@ -17,8 +17,7 @@ const UNIT_TESTS = readdirSync(join(ROOT, 'src'), { withFileTypes: true })
 
 /** The slow tests of the simulator, which run many seeds. */
 const CAMPAIGNS = [
-  'fleet/',
-  'cluster/(chaos|found-by-seeds|planted-engine)\\.',
+  'cluster/(chaos|found-by-seeds)\\.',
   'epidemic/(any-options|classic|convergence|dedup|faults|messages|strategies|theory)\\.',
 ].map((pattern) => `test/lab/simulator/${pattern}`)
 

@@ -1,5 +1,5 @@
 import { Scheduler, SimClock } from '../../src/lab/simulator/world/scheduler.ts'
-import { SimProcess, simRuntime } from '../../src/lab/simulator/world/sim-process.ts'
+import { SimProcess, simRuntime } from '../simulation/world/sim-process.ts'
 import type { Runtime } from '../../src/base/runtime-port.ts'
 
 export interface ManualRuntime {

@@ -1,4 +1,4 @@
-import { PlayerTable, SimPlayerStore } from '../../src/lab/simulator/fleet/database/sim-players.ts'
+import { PlayerTable, SimPlayerStore } from '../simulation/fleet/database/sim-players.ts'
 
 /** An in-memory player store with no latency. */
 export function memoryPlayers(): SimPlayerStore {

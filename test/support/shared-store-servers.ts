@@ -6,13 +6,13 @@ import type { Mesh } from '../../src/backend/regions/mesh-port.ts'
 import type { ServerMetadata } from '../../src/backend/regions/server-registry.ts'
 import { ServerDiscovery } from '../../src/backend/regions/server-discovery.ts'
 import { openMeshNode } from '../../src/backend/mesh-node.ts'
-import { DatabaseHealth } from '../../src/lab/simulator/fleet/database/faults.ts'
-import type { DataCenter } from '../../src/lab/simulator/fleet/database/sites.ts'
-import { type RegistryTable, SimServerRegistry } from '../../src/lab/simulator/fleet/database/sim-registry.ts'
-import { MeshLinks } from '../../src/lab/simulator/fleet/mesh-links.ts'
+import { DatabaseHealth } from '../simulation/fleet/database/faults.ts'
+import type { DataCenter } from '../simulation/fleet/database/sites.ts'
+import { type RegistryTable, SimServerRegistry } from '../simulation/fleet/database/sim-registry.ts'
+import { MeshLinks } from '../simulation/fleet/mesh-links.ts'
 import { GOOD_LINKS, Links } from '../../src/lab/simulator/world/links.ts'
 import { Scheduler, SimClock } from '../../src/lab/simulator/world/scheduler.ts'
-import { SimProcess, simRuntime } from '../../src/lab/simulator/world/sim-process.ts'
+import { SimProcess, simRuntime } from '../simulation/world/sim-process.ts'
 
 export const HEARTBEAT_MS = 30_000
 

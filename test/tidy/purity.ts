@@ -22,7 +22,7 @@ const EDGES: readonly RegExp[] = [
   /^src\/backend\/live\/web-sockets\.ts$/,
   /^src\/platform\/http\/(listen|reject-connection|static-files|web-files)\.ts$/,
   /^src\/backend\/api\/docs\.ts$/,
-  /^src\/lab\/simulator\/(serve\/|world\/sim-http\.ts$)/,
+  /^src\/lab\/simulator\/serve\//,
 ]
 
 const DRIVER = 'cassandra-driver'

@@ -1,7 +1,6 @@
 import { join } from 'node:path'
 import { errorMessage } from '../../base/errors.ts'
 import { type Validity, worst } from '../../lab/maelstrom/bench/checkers/verdict.ts'
-import { checkExamples, isAsExpected, examplesTable } from '../../lab/maelstrom/bench/examples/examples.ts'
 import { limitReports, formatLimits, formatTarget } from '../../lab/maelstrom/bench/presets/metrics.ts'
 import { type Preset, type PresetSolution, PRESETS } from '../../lab/maelstrom/bench/presets/presets.ts'
 import { type AllRow, allTable } from '../../lab/maelstrom/bench/report/all-table.ts'
@@ -43,11 +42,6 @@ async function run(command: GlomersCommand): Promise<number> {
     case 'list':
       show(glomersList())
       return EXIT_OK
-    case 'checkers': {
-      const cases = checkExamples()
-      show(examplesTable(cases))
-      return cases.every(isAsExpected) ? EXIT_OK : EXIT_FAILED
-    }
     case 'all':
       return exitStatus(await runUntilSignal(command.inProcess, (stop) => runAll(command, stop)))
     default:
@@ -137,7 +131,6 @@ Usage:
   gamemesh glomers run -w WORKLOAD [flags]    run a workload with your own settings
   gamemesh glomers all [flags]                run every challenge and built-in variant in virtual time
   gamemesh glomers list                       list the workloads, variants and challenges
-  gamemesh glomers checkers                   run the checkers on valid and invalid example histories
 
 ${FLAG_GROUPS.map(([title, flags]) => `${title}:\n${flagLines(flags)}\n`).join('\n')}
 Exit status: 0 valid, 1 invalid or aborted, 2 inconclusive (the run was too short) or invalid usage.

@@ -172,7 +172,7 @@ export type Nodes =
 
 export type RunCommand = ReturnType<typeof runCommand>
 export type AllCommand = ReturnType<typeof allCommand>
-export type GlomersCommand = { readonly what: 'help' | 'checkers' | 'list' } | RunCommand | AllCommand
+export type GlomersCommand = { readonly what: 'help' | 'list' } | RunCommand | AllCommand
 
 export function readGlomersCommand(argv: readonly string[]): GlomersCommand {
   return glomersCommand(readCommandLine(GLOMERS, argv))
@@ -181,14 +181,14 @@ export function readGlomersCommand(argv: readonly string[]): GlomersCommand {
 export function glomersCommand(line: GlomersLine): GlomersCommand {
   const [name] = line.args
   if (name === undefined) return { what: 'help' }
-  if (name === 'checkers' || name === 'list') return { what: name }
+  if (name === 'list') return { what: name }
   if (name === 'run') return customCommand(line)
   if (name === 'all') return allCommand(line)
   const preset = findPreset(name)
   if (preset) return presetCommand(preset, line)
   const known = PRESETS.map(({ name: challenge }) => challenge).join(', ')
   throw new UsageError(
-    `unknown challenge or command: ${JSON.stringify(name)}; choose from: run, all, list, checkers, ${known}`,
+    `unknown challenge or command: ${JSON.stringify(name)}; choose from: run, all, list, ${known}`,
   )
 }
 

@@ -29,7 +29,7 @@ export async function runSeeds({ options, nodes, seeds, jobs, json }: RunCommand
       valid === true
         ? []
         : [
-            `seed ${seed}: ${formatValidity(valid)}: ${why}; to reproduce: ${repeatCommand(seed, '--in-process')}`,
+            `seed ${seed}: ${formatValidity(valid)}: ${why}; to reproduce: ${repeatCommand(seed, ['--in-process'])}`,
           ],
   })
   const valid = worst(results.map((outcome) => outcome.valid))

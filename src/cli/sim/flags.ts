@@ -14,6 +14,17 @@ export const SEED_FLAGS = {
   from: count('first seed to run with --seeds (default: 1)', 0, MAX_SEED),
 } satisfies Flags
 
+export const DEFAULT_SEEDS = 100
+
+/** The seed flags of a command that runs many seeds by default. */
+export function seedFlags(defaultSeeds: number) {
+  return {
+    ...SEED_FLAGS,
+    seed: { ...SEED_FLAGS.seed, description: 'run only this seed' },
+    seeds: { ...SEED_FLAGS.seeds, defaultDescription: String(defaultSeeds) },
+  }
+}
+
 export const JOB_FLAGS = {
   jobs: { ...count('number of seeds to run in parallel', 1, 64), default: '1' },
 } satisfies Flags

@@ -8,16 +8,18 @@ import {
   summarizeMesh,
 } from '../../lab/simulator/cluster/chaos/mesh-seeds.ts'
 import type { ChaosReport } from '../../lab/simulator/cluster/chaos/run-chaos.ts'
-import { type CheckOptions, runCheckedSeeds } from './checked-seeds.ts'
+import type { CheckOptions } from './check-options.ts'
+import { runCheckedSeeds } from './checked-seeds.ts'
 
 export function simMesh(options: CheckOptions): Promise<number> {
   return runCheckedSeeds(options, {
+    name: 'mesh',
     module: import.meta.url,
     checkSeed,
     summarize: summarizeMesh,
     missedFaults: missedMeshFaults,
     summaryLines,
-    runWithTrace: ({ from: seed }, show) => runMeshSeed(seed, { show }),
+    runWithTrace: (show) => runMeshSeed(options.from, { show }),
   })
 }
 

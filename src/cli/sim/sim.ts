@@ -20,7 +20,7 @@ import {
 } from '../flags.ts'
 import { writeAll } from '../line-sink.ts'
 import { EXIT_OK, SHELL_COMMAND } from '../terminal.ts'
-import type { CheckOptions } from './checked-seeds.ts'
+import { CHECK_FLAGS, type CheckOptions, checkOptions } from './check-options.ts'
 import { CLUSTER, type ClusterCommand, readCluster } from './cluster-options.ts'
 import {
   basicOptions,
@@ -30,41 +30,15 @@ import {
   epidemicOptions,
   readEpidemic,
 } from './epidemic-options.ts'
-import { JOB_FLAGS, latency, SEED_FLAGS, seedRange } from './flags.ts'
-import { JSON_FLAG, REPORT_FLAGS, simOutput, TRACE_FLAG } from './output.ts'
+import { DEFAULT_SEEDS, latency, SEED_FLAGS, seedFlags, seedRange } from './flags.ts'
+import { JSON_FLAG, REPORT_FLAGS, simOutput } from './output.ts'
 import type { PlacementOptions } from './placement.ts'
-
-const SECONDS = {
-  seconds: { ...count('how long faults are injected per seed, in virtual time', 1, 3_600), default: '20' },
-}
-const DEFAULT_SEEDS = 100
-const DEFAULT_PLANTED_SEEDS = 500
-const seedFlags = (defaultSeeds: number) => ({
-  ...SEED_FLAGS,
-  seed: { ...SEED_FLAGS.seed, description: 'run only this seed' },
-  seeds: { ...SEED_FLAGS.seeds, defaultDescription: String(defaultSeeds) },
-})
-const ONCE = { once: { description: 'run each seed only once, which skips the determinism check' } }
 
 const MESH = {
   name: 'sim mesh',
   description: "Checks the real mesh engine's invariants under random faults.",
   rejectsRepeats: true,
-  flags: { ...seedFlags(DEFAULT_SEEDS), ...JOB_FLAGS, ...ONCE, ...JSON_FLAG, ...TRACE_FLAG },
-} satisfies Command
-
-const FLEET = {
-  name: 'sim fleet',
-  description: "Checks the whole backend's invariants under random faults.",
-  rejectsRepeats: true,
-  flags: { ...seedFlags(DEFAULT_SEEDS), ...JOB_FLAGS, ...SECONDS, ...ONCE, ...JSON_FLAG, ...TRACE_FLAG },
-} satisfies Command
-
-const PLANTED = {
-  name: 'sim planted',
-  description: 'Verifies that "sim fleet" and "sim mesh" detect deliberately planted bugs.',
-  rejectsRepeats: true,
-  flags: { ...seedFlags(DEFAULT_PLANTED_SEEDS), ...SECONDS, ...JSON_FLAG },
+  flags: CHECK_FLAGS,
 } satisfies Command
 
 /** The fanout benchmark runs every combination of fanout and seed, so a larger network would take hours. */
@@ -139,8 +113,6 @@ const LEVELS = {
   epidemic: EPIDEMIC,
   cluster: CLUSTER,
   mesh: MESH,
-  fleet: FLEET,
-  planted: PLANTED,
   bench: BENCH,
   placement: PLACEMENT,
   serve: SERVE,
@@ -152,7 +124,7 @@ export const SIM_LEVELS = Object.keys(LEVELS) as SimLevel[]
 export type SimCommand =
   | EpidemicCommand
   | ClusterCommand
-  | CheckOptions
+  | { readonly what: 'mesh'; readonly options: CheckOptions }
   | ReturnType<typeof readBench>
   | PlacementOptions
   | ReturnType<typeof readServe>
@@ -175,11 +147,7 @@ async function run(command: SimCommand): Promise<number> {
     case 'cluster':
       return (await import('./cluster.ts')).simCluster(command)
     case 'mesh':
-      return (await import('./mesh.ts')).simMesh(command)
-    case 'fleet':
-      return (await import('./fleet.ts')).simFleet(command)
-    case 'planted':
-      return (await import('./planted.ts')).simPlanted(command)
+      return (await import('./mesh.ts')).simMesh(command.options)
     case 'bench':
       return (await import('./bench.ts')).simBench(command.options, command.output)
     case 'placement':
@@ -210,11 +178,7 @@ export function readSimCommand(argv: readonly string[]): SimCommand {
     case 'cluster':
       return readCluster(readCommandLine(CLUSTER, rest).flags)
     case 'mesh':
-      return checkOptions('mesh', DEFAULT_SEEDS, { seconds: 20, ...readCommandLine(MESH, rest).flags })
-    case 'fleet':
-      return checkOptions('fleet', DEFAULT_SEEDS, readCommandLine(FLEET, rest).flags)
-    case 'planted':
-      return checkOptions('planted', DEFAULT_PLANTED_SEEDS, readCommandLine(PLANTED, rest).flags)
+      return { what: 'mesh', options: checkOptions(readCommandLine(MESH, rest).flags) }
     case 'bench':
       return readBench(readCommandLine(BENCH, rest))
     case 'placement':
@@ -248,18 +212,6 @@ function rejectOtherLevelFlags(level: SimLevel, argv: readonly string[]): void {
     const names = owners.map((name) => `"sim ${name}"`).join(', ')
     throw new UsageError(`${flagName(written)}: not supported by "sim ${level}", only by ${names}`)
   }
-}
-
-type CheckValues = Parameters<typeof seedRange>[0] &
-  Pick<CheckOptions, 'seconds' | 'json'> &
-  Partial<Pick<CheckOptions, 'jobs' | 'once'>> & { readonly trace?: string | undefined }
-
-function checkOptions(what: CheckOptions['what'], defaultSeeds: number, values: CheckValues): CheckOptions {
-  const { seed, seconds, json, trace, jobs = 1, once = false } = values
-  if (trace !== undefined && seed === undefined)
-    throw new UsageError('--trace requires a single seed; specify it with --seed')
-  const range = seedRange(values, defaultSeeds)
-  return { what, ...range, seconds, jobs, json, once, ...(trace !== undefined && { trace }) }
 }
 
 function readBench({ flags, args }: CommandLine<(typeof BENCH)['flags']>) {
@@ -334,7 +286,7 @@ export function simHelp(level?: SimLevel): string {
       ...LEVELS[level],
     })
   const levels = SIM_LEVELS.map((name) => `  ${name.padEnd(10)}${LEVELS[name].description}`)
-  return `Simulates gossip, the mesh engine or the whole backend in virtual time. The same seed always gives the same run.
+  return `Simulates gossip, the mesh engine or session placement in virtual time. The same seed always gives the same run.
 
 Usage: gamemesh sim [LEVEL] [flags]
 

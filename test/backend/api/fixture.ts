@@ -15,11 +15,7 @@ import type { RegionInstance, RegionRegistration } from '../../../src/backend/re
 import { SessionEndedError, SessionNotFoundError } from '../../../src/backend/sessions/errors.ts'
 import type { ActiveSession, EndedSession } from '../../../src/backend/sessions/session.ts'
 import { PlayerService } from '../../../src/backend/players/player-service.ts'
-import {
-  acceptSimSocket,
-  serveInMemory,
-  type SimResponse,
-} from '../../../src/lab/simulator/world/sim-http.ts'
+import { acceptSimSocket, serveInMemory, type SimResponse } from '../../simulation/world/sim-http.ts'
 import { LoadShedder } from '../../../src/platform/http/middleware/load-shedding.ts'
 import { clusterCredentials } from '../../support/cluster-credentials.ts'
 import { type ManualRuntime, manualRuntime } from '../../support/manual-runtime.ts'

@@ -8,7 +8,7 @@ import {
   START_BATCH_PATH,
 } from '../../../src/backend/api/schemas/start-batch.ts'
 import type { IncomingResponse } from '../../../src/backend/regions/ports.ts'
-import { serveInMemory, type SimRequest } from '../../../src/lab/simulator/world/sim-http.ts'
+import { serveInMemory, type SimRequest } from '../../simulation/world/sim-http.ts'
 import { clusterCredentials } from '../../support/cluster-credentials.ts'
 import { bearer, fixture, SESSION_ID } from './fixture.ts'
 

@@ -1,42 +1,31 @@
 import { describe, expect, it } from '@jest/globals'
-import type { CheckOptions } from '../../../src/cli/sim/checked-seeds.ts'
+import type { CheckOptions } from '../../../src/cli/sim/check-options.ts'
 import { readSimCommand, SIM_LEVELS, simHelp } from '../../../src/cli/sim/sim.ts'
 
-const SEEDS_OF_FLEET: CheckOptions = {
-  what: 'fleet',
-  from: 1,
-  seeds: 100,
-  seconds: 20,
-  jobs: 1,
-  json: false,
-  once: false,
-}
+const MESH_DEFAULTS: CheckOptions = { from: 1, seeds: 100, jobs: 1, json: false, once: false }
 
 const read = (line: string) => readSimCommand(line.split(' ').filter((arg) => arg !== ''))
 
-describe('gamemesh sim fleet, planted and mesh', () => {
+describe('gamemesh sim mesh', () => {
   it.each<[string, Partial<CheckOptions>]>([
-    ['fleet', {}],
-    ['planted', { what: 'planted', seeds: 500 }],
-    ['mesh', { what: 'mesh' }],
-    ['fleet --seed 7', { from: 7, seeds: 1 }],
-    ['fleet --seed 7 --trace', { from: 7, seeds: 1, trace: '' }],
-    ['mesh --trace --seed 7', { what: 'mesh', from: 7, seeds: 1, trace: '' }],
-    ['fleet --seeds 9 --from 4 --seconds 60 --jobs 2', { seeds: 9, from: 4, seconds: 60, jobs: 2 }],
-    ['fleet --once --json', { once: true, json: true }],
-  ])('parse "%s"', (line, changed) => {
-    expect(read(line)).toEqual({ ...SEEDS_OF_FLEET, ...changed })
+    ['mesh', {}],
+    ['mesh --seed 7', { from: 7, seeds: 1 }],
+    ['mesh --seed 7 --trace', { from: 7, seeds: 1, trace: '' }],
+    ['mesh --trace --seed 7', { from: 7, seeds: 1, trace: '' }],
+    ['mesh --seeds 9 --from 4 --jobs 2', { seeds: 9, from: 4, jobs: 2 }],
+    ['mesh --once --json', { once: true, json: true }],
+  ])('parses "%s"', (line, changed) => {
+    expect(read(line)).toEqual({ what: 'mesh', options: { ...MESH_DEFAULTS, ...changed } })
   })
 
   it.each([
-    ['fleet now', 'unexpected argument: now'],
-    ['fleet --seed 1 --seeds 2', '--seed cannot be combined with --seeds'],
-    ['fleet --trace', '--trace requires a single seed'],
-    ['fleet --seeds 0', '--seeds: "0" is not a whole number from 1'],
-    ['fleet --seconds 1.5', '--seconds: "1.5" is not a whole number from 1'],
-    ['fleet --jobs many', '--jobs: "many" is not a whole number from 1'],
-    ['fleet --port 8080', '--port'],
-  ])('reject "%s": %s', (line, message) => {
+    ['mesh now', 'unexpected argument: now'],
+    ['mesh --seed 1 --seeds 2', '--seed cannot be combined with --seeds'],
+    ['mesh --trace', '--trace requires a single seed'],
+    ['mesh --seeds 0', '--seeds: "0" is not a whole number from 1'],
+    ['mesh --jobs many', '--jobs: "many" is not a whole number from 1'],
+    ['mesh --port 8080', '--port'],
+  ])('rejects "%s": %s', (line, message) => {
     expect(() => read(line)).toThrow(message)
   })
 })

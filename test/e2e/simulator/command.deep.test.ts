@@ -3,30 +3,6 @@ import { once } from 'node:events'
 import { describe, expect, it } from '@jest/globals'
 import { gamemeshSim } from './sim-commands.ts'
 
-describe('gamemesh sim fleet', () => {
-  it('[SIMR-5] prints the same summary for any number of jobs', () => {
-    const args = ['fleet', '--seeds', '3', '--seconds', '2', '--json']
-    const alone = gamemeshSim(...args)
-    const shared = gamemeshSim(...args, '--jobs', '2')
-    expect(alone.stderr).toBe('')
-    expect(alone.status).toBe(0)
-    expect(shared.stdout).toBe(alone.stdout)
-    expect(JSON.parse(alone.stdout)).toMatchObject({
-      level: 'fleet',
-      ok: true,
-      options: { from: 1, seeds: 3 },
-      result: { seeds: 3, failed: [] },
-    })
-  })
-
-  it('shows the trace of one seed', () => {
-    const { stdout, stderr, status } = gamemeshSim('fleet', '--seed', '3', '--seconds', '2', '--trace')
-    expect(status).toBe(0)
-    expect(stdout).toContain('main starts')
-    expect(stderr).toMatch(/seed 3: trace [0-9a-f]{16}/)
-  })
-})
-
 describe('gamemesh sim mesh', () => {
   it('[SIMR-5] checks a range of seeds with any number of jobs', () => {
     const args = ['mesh', '--from', '11', '--seeds', '3', '--once', '--json']

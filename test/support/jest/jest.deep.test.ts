@@ -35,7 +35,6 @@ describe('the project of a test file', () => {
 
   it.each([
     ['cassandra/faults/a', 'cassandra'],
-    ['contract/a.cassandra', 'cassandra'],
     ['cassandra/own-node/a', 'own-node'],
     ['cassandra/own-cluster/a', 'own-cluster'],
     ['browser/a', 'browser'],

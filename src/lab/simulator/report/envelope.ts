@@ -2,13 +2,14 @@ import type { Section } from '../../../base/report.ts'
 
 /** The top-level structure of every JSON report. */
 export interface Envelope {
-  readonly level: 'epidemic' | 'cluster' | 'mesh' | 'fleet' | 'planted' | 'bench' | 'placement'
+  /** The simulation that ran, such as `epidemic` or `mesh`. */
+  readonly level: string
   /** The Gamemesh version. A seed may produce a different result in another version. */
   readonly version: string
   /** Set only for a single run. Campaigns have `from` and `seeds` in `options` instead. */
   readonly seed?: number
   readonly options: object
-  /** True if the run converged, had no violations and found every planted bug. */
+  /** True if the run converged and had no violations. */
   readonly ok: boolean
   readonly result: object
   /** Two runs with the same hash behaved identically. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from '@jest/globals'
 import type { Response } from 'express'
-import { serveInMemory, type SimRequest } from '../../../../src/lab/simulator/world/sim-http.ts'
+import { serveInMemory, type SimRequest } from '../../../simulation/world/sim-http.ts'
 import type { RequestLocals } from '../../../../src/platform/http/locals.ts'
 import {
   LoadShedder,

@@ -1,0 +1,127 @@
+import { randomUUID } from 'node:crypto'
+import { afterAll, beforeAll, describe, expect, it } from '@jest/globals'
+import cassandra from 'cassandra-driver'
+import { OutcomeUnknownError, StoreUnavailableError } from '../../../src/backend/sessions/errors.ts'
+import { connect, type Connection } from '../../../src/backend/storage/cassandra/connect.ts'
+import { consistencyLevels } from '../../../src/backend/storage/cassandra/levels.ts'
+import {
+  CassandraMatchStore,
+  MAX_WRITES_IN_FLIGHT,
+} from '../../../src/backend/storage/cassandra/match-store.ts'
+import { DeadlineExceededError } from '../../../src/base/errors.ts'
+import { silentLogger } from '../../../src/base/logger-port.ts'
+import { runtime, testKeyspace, type TestKeyspace } from '../keyspaces.ts'
+import { matchStoreClient, matchStoreContract, row } from '../../contract/match-store-contract.ts'
+
+const { consistencies } = cassandra.types
+
+let keyspace: TestKeyspace
+let connection: Connection
+
+beforeAll(async () => {
+  keyspace = await testKeyspace()
+  await (await keyspace.open()).close()
+  connection = await connect(keyspace.options, runtime, silentLogger)
+})
+afterAll(async () => {
+  await connection.close()
+  await keyspace.drop()
+})
+
+type Intercept = (send: () => Promise<unknown>, query: string, options: cassandra.QueryOptions) => unknown
+
+/** Opens the store of a server that runs with LOCAL_QUORUM. Its statements pass through `intercept`. */
+function openStore(intercept: Intercept = (send) => send(), isLocalCommitSafe = () => false) {
+  const execute = async (query: string, params: unknown[], options: cassandra.QueryOptions) =>
+    intercept(() => connection.client.execute(query, params, options), query, options)
+  const levels = consistencyLevels({ ...keyspace.options, consistency: 'LOCAL_QUORUM' }, isLocalCommitSafe)
+  return new CassandraMatchStore({ client: { execute } as never, keyspace: keyspace.name, levels, runtime })
+}
+
+const openClient = (...args: Parameters<typeof openStore>) =>
+  matchStoreClient(openStore(...args), { runtime })
+
+matchStoreContract('Cassandra', async () => ({
+  runtime,
+  stores: [openStore(), openStore()],
+  dispose: async () => {},
+}))
+
+describe('the Cassandra match store', () => {
+  it('[MATCH-8] writes matches with a seven-day TTL, reports with a 15-second TTL, and tickets without a TTL', async () => {
+    const [queries, key] = [[] as string[], randomUUID()]
+    const client = openClient((send, query) => queries.push(query) && send())
+    await client.report(key, 1, 'ann')
+    // Cassandra cannot return the TTL of a row that has only key columns.
+    expect(queries).toEqual([expect.stringMatching(/ USING TTL 15$/)])
+    await client.write('tickets', key, undefined, row(1))
+    await client.write('matches', key, undefined, row(1))
+    const readTtls = async (table: string, column: string) => {
+      const query = `SELECT TTL(version), TTL(data) FROM KS.${table} WHERE ${column} = ?`
+      return (await keyspace.cql(query, [key]))[0]?.values()
+    }
+    expect(await readTtls('tickets', 'user_id')).toEqual([null, null])
+    const days = (await readTtls('matches', 'match_id'))?.map((seconds: number) => seconds / 86_400)
+    expect(days).toEqual([expect.closeTo(7), expect.closeTo(7)])
+  })
+
+  it('[MATCH-30] reports an unknown outcome if the response is lost, and does not resend the write', async () => {
+    const [sent, key] = [[] as cassandra.QueryOptions[], randomUUID()]
+    const client = openClient(async (send, _query, options) => {
+      sent.push(options)
+      await send()
+      throw new Error('the connection was reset')
+    })
+    await expect(client.write('tickets', key, undefined, row(1))).rejects.toThrow(OutcomeUnknownError)
+    const retry = expect.any(cassandra.policies.retry.FallthroughRetryPolicy)
+    expect(sent).toEqual([expect.objectContaining({ isIdempotent: false, retry })])
+    expect(await openClient().read('tickets', key)).toEqual(row(1))
+  })
+
+  it('[MATCH-30] retries a write that did not reach any node, and reports a failure if every attempt fails to connect', async () => {
+    const failing = (failures: number) =>
+      openClient((send) =>
+        failures-- > 0 ? Promise.reject(new cassandra.errors.NoHostAvailableError({})) : send(),
+      )
+    const key = randomUUID()
+    await expect(failing(9).write('matches', key, undefined, row(1))).rejects.toThrow(StoreUnavailableError)
+    expect(await failing(1).write('matches', key, undefined, row(1))).toBe(true)
+  })
+
+  it('[MATCH-27, MATCH-30] queues a burst of ticket claims on the server, and gives a match write priority over them', async () => {
+    const released = Promise.withResolvers<void>()
+    let sentClaims = 0
+    const store = openStore(async (send, query) => {
+      if (query.includes('.tickets') && ++sentClaims) await released.promise
+      return send()
+    })
+    const client = matchStoreClient(store, { runtime })
+    const claim = () => client.write('tickets', randomUUID(), undefined, row(1))
+    const claims = Array.from({ length: 3 * MAX_WRITES_IN_FLIGHT }, claim)
+    const late = store.compareAndSet('tickets', randomUUID(), undefined, row(1), runtime.deadline(1))
+    await expect(late).rejects.toThrow(DeadlineExceededError)
+    expect(await client.write('matches', randomUUID(), undefined, row(1))).toBe(true)
+    expect(sentClaims).toBe(MAX_WRITES_IN_FLIGHT)
+
+    released.resolve()
+    expect(new Set(await Promise.all([...claims, claim()]))).toEqual(new Set([true]))
+    expect(sentClaims).toBe(claims.length + 1)
+  })
+
+  it('[MATCH-30] uses local consistency only for local reads, and for commits when it is safe to do so', async () => {
+    const levels: unknown[] = []
+    let isLocalCommitSafe = false
+    const record: Intercept = (send, _query, { consistency, serialConsistency }) =>
+      levels.push(serialConsistency ? [serialConsistency, consistency] : consistency) && send()
+    const [client, key] = [openClient(record, () => isLocalCommitSafe), randomUUID()]
+    await client.write('tickets', key, undefined, row(1))
+    isLocalCommitSafe = true
+    await client.deleteTicket(key, 1)
+    await client.read('tickets', key, 'local')
+    await client.read('tickets', key, 'serial')
+    await client.report(key, 1, 'ann')
+    await client.reports(key, 1)
+    const { serial, quorum, localQuorum } = consistencies
+    expect(levels).toEqual([[serial, quorum], [serial, localQuorum], localQuorum, serial, quorum, quorum])
+  })
+})

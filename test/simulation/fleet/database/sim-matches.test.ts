@@ -1,0 +1,85 @@
+import { describe, expect, it } from '@jest/globals'
+import { MATCH_TTL_MS, REPORT_TTL_MS } from '../../../../src/backend/matches/ports.ts'
+import { OutcomeUnknownError, StoreUnavailableError } from '../../../../src/backend/sessions/errors.ts'
+import { seededStream } from '../../../../src/base/rng.ts'
+import { CrashPlan, DatabaseHealth, HEALTHY_DATABASE } from './faults.ts'
+import { MatchTables, SimMatchStore } from './sim-matches.ts'
+import type { DataCenter } from './sites.ts'
+import { Scheduler, SimClock } from '../../../../src/lab/simulator/world/scheduler.ts'
+import { SimProcess, simRuntime } from '../../world/sim-process.ts'
+import { Tally } from '../../../../src/lab/simulator/world/trace.ts'
+import { matchStoreClient, matchStoreContract, row } from '../../../contract/match-store-contract.ts'
+
+const STEP_MS = 10
+
+/** Opens the store from two sites, with local commits. */
+function openSites() {
+  const scheduler = new Scheduler()
+  const simProcess = new SimProcess('server', scheduler)
+  const runtime = simRuntime({ scheduler, seed: 1, simProcess, clock: new SimClock(scheduler) })
+  const [tables, health, injectedFaults] = [new MatchTables(), new DatabaseHealth(), new Tally()]
+  const deps = { tables, health, scheduler, simProcess, injectedFaults, crashes: new CrashPlan(new Tally()) }
+  const open = (dc: DataCenter) =>
+    new SimMatchStore({ ...deps, dc, consistency: 'LOCAL_QUORUM', random: seededStream(1, dc) })
+  const stores = [open('dc1'), open('dc2')] as const
+  let previous = Promise.resolve()
+  // Concurrent calls take turns advancing the clock.
+  const settle = async <T>(call: Promise<T>) => {
+    const state = { isSettled: false }
+    void Promise.allSettled([call]).then(() => (state.isSettled = true))
+    await (previous = previous.then(async () => {
+      while (!state.isSettled) await scheduler.runUntil(scheduler.nowMs + STEP_MS)
+      return undefined
+    }))
+    return call
+  }
+  const clock = { runtime, settle }
+  const [near, far] = [matchStoreClient(stores[0], clock), matchStoreClient(stores[1], clock)]
+  return { ...clock, stores, near, far, scheduler, tables, health, dispose: async () => {} }
+}
+
+matchStoreContract('simulated', async () => openSites())
+
+describe('the simulated match store', () => {
+  it('[SIM-10] returns a stale row at another site until a serial read', async () => {
+    const { near, far, health } = openSites()
+    health.faults = { ...HEALTHY_DATABASE, lag: { localMs: 0, remoteMs: MATCH_TTL_MS } }
+    await near.write('tickets', 'ann', undefined, row(1))
+    expect(await far.read('tickets', 'ann', 'local')).toBeUndefined()
+    expect(await far.read('tickets', 'ann', 'serial')).toEqual(row(1))
+  })
+
+  it('[SIM-10] can apply a write after reporting an unknown outcome', async () => {
+    const { near, health, scheduler } = openSites()
+    const latestMs = 3_600_000
+    health.faults = { ...HEALTHY_DATABASE, decisions: { 'timed out but applied later': 1 }, latestMs }
+    await expect(near.write('tickets', 'ann', undefined, row(1))).rejects.toThrow(OutcomeUnknownError)
+    expect(await near.read('tickets', 'ann')).toBeUndefined()
+    await scheduler.runUntil(scheduler.nowMs + latestMs)
+    expect(await near.read('tickets', 'ann')).toEqual(row(1))
+  })
+
+  it('[SIM-10] serves only local reads at a site that is cut off', async () => {
+    const { near, far, health, scheduler } = openSites()
+    await near.write('matches', 'm', undefined, row(1))
+    health.sites.cutOff('dc1', scheduler.nowMs)
+    await expect(near.write('matches', 'm', 1, row(2))).rejects.toThrow(OutcomeUnknownError)
+    await expect(near.read('matches', 'm')).rejects.toThrow(StoreUnavailableError)
+    expect(await far.write('matches', 'm', 1, row(3))).toBe(true)
+    expect(await near.read('matches', 'm', 'local')).toEqual(row(1))
+  })
+
+  it('[SIM-10] expires reports and matches, but not tickets', async () => {
+    const { near, tables } = openSites()
+    await near.write('tickets', 'ann', undefined, row(1))
+    await near.write('matches', 'm', undefined, row(1))
+    await near.report('m', 1, 'ann')
+    tables.skippedMs = REPORT_TTL_MS
+    expect(await near.reports('m', 1)).toEqual([])
+    expect(await near.read('matches', 'm')).toEqual(row(1))
+    tables.skippedMs = MATCH_TTL_MS
+    expect(await near.read('matches', 'm')).toBeUndefined()
+    expect(await near.write('matches', 'm', undefined, row(1))).toBe(true)
+    expect(await near.read('tickets', 'ann')).toEqual(row(1))
+  })
+})

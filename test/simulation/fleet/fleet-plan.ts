@@ -1,0 +1,282 @@
+import { between, integerBelow, type RandomStream, seededStream } from '../../../src/base/rng.ts'
+import { SESSION_POLICIES, type SessionRules } from '../../../src/backend/sessions/session.ts'
+import { MATCH_TTL_MS } from '../../../src/backend/matches/ports.ts'
+import { GOOD_LINKS, type LinkQuality } from '../../../src/lab/simulator/world/links.ts'
+import { REQUEST_FAULTS, type RequestFaults } from '../world/sim-network.ts'
+import {
+  CRASH_POINTS,
+  type DatabaseFaults,
+  DECISION_FAULTS,
+  DELETION_STATEMENTS,
+  ERASURE_STATEMENTS,
+  MATCH_CRASH_POINTS,
+  READ_FAULTS,
+  type StatementName,
+  WRITE_FAULTS,
+} from './database/faults.ts'
+import { type Consistency, DATA_CENTERS, type DataCenter } from './database/sites.ts'
+
+/** Faults that affect processes, clocks, links or the whole database. */
+export const WORLD_FAULTS = [
+  'crash',
+  'graceful restart',
+  'pause',
+  'clock jump',
+  'partition',
+  'one-way partition',
+  'database outage',
+  'data center outage',
+  'client partitioned',
+  'split',
+  'site cut off',
+] as const
+export type WorldFault = (typeof WORLD_FAULTS)[number]
+
+/**
+ * A crash point that is enabled at `atMs`. Servers pass the point safely `passes` times. The next server that reaches
+ * the point crashes.
+ */
+interface PlannedCrash {
+  readonly atMs: number
+  readonly point: string
+  readonly passes: number
+}
+
+/** The permanent loss of a site. If `site` is absent, only the last region's server is lost. */
+export interface PlannedLoss {
+  readonly atMs: number
+  readonly site?: DataCenter
+}
+
+export interface FleetPlan {
+  readonly rules: SessionRules
+  /** How long ended sessions are kept. Zero keeps them forever. */
+  readonly retentionMs: number
+  /** The mean time between erasures, or zero for none. */
+  readonly erasureIntervalMs: number
+  readonly regionCount: number
+  readonly clientCount: number
+  readonly clientsPerUser: number
+  readonly consistency: Consistency
+  /** The maximum clock skew of each machine. */
+  readonly skewMs: number
+  readonly links: LinkQuality
+  readonly requests: RequestFaults
+  readonly database: DatabaseFaults
+  readonly worldFaults: readonly WorldFault[]
+  /** The mean time between two faults of the same kind. */
+  readonly worldFaultEveryMs: number
+  readonly crashes: readonly PlannedCrash[]
+  readonly loss?: PlannedLoss
+  /** Set if this run tests matchmaking instead of sessions. */
+  readonly matches?: MatchPlan
+}
+
+export interface MatchPlan {
+  readonly allocatorFailureShare: number
+  readonly maxDurationMs: number
+  /** A shutdown of the whole cluster. The shutdown lasts for days, so that tickets become old and match rows expire. */
+  readonly shutdown?: { readonly atMs: number; readonly forMs: number }
+}
+
+type Settings = Pick<FleetPlan, 'rules' | 'consistency' | 'retentionMs' | 'erasureIntervalMs'>
+
+/**
+ * Each kind of fault is enabled in this fraction of seeds. If a fault were always enabled, it would mask other faults.
+ */
+const SHARE_OF_SEEDS = 0.4
+const QUIET_SEEDS = 0.05
+const SHARE_WITH_LOSS = 0.35
+const SHARE_OF_LOSSES_WITH_SITE = 0.6
+/**
+ * A site or server can be lost only during this initial fraction of the fault window. The rest leaves time for a
+ * failover.
+ */
+const LOSS_BEFORE = 0.7
+const TIMES_TO_LIVE_MS = [0, 0, 4_000, 12_000]
+const RETENTIONS_MS = [0, 0, 0, 0, 0, 0, 3_000, 10_000]
+const ERASURE_INTERVALS_MS = [0, 0, 0, 0, 1_000, 3_000]
+const SKEWS_MS = [0, 40, 400]
+const CONSISTENCIES: readonly Consistency[] = ['QUORUM', 'QUORUM', 'LOCAL_QUORUM', 'LOCAL_QUORUM', 'ONE']
+const SITE_LATENCIES_MS = [0, 40, 160]
+const MAX_CRASHES = 10
+const MAX_PASSES = 4
+/** These statements are rare, so their crash points are selected four times as often as other crash points. */
+const RARE_STATEMENTS: readonly StatementName[] = [
+  'decide replacing start',
+  'mark kept',
+  'insert session',
+  'read owner',
+  'read regions',
+  'read user page',
+  'read keep-alives',
+  ...ERASURE_STATEMENTS,
+  ...DELETION_STATEMENTS,
+]
+
+const MATCH_SEED_INTERVAL = 4
+const TARGETS_PER_MATCH_SEED = 3
+const SHARE_WITH_SHUTDOWN = 0.3
+/** The possible shutdown durations: well below, just below and well above the TTL of match rows. */
+const SHUTDOWNS_MS = [MATCH_TTL_MS / 2, MATCH_TTL_MS - 8_000, MATCH_TTL_MS * 2]
+const ALLOCATOR_FAILURE_SHARES = [0, 0.15, 0.4, 0.8]
+const MAX_DURATIONS_MS = [6_000, 7_200_000, 7_200_000]
+
+export function isMatchSeed(seed: number): boolean {
+  return (seed + 1) % MATCH_SEED_INTERVAL === 0
+}
+
+/** Generates the configuration and faults for a seed. */
+export function randomPlan(seed: number, faultWindowMs: number): FleetPlan {
+  const plan = randomSessionPlan(seed, faultWindowMs)
+  return isMatchSeed(seed) ? { ...plan, ...randomMatchPlan(seed, faultWindowMs) } : plan
+}
+
+function randomMatchPlan(seed: number, faultWindowMs: number): Partial<FleetPlan> {
+  const random = seededStream(seed, 'match plan')
+  // Crash points are assigned to seeds round-robin. Each seed gets several crash points, because a run may never reach
+  // some of them.
+  const targets = Array.from({ length: TARGETS_PER_MATCH_SEED }, (_, target) => {
+    const index = Math.floor(seed / MATCH_SEED_INTERVAL) * TARGETS_PER_MATCH_SEED + target
+    const point = MATCH_CRASH_POINTS[index % MATCH_CRASH_POINTS.length] ?? ''
+    return { atMs: (random.next() * faultWindowMs) / 4, point, passes: 0 }
+  })
+  const shutdown = { atMs: between(random, 0.3, 0.7) * faultWindowMs, forMs: pick(random, SHUTDOWNS_MS) }
+  return {
+    rules: { policy: 'resume', ttlMs: 0 },
+    retentionMs: 0,
+    erasureIntervalMs: pick(random, [0, 1_500, 3_000]),
+    crashes: [
+      ...targets,
+      ...(random.next() < SHARE_OF_SEEDS ? randomCrashes(random, MATCH_CRASH_POINTS, faultWindowMs) : []),
+    ],
+    matches: {
+      allocatorFailureShare: pick(random, ALLOCATOR_FAILURE_SHARES),
+      maxDurationMs: pick(random, MAX_DURATIONS_MS),
+      ...(random.next() < SHARE_WITH_SHUTDOWN && { shutdown }),
+    },
+  }
+}
+
+function randomSessionPlan(seed: number, faultWindowMs: number): FleetPlan {
+  const random = seededStream(seed, 'plan')
+  const isQuiet = random.next() < QUIET_SEEDS
+  const isOn = () => random.next() < SHARE_OF_SEEDS && !isQuiet
+  const loss = seededStream(seed, 'loss')
+  const hasLoss = loss.next() < SHARE_WITH_LOSS && !isQuiet
+  const clientsPerUser = 1 + integerBelow(random, 3)
+  const target = isQuiet ? undefined : targetCrashPoint(seed)
+  const settings = randomSettings(seededStream(seed, 'settings'), target)
+  // The target crash point is enabled early in the run. The first server that reaches it crashes.
+  const targetCrashes =
+    target === undefined ? [] : [{ atMs: (random.next() * faultWindowMs) / 4, point: target, passes: 0 }]
+  return {
+    ...settings,
+    regionCount: 2 + integerBelow(random, 2),
+    clientCount: clientsPerUser * (3 + integerBelow(random, 4)),
+    clientsPerUser,
+    skewMs: pick(random, SKEWS_MS),
+    links: randomLinks(random, isOn),
+    requests: shares(random, REQUEST_FAULTS, isOn, 0.06) satisfies RequestFaults,
+    database: {
+      decisions: shares(random, DECISION_FAULTS, isOn, 0.12),
+      reads: shares(random, READ_FAULTS, isOn, 0.06),
+      writes: shares(random, WRITE_FAULTS, isOn, 0.08),
+      slowShare: isOn() ? 0.03 : 0,
+      lag: isOn() ? { localMs: 2_000, remoteMs: 6_000 } : { localMs: 10, remoteMs: 100 },
+      siteLatencyMs: pick(random, SITE_LATENCIES_MS),
+      latestMs: pick(random, [4_000, 20_000]),
+    },
+    worldFaults: WORLD_FAULTS.filter(() => isOn()),
+    worldFaultEveryMs: between(random, 3_000, 12_000),
+    crashes: [
+      ...targetCrashes,
+      ...(isOn() ? randomCrashes(random, reachableCrashPoints(settings), faultWindowMs) : []),
+    ],
+    ...(hasLoss && { loss: randomLoss(loss, faultWindowMs) }),
+  }
+}
+
+/** Even-numbered seeds select crash points round-robin, so a large enough range of seeds covers them all. */
+function targetCrashPoint(seed: number): string | undefined {
+  return seed % 2 === 0 ? CRASH_POINTS[(seed / 2) % CRASH_POINTS.length] : undefined
+}
+
+/** Generates random settings until it finds a combination in which the crash point is reachable. */
+function randomSettings(random: RandomStream, crashPoint: string | undefined): Settings {
+  for (;;) {
+    const settings = {
+      rules: { policy: pick(random, SESSION_POLICIES), ttlMs: pick(random, TIMES_TO_LIVE_MS) },
+      consistency: pick(random, CONSISTENCIES),
+      retentionMs: pick(random, RETENTIONS_MS),
+      erasureIntervalMs: pick(random, ERASURE_INTERVALS_MS),
+    }
+    if (crashPoint === undefined || reachableCrashPoints(settings).includes(crashPoint)) return settings
+  }
+}
+
+function randomLoss(random: RandomStream, faultWindowMs: number): PlannedLoss {
+  const atMs = random.next() * LOSS_BEFORE * faultWindowMs
+  return random.next() < SHARE_OF_LOSSES_WITH_SITE ? { atMs, site: pick(random, DATA_CENTERS) } : { atMs }
+}
+
+function randomLinks(random: RandomStream, isOn: () => boolean): LinkQuality {
+  return {
+    ...GOOD_LINKS,
+    slowestMs: pick(random, [5, 40, 120]),
+    heldUpShare: isOn() ? 0.05 : 0,
+    heldUpMs: 4_000,
+    lossShare: isOn() ? between(random, 0.002, 0.05) : 0,
+  }
+}
+
+/** The crash points that servers can reach with these settings. */
+function reachableCrashPoints({
+  rules: { policy, ttlMs },
+  consistency,
+  retentionMs,
+  erasureIntervalMs,
+}: Settings): readonly string[] {
+  const unreachable = [
+    ...(erasureIntervalMs === 0 ? ERASURE_STATEMENTS : []),
+    ...(erasureIntervalMs === 0 && retentionMs === 0 ? DELETION_STATEMENTS : []),
+    ...(consistency === 'QUORUM' ? ['read owner', 'write owner', 'read list rows'] : []),
+    ...(policy === 'allow' ? ['read slot', 'decide replacing start'] : ['insert session']),
+    ...(ttlMs === 0 ? ['mark kept', 'read keep-alives', 'write keep-alive', 'read regions'] : []),
+    ...(ttlMs === 0 && policy !== 'replace' ? ['decide replacing start'] : []),
+  ]
+  const isAt = (point: string, statements: readonly string[]) =>
+    statements.some((name) => point.endsWith(name))
+  return CRASH_POINTS.filter((point) => !isAt(point, unreachable)).flatMap((point) =>
+    isAt(point, RARE_STATEMENTS) ? [point, point, point, point] : point,
+  )
+}
+
+function randomCrashes(
+  random: RandomStream,
+  points: readonly string[],
+  faultWindowMs: number,
+): PlannedCrash[] {
+  return Array.from({ length: 1 + integerBelow(random, MAX_CRASHES) }, () => ({
+    atMs: random.next() * faultWindowMs,
+    point: pick(random, points),
+    passes: integerBelow(random, MAX_PASSES),
+  }))
+}
+
+function shares<K extends string>(
+  random: RandomStream,
+  kinds: readonly K[],
+  isOn: () => boolean,
+  highest: number,
+): Partial<Record<K, number>> {
+  const drawn: Partial<Record<K, number>> = {}
+  for (const kind of kinds) if (isOn()) drawn[kind] = random.next() * highest
+  return drawn
+}
+
+export function pick<T>(random: RandomStream, from: readonly T[]): T {
+  const picked = from[integerBelow(random, from.length)]
+  if (picked === undefined) throw new RangeError('cannot pick from an empty list')
+  return picked
+}

@@ -1,0 +1,376 @@
+import { ClusterCredentials } from '../../../src/backend/auth/cluster-credentials.ts'
+import { createApp } from '../../../src/backend/app.ts'
+import { LIVE_FEED } from '../../../src/backend/api/live.ts'
+import { START_BATCH_PATH } from '../../../src/backend/api/schemas/start-batch.ts'
+import { between, type RandomStream } from '../../../src/base/rng.ts'
+import type { Runtime } from '../../../src/base/runtime-port.ts'
+import type { PlayerStore } from '../../../src/backend/players/player-store.ts'
+import type { OpenMesh } from '../../../src/backend/regions/mesh-port.ts'
+import type { RegionClient } from '../../../src/backend/regions/ports.ts'
+import type { ServerRegistry } from '../../../src/backend/regions/server-registry.ts'
+import type { ComposedServer, ComposeDeps } from '../../../src/backend/context.ts'
+import { composeMain, composeRegional } from '../../../src/backend/roles.ts'
+import type { Allocator, MatchStore } from '../../../src/backend/matches/ports.ts'
+import type { Queues } from '../../../src/backend/matches/queue.ts'
+import type { RegionalConfig, ServerConfig } from '../../../src/backend/config/server-config.ts'
+import { openMeshNode } from '../../../src/backend/mesh-node.ts'
+import type { Metrics } from '../../../src/backend/telemetry/metrics.ts'
+import type { SessionStore } from '../../../src/backend/sessions/ports.ts'
+import type { SessionRules } from '../../../src/backend/sessions/session.ts'
+import type { SweepOptions } from '../../../src/backend/storage/cassandra/repair.ts'
+import { SessionRepository } from '../../../src/backend/storage/cassandra/session-repository.ts'
+import type { TablePort } from '../../../src/backend/storage/cassandra/table-port.ts'
+import { SimClock } from '../../../src/lab/simulator/world/scheduler.ts'
+import { acceptSimSocket, serveInMemory, type SimHttpServer, type SimRequest } from '../world/sim-http.ts'
+import { SimProcess, simRuntime } from '../world/sim-process.ts'
+import { runStatement, SimServerRegistry } from './database/sim-registry.ts'
+import type { SimDatabase } from './database/sim-database.ts'
+import { SimMatchStore } from './database/sim-matches.ts'
+import { SimPlayerStore } from './database/sim-players.ts'
+import type { DataCenter } from './database/sites.ts'
+import { SimTables } from './database/sim-tables.ts'
+import type { FleetWorld } from './fleet-world.ts'
+
+interface ServerLocation {
+  readonly name: string
+  readonly region: string
+  readonly dc: DataCenter
+  /** Absent for a main server. */
+  readonly mainUrl?: string
+}
+
+/** The queues and the allocator that a game studio provides for matchmaking. */
+export interface Studio {
+  readonly queues: Queues
+  /** Returns an allocator client for the given server process. */
+  allocator(simProcess: SimProcess): Allocator
+}
+
+const NO_STUDIO: Studio = {
+  queues: new Map(),
+  allocator: () => ({ allocate: () => Promise.reject(new Error('no queue has an allocator')) }),
+}
+
+/**
+ * The site of each region. The main servers run in dc1 and dc2. The first region is in dc3, so every site has a server.
+ */
+const REGION_SITES: readonly DataCenter[] = ['dc3', 'dc2', 'dc1']
+/** Sweeps run often enough to repair all damage from faults before a run ends. */
+const FAST_SWEEP: SweepOptions = { pageSize: 100, concurrency: 8, pauseMs: 100, passIntervalMs: 8_000 }
+const SHORTEST_DOWNTIME_MS = 50
+const LONGEST_DOWNTIME_MS = 5_000
+const SLOWEST_CLOCK = 0.9998
+const FASTEST_CLOCK = 1.0002
+const PORT = 8080
+const MESH_PORT = 7946
+const OLD_EVERY = 3
+/**
+ * The maximum duration of an event loop turn under load. Start requests that arrive during the same turn share a batch.
+ */
+const LONGEST_TURN_MS = 60
+
+interface RegionListBody {
+  readonly regions: readonly { readonly region: string; readonly status: string }[]
+}
+
+interface Running {
+  readonly simProcess: SimProcess
+  readonly composed: ComposedServer
+  readonly http: SimHttpServer
+  readonly repository: SessionRepository
+  isStopping: boolean
+}
+
+/** Returns two main servers, followed by the plan's regional servers. */
+export function createServers(world: FleetWorld, sabotage: Sabotage, studio = NO_STUDIO): FleetServer[] {
+  const create = (location: ServerLocation) => new FleetServer(world, location, sabotage, studio)
+  const main = create({ name: 'main', region: 'main', dc: 'dc1' })
+  const regions = REGION_SITES.slice(0, world.plan.regionCount).map((dc, index) =>
+    create({ name: `region${index}`, region: `region${index}`, dc, mainUrl: main.origin }),
+  )
+  return [main, create({ name: 'main2', region: 'main', dc: 'dc2' }), ...regions]
+}
+
+/** One server on its own machine. If the server's process dies, it restarts automatically. */
+export class FleetServer {
+  readonly name: string
+  readonly origin: string
+  readonly clock: SimClock
+  readonly #world: FleetWorld
+  readonly #location: ServerLocation
+  readonly #sabotage: Sabotage
+  readonly #studio: Studio
+  readonly #random: RandomStream
+  #running: Running | undefined
+  #incarnations = 0
+  #isLost = false
+  upSinceMs = 0
+
+  constructor(world: FleetWorld, location: ServerLocation, sabotage: Sabotage, studio: Studio) {
+    this.name = location.name
+    this.origin = `http://${location.name}:${PORT}`
+    this.#world = world
+    this.#location = location
+    this.#sabotage = sabotage
+    this.#studio = studio
+    this.#random = world.random(`machine ${location.name}`)
+    const { skewMs } = world.plan
+    const offsetMs = between(this.#random, -skewMs, skewMs)
+    this.clock = new SimClock(world.scheduler, offsetMs, between(this.#random, SLOWEST_CLOCK, FASTEST_CLOCK))
+  }
+
+  get isMain(): boolean {
+    return this.#location.mainUrl === undefined
+  }
+
+  get region(): string {
+    return this.#location.region
+  }
+
+  get dc(): DataCenter {
+    return this.#location.dc
+  }
+
+  get isLost(): boolean {
+    return this.#isLost
+  }
+
+  get simProcess(): SimProcess | undefined {
+    return this.#running?.simProcess
+  }
+
+  /**
+   * Whether this process runs an older version of Gamemesh, without batches, the mesh or live feeds. A restart can
+   * switch versions to simulate an upgrade or a rollback.
+   */
+  get isOld(): boolean {
+    return !this.#world.plan.matches && this.#incarnations % OLD_EVERY === 0
+  }
+
+  /** Destroys the machine, so the server never restarts. */
+  lose(): void {
+    this.#isLost = true
+    this.#running?.simProcess.kill()
+  }
+
+  start(): void {
+    const world = this.#world
+    if (this.#isLost) return
+    // Correct the clock on restart, because a server cannot detect a clock that was already wrong at startup.
+    this.clock.synchronize()
+    const simProcess = new SimProcess(this.name, world.scheduler, this.#incarnations++)
+    this.upSinceMs = world.scheduler.nowMs
+    const running = this.#compose(simProcess)
+    this.#running = running
+    world.trace.add(this.name, `starts ${simProcess.id}`)
+    simProcess.onDeath(() => {
+      world.trace.add(this.name, 'dies')
+      world.unavailableRegions.add(this.region)
+      this.#running = undefined
+      const downMs = between(this.#random, SHORTEST_DOWNTIME_MS, LONGEST_DOWNTIME_MS)
+      world.scheduler.after(downMs, () => this.start())
+    })
+    const { http } = running
+    world.network.listen(this.origin, simProcess, this.isOld ? asEarlierVersion(http) : http)
+    running.repository.run()
+    running.composed.start()
+  }
+
+  /** Returns the regions to which this main server would forward start requests. */
+  async availableRegions(): Promise<readonly string[]> {
+    const response = await this.#running?.http.handle({
+      method: 'GET',
+      target: '/api/regions',
+      headers: { host: this.name },
+    })
+    const { regions }: RegionListBody = JSON.parse(String(response?.body))
+    return regions.flatMap(({ region, status }) => (status === 'available' ? region : []))
+  }
+
+  /** Shuts down gracefully, as on SIGTERM. */
+  async stop(): Promise<void> {
+    const running = this.#running
+    if (!running || running.isStopping) return
+    running.isStopping = true
+    this.#world.unavailableRegions.add(this.region)
+    this.#world.network.stopListening(this.origin)
+    await running.composed.stop()
+    await running.repository.close()
+    running.simProcess.kill()
+  }
+
+  #compose(simProcess: SimProcess): Running {
+    const { scheduler, seed, plan, database, health, crashes, injectedFaults, network } = this.#world
+    const healthy = busy(simRuntime({ scheduler, seed, simProcess, clock: this.clock }))
+    const runtime = this.#sabotage.runtime?.(healthy) ?? healthy
+    const log = this.#world.logger(this.name)
+    const server = { name: this.name, runtime, rules: plan.rules, database }
+    const random = this.#world.random(`statements of ${simProcess.id}`)
+    const { dc } = this.#location
+    const connection = {
+      health,
+      scheduler,
+      simProcess,
+      dc,
+      consistency: plan.consistency,
+      random,
+      crashes,
+      injectedFaults,
+      trace: this.#world.trace,
+    }
+    const tables = new SimTables({ ...connection, database })
+    const matches = new SimMatchStore({ ...connection, tables: this.#world.matches })
+    const allocator = this.#studio.allocator(simProcess)
+    const repository = new SessionRepository({
+      tables: this.#sabotage.tables?.(tables, server) ?? tables,
+      rules: plan.rules,
+      runtime,
+      events: noMetrics,
+      log,
+      sweep: FAST_SWEEP,
+      retentionMs: plan.retentionMs,
+    })
+    const client = this.isOld
+      ? registeringWithoutBatches(network.client(simProcess))
+      : network.client(simProcess)
+    const address = `${this.name}:${MESH_PORT}`
+    const { mesh, registry: table } = this.#world
+    const registry = new SimServerRegistry({ table, scheduler, health, dc, simProcess })
+    const players = new SimPlayerStore(this.#world.players, (execute) =>
+      runStatement({ scheduler, health, dc, simProcess }, execute),
+    )
+    const openMesh: OpenMesh = async (events) => {
+      if (this.isOld) throw new Error('this version has no mesh')
+      return openMeshNode({
+        addresses: { listen: address, advertise: address },
+        httpPort: PORT,
+        events,
+        log,
+        overrides: mesh.overrides(address, simProcess, runtime),
+      })
+    }
+    const deps: ComposeDeps = {
+      matchmaking: {
+        queues: this.#studio.queues,
+        store: this.#sabotage.matches?.(matches, server) ?? matches,
+        allocator: this.#sabotage.allocator?.(allocator, server) ?? allocator,
+      },
+      config: this.#config(),
+      version: 'simulated',
+      runtime,
+      log,
+      store: this.#sabotage.store?.(repository, server) ?? repository,
+      players: this.#sabotage.players?.(players, server) ?? players,
+      client: this.#sabotage.client?.(client, server) ?? client,
+      registry: this.#sabotage.registry?.(registry, server) ?? registry,
+      openMesh: this.#sabotage.mesh?.(openMesh, server) ?? openMesh,
+      metrics: noMetrics,
+      acceptWebSocket: acceptSimSocket,
+      credentials: CLUSTER_CREDENTIALS,
+      isStopping: () => this.#running?.isStopping ?? false,
+    }
+    const composed = this.#composeRole(deps)
+    const http = serveInMemory(createApp(composed.appDeps))
+    return {
+      simProcess,
+      repository,
+      composed,
+      http: this.#sabotage.http?.(http, server) ?? http,
+      isStopping: false,
+    }
+  }
+
+  #composeRole(deps: ComposeDeps): ComposedServer {
+    const { config } = deps
+    if (config.role === 'main') return composeMain(deps)
+    return composeRegional({ ...deps, config, publicUrl: async () => this.origin })
+  }
+
+  #config(): ServerConfig {
+    const { region, mainUrl } = this.#location
+    const { rules, retentionMs } = this.#world.plan
+    const common = { ...COMMON_CONFIG, region, rules, retentionMs }
+    if (mainUrl === undefined) return { ...common, role: 'main' }
+    return { ...common, role: 'regional', mainServerUrl: mainUrl } satisfies RegionalConfig
+  }
+}
+
+function busy(runtime: Runtime): Runtime {
+  const random = runtime.random('turns')
+  const turnMs = () => between(random, 0, LONGEST_TURN_MS)
+  return { ...runtime, sleep: (ms, signal) => runtime.sleep(ms === 0 ? turnMs() : ms, signal) }
+}
+
+function asEarlierVersion(http: SimHttpServer): SimHttpServer {
+  const isUnknown = ({ target }: SimRequest) => target === START_BATCH_PATH || LIVE_FEED.test(target)
+  return {
+    handle: (request) => http.handle(isUnknown(request) ? { ...request, target: '/no-such-path' } : request),
+  }
+}
+
+function registeringWithoutBatches(client: RegionClient): RegionClient {
+  return {
+    close: () => client.close(),
+    send: (request) => {
+      if (!request.url.endsWith('/api/regions/register')) return client.send(request)
+      const { starts_per_batch: _, ...body } = JSON.parse(request.body ?? '')
+      return client.send({ ...request, body: JSON.stringify(body) })
+    },
+  }
+}
+
+const CLUSTER_SECRET = new Uint8Array(32)
+const CLUSTER_CREDENTIALS = new ClusterCredentials({ current: CLUSTER_SECRET, accepted: [CLUSTER_SECRET] })
+
+const COMMON_CONFIG = {
+  instance: 'default',
+  host: 'localhost',
+  port: PORT,
+  allowedHosts: [],
+  registerIntervalMs: 2_000,
+  requestTimeoutMs: 5_000,
+  shutdownTimeoutMs: 5_000,
+  storage: { kind: 'embedded', dataDir: 'virtual' },
+  placementPolicy: 'round-robin',
+  failoverAfterMs: 6_000,
+  movesPerSecond: 50,
+  mainAcceptsSessions: true,
+  scoreWriters: 'players',
+  logLevel: 'debug',
+  getSecrets: () => ({}),
+} as const satisfies Partial<ServerConfig>
+
+const noMetrics: Metrics = {
+  requestFinished: () => {},
+  sessionStarted: () => {},
+  sessionExited: () => {},
+  sessionReplaced: () => {},
+  sessionMoved: () => {},
+  sessionExpired: () => {},
+  startForwarded: () => {},
+  breakerChanged: () => {},
+  storeOperationFinished: () => {},
+  observe: () => {},
+  text: async () => ({ contentType: 'text/plain', text: '' }),
+}
+
+export interface SabotagedServer {
+  readonly name: string
+  readonly runtime: Runtime
+  readonly rules: SessionRules
+  readonly database: SimDatabase
+}
+
+/** Wrappers that plant a bug in a server's dependencies. */
+export interface Sabotage {
+  runtime?(runtime: Runtime): Runtime
+  tables?(tables: SimTables, server: SabotagedServer): TablePort
+  store?(store: SessionStore, server: SabotagedServer): SessionStore
+  client?(client: RegionClient, server: SabotagedServer): RegionClient
+  players?(players: PlayerStore, server: SabotagedServer): PlayerStore
+  matches?(store: MatchStore, server: SabotagedServer): MatchStore
+  allocator?(allocator: Allocator, server: SabotagedServer): Allocator
+  registry?(registry: ServerRegistry, server: SabotagedServer): ServerRegistry
+  mesh?(openMesh: OpenMesh, server: SabotagedServer): OpenMesh
+  http?(http: SimHttpServer, server: SabotagedServer): SimHttpServer
+}

@@ -1,0 +1,74 @@
+import { describe, expect, it } from '@jest/globals'
+import { runFleet } from './fleet.ts'
+import { randomPlan, type FleetPlan } from './fleet-plan.ts'
+import { ALL_CRASH_POINTS, checkFleetSeed, summarizeFleet } from './fleet-seeds.ts'
+import { HEALTHY_DATABASE } from './database/faults.ts'
+import { GOOD_LINKS } from '../../../src/lab/simulator/world/links.ts'
+
+const SECONDS = 20
+
+const { loss: _, ...drawn } = randomPlan(1, SECONDS * 1000)
+const noFaults: FleetPlan = {
+  ...drawn,
+  rules: { policy: 'resume', ttlMs: 0 },
+  consistency: 'QUORUM',
+  skewMs: 0,
+  links: GOOD_LINKS,
+  requests: {},
+  database: HEALTHY_DATABASE,
+  worldFaults: [],
+  crashes: [],
+}
+
+describe('the fleet simulation', () => {
+  it('[SIM-1] produces the same trace for the same seed, and a different trace for a different seed', async () => {
+    const options = { seconds: SECONDS }
+    const one = await runFleet({ ...options, seed: 42 })
+    const again = await runFleet({ ...options, seed: 42 })
+    const other = await runFleet({ ...options, seed: 41 })
+    expect(one.traceLength).toBeGreaterThan(1_000)
+    expect(again).toEqual(one)
+    expect(other.traceHash).not.toBe(one.traceHash)
+  })
+
+  it('responds to every start request and allows one active session per user when there are no faults', async () => {
+    const report = await runFleet({ seed: 42, seconds: SECONDS, plan: noFaults })
+    expect(report.violations).toEqual([])
+    expect(report.faults).toEqual({})
+    const { 'start: 200': resumed = 0, 'start: 201': created = 0 } = report.responses
+    expect(created + resumed).toBeGreaterThan(50)
+    const starts = Object.keys(report.responses).filter((outcome) => outcome.startsWith('start: '))
+    expect(
+      starts.filter((outcome) => !/: 20[01]$|: no response within|: region_draining/.test(outcome)),
+    ).toEqual([])
+  })
+
+  it.each([1, 1_000, 54_321])(
+    '[SIM-14] plans an early crash at every crash point in the 300 seeds from %d',
+    (from) => {
+      const early = Array.from({ length: 300 }, (_item, index) => randomPlan(from + index, SECONDS * 1000))
+        .flatMap(({ crashes }) => crashes)
+        .filter(({ atMs, passes }) => atMs < (SECONDS * 1000) / 4 && passes === 0)
+      expect(new Set(early.map(({ point }) => point))).toEqual(new Set(ALL_CRASH_POINTS))
+    },
+  )
+
+  it('[SIM-12] upholds all guarantees under faults, and converges after they end', async () => {
+    const checked = []
+    for (let seed = 5; seed < 10; seed++)
+      checked.push(await checkFleetSeed(seed, { seconds: SECONDS, twice: false }))
+    const summary = summarizeFleet(checked)
+    expect(summary.failed).toEqual([])
+    expect(summary.operations).toBeGreaterThan(500)
+    expect(Object.keys(summary.faults).length).toBeGreaterThan(15)
+  })
+
+  it('[SIM-12] starts, fails over and finishes matches deterministically under faults', async () => {
+    const plan = { worldFaults: [], matches: { allocatorFailureShare: 0.15, maxDurationMs: 7_200_000 } }
+    const { violations, report } = await checkFleetSeed(3, { seconds: SECONDS, twice: true, plan })
+    expect(violations).toEqual([])
+    expect(Object.keys(report?.matchmaking ?? {})).toEqual(
+      expect.arrayContaining(['shared-state match', 'match with a party', 'failover', 'match finished']),
+    )
+  })
+})

@@ -1,0 +1,165 @@
+import type { Session } from '../../../../src/backend/sessions/session.ts'
+import { erasureEndMs, findErasures } from './deletions.ts'
+import { type Feed, parseWriterId, type SentScore } from './feeds.ts'
+import type { Findings } from './history.ts'
+import type { HistoryIndex } from './history-index.ts'
+import { wasDrained } from './move-rules.ts'
+
+/** Checks that feeds deliver correct updates in order, keep their sessions alive, and lose no scores. */
+export function* checkFeeds(history: HistoryIndex): Findings {
+  for (const feed of history.live.feeds) {
+    const session = history.final.get(feed.sessionId)
+    if (!session) {
+      yield ['a feed followed a session that does not exist', describe(feed)]
+      continue
+    }
+    const isIntactUntil = (atMs: number) => followsIntactSession(history, feed, atMs)
+    yield* checkVersions(
+      { ...feed, updates: feed.updates.filter(({ atMs }) => isIntactUntil(atMs)) },
+      session,
+    )
+    if (isIntactUntil(feed.closedMs)) {
+      // Clients open feeds only for sessions that were returned by a start request.
+      if (feed.wasNotFound) yield ['a feed reported an acknowledged session as not found', describe(feed)]
+      yield* checkKeptAlive(history, feed, session)
+      yield* checkLeftLostRegion(history, feed)
+    }
+    yield* checkPlayers(history, feed)
+  }
+  yield* checkLastFeeds(history)
+  yield* checkScores(history)
+}
+
+/**
+ * Returns true if the feed's session was still intact at `untilMs`. If the session ID was reused, the feed must also
+ * have opened after a client saw the new session. An earlier feed might be following the deleted session.
+ */
+function followsIntactSession(
+  history: HistoryIndex,
+  { sessionId, startedMs }: Feed,
+  untilMs: number,
+): boolean {
+  const { deletions } = history
+  if (!deletions.sessions.has(sessionId)) return true
+  return history.knownStartedMs(sessionId) <= startedMs && deletions.isIntact(sessionId, startedMs, untilMs)
+}
+
+function* checkVersions(feed: Feed, session: Session): Findings {
+  let known = feed.after
+  for (const { version, status, region } of feed.updates) {
+    if (version <= known) yield ['a feed sent an older version after a newer one', describe(feed)]
+    known = version
+    const isNewest = version === session.version && status === session.status && region === session.region
+    if (version >= session.version && !isNewest)
+      yield ['a feed sent a session state that was never stored', describe(feed)]
+  }
+}
+
+/** After the faults end, an open feed must renew its session within this time. */
+const KEPT_ALIVE_WITHIN_MS = 10_000
+
+function* checkKeptAlive({ tolerance }: HistoryIndex, feed: Feed, session: Session): Findings {
+  if (session.status !== 'expired') return
+  const keptFromMs = Math.max(feed.openedMs, tolerance.healedMs) + KEPT_ALIVE_WITHIN_MS
+  if (keptFromMs < session.exitedAtMs && session.exitedAtMs < feed.closedMs)
+    yield ['a session expired while its feed was open', `${describe(feed)}; at ${session.exitedAtMs}`]
+}
+
+/** A server must recheck its open feeds within this time. */
+const MOVED_WITHIN_MS = 5_000
+
+/**
+ * If a session's region is lost, the server with the session's open feed must move the session. The server must not
+ * wait for another request or for a failover.
+ */
+function* checkLeftLostRegion(history: HistoryIndex, feed: Feed): Findings {
+  const { lost, skewMs, jumpMs } = history.tolerance
+  if (!lost || !lost.knownAt.has(feed.server)) return
+  const { region, knownFromMs } = lost
+  if (feed.openedMs + MOVED_WITHIN_MS > knownFromMs || feed.closedMs < knownFromMs) return
+  // The server that hosts the feed cannot take over the session if that server's region is drained.
+  if (wasDrained(history, feed.region, knownFromMs, skewMs + jumpMs)) return
+  const last = feed.updates.findLast(({ atMs }) => atMs <= knownFromMs)
+  if (last?.status === 'active' && last.region === region)
+    yield ['a feed did not move its session out of a lost region', describe(feed)]
+}
+
+function* checkPlayers({ players }: HistoryIndex, feed: Feed): Findings {
+  for (const [id, updates] of feed.players) {
+    if (updates.some((timestamp, index) => timestamp < (updates[index - 1] ?? 0n)))
+      yield ['a feed sent an older score after a newer one', `${id}: ${describe(feed)}`]
+    if (feed.closedMs === Infinity && updates.at(-1) !== players.get(id)?.at(-1)?.state.timestamp)
+      yield ["a feed did not deliver a player's latest score", `${id}: ${describe(feed)}`]
+  }
+}
+
+/**
+ * At the end of the run, each client must have received its session's final state. If the session is active, the client
+ * must also have an open feed.
+ */
+function* checkLastFeeds(history: HistoryIndex): Findings {
+  const { live, final, tolerance } = history
+  if (!tolerance.hasFeeds) return
+  const last = new Map(live.feeds.map((feed) => [feed.client, feed]))
+  for (const feed of last.values()) {
+    if (!followsIntactSession(history, feed, Infinity)) continue
+    const session = final.get(feed.sessionId)
+    if (session?.status === 'active' && (feed.closedMs < Infinity || feed.openedMs === Infinity))
+      yield ['a client with an active session has no open feed', describe(feed)]
+    const known = feed.updates.at(-1)?.version ?? feed.after
+    if (session && known !== session.version)
+      yield [
+        "a feed did not deliver the session's final state",
+        `${describe(feed)}; ${JSON.stringify(session)}`,
+      ]
+  }
+}
+
+/** Within a session, the newest score must win. No saved score may be lost. */
+function* checkScores(history: HistoryIndex): Findings {
+  const { live, players } = history
+  for (const [id, states] of players) {
+    const newest = new Map<string, number>()
+    for (const { writes } of states) {
+      const [order] = writes
+      if (!order) continue
+      const { sessionId, number } = order
+      if (number < (newest.get(sessionId) ?? 0))
+        yield ['an older score replaced a newer one', `${id}: ${sessionId} ${number}`]
+      newest.set(sessionId, number)
+    }
+  }
+  const written = new Map(live.scores.map((sent) => [`${sent.sessionId} ${sent.write}`, sent]))
+  for (const sent of live.scores) {
+    if (sent.savedMs === Infinity || mayBeErased(history, sent)) continue
+    const last = players.get(sent.userId)?.at(-1)
+    const [order] = last?.writes ?? []
+    const stored = written.get(`${parseWriterId(order?.sessionId ?? '').sessionId} ${order?.number}`)
+    if (!stored || BigInt(stored.score) !== last?.state.score)
+      yield ['a player has a score that was not sent', `${sent.userId}: ${JSON.stringify(order)}`]
+    else if (isBefore(stored, sent)) yield ['a saved score was lost', JSON.stringify({ stored, sent })]
+  }
+}
+
+/**
+ * Returns true if an erasure may explain a missing score. The erasure could have removed the score, or could have
+ * deleted the session before the score was saved.
+ */
+function mayBeErased(
+  { operations, stored }: HistoryIndex,
+  { userId, sessionId, sentMs }: SentScore,
+): boolean {
+  const session = stored?.get(sessionId)?.findLast(({ insertedMs }) => insertedMs <= sentMs)
+  return findErasures(operations, userId).some(
+    (erasure) => (session?.insertedMs ?? sentMs) < erasureEndMs(erasure),
+  )
+}
+
+function isBefore(stored: SentScore, sent: SentScore): boolean {
+  return stored.sessionId === sent.sessionId ? stored.write < sent.write : stored.savedMs < sent.sentMs
+}
+
+function describe({ client, sessionId, server, startedMs, closedMs, after, updates }: Feed): string {
+  const time = `${Math.round(startedMs)}-${Math.round(closedMs)}`
+  return `${client} follows ${sessionId} at ${server} (${time}) after ${after}: ${JSON.stringify(updates)}`
+}

@@ -1,0 +1,267 @@
+import {
+  currentEpoch,
+  hasStarted,
+  isActive,
+  type Match,
+  remainingMembers,
+} from '../../../../src/backend/matches/match.ts'
+import type { AllocationRequest } from '../../../../src/backend/matches/ports.ts'
+import type { Ticket, TicketStatus } from '../../../../src/backend/matches/ticket.ts'
+import { Tally, type Violation } from '../../../../src/lab/simulator/world/trace.ts'
+import type { FleetWorld } from '../fleet-world.ts'
+
+/**
+ * The situations that a long simulation campaign must cover. The campaign fails unless each one occurs at least once.
+ */
+export const SITUATIONS = [
+  'shared-state match',
+  'game-server match',
+  'match with a party',
+  'claim voided',
+  'placing match voided',
+  'next epoch after a failed allocation',
+  'failover',
+  'failover from a saved state',
+  'member left',
+  'match finished',
+  'match abandoned',
+  'match expired',
+  'match server_lost',
+  'ticket canceled',
+  'ticket timed_out',
+  'ticket canceled before its PUT',
+  'ticket erased',
+  'ticket outlived its match row',
+  'update applied',
+  'update resent',
+  'update confirmed after the end',
+  'join token checked',
+  'region checked',
+  'player reloaded',
+  'player disappeared',
+  'already_matched',
+  'version_conflict',
+  'superseded',
+  'match_not_running',
+  'rate_limited',
+] as const
+type Situation = (typeof SITUATIONS)[number]
+
+/** The updates applied to a simulated match, in order. */
+export type UpdateLog = readonly string[]
+
+export interface MatchView {
+  readonly match_id: string
+  readonly version: number
+  readonly status: Match['status']
+  readonly teams: readonly (readonly string[])[]
+  readonly left: readonly string[]
+  readonly state?: UpdateLog | null
+  readonly state_version?: number
+  readonly epoch?: number
+  readonly server?: string
+  readonly join_token?: string
+  readonly result?: unknown
+}
+
+export interface TicketView {
+  readonly number: number
+  readonly version: number
+  readonly status: TicketStatus
+  readonly match?: MatchView
+}
+
+export interface UpdateCall {
+  readonly matchId: string
+  readonly id: string
+  /** The caller's epoch, if the caller is a game server. */
+  readonly epoch: number | undefined
+}
+
+/**
+ * Derives a ticket row's ID from its version. A row's first version is a timestamp, so a row that is recreated after an
+ * erasure gets a different ID.
+ */
+export function rowId({ version }: Pick<Ticket, 'version'>): number {
+  return Math.floor(version / 1_000)
+}
+
+/**
+ * Checks the safety invariants of matchmaking. The checker records what players and game servers observe. It compares
+ * those observations with each other and with the committed database rows.
+ */
+export class MatchHistory {
+  readonly violations: Violation[] = []
+  readonly situations = new Tally()
+  /** Each user's current ticket. */
+  readonly tickets = new Map<string, Ticket>()
+  readonly matches = new Map<string, Match>()
+  readonly erasedUsers = new Set<string>()
+  readonly #world: FleetWorld
+  readonly #ticketVersions = new Map<string, Ticket>()
+  readonly #matchedAtMs = new Map<string, number>()
+  readonly #facts = new Map<string, string | undefined>()
+  readonly #reporters = new Set<string>()
+  readonly #allocations = new Map<string, AllocationRequest>()
+  readonly #updates: (UpdateCall & { readonly isApplied: boolean })[] = []
+
+  constructor(world: FleetWorld) {
+    this.#world = world
+    world.matches.onCommit = (table, key, row) => {
+      const value = row && { ...JSON.parse(row.data), version: row.version }
+      if (table === 'tickets') this.#ticketCommitted(key, value)
+      else this.#matchCommitted(value)
+    }
+  }
+
+  /** The wall-clock time without clock skew, including any cluster downtime. */
+  get nowMs(): number {
+    return this.#world.trueMs + this.#world.matches.skippedMs
+  }
+
+  count(situation: Situation): void {
+    this.situations.add(situation)
+  }
+
+  fail(rule: string, detail: string): void {
+    this.#world.trace.add('checker', `${rule}: ${detail}`)
+    this.violations.push({ rule, detail })
+  }
+
+  /**
+   * Records a ticket that a player saw. `sentMs` is when the request was sent. Omit `sentMs` for feed messages, because
+   * they may be stale.
+   */
+  sawTicket(userId: string, view: TicketView, sentMs = -Infinity): void {
+    const { status, match } = view
+    const id = ticketId(userId, view)
+    const wasMatched = (this.#matchedAtMs.get(id) ?? Infinity) < sentMs
+    if (match) this.sawMatch(match)
+    if (status === 'waiting') {
+      if (wasMatched) this.fail('a matched ticket is waiting again', id)
+    } else if (status === 'timed_out' && this.#world.matches.skippedMs > 0) {
+      // An old ticket counts as timed out once its match row has expired.
+      if (wasMatched) this.count('ticket outlived its match row')
+    } else this.#checkConstant('a ticket has two outcomes', id, match?.match_id ?? status)
+  }
+
+  sawMatch({ match_id: id, status, teams, state, epoch, server, result }: MatchView): void {
+    this.#checkConstant('a roster changed', id, teams)
+    if (server !== undefined) this.#checkConstant('an epoch has two game servers', `${id} ${epoch}`, server)
+    if (status === 'ended') this.#checkConstant('a match has two results', id, result)
+    if (state) this.#checkState(id, state)
+  }
+
+  allocated(request: AllocationRequest): void {
+    const key = `${request.match_id} ${request.epoch}`
+    if (this.#allocations.has(key)) this.fail('the allocator received an epoch twice', key)
+    this.#allocations.set(key, request)
+  }
+
+  reported(matchId: string, epoch: number, userId: string): void {
+    this.#reporters.add(`${matchId} ${epoch} ${userId}`)
+  }
+
+  /** Records whether an update was acknowledged or rejected, as seen by its caller. */
+  updated(call: UpdateCall, isApplied: boolean): void {
+    if (isApplied) this.count('update applied')
+    this.#updates.push({ ...call, isApplied })
+  }
+
+  /** Runs the checks that need the final state of each match. */
+  finish(): void {
+    for (const { matchId, id, epoch, isApplied } of this.#updates) {
+      const contains = (state: unknown) => Array.isArray(state) && state.includes(id)
+      const detail = `${matchId}: ${id}`
+      if (contains(JSON.parse(this.matches.get(matchId)?.stateJson ?? 'null')) !== isApplied)
+        this.fail(isApplied ? 'an acknowledged update was lost' : 'a rejected update was applied', detail)
+      if (!isApplied || epoch === undefined) continue
+      for (const later of this.#allocations.values())
+        if (later.match_id === matchId && later.epoch > epoch && !contains(later.state))
+          this.fail('a new epoch missed an acknowledged save', detail)
+    }
+  }
+
+  #ticketCommitted(userId: string, ticket: Ticket | undefined): void {
+    if (!ticket) {
+      this.tickets.delete(userId)
+      return this.count('ticket erased')
+    }
+    this.tickets.set(userId, ticket)
+    this.#ticketVersions.set(`${userId} ${ticket.version}`, ticket)
+    if (ticket.closed)
+      this.count(ticket.request ? `ticket ${ticket.closed}` : 'ticket canceled before its PUT')
+  }
+
+  #matchCommitted(match: Match): void {
+    const { matchId, status, endReason } = match
+    const previous = this.matches.get(matchId)
+    this.matches.set(matchId, match)
+    if (status === 'void') this.count(previous ? 'placing match voided' : 'claim voided')
+    if (previous && match.left.length > previous.left.length) this.count('member left')
+    if (previous && currentEpoch(match) > currentEpoch(previous)) this.#checkNewEpoch(previous)
+    if (hasStarted(match) && !(previous && hasStarted(previous))) this.#checkStart(match)
+    if (endReason) {
+      this.count(`match ${endReason}`)
+      this.#checkConstant('a match has two results', matchId, JSON.parse(match.resultJson ?? 'null'))
+    }
+  }
+
+  #checkStart({ matchId, teams, hosting }: Match): void {
+    const { scheduler } = this.#world
+    this.count(hosting ? 'game-server match' : 'shared-state match')
+    // Claiming a ticket increments its version, so the matcher saw the previous version.
+    const offered = teams.map((team) =>
+      team.flatMap(
+        ({ userId, ticketVersion }) => this.#ticketVersions.get(`${userId} ${ticketVersion - 1}`) ?? [],
+      ),
+    )
+    if (offered.flat().some(({ request }) => request?.party)) this.count('match with a party')
+    const ongoing = [...this.matches.values()].filter(
+      (other) =>
+        other.matchId !== matchId && hasStarted(other) && isActive(other) && this.nowMs < other.expiresAtMs,
+    )
+    for (const team of offered)
+      for (const ticket of team) {
+        const { userId, request } = ticket
+        const id = ticketId(userId, ticket)
+        this.#matchedAtMs.set(id, scheduler.nowMs)
+        this.#checkConstant('a ticket has two outcomes', id, matchId)
+        this.#checkConstant('a match mixes queues or pools', matchId, [request?.queue, request?.pool])
+        const partyMembers = team.filter((other) => other.request?.party?.key === request?.party?.key)
+        if (request?.party && partyMembers.length !== request.party.size) this.fail('a party was split', id)
+        if (ongoing.some((other) => remainingMembers(other).includes(userId)))
+          this.fail('a player is in two matches', `${userId}: ${matchId}`)
+      }
+  }
+
+  #checkNewEpoch(previous: Match): void {
+    if (previous.status !== 'running') return this.count('next epoch after a failed allocation')
+    this.count('failover')
+    if (previous.stateVersion > 0) this.count('failover from a saved state')
+    const key = `${previous.matchId} ${currentEpoch(previous)}`
+    // Include members who have left. A player can leave between the counting of the reports and the failover.
+    const reporters = previous.teams.flat().filter(({ userId }) => this.#reporters.has(`${key} ${userId}`))
+    if (2 * reporters.length <= remainingMembers(previous).length)
+      this.fail('a minority caused a failover', key)
+  }
+
+  #checkState(matchId: string, state: UpdateLog): void {
+    if (new Set(state).size < state.length)
+      this.fail('an update was applied twice', `${matchId}: ${state.join()}`)
+    for (const [index, id] of state.entries())
+      this.#checkConstant('an update was overwritten', `${matchId} version ${index + 1}`, id)
+  }
+
+  /** Checks that the value of `subject` never changes. Reports a violation of `rule` if it does. */
+  #checkConstant(rule: string, subject: string, value: unknown): void {
+    const [key, json] = [`${rule} ${subject}`, JSON.stringify(value)]
+    const known = this.#facts.get(key) ?? json
+    if (known !== json) this.fail(rule, `${subject}: ${known}, then ${json}`)
+    this.#facts.set(key, json)
+  }
+}
+
+function ticketId(userId: string, ticket: Pick<Ticket, 'version' | 'number'>): string {
+  return `${userId} ${rowId(ticket)} #${ticket.number}`
+}

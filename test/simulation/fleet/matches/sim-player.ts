@@ -1,0 +1,272 @@
+import { integerBelow } from '../../../../src/base/rng.ts'
+import { SimSocket } from '../../world/sim-socket.ts'
+import { MatchClient, type MatchResponse, type MatchRun } from './match-client.ts'
+import { type MatchView, rowId, type TicketView } from './match-history.ts'
+import type { SimStudio } from './sim-studio.ts'
+
+const MOVES_PER_MATCH = 5
+const PING_INTERVAL_MS = 3_000
+/** A player without a socket polls this often. */
+const POLL_INTERVAL_MS = 1_000
+const MAX_CLOCK_ERROR_MS = 10_000
+/** After one of these WebSocket close codes, the player needs a new session. */
+const SESSION_GONE = [1000, 404]
+
+/** The probability of each action per turn, while faults are being injected. */
+const ACTION_PROBABILITIES = {
+  disappear: 0.003,
+  reload: 0.02,
+  cancel: 0.1,
+  cancelAfterUnknownPut: 0.5,
+  putWhileOpen: 0.03,
+  privatePool: 0.04,
+  leave: 0.02,
+  endEarly: 0.08,
+  falseReport: 0.04,
+}
+
+export interface PlayerProfile {
+  readonly userId: string
+  readonly queue: string
+  readonly pool: string
+  readonly party?: readonly string[]
+  readonly hasSocket: boolean
+}
+
+/**
+ * A simulated player who queues and plays repeatedly until fault injection stops. A player who arrives after the faults
+ * have stopped queues only once.
+ */
+export class SimPlayer {
+  readonly name: string
+  ticket: TicketView | undefined
+  hasDisappeared = false
+  readonly #run: MatchRun
+  readonly #studio: SimStudio
+  readonly #players: readonly SimPlayer[]
+  readonly #profile: PlayerProfile
+  readonly #client: MatchClient
+  readonly #path: string
+  readonly #latenciesMs: Record<string, number>
+  #sessionId: string | undefined
+  #socket: SimSocket | undefined
+  #isLoaded = false
+  #nextPingAtMs = 0
+  #nextPollAtMs = 0
+
+  constructor(run: MatchRun, studio: SimStudio, players: readonly SimPlayer[], profile: PlayerProfile) {
+    this.name = profile.userId
+    this.#run = run
+    this.#studio = studio
+    this.#players = players
+    this.#profile = profile
+    this.#client = new MatchClient(run, this.name)
+    this.#path = `/game/players/${this.name}/ticket`
+    this.#latenciesMs = Object.fromEntries(
+      Array.from({ length: run.world.plan.regionCount }, (_, index) => [
+        `region${index}`,
+        10 + integerBelow(this.#client.random, 120),
+      ]),
+    )
+  }
+
+  get server(): string | undefined {
+    return this.#client.preferredOrigin && new URL(this.#client.preferredOrigin).hostname
+  }
+
+  /** True if, as far as the client knows, the player is neither queued nor in a match. */
+  get isIdle(): boolean {
+    const { status, match } = this.ticket ?? {}
+    if (match) return match.status === 'ended' || match.left.includes(this.name)
+    return this.#isLoaded && status !== 'waiting'
+  }
+
+  async play(): Promise<void> {
+    const client = this.#client
+    if (this.#profile.hasSocket) void this.#stayConnected()
+    while (!client.misbehaves(ACTION_PROBABILITIES.disappear)) {
+      await client.pause(100, 600)
+      if (client.misbehaves(ACTION_PROBABILITIES.reload)) this.#reload()
+      await this.#pollIfDue()
+      if (this.#isLoaded) await this.#act()
+    }
+    this.#run.history.count('player disappeared')
+    this.hasDisappeared = true
+    this.#disconnect()
+  }
+
+  #reload(): void {
+    this.#run.history.count('player reloaded')
+    this.#disconnect()
+    this.ticket = undefined
+    this.#isLoaded = false
+  }
+
+  async #pollIfDue(): Promise<void> {
+    const { world, history } = this.#run
+    // The feed sends no message when a ticket is erased, so an erased player also polls.
+    const usesPolling = !this.#socket || history.erasedUsers.has(this.name)
+    if (this.#isLoaded && (!usesPolling || world.scheduler.nowMs < this.#nextPollAtMs)) return
+    this.#nextPollAtMs = world.scheduler.nowMs + POLL_INTERVAL_MS
+    const known = this.ticket
+    const response = await this.#client.send({ method: 'GET', path: this.#path }, ['ticket_not_found'])
+    if (response.code === 'unknown') return
+    if (!response.ticket && this.ticket === known) this.ticket = undefined
+    this.#isLoaded = true
+    this.#receive(response)
+  }
+
+  async #act(): Promise<void> {
+    const { ticket } = this
+    const { isHealed, history } = this.#run
+    if (this.isIdle) {
+      if (!isHealed || !ticket) await this.#createTicket()
+    } else if (this.#client.misbehaves(ACTION_PROBABILITIES.putWhileOpen)) await this.#createTicket()
+    else if (ticket?.match) await this.#playTurn(ticket.match)
+    else if (ticket) {
+      // Cancel the ticket if a server with a fast clock created it. Such a ticket would not time out before the run
+      // ends.
+      const createdAtMs = history.tickets.get(this.name)?.createdAtMs ?? 0
+      const givesUp = isHealed && createdAtMs > history.nowMs + MAX_CLOCK_ERROR_MS
+      if (givesUp || this.#client.misbehaves(ACTION_PROBABILITIES.cancel)) await this.#cancel(ticket.number)
+    }
+  }
+
+  async #createTicket(): Promise<void> {
+    const client = this.#client
+    const { queue, pool, party } = this.#profile
+    const number = (this.ticket?.number ?? 0) + 1
+    const body = {
+      number,
+      queue,
+      party,
+      pool: client.misbehaves(ACTION_PROBABILITIES.privatePool) ? this.name : pool,
+      skill: 1_000 + integerBelow(client.random, 150),
+      latencies_ms: this.#latenciesMs,
+    }
+    const response = await this.#sendNumbered({ method: 'PUT', path: this.#path, body }, number)
+    if (response.code === 'unknown' && client.misbehaves(ACTION_PROBABILITIES.cancelAfterUnknownPut))
+      await this.#cancel(number)
+  }
+
+  #cancel(number: number): Promise<MatchResponse> {
+    return this.#sendNumbered({ method: 'DELETE', path: `${this.#path}?number=${number}` }, number)
+  }
+
+  async #sendNumbered(request: Parameters<MatchClient['send']>[0], number: number): Promise<MatchResponse> {
+    // Erasing a user resets ticket numbers to 1, so the server can reject this player's next ticket number as invalid.
+    const afterErasure = this.#run.world.plan.erasureIntervalMs > 0 ? ['invalid_request'] : []
+    const expected = ['ticket_open', 'ticket_number_used', 'already_matched', ...afterErasure]
+    const response = await this.#client.send(request, expected)
+    if (response.code === 'ok' && response.ticket?.number !== number)
+      this.#run.history.fail('a request changed the wrong ticket', `${this.name} #${number}`)
+    this.#receive(response)
+    return response
+  }
+
+  async #playTurn(match: MatchView): Promise<void> {
+    const client = this.#client
+    const { match_id: matchId, epoch, state, server } = match
+    if (client.misbehaves(ACTION_PROBABILITIES.leave)) return this.#leave(matchId)
+    if (epoch === undefined) {
+      const isOver =
+        (state?.length ?? 0) >= MOVES_PER_MATCH || client.misbehaves(ACTION_PROBABILITIES.endEarly)
+      if (isOver) await this.#post(matchId, 'end', { result: this.name })
+      else this.#receive(await client.update(matchId, state ?? [], ['version_conflict', 'match_ended']))
+      return
+    }
+    const gameServer = server === undefined ? undefined : this.#studio.gameServers.get(server)
+    if (!gameServer) return
+    gameServer.checkToken(this.name, match.join_token)
+    if (gameServer.isReachable && !client.misbehaves(ACTION_PROBABILITIES.falseReport)) return
+    const remaining = match.teams.flat().filter((userId) => !match.left.includes(userId))
+    const absent = this.#players.filter(
+      ({ name, hasDisappeared }) => hasDisappeared && remaining.includes(name),
+    )
+    // A failover needs reports from a majority of the players. If too many players are absent, a failover is
+    // impossible, so the remaining players leave.
+    if (2 * absent.length >= remaining.length) return this.#leave(matchId)
+    this.#run.history.reported(matchId, epoch, this.name)
+    await this.#post(matchId, 'unreachable', { user_id: this.name, epoch })
+  }
+
+  async #leave(matchId: string): Promise<void> {
+    const { history } = this.#run
+    const { code } = await this.#post(matchId, 'leave', { user_id: this.name })
+    const stored = history.matches.get(matchId)
+    if (code === 'ok' && stored?.status !== 'ended' && !stored?.left.includes(this.name))
+      history.fail('an acknowledged leave was lost', `${matchId}: ${this.name}`)
+  }
+
+  async #post(matchId: string, action: string, body: object): Promise<MatchResponse> {
+    const path = `/game/matches/${matchId}/${action}`
+    // A report that arrives after the player has left is rejected with `forbidden`.
+    const response = await this.#client.send(
+      { method: 'POST', path, body },
+      action === 'unreachable' ? ['forbidden'] : [],
+    )
+    this.#receive(response)
+    return response
+  }
+
+  /** Keeps the newest view of the ticket and its match. */
+  #receive({ code, ticket, match }: MatchResponse): void {
+    const known = this.ticket
+    if (code === 'match_not_found' || code === 'match_ended' || code === 'forbidden') this.#reload()
+    else if (ticket && !(known && isOlder(ticket, known))) this.ticket = ticket
+    else if (match && known?.match?.match_id === match.match_id && known.match.version < match.version)
+      this.ticket = { ...known, match }
+  }
+
+  async #stayConnected(): Promise<void> {
+    const client = this.#client
+    const { scheduler } = this.#run.world
+    while (!this.hasDisappeared) {
+      if (this.#sessionId === undefined) {
+        const start = { method: 'POST', path: '/game/start', body: { user_id: this.name } } as const
+        this.#sessionId = (await client.send(start)).sessionId
+      } else if (!this.#socket) this.#connect(this.#sessionId)
+      else if (scheduler.nowMs >= this.#nextPingAtMs) {
+        this.#nextPingAtMs = scheduler.nowMs + PING_INTERVAL_MS
+        this.#socket.send('{"type":"ping"}')
+      }
+      await client.pause(200, this.#socket ? 2_000 : 600)
+    }
+  }
+
+  #connect(sessionId: string): void {
+    const { world, history } = this.#run
+    const client = this.#client
+    client.preferredOrigin = client.anyOrigin()
+    this.#nextPingAtMs = Infinity
+    const url = new URL(`/game/sessions/${sessionId}/live`, client.preferredOrigin)
+    this.#socket = new SimSocket(world.network, client.random, client.simProcess, url, {
+      opened: () => (this.#nextPingAtMs = 0),
+      message: (text) => {
+        const message: TicketView & { readonly type: string } = JSON.parse(text)
+        if (message.type !== 'ticket') return
+        history.sawTicket(this.name, message)
+        this.#receive({ code: 'ok', ticket: message })
+      },
+      closed: (code = 0) => {
+        this.#socket = client.preferredOrigin = undefined
+        if (SESSION_GONE.includes(code)) this.#sessionId = undefined
+      },
+    })
+  }
+
+  #disconnect(): void {
+    this.#socket?.close()
+    this.#socket = this.#client.preferredOrigin = undefined
+  }
+}
+
+/**
+ * A ticket version from before an erasure cannot be compared with one from after it. A new row's first version comes
+ * from a server's clock, and that clock may be wrong.
+ */
+function isOlder(view: TicketView, known: TicketView): boolean {
+  if (rowId(view) !== rowId(known)) return false
+  if (view.version !== known.version) return view.version < known.version
+  return (view.match?.version ?? 0) < (known.match?.version ?? 0)
+}

@@ -1,0 +1,329 @@
+import { START_BATCH_PATH } from '../../../src/backend/api/schemas/start-batch.ts'
+import { RegionUnreachableError } from '../../../src/backend/regions/errors.ts'
+import type { IncomingResponse, OutgoingRequest, RegionClient } from '../../../src/backend/regions/ports.ts'
+import { ActiveSessionExistsError } from '../../../src/backend/sessions/errors.ts'
+import type { ActiveSession } from '../../../src/backend/sessions/session.ts'
+import type { Decision, PlainWrite, TablePort } from '../../../src/backend/storage/cassandra/table-port.ts'
+import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
+import { ALL_REPLICAS } from '../fleet/database/sites.ts'
+import type { SabotagedServer } from '../fleet/fleet-server.ts'
+import { GOOD_LINKS } from '../../../src/lab/simulator/world/links.ts'
+import { DELETION_BUGS } from './deletion-bugs.ts'
+import { LIVE_BUGS } from './live-bugs.ts'
+import { MATCH_BUGS } from './match-bugs.ts'
+import { MOVE_BUGS } from './move-bugs.ts'
+import { decisionBug, type PlantedBug, tableBug, withMethods } from './planted-bug.ts'
+import { SITE_BUGS } from './site-bugs.ts'
+
+const TRIGGER_SHARE = 0.1
+
+const APPLIED = { kind: 'applied' } as const
+const isStart = ({ ifVersion }: Decision) => ifVersion === undefined
+const isEnd = ({ to }: Decision) => to.session.status !== 'active'
+const isTriggered = ({ runtime }: SabotagedServer) => runtime.random('bug').next() < TRIGGER_SHARE
+
+/** Bugs in conditional writes and in the handling of their outcomes. */
+const DECISION_BUGS: readonly PlantedBug[] = [
+  decisionBug('an acknowledged start is not written', async (decision, tables, server) =>
+    isStart(decision) && isTriggered(server) ? APPLIED : tables.decide(decision),
+  ),
+  decisionBug('an acknowledged end is not written', async (decision, tables, server) =>
+    isEnd(decision) && isTriggered(server) ? APPLIED : tables.decide(decision),
+  ),
+  decisionBug("a start overwrites the user's slot unconditionally", async (decision, tables) => {
+    if (decision.slot.kind !== 'take') return tables.decide(decision)
+    const expectedSlot = await tables.readSlot(decision.to.session.userId, 'serial')
+    return tables.decide({ ...decision, slot: { kind: 'take', expectedSlot } })
+  }),
+  decisionBug('a write with an unknown outcome counts as applied', async (decision, tables) => {
+    const outcome = await tables.decide(decision)
+    return outcome.kind === 'unknown' ? APPLIED : outcome
+  }),
+  decisionBug('a retried start reactivates an ended session', async (decision, tables) => {
+    const outcome = await tables.decide(decision)
+    if (!isStart(decision) || outcome.kind !== 'rejected') return outcome
+    const { userId, sessionId } = decision.to.session
+    const { rows } = await tables.readUserSessions(userId, [sessionId], 'serial')
+    const [row] = rows
+    if (!row || row.session.status === 'active') return outcome
+    const { startedAtMs, version } = row.session
+    const session = { ...decision.to.session, startedAtMs, version: version + 1 }
+    const to = { ...decision.to, ...(row.keptBy !== undefined && { keptBy: row.keptBy }), session }
+    const expectedSlot = await tables.readSlot(userId, 'serial')
+    return tables.decide({ to, ifVersion: row.session.version, slot: { kind: 'take', expectedSlot } })
+  }),
+  decisionBug('a repeated exit overwrites the first one', async (decision, tables) => {
+    const outcome = await tables.decide(decision)
+    if (!isEnd(decision) || isStart(decision) || outcome.kind !== 'rejected') return outcome
+    const { userId, sessionId } = decision.to.session
+    const { rows } = await tables.readUserSessions(userId, [sessionId], 'serial')
+    const [row] = rows
+    if (!row) return outcome
+    const ifVersion = row.session.version
+    const session = { ...decision.to.session, version: ifVersion + 1 }
+    return tables.decide({ to: { ...decision.to, session }, ifVersion, slot: { kind: 'keep' } })
+  }),
+  decisionBug("an ended session does not release the user's slot", (decision, tables) =>
+    tables.decide(decision.slot.kind === 'free' ? { ...decision, slot: { kind: 'keep' } } : decision),
+  ),
+  {
+    ...decisionBug('a delayed start is applied after a newer session', (decision, tables, { database }) => {
+      const { slot, to } = decision
+      if (slot.kind !== 'take') return tables.decide(decision)
+      const { activeSessionId } = slot.expectedSlot
+      const expectedSlot = {
+        activeSessionId,
+        get lastSessionId() {
+          return database.user(to.session.userId).slot(ALL_REPLICAS, Infinity).lastSessionId
+        },
+      }
+      return tables.decide({ ...decision, slot: { kind: 'take', expectedSlot } })
+    }),
+    plan: {
+      rules: { policy: 'resume', ttlMs: 0 },
+      clientsPerUser: 3,
+      clientCount: 9,
+      database: { ...HEALTHY_DATABASE, decisions: { 'timed out but applied later': 0.3 }, latestMs: 20_000 },
+    },
+  },
+  {
+    ...decisionBug('writes do not record their operation ID', (decision, tables) => {
+      const { startedBy: _, endedBy: __, ...to } = decision.to
+      return tables.decide({ ...decision, to })
+    }),
+    plan: {
+      rules: { policy: 'replace', ttlMs: 0 },
+      database: { ...HEALTHY_DATABASE, decisions: { 'timed out but applied': 0.3 } },
+      requests: {},
+      worldFaults: [],
+      crashes: [],
+    },
+  },
+  decisionBug("an expired session's end time is the time of detection", (decision, tables, { runtime }) => {
+    const { session } = decision.to
+    if (session.status !== 'expired') return tables.decide(decision)
+    const noticed = { ...session, exitedAtMs: runtime.wallNowMs() }
+    return tables.decide({ ...decision, to: { ...decision.to, session: noticed } })
+  }),
+  decisionBug('a replaced session is not ended', (decision, tables) => {
+    const { sessionToEnd: _, ...alone } = decision
+    return tables.decide(alone)
+  }),
+]
+
+const MICROSECONDS = 1_000
+/** This timestamp is higher than the timestamp of any conditional write. */
+const LATE_INSERT_US = 2_000_000_000_000_000
+
+/** Writes only the rows that `keep` selects, and silently drops the others. */
+function writingOnly(tables: TablePort, keep: (row: PlainWrite) => boolean): Partial<TablePort> {
+  return {
+    write: async (rows, timestampUs) => {
+      const kept = rows.filter(keep)
+      if (kept.length > 0) await tables.write(kept, timestampUs)
+    },
+  }
+}
+
+/** Bugs in unconditional writes and in reads. */
+const TABLE_BUGS: readonly PlantedBug[] = [
+  tableBug('an acknowledged keep-alive is not written', (tables) =>
+    writingOnly(tables, ({ table }) => table !== 'session_keep_alives'),
+  ),
+  tableBug('expiry ignores keep-alives', () => ({ readKeepAlives: async () => new Map() })),
+  {
+    ...tableBug('a last-moment keep-alive does not block the expiry', () => ({
+      markKept: async () => ({ kind: 'applied' }),
+    })),
+    // Slow statements and skewed clocks make a keep-alive more likely to race with an expiry.
+    plan: {
+      rules: { policy: 'resume', ttlMs: 4_000 },
+      clientsPerUser: 1,
+      clientCount: 18,
+      consistency: 'QUORUM',
+      skewMs: 400,
+      database: { ...HEALTHY_DATABASE, siteLatencyMs: 40, slowShare: 0.03 },
+      links: GOOD_LINKS,
+      requests: {},
+      worldFaults: [],
+      crashes: [],
+    },
+  },
+  tableBug('derived rows are not repaired', () => ({ readAuthorityPage: async () => ({ rows: [] }) })),
+  tableBug('ended sessions stay in the active list', (tables) =>
+    writingOnly(tables, (row) => !(row.table === 'active_sessions' && 'deleted' in row)),
+  ),
+  tableBug('the sessions table is not updated', (tables) =>
+    writingOnly(tables, (row) => !(row.table === 'sessions' && 'session' in row && row.session.version > 1)),
+  ),
+  tableBug('derived rows use clock timestamps instead of versions', (tables, { runtime }) => ({
+    write: (rows, timestampUs) => {
+      const isDerived = rows.some(({ table }) => table !== 'user_sessions' && table !== 'session_keep_alives')
+      return tables.write(rows, isDerived ? runtime.wallNowMs() * MICROSECONDS : timestampUs)
+    },
+  })),
+  tableBug('an unconditional insert overrides conditional writes', (tables) => ({
+    write: (rows, timestampUs) =>
+      tables.write(rows, rows.some(({ table }) => table === 'user_sessions') ? LATE_INSERT_US : timestampUs),
+  })),
+  tableBug('a stale read is returned without a serial read', (tables) => ({
+    readSlot: (userId) => tables.readSlot(userId, 'plain'),
+    readUserSessions: (userId, ids) => tables.readUserSessions(userId, ids, 'plain'),
+  })),
+]
+
+type Send = (request: OutgoingRequest, client: RegionClient) => Promise<IncomingResponse>
+
+/** Creates a bug in the code that sends batches of start requests from the main server. */
+function batchBug(name: string, sendBatch: Send): PlantedBug {
+  return {
+    name,
+    plant: () => ({
+      client: (client) =>
+        withMethods(client, {
+          send: (request) =>
+            request.url.endsWith(START_BATCH_PATH) ? sendBatch(request, client) : client.send(request),
+        }),
+    }),
+  }
+}
+
+const BATCH_BUGS: readonly PlantedBug[] = [
+  batchBug('the responses in a batch are swapped', (request, client) =>
+    client.send({
+      ...request,
+      onChunk: (text) => request.onChunk?.(text.replace(/^\{"start":(\d+)/gm, (_, n) => `{"start":${n ^ 1}`)),
+    }),
+  ),
+  batchBug('the requests in a batch are swapped', (request, client) => {
+    const lines = (request.body ?? '').split('\n')
+    const [first, second] = [lines[1], lines[3]]
+    if (first !== undefined && second !== undefined) [lines[1], lines[3]] = [second, first]
+    return client.send({ ...request, body: lines.join('\n') })
+  }),
+  {
+    ...batchBug('an interrupted batch counts as rejected', async (request, client) => {
+      await client.send({ ...request, onChunk: () => {} }).catch(() => {})
+      throw new RegionUnreachableError('the batch was rejected', { stateChanged: 'no' })
+    }),
+    plan: {
+      clientsPerUser: 1,
+      clientCount: 18,
+      worldFaults: ['data center outage', 'database outage'],
+      worldFaultEveryMs: 3_000,
+    },
+  },
+]
+
+/** Bugs in responses, forwarding and clocks. */
+const SERVER_BUGS: readonly PlantedBug[] = [
+  {
+    name: 'a repeated exit returns a new end time',
+    plant: () => ({
+      store: (store) =>
+        withMethods(store, {
+          exit: async (sessionId, nowMs, deadline) => {
+            const result = await store.exit(sessionId, nowMs, deadline)
+            return result && { ...result, session: { ...result.session, exitedAtMs: nowMs } }
+          },
+        }),
+    }),
+  },
+  {
+    name: 'a retried start creates a second session',
+    plant: () => ({
+      store: (store, { runtime }) =>
+        withMethods(store, {
+          start: (command, deadline) =>
+            store.start({ ...command, sessionId: runtime.newId(), mayRepeat: false }, deadline),
+        }),
+    }),
+  },
+  {
+    name: 'a repeated start returns 201',
+    plant: () => ({
+      store: (store) =>
+        withMethods(store, {
+          start: async (command, deadline) => {
+            const result = await store.start(command, deadline)
+            return result.outcome === 'repeated' ? { ...result, outcome: 'created' } : result
+          },
+        }),
+    }),
+  },
+  {
+    name: 'a rejection refers to an earlier session',
+    plant: () => {
+      const first = new Map<string, ActiveSession>()
+      return {
+        store: (store) =>
+          withMethods(store, {
+            start: (command, deadline) =>
+              store.start(command, deadline).catch((error: unknown) => {
+                if (!(error instanceof ActiveSessionExistsError)) throw error
+                const { userId } = error.session
+                const named = first.get(userId) ?? error.session
+                first.set(userId, named)
+                throw new ActiveSessionExistsError(named)
+              }),
+          }),
+      }
+    },
+  },
+  {
+    name: 'a forwarded start returns a cached response',
+    plant: () => {
+      const responses = new Map<string, string>()
+      return {
+        client: (client, { name }) =>
+          withMethods(client, {
+            send: async (request) => {
+              const [, start = '', ...others] = (request.body ?? '').trimEnd().split('\n')
+              const isOneStart = request.url.endsWith(START_BATCH_PATH) && others.length === 0
+              if (name !== 'main' || !isOneStart) return client.send(request)
+              const known = responses.get(start)
+              if (known !== undefined) {
+                request.onChunk?.(known)
+                return { status: 200, headers: {}, body: '' }
+              }
+              let text = ''
+              const onChunk = (part: string) => {
+                text += part
+                request.onChunk?.(part)
+              }
+              const response = await client.send({ ...request, onChunk })
+              if (text.includes('"status":201')) responses.set(start, text)
+              return response
+            },
+          }),
+      }
+    },
+  },
+  {
+    name: 'a server trusts its clock after a jump',
+    plant: () => ({ runtime: (runtime) => ({ ...runtime, clockUncertaintyMs: () => 0 }) }),
+  },
+  {
+    name: 'a main server does not share its registered regions',
+    plant: () => ({
+      registry: (registry) =>
+        withMethods(registry, {
+          renewLease: async (server, ttlMs) =>
+            server.registered ? undefined : registry.renewLease(server, ttlMs),
+        }),
+    }),
+  },
+]
+
+/** The fleet simulation must detect every one of these bugs. */
+export const PLANTED_BUGS: readonly PlantedBug[] = [
+  ...DECISION_BUGS,
+  ...MOVE_BUGS,
+  ...TABLE_BUGS,
+  ...SERVER_BUGS,
+  ...BATCH_BUGS,
+  ...LIVE_BUGS,
+  ...SITE_BUGS,
+  ...DELETION_BUGS,
+  ...MATCH_BUGS,
+]

@@ -1,0 +1,27 @@
+import { describe, expect, it } from '@jest/globals'
+import { runMeshSeed } from '../../../src/lab/simulator/cluster/chaos/mesh-seeds.ts'
+import { PLANTED_ENGINE_BUGS } from './engine-bugs.ts'
+import { findEngineBug } from './find-bug.ts'
+import { PLANTED_ENGINE_SEEDS } from './planted-engine-seeds.ts'
+
+/** Any change to the engine changes what each seed does, so the test also searches this many nearby seeds. */
+const SEEDS_NEAR_BY = 120
+
+describe('a planted engine bug', () => {
+  it('[SIM-13] has a pinned seed', () => {
+    const names = PLANTED_ENGINE_BUGS.map(({ name }) => name)
+    expect(Object.keys(PLANTED_ENGINE_SEEDS).toSorted()).toEqual(names.toSorted())
+    expect(names.length).toBeGreaterThanOrEqual(6)
+    expect(Math.max(...Object.values(PLANTED_ENGINE_SEEDS))).toBeLessThanOrEqual(500)
+  })
+
+  it.each(PLANTED_ENGINE_BUGS.map((bug) => [bug.name, bug] as const))(
+    '[SIM-13] is detected by a seed that passes without the bug: %s',
+    async (name, bug) => {
+      const range = { from: PLANTED_ENGINE_SEEDS[name] ?? 1, seeds: SEEDS_NEAR_BY }
+      const { seed, rules } = await findEngineBug(bug, range)
+      expect(rules).not.toEqual([])
+      expect(runMeshSeed(seed ?? 1).violations).toEqual([])
+    },
+  )
+})

@@ -1,0 +1,105 @@
+import { SESSION_STATUSES, type Session } from '../../../src/backend/sessions/session.ts'
+import type {
+  PlainWrite,
+  PublicRow,
+  ReadLevel,
+  TablePort,
+} from '../../../src/backend/storage/cassandra/table-port.ts'
+import { HEALTHY_DATABASE } from '../fleet/database/faults.ts'
+import type { FleetPlan } from '../fleet/fleet-plan.ts'
+import type { SabotagedServer } from '../fleet/fleet-server.ts'
+import { GOOD_LINKS } from '../../../src/lab/simulator/world/links.ts'
+import { type PlantedBug, tableBug, withMethods } from './planted-bug.ts'
+
+/**
+ * This plan has slow replication and frequent partitions. Other faults are disabled so that they cannot mask the bug.
+ */
+const DISTANT_SITES: Partial<FleetPlan> = {
+  consistency: 'LOCAL_QUORUM',
+  rules: { policy: 'resume', ttlMs: 4_000 },
+  clientsPerUser: 1,
+  clientCount: 12,
+  database: { ...HEALTHY_DATABASE, lag: { localMs: 10, remoteMs: 6_000 } },
+  links: GOOD_LINKS,
+  requests: {},
+  worldFaults: ['site cut off'],
+  worldFaultEveryMs: 8_000,
+  crashes: [],
+}
+
+const writesTo = (name: PlainWrite['table'], rows: readonly PlainWrite[]) =>
+  rows.some(({ table }) => table === name)
+
+function localWriteBug(name: string, table: PlainWrite['table']): PlantedBug {
+  return tableBug(name, (tables) => ({
+    write: (rows, timestampUs) =>
+      writesTo(table, rows)
+        ? tables.writeAt('LOCAL_QUORUM', rows, timestampUs)
+        : tables.write(rows, timestampUs),
+  }))
+}
+
+function toSession(row: PublicRow): Session {
+  const { sessionId, userId, region = '', startedAtMs = 0, exitedAtMs = 0, version = 1 } = row
+  const status = SESSION_STATUSES.find((known) => known === row.status) ?? 'active'
+  const fields = { sessionId, userId, region, startedAtMs, version, epoch: 0 }
+  return status === 'active' ? { ...fields, status } : { ...fields, status, exitedAtMs }
+}
+
+const BUGS: readonly PlantedBug[] = [
+  tableBug('user_sessions is read at QUORUM instead of SERIAL', (tables) => {
+    const weaken = (level: ReadLevel) => (level === 'serial' ? 'quorum' : level)
+    return {
+      readSlot: (userId, level) => tables.readSlot(userId, weaken(level)),
+      readUserSessions: (userId, ids, level) => tables.readUserSessions(userId, ids, weaken(level)),
+    }
+  }),
+  {
+    name: 'a lookup trusts the local sessions row',
+    plant: () => {
+      const tablesByServer = new WeakMap<SabotagedServer, TablePort>()
+      return {
+        tables: (tables, server) => {
+          tablesByServer.set(server, tables)
+          return tables
+        },
+        store: (store, server) =>
+          withMethods(store, {
+            async find(sessionId, ...rest) {
+              const row = await tablesByServer.get(server)?.readPublicRow(sessionId, 'plain')
+              return row ? toSession(row) : store.find(sessionId, ...rest)
+            },
+          }),
+      }
+    },
+  },
+  tableBug('a lookup that misses locally skips the other sites', (tables) => ({
+    readPublicRow: (sessionId) => tables.readPublicRow(sessionId, 'plain'),
+    readOwner: async () => undefined,
+  })),
+  tableBug('the owner row is not written', (tables) => ({
+    write: async (rows, timestampUs) =>
+      writesTo('session_owners', rows) ? undefined : tables.write(rows, timestampUs),
+  })),
+  localWriteBug('the owner row is written only locally', 'session_owners'),
+  localWriteBug('a keep-alive is written only locally', 'session_keep_alives'),
+  tableBug('an expiry reads only the local keep-alives', (tables) => ({
+    readKeepAlives: (sessionIds) => tables.readKeepAlives(sessionIds, 'plain'),
+  })),
+  {
+    ...tableBug('the repair sweep does not check the session list tables', () => ({
+      readListRows: async ({ status, version }) => ({
+        isInUserList: true,
+        isInActiveList: status === 'active',
+        regionRowVersion: version,
+      }),
+    })),
+    plan: { loss: { atMs: 15_000, site: 'dc1' }, worldFaults: [] },
+  },
+]
+
+/** Bugs in the LOCAL_QUORUM write path. Each bug lets one site make a decision without consulting the other sites. */
+export const SITE_BUGS: readonly PlantedBug[] = BUGS.map((bug) => ({
+  ...bug,
+  plan: { ...DISTANT_SITES, ...bug.plan },
+}))
