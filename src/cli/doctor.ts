@@ -8,6 +8,7 @@ import { hasRunningServer } from '../backend/regions/region-health.ts'
 import type { RegistryContent, ServerLease } from '../backend/regions/server-registry.ts'
 import { cassandraOptions, type ServerConfig } from '../backend/config/server-config.ts'
 import { openStore } from '../backend/open-store.ts'
+import { hasStore } from '../backend/storage/embedded/data-file.ts'
 import type { OpenedStore } from '../backend/storage/opened-store.ts'
 import { UNKNOWN_REGION } from '../backend/sessions/session.ts'
 import { systemRuntime } from '../platform/system-runtime.ts'
@@ -16,7 +17,6 @@ import type { Finding } from '../backend/storage/cassandra/findings.ts'
 import { findCluster } from './find-cluster.ts'
 import { type Command, runCommand } from './flags.ts'
 import { EXIT_FAILED, EXIT_OK, SHELL_COMMAND } from './terminal.ts'
-import { hasSessions } from './up/checks.ts'
 
 const DOCTOR = {
   name: 'doctor',
@@ -56,7 +56,7 @@ async function* diagnose(config: ServerConfig): AsyncGenerator<Finding> {
   yield ok('the configuration is valid')
   // Check that the store exists first. Opening a missing store would create it and save this environment's session
   // rules in it.
-  if (storage.kind === 'embedded' && !hasSessions(storage.dataDir)) {
+  if (storage.kind === 'embedded' && !hasStore(storage.dataDir)) {
     yield NO_SERVER
     return
   }

@@ -4,11 +4,12 @@ import { cassandraOptions, type ServerConfig, tryLoadConfig } from '../backend/c
 import { DEFAULT_DATA_DIR, variableGroups } from '../backend/config/variables.ts'
 import type { ClusterValues } from '../backend/regions/cluster-secret.ts'
 import type { ServerRegistry } from '../backend/regions/server-registry.ts'
+import { hasStore } from '../backend/storage/embedded/data-file.ts'
 import { type Environment, getOrDefault, isSet, readEnvironment } from '../platform/config/env.ts'
 import { systemRuntime } from '../platform/system-runtime.ts'
 import { closestMatch } from './flags.ts'
 import { CommandError, describeProblems, EXIT_OK, EXIT_USAGE, printNotice } from './terminal.ts'
-import { cassandraVariables, hasSessions } from './up/checks.ts'
+import { cassandraVariables } from './up/checks.ts'
 import { oneServerVariables } from './up/local-servers.ts'
 import { readRunningCluster } from './up/running-cluster.ts'
 
@@ -35,7 +36,7 @@ export function findCluster(alternative?: string): ServerConfig {
   if (isSet(environment, 'GAMEMESH_URL') && !isStoreSpecified) throw new CommandError(NEEDS_STORE, EXIT_USAGE)
   if (source === 'none') throw new CommandError(notFoundMessage(alternative))
   if (storage.kind !== 'embedded') return config
-  if (source === 'DATA_DIR' && !hasSessions(storage.dataDir))
+  if (source === 'DATA_DIR' && !hasStore(storage.dataDir))
     throw new CommandError(`no cluster found: DATA_DIR is ${storage.dataDir}, but that folder has no store`)
   if (source === 'npm start' && process.stderr.isTTY)
     printNotice(`using the cluster of "npm start" (${storage.dataDir})`)
@@ -95,7 +96,7 @@ function notFoundMessage(alternative: string | undefined): string {
   const options = [
     'run "npm start" in this directory',
     ...(alternative === undefined ? [] : [alternative]),
-    hasSessions(DEFAULT_DATA_DIR)
+    hasStore(DEFAULT_DATA_DIR)
       ? `set STORAGE=embedded to use the store in ${DEFAULT_DATA_DIR}, or DATA_DIR to use another folder`
       : 'set DATA_DIR to use an embedded store',
     'set CASSANDRA_HOSTS and the other variables of your servers to use Cassandra',

@@ -6,6 +6,8 @@ import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from '@jest/globals'
 import { open as openLmdb } from 'lmdb'
 import type { Browser, Page } from 'playwright-core'
+import { DATA_FILE } from '../../src/backend/storage/embedded/data-file.ts'
+import { idKey } from '../../src/backend/storage/embedded/rows.ts'
 import { startSession } from '../e2e/backend/live-server.ts'
 import { eventually, runGamemesh, type Running } from '../e2e/gamemesh-process.ts'
 import { BlackholeProxy, PROXY_HOST } from '../support/blackhole-proxy.ts'
@@ -181,16 +183,17 @@ describe('the overview', () => {
     // The loss must be detected even if the server that acknowledged the session has crashed.
     eu.signal('SIGKILL')
     await eu.finished
-    const root = openLmdb({ path: join(folder, 'data'), noSubdir: false, maxDbs: 64, overlappingSync: false })
-    const sessions = root.openDB<Buffer, string>('sessions', { encoding: 'binary' })
-    const row = sessions.get(lostId) ?? Buffer.alloc(0)
+    const root = openLmdb({ path: join(folder, 'data', DATA_FILE), maxDbs: 64, overlappingSync: false })
+    const sessions = root.openDB<Buffer, Buffer>('sessions', { encoding: 'binary', keyEncoding: 'binary' })
+    const key = idKey(lostId)
+    const row = sessions.get(key) ?? Buffer.alloc(0)
     try {
-      await timeFault('deleted session', () => sessions.removeSync(lostId), '.stats .bad', /^1 of 1 checked$/)
+      await timeFault('deleted session', () => sessions.removeSync(key), '.stats .bad', /^1 of 1 checked$/)
       eu = await serve('eu')
       await waitForText('h1', /^1 acknowledged session is missing from the store\.$/)
       await waitForText('.events span', new RegExp(lostId))
     } finally {
-      sessions.putSync(lostId, row)
+      sessions.putSync(key, row)
       await root.close()
       await fetch(`${urlOf('main')}/api/users/dee`, { method: 'DELETE' })
     }

@@ -2,6 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, describe, expect, it as always } from '@jest/globals'
+import { DATA_FILE } from '../../src/backend/storage/embedded/data-file.ts'
 import { freePorts } from '../support/ports.ts'
 import { FLUSH_CALLS } from './support/flush-order.ts'
 import { RecordedServer } from './support/recorded-server.ts'
@@ -107,7 +108,7 @@ describe('a server whose disk fails', () => {
       const server = await startServer(join(await folder(), 'data'))
       await server.serve()
       await server.starts(5)
-      const path = join(server.dataDir, 'data.mdb')
+      const path = join(server.dataDir, DATA_FILE)
       for (const error of DISK_ERRORS) {
         const restore = await failing(server.pid, { calls: ['pwrite64'], error, path })
         for (let index = 0; index < 3; index++) expect(await server.start()).toBe(false)

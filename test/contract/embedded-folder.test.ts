@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { chmodSync, statSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import { mkdtemp, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -12,8 +12,11 @@ import { RulesMismatchError, StoreUnavailableError } from '../../src/backend/ses
 import type { HasPlayerStore } from '../../src/backend/players/player-store.ts'
 import type { SessionStore } from '../../src/backend/sessions/ports.ts'
 import { DEFAULT_RULES, type SessionRules } from '../../src/backend/sessions/session.ts'
+import { backUpDataFolder } from '../../src/backend/storage/embedded/backup.ts'
+import { DATA_FILE, LOCK_FILE } from '../../src/backend/storage/embedded/data-file.ts'
 import { updateFolderRules, withFolderValues } from '../../src/backend/storage/embedded/data-folder.ts'
 import { openEmbeddedSessionStore } from '../../src/backend/storage/embedded/embedded-session-store.ts'
+import { snapshotFolder } from '../support/folder-snapshot.ts'
 import { noStoreEvents } from '../support/no-events.ts'
 
 describe('the embedded store and its data folder', () => {
@@ -49,18 +52,9 @@ describe('the embedded store and its data folder', () => {
     return error instanceof Error ? error.message : ''
   }
 
-  it('[EMB-63] makes the folder readable only by its owner, even if an earlier version created the folder', async () => {
-    const dataDir = join(folder, 'private')
-    const file = join(dataDir, 'data.mdb')
-    const modeAfterOpening = async () => {
-      await (await openStore(dataDir)).close()
-      return statSync(file).mode & 0o777
-    }
-    expect(await modeAfterOpening()).toBe(0o600)
-    chmodSync(file, 0o644)
-    expect(await modeAfterOpening()).toBe(0o600)
-    chmodSync(file, 0o660)
-    expect(await modeAfterOpening()).toBe(0o660)
+  it('[EMB-63] makes the files readable only by their owner', async () => {
+    await (await openStore()).close()
+    for (const file of [DATA_FILE, LOCK_FILE]) expect(statSync(join(folder, file)).mode & 0o777).toBe(0o600)
   })
 
   it('[PLAYER-11] keeps only a hash of an erased player, and deletes the hash after two weeks', async () => {
@@ -68,7 +62,7 @@ describe('the embedded store and its data folder', () => {
     const store = await openStore()
     const write = { score: 1n, metadata: 'keep' } as const
     const readRows = async () => {
-      const root = open({ path: folder, noSubdir: false, overlappingSync: false, readOnly: true })
+      const root = open({ path: join(folder, DATA_FILE), overlappingSync: false, readOnly: true })
       const rows = ['players', 'ranking', 'server-metadata', 'player-removals'].flatMap((name) =>
         [...root.openDB<Buffer, Buffer>(name, { encoding: 'binary', keyEncoding: 'binary' }).getRange()].map(
           ({ key, value }) => `${name} ${key.toString()} ${value.toString()}`,
@@ -151,8 +145,8 @@ describe('the embedded store and its data folder', () => {
     await (await openStore()).close()
     const read = await withFolderValues(folder, silentLogger, (values) => values.read('secret'))
     expect(read).toBeUndefined()
-    await rm(join(folder, 'data.mdb'))
-    await rm(join(folder, 'lock.mdb'))
+    await rm(join(folder, DATA_FILE))
+    await rm(join(folder, LOCK_FILE))
     await (await openStore(folder, { policy: 'reject', ttlMs: 0 })).close()
   })
 
@@ -176,27 +170,27 @@ describe('the embedded store and its data folder', () => {
     await changed.close()
   })
 
-  it('[EMB-4] rejects a folder in a newer or older format without modifying it', async () => {
-    const openRoot = () =>
-      open<unknown, string>({ path: folder, noSubdir: false, overlappingSync: false, encoding: 'json' })
-    for (const [format, age] of [
-      [3, 'a newer'],
-      [1, 'an older'],
-    ] as const) {
-      const header = { format, sessionPolicy: 'resume', sessionTtlMs: 0 }
-      const created = openRoot()
-      await created.put('gamemesh', header)
-      await created.close()
+  it.each(['data.mdb', 'data-v2.mdb', 'data-v999.mdb'])(
+    '[EMB-4] rejects a folder in another format (%s) without changing a byte',
+    async (file) => {
+      const other = open({ path: join(folder, file) })
+      await other.put('key', 'value')
+      await other.close()
+      const before = snapshotFolder(folder)
 
-      const changing = updateFolderRules(folder, { policy: 'replace' }, silentLogger)
-      const message = `${age} version of Gamemesh (format ${format}, expected 2); run that version`
-      expect(await rejection(openStore())).toContain(message)
-      expect(await rejection(changing)).toContain(message)
-      const left = openRoot()
-      expect(left.get('gamemesh')).toEqual(header)
-      await left.close()
-    }
-  })
+      for (const use of [
+        () => openStore(),
+        () => updateFolderRules(folder, { policy: 'replace' }, silentLogger),
+        () => withFolderValues(folder, silentLogger, (values) => values.read('secret')),
+        () => backUpDataFolder(folder, join(folder, 'backup'), silentLogger),
+      ]) {
+        const message = await rejection(use())
+        expect(message).toContain(`${folder} was written by another version of Gamemesh (found ${file}`)
+        expect(message).toContain('delete the folder or set DATA_DIR to a new one')
+      }
+      expect(snapshotFolder(folder)).toEqual(before)
+    },
+  )
 
   it('[EMB-4] reports the path of an unusable folder and how to fix the problem', async () => {
     const file = join(folder, 'file')
@@ -209,14 +203,14 @@ describe('the embedded store and its data folder', () => {
   })
 
   it("[EMB-4] rejects a folder that contains another program's file without modifying it", async () => {
-    const file = join(folder, 'data.mdb')
+    const file = join(folder, DATA_FILE)
     for (const content of [
       Buffer.alloc(65_536, 'not a database'),
       Buffer.alloc(65_536),
       Buffer.alloc(900, 1),
     ]) {
       await writeFile(file, content)
-      expect(await rejection(openStore())).toContain(`cannot open the data in ${folder}: data.mdb`)
+      expect(await rejection(openStore())).toContain(`cannot open the data in ${folder}: ${DATA_FILE}`)
       expect(await readFile(file)).toEqual(content)
     }
   })
@@ -239,7 +233,7 @@ describe('the embedded store and its data folder', () => {
       ),
     )
     await store.close()
-    await truncate(join(folder, 'data.mdb'), 100_000)
+    await truncate(join(folder, DATA_FILE), 100_000)
     expect(await rejection(openStore())).toMatch(/pages are missing\)\. Restore the folder from a backup/)
   })
 })

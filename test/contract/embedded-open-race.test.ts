@@ -5,8 +5,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it as always } from '@jest/globals'
 import type { ClusterValues } from '../../src/backend/regions/cluster-secret.ts'
-import { DATA_FILE, withFolderValues } from '../../src/backend/storage/embedded/data-folder.ts'
+import { withFolderValues } from '../../src/backend/storage/embedded/data-folder.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'
+import { DATA_FILE } from '../../src/backend/storage/embedded/data-file.ts'
 import { eventually } from '../e2e/gamemesh-process.ts'
 import { straceSkipReason } from './support/strace.ts'
 
@@ -52,9 +53,9 @@ it('[EMB-1] a commit stays readable if another process opens the folder at the s
     expect(await values.read('first')).toBe('kept')
   }))
 
-it('[EMB-1] later writes preserve a commit that raced with an open, even if the other process runs an earlier version', () =>
+it('[EMB-1] later writes preserve a commit that raced with an open, even if the other process exits without correcting the transaction ID', () =>
   withValues(async (folder, values) => {
-    const script = `const { open } = await import('lmdb'); await open({ path, overlappingSync: false }).close()`
+    const script = `const { open } = await import('lmdb'); await open({ path: path + '/${DATA_FILE}', overlappingSync: false }).close()`
     await openDuring(folder, script, () => values.replace('first', undefined, 'kept'))
     await Promise.all(['second', 'third'].map((name) => values.replace(name, undefined, 'kept')))
     for (const name of ['first', 'second', 'third']) expect(await values.read(name)).toBe('kept')

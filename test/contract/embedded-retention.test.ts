@@ -6,6 +6,7 @@ import { silentLogger } from '../../src/base/logger-port.ts'
 import { DEFAULT_RULES } from '../../src/backend/sessions/session.ts'
 import { openEmbeddedSessionStore } from '../../src/backend/storage/embedded/embedded-session-store.ts'
 import { systemRuntime } from '../../src/platform/system-runtime.ts'
+import { DATA_FILE } from '../../src/backend/storage/embedded/data-file.ts'
 import { noStoreEvents } from '../support/no-events.ts'
 import { Server } from './contract-servers.ts'
 import { times } from './rules/parallel.ts'
@@ -35,7 +36,7 @@ async function measureGrowth(retentionDays: number): Promise<number> {
       }
       await Promise.all(times(SESSIONS_PER_DAY, play))
       if (retentionDays > 0) await server.deleteEnded(nowMs - retentionDays * DAY_MS)
-      sizes.push((await stat(join(dataDir, 'data.mdb'))).size)
+      sizes.push((await stat(join(dataDir, DATA_FILE))).size)
     }
   } finally {
     await server.store.close()

@@ -7,6 +7,7 @@ import { DEFAULT_RULES } from '../../src/backend/sessions/session.ts'
 import { openEmbeddedSessionStore } from '../../src/backend/storage/embedded/embedded-session-store.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import { systemRuntime } from '../../src/platform/system-runtime.ts'
+import { DATA_FILE } from '../../src/backend/storage/embedded/data-file.ts'
 import { noStoreEvents } from '../support/no-events.ts'
 import { readEmbeddedRows, tablesContaining } from '../support/stored-rows.ts'
 import { matchStoreClient, matchStoreContract, row } from './match-store-contract.ts'
@@ -129,7 +130,7 @@ describe('expiry in the embedded match store', () => {
       const ids = Array.from({ length: 200 }, (_, index) => `${week}-${index}`)
       await Promise.all(ids.map((id) => client.write('matches', id, undefined, row(1, 'x'.repeat(1_000)))))
       clock.nowMs += MATCH_TTL_MS + 1
-      sizes.push(statSync(join(dataDir, 'data.mdb')).size)
+      sizes.push(statSync(join(dataDir, DATA_FILE)).size)
     }
     expect(sizes[11]).toBeLessThan(1.5 * Number(sizes[3]))
   })

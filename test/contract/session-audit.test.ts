@@ -8,6 +8,7 @@ import { openEmbeddedSessionStore } from '../../src/backend/storage/embedded/emb
 import { listKey } from '../../src/backend/storage/embedded/rows.ts'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import { systemRuntime } from '../../src/platform/system-runtime.ts'
+import { DATA_FILE } from '../../src/backend/storage/embedded/data-file.ts'
 import { noStoreEvents } from '../support/no-events.ts'
 import { checkSessionAudit } from './session-audit-contract.ts'
 
@@ -16,7 +17,7 @@ it('[CON-44] the embedded store audit distinguishes lost sessions from those del
   const open = () =>
     openEmbeddedSessionStore({ dataDir, rules: DEFAULT_RULES }, systemRuntime(), noStoreEvents, silentLogger)
   const stores = [await open(), await open()] as const
-  const root = openLmdb({ path: dataDir, noSubdir: false, maxDbs: 32, overlappingSync: false })
+  const root = openLmdb({ path: join(dataDir, DATA_FILE), maxDbs: 32, overlappingSync: false })
   try {
     const users = root.openDB<Buffer, Buffer>('users', { encoding: 'binary', keyEncoding: 'binary' })
     await checkSessionAudit(stores, async (session) => users.removeSync(listKey(session.userId, session)))

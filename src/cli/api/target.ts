@@ -10,7 +10,7 @@ import { systemRuntime } from '../../platform/system-runtime.ts'
 import { findCluster, useClusterValues } from '../find-cluster.ts'
 import type { Flags } from '../flags.ts'
 import { CommandError, describeProblems, EXIT_USAGE, printable } from '../terminal.ts'
-import { hasSessions } from '../up/checks.ts'
+import { hasStore } from '../../backend/storage/embedded/data-file.ts'
 import { ApiError, listServers, type Target } from './http.ts'
 
 const bearerToken: Parser<string> = (value) => {
@@ -69,7 +69,7 @@ async function discoverTarget(): Promise<Target> {
   const store = storage.kind === 'embedded' ? storage.dataDir : `the keyspace ${storage.keyspace}`
   const noServer = new CommandError(`no server is running on ${store}; start one, or pass --url`)
   // Check that the embedded store exists first, because opening it would create an empty store.
-  if (storage.kind === 'embedded' && !hasSessions(storage.dataDir)) throw noServer
+  if (storage.kind === 'embedded' && !hasStore(storage.dataDir)) throw noServer
   const { leases, credentials } = await useClusterValues(config, async (values, registry) => ({
     // Skip servers that are known only from an HTTP registration, because anyone can register when authentication is
     // off.

@@ -1,5 +1,5 @@
-import { readdirSync } from 'node:fs'
 import { connect, createServer } from 'node:net'
+import { hasStore, listFolder, LOCK_FILE } from '../../backend/storage/embedded/data-file.ts'
 import { type Environment, isSet } from '../../platform/config/env.ts'
 
 // Preflight checks for `gamemesh up`.
@@ -66,38 +66,20 @@ function acceptsConnections(address: string, port: number): Promise<boolean> {
   })
 }
 
-const DATA_FILE = 'data.mdb'
 /** `lost+found` exists if the data folder is the root of a file system. */
-const IGNORED_NAMES = new Set(['lock.mdb', 'logs', 'lost+found'])
+const IGNORED_NAMES = new Set([LOCK_FILE, 'logs', 'lost+found'])
 const MAX_LISTED_NAMES = 3
-
-/** Whether the folder has an embedded store. */
-export function hasSessions(folder: string): boolean {
-  return listFolder(folder).includes(DATA_FILE)
-}
 
 /** Returns an error message if the folder seems to belong to another program. */
 export function findForeignFiles(folder: string): string | undefined {
   const names = listFolder(folder)
   const foreign = names.filter((name) => !IGNORED_NAMES.has(name) && !name.startsWith('.')).toSorted()
-  if (foreign.length === 0 || names.includes(DATA_FILE)) return undefined
+  if (foreign.length === 0 || hasStore(folder)) return undefined
   const formatted = [
     ...foreign.slice(0, MAX_LISTED_NAMES),
     ...(foreign.length > MAX_LISTED_NAMES ? ['…'] : []),
   ].join(', ')
   return `the data folder ${folder} contains other files (${formatted}) but no store: choose an empty or new folder with --data-dir`
-}
-
-/**
- * Lists a folder's contents. Returns an empty list if the folder is missing or unreadable. Any such error is reported
- * later, when the store is created.
- */
-function listFolder(folder: string): string[] {
-  try {
-    return readdirSync(folder)
-  } catch {
-    return []
-  }
 }
 
 /** This is the only Cassandra variable that the local servers use. It sets the default for REQUEST_TIMEOUT_SECONDS. */

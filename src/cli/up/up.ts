@@ -1,6 +1,7 @@
 import { errorMessage } from '../../base/errors.ts'
 import { isSet, type LoadedEnvironment, readEnvironment } from '../../platform/config/env.ts'
 import { sortByVariable, tryLoadConfig } from '../../backend/config/server-config.ts'
+import { findFormatProblem } from '../../backend/storage/embedded/data-file.ts'
 import { version } from '../../platform/version.ts'
 import { text, wholeNumber } from '../../platform/config/parsers.ts'
 import { type Command, runCommand } from '../flags.ts'
@@ -101,8 +102,8 @@ async function checkPorts({ host, servers }: LocalServers, command: string): Pro
 }
 
 function checkDataFolder(local: LocalServers): string | undefined {
-  const foreign = findForeignFiles(local.dataDir)
-  if (foreign !== undefined) return foreign
+  const problem = findForeignFiles(local.dataDir) ?? findFormatProblem(local.dataDir)
+  if (problem !== undefined) return problem
   try {
     for (const log of openLogs(local)) log.close()
     return undefined

@@ -4,6 +4,7 @@ import { type AddressInfo, type Server, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { findForeignFiles, findPortProblem, unusedVariables } from '../../../src/cli/up/checks.ts'
+import { DATA_FILE, LOCK_FILE } from '../../../src/backend/storage/embedded/data-file.ts'
 
 const open: Server[] = []
 
@@ -81,14 +82,14 @@ describe('the data folder check', () => {
   it('[CLI-12] accepts a folder that is new, is empty, or has only logs, a lock and hidden files', () => {
     expect(findForeignFiles(join(folder, 'new'))).toBeUndefined()
     expect(findForeignFiles(folder)).toBeUndefined()
-    put('lock.mdb', '.gitkeep')
+    put(LOCK_FILE, '.gitkeep')
     mkdirSync(join(folder, 'logs'))
     mkdirSync(join(folder, 'lost+found'))
     expect(findForeignFiles(folder)).toBeUndefined()
   })
 
   it('[CLI-12] accepts any folder that has a store', () => {
-    put('data.mdb', 'notes.txt')
+    put(DATA_FILE, 'notes.txt')
     expect(findForeignFiles(folder)).toBeUndefined()
   })
 

@@ -29,7 +29,7 @@ export const WATCHED_CALLS =
     ',',
   )
 
-const DATA_FILE = /^(\d+)<[^>]*\/data\.mdb>/
+const DATA_FILE = /^(\d+)<[^>]*\/data-v\d+\.mdb>/
 const CONNECTION = /^\d+<(TCP.*?\])>, (?:\[\{iov_base=)?"(.*)/
 const FLUSHES = new Set(FLUSH_CALLS)
 const FILE_WRITES = new Set(['write', 'writev', 'pwrite64', 'pwritev', 'pwritev2'])
@@ -78,7 +78,7 @@ function fileCalls(calls: readonly SystemCall[]): FileCall[] {
   const durable = new Set<string>()
   return calls.flatMap(({ name, arguments: args, result, startedS, endedS }): FileCall[] => {
     if (name === 'openat') {
-      if (/data\.mdb"/.test(args) && /O_D?SYNC/.test(args)) durable.add(String(result))
+      if (/data-v\d+\.mdb"/.test(args) && /O_D?SYNC/.test(args)) durable.add(String(result))
       return []
     }
     const descriptor = DATA_FILE.exec(args)?.[1]

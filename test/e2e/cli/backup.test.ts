@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { DATA_FILE } from '../../../src/backend/storage/embedded/data-file.ts'
 import { type Running, eventually, runGamemesh } from '../gamemesh-process.ts'
 
 const OPERATIONS = readFileSync(join(import.meta.dirname, '../../../docs/operations.md'), 'utf8')
@@ -79,7 +80,7 @@ describe('gamemesh backup', () => {
       stderr: '',
     })
     expect(readdirSync(join(folder, 'backups'))).toEqual(['monday'])
-    expect(statSync(join(folder, 'backups/monday/data.mdb')).mode & 0o777).toBe(0o600)
+    expect(statSync(join(folder, 'backups/monday', DATA_FILE)).mode & 0o777).toBe(0o600)
     const later = await start(before.url, 'user456')
     before.server.signal('SIGTERM')
     await before.server.finished

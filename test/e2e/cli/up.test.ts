@@ -12,6 +12,7 @@ import {
   runGamemesh,
   serverPids,
 } from '../gamemesh-process.ts'
+import { snapshotFolder } from '../../support/folder-snapshot.ts'
 import { freePorts } from '../../support/ports.ts'
 
 let folder: string
@@ -223,6 +224,17 @@ onLinux('gamemesh up', () => {
     expect(rejected.status).toBe(1)
     expect(rejected.stderr).toMatch(/^gamemesh: the data folder .* contains other files \(photo\.jpg\).*\n$/)
     expect(readdirSync(folder)).toEqual(['photo.jpg'])
+  })
+
+  it('[EMB-4] rejects a data folder in another format, says what to do, and does not write to it', async () => {
+    const dataDir = join(folder, 'data')
+    mkdirSync(dataDir)
+    writeFileSync(join(dataDir, 'data-v2.mdb'), 'sessions')
+    const before = snapshotFolder(dataDir)
+    const rejected = await up().finished
+    expect(rejected.status).toBe(1)
+    expect(rejected.stderr).toMatch(/^gamemesh: .* another version of Gamemesh .* delete the folder .*\n$/)
+    expect(snapshotFolder(dataDir)).toEqual(before)
   })
 
   it('[CLI-12] reports an unwritable log file, suggests a fix, and exits with status 1', async () => {

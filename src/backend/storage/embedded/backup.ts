@@ -13,7 +13,8 @@ import { dirname, join, resolve } from 'node:path'
 import { errorMessage } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
 import { StoreUnavailableError } from '../../sessions/errors.ts'
-import { DATA_FILE, withDataFolder } from './data-folder.ts'
+import { DATA_FILE, hasStore } from './data-file.ts'
+import { withDataFolder } from './data-folder.ts'
 import { OWNER_ONLY } from './environment.ts'
 import { makeFolder } from './make-folder.ts'
 
@@ -23,7 +24,7 @@ import { makeFolder } from './make-folder.ts'
  * appears only when the copy is complete.
  */
 export async function backUpDataFolder(dataDir: string, target: string, log: Logger): Promise<number> {
-  if (!existsSync(join(dataDir, DATA_FILE)))
+  if (!hasStore(dataDir))
     throw new StoreUnavailableError(
       `there is no embedded store in ${dataDir}; specify the data folder with --data-dir`,
     )
@@ -34,8 +35,8 @@ export async function backUpDataFolder(dataDir: string, target: string, log: Log
     // Only the file owner may read the copy, because it contains the cluster secret.
     const tempDir = mkdtempSync(`${resolve(target)}.unfinished-`)
     try {
-      await root.backup(tempDir, true)
       const copy = join(tempDir, DATA_FILE)
+      await root.backup(copy, true)
       chmodSync(copy, OWNER_ONLY)
       flush(copy)
       renameSync(tempDir, target)

@@ -43,7 +43,7 @@ import {
 } from '../../sessions/session.ts'
 import type { OpenedStore } from '../opened-store.ts'
 import { EmbeddedClusterValues } from './cluster-values.ts'
-import { currentRules, type DataFolder, headerBytes, openDataFolder } from './data-folder.ts'
+import { currentRules, type DataFolder, openDataFolder } from './data-folder.ts'
 import { type Environment, toReadError } from './environment.ts'
 import { type Decision, GroupCommit } from './group-commit.ts'
 import { EmbeddedMatchStore } from './match-store.ts'
@@ -93,8 +93,6 @@ class EmbeddedSessionStore implements OpenedStore {
   readonly #folder: DataFolder
   readonly #environment: Environment
   readonly #tables: SessionTables
-  /** The folder's header at startup. It is compared with the current header to detect rule changes. */
-  readonly #header: Buffer
   readonly #commits: GroupCommit
   readonly #deleter: SessionDeleter
   readonly #commitTimeoutMs: number
@@ -117,7 +115,6 @@ class EmbeddedSessionStore implements OpenedStore {
     this.clusterValues = new EmbeddedClusterValues(folder.environment)
     this.serverRegistry = new EmbeddedServerRegistry(folder.environment, () => this.matches.deleteExpired())
     this.#tables = new SessionTables(folder.environment)
-    this.#header = headerBytes(folder.environment)
     this.#commits = new GroupCommit((work) => this.#transact(work), runtime, logger)
     this.players = new EmbeddedPlayerStore(folder.environment, this.#commits, this.#read.bind(this))
     this.matches = new EmbeddedMatchStore(folder.environment, this.#commits, this.#read.bind(this), runtime)
@@ -329,7 +326,6 @@ class EmbeddedSessionStore implements OpenedStore {
 
   /** Throws if the stored rules have changed, so that servers never apply conflicting rules. */
   #ensureSameRules(): void {
-    if (this.#header.equals(headerBytes(this.#environment))) return
     const storedRules = currentRules(this.#environment)
     if (!storedRules || sameRules(storedRules, this.#rules)) return
     throw new StoreUnavailableError(

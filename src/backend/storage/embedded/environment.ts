@@ -1,31 +1,22 @@
+import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { type Database, open, type RootDatabase } from 'lmdb'
 import { errorMessage, isError, OperatingError } from '../../../base/errors.ts'
 import type { Logger } from '../../../base/logger-port.ts'
 import { StoreUnavailableError } from '../../sessions/errors.ts'
-import type { Move, SessionPolicy } from '../../sessions/session.ts'
+import type { Move, SessionRules } from '../../sessions/session.ts'
+import { DATA_FILE } from './data-file.ts'
 
-/** The format version and session rules stored in a data folder. */
-export interface Header {
-  readonly format: number
-  readonly sessionPolicy: SessionPolicy
-  /** The session TTL. Undefined if an older Gamemesh version created the data folder. */
-  readonly sessionTtlMs?: number
-}
-
-/** A row of the server registry. It is stored as JSON, so its keys must not be renamed. */
+/** A row of the server registry. */
 export interface ServerRow {
   readonly entry: string
   /** When the lease was renewed, in milliseconds since boot, or undefined if the row never expires. */
-  readonly signedAtMs?: number
+  readonly renewedAtMs?: number
   /** The lease's TTL, or undefined if the row never expires. */
-  readonly forMs?: number
+  readonly ttlMs?: number
 }
 
-/**
- * A ticket, a match, or the unreachability reports for one epoch. It is stored as JSON, so its keys must not be
- * renamed.
- */
+/** A ticket, a match, or the unreachability reports for one epoch. */
 export interface MatchRow {
   readonly version: number
   readonly data: string
@@ -33,14 +24,15 @@ export interface MatchRow {
   readonly expiresAtMs?: number
 }
 
-/** These names are stored in the expiry index, so they must not change. */
 export type ExpiringTable = 'matches' | 'matchReports'
 type ExpiryKey = [expiresAtMs: number, table: ExpiringTable, key: string]
 
+/** Renaming a table or a stored field requires a new `FORMAT`. */
 interface Tables {
-  readonly root: RootDatabase<Header, string>
+  /** Holds the session rules. */
+  readonly root: RootDatabase<SessionRules, string>
   /** Maps a session ID to a pointer into the user's session list. */
-  readonly sessions: Database<Buffer, string>
+  readonly sessions: Database<Buffer, Buffer>
   /** Holds each user's session list, and a pointer to the user's active session. */
   readonly users: Database<Buffer, Buffer>
   /** Holds each region's list of active sessions, and the length of that list. */
@@ -55,10 +47,7 @@ interface Tables {
   readonly servers: Database<ServerRow, string>
   /** Maps a player ID to the player's serialized record. */
   readonly players: Database<string, string>
-  /**
-   * Maps a player ID to its server metadata. This data is not stored in `players`, because older servers would drop or
-   * expose an unknown field in that table.
-   */
+  /** Maps a player ID to its server metadata, which exists independently of the player's score. */
   readonly serverMetadata: Database<string, string>
   /** Maps the hash of a removed player's ID to the player's tombstone (`Removal`). */
   readonly playerRemovals: Database<string, string>
@@ -86,9 +75,8 @@ const PANIC = 'MDB_PANIC'
 const MAX_OPEN_ATTEMPTS = 20
 /**
  * Opening the files can reset LMDB's transaction ID (see `followsLastCommit`). The process that caused the reset
- * normally corrects the ID right away, so writers poll until the ID is correct. If that process was killed or runs an
- * older version, a writer eventually reopens the files itself. Reopening is a last resort, because reads fail while the
- * files are closed.
+ * normally corrects the ID right away, so writers poll until the ID is correct. If that process was killed, a writer
+ * eventually reopens the files itself. Reopening is a last resort, because reads fail while the files are closed.
  */
 const RESET_POLL_INTERVAL_MS = 5
 const RESET_POLLS_BEFORE_REOPEN = 100
@@ -223,8 +211,8 @@ function followsLastCommit(root: Tables['root']): boolean {
 function openTables(path: string): Tables {
   // Disable `overlappingSync`, so that other processes cannot read a session before it is flushed to disk.
   const options = {
-    path,
-    noSubdir: false,
+    path: join(path, DATA_FILE),
+    noSubdir: true,
     maxDbs: 32,
     overlappingSync: false,
     eventTurnBatching: false,
@@ -233,7 +221,7 @@ function openTables(path: string): Tables {
     permissionsMode: OWNER_ONLY,
   } as const
   for (let attempt = 0; attempt < MAX_OPEN_ATTEMPTS; attempt++) {
-    const root = open<Header, string>(options)
+    const root = open<SessionRules, string>(options)
     // Creating a missing table is a write, so check the transaction ID first.
     const tables = root.transactionSync(() => (followsLastCommit(root) ? openDatabases(root) : undefined))
     if (tables) return tables
@@ -246,7 +234,7 @@ function openTables(path: string): Tables {
 function openDatabases(root: Tables['root']): Tables {
   return {
     root,
-    sessions: root.openDB<Buffer, string>('sessions', { encoding: 'binary' }),
+    sessions: root.openDB<Buffer, Buffer>('sessions', { encoding: 'binary', keyEncoding: 'binary' }),
     users: root.openDB<Buffer, Buffer>('users', { encoding: 'binary', keyEncoding: 'binary' }),
     regions: root.openDB<Buffer, Buffer>('regions', { encoding: 'binary', keyEncoding: 'binary' }),
     lastSeen: root.openDB<number, string>('last-seen', { encoding: 'json' }),

@@ -46,13 +46,10 @@ export class PlayerRemovals {
     playerRemovals.putSync(key, serializeRemoval(marker))
   }
 
-  /**
-   * Returns true if a tombstone shows that the session was deleted on purpose. The player's tombstone also counts,
-   * because the previous Gamemesh version writes no session tombstone during an erasure.
-   */
+  /** Returns true if a tombstone shows that the session was deleted on purpose. */
   coversSession({ userId, startedAtMs }: AcknowledgedSession): boolean {
     const { playerRemovals } = this.#environment.tables
-    return [RETENTION_KEY, erasureKey(userId), hashId(userId)].some(
+    return [RETENTION_KEY, erasureKey(userId)].some(
       (key) => (parseRemoval(playerRemovals.get(key))?.at ?? -1n) >= msToNanos(startedAtMs),
     )
   }

@@ -1,11 +1,12 @@
+import { stringify as formatUuid } from 'uuid'
 import { assert } from '../../../base/errors.ts'
 import type { ListPosition } from '../../sessions/ports.ts'
-import { type ActiveSession, type Session, SESSION_STATUSES } from '../../sessions/session.ts'
+import { type Session, SESSION_STATUSES } from '../../sessions/session.ts'
 
 /**
  * Keys in the `users` and `regions` tables have this layout:
  *
- *     owner length (2 bytes) | owner (UTF-8) | started_at (8 bytes, big endian) | session ID (ASCII)
+ *     owner length (2 bytes) | owner (UTF-8) | started_at (8 bytes, big endian) | session ID (16 bytes)
  *
  * The owner is a user ID or a region name. The length prefix keeps the keys of owners such as "eu" and
  * "eu-west" separate. A reverse scan returns an owner's sessions newest first, with ties in descending ID
@@ -14,6 +15,7 @@ import { type ActiveSession, type Session, SESSION_STATUSES } from '../../sessio
 
 const LENGTH_BYTES = 2
 const TIME_BYTES = 8
+const ID_BYTES = 16
 const TWO_TO_32 = 2 ** 32
 
 /** An offset added to the high 32 bits of a timestamp, so that times before 1970 also sort correctly. */
@@ -24,18 +26,27 @@ const TIME_BIAS = 2 ** 31
  */
 const END_OF_LIST_BYTE = 0xff
 
+/** Returns the 16 bytes of a session ID, which sort in the same order as the string. */
+export function idKey(sessionId: string): Buffer {
+  return Buffer.from(sessionId.replaceAll('-', ''), 'hex')
+}
+
+export function decodeId(key: Buffer, offset = 0): string {
+  return formatUuid(key, offset)
+}
+
 export function ownerKey(owner: string): Buffer {
   return allocateKey(owner, 0)
 }
 
 export function listKey(owner: string, { startedAtMs, sessionId }: ListPosition): Buffer {
-  const suffixBytes = TIME_BYTES + sessionId.length
+  const suffixBytes = TIME_BYTES + ID_BYTES
   const key = allocateKey(owner, suffixBytes)
   const offset = key.length - suffixBytes
   const upper = Math.floor(startedAtMs / TWO_TO_32)
   key.writeUInt32BE(TIME_BIAS + upper, offset)
   key.writeUInt32BE(startedAtMs - upper * TWO_TO_32, offset + 4)
-  key.write(sessionId, offset + TIME_BYTES, 'latin1')
+  key.set(idKey(sessionId), offset + TIME_BYTES)
   return key
 }
 
@@ -55,7 +66,7 @@ export function decodePosition(key: Buffer): ListPosition {
   const offset = LENGTH_BYTES + key.readUInt16BE(0)
   return {
     startedAtMs: (key.readUInt32BE(offset) - TIME_BIAS) * TWO_TO_32 + key.readUInt32BE(offset + 4),
-    sessionId: key.toString('latin1', offset + TIME_BYTES),
+    sessionId: decodeId(key, offset + TIME_BYTES),
   }
 }
 
@@ -67,71 +78,31 @@ function allocateKey(owner: string, suffixBytes: number): Buffer {
   return key
 }
 
-/**
- * A session in a list has this layout:
- *
- *     status (1 byte) | version (4) | epoch (4) | exited_at (8, 0 while active) | other owner (UTF-8)
- *
- * In a user's list, "other owner" is the session's region. In a region's list, it is the session's user ID.
- * The session's remaining fields are in the key.
- *
- * A pointer to a session in a user's list has this layout:
- *
- *     started_at (8 bytes) | user ID or session ID (UTF-8)
- *
- * Numbers are big endian, and timestamps are doubles.
- */
+/** The session field that a list is keyed by. */
+export type OwnerField = 'userId' | 'region'
 
-const VERSION_OFFSET = 1
-const EPOCH_OFFSET = 5
-const EXITED_AT_OFFSET = 9
-const OTHER_OWNER_OFFSET = 17
-
-export function encodeUserRow(session: Session): Buffer {
-  return encodeRow(session, session.region)
+/** A session's row in a list is JSON. The row holds every field that is not in the key. */
+export function encodeSession(session: Session, ownerField: OwnerField): Buffer {
+  const row = { ...session, [ownerField]: undefined, startedAtMs: undefined, sessionId: undefined }
+  return Buffer.from(JSON.stringify(row))
 }
 
-export function encodeRegionRow(session: ActiveSession): Buffer {
-  return encodeRow(session, session.userId)
-}
-
-function encodeRow(session: Session, otherOwner: string): Buffer {
-  const bytes = Buffer.allocUnsafe(OTHER_OWNER_OFFSET + Buffer.byteLength(otherOwner))
-  bytes.writeUInt8(SESSION_STATUSES.indexOf(session.status), 0)
-  bytes.writeUInt32BE(session.version, VERSION_OFFSET)
-  bytes.writeUInt32BE(session.epoch, EPOCH_OFFSET)
-  bytes.writeDoubleBE(session.status === 'active' ? 0 : session.exitedAtMs, EXITED_AT_OFFSET)
-  bytes.write(otherOwner, OTHER_OWNER_OFFSET)
-  return bytes
-}
-
-export function decodeUserRow(userId: string, position: ListPosition, bytes: Buffer): Session {
-  return decodeSession(bytes, position, userId, bytes.toString('utf8', OTHER_OWNER_OFFSET))
-}
-
-export function decodeRegionRow(region: string, position: ListPosition, bytes: Buffer): Session {
-  return decodeSession(bytes, position, bytes.toString('utf8', OTHER_OWNER_OFFSET), region)
-}
-
-function decodeSession(
-  bytes: Buffer,
+export function decodeSession(
+  row: Buffer,
+  ownerField: OwnerField,
+  owner: string,
   { startedAtMs, sessionId }: ListPosition,
-  userId: string,
-  region: string,
 ): Session {
-  const status = SESSION_STATUSES[bytes.readUInt8(0)]
-  assert(status !== undefined, 'a stored session must have a known status')
-  const version = bytes.readUInt32BE(VERSION_OFFSET)
-  const epoch = bytes.readUInt32BE(EPOCH_OFFSET)
-  const fields = { sessionId, userId, region, startedAtMs, epoch, version }
-  return status === 'active'
-    ? { ...fields, status }
-    : { ...fields, status, exitedAtMs: bytes.readDoubleBE(EXITED_AT_OFFSET) }
+  const session: Session = { sessionId, startedAtMs, [ownerField]: owner, ...JSON.parse(row.toString()) }
+  assert(SESSION_STATUSES.includes(session.status), 'a stored session must have a known status')
+  return session
 }
 
 /**
  * Locates a session in a user's list. A lookup needs both the user ID and the session ID: the pointer holds
- * one ID, and the pointer's key holds the other.
+ * one ID, and the pointer's key holds the other. A pointer has this layout:
+ *
+ *     started_at (8 bytes, a big-endian double) | user ID or session ID (UTF-8)
  */
 interface Pointer {
   readonly startedAtMs: number

@@ -32,7 +32,7 @@ export class EmbeddedServerRegistry implements ServerRegistry {
     await this.#environment.transact(() => {
       this.#removeExpired()
       this.#cleanUp()
-      this.#environment.tables.servers.putSync(name, { entry, signedAtMs: uptimeMs(), forMs: ttlMs })
+      this.#environment.tables.servers.putSync(name, { entry, renewedAtMs: uptimeMs(), ttlMs })
     })
   }
 
@@ -61,8 +61,8 @@ export class EmbeddedServerRegistry implements ServerRegistry {
  * Rows without a TTL never expire. Renewal times are measured from boot, so a negative age means that the lease
  * predates a reboot and has expired.
  */
-function isLive({ signedAtMs, forMs }: ServerRow): boolean {
-  if (signedAtMs === undefined || forMs === undefined) return true
-  const ageMs = uptimeMs() - signedAtMs
-  return ageMs >= 0 && ageMs < forMs
+function isLive({ renewedAtMs, ttlMs }: ServerRow): boolean {
+  if (renewedAtMs === undefined || ttlMs === undefined) return true
+  const ageMs = uptimeMs() - renewedAtMs
+  return ageMs >= 0 && ageMs < ttlMs
 }

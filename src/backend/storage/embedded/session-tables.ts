@@ -21,10 +21,11 @@ import {
   encodePointer,
   decodePointer,
   decodePosition,
-  encodeRegionRow,
-  encodeUserRow,
-  decodeRegionRow,
-  decodeUserRow,
+  encodeSession,
+  decodeSession,
+  idKey,
+  decodeId,
+  type OwnerField,
 } from './rows.ts'
 
 /** The maximum number of sessions to scan per page. The limit is needed because LMDB reads block the event loop. */
@@ -37,9 +38,6 @@ interface Bounds {
   readonly limit: number
   readonly after?: ListPosition | undefined
 }
-
-/** Decodes a session from a list row. `owner` is the user ID or region that the list belongs to. */
-type ReadRow = (owner: string, position: ListPosition, row: Buffer) => Session
 
 type Select<T extends Session> = (tracked: TrackedSession) => T | undefined
 
@@ -61,7 +59,9 @@ export class SessionTables {
   }
 
   find(sessionId: string): TrackedSession | undefined {
-    const stored = isSessionId(sessionId) ? this.#environment.tables.sessions.get(sessionId) : undefined
+    const stored = isSessionId(sessionId)
+      ? this.#environment.tables.sessions.get(idKey(sessionId))
+      : undefined
     if (!stored) return undefined
     const { startedAtMs, name: userId } = decodePointer(stored)
     return this.#withActivity(this.#readSession(userId, { startedAtMs, sessionId }))
@@ -70,19 +70,13 @@ export class SessionTables {
   #readSession(userId: string, position: ListPosition): Session {
     const row = this.#environment.tables.users.get(listKey(userId, position))
     assert(row, 'an index entry must refer to an existing session')
-    return decodeUserRow(userId, position, row)
+    return decodeSession(row, 'userId', userId, position)
   }
 
-  /**
-   * Returns the session with its last move between regions. For an active session, also returns the last keep-alive
-   * time.
-   */
-  #withActivity<S extends Session>(stored: S): TrackedSession<S> {
-    const { moves, lastSeen } = this.#environment.tables
-    const { sessionId, status, epoch } = stored
-    const lastMove = epoch === 0 ? undefined : moves.get([sessionId, epoch])
-    const session = lastMove ? { ...stored, lastMove } : stored
-    const lastSeenMs = status === 'active' ? lastSeen.get(sessionId) : undefined
+  /** Adds the last keep-alive time to an active session. */
+  #withActivity<S extends Session>(session: S): TrackedSession<S> {
+    const { lastSeen } = this.#environment.tables
+    const lastSeenMs = session.status === 'active' ? lastSeen.get(session.sessionId) : undefined
     return lastSeenMs === undefined ? { session } : { session, lastSeenMs }
   }
 
@@ -145,10 +139,10 @@ export class SessionTables {
   create(session: ActiveSession, takesSlot: boolean): void {
     const { sessions, users, regions } = this.#environment.tables
     const { sessionId, userId, region, startedAtMs } = session
-    void sessions.put(sessionId, encodePointer({ startedAtMs, name: userId }))
+    void sessions.put(idKey(sessionId), encodePointer({ startedAtMs, name: userId }))
     if (takesSlot) void users.put(ownerKey(userId), encodePointer({ startedAtMs, name: sessionId }))
-    void users.put(listKey(userId, session), encodeUserRow(session))
-    void regions.put(listKey(region, session), encodeRegionRow(session))
+    void users.put(listKey(userId, session), encodeSession(session, 'userId'))
+    void regions.put(listKey(region, session), encodeSession(session, 'region'))
     this.#adjustCount(region, 1)
   }
 
@@ -161,10 +155,10 @@ export class SessionTables {
     const { users, regions, moves } = this.#environment.tables
     const { sessionId, userId, region, epoch, lastMove } = session
     assert(lastMove, 'a moved session must have a record of its last move')
-    void users.put(listKey(userId, session), encodeUserRow(session))
+    void users.put(listKey(userId, session), encodeSession(session, 'userId'))
     void regions.remove(listKey(lastMove.from, session))
     this.#adjustCount(lastMove.from, -1)
-    void regions.put(listKey(region, session), encodeRegionRow(session))
+    void regions.put(listKey(region, session), encodeSession(session, 'region'))
     this.#adjustCount(region, 1)
     void moves.put([sessionId, epoch], lastMove)
     if (epoch > MAX_MOVES_KEPT) void moves.remove([sessionId, epoch - MAX_MOVES_KEPT])
@@ -182,7 +176,10 @@ export class SessionTables {
   }
 
   end(session: EndedSession): void {
-    void this.#environment.tables.users.put(listKey(session.userId, session), encodeUserRow(session))
+    void this.#environment.tables.users.put(
+      listKey(session.userId, session),
+      encodeSession(session, 'userId'),
+    )
     this.#deactivate(session)
   }
 
@@ -202,16 +199,17 @@ export class SessionTables {
     const { sessions, users, moves } = this.#environment.tables
     const { sessionId, userId, epoch } = session
     if (session.status === 'active') this.#deactivate(session)
-    void sessions.remove(sessionId)
+    void sessions.remove(idKey(sessionId))
     void users.remove(listKey(userId, session))
     for (let kept = Math.max(1, epoch - MAX_MOVES_KEPT + 1); kept <= epoch; kept++)
       void moves.remove([sessionId, kept])
   }
 
   /** Returns up to `limit` sessions across all users, sorted by session ID. */
-  scan(limit: number, afterId = ''): Session[] {
-    const ids = this.#environment.tables.sessions.getKeys({ start: `${afterId} `, limit })
-    return Array.from(ids).flatMap((id) => this.find(id)?.session ?? [])
+  scan(limit: number, afterId?: string): Session[] {
+    const after = afterId === undefined ? {} : { start: idKey(afterId), exclusiveStart: true }
+    const keys = this.#environment.tables.sessions.getKeys({ ...after, limit })
+    return Array.from(keys, (key) => decodeId(key)).flatMap((id) => this.find(id)?.session ?? [])
   }
 
   /** Writes a dummy row to check that the disk accepts writes. */
@@ -226,19 +224,19 @@ export class SessionTables {
     { userId, limit, after }: Bounds & { userId: string },
     select: Select<T>,
   ): Page<T> {
-    return this.#readPage(this.#environment.tables.users, decodeUserRow, userId, { limit, after }, select)
+    return this.#readPage(this.#environment.tables.users, 'userId', userId, { limit, after }, select)
   }
 
   listByRegion<T extends Session>(
     { region, limit, after }: Bounds & { region: string },
     select: Select<T>,
   ): Page<T> {
-    return this.#readPage(this.#environment.tables.regions, decodeRegionRow, region, { limit, after }, select)
+    return this.#readPage(this.#environment.tables.regions, 'region', region, { limit, after }, select)
   }
 
   #readPage<T extends Session>(
     list: Environment['tables']['users'],
-    read: ReadRow,
+    ownerField: OwnerField,
     owner: string,
     { limit, after }: Bounds,
     select: Select<T>,
@@ -251,7 +249,7 @@ export class SessionTables {
         return { sessions, ...(last && { next: last }) }
       readCount += 1
       last = position
-      const found = select(this.#withActivity(read(owner, position, row)))
+      const found = select(this.#withActivity(decodeSession(row, ownerField, owner, position)))
       if (found) sessions.push(found)
     }
     return { sessions }

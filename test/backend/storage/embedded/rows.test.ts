@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto'
 import { describe, expect, it } from '@jest/globals'
 import * as fc from 'fast-check'
 import type { ListPosition } from '../../../../src/backend/sessions/ports.ts'
@@ -11,10 +12,8 @@ import {
   encodePointer,
   decodePointer,
   decodePosition,
-  encodeRegionRow,
-  encodeUserRow,
-  decodeRegionRow,
-  decodeUserRow,
+  encodeSession,
+  decodeSession,
 } from '../../../../src/backend/storage/embedded/rows.ts'
 import { anyString } from '../../../support/any-string.ts'
 
@@ -37,16 +36,30 @@ const ended: fc.Arbitrary<EndedSession> = fc.record({
 describe('rows of the embedded store', () => {
   it('round-trip a session together with their keys', () => {
     fc.assert(
-      fc.property(fc.oneof(active, ended), (session) => {
-        expect(decodeUserRow(session.userId, session, encodeUserRow(session))).toEqual(session)
-      }),
-    )
-    fc.assert(
-      fc.property(active, (session) => {
-        expect(decodeRegionRow(session.region, session, encodeRegionRow(session))).toEqual(session)
+      fc.property(fc.oneof(active, ended), fc.constantFrom('userId', 'region'), (session, field) => {
+        expect(decodeSession(encodeSession(session, field), field, session[field], session)).toEqual(session)
       }),
     )
   })
+
+  it('keep a session field that the store does not know', () => {
+    fc.assert(
+      fc.property(active, anyString(), (known, platform) => {
+        const session = { ...known, device: { platform } }
+        expect(decodeSession(encodeSession(session, 'userId'), 'userId', known.userId, known)).toEqual(
+          session,
+        )
+      }),
+    )
+  })
+
+  it.each(['', '{"status":"act', '\u0000\u0001', 'null', '{}', '{"status":"paused"}'])(
+    'are never read as a session if they are corrupt: %j',
+    (row) => {
+      const at = { startedAtMs: 0, sessionId: randomUUID() }
+      expect(() => decodeSession(Buffer.from(row), 'userId', 'ann', at)).toThrow(/JSON|known status/)
+    },
+  )
 
   it('round-trip pointers and counts', () => {
     fc.assert(
@@ -108,7 +121,7 @@ describe('keys of the embedded store', () => {
 
   it('fit within the LMDB key limit for the longest user ID', () => {
     const MAX_KEY_BYTES = 1978
-    const key = listKey('\u4e16'.repeat(128), { startedAtMs: 0, sessionId: '0'.repeat(36) })
+    const key = listKey('\u4e16'.repeat(128), { startedAtMs: 0, sessionId: randomUUID() })
     expect(key.length).toBeLessThan(MAX_KEY_BYTES)
   })
 })

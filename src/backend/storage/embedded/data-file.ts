@@ -1,0 +1,140 @@
+import { closeSync, fstatSync, openSync, readdirSync, readSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { isError } from '../../../base/errors.ts'
+import { StoreUnavailableError } from '../../sessions/errors.ts'
+
+/**
+ * The version of the table layout. Raise it when existing data would be misread. A new table or a new optional field
+ * needs no new format.
+ */
+const FORMAT = 3
+
+/** The format is part of the name, because LMDB writes to a folder as soon as it opens a file there. */
+export const DATA_FILE = `data-v${FORMAT}.mdb`
+export const LOCK_FILE = `${DATA_FILE}-lock`
+
+const DATA_FILE_OF_ANY_FORMAT = /^data(-v\d+)?\.mdb$/
+
+/** Returns true if the folder has an embedded store, in any format. */
+export function hasStore(folder: string): boolean {
+  return listFolder(folder).some((name) => DATA_FILE_OF_ANY_FORMAT.test(name))
+}
+
+/** Returns an error message if the folder has a store in another format. */
+export function findFormatProblem(folder: string): string | undefined {
+  const other = listFolder(folder).find((name) => name !== DATA_FILE && DATA_FILE_OF_ANY_FORMAT.test(name))
+  if (other === undefined) return undefined
+  return (
+    `the data folder ${folder} was written by another version of Gamemesh (found ${other}, expected ${DATA_FILE}). ` +
+    'To start with no data, delete the folder or set DATA_DIR to a new one. To keep the data, run the version that wrote it'
+  )
+}
+
+/**
+ * Lists a folder's contents. Returns an empty list if the folder is missing or unreadable. Any such error is reported
+ * later, when the store is created.
+ */
+export function listFolder(folder: string): string[] {
+  try {
+    return readdirSync(folder)
+  } catch {
+    return []
+  }
+}
+
+const PARTIAL_FILE_POLL_INTERVAL_MS = 50
+const MAX_PARTIAL_FILE_POLLS = 40
+
+/** Throws if the data file exists but LMDB could not open it safely. */
+export async function checkDataFile(path: string): Promise<void> {
+  let state = inspectDataFile(join(path, DATA_FILE))
+  for (let polls = 0; state === 'unfinished' && polls < MAX_PARTIAL_FILE_POLLS; polls++) {
+    await delay(PARTIAL_FILE_POLL_INTERVAL_MS)
+    state = inspectDataFile(join(path, DATA_FILE))
+  }
+  if (state === 'absent' || state === 'usable') return
+  throw corruptDataError(path, state === 'unfinished' ? 'the file is incomplete' : state.damage)
+}
+
+export function corruptDataError(path: string, what: string, cause?: unknown): StoreUnavailableError {
+  return new StoreUnavailableError(
+    `cannot open the data in ${path}: ${DATA_FILE}: ${what}. Restore the folder from a backup, or set DATA_DIR to a different folder`,
+    { cause },
+  )
+}
+
+/**
+ * LMDB does not validate its memory-mapped file, so a corrupt or truncated file would crash the process. The code below
+ * checks the two meta pages first, so that it can report an error instead. The offsets follow `MDB_page` and `MDB_meta`
+ * in the LMDB version bundled with lmdb-js. All numbers are little endian.
+ */
+
+const MAGIC = 0xbeefc0de
+const MAGIC_OFFSET = 24
+const PAGE_SIZE_OFFSET = 48
+const LAST_PAGE_OFFSET = 144
+const TRANSACTION_OFFSET = 152
+const META_BYTES = 160
+const MIN_PAGE_SIZE = 256
+const MAX_PAGE_SIZE = 65_536
+
+/** A valid file can be a few pages shorter than its meta page says, because LMDB does not write freed pages. */
+const MAX_MISSING_PAGES = 256
+
+/** 'unfinished' means that another process may still be creating the file. */
+type DataFileState = 'absent' | 'unfinished' | 'usable' | { readonly damage: string }
+
+interface Meta {
+  readonly pageSize: number
+  readonly pages: bigint
+  readonly transaction: bigint
+}
+
+function inspectDataFile(path: string): DataFileState {
+  let file: number
+  try {
+    file = openSync(path, 'r')
+  } catch (error) {
+    if (isError(error) && 'code' in error && error.code === 'ENOENT') return 'absent'
+    throw error
+  }
+  try {
+    return inspect(file)
+  } finally {
+    closeSync(file)
+  }
+}
+
+function inspect(file: number): DataFileState {
+  const initialSize = fstatSync(file).size
+  if (initialSize === 0) return 'absent'
+  const first = readMeta(file, 0)
+  const second = first && readMeta(file, first.pageSize)
+  // Read the file size after reading the meta pages. Otherwise, a concurrent commit could grow the file and make it
+  // appear truncated.
+  const { size } = fstatSync(file)
+  if (!first || !second) {
+    return size < 2 * MIN_PAGE_SIZE || (first && size < 2 * first.pageSize)
+      ? 'unfinished'
+      : { damage: 'the file is not an LMDB database' }
+  }
+  const { pages, pageSize } = first.transaction > second.transaction ? first : second
+  const missingPages = pages - BigInt(Math.floor(size / pageSize))
+  if (missingPages > MAX_MISSING_PAGES)
+    return { damage: `the file is truncated (${missingPages} of ${pages} pages are missing)` }
+  return 'usable'
+}
+
+function readMeta(file: number, offset: number): Meta | undefined {
+  const bytes = Buffer.alloc(META_BYTES)
+  if (readSync(file, bytes, 0, META_BYTES, offset) < META_BYTES) return undefined
+  const pageSize = bytes.readUInt32LE(PAGE_SIZE_OFFSET)
+  if (bytes.readUInt32LE(MAGIC_OFFSET) !== MAGIC) return undefined
+  if (pageSize < MIN_PAGE_SIZE || pageSize > MAX_PAGE_SIZE) return undefined
+  return {
+    pageSize,
+    pages: bytes.readBigUInt64LE(LAST_PAGE_OFFSET) + 1n,
+    transaction: bytes.readBigUInt64LE(TRANSACTION_OFFSET),
+  }
+}
