@@ -200,7 +200,7 @@ async function checkServer({ metadata, meshAddress }: ServerLease): Promise<Find
     findings.push(
       failure(
         `${server} runs version ${serverInfo.version}, but this command is version ${version()}`,
-        'upgrade the servers one at a time; consecutive versions work together during the upgrade',
+        'run the same version of Gamemesh on every server and for this command',
       ),
     )
   if (meshAddress !== undefined && !(await canConnect(meshAddress)))

@@ -262,9 +262,8 @@ function flagHelp(name: string, flag: Flag): string {
     description,
     default: parsedDefault,
     defaultDescription = parsedDefault,
-    aliases = [],
+    letter,
   } = flag
-  const letter = aliases.find((alias) => alias.length === 1)
   const short = letter === undefined ? '' : `-${letter}, `
   const head = `  ${short}${flagName(name)}${placeholder === undefined ? '' : ` ${optional ? `[${placeholder}]` : placeholder}`}`
   const text =

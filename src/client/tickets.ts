@@ -38,7 +38,7 @@ interface TicketsDeps extends Omit<MatchDeps, 'subscribe' | 'release'> {
 
 /**
  * The client polls an open ticket if the live feed has sent no ticket update for this long. Polling is a fallback for
- * when the feed's server cannot reach its store or does not support matchmaking. Each poll keeps the ticket in the
+ * when the feed's server cannot reach its store or has matchmaking turned off. Each poll keeps the ticket in the
  * queue for 10 s.
  */
 const POLL_MS = 8_000

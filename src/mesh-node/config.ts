@@ -45,11 +45,10 @@ export const securitySettings = {
   },
   tlsKey: {
     ...file('private key for mutual TLS, as an alternative to a shared secret; SIGHUP reloads the files'),
-    aliases: ['tlsKeyFile'],
     defaultDescription: 'none',
   },
-  tlsCert: { ...file('certificate for mutual TLS'), aliases: ['tlsCertFile'] },
-  tlsCa: { ...file("CA that signed the cluster's certificates"), aliases: ['tlsCaFile'] },
+  tlsCert: file('certificate for mutual TLS'),
+  tlsCa: file("CA that signed the cluster's certificates"),
 } satisfies Settings
 
 /**

@@ -14,7 +14,7 @@ const COMMAND = {
       parse: wholeNumber(1, 9),
       default: '3',
       description: 'maximum hop count',
-      aliases: ['n'],
+      letter: 'n',
     },
     to: { placeholder: 'NAME', parse: text, multiple: true, description: 'a receiver; may be repeated' },
     trace: {

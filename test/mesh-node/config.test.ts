@@ -63,7 +63,7 @@ describe("a node's flag parser", () => {
   it('accepts a list of routes and all other settings', () => {
     const words =
       '-name=n -nodeAddr=[::1]:0 -routes=a:1,b:2, -clusterNetwork=private -advertise=10.0.0.1:7 -cluster=x ' +
-      '-tlsKeyFile=k -tlsCertFile=c -tlsCaFile=a -preset=WAN -gossipInterval=250 -fanout=8'
+      '-tlsKey=k -tlsCert=c -tlsCa=a -preset=WAN -gossipInterval=250 -fanout=8'
     expect(config(words.split(' '))).toEqual({
       mode: 'node',
       name: 'n',
@@ -105,7 +105,7 @@ describe("a node's flag parser", () => {
       expect.stringMatching(/^-nodeAddr: is missing/),
       expect.stringMatching(/^-routes: is missing: list a seed to join/),
     ])
-    expect(problems([...SEED, '-tlsKeyFile=k', '-secretFile=s'])).toEqual([
+    expect(problems([...SEED, '-tlsKey=k', '-secretFile=s'])).toEqual([
       expect.stringMatching(/^-tlsCert: is missing/),
       expect.stringMatching(/^-tlsCa: is missing/),
       expect.stringMatching(/^-secretFile: .* use one or the other$/),
@@ -193,7 +193,7 @@ describe("a node's configuration file", () => {
       'name = n',
       'node-addr = a:1',
       'tls-key = k',
-      'tlsCertFile = c',
+      'tlsCert = c',
       'tls-ca = a',
       'detector = phi',
       'behind-nat = true',
@@ -211,12 +211,10 @@ describe("a node's configuration file", () => {
       metadata: { zone: 'eu', ports: [1, 2] },
     })
     const flags = ['-config=node.conf', '--behind-nat=false', '--meta=zone=us', '--meta=ready=true']
-    expect(
-      config(flags, { GAMEMESH_TLS_KEY: 'e', GAMEMESH_TLS_CA_FILE: 'old' }, file.join('\n')),
-    ).toMatchObject({
+    expect(config(flags, { GAMEMESH_TLS_KEY: 'e', GAMEMESH_TLS_CA: 'f' }, file.join('\n'))).toMatchObject({
       tlsKey: 'e',
       tlsCert: 'c',
-      tlsCa: 'old',
+      tlsCa: 'f',
       behindNat: false,
       metadata: { zone: 'us', ready: true },
     })

@@ -69,7 +69,7 @@ function explainProblem(
     case 'region_not_found':
       return [detail, EXIT_NOT_FOUND]
     case 'not_found':
-      return [`${response}; check the URL, and that the server is not older than this command`, EXIT_FAILED]
+      return [`${response}; check the URL`, EXIT_FAILED]
     default:
       return [response, EXIT_FAILED]
   }

@@ -4,7 +4,7 @@ import { RegionNotFoundError } from '../../backend/regions/errors.ts'
 import { CommandError, EXIT_NOT_FOUND, EXIT_UNAUTHORIZED, printable } from '../terminal.ts'
 import { callApi, listRegions, type Target } from './http.ts'
 
-/** Keeps unknown fields, so that `--json` prints everything that a newer server sends. */
+/** Keeps unknown fields, so that `--json` prints everything that the server sends. */
 export const session = z.looseObject({
   session_id: z.string(),
   user_id: z.string(),

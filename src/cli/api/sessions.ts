@@ -40,13 +40,13 @@ const LIST = {
     user: {
       placeholder: 'USER_ID',
       parse: parseUserId,
-      aliases: ['u'],
+      letter: 'u',
       description: "list this user's sessions, including those that have ended",
     },
     region: {
       placeholder: 'REGION',
       parse: regionName,
-      aliases: ['r'],
+      letter: 'r',
       description: 'list only sessions in this region',
     },
     status: {

@@ -50,7 +50,7 @@ const CONDITION_FLAGS = {
   workload: {
     placeholder: 'NAME',
     parse: text,
-    aliases: ['w'],
+    letter: 'w',
     description: `workload for "run": ${WORKLOADS}`,
   },
   nodeCount: count(`number of nodes (default: ${DEFAULT_OPTIONS.nodeCount})`, 1, 1_000),

@@ -17,8 +17,8 @@ export interface Setting {
   readonly multiple?: true
   /** If true, the flag can be passed without a value. Its value is then an empty string. */
   readonly optional?: true
-  /** Alternative names for the setting. */
-  readonly aliases?: readonly string[]
+  /** The one-letter form of the flag. */
+  readonly letter?: string
 }
 
 export type Settings = Readonly<Record<string, Setting>>
@@ -90,9 +90,9 @@ export function readRawFromEnvironment(
   toVariableName: (name: string) => string,
 ): RawSettings {
   const rawSettings = new Map<string, readonly RawSetting[]>()
-  for (const [name, { aliases = [] }] of Object.entries(settings)) {
-    const source = [name, ...aliases].map(toVariableName).find((variable) => isSet(environment, variable))
-    if (source === undefined) continue
+  for (const name of Object.keys(settings)) {
+    const source = toVariableName(name)
+    if (!isSet(environment, source)) continue
     const value = environment[source] ?? ''
     rawSettings.set(name, [{ text: value.trim(), source }])
   }
@@ -103,7 +103,7 @@ export function readRawFromEnvironment(
 export function findSetting<S extends Settings>(settings: S, input: string): (keyof S & string) | undefined {
   const normalize = (name: string) => name.replace(/[-_]/g, '').toLowerCase()
   return Object.keys(settings).find((name) =>
-    [name, ...(settings[name]?.aliases ?? [])].some((candidate) => normalize(candidate) === normalize(input)),
+    [normalize(name), settings[name]?.letter].includes(normalize(input)),
   )
 }
 
