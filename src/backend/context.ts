@@ -27,7 +27,7 @@ import type { RegionRegistration } from './regions/region.ts'
 import { RegionNames } from './regions/region-names.ts'
 import { RegionProbe } from './regions/region-probe.ts'
 import type { Relocate } from './regions/relocation.ts'
-import { type ServerRegistry, withoutUnauthenticated } from './regions/server-registry.ts'
+import type { ServerRegistry } from './regions/server-registry.ts'
 import { ServerDiscovery } from './regions/server-discovery.ts'
 import { ActiveCount } from './sessions/active-count.ts'
 import { ExpirySweep } from './sessions/expiry-sweep.ts'
@@ -106,8 +106,7 @@ interface SelfDescription {
 }
 
 export function composeServer(deps: ComposeDeps, role: Role): ComposedServer & SelfDescription {
-  const { config, runtime, log, store, metrics, openMesh } = deps
-  const registry = deps.playerTokens ? withoutUnauthenticated(deps.registry) : deps.registry
+  const { config, runtime, log, store, metrics, registry, openMesh } = deps
   const { servers } = role
   const regionHealth = new RegionHealth(servers, runtime)
   const changes = new ChangePublisher(runtime, (text, toAll) => discovery.broadcast(text, toAll))

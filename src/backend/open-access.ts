@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import type { Lifecycle } from '../base/lifecycle.ts'
 import type { Logger } from '../base/logger-port.ts'
 import type { Runtime } from '../base/runtime-port.ts'
-import { ClusterCredentials, RegionToken } from './auth/cluster-credentials.ts'
+import { ClusterCredentials } from './auth/cluster-credentials.ts'
 import type { PlayerTokens } from './auth/player-tokens.ts'
 import { TokenCache } from './auth/token-store.ts'
 import { ClusterSecret, type ClusterValues, isProtected, setProtected } from './regions/cluster-secret.ts'
@@ -36,7 +36,7 @@ export async function openAccess(
     readonly secret: ClusterSecret
   }
 > {
-  const { playerKey, regionToken } = config.getSecrets()
+  const { playerKey } = config.getSecrets()
   if (playerKey) await setProtected(values, true)
   else if (await isProtected(values))
     throw new ClusterProtectedError('this cluster requires authentication, but PLAYER_KEY is not set')
@@ -47,8 +47,7 @@ export async function openAccess(
   const tokens = await TokenCache.open(values, runtime, log)
   tokens.start()
   lifecycle.opened('token list', () => tokens.stop())
-  const local = new ClusterCredentials(secret)
-  const credentials = regionToken === undefined ? local : new RegionToken(regionToken).extend(local)
+  const credentials = new ClusterCredentials(secret)
   if (playerKey)
     return {
       credentials,

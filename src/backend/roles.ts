@@ -113,7 +113,7 @@ export function composeRegional(deps: RegionalDeps): ComposedServer {
     },
   })
   return {
-    appDeps: { ...server.appDeps, hasSeparateStore: () => heartbeat.hasSeparateStore },
+    appDeps: server.appDeps,
     start() {
       server.start()
       heartbeat.start()

@@ -4,7 +4,7 @@ import { errorMessage } from '../base/errors.ts'
 import { silentLogger } from '../base/logger-port.ts'
 import { withDeadline } from '../base/runtime-port.ts'
 import { parseAddress } from '../mesh/transport/addresses.ts'
-import { hasRunningServer } from '../backend/regions/region-health.ts'
+import { hasLease } from '../backend/regions/region-health.ts'
 import type { RegistryContent, ServerLease } from '../backend/regions/server-registry.ts'
 import { cassandraOptions, type ServerConfig } from '../backend/config/server-config.ts'
 import { openStore } from '../backend/open-store.ts'
@@ -138,7 +138,7 @@ function findUnavailableRegions(
 ): Finding[] {
   return [...new Set([...registry.authenticatedRegions, ...regionsWithSessions])]
     .filter((region) => region !== UNKNOWN_REGION && !registry.drainedRegions.includes(region))
-    .filter((region) => !hasRunningServer(registry, region))
+    .filter((region) => !hasLease(registry, region))
     .map((region) =>
       failure(
         `region ${region} is unavailable: none of its servers is running`,
@@ -154,9 +154,7 @@ function findUnavailableRegions(
  * matched with each other.
  */
 function* checkQueueFiles({ servers }: RegistryContent): Generator<Finding> {
-  // A server outside the mesh does not share the store, and takes no part in matchmaking.
-  const members = servers.filter(({ meshAddress }) => meshAddress !== undefined)
-  const byDigest = Map.groupBy(members, ({ metadata }) => metadata.queuesDigest)
+  const byDigest = Map.groupBy(servers, ({ metadata }) => metadata.queuesDigest)
   if (byDigest.size > 1) {
     const groups = [...byDigest].map(([digest, leases]) => {
       const names = leases.map(({ metadata }) => `${metadata.region} at ${metadata.baseUrl}`).join(', ')
@@ -166,7 +164,7 @@ function* checkQueueFiles({ servers }: RegistryContent): Generator<Finding> {
       `the servers' queue files differ, so some players cannot be matched: ${groups.join('; ')}`,
       'set MATCH_QUEUES to the same file on every server, and restart the servers that you changed',
     )
-  } else if (members[0]?.metadata.queuesDigest) yield ok('all servers have the same queue file')
+  } else if (servers[0]?.metadata.queuesDigest) yield ok('all servers have the same queue file')
 }
 
 async function checkMain(url: string): Promise<Finding> {
@@ -203,7 +201,7 @@ async function checkServer({ metadata, meshAddress }: ServerLease): Promise<Find
         'run the same version of Gamemesh on every server and for this command',
       ),
     )
-  if (meshAddress !== undefined && !(await canConnect(meshAddress)))
+  if (!(await canConnect(meshAddress)))
     findings.push(
       failure(
         `the mesh address of ${server} is unreachable (${meshAddress})`,

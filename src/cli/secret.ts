@@ -26,7 +26,7 @@ export function secret(argv: readonly string[]): Promise<number> {
           return 'This cluster has a secret. To replace it, add --renew.'
         }
         await renewSecret(values, generateSecret(), Date.now())
-        return 'The secret was renewed. Issue new tokens with "gamemesh token NAME", and a new REGION_TOKEN with "gamemesh token --region REGION".'
+        return 'The secret was renewed. Issue new tokens with "gamemesh token NAME".'
       }),
     ),
   )

@@ -1,5 +1,5 @@
 import { silentLogger } from '../base/logger-port.ts'
-import { ClusterCredentials, RegionToken, TOKEN_NAME } from '../backend/auth/cluster-credentials.ts'
+import { TOKEN_NAME } from '../backend/auth/cluster-credentials.ts'
 import { signPlayerToken } from '../backend/auth/player-tokens.ts'
 import {
   hasExpired,
@@ -8,7 +8,6 @@ import {
   type TokenRequest,
 } from '../backend/auth/token-list.ts'
 import { TokenStore } from '../backend/auth/token-store.ts'
-import { regionName } from '../backend/config/parsers.ts'
 import type { ServerConfig } from '../backend/config/server-config.ts'
 import { generateSecret } from '../backend/open-access.ts'
 import { ClusterSecret, type ClusterValues } from '../backend/regions/cluster-secret.ts'
@@ -70,11 +69,6 @@ const TOKEN = {
       description: 'revoke every token with this name, and close its WebSockets',
     },
     player: { description: 'print a one-hour test token for the player whose user_id is NAME' },
-    region: {
-      parse: regionName,
-      placeholder: 'REGION',
-      description: 'print the REGION_TOKEN for a region that has its own store',
-    },
   },
   notes:
     'To rotate a token without downtime, issue one under a new name, deploy it, and then revoke the old name.',
@@ -84,21 +78,17 @@ const TOKEN = {
 type TokenCommandLine = CommandLine<typeof TOKEN.flags>
 
 /** The flags that select a different action from the default, which is to issue a token. */
-const ACTIONS = ['list', 'revoke', 'player', 'region'] as const
+const ACTIONS = ['list', 'revoke', 'player'] as const
 
 export function token(argv: readonly string[]): Promise<number> {
   return runCommand(TOKEN, argv, (line) => {
     checkCombination(line)
-    const { role = 'operator', expires, read, list, json, revoke, player, region } = line.flags
+    const { role = 'operator', expires, read, list, json, revoke, player } = line.flags
     const [name = ''] = line.args
     if (player) {
       process.stdout.write(`${playerToken(name, loadServerConfig())}\n`)
       return EXIT_OK
     }
-    if (region !== undefined)
-      return withValues(async (values) =>
-        RegionToken.of(new ClusterCredentials(await readSecret(values)), region),
-      )
     if (list) return withTokens(async (store) => formatTokens(await store.list(), json))
     if (revoke !== undefined) return withTokens((store) => revokeName(store, revoke))
     const request: TokenRequest = {
@@ -195,10 +185,10 @@ function readSecret(values: ClusterValues): Promise<ClusterSecret> {
   return ClusterSecret.open(values, generateSecret(), systemRuntime(), silentLogger)
 }
 
-function withValues(use: (values: ClusterValues) => Promise<string>): Promise<number> {
-  return withServerConfig((config) => useClusterValues(config, use))
-}
-
 function withTokens(use: (store: TokenStore) => Promise<string>): Promise<number> {
-  return withValues((values) => use(new TokenStore(values, () => readSecret(values), systemRuntime())))
+  return withServerConfig((config) =>
+    useClusterValues(config, (values) =>
+      use(new TokenStore(values, () => readSecret(values), systemRuntime())),
+    ),
+  )
 }

@@ -19,7 +19,12 @@ import { newMain } from './composed-main.ts'
  * drained.
  */
 async function cluster() {
-  const us = toLeaseRow({ name: 'us:8080', metadata: { ...regionServer('us'), role: 'regional' } })
+  const us = toLeaseRow({
+    name: 'us:8080',
+    metadata: { ...regionServer('us'), role: 'regional' },
+    meshAddress: 'us:7946',
+    renewedAt: 0,
+  })
   const rows = new Map<string, RegistryRow>([us, toDrainRow('old', true)].map((row) => [row.name, row]))
   const registry = {
     renewLease: async () => {},

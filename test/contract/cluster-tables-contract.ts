@@ -67,8 +67,18 @@ export function clusterTablesContract(name: string, open: () => Promise<TablesUn
 
     it('[BOOK-1] all servers see the latest lease of every server', async () => {
       const [a, b] = opened.servers
-      const eu = { name: '10.0.0.1:8081', metadata: metadata('eu'), meshAddress: '10.0.0.1:4000' }
-      const us = { name: '10.0.0.2:8081', metadata: metadata('us') }
+      const eu = {
+        name: '10.0.0.1:8081',
+        metadata: metadata('eu'),
+        meshAddress: '10.0.0.1:4000',
+        renewedAt: 1,
+      }
+      const us = {
+        name: '10.0.0.2:8081',
+        metadata: metadata('us'),
+        meshAddress: '10.0.0.2:4000',
+        renewedAt: 2,
+      }
       await a.serverRegistry.renewLease({ ...eu, meshAddress: '10.0.0.1:3999' }, LONG_MS)
       await b.serverRegistry.renewLease(us, LONG_MS)
       await a.serverRegistry.renewLease(eu, LONG_MS)
@@ -79,7 +89,8 @@ export function clusterTablesContract(name: string, open: () => Promise<TablesUn
       const [a, b] = opened.servers
       const isListed = async () =>
         (await b.serverRegistry.read()).servers.some((server) => server.name === 'short:1')
-      await a.serverRegistry.renewLease({ name: 'short:1', metadata: metadata('asia') }, SHORT_MS)
+      const lease = { name: 'short:1', metadata: metadata('asia'), meshAddress: 'short:2', renewedAt: 1 }
+      await a.serverRegistry.renewLease(lease, SHORT_MS)
       expect(await isListed()).toBe(true)
       while (await isListed()) await opened.pause()
     })

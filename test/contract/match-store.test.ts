@@ -14,6 +14,8 @@ import { matchStoreClient, matchStoreContract, row } from './match-store-contrac
 
 const LEASE = {
   name: 'main',
+  meshAddress: 'main:7946',
+  renewedAt: 0,
   metadata: {
     role: 'main',
     region: 'main',

@@ -1,8 +1,15 @@
 import assert from 'node:assert/strict'
 import { createHmac, randomUUID } from 'node:crypto'
 import { on } from 'node:events'
+import { join } from 'node:path'
 import { WebSocket } from 'ws'
 import type { z } from 'zod'
+import { withFolderValues } from '../../src/backend/storage/embedded/data-folder.ts'
+import { ClusterCredentials } from '../../src/backend/auth/cluster-credentials.ts'
+import { generateSecret } from '../../src/backend/open-access.ts'
+import { ClusterSecret } from '../../src/backend/regions/cluster-secret.ts'
+import { silentLogger } from '../../src/base/logger-port.ts'
+import { systemRuntime } from '../../src/platform/system-runtime.ts'
 import type { ClientMessage } from '../../src/backend/live/protocol.ts'
 import type { IncomingResponse } from '../../src/backend/regions/ports.ts'
 import { regionList, type registerRequest } from '../../src/backend/api/schemas/region.ts'
@@ -36,7 +43,10 @@ async function startBackend() {
       await runGamemesh(['token', ...args], { folder: processes.folder, environment: common }).finished
     ).stdout.trim()
   const operator = await issue('fuzz')
-  const [, forward = ''] = (await issue('--region', 'eu')).split(',')
+  const secret = await withFolderValues(join(processes.folder, 'data'), silentLogger, (values) =>
+    ClusterSecret.open(values, generateSecret(), systemRuntime(), silentLogger),
+  )
+  const forward = new ClusterCredentials(secret).issue('forward', 'eu')
   const serve = (at: number, more = {}) =>
     processes.start(at, ['serve'], { ...common, PORT: String(at), ...more }, bearer(operator))
   const main = await serve(port)

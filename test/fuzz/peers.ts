@@ -3,6 +3,7 @@ import { generateKeyPairSync, randomUUID } from 'node:crypto'
 import { jest } from '@jest/globals'
 import { createSigner } from 'fast-jwt'
 import { z } from 'zod'
+import { silentLogger } from '../../src/base/logger-port.ts'
 import { isObject, tryParseJson } from '../../src/base/exact-json.ts'
 import { createNode } from '../../src/mesh/sdk/create-node.ts'
 import { MemoryHub } from '../../src/mesh/transport/memory.ts'
@@ -19,7 +20,7 @@ import type { SocketListener } from '../../src/platform/http/sockets.ts'
 import { placementExplanation } from '../../src/backend/api/schemas/placement.ts'
 import { gameRegions } from '../../src/backend/api/schemas/player.ts'
 import { queueList } from '../../src/backend/api/schemas/queue.ts'
-import { regionList, serverList } from '../../src/backend/api/schemas/region.ts'
+import { regionList, regionStatusList, serverList } from '../../src/backend/api/schemas/region.ts'
 import { startResponse } from '../../src/backend/api/schemas/session.ts'
 import type { IncomingResponse, OutgoingRequest } from '../../src/backend/regions/ports.ts'
 import {
@@ -255,7 +256,7 @@ const targets: Record<string, Target<Main>> = {
       return { status: 200, headers: {}, body: '' }
     })
   },
-  async 'a registration response from main'({ runtime, advance, log }, mutate, id) {
+  async 'a registration response from main'({ runtime, advance }, mutate, id) {
     const body = toJson(
       mutate({ region: 'eu', status: 'registered', interval_seconds: 1, authenticated: true }),
     )
@@ -268,7 +269,8 @@ const targets: Record<string, Target<Main>> = {
       client: { send: respond, close: async () => {} },
       credentials: clusterCredentials(),
       runtime,
-      log,
+      // A response with `authenticated: false` is logged as an error, which is not a bug.
+      log: silentLogger,
     })
     heartbeat.start()
     await advance(150)
@@ -283,23 +285,27 @@ const targets: Record<string, Target<Main>> = {
   },
   async 'a row of the server registry'(main, mutate, id) {
     const row = {
-      facts: createMetadata(id),
+      metadata: { ...createMetadata(id), region: 'asia' },
       meshAddress: PEER,
-      registered: { at: '10.0.0.3', atMs: Number(id.slice(2)) },
+      renewedAt: Number(id.slice(2)),
     }
-    main.rows.set('eu/one', { name: 'eu/one', entry: toJson(mutate(row)) })
+    // Discard the rows that main wrote about the previous lease's region.
+    main.rows.clear()
+    main.rows.set('asia', { name: 'asia', entry: toJson(mutate(row)) })
     // Main reads the registry immediately when a member reports a drain.
     main.peer.describe({
       server: toJson({
         ...createMetadata('peer'),
         role: 'main',
         region: 'main',
-        drainedAt: row.registered.atMs,
+        drainedAt: row.renewedAt,
         queuesDigest: '0123456789abcdef',
       }),
     })
     await main.advance(300)
-    return isListed(main, id)
+    await isListed(main, id)
+    const { regions } = regionStatusList.parse(bodyOf(await main.request('GET /api/regions/status')))
+    return regions.some(({ region }) => region === 'asia')
   },
   'mesh news': (main, mutate, id) =>
     isDelivered(

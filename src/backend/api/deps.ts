@@ -52,8 +52,6 @@ export interface AppDeps {
   readonly queueOverview: () => Promise<QueueOverview>
   readonly tickets: Pick<TicketService, 'create' | 'get' | 'read' | 'cancel' | 'erase'>
   readonly matches: Pick<MatchService, keyof MatchService>
-  /** Set only on a regional server. Returns true if the server does not share the main server's store. */
-  readonly hasSeparateStore?: () => boolean
   readonly feeds: Pick<LiveFeeds, 'admit'>
   readonly consoleFeeds: Pick<ConsoleFeeds, 'admit'>
   readonly regionNames: Pick<RegionNames, 'assertKnown' | 'list' | 'remove'>

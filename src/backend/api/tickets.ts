@@ -15,10 +15,7 @@ import { newPlayerParams } from './schemas/player.ts'
 import { invalidField, validate } from './validate.ts'
 
 /** Routes for a player's matchmaking ticket. Any server can handle any ticket. */
-export function ticketsRouter(
-  { queues, tickets, hasSeparateStore }: AppDeps,
-  middleware: Middleware,
-): Router {
+export function ticketsRouter({ queues, tickets }: AppDeps, middleware: Middleware): Router {
   const { allowStrictly, json, shedLoad } = middleware
   const allow = allowStrictly('player', 'game-server', 'operator')
   const router = createRouter()
@@ -29,11 +26,6 @@ export function ticketsRouter(
       const { caller, context } = res.locals
       const userId = ticketOwner(req, res)
       const body = validate(ticketRequest, req.body)
-      if (hasSeparateStore?.())
-        throw new RequestRejectedError(
-          'invalid_request',
-          'This region has a separate store, so it does not accept tickets. Connect it to the main server’s store to use matchmaking.',
-        )
       const queue = findQueue(queues, body.queue)
       if (queue.ticketsBy === 'operator' && !actsForAnyUser(caller))
         throw forbidden(

@@ -49,7 +49,6 @@ const CREDENTIAL =
   /^(?<claim>(?<role>register|forward|operator|reader|game-server)-(?<name>[\w-]{1,64})(?:\.(?<id>\d{1,16})\.(?<expiration>\d{1,16}))?)\.(?<mac>[\w-]{43})$/
 /** Long enough to tolerate clock skew between the CLI and a server. */
 const TEMPORARY_LIFETIME_MS = 300_000
-export const REGION_TOKEN = /^register-([a-z0-9-]{1,32})\.[\w-]{43},forward-\1\.[\w-]{43}$/
 
 export type Credentials = Pick<ClusterCredentials, 'issue' | 'verify'>
 
@@ -102,45 +101,4 @@ function isRole(value: string | undefined): value is AuthenticatedRole {
     value === 'reader' ||
     value === 'game-server'
   )
-}
-
-/**
- * The credentials for a region that has a separate store. Such a region cannot read the cluster secret.
- *
- * The token contains two credentials. The region sends the `register` credential to the main server, and expects the
- * `forward` credential from the main server. `gamemesh token --region` prints the token.
- */
-export class RegionToken {
-  readonly #register: string
-  readonly #forward: string
-
-  constructor(token: string) {
-    const [register = '', forward = ''] = token.split(',')
-    this.#register = register
-    this.#forward = forward
-  }
-
-  static of(credentials: ClusterCredentials, region: string): string {
-    return [credentials.issue('register', region), credentials.issue('forward', region)].join(',')
-  }
-
-  /** Combines this token with the credentials derived from the region's own store. */
-  extend(local: Credentials): Credentials {
-    return {
-      issue: (role, name, terms) => (role === 'register' ? this.#register : local.issue(role, name, terms)),
-      verify: (token) =>
-        isEqual(token, this.#forward)
-          ? { role: 'forward', name: parseRegion(this.#forward) }
-          : local.verify(token),
-    }
-  }
-}
-
-function isEqual(a: string, b: string): boolean {
-  const [first, second] = [Buffer.from(a), Buffer.from(b)]
-  return first.length === second.length && timingSafeEqual(first, second)
-}
-
-function parseRegion(forwardCredential: string): string {
-  return CREDENTIAL.exec(forwardCredential)?.groups?.['name'] ?? ''
 }

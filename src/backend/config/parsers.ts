@@ -1,5 +1,4 @@
 import { host, isLoopback, type Parser, quote } from '../../platform/config/parsers.ts'
-import { REGION_TOKEN } from '../auth/cluster-credentials.ts'
 import { type Location, parseLocation } from '../regions/location.ts'
 import { isRegionName } from '../regions/region.ts'
 
@@ -28,13 +27,6 @@ export const instanceId: Parser<string> = (value) => {
   if (INSTANCE_ID.test(value) && value.length <= MAX_INSTANCE_LENGTH) return value
   throw new Error(
     `${quote(value)} is not a valid instance ID: use 1 to ${MAX_INSTANCE_LENGTH} characters from A-Z, a-z, 0-9, ".", "_" and "-"`,
-  )
-}
-
-export const regionToken: Parser<string> = (value) => {
-  if (REGION_TOKEN.test(value)) return value
-  throw new Error(
-    'is not a valid region token; run `gamemesh token --region NAME` on the main server to get one',
   )
 }
 

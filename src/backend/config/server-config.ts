@@ -39,7 +39,6 @@ export interface Secrets {
   readonly playerKey?: PlayerKey
   /** The contents of the MATCH_QUEUES file. It is secret because an allocator's URL can contain an API key. */
   readonly queues?: Queues
-  readonly regionToken?: string
   readonly webhookSecrets?: readonly string[]
   /** The `OTEL_` variables, which can include the collector's API key. Absent when tracing is off. */
   readonly tracing?: Environment
@@ -119,7 +118,6 @@ function serverConfig(
     cassandraPassword: env.CASSANDRA_PASSWORD,
     playerKey: env.PLAYER_KEY,
     queues,
-    regionToken: env.REGION_TOKEN,
     webhookSecrets: env.MATCH_WEBHOOK_SECRET,
     tracing,
   })

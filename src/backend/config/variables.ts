@@ -21,7 +21,6 @@ import {
   playerKey,
   port,
   regionName,
-  regionToken,
   replication,
   seconds,
   url,
@@ -171,10 +170,6 @@ const regional = {
     default: undefined,
     desc: 'Latitude and longitude of the region, such as `50.1,8.7`. Used by the `latency`, `geo` and `balanced` policies. Default: unknown',
   }),
-  REGION_TOKEN: regionToken({
-    default: undefined,
-    desc: "Credentials for a region that has its own store. To get them, run `gamemesh token --region NAME` on the main server. Default: not needed if the region shares the main server's store",
-  }),
 }
 
 const embedded = {
@@ -250,7 +245,6 @@ export type CleanEnv = Pick<CleanedEnv<typeof variables>, VariableName>
 /** The values of these variables are never printed, and their whitespace is not trimmed. */
 export const SECRET_VARIABLES: ReadonlySet<string> = new Set<VariableName>([
   'PLAYER_KEY',
-  'REGION_TOKEN',
   'MATCH_WEBHOOK_SECRET',
   'CASSANDRA_PASSWORD',
 ])

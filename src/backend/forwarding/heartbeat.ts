@@ -5,7 +5,7 @@ import { type RandomStream, jittered } from '../../base/rng.ts'
 import { every, type Runtime } from '../../base/runtime-port.ts'
 import type { Credentials } from '../auth/cluster-credentials.ts'
 import { REQUEST_ID_HEADER } from '../../platform/http/headers.ts'
-import type { RegionClient } from '../regions/ports.ts'
+import type { IncomingResponse, RegionClient } from '../regions/ports.ts'
 import type { RegionRegistration } from '../regions/region.ts'
 
 /** Jitter keeps the heartbeats of different servers from arriving at the same time. */
@@ -41,21 +41,11 @@ export class Heartbeat {
   #loop: Promise<void> | undefined
   #consecutiveFailures = 0
   #hasRegistered = false
-  #isUnauthenticated = false
+  #isCredentialRejected = false
 
   constructor(deps: HeartbeatDeps) {
     this.#deps = deps
     this.#random = deps.runtime.random('heartbeat')
-  }
-
-  /**
-   * True if this server and the main server use different stores, and therefore different cluster secrets. This is
-   * detected in two ways: this server cannot verify its own REGION_TOKEN, or the main server cannot verify this
-   * server's credential.
-   */
-  get hasSeparateStore(): boolean {
-    const { credentials } = this.#deps
-    return this.#isUnauthenticated || !credentials.verify(credentials.issue('register', 'self'))
   }
 
   start(): void {
@@ -109,13 +99,33 @@ export class Heartbeat {
         signal: deadline.signal,
         maxResponseBytes: MAX_RESPONSE_BYTES,
       })
+      this.#checkSharedStore(response)
       if (response.status !== 200)
         throw new Error(`the main server responded with ${response.status}: ${response.body.slice(0, 300)}`)
-      const body = tryParseJson(response.body)
-      this.#isUnauthenticated = isObject(body) && body['authenticated'] === false
     } finally {
       deadline.dispose()
     }
+  }
+
+  /**
+   * Logs an error when the main server starts to reject this server's credential. Credentials derive from the cluster
+   * secret in the store, so a rejection means that the two servers use different stores. If authentication is off, the
+   * main server accepts the registration anyway, and reports it as unauthenticated.
+   */
+  #checkSharedStore({ status, body }: IncomingResponse): void {
+    if (status !== 200 && status !== 401) return
+    const registration = tryParseJson(body)
+    const isRejected = status === 401 || (isObject(registration) && registration['authenticated'] === false)
+    if (isRejected && !this.#isCredentialRejected)
+      this.#deps.log.error(
+        "this server does not share the main server's store, so the main server rejects its credential",
+        {
+          main: this.#deps.mainServerUrl,
+          remedy:
+            'use the same Cassandra cluster and CASSANDRA_KEYSPACE, or the same DATA_DIR, as the main server; if you already do, make sure that no proxy removes the Authorization header',
+        },
+      )
+    this.#isCredentialRejected = isRejected
   }
 
   #onSuccess({ baseUrl }: RegionRegistration): void {

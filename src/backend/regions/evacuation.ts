@@ -188,9 +188,7 @@ export class Evacuation {
   async #countTargets(): Promise<void> {
     const { store, regions, runtime } = this.#deps
     if (runtime.monotonicNowMs() - this.#countedAtMs < POLL_INTERVAL_MS) return
-    const serversWithCapacityLimit = regions
-      .availableServers()
-      .filter(({ metadata }) => metadata.isProven && metadata.capacity)
+    const serversWithCapacityLimit = regions.availableServers().filter(({ metadata }) => metadata.capacity)
     if (serversWithCapacityLimit.length > 0) await Promise.all(this.#movesInFlight)
     const count = async (region: string) => {
       const activeSessions = await this.#withTimeout((deadline) => store.countActive(region, deadline))
@@ -252,26 +250,15 @@ export class Evacuation {
     }
   }
 
-  /**
-   * Picks the least loaded region. Authenticated regional servers are tried first, then main servers, and then
-   * unauthenticated servers. An unauthenticated server may be fake, and a move cannot detect that because it never
-   * contacts the target server.
-   */
+  /** Picks the least loaded region. Regional servers are tried before main servers. */
   #pickTarget(from: string): RankedServer | undefined {
-    return (
-      this.#selectTargetServer(from, ({ role, isProven }) => role === 'regional' && isProven) ??
-      this.#selectTargetServer(from, ({ role }) => role === 'main') ??
-      this.#selectTargetServer(from, ({ isProven }) => !isProven)
-    )
+    return this.#selectTargetServer(from, 'regional') ?? this.#selectTargetServer(from, 'main')
   }
 
-  #selectTargetServer(
-    from: string,
-    isCandidate: (metadata: ServerMetadata) => boolean,
-  ): RankedServer | undefined {
+  #selectTargetServer(from: string, role: ServerMetadata['role']): RankedServer | undefined {
     const servers = this.#deps.regions
       .availableServers()
-      .filter(({ metadata }) => isCandidate(metadata) && metadata.region !== from)
+      .filter(({ metadata }) => metadata.role === role && metadata.region !== from)
       .map(({ metadata }) => ({
         ...metadata,
         liveness: 'available' as const,

@@ -1,18 +1,16 @@
 import type { Runtime } from '../../base/runtime-port.ts'
 import { RegistrationRejectedError } from './errors.ts'
 import { serverKey, type RegionInstance, type RegionRegistration } from './region.ts'
-import type { ServerMetadata, ServerLease } from './server-registry.ts'
+import type { ServerMetadata } from './server-registry.ts'
 
 /** Limits the memory that a flood of registrations can use. */
 export const MAX_KNOWN_SERVERS = 1000
 /** A server that misses this many heartbeats becomes unavailable and gets no new sessions. */
-export const UNAVAILABLE_AFTER_MISSED_HEARTBEATS = 3
+const UNAVAILABLE_AFTER_MISSED_HEARTBEATS = 3
 /** A server that misses this many heartbeats is removed from the list. */
 const REMOVE_AFTER_MISSED_HEARTBEATS = 10
 /** The longest that a session count is expected to be delayed in transit. */
 const MAX_COUNT_DELAY_MS = 30_000
-/** A newly registered server has this long to join the mesh. After that, it is treated as a non-member. */
-const MESH_JOIN_GRACE_MS = 1_000
 
 interface Entry {
   readonly metadata: ServerMetadata
@@ -31,8 +29,8 @@ interface Entry {
 }
 
 /**
- * This server's in-memory view of the cluster. The view is built from heartbeats, the mesh and the registry, so it does
- * not need to be saved.
+ * This server's in-memory view of the cluster. The view is built from heartbeats and the mesh, so it does not need to be
+ * saved.
  *
  * Availability is computed on demand with the monotonic clock, so it needs no timer and is not affected by changes to
  * the wall clock.
@@ -43,8 +41,6 @@ export class KnownServers {
   readonly #entries = new Map<string, Entry>()
   /** The sorted keys, cached until an entry is added or removed. */
   #sortedKeys: readonly string[] | undefined
-  /** The arrival time of each registration that `takeRegistered` has not returned yet. */
-  readonly #pendingRegistrations = new Map<string, number>()
   /** The regions that an operator has drained. Their servers get no new sessions. */
   drainedRegions: readonly string[] = []
 
@@ -57,40 +53,46 @@ export class KnownServers {
   /** Records a registration or a heartbeat. Both have the same format, and both replace the server's metadata. */
   register(registration: RegionRegistration): RegionInstance {
     const metadata: ServerMetadata = { ...registration, role: 'regional' }
-    const entry = this.#replaceRegistration(metadata)
+    const { region, instance, isProven } = metadata
+    if (this.#reservedRegions.includes(region)) {
+      throw new RegistrationRejectedError(
+        'region_name_reserved',
+        `the region name "${region}" is reserved for the main server; set a different REGION on the regional server`,
+      )
+    }
+    this.#removeExpired()
+    const sameInstanceEntries = [...this.#entries].filter(([, knownEntry]) =>
+      isSameInstance(knownEntry.metadata, metadata),
+    )
+    if (
+      !isProven &&
+      sameInstanceEntries.some(([, knownEntry]) => this.#isAuthenticatedAndRunning(knownEntry))
+    ) {
+      throw new RegistrationRejectedError(
+        'forbidden',
+        `an authenticated server is already registered as "${instance}" in region "${region}"; use a token from \`gamemesh token\` or a different instance name`,
+      )
+    }
     const key = serverKey(metadata)
-    if (!this.#pendingRegistrations.has(key)) this.#pendingRegistrations.set(key, entry.seenAtMs)
+    // The server may have restarted at a new address, so remove old entries with the same instance name. Keep the
+    // entries of mesh members, because several running members may share an instance name.
+    const replacedEntries = sameInstanceEntries.filter(
+      ([other, { state }]) => other !== key && state !== 'member',
+    )
+    for (const [other] of replacedEntries) this.#removeEntry(other)
+    const knownEntry = this.#entries.get(key)
+    if (!knownEntry && !this.#makeRoom()) {
+      throw new RegistrationRejectedError(
+        'registry_full',
+        `the registry is full (${MAX_KNOWN_SERVERS} servers); stop unused servers and retry after their entries expire`,
+      )
+    }
+    const entry = this.#putEntry(
+      metadata,
+      knownEntry?.state === 'member' ? 'member' : 'registered',
+      knownEntry?.node,
+    )
     return this.#toInstance(entry)
-  }
-
-  /**
-   * Removes and returns the pending registrations of non-members, so that the caller can write them to the registry.
-   * Other main servers have no other way to discover servers outside the mesh.
-   */
-  takeRegistered(limit: number): { readonly metadata: ServerMetadata; readonly atMs: number }[] {
-    const registrations: { readonly metadata: ServerMetadata; readonly atMs: number }[] = []
-    for (const [key, atMs] of this.#pendingRegistrations) {
-      if (registrations.length === limit || this.#runtime.monotonicNowMs() - atMs < MESH_JOIN_GRACE_MS) break
-      this.#pendingRegistrations.delete(key)
-      const entry = this.#entries.get(key)
-      if (entry?.state === 'registered')
-        registrations.push({ metadata: entry.metadata, atMs: entry.seenAtWallMs })
-    }
-    return registrations
-  }
-
-  /** Records a server that registered with another main server. `atMs` was measured with that main server's clock. */
-  addRemoteRegistration(metadata: ServerMetadata, atMs: number): void {
-    const knownEntry = this.#entries.get(serverKey(metadata))
-    // Ignore a registration that predates the server's failure. If the server is still running, it will register again.
-    if (knownEntry?.state === 'lost' && atMs <= knownEntry.seenAtWallMs) return
-    try {
-      this.#replaceRegistration(metadata)
-    } catch (error) {
-      // Ignore a rejected registration. The other main server may have accepted it because its own list had room, or
-      // had no conflicting name.
-      if (!(error instanceof RegistrationRejectedError)) throw error
-    }
   }
 
   /** Records the metadata advertised by a live mesh member. */
@@ -139,65 +141,23 @@ export class KnownServers {
   }
 
   /** Returns whether the region has an available server. Main servers are included, because they also host sessions. */
-  hasAvailable(region: string, mustBeAuthenticated: boolean): boolean {
+  hasAvailable(region: string, mustBeMember: boolean): boolean {
     return this.#entries.values().some((entry) => {
       const { metadata } = entry
-      if (metadata.region !== region || (mustBeAuthenticated && !metadata.isProven)) return false
+      if (metadata.region !== region || (mustBeMember && entry.state !== 'member')) return false
       return !metadata.draining && this.#isAvailable(entry)
     })
   }
 
   /**
-   * Returns true if the lease's server is known to be draining or unavailable. Returns false for an unknown server. The
+   * Returns true if the node's server is known to be draining or unavailable. Returns false for an unknown server. The
    * mesh's report that the server is dead counts only if the report arrived after `lostAfterMs`.
    */
-  isKnownUnavailable({ name, metadata, registered }: ServerLease, lostAfterMs: number): boolean {
-    const entry = registered ? this.#entries.get(serverKey(metadata)) : this.#findByNode(name)
+  isKnownUnavailable(node: string, lostAfterMs: number): boolean {
+    const entry = this.#findByNode(node)
     if (!entry) return false
     if (entry.metadata.draining) return true
     return entry.state === 'lost' ? entry.seenAtMs > lostAfterMs : !this.#isAvailable(entry)
-  }
-
-  #replaceRegistration(metadata: ServerMetadata): Entry {
-    const { region, instance, isProven } = metadata
-    if (this.#reservedRegions.includes(region)) {
-      throw new RegistrationRejectedError(
-        'region_name_reserved',
-        `the region name "${region}" is reserved for the main server; set a different REGION on the regional server`,
-      )
-    }
-    this.#removeExpired()
-    const sameInstanceEntries = [...this.#entries].filter(([, knownEntry]) =>
-      isSameInstance(knownEntry.metadata, metadata),
-    )
-    if (
-      !isProven &&
-      sameInstanceEntries.some(([, knownEntry]) => this.#isAuthenticatedAndRunning(knownEntry))
-    ) {
-      throw new RegistrationRejectedError(
-        'forbidden',
-        `an authenticated server is already registered as "${instance}" in region "${region}"; use a token from \`gamemesh token\` or a different instance name`,
-      )
-    }
-    const key = serverKey(metadata)
-    // The server may have restarted at a new address, so remove old entries with the same instance name. Keep the
-    // entries of mesh members, because several running members may share an instance name.
-    const replacedEntries = sameInstanceEntries.filter(
-      ([other, { state }]) => other !== key && state !== 'member',
-    )
-    for (const [other] of replacedEntries) this.#removeEntry(other)
-    const knownEntry = this.#entries.get(key)
-    if (!knownEntry && !this.#makeRoom()) {
-      throw new RegistrationRejectedError(
-        'registry_full',
-        `the registry is full (${MAX_KNOWN_SERVERS} servers); stop unused servers and retry after their entries expire`,
-      )
-    }
-    return this.#putEntry(
-      metadata,
-      knownEntry?.state === 'member' ? 'member' : 'registered',
-      knownEntry?.node,
-    )
   }
 
   #putEntry(reportedMetadata: ServerMetadata, state: Entry['state'], node: string | undefined): Entry {
@@ -222,7 +182,6 @@ export class KnownServers {
 
   #removeEntry(key: string): void {
     this.#entries.delete(key)
-    this.#pendingRegistrations.delete(key)
     this.#sortedKeys = undefined
   }
 

@@ -1,7 +1,6 @@
 import { fnv1a } from '../../base/rng.ts'
 import type { Runtime } from '../../base/runtime-port.ts'
 import type { KnownServers } from './known-servers.ts'
-import { serverKey } from './region.ts'
 import {
   type RegistryContent,
   type RegistryRow,
@@ -95,12 +94,12 @@ export class RegionHealth {
     if (!snapshot) return false
     if (this.drained.includes(region)) return true
     const { content } = snapshot
-    const leases = regionLeases(content, region)
+    const leases = content.servers.filter(({ metadata }) => metadata.region === region)
     // If this server gets no mesh responses, detect failures from stale leases instead. A mesh node without peers can
     // take tens of seconds to detect a crash.
     if (!this.#isMeshResponsive() && leases.length > 0 && leases.every((server) => this.#isStale(server)))
       return true
-    if (this.#servers.hasAvailable(region, hasHadAuthenticatedServer(content, region))) return false
+    if (this.#servers.hasAvailable(region, hasHadLease(content, region))) return false
     return leases.every((server) => this.#isServerUnavailable(server))
   }
 
@@ -149,18 +148,18 @@ export class RegionHealth {
     const rows: RegistryRow[] = []
     for (const region of regions) {
       if (region !== localLease.metadata.region && !this.isAssignedHere(region)) continue
-      if (hasHadAuthenticatedServer(content, region) && !content.authenticatedRegions.includes(region))
+      if (hasLease(content, region) && !content.authenticatedRegions.includes(region))
         rows.push(toAuthenticatedRow(region))
       const storedMs = content.outagesMs.get(region) ?? 0
       const outageMs = Math.floor(this.outageMs(region))
-      const hasRecovered = storedMs > 0 && hasRunningServer(content, region)
+      const hasRecovered = storedMs > 0 && hasLease(content, region)
       if (hasRecovered || outageMs > storedMs) rows.push(toOutageRow(region, outageMs))
     }
-    // If a removed region comes back online, resume monitoring it and cancel its old drain. Servers that run the
-    // previous version do not write these rows, so the main server writes them too.
+    // If a removed region comes back online, resume monitoring it and cancel its old drain. The main server also
+    // writes these rows, on behalf of third-party servers.
     const { role, region: localRegion, draining: isStopping } = localLease.metadata
     for (const region of content.removedRegions) {
-      const isAvailable = this.#servers.hasAvailable(region, hasHadAuthenticatedServer(content, region))
+      const isAvailable = this.#servers.hasAvailable(region, hasHadLease(content, region))
       if (region === localRegion ? !isStopping : role === 'main' && isAvailable)
         rows.push(toRemovedRow(region, false), toDrainRow(region, false))
     }
@@ -190,10 +189,8 @@ export class RegionHealth {
     const content = this.#lastContent
     if (!content) return this.#servers.hasAvailable(region, false)
     return (
-      this.#servers.hasAvailable(region, hasHadAuthenticatedServer(content, region)) ||
-      this.#runningServers().some(
-        (lease) => lease.metadata.region === region && countsForRegion(content, lease),
-      )
+      this.#servers.hasAvailable(region, hasHadLease(content, region)) ||
+      this.#runningServers().some(({ metadata }) => metadata.region === region)
     )
   }
 
@@ -204,11 +201,7 @@ export class RegionHealth {
 
   /** Returns the servers that accept sessions and can reach the store. */
   availableServers(): ServerLease[] {
-    const content = this.#freshSnapshot()?.content
-    if (!content) return []
-    return this.#runningServers().filter(
-      (server) => !this.drained.includes(server.metadata.region) && countsForRegion(content, server),
-    )
+    return this.#runningServers().filter(({ metadata }) => !this.drained.includes(metadata.region))
   }
 
   /**
@@ -217,9 +210,8 @@ export class RegionHealth {
    */
   isAssignedHere(region: string): boolean {
     let [assignee, highest] = ['', -1]
-    for (const { name, meshAddress } of this.#runningServers()) {
-      // Only mesh members move sessions.
-      const rank = meshAddress === undefined ? -1 : fnv1a(`${region} ${name}`)
+    for (const { name } of this.#runningServers()) {
+      const rank = fnv1a(`${region} ${name}`)
       if (rank > highest) [assignee, highest] = [name, rank]
     }
     return assignee === this.#snapshot?.localLease.name
@@ -231,7 +223,7 @@ export class RegionHealth {
     const { content, atMs } = snapshot
     const startsMs = new Map<string, number>()
     for (const region of this.#watchedRegions) {
-      if (hasRunningServer(content, region)) continue
+      if (hasLease(content, region)) continue
       const storedStartMs = atMs - (content.outagesMs.get(region) ?? 0)
       startsMs.set(region, Math.min(storedStartMs, this.#outageStartsMs.get(region) ?? atMs))
     }
@@ -249,9 +241,11 @@ export class RegionHealth {
    * healthy member, so only the lease is reliable.
    */
   #isServerUnavailable(server: ServerLease): boolean {
-    const canTrustFailure = this.#isMeshResponsive() || server.registered !== undefined
     if (this.#isStale(server)) return true
-    return canTrustFailure && this.#servers.isKnownUnavailable(server, this.#trustMeshAfterMs(server))
+    return (
+      this.#isMeshResponsive() &&
+      this.#servers.isKnownUnavailable(server.name, this.#trustMeshAfterMs(server))
+    )
   }
 
   /**
@@ -274,12 +268,8 @@ export class RegionHealth {
     return this.#missedRenewals(server) >= STALE_AFTER_RENEWALS
   }
 
-  /**
-   * Looks up the count by server key instead of by lease name. If a server registered before it joined the mesh, a main
-   * server has written a second lease for it. Both leases must become stale together.
-   */
-  #missedRenewals({ metadata }: ServerLease): number {
-    return this.#snapshot?.missedRenewals.get(serverKey(metadata)) ?? 0
+  #missedRenewals({ name }: ServerLease): number {
+    return this.#snapshot?.missedRenewals.get(name) ?? 0
   }
 
   #isMeshResponsive(): boolean {
@@ -292,10 +282,7 @@ export class RegionHealth {
   }
 }
 
-/**
- * Counts each server's missed lease renewals. A lease without `renewedAt` never becomes stale, but its TTL still
- * applies.
- */
+/** Counts each server's missed lease renewals, by lease name. */
 function countMissedRenewals(
   previous: Snapshot | undefined,
   { servers }: RegistryContent,
@@ -305,59 +292,20 @@ function countMissedRenewals(
   if (!previous) return missedByServer
   const previousRenewals = new Map(previous.content.servers.map(({ name, renewedAt }) => [name, renewedAt]))
   const localRenewals = localLease.renewedAt === previous.localLease.renewedAt ? 0 : 1
-  for (const { name, metadata, renewedAt } of servers) {
-    const key = serverKey(metadata)
-    if (renewedAt !== undefined && renewedAt === previousRenewals.get(name))
-      missedByServer.set(key, (previous.missedRenewals.get(key) ?? 0) + localRenewals)
-  }
-  // A server can have two leases: its own, and one that a main server wrote on its behalf. The second lease can outlive
-  // the first, so keep the server marked as stale until it sends a new heartbeat.
-  const heartbeats = new Map(previous.content.servers.map(({ name, registered }) => [name, registered?.atMs]))
-  for (const { name, metadata, registered } of servers) {
-    const key = serverKey(metadata)
-    const wasStale = (previous.missedRenewals.get(key) ?? 0) >= STALE_AFTER_RENEWALS
-    if (wasStale && registered && registered.atMs === heartbeats.get(name))
-      missedByServer.set(key, STALE_AFTER_RENEWALS)
-  }
-  // If a server restarts on another host, its old and new leases have the same server key. The lease that is being
-  // renewed takes precedence.
-  for (const { name, metadata, renewedAt, registered } of servers)
-    if (!registered && (renewedAt === undefined || renewedAt !== previousRenewals.get(name)))
-      missedByServer.delete(serverKey(metadata))
+  for (const { name, renewedAt } of servers)
+    if (renewedAt === previousRenewals.get(name))
+      missedByServer.set(name, (previous.missedRenewals.get(name) ?? 0) + localRenewals)
   return missedByServer
 }
 
-/** Whether the region has, or ever had, an authenticated server. */
-function hasHadAuthenticatedServer(
-  { servers, authenticatedRegions }: RegistryContent,
-  region: string,
-): boolean {
-  return (
-    authenticatedRegions.includes(region) ||
-    servers.some(({ metadata }) => metadata.region === region && metadata.isProven)
-  )
-}
-
 /**
- * Returns whether the server counts toward its region's availability. Once a region has had an authenticated
- * server, unauthenticated servers are ignored, so that a fake registration cannot hide an outage.
+ * Whether the region has, or ever had, a lease. Heartbeats do not count toward the availability of such a region, so
+ * that neither a fake registration nor the last heartbeat of a crashed server can hide an outage.
  */
-function countsForRegion(content: RegistryContent, { metadata }: ServerLease): boolean {
-  return metadata.isProven || !hasHadAuthenticatedServer(content, metadata.region)
+function hasHadLease(content: RegistryContent, region: string): boolean {
+  return content.authenticatedRegions.includes(region) || hasLease(content, region)
 }
 
-/**
- * Returns whether a running server in the region holds a lease. A server that has shut down does not count, even though
- * its final heartbeat stays in the registry for three heartbeat intervals.
- */
-export function hasRunningServer(content: RegistryContent, region: string): boolean {
-  return regionLeases(content, region).some(
-    ({ metadata, registered }) => !(registered && metadata.isProven && metadata.draining),
-  )
-}
-
-function regionLeases(content: RegistryContent, region: string): ServerLease[] {
-  return content.servers.filter(
-    (server) => server.metadata.region === region && countsForRegion(content, server),
-  )
+export function hasLease({ servers }: RegistryContent, region: string): boolean {
+  return servers.some(({ metadata }) => metadata.region === region)
 }

@@ -3,11 +3,10 @@ import type { Logger } from '../../base/logger-port.ts'
 import { every, type Runtime, withDeadline, within } from '../../base/runtime-port.ts'
 import { parseAddress } from '../../mesh/transport/addresses.ts'
 import type { RegionHealth } from './region-health.ts'
-import { type KnownServers, UNAVAILABLE_AFTER_MISSED_HEARTBEATS } from './known-servers.ts'
+import type { KnownServers } from './known-servers.ts'
 import type { Mesh, MeshEvents, MeshMember, MeshView, OpenMesh } from './mesh-port.ts'
 import { hasSignificantChange } from './metadata-changes.ts'
 import { withReachableUrl } from './reachable-url.ts'
-import { serverKey } from './region.ts'
 import {
   type RegistryContent,
   toDrainRow,
@@ -21,23 +20,13 @@ import {
  * server's crash within four intervals.
  */
 const REGISTRY_INTERVAL_MS = 2_000
-/**
- * The minimum heartbeat interval to write to the registry. Other main servers see heartbeats only when they poll the
- * registry, and older versions poll every 5 seconds. With a shorter interval, those servers could wrongly conclude that
- * heartbeats were missed.
- */
-const MIN_SHARED_INTERVAL_MS = 5_000
 /** How long a lease stays in the registry after its last renewal. */
 const LEASE_TTL_MS = 20_000
 /** The TTL of the final lease renewal on shutdown. No shorter TTL works in every store. */
 const FINAL_LEASE_TTL_MS = 1_000
 const REGISTRY_TIMEOUT_MS = 4_000
-/** How often to advertise this server's metadata changes and write new registrations to the registry. */
+/** How often to advertise this server's metadata changes. */
 const ADVERTISE_INTERVAL_MS = 500
-/** Limits registry writes during a flood of unauthenticated registrations. */
-const MAX_REGISTRATIONS_PER_ROUND = 20
-/** Once the registry holds this many registrations, no more unauthenticated servers are added. */
-const MAX_UNAUTHENTICATED_IN_REGISTRY = 200
 /** The maximum time that a new server spends on peer discovery before it starts serving requests. */
 const DISCOVERY_TIMEOUT_MS = 2_000
 const MAX_JOIN_ADDRESSES = 16
@@ -76,8 +65,6 @@ export class ServerDiscovery {
   #mesh: Mesh | undefined
   /** The metadata that this server last advertised. */
   #advertisedMetadata: ServerMetadata | undefined
-  /** The time of each registered server's last heartbeat, keyed by lease name. */
-  #heartbeatTimes = new Map<string, number>()
   #discoveryDeadlineMs = 0
   /** Concurrent registry reads are numbered, so that an older result never overwrites a newer result. */
   #lastStartedRead = 0
@@ -106,9 +93,7 @@ export class ServerDiscovery {
     if (!this.#leases) return true
     const peers = this.members().filter(({ isSelf }) => !isSelf)
     if (peers.length > 0) return peers.some(({ status, metadata }) => status === 'alive' && !metadata)
-    return this.#leases.some(
-      ({ name, meshAddress }) => meshAddress !== undefined && name !== this.#mesh?.name,
-    )
+    return this.#leases.some(({ name }) => name !== this.#mesh?.name)
   }
 
   members(): readonly MeshMember[] {
@@ -139,7 +124,7 @@ export class ServerDiscovery {
     this.#loops = [
       repeat(() => this.#syncRegistry(), REGISTRY_INTERVAL_MS),
       repeat(() => this.#saveRegionRows(), REGISTRY_INTERVAL_MS),
-      repeat(() => this.#advertiseChanges(), ADVERTISE_INTERVAL_MS),
+      repeat(async () => this.#advertiseMetadata(), ADVERTISE_INTERVAL_MS),
     ]
   }
 
@@ -171,7 +156,7 @@ export class ServerDiscovery {
     const { registry, runtime } = this.#deps
     await this.#withTimeout(REGISTRY_TIMEOUT_MS, registry.put(toDrainRow(region, isDrained)))
     this.#drainedAt = runtime.wallNowMs()
-    if (this.#mesh) this.#advertiseMetadata(this.#mesh)
+    this.#advertiseMetadata()
     await this.readRegistry()
   }
 
@@ -187,7 +172,6 @@ export class ServerDiscovery {
     this.#lastAppliedRead = readNumber
     this.#leases = content.servers
     regionHealth.recordSnapshot(content, mesh.name)
-    this.#importRegistrations(content, mesh)
     this.#joinMesh(content, mesh)
   }
 
@@ -204,8 +188,14 @@ export class ServerDiscovery {
     } catch (error) {
       if (this.#stop.signal.aborted) return
       const fields = { error: errorMessage(error) }
-      const message = 'server discovery failed; relying on heartbeats until a retry succeeds'
-      log[this.#hasFailed ? 'debug' : 'warn'](message, fields)
+      if (this.#hasFailed) log.debug('server discovery failed again', fields)
+      else if (this.#mesh)
+        log.warn('server discovery failed; relying on heartbeats until a retry succeeds', fields)
+      else
+        log.error('failed to open the mesh node; until a retry succeeds, this server counts as unavailable', {
+          ...fields,
+          remedy: 'set MESH_ADDRESS to a port that no other program uses, or remove that variable',
+        })
       this.#hasFailed = true
     }
   }
@@ -283,70 +273,13 @@ export class ServerDiscovery {
     }
   }
 
-  async #advertiseChanges(): Promise<void> {
-    const mesh = this.#mesh
+  #advertiseMetadata(mesh = this.#mesh): void {
     if (!mesh) return
-    this.#advertiseMetadata(mesh)
-    await this.#shareRegistrations(mesh)
-  }
-
-  #advertiseMetadata(mesh: Mesh): void {
     const metadata = this.#currentMetadata(mesh)
     if (this.#advertisedMetadata && !hasSignificantChange(this.#advertisedMetadata, metadata)) return
     this.#advertisedMetadata = metadata
     mesh.describe(metadata)
     this.#deps.servers.updateMember(mesh.name, metadata)
-  }
-
-  /** Writes a lease for each registered server that is not a mesh member, so that other main servers can find it. */
-  async #shareRegistrations(mesh: Mesh): Promise<void> {
-    const { servers, registry, log } = this.#deps
-    const { host: at } = parseAddress(mesh.address)
-    for (const { metadata: registration, atMs } of servers.takeRegistered(MAX_REGISTRATIONS_PER_ROUND)) {
-      const metadata = {
-        ...registration,
-        intervalMs: Math.max(registration.intervalMs, MIN_SHARED_INTERVAL_MS),
-      }
-      const name = `${metadata.region}/${metadata.instance}`
-      if (
-        !metadata.isProven &&
-        !this.#heartbeatTimes.has(name) &&
-        this.#heartbeatTimes.size >= MAX_UNAUTHENTICATED_IN_REGISTRY
-      )
-        continue
-      const ttlMs = UNAVAILABLE_AFTER_MISSED_HEARTBEATS * metadata.intervalMs
-      try {
-        await this.#withTimeout(
-          REGISTRY_TIMEOUT_MS,
-          registry.renewLease({ name, metadata, registered: { at, atMs } }, ttlMs),
-        )
-        this.#heartbeatTimes.set(name, atMs)
-      } catch (error) {
-        // The write is retried after the server's next heartbeat.
-        log.debug('failed to share a registration with the other main servers', {
-          error: errorMessage(error),
-        })
-      }
-    }
-  }
-
-  #importRegistrations({ servers }: RegistryContent, mesh: Mesh): void {
-    const previousHeartbeatTimes = this.#heartbeatTimes
-    const currentHeartbeatTimes = new Map<string, number>()
-    for (const { name, metadata, registered } of servers) {
-      if (!registered) continue
-      currentHeartbeatTimes.set(name, registered.atMs)
-      if (
-        previousHeartbeatTimes.get(name) === registered.atMs ||
-        mesh.members().some((member) => isLiveMemberFor(member, metadata))
-      )
-        continue
-      this.#deps.servers.addRemoteRegistration(
-        withReachableUrl(metadata, registered.at, this.#mesh?.address),
-        registered.atMs,
-      )
-    }
-    this.#heartbeatTimes = currentHeartbeatTimes
   }
 
   /**
@@ -355,7 +288,7 @@ export class ServerDiscovery {
   #joinMesh({ servers }: RegistryContent, mesh: Mesh): void {
     const knownAddresses = new Set(mesh.members().map(({ address }) => address))
     const addresses = servers
-      .flatMap(({ meshAddress }) => meshAddress ?? [])
+      .map(({ meshAddress }) => meshAddress)
       .filter((address) => !knownAddresses.has(address))
       .slice(0, MAX_JOIN_ADDRESSES)
     const nowMs = this.#deps.runtime.monotonicNowMs()
@@ -384,12 +317,4 @@ export class ServerDiscovery {
       within(deadline, 'the server registry request', work),
     )
   }
-}
-
-function isLiveMemberFor({ status, metadata }: MeshMember, server: ServerMetadata): boolean {
-  return (
-    (status === 'alive' || status === 'suspect') &&
-    metadata !== undefined &&
-    serverKey(metadata) === serverKey(server)
-  )
 }

@@ -2,10 +2,7 @@ import { isInteger, isObject, tryParseJson } from '../../base/exact-json.ts'
 import { isValidLocation, type Location } from './location.ts'
 import { isRegionName, MAX_CAPACITY, type RegionRegistration } from './region.ts'
 
-/**
- * The metadata that a server publishes in the registry and the mesh. The object is serialized as is, so its
- * keys must not be renamed.
- */
+/** The metadata that a server publishes in the registry and the mesh. */
 export interface ServerMetadata extends RegionRegistration {
   readonly role: 'main' | 'regional'
   /**
@@ -21,27 +18,16 @@ export interface ServerMetadata extends RegionRegistration {
   readonly queuesDigest?: string
 }
 
-/** A server's entry in the registry. Stored as `StoredLease`, so its fields must not be renamed. */
+/** A server's entry in the registry. Each server writes only its own lease. */
 export interface ServerLease {
   /** The server's node name in the mesh. */
   readonly name: string
   readonly metadata: ServerMetadata
-  /** The address of the server's mesh node. Absent if the server is not a mesh member. */
-  readonly meshAddress?: string
-  /**
-   * The time of the last renewal. Readers only check whether the value has changed, so clock skew does not matter.
-   * Absent if an earlier Gamemesh version wrote the lease, or if a main server wrote it on behalf of another server.
-   */
-  readonly renewedAt?: number
-  /**
-   * Present if a main server wrote this lease on behalf of a server outside the mesh. `at` is the main
-   * server's host, and `atMs` is when the main server received the last heartbeat.
-   */
-  readonly registered?: { readonly at: string; readonly atMs: number }
+  /** The address of the server's mesh node. */
+  readonly meshAddress: string
+  /** The time of the last renewal. Readers only check whether the value has changed, so clock skew does not matter. */
+  readonly renewedAt: number
 }
-
-/** The JSON format of a lease row. The metadata is stored under the key `facts` for backward compatibility. */
-type StoredLease = Omit<ServerLease, 'name' | 'metadata'> & { readonly facts: ServerMetadata }
 
 export interface RegistryContent {
   readonly servers: readonly ServerLease[]
@@ -67,32 +53,11 @@ export interface ServerRegistry {
   put(row: RegistryRow): Promise<void>
 }
 
-/**
- * Wraps the registry so that reads omit unauthenticated registrations. Such registrations can remain in the registry
- * for hours after authentication is turned on.
- */
-export function withoutUnauthenticated(registry: ServerRegistry): ServerRegistry {
-  return {
-    renewLease: (server, ttlMs) => registry.renewLease(server, ttlMs),
-    put: (row) => registry.put(row),
-    async read() {
-      const content = await registry.read()
-      return {
-        ...content,
-        servers: content.servers.filter(({ metadata, registered }) => !registered || metadata.isProven),
-      }
-    },
-  }
-}
-
 export interface HasServerRegistry {
   readonly serverRegistry: ServerRegistry
 }
 
-/**
- * Name prefixes for rows that describe a region. These rows do not hold JSON objects, so no version of
- * Gamemesh mistakes them for server leases.
- */
+/** Name prefixes for rows that describe a region. */
 const DRAINED = 'drained '
 const AUTHENTICATED = 'authenticated '
 const REMOVED = 'removed '
@@ -109,9 +74,8 @@ export interface RegistryRow {
   readonly entry: string
 }
 
-export function toLeaseRow({ name, metadata, ...rest }: ServerLease): RegistryRow {
-  const storedLease: StoredLease = { facts: metadata, ...rest }
-  return { name, entry: JSON.stringify(storedLease) }
+export function toLeaseRow({ name, ...lease }: ServerLease): RegistryRow {
+  return { name, entry: JSON.stringify(lease) }
 }
 
 export function toDrainRow(region: string, isDrained: boolean): RegistryRow {
@@ -130,7 +94,7 @@ export function toOutageRow(region: string, outageMs: number): RegistryRow {
   return { name: OUTAGE + region, entry: String(outageMs) }
 }
 
-/** Parses the registry. Skips rows in an unknown format, because a newer version may have written them. */
+/** Parses the registry. Skips malformed rows. */
 export function parseRegistryRows(rows: readonly RegistryRow[]): RegistryContent {
   const sortedRows = rows.toSorted((a, b) => (a.name < b.name ? -1 : 1))
   const byRegion = (prefix: string) =>
@@ -149,13 +113,11 @@ export function parseRegistryRows(rows: readonly RegistryRow[]): RegistryContent
 }
 
 function parseLeaseRow({ name, entry }: RegistryRow): ServerLease[] {
-  const storedLease = tryParseJson(entry)
-  if (!isStoredLease(storedLease)) return []
-  const { facts: metadata, ...rest } = storedLease
-  return [{ ...rest, name, metadata }]
+  const lease = tryParseJson(entry)
+  return isStoredLease(lease) ? [{ ...lease, name }] : []
 }
 
-/** Parses another server's metadata from JSON, or returns undefined if the format is unknown. */
+/** Parses another server's metadata from JSON, or returns undefined if it is malformed. */
 export function parseServerMetadata(json: unknown): ServerMetadata | undefined {
   const metadata = typeof json === 'string' ? tryParseJson(json) : undefined
   return isServerMetadata(metadata) ? metadata : undefined
@@ -198,9 +160,8 @@ const isServerMetadata = createTypeGuard<ServerMetadata>({
   queuesDigest: optional(isString),
 })
 
-const isStoredLease = createTypeGuard<StoredLease>({
-  facts: isServerMetadata,
-  meshAddress: optional(isString),
-  renewedAt: optional(Number.isFinite),
-  registered: optional(createTypeGuard({ at: isString, atMs: Number.isFinite })),
+const isStoredLease = createTypeGuard<Omit<ServerLease, 'name'>>({
+  metadata: isServerMetadata,
+  meshAddress: isString,
+  renewedAt: Number.isFinite,
 })

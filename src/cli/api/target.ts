@@ -71,9 +71,7 @@ async function discoverTarget(): Promise<Target> {
   // Check that the embedded store exists first, because opening it would create an empty store.
   if (storage.kind === 'embedded' && !hasStore(storage.dataDir)) throw noServer
   const { leases, credentials } = await useClusterValues(config, async (values, registry) => ({
-    // Skip servers that are known only from an HTTP registration, because anyone can register when authentication is
-    // off.
-    leases: (await registry.read()).servers.filter(({ registered }) => !registered),
+    leases: (await registry.read()).servers,
     credentials: new ClusterCredentials(
       await ClusterSecret.open(values, generateSecret(), systemRuntime(), silentLogger),
     ),

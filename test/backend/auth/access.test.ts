@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { describe, expect, it } from '@jest/globals'
 import { createSigner } from 'fast-jwt'
-import { ClusterCredentials, RegionToken } from '../../../src/backend/auth/cluster-credentials.ts'
+import { ClusterCredentials } from '../../../src/backend/auth/cluster-credentials.ts'
 import { Access } from '../../../src/backend/auth/access.ts'
 import { hasTokenExpired } from '../../../src/platform/http/callers.ts'
 import { LoginServiceKeys } from '../../../src/backend/auth/login-service-keys.ts'
@@ -46,17 +46,6 @@ describe('server and operator credentials', () => {
     expect(changing.issue('reader', 'bob')).not.toBe(credential)
     secrets.accepted = [renewed]
     expect(changing.verify(credential)).toBeUndefined()
-  })
-
-  it('[ACC-15] come from the region token if the region has a separate store', () => {
-    const main = clusterCredentials()
-    const asia = new RegionToken(RegionToken.of(main, 'asia')).extend(
-      clusterCredentials('the secret of asia'),
-    )
-    expect(main.verify(asia.issue('register', 'asia'))).toEqual({ role: 'register', name: 'asia' })
-    expect(asia.verify(main.issue('forward', 'asia'))).toEqual({ role: 'forward', name: 'asia' })
-    expect(asia.verify(main.issue('forward', 'eu'))).toBeUndefined()
-    expect(asia.verify(asia.issue('operator', 'bob'))).toEqual({ role: 'operator', name: 'bob' })
   })
 })
 

@@ -4,15 +4,8 @@ import type { Express } from 'express'
 import { createSigner } from 'fast-jwt'
 import request from 'supertest'
 import { START_BATCH_PATH } from '../../../src/backend/api/schemas/start-batch.ts'
-import {
-  parseRegistryRows,
-  toLeaseRow,
-  type ServerLease,
-} from '../../../src/backend/regions/server-registry.ts'
 import { serverToken } from '../../../src/backend/matches/tokens.ts'
 import { clusterCredentials } from '../../support/cluster-credentials.ts'
-import { regionServer } from '../../support/region-server.ts'
-import { MESH_OF_ONE } from '../../support/shared-store-servers.ts'
 import { bearer, get, JSON_HEADERS, post, SESSION_ID, upgrade } from '../api/fixture.ts'
 import { Client } from '../live/feeds-fixture.ts'
 import { newMain } from '../composed-main.ts'
@@ -289,31 +282,6 @@ describe('region listings', () => {
     expect((await get(app, '/game/regions')).body).toEqual({
       regions: [{ region: 'asia' }, { region: 'eu', url: 'https://eu.example' }, { region: 'us' }],
     })
-  })
-
-  it.each([
-    ['is listed by an open main server', undefined, ['asia', 'eu']],
-    ['is not listed by a protected main server', KEY, ['eu']],
-  ])('[ACC-11] an unauthenticated server that is still in the registry %s', async (_what, key, regions) => {
-    const servers = [regionServer('asia', { isProven: false }), regionServer('eu')].map(
-      (server): ServerLease => ({
-        name: `${server.region}/default`,
-        metadata: { ...server, role: 'regional' },
-        registered: { at: 'main', atMs: 0 },
-      }),
-    )
-    const server = newMain({}, key, {
-      registry: {
-        read: async () => parseRegistryRows(servers.map(toLeaseRow)),
-        renewLease: async () => {},
-        put: async () => {},
-      },
-      openMesh: async () => MESH_OF_ONE,
-    })
-    server.start()
-    await server.advance(1_000)
-    const listed = await get(server.app, '/game/regions')
-    expect(listed.body).toEqual({ regions: regions.map((region) => ({ region })) })
   })
 })
 

@@ -195,7 +195,7 @@ describe('server configuration', () => {
     expect({ ...config, port: 0 }.getSecrets()).toMatchObject({ cassandraPassword: 'hush-hush', tracing })
     const messages = JSON.stringify([
       findProblems({ CASSANDRA_PASSWORD: 'hush-hush' }),
-      findProblems({ PLAYER_KEY: 'hush-hush', REGION_TOKEN: 'hush-hush' }),
+      findProblems({ PLAYER_KEY: 'hush-hush', MATCH_WEBHOOK_SECRET: 'hush-hush' }),
       findProblems({ CASSANDRA_HOSTS: 'app:hush-hush@db' }),
       findProblems({ MAIN_SERVER_URL: 'http://app:hush-hush@main' }),
       findProblems({ PUBLIC_URL: 'ftp://app:hush-hush@main' }),

@@ -317,12 +317,11 @@ describe('a region whose servers have died', () => {
     expect(await counts()).toEqual({ eu: 0, us: 0, asia: 0, main: 5 })
   })
 
-  it('[DRAIN-7] a region that has only ever had unauthenticated servers keeps its sessions while they are registered', async () => {
-    const { world, other, registerUnauthenticated, counts } = await createFleet({ asia: 5 })
+  it('[DRAIN-2] a region without a lease fails over even if a third-party server is registered in it', async () => {
+    const { world, registerUnauthenticated, counts } = await createFleet({ asia: 5 })
     registerUnauthenticated('asia')
-    await world.play(3 * FAILOVER_MS)
-    expect(other.regionHealth.isUnavailable('asia')).toBe(false)
-    expect(await counts()).toMatchObject({ asia: 5 })
+    await world.play(2 * FAILOVER_MS)
+    expect(await counts()).toMatchObject({ asia: 0 })
   })
 
   it('[DRAIN-2] a partitioned region that still renews its lease keeps its sessions', async () => {

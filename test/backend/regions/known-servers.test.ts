@@ -91,17 +91,6 @@ describe('the list of known servers', () => {
     expect(servers.register(registration('r7')).region).toBe('r7')
   })
 
-  it('[REG-4] discards all state for an evicted instance', async () => {
-    const { servers, advance } = newServers()
-    servers.register(registration('eu', { isProven: false }))
-    await advance(INTERVAL_MS)
-    for (let count = 0; count < MAX_KNOWN_SERVERS; count++) servers.register(registration(`r${count}`))
-    await advance(10 * INTERVAL_MS)
-    servers.register(registration('eu'))
-    // A new registration is not shared with other main servers yet, because the server may be about to join the mesh.
-    expect(servers.takeRegistered(1)).toEqual([])
-  })
-
   it('[ACC-11] does not let an unauthenticated server replace a running authenticated server', async () => {
     const { servers, advance } = newServers()
     const unauthenticated = registration('eu', { baseUrl: 'http://stranger', isProven: false })
@@ -146,20 +135,6 @@ describe('the list of known servers', () => {
     expect(servers.list()).toMatchObject([{ liveness: 'available', activeSessions: 3 }])
   })
 
-  it('[REG-3] ignores a heartbeat from before the failure that another main server relays later', async () => {
-    const { servers, advance } = newServers()
-    servers.updateMember('node', metadata('eu'))
-    const [before] = servers.list()
-    await advance(1_000)
-    servers.markLost('node')
-    servers.addRemoteRegistration(metadata('eu'), before?.lastSeenAtMs ?? 0)
-    expect(servers.hasAvailable('eu', false)).toBe(false)
-    await advance(1_000)
-    const [lost] = servers.list()
-    servers.addRemoteRegistration(metadata('eu'), (lost?.lastSeenAtMs ?? 0) + 1)
-    expect(servers.hasAvailable('eu', false)).toBe(true)
-  })
-
   it('[REG-3] marks a server that leaves the mesh as draining', () => {
     const { servers } = newServers()
     servers.updateMember('eu:1', metadata('eu'))
@@ -201,7 +176,6 @@ describe('the list of known servers', () => {
     servers.updateMember('eu:1', metadata('eu'))
     const unauthenticated = registration('eu', { isProven: false, capacity: 0 })
     expect(() => servers.register(unauthenticated)).toThrow(RegistrationRejectedError)
-    servers.addRemoteRegistration({ ...unauthenticated, role: 'regional' }, 0)
     expect(servers.list()[0]).not.toHaveProperty('capacity')
   })
 

@@ -55,23 +55,7 @@ describe('region failure detection', () => {
     expect([main.regionHealth.isUnavailable('eu'), main.seen()]).toEqual([true, ['eu available']])
   })
 
-  it('[BOOK-10] keeps a region unavailable when its registration outlives its lease', async () => {
-    const { world, main, eu } = await mainAndEu()
-    const registration = {
-      name: 'eu/default',
-      metadata: eu.registration(),
-      registered: { at: 'main', atMs: 0 },
-    }
-    void main.registry.renewLease(registration, 3 * HEARTBEAT_MS)
-    await world.play(3_000)
-    eu.simProcess.kill()
-    for (let step = 0; step < 10; step++) {
-      await world.play(9_000)
-      expect([step, main.regionHealth.isUnavailable('eu')]).toEqual([step, true])
-    }
-  })
-
-  it('[BOOK-10] keeps a heartbeat-only region unavailable from the expiry of its lease until its next heartbeat', async () => {
+  it('[BOOK-10] keeps a heartbeat-only region unavailable after its lease expires, until it restarts', async () => {
     const { world, main, eu } = await mainAndEu()
     world.cut('eu', ['main'])
     await world.play(40_000)
@@ -82,32 +66,9 @@ describe('region failure detection', () => {
       await world.play(9_000)
       expect([step, main.regionHealth.isUnavailable('eu')]).toEqual([step, true])
     }
-    main.servers.register(eu.registration())
+    world.start('eu')
     await world.play(5_000)
     expect(main.regionHealth.isUnavailable('eu')).toBe(false)
-  })
-
-  it('[BOOK-10] treats a region as available if it is rolled back to the previous version after a crash', async () => {
-    const { world, main, eu } = await mainAndEu()
-    eu.simProcess.kill()
-    await world.play(9_000)
-    const lease = { name: 'eu2:8080', metadata: eu.registration(), meshAddress: 'eu2:7946' }
-    void main.registry.renewLease(lease, 20_000)
-    await world.play(4_000)
-    expect(main.regionHealth.isUnavailable('eu')).toBe(false)
-  })
-
-  it('[DRAIN-6] does not delay a failover because of the final heartbeat that a server sends at shutdown', async () => {
-    const { world, main, eu } = await mainAndEu()
-    main.regionHealth.watch(['eu'])
-    const metadata = { ...eu.registration(), draining: true }
-    void main.registry.renewLease(
-      { name: 'eu/default', metadata, registered: { at: 'main', atMs: 0 } },
-      3 * HEARTBEAT_MS,
-    )
-    eu.simProcess.kill()
-    await world.play(40_000)
-    expect(main.regionHealth.outageMs('eu')).toBeGreaterThan(15_000)
   })
 
   it('[BOOK-10] never lets two partitioned servers mark each other unavailable, even across a store outage', async () => {
@@ -147,20 +108,6 @@ describe('region failure detection', () => {
       expect(main.regionHealth.isUnavailable('asia')).toBe(true)
     },
   )
-
-  it('[BOOK-10] treats a partitioned server of the previous version as available until its lease expires', async () => {
-    const { world, main, eu } = await mainAndEu()
-    const lease = {
-      name: 'us:8080',
-      metadata: { ...eu.registration(), region: 'us' },
-      meshAddress: 'us:7946',
-    }
-    void main.registry.renewLease(lease, 20_000)
-    await world.play(19_000)
-    expect(main.regionHealth.isUnavailable('us')).toBe(false)
-    await world.play(4_000)
-    expect(main.regionHealth.isUnavailable('us')).toBe(true)
-  })
 
   it.each(['default', 'other'])(
     '[DRAIN-7] marks a killed region unavailable despite an unauthenticated registration as instance "%s"',

@@ -50,55 +50,24 @@ describe('servers that share a store', () => {
     expect(other.seen()).toEqual(['eu available', 'us available'])
   })
 
-  it('[BOOK-5] a server that registers with one main server is known to the other within 7 s, until its heartbeats stop', async () => {
-    const { world, main, other } = await fleet()
-    const asia = { region: 'asia', instance: 'default', baseUrl: 'http://asia:1', intervalMs: 2_000 }
-    main.servers.register({ ...asia, draining: false, isProven: false })
-    await world.play(7_000)
-    expect(other.seen()).toContain('asia available')
-    await world.play(20_000)
-    expect(other.seen()).not.toContain('asia available')
-  })
-
-  it('[BOOK-5] a server with 1 s heartbeats stays known, even though the others read the registry less often', async () => {
-    const { world, main, other } = await fleet()
-    const asia = { region: 'asia', instance: 'default', baseUrl: 'http://asia:1', intervalMs: 1_000 }
-    for (let second = 0; second < 40; second++) {
-      main.servers.register({ ...asia, draining: false, isProven: false })
-      await world.play(1_000)
-      if (second >= 7) expect([second, other.regionHealth.isUnavailable('asia')]).toEqual([second, false])
-    }
-  })
-
-  it('[BOOK-5] a flood of registrations does not fill the registry or hide an authenticated server', async () => {
-    const { world, main, other, us } = await fleet()
-    const register = (region: string, isProven: boolean) =>
-      main.servers.register({ ...us.registration(`http://${region}:1`), region, isProven })
-    for (let count = 0; count < 500; count++) register(`flood-${count}`, false)
-    await world.play(20_000)
-    register('asia', true)
-    await world.play(7_000)
-    expect(other.seen()).toContain('asia available')
-    expect(other.seen().length).toBeLessThan(250)
-  })
-
-  it('[BOOK-5] a main server replaces the host in a loopback URL with its own host before sharing the URL', async () => {
-    const { world, main, other } = await fleet()
-    const asia = { region: 'asia', instance: 'default', baseUrl: 'http://localhost:8083', intervalMs: 60_000 }
-    main.servers.register({ ...asia, draining: false, isProven: false })
-    await world.play(7_000)
-    expect(other.servers.list()[0]?.baseUrl).toBe('http://main:8083')
-  })
-
-  it('[BOOK-5] a loopback URL is also rewritten for a main server with an IPv6 address', async () => {
+  it.each([
+    ['asia', 'http://asia:8083'],
+    ['[fd00::1]', 'http://[fd00::1]:8083'],
+  ])('[BOOK-1] replace the loopback host in the URL of a server on %s', async (host, url) => {
     const { world, other } = await fleet()
-    const six = world.start('[fd00::1]')
+    world.start(host, 0, { region: 'asia', baseUrl: 'http://localhost:8083' })
     await world.play(2_000)
-    const asia = { region: 'asia', instance: 'default', baseUrl: 'http://localhost:8083', intervalMs: 60_000 }
-    six.servers.register({ ...asia, draining: false, isProven: false })
-    await world.play(7_000)
-    const known = other.servers.list().find(({ region }) => region === 'asia')
-    expect(known?.baseUrl).toBe('http://[fd00::1]:8083')
+    expect(other.servers.list()[0]).toMatchObject({ region: 'asia', baseUrl: url })
+  })
+
+  it('[BOOK-5] a third-party server is known only to the main server that it registers with', async () => {
+    const { world, main, other } = await fleet()
+    const asia = { region: 'asia', instance: 'default', baseUrl: 'http://asia:1', intervalMs: HEARTBEAT_MS }
+    main.servers.register({ ...asia, draining: false, isProven: false })
+    await world.play(HEARTBEAT_MS)
+    expect(main.seen()).toEqual(['asia available', 'eu available', 'us available'])
+    expect(main.regionHealth.isUnavailable('asia')).toBe(false)
+    expect(other.seen()).toEqual(['eu available', 'us available'])
   })
 
   it('[BOOK-7] two servers stay available through indirect probes while the link between them is down', async () => {
@@ -133,16 +102,6 @@ describe('servers that share a store', () => {
     await world.play(HEARTBEAT_MS)
     main.servers.register(eu.registration())
     expect(main.seen()).toEqual(['eu available', 'us unavailable'])
-  })
-
-  it('[BOOK-5] a server that runs without the mesh, as earlier versions do, is tracked by its heartbeats', async () => {
-    const { world, main, other, us } = await fleet()
-    us.simProcess.kill()
-    await world.play(5_000)
-    expect(other.seen()).toContain('us unavailable')
-    main.servers.register(us.registration())
-    await world.play(7_000)
-    expect(other.seen()).toContain('us available')
   })
 
   it('[BOOK-6] keep using the mesh when the store is down', async () => {

@@ -107,7 +107,12 @@ function regionServer(region: string): ServerLease {
     baseUrl: `http://${region}`,
     intervalMs: 30_000,
   } as const
-  return { name: region, metadata: { ...metadata, draining: false, isProven: true } }
+  return {
+    name: region,
+    metadata: { ...metadata, draining: false, isProven: true },
+    meshAddress: `${region}:7946`,
+    renewedAt: 0,
+  }
 }
 
 async function readList(store: SessionStore, region: string): Promise<void> {

@@ -90,12 +90,6 @@ describe('several main servers', () => {
     expect(again.body).toEqual(first.body)
   })
 
-  it('[BOOK-5] a region that registers with one main server is known to the other', async () => {
-    const registration = { region: 'asia', base_url: 'http://127.0.0.1:1' }
-    expect((await post('main', '/api/regions/register', registration)).status).toBe(200)
-    await untilSeen('main2', 'asia available')
-  })
-
   it('[BOOK-4] both main servers detect a killed region long before its next heartbeat, and detect its restart immediately', async () => {
     await end('us', 'SIGKILL')
     await Promise.all([untilSeen('main', 'us unavailable'), untilSeen('main2', 'us unavailable')])

@@ -5,7 +5,6 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from '@jest/globals'
-import type { ServerLease } from '../../../src/backend/regions/server-registry.ts'
 import { withFolderValues } from '../../../src/backend/storage/embedded/data-folder.ts'
 import { silentLogger } from '../../../src/base/logger-port.ts'
 import { callApi } from '../../../src/cli/api/http.ts'
@@ -64,19 +63,10 @@ it('[CLI-27] escapes control characters in tables, JSON and errors', async () =>
   expect(table.stdout + json.stdout + error.stderr).not.toMatch(RAW_CONTROL)
 })
 
-it("[CLI-30] does not send a token to a registered URL, or to another cluster at a server's address", async () => {
+it("[CLI-30] does not send a token to another cluster at a server's address", async () => {
   const metadata = { ...regionServer('main', { baseUrl: url }), role: 'main' as const }
-  const leases: ServerLease[] = [
-    { name: 'own', metadata, meshAddress: '10.0.0.1:7946' },
-    {
-      name: 'registered',
-      metadata: { ...metadata, baseUrl: `${url}/registered` },
-      registered: { at: 'own', atMs: 0 },
-    },
-  ]
-  await withFolderValues(folder, silentLogger, (_values, registry) =>
-    Promise.all(leases.map((lease) => registry.renewLease(lease, 600_000))),
-  )
+  const lease = { name: 'own', metadata, meshAddress: '10.0.0.1:7946', renewedAt: 0 }
+  await withFolderValues(folder, silentLogger, (_values, registry) => registry.renewLease(lease, 600_000))
   const servers = [{ status: 'alive', is_self: true, mesh_address: '127.0.0.1:40000' }]
   respond = (response) => response.end(JSON.stringify({ servers }))
   const { status, stderr } = await run('regions', 'drain', 'eu')

@@ -1,7 +1,5 @@
 import { ClusterCredentials } from '../../../src/backend/auth/cluster-credentials.ts'
 import { createApp } from '../../../src/backend/app.ts'
-import { LIVE_FEED } from '../../../src/backend/api/live.ts'
-import { START_BATCH_PATH } from '../../../src/backend/api/schemas/start-batch.ts'
 import { between, type RandomStream } from '../../../src/base/rng.ts'
 import type { Runtime } from '../../../src/base/runtime-port.ts'
 import type { PlayerStore } from '../../../src/backend/players/player-store.ts'
@@ -21,7 +19,7 @@ import type { SweepOptions } from '../../../src/backend/storage/cassandra/repair
 import { SessionRepository } from '../../../src/backend/storage/cassandra/session-repository.ts'
 import type { TablePort } from '../../../src/backend/storage/cassandra/table-port.ts'
 import { SimClock } from '../../../src/lab/simulator/world/scheduler.ts'
-import { acceptSimSocket, serveInMemory, type SimHttpServer, type SimRequest } from '../world/sim-http.ts'
+import { acceptSimSocket, serveInMemory, type SimHttpServer } from '../world/sim-http.ts'
 import { SimProcess, simRuntime } from '../world/sim-process.ts'
 import { runStatement, SimServerRegistry } from './database/sim-registry.ts'
 import type { SimDatabase } from './database/sim-database.ts'
@@ -63,7 +61,6 @@ const SLOWEST_CLOCK = 0.9998
 const FASTEST_CLOCK = 1.0002
 const PORT = 8080
 const MESH_PORT = 7946
-const OLD_EVERY = 3
 /**
  * The maximum duration of an event loop turn under load. Start requests that arrive during the same turn share a batch.
  */
@@ -139,14 +136,6 @@ export class FleetServer {
     return this.#running?.simProcess
   }
 
-  /**
-   * Whether this process runs an older version of Gamemesh, without batches, the mesh or live feeds. A restart can
-   * switch versions to simulate an upgrade or a rollback.
-   */
-  get isOld(): boolean {
-    return !this.#world.plan.matches && this.#incarnations % OLD_EVERY === 0
-  }
-
   /** Destroys the machine, so the server never restarts. */
   lose(): void {
     this.#isLost = true
@@ -170,8 +159,7 @@ export class FleetServer {
       const downMs = between(this.#random, SHORTEST_DOWNTIME_MS, LONGEST_DOWNTIME_MS)
       world.scheduler.after(downMs, () => this.start())
     })
-    const { http } = running
-    world.network.listen(this.origin, simProcess, this.isOld ? asEarlierVersion(http) : http)
+    world.network.listen(this.origin, simProcess, running.http)
     running.repository.run()
     running.composed.start()
   }
@@ -230,25 +218,21 @@ export class FleetServer {
       sweep: FAST_SWEEP,
       retentionMs: plan.retentionMs,
     })
-    const client = this.isOld
-      ? registeringWithoutBatches(network.client(simProcess))
-      : network.client(simProcess)
+    const client = network.client(simProcess)
     const address = `${this.name}:${MESH_PORT}`
     const { mesh, registry: table } = this.#world
     const registry = new SimServerRegistry({ table, scheduler, health, dc, simProcess })
     const players = new SimPlayerStore(this.#world.players, (execute) =>
       runStatement({ scheduler, health, dc, simProcess }, execute),
     )
-    const openMesh: OpenMesh = async (events) => {
-      if (this.isOld) throw new Error('this version has no mesh')
-      return openMeshNode({
+    const openMesh: OpenMesh = (events) =>
+      openMeshNode({
         addresses: { listen: address, advertise: address },
         httpPort: PORT,
         events,
         log,
         overrides: mesh.overrides(address, simProcess, runtime),
       })
-    }
     const deps: ComposeDeps = {
       matchmaking: {
         queues: this.#studio.queues,
@@ -299,24 +283,6 @@ function busy(runtime: Runtime): Runtime {
   const random = runtime.random('turns')
   const turnMs = () => between(random, 0, LONGEST_TURN_MS)
   return { ...runtime, sleep: (ms, signal) => runtime.sleep(ms === 0 ? turnMs() : ms, signal) }
-}
-
-function asEarlierVersion(http: SimHttpServer): SimHttpServer {
-  const isUnknown = ({ target }: SimRequest) => target === START_BATCH_PATH || LIVE_FEED.test(target)
-  return {
-    handle: (request) => http.handle(isUnknown(request) ? { ...request, target: '/no-such-path' } : request),
-  }
-}
-
-function registeringWithoutBatches(client: RegionClient): RegionClient {
-  return {
-    close: () => client.close(),
-    send: (request) => {
-      if (!request.url.endsWith('/api/regions/register')) return client.send(request)
-      const { starts_per_batch: _, ...body } = JSON.parse(request.body ?? '')
-      return client.send({ ...request, body: JSON.stringify(body) })
-    },
-  }
 }
 
 const CLUSTER_SECRET = new Uint8Array(32)

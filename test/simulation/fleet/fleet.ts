@@ -150,7 +150,7 @@ class SessionFleet {
     if (!lost) return
     await scheduler.runUntil(scheduler.nowMs + LOSS_KNOWN_MS)
     const left = this.#survivors.filter(
-      ({ isMain, isOld, upSinceMs }) => !isMain && !isOld && upSinceMs < lost.atMs - OTHERS_KNOWN_MS,
+      ({ isMain, upSinceMs }) => !isMain && upSinceMs < lost.atMs - OTHERS_KNOWN_MS,
     )
     this.#startsAgainMs = this.#world.trueMs
     this.#serversAwareOfLoss = new Set(left.map(({ name }) => name))
@@ -183,18 +183,14 @@ class SessionFleet {
 
   /**
    * Checks that each main server has discovered every region. Regions send heartbeats only to the first main server.
-   * The other main servers discover a region through the mesh. If the region is not in the mesh, they learn about it
-   * from the first main server.
+   * The other main servers discover a region through the mesh.
    */
   async #checkMains(): Promise<void> {
-    const [first] = this.#servers
-    const canRelay = first && !first.isOld && !first.isLost
     for (const main of this.#survivors.filter(({ isMain }) => isMain)) {
       const known = await main.availableRegions()
       const isAvailable = ({ isMain, region }: FleetServer) => !isMain && region !== this.#operator.drained
       for (const server of this.#survivors.filter(isAvailable)) {
-        const isNotified = main === first || (!main.isOld && (!server.isOld || canRelay))
-        if (isNotified && !known.includes(server.region))
+        if (!known.includes(server.region))
           this.#addViolation('a main server has not discovered a region', `${main.name}: ${server.name}`)
       }
     }
@@ -222,10 +218,11 @@ class SessionFleet {
     const final = new FinalState(database, plan, view, history.operations)
     const regions = this.#servers.map(({ region }) => region)
     for (const region of [this.#operator.drained, lost?.region]) {
-      // Exclude servers that run the older version. They do not move sessions, and newer servers may not have
-      // discovered them.
-      const left = this.#survivors.filter(({ isOld }) => !isOld)
-      if (left.every((server) => server.region === region || server.region === this.#operator.drained))
+      if (
+        this.#survivors.every(
+          (server) => server.region === region || server.region === this.#operator.drained,
+        )
+      )
         continue
       for (const { sessionId } of final.activeIn(region))
         this.#addViolation('a drained or failed region still has active sessions', `${region}: ${sessionId}`)
@@ -248,7 +245,6 @@ class SessionFleet {
           requestMs: REQUEST_MS + STATEMENT_MS,
           unavailableRegions: this.#unavailableRegions(),
           lapsedRegions: lapsedRegions(registry, regions, scheduler.nowMs),
-          hasFeeds: this.#survivors.some(({ isOld }) => !isOld),
           healedMs: this.#healedMs,
           ...(lost && {
             lost: {

@@ -176,8 +176,7 @@ export class LiveClient {
       opened: () => this.#opened(feed),
       message: (text) => this.#receive(feed, text),
       closed: (code) => {
-        // A 404 from an older server version means only that the server does not support feeds.
-        feed.wasNotFound = code === 404 && server.simProcess === serverProcess && !server.isOld
+        feed.wasNotFound = code === 404 && server.simProcess === serverProcess
         this.#closed(feed, code)
       },
     })

@@ -303,16 +303,6 @@ const SERVER_BUGS: readonly PlantedBug[] = [
     name: 'a server trusts its clock after a jump',
     plant: () => ({ runtime: (runtime) => ({ ...runtime, clockUncertaintyMs: () => 0 }) }),
   },
-  {
-    name: 'a main server does not share its registered regions',
-    plant: () => ({
-      registry: (registry) =>
-        withMethods(registry, {
-          renewLease: async (server, ttlMs) =>
-            server.registered ? undefined : registry.renewLease(server, ttlMs),
-        }),
-    }),
-  },
 ]
 
 /** The fleet simulation must detect every one of these bugs. */

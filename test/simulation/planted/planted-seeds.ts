@@ -33,7 +33,6 @@ export const PLANTED_SEEDS: Readonly<Record<string, number>> = {
   'a rejection refers to an earlier session': 12,
   'a forwarded start returns a cached response': 1,
   'a server trusts its clock after a jump': 6,
-  'a main server does not share its registered regions': 1,
   'the responses in a batch are swapped': 1,
   'the requests in a batch are swapped': 6,
   'an interrupted batch counts as rejected': 1,

@@ -15,7 +15,6 @@ const TOLERANCE = {
   requestMs: 10,
   unavailableRegions: new Set<string>(),
   lapsedRegions: new Set<string>(),
-  hasFeeds: true,
   healedMs: 0,
 }
 

@@ -25,7 +25,6 @@ const tolerance: Tolerance = {
   requestMs: 10,
   unavailableRegions: new Set(['eu']),
   lapsedRegions: new Set(),
-  hasFeeds: true,
   healedMs: 0,
 }
 const first = { atMs: 2, version: 1, status: 'active', region: 'eu' } as const

@@ -11,7 +11,6 @@ const EXACT: Tolerance = {
   requestMs: 10,
   unavailableRegions: new Set(),
   lapsedRegions: new Set(),
-  hasFeeds: true,
   healedMs: 0,
 }
 

@@ -98,8 +98,7 @@ function* checkPlayers({ players }: HistoryIndex, feed: Feed): Findings {
  * must also have an open feed.
  */
 function* checkLastFeeds(history: HistoryIndex): Findings {
-  const { live, final, tolerance } = history
-  if (!tolerance.hasFeeds) return
+  const { live, final } = history
   const last = new Map(live.feeds.map((feed) => [feed.client, feed]))
   for (const feed of last.values()) {
     if (!followsIntactSession(history, feed, Infinity)) continue

@@ -95,8 +95,6 @@ export interface Tolerance {
   readonly unavailableRegions: ReadonlySet<string>
   /** The regions whose lease in the registry expired at some point. */
   readonly lapsedRegions: ReadonlySet<string>
-  /** True if any surviving server supports live feeds. Servers that run the older version do not. */
-  readonly hasFeeds: boolean
   /** When fault injection ended. */
   readonly healedMs: number
   /** The permanently lost region. The servers listed in `knownAt` must have detected the loss by `knownFromMs`. */
