@@ -17,6 +17,7 @@ import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, it } from '@jest/globals'
 import supertest from 'supertest'
 import { eventually } from '../e2e/gamemesh-process.ts'
+import { filesWithPlantedBugs } from '../simulation/planted/find-in-files.ts'
 import { freePorts } from '../support/ports.ts'
 import { readProjectFile, ROOT } from '../tidy/project-files.ts'
 
@@ -64,6 +65,10 @@ it.each(NAMES)('[PACK-1] %s contains built modules and types, but no sources or 
   expect(files.filter((path) => /(?<!\.d)\.ts$|\.map$|\.test\./.test(path))).toEqual([])
   const manifest = JSON.parse(readFileSync(join(installed(name), 'package.json'), 'utf8'))
   expect(manifest).toMatchObject({ name, version, license, engines, sideEffects: false })
+})
+
+it.each(NAMES)('[SIM-13] %s contains no planted bugs', (name) => {
+  expect(filesWithPlantedBugs(join(installed(name), 'dist'))).toEqual([])
 })
 
 it('[PACK-1] gamemesh includes every document that its code refers to', () => {

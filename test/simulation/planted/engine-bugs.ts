@@ -10,8 +10,8 @@ import {
   NEWEST_VERSION,
   type Piece,
 } from '../../../src/mesh/wire/messages.ts'
-import type { EngineSabotage } from '../../../src/lab/simulator/cluster/cluster-world.ts'
-import { type PlantedBug, withMethods } from './planted-bug.ts'
+import type { PlantedBug } from './planted-bug.ts'
+import type { EngineSabotage } from './sabotaged-mesh.ts'
 
 type EngineBug = PlantedBug<EngineSabotage>
 
@@ -24,17 +24,16 @@ interface Rewrite {
 
 /** Imitates a bug by changing the messages that the engine receives and sends. */
 function messageBug(name: string, makeRewrite: () => Rewrite): EngineBug {
-  const engine = (inner: Engine): Engine => {
+  const step = (engine: Engine): Engine['step'] => {
     const { read, write } = makeRewrite()
-    return withMethods(inner, {
-      step: (nowMs: number, input: Input): Effect[] => {
-        const taken = read && input.kind === 'frame' ? rewriteInput(input, read, inner) : input
-        const effects = taken ? inner.step(nowMs, taken) : []
-        return write ? effects.map((effect) => rewriteEffect(effect, write, inner)) : effects
-      },
-    })
+    const realStep = engine.step.bind(engine)
+    return (nowMs, input) => {
+      const taken = read && input.kind === 'frame' ? rewriteInput(input, read, engine) : input
+      const effects = taken ? realStep(nowMs, taken) : []
+      return write ? effects.map((effect) => rewriteEffect(effect, write, engine)) : effects
+    }
   }
-  return { name, plant: () => ({ engine }) }
+  return { name, plant: () => ({ step }) }
 }
 
 function rewriteInput(
@@ -122,7 +121,7 @@ export const PLANTED_ENGINE_BUGS: readonly EngineBug[] = [
   messageBug('a refutation does not increment the incarnation', () => ({ write: withoutIncarnation })),
   {
     name: 'a restart reuses its generation',
-    plant: () => ({ generation: (fresh, before) => before ?? fresh }),
+    plant: () => ({ generation: (before) => before }),
   },
   {
     name: 'the write queue is unbounded',

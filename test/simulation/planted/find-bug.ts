@@ -1,9 +1,8 @@
-import type { CheckedSeed, SeedRange } from '../../../src/lab/simulator/campaign.ts'
-import { checkMeshSeed } from '../../../src/lab/simulator/cluster/chaos/mesh-seeds.ts'
-import type { EngineSabotage } from '../../../src/lab/simulator/cluster/cluster-world.ts'
+import { type CheckedSeed, checkSeed, type SeedRange } from '../../../src/lab/simulator/campaign.ts'
 import { isMatchSeed } from '../fleet/fleet-plan.ts'
 import { checkFleetSeed } from '../fleet/fleet-seeds.ts'
 import type { PlantedBug } from './planted-bug.ts'
+import { type EngineSabotage, runSabotagedMesh } from './sabotaged-mesh.ts'
 
 export interface Search {
   /** The first seed that detected the bug. Absent if the bug was not detected. */
@@ -23,7 +22,9 @@ export function findBug(bug: PlantedBug, seconds: number, range: SeedRange): Pro
 
 /** Runs the mesh simulation, and returns the first seed that exposes the bug. */
 export function findEngineBug(bug: PlantedBug<EngineSabotage>, range: SeedRange): Promise<Search> {
-  return findFirst(range, (seed) => checkMeshSeed(seed, { twice: false, sabotage: bug.plant }))
+  return findFirst(range, (seed) =>
+    checkSeed(seed, () => runSabotagedMesh(seed, bug.plant()), { twice: false }),
+  )
 }
 
 async function findFirst(

@@ -17,14 +17,6 @@ export interface FrameFaults {
 
 export const NO_FRAME_FAULTS: FrameFaults = { duplicateShare: 0, corruptShare: 0 }
 
-/** Hooks that plant a bug by altering each engine's configuration, generation or methods. */
-export interface EngineSabotage {
-  config?(config: EngineConfig): EngineConfig
-  /** Chooses the generation of a new process. `before` is the generation of the previous process at that address. */
-  generation?(fresh: number, before: number | undefined): number
-  engine?(engine: Engine): Engine
-}
-
 export interface ClusterOptions {
   readonly seed: number
   readonly nodes: number
@@ -34,7 +26,6 @@ export interface ClusterOptions {
   readonly maxFrames?: number
   readonly reportsDown?: boolean
   readonly driftShare?: number
-  readonly sabotage?: EngineSabotage
 }
 
 export interface Start {
@@ -98,21 +89,18 @@ export class ClusterWorld {
 
   /** Starts a process. Kills any process that is already running at the address. */
   start(name: string, address = `${name}:1`, { generation, config }: Start = {}): SimNode {
-    const { seed, driftShare = 0, sabotage } = this.#options
-    const before = this.#byAddress.get(address)
-    before?.kill()
+    const { seed, driftShare = 0 } = this.#options
+    this.#byAddress.get(address)?.kill()
     const clock = drawClock(seed, address, driftShare)
     const fresh = generation ?? this.#generation
     this.#generation = Math.max(this.#generation, fresh + 1)
-    const number = sabotage?.generation?.(fresh, before?.generation) ?? fresh
-    const plain = config ?? this.#options.config
     const engine = new Engine(
-      sabotage?.config?.(plain) ?? plain,
-      { name, address, generation: number },
+      config ?? this.#options.config,
+      { name, address, generation: fresh },
       seededStream(seed, `${name}/${fresh}`),
       clockMs(clock, this.nowMs),
     )
-    const node = new SimNode(name, address, number, sabotage?.engine?.(engine) ?? engine, {
+    const node = new SimNode(name, address, fresh, engine, {
       scheduler: this.scheduler,
       clock,
       send: (from, to, bytes) => this.#transmit(from, to, bytes),

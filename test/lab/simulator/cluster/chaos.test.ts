@@ -1,5 +1,5 @@
 import { describe, expect, it } from '@jest/globals'
-import type { EngineConfig } from '../../../../src/mesh/engine/config.ts'
+import { checkSeed } from '../../../../src/lab/simulator/campaign.ts'
 import { drawChaosPlan } from '../../../../src/lab/simulator/cluster/chaos/chaos-plan.ts'
 import { checkMeshSeed, runMeshSeed } from '../../../../src/lab/simulator/cluster/chaos/mesh-seeds.ts'
 import { runChaos, SETTLE_LIMIT_MS } from '../../../../src/lab/simulator/cluster/chaos/run-chaos.ts'
@@ -24,21 +24,16 @@ describe('meshes under random faults', () => {
 
   it('must produce the same trace when a seed runs twice', async () => {
     expect(await checkMeshSeed(FIRST_SEED, { twice: true })).toMatchObject({ violations: [] })
-    let draws = 0
-    const nondeterministic = () => ({
-      config: (config: EngineConfig) => ({ ...config, fanout: 1 + (draws++ % 2) }),
-    })
-    const { violations } = await checkMeshSeed(FIRST_SEED, { twice: true, sabotage: nondeterministic })
+    let seed = FIRST_SEED
+    const { violations } = await checkSeed(FIRST_SEED, () => runMeshSeed(seed++), { twice: true })
     expect(violations.at(-1)?.rule).toBe('the run is not deterministic')
   })
 
   it('fail the seed if the run throws', async () => {
-    const breaking = () => ({
-      engine: () => {
-        throw new Error('broken')
-      },
-    })
-    const { seed, violations } = await checkMeshSeed(1, { twice: false, sabotage: breaking })
+    const breaking = () => {
+      throw new Error('broken')
+    }
+    const { seed, violations } = await checkSeed(1, breaking, { twice: false })
     expect({ seed, rules: violations.map(({ rule }) => rule) }).toEqual({
       seed: 1,
       rules: ['the simulation crashed'],

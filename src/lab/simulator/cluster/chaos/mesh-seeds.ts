@@ -1,15 +1,9 @@
 import { type CheckedSeed, checkSeed, failedSeeds, total } from '../../campaign.ts'
 import { addCounts } from '../../world/trace.ts'
-import { type EngineSabotage, FRAME_FAULTS } from '../cluster-world.ts'
+import { FRAME_FAULTS } from '../cluster-world.ts'
 import { CHAOS_FAULTS } from './chaos-faults.ts'
 import { drawExtendedPlan, EXTRA_FAULTS } from './chaos-plan.ts'
 import { type ChaosOptions, type ChaosReport, runChaos } from './run-chaos.ts'
-
-export interface MeshSeedOptions {
-  readonly twice: boolean
-  /** Called once per run, because a planted bug may be stateful. */
-  readonly sabotage?: () => EngineSabotage
-}
 
 /** Every fault that a campaign can inject. The report uses these names. */
 export const MESH_FAULT_KINDS: readonly string[] = [
@@ -29,9 +23,9 @@ export function runMeshSeed(seed: number, options: Omit<ChaosOptions, 'plan'> = 
 
 export function checkMeshSeed(
   seed: number,
-  { twice, sabotage }: MeshSeedOptions,
+  options: { readonly twice: boolean },
 ): Promise<CheckedSeed<ChaosReport>> {
-  return checkSeed(seed, () => runMeshSeed(seed, sabotage && { sabotage: sabotage() }), { twice })
+  return checkSeed(seed, () => runMeshSeed(seed), options)
 }
 
 export function summarizeMesh(checked: ReadonlyArray<CheckedSeed<ChaosReport>>) {

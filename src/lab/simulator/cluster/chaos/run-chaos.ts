@@ -1,6 +1,6 @@
 import { between, type RandomStream, seededStream } from '../../../../base/rng.ts'
 import { addCounts, Tally, Trace } from '../../world/trace.ts'
-import { ClusterWorld, type EngineSabotage, NO_DELAY, NO_FRAME_FAULTS } from '../cluster-world.ts'
+import { ClusterWorld, NO_DELAY, NO_FRAME_FAULTS } from '../cluster-world.ts'
 import { Supervisor, UsedGenerations } from '../supervisor.ts'
 import { isSettled } from '../checks.ts'
 import { ChaosFaults } from './chaos-faults.ts'
@@ -17,7 +17,6 @@ const MAX_FRAMES = 3_000_000
 export interface ChaosOptions {
   readonly plan?: ChaosPlan
   readonly show?: (line: string) => void
-  readonly sabotage?: EngineSabotage
 }
 
 export type ChaosReport = ReturnType<typeof runChaos>
@@ -26,10 +25,17 @@ export type ChaosReport = ReturnType<typeof runChaos>
  * Runs a mesh under random faults, then ends the faults and checks that it recovers. Deterministic for a given seed.
  */
 export function runChaos(seed: number, options: ChaosOptions = {}) {
-  const { plan = drawChaosPlan(seed), show, sabotage } = options
+  const { plan = drawChaosPlan(seed), show } = options
   const { config, links, nodes, reportsDown, pace, driftShare } = plan
-  const worldOptions = { maxFrames: MAX_FRAMES, reportsDown, driftShare, ...(sabotage && { sabotage }) }
-  const world = new ClusterWorld({ seed, nodes, config, links, ...worldOptions })
+  const world = new ClusterWorld({
+    seed,
+    nodes,
+    config,
+    links,
+    maxFrames: MAX_FRAMES,
+    reportsDown,
+    driftShare,
+  })
   const trace = new Trace(() => world.nowMs, show)
   world.trace = trace
   const counts = new Tally()
