@@ -1,7 +1,7 @@
 import { describe, expect, it } from '@jest/globals'
 import { silentLogger } from '../../src/base/logger-port.ts'
 import { createNode } from '../../src/mesh/sdk/create-node.ts'
-import type { QueryHandler } from '../../src/mesh/sdk/messages.ts'
+import type { QueryHandler } from '../../src/mesh/sdk/queries.ts'
 import { MemoryHub } from '../../src/mesh/transport/memory.ts'
 import { type Transport, Traffic, type TransportHandler } from '../../src/mesh/transport/transport.ts'
 import { encodeFrame } from '../../src/mesh/wire/frame.ts'

@@ -4,13 +4,14 @@ import { LwwRegister } from '../crdt/lww.ts'
 import type { Stamp } from '../crdt/hlc.ts'
 import { isLive } from '../membership/member-table.ts'
 import { lwwJson, type ValueType } from '../shared/value-types.ts'
-import type { MutualTls } from '../transport/tls.ts'
+import type { MutualTls } from '../transport/tls-mutual.ts'
 import type { Transport } from '../transport/transport.ts'
 import { MAX_TTL } from '../wire/limits.ts'
 import { UnknownMemberError } from './errors.ts'
 import type { JoinOptions } from './joins.ts'
 import type { Listener } from './listeners.ts'
-import { type QueryHandler, type Body, encodeBody, checkName, type Query } from './messages.ts'
+import { type Body, encodeBody, checkName } from './messages.ts'
+import type { QueryHandler, Query } from './queries.ts'
 import {
   countByStatus,
   type EventOf,

@@ -24,18 +24,12 @@ export {
 export { OverloadedError } from '../../base/errors.ts'
 export type { Listener } from './listeners.ts'
 export type { JoinOptions } from './joins.ts'
-export {
-  type QueryResponse,
-  type QueryHandler,
-  type QueryContext,
-  type Body,
-  Payload,
-  type Query,
-  type QueryResult,
-} from './messages.ts'
+export { type Body, Payload } from './messages.ts'
+export type { QueryResponse, QueryHandler, QueryContext, Query, QueryResult } from './queries.ts'
 export type { EngineConfig } from '../engine/config.ts'
 export type { NetworkType } from '../transport/addresses.ts'
-export type { MutualTlsFiles, RenewableSecret } from '../transport/tls.ts'
+export type { MutualTlsFiles } from '../transport/tls-mutual.ts'
+export type { RenewableSecret } from '../transport/tls-psk.ts'
 export type { MemberStatus } from '../wire/messages.ts'
 
 // Built-in value types, and helpers for defining custom types.

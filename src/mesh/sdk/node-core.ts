@@ -9,7 +9,9 @@ import { NodeClosedError, NodeRebornError } from './errors.ts'
 import { Joins } from './joins.ts'
 import { Listeners, PrefixListeners } from './listeners.ts'
 import { EngineRunner, newerGeneration, type RunnerEvents, type RunnerDeps } from './engine-runner.ts'
-import { QueryHandlers, Broadcasts, Payload, Queries } from './messages.ts'
+import { Broadcasts } from './broadcasts.ts'
+import { Payload } from './messages.ts'
+import { QueryHandlers, Queries } from './queries.ts'
 import {
   decodeMetadata,
   encodeMetadata,

@@ -7,7 +7,7 @@ import { seededStream } from '../../../src/base/rng.ts'
 import type { EngineEffect, EngineInput, MeshEngine } from '../../../src/mesh/engine/port.ts'
 import { EngineHost, systemTimers } from '../../../src/mesh/transport/host.ts'
 import { TcpTransport } from '../../../src/mesh/transport/tcp.ts'
-import { pskLayer } from '../../../src/mesh/transport/tls.ts'
+import { pskLayer } from '../../../src/mesh/transport/tls-psk.ts'
 import { encodeFrame, decodeFrame } from './test-node.ts'
 
 interface SendCommand {

@@ -1,15 +1,12 @@
 import { describe, expect, it } from '@jest/globals'
+import { Broadcasts, MAX_WAITING_BROADCASTS } from '../../../src/mesh/sdk/broadcasts.ts'
+import { encodeBody, checkName, Payload } from '../../../src/mesh/sdk/messages.ts'
 import {
   QueryHandlers,
-  Broadcasts,
-  encodeBody,
-  checkName,
   MAX_OPEN_QUERIES,
   MAX_RUNNING_HANDLERS,
-  MAX_WAITING_BROADCASTS,
-  Payload,
   Queries,
-} from '../../../src/mesh/sdk/messages.ts'
+} from '../../../src/mesh/sdk/queries.ts'
 import { ManualTimers } from './manual-timers.ts'
 
 const NO_BYTES = new Uint8Array()
